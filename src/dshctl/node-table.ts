@@ -80,7 +80,7 @@ function barColumn({ bar }: Screen): TextColumn<NodeStatus> {
   return {
     title: 'load',
     isNumber: false,
-    dropPriority: 3,
+    dropPriority: 4,
     text(node) {
       if (!hasMetrics(node)) return '';
       const filledWidth = Math.round(Math.min(1, loadPerCpu(node)) * BAR_WIDTH);
@@ -98,7 +98,7 @@ const metricColumns: readonly TextColumn<NodeStatus>[] = [
     color: (node) => nodeColors[node.state],
   },
   metricColumn('load', (node) => node.load.toFixed(2), undefined, loadColor),
-  metricColumn('cpus', ({ cpus }) => formatCpus(cpus), 4),
+  metricColumn('cpus', ({ cpus }) => formatCpus(cpus), 3),
   metricColumn(
     'free',
     ({ freeBytes }) => formatSize(freeBytes),
@@ -106,6 +106,12 @@ const metricColumns: readonly TextColumn<NodeStatus>[] = [
     (node) => (hasMetrics(node) && node.freeBytes < node.totalBytes / 20 ? 'red' : undefined),
   ),
   metricColumn('jobs', ({ jobs }) => String(jobs)),
+];
+
+/** The columns that split the load into used and reserved CPUs. */
+export const cpuColumns: ExtraColumns = [
+  metricColumn('used', ({ usedCpus }) => usedCpus?.toFixed(1) ?? '-', 3),
+  metricColumn('resv', ({ reservedCpus = 0 }) => formatCpus(reservedCpus), 3),
 ];
 
 const trailingColumns: readonly TextColumn<NodeStatus>[] = [

@@ -1,67 +1,54 @@
-/** The page's client for dshd's HTTP API: the event stream, and single requests. */
+/** Hooks for dshd's HTTP API: the event stream, and single requests. */
+import { useEffect, useState } from 'preact/hooks';
 import type {
-  ExplainResponse,
-  HistoryResponse,
   ClusterUpdate,
   ErrorResponse,
+  ExplainResponse,
+  HistoryResponse,
 } from '../core/wire/web-api.ts';
+import { type Model, updateModel } from './model.ts';
 
 const RETRY_MS = 5000;
 
-interface UpdateHandlers {
-  /**
-   * Called for each event. A snapshot holds the whole state; any other update holds only the
-   * changes.
-   */
-  onUpdate(update: ClusterUpdate, isSnapshot: boolean): void;
-  /** Called when the connection to the daemon is established or lost. */
-  onConnectionChange(isConnected: boolean): void;
+/** Follows the event stream. `model` is undefined until the first snapshot arrives. */
+export function useCluster(): { model: Model | undefined; isLost: boolean } {
+  const [model, setModel] = useState<Model>();
+  const [isLost, setLost] = useState(false);
+  const [attempt, setAttempt] = useState(0);
+  useEffect(() => {
+    const source = new EventSource('api/v1/events');
+    for (const type of ['snapshot', 'change'] as const) {
+      source.addEventListener(type, ({ data }: MessageEvent<string>) => {
+        const update = JSON.parse(data) as ClusterUpdate;
+        setModel((before) => updateModel(before, type, update, performance.now()));
+        setLost(false);
+      });
+    }
+    source.addEventListener('error', () => {
+      setLost(true);
+      // The browser reconnects by itself, unless the server has rejected the request.
+      if (source.readyState === EventSource.CLOSED) setTimeout(setAttempt, RETRY_MS, attempt + 1);
+    });
+    return () => source.close();
+  }, [attempt]);
+  return { model, isLost };
 }
 
-/**
- * Subscribes to the event stream. After a lost connection, the browser reconnects by itself. If the
- * server rejects the request, however, the browser gives up, so this function then subscribes
- * again.
- */
-export function subscribeToUpdates(handlers: UpdateHandlers): void {
-  const source = new EventSource('api/v1/events');
-  for (const type of ['snapshot', 'change']) {
-    source.addEventListener(type, ({ data }: MessageEvent<string>) =>
-      handlers.onUpdate(JSON.parse(data) as ClusterUpdate, type === 'snapshot'),
-    );
-  }
-  source.addEventListener('open', () => handlers.onConnectionChange(true));
-  source.addEventListener('error', () => {
-    handlers.onConnectionChange(false);
-    if (source.readyState === EventSource.CLOSED)
-      setTimeout(() => subscribeToUpdates(handlers), RETRY_MS);
-  });
+/** The response bodies, by the first segment of their path. */
+interface Bodies {
+  history: HistoryResponse;
+  explain: ExplainResponse;
 }
 
-type FetchResult<Value> =
-  | { readonly ok: true; readonly value: Value }
-  | { readonly ok: false; readonly reason: string };
-
-/**
- * Fetches the last hour of load and memory for a node, or for the cluster if `node` is undefined.
- */
-export function fetchHistory(node: string | undefined): Promise<FetchResult<HistoryResponse>> {
-  const query = node === undefined ? '' : `?node=${encodeURIComponent(node)}`;
-  return fetchJson<HistoryResponse>(`api/v1/history${query}`);
-}
-
-/** Fetches the placement decision for a job. */
-export function fetchExplanation(job: number): Promise<FetchResult<ExplainResponse>> {
-  return fetchJson<ExplainResponse>(`api/v1/explain/${job}`);
-}
-
-async function fetchJson<Value>(path: string): Promise<FetchResult<Value>> {
-  try {
-    const response = await fetch(path);
-    const value = (await response.json()) as Value | ErrorResponse;
-    if (response.ok) return { ok: true, value: value as Value };
-    return { ok: false, reason: (value as ErrorResponse).error };
-  } catch {
-    return { ok: false, reason: 'no response from dshd' };
-  }
+/** Fetches a path under /api/v1, and fetches it again whenever `revision` changes. */
+export function useApi<Name extends keyof Bodies>(name: Name, suffix: string, revision: unknown) {
+  const path = name + suffix;
+  const [body, setBody] = useState<Bodies[Name] | ErrorResponse>({ error: 'Loading…' });
+  useEffect(() => {
+    // The header already reports a lost connection, so a failure keeps the previous response.
+    fetch(`api/v1/${path}`)
+      .then((response) => response.json())
+      .then(setBody, () => {});
+  }, [path, revision]);
+  return body;
 }

@@ -1,6 +1,9 @@
-/** Formats metrics and nodes for display. */
+/** Formats metrics, nodes and jobs for display. */
 import prettyBytes from 'pretty-bytes';
-import type { NodeRow } from './model.ts';
+import { formatDuration } from '../core/text/quantity.ts';
+import type { JobReport } from '../core/wire/control-report.ts';
+import { downStates, type NodeStatus } from '../core/wire/control.ts';
+import { isUsable } from './model.ts';
 
 /**
  * Formats a load with two decimals below 10, with one decimal below 1000, and otherwise as an
@@ -27,27 +30,53 @@ export function formatBytes(bytes: number): string {
 
 /** Formats a fraction from 0 to 1 as a percentage. */
 export function formatPercent(fraction: number): string {
-  return `${Math.round(fraction * 100)} %`;
+  return `${Math.round(fraction * 100)}%`;
 }
 
 /** Formats a count with a noun, such as `1 job` or `1,000 nodes`. */
 export function formatCount(count: number, singular: string): string {
-  return `${formatInteger(count)} ${singular}${count === 1 ? '' : 's'}`;
+  return `${formatCpus(count)} ${singular}${count === 1 ? '' : 's'}`;
 }
 
-/** Describes a node in one line. */
-export function describeNode(node: NodeRow): string {
-  const { name, state, load, cpus } = node;
-  if (state === 'unknown') return `${name}: no load report received`;
-  return `${name}: ${state}, load ${formatLoadWithCapacity(load, cpus)}, ${describeMemoryAndJobs(node)}`;
+/** Formats a duration, such as `2m4s`. */
+export function formatSeconds(seconds: number): string {
+  return formatDuration(seconds * 1000);
 }
 
-/** Describes a node's free memory and job count. */
-export function describeMemoryAndJobs({ freeBytes, totalBytes, jobs }: NodeRow): string {
-  return `${formatBytes(freeBytes)} of ${formatBytes(totalBytes)} free, ${formatCount(jobs, 'job')}`;
+/** Describes a node in short phrases. */
+export function describeNode(node: NodeStatus): string[] {
+  const { state, usedCpus = 0, reservedCpus = 0, cpus, freeBytes, jobs } = node;
+  if (downStates.has(state)) return [state];
+  return [
+    `${formatLoad(usedCpus)} of ${formatCpus(cpus)} CPUs used`,
+    `${formatCpus(reservedCpus)} reserved, ${formatCount(jobs, 'job')}`,
+    `${formatBytes(freeBytes)} free`,
+    state,
+  ];
 }
 
-/** Formats a load together with its capacity, such as `0.50 of 4 CPUs`. */
-export function formatLoadWithCapacity(load: number, cpus: number): string {
-  return `${formatLoad(load)} of ${formatCpus(cpus)} ${cpus === 1 ? 'CPU' : 'CPUs'}`;
+/** Returns the totals of the usable nodes, by label. The metrics of other nodes may be stale. */
+export function summarizeNodes(nodes: readonly NodeStatus[]): Record<string, string> {
+  const usable = nodes.filter(isUsable);
+  const sum = (field: 'usedCpus' | 'reservedCpus' | 'cpus' | 'freeBytes' | 'totalBytes' | 'jobs') =>
+    usable.reduce((total, node) => total + (node[field] ?? 0), 0);
+  return {
+    'usable nodes': `${formatInteger(usable.length)} of ${formatInteger(nodes.length)}`,
+    'CPUs used': `${formatLoad(sum('usedCpus'))} of ${formatCpus(sum('cpus'))}`,
+    'CPUs reserved': formatCpus(sum('reservedCpus')),
+    'memory free': `${formatBytes(sum('freeBytes'))} of ${formatBytes(sum('totalBytes'))}`,
+    'running jobs': formatInteger(sum('jobs')),
+  };
+}
+
+/** Describes a job's outage, pending reason or outcome, if it has one. */
+export function describeJobStatus(job: JobReport): string | undefined {
+  const { disconnectedSecondsAgo: seconds, reason, outcome } = job;
+  if (seconds !== undefined) return `disconnected for ${formatSeconds(seconds)}`;
+  return reason ?? outcome?.replace(/^\d+$/, 'exit $&');
+}
+
+/** Describes a job's resource request, such as `1 GPU, 4 CPUs`. */
+export function describeResources({ cpus, gpus }: JobReport): string {
+  return `${gpus ? `${formatCount(gpus, 'GPU')}, ` : ''}${formatCount(cpus, 'CPU')}`;
 }

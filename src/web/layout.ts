@@ -2,11 +2,13 @@
  * Computes the colors, positions and keyboard navigation of the heat map and the job timeline.
  * Nothing in this module needs a browser.
  */
+import { elapsedSeconds } from '../core/jobs/job-state.ts';
+import type { JobReport } from '../core/wire/control-report.ts';
 import type { NodeStatus } from '../core/wire/control.ts';
-import { compareNames, isUsable, type JobRow } from './model.ts';
+import { compareNames, isUsable } from './model.ts';
 
 /** The metric by which the heat map is colored. */
-export type HeatMetric = 'load' | 'memory';
+export type HeatMetric = 'used' | 'reserved' | 'memory';
 
 /** The number of heat map colors, which are the CSS variables `--heat-0` to `--heat-9`. */
 export const HEAT_LEVELS = 10;
@@ -18,28 +20,16 @@ export const HEAT_LEVELS = 10;
  */
 export function heatLevelOf(node: NodeStatus, metric: HeatMetric): number | undefined {
   if (!isUsable(node)) return undefined;
-  const utilization = metric === 'load' ? loadPerCpu(node) : memoryUtilization(node);
-  if (utilization < IDLE_UTILIZATION) return 0;
-  const limit = metric === 'load' ? 1 : FULL_MEMORY_UTILIZATION;
+  const utilization =
+    metric === 'memory'
+      ? 1 - node.freeBytes / node.totalBytes
+      : (node[`${metric}Cpus`] ?? 0) / node.cpus;
+  if (!utilization || utilization < IDLE_UTILIZATION) return 0;
+  const limit = metric === 'memory' ? FULL_MEMORY_UTILIZATION : 1;
   return utilization > limit
     ? HEAT_LEVELS - 1
     : Math.max(1, Math.ceil((utilization / limit) * (HEAT_LEVELS - 2)));
 }
-
-function loadPerCpu({ load, cpus }: NodeStatus): number {
-  return cpus > 0 ? load / cpus : 0;
-}
-
-/** Returns the fraction of a node's memory that is in use, or 0 if its size is unknown. */
-export function memoryUtilization({ freeBytes, totalBytes }: NodeStatus): number {
-  return totalBytes > 0 ? 1 - freeBytes / totalBytes : 0;
-}
-
-/**
- * The heat map's cells are big enough to show node names if the cluster has at most this many
- * nodes.
- */
-export const LABELED_NODES_MAX = 64;
 
 const IDLE_UTILIZATION = 0.02;
 /** Above this memory use, a node is chosen only as a last resort (core/placement/evaluate.ts). */
@@ -69,53 +59,53 @@ export function moveInGrid(
   return to >= 0 && to < count ? to : from;
 }
 
-const TIME_WINDOWS_MS = [1, 2, 3, 5, 10].map((minutes) => minutes * 60_000);
-const TIME_WINDOW_MS_MAX = TIME_WINDOWS_MS.at(-1)!;
+const WINDOWS_SECONDS = [60, 120, 180, 300];
+const WINDOW_SECONDS_MAX = 600;
 const ROWS_MAX = 24;
 const LANES_MAX = 8;
 
-/** The timeline row of one node. */
-export interface TimelineRow {
-  readonly node: string;
-  /**
-   * The number of lanes, the horizontal strips within the row. Jobs that overlap in time get
-   * separate lanes.
-   */
-  readonly lanes: number;
-  readonly bars: readonly Bar[];
-}
-
-interface Bar {
-  readonly job: JobRow;
+/** A job in the timeline. */
+export interface Bar {
+  readonly job: JobReport;
+  /** The horizontal strip within the node's row. Jobs that overlap in time get separate lanes. */
   readonly lane: number;
   /** The start and end of the bar, as fractions of the time window. */
   readonly from: number;
   readonly to: number;
 }
 
-interface TimelineLayout {
-  readonly rows: readonly TimelineRow[];
-  /** The time span shown: the shortest of `TIME_WINDOWS_MS` that contains all jobs. */
-  readonly windowMs: number;
-  /** The number of nodes that did not get a row. */
-  readonly omittedNodes: number;
+/**
+ * Lays out the jobs of the last ten minutes as bars, in the shortest time window that contains
+ * them. The nodes with the newest jobs get one row each.
+ */
+export function layOutJobs(allJobs: readonly JobReport[]) {
+  const jobs = allJobs
+    .filter((job) => job.node && job.state !== 'pending' && endAge(job) <= WINDOW_SECONDS_MAX)
+    .toSorted((a, b) => startAge(b) - startAge(a));
+  const oldest = jobs[0] ? startAge(jobs[0]) : 0;
+  const windowSeconds = WINDOWS_SECONDS.find((seconds) => oldest <= seconds) ?? WINDOW_SECONDS_MAX;
+  const nodes = [...new Set(jobs.map(({ node }) => node).toReversed())];
+  const visible = nodes.slice(0, ROWS_MAX).toSorted(compareNames);
+  const rows = visible.map((node) => layOutRow(node, jobs, windowSeconds));
+  return { rows, windowSeconds, omittedNodes: nodes.length - rows.length };
 }
 
-/** Lays out the jobs of the last ten minutes as bars, in one row per node. */
-export function layOutJobs(jobs: Iterable<JobRow>, nowMs: number): TimelineLayout {
-  const byNode = new Map<string, JobRow[]>();
-  let oldestMs = nowMs;
-  for (const job of jobs) {
-    if ((job.finishedMs ?? nowMs) < nowMs - TIME_WINDOW_MS_MAX) continue;
-    oldestMs = Math.min(oldestMs, job.placedMs);
-    byNode.set(job.node, [...(byNode.get(job.node) ?? []), job]);
+const endAge = (job: JobReport): number => job.finishedSecondsAgo ?? 0;
+const startAge = (job: JobReport): number => endAge(job) + elapsedSeconds(job);
+
+function layOutRow(node: string, jobs: readonly JobReport[], windowSeconds: number) {
+  const laneEnds: number[] = [];
+  const bars: Bar[] = [];
+  const positionOf = (age: number): number => Math.max(0, 1 - age / windowSeconds);
+  for (const job of jobs.filter((each) => each.node === node)) {
+    const [from, to] = [positionOf(startAge(job)), positionOf(endAge(job))];
+    const freeLane = laneEnds.findIndex((end) => end <= from);
+    // When all lanes are occupied, bars overlap.
+    const lane = freeLane >= 0 ? freeLane : Math.min(laneEnds.length, LANES_MAX - 1);
+    laneEnds[lane] = Math.max(to, laneEnds[lane] ?? 0);
+    bars.push({ job, lane, from, to });
   }
-  // Select the nodes with the newest jobs, and sort those nodes by name.
-  const newest = [...byNode].toSorted(([, a], [, b]) => lastPlacedMs(b) - lastPlacedMs(a));
-  const visible = newest.slice(0, ROWS_MAX).toSorted(([a], [b]) => compareNames(a, b));
-  const windowMs = TIME_WINDOWS_MS.find((ms) => nowMs - oldestMs <= ms) ?? TIME_WINDOW_MS_MAX;
-  const rows = visible.map(([node, list]) => layOutRow(node, list, nowMs, windowMs));
-  return { rows, windowMs, omittedNodes: newest.length - rows.length };
+  return { node, lanes: laneEnds.length, bars };
 }
 
 /** The number of user colors, which are the CSS variables `--user-0` and so on. */
@@ -126,27 +116,4 @@ export function userColorIndex(user: string): number {
   let hash = 0;
   for (const letter of user) hash = (hash * 31 + letter.codePointAt(0)!) % 65_521;
   return hash % USER_COLORS;
-}
-
-function lastPlacedMs(jobs: readonly JobRow[]): number {
-  return Math.max(...jobs.map(({ placedMs }) => placedMs));
-}
-
-function layOutRow(
-  node: string,
-  jobs: readonly JobRow[],
-  nowMs: number,
-  windowMs: number,
-): TimelineRow {
-  const laneEndsMs: number[] = [];
-  const positionOf = (ms: number): number => Math.max(0, 1 - (nowMs - ms) / windowMs);
-  const bars = jobs.map((job) => {
-    const endMs = job.finishedMs ?? nowMs;
-    const freeLane = laneEndsMs.findIndex((ms) => ms <= job.placedMs);
-    // When all lanes are occupied, bars overlap.
-    const lane = freeLane >= 0 ? freeLane : Math.min(laneEndsMs.length, LANES_MAX - 1);
-    laneEndsMs[lane] = Math.max(endMs, laneEndsMs[lane] ?? -Infinity);
-    return { job, lane, from: positionOf(job.placedMs), to: positionOf(endMs) };
-  });
-  return { node, lanes: Math.max(1, laneEndsMs.length), bars };
 }

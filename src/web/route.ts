@@ -1,20 +1,10 @@
 /** Client-side routing: the URL fragment selects the view. */
+import { jobKey } from '../core/jobs/job-state.ts';
 
-/** A view and its parameters. */
-export type Route =
-  | { readonly view: 'cluster' }
-  | { readonly view: 'node'; readonly name: string }
-  | { readonly view: 'job'; readonly job: number }
-  | { readonly view: 'not-found' };
-
-/** Parses a URL fragment such as `#/node/newton`. */
-export function parseRoute(hash: string): Route {
-  const [, kind = '', parameter = ''] = /^#?\/?([^/]*)\/?(.*)$/.exec(hash) ?? [];
-  if (kind === '') return { view: 'cluster' };
-  if (kind === 'node' && parameter !== '') return { view: 'node', name: decode(parameter) };
-  if (kind === 'job' && /^\d{1,15}$/.test(parameter))
-    return { view: 'job', job: Number(parameter) };
-  return { view: 'not-found' };
+/** Parses a URL fragment such as `#/node/newton`. The overview's `view` is empty. */
+export function parseRoute(hash: string): { readonly view: string; readonly name: string } {
+  const [, view = '', name = ''] = /^#?\/?([^/]*)\/?(.*)$/.exec(hash) ?? [];
+  return { view, name: decode(name) };
 }
 
 /** Returns the URL fragment of a node's page. */
@@ -23,8 +13,8 @@ export function nodeHref(name: string): string {
 }
 
 /** Returns the URL fragment of a job's page. */
-export function jobHref(job: number): string {
-  return `#/job/${job}`;
+export function jobHref(job: { user: string; id: string }): string {
+  return `#/job/${encodeURI(jobKey(job))}`;
 }
 
 function decode(parameter: string): string {

@@ -23,7 +23,7 @@ for (const name of ['index.html', 'icon.svg']) writeAsset(name, readText(join(so
 
 async function bundleScript() {
   const { output } = await build({
-    input: join(source, 'main.ts'),
+    input: join(source, 'main.tsx'),
     platform: 'browser',
     plugins: [bundledLicensesPlugin],
     write: false,
@@ -31,13 +31,13 @@ async function bundleScript() {
     output: { format: 'esm', minify: true },
   });
   mkdirSync(join(target, '../licenses'), { recursive: true });
-  for (const asset of output.filter((file) => file.type === 'asset')) {
-    writeFileSync(join(target, '..', asset.fileName), asset.source);
-  }
-  // Browsers receive the script without the license files, so the script itself must contain the
-  // license of uPlot, the chart library.
-  const license = readText(join(projectDirectory, 'node_modules/uplot/LICENSE'));
-  return `/* uPlot: ${license.trim()} */\n${output[0].code}`;
+  const licenses = output.filter((file) => file.type === 'asset');
+  for (const asset of licenses) writeFileSync(join(target, '..', asset.fileName), asset.source);
+  // Browsers receive the script without the license files, so the script itself must contain them.
+  const notices = licenses.map(
+    (asset) => `/* ${asset.fileName}: ${Buffer.from(asset.source).toString()} */\n`,
+  );
+  return notices.join('') + output[0].code;
 }
 
 /**

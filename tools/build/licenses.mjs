@@ -45,6 +45,8 @@ export const bundledLicensesPlugin = {
     );
     for (const directory of new Set(modules.flatMap(findPackageDirectory))) {
       const name = directory.replace(/.*node_modules\/@?/, '').replace('/', '-');
+      // `copyLicenses` covers packages that are published without their license file.
+      if (existsSync(join(projectDirectory, `licenses/LICENSE.${name}`))) continue;
       const file =
         readdirSync(directory).find((each) => /^licen[cs]e/i.test(each)) ??
         this.error(`${directory} has no license file, so it cannot be shipped`);

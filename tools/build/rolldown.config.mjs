@@ -9,8 +9,8 @@ const schemaConverterStub = `${projectDirectory}/src/dshd/http/no-converters.ts`
 const common = {
   platform: 'node',
   // The simulator's mutation tests call rolldown at run time, to bundle src/core with deliberate
-  // bugs.
-  external: [/^node:/, 'rolldown'],
+  // bugs. ink imports the last two only to connect to React's developer tools.
+  external: [/^node:/, 'rolldown', 'react-devtools-core', 'ws'],
   resolve: {
     alias: {
       // The default entry of jsonc-parser is a UMD module, whose imports a bundler cannot follow.
@@ -20,7 +20,9 @@ const common = {
     },
   },
   plugins: [bundledLicensesPlugin],
-  transform: { define: { DSH_VERSION: JSON.stringify(version) } },
+  transform: {
+    define: { DSH_VERSION: JSON.stringify(version), 'process.env.NODE_ENV': '"production"' },
+  },
 };
 
 /**

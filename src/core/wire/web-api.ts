@@ -44,7 +44,7 @@ export const jobsResponseSchema = v.pipe(
   v.object({
     jobs: v.pipe(
       v.array(jobReportSchema),
-      v.description('Running jobs, then finished ones, each newest first.'),
+      v.description('Running jobs, pending jobs in queue order, then finished jobs, latest first.'),
     ),
   }),
   v.metadata({ ref: 'JobsResponse' }),
@@ -52,7 +52,15 @@ export const jobsResponseSchema = v.pipe(
 
 /** The schema of `ClusterUpdate`. */
 export const clusterUpdateSchema = v.pipe(
-  v.object({ self, nodes: v.array(nodeStatusSchema), jobs: v.array(jobReportSchema) }),
+  v.object({
+    self,
+    clockSeconds: v.pipe(nonNegative, v.description("The daemon's monotonic clock.")),
+    nodes: v.array(nodeStatusSchema),
+    jobs: v.array(jobReportSchema),
+    removedJobs: v.optional(
+      v.pipe(v.array(v.string()), v.description('Jobs that are no longer listed, as USER/ID.')),
+    ),
+  }),
   v.description('A snapshot has all nodes and jobs; a change has only those that changed.'),
   v.metadata({ ref: 'ClusterUpdate' }),
 );

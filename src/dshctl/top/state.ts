@@ -3,7 +3,7 @@
  */
 import type { NodeStatus } from '../../core/wire/control.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
-import { isFinished } from '../jobs/columns.ts';
+import { isFinished } from '../../core/jobs/job-state.ts';
 import { compareBy, loadPerCpu, type SortField, sortFields } from '../node-order.ts';
 
 /** Everything that `dshctl top` displays, and its current modes. */
@@ -80,7 +80,7 @@ export function listVisibleNodes(state: TopState): readonly NodeStatus[] {
     .toSorted(compareBy(order));
 }
 
-/** Returns the visible jobs, newest first. */
+/** Returns the visible jobs, in queue order. */
 export function listVisibleJobs(state: TopState, user: string): readonly JobReport[] {
   const { jobs, nodes, filter, showsOwnJobsOnly, isZoomed, selected } = state;
   const wanted = jobs.filter((job) => !showsOwnJobsOnly || job.user === user);
@@ -94,6 +94,7 @@ export function listVisibleJobs(state: TopState, user: string): readonly JobRepo
 /**
  * Returns the state after a key press.
  *
+ * @param key A character, or ink's name for a key, such as `pageUp`.
  * @param pageRows The number of rows that Page Up and Page Down move.
  */
 export function handleKey(state: TopState, key: string, pageRows: number): TopState {
@@ -130,12 +131,12 @@ export function handleKey(state: TopState, key: string, pageRows: number): TopSt
 type CursorMove = (index: number, pageRows: number, lastIndex: number) => number;
 
 const cursorMovesByKey: Readonly<Record<string, CursorMove | undefined>> = {
-  up: (index) => index - 1,
+  upArrow: (index) => index - 1,
   k: (index) => index - 1,
-  down: (index) => index + 1,
+  downArrow: (index) => index + 1,
   j: (index) => index + 1,
-  pageup: (index, pageRows) => index - pageRows,
-  pagedown: (index, pageRows) => index + pageRows,
+  pageUp: (index, pageRows) => index - pageRows,
+  pageDown: (index, pageRows) => index + pageRows,
   home: () => 0,
   end: (_, __, lastIndex) => lastIndex,
 };
@@ -152,7 +153,8 @@ function moveCursor(state: TopState, move: CursorMove, pageRows: number): TopSta
 function editFilter(state: TopState, key: string): TopState {
   if (key === 'return') return { ...state, isEditingFilter: false };
   if (key === 'escape') return { ...state, isEditingFilter: false, filter: '' };
-  if (key === 'backspace') return { ...state, filter: state.filter.replace(/.$/u, '') };
+  if (key === 'backspace' || key === 'delete')
+    return { ...state, filter: state.filter.replace(/.$/u, '') };
   return /^.$/u.test(key) ? { ...state, filter: state.filter + key } : state;
 }
 
@@ -160,8 +162,9 @@ function matchesNode({ name, state }: NodeStatus, filter: string): boolean {
   return name.includes(filter) || state === filter;
 }
 
-function matchesJob({ user, command }: JobReport, filter: string): boolean {
-  return filter !== '' && (user.includes(filter) || command.includes(filter));
+function matchesJob(job: JobReport, filter: string): boolean {
+  const texts = [job.id, job.user, job.state, job.name ?? '', job.command];
+  return filter !== '' && texts.some((text) => text.includes(filter));
 }
 
 function nextOf<Item>(list: readonly Item[], current: Item): Item {

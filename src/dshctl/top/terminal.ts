@@ -1,113 +1,35 @@
-/**
- * Drives a terminal for a full-screen program: it uses the alternate screen and reads single key
- * presses, and restores the terminal on exit, suspend or a signal. ECMA-48 and xterm's private
- * modes suffice for this, so no library is used.
- */
-import { writeSync } from 'node:fs';
-import { emitKeypressEvents, type Key } from 'node:readline';
+/** Adds what ink lacks for a full-screen program: the alternate screen, and job control. */
+import { render } from 'ink';
+import type { ReactNode } from 'react';
 
-interface FullScreenTerminal {
-  /** Replaces the whole screen. Lines must not be wider than the terminal. */
-  draw(lines: readonly string[]): void;
-  size(): { readonly rows: number; readonly columns: number };
-  /** Restores the terminal. A second call does nothing. */
-  close(): void;
-}
+const ENTER_FULL_SCREEN = '\u001b[?1049h\u001b[?25l\u001b[2J\u001b[H';
+const LEAVE_FULL_SCREEN = '\u001b[?25h\u001b[?1049l';
 
-interface TerminalHandlers {
-  /** Called with a character, or a key name such as `pageup`. */
-  onKey(key: string): void;
-  /** Called when the screen must be redrawn, as after a resize or SIGCONT. */
-  onRedraw(): void;
-  /** Called on Ctrl-C or a termination signal. */
-  onQuit(): void;
-}
-
-const ESCAPE = '\u001b';
-/**
- * Switches to the alternate screen and hides the cursor. Disables line wrapping too, because the
- * terminal may shrink before this program notices.
- */
-const ENTER_FULL_SCREEN = `${ESCAPE}[?1049h${ESCAPE}[?25l${ESCAPE}[?7l${ESCAPE}[2J`;
-const LEAVE_FULL_SCREEN = `${ESCAPE}[?7h${ESCAPE}[?25h${ESCAPE}[?1049l`;
-
-/** Switches the terminal to raw mode and the alternate screen, until `close` is called. */
-export function openFullScreenTerminal(handlers: TerminalHandlers): FullScreenTerminal {
-  const { stdin, stdout } = process;
-  let isActive = false;
-
-  function enter(): void {
-    if (isActive) return;
-    isActive = true;
-    stdin.setRawMode(true);
-    writeOut(ENTER_FULL_SCREEN);
-  }
-
-  function leave(): void {
-    if (!isActive) return;
-    isActive = false;
-    stdin.setRawMode(false);
-    writeOut(LEAVE_FULL_SCREEN);
-  }
-
-  function suspend(): void {
+/** Shows an ink application on the alternate screen until it exits or a signal terminates it. */
+export async function renderFullScreen(application: ReactNode): Promise<void> {
+  // If the terminal is gone, SIGHUP follows.
+  for (const stream of [process.stdin, process.stdout]) stream.on('error', () => {});
+  const leave = (): void => setFullScreen(false);
+  setFullScreen(true);
+  process.on('exit', leave).on('SIGCONT', () => setFullScreen(true));
+  process.on('SIGTSTP', () => {
     leave();
-    // This program handles SIGTSTP, so that signal no longer stops the process. SIGSTOP does.
     process.kill(process.pid, 'SIGSTOP');
-  }
-
-  function resume(): void {
-    enter();
-    handlers.onRedraw();
-  }
-
-  function onKeypress(_: unknown, { ctrl, name = '', sequence = '' }: Key): void {
-    // If a key follows Escape closely, Node.js reports both as one key press.
-    const isEscapePrefixed = sequence.startsWith(ESCAPE) && sequence.length === 2;
-    if (isEscapePrefixed || sequence.startsWith(ESCAPE + ESCAPE)) handlers.onKey('escape');
-    const text = sequence.replace(ESCAPE, '');
-    if (ctrl && name === 'c') handlers.onQuit();
-    else if (ctrl && name === 'z') suspend();
-    else if (ctrl && name === 'l') handlers.onRedraw();
-    else handlers.onKey(/^\P{Cc}$/u.test(text) ? text : name);
-  }
-
-  const quitSignals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const;
-  for (const signal of quitSignals) process.on(signal, handlers.onQuit);
-  process.on('SIGTSTP', suspend);
-  process.on('SIGCONT', resume);
-  stdout.on('resize', handlers.onRedraw);
-  emitKeypressEvents(stdin);
-  stdin.on('keypress', onKeypress).resume();
-  // Restores the terminal even after an unexpected error.
-  process.on('exit', leave);
-  enter();
-
-  return {
-    draw(lines) {
-      if (!isActive) return;
-      const text = lines.map((line) => `${line}${ESCAPE}[K`).join('\r\n');
-      writeOut(`${ESCAPE}[H${text}${ESCAPE}[J`);
-    },
-    size: () => ({ rows: stdout.rows, columns: stdout.columns }),
-    close() {
-      leave();
-      stdin.off('keypress', onKeypress).pause();
-      stdout.off('resize', handlers.onRedraw);
-      process.off('SIGTSTP', suspend).off('SIGCONT', resume).off('exit', leave);
-      for (const signal of quitSignals) process.off(signal, handlers.onQuit);
-    },
-  };
+  });
+  // Hide the height from ink, which erases the scrollback when the terminal shrinks below a frame.
+  const stdout = new Proxy(process.stdout, {
+    get: (target, key): unknown => (key === 'rows' ? Infinity : Reflect.get(target, key)),
+  });
+  const { unmount, waitUntilExit } = render(application, { stdout, patchConsole: false });
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'])
+    process.on(signal, () => unmount());
+  await waitUntilExit().finally(() => {
+    process.off('exit', leave);
+    leave();
+  });
 }
 
-/**
- * Writes to the terminal. Errors are ignored, because if the terminal is gone, SIGHUP will
- * terminate the program shortly.
- */
-function writeOut(text: string): void {
-  try {
-    writeSync(1, text);
-  } catch {
-    // The terminal is gone.
-  }
+function setFullScreen(isOn: boolean): void {
+  process.stdin.setRawMode(isOn);
+  process.stdout.write(isOn ? ENTER_FULL_SCREEN : LEAVE_FULL_SCREEN);
 }

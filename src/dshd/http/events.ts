@@ -8,6 +8,7 @@ import type { Socket } from 'node:net';
 import type { HttpBindings } from '@hono/node-server';
 import type { Context } from 'hono';
 import { type SSEMessage, type SSEStreamingApi, streamSSE } from 'hono/streaming';
+import { jobKey } from '../../core/jobs/job-state.ts';
 import type { ClusterUpdate } from '../../core/wire/web-api.ts';
 import { errorResponse, toRoundedJson } from './responses.ts';
 
@@ -116,66 +117,61 @@ function send(client: Client, event: ServerEvent): void {
  * call, or undefined if there are none.
  */
 function createChangeTracker(): (current: ClusterUpdate) => ServerEvent | undefined {
-  let previous: Map<string, string> | undefined;
+  const diffNodes = createDiffer(({ name }) => name, fingerprintNode);
+  const diffJobs = createDiffer(jobKey, fingerprintJob);
   return (current) => {
-    const [before, after] = [previous, fingerprintAll(current)];
-    previous = after;
-    if (!before) return undefined;
+    const { changed: nodes, removed: removedNodes } = diffNodes(current.nodes);
+    const { changed: jobs, removed: removedJobs } = diffJobs(current.jobs);
     // Nodes rarely leave the cluster file, so a full snapshot is used to report a removal.
-    const hasNodeLeft = [...before.keys()].some(
-      (key) => key.startsWith('node ') && !after.has(key),
-    );
-    if (hasNodeLeft) return toEvent('snapshot', current);
-    const hasChanged = (key: string): boolean => after.get(key) !== before.get(key);
-    const nodes = current.nodes.filter((node) => hasChanged(nodeKey(node)));
-    const jobs = current.jobs.filter((job) => hasChanged(jobKey(job)));
-    return nodes.length + jobs.length > 0
-      ? toEvent('change', { ...current, nodes, jobs })
-      : undefined;
+    if (removedNodes.length > 0) return toEvent('snapshot', current);
+    if (nodes.length + jobs.length + removedJobs.length === 0) return undefined;
+    return toEvent('change', { ...current, nodes, jobs, removedJobs });
   };
 }
 
-type Node = ClusterUpdate['nodes'][number];
-type Job = ClusterUpdate['jobs'][number];
-
-/**
- * Maps each node and job to a fingerprint of the values whose changes are reported. Elapsed times,
- * such as the age of a load report, are omitted because they always change.
- */
-function fingerprintAll({ nodes, jobs }: ClusterUpdate): Map<string, string> {
-  const fingerprints = new Map<string, string>();
-  for (const node of nodes) fingerprints.set(nodeKey(node), fingerprintNode(node));
-  for (const job of jobs) fingerprints.set(jobKey(job), fingerprintJob(job));
-  return fingerprints;
+/** Returns a function that compares a list with the list of its previous call, if there was one. */
+function createDiffer<Item>(
+  keyOf: (item: NoInfer<Item>) => string,
+  fingerprint: (item: Item) => string,
+) {
+  let previous: Map<string, string> | undefined;
+  return (items: readonly Item[]) => {
+    const after = new Map(items.map((item) => [keyOf(item), fingerprint(item)]));
+    const before = previous ?? after;
+    previous = after;
+    return {
+      changed: items.filter((item) => before.get(keyOf(item)) !== after.get(keyOf(item))),
+      removed: [...before.keys()].filter((key) => !after.has(key)),
+    };
+  };
 }
 
-function nodeKey({ name }: Node): string {
-  return `node ${name}`;
+/** Returns the values whose changes are reported. Ages are omitted because they always change. */
+function fingerprintNode(node: ClusterUpdate['nodes'][number]): string {
+  const { state, load, usedCpus = 0, reservedCpus, cpus, jobs, freeBytes, rttMs = 0, gpus } = node;
+  const rounded = [load * 100, usedCpus * 100, freeBytes / 2 ** 20, rttMs].map(Math.round);
+  return JSON.stringify([state, rounded, reservedCpus, cpus, jobs, node.totalBytes, gpus]);
 }
 
-function jobKey({ job }: Job): string {
-  return `job ${job}`;
-}
-
-function fingerprintNode(node: Node): string {
-  const { state, load, cpus, jobs, freeBytes, totalBytes, rttMs = 0, gpus } = node;
-  const freeMiB = Math.round(freeBytes / 2 ** 20);
-  const metrics = [state, load.toFixed(2), cpus, jobs, freeMiB, totalBytes, Math.round(rttMs)].join(
-    ' ',
-  );
-  return gpus === undefined ? metrics : metrics + JSON.stringify(gpus);
-}
-
-function fingerprintJob({
-  node,
-  startedSecondsAgo,
-  disconnectedSecondsAgo,
-  finishedSecondsAgo,
-  pid,
-  outcome,
-}: Job): string {
-  const stage = finishedSecondsAgo !== undefined ? 2 : startedSecondsAgo !== undefined ? 1 : 0;
-  return `${node} ${stage} ${disconnectedSecondsAgo !== undefined} ${pid} ${outcome}`;
+/** The same for a job. Its position is omitted, because each start shifts the whole queue. */
+function fingerprintJob(report: ClusterUpdate['jobs'][number]): string {
+  const { job, state, node, name, reason, isBlocked, taskCount, pid, outcome, attempts } = report;
+  const stages = [report.startedSecondsAgo, report.disconnectedSecondsAgo].map(Number.isFinite);
+  const usage = [report.cpus, report.cpuSeconds, report.peakMemoryBytes];
+  return [
+    job,
+    state,
+    node,
+    name,
+    reason,
+    isBlocked,
+    taskCount,
+    pid,
+    outcome,
+    attempts,
+    stages,
+    usage,
+  ].join();
 }
 
 function toEvent(event: 'snapshot' | 'change', current: ClusterUpdate): ServerEvent {

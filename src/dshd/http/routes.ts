@@ -35,9 +35,10 @@ export function createRoutes(sources: RouteSources): Routes {
 
 /** Returns all nodes and jobs, or undefined if the daemon is stopping. */
 function readSnapshot({ engine, self }: RouteSources): api.ClusterUpdate | undefined {
-  const [nodes, jobs] = [engine.request({ op: 'nodes' }), engine.request({ op: 'jobs' })];
+  const clockSeconds = performance.now() / 1000;
+  const [jobs, nodes] = [engine.request({ op: 'jobs' }), engine.request({ op: 'nodes' })];
   if (nodes.op !== 'nodes' || jobs.op !== 'jobs') return undefined;
-  return { self, nodes: nodes.nodes, jobs: jobs.jobs };
+  return { self, clockSeconds, nodes: nodes.nodes, jobs: jobs.jobs };
 }
 
 function addClusterStateRoutes(routes: Routes, { engine, self }: RouteSources): void {
@@ -54,7 +55,7 @@ function addClusterStateRoutes(routes: Routes, { engine, self }: RouteSources): 
     '/api/v1/jobs',
     describeOperation({
       operationId: 'getJobs',
-      summary: 'Running and recent jobs that this daemon placed',
+      summary: 'Pending, running and recent jobs that were submitted on this node',
       schema: api.jobsResponseSchema,
     }),
     () => jsonResponse({ jobs: query(engine, 'jobs').jobs } satisfies api.JobsResponse),

@@ -23,15 +23,18 @@ describe('dshctl top', { tags: ['tmux'] }, () => {
   });
   afterAll(() => lab.close());
   beforeEach(async () => {
-    const environment = { ...lab.environment('h1'), LANG: 'C.UTF-8' };
+    const environment = { ...lab.environment('h1'), LANG: 'C.UTF-8', CI: 'true' };
     screen = await openScreen(lab.directory, environment);
   });
   afterEach(() => screen.close());
 
   test('shows nodes and jobs, filters them, and updates as jobs start and exit', async () => {
+    await screen.resize(99, 24);
     await screen.enter('dshctl top --sort name');
-    const idleScreen = await screen.waitFor(/4 of 4 nodes usable.*\n(.*\n)+0 jobs submitted/);
-    expect(idleScreen).toMatch(/^ +node +load +state +load +cpus +free +jobs +history/m);
+    const idleScreen = await screen.waitFor(/4 of 4 nodes usable.*\n(.*\n)+0 running, 0 pending/);
+    expect(idleScreen).toMatch(
+      /^ +node +load +state +load +cpus +free +jobs +used +resv +history/m,
+    );
     for (const name of ['h1\\*', 'h2', 'h3', 'h4']) {
       expect(idleScreen).toMatch(
         new RegExp(`^  ${name} +[█░]{10} +ok +[\\d.]+ +\\d+ +[\\d.]+[MGT]iB `, 'm'),
@@ -41,15 +44,15 @@ describe('dshctl top', { tags: ['tmux'] }, () => {
       env: lab.environment('h1'),
       stdio: 'ignore',
     });
-    await screen.waitFor(/^1 job submitted from this node$(.*\n)+.* h3 .* sleep 63$/m);
+    await screen.waitFor(/^1 running, 0 pending from this node$(.*\n)+.* h3 .* sleep 63$/m);
     await screen.press('/', 'h', '2', 'Enter');
-    await screen.waitFor(/filter h2;(.*\n)+0 jobs submitted/);
+    await screen.waitFor(/filter h2;(.*\n)+0 running, 0 pending/);
     await screen.press('Escape', 'Down', 'Down', 'Down', 'Enter');
     const nodeScreen = await screen.waitFor(/node h3 only(.*\n)+.*sleep 63/);
     expect(nodeScreen).not.toMatch(/^ +h2 /m);
     job.kill();
     await once(job, 'exit');
-    await screen.waitFor(/^0 jobs submitted/m);
+    await screen.waitFor(/^0 running, 0 pending/m);
   });
 
   test.each([
@@ -68,7 +71,9 @@ describe('dshctl top', { tags: ['tmux'] }, () => {
     await screen.enter('dshctl top');
     await screen.waitFor(/4 of 4 nodes usable/);
     await screen.resize(200, 60);
-    await screen.waitFor(/^ +node +load +state +load +cpus +free +jobs +history +age +rtt +warm/m);
+    await screen.waitFor(
+      /^ +node +load +state +load +cpus +free +jobs +used +resv +history +age +rtt +warm/m,
+    );
     // With the load bars, the table needs at least 49 columns.
     await screen.resize(44, 12);
     await screen.waitFor(/^ +node +state +load +free +jobs +note$/m);
@@ -142,7 +147,7 @@ describe('dshctl top', { tags: ['tmux'] }, () => {
         await screen.resize(200, 60);
         await screen.waitFor(/nodes 94\d to 1000 of 1000$/m);
         await screen.press('/', 'sim-500', 'Enter');
-        await screen.waitFor(/^ +sim-500 .*\n0 jobs/m);
+        await screen.waitFor(/^ +sim-500 .*\n0 running/m);
       } finally {
         simulation.close();
       }

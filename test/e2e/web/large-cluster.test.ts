@@ -1,9 +1,11 @@
 /** Tests the web page of a daemon that knows 1,000 nodes. */
 import type { Browser } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { connectDaemon } from '../../../src/system/control-client.ts';
 import { findAccessibilityViolations } from './fixtures/axe.ts';
 import { openPage, startBrowser, takeScreenshot } from './fixtures/browser.ts';
 import { type LargeCluster, startLargeCluster } from './fixtures/large-cluster.ts';
+import { detachedJob } from './fixtures/queue.ts';
 
 const NODES = 1000;
 /** The number of nodes that never respond. On a busy host, others may be late too. */
@@ -19,6 +21,8 @@ describe('the web page of a cluster with 1,000 nodes', { tags: ['chromium'] }, (
     cluster = await startLargeCluster(NODES, DOWN_NODES);
     browser = await startBrowser();
   });
+
+  afterEach(() => Promise.all(browser.contexts().map((context) => context.close())));
 
   afterAll(async () => {
     await browser.close();
@@ -38,6 +42,21 @@ describe('the web page of a cluster with 1,000 nodes', { tags: ['chromium'] }, (
     expect(last!.y + last!.height).toBeLessThan(940);
     expect((await takeScreenshot(page, 'page-thousand')).length).toBeLessThan(150 * 1024);
     expect(await findAccessibilityViolations(page)).toEqual([]);
+    expect(errors).toEqual([]);
+  });
+
+  test('pages, filters and renumbers 10,000 pending jobs', async ({ onTestFinished }) => {
+    const daemon = (await connectDaemon([cluster.socket], { DSH_SOCKET: cluster.socket }))!;
+    onTestFinished(daemon.close);
+    const jobs = Array.from({ length: 10_000 }, (_, index) => detachedJob(String(index + 1)));
+    daemon.publish('ada', jobs, []);
+    const { page, errors } = await openPage(browser, cluster.url);
+    await page.getByText('10,000 pending').waitFor();
+    await page.getByText('Show more').click();
+    expect(await page.locator('.jobs tbody tr').count()).toBe(60);
+    await page.getByLabel('Filter').fill('10000');
+    daemon.publish('ada', [], ['1']);
+    await page.getByText('CPU #9999').waitFor();
     expect(errors).toEqual([]);
   });
 

@@ -92,15 +92,15 @@ describe('the web page of a cluster with four nodes', { tags: ['chromium'] }, ()
     await row.locator('td', { hasText: 'running' }).waitFor();
     await page.locator('.bar[data-live]').waitFor();
 
-    await row.getByRole('link', { name: 'explain placement' }).click();
+    await row.locator('th a').click();
     const chosen = page.locator('tr.chosen');
     await chosen.waitFor();
     expect(await chosen.locator('th').textContent()).toBe('newton');
     expect(await page.locator('.verdict').textContent()).toMatch(
-      /^job \d+ placed on newton: the only usable node$/,
+      /^job f\d+ placed on newton: the only usable node$/,
     );
     expect(await page.locator('main').textContent()).toContain('constraints: only newton');
-    expect(await page.title()).toMatch(/^dsh: job \d+$/);
+    expect(await page.title()).toMatch(/^dsh: job f\d+$/);
 
     await page.goBack();
     expect((await job.stop()).status).toBe(0);
@@ -130,9 +130,7 @@ describe('the web page of a cluster with four nodes', { tags: ['chromium'] }, ()
     expect(tabStops).toBe(1);
     await page.keyboard.press('End');
     expect(await page.locator('.map a:focus').getAttribute('data-node')).toBe('newton');
-    expect(await page.locator('.readout').textContent()).toMatch(
-      /^newton: ok, load .* of 8 CPUs, /,
-    );
+    expect(await page.locator('.readout').textContent()).toMatch(/^newton: .* of 8 CPUs used, /);
     await page.keyboard.press('ArrowLeft');
     await page.keyboard.press('Enter');
     await page.getByRole('heading', { name: 'kepler', level: 1 }).waitFor();
@@ -187,7 +185,7 @@ describe('the web page of a cluster with four nodes', { tags: ['chromium'] }, ()
   test.each(settings)('has no serious accessibility violations with %s', async (_name, options) => {
     const { page, errors } = await openPage(browser, url, options);
     const job = start('newton');
-    await page.locator('tr[data-live]').waitFor();
+    await page.locator('.badge.running').waitFor();
     expect(await findAccessibilityViolations(page)).toEqual([]);
     await page.getByRole('button', { name: 'table' }).click();
     expect(await findAccessibilityViolations(page)).toEqual([]);
@@ -195,7 +193,7 @@ describe('the web page of a cluster with four nodes', { tags: ['chromium'] }, ()
     await page.getByRole('heading', { name: 'newton', level: 1 }).waitFor();
     expect(await findAccessibilityViolations(page)).toEqual([]);
     await page.goBack();
-    await page.getByRole('link', { name: 'explain placement' }).first().click();
+    await page.locator('.jobs th a').first().click();
     await page.locator('tr.chosen').waitFor();
     expect(await findAccessibilityViolations(page)).toEqual([]);
     // Only tables may be wider than the screen.

@@ -7,6 +7,7 @@ import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { connectDaemon } from '../../../src/system/control-client.ts';
 import { renderAnimation } from '../../../tools/bench/recording/svg-animation.ts';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { startLabWithoutSsh } from '../../../tools/lab/loopback.ts';
@@ -19,9 +20,10 @@ import { requestHttp } from '../../fixtures/http-client.ts';
 import { gpuId, idleGpu, writeGpus } from '../../fixtures/scripted-gpus.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 import { openPage, startBrowser, takeScreenshot } from './fixtures/browser.ts';
+import { publishSampleQueue } from './fixtures/queue.ts';
 
 const BYTES_MAX = 200 * 1024;
-const POINTS = process.env.DSH_SCREENSHOTS ? 16 : 1;
+const POINTS = process.env.DSH_SCREENSHOTS ? 8 : 1;
 const TIMEOUT_MS = 240_000;
 const GIBIBYTE = 2 ** 30;
 
@@ -94,10 +96,10 @@ describe('screenshots', { tags: ['chromium', 'tmux'] }, () => {
   }
 
   async function drawTop(): Promise<string> {
-    const screen = await openScreen(directory, lab.environment('kepler'), { rows: 16 });
+    const screen = await openScreen(directory, lab.environment('kepler'), { rows: 17 });
     try {
       await screen.enter('dshctl top');
-      await screen.waitFor(/submitted from this node/);
+      await screen.waitFor(/pending from this node/);
       await screen.press('g');
       await screen.waitFor(/newton:0 +allocated/);
       return renderAnimation('dshctl top', [{ screens: [await screen.capture()], ms: 1000 }]);
@@ -112,7 +114,7 @@ describe('screenshots', { tags: ['chromium', 'tmux'] }, () => {
       const endpoint = { address: lab.host('kepler').address, port: ports.http };
       const url = `http://${endpoint.address}:${endpoint.port}/`;
       const next = listFiles();
-      const compilers = Array.from({ length: 5 }, () => compile(next));
+      const compilers = Array.from({ length: 2 }, () => compile(next));
       const environment = { PATH: `${bin}:${lab.directory}/bin:${process.env.PATH}` };
       const training = lab.runFrom('kepler', ['dsh', '--gpus', '2', '-H', 'newton', 'train'], {
         environment,
@@ -127,10 +129,20 @@ describe('screenshots', { tags: ['chromium', 'tmux'] }, () => {
         },
         TIMEOUT_MS,
       );
-      const { page } = await openPage(browser, url, { height: 1400 });
+      const labEnvironment = lab.environment('kepler');
+      const daemon = (await connectDaemon([labEnvironment['DSH_SOCKET']!], labEnvironment))!;
+      const top = await drawTop();
+      // Reserve the resources of the sample's running job, so that the totals agree.
+      const wait = { gpus: 2, gpuMemoryBytes: 0, waitedMs: 0 };
+      const label = { user: 'ada', command: '', detached: '41_1' };
+      await daemon.place(
+        { only: ['newton'], exclude: [], cpus: 4, memoryBytes: 0, wait },
+        { label },
+      );
+      publishSampleQueue(daemon);
+      const { page } = await openPage(browser, url, { height: 1000 });
       await page.locator('.chart canvas').first().waitFor();
       await page.locator('section.gpus').getByText('allocated').first().waitFor();
-      const top = await drawTop();
       if (process.env.DSH_SCREENSHOTS) {
         writeFileSync(`${projectDirectory}/docs/screenshots/top.svg`, top);
       }
@@ -138,13 +150,14 @@ describe('screenshots', { tags: ['chromium', 'tmux'] }, () => {
       // Explain a compile job. The training job took the first node with free GPUs, so it has no
       // cost comparison.
       const compilation = page.locator('tr', { has: page.getByText(/^cc/) });
-      await compilation.getByRole('link', { name: 'explain placement' }).first().click();
+      await compilation.locator('th a').first().click();
       await page.locator('tr.chosen').waitFor();
-      await page.setViewportSize({ width: 1280, height: 480 });
+      await page.setViewportSize({ width: 1280, height: 600 });
       sizes.push((await takeScreenshot(page, 'page-explained')).length);
-      const phone = await openPage(browser, url, { width: 390, height: 900, colorScheme: 'dark' });
+      const phone = await openPage(browser, url, { width: 390, height: 1900, colorScheme: 'dark' });
       await phone.page.locator('.chart canvas').first().waitFor();
       sizes.push((await takeScreenshot(phone.page, 'page-phone')).length);
+      daemon.close();
       isOver = true;
       writeFileSync(join(directory, 'over'), '');
       await Promise.all([...compilers, training]);

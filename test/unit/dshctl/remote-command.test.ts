@@ -33,7 +33,16 @@ test('names a remote shell that does not exist', async () => {
   expect(result).toMatchObject({ status: null, stderr: 'spawn /no/such ENOENT' });
 });
 
-const job = { job: 1, node: 'h2', cpus: 1, user: 'ann', command: 'cc a.c', placedSecondsAgo: 2 };
+const job = {
+  id: 'f1',
+  state: 'running',
+  job: 1,
+  node: 'h2',
+  cpus: 1,
+  user: 'ann',
+  command: 'cc a.c',
+  placedSecondsAgo: 2,
+};
 
 test('sanitizes control characters in a remote job list', () => {
   const listed = [{ ...job, command: '\u001b[2Jcc\u009b2J', outcome: 'a\nb' }];

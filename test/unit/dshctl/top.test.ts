@@ -1,5 +1,7 @@
 /** Tests the rendering and key bindings of `dshctl top`, without a terminal. */
 import { stripVTControlCharacters } from 'node:util';
+import { renderToString } from 'ink';
+import { createElement } from 'react';
 import { describe, expect, test } from 'vitest';
 import stringWidth from 'string-width';
 import { detectScreen } from '../../../src/dshctl/screen.ts';
@@ -9,7 +11,7 @@ import {
   applyPollResult,
   type TopState,
 } from '../../../src/dshctl/top/state.ts';
-import { countFittingNodeRows, renderTop, type TopFrame } from '../../../src/dshctl/top/view.ts';
+import { countFittingNodeRows, TopView, type TopFrame } from '../../../src/dshctl/top/view.tsx';
 import { makeJob, makeNode } from './fixtures.ts';
 
 function frameOf(columns: number, rows: number): TopFrame {
@@ -19,7 +21,9 @@ function frameOf(columns: number, rows: number): TopFrame {
 
 const size = frameOf(80, 24);
 const draw = (state: TopState, frame = size): string[] =>
-  renderTop(state, frame).map(stripVTControlCharacters);
+  stripVTControlCharacters(
+    renderToString(createElement(TopView, { state, frame }), frame.screen),
+  ).split('\n');
 const press = (state: TopState, ...keys: readonly string[]): TopState =>
   keys.reduce(
     (current, key) => handleKey(current, key, countFittingNodeRows(current, size)),
@@ -50,7 +54,7 @@ describe('a screen', () => {
     'of %i columns and %i rows never overflows, whatever the number of nodes and jobs',
     (columns, rows) => {
       for (const state of [cluster(4), cluster(4, 3), cluster(1000), cluster(1000, 500)]) {
-        for (const variant of [state, press(state, 'down', 'return'), press(state, '?')]) {
+        for (const variant of [state, press(state, 'downArrow', 'return'), press(state, '?')]) {
           const lines = draw(variant, frameOf(columns, rows));
           expect(lines.length).toBeLessThanOrEqual(rows);
           expect(lines.filter((line) => stringWidth(line) > columns)).toEqual([]);
@@ -62,8 +66,8 @@ describe('a screen', () => {
   test('shows all nodes and jobs if they fit', () => {
     const text = draw(cluster(4, 3)).join('\n');
     for (const name of ['h1*', 'h2', 'h3', 'h4']) expect(text).toMatch(`\n  ${name} `);
-    expect(text).toContain('\n3 jobs submitted from this node\n');
-    expect(text).toMatch(/\n +1 {2}ann {3}h1 +1 +3s +- {2}gcc -c a\.c(\n|$)/);
+    expect(text).toContain('\n3 running, 0 pending from this node\n');
+    expect(text).toMatch(/\n +f1 +ann +running +- +h1 +1 +- +3s +- {2}gcc -c a\.c(\n|$)/);
   });
 
   test('shows GPUs instead of jobs', () => {
@@ -85,12 +89,12 @@ describe('a screen', () => {
     expect(text).toMatch(
       /\n2 GPUs\n +gpu .*\n +h1:0 +allocated +128GiB .* ann +H200\n +h1:1 +free /,
     );
-    expect(draw(press(state, 'g', 'g')).join('\n')).toContain('0 jobs submitted');
+    expect(draw(press(state, 'g', 'g')).join('\n')).toContain('0 running, 0 pending');
   });
 
   test('shows the visible range of many nodes, and reserves rows for jobs', () => {
     expect(draw(cluster(1000, 50))).toContainEqual(
-      expect.stringMatching(/^50 jobs submitted from this node; nodes 1 to 1\d of 1000$/),
+      expect.stringMatching(/^50 running, 0 pending from this node; nodes 1 to 1\d of 1000$/),
     );
     expect(draw(cluster(1000, 50)).filter((line) => line.includes('gcc')).length).toBeGreaterThan(
       3,
@@ -101,7 +105,7 @@ describe('a screen', () => {
     let state = createTopState('name');
     for (const load of [0, 1, 2, 4, 9])
       state = applyPollResult(state, [makeNode({ name: 'h1', load })], []);
-    expect(draw(state)[3]).toContain('  ▂▄██ ');
+    expect(draw(state)[3]).toContain('  ▂▄██');
   });
 });
 
@@ -109,13 +113,13 @@ describe('keys', () => {
   test('move the cursor, and stop at the first and last node', () => {
     const state = cluster(30);
     expect(selectedOf(state)).toBeUndefined();
-    expect(selectedOf(press(state, 'down'))).toBe('h1*');
-    expect(selectedOf(press(state, 'down', 'j', 'down'))).toBe('h3');
-    expect(selectedOf(press(state, 'down', 'j', 'k', 'up', 'up'))).toBe('h1*');
+    expect(selectedOf(press(state, 'downArrow'))).toBe('h1*');
+    expect(selectedOf(press(state, 'downArrow', 'j', 'downArrow'))).toBe('h3');
+    expect(selectedOf(press(state, 'downArrow', 'j', 'k', 'upArrow', 'upArrow'))).toBe('h1*');
     expect(selectedOf(press(state, 'end'))).toBe('h1*');
-    expect(selectedOf(press(state, 'down', 'end', 'down'))).toBe('h30');
-    expect(selectedOf(press(state, 'down', 'end', 'pageup', 'home'))).toBe('h1*');
-    const paged = Number(selectedOf(press(state, 'down', 'pagedown'))!.slice(1));
+    expect(selectedOf(press(state, 'downArrow', 'end', 'downArrow'))).toBe('h30');
+    expect(selectedOf(press(state, 'downArrow', 'end', 'pageUp', 'home'))).toBe('h1*');
+    const paged = Number(selectedOf(press(state, 'downArrow', 'pageDown'))!.slice(1));
     expect(paged).toBeGreaterThan(10);
   });
 
@@ -126,11 +130,11 @@ describe('keys', () => {
   });
 
   test('toggle between one node with its jobs and all nodes', () => {
-    const zoomed = press(cluster(4, 8), 'down', 'down', 'return');
+    const zoomed = press(cluster(4, 8), 'downArrow', 'downArrow', 'return');
     expect(draw(zoomed).join('\n')).not.toContain('h3');
-    expect(draw(zoomed)).toContain('2 jobs submitted from this node');
+    expect(draw(zoomed)).toContain('2 running, 0 pending from this node');
     expect(draw(press(zoomed, 'escape')).join('\n')).toContain('h3');
-    expect(draw(press(zoomed, 'down', 'return')).join('\n')).toContain('h3');
+    expect(draw(press(zoomed, 'downArrow', 'return')).join('\n')).toContain('h3');
   });
 
   test('filter by node, state, user and command while typing', () => {
@@ -150,7 +154,7 @@ describe('keys', () => {
 
   test("hide other users' jobs, pause, show help and quit", () => {
     const state = cluster(4, 9);
-    expect(draw(press(state, 'u'))).toContain('5 jobs submitted from this node');
+    expect(draw(press(state, 'u'))).toContain('5 running, 0 pending from this node');
     expect(draw(press(state, 'p'))[1]).toContain('paused');
     expect(draw(press(state, '?')).join('\n')).toContain('press any key to return');
     expect(draw(press(state, '?', 'x'))).toEqual(draw(state));
@@ -161,6 +165,6 @@ describe('keys', () => {
 
 test('shows an error and retains the last metrics when the daemon stops responding', () => {
   const state = { ...cluster(4), problem: 'dshd is not responding' };
-  expect(draw(state)[0]).toBe('dshctl top 12:00:00  dshd is not responding');
+  expect(draw(state)[0]).toBe('top 12:00:00  dshd is not responding');
   expect(draw(state).join('\n')).toContain('h4');
 });

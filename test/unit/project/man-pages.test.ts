@@ -65,7 +65,7 @@ describe('dsh(1)', () => {
   it('documents every environment variable that dsh reads', () => {
     const sources = ['src/agent', 'native/client'].flatMap((directory) =>
       readdirSync(join(root, directory), { recursive: true, encoding: 'utf8' })
-        .filter((path) => /\.(ts|c)$/.test(path))
+        .filter((path) => /\.(tsx?|c)$/.test(path))
         .map((path) => read(`${directory}/${path}`)),
     );
     const found = sources.flatMap(

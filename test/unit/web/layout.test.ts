@@ -8,7 +8,6 @@ import {
   userColorIndex,
   USER_COLORS,
 } from '../../../src/web/layout.ts';
-import { createModel, type JobRow } from '../../../src/web/model.ts';
 import { jobHref, nodeHref, parseRoute } from '../../../src/web/route.ts';
 import { fakeJobReport, fakeNodeStatus } from '../../fixtures/fake-reports.ts';
 
@@ -20,7 +19,6 @@ test.each([
   [format.formatLoad(12_345.6), '12,346'],
   [format.formatCpus(8), '8'],
   [format.formatCpus(2.5), '2.5'],
-  [format.formatLoadWithCapacity(0.5, 1), '0.50 of 1 CPU'],
   [format.formatBytes(512 * 2 ** 20), '512 MiB'],
   [format.formatBytes(3.1 * GIBIBYTE), '3.1 GiB'],
   [format.formatBytes(30 * GIBIBYTE), '30 GiB'],
@@ -32,34 +30,33 @@ test.each([
 
 describe('a URL fragment', () => {
   it.each([
-    ['', { view: 'cluster' }],
-    ['#/', { view: 'cluster' }],
+    ['', { view: '', name: '' }],
+    ['#/', { view: '', name: '' }],
     ['#/node/n1', { view: 'node', name: 'n1' }],
-    ['#/job/17', { view: 'job', job: 17 }],
-    ['#/job/one', { view: 'not-found' }],
-    ['#/node/', { view: 'not-found' }],
     ['#/node/%', { view: 'node', name: '%' }],
-    ['#/elsewhere', { view: 'not-found' }],
   ])('%j selects the expected view', (hash, route) => expect(parseRoute(hash)).toEqual(route));
 
   it('round-trips any node name and job ID', () => {
     const name = 'a/b#c%20ü';
     expect(parseRoute(nodeHref(name))).toEqual({ view: 'node', name });
-    expect(parseRoute(jobHref(5))).toEqual({ view: 'job', job: 5 });
+    expect(parseRoute(jobHref({ user: 'ada', id: '5_[1-9%20]' }))).toEqual({
+      view: 'job',
+      name: 'ada/5_[1-9%20]',
+    });
   });
 });
 
 describe('the heat level of a node', () => {
   it.each([
-    [{ load: 0 }, 0],
-    [{ load: 0.1 }, 1],
-    [{ load: 2 }, 4],
-    [{ load: 4 }, 8],
-    [{ load: 4.1 }, 9],
-    [{ load: 4, cost: null }, undefined],
-    [{ load: 0, cpus: 0 }, 0],
-  ])('by load: %j', (overrides, heat) => {
-    expect(heatLevelOf(fakeNodeStatus('n1', overrides), 'load')).toBe(heat);
+    [{ usedCpus: 0 }, 0],
+    [{ usedCpus: 0.1 }, 1],
+    [{ usedCpus: 2 }, 4],
+    [{ usedCpus: 4 }, 8],
+    [{ usedCpus: 4.1 }, 9],
+    [{ usedCpus: 4, cost: null }, undefined],
+    [{ usedCpus: 0, cpus: 0 }, 0],
+  ])('by used CPUs: %j', (overrides, heat) => {
+    expect(heatLevelOf(fakeNodeStatus('n1', overrides), 'used')).toBe(heat);
   });
 
   it.each([
@@ -86,24 +83,18 @@ test.each([
 });
 
 describe('the timeline', () => {
-  /** The page has just been opened, so earlier events have negative timestamps. */
-  const NOW_MS = 1000;
-
-  function rows(...reports: Parameters<typeof fakeJobReport>[1][]): JobRow[] {
-    const jobs = reports.map((report, index) => fakeJobReport(index + 1, report));
-    return [...createModel({ self: 'n1', nodes: [], jobs }, NOW_MS).jobs.values()];
-  }
+  const rows = (...reports: Parameters<typeof fakeJobReport>[1][]) =>
+    reports.map((report, index) => fakeJobReport(index + 1, report));
 
   it('puts overlapping jobs in separate lanes, and consecutive jobs in the same lane', () => {
-    const { rows: found, windowMs } = layOutJobs(
+    const { rows: found, windowSeconds } = layOutJobs(
       rows(
         { placedSecondsAgo: 60, finishedSecondsAgo: 30 },
         { placedSecondsAgo: 45 },
         { placedSecondsAgo: 15 },
       ),
-      NOW_MS,
     );
-    expect(windowMs).toBe(60_000);
+    expect(windowSeconds).toBe(60);
     expect(found).toHaveLength(1);
     expect(found[0]).toMatchObject({ node: 'n2', lanes: 2 });
     const bars = found[0]!.bars.map(({ lane, from, to }) => [lane, from, to]);
@@ -116,14 +107,14 @@ describe('the timeline', () => {
 
   it('omits jobs that finished more than ten minutes ago', () => {
     const old = { placedSecondsAgo: 5000, finishedSecondsAgo: 601 };
-    expect(layOutJobs(rows(old), NOW_MS).rows).toEqual([]);
-    const long = layOutJobs(rows({ placedSecondsAgo: 5000 }), NOW_MS);
+    expect(layOutJobs(rows(old)).rows).toEqual([]);
+    const long = layOutJobs(rows({ placedSecondsAgo: 5000 }));
     expect(long.rows[0]!.bars).toMatchObject([{ from: 0, to: 1 }]);
   });
 
   it('shows at most 24 nodes, and counts the rest', () => {
     const many = Array.from({ length: 30 }, (_, index) => ({ node: `n${index}` }));
-    const { rows: found, omittedNodes } = layOutJobs(rows(...many), NOW_MS);
+    const { rows: found, omittedNodes } = layOutJobs(rows(...many));
     expect(found).toHaveLength(24);
     expect(omittedNodes).toBe(6);
   });

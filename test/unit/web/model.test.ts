@@ -1,58 +1,41 @@
 /** Tests the web page's data model and its announcements of state changes. */
 import { describe, expect, it } from 'vitest';
-import type { JobReport } from '../../../src/core/wire/control-report.ts';
-import type { NodeStatus } from '../../../src/core/wire/control.ts';
-import {
-  updateModel,
-  createModel,
-  describeNodeStateChanges,
-  type Model,
-  computeTotals,
-} from '../../../src/web/model.ts';
+import { summarizeNodes } from '../../../src/web/format.ts';
+import { describeNodeStateChanges, updateModel } from '../../../src/web/model.ts';
 import { fakeJobReport, fakeNodeStatus } from '../../fixtures/fake-reports.ts';
 
-function update(nodes: readonly NodeStatus[], jobs: readonly JobReport[] = []) {
-  return { self: 'n1', nodes, jobs };
-}
-
-function modelOf(...nodes: readonly NodeStatus[]): Model {
-  return createModel(update(nodes), 1000);
-}
-
 describe('the model', () => {
+  const empty = { self: 'n1', clockSeconds: 10, nodes: [], jobs: [] };
+  const nodes = ['n10', 'n9', 'n1'].map((name) => fakeNodeStatus(name));
+  const jobs = [1, 2].map((job) => fakeJobReport(job, { node: '' }));
+  const model = updateModel(undefined, 'snapshot', { ...empty, nodes, jobs }, 0);
+
   it('sorts nodes by name, and preserves that order across updates', () => {
-    const model = modelOf(fakeNodeStatus('n10'), fakeNodeStatus('n9'), fakeNodeStatus('n1'));
-    expect([...model.nodes.keys()]).toEqual(['n1', 'n9', 'n10']);
-    const changed = updateModel(model, update([fakeNodeStatus('n9', { load: 3 })]), 2000);
-    expect([...changed.nodes.keys()]).toEqual(['n1', 'n9', 'n10']);
-    expect(changed.nodes.get('n9')).toMatchObject({ load: 3, measuredMs: 1500 });
-    expect(model.nodes.get('n9')!.load).toBe(1);
+    const change = { ...empty, nodes: [fakeNodeStatus('n9', { load: 3 })] };
+    expect(updateModel(model, 'change', change, 0).nodes).toMatchObject([
+      { name: 'n1' },
+      { name: 'n9', load: 3 },
+      { name: 'n10' },
+    ]);
   });
 
   it('sums only usable nodes', () => {
-    const gone = fakeNodeStatus('n3', { state: 'down', cost: null });
-    const totals = computeTotals(
-      modelOf(fakeNodeStatus('n1'), fakeNodeStatus('n2', { jobs: 2 }), gone),
-    );
-    expect(totals).toMatchObject({ nodes: 3, usable: 2, load: 2, cpus: 8, jobs: 2 });
-  });
-
-  it('retains the timestamps of a job as first reported', () => {
-    const model = createModel(update([], [fakeJobReport(1, { placedSecondsAgo: 1 })]), 5000);
-    const later = fakeJobReport(1, {
-      placedSecondsAgo: 3.1,
-      startedSecondsAgo: 2,
-      finishedSecondsAgo: 1,
+    const gone = fakeNodeStatus('n3', { state: 'down', cost: null, jobs: 1 });
+    expect(summarizeNodes([...nodes, gone])).toMatchObject({
+      'usable nodes': '3 of 4',
+      'running jobs': '0',
     });
-    const { jobs } = updateModel(model, update([], [later]), 7000);
-    expect(jobs.get(1)).toMatchObject({ placedMs: 4000, startedMs: 5000, finishedMs: 6000 });
   });
 
-  it('retains the newest 1000 jobs, oldest first', () => {
-    const jobs = Array.from({ length: 1200 }, (_, index) => fakeJobReport(1200 - index));
-    const model = createModel(update([], jobs), 0);
-    expect([...model.jobs.keys()].slice(0, 2)).toEqual([201, 202]);
-    expect(model.jobs.size).toBe(1000);
+  it("removes jobs, renumbers the rest, and ages them by the daemon's clock", () => {
+    const change = { ...empty, clockSeconds: 13, removedJobs: ['ada/f1'] };
+    expect(updateModel(model, 'change', change, 9000).jobs).toMatchObject([
+      { id: 'f2', position: 1, placedSecondsAgo: 5 },
+    ]);
+  });
+
+  it('starts over with each snapshot', () => {
+    expect(updateModel(model, 'snapshot', empty, 0)).toMatchObject(empty);
   });
 });
 
@@ -76,6 +59,6 @@ describe('announcements', () => {
     ['low memory', [ok('a')], [low('a')], ['a: low on memory, used only as a last resort']],
     ['a new node', [ok('a')], [ok('a'), ok('b')], []],
   ])('are correct for %s', (_title, before, after, messages) => {
-    expect(describeNodeStateChanges(modelOf(...before), modelOf(...after))).toEqual(messages);
+    expect(describeNodeStateChanges(before, after)).toEqual(messages);
   });
 });

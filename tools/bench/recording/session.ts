@@ -45,7 +45,7 @@ export async function recordSession(context: BenchContext): Promise<readonly Fra
   const recorder = createRecorder([shell, top], PROMPT);
   await performSession(recorder);
   // The last frame stays on screen, so wait until `dshctl top` no longer lists the finished jobs.
-  await top.waitFor(/^0 jobs submitted/m);
+  await top.waitFor(/^0 running/m);
   await recorder.recordStill(5_000);
   return recorder.frames;
 }

@@ -18,7 +18,7 @@ test.each([
     'its process 4711 belongs to root, not to ann',
   ],
   ['owned by another user', job, annsProcess, 1001, 'it belongs to ann'],
-  ['that has finished', { ...job, finishedSecondsAgo: 1 }, annsProcess, 0, 'already finished'],
+  ['that has finished', { ...job, state: 'failed' as const }, annsProcess, 0, 'already finished'],
   ['whose process is gone', job, undefined, 1000, 'its process 4711 is gone, or runs'],
   [
     'whose PID has been reused',

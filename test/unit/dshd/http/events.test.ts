@@ -16,7 +16,13 @@ let streams: EventStreams;
 let server: Server;
 
 beforeEach(async () => {
-  state = { self: 'n1', nodes: [fakeNodeStatus('n1'), fakeNodeStatus('n2')], jobs: [] };
+  state = {
+    self: 'n1',
+    clockSeconds: 0,
+    removedJobs: [],
+    nodes: [fakeNodeStatus('n1'), fakeNodeStatus('n2')],
+    jobs: [],
+  };
   streams = createEventStreams(() => state);
   const app = new Hono<{ Bindings: HttpBindings }>().get('/', (c) => streams.open(c));
   // Other test files share this process and its globals.
@@ -83,6 +89,14 @@ describe('an event stream', () => {
     const second = await listen();
     expect((await second()).event).toBe('snapshot');
     expect((await first()).state.nodes).toMatchObject([{ name: 'n2', jobs: 3 }]);
+  });
+
+  it('reports removed jobs, but not changes of position or age', async () => {
+    state = { ...state, jobs: [1, 2].map((position) => fakeJobReport(position, { position })) };
+    const next = await listen();
+    await next();
+    state = { ...state, jobs: [fakeJobReport(2, { position: 1, placedSecondsAgo: 9 })] };
+    expect((await next()).state).toMatchObject({ jobs: [], removedJobs: ['ada/f1'] });
   });
 
   it('sends a new snapshot when a node is removed from the cluster file', async () => {

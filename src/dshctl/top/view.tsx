@@ -1,8 +1,10 @@
-/** Renders the state of `dshctl top` as lines of text. */
-import { formatTable, type TextColumn, truncateText } from '../../core/text/text-table.ts';
+/** Renders the state of `dshctl top`. */
+import { Box, Text } from 'ink';
+import { countJobs } from '../../core/jobs/job-state.ts';
+import { formatTable, type TextColumn } from '../../core/text/text-table.ts';
 import type { NodeStatus } from '../../core/wire/control.ts';
 import { unfinishedColumns } from '../jobs/columns.ts';
-import { formatGpus, formatNodes, summarizeNodes } from '../node-table.ts';
+import { cpuColumns, formatGpus, formatNodes, summarizeNodes } from '../node-table.ts';
 import { formatCount } from '../../core/text/quantity.ts';
 import type { Screen } from '../screen.ts';
 import { listVisibleJobs, listVisibleNodes, type TopState } from './state.ts';
@@ -20,13 +22,24 @@ export interface TopFrame {
   readonly user: string;
 }
 
-/** Renders one frame: at most `rows` lines, none wider than the screen. */
-export function renderTop(state: TopState, frame: TopFrame): string[] {
-  const { rows, screen } = frame;
-  const head = [renderSummary(state, frame), renderModes(state, screen)];
-  const bodyRows = rows - head.length;
-  const lines = state.showsHelp ? renderHelp(screen) : renderTables(state, frame, bodyRows);
-  return [...head, ...lines].slice(0, rows);
+/** One frame. Whatever does not fit on the screen is truncated. */
+export function TopView({ state, frame }: { state: TopState; frame: TopFrame }) {
+  const { paint, columns } = frame.screen;
+  const summary = state.problem ? paint('red', state.problem) : summarizeNodes(state.nodes);
+  const lines = [
+    `${paint('bold', `top ${frame.timeOfDay}`)}  ${summary}`,
+    paint('dim', state.showsHelp ? 'press any key to return' : describeModes(state)),
+    ...(state.showsHelp ? helpLines : renderTables(state, frame)),
+  ];
+  return (
+    <Box flexDirection="column" width={columns}>
+      {lines.slice(0, frame.rows).map((line, index) => (
+        <Text key={index} wrap="truncate">
+          {line || ' '}
+        </Text>
+      ))}
+    </Box>
+  );
 }
 
 /** Returns how many node rows fit on the screen. */
@@ -37,7 +50,7 @@ export function countFittingNodeRows(state: TopState, { rows, user }: TopFrame):
   // The panel below the node table, which lists jobs or GPUs, gets up to two fifths of the rows, or
   // more if there are few nodes. Nodes get the rest.
   const panelRows = Math.min(
-    panelItemCount + PANEL_HEADER_ROWS,
+    panelItemCount + 1 + PANEL_HEADER_ROWS,
     Math.max(Math.floor(bodyRows * 0.4), bodyRows - nodeCount - 1),
   );
   return Math.max(1, bodyRows - 1 - (panelItemCount > 0 ? panelRows : PANEL_HEADER_ROWS));
@@ -48,45 +61,31 @@ const HEADER_ROWS = 2;
 const PANEL_HEADER_ROWS = 2;
 const CURSOR_WIDTH = 2;
 
-function renderSummary({ nodes, problem }: TopState, { screen, timeOfDay }: TopFrame): string {
-  const heading = `dshctl top ${timeOfDay}  `;
-  const text = truncateText(
-    problem || summarizeNodes(nodes),
-    Math.max(0, screen.columns - heading.length),
-  );
-  return screen.paint('bold', heading) + (problem ? screen.paint('red', text) : text);
-}
-
-function renderModes(state: TopState, screen: Screen): string {
+function describeModes(state: TopState): string {
   const { order, filter, isEditingFilter, isPaused, showsOwnJobsOnly, isZoomed, selected } = state;
-  const modes = [
+  return [
     `sort ${order}`,
     ...(isEditingFilter || filter !== '' ? [`filter ${filter}${isEditingFilter ? '_' : ''}`] : []),
     ...(isZoomed ? [`node ${selected} only`] : []),
     ...(showsOwnJobsOnly ? ['my jobs'] : []),
     ...(isPaused ? ['paused'] : []),
     isEditingFilter ? 'Enter: apply, Esc: clear' : '?: help, q: quit',
-  ];
-  const text = state.showsHelp ? 'press any key to return' : modes.join('; ');
-  return screen.paint('dim', truncateText(text, screen.columns));
+  ].join('; ');
 }
 
-function renderTables(state: TopState, frame: TopFrame, rows: number): string[] {
+function renderTables(state: TopState, frame: TopFrame): string[] {
   const { screen, user } = frame;
   const indentedScreen = { ...screen, columns: screen.columns - CURSOR_WIDTH };
   const all = listVisibleNodes(state);
   const nodeRows = countFittingNodeRows(state, frame);
-  const selectedIndex = Math.max(
-    0,
-    all.findIndex(({ name }) => name === state.selected),
-  );
+  const selectedIndex = all.findIndex(({ name }) => name === state.selected);
   // Keep the cursor in the middle, except near either end of the list.
   const first = Math.max(
     0,
     Math.min(selectedIndex - Math.floor(nodeRows / 2), all.length - nodeRows),
   );
   const visible = all.slice(first, first + nodeRows);
-  const table = formatNodes(visible, indentedScreen, [historyColumn(state, screen)]);
+  const table = formatNodes(visible, indentedScreen, [...cpuColumns, historyColumn(state, screen)]);
   const nodeLines = table.map((line, index) => {
     const isSelected = index > 0 && visible[index - 1]!.name === state.selected;
     return isSelected ? `${screen.paint('cyan', '>')} ${line}` : `  ${line}`;
@@ -95,32 +94,19 @@ function renderTables(state: TopState, frame: TopFrame, rows: number): string[] 
   const hiddenCount = all.length - visible.length;
   const range =
     hiddenCount > 0 ? `; nodes ${first + 1} to ${first + visible.length} of ${all.length}` : '';
-  const remainingRows = Math.max(0, rows - nodeLines.length - PANEL_HEADER_ROWS);
-  const { title, lines } = state.showsGpus
-    ? gpuPanel(state, indentedScreen)
-    : jobPanel(state, user, indentedScreen, remainingRows);
+  const jobs = listVisibleJobs(state, user);
+  const title = state.showsGpus
+    ? formatCount(countGpus(state), 'GPU')
+    : `${countJobs(jobs, 'running')} running, ${countJobs(jobs, 'pending')} pending from this node`;
+  const panel = state.showsGpus
+    ? formatGpus(all, indentedScreen)
+    : formatTable(unfinishedColumns, jobs.slice(0, frame.rows), indentedScreen);
   return [
     ...nodeLines,
     '',
-    screen.paint('bold', truncateText(`${title}${range}`, screen.columns)),
-    ...lines.slice(0, remainingRows).map((line) => `  ${line}`),
+    screen.paint('bold', title + range),
+    ...panel.map((line) => `  ${line}`),
   ];
-}
-
-interface Panel {
-  readonly title: string;
-  readonly lines: readonly string[];
-}
-
-function jobPanel(state: TopState, user: string, screen: Screen, rows: number): Panel {
-  const jobs = listVisibleJobs(state, user);
-  const title = `${formatCount(jobs.length, 'job')} submitted from this node`;
-  return { title, lines: formatTable(unfinishedColumns, jobs.slice(0, rows), screen) };
-}
-
-function gpuPanel(state: TopState, screen: Screen): Panel {
-  const title = formatCount(countGpus(state), 'GPU');
-  return { title, lines: formatGpus(listVisibleNodes(state), screen) };
 }
 
 function countGpus(state: TopState): number {
@@ -133,7 +119,7 @@ function historyColumn({ history }: TopState, { bar, columns }: Screen): TextCol
   return {
     title: 'history',
     isNumber: false,
-    dropPriority: 5,
+    dropPriority: 3,
     text: ({ name }) =>
       (history.get(name) ?? [])
         .slice(-width)
@@ -148,18 +134,14 @@ function historyColumn({ history }: TopState, { bar, columns }: Screen): TextCol
 
 const WIDE_SCREEN_COLUMNS = 100;
 
-function renderHelp(screen: Screen): string[] {
-  const keys = [
-    ['up, down, k, j', 'select the previous or next node'],
-    ['PgUp, PgDn, Home, End', 'move by a page, or to the first or last node'],
-    ['Enter', 'toggle showing only the selected node and its jobs'],
-    ['s', 'sort by name, load, free memory, jobs, age or cost'],
-    ['/', 'filter by node name, state, user or command'],
-    ['Esc', 'show all nodes'],
-    ['u', 'toggle showing only your jobs'],
-    ['g', 'toggle between jobs and GPUs'],
-    ['p', 'pause or resume updates'],
-    ['q', 'quit'],
-  ] as const;
-  return keys.map(([key, text]) => truncateText(`  ${key.padEnd(22)}${text}`, screen.columns));
-}
+const helpLines = [
+  'up, down, k, j  select a node',
+  'PgUp, PgDn      move by a page; Home, End: to the first or last node',
+  'Enter           toggle showing only the selected node and its jobs',
+  's               sort by name, load, free memory, jobs, age or cost',
+  '/, Esc          filter by node, job, state, user or command; clear',
+  'u               toggle showing only your jobs',
+  'g               toggle between jobs and GPUs',
+  'p               pause or resume updates',
+  'q               quit',
+];

@@ -1,0 +1,70 @@
+/** The page of one job, which explains its placement. */
+import { elapsedSeconds, jobKey } from '../core/jobs/job-state.ts';
+import { shortlistColumns, summarizeDecision } from '../core/placement/explain.ts';
+import type { JobReport, ShortlistedNode } from '../core/wire/control-report.ts';
+import { useApi } from './api-client.ts';
+import { Badge, Heading, NodeLink, Section, Stats } from './components.tsx';
+import { describeJobStatus, describeResources, formatBytes, formatSeconds } from './format.ts';
+import type { Model } from './model.ts';
+import { type Column, Table } from './sortable-table.tsx';
+
+/** The page of the job whose `jobKey` is `name`. */
+export function JobPage({ jobs, name }: Model & { name: string }) {
+  const job = jobs.find((each) => jobKey(each) === name);
+  if (!job) return <Heading title="unknown job">The daemon has no record of this job</Heading>;
+  const stats = {
+    name: job.name,
+    user: job.user,
+    node: job.node,
+    resources: describeResources(job),
+    position: job.position,
+    submitted: `${formatSeconds(job.placedSecondsAgo)} ago`,
+    elapsed: formatSeconds(elapsedSeconds(job)),
+    attempts: job.attempts,
+    'CPU time': job.cpuSeconds && formatSeconds(job.cpuSeconds),
+    'peak memory': job.peakMemoryBytes && formatBytes(job.peakMemoryBytes),
+    status: describeJobStatus(job),
+  };
+  return (
+    <>
+      <Heading title={`job ${job.id}`}>
+        Job {job.id} <Badge state={job.state} />
+      </Heading>
+      <pre>{job.command}</pre>
+      <Stats values={stats} />
+      {job.job > 0 && <Placement {...job} />}
+    </>
+  );
+}
+
+function Placement({ id, job, state }: JobReport) {
+  const response = useApi('explain', `/${job}`, state);
+  // Explanations name the placement's number, which is not the job's ID.
+  const withId = (text = '') => text.replace(/\bjob \d+/, `job ${id}`);
+  if ('error' in response) return <p class="muted">{withId(response.error)}</p>;
+  const { shortlist, node: chosen } = response.decision;
+  const [verdict, ...details] = summarizeDecision(response.decision);
+  const maxCost = Math.max(...shortlist.map(({ cost }) => cost ?? 0), Number.MIN_VALUE);
+  return (
+    <Section name="placement" title="Placement">
+      <p class="verdict">{withId(verdict)}</p>
+      <Table
+        caption="Candidate nodes, best first"
+        columns={columns}
+        items={shortlist}
+        keyOf={({ node }) => node}
+        rowProps={({ node, cost }) => ({
+          class: node === chosen ? 'chosen' : '',
+          style: `--share: ${((cost ?? 0) / maxCost) * 100}%`,
+        })}
+      />
+      <p class="muted">{details.join('\n')}</p>
+    </Section>
+  );
+}
+
+const columns = shortlistColumns.map<Column<ShortlistedNode>>(({ title, isNumber, text }) => ({
+  title,
+  class: isNumber ? `number ${title}` : '',
+  render: title === 'node' ? ({ node }) => <NodeLink name={node} /> : text,
+}));

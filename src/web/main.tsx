@@ -1,0 +1,67 @@
+/**
+ * The entry point of dshd's web page. It follows the event stream, and shows the view that the URL
+ * fragment selects.
+ */
+import { render } from 'preact';
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
+import { useCluster } from './api-client.ts';
+import { Heading } from './components.tsx';
+import { JobPage } from './job-page.tsx';
+import { advanceModel, type Model } from './model.ts';
+import { NodePage } from './node-page.tsx';
+import { Overview } from './overview.tsx';
+import { parseRoute } from './route.ts';
+
+render(<App />, document.querySelector('#app')!);
+
+function App() {
+  const { model, isLost } = useCluster();
+  const hash = useHash();
+  const nowMs = useClock(!isLost);
+  return (
+    <div data-connection={isLost ? 'lost' : 'live'}>
+      <header>
+        <a class="brand" href="#/">
+          dsh
+        </a>
+        <p>
+          as seen from <b>{model?.self ?? '…'}</b>
+        </p>
+        <p id="connection" role="status">
+          {isLost ? 'connection to dshd lost; retrying' : model ? 'live' : 'connecting'}
+        </p>
+        <p id="announcement" role="status">
+          {model?.announcement}
+        </p>
+      </header>
+      <main key={hash}>{model && renderView(advanceModel(model, nowMs), hash)}</main>
+    </div>
+  );
+}
+
+/** Follows the URL fragment. After navigation, focuses the heading for screen readers. */
+function useHash(): string {
+  const [hash, setHash] = useState(location.hash);
+  useEffect(() => addEventListener('hashchange', () => setHash(location.hash)), []);
+  useLayoutEffect(() => document.querySelector('h1')?.focus(), [hash]);
+  return hash;
+}
+
+/** Ticks once a second, because elapsed times change even without updates from the daemon. */
+function useClock(isRunning: boolean): number {
+  const [nowMs, setNowMs] = useState(0);
+  useEffect(() => {
+    const tick = () => isRunning && !document.hidden && setNowMs(performance.now());
+    const timer = setInterval(tick, 1000);
+    return () => clearInterval(timer);
+  }, [isRunning]);
+  return nowMs;
+}
+
+function renderView(model: Model, hash: string) {
+  const { view, name } = parseRoute(hash);
+  if (view === '') return <Overview {...model} />;
+  if (view === 'node') return <NodePage {...model} name={name} />;
+  if (view === 'job') return <JobPage {...model} name={name} />;
+  return <Heading title="not found">Page not found</Heading>;
+}

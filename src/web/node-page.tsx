@@ -1,0 +1,44 @@
+/** The page of one node: its metrics, its history, and the jobs placed on it. */
+import type { NodeStatus } from '../core/wire/control.ts';
+import { Badge, Heading, Stats } from './components.tsx';
+import { formatBytes, formatCpus, formatLoad, formatSeconds } from './format.ts';
+import { HistoryCharts } from './history-charts.tsx';
+import { isUsable, type Model } from './model.ts';
+import { Queue } from './queue.tsx';
+import { GpuSection } from './tables.tsx';
+
+/** The page of the named node. */
+export function NodePage({ self, nodes, jobs, name }: Model & { name: string }) {
+  const node = nodes.find((each) => each.name === name);
+  if (!node) return <Heading title={`node ${name}`}>{name} is not in the cluster file</Heading>;
+  return (
+    <>
+      <Heading title={`node ${name}`}>
+        {name} <Badge state={node.state} />
+      </Heading>
+      <p class="muted">{node.note}</p>
+      {node.state !== 'unknown' && <Stats values={listStats(node)} />}
+      <GpuSection nodes={[node]} />
+      <HistoryCharts node={name} />
+      <Queue self={self} jobs={jobs.filter((job) => job.node === name)} />
+    </>
+  );
+}
+
+function listStats(node: NodeStatus) {
+  return {
+    'CPUs used': `${formatLoad(node.usedCpus ?? 0)} of ${formatCpus(node.cpus)}`,
+    'CPUs reserved': formatCpus(node.reservedCpus ?? 0),
+    load: formatLoad(node.load),
+    'load average': formatLoad(node.loadavg),
+    'memory free': `${formatBytes(node.freeBytes)} of ${formatBytes(node.totalBytes)}`,
+    'dsh jobs': node.jobs,
+    'cost of one more job': node.cost?.toFixed(3) ?? 'not usable',
+    weights: `load ${node.loadWeight}, memory ${node.memoryWeight}`,
+    'can mount files': node.mount,
+    'ssh destination': node.destination,
+    'dsh version': node.version,
+    // The daemon sends an update only when the metrics change, so a usable node's age is stale.
+    'last seen': isUsable(node) ? 'just now' : `${formatSeconds(node.ageSeconds)} ago`,
+  };
+}

@@ -1,0 +1,72 @@
+/** The queue view: running, pending and finished jobs, in the same order as in `dshctl jobs`. */
+import { useState } from 'preact/hooks';
+import { countJobs, elapsedSeconds, isFinished, jobKey } from '../core/jobs/job-state.ts';
+import type { JobReport } from '../core/wire/control-report.ts';
+import { Badge, NodeLink, Section } from './components.tsx';
+import { describeJobStatus, describeResources, formatInteger, formatSeconds } from './format.ts';
+import type { Model } from './model.ts';
+import { jobHref } from './route.ts';
+import { type Column, Table } from './sortable-table.tsx';
+import { Timeline } from './timeline.tsx';
+
+const INITIAL_ROWS_PER_GROUP = 15;
+
+/** The job counts, a table that the user can filter, and the timeline. */
+export function Queue({ self, jobs }: Pick<Model, 'self' | 'jobs'>) {
+  const [filter, setFilter] = useState('');
+  const [limit, setLimit] = useState(INITIAL_ROWS_PER_GROUP);
+  const matching = jobs.filter(({ id, user, state, node, name = '', command }) =>
+    [id, user, state, node, name, command].some((text) => text.includes(filter)),
+  );
+  const rows = limitGroups(matching, limit);
+  const omitted = matching.length - rows.length;
+  const counts = (['running', 'pending', 'succeeded', 'failed'] as const).map(
+    (state) => `${formatInteger(countJobs(matching, state))} ${state}`,
+  );
+  return (
+    <Section name="jobs" title={`Jobs from ${self}`}>
+      <div class="tools">
+        <span>{counts.join(', ')}</span>
+        <label>
+          Filter <input type="search" onInput={(event) => setFilter(event.currentTarget.value)} />
+        </label>
+        {omitted > 0 && (
+          <button onClick={() => setLimit(limit * 4)}>
+            Show more ({formatInteger(omitted)} hidden)
+          </button>
+        )}
+      </div>
+      {rows.length > 0 && <Table caption="Jobs" columns={columns} items={rows} keyOf={jobKey} />}
+      <Timeline jobs={matching} />
+    </Section>
+  );
+}
+
+/** Takes the first jobs of each group, so that a long queue does not hide the groups after it. */
+function limitGroups(jobs: readonly JobReport[], limit: number): JobReport[] {
+  const counts = new Map<string, number>();
+  return jobs.filter((job) => {
+    const group = isFinished(job) ? '' : `${job.state} ${job.position && !job.gpus}`;
+    counts.set(group, (counts.get(group) ?? 0) + 1);
+    return counts.get(group)! <= limit;
+  });
+}
+
+const columns: readonly Column<JobReport>[] = [
+  { title: 'job', render: (job) => <a href={jobHref(job)}>{job.id}</a> },
+  { title: 'user', render: ({ user }) => user },
+  { title: 'state', render: ({ state }) => <Badge state={state} /> },
+  {
+    title: 'position',
+    render: (job) => job.position && `${job.gpus ? 'GPU' : 'CPU'} #${job.position}`,
+  },
+  { title: 'node', render: ({ node }) => <NodeLink name={node} /> },
+  { title: 'name or command', class: 'command', render: ({ name, command }) => name || command },
+  { title: 'reason or outcome', class: 'status', render: describeJobStatus },
+  { title: 'resources', class: 'number optional', render: describeResources },
+  {
+    title: 'elapsed',
+    class: 'number optional',
+    render: (job) => formatSeconds(elapsedSeconds(job)),
+  },
+];
