@@ -98,7 +98,7 @@ const metricColumns: readonly TextColumn<NodeStatus>[] = [
     color: (node) => nodeColors[node.state],
   },
   metricColumn('load', (node) => node.load.toFixed(2), undefined, loadColor),
-  metricColumn('cpus', ({ cpus }) => formatCpus(cpus), 3),
+  metricColumn('cpus', ({ cpus }) => formatCpus(cpus), 2),
   metricColumn(
     'free',
     ({ freeBytes }) => formatSize(freeBytes),
@@ -110,8 +110,8 @@ const metricColumns: readonly TextColumn<NodeStatus>[] = [
 
 /** The columns that split the load into used and reserved CPUs. */
 export const cpuColumns: ExtraColumns = [
-  metricColumn('used', ({ usedCpus }) => usedCpus?.toFixed(1) ?? '-', 3),
-  metricColumn('resv', ({ reservedCpus = 0 }) => formatCpus(reservedCpus), 3),
+  metricColumn('used', ({ usedCpus }) => usedCpus?.toFixed(1) ?? '-', 2),
+  metricColumn('resv', ({ reservedCpus = 0 }) => formatCpus(reservedCpus), 2),
 ];
 
 const trailingColumns: readonly TextColumn<NodeStatus>[] = [
@@ -132,7 +132,7 @@ const trailingColumns: readonly TextColumn<NodeStatus>[] = [
     text: ({ route = 'none' }) => (route === 'none' ? '-' : route),
   },
   { title: 'version', isNumber: false, dropPriority: 9, text: ({ version }) => version ?? '-' },
-  { title: 'note', isNumber: false, dropPriority: 2, text: ({ note }) => note },
+  { title: 'note', isNumber: false, dropPriority: 1, text: ({ note }) => note },
 ];
 
 function metricColumn(

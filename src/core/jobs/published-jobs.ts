@@ -1,5 +1,5 @@
 /**
- * The detached jobs that the users' job services publish. They are unverified and for display only.
+ * The detached jobs that the users' job services publish. They are for display only.
  */
 import type { JobReport } from '../wire/control-report.ts';
 import type { ControlRequest } from '../wire/control-request.ts';

@@ -37,7 +37,7 @@ const body: fc.Arbitrary<PacketBody> = fc.oneof(
     type: fc.constant('state' as const),
     liveJobs: u16,
     jobsHash: u16,
-    reservedCpus: u16.map((eighths) => eighths / 8),
+    reservedCpus: u16.map((units) => units / 8),
     version: fc.nat(0xffffff),
     reports: reportBytes(1, 1 + RELAYED_REPORTS_MAX),
   }),
