@@ -114,7 +114,9 @@ describe(`dsh 0.1.3 ${transport}`, () => {
         // and says so. Such a run does not count.
         if (new RegExp(`^dsh: ${idle} .*(probe timed out|did not respond)`, 'm').test(stderr))
           continue;
-        chosen.push(`${dsh}: ${/^dsh\S*: (?:job \d+ placed on )?(\w+)(?:$|:)/m.exec(stderr)?.[1]}`);
+        chosen.push(
+          `${dsh}: ${/^dsh\S*: (?:job f\d+ placed on )?(\w+)(?:$|:)/m.exec(stderr)?.[1]}`,
+        );
         expected.push(`${dsh}: ${idle}`);
       }
     }

@@ -65,7 +65,10 @@ function createBlockerLookup(jobs: readonly Job[], findJob: JobFinder, nowMs: nu
     const satisfaction = checkDependency(job, task);
     if (satisfaction === 'yes') return undefined;
     return satisfaction === 'later'
-      ? { kind: 'dependency', text: `waiting for ${job.dependency}` }
+      ? {
+          kind: 'dependency',
+          text: `waiting for ${job.dependency.replace(/^afterok:(?=\w+$)/, 'job ')}`,
+        }
       : { kind: 'unsatisfiable', text: `the dependency ${job.dependency} cannot be satisfied` };
   };
 }

@@ -37,7 +37,7 @@ const LISTED_NAMES_MAX = 8;
 export function summarizeDecision(report: DecisionReport): string[] {
   const { job, node, reason, policy, usable, evaluated } = report;
   return [
-    `job ${job} placed on ${node}: ${reason}`,
+    `job f${job} placed on ${node}: ${reason}`,
     ...describeConstraints(report),
     `${usable} of ${evaluated} nodes usable, compared by policy ${policy}${describeExcluded(report)}`,
   ];
@@ -171,14 +171,14 @@ export function explainJob(
   const pending = state.pendingJobs.get(job);
   const reason = pending
     ? explainPending(context, pending)
-    : `job ${job} is not among the last ${DECISIONS_MAX} jobs that this daemon placed`;
+    : `job f${job} is not among the last ${DECISIONS_MAX} jobs that this daemon placed`;
   return { op: 'refused', id, reason };
 }
 
 function explainPending(context: Context, { job, reason, request }: PendingJob): string {
   const { nodeIndexes } = computeJobClass(context, request);
   const holders = listHolders(context, nodeIndexes, toResourceRequest(request.constraints));
-  return [`job ${job} is waiting for ${reason}`, ...holders].join('\n');
+  return [`job f${job} is waiting for ${reason}`, ...holders].join('\n');
 }
 
 function describeChoiceReason(

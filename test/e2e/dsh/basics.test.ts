@@ -90,7 +90,7 @@ describe('dsh over ssh', { tags: ['openssh-server', 'openssh-client'] }, () => {
     expect(await sh('dsh -v -H h3 true')).toMatchObject({ status: 0, stderr: 'dsh: h3\n' });
     const explanation = await sh('dsh -vv -x h1 true');
     expect(explanation.stderr).toMatch(
-      /^dsh: job \d+ placed on h[23]: the best (node to respond so far; |of the nodes that )/m,
+      /^dsh: job f\d+ placed on h[23]: the best (node to respond so far; |of the nodes that )/m,
     );
     expect(explanation.stderr).toMatch(/nodes usable, .*; skipped: 1 excluded by -x .* \(h1\)$/m);
     expect(explanation.stderr).toMatch(

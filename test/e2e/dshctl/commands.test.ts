@@ -126,7 +126,7 @@ describe('dshctl', { tags: ['openssh-server', 'openssh-client'] }, () => {
         );
         const explanation = await sh(`dshctl jobs ${job.job}`);
         expect(explanation.stdout).toMatch(
-          new RegExp(`^job ${job.job} placed on ${node}: the only usable node$`, 'm'),
+          new RegExp(`^job ${job.id} placed on ${node}: the only usable node$`, 'm'),
         );
         expect(explanation.stdout).toMatch(new RegExp(`^constraints: only ${node}$`, 'm'));
         expect(await sh(`dshctl kill ${job.job}`)).toMatchObject({

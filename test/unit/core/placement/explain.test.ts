@@ -155,7 +155,7 @@ const decision: DecisionReport = {
 
 test('a decision is formatted as a summary and a table of the shortlisted nodes', () => {
   expect(formatDecision(decision)).toEqual([
-    'job 7 placed on h3: the best of the nodes that responded in time',
+    'job f7 placed on h3: the best of the nodes that responded in time',
     '4 of 4 nodes usable, compared by policy fresh',
     'node   cost  load  cpus  free   rtt  warm  load source         cost terms  note',
     'h2    0.100  0.10     1  1GiB  20ms  yes   probe timed out',
