@@ -22,7 +22,7 @@ import {
 import { createLineSplitter } from '../system/line-splitter.ts';
 import { checkSocketPath } from '../system/socket-path.ts';
 import { bindError, describeError } from './log.ts';
-import { applyPeerUser, identifyPeer, needsPeerUser, type PeerUser } from './peer-user.ts';
+import { createUserVerifier } from './peer-user.ts';
 import type { DaemonInfo } from '../core/wire/control-report.ts';
 
 /**
@@ -36,7 +36,6 @@ const CLIENTS_MAX = 4096;
  * daemon for a fresh load report waits only 20 ms.
  */
 const TIME_SLICE_MS = 2;
-const UNIDENTIFIED = 'dshd cannot run dsh-files to identify you: check its installation';
 
 interface ControlSocketHandlers {
   onOpen(client: number): void;
@@ -156,8 +155,8 @@ function serveConnection(
   let bufferedLines: string[] = [];
   const idsAwaitingResponse = new Set<number | undefined>();
   let isInputClosed = false;
-  let peer: PeerUser | undefined;
-  let isIdentifying = false;
+  const forward = (request: ControlRequest): void => handlers.onRequest(client, request);
+  const verifier = createUserVerifier(socket, path, { forward, reply, onIdle: handleLines });
 
   function reply(response: ControlReply): void {
     idsAwaitingResponse.delete(response.id);
@@ -172,35 +171,17 @@ function serveConnection(
    * later ones. Otherwise, one pending job would keep all jobs of a dead client registered.
    */
   function closeIfDone(): void {
-    if (isIdentifying) return;
+    if (verifier.isBusy()) return;
     if (isInputClosed && idsAwaitingResponse.size === 0 && bufferedLines.length === 0) socket.end();
   }
 
   function handle(line: string): void {
     const decoded = authorize(decodeControlRequest(line), isAdmin);
-    if (decoded.ok) {
-      const { request } = decoded;
-      if ('id' in request) idsAwaitingResponse.add(request.id);
-      if (request.op === 'about')
-        reply({ op: 'about', id: request.id, about: handlers.describe() });
-      else if (!peer && needsPeerUser(request)) void identifyAndHandle(request);
-      else handlers.onRequest(client, applyPeerUser(request, peer));
-      return;
-    }
-    const { id, reason } = decoded;
-    socket.write(`${JSON.stringify({ op: 'error', id, reason } satisfies ErrorReply)}\n`);
-  }
-
-  /** Handles a request once the connection's user is known. Later requests wait behind it. */
-  async function identifyAndHandle(request: ControlRequest): Promise<void> {
-    isIdentifying = true;
-    peer = await identifyPeer(socket, path);
-    isIdentifying = false;
-    if (socket.destroyed) return;
-    if (peer) handlers.onRequest(client, applyPeerUser(request, peer));
-    else if ('id' in request) reply({ op: 'refused', id: request.id, reason: UNIDENTIFIED });
-    else socket.destroy();
-    handleLines();
+    if (!decoded.ok) return writeError(socket, decoded);
+    const { request } = decoded;
+    if ('id' in request) idsAwaitingResponse.add(request.id);
+    if (request.op !== 'about') verifier.submit(request);
+    else reply({ op: 'about', id: request.id, about: handlers.describe() });
   }
 
   /**
@@ -210,14 +191,9 @@ function serveConnection(
   function handleLines(): void {
     if (socket.destroyed) return;
     const deadlineMs = performance.now() + TIME_SLICE_MS;
-    const isClientKeepingUp = (): boolean => socket.writableLength <= BACKLOG_BYTES_MAX;
+    const isReady = (): boolean => !verifier.isBusy() && socket.writableLength <= BACKLOG_BYTES_MAX;
     let handled = 0;
-    while (
-      handled < bufferedLines.length &&
-      !isIdentifying &&
-      isClientKeepingUp() &&
-      performance.now() < deadlineMs
-    ) {
+    while (handled < bufferedLines.length && isReady() && performance.now() < deadlineMs) {
       handled += 1;
       handle(bufferedLines[handled - 1]!);
     }
@@ -226,7 +202,7 @@ function serveConnection(
     else if (bufferedLines.length === 0) socket.resume();
     else {
       socket.pause();
-      if (isClientKeepingUp() && !isIdentifying) setImmediate(handleLines);
+      if (isReady()) setImmediate(handleLines);
     }
     closeIfDone();
   }
@@ -247,6 +223,10 @@ function serveConnection(
     handlers.onClose(client);
   });
   return { socket, reply };
+}
+
+function writeError(socket: Socket, { id, reason }: Extract<DecodedRequest, { ok: false }>): void {
+  socket.write(`${JSON.stringify({ op: 'error', id, reason } satisfies ErrorReply)}\n`);
 }
 
 function authorize(decoded: DecodedRequest, isAdmin: boolean): DecodedRequest {

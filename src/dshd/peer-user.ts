@@ -11,30 +11,71 @@ import { text } from 'node:stream/consumers';
 import { isAccounted } from '../core/queue/accounts.ts';
 import { cleanText } from '../core/text/clean-text.ts';
 import { LABEL_USER_MAX } from '../core/wire/constraints.ts';
+import type { ControlReply } from '../core/wire/control.ts';
 import type { ControlRequest } from '../core/wire/control-request.ts';
 import { findNativeProgram } from '../system/native-programs.ts';
 
 /** The user at the other end of a connection. A `trusted` one may claim any name. */
-export type PeerUser = 'trusted' | { readonly name: string };
+type PeerUser = 'trusted' | { readonly name: string };
 
+const UNIDENTIFIED = 'dshd cannot run dsh-files to identify you: check its installation';
 const LOOKUP_TIMEOUT_MS = 10_000;
 /** Lookups run one at a time, so that a flood of connections cannot cause a flood of processes. */
 let lastLookup: Promise<PeerUser | undefined> = Promise.resolve(undefined);
 
+interface VerifierHandlers {
+  forward(request: ControlRequest): void;
+  reply(reply: ControlReply): void;
+  onIdle(): void;
+}
+
+/**
+ * Forwards a connection's requests under the name of its real user, whom it looks up on first need.
+ * While it is busy with the lookup, the caller must hold back further requests until `onIdle`.
+ */
+export function createUserVerifier(
+  socket: Socket,
+  path: string,
+  handlers: VerifierHandlers,
+): { submit(request: ControlRequest): void; isBusy(): boolean } {
+  let peer: PeerUser | undefined;
+  let isBusy = false;
+
+  async function identifyAndForward(request: ControlRequest): Promise<void> {
+    isBusy = true;
+    peer = await identifyPeer(socket, path);
+    isBusy = false;
+    if (socket.destroyed) return;
+    if (peer) handlers.forward(applyPeerUser(request, peer));
+    else if ('id' in request)
+      handlers.reply({ op: 'refused', id: request.id, reason: UNIDENTIFIED });
+    else socket.destroy();
+    handlers.onIdle();
+  }
+
+  return {
+    submit(request) {
+      if (!peer && needsPeerUser(request)) void identifyAndForward(request);
+      else handlers.forward(applyPeerUser(request, peer));
+    },
+    isBusy: () => isBusy,
+  };
+}
+
 /** Returns the user who opened a connection to the socket at `path`, or undefined on failure. */
-export function identifyPeer(socket: Socket, path: string): Promise<PeerUser | undefined> {
+function identifyPeer(socket: Socket, path: string): Promise<PeerUser | undefined> {
   lastLookup = lastLookup.then(() => lookUpPeer(socket, path)).catch(() => undefined);
   return lastLookup;
 }
 
 /** Returns whether a decision depends on the request's user. Plain commands need no lookup. */
-export function needsPeerUser(request: ControlRequest): boolean {
+function needsPeerUser(request: ControlRequest): boolean {
   if (request.op === 'place') return isAccounted(request);
   return request.op === 'resume' || request.op === 'publish';
 }
 
 /** Replaces the user that a request claims with the connection's user, if that is known. */
-export function applyPeerUser(request: ControlRequest, peer: PeerUser | undefined): ControlRequest {
+function applyPeerUser(request: ControlRequest, peer: PeerUser | undefined): ControlRequest {
   if (peer === undefined || peer === 'trusted') return request;
   if (request.op === 'publish') return { ...request, user: peer.name };
   if (request.op !== 'place' && request.op !== 'resume') return request;
