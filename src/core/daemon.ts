@@ -244,20 +244,15 @@ function handleRequest(context: Context, { client, request, runnable }: RequestE
       effects.push({ type: 'reply', client, reply: { op: 'done', id: request.id } });
       return;
     case 'started':
-      markJobStarted(context, client, request.job, request.pid);
-      return;
+      return markJobStarted(context, client, request.job, request.pid);
     case 'connection':
-      markJobConnection(context, client, request);
-      return;
+      return markJobConnection(context, client, request);
     case 'finished':
-      finishJob(context, client, request.job, request.outcome, request.pid);
-      return;
+      return finishJob(context, client, request.job, request.outcome, request.pid);
     case 'resume':
-      resumeJob(context, client, request);
-      return;
+      return resumeJob(context, client, request);
     case 'unreachable':
-      finishUnreachableJob(context, client, request.job);
-      return;
+      return finishUnreachableJob(context, client, request.job);
   }
 }
 
