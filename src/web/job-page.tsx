@@ -40,7 +40,7 @@ export function JobPage({ jobs, name }: Model & { name: string }) {
 function Placement({ id, job, state }: JobReport) {
   const response = useApi('explain', `/${job}`, state);
   // Explanations name the placement's number, which is not the job's ID.
-  const withId = (text = '') => text.replace(/\bjob \d+/, `job ${id}`);
+  const withId = (text = '') => text.replace(/\bjob f?\d+/, `job ${id}`);
   if ('error' in response) return <p class="muted">{withId(response.error)}</p>;
   const { shortlist, node: chosen } = response.decision;
   const [verdict, ...details] = summarizeDecision(response.decision);
