@@ -124,11 +124,12 @@ export function explainJob(jobId: JobId, { json = false }): Promise<number> {
       const screen = detectScreen();
       const explanation = decision ? formatDecision(decision, screen) : [];
       // The daemon has no decision if the job is still pending, or was placed too long ago.
-      if (reply?.op === 'refused')
-        explanation.push(reply.reason.replace(/^job f?\d+/, `job ${id}`));
+      if (reply?.op === 'refused') explanation.push(reply.reason);
       else if (job.reason && jobs.length === 1) explanation.push(`job ${id}: ${job.reason}`);
+      // The daemon names a job by its placement number.
+      const lines = explanation.map((line) => line.replace(/^job f?\d+ /, `job ${id} `));
       if (json) printJson({ job, decision, ...(job.id !== id && { tasks: jobs }) });
-      else printLines([...formatTable(finishedColumns, jobs, screen), ...explanation]);
+      else printLines([...formatTable(finishedColumns, jobs, screen), ...lines]);
       return exitStatuses.success;
     }),
   );
