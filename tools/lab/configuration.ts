@@ -2,6 +2,7 @@
  * Generates the configuration of a lab (a simulated cluster): files and arguments for sshd, ssh and
  * dshd, and the user's environment.
  */
+import { createHash } from 'node:crypto';
 import { dirname } from 'node:path';
 import { ports } from './network.ts';
 
@@ -74,6 +75,7 @@ function loginEnvironment(labDirectory: string, host: HostInfo): readonly string
     `${LAB_VARIABLE}=${labDirectory}`,
     `DSH_SOCKET=${host.directory}/dshd.sock`,
     `DSH_AGENT=${host.directory}/agent.sock`,
+    `DSH_JOB_STORE=${jobStoreName(host)}`,
     // With SHLVL set, bash does not read the ~/.bashrc of the user who runs the lab.
     'SHLVL=1',
     // The default PATH may not include the directory of this Node.js.
@@ -132,10 +134,20 @@ export function hostEnvironment(
   return {
     DSH_SOCKET: `${host.directory}/dshd.sock`,
     DSH_AGENT: `${host.directory}/agent.sock`,
+    DSH_JOB_STORE: jobStoreName(host),
     DSH_RSH: remoteShell,
     DSH_EXEC: shellQuote(`${projectDirectory}/bin/dshexec`),
     PATH: `${labDirectory}/bin:${process.env.PATH ?? loginSearchPath()}`,
   };
+}
+
+/**
+ * Returns the value of DSH_JOB_STORE, which keeps a loopback lab's detached jobs apart from the
+ * user's own. It is empty for other hosts, which have their own /var/tmp/dsh-UID.
+ */
+export function jobStoreName({ address, directory }: HostInfo): string {
+  const hash = createHash('sha256').update(dirname(directory)).digest('hex');
+  return address.startsWith('127.') ? `lab-${hash.slice(0, 12)}` : '';
 }
 
 /** Formats environment variables as `export` commands for a POSIX shell. */

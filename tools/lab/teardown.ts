@@ -3,7 +3,7 @@
  * started, and for a lab whose startup failed halfway.
  */
 import { rmSync } from 'node:fs';
-import { LAB_VARIABLE } from './configuration.ts';
+import { jobStoreName, LAB_VARIABLE } from './configuration.ts';
 import {
   descendantsOf,
   killProcessTrees,
@@ -18,8 +18,8 @@ import { removeQuotas } from './cpu-quota.ts';
 import { type LabState, readLabState } from './state-file.ts';
 
 /**
- * Kills every process of the lab in `directory`, and removes its cgroups and the directory. Does
- * nothing if no lab exists, so it is idempotent.
+ * Kills every process of the lab in `directory`, and removes its cgroups, job store and directory.
+ * Does nothing if no lab exists, so it is idempotent.
  *
  * @throws If the calling process itself runs inside the lab.
  */
@@ -34,6 +34,8 @@ export async function destroyLab(directory: string): Promise<void> {
   await killHostNamespaces(state, unrecorded);
   await killProcessTrees(roots);
   await removeQuotas(directory);
+  for (const store of state.hosts.map(jobStoreName).filter(Boolean))
+    rmSync(`/var/tmp/dsh-${process.getuid!()}/jobs-${store}`, { recursive: true, force: true });
   rmSync(directory, { recursive: true, force: true });
 }
 
