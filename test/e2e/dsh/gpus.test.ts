@@ -59,7 +59,7 @@ describe('dsh --gpus', { tags: ['root', 'iproute2', 'openssh-server', 'openssh-c
       mount --make-rprivate /; mount -t tmpfs none top; mkdir top/up top/work top/all
       mount -t overlay -o ${layers} none top/all; cd top/all; stat -c %d . script | uniq | wc -l
       dsh -H h1 --gpus 1 --detach true script; dsh -q -H h1 --gpus 1 sh script`);
-    expect({ status, stdout }, stderr).toEqual({ status: 0, stdout: '2\nh1:d1\nran\n' });
+    expect({ status, stdout }, stderr).toEqual({ status: 0, stdout: '2\n1\nran\n' });
   });
 
   test('assigns each GPU to one job at a time', async () => {
@@ -104,7 +104,7 @@ describe('dsh --gpus', { tags: ['root', 'iproute2', 'openssh-server', 'openssh-c
     await waitUntil('the job to run', async () => (await sh('test -e begun')).status === 0);
     const second = sh('dsh -H h1 --gpus 1 true 2>notices; cat notices');
     await waitUntil('the second job to be pending', async () =>
-      / pending +1 .* true\n/.test((await sh('dshctl jobs')).stdout),
+      / pending +1 .* true \(waiting for .*\)\n/.test((await sh('dshctl jobs')).stdout),
     );
     const explain = `dshctl jobs $(dshctl jobs | awk '/ pending / { print $1 }')`;
     await waitUntil('the pending reason', async () =>

@@ -122,23 +122,23 @@ describe('dshctl', { tags: ['openssh-server', 'openssh-client'] }, () => {
         const { job, exited } = await runJob(args);
         expect(job).toMatchObject({ node, user, command: 'sleep 600', cpus: 1 });
         expect((await sh(`dshctl jobs --node ${node} -u ${user}`)).stdout).toMatch(
-          new RegExp(`^ *${job.job}  ${user} +${node} .* sleep 600$`, 'm'),
+          new RegExp(`^${job.id} +${user} +running +- +${node} .* sleep 600$`, 'm'),
         );
-        const explanation = await sh(`dshctl jobs ${job.job}`);
+        const explanation = await sh(`dshctl jobs ${job.id}`);
         expect(explanation.stdout).toMatch(
-          new RegExp(`^job ${job.job} placed on ${node}: the only usable node$`, 'm'),
+          new RegExp(`^job ${job.id} placed on ${node}: the only usable node$`, 'm'),
         );
         expect(explanation.stdout).toMatch(new RegExp(`^constraints: only ${node}$`, 'm'));
-        expect(await sh(`dshctl kill ${job.job}`)).toMatchObject({
+        expect(await sh(`dshctl kill ${job.id}`)).toMatchObject({
           status: 0,
           stdout: '',
           stderr: '',
         });
         expect(await exited).toEqual([null, 'SIGTERM']);
         await waitUntil('the job to exit', async () => (await listJobs('')).length === 0);
-        const after = (await listJobs('--finished')).find((each) => each.job === job.job);
+        const after = (await listJobs('--finished')).find((each) => each.id === job.id);
         expect(after).toHaveProperty('finishedSecondsAgo');
-        await expectFailure(`dshctl kill ${job.job}`, 1, /^dshctl: job \d+: already finished\n$/);
+        await expectFailure(`dshctl kill ${job.id}`, 1, /^dshctl: job f\d+: already finished\n$/);
       },
     );
 
@@ -146,7 +146,7 @@ describe('dshctl', { tags: ['openssh-server', 'openssh-client'] }, () => {
       const script = `trap "" TERM; sh -c 'trap "" TERM; sleep 601; :' & wait; wait`;
       for (const node of ['h1', 'h2']) {
         const { job, exited } = await runJob(['-H', node, 'sh', '-c', script]);
-        expect(await sh(`dshctl kill -s KILL ${job.job}`)).toMatchObject({ status: 0 });
+        expect(await sh(`dshctl kill -s KILL ${job.id}`)).toMatchObject({ status: 0 });
         expect(await exited).toEqual([null, 'SIGKILL']);
         await waitUntil('all processes of the job to exit', async () => {
           const remaining = await sh('pgrep -f "[s]leep 601"');
@@ -160,9 +160,11 @@ describe('dshctl', { tags: ['openssh-server', 'openssh-client'] }, () => {
       const jobs = (await listJobs('--finished')).slice(-3);
       expect(jobs.map(({ outcome }) => outcome)).toEqual(['3', 'SIGKILL', 'not started']);
       const { stdout } = await sh('dshctl jobs --finished -n 3');
-      expect(stdout).toMatch(/^started +job +user +node +elapsed +outcome +command\n/);
       expect(stdout).toMatch(
-        /^\d\d:\d\d:\d\d +\d+ +\S+ +h2 +[\d.]+m?s +SIGKILL +sh -c kill -9 \$\$$/m,
+        /^started +job +user +state +node +elapsed +cpu +memory +outcome +command\n/,
+      );
+      expect(stdout).toMatch(
+        /^\d\d:\d\d:\d\d +f\d+ +\S+ +failed +h2 +[\d.]+m?s +\S+ +\S+ +SIGKILL +sh -c kill -9 \$\$$/m,
       );
       expect(stdout.trimEnd().split('\n')).toHaveLength(4);
       expect((await sh('dshctl jobs --ended -n 3')).stdout, 'the former name').toMatch(/ SIGKILL /);
@@ -174,8 +176,10 @@ describe('dshctl', { tags: ['openssh-server', 'openssh-client'] }, () => {
     });
 
     test('ID that is unknown, or an unknown signal, is an error', async () => {
-      await expectFailure('dshctl kill 999999', 1, /no such job/);
-      await expectFailure('dshctl jobs 999999', 1, /no job 999999 was submitted from this node/);
+      await expectFailure('dshctl kill f999999', 1, /no such job/);
+      await expectFailure('dshctl jobs f999999', 1, /no job f999999 was submitted from this node/);
+      for (const command of ['jobs', 'kill'])
+        await expectFailure(`dshctl ${command} 999999`, 1, /you have no detached job 999999/);
       await expectFailure('dshctl kill -s LOUD 1', 2, /expected a signal/);
     });
   });

@@ -115,18 +115,18 @@ describe('dshctl up as an ordinary user', { tags: requirements }, () => {
     await fresh.run('h1', 'dshctl up h2', { user });
     const detach = `cd /; dsh -q --detach -H h2 sleep 1000; dsh -q --detach=h2 -H h2 sleep 1000
       dsh -q --detach=h2 -H h2 sh -c 'echo out; exit 3'
-      dshctl logs -f h2:d2; echo $?`;
+      dshctl logs -f h2:2; echo $?`;
     const detached = await fresh.run('h1', detach, { user });
-    expect(detached).toMatchObject({ stdout: 'h1:d1\nh2:d1\nh2:d2\nout\n3\n', stderr: '' });
+    expect(detached).toMatchObject({ stdout: '1\nh2:1\nh2:2\nout\n3\n', stderr: '' });
     for (const target of ['', 'h2']) {
       expect(await fresh.run('h1', `dshctl down ${target}`, { user })).toMatchObject({
         status: 1,
-        stderr: `dshctl: there are detached jobs: ${target ? 'h2:d1, h1:d1' : 'h1:d1, h2:d1'}; wait for them, or kill them with --force\n`,
+        stderr: `dshctl: there are detached jobs: ${target ? 'h2:1, h1:1' : 'h1:1, h2:1'}; wait for them, or kill them with --force\n`,
       });
     }
     const removed = await fresh.run('h1', 'dshctl down --force h2', { user });
     expect(removed.stdout).toMatch(/^stopped dshd on 1 node\nh1 .*wrote cluster; .*\n$/);
-    expect((await fresh.run('h1', 'dshctl logs -f d1', { user })).status).toBe(123);
+    expect((await fresh.run('h1', 'dshctl logs -f 1', { user })).status).toBe(123);
     // h1's agent may still be logged in, to find out what became of its transport.
     await expect
       .poll(() => fresh.run('h2', 'ls /tmp; pgrep -au anna'), { timeout: 30_000 })
@@ -136,7 +136,7 @@ describe('dshctl up as an ordinary user', { tags: requirements }, () => {
     );
   });
 
-  test('stops the batch scheduler before its jobs, so that no pending job starts', async () => {
+  test('cancels all batch jobs together, so that no pending job starts', async () => {
     const sbatch = '~/.local/lib/dsh/packaging/shims/dsh-slurm --run sbatch -o /dev/null';
     const submit = `dshctl up; ${sbatch} --wrap 'touch first; sleep 1000'; ${sbatch} -d afterany:1 --wrap 'touch second'
       until [ -e first ]; do sleep 0.1; done; dshctl down --force`;

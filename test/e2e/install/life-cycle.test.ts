@@ -130,8 +130,8 @@ describe('the life cycle', { tags: bareHostsTags }, () => {
   test('uninstall spares detached jobs, lists the hosts that it cannot reach, and can be repeated', async () => {
     await install();
     await check('dshctl up h2; dsh -q --detach -H h3 sleep 1000');
-    expect((await run('dshctl uninstall')).stderr).toContain('there are detached jobs: h1:d1');
-    await check('dshctl kill d1; dshctl wait d1 || :');
+    expect((await run('dshctl uninstall')).stderr).toContain('there are detached jobs: h1:1');
+    await check('dshctl kill 1; dshctl wait 1 || :');
     await check('mv .ssh/authorized_keys keys', 'h2');
     expect(await run('dshctl uninstall')).toMatchObject({
       status: 1,
@@ -146,9 +146,9 @@ describe('the life cycle', { tags: bareHostsTags }, () => {
   test('uninstall keeps the job logs on a host that is not a node', async () => {
     await install();
     await check('dsh -H h2 true');
-    await check('cd /var/tmp/dsh-$UID; mkdir -p jobs/d1; echo result >jobs/d1/log', 'h2');
+    await check('cd /var/tmp/dsh-$UID; mkdir -p jobs/logs/1; echo result >jobs/logs/1/0', 'h2');
     expect(await check('dshctl uninstall')).toContain('except the job logs in /var/tmp/dsh-1000');
-    expect(await check('cd /var/tmp/dsh-$UID; ls; cat jobs/d1/log', 'h2')).toBe('jobs\nresult');
+    expect(await check('cd /var/tmp/dsh-$UID; ls; cat jobs/logs/1/0', 'h2')).toBe('jobs\nresult');
   });
 
   test('covers a system-wide cluster without systemd', async () => {

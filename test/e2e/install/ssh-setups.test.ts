@@ -138,7 +138,7 @@ describe('ssh setups', { tags: bareHostsTags }, () => {
     expect(await check('dshctl uninstall')).toMatch(
       /^box +kept the files that another cluster uses/,
     );
-    expect(await asBen('touch go; dshctl logs -f d1; dsh -q --wait -H box hostname')).toBe(
+    expect(await asBen('touch go; dshctl logs -f 1; dsh -q --wait -H box hostname')).toBe(
       'over\nh2',
     );
     await asBen('dshctl uninstall');

@@ -6,7 +6,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
-import { hostname } from 'node:os';
+import { basename } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { daemonArguments } from '../../../tools/lab/configuration.ts';
@@ -109,12 +109,12 @@ test("an upgrade retains the version of a runner, even another user's if it is r
   await expectRetainedUntil(() => runner.kill());
 });
 
-test('an upgrade retains the version of the Slurm scheduler, so that a pending job still starts', async () => {
+test('an upgrade retains the version of the job service, so that a pending job still starts', async () => {
   // Batch jobs wait for a free CPU, so the node must look idle.
   writeProcfs(`${directory}/proc`, { cpus: 2 });
   const dshd = [`${projectDirectory}/bin/dshd`, '-b', '--path.procfs', `${directory}/proc`];
   await lab.runFrom('h1', [...dshd, ...daemonArguments(lab.directory, lab.host('h1'))]);
-  const environment = { DSH_SLURM: '1', DSH_SLURM_SPOOL: `${directory}/slurm/${hostname()}` };
+  const environment = { DSH_SLURM: '1' };
   await run('dshctl', ['shims', 'slurm', '--dir', `${prefix}/bin`], { XDG_DATA_HOME: directory });
   const submit = (...args: string[]): Promise<string> =>
     run('sbatch', ['--parsable', '-o', '/dev/null', ...args], environment);
@@ -128,4 +128,22 @@ test('an upgrade retains the version of the Slurm scheduler, so that a pending j
   expect(readdirSync(`${prefix}/lib`)).toHaveLength(2);
   // The shims must still work after the version that created them was removed.
   expect(await run('squeue', ['--help'], environment)).toContain('is part of dsh');
+});
+
+test("a running job survives an upgrade, and the new version's job service takes it over", async () => {
+  // The job's ancestors are its client, its supervisor and the service that has started it.
+  const printService = `pid=$$; for _ in 1 2 3; do pid=$(cut -d' ' -f4 /proc/$pid/stat); done
+    grep -ao 'dsh-[0-9]*/dist/job-service' /proc/$pid/cmdline`;
+  const serviceOf = (each: number) => `${basename(installation.rootOf(each))}/dist/job-service\n`;
+  const submit = async (script: string): Promise<string> =>
+    (await run('dsh', ['-q', '--detach', '--sh', `cd ${directory}; ${script}`])).trim();
+  const old = await submit(
+    `${printService}; touch begun; until [ -e upgraded ]; do sleep 0.1; done; echo survived`,
+  );
+  await waitUntil('the job to run', () => existsSync(`${directory}/begun`));
+  await upgrade();
+  const next = await submit(`${printService}; touch upgraded`);
+  expect(await run('dshctl', ['logs', '-f', old, next])).toBe(
+    `${serviceOf(version - 1)}survived\n${serviceOf(version)}`,
+  );
 });

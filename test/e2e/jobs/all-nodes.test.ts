@@ -26,21 +26,21 @@ describe('jobs across the cluster', { tags: ['openssh-server', 'openssh-client']
   }
 
   /** Waits until the daemon on `from` lists a running job, and returns its ID. */
-  async function findJob(from: string): Promise<number> {
-    let job: number | undefined;
+  async function findJob(from: string): Promise<string> {
+    let job: string | undefined;
     await waitUntil('the job to run', async () => {
       const { stdout } = await lab.runFrom(from, ['dshctl', 'jobs', '--json']);
       const { jobs } = JSON.parse(stdout || '{"jobs":[]}') as {
-        jobs: { job: number; startedSecondsAgo?: number }[];
+        jobs: { id: string; startedSecondsAgo?: number }[];
       };
-      job = jobs.find(({ startedSecondsAgo }) => startedSecondsAgo !== undefined)?.job;
+      job = jobs.find(({ startedSecondsAgo }) => startedSecondsAgo !== undefined)?.id;
       return job !== undefined;
     });
     return job!;
   }
 
   /** Submits a job on `from` that runs on h3 until it is killed. */
-  async function startJob(from: string): Promise<{ job: number; exited: Promise<unknown> }> {
+  async function startJob(from: string): Promise<{ job: string; exited: Promise<unknown> }> {
     const args = ['-H', 'h3', 'sleep', '600'];
     const child = spawn('dsh', args, { env: lab.environment(from), stdio: 'ignore' });
     children.push(child);
@@ -53,8 +53,8 @@ describe('jobs across the cluster', { tags: ['openssh-server', 'openssh-client']
     const remote = await startJob('h2');
     const { stdout } = await sh('dshctl jobs --all --json');
     expect((JSON.parse(stdout) as { jobs: unknown[] }).jobs).toMatchObject([
-      { from: 'h1', job: local.job, node: 'h3', command: 'sleep 600' },
-      { from: 'h2', job: remote.job, node: 'h3', command: 'sleep 600' },
+      { from: 'h1', id: local.job, node: 'h3', command: 'sleep 600' },
+      { from: 'h2', id: remote.job, node: 'h3', command: 'sleep 600' },
     ]);
     expect((await sh('dshctl jobs -a --node h3')).stdout).toMatch(
       new RegExp(`^from +job +user.*\\nh1 +${local.job} .*\\nh2 +${remote.job} .*sleep 600\\n$`),
@@ -79,10 +79,10 @@ describe('jobs across the cluster', { tags: ['openssh-server', 'openssh-client']
   test.each([
     ['DSH_RSH=false dshctl jobs --all', 1, /^dshctl: h2: exited with status 1$/m],
     ['dshctl jobs --node h9', 2, /^dshctl: unknown node h9;/m],
-    ['dshctl kill h2:999999', 1, /^dshctl: job 999999: .*no such job/],
+    ['dshctl kill h2:f999999', 1, /^dshctl: job f999999: .*no such job/],
     ['dshctl kill h9:1', 125, /^dsh: h9: ssh: Could not resolve/],
     ['dshctl kill zürich::1:17', 125, /^dsh: zürich::1: /],
-    ['dshctl kill h2:', 2, /expected a job ID such as 17/],
+    ['dshctl kill h2:', 2, /expected a job ID such as/],
   ])('%s fails with status %i and an explanation', async (text, status, message) => {
     const result = await sh(text);
     expect(result).toMatchObject({ status, stdout: '' });

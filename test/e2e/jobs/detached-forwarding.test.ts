@@ -36,11 +36,11 @@ describe('detached jobs without a shared filesystem', {
       'export XDG_RUNTIME_DIR=$(mktemp -d); for name in a b; do ~/.local/bin/dsh --detach --gpus 1 sh train $name; done; rm -r $XDG_RUNTIME_DIR';
     const { stdout } = await sh(`ssh -tt h1 '${login}'`);
     expect(stdout).toContain(
-      'h1:d2\r\ndsh: you may log out, but the job may pause if h1 is suspended, and is lost if it is shut down',
+      '\n2\r\ndsh: you may log out, but a running job may pause if h1 is suspended, and is lost if it is shut down',
     );
     await waitForStart('a');
     const result = await sh(
-      'touch a.enough b.enough; dshctl logs -f d1 d2 >/dev/null && cat a.model b.model',
+      'touch a.enough b.enough; dshctl logs -f 1 2 >/dev/null && cat a.model b.model',
     );
     expect(result.stdout).toBe('trained\ntrained\n');
   });

@@ -9,6 +9,8 @@ import { waitUntil } from '../../../tools/lab/wait.ts';
 import { writeIdleGpus } from '../../fixtures/scripted-gpus.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
+const STORE = '/var/tmp/dsh-0/jobs';
+
 describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh-client'] }, () => {
   const directory = createTemporaryDirectory();
   let lab: NetnsLab;
@@ -26,14 +28,16 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
   const sh = (text: string, from = 'h1'): Promise<CommandResult> =>
     lab.runFrom(from, ['sh', '-c', text], { directory, timeoutMs: 200_000 });
 
+  /** Submits a job, and returns its ID for use on h1. */
   async function detach(options: string, script: string, from = 'h1'): Promise<string> {
     const { status, stdout, stderr } = await sh(
       `dsh -q --detach ${options} sh -c '${script}'`,
       from,
     );
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
-    expect(stdout).toMatch(/^h\d:d\d+\n$/);
-    return stdout.trim();
+    const hasNode = options.includes('--detach=');
+    expect(stdout).toMatch(hasNode ? /^h\d:\d+\n$/ : /^\d+\n$/);
+    return hasNode || from === 'h1' ? stdout.trim() : `${from}:${stdout.trim()}`;
   }
 
   test.each(['h1', 'h2'])(
@@ -45,18 +49,18 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
       );
       const listed = await sh('dshctl jobs');
       expect(listed.stdout).toMatch(
-        new RegExp(`^ *${job} +root +${node} .* sh -c echo begun;`, 'm'),
+        new RegExp(`^${job} +root +running +- +${node} .* sh -c echo begun;`, 'm'),
       );
       expect(listed.stdout.match(/begun/g)).toHaveLength(1);
       await sh(`until dshctl logs ${job} | grep begun; do sleep 0.1; done`);
-      const followed = ['h1', 'h2', 'h3'].map((from) => sh(`dshctl logs -f ${job}`, from));
+      const followed = ['h1', 'h2', 'h3'].map((from) => sh(`dshctl logs -f h1:${job}`, from));
       expect(await sh(`dshctl logs ${job}`)).toMatchObject({ status: 0, stdout: 'begun\n' });
       await sh('touch go');
       for (const each of followed)
         expect(await each).toMatchObject({ status: 3, stdout: 'begun\n' });
-      expect((await sh('dshctl jobs')).stdout).not.toContain(job);
+      expect((await sh('dshctl jobs')).stdout).toBe('');
       const history = await sh('dshctl jobs --finished');
-      expect(history.stdout).toMatch(new RegExp(`${job} .* 3 +sh -c echo begun`));
+      expect(history.stdout).toMatch(new RegExp(` ${job} .* 3 +sh -c echo begun`));
       await sh('rm go');
     },
   );
@@ -70,13 +74,12 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
   });
 
   test('protects a running job from /var/tmp cleanup, and still lists a partly cleaned one', async () => {
-    const job = await detach('-H h1', 'until [ -e go ]; do sleep 0.1; done');
-    const jobDirectory = `/var/tmp/dsh-0/jobs/${job.split(':')[1]}`;
+    const job = await detach('-H h1', 'echo begun; until [ -e go ]; do sleep 0.1; done');
     // The lock keeps systemd-tmpfiles from cleaning the directory.
-    expect((await sh(`flock -n ${jobDirectory} true`)).status).toBe(1);
-    await sh(`touch go; dshctl logs -f ${job}; rm go`);
-    expect((await sh(`flock ${jobDirectory} rm ${jobDirectory}/command`)).status).toBe(0);
-    expect((await sh('dshctl jobs --finished')).stdout).toContain(`${job} `);
+    expect((await sh(`flock -n ${STORE} true`)).status).toBe(1);
+    await sh(`touch go; dshctl wait ${job}; rm go`);
+    expect((await sh(`rm -r ${STORE}/logs/${job} && dshctl logs ${job}`)).status).toBe(0);
+    expect((await sh('dshctl jobs --finished')).stdout).toContain(` ${job} `);
   });
 
   test('lets the local agent exit after a remote job', async () => {
@@ -110,7 +113,7 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     await lab.host('h3').start();
     await waitUntil('h1 to know h3', async () => (await sh('dsh -H h3 true')).status === 0);
     const { status, stderr } = await sh(`dshctl logs -f ${lost}`);
-    expect(stderr).toContain(`${lost}: exit status unknown`);
+    expect(stderr).toContain(`${lost.replace('h3:', '')}: exit status unknown`);
     expect(status).toBe(123);
   });
 
@@ -149,32 +152,69 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
   });
 
   test('reports that output was lost because the disk was full', async () => {
-    const jobs = '/var/tmp/dsh-0/jobs';
-    await sh(
-      `mkdir -p ${jobs}; mount -t tmpfs -o size=1m,mode=700 none ${jobs}; echo >${jobs}/other`,
-      'h3',
+    const store = `${STORE}-small`;
+    const onH3 = (text: string) => sh(`export DSH_JOB_STORE=small; ${text}`, 'h3');
+    await onH3(
+      `mkdir ${store}; mount -t tmpfs -o size=32m,mode=700 none ${store}; echo >${store}/other`,
     );
     // The script briefly frees some space. The glob hides the path from dsh, which would otherwise
     // require h3 to share that directory.
-    const script = `yes | head -c 3000000; rm /var/tmp/dsh-?/jobs/other; yes | head -c 100000; exit 5`;
-    const job = await detach('-H h3', script, 'h3');
-    expect((await sh(`dshctl logs -f ${job}`)).status).toBe(5);
-    const { stdout, stderr } = await sh(`dshctl logs ${job}`);
-    expect(stderr).toBe(
-      'dshctl: d1: the log is incomplete, because the disk was full or the size limit was reached\n',
-    );
-    expect(stdout.length).toBeGreaterThan(500_000);
-    expect(stdout.length).toBeLessThan(1_100_000);
-    await sh(`umount -l ${jobs}`, 'h3');
+    const script = `yes | head -c 40M; rm /var/tmp/dsh-?/jobs-small/other; yes | head -c 100000; exit 5`;
+    expect((await onH3(`dshctl wait $(dsh --detach -H h3 sh -c '${script}')`)).status).toBe(5);
+    const { stdout, stderr } = await onH3('dshctl logs 1 | wc -c');
+    expect(stderr).toMatch(/^dshctl: 1: the log is incomplete, because the disk was full.*\n$/);
+    expect(Number(stdout)).toBeGreaterThan(2 ** 24);
+    expect(Number(stdout)).toBeLessThan(2 ** 25);
+    await onH3(`umount -l ${store}`);
   });
 
-  test('retains jobs for 30 days, and the newest 4 GiB of their output', async () => {
-    const script = `cd /; rm -rf /var/tmp/dsh-0/jobs; run() { dshctl logs -f $(dsh -q --detach -H h3 echo hello) >/dev/null; }
-      for i in 1 2 3 4; do run; done; cd /var/tmp/dsh-0/jobs; for job in *; do flock $job true; done
-      touch -d '31 days ago' d1; truncate -s 3G d3/output d4/output; run; flock d5 stat -c '%n %s' d[2-5]/output; ls`;
-    expect((await sh(script, 'h3')).stdout).toBe(
-      'd2/output 6\nd3/output 0\nd4/output 3221225472\nd5/output 6\nd2\nd3\nd4\nd5\n',
+  test('keeps the beginning and the end of a log that exceeds DSH_LOG_LIMIT', async () => {
+    const { stdout } = await sh(
+      'job=$(DSH_LOG_LIMIT=64K dsh --detach seq 100000); dshctl wait $job; dshctl logs $job',
     );
+    expect(stdout).toMatch(/^1\n2\n[\d\n]+dsh: 512KiB of output omitted.*[\d\n]+\n100000\n$/);
+  });
+
+  test('runs each task of an --array once, and no more at a time than its limit', async () => {
+    const script = 'echo $DSH_JOB_ID $DSH_ARRAY_INDEX; until [ -e array ]; do sleep 0.1; done';
+    const job = await detach('--array 1-5%2 --name scan', script);
+    await expect
+      .poll(() => sh(`dshctl jobs | awk '/ scan/ { print $1, $3 }'`), { timeout: 60_000 })
+      .toMatchObject({ stdout: `${job}_1 running\n${job}_2 running\n${job}_[3-5%2] pending\n` });
+    expect(await sh(`touch array; dshctl logs -f ${job}`)).toMatchObject({
+      status: 0,
+      stdout: [1, 2, 3, 4, 5].map((index) => `${job}_${index} ${index}\n`).join(''),
+    });
+  });
+
+  test('starts a job with --after only when its dependency succeeds, even in a rerun', async () => {
+    const inChain = (text: string) => sh(`mkdir -p chain; cd chain; ${text}`);
+    const submit = async (args: string) => (await inChain(`dsh --detach ${args}`)).stdout.trim();
+    const first = await submit(`--sh 'until [ -e go ]; do sleep 0.1; done; echo 1 >>order'`);
+    const second = await submit(`--after ${first} --sh 'echo 2 >>order; test -e repaired'`);
+    const third = await submit(`--after ${second} --name report --sh 'echo 3 >>order'`);
+    expect((await sh('dshctl jobs')).stdout).toContain(` report (waiting for job ${second})\n`);
+    expect(await inChain(`touch go; dshctl wait ${third}`)).toMatchObject({
+      status: 125,
+      stderr: expect.stringContaining(`${third} never started: `),
+    });
+    const rerun = await inChain(`touch repaired; dshctl rerun --failed; dshctl wait ${third}`);
+    expect(rerun).toMatchObject({ status: 0, stdout: `${second}\n${third}\n` });
+    expect((await inChain('cat order')).stdout).toBe('1\n2\n2\n3\n');
+  });
+
+  test.each(['h1', 'h2'])('preserves bytes that are not UTF-8 on %s', async (node) => {
+    const { stdout, stderr } = await sh(`byte=$(printf '\\377'); mkdir -p d$byte; cd d$byte
+      job=$(VALUE=e$byte dsh -q --detach -H ${node} --sh 'echo $1 $VALUE; basename $(pwd -P)' a$byte)
+      cd ..; dshctl logs -f $job | cat -v; rmdir d$byte`);
+    expect({ stdout, stderr }).toEqual({ stdout: 'aM-^? eM-^?\ndM-^?\n', stderr: '' });
+  });
+
+  test.each(['h1', 'h2'])('lists the CPU time and peak memory of a job on %s', async (node) => {
+    const program = String.raw`vec(\$_, 100 << 20, 8) = 1; 1 until (times)[0] > 0.1`;
+    const job = await detach(`-H ${node}`, `perl -e "${program}"; :`);
+    const { stdout } = await sh(`dshctl wait ${job}; dshctl jobs --finished -n 1`);
+    expect(stdout).toMatch(/ cpu +memory .*\n.* (\d{3}ms|[\d.]+s) +1\d\dMiB +0 +sh -c perl/);
   });
 
   test('dshctl wait reports on several local and remote jobs without printing their output', async () => {
@@ -199,13 +239,10 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
       status: 124,
       stderr: `dshctl: timed out waiting for ${blocked}, which is still running\n`,
     });
-    expect((await sh(`dshctl wait ${blocked} d999`)).status).toBe(1);
+    expect((await sh(`dshctl wait ${blocked} 999`)).status).toBe(1);
     expect((await sh(`touch unblocked; dshctl wait ${blocked} ${failing}`)).status).toBe(9);
     const { jobs } = JSON.parse((await sh(`dshctl rerun --json ${local} ${failing}`)).stdout);
-    expect(jobs).toEqual([
-      { id: expect.stringMatching(/^h1:d\d+$/), rerunOf: local },
-      { id: expect.stringMatching(/^h2:d\d+$/), rerunOf: failing },
-    ]);
+    expect(jobs).toEqual([{ id: local }, { id: failing }]);
     expect((await sh(`dshctl wait ${jobs[0].id} ${jobs[1].id}`)).status).toBe(7);
   });
 
@@ -219,9 +256,11 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     const first = await detach('--gpus 1', 'touch held; exec sleep 60', 'h2');
     await sh('until [ -e held ]; do sleep 0.1; done');
     const agent = `${directory}/killed.sock`;
-    const { stdout: job } = await sh(`DSH_AGENT=${agent} dsh --detach --gpus 1 echo ran`);
+    const { stdout: job } = await sh(
+      `export DSH_AGENT=${agent}; dsh true; dsh --detach --gpus 1 echo ran`,
+    );
     await sh(`kill -9 $(pgrep -f '[a]gent.cjs --agent ${agent}'); dshctl kill ${first}`);
-    expect((await sh(`dshctl logs -f ${job}`)).stdout).toMatch(/retrying in 5 s\n[^]*ran\n$/);
+    expect(await sh(`dshctl logs -f ${job}`)).toMatchObject({ status: 0, stdout: 'ran\n' });
   });
 
   test('lists the failures of a 200-job sweep with one command, and reruns them with another', async () => {
@@ -241,7 +280,7 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
 
   test('dshctl jobs --failed also lists local foreground commands', async () => {
     await sh(`seq 0 2 | xargs -n1 dsh -H h1 sh -c 'exit $1' foreground`);
-    const outcomes = `dshctl jobs --failed | awk '/foreground/ { print $4, $6 }'`;
+    const outcomes = `dshctl jobs --failed | awk '/foreground/ { print $5, $9 }'`;
     await waitUntil(
       'both failures to be listed',
       async () => (await sh(outcomes)).stdout === 'h1 1\nh1 2\n',
@@ -262,7 +301,7 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     const { stdout } = await sh('umask 777; dsh --detach -H h2 sh -c umask');
     expect((await sh(`dshctl logs -f ${stdout}`)).status).toBe(0);
     expect((await sh(`dshctl logs ${stdout}`)).stdout).toBe('0777\n');
-    expect((await sh(`dshctl logs -f $(dshctl rerun ${stdout})`)).stdout).toBe('0777\n');
+    expect((await sh(`dshctl logs -f $(dshctl rerun ${stdout})`)).stdout).toBe('0777\n0777\n');
   });
 
   test('does not consume the input of a loop', async () => {
@@ -275,12 +314,12 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     ['dsh --detach --gpus 2 true', 'more than any node has'],
     ['dsh --detach=h9 true', 'h9'],
     ['dshctl rerun', 'expected either'],
-    ['dshctl wait h2:d999', 'there is no detached job h2:d999'],
+    ['dshctl wait h2:999', 'you have no detached job 999 on h2'],
     ['dsh --detach -H h2 no-such-program', 'no-such-program: command not found'],
     ['dsh --detach -H h1 no-such-program', 'no-such-program: command not found'],
-    ['dshctl logs 46', 'there is no detached job h1:46; see dshctl jobs --all'],
-    ['dshctl logs h1:d999', 'there is no detached job h1:d999; see dshctl jobs --all'],
-    ['dshctl logs h2:d999', 'there is no detached job h2:d999; see dshctl jobs --all'],
+    ['dshctl logs f1', 'you have no detached job f1 on h1; see dshctl jobs --all'],
+    ['dshctl logs h1:999', 'you have no detached job 999 on h1; see dshctl jobs --all'],
+    ['dshctl logs h2:999', 'you have no detached job 999 on h2; see dshctl jobs --all'],
   ])('%s fails with "%s"', async (line, reason) => {
     const { status, stderr } = await sh(line);
     expect(stderr).toContain(reason);

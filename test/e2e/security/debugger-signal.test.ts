@@ -52,8 +52,7 @@ function testOn(node: string): void {
 
   async function run([program, ...args]: readonly string[]): Promise<[string, string]> {
     writeFileSync(report, '');
-    const environment = { DSH_SLURM_SPOOL: `${directory}/spool` };
-    const result = await lab.runFrom('h1', [`${prefix}/bin/${program}`, ...args], { environment });
+    const result = await lab.runFrom('h1', [`${prefix}/bin/${program}`, ...args]);
     expect(result, result.stderr).toMatchObject({ status: 0 });
     return [readFileSync(report, 'utf8'), result.stdout];
   }
@@ -66,6 +65,10 @@ function testOn(node: string): void {
     ['dshexec --probe', '-'],
   ])('%s keeps its inspector closed', async (line, script) => {
     expect((await run(line.split(' ')))[0]).toBe(`${script} closed\n`);
+  });
+
+  test('the job service keeps its inspector closed', async () => {
+    expect((await run(['dsh', '--detach', 'true']))[0]).toContain('job-service.js closed\n');
   });
 
   test('NODE_OPTIONS cannot open the inspector', async () => {

@@ -11,9 +11,7 @@ import {
   readdirSync,
   rmSync,
   symlinkSync,
-  writeFileSync,
 } from 'node:fs';
-import { hostname } from 'node:os';
 import { dirname } from 'node:path';
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { prepareInstallation } from '../../fixtures/installation.ts';
@@ -47,6 +45,7 @@ describe('a private directory', { tags: ['root'] }, () => {
     const env = {
       PATH: `${prefix}/bin:${prefix}/lib/dsh/packaging/shims:/usr/bin:/bin`,
       HOME: home,
+      DSH_AGENT_IDLE: '1',
     };
     const options = { uid: victim, gid: victim, cwd: '/', env, timeout: 60_000 };
     const { status, stdout } = spawnSync('sh', ['-c', `exec ${line} 2>&1`], options);
@@ -71,9 +70,9 @@ describe('a private directory', { tags: ['root'] }, () => {
       ['dsh true', temporary],
       ['dsh --detach true', persistent],
       ['dshctl rerun --failed', persistent],
-      ['dshctl logs d1', persistent],
-      ['dshctl kill d1', persistent],
-      ['dsh-slurm --run squeue', `${home}/.local/state/dsh/slurm/${hostname()}`],
+      ['dshctl logs 1', persistent],
+      ['dshctl kill 1', persistent],
+      ['dsh-slurm --run squeue', persistent],
       ['dshctl shims remove --all', `${home}/.local/share/dsh-shims`],
       ['dshctl shims slurm', `${home}/.local/share/dsh-shims`],
     ])('is rejected by %s', (line, path) => {
@@ -86,16 +85,12 @@ describe('a private directory', { tags: ['root'] }, () => {
   });
 
   test('planted by another user cannot make dshctl rerun run a command', () => {
-    const job = `${persistent}/jobs/d1`;
-    make(job, attacker, 0o777);
+    // A job that has failed, but would create the file in a rerun.
+    make(decoy, victim, 0o700);
+    run(`dsh -q --detach --sh 'test ! -e ${decoy} && touch ${home}/ran'`);
+    expect(run('dshctl wait 1')).toEqual({ status: 1, output: '' });
+    rmSync(decoy, { recursive: true });
     make(persistent, attacker, 0o777);
-    const files = {
-      command: 'train\0',
-      call: `touch\0${home}/ran\0`,
-      directory: '/\0',
-      'exited-1': '',
-    };
-    for (const [name, text] of Object.entries(files)) writeFileSync(`${job}/${name}`, text);
     expect(run('dshctl rerun --failed')).toEqual({
       status: 1,
       output: `dshctl: ${persistent} belongs to user ${attacker}, not to you (${victim}); remove it\n`,

@@ -128,9 +128,9 @@ const refused: readonly Scenario[] = [
   },
   {
     title: 'protects the records of detached jobs',
-    script: `MY_TOKEN=x dsh -q --detach true >/dev/null; job=$(dirname $(grep -l MY_TOKEN /var/tmp/dsh-$UID/jobs/*/environment | head -1))
-      $on sh -c "grep -c MY_TOKEN $job/environment; touch $job/environment; echo \\$?" 2>/dev/null`,
-    expected: '1\n0\n',
+    script: `dsh -q --detach true >/dev/null; store=/var/tmp/dsh-$UID/jobs/jobs.db
+      $on sh -c "grep -aom1 SQLite $store; touch $store; echo \\$?" 2>/dev/null`,
+    expected: 'SQLite\n0\n',
     expectedThroughDsh: '1\n',
   },
 ];
