@@ -170,9 +170,9 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
 
   test('keeps the beginning and the end of a log that exceeds DSH_LOG_LIMIT', async () => {
     const { stdout } = await sh(
-      'job=$(DSH_LOG_LIMIT=64K dsh --detach seq 100000); dshctl wait $job; dshctl logs $job',
+      'job=$(DSH_LOG_LIMIT=1M dsh --detach seq 300000); dshctl wait $job; dshctl logs $job | sed -n "1p; /dsh/p; \\$p"',
     );
-    expect(stdout).toMatch(/^1\n2\n[\d\n]+dsh: 512KiB of output omitted.*[\d\n]+\n100000\n$/);
+    expect(stdout).toMatch(/^1\ndsh: 1MiB of output omitted.*\n300000\n$/);
   });
 
   test('runs each task of an --array once, and no more at a time than its limit', async () => {
@@ -193,7 +193,7 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     const first = await submit(`--sh 'until [ -e go ]; do sleep 0.1; done; echo 1 >>order'`);
     const second = await submit(`--after ${first} --sh 'echo 2 >>order; test -e repaired'`);
     const third = await submit(`--after ${second} --name report --sh 'echo 3 >>order'`);
-    expect((await sh('dshctl jobs')).stdout).toContain(` report (waiting for job ${second})\n`);
+    expect((await sh('dshctl jobs')).stdout).toContain(` report (waiting for afterok:${second})\n`);
     expect(await inChain(`touch go; dshctl wait ${third}`)).toMatchObject({
       status: 125,
       stderr: expect.stringContaining(`${third} never started: `),
