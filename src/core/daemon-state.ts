@@ -38,8 +38,10 @@ import {
   type VersionNumber,
   nullAuthenticator,
 } from './wire/packet.ts';
+import type { JobConstraints } from './wire/constraints.ts';
 import type { ControlReply, Placement, Route } from './wire/control.ts';
 import type { Counters } from './wire/control-report.ts';
+import type { JobLabel } from './wire/control-request.ts';
 import type { MountSupport } from './wire/load-report.ts';
 
 /** One sample of the local node's /proc files and cgroups. */
@@ -72,10 +74,17 @@ export interface PlacedJob extends Allocation {
   readonly node: number;
   /** When the job entered the queue. Undefined if it was placed without queueing. */
   readonly queuedMs: number | undefined;
-  readonly user: string;
-  /** Set until the detached job with this ID takes the placement over (`jobs/handover.ts`). */
+  /** The ID of the job's fair-share account, if it has one (`queue/accounts.ts`). */
+  readonly account: number | undefined;
+  /** The job's GPUs, or its CPUs if it has none. */
+  readonly held: number;
+  /** Set until the detached job with this label takes the placement over (`jobs/handover.ts`). */
   readonly provisional:
-    | { readonly detached: string | undefined; readonly placement: Placement }
+    | {
+        readonly label: JobLabel;
+        readonly constraints: JobConstraints;
+        readonly placement: Placement;
+      }
     | undefined;
   isStarted: boolean;
 }
