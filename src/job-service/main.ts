@@ -114,7 +114,7 @@ process.on('uncaughtException', ({ message, stack }) => {
   writeAll(2, Buffer.from(`dsh: ${message}\n`));
   process.exit(1);
 });
-// The starter would take Node.js 22's warning about node:sqlite for an error.
+// Nobody reads stderr after the start.
 process.removeAllListeners('warning');
 keepHeapSmall();
 const service = openService();

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/socket.h>
@@ -54,7 +55,7 @@ _Noreturn static void exec_service(int errors)
 bool start_job_service(struct outcome *outcome)
 {
 	int errors[2];
-	char text[MESSAGE_BYTES_MAX] = "";
+	char *text = NULL;
 	if (pipe2(errors, O_CLOEXEC) < 0) {
 		outcome_not_started(outcome, "cannot start the job service: %s", strerror(errno));
 		return false;
@@ -68,11 +69,13 @@ bool start_job_service(struct outcome *outcome)
 	close(errors[1]);
 	if (intermediate > 0)
 		waitpid(intermediate, NULL, 0);
-	/* The service writes a NUL as soon as it listens. Anything else is an error message. */
-	bool has_failed = read(errors[0], text, sizeof text - 1) > 0 && text[0] != '\0';
-	close(errors[0]);
+	/* The service writes a NUL as soon as it listens. Warnings of Node.js or ld.so may precede it. */
+	FILE *stream = fdopen(errors[0], "r");
+	bool has_failed = getdelim(&text, &(size_t){0}, '\0', stream) > 0 && feof(stream);
+	fclose(stream);
 	if (has_failed)
 		outcome_not_started(outcome, "the job service did not start: %s", find_error_line(text));
+	free(text);
 	return !has_failed;
 }
 
