@@ -52,8 +52,9 @@ export default function defineTests(lab: OutageLab): void {
     await expect
       .poll(count('dshctl jobs --all --json --timeout 1', 'disconnectedSecondsAgo'), POLL)
       .toBe(names.length);
+    // squeue also lists the two jobs of dsh --detach.
     expect(await lab.check(`${slurm} squeue -ho '%T %R'`)).toBe(
-      'RUNNING h2(Disconnected)\nRUNNING h2(Disconnected)',
+      'RUNNING h2(Disconnected)\n'.repeat(4).trim(),
     );
     expect(await lab.check(`${slurm} scontrol show job ${batch}`)).toMatch(/DshDisconnectTime=\d/);
     expect(await lab.run(`dshctl wait --timeout 0.1 ${kept}`)).toMatchObject({ status: 124 });
