@@ -57,7 +57,7 @@ describe('an ordinary user who follows the README', {
     expect(await sumsIn('lua/src')).toBe(await sumsIn('expected'));
     expect(await runScript("cd lua/src; make -q all; ./lua -e 'print(6 * 7)'")).toBe('42\n');
     const jobs = await runScript('dshctl jobs --finished -n 100');
-    expect(jobs).toMatch(/ anna +(kepler|curie) +\S+ +0 +gcc .* -c /);
+    expect(jobs).toMatch(/ anna +succeeded +(kepler|curie)( +\S+){3} +0 +gcc .* -c /);
   });
 
   test('runs the examples', async () => {

@@ -263,6 +263,15 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     expect(await sh(`dshctl logs -f ${job}`)).toMatchObject({ status: 0, stdout: 'ran\n' });
   });
 
+  test('retries a pending job whose start has failed', async () => {
+    const result = await sh(`export DSH_JOB_STORE=retry DSH_RETRY_DELAY=0.5; mkdir absent
+      dsh --detach --sh 'until [ -e moved ]; do sleep 0.1; done'
+      (cd absent; dsh --detach --after 1 echo ran); mv absent moved
+      until dshctl jobs | grep -q 'will retry: cannot enter'; do sleep 0.1; done
+      mv moved absent; dshctl logs -f 2`);
+    expect(result).toMatchObject({ status: 0, stdout: expect.stringMatching(/\nran\n$/) });
+  });
+
   test('lists the failures of a 200-job sweep with one command, and reruns them with another', async () => {
     const run = `'[ $(($1 % 9)) != 0 ] || [ -e fixed ] || exit 3; echo "$1 $2 $RATE" >>results'`;
     await sh(`mkdir sweep; cd sweep
