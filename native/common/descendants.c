@@ -32,8 +32,23 @@ static pid_t next_pid(DIR *directory)
 	return 0;
 }
 
+/* Reads /proc/PID/stat into `text`, which is empty if the process has exited. */
+static const char *read_stat(pid_t pid, char text[CHUNK_BYTES])
+{
+	snprintf(text, CHUNK_BYTES, "/proc/%d/stat", pid);
+	int file = open(text, O_RDONLY | O_CLOEXEC);
+	ssize_t length = file < 0 ? 0 : read(file, text, CHUNK_BYTES - 1);
+	if (file >= 0)
+		close(file);
+	text[length > 0 ? length : 0] = '\0';
+	return text;
+}
+
 static void add_pid(struct descendants *list, pid_t pid, bool sends_sigstop)
 {
+	char text[CHUNK_BYTES];
+	if (!sends_sigstop && strstr(read_stat(pid, text), "(dsh-job-service)") != NULL)
+		return;
 	if (list->count == list->capacity) {
 		list->capacity = list->capacity > 0 ? list->capacity * 2 : INITIAL_CAPACITY;
 		list->pids = reallocate(list->pids, list->capacity, sizeof list->pids[0]);
@@ -89,15 +104,8 @@ static pid_t parent_of(pid_t pid)
 {
 	char text[CHUNK_BYTES];
 	pid_t parent = 0;
-	snprintf(text, sizeof text, "/proc/%d/stat", pid);
-	int file = open(text, O_RDONLY | O_CLOEXEC);
-	if (file < 0)
-		return 0;
-	ssize_t length = read(file, text, sizeof text - 1);
-	close(file);
-	text[length > 0 ? length : 0] = '\0';
 	/* The parent's PID follows the process name, which may contain anything, even parentheses. */
-	const char *rest = strrchr(text, ')');
+	const char *rest = strrchr(read_stat(pid, text), ')');
 	return rest != NULL && sscanf(rest, ") %*c %d", &parent) == 1 ? parent : 0;
 }
 

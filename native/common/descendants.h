@@ -23,7 +23,8 @@ struct descendants {
 
 /*
  * Fills `list` with all descendants of `root`. If `sends_sigstop` is true, stops each one as soon as it is
- * found, so that it cannot fork again. The caller frees `list->pids`.
+ * found, so that it cannot fork again. Otherwise skips a job service and its jobs, which do not belong to the
+ * command that happened to start the service. The caller frees `list->pids`.
  */
 void list_descendants(struct descendants *list, pid_t root, bool sends_sigstop);
 /* Sends a signal to every process of a session except `excluded`, which may be 0. */

@@ -3,6 +3,7 @@ import { cleanText } from '../core/text/clean-text.ts';
 import type { NodeStatus } from '../core/wire/control.ts';
 import { encodeVersion } from '../core/wire/packet.ts';
 import { needsRepair, readAttempt } from '../system/repairs.ts';
+import { resumeJobService } from '../system/job-client.ts';
 import { withDaemon } from './daemon-client.ts';
 import { compareBy, type SortField } from './node-order.ts';
 import { formatForeignJobs, formatGpus, formatNodes, summarizeNodes } from './node-table.ts';
@@ -23,6 +24,7 @@ interface StatusOptions {
 export async function status({ sort, names, json }: StatusOptions): Promise<void> {
   const warmNodes = await queryWarmNodes();
   const nodes = (await withDaemon((daemon) => daemon.nodes(warmNodes))).toSorted(compareBy(sort));
+  await resumeJobService();
   if (json) printJson({ nodes });
   else printLines(names ? listActiveDestinations(nodes) : formatStatus(nodes));
 }

@@ -8,12 +8,14 @@ import {
   describeCaller,
   fromBytes,
   readAttributes,
+  readStatField,
   readStatusField,
 } from '../system/process-attributes.ts';
 import { readLink } from '../system/read-files.ts';
 import type { Service } from './service-state.ts';
 import type { NewJob } from './submit.ts';
 
+const SCHED_IDLE = 5;
 const installedMs = readInstallationTime('self');
 
 /**
@@ -47,9 +49,12 @@ function hasMorePrivileges(pid: number): boolean {
   const [own, theirs] = [readAttributes('self'), readAttributes(pid)];
   const readGroups = (process: number | 'self'): string[] =>
     readStatusField(process, 'Groups').match(/\d+/g) ?? [];
+  const hasIdlePolicy = (process: number | 'self') => readStatField(process, 41) === SCHED_IDLE;
   const ownGroups = readGroups('self');
   const toNumber = (limit: number): number => (limit < 0 ? Infinity : limit);
   return (
+    (hasIdlePolicy('self') && !hasIdlePolicy(pid)) ||
+    readStatusField('self', 'NoNewPrivs') > readStatusField(pid, 'NoNewPrivs') ||
     own.nice > Math.max(0, theirs.nice) ||
     own.limits.some(
       ([, hard], resource) => toNumber(hard) < toNumber(theirs.limits[resource]![1]),
@@ -82,6 +87,8 @@ export function readDetachRequest(request: JobRequest<'detach'>): NewJob {
     remoteShell,
     retries,
   } = request;
+  // A script passes an empty ID if an earlier submission has failed.
+  if (request.after?.split(',').includes('')) throw new Error('--after: a job ID is empty');
   const args = readStrings(caller.pid, 'cmdline').slice(1);
   const directory = readlinkSync(`/proc/${caller.pid}/cwd`, 'latin1');
   const environment = readStrings(caller.pid, 'environ');

@@ -80,8 +80,7 @@ function runCycle(): void {
 }
 
 function tick(): void {
-  // The job directory has been deleted.
-  if (!existsSync(jobFiles.socket)) process.exit(1);
+  exitIfDeleted();
   ticks += 1;
   const isIdle = ticks > lastBusyTick + IDLE_TICKS && clients.size === 0 && !isCycleDue;
   if (isIdle || ticks % CLEANUP_TICKS === 0)
@@ -95,6 +94,11 @@ function tick(): void {
   wake();
 }
 
+/** A job that was stored in a deleted database would be lost. */
+function exitIfDeleted(): void {
+  if (!existsSync(jobFiles.socket) || !existsSync(jobFiles.database)) process.exit(1);
+}
+
 function catchError(action: () => void): string | undefined {
   try {
     action();
@@ -105,6 +109,7 @@ function catchError(action: () => void): string | undefined {
 }
 
 function accept(socket: Socket): void {
+  exitIfDeleted();
   clients.add(socket.on('close', () => clients.delete(socket)));
   serveConnection(service, socket, socket);
 }
@@ -116,6 +121,8 @@ process.on('uncaughtException', ({ message, stack }) => {
 });
 // The starter would take Node.js 22's warning about node:sqlite for an error.
 process.removeAllListeners('warning');
+// When dsh kills a command's descendants, it spares the process with this name.
+catchError(() => appendFileSync('/proc/self/comm', 'dsh-job-service'));
 keepHeapSmall();
 const service = openService();
 checkProcesses(service);

@@ -1,5 +1,5 @@
 /** Publishes the jobs to dshd, so that the web page, `dshctl top` and other users see the queue. */
-import type { Job } from '../core/detached/job.ts';
+import { formatTaskId, type Job, listTasks } from '../core/detached/job.ts';
 import { LABEL_COMMAND_MAX } from '../core/wire/constraints.ts';
 import type { JobReport } from '../core/wire/control-report.ts';
 import { type DaemonLink, daemonSocketPaths } from '../system/control-client.ts';
@@ -49,6 +49,9 @@ function sendChanges(daemon: Daemon, link: DaemonLink, rows: readonly JobRow[]):
     (row) => previous.get(formatRowId(row)) !== versions.get(formatRowId(row)),
   );
   const removed = [...previous.keys()].filter((id) => !versions.has(id));
+  // A rerun task may still have a finished row, for example from an earlier service.
+  for (const each of listTasks(changed.filter(({ group }) => group).map(({ job }) => job)))
+    if (each.task.state === 'pending' && each.task.changeKey) removed.push(formatTaskId(each));
   if (changed.length + removed.length > 0) link.publish(user, changed.map(toPublicReport), removed);
   daemon.published = { link, versions };
 }

@@ -2,8 +2,10 @@
  * The job store: the database, and a cache that holds at least all unfinished jobs. Tasks change in
  * the cache, and `commit` writes all changes in one transaction.
  */
+import { dirname } from 'node:path';
 import { isFinished, type Job, type Task } from '../core/detached/job.ts';
 import type { Launch } from '../core/wire/job-service.ts';
+import { listNumericNames } from '../system/read-files.ts';
 import { openJobDatabase, reserveSpace, transact } from './database.ts';
 import type { Database } from './sqlite.ts';
 
@@ -66,7 +68,11 @@ export class JobStore {
 
   /** Returns the lowest ID above all that were ever used. */
   getNextId(): number {
-    return (this.#select<number>('SELECT seq FROM sqlite_sequence')[0] ?? 0) + 1;
+    const [last] = this.#select<number>('SELECT seq FROM sqlite_sequence');
+    if (last !== undefined) return last + 1;
+    // A database that was damaged and removed has left its logs behind.
+    const logs = listNumericNames(`${dirname(this.#path)}/logs`);
+    return logs.reduce((next, name) => Math.max(next, Number(name) + 1), 1);
   }
 
   /** Stores a new job durably, or throws. */

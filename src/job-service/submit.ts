@@ -18,6 +18,8 @@ import { changeTasks } from './supervision.ts';
 export type NewJob = Pick<JobRequest<'submit'>, 'submission' | 'launch'>;
 
 const COMMAND_CHARACTERS_MAX = 1000;
+/** If dshd takes longer to respond, the job is accepted and stays pending. */
+const DAEMON_TIMEOUT_MS = 15_000;
 
 /**
  * Returns the job's ID once the job is stored, and is running or pending.
@@ -105,8 +107,9 @@ function isKnownToQueue({ dispatches }: Service, job: Job): boolean {
 }
 
 function isStarting({ dispatches }: Service, { tasks, constraints }: Job): boolean {
-  const state = dispatches.get(tasks[0]!.number)?.state;
-  return constraints.wait ? state === 'requested' : state === 'launched';
+  const { state, sinceMs = 0 } = dispatches.get(tasks[0]!.number) ?? {};
+  if (!constraints.wait) return state === 'launched';
+  return state === 'requested' && Date.now() < sinceMs + DAEMON_TIMEOUT_MS;
 }
 
 function findRejection({ dispatches }: Service, { tasks }: Job): AttemptResult | undefined {

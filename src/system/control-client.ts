@@ -151,7 +151,7 @@ export function isTrustedSocket(path: string, environment: NodeJS.ProcessEnv): b
 
 function connectSocket(path: string): Promise<Socket | undefined> {
   return new Promise((resolve) => {
-    const socket = connect(path);
+    const socket = connect({ path });
     socket.once('connect', () => resolve(socket));
     socket.once('error', () => resolve(undefined));
   });

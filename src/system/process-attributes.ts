@@ -4,15 +4,20 @@ import type { Launch } from '../core/wire/job-service.ts';
 
 /** Reads a process's umask, nice value and resource limits from /proc. */
 export function readAttributes(pid: number | 'self'): Pick<Launch, 'umask' | 'nice' | 'limits'> {
-  const read = (name: string): string => readFileSync(`/proc/${pid}/${name}`, 'latin1');
-  const limits = read('limits')
+  const limits = readFileSync(`/proc/${pid}/limits`, 'latin1')
     .replaceAll('unlimited', '-1')
     .matchAll(/ (-?\d+) +(-?\d+) /g);
   return {
     umask: Number.parseInt(readStatusField(pid, 'Umask') || '22', 8),
-    nice: Number(read('stat').split(') ').at(-1)!.split(' ')[19 - 3]),
+    nice: readStatField(pid, 19),
     limits: [...limits].map(([, soft, hard]) => [Number(soft), Number(hard)]),
   };
+}
+
+/** Returns a numeric field of /proc/PID/stat, numbered as in proc(5). */
+export function readStatField(pid: number | 'self', field: number): number {
+  const fields = readFileSync(`/proc/${pid}/stat`, 'latin1').split(') ').at(-1)!.split(' ');
+  return Number(fields[field - 3]);
 }
 
 /** Returns a field of /proc/PID/status, or an empty string. */

@@ -70,7 +70,7 @@ export function signalProcess(
 }
 
 function findDescendants(root: number): ProcessStatus[] {
-  const all = listProcesses();
+  const all = listProcesses().filter(({ isJobService }) => !isJobService);
   const found = new Set([root]);
   const descendants: ProcessStatus[] = [];
   // A child may have a lower process ID than its parent, so repeat until no more are found.
@@ -89,6 +89,8 @@ interface ProcessStatus extends ProcessIdentity {
   readonly parent: number;
   /** A letter, such as T for stopped or Z for a zombie. */
   readonly state: string;
+  /** The job service and its jobs do not belong to the command that happened to start it. */
+  readonly isJobService: boolean;
 }
 
 function listProcesses(): ProcessStatus[] {
@@ -113,6 +115,7 @@ export function readProcess(pid: string): ProcessStatus[] {
         pid: Number(pid),
         parent: Number(fields[4 - 3]),
         state: fields[0]!,
+        isJobService: text.includes('(dsh-job-service)'),
         startTicks: fields[22 - 3]!,
       },
     ];

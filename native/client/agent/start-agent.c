@@ -79,6 +79,7 @@ static void lift_limits(void)
 	}
 	set_scheduling_policy(SCHED_OTHER);
 	setpriority(PRIO_PROCESS, 0, 0);
+	syscall(SYS_ioprio_set, 1 /* IOPRIO_WHO_PROCESS */, 0, 0);
 	/* The kernel ignores CPUs that do not exist or that this user may not use. */
 	memset(&all, 0xff, sizeof all);
 	sched_setaffinity(0, sizeof all, &all);
