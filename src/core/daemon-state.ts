@@ -38,6 +38,7 @@ import {
   type VersionNumber,
   nullAuthenticator,
 } from './wire/packet.ts';
+import type { JobConstraints } from './wire/constraints.ts';
 import type { ControlReply, Placement, Route } from './wire/control.ts';
 import type { Counters } from './wire/control-report.ts';
 import type { JobLabel } from './wire/control-request.ts';
@@ -78,7 +79,13 @@ export interface PlacedJob extends Allocation {
   /** The job's GPUs, or its CPUs if it has none. */
   readonly held: number;
   /** Set until the detached job with this label takes the placement over (`jobs/handover.ts`). */
-  readonly provisional: { readonly label: JobLabel; readonly placement: Placement } | undefined;
+  readonly provisional:
+    | {
+        readonly label: JobLabel;
+        readonly constraints: JobConstraints;
+        readonly placement: Placement;
+      }
+    | undefined;
   isStarted: boolean;
 }
 

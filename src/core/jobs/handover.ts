@@ -5,6 +5,7 @@
 import type { Context, PlacedJob } from '../daemon-state.ts';
 import { findUserExclusion } from '../placement/evaluate.ts';
 import type { PlacementRequest } from '../placement/placement-state.ts';
+import { toResourceRequest } from '../queue/resource-request.ts';
 import { finishJob } from './client-jobs.ts';
 import { registerJob } from './job-registry.ts';
 
@@ -33,13 +34,18 @@ export function tryHandover(context: Context, request: PlacementRequest): boolea
   return true;
 }
 
-function findProvisionalJob(
-  { state }: Context,
-  { label, isProvisional }: PlacementRequest,
-): PlacedJob | undefined {
-  if (isProvisional || label?.detached === undefined) return undefined;
+function findProvisionalJob({ state }: Context, request: PlacementRequest): PlacedJob | undefined {
+  if (request.isProvisional || request.label?.detached === undefined) return undefined;
+  const key = getHandoverKey(request);
   return [...state.jobs.values()].find(
-    ({ provisional }) =>
-      provisional?.label.user === label.user && provisional.label.detached === label.detached,
+    ({ provisional }) => provisional && getHandoverKey(provisional) === key,
   );
+}
+
+/** The resources must match too, because a user with several job stores has each ID several times. */
+function getHandoverKey({
+  label,
+  constraints,
+}: Pick<PlacementRequest, 'label' | 'constraints'>): string {
+  return JSON.stringify([label?.user, label?.detached, toResourceRequest(constraints)]);
 }

@@ -69,7 +69,7 @@ export function recordPlacement(
     queuedMs,
     account: hasAccount ? getAccountId(label?.user ?? '', gpus) : undefined,
     held: gpus || constraints.cpus,
-    provisional: isProvisional && label && { label, placement },
+    provisional: isProvisional && label && { label, constraints, placement },
     isStarted: false,
   });
   return placement;

@@ -26,7 +26,10 @@ function openStore(name: string, sql = ''): JobStore {
 }
 
 test.each(migrations.map((_, index) => `v${index + 1}.sql`))('reads the stored %s', (name) => {
-  const store = openStore(name, readFileSync(`${projectDirectory}/test/fixtures/job-stores/${name}`, 'utf8'));
+  const store = openStore(
+    name,
+    readFileSync(`${projectDirectory}/test/fixtures/job-stores/${name}`, 'utf8'),
+  );
   const jobs = [...store.listFinished(0), ...store.listUnfinished()];
   expect(listTasks(jobs).map((row) => toJobReport(row, 0))).toMatchObject([
     { id: '1_1', state: 'succeeded', name: 'sweep', peakMemoryBytes: 1_634_304 },
@@ -36,14 +39,21 @@ test.each(migrations.map((_, index) => `v${index + 1}.sql`))('reads the stored %
     { id: '6', state: 'running', node: 'h1' },
   ]);
   for (const job of jobs) {
-    const request = { op: 'submit', caller: { pid: 1, pidNamespace: 1 }, submission: job, launch: store.readLaunch(job) };
+    const request = {
+      op: 'submit',
+      caller: { pid: 1, pidNamespace: 1 },
+      submission: job,
+      launch: store.readLaunch(job),
+    };
     expect(validate(requestSchema, request)).toMatchObject({ ok: true });
   }
   expect(store.getNextId()).toBe(7);
 });
 
 test('refuses a database of a later version', () => {
-  expect(() => openStore('later', `PRAGMA user_version = ${migrations.length + 1}`)).toThrow('newer version');
+  expect(() => openStore('later', `PRAGMA user_version = ${migrations.length + 1}`)).toThrow(
+    'newer version',
+  );
 });
 
 test('after a crash, has exactly the committed changes, and reuses no ID', () => {
@@ -54,9 +64,13 @@ test('after a crash, has exactly the committed changes, and reuses no ID', () =>
   store.update(kept, { ...kept.tasks[0]!, state: 'running' });
   store.commit();
   store.update(kept, { ...kept.tasks[1]!, state: 'running' });
-  for (const suffix of ['', '-wal']) copyFileSync(`${directory}/crash${suffix}`, `${directory}/copy${suffix}`);
+  for (const suffix of ['', '-wal'])
+    copyFileSync(`${directory}/crash${suffix}`, `${directory}/copy${suffix}`);
   const recovered = new JobStore(`${directory}/copy`);
-  expect(listTasks(recovered.listUnfinished()).map(({ task }) => task.state)).toEqual(['running', 'pending']);
+  expect(listTasks(recovered.listUnfinished()).map(({ task }) => task.state)).toEqual([
+    'running',
+    'pending',
+  ]);
   expect(recovered.getNextId()).toBe(5);
 });
 

@@ -49,6 +49,13 @@ test.each([{ user: 'bob' }, { detached: '41_5' }])(
   },
 );
 
+test('a GPU job does not take over a placement without a GPU', () => {
+  const { lab, constraints } = placeProvisionally({});
+  lab.send('g1', { op: 'place', id: 2, constraints: { ...constraints, wait }, label });
+  lab.run(10);
+  expect(lab.placed(2)?.gpus).toHaveLength(1);
+});
+
 test.each(['excluded', 'unreachable'])('a placement on an %s node is released', (cause) => {
   const { lab, constraints, countReservations } = placeProvisionally({});
   if (cause === 'unreachable') {
