@@ -42,6 +42,8 @@ export function getDaemon(service: Service, job: Job): Daemon {
 }
 
 function sendChanges(daemon: Daemon, link: DaemonLink, rows: readonly JobRow[]): void {
+  // A replaced link may lead to the same daemon, which would keep showing that link's rows.
+  if (daemon.published?.link !== link) daemon.published?.link.close();
   const previous =
     daemon.published?.link === link ? daemon.published.versions : new Map<string, string>();
   const versions = new Map(rows.map((row) => [formatRowId(row), getVersion(row)]));

@@ -34,6 +34,8 @@ export default function defineTests(lab: ServiceLab): void {
     expect(await listIds()).toBe('1 4 5_[1-2] 8_[1-50%4] 2 3');
     await lab.kill('daemon');
     expect(await listIds()).toBe('1 4 5_[1-2] 8_[1-50%4] 2 3');
+    await lab.check('scancel 4');
+    expect(await listIds()).toBe('1 5_[1-2] 8_[1-50%4] 2 3 4');
   });
 
   test('a job is accepted while the daemon hangs', { tags: ['full-suite'] }, async () => {
