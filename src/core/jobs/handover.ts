@@ -47,5 +47,7 @@ function getHandoverKey({
   label,
   constraints,
 }: Pick<PlacementRequest, 'label' | 'constraints'>): string {
-  return JSON.stringify([label?.user, label?.detached, toResourceRequest(constraints)]);
+  // The client of an exclusive job requests the CPUs that it was granted.
+  const { isExclusive: _, ...resources } = toResourceRequest(constraints);
+  return JSON.stringify([label?.user, label?.detached, resources]);
 }
