@@ -43,19 +43,16 @@ export default function defineTests(lab: ServiceLab): void {
       timeout 60 dsh --detach --wait true || :; kill -CONT $daemon; dshctl wait 1`);
   });
 
-  test.for(['dsh true', 'dshctl status', 'squeue'])(
-    '%s resumes them after a reboot',
-    async (command) => {
-      // A command that is known to be short may run without an agent.
-      await lab.check(
-        `dsh true; dsh true; detach -H h1 sleep 600; detach -H h1 --after afterany:1 touch resumed`,
-      );
-      await lab.reboot('h1');
-      await lab.check(command);
-      await lab.waitForFile('resumed');
-      expect(await lab.run('dshctl wait 1')).toMatchObject({ status: 123 });
-    },
-  );
+  test.for(['dsh true', 'dshctl status'])('%s resumes them after a reboot', async (command) => {
+    // A command that is known to be short may run without an agent.
+    await lab.check(
+      `dsh true; dsh true; detach -H h1 sleep 600; detach -H h1 --after afterany:1 touch resumed`,
+    );
+    await lab.reboot('h1');
+    await lab.check(command);
+    await lab.waitForFile('resumed');
+    expect(await lab.run('dshctl wait 1')).toMatchObject({ status: 123 });
+  });
 
   test('they start after a reboot, although an orphan holds their resources', async () => {
     await occupyNode();

@@ -45,9 +45,8 @@ export default function defineTests(lab: ServiceLab): void {
     });
     const events = await takeEvents(lab);
     const rows = await expectViewsToAgree(lab);
-    await annotate(
-      `${jobs.length} submissions; outcomes: ${rows.map(({ outcome }) => outcome).join()}`,
-    );
+    const lost = rows.filter(({ outcome }) => outcome === 'lost');
+    await annotate(`${jobs.length} submissions, ${rows.length} tasks, ${lost.length} lost`);
 
     const ids = jobs.flatMap(({ tasks }) => tasks.map(({ id }) => id));
     expect(rows.map(({ id }) => id).toSorted()).toEqual(ids.toSorted());
@@ -89,11 +88,19 @@ async function injectFaults(
     if (remaining.length === 0) remaining.push(...faults);
     const [fault] = remaining.splice(remaining.indexOf(pick(random, remaining)), 1);
     await sleep(1000 * random());
+    if (!harmlessFaults.includes(fault!)) await waitForRemoteJob(lab);
     await (fault === 'disk' ? lab.check('fill_disk') : lab.kill(fault!));
     // Listing must always work. It also slows the faults down on a busy host.
     await lab.check(fault === 'disk' ? 'squeue' : 'squeue; free_disk');
   }
   await lab.check('free_disk');
+}
+
+/** Lets a fault hit a running job. Gives up soon, because none starts while the disk is full. */
+async function waitForRemoteJob(lab: ServiceLab): Promise<void> {
+  const isBusy = (host: string): boolean =>
+    lab.listProcesses(host).some(({ commandLine }) => commandLine === 'sleep 1.5');
+  for (let polls = 0; polls < 20 && !['h2', 'h3'].some(isBusy); polls += 1) await sleep(200);
 }
 
 async function takeEvents(lab: ServiceLab): Promise<Event[]> {
