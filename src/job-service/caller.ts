@@ -12,6 +12,7 @@ import {
   readStatusField,
 } from '../system/process-attributes.ts';
 import { readLink } from '../system/read-files.ts';
+import { getVariable } from './launch.ts';
 import type { Service } from './service-state.ts';
 import type { NewJob } from './submit.ts';
 
@@ -95,8 +96,15 @@ export function readDetachRequest(request: JobRequest<'detach'>): NewJob {
   // With --sh, the command is `/bin/sh -c SCRIPT sh ARGUMENT...`.
   const operandCount = commandLength - (shellScript === undefined ? 0 : 4);
   const command = [shellScript ?? [], args.slice(args.length - operandCount).map(fromBytes)];
+  const launch = { ...readAttributes(caller.pid), arguments: args, environment, directory };
+  // With --detach=NODE, the IDs of earlier jobs were printed as NODE:ID.
+  const node = getVariable(launch, 'DSH_SUBMITTING_NODE');
+  const conditions = after
+    .split(/(?<=[,?:])/)
+    .filter((part) => !node || part !== `${node}:`)
+    .join('');
   return {
-    launch: { ...readAttributes(caller.pid), arguments: args, environment, directory },
+    launch,
     submission: {
       name,
       command: command.flat().join(' '),
@@ -104,7 +112,7 @@ export function readDetachRequest(request: JobRequest<'detach'>): NewJob {
       constraints: toConstraints(request),
       remoteShell,
       array,
-      dependency: after.replaceAll(/(?<=^|[,?])(?=\d)/g, 'afterok:'),
+      dependency: conditions.replaceAll(/(?<=^|[,?])(?=\d)/g, 'afterok:'),
       ifUnsatisfiable: 'failed',
       retries,
     },

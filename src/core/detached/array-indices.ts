@@ -3,7 +3,7 @@
 /** The most tasks in one job array. */
 export const ARRAY_TASKS_MAX = 10_001;
 /** Describes a valid array, for error messages. */
-export const ARRAY_SYNTAX = `at most ${ARRAY_TASKS_MAX} indices, such as 0-99%8`;
+export const ARRAY_SYNTAX = `ascending ranges such as 0-99%8, with at most ${ARRAY_TASKS_MAX} indices`;
 
 /** Parses an array such as `0-99%8`, or returns undefined. A `concurrencyLimit` of 0 means none. */
 export function parseArray(

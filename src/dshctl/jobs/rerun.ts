@@ -52,5 +52,7 @@ async function rerunLocal(id: string): Promise<readonly string[]> {
   const started = await callJobService({ op: 'change', ids: [id], change: 'rerun' });
   if (started.length > 0) return started;
   const { job, task } = (await findOwnTasks(id))[0]!;
-  throw new Error(`job ${id}: ${job.batch?.owner ? 'srun has started it' : `still ${task.state}`}`);
+  throw new Error(
+    `job ${id}: ${job.batch?.owner ? 'it needs the terminal of its srun; run srun again' : `still ${task.state}`}`,
+  );
 }

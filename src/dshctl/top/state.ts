@@ -164,7 +164,7 @@ function matchesNode({ name, state }: NodeStatus, filter: string): boolean {
 
 function matchesJob(job: JobReport, filter: string): boolean {
   const texts = [job.id, job.user, job.state, job.name ?? '', job.command];
-  return filter !== '' && texts.some((text) => text.includes(filter));
+  return texts.some((text) => text.includes(filter));
 }
 
 function nextOf<Item>(list: readonly Item[], current: Item): Item {

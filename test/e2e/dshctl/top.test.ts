@@ -55,6 +55,25 @@ describe('dshctl top', { tags: ['tmux'] }, () => {
     await screen.waitFor(/^0 running, 0 pending/m);
   });
 
+  test('shows a pending job with its position and reason, after the running one', async () => {
+    const cpus = JSON.parse((await lab.runFrom('h1', ['dshctl', 'status', '--json'])).stdout)
+      .nodes[0].cpus;
+    const start = (...args: string[]) =>
+      spawn('dsh', ['-H', 'h3', `--cpus=${Math.ceil(cpus)}`, ...args], {
+        env: lab.environment('h1'),
+        stdio: 'ignore',
+      });
+    await screen.enter('dshctl top');
+    const holder = start('sleep', '600');
+    await screen.waitFor(/^1 running, 0 pending/m);
+    const waiter = start('--wait', 'true');
+    await screen.waitFor(
+      /^1 running, 1 pending(.*\n)+.* running .*\n +f\d+ .*pending +1 .*true \(waiting for/m,
+    );
+    for (const job of [waiter, holder]) job.kill();
+    await screen.waitFor(/^0 running, 0 pending/m);
+  });
+
   test.each([
     ['', true],
     ['NO_COLOR=1', false],
