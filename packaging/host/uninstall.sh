@@ -101,7 +101,7 @@ remove_private_files() {
   done
   # Only a node can hold the caller's jobs.
   if [ -z "$is_local$cluster_id$keeps_jobs" ] && find_private_directory persistent 2>/dev/null; then
-    [ -z "$(ls "$private/jobs" 2>/dev/null)" ] || keeps_jobs="the job logs in $private/jobs"
+    [ -z "$(ls "$private"/jobs* 2>/dev/null)" ] || keeps_jobs="the job logs in $private/jobs"
   fi
   for kind in temporary persistent home; do
     find_private_directory $kind 2>/dev/null || continue

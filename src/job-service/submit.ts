@@ -93,7 +93,8 @@ function validateJob(
     ({ jobId }) => jobId && findTasks(jobId, service.store.find).length === 0,
   );
   if (missing) throw new Error(`dependency ${dependency}: no such job ${missing.jobId}`);
-  if (!getLogLimit(launch)) throw new Error('DSH_LOG_LIMIT: expected a size such as 100M');
+  if (!getLogLimit(launch))
+    throw new Error('DSH_LOG_LIMIT: expected a size such as 100M, and at least 1M');
   const problem = findDiskProblem(service);
   if (problem) throw new Error(`${problem}; free some space`);
 }

@@ -90,6 +90,12 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     await waitUntil('the agent to exit', async () => (await sh(isRunning)).status !== 0);
   });
 
+  test('accepts the ID that --detach=NODE prints as a dependency', async () => {
+    const first = await detach('--detach=h2', 'true');
+    const second = await detach(`--detach=h2 --after ${first},afterany:${first}`, 'exit 6');
+    expect((await sh(`dshctl wait ${second}`)).status).toBe(6);
+  });
+
   test('keeps a job running on its supervising node after the submitting node crashes', async () => {
     const script = 'for i in $(seq 200); do echo line $i; sleep 0.02; done; touch finished; exit 7';
     const job = await detach('--detach=h2 -x h3', script, 'h3');
@@ -193,7 +199,7 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     const first = await submit(`--sh 'until [ -e go ]; do sleep 0.1; done; echo 1 >>order'`);
     const second = await submit(`--after ${first} --sh 'echo 2 >>order; test -e repaired'`);
     const third = await submit(`--after ${second} --name report --sh 'echo 3 >>order'`);
-    expect((await sh('dshctl jobs')).stdout).toContain(` report (waiting for afterok:${second})\n`);
+    expect((await sh('dshctl jobs')).stdout).toContain(` report (waiting for job ${second})\n`);
     expect(await inChain(`touch go; dshctl wait ${third}`)).toMatchObject({
       status: 125,
       stderr: expect.stringContaining(`${third} never started: `),
