@@ -24,7 +24,13 @@ import {
   SIGNAL_KEY,
 } from '../core/wire/job-service.ts';
 import { getLogDirectory, listLogSegments } from '../system/job-log.ts';
-import { identifyProcess, isAlive, killTree, signalProcess } from '../system/process-tree.ts';
+import {
+  identifyProcess,
+  isAlive,
+  killTree,
+  readProcess,
+  signalProcess,
+} from '../system/process-tree.ts';
 import { readText } from '../system/read-files.ts';
 import { endDispatch } from './dispatch.ts';
 import { buildLaunch } from './launch.ts';
@@ -129,8 +135,11 @@ export function sendDueSignals(service: Service, jobs: readonly Job[]): void {
     if (action === 'timeout') update(job, terminate(task, 'timeout', nowMs));
     if (action === 'warn' && sendSignal(service, { job, task }, job.batch!.warning!))
       update(job, { ...task, isWarned: true });
-    if (termination?.signal && signalClient(task, termination.signal))
+    if (termination?.signal && signalClient(task, termination.signal)) {
+      if (readProcess(String(task.client!.pid))[0]?.state === 'T')
+        signalProcess(task.client!, 'SIGCONT');
       update(job, { ...task, termination: { ...termination, signal: 0 } });
+    }
     if (nowMs > (termination?.killAtMs ?? Infinity)) signalClient(task, SIGKILL);
   }
 }

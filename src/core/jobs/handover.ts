@@ -11,7 +11,7 @@ import { registerJob } from './job-registry.ts';
 
 /**
  * Responds to a request with the provisional placement of the same detached job. Returns false if
- * there is none, or if the client cannot use its node, in which case the placement is released.
+ * there is none, or if the client cannot use it, in which case the placement is released.
  */
 export function tryHandover(context: Context, request: PlacementRequest): boolean {
   const { state, nowMs, effects } = context;
@@ -22,7 +22,9 @@ export function tryHandover(context: Context, request: PlacementRequest): boolea
   const { job, node } = placement;
   const { jobs, unreachable } = state.clients.get(client)!;
   const isBackingOff = (unreachable.get(placed.node)?.untilMs ?? -Infinity) > nowMs;
-  if (isBackingOff || findUserExclusion(constraints, node)) {
+  // A user with several job stores has each ID several times.
+  const isOtherJob = getResourceKey(placed.provisional) !== getResourceKey(request);
+  if (isBackingOff || isOtherJob || findUserExclusion(constraints, node)) {
     finishJob(context, placed.client, job, 'not started');
     return false;
   }
@@ -34,20 +36,18 @@ export function tryHandover(context: Context, request: PlacementRequest): boolea
   return true;
 }
 
-function findProvisionalJob({ state }: Context, request: PlacementRequest): PlacedJob | undefined {
-  if (request.isProvisional || request.label?.detached === undefined) return undefined;
-  const key = getHandoverKey(request);
+function findProvisionalJob(
+  { state }: Context,
+  { label, isProvisional }: PlacementRequest,
+): PlacedJob | undefined {
+  if (isProvisional || label?.detached === undefined) return undefined;
   return [...state.jobs.values()].find(
-    ({ provisional }) => provisional && getHandoverKey(provisional) === key,
+    ({ provisional }) =>
+      provisional?.label.user === label.user && provisional.label.detached === label.detached,
   );
 }
 
-/** The resources must match too, because a user with several job stores has each ID several times. */
-function getHandoverKey({
-  label,
-  constraints,
-}: Pick<PlacementRequest, 'label' | 'constraints'>): string {
-  // The client of an exclusive job requests the CPUs that it was granted.
-  const { isExclusive: _, ...resources } = toResourceRequest(constraints);
-  return JSON.stringify([label?.user, label?.detached, resources]);
+/** The client of an exclusive job requests the CPUs that it was granted, so that flag is ignored. */
+function getResourceKey({ constraints }: Pick<PlacementRequest, 'constraints'>): string {
+  return JSON.stringify({ ...toResourceRequest(constraints), isExclusive: undefined });
 }

@@ -96,6 +96,13 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     expect((await sh(`dshctl wait ${second}`)).status).toBe(6);
   });
 
+  test('cancels a job whose client is stopped', async () => {
+    const job = await detach('-H h1', 'exec sleep 600');
+    expect(
+      (await sh(`dshctl kill -s STOP ${job}; dshctl kill ${job}; dshctl wait ${job}`)).status,
+    ).toBe(143);
+  });
+
   test('keeps a job running on its supervising node after the submitting node crashes', async () => {
     const script = 'for i in $(seq 200); do echo line $i; sleep 0.02; done; touch finished; exit 7';
     const job = await detach('--detach=h2 -x h3', script, 'h3');
