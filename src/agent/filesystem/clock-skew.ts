@@ -10,7 +10,8 @@
  * busy node that reads its clock late causes no warning.
  */
 import { describeSkew } from '../../core/text/quantity.ts';
-import { decodeCommand } from '../../core/wire/command.ts';
+import { commandTags } from '../../core/wire/command.ts';
+import { readFields } from '../../core/wire/field-list.ts';
 
 /**
  * The tolerated skew. A compiler can finish within this time, so a larger skew can make a new
@@ -43,6 +44,6 @@ export function checkClockSkew(
  * number only in that case.
  */
 function isOnNfs(encodedCommand: Uint8Array): boolean {
-  const command = decodeCommand(encodedCommand);
-  return command.ok && (command.value.coherence?.directoryInode ?? 0) !== 0;
+  const fields = readFields(encodedCommand);
+  return fields.ok && (fields.value.number(commandTags.directoryInode) ?? 0) !== 0;
 }

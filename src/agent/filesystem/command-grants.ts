@@ -27,7 +27,7 @@ const treeVariable =
   /^(?:VIRTUAL_ENV|CONDA_(?:PREFIX|ENVS_PATH|PKGS_DIRS)|MAMBA_ROOT_PREFIX|(?:CARGO|RUSTUP|JAVA|MAVEN|HF|CUDA)_HOME|CARGO_TARGET_DIR|GO(?:ROOT|PATH)|CCACHE_DIR|TMPDIR|(?:PYTHON|LD_LIBRARY_|NODE_|JUPYTER_)PATH|PYTHONUSERBASE|\w*CACHE(?:_?DIR|_HOME)?|npm_config_cache)$/;
 const otherVariable = /^(?:PATH|ZDOTDIR|KRB5CCNAME|XDG_RUNTIME_DIR)$/;
 
-/** Extracts the context from an encoded `Command`. */
+/** Extracts the context from the payload of START. */
 export function readCommandContext(command: Uint8Array, directory: string): CommandContext {
   const fields = readFields(command);
   const { all, texts, number } = fields.ok ? fields.value : noFields;

@@ -2,8 +2,8 @@
  * Queries a remote node's directories and mounts. Each query is a _directory check_, a special
  * command that the runner executes itself (`native/runner/directory-check.h`).
  */
-import { encodeCommand, commandDefaults } from '../../core/wire/command.ts';
-import { appendLaunchParameters } from '../../core/wire/launch-parameters.ts';
+import { commandTags } from '../../core/wire/command.ts';
+import { encodeFields } from '../../core/wire/field-list.ts';
 import { encodeFileReport } from '../../core/wire/file-report.ts';
 import type { Channel } from '../transport/channel.ts';
 import { SHORT_LEASE_MS } from '../transport/leases.ts';
@@ -86,41 +86,29 @@ function runDirectoryCheck(
     ctimeNs: 0n,
     path: sentinelPath,
   } as const;
-  const command = encodeCommand({
-    ...commandDefaults,
-    arguments: [path, ...(sentinelName === undefined ? [] : [sentinelName])].map((arg) =>
-      Buffer.from(arg),
-    ),
-    environment: [],
-    directory: Buffer.from('/'),
-    umask: 0o022,
-    devNull: 0b101, // stdin and stderr
-    timeoutMs: TIMEOUT_MS,
-    coherence: sentinelName
-      ? {
-          limitMs: VISIBILITY_TIMEOUT_MS,
-          isOnNetworkOnly: false,
-          directoryInode: 0,
-          argumentFiles: [encodeFileReport(expectedFile)],
-        }
-      : undefined,
-  });
+  const command = encodeFields([
+    [commandTags.argument, path],
+    [commandTags.argument, sentinelName],
+    [commandTags.directory, '/'],
+    [commandTags.umask, 0o022],
+    [commandTags.devNull, 0b101], // stdin and stderr
+    [commandTags.timeoutMs, TIMEOUT_MS],
+    [commandTags.coherenceMs, sentinelName ? VISIBILITY_TIMEOUT_MS : undefined],
+    [commandTags.argumentFile, sentinelName ? encodeFileReport(expectedFile) : undefined],
+    [commandTags.directoryCheck, 1],
+  ]);
   return new Promise((resolve, reject) => {
     let output = '';
     const onLost = (): void => reject(new Error('the connection was lost'));
-    const job = channel.start(
-      appendLaunchParameters(command, { isDirectoryCheck: true }),
-      SHORT_LEASE_MS,
-      {
-        onFrame(frame) {
-          if (frame.type === 'data') output += Buffer.from(frame.bytes).toString();
-          if (frame.type === 'exited') resolve(frame.status === 0 ? output : '');
-          else if (frame.type === 'failed' || frame.type === 'timed-out') resolve('');
-          else if (frame.type === 'signaled' || frame.type === 'lost') onLost();
-        },
-        onLost,
+    const job = channel.start(command, SHORT_LEASE_MS, {
+      onFrame(frame) {
+        if (frame.type === 'data') output += Buffer.from(frame.bytes).toString();
+        if (frame.type === 'exited') resolve(frame.status === 0 ? output : '');
+        else if (frame.type === 'failed' || frame.type === 'timed-out') resolve('');
+        else if (frame.type === 'signaled' || frame.type === 'lost') onLost();
       },
-    );
+      onLost,
+    });
     if (!job) onLost();
   });
 }

@@ -14,12 +14,8 @@ import {
   parseDependencies,
   toDependencyListing,
 } from '../../core/text/compiler-command.ts';
-import {
-  type Command,
-  commandDefaults,
-  decodeCommand,
-  encodeCommand,
-} from '../../core/wire/command.ts';
+import { commandTags } from '../../core/wire/command.ts';
+import { encodeFields, readFields } from '../../core/wire/field-list.ts';
 import { type Frame, isFinalFrame } from '../../core/wire/frame.ts';
 import type { CommandHistory } from '../placement/command-history.ts';
 import type { WarmNodes } from '../placement/warm-nodes.ts';
@@ -102,10 +98,16 @@ async function createRequest(
   request: JobRequest,
   dryCompilation: readonly string[] | undefined,
 ): Promise<JobRequest> {
-  const decoded = decodeCommand(request.command);
-  if (!decoded.ok) throw new Error(decoded.reason);
-  const { directory, umask, nice, limits } = decoded.value;
-  const environment = decoded.value.environment.filter(
+  const fields = readFields(request.command);
+  if (!fields.ok) throw new Error(fields.reason);
+  const { all } = fields.value;
+  const inheritedTags = [
+    commandTags.directory,
+    commandTags.umask,
+    commandTags.nice,
+    commandTags.limit,
+  ];
+  const environment = all(commandTags.environment).filter(
     (each) => !unsafeVariablePattern.test(Buffer.from(each).toString()),
   );
   const canCompile = dryCompilation && (await isRealCompiler(dryCompilation[0]!, request));
@@ -113,17 +115,13 @@ async function createRequest(
   const argv = canCompile
     ? dryCompilation.filter((each) => !each.startsWith('-O'))
     : ['/bin/sh', '-c', ':'];
-  const command = encodeCommand({
-    ...commandDefaults,
-    arguments: argv.map((argument) => Buffer.from(argument)),
-    environment,
-    directory,
-    umask,
-    nice,
-    limits,
-    devNull: 0b111,
-    timeoutMs: TIMEOUT_MS,
-  });
+  const command = encodeFields([
+    ...argv.map((argument) => [commandTags.argument, argument] as const),
+    ...environment.map((variable) => [commandTags.environment, variable] as const),
+    ...inheritedTags.flatMap((tag) => all(tag).map((value) => [tag, value] as const)),
+    [commandTags.devNull, 0b111],
+    [commandTags.timeoutMs, TIMEOUT_MS],
+  ]);
   const { history: _history, stdinPath: _path, stdinCopy: _copy, ...rest } = request;
   // With the other settings of the build's command, the warm-up gets the same mount namespace.
   return {
@@ -163,7 +161,7 @@ async function isExecutableBinary(path: string): Promise<boolean> {
 async function listInputs(
   dryCompilation: readonly string[],
   cwd: string,
-  environment: Command['environment'],
+  environment: readonly Uint8Array[],
 ): Promise<string[]> {
   const [program, ...args] = toDependencyListing(dryCompilation);
   const env = Object.fromEntries(

@@ -171,7 +171,7 @@ export const frameTypes: { readonly [T in FrameType]: number } = {
   keys: 25,
   /** The remote node's wall clock, in milliseconds since 1970. */
   clock: 26,
-  /** Terminal settings, encoded like `Command.modes`. */
+  /** Terminal settings, encoded like `commandTags.modes`. */
   modes: 27,
   usage: 28,
   /**

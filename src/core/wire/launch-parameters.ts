@@ -35,11 +35,6 @@ export interface LaunchParameters {
    * the variables that select GPUs.
    */
   readonly environmentOverrides?: readonly string[];
-  /**
-   * If true, no program runs. Instead, the runner examines a directory, so that the agent can tell
-   * whether both nodes share that directory (`native/runner/directory-check.h`).
-   */
-  readonly isDirectoryCheck?: boolean;
   /** If true, the home directory and the search paths are those of the login on the node. */
   readonly usesNodeLogin?: boolean;
   /** The minimum nice value, from 0 to 19. If absent, the remote node decides. */
@@ -72,7 +67,6 @@ export function appendLaunchParameters(
     [commandTags.inputPath, parameters.inputPath],
     [commandTags.inputCopy, parameters.inputCopy],
     [commandTags.usesNodeLogin, parameters.usesNodeLogin ? 1 : undefined],
-    [commandTags.directoryCheck, parameters.isDirectoryCheck ? 1 : undefined],
   ]);
   const combined = new Uint8Array(command.byteLength + fields.byteLength);
   combined.set(command);

@@ -74,7 +74,7 @@ export const requestTags = {
 
 /** A client's request to run a command. */
 export interface Request {
-  /** An encoded `Command`. */
+  /** The payload of START (`command.ts`). */
   readonly command: Uint8Array;
   readonly only: readonly string[];
   readonly exclude: readonly string[];

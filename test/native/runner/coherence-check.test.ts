@@ -6,7 +6,6 @@ import { mkdirSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { shellQuote } from '../../../tools/lab/configuration.ts';
-import type { Coherence } from '../../../src/core/wire/command.ts';
 import {
   decodeFileReports,
   encodeFileReport,
@@ -15,6 +14,7 @@ import {
 } from '../../../src/core/wire/file-report.ts';
 import { startRunner, type TestRunner, toBytes } from '../../fixtures/runner.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
+import type { Coherence } from '../../fixtures/wire/command-codec.ts';
 import { buildNativeTarget, nativeRunner } from '../program.ts';
 
 const tempDirectory = createTemporaryDirectory();

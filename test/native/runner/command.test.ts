@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { shellQuote } from '../../../tools/lab/configuration.ts';
-import type { Command } from '../../../src/core/wire/command.ts';
 import { arbitraryCommand, expectedOutput } from '../../fixtures/arbitrary-command.ts';
 import { startRunner, type TestRunner, toBytes } from '../../fixtures/runner.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
+import type { Command } from '../../fixtures/wire/command-codec.ts';
 import { nativeRunner } from '../program.ts';
 
 const tempDirectory = createTemporaryDirectory();

@@ -1,10 +1,10 @@
 /** Fuzzes the native frame and command decoders under AddressSanitizer. */
 import * as fc from 'fast-check';
 import { describe, it } from 'vitest';
-import { encodeCommand, commandDefaults } from '../../../src/core/wire/command.ts';
 import { encodeFrame } from '../../../src/core/wire/frame-codec.ts';
 import { readCorpus, replayInputs } from '../../fixtures/fuzz-target.ts';
 import { toBytes } from '../../fixtures/runner.ts';
+import { commandDefaults, encodeCommand } from '../../fixtures/wire/command-codec.ts';
 
 const INPUTS = 5000;
 

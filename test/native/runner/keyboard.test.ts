@@ -3,10 +3,11 @@ import { chmodSync, copyFileSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { type Command, MODES_BYTES } from '../../../src/core/wire/command.ts';
+import { MODES_BYTES } from '../../../src/core/wire/command.ts';
 import type { Frame } from '../../../src/core/wire/frame.ts';
 import { startRunner, type TestJob, type TestRunner, toBytes } from '../../fixtures/runner.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
+import type { Command } from '../../fixtures/wire/command-codec.ts';
 import { copyRunner, nativeRunner } from '../program.ts';
 
 const [ECHO, ICANON, EXTPROC] = [0o10, 0o2, 0o200000];

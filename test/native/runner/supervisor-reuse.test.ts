@@ -2,8 +2,8 @@
 import { constants } from 'node:os';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { waitUntil } from '../../../tools/lab/wait.ts';
-import type { Command } from '../../../src/core/wire/command.ts';
 import { startRunner, type TestRunner, toBytes } from '../../fixtures/runner.ts';
+import type { Command } from '../../fixtures/wire/command-codec.ts';
 import { isAlive, parentOf } from '../processes.ts';
 import { nativeRunner } from '../program.ts';
 

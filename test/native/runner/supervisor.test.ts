@@ -7,11 +7,11 @@ import { constants } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { waitUntil } from '../../../tools/lab/wait.ts';
-import type { Command } from '../../../src/core/wire/command.ts';
 import { STREAM_WINDOW_BYTES } from '../../../src/core/wire/frame.ts';
 import { createLivenessPipe } from '../../fixtures/liveness-pipe.ts';
 import { startRunner, type TestJob, type TestRunner, toBytes } from '../../fixtures/runner.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
+import type { Command } from '../../fixtures/wire/command-codec.ts';
 import { isAlive, parentOf } from '../processes.ts';
 import { nativeRunner } from '../program.ts';
 

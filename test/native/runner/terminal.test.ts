@@ -1,10 +1,11 @@
 /** Tests commands that the runner runs on a pseudoterminal. */
 import { constants } from 'node:os';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { MODES_BYTES } from '../../../src/core/wire/command.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
-import { type Command, MODES_BYTES } from '../../../src/core/wire/command.ts';
 import { createLivenessPipe } from '../../fixtures/liveness-pipe.ts';
 import { startRunner, type TestJob, type TestRunner, toBytes } from '../../fixtures/runner.ts';
+import type { Command } from '../../fixtures/wire/command-codec.ts';
 import { nativeRunner } from '../program.ts';
 
 const tempDirectory = createTemporaryDirectory();

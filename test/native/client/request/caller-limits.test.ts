@@ -1,6 +1,6 @@
 /** Tests that a command inherits the caller's resource limits and nice value. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import type { Limit } from '../../../../src/core/wire/command.ts';
+import type { Limit } from '../../../fixtures/wire/command-codec.ts';
 import { waitForExit, prepareClient } from '../client.ts';
 import { type ClientConnection, startFakeAgent, type FakeAgent } from '../fake-agent.ts';
 

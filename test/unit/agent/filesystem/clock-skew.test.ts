@@ -1,7 +1,7 @@
 /** Tests the warnings about clock skew on a remote node or an NFS server. */
 import { statSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { encodeCommand, commandDefaults } from '../../../../src/core/wire/command.ts';
+import { commandDefaults, encodeCommand } from '../../../fixtures/wire/command-codec.ts';
 import { createPrograms, type Programs, type Harness, startHarness } from '../fixtures/harness.ts';
 
 let programs: Programs;

@@ -1,9 +1,10 @@
 /** Tests the field lists of START and REQUEST. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { decodeCommand, encodeCommand, MODES_BYTES } from '../../../../src/core/wire/command.ts';
+import { MODES_BYTES } from '../../../../src/core/wire/command.ts';
 import { decodeRequest } from '../../../../src/core/wire/request.ts';
 import { encodeRequest } from '../../../fixtures/encode-request.ts';
+import { decodeCommand, encodeCommand } from '../../../fixtures/wire/command-codec.ts';
 
 const bytes = fc.uint8Array({ maxLength: 100 });
 const names = fc.array(fc.string({ maxLength: 20 }), { maxLength: 5 });
