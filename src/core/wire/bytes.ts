@@ -23,97 +23,45 @@ export interface ByteWriter {
   u32(value: number): void;
   u48(value: number): void;
   bytes(value: Uint8Array): void;
-  /**
-   * Returns the bytes written so far. They alias the writer's buffer, so copy them before writing
-   * more.
-   */
+  /** Returns the bytes written so far. */
   finish(): Uint8Array;
 }
 
 /** Returns a reader positioned at the start of `input`. */
 export function createReader(input: Uint8Array): ByteReader {
-  const view = new DataView(input.buffer, input.byteOffset, input.byteLength);
   let offset = 0;
   let failed = false;
 
-  /** Advances by `length` bytes. Returns the offset at which they start, or -1 on failure. */
-  function consume(length: number): number {
-    if (failed || length > input.byteLength - offset) {
-      failed = true;
-      return -1;
-    }
+  /** Returns the next `length` bytes, or none on failure. */
+  function bytes(length: number): Uint8Array {
+    failed ||= length > input.byteLength - offset;
+    if (failed) return new Uint8Array(0);
     offset += length;
-    return offset - length;
+    return input.subarray(offset - length, offset);
   }
 
   return {
-    u8() {
-      const at = consume(1);
-      return at < 0 ? 0 : view.getUint8(at);
-    },
-    u16() {
-      const at = consume(2);
-      return at < 0 ? 0 : view.getUint16(at);
-    },
-    u32() {
-      const at = consume(4);
-      return at < 0 ? 0 : view.getUint32(at);
-    },
-    u48() {
-      const at = consume(6);
-      return at < 0 ? 0 : view.getUint16(at) * 2 ** 32 + view.getUint32(at + 2);
-    },
-    bytes(length) {
-      const at = consume(length);
-      return at < 0 ? new Uint8Array(0) : input.subarray(at, at + length);
-    },
+    u8: () => bytes(1)[0] ?? 0,
+    u16: () => readU16(bytes(2), 0),
+    u32: () => readU32(bytes(4), 0),
+    u48: () => readU48(bytes(6), 0),
+    bytes,
     remaining: () => input.byteLength - offset,
     hasFailed: () => failed,
     isExhausted: () => !failed && offset === input.byteLength,
   };
 }
 
-/** Returns a writer whose buffer grows as needed. */
-export function createWriter(initialBytes = 256): ByteWriter {
-  let buffer = new Uint8Array(initialBytes);
-  let view = new DataView(buffer.buffer);
-  let offset = 0;
-
-  function reserve(length: number): number {
-    if (offset + length > buffer.byteLength) {
-      const larger = new Uint8Array(Math.max(buffer.byteLength * 2, offset + length));
-      larger.set(buffer.subarray(0, offset));
-      buffer = larger;
-      view = new DataView(buffer.buffer);
-    }
-    offset += length;
-    return offset - length;
-  }
-
-  // Each method reserves space first, because that may replace the buffer and the view.
+/** Returns an empty writer, for short messages. */
+export function createWriter(): ByteWriter {
+  const output: number[] = [];
   return {
-    u8(value) {
-      const at = reserve(1);
-      view.setUint8(at, value);
-    },
-    u16(value) {
-      const at = reserve(2);
-      view.setUint16(at, value);
-    },
-    u32(value) {
-      const at = reserve(4);
-      view.setUint32(at, value);
-    },
-    u48(value) {
-      const at = reserve(6);
-      view.setUint16(at, Math.floor(value / 2 ** 32));
-      view.setUint32(at + 2, value % 2 ** 32);
-    },
-    bytes(value) {
-      const at = reserve(value.byteLength);
-      buffer.set(value, at);
-    },
-    finish: () => buffer.subarray(0, offset),
+    u8: (value) => output.push(value),
+    u16: (value) => writeU16(output, output.length, value),
+    u32: (value) => writeU32(output, output.length, value),
+    u48: (value) => writeU48(output, output.length, value),
+    bytes: (value) => output.push(...value),
+    finish: () => new Uint8Array(output),
   };
 }
 
@@ -137,19 +85,19 @@ export function readU48(bytes: Uint8Array, at: number): number {
 }
 
 /** Writes an unsigned big-endian 16-bit integer at offset `at`. */
-export function writeU16(bytes: Uint8Array, at: number, value: number): void {
+export function writeU16(bytes: Uint8Array | number[], at: number, value: number): void {
   bytes[at] = value >> 8;
   bytes[at + 1] = value;
 }
 
 /** Writes an unsigned big-endian 32-bit integer at offset `at`. */
-export function writeU32(bytes: Uint8Array, at: number, value: number): void {
+export function writeU32(bytes: Uint8Array | number[], at: number, value: number): void {
   writeU16(bytes, at, value >>> 16);
   writeU16(bytes, at + 2, value & 0xffff);
 }
 
 /** Writes an unsigned big-endian 48-bit integer at offset `at`. */
-export function writeU48(bytes: Uint8Array, at: number, value: number): void {
+export function writeU48(bytes: Uint8Array | number[], at: number, value: number): void {
   writeU16(bytes, at, Math.floor(value / 2 ** 32));
   writeU32(bytes, at + 2, value % 2 ** 32);
 }

@@ -50,7 +50,7 @@ export interface FileReport {
 
 /** Encodes one report. Reports can be concatenated. */
 export function encodeFileReport(report: FileReport): Uint8Array {
-  const writer = createWriter(REPORT_HEADER_BYTES + report.path.byteLength);
+  const writer = createWriter();
   writer.u8(fileKinds[report.kind]);
   for (const value of [report.bytes, report.mtimeNs, report.ctimeNs]) {
     writer.u32(Number((value >> 32n) & LOW_32));

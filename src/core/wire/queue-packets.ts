@@ -39,7 +39,7 @@ export const PENDING_REQUESTS_MAX = 48;
 
 /** Encodes the body of a PENDING packet. */
 export function encodePendingRequests(pendingRequests: readonly PendingRequest[]): Uint8Array {
-  const writer = createWriter(pendingRequests.length * PENDING_REQUEST_BYTES);
+  const writer = createWriter();
   const toU32 = (value: number): number => Math.min(2 ** 32 - 1, Math.max(0, Math.round(value)));
   for (const request of pendingRequests) {
     const { job, resources, waitedMs, hasClaim, account, held, accountWaitedMs } = request;
@@ -98,7 +98,7 @@ interface OfferBody {
 
 /** Encodes the body of an OFFER packet. */
 export function encodeOffer({ epoch, job, gpus }: OfferBody): Uint8Array {
-  const writer = createWriter(10 + gpus.length * 56);
+  const writer = createWriter();
   writer.u48(epoch);
   writer.u32(job);
   for (const { index, kind, id, share } of gpus) {
