@@ -12,64 +12,11 @@ import {
   frameTypes,
 } from './frame.ts';
 
-/**
- * How a field is encoded. A number means an integer of that many bytes. A field of any other kind
- * occupies the rest of the payload. The kind `frame` consists of the type byte and payload of a
- * nested frame.
- */
-type FieldKind = 1 | 2 | 4 | 8 | 'text' | 'bytes' | 'frame';
-
-/** The fields of each payload, in wire order. */
-const layouts: { readonly [T in FrameType]: { readonly [field: string]: FieldKind } } = {
-  hello: { version: 4, capabilities: 4 },
-  request: { fields: 'bytes' },
-  start: { fields: 'bytes' },
-  placed: { node: 'text' },
-  'run-local': { node: 'text' },
-  lock: { lock: 'text' },
-  'lock-result': { isAcquired: 1 },
-  started: { pid: 4 },
-  failed: { reason: 1, message: 'text' },
-  exited: { status: 1 },
-  signaled: { signal: 1 },
-  lost: { pid: 4, message: 'text' },
-  data: { stream: 1, bytes: 'bytes' },
-  fragment: { stream: 1, bytes: 'bytes' },
-  eof: { stream: 1 },
-  broken: { stream: 1 },
-  credit: { stream: 1, bytes: 4 },
-  signal: { signal: 1 },
-  resize: { rows: 2, columns: 2 },
-  abandon: {},
-  notice: { message: 'text' },
-  error: { message: 'text' },
-  ping: {},
-  pong: {},
-  stopped: { signal: 1 },
-  'timed-out': {},
-  'exit-pending': { final: 'frame' },
-  changed: { fields: 'bytes' },
-  keys: {},
-  clock: { timeMs: 8 },
-  heartbeat: { leaseMs: 8, idleLeaseMs: 8 },
-  modes: { fields: 'bytes' },
-  usage: { cpuMs: 8, peakMemoryBytes: 8 },
-  'file-wait': { waitMs: 4, requestCount: 4, changeCount: 4 },
-  measurement: { runMs: 4, firstTrips: 4, repeatTrips: 4 },
-  background: {},
-  continued: {},
-  'list-warm': {},
-  'needs-local': {},
-  warm: { node: 'text' },
-  'input-offset': { method: 1, offset: 8 },
-  connection: { isConnected: 1 },
-};
-
 /** The layouts by frame type number. */
 const layoutsByNumber = new Map(
-  Object.entries(frameTypes).map(([type, number]) => [
-    number,
-    { type: type as FrameType, fields: Object.entries(layouts[type as FrameType]) },
+  Object.entries(frameTypes).map(([type, { code, fields }]) => [
+    code,
+    { type: type as FrameType, fields: Object.entries(fields) },
   ]),
 );
 
@@ -93,7 +40,7 @@ export function encodeFrameParts(job: number, frame: Frame): [Uint8Array, Uint8A
   const values = frame as unknown as { readonly [field: string]: unknown };
   const integerBytes: number[] = [];
   let rest: Uint8Array = new Uint8Array(0);
-  for (const [field, kind] of layoutsByNumber.get(frameTypes[frame.type])!.fields) {
+  for (const [field, kind] of layoutsByNumber.get(frameTypes[frame.type].code)!.fields) {
     const value =
       field === 'reason' ? failureReasons[values[field] as FailureReason] : values[field];
     if (kind === 'text') rest = utf8Encoder.encode(value as string).subarray(0, TEXT_BYTES_MAX);
@@ -111,7 +58,7 @@ export function encodeFrameParts(job: number, frame: Frame): [Uint8Array, Uint8A
   const view = new DataView(bytes.buffer);
   view.setUint32(0, payloadBytes);
   view.setUint32(4, job);
-  view.setUint8(TYPE_OFFSET, frameTypes[frame.type]);
+  view.setUint8(TYPE_OFFSET, frameTypes[frame.type].code);
   bytes.set(integerBytes, FRAME_HEADER_BYTES);
   return [bytes, rest];
 }

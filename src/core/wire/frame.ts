@@ -126,93 +126,107 @@ export type FinalFrame = Extract<Frame, { readonly type: (typeof finalTypes)[num
 /** The name of a frame's type. */
 export type FrameType = Frame['type'];
 
-/** The wire number of each frame type, mirrored in `native/common/frame.h`. */
-export const frameTypes: { readonly [T in FrameType]: number } = {
-  hello: 1,
-  request: 2,
-  start: 3,
-  placed: 4,
-  'run-local': 5,
-  started: 6,
-  failed: 7,
-  exited: 8,
-  signaled: 9,
-  lost: 10,
-  data: 11,
-  eof: 12,
-  broken: 13,
-  credit: 14,
-  signal: 15,
-  resize: 16,
+/**
+ * How a field is encoded. A number means an integer of that many bytes. A field of any other kind
+ * occupies the rest of the payload. The kind `frame` consists of the type byte and payload of a
+ * nested frame.
+ */
+type FieldKind = 1 | 2 | 4 | 8 | 'text' | 'bytes' | 'frame';
+
+interface FrameLayout {
+  /** The type number, mirrored in `native/common/frame.h`. */
+  readonly code: number;
+  /** The fields of the payload, in wire order. */
+  readonly fields: { readonly [field: string]: FieldKind };
+}
+
+/** The encoding of each frame type. */
+export const frameTypes: { readonly [T in FrameType]: FrameLayout } = {
+  hello: { code: 1, fields: { version: 4, capabilities: 4 } },
+  request: { code: 2, fields: { fields: 'bytes' } },
+  start: { code: 3, fields: { fields: 'bytes' } },
+  placed: { code: 4, fields: { node: 'text' } },
+  'run-local': { code: 5, fields: { node: 'text' } },
+  started: { code: 6, fields: { pid: 4 } },
+  failed: { code: 7, fields: { reason: 1, message: 'text' } },
+  exited: { code: 8, fields: { status: 1 } },
+  signaled: { code: 9, fields: { signal: 1 } },
+  lost: { code: 10, fields: { pid: 4, message: 'text' } },
+  data: { code: 11, fields: { stream: 1, bytes: 'bytes' } },
+  eof: { code: 12, fields: { stream: 1 } },
+  broken: { code: 13, fields: { stream: 1 } },
+  credit: { code: 14, fields: { stream: 1, bytes: 4 } },
+  signal: { code: 15, fields: { signal: 1 } },
+  resize: { code: 16, fields: { rows: 2, columns: 2 } },
   /**
    * Tells the runner to kill the command and all its processes, because the client is gone. Nobody
    * will read the command's outcome.
    */
-  abandon: 17,
+  abandon: { code: 17, fields: {} },
   /** A line for the user's stderr, printed as `dsh: message`. */
-  notice: 18,
-  ping: 19,
-  pong: 20,
+  notice: { code: 18, fields: { message: 'text' } },
+  ping: { code: 19, fields: {} },
+  pong: { code: 20, fields: {} },
   /**
    * The command was stopped (^Z). The client then stops itself too. When the client is continued,
    * it sends a SIGNAL frame with SIGCONT.
    */
-  stopped: 21,
+  stopped: { code: 21, fields: { signal: 1 } },
   /** Final: the command reached its time limit and was killed. */
-  'timed-out': 22,
+  'timed-out': { code: 22, fields: {} },
   /**
    * The command has exited, but some of its output cannot be sent until more CREDIT arrives. This
    * frame carries the type and payload of the final frame that will follow the output.
    */
-  'exit-pending': 23,
+  'exit-pending': { code: 23, fields: { final: 'frame' } },
   /** The files that the command changed (`file-report.ts`). */
-  changed: 24,
+  changed: { code: 24, fields: { fields: 'bytes' } },
   /** To the runner: keyboard input is available. To the client: a process is waiting to read it. */
-  keys: 25,
+  keys: { code: 25, fields: {} },
   /** The remote node's wall clock, in milliseconds since 1970. */
-  clock: 26,
+  clock: { code: 26, fields: { timeMs: 8 } },
   /** Terminal settings, encoded like `commandTags.modes`. */
-  modes: 27,
-  usage: 28,
+  modes: { code: 27, fields: { fields: 'bytes' } },
+  usage: { code: 28, fields: { cpuMs: 8, peakMemoryBytes: 8 } },
   /**
    * To the agent, before the final frame: the command left processes running in its mount
    * namespace.
    */
-  background: 30,
+  background: { code: 30, fields: {} },
   /**
    * Where the command left the offset of the regular file on its stdin, and how it got that file:
    * reopened (1), copied (2) or piped (3).
    */
-  'input-offset': 31,
+  'input-offset': { code: 31, fields: { method: 1, offset: 8 } },
   /** From the agent to the client. Like NOTICE, but explains a failure, so `-q` does not hide it. */
-  error: 32,
+  error: { code: 32, fields: { message: 'text' } },
   /**
    * From the agent to the client: an outage has begun or ended. During an outage, the client handles
    * ^C and ^Z without the remote terminal.
    */
-  connection: 33,
+  connection: { code: 33, fields: { isConnected: 1 } },
   /** Carries how long the runner must wait for the agent, even if it has no jobs. */
-  heartbeat: 36,
+  heartbeat: { code: 36, fields: { leaseMs: 8, idleLeaseMs: 8 } },
   /** Asks the client to take a resource lock (`formatResourceLock`). */
-  lock: 37,
+  lock: { code: 37, fields: { lock: 'text' } },
   /** 1 if the client holds the lock, 0 if other jobs have locked too much. */
-  'lock-result': 38,
+  'lock-result': { code: 38, fields: { isAcquired: 1 } },
   /**
    * A leading part of a DATA frame that the transport has split. The agent rejoins the parts, so that
    * the lines of commands that share an output file do not get mixed.
    */
-  fragment: 39,
+  fragment: { code: 39, fields: { stream: 1, bytes: 'bytes' } },
   /** The command runs again after STOPPED. */
-  continued: 40,
+  continued: { code: 40, fields: {} },
   /** From dshctl, in place of REQUEST. The agent sends WARM for each warm node, and then closes. */
-  'list-warm': 41,
-  warm: 42,
+  'list-warm': { code: 41, fields: {} },
+  warm: { code: 42, fields: { node: 'text' } },
   /** To the agent, before the final frame: how long the command waited for the file server. */
-  'file-wait': 43,
+  'file-wait': { code: 43, fields: { waitMs: 4, requestCount: 4, changeCount: 4 } },
   /** From the agent to the client, before the final frame: what to store in the runtime history. */
-  measurement: 44,
+  measurement: { code: 44, fields: { runMs: 4, firstTrips: 4, repeatTrips: 4 } },
   /** From the agent to the client: this recipe command, and so similar ones, must run locally. */
-  'needs-local': 45,
+  'needs-local': { code: 45, fields: {} },
 };
 
 /** Returns the time between SIGTERM and SIGKILL for a command whose lease has expired. */

@@ -38,7 +38,7 @@ const frame: fc.Arbitrary<Frame> = fc.oneof(
  * Any byte except the frame type STOPPED, which would make the client stop itself with nothing to
  * send it SIGCONT.
  */
-const someByte = fc.nat(255).filter((value) => value !== frameTypes.stopped);
+const someByte = fc.nat(255).filter((value) => value !== frameTypes.stopped.code);
 
 /** An optional HELLO and random frames, with some bytes replaced and the end possibly truncated. */
 const agentOutput = fc

@@ -90,7 +90,7 @@ describe('frames', () => {
   });
 
   it('have unique type numbers', () => {
-    const numbers = Object.values(frameTypes);
+    const numbers = Object.values(frameTypes).map(({ code }) => code);
     expect(new Set(numbers).size).toBe(numbers.length);
   });
 
@@ -123,7 +123,7 @@ describe('frames', () => {
   });
 
   it('cannot be nested recursively', () => {
-    const nested = new Uint8Array(1_000_000).fill(frameTypes['exit-pending']);
+    const nested = new Uint8Array(1_000_000).fill(frameTypes['exit-pending'].code);
     new DataView(nested.buffer).setUint32(0, nested.length - 9);
     const splitter = createFrameSplitter();
     splitter.push(nested);
