@@ -5,9 +5,6 @@ import { Command, type CommandUnknownOpts, type ErrorOptions } from '@commander-
 import { printLine, writeAll } from '../system/print.ts';
 import { helpLayout } from './help.ts';
 
-/** The package version, substituted by the bundler. */
-declare const DSH_VERSION: string;
-
 /**
  * The default exit status for a usage error. Programs that pass on the exit status of the user's
  * command override this default, so that a usage error is not mistaken for a failure of that

@@ -10,9 +10,6 @@ import { printJson, printLines } from './output.ts';
 import { detectScreen } from './screen.ts';
 import { queryWarmNodes } from './warm-nodes.ts';
 
-/** Defined by the build. */
-declare const DSH_VERSION: string;
-
 interface StatusOptions {
   readonly sort: SortField;
   readonly names?: boolean;

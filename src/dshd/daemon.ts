@@ -23,8 +23,6 @@ import type { DshdOptions } from './options.ts';
 import { describeDaemon, describeSettings, readSettings, type Settings } from './settings.ts';
 import { openTcpPort } from './tcp-ports.ts';
 
-declare const DSH_VERSION: string;
-
 /** A running daemon. */
 export interface Daemon {
   /** Reloads the cluster file and the keys. If they are invalid, logs that and changes nothing. */

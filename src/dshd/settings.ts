@@ -23,9 +23,6 @@ import { getClusterDirectories, readMemberships } from '../system/membership.ts'
 import { readConfigurationFile } from '../system/read-files.ts';
 import type { DaemonInfo } from '../core/wire/control-report.ts';
 
-/** Defined by the build. */
-declare const DSH_VERSION: string;
-
 const DEFAULT_CLUSTER_FILE = '/etc/dsh/cluster';
 
 /** The daemon's reloadable settings. */

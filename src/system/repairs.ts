@@ -24,9 +24,6 @@ import {
 } from './private-directory.ts';
 import { isWritable, listNames, readJson, readText } from './read-files.ts';
 
-/** Defined by the build. */
-declare const DSH_VERSION: string;
-
 /** The user's latest command, on whose behalf nodes are repaired. */
 export interface RepairContext {
   /** The remote shell program and its options. */

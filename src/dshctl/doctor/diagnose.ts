@@ -26,9 +26,6 @@ import {
 } from './facts.ts';
 import { diagnoseSshFailure } from './ssh-failure.ts';
 
-/** Defined by the build. */
-declare const DSH_VERSION: string;
-
 /**
  * Probes the hosts and returns all findings.
  *

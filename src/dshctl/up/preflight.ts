@@ -18,9 +18,6 @@ import { canSendNodejs } from './archive.ts';
 import type { ClusterConfig } from './cluster-config.ts';
 import { chooseNodejs } from './runtime.ts';
 
-/** Defined by the build. */
-declare const DSH_VERSION: string;
-
 /** What packaging/host/probe.sh has found out. */
 export interface ProbedHost {
   readonly host: Host;

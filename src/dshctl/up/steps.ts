@@ -17,9 +17,6 @@ import { installOnHost } from './install.ts';
 import { type InstallPlan, planInstall, type ProbedHost, probeHost } from './preflight.ts';
 import { startDaemon } from './run-setup.ts';
 
-/** Defined by the build. */
-declare const DSH_VERSION: string;
-
 interface Plan {
   /** The local host comes first. */
   readonly hosts: readonly Host[];
