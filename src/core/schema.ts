@@ -1,6 +1,6 @@
 /** Building blocks for valibot schemas, and validation that reports failure in one line. */
 import * as v from 'valibot';
-import type { Result } from './result.ts';
+import { orUndefined, type Result } from './result.ts';
 import { cleanText } from './text/clean-text.ts';
 
 /** The output type of a schema, read-only at every level. */
@@ -37,9 +37,5 @@ function describeIssue(issue: v.GenericIssue): string {
 
 /** Parses JSON. Returns undefined if the text is malformed. */
 export function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
+  return orUndefined<unknown>(() => JSON.parse(text));
 }

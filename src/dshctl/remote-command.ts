@@ -8,6 +8,7 @@ import { existsSync, realpathSync } from 'node:fs';
 import { constants } from 'node:os';
 import type { Result as ExecaResult } from 'execa';
 import pMap from 'p-map';
+import { orUndefined } from '../core/result.ts';
 import { formatDuration, formatSize } from '../core/text/quantity.ts';
 import { remoteProgramCommand } from '../core/text/remote-programs.ts';
 import { quoteForShell } from '../core/text/shell-command.ts';
@@ -133,11 +134,7 @@ const TEXT_LENGTH_MAX = 600;
 export function parseRemoteJson(text: string): unknown {
   const clean = (_key: string, value: unknown): unknown =>
     typeof value === 'string' ? cleanText(value, TEXT_LENGTH_MAX) : value;
-  try {
-    return JSON.parse(text, clean);
-  } catch {
-    return undefined;
-  }
+  return orUndefined<unknown>(() => JSON.parse(text, clean));
 }
 
 /**

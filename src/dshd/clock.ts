@@ -5,10 +5,10 @@
  * The monotonic clock of Node.js stops during suspend. With that clock, a laptop that resumes would
  * treat hours-old load reports as fresh, and gossip about nodes that have since gone down.
  */
-import { accessSync, constants, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { constants, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
-import { readText } from '../system/read-files.ts';
+import { hasAccess, readText } from '../system/read-files.ts';
 import { describeError, type Log } from './log.ts';
 
 /** The system clocks from which `createClock` derives its time. */
@@ -121,12 +121,7 @@ function epochPath({ stateDirectory, socketPath, nodeName }: EpochLocation): str
 }
 
 function isWritableDirectory(directory: string | undefined): boolean {
-  try {
-    accessSync(directory ?? '', constants.W_OK | constants.X_OK);
-    return true;
-  } catch {
-    return false;
-  }
+  return hasAccess(directory ?? '', constants.W_OK | constants.X_OK);
 }
 
 function readEpoch(path: string): number | undefined {

@@ -1,5 +1,6 @@
 /** Keeps this process's inherited file descriptors out of its children. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
+import { readText } from './read-files.ts';
 
 /** O_CLOEXEC in the octal flags of fdinfo. Node.js sets it on every file that it opens itself. */
 const CLOSE_ON_EXEC = 0o2000000;
@@ -30,12 +31,7 @@ export function stdioWithoutInheritedDescriptors(
 }
 
 function isInherited(descriptor: number): boolean {
-  try {
-    const text = readFileSync(`/proc/self/fdinfo/${descriptor}`, 'utf8');
-    const flags = /^flags:\s*([0-7]+)/m.exec(text)?.[1];
-    return flags !== undefined && (Number.parseInt(flags, 8) & CLOSE_ON_EXEC) === 0;
-  } catch {
-    // This was the descriptor of the directory listing itself, which is already closed.
-    return false;
-  }
+  // The descriptor of the directory listing itself is already closed.
+  const flags = /^flags:\s*([0-7]+)/m.exec(readText(`/proc/self/fdinfo/${descriptor}`) ?? '')?.[1];
+  return flags !== undefined && (Number.parseInt(flags, 8) & CLOSE_ON_EXEC) === 0;
 }

@@ -14,6 +14,7 @@ import { existsSync, statSync } from 'node:fs';
 import { homedir, hostname } from 'node:os';
 import { dirname } from 'node:path';
 import * as v from 'valibot';
+import { orUndefined } from '../core/result.ts';
 import { type Infer, unsigned } from '../core/schema.ts';
 import { findPrivateDirectory, HOME_CONFIG_DIRECTORY, privatePaths } from './private-directory.ts';
 import { readProcess } from './process-tree.ts';
@@ -112,11 +113,7 @@ export function getClusterDirectories(
 
 /** Returns false if the home directory is missing or someone else's, as `/tmp` is in some containers. */
 export function isHomeOwned(): boolean {
-  try {
-    return statSync(homedir()).uid === process.getuid!();
-  } catch {
-    return false;
-  }
+  return orUndefined(() => statSync(homedir()).uid) === process.getuid!();
 }
 
 /** Returns the ID of the single-user cluster that `dsh` uses. Never waits for an NFS home. */

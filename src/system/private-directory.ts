@@ -7,6 +7,7 @@
  */
 import { chmodSync, existsSync, lstatSync, mkdirSync, type Stats } from 'node:fs';
 import { homedir, hostname } from 'node:os';
+import { orUndefined } from '../core/result.ts';
 
 const uid = process.getuid!();
 const { env } = process;
@@ -69,11 +70,7 @@ export function verifyPrivateDirectory(path: string, { create = false } = {}): s
 
 /** Returns `path` if it is a private directory. One that another user has planted counts as missing. */
 export function findPrivateDirectory(path: string): string | undefined {
-  try {
-    return verifyPrivateDirectory(path);
-  } catch {
-    return undefined;
-  }
+  return orUndefined(() => verifyPrivateDirectory(path));
 }
 
 function readStats(path: string): Stats | undefined {

@@ -17,6 +17,7 @@ import {
   readSync,
 } from 'node:fs';
 import * as v from 'valibot';
+import { orUndefined } from '../core/result.ts';
 
 /** Returns a file's contents as UTF-8, or undefined on any error. */
 export function readText(path: string): string | undefined {
@@ -51,19 +52,16 @@ export function listNames(directory: string): string[] {
 
 /** Returns whether this process may write to a file, or create files in a directory. */
 export function isWritable(path: string): boolean {
+  return hasAccess(path, constants.W_OK);
+}
+
+/** Returns whether this process has the permissions in `mode`, as for access(2). */
+export function hasAccess(path: string, mode: number): boolean {
   try {
-    accessSync(path, constants.W_OK);
+    accessSync(path, mode);
     return true;
   } catch {
     return false;
-  }
-}
-
-function orUndefined<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
   }
 }
 

@@ -1,5 +1,6 @@
 /** A connection to the local dshd that survives a restart of the daemon. */
 import { lstatSync } from 'node:fs';
+import { orUndefined } from '../core/result.ts';
 import type { DaemonLink, PlaceReply } from './control-client.ts';
 import { connectOrStartDaemon } from './repairs.ts';
 
@@ -104,10 +105,6 @@ export function createReconnectingLink(
 }
 
 function readInode(path: string): number | undefined {
-  try {
-    // The socket is often missing, and an exception would slow every command down.
-    return lstatSync(path, { throwIfNoEntry: false })?.ino;
-  } catch {
-    return undefined;
-  }
+  // The socket is often missing, and an exception would slow every command down.
+  return orUndefined(() => lstatSync(path, { throwIfNoEntry: false })?.ino);
 }

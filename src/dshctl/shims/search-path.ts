@@ -1,7 +1,7 @@
 /** Searches PATH for the real programs behind shims. */
-import { accessSync, constants } from 'node:fs';
+import { constants } from 'node:fs';
 import { quoteForShell } from '../../core/text/shell-command.ts';
-import { listNames } from '../../system/read-files.ts';
+import { hasAccess, listNames } from '../../system/read-files.ts';
 import { resolveLinks } from './files.ts';
 
 /**
@@ -27,10 +27,5 @@ export function formatPathHint(directory: string): string {
 }
 
 function isRealProgram(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return !/\/dsh-(compiler|slurm)$/.test(resolveLinks(path));
-  } catch {
-    return false;
-  }
+  return hasAccess(path, constants.X_OK) && !/\/dsh-(compiler|slurm)$/.test(resolveLinks(path));
 }
