@@ -2,7 +2,8 @@
  * Finds and signals a process and all its descendants, including those in other process groups and
  * sessions.
  */
-import { readdirSync, readFileSync } from 'node:fs';
+import { orUndefined } from '../core/result.ts';
+import { listNumericNames, readText } from './read-files.ts';
 
 /** Identifies a process even if its process ID is later reused. */
 export interface ProcessIdentity {
@@ -61,16 +62,16 @@ export function signalProcess(
   { pid, startTicks }: ProcessIdentity,
   signal: NodeJS.Signals | number,
 ): void {
-  if (readProcess(String(pid))[0]?.startTicks !== startTicks) return;
-  try {
-    process.kill(pid, signal);
-  } catch {
-    // The process has just exited, or belongs to another user.
-  }
+  if (readProcess(String(pid))[0]?.startTicks === startTicks) sendSignal(pid, signal);
+}
+
+/** Signals a process. Returns false if it no longer exists, or belongs to another user. */
+export function sendSignal(pid: number, signal: NodeJS.Signals | number): boolean {
+  return orUndefined(() => process.kill(pid, signal)) ?? false;
 }
 
 function findDescendants(root: number): ProcessStatus[] {
-  const all = listProcesses();
+  const all = listNumericNames('/proc').flatMap(readProcess);
   const found = new Set([root]);
   const descendants: ProcessStatus[] = [];
   // A child may have a lower process ID than its parent, so repeat until no more are found.
@@ -91,12 +92,6 @@ interface ProcessStatus extends ProcessIdentity {
   readonly state: string;
 }
 
-function listProcesses(): ProcessStatus[] {
-  return readdirSync('/proc')
-    .filter((name) => /^[0-9]+$/.test(name))
-    .flatMap(readProcess);
-}
-
 /**
  * Reads the state, parent and start time of a process: fields 3, 4 and 22 of /proc/PID/stat. Field
  * 2 is a name in parentheses and may contain any character.
@@ -105,18 +100,9 @@ function listProcesses(): ProcessStatus[] {
  * @see proc(5)
  */
 export function readProcess(pid: string): ProcessStatus[] {
-  try {
-    const text = readFileSync(`/proc/${pid}/stat`, 'latin1');
-    const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
-    return [
-      {
-        pid: Number(pid),
-        parent: Number(fields[4 - 3]),
-        state: fields[0]!,
-        startTicks: fields[22 - 3]!,
-      },
-    ];
-  } catch {
-    return [];
-  }
+  const text = readText(`/proc/${pid}/stat`);
+  if (text === undefined) return [];
+  const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
+  const field = (number: number): string => fields[number - 3]!;
+  return [{ pid: Number(pid), parent: Number(field(4)), state: field(3), startTicks: field(22) }];
 }

@@ -3,8 +3,9 @@
  * (`shared-filesystems.ts`).
  */
 import { closeSync, openSync, readSync } from 'node:fs';
-import { open, readdir, readlink, rm, symlink } from 'node:fs/promises';
+import { readdir, readlink, rm, symlink, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { sendSignal } from '../../system/process-tree.ts';
 
 /**
  * Manages sentinel files, which have random names and exist only briefly.
@@ -38,7 +39,8 @@ export function createSentinelFiles(socketPath: string): SentinelFiles {
     async create(directory) {
       const name = `.dsh-${randomName(8)}`;
       await succeeds(symlink(joinPath(directory, name), getLinkPath(name)));
-      if (await succeeds(createFile(joinPath(directory, name)))) return name;
+      const created = writeFile(joinPath(directory, name), '', { flag: 'wx', mode: 0o600 });
+      if (await succeeds(created)) return name;
       await remove(directory, name);
       return undefined;
     },
@@ -52,7 +54,7 @@ export async function removeStaleSentinels(socketPath: string): Promise<void> {
   for (const name of names) {
     const suffix = name.startsWith(basename(socketPath)) && name.slice(basename(socketPath).length);
     const pid = /^\.dsh-[0-9a-f]{16}\.(\d+)$/.exec(suffix || '')?.[1];
-    if (pid === undefined || isAlive(Number(pid))) continue;
+    if (pid === undefined || sendSignal(Number(pid), 0)) continue;
     const link = join(dirname(socketPath), name);
     await succeeds(readlink(link, 'buffer').then((sentinel) => rm(sentinel, { force: true })));
     await succeeds(rm(link, { force: true }));
@@ -63,23 +65,11 @@ function joinPath(directory: Buffer, name: string): Buffer {
   return Buffer.concat([directory, Buffer.from(`/${name}`)]);
 }
 
-async function createFile(path: Buffer): Promise<void> {
-  await (await open(path, 'wx', 0o600)).close();
-}
-
 function succeeds(work: Promise<unknown>): Promise<boolean> {
   return work.then(
     () => true,
     () => false,
   );
-}
-
-function isAlive(pid: number): boolean {
-  try {
-    return process.kill(pid, 0);
-  } catch {
-    return false;
-  }
 }
 
 /**

@@ -5,6 +5,7 @@
  */
 import { spawnSync, type SpawnSyncOptions } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { sendSignal } from '../../../system/process-tree.ts';
 import { listNumericNames, readLink, readText } from '../../../system/read-files.ts';
 
 /** A process as seen in /proc. */
@@ -78,15 +79,6 @@ export async function terminate(pids: readonly number[]): Promise<void> {
 
 const GRACE_MS = 5000;
 const POLL_MS = 20;
-
-/** Signals a process, and returns false if it no longer exists. */
-export function sendSignal(pid: number, signal: NodeJS.Signals | 0): boolean {
-  try {
-    return process.kill(pid, signal);
-  } catch {
-    return false;
-  }
-}
 
 /**
  * Runs a program to completion and returns its stdout. This does not use the execa library, because

@@ -9,7 +9,7 @@ import {
   privatePaths,
   verifyPrivateDirectory,
 } from '../../../system/private-directory.ts';
-import { killTree } from '../../../system/process-tree.ts';
+import { killTree, sendSignal } from '../../../system/process-tree.ts';
 import { listNames, readLink, readText } from '../../../system/read-files.ts';
 import { findConfigs, findRuntimeOwner } from './directories.ts';
 import { removeClusterFiles, removeEntries } from './files.ts';
@@ -19,7 +19,6 @@ import {
   findListeners,
   type HostProcess,
   listProcesses,
-  sendSignal,
   terminate,
 } from './processes.ts';
 import type { SetupResponse, StopRequest } from './protocol.ts';

@@ -9,13 +9,13 @@ import {
   type StartRecord,
 } from '../../../system/membership.ts';
 import { verifyPrivateDirectory, privatePaths } from '../../../system/private-directory.ts';
+import { sendSignal } from '../../../system/process-tree.ts';
 import { updateFile } from './files.ts';
 import {
-  findListeners,
   findInstallationRoot,
+  findListeners,
   type HostProcess,
   runProgram,
-  sendSignal,
   terminate,
 } from './processes.ts';
 import { ALREADY_RUNNING, type StartRequest } from './protocol.ts';
