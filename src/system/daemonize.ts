@@ -8,6 +8,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { openSync } from 'node:fs';
 import { Socket } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { stdioWithoutInheritedDescriptors } from './inherited-descriptors.ts';
 
 /** The environment variable that tells the child on which file descriptor to report readiness. */
@@ -40,7 +41,7 @@ export async function startInBackground(
   const exitDescription = new Promise<string>((resolve) => {
     child.once('exit', (status, signal) => resolve(describeExit(status, signal)));
   });
-  const report = await Promise.race([readAll(child.stdio[REPORT_FD] as Socket), spawnError]);
+  const report = await Promise.race([text(child.stdio[REPORT_FD] as Socket), spawnError]);
   if (report !== READY) return { ok: false, reason: report || (await exitDescription) };
   child.unref();
   return { ok: true, pid: child.pid! };
@@ -62,11 +63,4 @@ export function openReadinessPipe(): ((failure?: string) => void) | undefined {
   const socket = new Socket({ fd: Number(descriptor), readable: false, writable: true });
   socket.on('error', () => {});
   return (report = READY) => socket.end(report);
-}
-
-async function readAll(stream: Socket): Promise<string> {
-  const chunks: Buffer[] = [];
-  stream.on('data', (chunk: Buffer) => chunks.push(chunk));
-  await once(stream, 'close');
-  return Buffer.concat(chunks).toString('utf8');
 }

@@ -6,7 +6,7 @@ import { type FSWatcher, readFileSync, watch } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { listHomeRules, listSystemRules, type Rule } from './export-rules.ts';
-import { findMountPoint, type MountTable, parseMountTable } from './mount-table.ts';
+import { findMount, type MountTable, parseMountTable } from './mount-table.ts';
 import { applyAliases, applyMounts } from './path-aliases.ts';
 import { type Alias, type Findings, isScannedName, scanHome } from './protected-paths.ts';
 
@@ -90,7 +90,7 @@ function watchDirectory(
   mounts: MountTable,
   onChange: () => void,
 ): FSWatcher[] {
-  if (mounts.get(findMountPoint(mounts.keys(), to))?.isNetwork) return [];
+  if (findMount(mounts, to)?.isNetwork) return [];
   try {
     const watcher = watch(to, { persistent: false }, (event, name) => {
       if (isScannedName(home, join(from, name ?? '.'), event === 'change')) onChange();

@@ -3,7 +3,7 @@
  * node-local paths. These are fixed paths such as /proc, plus any directories that the user or the
  * node's administrator has declared node-local.
  */
-import { isWithin } from './mount-table.ts';
+import { findMountPoint, isWithin } from './mount-table.ts';
 import { isNodeLocalPath, isShared, type FilesystemSharing } from './shared-filesystems.ts';
 
 /** The parts of a request that determine its mount namespace. */
@@ -145,9 +145,7 @@ export function planMounts(sharing: FilesystemSharing, options: MountOptions): M
 
 /** Returns where the files at an absolute path come from. */
 export function getMountSource(plan: MountPlan, path: string): MountSource {
-  const ancestors = [...plan.keys()].filter((each) => isWithin(path, each));
-  const [nearest] = ancestors.toSorted((one, other) => other.length - one.length);
-  return nearest === undefined ? 'caller' : plan.get(nearest)!;
+  return plan.get(findMountPoint(plan.keys(), path)) ?? 'caller';
 }
 
 /**

@@ -1,4 +1,5 @@
 /** Parses a node's mount table, /proc/self/mountinfo, and finds the mount that contains a path. */
+import { unescapePath } from '../../core/proc/cgroups.ts';
 
 interface Mount {
   /** The device number, as in `st_dev` of stat(2). */
@@ -47,13 +48,14 @@ export function parseMountTable(text: string): MountTable {
   return mounts;
 }
 
-function unescapePath(path: string): string {
-  return path.replace(/\\(\d{3})/g, (_, code) => String.fromCharCode(parseInt(code, 8)));
-}
-
 /** Returns whether `path` is `directory` or lies below it. Both must be normalized and absolute. */
 export function isWithin(path: string, directory: string): boolean {
   return path === directory || path.startsWith(directory === '/' ? '/' : `${directory}/`);
+}
+
+/** Returns the mount that contains `path`. */
+export function findMount(mounts: MountTable, path: string): Mount | undefined {
+  return mounts.get(findMountPoint(mounts.keys(), path));
 }
 
 /** Returns the longest of `paths` that contains `path`, or `/` if none does. */

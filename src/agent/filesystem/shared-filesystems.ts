@@ -21,7 +21,7 @@ import {
 } from './remote-stat.ts';
 import { type DeviceMutex, startInactivityTimeout } from './device-mutex.ts';
 import type { SentinelFiles } from './sentinel-files.ts';
-import { findMountPoint, type MountTable, parseMountTable } from './mount-table.ts';
+import { findMount, findMountPoint, type MountTable, parseMountTable } from './mount-table.ts';
 
 /** The result of comparing the local mounts with those of a remote node. */
 export interface FilesystemSharing {
@@ -164,7 +164,7 @@ async function compareMounts(
     nodeDirectories: remoteNode.nodeDirectories,
     isSharedByMountPoint,
     readOnlyMountPoints: [...isSharedByMountPoint.keys()].filter(
-      (path) => remoteMounts.get(findMountPoint(remoteMounts.keys(), path))?.isReadOnly,
+      (path) => findMount(remoteMounts, path)?.isReadOnly,
     ),
   };
 }
@@ -224,9 +224,7 @@ function createSharingCheck(
   return async (path) => {
     const local = await statLocal(path, localMounts, withDeviceLock);
     if (!local) return undefined;
-    const mounts = [localMounts, remoteMounts].map((each) =>
-      each.get(findMountPoint(each.keys(), path)),
-    );
+    const mounts = [localMounts, remoteMounts].map((each) => findMount(each, path));
     if (!isSameKernel && !mounts.some((mount) => mount?.isNetwork)) return false;
     const remote = await statRemote(channel, path);
     if (!remote) return false;
@@ -244,7 +242,7 @@ async function statLocal(
   localMounts: MountTable,
   withDeviceLock: DeviceMutex,
 ): Promise<DirectoryId | undefined> {
-  const device = localMounts.get(findMountPoint(localMounts.keys(), path))?.device ?? 0n;
+  const device = findMount(localMounts, path)?.device ?? 0n;
   try {
     const { dev, ino } = await withDeviceLock(device, () => stat(path, { bigint: true }));
     return { device: dev, inode: ino };
@@ -258,7 +256,7 @@ async function statLocal(
  * Loopback addresses do not count, because they mean a different host on each node.
  */
 function getNetworkSource(mounts: MountTable, path: string): string {
-  const source = mounts.get(findMountPoint(mounts.keys(), path))?.source ?? '';
+  const source = findMount(mounts, path)?.source ?? '';
   const namesServer = /^[^/]+:|^\/\//.test(source);
   return namesServer && !/^(?:\/\/)?(?:127\.|localhost|\[::1\])/.test(source) ? source : '';
 }

@@ -112,7 +112,7 @@ function isWithin(group: string, root: string): boolean {
 }
 
 /** Decodes the octal escapes that mountinfo uses for spaces and some other characters. */
-function unescapePath(path: string): string {
+export function unescapePath(path: string): string {
   return path.replace(/\\([0-7]{3})/g, (_, digits: string) =>
     String.fromCharCode(Number.parseInt(digits, 8)),
   );
