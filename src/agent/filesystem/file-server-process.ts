@@ -64,16 +64,24 @@ export async function startFileServer(
 ): Promise<FileServer> {
   const child = await spawnWithPipes(argv, process.env);
   const exited = rejectOnExit(child);
-  const pending = createPendingCommands(exited);
+  const pending = new Map<number, (response: string | Promise<never>) => void>();
   const listeners = new Map<number, (event: FileEvent) => void>();
   const splitter = createLineSplitter(LINE_BYTES_MAX);
   const writer = createLineWriter(child.stdin);
   let lastCommandId = 0;
+  let hasExited = false;
+  const awaitResponse = (commandId: number): Promise<string> =>
+    hasExited ? exited : new Promise((resolve) => pending.set(commandId, resolve));
+  exited.catch(() => {
+    hasExited = true;
+    for (const resolve of pending.values()) resolve(exited);
+  });
 
   child.stdout.on('data', (chunk: Buffer) => {
     for (const line of splitter.push(chunk)) {
       const [, commandId, text] = /^(\d+) (.*)$/s.exec(line) ?? [];
-      if (pending.resolve(Number(commandId), text!)) continue;
+      pending.get(Number(commandId))?.(text!);
+      if (pending.delete(Number(commandId))) continue;
       const [, kind, id, message = ''] = /^([a-z-]+) (\d+) (.*)$/s.exec(text!) ?? [];
       listeners.get(Number(id))?.({ kind: kind as FileEvent['kind'], message });
     }
@@ -86,7 +94,7 @@ export async function startFileServer(
       child.kill();
       reject(new Error(`no response within ${formatDuration(timeoutMs)}`));
     }, timeoutMs);
-    const firstLine = pending.add(0).finally(() => clearTimeout(timer));
+    const firstLine = awaitResponse(0).finally(() => clearTimeout(timer));
     firstLine.then(resolve, reject);
   });
 
@@ -95,7 +103,7 @@ export async function startFileServer(
     send(command) {
       lastCommandId += 1;
       writer.write(`${lastCommandId} ${command}`);
-      return pending.add(lastCommandId);
+      return awaitResponse(lastCommandId);
     },
     post(commands) {
       for (const command of commands) writer.write(`0 ${command}`);
@@ -103,39 +111,6 @@ export async function startFileServer(
     listeners,
     stop: () => void child.stdin.destroy(),
     exited,
-  };
-}
-
-/** The control commands that have been sent to the file server and await its response. */
-interface PendingCommands {
-  add(commandId: number): Promise<string>;
-  /** Resolves a pending command. Returns false if none has that ID. */
-  resolve(commandId: number, text: string): boolean;
-}
-
-function createPendingCommands(exited: Promise<never>): PendingCommands {
-  interface PendingCommand {
-    readonly resolve: (response: string) => void;
-    readonly reject: (error: Error) => void;
-  }
-  const commandsById = new Map<number, PendingCommand>();
-  let exitError: Error | undefined;
-  exited.catch((error: Error) => {
-    exitError = error;
-    for (const { reject } of commandsById.values()) reject(error);
-  });
-  return {
-    add: (commandId) =>
-      new Promise((resolve, reject) => {
-        if (exitError) reject(exitError);
-        else commandsById.set(commandId, { resolve, reject });
-      }),
-    resolve(commandId, text) {
-      const command = commandsById.get(commandId);
-      commandsById.delete(commandId);
-      command?.resolve(text);
-      return command !== undefined;
-    },
   };
 }
 
