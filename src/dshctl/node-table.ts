@@ -71,7 +71,6 @@ const nodeColors: { readonly [S in NodeStatus['state']]: Color } = {
 
 const nameColumn: TextColumn<NodeStatus> = {
   title: 'node',
-  isNumber: false,
   text: ({ name, self }) => (self ? `${name}*` : name),
   color: ({ self }) => (self ? 'bold' : undefined),
 };
@@ -79,7 +78,6 @@ const nameColumn: TextColumn<NodeStatus> = {
 function barColumn({ bar }: Screen): TextColumn<NodeStatus> {
   return {
     title: 'load',
-    isNumber: false,
     dropPriority: 4,
     text(node) {
       if (!hasMetrics(node)) return '';
@@ -93,7 +91,6 @@ function barColumn({ bar }: Screen): TextColumn<NodeStatus> {
 const metricColumns: readonly TextColumn<NodeStatus>[] = [
   {
     title: 'state',
-    isNumber: false,
     text: ({ state }) => state,
     color: (node) => nodeColors[node.state],
   },
@@ -119,20 +116,18 @@ const trailingColumns: readonly TextColumn<NodeStatus>[] = [
   metricColumn('rtt', ({ rttMs }) => (rttMs === undefined ? '-' : formatRtt(rttMs)), 6),
   {
     title: 'warm',
-    isNumber: false,
     dropPriority: 6,
     text: ({ isWarm }) => (isWarm === undefined ? '-' : isWarm ? 'yes' : 'no'),
   },
-  { title: 'mount', isNumber: false, dropPriority: 10, text: ({ mount }) => mount ?? '-' },
+  { title: 'mount', dropPriority: 10, text: ({ mount }) => mount ?? '-' },
   metricColumn('cost', ({ cost }) => cost?.toFixed(2) ?? '-', 8),
   {
     title: 'via',
-    isNumber: false,
     dropPriority: 5,
     text: ({ route = 'none' }) => (route === 'none' ? '-' : route),
   },
-  { title: 'version', isNumber: false, dropPriority: 9, text: ({ version }) => version ?? '-' },
-  { title: 'note', isNumber: false, dropPriority: 1, text: ({ note }) => note },
+  { title: 'version', dropPriority: 9, text: ({ version }) => version ?? '-' },
+  { title: 'note', dropPriority: 1, text: ({ note }) => note },
 ];
 
 function metricColumn(
@@ -184,10 +179,9 @@ const gpuColors: { readonly [S in Gpu['state']]: Color } = {
 };
 
 const gpuColumns: readonly TextColumn<GpuRow>[] = [
-  { title: 'gpu', isNumber: false, text: ({ node, index }) => `${node}:${index}` },
+  { title: 'gpu', text: ({ node, index }) => `${node}:${index}` },
   {
     title: 'state',
-    isNumber: false,
     text: ({ state }) => state,
     color: ({ state }) => gpuColors[state],
   },
@@ -204,8 +198,8 @@ const gpuColumns: readonly TextColumn<GpuRow>[] = [
     text: ({ utilization }) =>
       utilization === undefined ? '-' : `${Math.round(100 * utilization)}%`,
   },
-  { title: 'user', isNumber: false, text: ({ user }) => user || '-' },
-  { title: 'model', isNumber: false, text: ({ model }) => model },
+  { title: 'user', text: ({ user }) => user || '-' },
+  { title: 'model', text: ({ model }) => model },
 ];
 
 /** Formats a GPU's memory size. A size of 0 means that the GPU uses the host's main memory. */

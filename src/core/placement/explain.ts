@@ -45,16 +45,15 @@ export function summarizeDecision(report: DecisionReport): string[] {
 
 /** The columns of the table of shortlisted nodes. */
 export const shortlistColumns: readonly TextColumn<ShortlistedNode>[] = [
-  { title: 'node', isNumber: false, text: ({ node }) => node },
+  { title: 'node', text: ({ node }) => node },
   { title: 'cost', isNumber: true, text: ({ cost }) => cost?.toFixed(3) ?? '-' },
   { title: 'load', isNumber: true, text: ({ load }) => load.toFixed(2) },
   { title: 'cpus', isNumber: true, text: ({ cpus }) => String(cpus) },
   { title: 'free', isNumber: true, text: ({ freeBytes }) => formatSize(freeBytes) },
   { title: 'rtt', isNumber: true, text: ({ rttMs }) => formatRtt(rttMs) },
-  { title: 'warm', isNumber: false, text: ({ isWarm }) => (isWarm ? 'yes' : 'no') },
+  { title: 'warm', text: ({ isWarm }) => (isWarm ? 'yes' : 'no') },
   {
     title: 'load source',
-    isNumber: false,
     text: ({ source, latencyMs }) =>
       source === 'probe'
         ? `responded in ${prettyMilliseconds(latencyMs!, { millisecondsDecimalDigits: 1 })}`
@@ -62,14 +61,13 @@ export const shortlistColumns: readonly TextColumn<ShortlistedNode>[] = [
   },
   {
     title: 'cost terms',
-    isNumber: false,
     dropPriority: 1,
     text: ({ terms }) =>
       Object.entries(terms)
         .map(([name, value]) => `${name} ${value.toFixed(3)}`)
         .join(', '),
   },
-  { title: 'note', isNumber: false, text: ({ note }) => note },
+  { title: 'note', text: ({ note }) => note },
 ];
 
 /** Where a node's load figures came from, as the table shows it. */

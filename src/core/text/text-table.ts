@@ -10,7 +10,7 @@ import { cleanText } from './clean-text.ts';
 export interface TextColumn<Row> {
   readonly title: string;
   /** Numbers are right-aligned, and text is left-aligned. */
-  readonly isNumber: boolean;
+  readonly isNumber?: boolean;
   readonly text: (row: Row) => string;
   readonly color?: (row: Row) => Color | undefined;
   /**

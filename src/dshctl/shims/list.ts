@@ -9,9 +9,9 @@ import { listCommands } from './shim-set.ts';
 type Row = ShimLocation & { readonly commands: readonly string[] };
 
 const columns: readonly TextColumn<Row>[] = [
-  { title: 'kind', isNumber: false, text: ({ kind }) => kind },
-  { title: 'directory', isNumber: false, text: ({ directory }) => directory },
-  { title: 'commands', isNumber: false, text: ({ commands }) => commands.join(' ') || '-' },
+  { title: 'kind', text: ({ kind }) => kind },
+  { title: 'directory', text: ({ directory }) => directory },
+  { title: 'commands', text: ({ commands }) => commands.join(' ') || '-' },
 ];
 
 /** Lists the shims whose manifests can be read, and returns the exit status. */

@@ -118,7 +118,6 @@ function historyColumn({ history }: TopState, { bar, columns }: Screen): TextCol
   const levels = Array.from(bar.heights);
   return {
     title: 'history',
-    isNumber: false,
     dropPriority: 3,
     text: ({ name }) =>
       (history.get(name) ?? [])
