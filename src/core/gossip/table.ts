@@ -11,8 +11,6 @@
  */
 import type { Roster } from '../cluster/cluster.ts';
 import {
-  decodeLoadReport,
-  type LoadReport,
   LOAD_REPORT_BYTES,
   readAgeMs,
   readNodeId,
@@ -144,16 +142,6 @@ export function ageOf(table: Table, nodeIndex: number, nowMs: number): number {
  */
 export function msSinceLastSeen(table: Table, nodeIndex: number, nowMs: number): number {
   return Math.floor(nowMs) - table.measuredMs[nodeIndex]!;
-}
-
-/**
- * Returns a node's decoded report with its current age, or undefined if the node is not in the
- * table.
- */
-export function getReport(table: Table, nodeIndex: number, nowMs: number): LoadReport | undefined {
-  if (table.known[nodeIndex] === 0) return undefined;
-  const report = decodeLoadReport(table.reports, nodeIndex * LOAD_REPORT_BYTES);
-  return { ...report, ageMs: ageOf(table, nodeIndex, nowMs) };
 }
 
 /** Copies the encoded reports of the given nodes to `target`, with their current ages. */

@@ -5,9 +5,10 @@
 import { describe, expect, it } from 'vitest';
 import { nodeId } from '../../../src/core/cluster/cluster.ts';
 import { knownNodes } from '../../../src/core/daemon.ts';
-import { getReport, type Table } from '../../../src/core/gossip/table.ts';
+import type { Table } from '../../../src/core/gossip/table.ts';
 import { listNodes } from '../../../src/core/placement/responses.ts';
 import { countLiveJobs } from '../../../src/core/load/reservation-table.ts';
+import { getReport } from '../../../tools/sim/table-report.ts';
 import {
   unconstrained,
   countChoices,

@@ -7,11 +7,11 @@ import {
   createTable,
   dropExpired,
   mergeReport,
-  getReport,
   msSinceLastSeen,
   type Table,
 } from '../../../../src/core/gossip/table.ts';
 import { encodeLoadReport } from '../../../../src/core/wire/load-report.ts';
+import { getReport } from '../../../../tools/sim/table-report.ts';
 
 const roster = createRoster(['h1', 'h2', 'h3'].map(defaultNode));
 
