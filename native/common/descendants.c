@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "descriptors.h"
 #include "memory.h"
 
 enum {
@@ -87,15 +88,10 @@ static bool add_children(struct descendants *list, pid_t parent, bool sends_sigs
 /* Returns the parent of `pid`, or 0 if the process has just exited. */
 static pid_t parent_of(pid_t pid)
 {
-	char text[CHUNK_BYTES];
+	char path[PATH_BYTES], text[CHUNK_BYTES];
 	pid_t parent = 0;
-	snprintf(text, sizeof text, "/proc/%d/stat", pid);
-	int file = open(text, O_RDONLY | O_CLOEXEC);
-	if (file < 0)
-		return 0;
-	ssize_t length = read(file, text, sizeof text - 1);
-	close(file);
-	text[length > 0 ? length : 0] = '\0';
+	snprintf(path, sizeof path, "/proc/%d/stat", pid);
+	read_small_file(AT_FDCWD, path, text, sizeof text);
 	/* The parent's PID follows the process name, which may contain anything, even parentheses. */
 	const char *rest = strrchr(text, ')');
 	return rest != NULL && sscanf(rest, ") %*c %d", &parent) == 1 ? parent : 0;

@@ -1,9 +1,10 @@
-/* Opens missing standard descriptors, closes descriptors in bulk, and sets O_NONBLOCK. */
+/* Opens missing standard descriptors, closes descriptors in bulk, and reads and writes small files. */
 #include "descriptors.h"
 
 #include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -67,4 +68,23 @@ void close_descriptor(int *descriptor)
 void set_nonblocking(int descriptor)
 {
 	fcntl(descriptor, F_SETFL, fcntl(descriptor, F_GETFL) | O_NONBLOCK);
+}
+
+char *read_small_file(int directory, const char *path, char *text, size_t size)
+{
+	int file = openat(directory, path, O_RDONLY | O_CLOEXEC);
+	ssize_t length = file < 0 ? 0 : read(file, text, size - 1);
+	if (file >= 0)
+		close(file);
+	text[length > 0 ? length : 0] = '\0';
+	return text;
+}
+
+bool write_setting(const char *path, const char *text)
+{
+	int file = open(path, O_WRONLY | O_CLOEXEC);
+	bool is_written = file >= 0 && write(file, text, strlen(text)) >= 0;
+	if (file >= 0)
+		close(file);
+	return is_written;
 }

@@ -19,5 +19,9 @@ void close_descriptors_except(int *retained, size_t count);
 void close_descriptor(int *descriptor);
 /* Sets O_NONBLOCK, which affects every process that shares the open file description. */
 void set_nonblocking(int descriptor);
+/* Reads the start of a file into `text`, and returns that string. It is empty on failure. See openat(2). */
+char *read_small_file(int directory, const char *path, char *text, size_t size);
+/* Writes `text` to an existing file, such as one in /proc. Returns false and sets errno on failure. */
+bool write_setting(const char *path, const char *text);
 
 #endif

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "clock.h"
+#include "descriptors.h"
 #include "memory.h"
 #include "path-search.h"
 
@@ -33,12 +34,7 @@ enum {
 static bool is_in_systemd_scope(const char *scope)
 {
 	char text[TEXT_BYTES];
-	int file = open("/proc/self/cgroup", O_RDONLY | O_CLOEXEC);
-	if (file < 0)
-		return false;
-	ssize_t length = read(file, text, sizeof text - 1);
-	text[length > 0 ? length : 0] = '\0';
-	close(file);
+	read_small_file(AT_FDCWD, "/proc/self/cgroup", text, sizeof text);
 	return strstr(text, scope) != NULL;
 }
 
@@ -70,11 +66,7 @@ void limit_memory(uint64_t bytes)
 {
 	if (bytes == 0)
 		return;
-	int oom_score_file = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
-	if (oom_score_file >= 0) {
-		dprintf(oom_score_file, "1000");
-		close(oom_score_file);
-	}
+	write_setting("/proc/self/oom_score_adj", "1000");
 	/* RLIMIT_AS would not work, because GPU programs reserve far more address space than they use. */
 	if (!enter_memory_limited_scope(bytes))
 		setrlimit(RLIMIT_DATA, &(struct rlimit){bytes, bytes});

@@ -12,6 +12,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "descriptors.h"
+
 enum {
 	NICE_MAX = 19,
 	/* IOPRIO_WHO_PROCESS and IOPRIO_CLASS_IDLE of ioprio_set(2). */
@@ -41,11 +43,8 @@ int default_min_nice(void)
 {
 	static const char prefix[] = "\nACTIVE_UID=";
 	char text[1024] = "\n";
-	int seat = open("/run/systemd/seats/seat0", O_RDONLY | O_CLOEXEC);
-	if (seat < 0)
-		return 0;
-	const char *line = read(seat, text + 1, sizeof text - 2) > 0 ? strstr(text, prefix) : NULL;
-	close(seat);
+	read_small_file(AT_FDCWD, "/run/systemd/seats/seat0", text + 1, sizeof text - 1);
+	const char *line = strstr(text, prefix);
 	return line != NULL && strtoul(line + strlen(prefix), NULL, 10) != getuid() ? NICE_MAX : 0;
 }
 
@@ -67,11 +66,6 @@ void lower_process_priority(int nice)
 bool lower_session_priority(int nice)
 {
 	char text[16];
-	int autogroup = nice > 0 ? open("/proc/self/autogroup", O_WRONLY | O_CLOEXEC) : -1;
-	if (autogroup < 0)
-		return true;
-	bool is_rate_limited =
-		write(autogroup, text, (size_t)sprintf(text, "%d", nice)) < 0 && errno == EAGAIN;
-	close(autogroup);
-	return !is_rate_limited;
+	snprintf(text, sizeof text, "%d", nice);
+	return nice <= 0 || write_setting("/proc/self/autogroup", text) || errno != EAGAIN;
 }

@@ -82,11 +82,7 @@ static void lift_limits(void)
 	/* The kernel ignores CPUs that do not exist or that this user may not use. */
 	memset(&all, 0xff, sizeof all);
 	sched_setaffinity(0, sizeof all, &all);
-	int oom_score_file = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
-	if (oom_score_file < 0)
-		return;
-	dprintf(oom_score_file, "0");
-	close(oom_score_file);
+	write_setting("/proc/self/oom_score_adj", "0");
 }
 
 /*

@@ -7,18 +7,14 @@
 #include <unistd.h>
 
 #include "command-registry.h"
+#include "descriptors.h"
 #include "mount.h"
 
 const char *read_status_field(int proc, pid_t pid, const char *label, char text[STATUS_BYTES])
 {
 	char path[32];
 	snprintf(path, sizeof path, "%d/status", pid);
-	int file = openat(proc, path, O_RDONLY | O_CLOEXEC);
-	if (file < 0)
-		return "";
-	ssize_t length = read(file, text, STATUS_BYTES - 1);
-	close(file);
-	text[length > 0 ? length : 0] = '\0';
+	read_small_file(proc, path, text, STATUS_BYTES);
 	const char *field = strstr(text, label);
 	return field == NULL ? "" : field + strlen(label);
 }

@@ -5,6 +5,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "descriptors.h"
 #include "diagnostic.h"
 #include "mount.h"
 
@@ -29,12 +30,7 @@ static const char general_fix[] = "see NODE REQUIREMENTS in man dsh";
 static bool file_starts_with(const char *path, const char *prefix)
 {
 	char text[32];
-	int file = open(path, O_RDONLY | O_CLOEXEC);
-	if (file < 0)
-		return false;
-	ssize_t length = read(file, text, sizeof text);
-	close(file);
-	return length >= (ssize_t)strlen(prefix) && memcmp(text, prefix, strlen(prefix)) == 0;
+	return strncmp(read_small_file(AT_FDCWD, path, text, sizeof text), prefix, strlen(prefix)) == 0;
 }
 
 static bool is_in_container(void)

@@ -15,6 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "descriptors.h"
 #include "mount.h"
 
 enum {
@@ -119,15 +120,6 @@ static unsigned build_subordinate_maps(struct caller_ids caller, struct id_map *
 	return is_built ? low_count : 0;
 }
 
-static bool write_file(const char *path, const char *text)
-{
-	int file = open(path, O_WRONLY | O_CLOEXEC);
-	bool is_written = file >= 0 && write(file, text, strlen(text)) >= 0;
-	if (file >= 0)
-		close(file);
-	return is_written;
-}
-
 /* Applies the map to a process by running `program`, which is newuidmap(1) or newgidmap(1). */
 static bool apply_id_map(const char *program, pid_t pid, struct id_map map)
 {
@@ -184,8 +176,9 @@ static bool map_only_caller(struct caller_ids caller, uid_t own_user, gid_t own_
 	struct id_map users = {0}, groups = {0};
 	add_line(&users, caller.user, own_user, 1);
 	add_line(&groups, (unsigned)strtoul(caller.groups, NULL, 10), own_group, 1);
-	return write_file("/proc/self/setgroups", "deny") && write_file("/proc/self/uid_map", users.text) &&
-	       write_file("/proc/self/gid_map", groups.text);
+	return write_setting("/proc/self/setgroups", "deny") &&
+	       write_setting("/proc/self/uid_map", users.text) &&
+	       write_setting("/proc/self/gid_map", groups.text);
 }
 
 bool enter_namespaces(struct remote_fs *fs, struct caller_ids caller)
