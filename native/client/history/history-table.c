@@ -57,7 +57,7 @@ static bool is_expired(const struct history_entry *entry)
 	       (entry->state == HISTORY_MEASURED ? MEASUREMENT_DAYS : MARK_DAYS);
 }
 
-static bool read_entry(struct history *history)
+bool history_reload(struct history *history)
 {
 	struct history_entry entry = {0};
 	uint32_t check = history->entry.check;
@@ -83,15 +83,10 @@ bool history_open_at(struct history *history, const char *path, uint64_t key, bo
 		.entry.check = (uint32_t)(key >> 32),
 	};
 	snprintf(history->path, sizeof history->path, "%s", path);
-	bool is_open = read_entry(history);
+	bool is_open = history_reload(history);
 	if (!is_open)
 		history->path[0] = '\0';
 	return is_open;
-}
-
-void history_reload(struct history *history)
-{
-	read_entry(history);
 }
 
 void history_mark(struct history *history, enum history_state state)

@@ -53,8 +53,8 @@ struct history {
 
 /* Reads the entry for `key`, and creates the table if necessary. Returns false if there can be no table. */
 bool history_open_at(struct history *history, const char *path, uint64_t key, bool is_build);
-/* Reads the entry again, because a concurrent command may have changed it. */
-void history_reload(struct history *history);
+/* Reads the entry again, because a concurrent command may have changed it. Returns false without a table. */
+bool history_reload(struct history *history);
 /* Stores `history->entry`. If two processes write the same place at once, one of them wins. */
 void history_write(struct history *history);
 /* Stores the entry with a new state. */
