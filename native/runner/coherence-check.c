@@ -8,7 +8,6 @@
 #include "coherence-check.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 

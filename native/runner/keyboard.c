@@ -10,7 +10,6 @@
 #include "job.h"
 #include "frame.h"
 #include "terminal-reader.h"
-#include "endpoints.h"
 
 enum {
 	POLL_INTERVAL_MIN_MS = 1,

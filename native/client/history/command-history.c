@@ -1,8 +1,6 @@
 /* Chooses a command's key in the runtime history, and merges its runs into its entry. */
 #include "command-history.h"
 
-#include <string.h>
-
 #include "clock.h"
 #include "history-location.h"
 #include "request/caller.h"

@@ -5,7 +5,6 @@
  * LD_LIBRARY_PATH (native/runner/join-namespace.c).
  */
 #include <dirent.h>
-#include <errno.h>
 #include <fnmatch.h>
 #include <stdio.h>
 #include <sys/stat.h>

@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "clock.h"
-#include "diagnostic.h"
 #include "descriptors.h"
 #include "mount.h"
 

@@ -6,7 +6,6 @@
  * The twin must cover every cached page. It follows each request that fills or changes the page cache, and the
  * kernel drops the pages that it cached before the twin existed.
  */
-#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>

@@ -10,7 +10,6 @@
  *
  * A record is dropped when the command removes, truncates or rewrites the failed part, or exits.
  */
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,7 +1,6 @@
 /* Implements the inode table, its dentry hash table and its LRU lists. */
 #include "inode-table.h"
 
-#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

@@ -10,7 +10,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "memory.h"
 #include "request.h"
 
 enum {

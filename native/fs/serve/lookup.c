@@ -1,8 +1,6 @@
 /* Handles LOOKUP. Each lookup resolves one name in a directory that the kernel already knows, never a path. */
 #include <errno.h>
 #include <fcntl.h>
-#include <string.h>
-#include <unistd.h>
 
 #include "request.h"
 

@@ -1,5 +1,4 @@
 /* Connects the export policy to the agent, which changes its rules and shows its refusals to the user. */
-#include <stdio.h>
 #include <string.h>
 
 #include "commands.h"

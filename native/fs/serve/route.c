@@ -1,6 +1,4 @@
 /* Routes each request to the worker whose filesystem contains the request's inode. Runs in the main thread. */
-#include <errno.h>
-#include <string.h>
 
 #include "request.h"
 
