@@ -116,14 +116,7 @@ export function sendStateTo(context: Context, id: number): void {
   const { state, nowMs } = context;
   advanceSequence(context);
   const reports = encodeLoadReport(localReport(state, nowMs));
-  const digest = buildDigests(state.jobs).get(id) ?? emptyDigest;
-  sendPacket(context, id, {
-    type: 'state',
-    reservedCpus: countReservedCpus(state.reservations),
-    ...digest,
-    version: state.version,
-    reports,
-  });
+  sendState(context, id, reports, buildDigests(state.jobs).get(id));
   sendGpus(context, [state.roster.indexById.get(id)!]);
 }
 
@@ -142,19 +135,11 @@ function sendStatePackets(context: Context, relayedReportCount: number): void {
   advanceSequence(context);
   const ownReport = encodeLoadReport(localReport(state, nowMs));
   const reports = appendRelayedReports(context, ownReport, relayedReportCount);
-  const { version } = state;
   const digests = buildDigests(state.jobs);
   const recipients = new Set(drawPeers(state, fanOut(state), context.random));
   for (const nodeIndex of recipients) {
     const { id } = state.roster.nodes[nodeIndex]!;
-    const digest = digests.get(id) ?? emptyDigest;
-    sendPacket(context, id, {
-      type: 'state',
-      reservedCpus: countReservedCpus(state.reservations),
-      ...digest,
-      version,
-      reports,
-    });
+    sendState(context, id, reports, digests.get(id));
   }
   if (localGpus(state).length > 0) sendGpus(context, recipients);
   sendForeignJobs(context, recipients);
@@ -164,14 +149,14 @@ function sendStatePackets(context: Context, relayedReportCount: number): void {
     const nodeIndex = state.roster.indexById.get(id);
     if (nodeIndex === undefined || nodeIndex === state.selfIndex || recipients.has(nodeIndex))
       continue;
-    sendPacket(context, id, {
-      type: 'state',
-      reservedCpus: countReservedCpus(state.reservations),
-      ...digest,
-      version,
-      reports: ownReport,
-    });
+    sendState(context, id, ownReport, digest);
   }
+}
+
+function sendState(context: Context, id: number, reports: Uint8Array, digest = emptyDigest): void {
+  const { reservations, version } = context.state;
+  const reservedCpus = countReservedCpus(reservations);
+  sendPacket(context, id, { type: 'state', reservedCpus, ...digest, version, reports });
 }
 
 /**
