@@ -66,7 +66,7 @@ export function checkPacketHeader(bytes: Uint8Array): RefusalKind | undefined {
  */
 export function decodePacket(bytes: Uint8Array): Packet | undefined {
   const body = readBody(bytes[packetOffsets.type]!, bytes, PACKET_HEADER_BYTES);
-  if (!body) return undefined;
+  if (!body || bodyLength(body) !== bytes.byteLength - PACKET_HEADER_BYTES) return undefined;
   return {
     sender: readU32(bytes, packetOffsets.sender),
     epoch: readU48(bytes, packetOffsets.epoch),
@@ -148,8 +148,8 @@ function writeBody(bytes: Uint8Array, at: number, body: PacketBody): void {
   }
 }
 
+/** The caller checks the length afterward. Bytes past the end read as zeros. */
 function readBody(type: number, bytes: Uint8Array, at: number): PacketBody | undefined {
-  const length = bytes.byteLength - at;
   switch (type) {
     case packetTypes.state: {
       const reports = readReports(bytes, at + fixedBodyBytes.state, 1, 1 + RELAYED_REPORTS_MAX);
@@ -164,26 +164,18 @@ function readBody(type: number, bytes: Uint8Array, at: number): PacketBody | und
       };
     }
     case packetTypes.probe:
-      return length === fixedBodyBytes.probe
-        ? { type: 'probe', nonce: readU32(bytes, at) }
-        : undefined;
+      return { type: 'probe', nonce: readU32(bytes, at) };
     case packetTypes.reply: {
-      if (length !== fixedBodyBytes.reply + LOAD_REPORT_BYTES) return undefined;
       const report = decodeLoadReport(bytes, at + fixedBodyBytes.reply);
       return { type: 'reply', nonce: readU32(bytes, at), report };
     }
     case packetTypes.reserve:
-      return length === fixedBodyBytes.reserve ? readReserve(bytes, at) : undefined;
+      return readReserve(bytes, at);
     case packetTypes.started:
-      return length === fixedBodyBytes.started
-        ? { type: 'started', job: readU32(bytes, at) }
-        : undefined;
+      return { type: 'started', job: readU32(bytes, at) };
     case packetTypes.release:
-      return length === fixedBodyBytes.release
-        ? { type: 'release', job: readU32(bytes, at) }
-        : undefined;
+      return { type: 'release', job: readU32(bytes, at) };
     case packetTypes.hello:
-      if (length !== fixedBodyBytes.hello) return undefined;
       return { type: 'hello', nonce: readU32(bytes, at), page: readU16(bytes, at + 4) };
     case packetTypes.welcome: {
       const reports = readReports(bytes, at + fixedBodyBytes.welcome, 0, WELCOME_REPORTS_MAX);
