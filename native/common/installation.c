@@ -87,17 +87,6 @@ static void print_exec_error(const char *nodejs)
 		                 reason);
 }
 
-static char **prepend(char *first, char *const rest[])
-{
-	size_t count = 0;
-	while (rest[count] != NULL)
-		count += 1;
-	char **all = allocate(count + 2, sizeof *all);
-	all[0] = first;
-	memcpy(all + 1, rest, (count + 1) * sizeof *all);
-	return all;
-}
-
 void exec_nodejs(char *const arguments[])
 {
 	char nodejs[PATH_MAX];
@@ -116,7 +105,7 @@ void exec_nodejs(char *const arguments[])
 		fcntl(lock, F_SETFD, 0);
 	else if (lock >= 0)
 		fcntl(lock, F_DUPFD, STDERR_FILENO + 1);
-	execv(nodejs, prepend(nodejs, prepend(disable_debugger_option, arguments)));
+	execv(nodejs, prepend_arguments((char *[]){nodejs, disable_debugger_option}, 2, arguments));
 	print_exec_error(nodejs);
 }
 
@@ -128,5 +117,5 @@ void exec_script(const char *name, char *const arguments[])
 	if (access(script, R_OK) < 0)
 		print_diagnostic("cannot run %s: %s; reinstall dsh", script, strerror(errno));
 	else
-		exec_nodejs(prepend(script, arguments));
+		exec_nodejs(prepend_arguments((char *[]){script}, 1, arguments));
 }

@@ -34,3 +34,14 @@ char *copy_string(const char *text)
 {
 	return check_allocation(strdup(text));
 }
+
+char **prepend_arguments(char *const first[], size_t first_count, char *const rest[])
+{
+	size_t count = 0;
+	while (rest[count] != NULL)
+		count += 1;
+	char **all = allocate(first_count + count + 1, sizeof *all);
+	memcpy(all, first, first_count * sizeof *all);
+	memcpy(all + first_count, rest, count * sizeof *all);
+	return all;
+}

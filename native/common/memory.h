@@ -20,5 +20,7 @@ void *allocate(size_t count, size_t bytes);
 void *reallocate(void *memory, size_t count, size_t bytes);
 /* Returns a copy of `text`. The caller frees it. */
 char *copy_string(const char *text);
+/* Returns a new argument vector: `first`, followed by the NULL-terminated `rest`. The strings are not copied. */
+char **prepend_arguments(char *const first[], size_t first_count, char *const rest[]);
 
 #endif

@@ -133,13 +133,7 @@ static bool is_path_element_error(int error)
 static void exec_with_shell(char *const arguments[])
 {
 	static char *const prefix[] = {"sh", "-c", "exec \"$0\" \"$@\""};
-	enum { PREFIX_COUNT = sizeof prefix / sizeof prefix[0] };
-	size_t count = 0;
-	while (arguments[count] != NULL)
-		count += 1;
-	char **argv = allocate(PREFIX_COUNT + count + 1, sizeof(char *));
-	memcpy(argv, prefix, sizeof prefix);
-	memcpy(argv + PREFIX_COUNT, arguments, count * sizeof(char *));
+	char **argv = prepend_arguments(prefix, sizeof prefix / sizeof prefix[0], arguments);
 	execv("/bin/sh", argv);
 	free(argv);
 	errno = ENOEXEC;

@@ -154,17 +154,7 @@ void parse_nodes(const char *name, const char *text, struct string_list *list)
 
 char **build_shell_command(const char *text, char **arguments)
 {
-	static char shell[] = "/bin/sh", flag[] = "-c", name[] = "sh";
-	size_t count = 0;
-	while (arguments[count] != NULL)
-		count += 1;
-	char **command = allocate(count + 5, sizeof(char *));
-	command[0] = shell;
-	command[1] = flag;
-	command[2] = (char *)text;
-	command[3] = name;
-	memcpy(command + 4, arguments, (count + 1) * sizeof(char *));
-	return command;
+	return prepend_arguments((char *[]){"/bin/sh", "-c", (char *)text, "sh"}, 4, arguments);
 }
 
 const char *getenv_nonempty(const char *name)
