@@ -21,11 +21,9 @@ enum {
 
 static void *thread_main(void *argument)
 {
-	static const uint64_t one = 1;
 	struct worker *worker = argument;
 	worker->work(worker->argument);
-	while (write(worker->done_eventfd, &one, sizeof one) < 0 && errno == EINTR)
-		continue;
+	eventfd_write(worker->done_eventfd, 1);
 	return NULL;
 }
 

@@ -7,8 +7,8 @@
  */
 #include "coherence-check.h"
 
-#include <errno.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "clock.h"
@@ -143,12 +143,10 @@ void coherence_check_start_tracking(struct coherence_check *check)
 
 bool coherence_check_stop_tracking(struct coherence_check *check)
 {
-	static const uint64_t one = 1;
 	if (check->worker.done_eventfd < 0)
 		return false;
 	restart_barrier_deadline(check);
 	worker_set_timeout(&check->worker, check->command->coherence_timeout_ms);
-	while (write(check->tracker.stop_eventfd, &one, sizeof one) < 0 && errno == EINTR)
-		continue;
+	eventfd_write(check->tracker.stop_eventfd, 1);
 	return true;
 }

@@ -92,16 +92,6 @@ static char *copy_string_field(struct string_copier *copier, const struct field 
 	return text;
 }
 
-static void read_string(struct command *command, struct string_copier *copier, const struct field *field)
-{
-	if (field->tag == TAG_ARGUMENT)
-		command->arguments[copier->argument_count++] = copy_string_field(copier, field);
-	else if (field->tag == TAG_ENVIRONMENT)
-		command->environment[command->environment_count++] = copy_string_field(copier, field);
-	else if (field->tag == TAG_DIRECTORY && command->directory == NULL)
-		command->directory = copy_string_field(copier, field);
-}
-
 /* Reads a NAME=VALUE field into the command's environment, replacing any variable of the same name. */
 static void read_environment_override(struct command *command, struct string_copier *copier,
                                       const struct field *field)
@@ -142,8 +132,12 @@ static void read_limit(struct command *command, const uint8_t *value)
 static void read_string_or_repeated_field(struct command *command, struct string_copier *copier,
                                           const struct field *field)
 {
-	if (field->tag <= TAG_DIRECTORY)
-		read_string(command, copier, field);
+	if (field->tag == TAG_ARGUMENT)
+		command->arguments[copier->argument_count++] = copy_string_field(copier, field);
+	else if (field->tag == TAG_ENVIRONMENT)
+		command->environment[command->environment_count++] = copy_string_field(copier, field);
+	else if (field->tag == TAG_DIRECTORY && command->directory == NULL)
+		command->directory = copy_string_field(copier, field);
 	else if (field->tag == TAG_LIMIT && field->length == LIMIT_BYTES)
 		read_limit(command, field->value);
 	else if (field->tag == TAG_ARGUMENT_FILE)
