@@ -33,8 +33,19 @@ static pid_t next_pid(DIR *directory)
 	return 0;
 }
 
+/* Reads /proc/PID/stat into `text`, which is empty if the process has exited. */
+static const char *read_stat(pid_t pid, char text[CHUNK_BYTES])
+{
+	char path[PATH_BYTES];
+	snprintf(path, sizeof path, "/proc/%d/stat", pid);
+	return read_small_file(AT_FDCWD, path, text, CHUNK_BYTES);
+}
+
 static void add_pid(struct descendants *list, pid_t pid, bool sends_sigstop)
 {
+	char text[CHUNK_BYTES];
+	if (!sends_sigstop && strstr(read_stat(pid, text), "(dsh-job-service)") != NULL)
+		return;
 	if (list->count == list->capacity) {
 		list->capacity = list->capacity > 0 ? list->capacity * 2 : INITIAL_CAPACITY;
 		list->pids = reallocate(list->pids, list->capacity, sizeof list->pids[0]);
@@ -88,12 +99,10 @@ static bool add_children(struct descendants *list, pid_t parent, bool sends_sigs
 /* Returns the parent of `pid`, or 0 if the process has just exited. */
 static pid_t parent_of(pid_t pid)
 {
-	char path[PATH_BYTES], text[CHUNK_BYTES];
+	char text[CHUNK_BYTES];
 	pid_t parent = 0;
-	snprintf(path, sizeof path, "/proc/%d/stat", pid);
-	read_small_file(AT_FDCWD, path, text, sizeof text);
 	/* The parent's PID follows the process name, which may contain anything, even parentheses. */
-	const char *rest = strrchr(text, ')');
+	const char *rest = strrchr(read_stat(pid, text), ')');
 	return rest != NULL && sscanf(rest, ") %*c %d", &parent) == 1 ? parent : 0;
 }
 

@@ -1,5 +1,5 @@
 /** Publishes the jobs to dshd, so that the web page, `dshctl top` and other users see the queue. */
-import type { Job } from '../core/detached/job.ts';
+import { formatTaskId, type Job, listTasks } from '../core/detached/job.ts';
 import { LABEL_COMMAND_MAX } from '../core/wire/constraints.ts';
 import type { JobReport } from '../core/wire/control-report.ts';
 import { type DaemonLink, daemonSocketPaths } from '../system/control-client.ts';
@@ -42,6 +42,8 @@ export function getDaemon(service: Service, job: Job): Daemon {
 }
 
 function sendChanges(daemon: Daemon, link: DaemonLink, rows: readonly JobRow[]): void {
+  // A replaced link may lead to the same daemon, which would keep showing that link's rows.
+  if (daemon.published?.link !== link) daemon.published?.link.close();
   const previous =
     daemon.published?.link === link ? daemon.published.versions : new Map<string, string>();
   const versions = new Map(rows.map((row) => [formatRowId(row), getVersion(row)]));
@@ -49,6 +51,9 @@ function sendChanges(daemon: Daemon, link: DaemonLink, rows: readonly JobRow[]):
     (row) => previous.get(formatRowId(row)) !== versions.get(formatRowId(row)),
   );
   const removed = [...previous.keys()].filter((id) => !versions.has(id));
+  // A rerun task may still have a finished row, for example from an earlier service.
+  for (const each of listTasks(changed.filter(({ group }) => group).map(({ job }) => job)))
+    if (each.task.state === 'pending' && each.task.changeKey) removed.push(formatTaskId(each));
   if (changed.length + removed.length > 0) link.publish(user, changed.map(toPublicReport), removed);
   daemon.published = { link, versions };
 }

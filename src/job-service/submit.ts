@@ -18,6 +18,8 @@ import { changeTasks } from './supervision.ts';
 export type NewJob = Pick<JobRequest<'submit'>, 'submission' | 'launch'>;
 
 const COMMAND_CHARACTERS_MAX = 1000;
+/** If dshd takes longer to respond, the job is accepted and stays pending. */
+const DAEMON_TIMEOUT_MS = 15_000;
 
 /**
  * Returns the job's ID once the job is stored, and is running or pending.
@@ -91,7 +93,8 @@ function validateJob(
     ({ jobId }) => jobId && findTasks(jobId, service.store.find).length === 0,
   );
   if (missing) throw new Error(`dependency ${dependency}: no such job ${missing.jobId}`);
-  if (!getLogLimit(launch)) throw new Error('DSH_LOG_LIMIT: expected a size such as 100M');
+  if (!getLogLimit(launch))
+    throw new Error('DSH_LOG_LIMIT: expected a size such as 100M, and at least 1M');
   const problem = findDiskProblem(service);
   if (problem) throw new Error(`${problem}; free some space`);
 }
@@ -105,8 +108,9 @@ function isKnownToQueue({ dispatches }: Service, job: Job): boolean {
 }
 
 function isStarting({ dispatches }: Service, { tasks, constraints }: Job): boolean {
-  const state = dispatches.get(tasks[0]!.number)?.state;
-  return constraints.wait ? state === 'requested' : state === 'launched';
+  const { state, sinceMs = 0 } = dispatches.get(tasks[0]!.number) ?? {};
+  if (!constraints.wait) return state === 'launched';
+  return state === 'requested' && Date.now() < sinceMs + DAEMON_TIMEOUT_MS;
 }
 
 function findRejection({ dispatches }: Service, { tasks }: Job): AttemptResult | undefined {

@@ -71,7 +71,9 @@ export function sendSignal(pid: number, signal: NodeJS.Signals | number): boolea
 }
 
 function findDescendants(root: number): ProcessStatus[] {
-  const all = listNumericNames('/proc').flatMap(readProcess);
+  const all = listNumericNames('/proc')
+    .flatMap(readProcess)
+    .filter(({ isJobService }) => !isJobService);
   const found = new Set([root]);
   const descendants: ProcessStatus[] = [];
   // A child may have a lower process ID than its parent, so repeat until no more are found.
@@ -90,6 +92,8 @@ interface ProcessStatus extends ProcessIdentity {
   readonly parent: number;
   /** A letter, such as T for stopped or Z for a zombie. */
   readonly state: string;
+  /** The job service and its jobs do not belong to the command that happened to start it. */
+  readonly isJobService: boolean;
 }
 
 /**
@@ -104,5 +108,13 @@ export function readProcess(pid: string): ProcessStatus[] {
   if (text === undefined) return [];
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
   const field = (number: number): string => fields[number - 3]!;
-  return [{ pid: Number(pid), parent: Number(field(4)), state: field(3), startTicks: field(22) }];
+  return [
+    {
+      pid: Number(pid),
+      parent: Number(field(4)),
+      state: field(3),
+      startTicks: field(22),
+      isJobService: text.includes('(dsh-job-service)'),
+    },
+  ];
 }
