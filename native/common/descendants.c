@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "descriptors.h"
 #include "memory.h"
 
 enum {
@@ -35,13 +36,9 @@ static pid_t next_pid(DIR *directory)
 /* Reads /proc/PID/stat into `text`, which is empty if the process has exited. */
 static const char *read_stat(pid_t pid, char text[CHUNK_BYTES])
 {
-	snprintf(text, CHUNK_BYTES, "/proc/%d/stat", pid);
-	int file = open(text, O_RDONLY | O_CLOEXEC);
-	ssize_t length = file < 0 ? 0 : read(file, text, CHUNK_BYTES - 1);
-	if (file >= 0)
-		close(file);
-	text[length > 0 ? length : 0] = '\0';
-	return text;
+	char path[PATH_BYTES];
+	snprintf(path, sizeof path, "/proc/%d/stat", pid);
+	return read_small_file(AT_FDCWD, path, text, CHUNK_BYTES);
 }
 
 static void add_pid(struct descendants *list, pid_t pid, bool sends_sigstop)

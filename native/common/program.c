@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "clock.h"
+#include "descriptors.h"
 #include "memory.h"
 #include "path-search.h"
 
@@ -33,12 +34,7 @@ enum {
 static bool is_in_systemd_scope(const char *scope)
 {
 	char text[TEXT_BYTES];
-	int file = open("/proc/self/cgroup", O_RDONLY | O_CLOEXEC);
-	if (file < 0)
-		return false;
-	ssize_t length = read(file, text, sizeof text - 1);
-	text[length > 0 ? length : 0] = '\0';
-	close(file);
+	read_small_file(AT_FDCWD, "/proc/self/cgroup", text, sizeof text);
 	return strstr(text, scope) != NULL;
 }
 
@@ -70,11 +66,7 @@ void limit_memory(uint64_t bytes)
 {
 	if (bytes == 0)
 		return;
-	int oom_score_file = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
-	if (oom_score_file >= 0) {
-		dprintf(oom_score_file, "1000");
-		close(oom_score_file);
-	}
+	write_setting("/proc/self/oom_score_adj", "1000");
 	/* RLIMIT_AS would not work, because GPU programs reserve far more address space than they use. */
 	if (!enter_memory_limited_scope(bytes))
 		setrlimit(RLIMIT_DATA, &(struct rlimit){bytes, bytes});
@@ -141,13 +133,7 @@ static bool is_path_element_error(int error)
 static void exec_with_shell(char *const arguments[])
 {
 	static char *const prefix[] = {"sh", "-c", "exec \"$0\" \"$@\""};
-	enum { PREFIX_COUNT = sizeof prefix / sizeof prefix[0] };
-	size_t count = 0;
-	while (arguments[count] != NULL)
-		count += 1;
-	char **argv = allocate(PREFIX_COUNT + count + 1, sizeof(char *));
-	memcpy(argv, prefix, sizeof prefix);
-	memcpy(argv + PREFIX_COUNT, arguments, count * sizeof(char *));
+	char **argv = prepend_arguments(prefix, sizeof prefix / sizeof prefix[0], arguments);
 	execv("/bin/sh", argv);
 	free(argv);
 	errno = ENOEXEC;
