@@ -2,7 +2,6 @@
  * Queues the candidates at dshd, and starts a supervisor for each one that gets a node. The job's
  * agent then takes over the reservation, so no process exists while a job is pending.
  */
-import { spawn } from 'node:child_process';
 import { statfsSync } from 'node:fs';
 import { formatTaskId, type JobTask } from '../core/detached/job.ts';
 import { getClassKey } from '../core/detached/schedule.ts';
@@ -10,11 +9,11 @@ import { finishTask, notStarted } from '../core/detached/transitions.ts';
 import { splitArguments } from '../core/text/shell-command.ts';
 import { createClusterMaintenance } from '../system/cluster-maintenance.ts';
 import type { DaemonLink, PlaceReply } from '../system/control-client.ts';
-import { findNativeProgram } from '../system/native-programs.ts';
 import { readEnvironment } from './launch.ts';
 import { stopOrphans } from './orphans.ts';
 import { getDaemon, getPublicLabel } from './publish.ts';
 import type { Dispatch, Service } from './service-state.ts';
+import { assignSupervisor } from './supervisor-pool.ts';
 
 /** With less free space, a job would lose its output, and the store could not renew its reserve. */
 const FREE_BYTES_MIN = 16 * 1024 * 1024;
@@ -143,22 +142,11 @@ async function place(
   return link.place({ ...job.constraints, wait }, { label, isProvisional: true }, onPending);
 }
 
-/** The supervisor runs nothing until it has reported and that is stored (`handleReport`). */
 function startSupervisor(taskNumber: number, dispatch: Dispatch): void {
-  function fail(cause: unknown): void {
-    dispatch.release?.();
-    Object.assign(dispatch, {
-      state: 'refused',
-      reason: `the job's supervisor has failed: ${String(cause)}`,
-    });
-  }
   dispatch.state = 'launched';
-  try {
-    const options = { argv0: 'dsh-job', detached: true, stdio: 'ignore', cwd: '/' } as const;
-    const child = spawn(findNativeProgram('dsh'), [String(taskNumber)], options);
-    child.on('error', fail).on('exit', (status, signal) => status === 0 || fail(signal ?? status));
-    dispatch.supervisorPid = child.pid;
-  } catch (error) {
-    fail(error);
-  }
+  dispatch.supervisorPid = assignSupervisor(taskNumber, (cause) => {
+    dispatch.release?.();
+    dispatch.state = 'refused';
+    dispatch.reason = `the job's supervisor has failed: ${String(cause)}`;
+  });
 }

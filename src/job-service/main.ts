@@ -6,6 +6,7 @@
 import { appendFileSync, existsSync, rmSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { resolve } from 'node:path';
+import { setFlagsFromString } from 'node:v8';
 import { planSchedule } from '../core/detached/schedule.ts';
 import { parseDurationMs } from '../core/text/quantity.ts';
 import { jobFiles } from '../system/job-client.ts';
@@ -124,6 +125,8 @@ process.removeAllListeners('warning');
 // When dsh kills a command's descendants, it spares the process with this name.
 catchError(() => appendFileSync('/proc/self/comm', 'dsh-job-service'));
 keepHeapSmall();
+// By default, a long queue may be followed by three times as much garbage.
+setFlagsFromString('--heap-growing-percent=50');
 const service = openService();
 checkProcesses(service);
 rmSync(jobFiles.socket, { force: true });

@@ -37,6 +37,7 @@ import { buildLaunch } from './launch.ts';
 import { stopOrphans } from './orphans.ts';
 import { selectTasks } from './queries.ts';
 import { type Service, waitForCycle } from './service-state.ts';
+import { waitForNextTask } from './supervisor-pool.ts';
 
 const SIGKILL = 9;
 const bootId = readText('/proc/sys/kernel/random/boot_id')?.trim() ?? '';
@@ -51,7 +52,7 @@ export async function handleReport(
   service: Service,
   client: Writable,
   report: JobRequest<'report'>,
-): Promise<string | undefined> {
+): Promise<string | number | undefined> {
   const [found] = findTasks(String(report.task), service.store.find);
   const adopted = found && adoptSupervisor(service, found.task, report.supervisorPid);
   if (!adopted) throw new Error('unknown supervisor');
@@ -61,7 +62,7 @@ export async function handleReport(
   if (report.node || adopted.termination) service.wake();
   if (report.clientPid !== 0 && !report.result) return undefined;
   await waitForCycle(service, client, () => service.commitError === undefined);
-  return report.result ? 'stored' : buildLaunch(service, current);
+  return report.result ? waitForNextTask(report.supervisorPid) : buildLaunch(service, current);
 }
 
 function adoptSupervisor({ dispatches }: Service, task: Task, pid: number): Task | undefined {

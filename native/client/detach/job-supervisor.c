@@ -119,7 +119,7 @@ static ssize_t copy_output(void)
 	ssize_t length = read(output[0], chunk, sizeof chunk);
 	if (length > 0)
 		job_log_append(&job_log, chunk, (size_t)length);
-	if (job_log.is_incomplete && !was_incomplete)
+	if (job_log.is_incomplete && !was_incomplete && !has_client_exited)
 		send_report();
 	return length;
 }
@@ -209,6 +209,25 @@ static void set_up_client(void)
 	job_launch_apply(&launch, &shared->outcome);
 }
 
+/* Starts over for `next_task`, if there is one. */
+_Noreturn static void finish_supervision(char *next_task)
+{
+	fclose(service);
+	service = NULL;
+	close(output[1]);
+	bool has_next_task = next_task != NULL && next_task[0] != '0' && !is_shutting_down;
+	char program[PATH_MAX];
+	if (has_next_task && (copy_output() == 0 || fork() != 0)) {
+		if (build_installed_path(1, "dsh", program))
+			execv(program, (char *[]){JOB_SUPERVISOR_NAME, next_task, NULL});
+		_exit(1);
+	}
+	/* The command's background processes may keep writing output, as they do under nohup(1). */
+	while (copy_output() != 0)
+		poll(&(struct pollfd){output[0], POLLIN, 0}, 1, -1);
+	_exit(0);
+}
+
 const struct job_launch *supervise_job(const char *task, struct outcome **outcome)
 {
 	int signals = set_up_supervisor(task);
@@ -226,12 +245,5 @@ const struct job_launch *supervise_job(const char *task, struct outcome **outcom
 		return &launch;
 	}
 	send_report();
-	wait_for_response(signals);
-	fclose(service);
-	service = NULL;
-	/* The command's background processes may keep writing output, as they do under nohup(1). */
-	close(output[1]);
-	while (copy_output() != 0)
-		poll(&(struct pollfd){output[0], POLLIN, 0}, 1, -1);
-	_exit(0);
+	finish_supervision(wait_for_response(signals));
 }

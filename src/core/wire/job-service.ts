@@ -110,7 +110,8 @@ export const envelopeSchema = v.object({
 export const requestSchema = v.variant('op', [
   /**
    * A supervisor's state. Only two reports get a response: the first, whose `clientPid` is 0, gets
-   * the launch (`encodeLaunch`), and the one with a `result` is confirmed once that is stored.
+   * the launch (`encodeLaunch`), and the one with a `result` is confirmed once that is stored,
+   * with the number of the supervisor's next task, or 0.
    */
   v.object({
     op: v.literal('report'),

@@ -103,6 +103,16 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     ).toBe(143);
   });
 
+  test('logs late output under its own task, although the supervisor has moved on', async () => {
+    const job = await detach(
+      '-H h1 --array 1-9%3',
+      '(until [ -e late ]; do sleep 0.1; done; echo $DSH_ARRAY_INDEX) &',
+    );
+    const { stdout } = await sh(`dshctl wait ${job}; touch late
+      until [ $(dshctl logs ${job} | wc -l) = 9 ]; do sleep 0.1; done; dshctl logs ${job} | xargs`);
+    expect(stdout).toBe('1 2 3 4 5 6 7 8 9\n');
+  });
+
   test('keeps a job running on its supervising node after the submitting node crashes', async () => {
     const script = 'for i in $(seq 200); do echo line $i; sleep 0.02; done; touch finished; exit 7';
     const job = await detach('--detach=h2 -x h3', script, 'h3');

@@ -136,7 +136,7 @@ describe('a peer that violates the protocol causes an error', () => {
     [
       'an overlong line',
       'x'.repeat(CONTROL_REPLY_BYTES_MAX + 1),
-      'a line of more than 16777216 bytes',
+      `a line of more than ${CONTROL_REPLY_BYTES_MAX} bytes`,
     ],
     ['an error without a request ID', '{"op":"error","reason":"no"}\n', 'request rejected: no'],
     [
@@ -146,7 +146,7 @@ describe('a peer that violates the protocol causes an error', () => {
     ],
   ])('%s', async (_case, bytes, message) => {
     const { link, read, socket } = await startPeer();
-    // On a loaded host, transferring 16 MiB may take longer than the response timeout.
+    // On a loaded host, transferring that line may take longer than the response timeout.
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     const rejection = expect(link.place(constraints)).rejects.toThrow(message);
     await read();
