@@ -15,13 +15,17 @@ export class JobStore {
   readonly #database: Database;
   readonly #statements = new Map<string, ReturnType<Database['prepare']>>();
   readonly #cache = new Map<number, Job>();
+  /** May include jobs that have finished since the last call of `listUnfinished`. */
+  readonly #unfinished: Set<Job>;
   /** The job of each task whose change is not committed, by task number. */
   readonly #dirty = new Map<number, Job>();
 
   constructor(path: string) {
     this.#path = path;
     this.#database = openJobDatabase(path);
-    this.#selectJobs('SELECT DISTINCT job FROM tasks WHERE finished_ms IS NULL');
+    this.#unfinished = new Set(
+      this.#selectJobs('SELECT DISTINCT job FROM tasks WHERE finished_ms IS NULL'),
+    );
   }
 
   /** Returns the job that has the given ID or task number. */
@@ -35,9 +39,9 @@ export class JobStore {
 
   /** Returns the jobs that have an unfinished task, oldest first. */
   listUnfinished(): Job[] {
-    return [...this.#cache.values()]
-      .filter(({ tasks }) => !tasks.every(isFinished))
-      .toSorted((a, b) => a.id - b.id);
+    for (const job of this.#unfinished)
+      if (job.tasks.every(isFinished)) this.#unfinished.delete(job);
+    return [...this.#unfinished].toSorted((a, b) => a.id - b.id);
   }
 
   /** Returns the jobs of the last `limit` tasks that have finished since a time. May return more. */
@@ -89,12 +93,14 @@ export class JobStore {
       for (const task of tasks) this.#write(job, task);
     });
     this.#cache.set(job.id, job);
+    this.#unfinished.add(job);
   }
 
   /** Replaces the task that has the same number. */
   update(job: Job, task: Task): void {
     job.tasks[task.number - job.tasks[0]!.number] = task;
     this.#dirty.set(task.number, job);
+    this.#unfinished.add(job);
   }
 
   /** Stores all updates durably. If it throws, the next call tries again. */
@@ -113,7 +119,10 @@ export class JobStore {
     transact(this.#database, () => {
       for (const { id } of jobs) this.#prepare('DELETE FROM jobs WHERE id = ?').run(id);
     });
-    for (const { id } of jobs) this.#cache.delete(id);
+    for (const job of jobs) {
+      this.#cache.delete(job.id);
+      this.#unfinished.delete(job);
+    }
   }
 
   /** Evicts finished jobs from the cache. So do not hold a `Job` across an `await`. */
