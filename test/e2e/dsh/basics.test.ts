@@ -37,6 +37,16 @@ describe('dsh over ssh', { tags: ['openssh-server', 'openssh-client'] }, () => {
     rmSync(directory, { recursive: true });
   });
 
+  test('a local foreground command receives a signal to its process group exactly once', async () => {
+    const count =
+      '$SIG{USR1} = sub { $n++ }; for (1..20) { kill USR1 => 0; select undef, undef, undef, 0.02 } print $n';
+    const ready = 'select undef, undef, undef, 0.02 while getpgrp(getppid) == getpgrp';
+    const { stdout } = await sh(
+      `setsid -w sh -c 'trap : USR1; dsh -H h1 perl -e "$0"; :' '${ready}; ${count}'`,
+    );
+    expect(stdout).toBe('20');
+  });
+
   test("runs on the requested node with the caller's directory, umask and environment", async () => {
     const report = 'echo $SSH_CONNECTION | cut -d" " -f3; pwd; umask; echo "$GREETING"';
     const result = await sh(`umask 027; GREETING='a "b" c' dsh -H h2 sh -c '${report}'`);

@@ -319,16 +319,6 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     );
   });
 
-  test('a local foreground command receives a signal to its process group exactly once', async () => {
-    const count =
-      '$SIG{USR1} = sub { $n++ }; for (1..20) { kill USR1 => 0; select undef, undef, undef, 0.02 } print $n';
-    const ready = 'select undef, undef, undef, 0.02 while getpgrp(getppid) == getpgrp';
-    const { stdout } = await sh(
-      `setsid -w sh -c 'trap : USR1; dsh -H h1 perl -e "$0"; :' '${ready}; ${count}'`,
-    );
-    expect(stdout).toBe('20');
-  });
-
   test('works under any umask and passes it to the command', async () => {
     const { stdout } = await sh('umask 777; dsh --detach -H h2 sh -c umask');
     expect((await sh(`dshctl logs -f ${stdout}`)).status).toBe(0);
