@@ -48,7 +48,7 @@ describe('a new user', { tags: requirements }, () => {
     expect(printed.replace(/localhost:\d+/, 'localhost:21413')).toContain(report);
     expect(printed).toContain('\nkepler\nHELLO\n');
     expect(printed).toContain('\nhello, cluster\n');
-    expect(printed).toMatch(/ anna +kepler +\S+ +0 +cc .* -c /);
+    expect(printed).toMatch(/ anna +succeeded +kepler .* 0 +cc .* -c /);
     const listLeftovers =
       'ps -eo user,args | grep ^anna; find ~anna /tmp /var/tmp -name "*dsh*" -user anna';
     expect((await fresh.run('kepler', listLeftovers)).stdout).toBe('');
