@@ -95,6 +95,10 @@ describe('dshd under systemd', { tags }, () => {
     expect(fact('placed')).toBe('it runs');
   });
 
+  test('can identify the user of a reservation from inside its sandbox', () => {
+    expect(fact('reserved')).toBe('daemon');
+  });
+
   test('is restarted with a new PID after it is killed', () => {
     const [before, after] = fact('killed')!.split(' ');
     expect(Number(after)).toBeGreaterThan(1);
