@@ -7,7 +7,7 @@
 import { writeSync } from 'node:fs';
 import { setFlagsFromString } from 'node:v8';
 import { exitStatuses } from '../core/outcome.ts';
-import { resumeJobService } from '../system/job-client.ts';
+import { resumeJobService } from '../system/job-service-startup.ts';
 import { keepHeapSmall } from '../system/small-heap.ts';
 import { runAgent } from './agent.ts';
 

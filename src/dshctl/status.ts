@@ -3,7 +3,7 @@ import { cleanText } from '../core/text/clean-text.ts';
 import type { NodeStatus } from '../core/wire/control.ts';
 import { encodeVersion } from '../core/wire/packet.ts';
 import { needsRepair, readAttempt } from '../system/repairs.ts';
-import { resumeJobService } from '../system/job-client.ts';
+import { resumeJobService } from '../system/job-service-startup.ts';
 import { withDaemon } from './daemon-client.ts';
 import { compareBy, type SortField } from './node-order.ts';
 import { formatForeignJobs, formatGpus, formatNodes, summarizeNodes } from './node-table.ts';

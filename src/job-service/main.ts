@@ -9,7 +9,7 @@ import { resolve } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { planSchedule } from '../core/detached/schedule.ts';
 import { parseDurationMs } from '../core/text/quantity.ts';
-import { jobFiles } from '../system/job-client.ts';
+import { jobFiles } from '../system/job-service-startup.ts';
 import { writeAll } from '../system/print.ts';
 import { keepHeapSmall } from '../system/small-heap.ts';
 import { serveConnection } from './connection.ts';

@@ -1,15 +1,12 @@
 /** The client of the job service. `core/wire/job-service.ts` defines the protocol. */
-import { spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
-import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Job } from '../core/detached/job.ts';
 import { parseJson } from '../core/schema.ts';
 import { decodeResponse, type JobRequest } from '../core/wire/job-service.ts';
+import { hasJobFile, jobFiles, startJobService } from './job-service-startup.ts';
 import { createLineSplitter } from './line-splitter.ts';
-import { findNativeProgram } from './native-programs.ts';
-import { isInRemoteCommand, privatePaths, verifyPrivateDirectory } from './private-directory.ts';
+import { privatePaths } from './private-directory.ts';
 import { isCredential, toEnvironmentEntries } from './process-attributes.ts';
 
 interface Responses {
@@ -26,13 +23,6 @@ interface CallOptions {
   readonly socketPath?: string | undefined;
   readonly signal?: AbortSignal | undefined;
 }
-
-/** The names of the service's files in the job directory. */
-export const jobFiles = {
-  socket: 'service.sock',
-  database: 'jobs.db',
-  log: 'service.log',
-} as const;
 
 const CONNECT_ATTEMPTS_MAX = 500;
 const CONNECT_PAUSE_MS = 20;
@@ -62,17 +52,6 @@ export async function callJobService<Op extends keyof Responses>(
     if (request.op !== 'submit') await sleep(RECONNECT_DELAY_MS);
   }
   throw new Error(`the job service keeps exiting; see ${privatePaths.jobs()}/${jobFiles.log}`);
-}
-
-/**
- * Returns whether one of the service's files exists.
- *
- * @throws If the job directory is not private.
- */
-export function hasJobFile(file: keyof typeof jobFiles): boolean {
-  const parent = !isInRemoteCommand() && verifyPrivateDirectory(privatePaths.persistent());
-  const directory = parent && verifyPrivateDirectory(privatePaths.jobs());
-  return Boolean(directory) && existsSync(`${directory}/${jobFiles[file]}`);
 }
 
 /** Resolves to the response line, or to an empty string if the connection was lost. */
@@ -107,29 +86,4 @@ function exchange(
     socket.on('error', () => {}).on('close', () => resolve(response));
     socket.write(`${line}\n`);
   });
-}
-
-async function startJobService(): Promise<void> {
-  if (isInRemoteCommand())
-    throw new Error('the filesystem is forwarded from another node; submit the job on that node');
-  const starter = spawn(findNativeProgram('dsh'), {
-    argv0: 'dsh-start-job-service',
-    stdio: ['ignore', 'ignore', 'pipe'],
-  });
-  const message = await new Promise<string>((resolve, reject) => {
-    text(starter.on('error', reject).stderr).then(resolve, reject);
-  });
-  if (message) throw new Error(message.trim().replace(/^dsh: /, ''));
-}
-
-/**
- * Restarts a service that had work left when it stopped, as in a reboot. Only such a service leaves
- * its socket behind. Never rejects.
- */
-export async function resumeJobService(): Promise<void> {
-  try {
-    if (hasJobFile('socket')) await startJobService();
-  } catch {
-    // The next command that needs the service reports the problem.
-  }
 }

@@ -88,7 +88,7 @@ export function enqueueJob(context: Context, request: PlacementRequest): void {
     chooseAtMs: Infinity,
   });
   state.clients.get(client)?.jobs.add(job);
-  const { cpus, gpus } = toResourceRequest(constraints);
+  const { cpus, gpus } = resources;
   registerJob(state.registry, { job, node: '', cpus, gpus, placedMs: sinceMs }, label);
   effects.push({ type: 'reply', client, reply: { op: 'pending', id, job, reason } });
   if (!isDeferred) sendPendingRequests(context, new Map());

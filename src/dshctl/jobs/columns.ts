@@ -1,11 +1,9 @@
 /** The columns of the job tables in `dshctl jobs` and `dshctl top`. */
-import { elapsedSeconds, isFinished } from '../../core/jobs/job-state.ts';
+import { elapsedSeconds } from '../../core/jobs/job-state.ts';
 import { formatCpus, formatDuration, formatSize } from '../../core/text/quantity.ts';
 import { type Color, type TextColumn, truncateText } from '../../core/text/text-table.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
 import { formatTimeOfDay } from '../output.ts';
-
-export { isFinished };
 
 /** The column for the node from which a job was submitted. */
 export const fromColumn: TextColumn<JobReport & { readonly from?: string }> = {

@@ -2,7 +2,7 @@
 import { openSync } from 'node:fs';
 import { parseNodes } from '../../core/cluster/cluster-edits.ts';
 import { formatCount } from '../../core/text/quantity.ts';
-import { resumeJobService } from '../../system/job-client.ts';
+import { resumeJobService } from '../../system/job-service-startup.ts';
 import { findMembership } from '../../system/membership.ts';
 import { privatePaths, verifyPrivateDirectory } from '../../system/private-directory.ts';
 import { findWebPage } from '../daemon-client.ts';

@@ -1,5 +1,6 @@
 /** Finds and cancels what the user has started from this host. */
-import { callJobService, jobFiles } from '../../../system/job-client.ts';
+import { callJobService } from '../../../system/job-client.ts';
+import { jobFiles } from '../../../system/job-service-startup.ts';
 import { findPrivateDirectory, privatePaths } from '../../../system/private-directory.ts';
 import { listNames } from '../../../system/read-files.ts';
 

@@ -1,0 +1,50 @@
+/** Finds and starts the job service. The agent loads this file, so it must not import the protocol. */
+import { spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { text } from 'node:stream/consumers';
+import { findNativeProgram } from './native-programs.ts';
+import { isInRemoteCommand, privatePaths, verifyPrivateDirectory } from './private-directory.ts';
+
+/** The names of the service's files in the job directory. */
+export const jobFiles = {
+  socket: 'service.sock',
+  database: 'jobs.db',
+  log: 'service.log',
+} as const;
+
+/**
+ * Returns whether one of the service's files exists.
+ *
+ * @throws If the job directory is not private.
+ */
+export function hasJobFile(file: keyof typeof jobFiles): boolean {
+  const parent = !isInRemoteCommand() && verifyPrivateDirectory(privatePaths.persistent());
+  const directory = parent && verifyPrivateDirectory(privatePaths.jobs());
+  return Boolean(directory) && existsSync(`${directory}/${jobFiles[file]}`);
+}
+
+/** Starts the service unless it is running, or throws a one-line error. */
+export async function startJobService(): Promise<void> {
+  if (isInRemoteCommand())
+    throw new Error('the filesystem is forwarded from another node; submit the job on that node');
+  const starter = spawn(findNativeProgram('dsh'), {
+    argv0: 'dsh-start-job-service',
+    stdio: ['ignore', 'ignore', 'pipe'],
+  });
+  const message = await new Promise<string>((resolve, reject) => {
+    text(starter.on('error', reject).stderr).then(resolve, reject);
+  });
+  if (message) throw new Error(message.trim().replace(/^dsh: /, ''));
+}
+
+/**
+ * Restarts a service that had work left when it stopped, as in a reboot. Only such a service leaves
+ * its socket behind. Never rejects.
+ */
+export async function resumeJobService(): Promise<void> {
+  try {
+    if (hasJobFile('socket')) await startJobService();
+  } catch {
+    // The next command that needs the service reports the problem.
+  }
+}
