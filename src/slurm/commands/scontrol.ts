@@ -13,8 +13,8 @@ const optionTable: OptionTable = {
   example: ['Show the details of job 12', 'scontrol show job 12'],
 };
 
-/** Runs scontrol and returns its exit status or the lines to print. */
-export async function scontrol(args: readonly string[]): Promise<number | readonly string[]> {
+/** Runs scontrol and returns the lines to print. */
+export async function scontrol(args: readonly string[]): Promise<readonly string[]> {
   const options = parseOptions('scontrol', optionTable, args);
   const [verb, ...rest] = options.operands.flatMap((operand) => operand.split('='));
   const topic = verb === 'show' ? (rest.shift() ?? '').toLowerCase() : '';
@@ -46,7 +46,8 @@ export async function scontrol(args: readonly string[]): Promise<number | readon
       change: verb,
       ids: tasks.map(({ task }) => String(task.number)),
     });
-    return 0;
+    // A normal exit would restore the signal's default action a few milliseconds too early.
+    process.exit(0);
   }
   if (tasks.length === 0) return ['No jobs in the system'];
   return tasks

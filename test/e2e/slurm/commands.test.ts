@@ -90,6 +90,18 @@ describe('batch jobs', { tags: batchTags }, () => {
     expect(stdout).toBe('0\nrun\nrun 1\n');
   });
 
+  test('scontrol requeue survives its own SIGTERM at any moment', async ({ expect }) => {
+    const { stdout } = await sh(`sbatch -QW -w h1 -o o <<'EOF'
+#!/bin/bash
+[ "$SLURM_RESTART_COUNT" ] && exit
+trap 'while kill $!; do :; done' TERM
+scontrol requeue $SLURM_JOB_ID &
+while kill -0 $!; do :; done; trap '' TERM; wait $!; echo status $?
+EOF
+grep status o`);
+    expect(stdout).toBe('status 0\n');
+  });
+
   test.for([
     [
       'a task that never reads stdin',
