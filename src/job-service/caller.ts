@@ -8,16 +8,16 @@ import {
   describeCaller,
   fromBytes,
   readAttributes,
-  readStatField,
   readStatusField,
 } from '../system/process-attributes.ts';
+import { readProcess } from '../system/process-tree.ts';
 import { readLink } from '../system/read-files.ts';
 import { getVariable } from './launch.ts';
 import type { Service } from './service-state.ts';
 import type { NewJob } from './submit.ts';
 
 const SCHED_IDLE = 5;
-const installedMs = readInstallationTime('self');
+const installedMs = readInstallationTime(process.pid);
 
 /**
  * Jobs are children of the service, and inherit what it cannot change about itself. If the caller's
@@ -30,7 +30,7 @@ export function checkCaller(
   { pid, pidNamespace }: JobRequest<'submit'>['caller'],
 ): void {
   const isCompatible =
-    pidNamespace === describeCaller().pidNamespace && readContext(pid) === readContext('self');
+    pidNamespace === describeCaller().pidNamespace && readContext(pid) === readContext(process.pid);
   if (!isCompatible && store.listUnfinished().length > 0) {
     throw new Error(
       'your unfinished jobs were submitted with another primary group or from another sandbox; set DSH_JOB_STORE to any name to use a separate job store',
@@ -41,21 +41,21 @@ export function checkCaller(
   process.exit(0);
 }
 
-function readContext(pid: number | 'self'): string {
+function readContext(pid: number): string {
   const links = ['ns/mnt', 'ns/net', 'root'].map((name) => readLink(`/proc/${pid}/${name}`));
   return [...links, readStatusField(pid, 'Gid')].join();
 }
 
 function hasMorePrivileges(pid: number): boolean {
-  const [own, theirs] = [readAttributes('self'), readAttributes(pid)];
-  const readGroups = (process: number | 'self'): string[] =>
-    readStatusField(process, 'Groups').match(/\d+/g) ?? [];
-  const hasIdlePolicy = (process: number | 'self') => readStatField(process, 41) === SCHED_IDLE;
-  const ownGroups = readGroups('self');
+  const [own, theirs] = [readAttributes(process.pid), readAttributes(pid)];
+  const readGroups = (each: number): string[] =>
+    readStatusField(each, 'Groups').match(/\d+/g) ?? [];
+  const hasIdlePolicy = (each: number) => readProcess(each)?.schedulingPolicy === SCHED_IDLE;
+  const ownGroups = readGroups(process.pid);
   const toNumber = (limit: number): number => (limit < 0 ? Infinity : limit);
   return (
-    (hasIdlePolicy('self') && !hasIdlePolicy(pid)) ||
-    readStatusField('self', 'NoNewPrivs') > readStatusField(pid, 'NoNewPrivs') ||
+    (hasIdlePolicy(process.pid) && !hasIdlePolicy(pid)) ||
+    readStatusField(process.pid, 'NoNewPrivs') > readStatusField(pid, 'NoNewPrivs') ||
     own.nice > Math.max(0, theirs.nice) ||
     own.limits.some(
       ([, hard], resource) => toNumber(hard) < toNumber(theirs.limits[resource]![1]),
@@ -65,14 +65,14 @@ function hasMorePrivileges(pid: number): boolean {
 }
 
 /** Returns when a process's version of dsh was installed or built, or NaN if that is unknown. */
-function readInstallationTime(pid: number | 'self'): number {
+function readInstallationTime(pid: number): number {
   // Node.js may be a symbolic link out of the installation, but is started by its path in it.
   const [name = ''] = readStrings(pid, 'cmdline').map(fromBytes);
   const program = name.endsWith('/node') ? name : readlinkSync(`/proc/${pid}/exe`);
   return statSync(`${dirname(program)}/../digest`, { throwIfNoEntry: false })?.ctimeMs ?? NaN;
 }
 
-function readStrings(pid: number | 'self', file: 'cmdline' | 'environ'): string[] {
+function readStrings(pid: number, file: 'cmdline' | 'environ'): string[] {
   return readFileSync(`/proc/${pid}/${file}`, 'latin1').split('\0').slice(0, -1);
 }
 

@@ -36,7 +36,7 @@ export async function submit(options: ParsedOptions, script = ''): Promise<numbe
   const { directory } = submission;
   if (!statSync(directory, { throwIfNoEntry: false })?.isDirectory())
     throw new Error(`the directory ${directory} does not exist`);
-  const { umask, nice, limits } = readAttributes('self');
+  const { umask, nice, limits } = readAttributes(process.pid);
   const launch = {
     arguments: [],
     environment: toEnvironmentEntries({

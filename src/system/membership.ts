@@ -147,7 +147,7 @@ export function hasSystemd(): boolean {
 
 /** Returns an ID that changes when the host reboots, or its container restarts. */
 export function readBootId(): string {
-  return `${readText('/proc/sys/kernel/random/boot_id')?.trim()} ${readProcess('1')[0]?.startTicks}`;
+  return `${readText('/proc/sys/kernel/random/boot_id')?.trim()} ${readProcess(1)?.startTicks}`;
 }
 
 /** Returns the content of machine-id(5), or ''. */

@@ -1,27 +1,22 @@
 /** Reads the attributes that a job inherits from the process that submits it. */
 import { readFileSync, statSync } from 'node:fs';
+import { getPriority } from 'node:os';
 import type { Launch } from '../core/wire/job-service.ts';
 
 /** Reads a process's umask, nice value and resource limits from /proc. */
-export function readAttributes(pid: number | 'self'): Pick<Launch, 'umask' | 'nice' | 'limits'> {
+export function readAttributes(pid: number): Pick<Launch, 'umask' | 'nice' | 'limits'> {
   const limits = readFileSync(`/proc/${pid}/limits`, 'latin1')
     .replaceAll('unlimited', '-1')
     .matchAll(/ (-?\d+) +(-?\d+) /g);
   return {
     umask: Number.parseInt(readStatusField(pid, 'Umask') || '22', 8),
-    nice: readStatField(pid, 19),
+    nice: getPriority(pid),
     limits: [...limits].map(([, soft, hard]) => [Number(soft), Number(hard)]),
   };
 }
 
-/** Returns a numeric field of /proc/PID/stat, numbered as in proc(5). */
-export function readStatField(pid: number | 'self', field: number): number {
-  const fields = readFileSync(`/proc/${pid}/stat`, 'latin1').split(') ').at(-1)!.split(' ');
-  return Number(fields[field - 3]);
-}
-
 /** Returns a field of /proc/PID/status, or an empty string. */
-export function readStatusField(pid: number | 'self', name: string): string {
+export function readStatusField(pid: number, name: string): string {
   const status = readFileSync(`/proc/${pid}/status`, 'latin1');
   return new RegExp(`^${name}:(.*)`, 'm').exec(status)?.[1]!.trim() ?? '';
 }

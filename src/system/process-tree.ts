@@ -14,11 +14,15 @@ export interface ProcessIdentity {
 
 /**
  * Returns a process followed by all its descendants, or an empty array if the process does not
- * exist.
+ * exist. Skips the job service and its jobs, which do not belong to the command that started it.
  */
 export function listProcessTree(pid: number): ProcessIdentity[] {
-  const [root] = readProcess(String(pid));
-  return root ? [root, ...findDescendants(pid)] : [];
+  const all = listNumericNames('/proc').flatMap((each) => readProcess(Number(each)) ?? []);
+  const tree = new Set(all.filter((each) => each.pid === pid));
+  for (const member of tree)
+    for (const each of all)
+      if (each.parent === member.pid && each.name !== 'dsh-job-service') tree.add(each);
+  return [...tree];
 }
 
 /**
@@ -48,7 +52,7 @@ const SCANS_MAX = 30;
 
 /** Returns the identity of a process, or undefined if it has exited. */
 export function identifyProcess(pid: number): ProcessIdentity | undefined {
-  const [found] = readProcess(String(pid));
+  const found = readProcess(pid);
   return found && found.state !== 'Z' ? { pid, startTicks: found.startTicks } : undefined;
 }
 
@@ -62,7 +66,7 @@ export function signalProcess(
   { pid, startTicks }: ProcessIdentity,
   signal: NodeJS.Signals | number,
 ): void {
-  if (readProcess(String(pid))[0]?.startTicks === startTicks) sendSignal(pid, signal);
+  if (readProcess(pid)?.startTicks === startTicks) sendSignal(pid, signal);
 }
 
 /** Signals a process. Returns false if it no longer exists, or belongs to another user. */
@@ -70,51 +74,27 @@ export function sendSignal(pid: number, signal: NodeJS.Signals | number): boolea
   return orUndefined(() => process.kill(pid, signal)) ?? false;
 }
 
-function findDescendants(root: number): ProcessStatus[] {
-  const all = listNumericNames('/proc')
-    .flatMap(readProcess)
-    .filter(({ isJobService }) => !isJobService);
-  const found = new Set([root]);
-  const descendants: ProcessStatus[] = [];
-  // A child may have a lower process ID than its parent, so repeat until no more are found.
-  for (let size = -1; size !== found.size; ) {
-    size = found.size;
-    for (const member of all) {
-      if (found.has(member.pid) || !found.has(member.parent)) continue;
-      found.add(member.pid);
-      descendants.push(member);
-    }
-  }
-  return descendants;
-}
-
 interface ProcessStatus extends ProcessIdentity {
-  readonly parent: number;
+  readonly name: string;
   /** A letter, such as T for stopped or Z for a zombie. */
   readonly state: string;
-  /** The job service and its jobs do not belong to the command that happened to start it. */
-  readonly isJobService: boolean;
+  readonly parent: number;
+  readonly schedulingPolicy: number;
 }
 
-/**
- * Reads the state, parent and start time of a process: fields 3, 4 and 22 of /proc/PID/stat. Field
- * 2 is a name in parentheses and may contain any character.
- *
- * @returns An array of one element, or an empty one if the process does not exist.
- * @see proc(5)
- */
-export function readProcess(pid: string): ProcessStatus[] {
-  const text = readText(`/proc/${pid}/stat`);
-  if (text === undefined) return [];
-  const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
+/** Reads /proc/PID/stat (see proc(5)). Returns undefined if the process does not exist. */
+export function readProcess(pid: number): ProcessStatus | undefined {
+  // The name may contain any character.
+  const [, name = '', rest] = /\((.*)\) (.*)/s.exec(readText(`/proc/${pid}/stat`) ?? '') ?? [];
+  if (rest === undefined) return undefined;
+  const fields = rest.split(' ');
   const field = (number: number): string => fields[number - 3]!;
-  return [
-    {
-      pid: Number(pid),
-      parent: Number(field(4)),
-      state: field(3),
-      startTicks: field(22),
-      isJobService: text.includes('(dsh-job-service)'),
-    },
-  ];
+  return {
+    pid,
+    name,
+    state: field(3),
+    parent: Number(field(4)),
+    startTicks: field(22),
+    schedulingPolicy: Number(field(41)),
+  };
 }

@@ -95,7 +95,8 @@ async function listRecipePaths(pid: string): Promise<string[]> {
 
 /** Returns a process followed by its ancestors. */
 function listLineage(pid: number): string[] {
-  return readProcess(String(pid)).flatMap(({ parent }) => [String(pid), ...listLineage(parent)]);
+  const found = readProcess(pid);
+  return found ? [String(pid), ...listLineage(found.parent)] : [];
 }
 
 /**
@@ -117,7 +118,7 @@ function readProcessLink(pid: string, name: string): string | undefined {
 
 /** Returns the outermost build tool among a process's ancestors, or 0 if there is none. */
 export function findBuildPid(pid: number): number {
-  const parent = readProcess(String(pid))[0]?.parent;
+  const parent = readProcess(pid)?.parent;
   if (!parent) return 0;
   const isBuildTool = /^(?:g?make|ninja|cargo|go)$/m.test(readText(`/proc/${parent}/comm`) ?? '');
   return findBuildPid(parent) || (isBuildTool ? parent : 0);

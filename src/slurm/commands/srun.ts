@@ -81,6 +81,6 @@ function suspendTogetherWithDsh(dshPid: number): void {
     if (listProcessTree(dshPid).length > 1) process.kill(process.pid, 'SIGSTOP');
   });
   process.on('SIGCHLD', () => {
-    if (readProcess(String(dshPid))[0]?.state === 'T') process.kill(process.pid, 'SIGSTOP');
+    if (readProcess(dshPid)?.state === 'T') process.kill(process.pid, 'SIGSTOP');
   });
 }
