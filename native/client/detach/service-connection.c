@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <sys/wait.h>
@@ -17,7 +18,7 @@
 #include "installation.h"
 #include "options/option-values.h"
 
-enum { STORE_NAME_BYTES_MAX = 32, READ_BYTES = 65536 };
+enum { STORE_NAME_BYTES_MAX = 32, READ_BYTES = 65536, SERVICE_FILES_MIN = 128 };
 
 static int job_directory;
 
@@ -56,6 +57,11 @@ bool start_job_service(struct outcome *outcome)
 {
 	int errors[2];
 	char *text = NULL;
+	struct rlimit files;
+	if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_max < SERVICE_FILES_MIN) {
+		outcome_not_started(outcome, "the job service needs ulimit -n %d or more", SERVICE_FILES_MIN);
+		return false;
+	}
 	if (pipe2(errors, O_CLOEXEC) < 0) {
 		outcome_not_started(outcome, "cannot start the job service: %s", strerror(errno));
 		return false;

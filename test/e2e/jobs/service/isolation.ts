@@ -31,6 +31,14 @@ export default function defineTests(lab: ServiceLab): void {
     },
   );
 
+  test('a submitter with too few descriptors does not start a service', async () => {
+    expect(await lab.run('prlimit --nofile=24 dsh --detach true')).toMatchObject({
+      status: 125,
+      stderr: expect.stringMatching(/^dsh: .*ulimit -n.*\n$/),
+    });
+    await lab.check('dshctl wait $(detach true)');
+  });
+
   test('the empty ID of a failed submission is not accepted as a dependency', async () => {
     expect(await lab.run('detach --after "" true')).toMatchObject({ status: 125, stdout: '' });
   });
