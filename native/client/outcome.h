@@ -26,7 +26,6 @@ struct outcome {
 	int value;
 	/* The command's resource usage (usage.h), or 0 if it is unknown. */
 	uint64_t cpu_ms;
-	uint64_t peak_memory_bytes;
 	/* Which of the next four figures are known. src/core/wire/history-entry.ts describes them. */
 	enum { MEASURED_NOWHERE, MEASURED_LOCALLY, MEASURED_REMOTELY } measurement;
 	uint32_t run_ms;

@@ -33,18 +33,28 @@ static pid_t next_pid(DIR *directory)
 	return 0;
 }
 
-/* Reads /proc/PID/stat into `text`, which is empty if the process has exited. */
-static const char *read_stat(pid_t pid, char text[CHUNK_BYTES])
+/* Reads /proc/PID/NAME into `text`, which is empty if the process has exited. */
+static const char *read_process_file(pid_t pid, const char *name, char text[CHUNK_BYTES])
 {
 	char path[PATH_BYTES];
-	snprintf(path, sizeof path, "/proc/%d/stat", pid);
+	snprintf(path, sizeof path, "/proc/%d/%s", pid, name);
 	return read_small_file(AT_FDCWD, path, text, CHUNK_BYTES);
+}
+
+void read_process_stat(pid_t pid, uint64_t fields[STAT_FIELD_COUNT])
+{
+	char text[CHUNK_BYTES];
+	/* The process name may contain anything, even parentheses. A one-letter state follows it. */
+	char *next = strrchr(read_process_file(pid, "stat", text), ')');
+	next = next != NULL ? next + strlen(") S") : strchr(text, '\0');
+	for (int number = STAT_PARENT; number < STAT_FIELD_COUNT; number += 1)
+		fields[number] = strtoull(next, &next, 10);
 }
 
 static void add_pid(struct descendants *list, pid_t pid, bool sends_sigstop)
 {
 	char text[CHUNK_BYTES];
-	if (!sends_sigstop && strstr(read_stat(pid, text), "(dsh-job-service)") != NULL)
+	if (strstr(read_process_file(pid, "comm", text), "dsh-job-service") != NULL)
 		return;
 	if (list->count == list->capacity) {
 		list->capacity = list->capacity > 0 ? list->capacity * 2 : INITIAL_CAPACITY;
@@ -96,16 +106,6 @@ static bool add_children(struct descendants *list, pid_t parent, bool sends_sigs
 	return kernel_lists_children;
 }
 
-/* Returns the parent of `pid`, or 0 if the process has just exited. */
-static pid_t parent_of(pid_t pid)
-{
-	char text[CHUNK_BYTES];
-	pid_t parent = 0;
-	/* The parent's PID follows the process name, which may contain anything, even parentheses. */
-	const char *rest = strrchr(read_stat(pid, text), ')');
-	return rest != NULL && sscanf(rest, ") %*c %d", &parent) == 1 ? parent : 0;
-}
-
 static bool contains(const struct descendants *list, pid_t pid)
 {
 	for (size_t i = 0; i < list->count; i += 1)
@@ -120,7 +120,9 @@ static bool add_children_by_scanning(struct descendants *list, pid_t root, bool 
 	size_t before = list->count;
 	DIR *proc_directory = opendir("/proc");
 	for (pid_t pid; (pid = next_pid(proc_directory)) != 0;) {
-		pid_t parent = parent_of(pid);
+		uint64_t fields[STAT_FIELD_COUNT];
+		read_process_stat(pid, fields);
+		pid_t parent = (pid_t)fields[STAT_PARENT];
 		if ((parent == root || contains(list, parent)) && !contains(list, pid))
 			add_pid(list, pid, sends_sigstop);
 	}

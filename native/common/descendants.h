@@ -12,7 +12,11 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <sys/types.h>
+
+/* Fields of /proc/PID/stat, numbered as in proc(5). */
+enum { STAT_PARENT = 4, STAT_UTIME = 14, STAT_CSTIME = 17, STAT_RSS = 24, STAT_FIELD_COUNT };
 
 /* A growable list of process IDs. */
 struct descendants {
@@ -23,10 +27,12 @@ struct descendants {
 
 /*
  * Fills `list` with all descendants of `root`. If `sends_sigstop` is true, stops each one as soon as it is
- * found, so that it cannot fork again. Otherwise skips a job service and its jobs, which do not belong to the
+ * found, so that it cannot fork again. Skips a job service and its jobs, which do not belong to the
  * command that happened to start the service. The caller frees `list->pids`.
  */
 void list_descendants(struct descendants *list, pid_t root, bool sends_sigstop);
+/* Reads the fields of /proc/PID/stat from STAT_PARENT on. They are 0 if the process has exited. */
+void read_process_stat(pid_t pid, uint64_t fields[STAT_FIELD_COUNT]);
 /* Sends a signal to every process of a session except `excluded`, which may be 0. */
 void signal_session(pid_t session, int signal, pid_t excluded);
 

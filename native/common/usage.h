@@ -5,19 +5,28 @@
 #include <stdint.h>
 #include <sys/resource.h>
 
+/* How often the usage of a running detached job is sampled. */
+enum { USAGE_INTERVAL_MS = 3000 };
+
 /* The resources that a command has used. Times are in microseconds, so that short processes add up. */
 struct usage {
 	/* User and system time. */
 	uint64_t cpu_us;
 	uint64_t system_us;
+	/* The largest `cpu_us` of any sample, which also covers processes that nobody waits for. */
+	uint64_t sampled_cpu_us;
 	/*
-	 * The largest resident set of any single process. As with time(1), Linux includes the moment between fork
-	 * and exec, so the forking process's private memory is a lower bound.
+	 * The largest resident set of any single process, or of all processes in one sample. As with time(1), Linux
+	 * includes the moment between fork and exec, so the forking process's private memory is a lower bound.
 	 */
 	uint64_t peak_memory_bytes;
 };
 
 /* Adds what wait4(2) has reported for an exited process, which covers the children that it has reaped. */
 void usage_add(struct usage *total, const struct rusage *process);
+/* Samples the running descendants of this process. */
+void usage_sample(struct usage *total);
+/* Returns the CPU time so far, which never decreases. */
+uint64_t usage_cpu_ms(const struct usage *total);
 
 #endif

@@ -164,7 +164,7 @@ static void on_supervisor_lost(struct job *job, struct link *link)
 static void send_usage(const struct job *job, const struct supervisor_message *message, struct link *link)
 {
 	uint8_t usage[16], wait[12];
-	write_u64(usage, message->usage.cpu_us / 1000);
+	write_u64(usage, usage_cpu_ms(&message->usage));
 	write_u64(usage + 8, message->usage.peak_memory_bytes);
 	link_send(link, job->number, FRAME_USAGE, usage, sizeof usage);
 	write_u32(wait, message->file_wait.wait_ms);
@@ -218,6 +218,9 @@ static void on_supervisor_message(struct job *job, const struct supervisor_messa
 		break;
 	case MESSAGE_INPUT_OFFSET:
 		link_send(link, job->number, FRAME_INPUT_OFFSET, message->text, message->text_length);
+		break;
+	case MESSAGE_USAGE:
+		send_usage(job, message, link);
 		break;
 	case MESSAGE_TIMED_OUT:
 		send_usage(job, message, link);

@@ -40,6 +40,13 @@ void send_to_runner(const struct supervisor *self, enum supervisor_message_type 
 	send_message(self, type, value, "", 0);
 }
 
+void report_usage(struct supervisor *self)
+{
+	usage_sample(&self->usage);
+	send_to_runner(self, MESSAGE_USAGE, 0);
+	self->sample_at_ms = now_ms() + USAGE_INTERVAL_MS;
+}
+
 void report_failure(struct supervisor *self, const struct failure *failure)
 {
 	self->has_failed_to_start = true;
@@ -198,6 +205,7 @@ static void report_input_offset(struct supervisor *self)
 
 void report_exit(struct supervisor *self, enum supervisor_message_type type)
 {
+	self->sample_at_ms = NEVER;
 	/* The daemon checks the lock as soon as it hears of the exit. */
 	release_resource_lock();
 	report_input_offset(self);

@@ -52,6 +52,8 @@ enum supervisor_message_type {
 	MESSAGE_INPUT_PIPED,
 	/* `text` is the payload of an INPUT_OFFSET frame. Precedes EXITED or TIMED_OUT. */
 	MESSAGE_INPUT_OFFSET,
+	/* `usage` is that of a detached job so far. */
+	MESSAGE_USAGE,
 
 	/*
 	 * Send the signal `value` to the process group `target`, or to the command's own group if `target` is

@@ -25,8 +25,10 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <time.h>
@@ -185,6 +187,7 @@ static bool spawn_command(struct supervisor *self, struct endpoints *ends)
 	if (pipe2(exec_pipe, O_CLOEXEC) < 0)
 		return false;
 	environ = make_environment(command);
+	self->sample_at_ms = getenv("DSH_JOB_ID") != NULL ? now_ms() + USAGE_INTERVAL_MS : NEVER;
 	self->command_pid = command->is_directory_check ? fork() : vfork();
 	if (self->command_pid == 0)
 		launch(command, ends, self->supervisor_socket, exec_pipe[1], supervisor);
@@ -219,7 +222,7 @@ static int64_t next_deadline_ms(const struct supervisor *self)
 		due_ms = now_ms() + AUTOGROUP_RETRY_MS;
 	if (self->delayed_exit_type != 0)
 		due_ms = now_ms() + EXIT_RETRY_MS;
-	return due_ms < self->deadline_ms ? due_ms : self->deadline_ms;
+	return MIN(due_ms, MIN(self->deadline_ms, self->sample_at_ms));
 }
 
 /*
@@ -298,6 +301,8 @@ static void run_command(struct supervisor *self, struct endpoints *ends)
 			send_exit(self, self->delayed_exit_type);
 		if (self->deadline_ms != NEVER && now_ms() >= self->deadline_ms)
 			handle_deadline(self);
+		if (now_ms() >= self->sample_at_ms)
+			report_usage(self);
 	}
 }
 

@@ -53,6 +53,8 @@ struct supervisor {
 	/* The command's wait(2) status and resource usage. */
 	int status;
 	struct usage usage;
+	/* When to report the usage next. NEVER unless a detached job is running. */
+	int64_t sample_at_ms;
 	/*
 	 * True while the process tree is being terminated. The next two fields give the reason: the client has
 	 * abandoned the job (MESSAGE_TERMINATE), or the time limit has expired.
@@ -92,6 +94,8 @@ _Noreturn void supervise(const struct command *command, struct endpoints *ends, 
  * Sends a message to the runner. Errors are ignored, because the next read of the socket detects a lost runner.
  */
 void send_to_runner(const struct supervisor *self, enum supervisor_message_type type, int value);
+/* Reports the command's usage so far, and schedules the next report. */
+void report_usage(struct supervisor *self);
 /* Reports that the command could not be started. */
 void report_failure(struct supervisor *self, const struct failure *failure);
 /*

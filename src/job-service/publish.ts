@@ -63,6 +63,7 @@ function getVersion({ task, group }: JobRow): string {
     task.startedMs,
     task.disconnectedMs,
     task.finishedMs,
+    JSON.stringify(task.usage),
     task.pendingReason?.text,
     group?.size,
   ].join();

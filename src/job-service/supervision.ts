@@ -56,9 +56,12 @@ export async function handleReport(
   const [found] = findTasks(String(report.task), service.store.find);
   const adopted = found && adoptSupervisor(service, found.task, report.supervisorPid);
   if (!adopted) throw new Error('unknown supervisor');
+  adopted.usage = report.usage;
   const current = { job: found.job, task: applyReport(adopted, report) };
   if (report.result) finish(service, current, report.result);
-  else service.store.update(current.job, current.task);
+  else if (JSON.stringify(current.task) !== JSON.stringify(found.task))
+    service.store.update(current.job, current.task);
+  else if (report.clientPid !== 0) return undefined;
   if (report.node || adopted.termination) service.wake();
   if (report.clientPid !== 0 && !report.result) return undefined;
   await waitForCycle(service, client, () => service.commitError === undefined);
@@ -137,8 +140,7 @@ export function sendDueSignals(service: Service, jobs: readonly Job[]): void {
     if (action === 'warn' && sendSignal(service, { job, task }, job.batch!.warning!))
       update(job, { ...task, isWarned: true });
     if (termination?.signal && signalClient(task, termination.signal)) {
-      if (readProcess(String(task.client!.pid))[0]?.state === 'T')
-        signalProcess(task.client!, 'SIGCONT');
+      if (readProcess(task.client!.pid)?.state === 'T') signalProcess(task.client!, 'SIGCONT');
       update(job, { ...task, termination: { ...termination, signal: 0 } });
     }
     if (nowMs > (termination?.killAtMs ?? Infinity)) signalClient(task, SIGKILL);

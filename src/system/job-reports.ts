@@ -49,7 +49,7 @@ export function formatRowId(row: JobRow): string {
 /** Describes a row as of `nowMs`. */
 export function toJobReport(row: JobRow, nowMs: number): JobReport {
   const { job, task } = row;
-  const { state, pendingReason, result, startedMs, disconnectedMs, finishedMs, pid } = task;
+  const { state, pendingReason, result, usage, startedMs, disconnectedMs, finishedMs, pid } = task;
   const secondsAgo = (ms: number): number => Math.max(0, nowMs - ms) / 1000;
   const clean = (text: string | undefined) => text && cleanText(text, TEXT_CHARACTERS_MAX);
   return {
@@ -72,10 +72,12 @@ export function toJobReport(row: JobRow, nowMs: number): JobReport {
     ...(startedMs && { startedSecondsAgo: secondsAgo(startedMs) }),
     ...(disconnectedMs && { disconnectedSecondsAgo: secondsAgo(disconnectedMs) }),
     ...(finishedMs && { finishedSecondsAgo: secondsAgo(finishedMs), outcome: formatOutcome(task) }),
-    ...(result?.peakMemoryBytes && {
-      cpuSeconds: result.cpuMs! / 1000,
-      peakMemoryBytes: result.peakMemoryBytes,
-    }),
+    // The step of an srun is not among the processes of its allocation.
+    ...(usage &&
+      !job.batch?.owner && {
+        cpuSeconds: usage.cpuMs / 1000,
+        peakMemoryBytes: usage.peakMemoryBytes,
+      }),
   };
 }
 

@@ -29,6 +29,7 @@ static struct {
 	char node[MESSAGE_BYTES_MAX + 1];
 	uint32_t pid;
 	bool is_disconnected;
+	uint64_t cpu_ms, peak_memory_bytes;
 	struct outcome outcome;
 } * shared;
 
@@ -59,6 +60,15 @@ void report_job_connection(bool is_connected)
 	kill(supervisor, SIGUSR1);
 }
 
+void report_job_usage(uint64_t cpu_ms, uint64_t peak_memory_bytes)
+{
+	if (shared == NULL)
+		return;
+	shared->cpu_ms = cpu_ms;
+	shared->peak_memory_bytes = peak_memory_bytes;
+	report_job_connection(!shared->is_disconnected);
+}
+
 static void put_result(const struct outcome *outcome)
 {
 	static const char *const kinds[] = {
@@ -73,9 +83,7 @@ static void put_result(const struct outcome *outcome)
 	put_json_field(service, "kind", signal != 0 ? "killed" : kinds[outcome->kind]);
 	if (outcome->kind == OUTCOME_NOT_STARTED || outcome->kind == OUTCOME_LOST)
 		put_json_field(service, "message", outcome->message);
-	fprintf(service, "\"status\":%d,\"cpuMs\":%" PRIu64 ",\"peakMemoryBytes\":%" PRIu64 "},",
-	        signal != 0 ? 128 + signal : WEXITSTATUS(client_status), outcome->cpu_ms,
-	        outcome->peak_memory_bytes);
+	fprintf(service, "\"status\":%d},", signal != 0 ? 128 + signal : WEXITSTATUS(client_status));
 }
 
 /* Sends the whole state, so that a restarted service needs no earlier report. */
@@ -89,6 +97,9 @@ static void send_report(void)
 	put_json_field(service, "node", shared->node);
 	if (launch.has_channel)
 		fprintf(service, "\"channel\":[%d,%d],", requests[0], responses[1]);
+	if (shared->peak_memory_bytes > 0)
+		fprintf(service, "\"usage\":{\"cpuMs\":%" PRIu64 ",\"peakMemoryBytes\":%" PRIu64 "},",
+		        shared->cpu_ms, shared->peak_memory_bytes);
 	if (has_client_exited)
 		put_result(&shared->outcome);
 	fprintf(service, "\"pid\":%u,\"isDisconnected\":%d,\"isLogIncomplete\":%d}\n", shared->pid,

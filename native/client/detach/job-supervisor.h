@@ -17,5 +17,6 @@ const struct job_launch *supervise_job(const char *task, struct outcome **outcom
 /* In a job's client, these report to the supervisor. `pid` is 0 for a local command. */
 void report_job_start(const char *node, uint32_t pid);
 void report_job_connection(bool is_connected);
+void report_job_usage(uint64_t cpu_ms, uint64_t peak_memory_bytes);
 
 #endif

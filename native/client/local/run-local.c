@@ -13,6 +13,7 @@
 
 #include "clock.h"
 #include "descendants.h"
+#include "detach/job-supervisor.h"
 #include "history/direct-placement.h"
 #include "history/run-observer.h"
 #include "installation.h"
@@ -131,9 +132,8 @@ static int signal_tree(const struct process_tree *tree, int signal)
  * Waits until the command exits, and forwards signals to it meanwhile. With `waits_for_all`, waits instead
  * until all of the command's processes have exited, and forwards nothing. Returns false on a timeout.
  */
-static bool wait_for_exit(struct process_tree *tree, bool waits_for_all, uint64_t timeout_ms)
+static bool wait_for_exit(struct process_tree *tree, bool waits_for_all, int64_t deadline_ms)
 {
-	int64_t deadline_ms = now_ms() + (int64_t)timeout_ms;
 	for (;;) {
 		pid_t exited;
 		siginfo_t info;
@@ -166,10 +166,10 @@ static void terminate_tree(struct process_tree *tree)
 	signal_tree(tree, SIGTERM);
 	/* A stopped process handles no other signal until it gets SIGCONT. */
 	signal_tree(tree, SIGCONT);
-	bool is_done = wait_for_exit(tree, true, TIMEOUT_GRACE_MS);
+	bool is_done = wait_for_exit(tree, true, now_ms() + TIMEOUT_GRACE_MS);
 	for (int round = 0; round < KILL_ATTEMPTS_MAX && !is_done; round += 1) {
 		signal_tree(tree, SIGKILL);
-		is_done = wait_for_exit(tree, true, KILL_WAIT_MS);
+		is_done = wait_for_exit(tree, true, now_ms() + KILL_WAIT_MS);
 	}
 }
 
@@ -235,14 +235,27 @@ static bool spawn_command(struct process_tree *tree, const struct relay *relay, 
 	return true;
 }
 
+/* Waits for the command, and reports a detached job's usage meanwhile. Returns false at the time limit. */
+static bool wait_for_command(struct process_tree *tree, const struct options *options)
+{
+	int64_t deadline_ms =
+		now_ms() + (int64_t)(options->timeout_ms > 0 ? options->timeout_ms : TIMEOUT_MS_MAX);
+	while (options->is_detached && ms_until(deadline_ms) > USAGE_INTERVAL_MS) {
+		if (wait_for_exit(tree, false, now_ms() + USAGE_INTERVAL_MS))
+			return true;
+		usage_sample(&tree->usage);
+		report_job_usage(usage_cpu_ms(&tree->usage), tree->usage.peak_memory_bytes);
+	}
+	return wait_for_exit(tree, false, deadline_ms);
+}
+
 static void run_supervised(const struct relay *relay, struct outcome *outcome)
 {
 	struct process_tree tree = {0};
-	uint64_t timeout_ms = relay->options->timeout_ms;
 	int64_t start_ms = now_ms();
 	if (!spawn_command(&tree, relay, outcome))
 		return;
-	if (wait_for_exit(&tree, false, timeout_ms > 0 ? timeout_ms : TIMEOUT_MS_MAX)) {
+	if (wait_for_command(&tree, relay->options)) {
 		outcome->has_background_processes = waitpid(-1, NULL, WNOHANG) == 0;
 		bool is_signaled = WIFSIGNALED(tree.status);
 		outcome->kind = is_signaled ? OUTCOME_SIGNALED : OUTCOME_EXITED;
@@ -251,9 +264,9 @@ static void run_supervised(const struct relay *relay, struct outcome *outcome)
 		outcome->kind = OUTCOME_TIMED_OUT;
 		terminate_tree(&tree);
 	}
-	outcome->cpu_ms = tree.usage.cpu_us / 1000;
+	outcome->cpu_ms = usage_cpu_ms(&tree.usage);
 	outcome->system_ms = clamp_ms(tree.usage.system_us / 1000);
-	outcome->peak_memory_bytes = tree.usage.peak_memory_bytes;
+	report_job_usage(outcome->cpu_ms, tree.usage.peak_memory_bytes);
 	outcome->run_ms = clamp_ms((uint64_t)(now_ms() - start_ms));
 	outcome->measurement = MEASURED_LOCALLY;
 }

@@ -70,7 +70,7 @@ static bool decode_outcome(const struct frame *frame, struct outcome *outcome)
 		return false;
 	case FRAME_USAGE:
 		outcome->cpu_ms = read_u64(frame->payload);
-		outcome->peak_memory_bytes = read_u64(frame->payload + 8);
+		report_job_usage(outcome->cpu_ms, read_u64(frame->payload + 8));
 		return false;
 	case FRAME_MEASUREMENT:
 		outcome->measurement = MEASURED_REMOTELY;

@@ -5,7 +5,7 @@
  * The job service stores these records, so an incompatible change needs a migration
  * (`src/job-service/database.ts`). Times are in milliseconds since 1970.
  */
-import type { AttemptResult, Submission } from '../wire/job-service.ts';
+import type { AttemptResult, JobRequest, Submission } from '../wire/job-service.ts';
 import { parseIndices } from './array-indices.ts';
 
 /** A submitted job. */
@@ -54,6 +54,8 @@ interface Attempt {
   readonly disconnectedMs?: number | undefined;
   readonly finishedMs?: number | undefined;
   readonly result?: AttemptResult | undefined;
+  /** While the attempt runs, this is stored only along with other changes. */
+  usage?: JobRequest<'report'>['usage'];
   /** Whether the signal before the time limit has been sent. */
   readonly isWarned?: boolean;
   readonly termination?: Termination | undefined;

@@ -43,7 +43,8 @@
  * carries keyboard input from the client's terminal. The client sends KEYS when keystrokes are
  * available. The runner responds with KEYS once a process is waiting to read them, and only then
  * does the client forward the keystrokes. MODES reports that the command changed its terminal
- * settings. USAGE precedes the final frame and reports the command's CPU time and peak memory.
+ * settings. USAGE precedes the final frame and reports the command's CPU time and peak memory. A
+ * command with DSH_JOB_ID in its environment also gets one every few seconds.
  *
  * Flow control is credit-based. A sender may have STREAM_WINDOW_BYTES of a stream in flight, and
  * each CREDIT allows more, so a slow reader blocks only its own stream and costs bounded memory.

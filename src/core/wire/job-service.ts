@@ -95,8 +95,6 @@ const resultSchema = v.object({
   /** The exit status as a shell reports it. */
   status: unsigned,
   message: v.optional(v.string()),
-  cpuMs: v.optional(unsigned),
-  peakMemoryBytes: v.optional(unsigned),
 });
 
 /** Validates the fields that all requests have. */
@@ -125,6 +123,7 @@ export const requestSchema = v.variant('op', [
     isLogIncomplete: flag,
     /** The supervisor's descriptors for a batch job's requests, and for the responses. */
     channel: v.optional(v.tuple([unsigned, unsigned])),
+    usage: v.optional(v.object({ cpuMs: unsigned, peakMemoryBytes: unsigned })),
     result: v.optional(resultSchema),
   }),
   /** Adds a job, and responds with its ID. */

@@ -126,6 +126,18 @@ describe('a job', () => {
     expect(await otherJob.finalFrame()).toEqual({ type: 'exited', status: 0 });
   });
 
+  it('does not take a job service that it has started with it', async () => {
+    const service = 'printf dsh-job-service >/proc/$$/comm; sleep 600 & echo $! ready; wait';
+    const job = runShell(runner, `setsid bash -c '${service}' & wait`);
+    await job.waitForText(1, 'ready');
+    const supervisor = parentOf((await job.frame('started')).pid);
+    job.send({ type: 'abandon' });
+    await waitUntil('the supervisor to exit', () => !isAlive(supervisor));
+    const detachedPid = Number.parseInt(job.output(1).toString());
+    expect(isAlive(detachedPid)).toBe(true);
+    process.kill(detachedPid);
+  });
+
   it('is lost if it kills its supervisor before STARTED is sent', async () => {
     const jobs = Array.from({ length: 20 }, () =>
       runShell(runner, 'echo x; kill -KILL $PPID; sleep 9'),
