@@ -1,10 +1,11 @@
-/* Opens missing standard descriptors, closes descriptors in bulk, and reads and writes small files. */
+/* Opens, closes and passes descriptors, and reads and writes small files. */
 #include "descriptors.h"
 
 #include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -87,4 +88,37 @@ bool write_setting(const char *path, const char *text)
 	if (file >= 0)
 		close(file);
 	return is_written;
+}
+
+union descriptor_control {
+	struct cmsghdr header;
+	char bytes[CMSG_SPACE(PASSED_DESCRIPTORS_MAX * sizeof(int))];
+};
+
+bool send_descriptors(int socket, struct iovec *parts, uint8_t part_count, const int *descriptors,
+                      size_t count)
+{
+	socklen_t length = (socklen_t)CMSG_LEN(count * sizeof(int));
+	union descriptor_control control = {
+		{.cmsg_len = length, .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS}};
+	struct msghdr message = {.msg_iov = parts,
+	                         .msg_iovlen = part_count,
+	                         .msg_control = &control,
+	                         .msg_controllen = length};
+	memcpy(control.bytes + CMSG_LEN(0), descriptors, count * sizeof(int));
+	return sendmsg(socket, &message, MSG_NOSIGNAL) >= 0;
+}
+
+ssize_t receive_descriptors(int socket, struct iovec *parts, uint8_t part_count, int *descriptors,
+                            size_t count, int flags)
+{
+	union descriptor_control control = {0};
+	struct msghdr message = {.msg_iov = parts, .msg_iovlen = part_count, .msg_control = &control};
+	/* The padding of CMSG_SPACE could admit one more descriptor. */
+	message.msg_controllen = (socklen_t)CMSG_LEN(count * sizeof(int));
+	ssize_t length = recvmsg(socket, &message, flags);
+	memset(descriptors, -1, count * sizeof(int));
+	if (control.header.cmsg_type == SCM_RIGHTS)
+		memcpy(descriptors, control.bytes + CMSG_LEN(0), control.header.cmsg_len - CMSG_LEN(0));
+	return length;
 }

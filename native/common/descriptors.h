@@ -4,6 +4,8 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
+#include <sys/uio.h>
 
 /*
  * If descriptor 0, 1 or 2 is closed, opens /dev/null in its place, so that no other file gets that number.
@@ -23,5 +25,18 @@ void set_nonblocking(int descriptor);
 char *read_small_file(int directory, const char *path, char *text, size_t size);
 /* Writes `text` to an existing file, such as one in /proc. Returns false and sets errno on failure. */
 bool write_setting(const char *path, const char *text);
+
+/* The most descriptors that one message may carry. */
+enum { PASSED_DESCRIPTORS_MAX = 3 };
+
+/* Sends a message with `count` descriptors over a Unix socket. Returns false and sets errno on failure. */
+bool send_descriptors(int socket, struct iovec *parts, uint8_t part_count, const int *descriptors,
+                      size_t count);
+/*
+ * Receives such a message, with the flags and the result of recvmsg(2). Of the `count` descriptors, those that the
+ * message lacks are set to -1.
+ */
+ssize_t receive_descriptors(int socket, struct iovec *parts, uint8_t part_count, int *descriptors,
+                            size_t count, int flags);
 
 #endif

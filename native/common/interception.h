@@ -12,7 +12,6 @@
 #include <linux/seccomp.h>
 #include <linux/types.h>
 #include <sys/ioctl.h>
-#include <sys/socket.h>
 
 /*
  * The name of the broker's datagram socket in the working directory of `dsh-files mount`. Each datagram carries one seccomp listener. The socket
@@ -29,12 +28,6 @@ enum {
 #else
 	SYS_SYNCFS_32_BIT = 344,
 #endif
-};
-
-/* Ancillary data with space for a listener's descriptor. */
-union listener_control {
-	struct cmsghdr header;
-	char bytes[CMSG_SPACE(sizeof(int))];
 };
 
 /* Headers before Linux 4.17, 5.0, 5.5 and 5.19 lack these definitions. */

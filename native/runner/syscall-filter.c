@@ -4,11 +4,12 @@
 #include <linux/filter.h>
 #include <stddef.h>
 #include <stdio.h>
-#include <string.h>
+#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "descriptors.h"
 #include "interception.h"
 
 /*
@@ -41,19 +42,6 @@ static int install_filter(void)
 	                           : syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, flags, &program));
 }
 
-static void send_listener(int broker, int listener)
-{
-	union listener_control control = {
-		.header = {.cmsg_level = SOL_SOCKET,
-	                   .cmsg_type = SCM_RIGHTS,
-	                   .cmsg_len = CMSG_LEN(sizeof listener)},
-	};
-	memcpy(CMSG_DATA(&control.header), &listener, sizeof listener);
-	/* If this fails, the filter has no listener, and the intercepted calls fail with ENOSYS. */
-	sendmsg(broker, &(struct msghdr){.msg_control = &control, .msg_controllen = sizeof control},
-	        MSG_NOSIGNAL);
-}
-
 void intercept_syscalls(uint64_t namespace_pid)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
@@ -64,7 +52,8 @@ void intercept_syscalls(uint64_t namespace_pid)
 		return;
 	int listener = connect(broker, (const void *)&address, sizeof address) == 0 ? install_filter() : -1;
 	if (listener >= 0) {
-		send_listener(broker, listener);
+		/* If this fails, the filter has no listener, and the intercepted calls fail with ENOSYS. */
+		send_descriptors(broker, NULL, 0, &listener, 1);
 		close(listener);
 	}
 	close(broker);

@@ -11,13 +11,7 @@
 
 #include "descriptors.h"
 
-enum { BACKLOG = 16, TIMEOUT_SECONDS = 5, DESCRIPTOR_BYTES = 2 * sizeof(int) };
-
-/* The ancillary data of a request. */
-union descriptor_message {
-	struct cmsghdr header;
-	char bytes[CMSG_SPACE(DESCRIPTOR_BYTES)];
-};
+enum { BACKLOG = 16, TIMEOUT_SECONDS = 5 };
 
 static socklen_t make_address(struct sockaddr_un *address, enum transport_end end, const char *id)
 {
@@ -54,16 +48,13 @@ int control_listen(enum transport_end end, const char *id)
 static bool receive_request(struct control_request *request, const char *id)
 {
 	char received_id[TRANSPORT_ID_LENGTH];
-	union descriptor_message control = {0};
 	struct iovec parts[] = {{received_id, sizeof received_id}, {request->text, sizeof request->text - 1}};
-	struct msghdr message = {
-		.msg_iov = parts, .msg_iovlen = 2, .msg_control = &control, .msg_controllen = sizeof control};
 	set_timeout(request->socket, SO_RCVTIMEO);
-	ssize_t length = recvmsg(request->socket, &message, MSG_CMSG_CLOEXEC);
-	if (control.header.cmsg_type == SCM_RIGHTS)
-		memcpy(request->descriptors, CMSG_DATA(&control.header),
-		       control.header.cmsg_len - CMSG_LEN(0));
-	if (length < TRANSPORT_ID_LENGTH || message.msg_flags & MSG_TRUNC || request->descriptors[1] < 0)
+	/* With MSG_TRUNC, the result is the full length of a message that does not fit. */
+	ssize_t length = receive_descriptors(request->socket, parts, 2, request->descriptors, 2,
+	                                     MSG_CMSG_CLOEXEC | MSG_TRUNC);
+	if (length < TRANSPORT_ID_LENGTH || length >= TRANSPORT_ID_LENGTH + CONTROL_TEXT_BYTES ||
+	    request->descriptors[1] < 0)
 		return false;
 	request->text[length - TRANSPORT_ID_LENGTH] = '\0';
 	return memcmp(received_id, id, sizeof received_id) == 0;
@@ -75,15 +66,10 @@ bool control_accept(int listener, const char *id, struct control_request *reques
 	request->socket = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
 	if (request->socket >= 0 && is_same_user(request->socket) && receive_request(request, id))
 		return true;
-	control_close(request);
-	return false;
-}
-
-void control_close(struct control_request *request)
-{
 	close_descriptor(&request->socket);
 	close_descriptor(&request->descriptors[0]);
 	close_descriptor(&request->descriptors[1]);
+	return false;
 }
 
 int control_send(enum transport_end end, const char *id, const char *text, const int descriptors[2])
@@ -98,12 +84,6 @@ int control_send(enum transport_end end, const char *id, const char *text, const
 	errno = ECONNREFUSED;
 	if (!is_same_user(connection))
 		return -1;
-	union descriptor_message control = {.header = {.cmsg_len = CMSG_LEN(DESCRIPTOR_BYTES),
-	                                               .cmsg_level = SOL_SOCKET,
-	                                               .cmsg_type = SCM_RIGHTS}};
-	memcpy(CMSG_DATA(&control.header), descriptors, DESCRIPTOR_BYTES);
 	struct iovec parts[] = {{(char *)id, TRANSPORT_ID_LENGTH}, {(char *)text, strlen(text)}};
-	struct msghdr message = {
-		.msg_iov = parts, .msg_iovlen = 2, .msg_control = &control, .msg_controllen = sizeof control};
-	return sendmsg(connection, &message, MSG_NOSIGNAL) < 0 ? -1 : connection;
+	return send_descriptors(connection, parts, 2, descriptors, 2) ? connection : -1;
 }

@@ -31,8 +31,6 @@ struct control_request {
 int control_listen(enum transport_end end, const char *id);
 /* Accepts one request. Returns false if there is none, or if it is malformed or not authorized. */
 bool control_accept(int listener, const char *id, struct control_request *request);
-/* Closes the descriptors of a request that are not -1. */
-void control_close(struct control_request *request);
 /*
  * Sends a request with two descriptors, and returns the connection. On failure, returns -1 and sets errno, which
  * is ECONNREFUSED if this user has no such end.

@@ -5,10 +5,10 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/epoll.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
 #include <sys/un.h>
 #include <sys/utsname.h>
 #include <unistd.h>
@@ -34,13 +34,9 @@ static bool add_to_epoll(int epoll, int descriptor)
 
 static void receive_listener(int epoll, int socket)
 {
-	union listener_control control;
-	struct msghdr message = {.msg_control = &control, .msg_controllen = sizeof control};
 	int listener;
-	if (recvmsg(socket, &message, MSG_DONTWAIT) < 0 || message.msg_controllen < CMSG_LEN(sizeof listener))
-		return;
-	memcpy(&listener, CMSG_DATA(&control.header), sizeof listener);
-	if (!add_to_epoll(epoll, listener))
+	receive_descriptors(socket, NULL, 0, &listener, 1, MSG_DONTWAIT);
+	if (listener >= 0 && !add_to_epoll(epoll, listener))
 		close(listener);
 }
 

@@ -14,7 +14,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <sched.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -33,35 +32,13 @@ static void fail_request(int device)
 	}
 }
 
-/* A message of one byte that carries a descriptor. Initialize it with init_message. */
-struct device_message {
-	struct msghdr header;
-	struct iovec part;
-	char byte;
-	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(int))];
-};
-
-static struct cmsghdr *init_message(struct device_message *message)
-{
-	*message = (struct device_message){.part = {&message->byte, 1}};
-	message->header = (struct msghdr){.msg_iov = &message->part,
-	                                  .msg_iovlen = 1,
-	                                  .msg_control = message->control,
-	                                  .msg_controllen = sizeof message->control};
-	return CMSG_FIRSTHDR(&message->header);
-}
-
 /* Returns the next descriptor from watchdog_add_device, or -1 once the main thread has exited. */
 static int receive_device(int socket)
 {
-	struct device_message message;
-	struct cmsghdr *control = init_message(&message);
-	int device = -1;
-	ssize_t length;
-	while ((length = recvmsg(socket, &message.header, 0)) < 0 && errno == EINTR)
+	int device;
+	while (receive_descriptors(socket, &(struct iovec){&(char){0}, 1}, 1, &device, 1, 0) < 0 &&
+	       errno == EINTR)
 		continue;
-	if (length > 0 && control->cmsg_type == SCM_RIGHTS)
-		memcpy(&device, CMSG_DATA(control), sizeof device);
 	return device;
 }
 
@@ -100,12 +77,7 @@ bool watchdog_start(struct remote_fs *fs)
 
 bool watchdog_add_device(const struct remote_fs *fs, int clone)
 {
-	struct device_message message;
-	struct cmsghdr *control = init_message(&message);
-	*control = (struct cmsghdr){
-		.cmsg_len = CMSG_LEN(sizeof clone), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
-	memcpy(CMSG_DATA(control), &clone, sizeof clone);
-	return sendmsg(fs->watchdog_socket, &message.header, 0) == 1;
+	return send_descriptors(fs->watchdog_socket, &(struct iovec){"", 1}, 1, &clone, 1);
 }
 
 bool unshare_notifier_descriptors(const struct remote_fs *fs, int descriptor)
