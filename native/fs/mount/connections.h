@@ -178,8 +178,6 @@ bool defer_until_mounted(struct remote_fs *fs, const struct connection *connecti
                          const struct lookup_response *response);
 /* Returns true if a lookup has found the root directory of a mount. */
 bool is_mount_point(const struct fuse_entry_out *entry);
-/* Removes the attributes of mount points from a READDIRPLUS listing, so that the kernel looks them up. */
-void omit_mount_points(uint8_t *listing, size_t length);
 
 /* staging.c */
 

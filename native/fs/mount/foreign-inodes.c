@@ -25,17 +25,6 @@ static void adapt_entry(const struct connection *connection, struct fuse_entry_o
 		entry->entry_valid = entry->attr_valid = 0;
 }
 
-static void adapt_listing(const struct connection *connection, uint64_t directory, uint8_t *listing,
-                          size_t length)
-{
-	struct fuse_direntplus *each;
-	for (size_t at = 0; at + sizeof *each <= length; at += FUSE_DIRENTPLUS_SIZE(each)) {
-		each = (void *)(listing + at);
-		adapt_entry(connection, &each->entry_out);
-		each->dirent.ino = make_distinct(each->dirent.ino, directory);
-	}
-}
-
 static void adapt_attributes(const struct connection *connection, uint64_t nodeid, struct fuse_attr_out *out)
 {
 	out->attr.ino = make_distinct(out->attr.ino, nodeid);
@@ -52,37 +41,23 @@ void adapt_foreign_response(const struct connection *connection, const struct fu
                             uint8_t *body, size_t length)
 {
 	const size_t entry_length = sizeof(struct fuse_entry_out), open_length = sizeof(struct fuse_open_out);
-	switch (request->opcode) {
-	case FUSE_CREATE:
-	case OPCODE_TMPFILE:
-	case FUSE_LOOKUP:
-	case FUSE_MKNOD:
-	case FUSE_MKDIR:
-	case FUSE_SYMLINK:
-	case FUSE_LINK:
-		if (length >= entry_length)
-			adapt_entry(connection, (void *)body);
+	uint32_t opcode = request->opcode;
+	if (returns_entry(opcode) && length >= entry_length) {
+		adapt_entry(connection, (void *)body);
 		if (length >= entry_length + open_length)
 			disable_page_cache((void *)(body + entry_length));
-		break;
-	case FUSE_GETATTR:
-	case FUSE_SETATTR:
-		if (length >= sizeof(struct fuse_attr_out))
-			adapt_attributes(connection, request->nodeid, (void *)body);
-		break;
-	case FUSE_READDIRPLUS:
-		adapt_listing(connection, request->nodeid, body, length);
-		break;
-	case FUSE_OPEN:
-		if (length >= open_length)
-			disable_page_cache((void *)body);
-		break;
-	case FUSE_OPENDIR:
-		if (length >= open_length)
-			((struct fuse_open_out *)(void *)body)->open_flags = 0;
-		break;
-	default:
-		break;
+	} else if ((opcode == FUSE_GETATTR || opcode == FUSE_SETATTR) &&
+	           length >= sizeof(struct fuse_attr_out)) {
+		adapt_attributes(connection, request->nodeid, (void *)body);
+	} else if (opcode == FUSE_READDIRPLUS) {
+		for (struct fuse_direntplus *each = NULL; (each = next_dirent(body, length, each)) != NULL;) {
+			adapt_entry(connection, &each->entry_out);
+			each->dirent.ino = make_distinct(each->dirent.ino, request->nodeid);
+		}
+	} else if (opcode == FUSE_OPEN && length >= open_length) {
+		disable_page_cache((void *)body);
+	} else if (opcode == FUSE_OPENDIR && length >= open_length) {
+		((struct fuse_open_out *)(void *)body)->open_flags = 0;
 	}
 }
 

@@ -16,6 +16,21 @@ bool is_system_mount(const struct fuse_in_header *header)
 	return (header->unique & SYSTEM_MOUNT_BIT) != 0;
 }
 
+bool returns_entry(uint32_t opcode)
+{
+	return opcode == FUSE_LOOKUP || opcode == FUSE_CREATE || opcode == OPCODE_TMPFILE ||
+	       opcode == FUSE_MKNOD || opcode == FUSE_MKDIR || opcode == FUSE_SYMLINK || opcode == FUSE_LINK;
+}
+
+struct fuse_direntplus *next_dirent(const void *body, size_t length, const struct fuse_direntplus *previous)
+{
+	const uint8_t *at =
+		previous == NULL ? body : (const uint8_t *)previous + FUSE_DIRENTPLUS_SIZE(previous);
+	size_t rest = length - (size_t)(at - (const uint8_t *)body);
+	struct fuse_direntplus *entry = (void *)at;
+	return rest >= sizeof *entry && rest >= FUSE_DIRENTPLUS_SIZE(entry) ? entry : NULL;
+}
+
 static bool is_foreign(const struct connection *connection, const struct fuse_in_header *request)
 {
 	return request->nodeid != 0 && request->opcode != FUSE_FORGET &&
@@ -78,7 +93,10 @@ static bool adapt_response(struct remote_fs *fs, const struct connection *connec
 		return defer_until_invalidated(fs, request, response);
 	}
 	if (request->opcode == FUSE_READDIRPLUS) {
-		omit_mount_points(body, length);
+		/* Without attributes, the kernel looks a mount point up. */
+		for (struct fuse_direntplus *each = NULL; (each = next_dirent(body, length, each)) != NULL;)
+			if (is_mount_point(&each->entry_out))
+				each->entry_out = (struct fuse_entry_out){0};
 		return false;
 	}
 	/* The mounter may be waiting for this thread, whose path crosses only mounts that exist already. */

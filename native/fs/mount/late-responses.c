@@ -37,15 +37,6 @@ static void forget_entry(struct remote_fs *fs, const struct fuse_entry_out *entr
 	send_forget(fs, entry->nodeid);
 }
 
-static void forget_listing(struct remote_fs *fs, const uint8_t *listing, size_t length)
-{
-	const struct fuse_direntplus *each;
-	for (size_t at = 0; at + sizeof *each <= length; at += FUSE_DIRENTPLUS_SIZE(each)) {
-		each = (const void *)(listing + at);
-		forget_entry(fs, &each->entry_out);
-	}
-}
-
 static void release_handle(struct remote_fs *fs, uint64_t nodeid, uint64_t id)
 {
 	struct handle *handle = handles_find(&fs->handles, id);
@@ -60,26 +51,13 @@ void release_late_response(struct remote_fs *fs, const struct fuse_in_header *re
                            size_t length)
 {
 	const struct fuse_entry_out *entry = (const void *)body;
-	switch (request->opcode) {
-	case FUSE_OPEN:
+	if (request->opcode == FUSE_OPEN) {
 		release_handle(fs, request->nodeid, request->unique);
-		break;
-	case FUSE_CREATE:
-	case OPCODE_TMPFILE:
-	case FUSE_LOOKUP:
-	case FUSE_MKNOD:
-	case FUSE_MKDIR:
-	case FUSE_SYMLINK:
-	case FUSE_LINK:
-		if (length < sizeof *entry)
-			break;
+	} else if (returns_entry(request->opcode) && length >= sizeof *entry) {
 		release_handle(fs, entry->nodeid, request->unique);
 		forget_entry(fs, entry);
-		break;
-	case FUSE_READDIRPLUS:
-		forget_listing(fs, body, length);
-		break;
-	default:
-		break;
+	} else if (request->opcode == FUSE_READDIRPLUS) {
+		for (struct fuse_direntplus *each = NULL; (each = next_dirent(body, length, each)) != NULL;)
+			forget_entry(fs, &each->entry_out);
 	}
 }

@@ -231,6 +231,10 @@ void kernel_respond(struct remote_fs *fs, const struct fuse_in_header *request, 
 /* Like kernel_respond, but a pending request stays pending (pending-requests.h). */
 void kernel_respond_early(struct remote_fs *fs, const struct fuse_in_header *request, int error,
                           const void *body, size_t length);
+/* Returns true if the response to this opcode starts with a struct fuse_entry_out. */
+bool returns_entry(uint32_t opcode);
+/* Returns the entry after `previous` in a READDIRPLUS response, or the first for NULL. Returns NULL at the end. */
+struct fuse_direntplus *next_dirent(const void *body, size_t length, const struct fuse_direntplus *previous);
 /* Returns true if the request came from a read-only mount of system directories. */
 bool is_system_mount(const struct fuse_in_header *header);
 

@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 
 #include "memory.h"
-#include "wire.h"
+#include "mount.h"
 
 bool path_table_resolve(const struct map *paths, uint64_t nodeid, const char *name, char path[PATH_MAX])
 {
@@ -42,24 +42,15 @@ static void add_entry(struct map *paths, const struct fuse_entry_out *found, uin
 	map_put(paths, found->nodeid, entry);
 }
 
-static void add_listing(struct map *paths, uint64_t directory, const uint8_t *listing, size_t length)
-{
-	const struct fuse_direntplus *each;
-	for (size_t at = 0; at + sizeof *each <= length; at += FUSE_DIRENTPLUS_SIZE(each)) {
-		each = (const void *)(listing + at);
-		if (FUSE_DIRENTPLUS_SIZE(each) > length - at)
-			return;
-		add_entry(paths, &each->entry_out, directory, each->dirent.name, each->dirent.namelen);
-	}
-}
-
 void path_table_record(struct map *paths, const struct fuse_in_header *request, const void *body,
                        size_t length)
 {
 	bool is_mkdir = request->opcode == FUSE_MKDIR;
 	const char *name = (const char *)(request + 1) + (is_mkdir ? sizeof(struct fuse_mkdir_in) : 0);
 	if (request->opcode == FUSE_READDIRPLUS)
-		add_listing(paths, request->nodeid, body, length);
+		for (struct fuse_direntplus *each = NULL; (each = next_dirent(body, length, each)) != NULL;)
+			add_entry(paths, &each->entry_out, request->nodeid, each->dirent.name,
+			          each->dirent.namelen);
 	else if ((is_mkdir || request->opcode == FUSE_LOOKUP) && length >= sizeof(struct fuse_entry_out))
 		add_entry(paths, body, request->nodeid, name, strlen(name));
 }

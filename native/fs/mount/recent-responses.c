@@ -17,17 +17,11 @@ struct recent_response {
 	size_t count;
 };
 
-static bool returns_entry(uint32_t opcode)
-{
-	return opcode == FUSE_LOOKUP || opcode == FUSE_CREATE || opcode == FUSE_MKNOD ||
-	       opcode == FUSE_MKDIR || opcode == FUSE_SYMLINK || opcode == FUSE_LINK;
-}
-
 /* The kernel itself protects the responses to GETATTR, READ, READLINK and GETXATTR. */
 static bool can_be_overtaken(uint32_t opcode)
 {
-	return returns_entry(opcode) || opcode == FUSE_READDIR || opcode == FUSE_READDIRPLUS ||
-	       opcode == FUSE_SETATTR;
+	return (returns_entry(opcode) && opcode != OPCODE_TMPFILE) || opcode == FUSE_READDIR ||
+	       opcode == FUSE_READDIRPLUS || opcode == FUSE_SETATTR;
 }
 
 /* Returns true if the request shows that its thread is done with earlier ones. Background requests do not. */
@@ -89,17 +83,14 @@ void recent_record_response(struct recent_responses *recent, const struct fuse_o
 	map_put(&recent->by_request, response->unique, NULL);
 	if (latest == NULL || response->error != 0 || length < sizeof(uint64_t))
 		return;
-	const struct fuse_direntplus *each;
+	const struct fuse_direntplus *each = NULL;
 	uint32_t opcode = latest->request.opcode;
 	latest->nodeids = allocate(1 + length / sizeof *each, sizeof *latest->nodeids);
 	latest->nodeids[latest->count++] = returns_entry(opcode)
 	                                           ? ((const struct fuse_entry_out *)body)->nodeid
 	                                           : latest->request.nodeid;
-	for (size_t at = 0; opcode == FUSE_READDIRPLUS && at + sizeof *each <= length;
-	     at += FUSE_DIRENTPLUS_SIZE(each)) {
-		each = (const void *)((const uint8_t *)body + at);
+	while (opcode == FUSE_READDIRPLUS && (each = next_dirent(body, length, each)) != NULL)
 		latest->nodeids[latest->count++] = each->entry_out.nodeid;
-	}
 }
 
 /* Removes an inode from a response. Returns false if the response does not describe it. */

@@ -117,13 +117,3 @@ bool defer_until_mounted(struct remote_fs *fs, const struct connection *connecti
 	notifier_add(&fs->mounter, NOTIFICATION_SUBMOUNT, &submount, sizeof submount);
 	return true;
 }
-
-void omit_mount_points(uint8_t *listing, size_t length)
-{
-	struct fuse_direntplus *each;
-	for (size_t at = 0; at + sizeof *each <= length; at += FUSE_DIRENTPLUS_SIZE(each)) {
-		each = (void *)(listing + at);
-		if (is_mount_point(&each->entry_out))
-			each->entry_out = (struct fuse_entry_out){0};
-	}
-}
