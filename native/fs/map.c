@@ -52,21 +52,28 @@ static void close_gap(struct map *map, size_t gap)
 	}
 }
 
+void *map_remove(struct map *map, uint64_t key)
+{
+	void *value = map_get(map, key);
+	if (value == NULL)
+		return NULL;
+	size_t index = find_index(map, key);
+	map->count -= 1;
+	map->slots[index].value = NULL;
+	close_gap(map, index);
+	return value;
+}
+
 void map_put(struct map *map, uint64_t key, void *value)
 {
-	if (value != NULL && (map->count + 1) * 2 > map->capacity)
-		grow(map);
-	if (map->capacity == 0)
-		return;
-	struct map_slot *slot = &map->slots[find_index(map, key)];
-	if (slot->value == NULL && value != NULL)
-		map->count += 1;
-	if (slot->value != NULL && value == NULL) {
-		map->count -= 1;
-		slot->value = NULL;
-		close_gap(map, (size_t)(slot - map->slots));
+	if (value == NULL) {
+		map_remove(map, key);
 		return;
 	}
+	if ((map->count + 1) * 2 > map->capacity)
+		grow(map);
+	struct map_slot *slot = &map->slots[find_index(map, key)];
+	map->count += slot->value == NULL;
 	*slot = (struct map_slot){key, value};
 }
 

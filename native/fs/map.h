@@ -22,6 +22,8 @@ struct map {
 void *map_get(const struct map *map, uint64_t key);
 /* Inserts or replaces the value for `key`. A NULL value removes the key. */
 void map_put(struct map *map, uint64_t key, void *value);
+/* Removes `key`. Returns its value, or NULL if it was absent. */
+void *map_remove(struct map *map, uint64_t key);
 /*
  * Returns the next value of an iteration, or NULL after the last one. Start with `*cursor` set to 0, and do not
  * modify the table while iterating.

@@ -179,10 +179,9 @@ bool try_finish_fetch(struct remote_fs *fs, const struct fuse_out_header *respon
 {
 	if (length < sizeof *response || !(response->unique & FETCH_REQUEST_BIT))
 		return false;
-	struct manifest *manifest = map_get(&fs->manifests.by_fetch, response->unique);
+	struct manifest *manifest = map_remove(&fs->manifests.by_fetch, response->unique);
 	if (manifest == NULL)
 		return true;
-	map_put(&fs->manifests.by_fetch, response->unique, NULL);
 	struct fetch **link = &manifest->fetches;
 	while ((*link)->id != response->unique)
 		link = &(*link)->next;

@@ -234,7 +234,7 @@ void end_delegation(struct remote_fs *fs, uint64_t nodeid)
 	if (file == NULL || file->delegation == NULL)
 		return;
 	struct waiting_request *waiting = file->delegation->upload.waiting;
-	map_put(&fs->written.linkable, nodeid, NULL);
+	map_remove(&fs->written.linkable, nodeid);
 	free(file->delegation);
 	file->delegation = NULL;
 	resume_requests(fs, waiting, 0);

@@ -85,7 +85,7 @@ static void set_state(struct remote_fs *fs, uint64_t system_bit, struct cached_e
                       enum entry_state state)
 {
 	if (entry->state == ENTRY_READY) {
-		map_put(&fs->directories.ready_entries, entry->listed->lookup.nodeid | system_bit, NULL);
+		map_remove(&fs->directories.ready_entries, entry->listed->lookup.nodeid | system_bit);
 		/* The root of a mount has no lookup count. */
 		if (!is_mount_point(&entry->listed->lookup))
 			send_forget(fs, entry->listed->lookup.nodeid);
@@ -96,7 +96,7 @@ static void set_state(struct remote_fs *fs, uint64_t system_bit, struct cached_e
 struct fuse_entry_out take_entry(struct remote_fs *fs, const struct listing *listing,
                                  struct cached_entry *entry)
 {
-	map_put(&fs->directories.ready_entries, entry->listed->lookup.nodeid | listing->system_bit, NULL);
+	map_remove(&fs->directories.ready_entries, entry->listed->lookup.nodeid | listing->system_bit);
 	entry->state = ENTRY_PRESENT;
 	return entry->listed->lookup;
 }
@@ -259,13 +259,11 @@ void release_all_entries(struct remote_fs *fs)
 void drop_listing(struct remote_fs *fs, uint64_t nodeid)
 {
 	struct directory_cache *cache = &fs->directories;
-	free(map_get(&cache->link_targets, nodeid));
-	map_put(&cache->link_targets, nodeid, NULL);
+	free(map_remove(&cache->link_targets, nodeid));
 	for (size_t i = 0; i < VIEW_COUNT; i += 1) {
-		struct listing *listing = map_get(&cache->listings, nodeid | system_bits[i]);
+		struct listing *listing = map_remove(&cache->listings, nodeid | system_bits[i]);
 		if (listing != NULL)
 			clear_listing(fs, listing, false);
-		map_put(&cache->listings, nodeid | system_bits[i], NULL);
 		free(listing);
 	}
 }

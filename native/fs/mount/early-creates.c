@@ -22,8 +22,7 @@ void add_own_directory(struct early_creates *early, const struct own_directory *
 
 void drop_own_directory(struct early_creates *early, uint64_t nodeid)
 {
-	free(map_get(&early->directories, nodeid));
-	map_put(&early->directories, nodeid, NULL);
+	free(map_remove(&early->directories, nodeid));
 }
 
 void check_own_directory(struct early_creates *early, const struct fuse_in_header *header)

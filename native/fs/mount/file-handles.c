@@ -28,7 +28,7 @@ struct handle *handles_add(struct remote_fs *fs, uint64_t id, const struct fuse_
 void handles_await_response(struct handles *handles, struct handle *handle,
                             const struct fuse_in_header *request)
 {
-	map_put(&handles->by_request, handle->pending_request, NULL);
+	map_remove(&handles->by_request, handle->pending_request);
 	handle->pending_request = request == NULL ? 0 : request->unique;
 	handle->pending_opcode = request == NULL ? 0 : request->opcode;
 	if (request != NULL)
@@ -57,7 +57,7 @@ void handles_remove(struct handles *handles, struct handle *handle)
 {
 	handles_await_response(handles, handle, NULL);
 	handles->unconfirmed_bytes -= handle->unconfirmed_bytes;
-	map_put(&handles->by_id, handle->id, NULL);
+	map_remove(&handles->by_id, handle->id);
 	free(handle);
 }
 
@@ -84,5 +84,5 @@ struct fuse_open_out handles_open_directory(struct handles *handles, const struc
 void handles_release_directory(struct handles *handles, const struct fuse_in_header *request)
 {
 	if (((const struct fuse_release_in *)(request + 1))->fh & CACHING_HANDLE_BIT)
-		map_put(&handles->cached_directories, readdir_cache_key(request), NULL);
+		map_remove(&handles->cached_directories, readdir_cache_key(request));
 }

@@ -113,12 +113,11 @@ static void route_response(struct remote_fs *fs, const struct fuse_out_header *h
 	recent_record_response(&fs->recent, header, body);
 	struct create_response changed;
 	body = twins_record_response(fs, header, body, &changed);
-	struct fuse_in_header *request = map_get(&connection->inspected_requests, header->unique);
+	struct fuse_in_header *request = map_remove(&connection->inspected_requests, header->unique);
 	if (request == NULL) {
 		write_response(connection, *header, body);
 		return;
 	}
-	map_put(&connection->inspected_requests, header->unique, NULL);
 	struct fuse_out_header *response = allocate(1, header->len);
 	*response = *header;
 	memcpy(response + 1, body, header->len - sizeof *header);

@@ -205,7 +205,7 @@ void forget_manifest(struct manifests *manifests, uint64_t nodeid)
 	manifest->is_forgotten = true;
 	if (manifest->fetches != NULL)
 		return;
-	map_put(&manifests->by_nodeid, nodeid, NULL);
+	map_remove(&manifests->by_nodeid, nodeid);
 	free(manifest->path);
 	free(manifest);
 }

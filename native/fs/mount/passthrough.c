@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 
 #include "mount.h"
 
@@ -35,15 +36,15 @@ void cache_pushed_attributes(struct remote_fs *fs, const struct pushed_attribute
 void forget_cached_inode(struct remote_fs *fs, uint64_t nodeid, bool is_system_mount)
 {
 	if (!is_system_mount) {
-		map_put(&fs->locked, nodeid, NULL);
-		map_put(&fs->replaced, nodeid, NULL);
+		map_remove(&fs->locked, nodeid);
+		map_remove(&fs->replaced, nodeid);
 		twins_forget(&fs->twins, nodeid);
 		drop_written_file(&fs->written, nodeid);
 		drop_own_directory(&fs->early, nodeid);
 	}
 	prefetch_invalidate(&fs->prefetched, nodeid);
 	forget_manifest(&fs->manifests, nodeid);
-	path_table_remove(&fs->paths, nodeid);
+	free(map_remove(&fs->paths, nodeid));
 }
 
 static void handle_forget(struct remote_fs *fs, const struct fuse_in_header *header)

@@ -34,9 +34,8 @@ static void add_entry(struct map *paths, const struct fuse_entry_out *found, uin
 {
 	if (found->nodeid == 0 || !S_ISDIR(found->attr.mode))
 		return;
-	struct path_entry *entry = map_get(paths, found->nodeid);
-	free(entry);
-	entry = allocate(1, sizeof *entry + length + 1);
+	free(map_get(paths, found->nodeid));
+	struct path_entry *entry = allocate(1, sizeof *entry + length + 1);
 	entry->directory = directory;
 	memcpy(entry->name, name, length);
 	map_put(paths, found->nodeid, entry);
@@ -53,10 +52,4 @@ void path_table_record(struct map *paths, const struct fuse_in_header *request, 
 			          each->dirent.namelen);
 	else if ((is_mkdir || request->opcode == FUSE_LOOKUP) && length >= sizeof(struct fuse_entry_out))
 		add_entry(paths, body, request->nodeid, name, strlen(name));
-}
-
-void path_table_remove(struct map *paths, uint64_t nodeid)
-{
-	free(map_get(paths, nodeid));
-	map_put(paths, nodeid, NULL);
 }

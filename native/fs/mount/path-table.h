@@ -27,7 +27,5 @@ bool path_table_resolve(const struct map *paths, uint64_t nodeid, const char *na
 /* Records the directories in a successful response, if it is to a LOOKUP, MKDIR or READDIRPLUS. */
 void path_table_record(struct map *paths, const struct fuse_in_header *request, const void *body,
                        size_t length);
-/* Removes the entry for `nodeid`, if any. */
-void path_table_remove(struct map *paths, uint64_t nodeid);
 
 #endif

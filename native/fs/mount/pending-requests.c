@@ -104,7 +104,7 @@ bool finish_pending_request(struct remote_fs *fs, const struct fuse_out_header *
 			return false;
 	}
 	bool is_waiting = request->state == REQUEST_WAITING;
-	map_put(&fs->pending.by_id, response->unique, NULL);
+	map_remove(&fs->pending.by_id, response->unique);
 	end_file_wait(fs, request);
 	if (is_waiting && response->error == 0)
 		record_creator_response(fs, request, body, response->len - sizeof *response);

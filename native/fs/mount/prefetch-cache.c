@@ -6,8 +6,7 @@
 
 void prefetch_invalidate(struct prefetch_cache *prefetched, uint64_t nodeid)
 {
-	free(map_get(&prefetched->attributes, nodeid));
-	map_put(&prefetched->attributes, nodeid, NULL);
+	free(map_remove(&prefetched->attributes, nodeid));
 }
 
 void prefetch_put_attributes(struct prefetch_cache *prefetched, const struct pushed_attributes *pushed)

@@ -38,7 +38,7 @@ static bool has_exited(uint32_t thread)
 
 static void free_response(struct recent_responses *recent, struct recent_response *response)
 {
-	map_put(&recent->by_request, response->request.unique, NULL);
+	map_remove(&recent->by_request, response->request.unique);
 	free(response->nodeids);
 	free(response);
 }
@@ -61,10 +61,9 @@ void recent_record_request(struct recent_responses *recent, const struct fuse_in
 {
 	if (!is_synchronous(request->opcode))
 		return;
-	struct recent_response *latest = map_get(&recent->by_thread, request->pid);
+	struct recent_response *latest = map_remove(&recent->by_thread, request->pid);
 	if (latest != NULL)
 		free_response(recent, latest);
-	map_put(&recent->by_thread, request->pid, NULL);
 	if (!can_be_overtaken(request->opcode))
 		return;
 	if (recent->by_thread.count >= recent->sweep_count)
@@ -78,9 +77,8 @@ void recent_record_request(struct recent_responses *recent, const struct fuse_in
 void recent_record_response(struct recent_responses *recent, const struct fuse_out_header *response,
                             const void *body)
 {
-	struct recent_response *latest = map_get(&recent->by_request, response->unique);
+	struct recent_response *latest = map_remove(&recent->by_request, response->unique);
 	size_t length = response->len - sizeof *response;
-	map_put(&recent->by_request, response->unique, NULL);
 	if (latest == NULL || response->error != 0 || length < sizeof(uint64_t))
 		return;
 	const struct fuse_direntplus *each = NULL;

@@ -183,7 +183,7 @@ static void zero_within_chunk(struct copy_store *store, struct sparse_copy *copy
 	size_t length = length_within_chunk(offset, end - offset);
 	struct chunk *chunk = find_chunk(copy, offset);
 	if (chunk != NULL && length == CHUNK_BYTES) {
-		map_put(&copy->chunks, offset / CHUNK_BYTES, NULL);
+		map_remove(&copy->chunks, offset / CHUNK_BYTES);
 		free_chunk(store, chunk);
 	} else {
 		write_within_chunk(store, copy, offset, zeros, length);

@@ -60,7 +60,7 @@ void twins_forget(struct twins *twins, uint64_t nodeid)
 	if (twin == NULL || twin->handle_count > 0)
 		return;
 	copy_drop_older(&twins->store, &twin->content, UINT64_MAX);
-	map_put(&twins->by_nodeid, nodeid, NULL);
+	map_remove(&twins->by_nodeid, nodeid);
 	free(twin);
 }
 
@@ -227,10 +227,9 @@ static const void *record_success(struct remote_fs *fs, const struct twin_reques
 const void *twins_record_response(struct remote_fs *fs, const struct fuse_out_header *header,
                                   const void *body, struct create_response *changed)
 {
-	struct twin_request *request = map_get(&fs->twins.requests, header->unique);
+	struct twin_request *request = map_remove(&fs->twins.requests, header->unique);
 	if (request == NULL)
 		return body;
-	map_put(&fs->twins.requests, header->unique, NULL);
 	if (header->error == 0)
 		body = record_success(fs, request, body, header->len - sizeof *header, changed);
 	free(request);

@@ -160,9 +160,8 @@ bool try_upload_response(struct remote_fs *fs, const struct fuse_out_header *res
 {
 	if (length < sizeof *response || !is_upload_request(response->unique))
 		return false;
-	uint64_t nodeid = (uintptr_t)map_get(&fs->written.upload_requests, response->unique);
+	uint64_t nodeid = (uintptr_t)map_remove(&fs->written.upload_requests, response->unique);
 	struct written_file *file = map_get(&fs->written.by_nodeid, nodeid);
-	map_put(&fs->written.upload_requests, response->unique, NULL);
 	if (file == NULL || file->delegation == NULL)
 		return true;
 	const struct upload *upload = &file->delegation->upload;

@@ -202,6 +202,6 @@ void drop_written_file(struct written_files *files, uint64_t nodeid)
 		return;
 	move_to_list(file, NULL);
 	copy_drop_older(&files->store, &file->content, UINT64_MAX);
-	map_put(&files->by_nodeid, nodeid, NULL);
+	map_remove(&files->by_nodeid, nodeid);
 	free(file);
 }
