@@ -91,7 +91,7 @@ bool try_finish_early_open(struct remote_fs *fs, const struct fuse_in_header *he
 	creator->is_opening = false;
 	/* The CREATE leaves before any output that announces the file. The event loop notices a failure. */
 	wire_flush(&fs->wire);
-	const struct fuse_attr_out *cached = map_get(&fs->prefetched.attributes, creator->nodeid);
+	const struct fuse_attr_out *cached = map_get(&fs->prefetched, creator->nodeid);
 	if (header->opcode != FUSE_GETATTR || header->nodeid != creator->nodeid || cached == NULL ||
 	    cached->attr.ino != creator->nodeid)
 		return false;
@@ -176,10 +176,10 @@ static void cache_new_file(struct remote_fs *fs, const struct fuse_in_header *he
 	cache_pushed_attributes(fs, &pushed);
 	anticipate_private_hint(fs, entry->nodeid, entry->attr.mode);
 	/* Attributes that have expired serve only the kernel's size queries. */
-	((struct fuse_attr_out *)map_get(&fs->prefetched.attributes, entry->nodeid))->attr_valid = 0;
+	((struct fuse_attr_out *)map_get(&fs->prefetched, entry->nodeid))->attr_valid = 0;
 	/* The directory's new times are unknown, also to any attributes that are on their way. */
 	*last_write_slot(fs, header->nodeid) = fs->request_count;
-	prefetch_invalidate(&fs->prefetched, header->nodeid);
+	drop_pushed_attributes(fs, header->nodeid);
 	change_name(fs, header->nodeid, (const char *)(header + 1) + sizeof(struct create_in),
 	            NAME_CREATED_REMOTELY);
 }
@@ -236,7 +236,7 @@ bool try_early_setattr(struct remote_fs *fs, struct fuse_in_header *header)
 	const struct creator *creator = find_creator(fs, &request->origin);
 	struct handle *handle = find_new_handle(fs, creator, header->nodeid);
 	/* The kernel takes the file's size from the response. */
-	struct fuse_attr_out *cached = map_get(&fs->prefetched.attributes, header->nodeid);
+	struct fuse_attr_out *cached = map_get(&fs->prefetched, header->nodeid);
 	if (handle == NULL || cached == NULL || !is_routine_change(creator, header) ||
 	    !may_acknowledge(fs, request, handle))
 		return false;

@@ -135,7 +135,7 @@ static bool try_cached_getattr(struct remote_fs *fs, const struct fuse_in_header
 	const struct fuse_getattr_in *in = (const void *)(header + 1);
 	/* Only size queries carry a file handle. */
 	bool is_size_query = (in->getattr_flags & FUSE_GETATTR_FH) != 0;
-	const struct fuse_attr_out *cached = map_get(&fs->prefetched.attributes, header->nodeid);
+	const struct fuse_attr_out *cached = map_get(&fs->prefetched, header->nodeid);
 	if (is_system_mount(header) || cached == NULL || (cached->attr_valid == 0 && !is_size_query))
 		return false;
 	kernel_respond(fs, header, 0, cached, sizeof *cached);

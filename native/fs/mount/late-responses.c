@@ -33,7 +33,7 @@ static void forget_entry(struct remote_fs *fs, const struct fuse_entry_out *entr
 {
 	if (entry->nodeid == 0)
 		return;
-	prefetch_invalidate(&fs->prefetched, entry->nodeid);
+	drop_pushed_attributes(fs, entry->nodeid);
 	send_forget(fs, entry->nodeid);
 }
 

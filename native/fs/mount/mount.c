@@ -17,7 +17,7 @@ static void on_invalidate(struct remote_fs *fs, const struct fuse_out_header *he
 	/* Both kinds of invalidation start with a nodeid. */
 	const struct fuse_notify_inval_entry_out *body = (const void *)(header + 1);
 	if (header->error == FUSE_NOTIFY_INVAL_INODE) {
-		prefetch_invalidate(&fs->prefetched, body->parent);
+		drop_pushed_attributes(fs, body->parent);
 		drop_written_file(&fs->written, body->parent);
 		invalidate_manifest(&fs->manifests, (const void *)body);
 		invalidate_listed_inode(fs, body->parent);

@@ -26,12 +26,6 @@
 #include "wire.h"
 #include "written-files.h"
 
-/* The in-memory cache of attributes that arrived before any process requested them. */
-struct prefetch_cache {
-	/* Keyed by nodeid. */
-	struct map attributes;
-};
-
 /* A file handle that is open for writing, or that has been used for locking. */
 struct handle {
 	uint64_t id;
@@ -146,7 +140,8 @@ struct remote_fs {
 	 * with ESTALE, or an arbitrary non-NULL pointer if no open has failed yet.
 	 */
 	struct map replaced;
-	struct prefetch_cache prefetched;
+	/* The struct fuse_attr_out of each nodeid whose attributes arrived before any process requested them. */
+	struct map prefetched;
 	struct directory_cache directories;
 	/*
 	 * The readdir offset at which the most recently read directory ends. Its `directory` field is 0 until
@@ -197,6 +192,8 @@ void commit_deferred_request(void *fs, struct deferred_message *message);
  * node has written to the file since the file server read them.
  */
 void cache_pushed_attributes(struct remote_fs *fs, const struct pushed_attributes *pushed);
+/* Drops a file's pushed attributes, because the file has changed or the kernel has evicted its inode. */
+void drop_pushed_attributes(struct remote_fs *fs, uint64_t nodeid);
 /* Returns true if this node may have changed the file after the file server had received `request_count` requests. */
 bool has_changed_since(struct remote_fs *fs, uint64_t nodeid, uint64_t request_count);
 
@@ -373,19 +370,6 @@ void handle_intercepted_call(int proc, int listener, const struct seccomp_notif 
 
 /* Returns true if any process other than dsh's own uses the mount namespace. */
 bool is_namespace_in_use(const struct remote_fs *fs);
-
-/* prefetch-cache.c */
-
-/* Replaces a file's cached attributes. */
-void prefetch_put_attributes(struct prefetch_cache *prefetched, const struct pushed_attributes *pushed);
-/*
- * Records a write by a process on this node. If the handle created or truncated the file (`was_empty`), the cached
- * size is updated. Otherwise the cached attributes are dropped.
- */
-void prefetch_apply_write(struct prefetch_cache *prefetched, uint64_t nodeid, const struct fuse_write_in *in,
-                          bool was_empty);
-/* Drops a file's attributes, because the file has changed or the kernel has evicted its inode. */
-void prefetch_invalidate(struct prefetch_cache *prefetched, uint64_t nodeid);
 
 /* user-namespace.c */
 

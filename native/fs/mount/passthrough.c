@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 
+#include "memory.h"
 #include "mount.h"
 
 uint64_t *last_write_slot(struct remote_fs *fs, uint64_t nodeid)
@@ -24,13 +25,23 @@ void cache_pushed_attributes(struct remote_fs *fs, const struct pushed_attribute
 	expire_own_directory(fs, pushed);
 	if (has_changed_since(fs, pushed->nodeid, pushed->request_count)) {
 		/* The change may have been to another file in the same slot, which has left older attributes valid. */
-		struct fuse_attr_out *older = map_get(&fs->prefetched.attributes, pushed->nodeid);
+		struct fuse_attr_out *older = map_get(&fs->prefetched, pushed->nodeid);
 		if (older != NULL)
 			older->attr_valid = 0;
 		return;
 	}
-	prefetch_put_attributes(&fs->prefetched, pushed);
+	drop_pushed_attributes(fs, pushed->nodeid);
+	if (pushed->attributes.attr_valid != 0) {
+		struct fuse_attr_out *copy = allocate(1, sizeof *copy);
+		*copy = pushed->attributes;
+		map_put(&fs->prefetched, pushed->nodeid, copy);
+	}
 	written_files_record_attributes(fs, pushed);
+}
+
+void drop_pushed_attributes(struct remote_fs *fs, uint64_t nodeid)
+{
+	free(map_remove(&fs->prefetched, nodeid));
 }
 
 void forget_cached_inode(struct remote_fs *fs, uint64_t nodeid, bool is_system_mount)
@@ -42,7 +53,7 @@ void forget_cached_inode(struct remote_fs *fs, uint64_t nodeid, bool is_system_m
 		drop_written_file(&fs->written, nodeid);
 		drop_own_directory(&fs->early, nodeid);
 	}
-	prefetch_invalidate(&fs->prefetched, nodeid);
+	drop_pushed_attributes(fs, nodeid);
 	forget_manifest(&fs->manifests, nodeid);
 	free(map_remove(&fs->paths, nodeid));
 }
@@ -83,7 +94,7 @@ static void prepare_open(struct remote_fs *fs, struct fuse_in_header *header)
 	const struct fuse_open_in *in = (const void *)(header + 1);
 	bool is_new_file = header->opcode != FUSE_OPEN;
 	if (!is_new_file && in->flags & O_TRUNC)
-		prefetch_invalidate(&fs->prefetched, header->nodeid);
+		drop_pushed_attributes(fs, header->nodeid);
 	if (!is_new_file && (in->flags & O_ACCMODE) == O_RDONLY)
 		return;
 	struct handle *handle = handles_add(fs, header->unique, header);
@@ -98,7 +109,7 @@ static void prepare_attribute_change(struct remote_fs *fs, struct fuse_in_header
 	if (header->opcode == FUSE_SETATTR && try_early_setattr(fs, header))
 		return;
 	if (header->opcode == FUSE_SETATTR)
-		prefetch_invalidate(&fs->prefetched, header->nodeid);
+		drop_pushed_attributes(fs, header->nodeid);
 	confirm_with_response(fs, header);
 }
 
@@ -169,7 +180,7 @@ static void prepare_to_forward(struct remote_fs *fs, struct fuse_in_header *head
 		prepare_attribute_change(fs, header);
 		break;
 	case FUSE_FALLOCATE:
-		prefetch_invalidate(&fs->prefetched, header->nodeid);
+		drop_pushed_attributes(fs, header->nodeid);
 		break;
 	case FUSE_GETLK:
 	case FUSE_SETLK:
@@ -195,7 +206,7 @@ static void commit_request(struct remote_fs *fs, struct fuse_in_header *header, 
 		drop_changed_blocks(&fs->manifests, header);
 	}
 	if (is_upload_request(header->unique)) {
-		prefetch_invalidate(&fs->prefetched, header->nodeid);
+		drop_pushed_attributes(fs, header->nodeid);
 		return;
 	}
 	prepare_to_forward(fs, header, find_request_handle(fs, header));

@@ -4,6 +4,7 @@
  * waits for the file server whenever failure is likely, or would be harmful.
  */
 #include <fcntl.h>
+#include <sys/param.h>
 
 #include "mount.h"
 
@@ -71,13 +72,20 @@ void prepare_write(struct remote_fs *fs, struct fuse_in_header *header, struct h
 	handle->needs_flush = true;
 	if (!may_write_behind(&fs->handles, handle, in)) {
 		/* The write may fail or be short, so its effect is unknown. */
-		prefetch_invalidate(&fs->prefetched, header->nodeid);
+		drop_pushed_attributes(fs, header->nodeid);
 		handles_await_response(&fs->handles, handle,
 		                       in->write_flags & FUSE_WRITE_CACHE ? NULL : header);
 		return;
 	}
 	count_unconfirmed(&fs->handles, handle, in->size);
-	prefetch_apply_write(&fs->prefetched, header->nodeid, in, handle->was_empty);
+	struct fuse_attr_out *cached = map_get(&fs->prefetched, header->nodeid);
+	if (!handle->was_empty) {
+		drop_pushed_attributes(fs, header->nodeid);
+	} else if (cached != NULL) {
+		/* The new timestamps are unknown, so from now on these attributes serve only size queries. */
+		cached->attr_valid = 0;
+		cached->attr.size = MAX(cached->attr.size, in->offset + in->size);
+	}
 	in->write_flags |= WRITE_BEHIND_FLAG;
 	kernel_respond(fs, header, 0, &(struct fuse_write_out){.size = in->size},
 	               sizeof(struct fuse_write_out));
