@@ -68,8 +68,7 @@ static void start_fetch(struct remote_fs *fs, struct manifest *manifest, struct 
 	                                .unique = id,
 	                                .nodeid = manifest->nodeid,
 	                                .pid = reader.command};
-	fs->request_count += 1;
-	wire_send(&fs->wire, MESSAGE_REQUEST, &header, sizeof header, &in, sizeof in);
+	send_own_request(fs, &header, &in);
 }
 
 static bool is_unrequested(const struct manifest *manifest, uint64_t index)

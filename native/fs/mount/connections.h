@@ -206,6 +206,8 @@ struct dentry_invalidation {
 
 /* Returns the notification for a name in a directory. */
 struct dentry_invalidation make_dentry_invalidation(uint64_t directory, const char *name);
+/* Queues the invalidation of an inode's attributes and content. */
+void queue_inode_invalidation(struct notifier *notifier, uint64_t nodeid);
 /* Adapts the body of a successful response about a foreign inode. */
 void adapt_foreign_response(const struct connection *connection, const struct fuse_in_header *request,
                             uint8_t *body, size_t length);

@@ -39,9 +39,7 @@ static bool has_id(const struct deferred_message *message, const void *id)
 /* Returns true for a write-back, and for any request that can only have been deferred in order to follow one. */
 static bool holds_back_changes(const struct fuse_in_header *header)
 {
-	const struct fuse_write_in *in = (const void *)(header + 1);
-	return !is_read_or_write(header) ||
-	       (header->opcode == FUSE_WRITE && in->write_flags & FUSE_WRITE_CACHE);
+	return !is_read_or_write(header) || is_made_by_kernel(header);
 }
 
 static bool must_precede(const struct deferred_message *earlier, const void *context)

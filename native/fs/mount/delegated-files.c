@@ -12,11 +12,6 @@
 #include "memory.h"
 #include "mount.h"
 
-/* Headers before Linux 5.11 lack this flag. */
-#ifndef FATTR_KILL_SUIDGID
-#define FATTR_KILL_SUIDGID (1 << 11)
-#endif
-
 /* Every filesystem with unnamed files allows this size. Only the file server knows the real limit. */
 #define SIZE_BYTES_MAX (UINT64_C(16) << 30)
 

@@ -104,8 +104,11 @@ struct fuse_entry_out take_entry(struct remote_fs *fs, const struct listing *lis
 static void drop_negative_dentry(struct remote_fs *fs, const struct listing *listing,
                                  struct cached_entry *entry)
 {
-	if (entry->has_negative_dentry)
-		kernel_invalidate_dentry(fs, listing->directory, entry->listed->text);
+	if (!entry->has_negative_dentry)
+		return;
+	struct dentry_invalidation message =
+		make_dentry_invalidation(listing->directory, entry->listed->text);
+	kernel_invalidate(fs, &message.header, message.header.len);
 	entry->has_negative_dentry = false;
 }
 

@@ -24,7 +24,7 @@ static void request_listing(struct remote_fs *fs, const struct fuse_in_header *c
 	                                .unique = cause->unique & SYSTEM_MOUNT_BIT,
 	                                .nodeid = cause->nodeid,
 	                                .pid = find_origin(fs, (pid_t)cause->pid).command};
-	send_one_way_request(fs, &header, &in);
+	send_own_request(fs, &header, &in);
 }
 
 /* A response that reveals a file must not overtake content invalidations, wherever it comes from. */

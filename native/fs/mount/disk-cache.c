@@ -2,6 +2,7 @@
 #include "disk-cache.h"
 
 #include <fcntl.h>
+#include <linux/openat2.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -79,13 +80,10 @@ bool disk_cache_load(const struct disk_cache *cache, const uint8_t hash[HASH_BYT
 bool load_from_node_file(const struct disk_cache *cache, const char *path, uint64_t offset,
                          const uint8_t hash[HASH_BYTES], void *bytes, size_t length)
 {
-	const struct {
-		uint64_t flags, mode, resolve;
-	} how = {O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC, 0, 0x01 /* NO_XDEV */ | 0x10 /* IN_ROOT */};
-	/* The system call number is spelled out because headers before Linux 5.6 lack it. */
-	const long openat2 = 437;
+	struct open_how how = {.flags = O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC,
+	                       .resolve = RESOLVE_NO_XDEV | RESOLVE_IN_ROOT};
 	struct stat status;
-	int file = (int)syscall(openat2, cache->root, path, &how, sizeof how);
+	int file = (int)syscall(SYS_openat2, cache->root, path, &how, sizeof how);
 	if (file < 0)
 		return false;
 	bool is_equal = fstat(file, &status) == 0 && S_ISREG(status.st_mode) &&

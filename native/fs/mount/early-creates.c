@@ -8,11 +8,6 @@
 #include "memory.h"
 #include "mount.h"
 
-/* Headers before Linux 5.11 lack this flag, which accompanies each chown(2). */
-#ifndef FATTR_KILL_SUIDGID
-#define FATTR_KILL_SUIDGID (1 << 11)
-#endif
-
 void add_own_directory(struct early_creates *early, const struct own_directory *directory)
 {
 	drop_own_directory(early, directory->nodeid);

@@ -6,7 +6,6 @@
  * The kernel may then have two inodes for one file. To keep them coherent, a writable connection caches nothing
  * about a foreign inode, and a change through it invalidates the inode on the filesystem's own connection.
  */
-#include <fcntl.h>
 #include <string.h>
 
 #include "mount.h"
@@ -61,7 +60,7 @@ void adapt_foreign_response(const struct connection *connection, const struct fu
 	}
 }
 
-static void invalidate_inode(struct notifier *notifier, uint64_t nodeid)
+void queue_inode_invalidation(struct notifier *notifier, uint64_t nodeid)
 {
 	struct {
 		struct fuse_out_header header;
@@ -85,7 +84,7 @@ static void invalidate_dentry(struct notifier *notifier, uint64_t directory, con
 {
 	struct dentry_invalidation message = make_dentry_invalidation(directory, name);
 	notifier_add(notifier, NOTIFICATION_FOR_KERNEL, &message, message.header.len);
-	invalidate_inode(notifier, directory);
+	queue_inode_invalidation(notifier, directory);
 }
 
 /* Returns the name that a request adds to its directory or removes from it, or NULL. */
@@ -117,9 +116,8 @@ static const char *find_changed_name(const struct fuse_in_header *request)
 bool is_change(const struct fuse_in_header *request)
 {
 	uint32_t opcode = request->opcode;
-	return opcode == FUSE_WRITE || opcode == FUSE_SETATTR || opcode == FUSE_FALLOCATE ||
-	       opcode == FUSE_SETXATTR || opcode == FUSE_REMOVEXATTR || find_changed_name(request) != NULL ||
-	       (opcode == FUSE_OPEN && ((const struct fuse_open_in *)(request + 1))->flags & O_TRUNC);
+	return changes_content(request) || opcode == FUSE_SETATTR || opcode == FUSE_SETXATTR ||
+	       opcode == FUSE_REMOVEXATTR || find_changed_name(request) != NULL;
 }
 
 bool defer_until_invalidated(const struct remote_fs *fs, const struct fuse_in_header *request,
@@ -132,14 +130,14 @@ bool defer_until_invalidated(const struct remote_fs *fs, const struct fuse_in_he
 		return false;
 	struct notifier *notifier = &owner->dentry_notifier;
 	if (name == NULL)
-		invalidate_inode(notifier, request->nodeid);
+		queue_inode_invalidation(notifier, request->nodeid);
 	else
 		invalidate_dentry(notifier, request->nodeid, name);
 	if (opcode == FUSE_RENAME || opcode == FUSE_RENAME2)
 		invalidate_dentry(notifier, ((const struct fuse_rename_in *)(request + 1))->newdir,
 		                  name + strlen(name) + 1);
 	if (opcode == FUSE_LINK)
-		invalidate_inode(notifier, ((const struct fuse_link_in *)(request + 1))->oldnodeid);
+		queue_inode_invalidation(notifier, ((const struct fuse_link_in *)(request + 1))->oldnodeid);
 	notifier_add(notifier, NOTIFICATION_RESPONSE, response, response->len);
 	return true;
 }

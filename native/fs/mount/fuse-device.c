@@ -165,9 +165,3 @@ void kernel_invalidate(const struct remote_fs *fs, const struct fuse_out_header 
 	if (is_content)
 		repeat_overtaking_invalidation(fs, notification, length);
 }
-
-void kernel_invalidate_dentry(const struct remote_fs *fs, uint64_t directory, const char *name)
-{
-	struct dentry_invalidation message = make_dentry_invalidation(directory, name);
-	kernel_invalidate(fs, &message.header, message.header.len);
-}

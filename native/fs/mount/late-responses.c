@@ -1,7 +1,7 @@
 /* Sends the requests that the kernel would have sent, had it received the response to an abandoned request. */
 #include "mount.h"
 
-void send_one_way_request(struct remote_fs *fs, const struct fuse_in_header *header, const void *body)
+void send_own_request(struct remote_fs *fs, const struct fuse_in_header *header, const void *body)
 {
 	fs->request_count += 1;
 	wire_send(&fs->wire, MESSAGE_REQUEST, header, sizeof *header, body, header->len - sizeof *header);
@@ -13,7 +13,7 @@ static void send_request(struct remote_fs *fs, uint32_t opcode, uint64_t nodeid,
 {
 	struct fuse_in_header header = {
 		.len = (uint32_t)(sizeof header + length), .opcode = opcode, .nodeid = nodeid};
-	send_one_way_request(fs, &header, body);
+	send_own_request(fs, &header, body);
 }
 
 void send_forget(struct remote_fs *fs, uint64_t nodeid)

@@ -26,6 +26,11 @@
 #include "wire.h"
 #include "written-files.h"
 
+/* Headers before Linux 5.11 lack this flag, which accompanies each chown(2). */
+#ifndef FATTR_KILL_SUIDGID
+#define FATTR_KILL_SUIDGID (1 << 11)
+#endif
+
 /* A file handle that is open for writing, or that has been used for locking. */
 struct handle {
 	uint64_t id;
@@ -220,8 +225,6 @@ bool kernel_receive(struct remote_fs *fs, struct connection *connection, void *b
 void kernel_send(struct remote_fs *fs, const void *bytes, size_t length);
 /* Queues the body of MESSAGE_INVALIDATE for each connection that may have cached the inode. */
 void kernel_invalidate(const struct remote_fs *fs, const struct fuse_out_header *notification, size_t length);
-/* Like kernel_invalidate, for a name in a directory. */
-void kernel_invalidate_dentry(const struct remote_fs *fs, uint64_t directory, const char *name);
 /* Responds to `request`. `error` is a positive errno value, or 0. */
 void kernel_respond(struct remote_fs *fs, const struct fuse_in_header *request, int error, const void *body,
                     size_t length);

@@ -81,9 +81,7 @@ void complete_notifier_item(struct remote_fs *fs)
 	/* stop_changed_program may have taken the item since the pipe was polled. */
 	if (read(fs->notifier_pipe[0], &item, sizeof item) != sizeof item)
 		return;
-	if (item->kind == NOTIFICATION_RESPONSE)
-		kernel_send(fs, item->bytes, item->length);
-	else if (item->kind == NOTIFICATION_SUBMOUNT)
+	if (item->kind == NOTIFICATION_RESPONSE || item->kind == NOTIFICATION_SUBMOUNT)
 		kernel_send(fs, item->bytes, ((const struct fuse_out_header *)(void *)item->bytes)->len);
 	else if (item->kind == NOTIFICATION_BARRIER)
 		barrier_reach(fs, item->bytes);

@@ -77,8 +77,8 @@ void end_file_wait(struct remote_fs *fs, const struct pending_request *request);
 
 /* late-responses.c */
 
-/* Sends a request that the kernel has not made, and that gets no response. */
-void send_one_way_request(struct remote_fs *fs, const struct fuse_in_header *header, const void *body);
+/* Sends a request that the kernel has not made. */
+void send_own_request(struct remote_fs *fs, const struct fuse_in_header *header, const void *body);
 /* Returns one count of an inode's `nlookup` that the kernel has never received. */
 void send_forget(struct remote_fs *fs, uint64_t nodeid);
 /* Makes the file server give up an abandoned request if that waits for a lock. */

@@ -95,13 +95,8 @@ static void store_content(struct remote_fs *fs, struct twin *twin, uint64_t node
 	struct connection *connection = find_connection(fs, nodeid >> FILESYSTEM_SHIFT, 0);
 	if (connection == NULL)
 		return;
-	struct {
-		struct fuse_out_header header;
-		struct fuse_notify_inval_inode_out body;
-	} invalidation = {{.len = sizeof invalidation, .error = FUSE_NOTIFY_INVAL_INODE}, {.ino = nodeid}};
 	struct twin_eviction eviction = {nodeid, ++fs->twins.store.generation};
-	notifier_add(&connection->content_notifier, NOTIFICATION_FOR_KERNEL, &invalidation,
-	             sizeof invalidation);
+	queue_inode_invalidation(&connection->content_notifier, nodeid);
 	notifier_add(&connection->content_notifier, NOTIFICATION_TWIN_EVICTION, &eviction, sizeof eviction);
 }
 
