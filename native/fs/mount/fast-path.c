@@ -234,7 +234,10 @@ bool try_fast_path(struct remote_fs *fs, struct fuse_in_header *header)
 		return true;
 	case FUSE_RELEASEDIR:
 		handles_release_directory(&fs->handles, header);
-		if (!is_noop_release(fs, header))
+		/* fall through */
+	case FUSE_FLUSH:
+	case FUSE_RELEASE:
+		if (header->opcode == FUSE_FLUSH ? !is_noop_flush(fs, header) : !is_noop_release(fs, header))
 			return false;
 		kernel_respond(fs, header, 0, "", 0);
 		return true;
@@ -248,12 +251,6 @@ bool try_fast_path(struct remote_fs *fs, struct fuse_in_header *header)
 			return false;
 		/* Avoid a round trip, because Python calls isatty(3) on each file that it loads. */
 		kernel_respond(fs, header, ENOTTY, "", 0);
-		return true;
-	case FUSE_FLUSH:
-	case FUSE_RELEASE:
-		if (header->opcode == FUSE_FLUSH ? !is_noop_flush(fs, header) : !is_noop_release(fs, header))
-			return false;
-		kernel_respond(fs, header, 0, "", 0);
 		return true;
 	default:
 		return false;

@@ -148,11 +148,9 @@ static void record_change(struct manifest *manifest)
 		manifest->bypass_count = BYPASS_COUNT;
 }
 
-void drop_manifest(struct manifests *manifests, uint64_t nodeid)
+/* Discards what is known about a file's content, because it has changed. */
+static void drop_manifest(struct manifests *manifests, struct manifest *manifest)
 {
-	struct manifest *manifest = map_get(&manifests->by_nodeid, nodeid);
-	if (manifest == NULL)
-		return;
 	free_blocks(manifests, manifest);
 	record_change(manifest);
 	manifest->outcome = OUTCOME_MISS;
@@ -161,18 +159,23 @@ void drop_manifest(struct manifests *manifests, uint64_t nodeid)
 void invalidate_manifest(struct manifests *manifests, const struct fuse_notify_inval_inode_out *invalidation)
 {
 	struct manifest *manifest = map_get(&manifests->by_nodeid, invalidation->ino);
-	drop_manifest(manifests, invalidation->ino);
-	if (manifest != NULL && invalidation->len == EXPIRY_LENGTH)
+	if (manifest == NULL)
+		return;
+	drop_manifest(manifests, manifest);
+	if (invalidation->len == EXPIRY_LENGTH)
 		manifest->outcome = OUTCOME_HIT;
 }
 
 /* A write within the file leaves its other blocks valid, which matters to databases. */
-static void drop_written_blocks(struct manifests *manifests, struct manifest *manifest,
-                                const struct fuse_write_in *in)
+void drop_changed_blocks(struct manifests *manifests, const struct fuse_in_header *request)
 {
-	if (manifest->blocks == NULL || in->flags & O_APPEND ||
+	const struct fuse_write_in *in = (const void *)(request + 1);
+	struct manifest *manifest = map_get(&manifests->by_nodeid, request->nodeid);
+	if (manifest == NULL)
+		return;
+	if (request->opcode != FUSE_WRITE || manifest->blocks == NULL || in->flags & O_APPEND ||
 	    in->offset + in->size > manifest->file_bytes) {
-		drop_manifest(manifests, manifest->nodeid);
+		drop_manifest(manifests, manifest);
 		return;
 	}
 	record_change(manifest);
@@ -184,15 +187,6 @@ static void drop_written_blocks(struct manifests *manifests, struct manifest *ma
 		free_buffer(manifests, block);
 		block->state = BLOCK_UNKNOWN;
 	}
-}
-
-void drop_changed_blocks(struct manifests *manifests, const struct fuse_in_header *request)
-{
-	struct manifest *manifest = map_get(&manifests->by_nodeid, request->nodeid);
-	if (manifest != NULL && request->opcode == FUSE_WRITE)
-		drop_written_blocks(manifests, manifest, (const void *)(request + 1));
-	else
-		drop_manifest(manifests, request->nodeid);
 }
 
 void forget_manifest(struct manifests *manifests, uint64_t nodeid)

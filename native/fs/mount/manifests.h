@@ -140,9 +140,7 @@ bool load_block(struct remote_fs *fs, struct manifest *manifest, struct block *b
 void record_served_bytes(struct manifests *manifests, struct block *block, size_t length);
 /* Frees the buffers if none has been added for a while. Returns the poll(2) timeout until the next call. */
 int expire_buffers(struct manifests *manifests);
-/* Discards what is known about a file's content, because it has changed. */
-void drop_manifest(struct manifests *manifests, uint64_t nodeid);
-/* Like drop_manifest, for an invalidation, which may only mean that the file server no longer watches the file. */
+/* Discards a file's blocks after an invalidation, which may only mean that the file is no longer watched. */
 void invalidate_manifest(struct manifests *manifests, const struct fuse_notify_inval_inode_out *invalidation);
 /* Discards what a request that changes content makes obsolete. */
 void drop_changed_blocks(struct manifests *manifests, const struct fuse_in_header *request);

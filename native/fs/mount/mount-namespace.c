@@ -89,7 +89,7 @@ static const char *mount_in_new_namespaces(struct remote_fs *fs, struct caller_i
 	return is_mounted ? NULL : "mount";
 }
 
-int namespace_create(struct remote_fs *fs, struct caller_ids caller)
+bool namespace_create(struct remote_fs *fs, struct caller_ids caller)
 {
 	struct private_directory private_directory;
 	outer_uid = getuid();
@@ -103,10 +103,9 @@ int namespace_create(struct remote_fs *fs, struct caller_ids caller)
 	close_descriptor(&private_descriptor);
 	struct mount_obstacle obstacle = predict_mount_obstacle(caller);
 	const char *failed_step = mount_in_new_namespaces(fs, caller);
-	if (failed_step == NULL)
-		return 0;
-	report_mount_failure(failed_step, obstacle);
-	return -1;
+	if (failed_step != NULL)
+		report_mount_failure(failed_step, obstacle);
+	return failed_step == NULL;
 }
 
 bool namespace_probe(struct caller_ids caller)

@@ -210,7 +210,7 @@ int run_mount(struct caller_ids caller, bool is_for_recipes)
 	disk_cache_open(&fs.disk_cache, &fs);
 	copy_store_open(&fs.twins.store, fs.disk_cache.directory);
 	copy_store_open(&fs.written.store, fs.disk_cache.directory);
-	if (namespace_create(&fs, caller) < 0)
+	if (!namespace_create(&fs, caller))
 		return 1;
 	struct hello hello = {FILES_VERSION, (uint32_t)getpid(), fs.mapped_id_count};
 	set_nonblocking(STDIN_FILENO);

@@ -397,8 +397,8 @@ void report_mount_failure(const char *step, struct mount_obstacle obstacle);
 
 /* mount-namespace.c */
 
-/* Enters new namespaces, and starts the threads and the connections for `/`. Returns 0, or -1 after printing an error. */
-int namespace_create(struct remote_fs *fs, struct caller_ids caller);
+/* Enters new namespaces, and starts the threads and the connections for `/`. Returns false after printing an error. */
+bool namespace_create(struct remote_fs *fs, struct caller_ids caller);
 /* Returns whether the privileged steps of namespace_create succeed. Leaves no files. The process must then exit. */
 bool namespace_probe(struct caller_ids caller);
 /*
