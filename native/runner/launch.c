@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -57,12 +58,6 @@ static void set_signals(const struct command *command)
 	sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
-static rlim_t clamp_limit(uint64_t wanted, rlim_t bound)
-{
-	rlim_t value = wanted == UINT64_MAX ? RLIM_INFINITY : (rlim_t)wanted;
-	return value < bound ? value : bound;
-}
-
 /* Applies the caller's resource limits, capped at this node's hard limits. Other limits remain unchanged. */
 static void apply_limits(const struct command *command)
 {
@@ -71,9 +66,9 @@ static void apply_limits(const struct command *command)
 		struct rlimit current;
 		if (!limit->is_given || getrlimit(resource, &current) < 0)
 			continue;
-		/* RLIM_INFINITY is the greatest value of its type, so it needs no special case. */
-		rlim_t hard = clamp_limit(limit->hard, current.rlim_max);
-		current = (struct rlimit){.rlim_cur = clamp_limit(limit->soft, hard), .rlim_max = hard};
+		/* Both RLIM_INFINITY and the protocol's "unlimited" are UINT64_MAX, so they need no special case. */
+		rlim_t hard = MIN(limit->hard, current.rlim_max);
+		current = (struct rlimit){.rlim_cur = MIN(limit->soft, hard), .rlim_max = hard};
 		setrlimit(resource, &current);
 	}
 }

@@ -2,6 +2,7 @@
 #include "lease.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -27,10 +28,7 @@ int64_t lease_deadline_ms(const struct heartbeats *heartbeats, uint64_t lease_ms
 
 int lease_grace_ms(uint64_t lease_ms)
 {
-	uint64_t grace_ms = lease_ms / LEASE_PER_GRACE;
-	return grace_ms < GRACE_MS_MIN   ? GRACE_MS_MIN
-	       : grace_ms > GRACE_MS_MAX ? GRACE_MS_MAX
-	                                 : (int)grace_ms;
+	return (int)MIN(MAX(lease_ms / LEASE_PER_GRACE, GRACE_MS_MIN), GRACE_MS_MAX);
 }
 
 /* A slot is the name of an abstract socket, which needs no directory and disappears with its process. */

@@ -1,6 +1,8 @@
 /* Measures round trips and adapts the send window to them. */
 #include "send-window.h"
 
+#include <sys/param.h>
+
 #include "clock.h"
 
 enum {
@@ -20,11 +22,6 @@ enum {
 	PROBE_SAMPLE_COUNT = 2,
 };
 
-static size_t clamp(size_t value, size_t min, size_t max)
-{
-	return value < min ? min : value > max ? max : value;
-}
-
 void send_window_reset(struct send_window *self)
 {
 	*self = (struct send_window){.bytes = 2 * WINDOW_BYTES_MIN, .base_rtt_ms = NEVER};
@@ -40,7 +37,7 @@ size_t send_window_allowance(const struct send_window *self, const struct sequen
 	size_t bytes = current_bytes(self), used_bytes = sequencer_unacknowledged_bytes(sequencer);
 	if (used_bytes + ALLOWANCE_BYTES_MIN > bytes)
 		return 0;
-	return clamp(bytes - used_bytes, 0, clamp(bytes / PART_COUNT, 0, PACKET_PAYLOAD_BYTES_MAX));
+	return MIN(bytes - used_bytes, MIN(bytes / PART_COUNT, PACKET_PAYLOAD_BYTES_MAX));
 }
 
 static void finish_sample(struct send_window *self, int64_t time_ms)
@@ -57,8 +54,8 @@ static void finish_sample(struct send_window *self, int64_t time_ms)
 	}
 	int64_t target_ms = self->base_rtt_ms + self->base_rtt_ms / 2 + TARGET_DELAY_MS;
 	size_t ideal_bytes = (size_t)((int64_t)self->bytes * target_ms / (rtt_ms + 1));
-	size_t limit_bytes = clamp(self->was_full ? 2 * self->bytes : self->bytes, 0, WINDOW_BYTES_MAX);
-	self->bytes = clamp(ideal_bytes, WINDOW_BYTES_MIN, limit_bytes);
+	size_t limit_bytes = MIN(self->was_full ? 2 * self->bytes : self->bytes, WINDOW_BYTES_MAX);
+	self->bytes = MAX(MIN(ideal_bytes, limit_bytes), WINDOW_BYTES_MIN);
 	bool is_limited_by_delay = rtt_ms > target_ms - TARGET_DELAY_MS / 4;
 	int64_t lifetime_ms = BASE_LIFETIME_MS + BASE_LIFETIME_RTTS * self->base_rtt_ms;
 	if (is_limited_by_delay && time_ms - self->base_measured_ms > lifetime_ms) {

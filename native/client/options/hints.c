@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -38,11 +39,9 @@ static size_t edit_distance(const char *argument, const char *name)
 		size_t diagonal = row[0]++;
 		for (size_t column = 1; column <= length; column += 1) {
 			size_t substitution_cost = diagonal + (*argument == name[column - 1] ? 0 : 1);
-			size_t insert_or_delete_cost =
-				1 + (row[column] < row[column - 1] ? row[column] : row[column - 1]);
+			size_t insert_or_delete_cost = 1 + MIN(row[column], row[column - 1]);
 			diagonal = row[column];
-			row[column] = substitution_cost < insert_or_delete_cost ? substitution_cost
-			                                                        : insert_or_delete_cost;
+			row[column] = MIN(substitution_cost, insert_or_delete_cost);
 		}
 	}
 	return row[length];

@@ -2,6 +2,8 @@
  * Decides which hashes and blocks to request. Asking for the hashes first costs a round trip if the node then lacks
  * the blocks, and asking for both costs the transfer if it has them. So the latest outcome decides.
  */
+#include <sys/param.h>
+
 #include "memory.h"
 #include "mount.h"
 
@@ -20,16 +22,6 @@ enum {
 	CONTENT_AHEAD_MAX = 64,
 	CONTENT_AHEAD_REDUCED = 8,
 };
-
-static uint64_t smaller(uint64_t one, uint64_t other)
-{
-	return one < other ? one : other;
-}
-
-static uint64_t larger(uint64_t one, uint64_t other)
-{
-	return one > other ? one : other;
-}
 
 /* Each command starts without an outcome, because on a warm mount it reads only what is new or has changed. */
 enum outcome *find_outcome(struct manifests *manifests, struct reader reader)
@@ -128,15 +120,15 @@ static void fetch_window(struct remote_fs *fs, struct manifest *manifest, struct
 	uint64_t block_count = count_file_blocks(manifest->file_bytes);
 	bool is_first = manifest->blocks == NULL, expects_hits = file_bytes_max != UINT64_MAX;
 	bool is_whole = !is_first && expects_hits &&
-	                block_count <= smaller(++manifest->pattern.window_count * WHOLE_FILE_BLOCKS,
-	                                       FETCH_BLOCKS_MAX);
+	                block_count <= ++manifest->pattern.window_count * WHOLE_FILE_BLOCKS &&
+	                block_count <= FETCH_BLOCKS_MAX;
 	uint64_t limit = is_whole ? block_count : first + (is_first || expects_hits ? WINDOW_BLOCKS : 0);
 	uint64_t hashed_end = end;
 	while (hashed_end < limit && is_unrequested(manifest, hashed_end))
 		hashed_end += 1;
 	/* A file that is small enough for a guess is requested entirely. */
 	if (is_first && file_bytes_max == GUESSED_BYTES_MAX)
-		end = larger(end, GUESSED_BYTES_MAX / BLOCK_BYTES);
+		end = MAX(end, GUESSED_BYTES_MAX / BLOCK_BYTES);
 	start_fetch(fs, manifest, reader,
 	            (struct fetch_in){first, (uint32_t)(hashed_end - first), (uint32_t)(end - first),
 	                              file_bytes_max, 0});
@@ -162,19 +154,19 @@ void fetch_ahead(struct remote_fs *fs, struct manifest *manifest, struct reader 
 	if (manifest->blocks == NULL || manifest->bypass_count > 0 || pattern->run_bytes < BLOCK_BYTES)
 		return;
 	uint64_t position = count_file_blocks(pattern->next_offset);
-	uint64_t ahead = smaller(HASHES_AHEAD_FACTOR * pattern->run_bytes / BLOCK_BYTES, HASHES_AHEAD_MAX);
+	uint64_t ahead = MIN(HASHES_AHEAD_FACTOR * pattern->run_bytes / BLOCK_BYTES, HASHES_AHEAD_MAX);
 	/* The windows are refilled in batches, so that there are few requests. */
-	pattern->hashed_end = larger(pattern->hashed_end, position);
+	pattern->hashed_end = MAX(pattern->hashed_end, position);
 	while (pattern->hashed_end < position + ahead / 3 && !is_unrequested(manifest, pattern->hashed_end))
 		pattern->hashed_end += 1;
 	if (pattern->hashed_end < position + ahead / 3)
 		fetch_hashes(fs, manifest, reader, pattern->hashed_end,
-		             smaller(position + ahead, count_file_blocks(manifest->file_bytes)));
-	ahead = smaller(CONTENT_AHEAD_FACTOR * pattern->run_bytes / BLOCK_BYTES,
-	                pattern->has_lost_block ? CONTENT_AHEAD_REDUCED : CONTENT_AHEAD_MAX);
+		             MIN(position + ahead, count_file_blocks(manifest->file_bytes)));
+	ahead = MIN(CONTENT_AHEAD_FACTOR * pattern->run_bytes / BLOCK_BYTES,
+	            pattern->has_lost_block ? CONTENT_AHEAD_REDUCED : CONTENT_AHEAD_MAX);
 	if (pattern->streamed_end <= position + ahead - ahead / 4)
 		pattern->streamed_end =
-			fetch_content(fs, manifest, reader, larger(pattern->streamed_end, position),
+			fetch_content(fs, manifest, reader, MAX(pattern->streamed_end, position),
 		                      position + ahead, FETCH_AHEAD);
 }
 

@@ -1,6 +1,7 @@
 /* Responds to the kernel's READs from blocks, and keeps those READs that have to wait for a fetch. */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "memory.h"
 #include "mount.h"
@@ -33,8 +34,7 @@ static uint64_t find_end(const struct manifest *manifest, const struct fuse_read
 /* Returns how much of the range from `at` to `end` lies in the first block. */
 static size_t length_within_block(uint64_t at, uint64_t end)
 {
-	uint64_t room = BLOCK_BYTES - at % BLOCK_BYTES;
-	return (size_t)(end - at < room ? end - at : room);
+	return (size_t)MIN(end - at, BLOCK_BYTES - at % BLOCK_BYTES);
 }
 
 /* Responds to a READ if the node has all its blocks. Otherwise returns false, and the first other one in `*lacking`. */

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -37,8 +38,7 @@ void copy_store_open(struct copy_store *store, int directory)
 
 static size_t length_within_chunk(uint64_t offset, uint64_t length)
 {
-	uint64_t room = CHUNK_BYTES - offset % CHUNK_BYTES;
-	return (size_t)(length < room ? length : room);
+	return (size_t)MIN(length, CHUNK_BYTES - offset % CHUNK_BYTES);
 }
 
 static struct chunk *find_chunk(const struct sparse_copy *copy, uint64_t offset)
@@ -52,8 +52,7 @@ static bool read_chunk(const struct copy_store *store, const struct chunk *chunk
 	if (chunk != NULL && chunk->bytes == NULL)
 		return pread(store->spill_file, bytes, length, (off_t)(chunk->spill_offset + at)) ==
 		       (ssize_t)length;
-	size_t stored = chunk == NULL || at >= chunk->capacity ? 0 : chunk->capacity - at;
-	stored = stored < length ? stored : length;
+	size_t stored = chunk == NULL || at >= chunk->capacity ? 0 : MIN(chunk->capacity - at, length);
 	if (stored > 0)
 		memcpy(bytes, chunk->bytes + at, stored);
 	memset(bytes + stored, 0, length - stored);
@@ -210,8 +209,7 @@ void copy_zero(struct copy_store *store, struct sparse_copy *copy, uint64_t star
 	struct chunk **chunks = list_chunks(copy);
 	for (struct chunk **each = chunks; *each != NULL; each += 1)
 		if ((*each)->offset + CHUNK_BYTES > start && (*each)->offset < end)
-			zero_within_chunk(store, copy, (*each)->offset > start ? (*each)->offset : start,
-			                  end);
+			zero_within_chunk(store, copy, MAX((*each)->offset, start), end);
 	free(chunks);
 }
 
