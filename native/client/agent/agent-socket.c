@@ -80,11 +80,11 @@ static void read_namespace_ids(const char *process, unsigned long ids[NAMESPACE_
 	}
 }
 
-void format_namespace_suffix(char suffix[NAMESPACE_SUFFIX_BYTES])
+void format_namespace_suffix(char suffix[SOCKET_SUFFIX_BYTES])
 {
 	unsigned long ids[NAMESPACE_ID_COUNT];
 	read_namespace_ids("self", ids);
-	snprintf(suffix, NAMESPACE_SUFFIX_BYTES, "net%lu-%lu-%lu", ids[0], ids[1], ids[2]);
+	snprintf(suffix, SOCKET_SUFFIX_BYTES, "net%lu-%lu-%lu", ids[0], ids[1], ids[2]);
 }
 
 /*

@@ -7,7 +7,7 @@
 #include "outcome.h"
 
 /* Buffer sizes, including the NUL. sockaddr_un holds a path of 108 bytes. */
-enum { SOCKET_PATH_BYTES = 108, NAMESPACE_SUFFIX_BYTES = 64 };
+enum { SOCKET_PATH_BYTES = 108, SOCKET_SUFFIX_BYTES = 64 };
 
 /*
  * Writes the path of the agent's socket: $DSH_AGENT, or else agent-PROTOCOL.sock in the user's runtime
@@ -53,6 +53,6 @@ enum agent_connect_result connect_to_agent(const char *path, int *descriptor);
  * Formats the socket suffix that identifies this process's network namespace, mount namespace and root
  * directory.
  */
-void format_namespace_suffix(char suffix[NAMESPACE_SUFFIX_BYTES]);
+void format_namespace_suffix(char suffix[SOCKET_SUFFIX_BYTES]);
 
 #endif

@@ -60,40 +60,18 @@ bool agent_connector_init(struct agent_connector *connector, struct outcome *out
 	return is_found;
 }
 
-/* Switches to the separate agent whose socket path ends in `suffix` (see append_socket_suffix). */
-static bool switch_agent(struct agent_connector *connector, const char *suffix, struct outcome *outcome)
+/* Switches to the separate agent whose socket path has the formatted suffix, unless that is empty. */
+static bool switch_agent(struct agent_connector *connector, void (*format_suffix)(char *suffix),
+                         struct outcome *outcome)
 {
+	char suffix[SOCKET_SUFFIX_BYTES];
+	format_suffix(suffix);
+	if (suffix[0] == '\0')
+		return true;
 	agent_release_startup_lock(connector);
 	bool is_valid = append_socket_suffix(connector->socket_path, suffix, outcome);
 	set_log_path(connector);
 	return is_valid;
-}
-
-static bool switch_agent_for_namespace(struct agent_connector *connector, struct outcome *outcome)
-{
-	char suffix[NAMESPACE_SUFFIX_BYTES];
-	format_namespace_suffix(suffix);
-	return switch_agent(connector, suffix, outcome);
-}
-
-static bool switch_agent_for_credentials(struct agent_connector *connector, struct outcome *outcome)
-{
-	char suffix[CREDENTIALS_SUFFIX_BYTES];
-	format_credentials_suffix(suffix);
-	return switch_agent(connector, suffix, outcome);
-}
-
-/*
- * Switches to a separate agent if this process has resource limits that cannot be lifted. An agent started by
- * this process would inherit those limits and could be killed or slowed by them, so clients without the limits
- * must not share that agent.
- */
-static bool switch_agent_for_limits(struct agent_connector *connector, struct outcome *outcome)
-{
-	char suffix[LIMITS_SUFFIX_BYTES];
-	connector->has_checked_limits = true;
-	format_limits_suffix(suffix);
-	return suffix[0] == '\0' || switch_agent(connector, suffix, outcome);
 }
 
 /*
@@ -166,16 +144,18 @@ int agent_connect(struct agent_connector *connector, struct outcome *outcome)
 			                    connector->socket_path, strerror(errno));
 			return -1;
 		case AGENT_IN_OTHER_NAMESPACE:
-			if (!switch_agent_for_namespace(connector, outcome))
+			if (!switch_agent(connector, format_namespace_suffix, outcome))
 				return -1;
 			continue;
 		case AGENT_HAS_OTHER_CREDENTIALS:
-			if (!switch_agent_for_credentials(connector, outcome))
+			if (!switch_agent(connector, format_credentials_suffix, outcome))
 				return -1;
 			continue;
 		case AGENT_ABSENT:
+			/* An agent would inherit limits that this process cannot lift, so others must not share it. */
 			if (!connector->has_checked_limits) {
-				if (!switch_agent_for_limits(connector, outcome))
+				connector->has_checked_limits = true;
+				if (!switch_agent(connector, format_limits_suffix, outcome))
 					return -1;
 				continue;
 			}

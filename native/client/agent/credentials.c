@@ -61,7 +61,7 @@ bool has_other_credentials(int socket, const struct ucred *peer)
 	       read_capabilities(peer->pid, capabilities) != capabilities;
 }
 
-void format_credentials_suffix(char suffix[CREDENTIALS_SUFFIX_BYTES])
+void format_credentials_suffix(char suffix[SOCKET_SUFFIX_BYTES])
 {
 	/* FNV-1a over whole IDs. A collision is harmless, because each connection compares the credentials. */
 	const uint32_t prime = 0x01000193;
@@ -71,5 +71,5 @@ void format_credentials_suffix(char suffix[CREDENTIALS_SUFFIX_BYTES])
 	for (size_t i = 0; i < count; i += 1)
 		hash = (hash ^ groups[i]) * prime;
 	free(groups);
-	snprintf(suffix, CREDENTIALS_SUFFIX_BYTES, "g%08x", hash);
+	snprintf(suffix, SOCKET_SUFFIX_BYTES, "g%08x", hash);
 }

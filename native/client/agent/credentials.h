@@ -8,8 +8,7 @@
 #include <stdbool.h>
 #include <sys/socket.h>
 
-/* The buffer size of a socket suffix, including the NUL. */
-enum { CREDENTIALS_SUFFIX_BYTES = 16 };
+#include "agent-socket.h"
 
 /*
  * Returns true if `peer`, the process that listens on the other end of `socket`, has other credentials than
@@ -17,6 +16,6 @@ enum { CREDENTIALS_SUFFIX_BYTES = 16 };
  */
 bool has_other_credentials(int socket, const struct ucred *peer);
 /* Formats the socket suffix that identifies this process's credentials. */
-void format_credentials_suffix(char suffix[CREDENTIALS_SUFFIX_BYTES]);
+void format_credentials_suffix(char suffix[SOCKET_SUFFIX_BYTES]);
 
 #endif

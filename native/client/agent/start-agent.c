@@ -120,16 +120,16 @@ static int format_unliftable_limit(const struct required_limit *required_limit, 
 	return 0;
 }
 
-void format_limits_suffix(char text[LIMITS_SUFFIX_BYTES])
+void format_limits_suffix(char text[SOCKET_SUFFIX_BYTES])
 {
 	int length = 0;
 	int nice_value = unavoidable_nice_value();
 	text[0] = '\0';
-	for (int i = 0; i < REQUIRED_LIMIT_COUNT && length < LIMITS_SUFFIX_BYTES; i += 1)
+	for (int i = 0; i < REQUIRED_LIMIT_COUNT && length < SOCKET_SUFFIX_BYTES; i += 1)
 		length += format_unliftable_limit(&required_limits[i], text + length,
-		                                  (size_t)(LIMITS_SUFFIX_BYTES - length));
-	if (nice_value > 0 && length < LIMITS_SUFFIX_BYTES)
-		snprintf(text + length, (size_t)(LIMITS_SUFFIX_BYTES - length), "e%d", nice_value);
+		                                  (size_t)(SOCKET_SUFFIX_BYTES - length));
+	if (nice_value > 0 && length < SOCKET_SUFFIX_BYTES)
+		snprintf(text + length, (size_t)(SOCKET_SUFFIX_BYTES - length), "e%d", nice_value);
 }
 
 static void reset_signals(void)

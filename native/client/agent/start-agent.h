@@ -4,10 +4,8 @@
 
 #include <stdbool.h>
 
+#include "agent-socket.h"
 #include "outcome.h"
-
-/* The buffer size for format_limits_suffix. */
-enum { LIMITS_SUFFIX_BYTES = 64 };
 
 /*
  * Formats a suffix for the agent's socket path, so that clients with the same restrictive limits share a
@@ -18,7 +16,7 @@ enum { LIMITS_SUFFIX_BYTES = 64 };
  * An agent should behave the same whichever client happens to start it. It can always reset soft limits, CPU
  * affinity and the like, but without privileges it cannot raise a hard limit or lower its nice value.
  */
-void format_limits_suffix(char text[LIMITS_SUFFIX_BYTES]);
+void format_limits_suffix(char text[SOCKET_SUFFIX_BYTES]);
 
 /*
  * Starts an agent with its stderr redirected to `log_descriptor`, and stores its pid in `*pid`. Returns false
