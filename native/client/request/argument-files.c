@@ -22,6 +22,7 @@
 #include "fields.h"
 #include "file-report.h"
 #include "frame.h"
+#include "memory.h"
 #include "mount-kind.h"
 
 enum {
@@ -50,11 +51,10 @@ static uint64_t nanoseconds(const struct timespec *time)
 	return time->tv_sec < 0 ? 0 : (uint64_t)time->tv_sec * 1000000000 + (uint64_t)time->tv_nsec;
 }
 
-static void put_file_report(struct collector *collector, const char *path, enum report_kind kind,
-                            const struct stat *status)
+static void put_file_report(struct collector *collector, const char *path, const struct stat *status)
 {
 	struct file_report report = {
-		.kind = kind,
+		.kind = S_ISDIR(status->st_mode) ? REPORT_DIRECTORY : REPORT_FILE,
 		.bytes = (uint64_t)status->st_size,
 		.mtime_ns = nanoseconds(&status->st_mtim),
 		.ctime_ns = nanoseconds(&status->st_ctim),
@@ -91,12 +91,9 @@ static void put_symlink_target(struct collector *collector, const char *path)
 	char *target = realpath(path, NULL);
 	if (target == NULL && errno == ENOENT)
 		put_dangling_link_target(collector, path);
-	if (target != NULL && strlen(target) <= REPORT_PATH_BYTES_MAX && lstat(target, &status) == 0) {
-		if (S_ISREG(status.st_mode))
-			put_file_report(collector, target, REPORT_FILE, &status);
-		else if (S_ISDIR(status.st_mode))
-			put_file_report(collector, target, REPORT_DIRECTORY, &status);
-	}
+	if (target != NULL && strlen(target) <= REPORT_PATH_BYTES_MAX && lstat(target, &status) == 0 &&
+	    (S_ISREG(status.st_mode) || S_ISDIR(status.st_mode)))
+		put_file_report(collector, target, &status);
 	free(target);
 }
 
@@ -109,7 +106,7 @@ static void put_parent_directory(struct collector *collector, const char *path, 
 	if (lstat(parent, &status) < 0)
 		return;
 	if (S_ISDIR(status.st_mode))
-		put_file_report(collector, parent, REPORT_DIRECTORY, &status);
+		put_file_report(collector, parent, &status);
 	else if (S_ISLNK(status.st_mode))
 		put_symlink_target(collector, parent);
 }
@@ -125,12 +122,10 @@ static void put_path_or_parent(struct collector *collector, const char *path)
 	if (lstat(path, &status) < 0) {
 		if (slash != NULL && slash > path)
 			put_parent_directory(collector, path, (size_t)(slash - path));
-	} else if (S_ISREG(status.st_mode)) {
-		put_file_report(collector, path, REPORT_FILE, &status);
-	} else if (S_ISDIR(status.st_mode)) {
-		put_file_report(collector, path, REPORT_DIRECTORY, &status);
+	} else if (S_ISREG(status.st_mode) || S_ISDIR(status.st_mode)) {
+		put_file_report(collector, path, &status);
 	} else if (S_ISLNK(status.st_mode)) {
-		put_file_report(collector, path, REPORT_FILE, &status);
+		put_file_report(collector, path, &status);
 		put_symlink_target(collector, path);
 	}
 }
@@ -153,10 +148,8 @@ static void put_paths_in_token(struct collector *collector, const char *token)
 /* Splits an argument that may be a shell script or a list into tokens, and reports the paths in each. */
 static void put_paths_in_script(struct collector *collector, const char *script)
 {
-	char *copy = strdup(script);
+	char *copy = copy_string(script);
 	char *rest = NULL;
-	if (copy == NULL)
-		return;
 	size_t count = 0;
 	for (char *token = strtok_r(copy, separators, &rest); token != NULL && count < SCRIPT_TOKENS_MAX;
 	     token = strtok_r(NULL, separators, &rest)) {
