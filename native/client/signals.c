@@ -12,7 +12,7 @@ static const int watched_signals[] = {
 	SIGCONT, SIGXCPU, SIGXFSZ, SIGVTALRM, SIGPROF, SIGWINCH, SIGIO,   SIGPWR,  SIGSYS,  SIGSTKFLT,
 };
 
-static bool is_ignored(int number)
+bool is_signal_ignored(int number)
 {
 	struct sigaction action;
 	return sigaction(number, NULL, &action) == 0 && action.sa_handler == SIG_IGN;
@@ -23,7 +23,7 @@ bool signals_block(struct signals *signals)
 	sigset_t blocked;
 	sigemptyset(&signals->watched);
 	for (size_t i = 0; i < sizeof watched_signals / sizeof watched_signals[0]; i += 1)
-		if (!is_ignored(watched_signals[i]))
+		if (!is_signal_ignored(watched_signals[i]))
 			sigaddset(&signals->watched, watched_signals[i]);
 	blocked = signals->watched;
 	sigaddset(&blocked, SIGPIPE);
@@ -38,8 +38,7 @@ int signals_next(const struct signals *signals)
 	return read(signals->descriptor, &info, sizeof info) == sizeof info ? (int)info.ssi_signo : 0;
 }
 
-/* Discards a pending signal, and returns whether there was one. */
-static bool discard_pending(int number)
+bool discard_pending_signal(int number)
 {
 	sigset_t set;
 	sigemptyset(&set);
@@ -52,7 +51,7 @@ void signals_unblock(struct signals *signals)
 	if (signals->descriptor < 0)
 		return;
 	/* A failed write may have raised SIGPIPE, and its error has already been handled. */
-	discard_pending(SIGPIPE);
+	discard_pending_signal(SIGPIPE);
 	close(signals->descriptor);
 	signals->descriptor = -1;
 	sigprocmask(SIG_SETMASK, &signals->original_mask, NULL);
@@ -70,7 +69,7 @@ bool stop_by_signal(int number, bool stops_whole_group)
 	kill(stops_whole_group && number == SIGTSTP ? 0 : getpid(), number);
 	sigprocmask(SIG_SETMASK, &previous_mask, NULL);
 	/* Consume the SIGCONT, so that it is not delivered again through the signalfd. */
-	return discard_pending(SIGCONT);
+	return discard_pending_signal(SIGCONT);
 }
 
 _Noreturn void die_by_signal(int number)

@@ -33,6 +33,10 @@ bool signals_block(struct signals *signals);
 int signals_next(const struct signals *signals);
 /* Restores the caller's signal mask. Pending signals take effect now, except SIGPIPE. */
 void signals_unblock(struct signals *signals);
+/* Returns whether this process ignores a signal. */
+bool is_signal_ignored(int number);
+/* Discards a blocked signal if it is pending, and returns whether it was. */
+bool discard_pending_signal(int number);
 
 /*
  * Stops this process. The signal is `number` if that is SIGTSTP, SIGTTIN or SIGTTOU, and SIGSTOP otherwise. If

@@ -24,11 +24,6 @@ static const char shared_help[] =
 	"A recipe with DSH_LOCAL=1 in its command or environment runs locally.\n"
 	"See dsh-make(1).\n";
 
-static _Noreturn void print_and_exit(const char *first, const char *second)
-{
-	exit(printf("%s%s", first, second) < 0 || fflush(stdout) != 0 ? EXIT_NOT_STARTED : 0);
-}
-
 static _Noreturn void print_make_help(void)
 {
 	pid_t pid;

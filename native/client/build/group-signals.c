@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "descriptors.h"
+#include "signals.h"
 
 static int witness_socket = -1;
 static pid_t witness_pid;
@@ -20,10 +21,7 @@ static void serve_requests(int socket)
 {
 	close_descriptors_except((int[]){socket, STDERR_FILENO}, 2);
 	for (int number; read(socket, &number, sizeof number) > 0;) {
-		sigset_t set;
-		sigemptyset(&set);
-		sigaddset(&set, number);
-		bool is_pending = sigtimedwait(&set, NULL, &(struct timespec){0}) == number;
+		bool is_pending = discard_pending_signal(number);
 		send(socket, &is_pending, sizeof is_pending, MSG_NOSIGNAL);
 	}
 }

@@ -33,6 +33,11 @@ void usage_error(const char *format, ...)
 	exit(EXIT_NOT_STARTED);
 }
 
+void print_and_exit(const char *first, const char *second)
+{
+	exit(printf("%s%s", first, second) < 0 || fflush(stdout) != 0 ? EXIT_NOT_STARTED : 0);
+}
+
 uint64_t parse_count(const char *name, const char *text, uint64_t minimum, uint64_t maximum)
 {
 	size_t length = strspn(text, "0123456789");

@@ -54,11 +54,6 @@ static uint64_t parse_wait_ms(const char *name, const char *text)
 	return ms < WAIT_MS_MIN ? WAIT_MS_MIN : ms;
 }
 
-static _Noreturn void print_and_exit(const char *text)
-{
-	exit(fputs(text, stdout) < 0 || fflush(stdout) != 0 ? EXIT_NOT_STARTED : 0);
-}
-
 /* Stores an option's value. -Wswitch reports an option that is in the table but missing here. */
 static void set_option(enum option_id id, char *value)
 {
@@ -97,8 +92,8 @@ static void set_option(enum option_id id, char *value)
 	case OPTION_NO_MOUNT:          parsed.skips_mount = true; break;
 	case OPTION_COHERENCE:         parsed.coherence = parse_coherence(name, value); break;
 	case OPTION_COHERENCE_TIMEOUT: parsed.coherence_timeout_ms = parse_duration(name, value); break;
-	case OPTION_HELP:              print_and_exit(HELP_TEXT);
-	case OPTION_VERSION:           print_and_exit("dsh " DSH_VERSION "\n");
+	case OPTION_HELP:              print_and_exit(HELP_TEXT, "");
+	case OPTION_VERSION:           print_and_exit("dsh ", DSH_VERSION "\n");
 	case OPTION_FALLBACK:
 		parse_choice(name, value, option_table[id].choices);
 		parsed.allows_local_fallback = strcmp(value, "local") == 0;

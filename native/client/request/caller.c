@@ -6,7 +6,6 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -18,6 +17,7 @@
 #include "frame.h"
 #include "host-variables.h"
 #include "memory.h"
+#include "signals.h"
 
 bool is_valid_variable(const char *entry)
 {
@@ -173,9 +173,8 @@ static void put_groups(struct buffer *buffer)
 static uint64_t ignored_signals(void)
 {
 	uint64_t ignored = 0;
-	struct sigaction action;
 	for (int number = 1; number <= SIGNAL_NUMBER_MAX; number += 1)
-		if (sigaction(number, NULL, &action) == 0 && action.sa_handler == SIG_IGN)
+		if (is_signal_ignored(number))
 			ignored |= UINT64_C(1) << (number - 1);
 	return ignored;
 }

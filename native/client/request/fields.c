@@ -7,19 +7,13 @@
 
 enum { FIELD_HEADER_BYTES = 6 };
 
-static void write_header(uint8_t *at, uint16_t tag, size_t length)
-{
-	write_u16(at, tag);
-	write_u32(at + 2, (uint32_t)length);
-}
-
 void put_bytes(struct buffer *buffer, uint16_t tag, const void *value, size_t length)
 {
-	uint8_t *at = buffer_reserve(buffer, FIELD_HEADER_BYTES + length);
-	write_header(at, tag, length);
-	if (length > 0)
-		memcpy(at + FIELD_HEADER_BYTES, value, length);
-	buffer_commit(buffer, FIELD_HEADER_BYTES + length);
+	uint8_t header[FIELD_HEADER_BYTES];
+	write_u16(header, tag);
+	write_u32(header + 2, (uint32_t)length);
+	buffer_append(buffer, header, sizeof header);
+	buffer_append(buffer, value, length);
 }
 
 void put_text(struct buffer *buffer, uint16_t tag, const char *text)
