@@ -111,7 +111,6 @@ static void run(const struct options *options, const struct job_launch *job, str
 		.job_age_ms = job != NULL ? job->age_ms : 0,
 		.stdio = &stdio,
 		.terminal = &terminal,
-		.signals = &signals,
 		.outcome = outcome,
 	};
 	if (!options->should_measure_locally && !build_request(&request))

@@ -66,8 +66,6 @@ struct watch_list {
 	struct pollfd *entries;
 	size_t count;
 	size_t capacity;
-	/* True if there is work to do even without an event, so that poll(2) must not block. */
-	bool has_immediate_work;
 	/* The poll(2) timeout. */
 	int wait_ms;
 };

@@ -27,7 +27,6 @@ struct field {
 struct field_reader {
 	const uint8_t *at;
 	size_t remaining_bytes;
-	bool has_failed;
 };
 
 /* Tracks a command's strings while they are copied out of the frame and NUL-terminated. */
@@ -39,9 +38,6 @@ struct string_copier {
 
 static bool read_field(struct field_reader *reader, struct field *field)
 {
-	if (reader->remaining_bytes == 0 || reader->has_failed)
-		return false;
-	reader->has_failed = true;
 	if (reader->remaining_bytes < FIELD_HEADER_BYTES)
 		return false;
 	*field = (struct field){
@@ -53,7 +49,6 @@ static bool read_field(struct field_reader *reader, struct field *field)
 		return false;
 	reader->at += FIELD_HEADER_BYTES + field->length;
 	reader->remaining_bytes -= FIELD_HEADER_BYTES + field->length;
-	reader->has_failed = false;
 	return true;
 }
 
@@ -64,7 +59,7 @@ static bool read_field(struct field_reader *reader, struct field *field)
 static bool scan_fields(const uint8_t *bytes, size_t length, size_t counts[TAG_COUNT],
                         struct field last_fields[TAG_COUNT])
 {
-	struct field_reader reader = {bytes, length, false};
+	struct field_reader reader = {bytes, length};
 	struct field field;
 	while (read_field(&reader, &field)) {
 		if (field.tag >= TAG_COUNT)
@@ -72,7 +67,7 @@ static bool scan_fields(const uint8_t *bytes, size_t length, size_t counts[TAG_C
 		counts[field.tag] += 1;
 		last_fields[field.tag] = field;
 	}
-	return !reader.has_failed;
+	return reader.remaining_bytes == 0;
 }
 
 static char *copy_field(struct string_copier *copier, const struct field *field)
@@ -261,7 +256,7 @@ const char *command_decode(const uint8_t *bytes, size_t length, struct command *
 	read_groups(command, &last_fields[TAG_GROUPS]);
 
 	struct string_copier copier = {.next = command->string_storage};
-	struct field_reader reader = {bytes, length, false};
+	struct field_reader reader = {bytes, length};
 	struct field field;
 	while (read_field(&reader, &field))
 		read_string_or_repeated_field(command, &copier, &field);

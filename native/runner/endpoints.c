@@ -52,24 +52,20 @@ int terminal_open_slave(int terminal)
 	return open(name, O_RDWR | O_NOCTTY | O_CLOEXEC);
 }
 
-/* Opens a pseudoterminal. Returns the master and sets `*slave`, or returns -1 with errno set. */
-static int open_pty(const struct command *command, int *slave)
+/* Opens a pseudoterminal as `terminal` and `slave`. Returns false and sets errno on failure. */
+static bool open_pty(struct endpoints *ends, const struct command *command)
 {
-	int master = posix_openpt(O_RDWR | O_NOCTTY | O_CLOEXEC | O_NONBLOCK);
-	if (master < 0)
-		return -1;
-	*slave = grantpt(master) < 0 || unlockpt(master) < 0 ? -1 : terminal_open_slave(master);
-	if (*slave < 0) {
-		close(master);
-		return -1;
-	}
+	int master = ends->terminal = posix_openpt(O_RDWR | O_NOCTTY | O_CLOEXEC | O_NONBLOCK);
+	if (master < 0 || grantpt(master) < 0 || unlockpt(master) < 0 ||
+	    (ends->slave = terminal_open_slave(master)) < 0)
+		return false;
 	if (command->has_modes)
-		apply_modes(*slave, command->modes);
+		apply_modes(ends->slave, command->modes);
 	if (command->has_window)
 		ioctl(master, TIOCSWINSZ, &command->window);
 	if (client_does_line_editing(command))
 		ioctl(master, TIOCPKT, &(int){1});
-	return master;
+	return true;
 }
 
 bool client_does_line_editing(const struct command *command)
@@ -92,8 +88,7 @@ static int terminal_output_stream(uint8_t terminals)
 static bool open_terminal(struct endpoints *ends, const struct command *command)
 {
 	int stream = terminal_output_stream(command->terminals);
-	ends->terminal = open_pty(command, &ends->slave);
-	if (ends->terminal < 0)
+	if (!open_pty(ends, command))
 		return false;
 	ends->outputs[stream] = duplicate_descriptor(ends->terminal);
 	if (ends->outputs[stream] < 0)

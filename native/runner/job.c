@@ -313,7 +313,8 @@ static int watch_output(const struct source *output, struct watch_list *list)
 {
 	if (!source_should_poll(output))
 		return -1;
-	list->has_immediate_work = list->has_immediate_work || source_needs_read_without_event(output);
+	if (source_needs_read_without_event(output))
+		list->wait_ms = 0;
 	return watch_add(list, output->descriptor, POLLIN);
 }
 

@@ -226,7 +226,6 @@ static int wait_for_events(struct runner *runner)
 	struct watch_list *list = &runner->list;
 	struct link *link = &runner->link;
 	list->count = 0;
-	list->has_immediate_work = false;
 	list->wait_ms = lease_check_ms(runner);
 	/*
 	 * The link's output is always at index 0, even with nothing to write, so that poll(2) reports when the
@@ -236,8 +235,7 @@ static int wait_for_events(struct runner *runner)
 	int input_watch_index = link_is_full(link) ? -1 : watch_add(list, link->input, POLLIN);
 	for (size_t i = 0; i < runner->job_count; i += 1)
 		job_watch(runner->jobs[i], list, link);
-	while (poll(list->entries, list->count, list->has_immediate_work ? 0 : list->wait_ms) < 0 &&
-	       errno == EINTR)
+	while (poll(list->entries, list->count, list->wait_ms) < 0 && errno == EINTR)
 		continue;
 	return input_watch_index;
 }

@@ -21,12 +21,10 @@ static void open_input(struct streams *streams)
 	const struct stdio_setup *stdio = streams->stdio;
 	bool is_keyboard = descriptor_mask_has(stdio->terminals, STDIN_FILENO) &&
 	                   streams->terminal->supplies_typed_input;
-	enum descriptor_kind kind;
 	source_init(input, -1, CLIENT_JOB, STDIN_FILENO);
 	if (is_keyboard || descriptor_mask_has(stdio->null_devices | stdio->closed, STDIN_FILENO))
 		return;
-	input->descriptor = stdio_reopen(STDIN_FILENO, &kind);
-	input->kind = kind;
+	input->descriptor = stdio_reopen(STDIN_FILENO, &input->kind);
 	if (stdio->input_file.is_present) {
 		input->is_shared_file = true;
 		input->file_offset = stdio->input_file.offset;
@@ -69,10 +67,9 @@ static bool is_output(const struct streams *streams, uint8_t stream)
  */
 static void open_output(struct streams *streams, uint8_t stream)
 {
-	enum descriptor_kind kind;
 	struct sink *output = &streams->outputs[stream];
-	sink_init(output, stdio_reopen(stream, &kind), CLIENT_JOB, stream);
-	output->kind = kind;
+	sink_init(output, -1, CLIENT_JOB, stream);
+	output->descriptor = stdio_reopen(stream, &output->kind);
 	streams->is_output_open[stream] = true;
 }
 

@@ -14,7 +14,6 @@
 #include "options/options.h"
 #include "outcome.h"
 #include "remote/terminal.h"
-#include "signals.h"
 #include "stdio-setup.h"
 
 /* The inputs and results of build_request. */
@@ -27,7 +26,6 @@ struct request {
 	uint64_t job_age_ms;
 	const struct stdio_setup *stdio;
 	struct terminal *terminal;
-	struct signals *signals;
 	/* Receives the error if the request cannot be built. */
 	struct outcome *outcome;
 	/* The kind of filesystem that holds the current directory. */
