@@ -56,24 +56,6 @@ static void add_pid(struct descendants *list, pid_t pid, bool sends_sigstop)
 		kill(pid, SIGSTOP);
 }
 
-/* Adds the process IDs in `file`, each of which is followed by a space. */
-static void add_listed_pids(struct descendants *list, int file, bool sends_sigstop)
-{
-	char chunk[CHUNK_BYTES];
-	pid_t pid = 0;
-	ssize_t length;
-	while ((length = read(file, chunk, sizeof chunk)) > 0) {
-		for (ssize_t i = 0; i < length; i += 1) {
-			if (chunk[i] >= '0' && chunk[i] <= '9') {
-				pid = pid * 10 + (chunk[i] - '0');
-			} else if (pid > 0) {
-				add_pid(list, pid, sends_sigstop);
-				pid = 0;
-			}
-		}
-	}
-}
-
 /*
  * Adds the children of every thread of `parent`. Returns false if a thread has no `children` file in /proc, as
  * on a kernel without CONFIG_PROC_CHILDREN.
@@ -86,12 +68,14 @@ static bool add_children(struct descendants *list, pid_t parent, bool sends_sigs
 	DIR *threads = opendir(path);
 	for (pid_t thread; (thread = next_pid(threads)) != 0;) {
 		snprintf(path, sizeof path, "/proc/%d/task/%d/children", parent, thread);
-		int file = open(path, O_RDONLY | O_CLOEXEC);
-		kernel_lists_children = kernel_lists_children && file >= 0;
-		if (file < 0)
+		FILE *children = fopen(path, "re");
+		kernel_lists_children = kernel_lists_children && children != NULL;
+		if (children == NULL)
 			continue;
-		add_listed_pids(list, file, sends_sigstop);
-		close(file);
+		for (pid_t child; fscanf(children, "%d", &child) == 1;)
+			if (child > 0)
+				add_pid(list, child, sends_sigstop);
+		fclose(children);
 	}
 	return kernel_lists_children;
 }
