@@ -6,7 +6,7 @@
 
 enum { HOST_NAME_BYTES = 256 };
 
-static const char *const names[] = {
+static char *const names[] = {
 	/* The desktop. */
 	"DISPLAY",
 	"XAUTHORITY",
@@ -57,10 +57,11 @@ static const char *const names[] = {
 	"HOSTNAME",
 	"DSH_AGENT",
 	"DSH_SOCKET",
+	NULL,
 };
 
 /* Prefixes that cover whole families of environment variables, to which new members keep being added. */
-static const char *const prefixes[] = {"SSH_", "XDG_SESSION_", "GNOME_KEYRING_"};
+static const char *const prefixes[] = {"SSH_", "XDG_SESSION_", "GNOME_KEYRING_", NULL};
 
 static size_t name_length(const char *variable)
 {
@@ -73,15 +74,23 @@ bool has_same_variable_name(const char *variable, const char *other)
 	return length == name_length(other) && memcmp(variable, other, length) == 0;
 }
 
+char *find_same_variable(char *const list[], const char *variable)
+{
+	while (*list != NULL && !has_same_variable_name(*list, variable))
+		list += 1;
+	return *list;
+}
+
+bool has_any_prefix(const char *text, const char *const list[])
+{
+	while (*list != NULL && strncmp(text, *list, strlen(*list)) != 0)
+		list += 1;
+	return *list != NULL;
+}
+
 bool is_host_variable(const char *variable)
 {
-	for (size_t i = 0; i < sizeof names / sizeof names[0]; i += 1)
-		if (has_same_variable_name(variable, names[i]))
-			return true;
-	for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i += 1)
-		if (strncmp(variable, prefixes[i], strlen(prefixes[i])) == 0)
-			return true;
-	return false;
+	return find_same_variable(names, variable) != NULL || has_any_prefix(variable, prefixes);
 }
 
 const char *host_name(void)

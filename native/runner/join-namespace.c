@@ -59,15 +59,8 @@ static bool join_one_namespace(uint64_t pid, const char *proc_name, int clone_fl
 	return is_joined;
 }
 
-/* Returns true for paths that are the same inside and outside the mount namespace. */
-static bool is_node_local_path(const char *path)
-{
-	static const char *const prefixes[] = {"/run/", "/dev/", "/proc/", "/sys/"};
-	for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i += 1)
-		if (strncmp(path, prefixes[i], strlen(prefixes[i])) == 0)
-			return true;
-	return false;
-}
+/* The paths below these are the same inside and outside the mount namespace. */
+static const char *const node_local_prefixes[] = {"/run/", "/dev/", "/proc/", "/sys/", NULL};
 
 /*
  * Prefixes the path in a host-specific environment variable (host-variables.h) with /.dsh/node, because the
@@ -78,7 +71,7 @@ static char *prefix_path_with_node_root(char *variable)
 {
 	/* For example, SSH_AUTH_SOCK=/tmp/ssh-x/agent.1 or KRB5CCNAME=FILE:/tmp/krb5cc_1000. */
 	char *path = strchr(variable, '/');
-	if (path == NULL || (path[-1] != '=' && path[-1] != ':') || is_node_local_path(path))
+	if (path == NULL || (path[-1] != '=' && path[-1] != ':') || has_any_prefix(path, node_local_prefixes))
 		return variable;
 	size_t prefix_length = (size_t)(path - variable);
 	char *changed = allocate(1, strlen(variable) + sizeof node_root);

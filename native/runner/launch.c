@@ -80,13 +80,9 @@ char **make_environment(const struct command *command)
 		node_variable_count += 1;
 	char **environment = allocate(count + node_variable_count + 2, sizeof(char *));
 	memcpy(environment, command->environment, count * sizeof(char *));
-	for (char **each = environ; *each != NULL; each += 1) {
-		bool is_wanted = is_host_variable(*each);
-		for (size_t i = 0; is_wanted && i < command->environment_count; i += 1)
-			is_wanted = !has_same_variable_name(command->environment[i], *each);
-		if (is_wanted)
+	for (char **each = environ; *each != NULL; each += 1)
+		if (is_host_variable(*each) && find_same_variable(command->environment, *each) == NULL)
 			environment[count++] = *each;
-	}
 	if (command->namespace_pid != 0)
 		add_gpu_driver_paths(environment, count);
 	return environment;

@@ -10,32 +10,16 @@
 #include "memory.h"
 
 /* The caller's values would name an account or directories that this node lacks. dsh(1) has the same list. */
-static const char *const login_variables[] = {
+static char *const login_variables[] = {
 	"HOME",   "USER",           "LOGNAME",         "SHELL",         "PATH",           "LD_LIBRARY_PATH",
-	"TMPDIR", "XDG_CACHE_HOME", "XDG_CONFIG_HOME", "XDG_DATA_HOME", "XDG_STATE_HOME",
+	"TMPDIR", "XDG_CACHE_HOME", "XDG_CONFIG_HOME", "XDG_DATA_HOME", "XDG_STATE_HOME", NULL,
 };
-enum { LOGIN_VARIABLE_COUNT = sizeof login_variables / sizeof login_variables[0] };
-
-/* Returns the `NAME=value` entry, or NULL. */
-static char *find_variable(char *const *environment, const char *name)
-{
-	while (*environment != NULL && !has_same_variable_name(*environment, name))
-		environment += 1;
-	return *environment;
-}
-
-static bool is_replaced(const char *variable)
-{
-	for (size_t i = 0; i < LOGIN_VARIABLE_COUNT; i += 1)
-		if (has_same_variable_name(variable, login_variables[i]))
-			return true;
-	return has_same_variable_name(variable, "PWD");
-}
+enum { LOGIN_VARIABLE_COUNT = sizeof login_variables / sizeof login_variables[0] - 1 };
 
 /* Returns the length of the caller's home directory if it contains the working directory, and otherwise 0. */
 static size_t measure_home_prefix(const struct command *command)
 {
-	const char *variable = find_variable(command->environment, "HOME");
+	const char *variable = find_same_variable(command->environment, "HOME");
 	if (variable == NULL || strncmp(variable, "HOME=/", 6) != 0)
 		return 0;
 	const char *home = variable + strlen("HOME="), *directory = command->directory;
@@ -63,10 +47,11 @@ void adopt_node_login(struct command *command)
 	char **environment = allocate(command->environment_count + LOGIN_VARIABLE_COUNT + 2, sizeof(char *));
 	size_t count = 0;
 	for (char **each = command->environment; *each != NULL; each += 1)
-		if (!is_replaced(*each))
+		if (find_same_variable(login_variables, *each) == NULL &&
+		    !has_same_variable_name(*each, "PWD"))
 			environment[count++] = *each;
 	for (size_t i = 0; i < LOGIN_VARIABLE_COUNT; i += 1) {
-		char *variable = find_variable(environ, login_variables[i]);
+		char *variable = find_same_variable(environ, login_variables[i]);
 		if (variable != NULL)
 			environment[count++] = variable;
 	}

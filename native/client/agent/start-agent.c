@@ -19,6 +19,7 @@
 
 #include "descriptors.h"
 #include "diagnostic.h"
+#include "host-variables.h"
 #include "installation.h"
 
 /*
@@ -149,14 +150,11 @@ static void reset_signals(void)
 static void filter_environment(void)
 {
 	static const char *const prefixes[] = {
-		"HOME=", "USER=", "LOGNAME=", "SHELL=", "LANG=", "LC_", "TZ=", "DSH_"};
+		"HOME=", "USER=", "LOGNAME=", "SHELL=", "LANG=", "LC_", "TZ=", "DSH_", NULL};
 	char **next_retained = environ;
 	for (char **entry = environ; *entry != NULL; entry += 1)
-		for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i += 1)
-			if (strncmp(*entry, prefixes[i], strlen(prefixes[i])) == 0) {
-				*next_retained++ = *entry;
-				break;
-			}
+		if (has_any_prefix(*entry, prefixes))
+			*next_retained++ = *entry;
 	*next_retained = NULL;
 }
 

@@ -169,17 +169,14 @@ static void put_paths(struct buffer *buffer, uint16_t tag, const struct string_l
  */
 static void put_remote_shell_environment(struct buffer *buffer)
 {
-	static const char *const names[] = {
-		"DISPLAY",    "XAUTHORITY", "PATH",     "XDG_RUNTIME_DIR",
-		"SLURM_CONF", "DSH_EXEC",   "DSH_SHOW", "DSH_SOCKET",
+	static char *const names[] = {
+		"DISPLAY",  "XAUTHORITY", "PATH", "XDG_RUNTIME_DIR", "SLURM_CONF", "DSH_EXEC",
+		"DSH_SHOW", "DSH_SOCKET", NULL,
 	};
-	static const char *const prefixes[] = {"SSH_", "KRB5", "AWS_"};
+	static const char *const prefixes[] = {"SSH_", "KRB5", "AWS_", NULL};
 	for (char **entry = environ; *entry != NULL; entry += 1) {
-		bool is_needed = false;
-		for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i += 1)
-			is_needed = is_needed || strncmp(*entry, prefixes[i], 4) == 0;
-		for (size_t i = 0; i < sizeof names / sizeof names[0]; i += 1)
-			is_needed = is_needed || has_same_variable_name(*entry, names[i]);
+		bool is_needed =
+			has_any_prefix(*entry, prefixes) || find_same_variable(names, *entry) != NULL;
 		if (is_needed && is_valid_variable(*entry))
 			put_text(buffer, TAG_REMOTE_SHELL_ENVIRONMENT, *entry);
 	}
