@@ -77,8 +77,9 @@ static enum relay_result run_via_agent(struct relay *relay, const struct request
 			result = handle_missing_agent(request->options, outcome);
 			break;
 		}
-		buffer_append(&relay->link.queued, buffer_front(&request->frames),
-		              buffer_length(&request->frames));
+		link_send_hello(&relay->link);
+		link_send(&relay->link, CLIENT_JOB, FRAME_REQUEST, buffer_front(&request->payload),
+		          buffer_length(&request->payload));
 		result = relay_command(relay, outcome);
 		if (result == RELAY_NO_HELLO)
 			agent_disconnect_and_back_off(&connector, socket);

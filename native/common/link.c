@@ -33,6 +33,13 @@ void link_send_byte(struct link *link, uint32_t job, uint8_t type, uint8_t value
 	link_send(link, job, type, &value, 1);
 }
 
+void link_send_hello(struct link *link)
+{
+	uint8_t payload[8] = {0};
+	write_u32(payload, PROTOCOL_VERSION);
+	link_send(link, 0, FRAME_HELLO, payload, sizeof payload);
+}
+
 void link_send_credit(struct link *link, uint32_t job, uint8_t stream, size_t bytes)
 {
 	uint8_t payload[5] = {stream};

@@ -34,6 +34,8 @@ enum link_state {
 void link_send(struct link *link, uint32_t job, uint8_t type, const void *payload, size_t length);
 /* Queues a frame whose payload is one byte. */
 void link_send_byte(struct link *link, uint32_t job, uint8_t type, uint8_t value);
+/* Queues HELLO, the first frame of a connection. */
+void link_send_hello(struct link *link);
 /* Queues a CREDIT frame, which allows the peer to send an additional `bytes` bytes on `stream`. */
 void link_send_credit(struct link *link, uint32_t job, uint8_t stream, size_t bytes);
 /*

@@ -39,14 +39,6 @@ struct runner {
 	struct supervisor_pool pool;
 };
 
-static void send_hello(struct link *link)
-{
-	uint8_t hello[8];
-	write_u32(hello, PROTOCOL_VERSION);
-	write_u32(hello + 4, 0);
-	link_send(link, 0, FRAME_HELLO, hello, sizeof hello);
-}
-
 static struct job *find_job(const struct runner *runner, uint32_t number)
 {
 	for (size_t i = 0; i < runner->job_count; i += 1)
@@ -277,7 +269,7 @@ bool serve_agent(int input, int output)
 	                        .idle_slot = -1};
 	enum link_state state;
 	mount_tracker_open(&runner.mount_tracker);
-	send_hello(&runner.link);
+	link_send_hello(&runner.link);
 	state = link_flush(&runner.link);
 	while (state == LINK_OPEN)
 		state = poll_once(&runner);

@@ -212,7 +212,7 @@ static void put_history(struct buffer *buffer, const struct history *history)
 static void put_request(struct request *request, const char *directory)
 {
 	const struct options *options = request->options;
-	struct buffer *buffer = &request->frames;
+	struct buffer *buffer = &request->payload;
 	const char *real_directory = physical_directory();
 	size_t command = open_field(buffer, TAG_COMMAND);
 	put_command_fields(buffer, request, directory);
@@ -255,22 +255,14 @@ static void put_request(struct request *request, const char *directory)
 	put_remote_shell_environment(buffer);
 }
 
-/* Encodes HELLO, followed by REQUEST. */
-static void encode_opening_frames(void *argument)
+static void encode_request(void *argument)
 {
 	struct request *request = argument;
-	struct buffer *frames = &request->frames;
-	enum { HELLO_BYTES = FRAME_HEADER_BYTES + 8 };
 	const char *directory = caller_directory(request->outcome);
 	if (directory == NULL)
 		return;
-	uint8_t *hello = buffer_reserve(frames, HELLO_BYTES + FRAME_HEADER_BYTES);
-	buffer_commit(frames, HELLO_BYTES + FRAME_HEADER_BYTES);
-	frame_write_header(hello, 0, FRAME_HELLO, HELLO_BYTES - FRAME_HEADER_BYTES);
-	write_u32(hello + FRAME_HEADER_BYTES, PROTOCOL_VERSION);
-	write_u32(hello + FRAME_HEADER_BYTES + 4, 0);
 	put_request(request, directory);
-	size_t length = buffer_length(frames) - HELLO_BYTES - FRAME_HEADER_BYTES;
+	size_t length = buffer_length(&request->payload);
 	if (length > FRAME_PAYLOAD_BYTES_MAX) {
 		outcome_not_started(request->outcome,
 		                    "the arguments and the environment take %zu bytes; "
@@ -278,7 +270,6 @@ static void encode_opening_frames(void *argument)
 		                    length, FRAME_PAYLOAD_BYTES_MAX);
 		return;
 	}
-	frame_write_header(frames->bytes + frames->start + HELLO_BYTES, CLIENT_JOB, FRAME_REQUEST, length);
 	request->is_complete = true;
 }
 
@@ -287,12 +278,11 @@ bool build_request(struct request *request)
 	static const char *_Atomic current_path = ".";
 	request->cwd_mount_kind = mount_kind_of_path(".");
 	if (request->cwd_mount_kind == MOUNT_LOCAL)
-		encode_opening_frames(request);
-	else if (!run_with_coherence_timeout(request->options, &current_path, encode_opening_frames,
-	                                     request)) {
+		encode_request(request);
+	else if (!run_with_coherence_timeout(request->options, &current_path, encode_request, request)) {
 		print_diagnostic("the command was not started");
 		/*
-		 * The worker thread that runs encode_opening_frames may still be running, so its results must
+		 * The worker thread that runs encode_request may still be running, so its results must
 		 * not be used.
 		 */
 		_exit(EXIT_INCOHERENT);

@@ -30,16 +30,16 @@ struct request {
 	struct outcome *outcome;
 	/* The kind of filesystem that holds the current directory. */
 	enum mount_kind cwd_mount_kind;
-	/* The first frames for the agent: HELLO and REQUEST. */
-	struct buffer frames;
-	/* True once `frames` is complete. */
+	/* The payload of REQUEST. */
+	struct buffer payload;
+	/* True once `payload` is complete. */
 	bool is_complete;
 	/* True if the coherence barrier must run after the command. */
 	bool needs_barrier_after_command;
 };
 
 /*
- * Encodes the frames into `request->frames`. This examines files, so it may block on an NFS server; dsh exits
+ * Encodes the fields into `request->payload`. This examines files, so it may block on an NFS server; dsh exits
  * if that takes longer than --coherence-timeout. Returns false and sets `request->outcome` if the request
  * cannot be built.
  */
