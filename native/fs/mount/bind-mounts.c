@@ -4,11 +4,13 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/openat2.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "memory.h"
@@ -89,6 +91,26 @@ static void set_node_local(const char *path, bool is_node_local)
 const char *get_tree_path(const char *tree)
 {
 	return strcmp(tree, "node") == 0 ? "/.dsh/node" : tree;
+}
+
+/*
+ * Kernels before 5.6 lack openat2. On such a kernel, this function falls back to openat, which lets absolute
+ * symlinks escape the root.
+ */
+int open_in_root(const char *root, const char *path)
+{
+	struct open_how how = {.flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_IN_ROOT};
+	int directory = open(root, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	int found;
+	/* EAGAIN means that a mount or a rename happened meanwhile, which the lookup itself can cause. */
+	while ((found = (int)syscall(SYS_openat2, directory, path, &how, sizeof how)) < 0 && errno == EAGAIN)
+		continue;
+	if (found < 0 && errno == ENOSYS)
+		found = openat(directory, path + 1, O_PATH | O_CLOEXEC);
+	int error = errno;
+	close(directory);
+	errno = error;
+	return found;
 }
 
 int bind_from_tree(const char *tree, const char *path, const char *target)

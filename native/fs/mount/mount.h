@@ -426,9 +426,6 @@ const char *get_tree_path(const char *tree);
  * and sets errno on failure.
  */
 bool bind_as_slave(const char *source, const char *target);
-
-/* open-in-root.c */
-
 /*
  * Opens an absolute path with O_PATH, resolving the path and its symlinks as if the directory `root` were `/`.
  * Returns a descriptor that must be closed after use, or -1 with errno set.

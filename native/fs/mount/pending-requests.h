@@ -68,13 +68,6 @@ int abandon_due_requests(struct remote_fs *fs);
 /* Handles MESSAGE_FILESYSTEM_BLOCKED. */
 void record_blocked_filesystem(struct remote_fs *fs, uint64_t filesystem);
 
-/* file-waits.c */
-
-/* Starts counting a request toward its command's waiting time. */
-void begin_file_wait(struct remote_fs *fs, const struct pending_request *request);
-/* Stops counting the request, and publishes the total. Call it before the kernel gets the response. */
-void end_file_wait(struct remote_fs *fs, const struct pending_request *request);
-
 /* late-responses.c */
 
 /* Sends a request that the kernel has not made. */
