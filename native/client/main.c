@@ -1,6 +1,5 @@
 /* The dsh client: runs a command on the best node of the cluster as if it ran locally. */
 #include <errno.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>

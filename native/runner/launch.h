@@ -2,7 +2,6 @@
 #ifndef DSH_LAUNCH_H
 #define DSH_LAUNCH_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "endpoints.h"

@@ -8,7 +8,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "diagnostic.h"
 #include "options/option-values.h"
 
 static const char build_usage[] =

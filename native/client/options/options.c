@@ -1,11 +1,9 @@
 /* Stores each option's value, applies defaults, and rejects conflicting options. */
 #include "options.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "diagnostic.h"
 #include "hints.h"
 #include "option-parser.h"
 

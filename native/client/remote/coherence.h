@@ -6,8 +6,6 @@
 #define DSH_COHERENCE_H
 
 #include <stdbool.h>
-#include <stdint.h>
-#include <sys/types.h>
 
 #include "buffer.h"
 #include "options/options.h"

@@ -7,7 +7,6 @@
 #ifndef DSH_FS_MOUNT_H
 #define DSH_FS_MOUNT_H
 
-#include <limits.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
