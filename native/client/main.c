@@ -1,6 +1,5 @@
 /* The dsh client: runs a command on the best node of the cluster as if it ran locally. */
 #include <errno.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -77,8 +76,9 @@ static enum relay_result run_via_agent(struct relay *relay, const struct request
 			result = handle_missing_agent(request->options, outcome);
 			break;
 		}
-		buffer_append(&relay->link.queued, buffer_front(&request->frames),
-		              buffer_length(&request->frames));
+		link_send_hello(&relay->link);
+		link_send(&relay->link, CLIENT_JOB, FRAME_REQUEST, buffer_front(&request->payload),
+		          buffer_length(&request->payload));
 		result = relay_command(relay, outcome);
 		if (result == RELAY_NO_HELLO)
 			agent_disconnect_and_back_off(&connector, socket);
@@ -111,7 +111,6 @@ static void run(const struct options *options, const struct job_launch *job, str
 		.job_age_ms = job != NULL ? job->age_ms : 0,
 		.stdio = &stdio,
 		.terminal = &terminal,
-		.signals = &signals,
 		.outcome = outcome,
 	};
 	if (!options->should_measure_locally && !build_request(&request))

@@ -39,14 +39,6 @@ struct runner {
 	struct supervisor_pool pool;
 };
 
-static void send_hello(struct link *link)
-{
-	uint8_t hello[8];
-	write_u32(hello, PROTOCOL_VERSION);
-	write_u32(hello + 4, 0);
-	link_send(link, 0, FRAME_HELLO, hello, sizeof hello);
-}
-
 static struct job *find_job(const struct runner *runner, uint32_t number)
 {
 	for (size_t i = 0; i < runner->job_count; i += 1)
@@ -226,7 +218,6 @@ static int wait_for_events(struct runner *runner)
 	struct watch_list *list = &runner->list;
 	struct link *link = &runner->link;
 	list->count = 0;
-	list->has_immediate_work = false;
 	list->wait_ms = lease_check_ms(runner);
 	/*
 	 * The link's output is always at index 0, even with nothing to write, so that poll(2) reports when the
@@ -236,8 +227,7 @@ static int wait_for_events(struct runner *runner)
 	int input_watch_index = link_is_full(link) ? -1 : watch_add(list, link->input, POLLIN);
 	for (size_t i = 0; i < runner->job_count; i += 1)
 		job_watch(runner->jobs[i], list, link);
-	while (poll(list->entries, list->count, list->has_immediate_work ? 0 : list->wait_ms) < 0 &&
-	       errno == EINTR)
+	while (poll(list->entries, list->count, list->wait_ms) < 0 && errno == EINTR)
 		continue;
 	return input_watch_index;
 }
@@ -279,7 +269,7 @@ bool serve_agent(int input, int output)
 	                        .idle_slot = -1};
 	enum link_state state;
 	mount_tracker_open(&runner.mount_tracker);
-	send_hello(&runner.link);
+	link_send_hello(&runner.link);
 	state = link_flush(&runner.link);
 	while (state == LINK_OPEN)
 		state = poll_once(&runner);

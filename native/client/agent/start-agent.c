@@ -9,7 +9,6 @@
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -19,6 +18,7 @@
 
 #include "descriptors.h"
 #include "diagnostic.h"
+#include "host-variables.h"
 #include "installation.h"
 
 /*
@@ -120,16 +120,16 @@ static int format_unliftable_limit(const struct required_limit *required_limit, 
 	return 0;
 }
 
-void format_limits_suffix(char text[LIMITS_SUFFIX_BYTES])
+void format_limits_suffix(char text[SOCKET_SUFFIX_BYTES])
 {
 	int length = 0;
 	int nice_value = unavoidable_nice_value();
 	text[0] = '\0';
-	for (int i = 0; i < REQUIRED_LIMIT_COUNT && length < LIMITS_SUFFIX_BYTES; i += 1)
+	for (int i = 0; i < REQUIRED_LIMIT_COUNT && length < SOCKET_SUFFIX_BYTES; i += 1)
 		length += format_unliftable_limit(&required_limits[i], text + length,
-		                                  (size_t)(LIMITS_SUFFIX_BYTES - length));
-	if (nice_value > 0 && length < LIMITS_SUFFIX_BYTES)
-		snprintf(text + length, (size_t)(LIMITS_SUFFIX_BYTES - length), "e%d", nice_value);
+		                                  (size_t)(SOCKET_SUFFIX_BYTES - length));
+	if (nice_value > 0 && length < SOCKET_SUFFIX_BYTES)
+		snprintf(text + length, (size_t)(SOCKET_SUFFIX_BYTES - length), "e%d", nice_value);
 }
 
 static void reset_signals(void)
@@ -149,14 +149,11 @@ static void reset_signals(void)
 static void filter_environment(void)
 {
 	static const char *const prefixes[] = {
-		"HOME=", "USER=", "LOGNAME=", "SHELL=", "LANG=", "LC_", "TZ=", "DSH_"};
+		"HOME=", "USER=", "LOGNAME=", "SHELL=", "LANG=", "LC_", "TZ=", "DSH_", NULL};
 	char **next_retained = environ;
 	for (char **entry = environ; *entry != NULL; entry += 1)
-		for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i += 1)
-			if (strncmp(*entry, prefixes[i], strlen(prefixes[i])) == 0) {
-				*next_retained++ = *entry;
-				break;
-			}
+		if (has_any_prefix(*entry, prefixes))
+			*next_retained++ = *entry;
 	*next_retained = NULL;
 }
 

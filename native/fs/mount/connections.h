@@ -12,7 +12,6 @@
 #include <limits.h>
 #include <pthread.h>
 #include <semaphore.h>
-#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -178,8 +177,6 @@ bool defer_until_mounted(struct remote_fs *fs, const struct connection *connecti
                          const struct lookup_response *response);
 /* Returns true if a lookup has found the root directory of a mount. */
 bool is_mount_point(const struct fuse_entry_out *entry);
-/* Removes the attributes of mount points from a READDIRPLUS listing, so that the kernel looks them up. */
-void omit_mount_points(uint8_t *listing, size_t length);
 
 /* staging.c */
 
@@ -208,6 +205,8 @@ struct dentry_invalidation {
 
 /* Returns the notification for a name in a directory. */
 struct dentry_invalidation make_dentry_invalidation(uint64_t directory, const char *name);
+/* Queues the invalidation of an inode's attributes and content. */
+void queue_inode_invalidation(struct notifier *notifier, uint64_t nodeid);
 /* Adapts the body of a successful response about a foreign inode. */
 void adapt_foreign_response(const struct connection *connection, const struct fuse_in_header *request,
                             uint8_t *body, size_t length);

@@ -8,11 +8,6 @@
 #include "memory.h"
 #include "mount.h"
 
-/* Headers before Linux 5.11 lack this flag, which accompanies each chown(2). */
-#ifndef FATTR_KILL_SUIDGID
-#define FATTR_KILL_SUIDGID (1 << 11)
-#endif
-
 void add_own_directory(struct early_creates *early, const struct own_directory *directory)
 {
 	drop_own_directory(early, directory->nodeid);
@@ -22,8 +17,7 @@ void add_own_directory(struct early_creates *early, const struct own_directory *
 
 void drop_own_directory(struct early_creates *early, uint64_t nodeid)
 {
-	free(map_get(&early->directories, nodeid));
-	map_put(&early->directories, nodeid, NULL);
+	free(map_remove(&early->directories, nodeid));
 }
 
 void check_own_directory(struct early_creates *early, const struct fuse_in_header *header)
@@ -92,7 +86,7 @@ bool try_finish_early_open(struct remote_fs *fs, const struct fuse_in_header *he
 	creator->is_opening = false;
 	/* The CREATE leaves before any output that announces the file. The event loop notices a failure. */
 	wire_flush(&fs->wire);
-	const struct fuse_attr_out *cached = map_get(&fs->prefetched.attributes, creator->nodeid);
+	const struct fuse_attr_out *cached = map_get(&fs->prefetched, creator->nodeid);
 	if (header->opcode != FUSE_GETATTR || header->nodeid != creator->nodeid || cached == NULL ||
 	    cached->attr.ino != creator->nodeid)
 		return false;
@@ -177,10 +171,10 @@ static void cache_new_file(struct remote_fs *fs, const struct fuse_in_header *he
 	cache_pushed_attributes(fs, &pushed);
 	anticipate_private_hint(fs, entry->nodeid, entry->attr.mode);
 	/* Attributes that have expired serve only the kernel's size queries. */
-	((struct fuse_attr_out *)map_get(&fs->prefetched.attributes, entry->nodeid))->attr_valid = 0;
+	((struct fuse_attr_out *)map_get(&fs->prefetched, entry->nodeid))->attr_valid = 0;
 	/* The directory's new times are unknown, also to any attributes that are on their way. */
 	*last_write_slot(fs, header->nodeid) = fs->request_count;
-	prefetch_invalidate(&fs->prefetched, header->nodeid);
+	drop_pushed_attributes(fs, header->nodeid);
 	change_name(fs, header->nodeid, (const char *)(header + 1) + sizeof(struct create_in),
 	            NAME_CREATED_REMOTELY);
 }
@@ -237,7 +231,7 @@ bool try_early_setattr(struct remote_fs *fs, struct fuse_in_header *header)
 	const struct creator *creator = find_creator(fs, &request->origin);
 	struct handle *handle = find_new_handle(fs, creator, header->nodeid);
 	/* The kernel takes the file's size from the response. */
-	struct fuse_attr_out *cached = map_get(&fs->prefetched.attributes, header->nodeid);
+	struct fuse_attr_out *cached = map_get(&fs->prefetched, header->nodeid);
 	if (handle == NULL || cached == NULL || !is_routine_change(creator, header) ||
 	    !may_acknowledge(fs, request, handle))
 		return false;

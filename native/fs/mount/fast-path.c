@@ -135,7 +135,7 @@ static bool try_cached_getattr(struct remote_fs *fs, const struct fuse_in_header
 	const struct fuse_getattr_in *in = (const void *)(header + 1);
 	/* Only size queries carry a file handle. */
 	bool is_size_query = (in->getattr_flags & FUSE_GETATTR_FH) != 0;
-	const struct fuse_attr_out *cached = map_get(&fs->prefetched.attributes, header->nodeid);
+	const struct fuse_attr_out *cached = map_get(&fs->prefetched, header->nodeid);
 	if (is_system_mount(header) || cached == NULL || (cached->attr_valid == 0 && !is_size_query))
 		return false;
 	kernel_respond(fs, header, 0, cached, sizeof *cached);
@@ -234,7 +234,10 @@ bool try_fast_path(struct remote_fs *fs, struct fuse_in_header *header)
 		return true;
 	case FUSE_RELEASEDIR:
 		handles_release_directory(&fs->handles, header);
-		if (!is_noop_release(fs, header))
+		/* fall through */
+	case FUSE_FLUSH:
+	case FUSE_RELEASE:
+		if (header->opcode == FUSE_FLUSH ? !is_noop_flush(fs, header) : !is_noop_release(fs, header))
 			return false;
 		kernel_respond(fs, header, 0, "", 0);
 		return true;
@@ -248,12 +251,6 @@ bool try_fast_path(struct remote_fs *fs, struct fuse_in_header *header)
 			return false;
 		/* Avoid a round trip, because Python calls isatty(3) on each file that it loads. */
 		kernel_respond(fs, header, ENOTTY, "", 0);
-		return true;
-	case FUSE_FLUSH:
-	case FUSE_RELEASE:
-		if (header->opcode == FUSE_FLUSH ? !is_noop_flush(fs, header) : !is_noop_release(fs, header))
-			return false;
-		kernel_respond(fs, header, 0, "", 0);
 		return true;
 	default:
 		return false;

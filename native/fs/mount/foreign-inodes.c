@@ -6,7 +6,6 @@
  * The kernel may then have two inodes for one file. To keep them coherent, a writable connection caches nothing
  * about a foreign inode, and a change through it invalidates the inode on the filesystem's own connection.
  */
-#include <fcntl.h>
 #include <string.h>
 
 #include "mount.h"
@@ -25,17 +24,6 @@ static void adapt_entry(const struct connection *connection, struct fuse_entry_o
 		entry->entry_valid = entry->attr_valid = 0;
 }
 
-static void adapt_listing(const struct connection *connection, uint64_t directory, uint8_t *listing,
-                          size_t length)
-{
-	struct fuse_direntplus *each;
-	for (size_t at = 0; at + sizeof *each <= length; at += FUSE_DIRENTPLUS_SIZE(each)) {
-		each = (void *)(listing + at);
-		adapt_entry(connection, &each->entry_out);
-		each->dirent.ino = make_distinct(each->dirent.ino, directory);
-	}
-}
-
 static void adapt_attributes(const struct connection *connection, uint64_t nodeid, struct fuse_attr_out *out)
 {
 	out->attr.ino = make_distinct(out->attr.ino, nodeid);
@@ -52,41 +40,27 @@ void adapt_foreign_response(const struct connection *connection, const struct fu
                             uint8_t *body, size_t length)
 {
 	const size_t entry_length = sizeof(struct fuse_entry_out), open_length = sizeof(struct fuse_open_out);
-	switch (request->opcode) {
-	case FUSE_CREATE:
-	case OPCODE_TMPFILE:
-	case FUSE_LOOKUP:
-	case FUSE_MKNOD:
-	case FUSE_MKDIR:
-	case FUSE_SYMLINK:
-	case FUSE_LINK:
-		if (length >= entry_length)
-			adapt_entry(connection, (void *)body);
+	uint32_t opcode = request->opcode;
+	if (returns_entry(opcode) && length >= entry_length) {
+		adapt_entry(connection, (void *)body);
 		if (length >= entry_length + open_length)
 			disable_page_cache((void *)(body + entry_length));
-		break;
-	case FUSE_GETATTR:
-	case FUSE_SETATTR:
-		if (length >= sizeof(struct fuse_attr_out))
-			adapt_attributes(connection, request->nodeid, (void *)body);
-		break;
-	case FUSE_READDIRPLUS:
-		adapt_listing(connection, request->nodeid, body, length);
-		break;
-	case FUSE_OPEN:
-		if (length >= open_length)
-			disable_page_cache((void *)body);
-		break;
-	case FUSE_OPENDIR:
-		if (length >= open_length)
-			((struct fuse_open_out *)(void *)body)->open_flags = 0;
-		break;
-	default:
-		break;
+	} else if ((opcode == FUSE_GETATTR || opcode == FUSE_SETATTR) &&
+	           length >= sizeof(struct fuse_attr_out)) {
+		adapt_attributes(connection, request->nodeid, (void *)body);
+	} else if (opcode == FUSE_READDIRPLUS) {
+		for (struct fuse_direntplus *each = NULL; (each = next_dirent(body, length, each)) != NULL;) {
+			adapt_entry(connection, &each->entry_out);
+			each->dirent.ino = make_distinct(each->dirent.ino, request->nodeid);
+		}
+	} else if (opcode == FUSE_OPEN && length >= open_length) {
+		disable_page_cache((void *)body);
+	} else if (opcode == FUSE_OPENDIR && length >= open_length) {
+		((struct fuse_open_out *)(void *)body)->open_flags = 0;
 	}
 }
 
-static void invalidate_inode(struct notifier *notifier, uint64_t nodeid)
+void queue_inode_invalidation(struct notifier *notifier, uint64_t nodeid)
 {
 	struct {
 		struct fuse_out_header header;
@@ -110,7 +84,7 @@ static void invalidate_dentry(struct notifier *notifier, uint64_t directory, con
 {
 	struct dentry_invalidation message = make_dentry_invalidation(directory, name);
 	notifier_add(notifier, NOTIFICATION_FOR_KERNEL, &message, message.header.len);
-	invalidate_inode(notifier, directory);
+	queue_inode_invalidation(notifier, directory);
 }
 
 /* Returns the name that a request adds to its directory or removes from it, or NULL. */
@@ -142,9 +116,8 @@ static const char *find_changed_name(const struct fuse_in_header *request)
 bool is_change(const struct fuse_in_header *request)
 {
 	uint32_t opcode = request->opcode;
-	return opcode == FUSE_WRITE || opcode == FUSE_SETATTR || opcode == FUSE_FALLOCATE ||
-	       opcode == FUSE_SETXATTR || opcode == FUSE_REMOVEXATTR || find_changed_name(request) != NULL ||
-	       (opcode == FUSE_OPEN && ((const struct fuse_open_in *)(request + 1))->flags & O_TRUNC);
+	return changes_content(request) || opcode == FUSE_SETATTR || opcode == FUSE_SETXATTR ||
+	       opcode == FUSE_REMOVEXATTR || find_changed_name(request) != NULL;
 }
 
 bool defer_until_invalidated(const struct remote_fs *fs, const struct fuse_in_header *request,
@@ -157,14 +130,14 @@ bool defer_until_invalidated(const struct remote_fs *fs, const struct fuse_in_he
 		return false;
 	struct notifier *notifier = &owner->dentry_notifier;
 	if (name == NULL)
-		invalidate_inode(notifier, request->nodeid);
+		queue_inode_invalidation(notifier, request->nodeid);
 	else
 		invalidate_dentry(notifier, request->nodeid, name);
 	if (opcode == FUSE_RENAME || opcode == FUSE_RENAME2)
 		invalidate_dentry(notifier, ((const struct fuse_rename_in *)(request + 1))->newdir,
 		                  name + strlen(name) + 1);
 	if (opcode == FUSE_LINK)
-		invalidate_inode(notifier, ((const struct fuse_link_in *)(request + 1))->oldnodeid);
+		queue_inode_invalidation(notifier, ((const struct fuse_link_in *)(request + 1))->oldnodeid);
 	notifier_add(notifier, NOTIFICATION_RESPONSE, response, response->len);
 	return true;
 }

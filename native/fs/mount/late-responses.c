@@ -1,7 +1,7 @@
 /* Sends the requests that the kernel would have sent, had it received the response to an abandoned request. */
 #include "mount.h"
 
-void send_one_way_request(struct remote_fs *fs, const struct fuse_in_header *header, const void *body)
+void send_own_request(struct remote_fs *fs, const struct fuse_in_header *header, const void *body)
 {
 	fs->request_count += 1;
 	wire_send(&fs->wire, MESSAGE_REQUEST, header, sizeof *header, body, header->len - sizeof *header);
@@ -13,7 +13,7 @@ static void send_request(struct remote_fs *fs, uint32_t opcode, uint64_t nodeid,
 {
 	struct fuse_in_header header = {
 		.len = (uint32_t)(sizeof header + length), .opcode = opcode, .nodeid = nodeid};
-	send_one_way_request(fs, &header, body);
+	send_own_request(fs, &header, body);
 }
 
 void send_forget(struct remote_fs *fs, uint64_t nodeid)
@@ -33,17 +33,8 @@ static void forget_entry(struct remote_fs *fs, const struct fuse_entry_out *entr
 {
 	if (entry->nodeid == 0)
 		return;
-	prefetch_invalidate(&fs->prefetched, entry->nodeid);
+	drop_pushed_attributes(fs, entry->nodeid);
 	send_forget(fs, entry->nodeid);
-}
-
-static void forget_listing(struct remote_fs *fs, const uint8_t *listing, size_t length)
-{
-	const struct fuse_direntplus *each;
-	for (size_t at = 0; at + sizeof *each <= length; at += FUSE_DIRENTPLUS_SIZE(each)) {
-		each = (const void *)(listing + at);
-		forget_entry(fs, &each->entry_out);
-	}
 }
 
 static void release_handle(struct remote_fs *fs, uint64_t nodeid, uint64_t id)
@@ -60,26 +51,13 @@ void release_late_response(struct remote_fs *fs, const struct fuse_in_header *re
                            size_t length)
 {
 	const struct fuse_entry_out *entry = (const void *)body;
-	switch (request->opcode) {
-	case FUSE_OPEN:
+	if (request->opcode == FUSE_OPEN) {
 		release_handle(fs, request->nodeid, request->unique);
-		break;
-	case FUSE_CREATE:
-	case OPCODE_TMPFILE:
-	case FUSE_LOOKUP:
-	case FUSE_MKNOD:
-	case FUSE_MKDIR:
-	case FUSE_SYMLINK:
-	case FUSE_LINK:
-		if (length < sizeof *entry)
-			break;
+	} else if (returns_entry(request->opcode) && length >= sizeof *entry) {
 		release_handle(fs, entry->nodeid, request->unique);
 		forget_entry(fs, entry);
-		break;
-	case FUSE_READDIRPLUS:
-		forget_listing(fs, body, length);
-		break;
-	default:
-		break;
+	} else if (request->opcode == FUSE_READDIRPLUS) {
+		for (struct fuse_direntplus *each = NULL; (each = next_dirent(body, length, each)) != NULL;)
+			forget_entry(fs, &each->entry_out);
 	}
 }

@@ -17,7 +17,7 @@ static void on_invalidate(struct remote_fs *fs, const struct fuse_out_header *he
 	/* Both kinds of invalidation start with a nodeid. */
 	const struct fuse_notify_inval_entry_out *body = (const void *)(header + 1);
 	if (header->error == FUSE_NOTIFY_INVAL_INODE) {
-		prefetch_invalidate(&fs->prefetched, body->parent);
+		drop_pushed_attributes(fs, body->parent);
 		drop_written_file(&fs->written, body->parent);
 		invalidate_manifest(&fs->manifests, (const void *)body);
 		invalidate_listed_inode(fs, body->parent);
@@ -210,7 +210,7 @@ int run_mount(struct caller_ids caller, bool is_for_recipes)
 	disk_cache_open(&fs.disk_cache, &fs);
 	copy_store_open(&fs.twins.store, fs.disk_cache.directory);
 	copy_store_open(&fs.written.store, fs.disk_cache.directory);
-	if (namespace_create(&fs, caller) < 0)
+	if (!namespace_create(&fs, caller))
 		return 1;
 	struct hello hello = {FILES_VERSION, (uint32_t)getpid(), fs.mapped_id_count};
 	set_nonblocking(STDIN_FILENO);

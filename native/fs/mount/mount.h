@@ -7,7 +7,6 @@
 #ifndef DSH_FS_MOUNT_H
 #define DSH_FS_MOUNT_H
 
-#include <limits.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -26,11 +25,10 @@
 #include "wire.h"
 #include "written-files.h"
 
-/* The in-memory cache of attributes that arrived before any process requested them. */
-struct prefetch_cache {
-	/* Keyed by nodeid. */
-	struct map attributes;
-};
+/* Headers before Linux 5.11 lack this flag, which accompanies each chown(2). */
+#ifndef FATTR_KILL_SUIDGID
+#define FATTR_KILL_SUIDGID (1 << 11)
+#endif
 
 /* A file handle that is open for writing, or that has been used for locking. */
 struct handle {
@@ -146,7 +144,8 @@ struct remote_fs {
 	 * with ESTALE, or an arbitrary non-NULL pointer if no open has failed yet.
 	 */
 	struct map replaced;
-	struct prefetch_cache prefetched;
+	/* The struct fuse_attr_out of each nodeid whose attributes arrived before any process requested them. */
+	struct map prefetched;
 	struct directory_cache directories;
 	/*
 	 * The readdir offset at which the most recently read directory ends. Its `directory` field is 0 until
@@ -197,6 +196,8 @@ void commit_deferred_request(void *fs, struct deferred_message *message);
  * node has written to the file since the file server read them.
  */
 void cache_pushed_attributes(struct remote_fs *fs, const struct pushed_attributes *pushed);
+/* Drops a file's pushed attributes, because the file has changed or the kernel has evicted its inode. */
+void drop_pushed_attributes(struct remote_fs *fs, uint64_t nodeid);
 /* Returns true if this node may have changed the file after the file server had received `request_count` requests. */
 bool has_changed_since(struct remote_fs *fs, uint64_t nodeid, uint64_t request_count);
 
@@ -223,14 +224,16 @@ bool kernel_receive(struct remote_fs *fs, struct connection *connection, void *b
 void kernel_send(struct remote_fs *fs, const void *bytes, size_t length);
 /* Queues the body of MESSAGE_INVALIDATE for each connection that may have cached the inode. */
 void kernel_invalidate(const struct remote_fs *fs, const struct fuse_out_header *notification, size_t length);
-/* Like kernel_invalidate, for a name in a directory. */
-void kernel_invalidate_dentry(const struct remote_fs *fs, uint64_t directory, const char *name);
 /* Responds to `request`. `error` is a positive errno value, or 0. */
 void kernel_respond(struct remote_fs *fs, const struct fuse_in_header *request, int error, const void *body,
                     size_t length);
 /* Like kernel_respond, but a pending request stays pending (pending-requests.h). */
 void kernel_respond_early(struct remote_fs *fs, const struct fuse_in_header *request, int error,
                           const void *body, size_t length);
+/* Returns true if the response to this opcode starts with a struct fuse_entry_out. */
+bool returns_entry(uint32_t opcode);
+/* Returns the entry after `previous` in a READDIRPLUS response, or the first for NULL. Returns NULL at the end. */
+struct fuse_direntplus *next_dirent(const void *body, size_t length, const struct fuse_direntplus *previous);
 /* Returns true if the request came from a read-only mount of system directories. */
 bool is_system_mount(const struct fuse_in_header *header);
 
@@ -370,19 +373,6 @@ void handle_intercepted_call(int proc, int listener, const struct seccomp_notif 
 /* Returns true if any process other than dsh's own uses the mount namespace. */
 bool is_namespace_in_use(const struct remote_fs *fs);
 
-/* prefetch-cache.c */
-
-/* Replaces a file's cached attributes. */
-void prefetch_put_attributes(struct prefetch_cache *prefetched, const struct pushed_attributes *pushed);
-/*
- * Records a write by a process on this node. If the handle created or truncated the file (`was_empty`), the cached
- * size is updated. Otherwise the cached attributes are dropped.
- */
-void prefetch_apply_write(struct prefetch_cache *prefetched, uint64_t nodeid, const struct fuse_write_in *in,
-                          bool was_empty);
-/* Drops a file's attributes, because the file has changed or the kernel has evicted its inode. */
-void prefetch_invalidate(struct prefetch_cache *prefetched, uint64_t nodeid);
-
 /* user-namespace.c */
 
 /*
@@ -406,8 +396,8 @@ void report_mount_failure(const char *step, struct mount_obstacle obstacle);
 
 /* mount-namespace.c */
 
-/* Enters new namespaces, and starts the threads and the connections for `/`. Returns 0, or -1 after printing an error. */
-int namespace_create(struct remote_fs *fs, struct caller_ids caller);
+/* Enters new namespaces, and starts the threads and the connections for `/`. Returns false after printing an error. */
+bool namespace_create(struct remote_fs *fs, struct caller_ids caller);
 /* Returns whether the privileged steps of namespace_create succeed. Leaves no files. The process must then exit. */
 bool namespace_probe(struct caller_ids caller);
 /*
@@ -435,9 +425,6 @@ const char *get_tree_path(const char *tree);
  * and sets errno on failure.
  */
 bool bind_as_slave(const char *source, const char *target);
-
-/* open-in-root.c */
-
 /*
  * Opens an absolute path with O_PATH, resolving the path and its symlinks as if the directory `root` were `/`.
  * Returns a descriptor that must be closed after use, or -1 with errno set.

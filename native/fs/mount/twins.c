@@ -60,7 +60,7 @@ void twins_forget(struct twins *twins, uint64_t nodeid)
 	if (twin == NULL || twin->handle_count > 0)
 		return;
 	copy_drop_older(&twins->store, &twin->content, UINT64_MAX);
-	map_put(&twins->by_nodeid, nodeid, NULL);
+	map_remove(&twins->by_nodeid, nodeid);
 	free(twin);
 }
 
@@ -95,13 +95,8 @@ static void store_content(struct remote_fs *fs, struct twin *twin, uint64_t node
 	struct connection *connection = find_connection(fs, nodeid >> FILESYSTEM_SHIFT, 0);
 	if (connection == NULL)
 		return;
-	struct {
-		struct fuse_out_header header;
-		struct fuse_notify_inval_inode_out body;
-	} invalidation = {{.len = sizeof invalidation, .error = FUSE_NOTIFY_INVAL_INODE}, {.ino = nodeid}};
 	struct twin_eviction eviction = {nodeid, ++fs->twins.store.generation};
-	notifier_add(&connection->content_notifier, NOTIFICATION_FOR_KERNEL, &invalidation,
-	             sizeof invalidation);
+	queue_inode_invalidation(&connection->content_notifier, nodeid);
 	notifier_add(&connection->content_notifier, NOTIFICATION_TWIN_EVICTION, &eviction, sizeof eviction);
 }
 
@@ -227,10 +222,9 @@ static const void *record_success(struct remote_fs *fs, const struct twin_reques
 const void *twins_record_response(struct remote_fs *fs, const struct fuse_out_header *header,
                                   const void *body, struct create_response *changed)
 {
-	struct twin_request *request = map_get(&fs->twins.requests, header->unique);
+	struct twin_request *request = map_remove(&fs->twins.requests, header->unique);
 	if (request == NULL)
 		return body;
-	map_put(&fs->twins.requests, header->unique, NULL);
 	if (header->error == 0)
 		body = record_success(fs, request, body, header->len - sizeof *header, changed);
 	free(request);
