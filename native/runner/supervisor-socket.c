@@ -6,8 +6,9 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <string.h>
 #include <sys/socket.h>
+
+#include "descriptors.h"
 
 enum { HEADER_BYTES = offsetof(struct supervisor_message, text) };
 
@@ -53,34 +54,17 @@ bool may_start_command(int socket)
 	return length < 0 ? errno == EAGAIN : length > 0 && type == MESSAGE_SIGNAL;
 }
 
-/* Ancillary data with space for a command's descriptors. */
-union control {
-	struct cmsghdr header;
-	char bytes[CMSG_SPACE(STREAM_COUNT * sizeof(int))];
-};
-
 bool supervisor_socket_send_command(int socket, const uint8_t *start_payload, size_t length,
                                     const int streams[STREAM_COUNT])
 {
 	struct supervisor_message fixed_part = {.type = MESSAGE_START};
 	struct iovec parts[] = {{&fixed_part, HEADER_BYTES}, {(void *)(uintptr_t)start_payload, length}};
-	union control control = {0};
-	struct msghdr message = {.msg_iov = parts, .msg_iovlen = 2};
+	int sent[STREAM_COUNT];
 	size_t count = 0;
-	int *sent = (int *)(void *)CMSG_DATA(&control.header);
 	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
 		if (streams[stream] >= 0)
 			sent[count++] = streams[stream];
-	if (count > 0) {
-		control.header = (struct cmsghdr){
-			.cmsg_level = SOL_SOCKET,
-			.cmsg_type = SCM_RIGHTS,
-			.cmsg_len = CMSG_LEN(count * sizeof(int)),
-		};
-		message.msg_control = &control;
-		message.msg_controllen = CMSG_SPACE(count * sizeof(int));
-	}
-	return sendmsg(socket, &message, MSG_NOSIGNAL) >= 0;
+	return send_descriptors(socket, parts, 2, sent, count);
 }
 
 size_t supervisor_socket_receive_command(int socket, uint8_t start_payload[MESSAGE_START_BYTES_MAX],
@@ -88,23 +72,12 @@ size_t supervisor_socket_receive_command(int socket, uint8_t start_payload[MESSA
 {
 	struct supervisor_message fixed_part;
 	struct iovec parts[] = {{&fixed_part, HEADER_BYTES}, {start_payload, MESSAGE_START_BYTES_MAX}};
-	union control control;
-	struct msghdr message;
 	ssize_t length;
-	do {
-		message = (struct msghdr){
-			.msg_iov = parts,
-			.msg_iovlen = 2,
-			.msg_control = &control,
-			.msg_controllen = sizeof control,
-		};
-		length = recvmsg(socket, &message, MSG_CMSG_CLOEXEC);
-		/* Skip signals that arrived too late for the previous command. */
-	} while (length >= HEADER_BYTES && fixed_part.type == MESSAGE_SIGNAL);
+	/* Skip signals that arrived too late for the previous command. */
+	do
+		length = receive_descriptors(socket, parts, 2, streams, STREAM_COUNT, MSG_CMSG_CLOEXEC);
+	while (length >= HEADER_BYTES && fixed_part.type == MESSAGE_SIGNAL);
 	if (length <= HEADER_BYTES || fixed_part.type != MESSAGE_START)
 		return 0;
-	memset(streams, -1, STREAM_COUNT * sizeof(int));
-	if (message.msg_controllen > 0)
-		memcpy(streams, CMSG_DATA(&control.header), control.header.cmsg_len - CMSG_LEN(0));
 	return (size_t)length - HEADER_BYTES;
 }
