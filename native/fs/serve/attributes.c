@@ -46,17 +46,15 @@ int do_getattr(struct filesystem *fs, struct request *request)
 
 static int set_mode(struct filesystem *fs, struct inode *inode, mode_t mode)
 {
-	char fd_path[64];
 	if (!(mode & S_IRUSR))
 		retain_read_access(fs, inode);
-	return BLOCKING_CALL(fs, chmod(proc_fd_path(inode, fd_path), mode));
+	return BLOCKING_CALL(fs, chmod(proc_fd_path(inode).text, mode));
 }
 
 static int set_size(struct filesystem *fs, const struct request *request)
 {
 	const struct fuse_setattr_in *in = request->in;
 	struct inode *inode = request->inode;
-	char fd_path[64];
 	struct handle *handle = in->valid & FATTR_FH ? find_handle(fs, inode, in->fh) : NULL;
 	bool is_destructive =
 		in->size < inode->cached_attributes.stx_size && (handle == NULL || !handle->was_empty);
@@ -65,7 +63,7 @@ static int set_size(struct filesystem *fs, const struct request *request)
 		return -1;
 	clear_setid_bits(fs, request);
 	if ((handle != NULL ? BLOCKING_CALL(fs, ftruncate(handle->descriptor, (off_t)in->size))
-	                    : BLOCKING_CALL(fs, truncate(proc_fd_path(inode, fd_path), (off_t)in->size))) < 0)
+	                    : BLOCKING_CALL(fs, truncate(proc_fd_path(inode).text, (off_t)in->size))) < 0)
 		return -1;
 	record_truncation(fs->server, request->command, inode, in->size);
 	return 0;
@@ -83,7 +81,6 @@ static struct timespec to_timespec(uint32_t valid, uint32_t set_flag, uint32_t n
 
 static int set_times(struct filesystem *fs, const struct inode *inode, const struct fuse_setattr_in *in)
 {
-	char fd_path[64];
 	struct timespec times[] = {
 		to_timespec(in->valid, FATTR_ATIME, FATTR_ATIME_NOW, in->atime, in->atimensec),
 		to_timespec(in->valid, FATTR_MTIME, FATTR_MTIME_NOW, in->mtime, in->mtimensec),
@@ -91,7 +88,7 @@ static int set_times(struct filesystem *fs, const struct inode *inode, const str
 	struct inode *directory = inode->dentries == NULL ? NULL : inode->dentries->directory;
 	if (!S_ISLNK(inode->cached_attributes.stx_mode) || directory == NULL ||
 	    open_inode(fs, directory) != 0)
-		return BLOCKING_CALL(fs, utimensat(AT_FDCWD, proc_fd_path(inode, fd_path), times, 0));
+		return BLOCKING_CALL(fs, utimensat(AT_FDCWD, proc_fd_path(inode).text, times, 0));
 	/* A stand-in may free the dentry. */
 	char name[NAME_MAX + 1];
 	snprintf(name, sizeof name, "%s", inode->dentries->name);

@@ -42,7 +42,6 @@ static bool may_be_copy(const struct filesystem *fs, const struct request *reque
 static void adopt(struct filesystem *fs, const struct request *request, struct inode *copy,
                   const struct statx *status, struct ownership original)
 {
-	char path[64];
 	const struct id_map *ids = &fs->server->identity.ids;
 	const int flags = AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW;
 	uid_t user = ids->own_ids[USER_ID] == 0 ? original.user : status->stx_uid;
@@ -50,7 +49,7 @@ static void adopt(struct filesystem *fs, const struct request *request, struct i
 	                                                                             : status->stx_gid;
 	copy->identity.copy.has_found_original = true;
 	if ((status->stx_mode & 0700) != (original.mode & 0700) && !S_ISLNK(status->stx_mode))
-		chmod(proc_fd_path(copy, path), (status->stx_mode & 07077) | (original.mode & 0700));
+		chmod(proc_fd_path(copy).text, (status->stx_mode & 07077) | (original.mode & 0700));
 	if ((user != status->stx_uid || group != status->stx_gid) &&
 	    fchownat(copy->descriptor, "", user, group, flags) < 0)
 		notify_about_ownership(request, copy, "cannot preserve the owner and group of");

@@ -23,12 +23,10 @@ static struct directory_handle *add_directory_handle(struct filesystem *fs, stru
                                                      uint64_t id)
 {
 	struct inode *inode = request->inode;
-	char link[64];
 	errno = enter_directory(fs, inode);
 	if (errno == 0)
 		errno = check_directory_access(fs, inode, S_IROTH);
-	int descriptor =
-		errno != 0 ? -1 : open(proc_fd_path(inode, link), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	int descriptor = errno != 0 ? -1 : open(proc_fd_path(inode).text, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (descriptor < 0)
 		return NULL;
 	struct directory_handle *handle = allocate(1, sizeof *handle);

@@ -30,7 +30,7 @@ static int check_link(struct filesystem *fs, const struct inode *inode, const ch
 /* Creates a hard link. Returns 0, or -1 with errno set. */
 static int make_link(struct filesystem *fs, const struct request *request, const char *name)
 {
-	char fd_path[64], from[PATH_MAX], to[PATH_BYTES];
+	char from[PATH_MAX], to[PATH_BYTES];
 	const struct fuse_link_in *in = request->in;
 	struct inode *inode = inode_find(&fs->inodes, in->oldnodeid);
 	errno = inode == NULL ? EXDEV : open_inode(fs, inode);
@@ -42,7 +42,7 @@ static int make_link(struct filesystem *fs, const struct request *request, const
 		                : ENOENT;
 	if (errno != 0)
 		return -1;
-	if (BLOCKING_CALL(fs, linkat(AT_FDCWD, proc_fd_path(inode, fd_path), request->inode->descriptor, name,
+	if (BLOCKING_CALL(fs, linkat(AT_FDCWD, proc_fd_path(inode).text, request->inode->descriptor, name,
 	                             AT_SYMLINK_FOLLOW)) < 0)
 		return -1;
 	adopt_metadata_change(fs, inode);

@@ -41,12 +41,11 @@ static bool is_posix_filesystem(const struct inode *directory)
 
 void offer_early_creates(struct filesystem *fs, const struct request *request, struct inode *directory)
 {
-	char path[64];
 	const struct statx *status = &directory->cached_attributes;
 	/* Without a watch, the node would not learn that others use the directory. A default ACL changes the mode. */
 	if (!request->command->is_running || directory->watch < 0 || directory->descriptor < 0 ||
 	    !is_posix_filesystem(directory) || !may_create_files(fs, directory) ||
-	    getxattr(proc_fd_path(directory, path), DEFAULT_ACL_NAME, NULL, 0) > 0)
+	    getxattr(proc_fd_path(directory).text, DEFAULT_ACL_NAME, NULL, 0) > 0)
 		return;
 	struct own_directory own = {directory->nodeid, request->command->id, UINT32_MAX};
 	struct fuse_attr shown;

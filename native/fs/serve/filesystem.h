@@ -438,8 +438,12 @@ int open_contents(struct filesystem *fs, struct inode *inode, int flags);
  * The file server does not learn when they open or close it.
  */
 void retain_read_access(struct filesystem *fs, struct inode *inode);
-/* Writes the /proc/self/fd path of the inode's descriptor to `link`, and returns `link`. */
-const char *proc_fd_path(const struct inode *inode, char link[64]);
+/* A path in /proc/self/fd. Unless the struct is stored, `text` lasts until the end of the full expression. */
+struct fd_path {
+	char text[32];
+};
+/* Returns the path through which a system call reaches the file of an open inode. */
+struct fd_path proc_fd_path(const struct inode *inode);
 /*
  * Calls statx(2) without following symlinks or triggering automounts. An empty `name` means `directory` itself.
  * Returns 0 or an errno value.

@@ -34,9 +34,8 @@ static int open_for_sync(struct filesystem *fs, struct inode *inode, struct hand
 		return fcntl(handle->descriptor, F_DUPFD_CLOEXEC, 0);
 	if (!S_ISDIR(inode->cached_attributes.stx_mode))
 		return open_contents(fs, inode, O_RDONLY);
-	char link[64];
 	errno = enter_directory(fs, inode);
-	return errno != 0 ? -1 : open(proc_fd_path(inode, link), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	return errno != 0 ? -1 : open(proc_fd_path(inode).text, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
 int do_fsync(struct filesystem *fs, struct request *request)

@@ -45,18 +45,17 @@ static bool read_content(const char *fd_path, struct backup *backup)
 struct backup *read_backup(struct filesystem *fs, struct journal *journal, const struct statx *status,
                            const char *path)
 {
-	char fd_path[64];
 	if (!is_restorable(status) || path[0] != '/' || !reserve_backup(journal, status))
 		return NULL;
 	struct inode *inode = inode_find_by_status(&fs->inodes, status);
 	if (inode == NULL || open_inode(fs, inode) != 0 || inode->dentries == NULL ||
-	    has_exported_xattrs(proc_fd_path(inode, fd_path)))
+	    has_exported_xattrs(proc_fd_path(inode).text))
 		return NULL;
 	struct backup *backup = allocate(1, sizeof *backup + (size_t)status->stx_size);
 	backup->status = *status;
 	backup->directory = inode->dentries->directory->cached_attributes;
 	strcpy(backup->path, path);
-	if (BLOCKING_CALL(fs, read_content(fd_path, backup)))
+	if (BLOCKING_CALL(fs, read_content(proc_fd_path(inode).text, backup)))
 		return backup;
 	free(backup);
 	return NULL;

@@ -319,16 +319,16 @@ static bool is_on_watched_filesystem(const struct inode *inode)
 
 static bool add_inode_watch(struct filesystem *fs, struct inode *inode, bool reports_opens)
 {
-	char link[64];
+	struct fd_path link = proc_fd_path(inode);
 	/* inotify does not report changes that other hosts make on a network filesystem. */
-	proc_fd_path(inode, link);
-	if (inode->is_autofs || (!is_on_watched_filesystem(inode) && mount_kind_of_path(link) != MOUNT_LOCAL))
+	if (inode->is_autofs ||
+	    (!is_on_watched_filesystem(inode) && mount_kind_of_path(link.text) != MOUNT_LOCAL))
 		return false;
 	bool is_directory = S_ISDIR(inode->cached_attributes.stx_mode);
 	if (!reserve_watch(fs->server, is_directory))
 		return false;
 	inode->may_have_writer = reports_opens;
-	inode->watch = add_watch(fs, link, inode->may_have_writer);
+	inode->watch = add_watch(fs, link.text, inode->may_have_writer);
 	if (inode->watch < 0) {
 		release_watch(fs->server, is_directory);
 		inode->may_have_writer = false;
@@ -342,11 +342,10 @@ static bool add_inode_watch(struct filesystem *fs, struct inode *inode, bool rep
 
 bool watch_inode(struct filesystem *fs, struct inode *inode)
 {
-	char link[64];
 	if (inode->watch < 0)
 		return add_inode_watch(fs, inode, can_detect_writers(fs, inode));
 	if (inode->is_watch_passive) {
-		report_opens(fs, proc_fd_path(inode, link));
+		report_opens(fs, proc_fd_path(inode).text);
 		inode->may_have_writer = true;
 		inode->is_watch_passive = false;
 	}

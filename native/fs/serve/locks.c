@@ -45,10 +45,9 @@ struct lock_waiter {
  */
 static int open_for_locks(struct filesystem *fs, struct inode *inode, bool is_flock)
 {
-	char link[64];
 	bool may_write = S_ISREG(inode->cached_attributes.stx_mode) && open_inode(fs, inode) == 0 &&
 	                 check_write(fs, inode) == 0 &&
-	                 (!is_flock || mount_kind_of_path(proc_fd_path(inode, link)) != MOUNT_LOCAL);
+	                 (!is_flock || mount_kind_of_path(proc_fd_path(inode).text) != MOUNT_LOCAL);
 	int descriptor = may_write ? open_file(fs, inode, O_RDWR) : -1;
 	return descriptor < 0 ? open_contents(fs, inode, O_RDONLY) : descriptor;
 }

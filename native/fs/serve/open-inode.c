@@ -11,10 +11,11 @@
 
 #include "handles.h"
 
-const char *proc_fd_path(const struct inode *inode, char link[64])
+struct fd_path proc_fd_path(const struct inode *inode)
 {
-	snprintf(link, 64, "/proc/self/fd/%d", inode->descriptor);
-	return link;
+	struct fd_path path;
+	snprintf(path.text, sizeof path.text, "/proc/self/fd/%d", inode->descriptor);
+	return path;
 }
 
 int stat_file_with_flags(int directory, const char *name, int flags, struct statx *status)

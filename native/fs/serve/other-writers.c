@@ -63,10 +63,9 @@ static void test_for_writer(struct filesystem *fs, struct inode *inode, int desc
 /* Opening for reading does not wait for a frozen disk, and readahead holds a dentry that a stand-in could free. */
 static int try_open(struct filesystem *fs, const struct inode *inode, int flags)
 {
-	char link[64];
-	proc_fd_path(inode, link);
-	return flags == O_RDONLY ? open(link, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
-	                         : BLOCKING_CALL(fs, open(link, flags | O_CLOEXEC | O_NONBLOCK));
+	struct fd_path link = proc_fd_path(inode);
+	return flags == O_RDONLY ? open(link.text, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
+	                         : BLOCKING_CALL(fs, open(link.text, flags | O_CLOEXEC | O_NONBLOCK));
 }
 
 int open_file(struct filesystem *fs, struct inode *inode, int flags)

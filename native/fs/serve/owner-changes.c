@@ -12,9 +12,8 @@
 
 mode_t apply_umask(const struct inode *directory, mode_t mode, mode_t mask)
 {
-	char path[64];
-	return getxattr(proc_fd_path(directory, path), DEFAULT_ACL_NAME, NULL, 0) > 0 ? mode
-	                                                                              : mode & ~(mask & 0777);
+	return getxattr(proc_fd_path(directory).text, DEFAULT_ACL_NAME, NULL, 0) > 0 ? mode
+	                                                                             : mode & ~(mask & 0777);
 }
 
 static int change_owner(int descriptor, const char *name, uid_t user, gid_t group)
@@ -122,7 +121,7 @@ bool has_setid_bits(const struct statx *status)
 
 void clear_setid_bits(struct filesystem *fs, const struct request *request)
 {
-	char link[64], path[PATH_MAX];
+	char path[PATH_MAX];
 	const struct inode *inode = request->inode;
 	struct statx status;
 	if (fs->server->identity.ids.own_ids[USER_ID] != 0 ||
@@ -130,7 +129,7 @@ void clear_setid_bits(struct filesystem *fs, const struct request *request)
 		return;
 	/* Locally, a write by root keeps the bits. But a node that could do that could plant a setuid program. */
 	mode_t mode = status.stx_mode & 07777 & ~get_setid_bits(&status);
-	if (BLOCKING_CALL(fs, chmod(proc_fd_path(inode, link), mode)) == 0 && request->header->uid == 0 &&
+	if (BLOCKING_CALL(fs, chmod(proc_fd_path(inode).text, mode)) == 0 && request->header->uid == 0 &&
 	    inode_path(inode, path))
 		notify_command(request->command,
 		               "cleared the setuid and setgid bits of %s, because a remote "

@@ -40,7 +40,6 @@ static uint8_t probe_permissions(const char *path)
 
 static void probe(const struct id_map *ids, struct inode *inode, const struct statx *status)
 {
-	char path[64];
 	struct inode_identity *state = &inode->identity;
 	if (state->is_probed && is_same_time(&state->probed_ctime, &status->stx_ctime))
 		return;
@@ -51,11 +50,12 @@ static void probe(const struct id_map *ids, struct inode *inode, const struct st
 	state->has_acl = false;
 	if (inode->descriptor < 0 || S_ISLNK(status->stx_mode))
 		return;
-	state->has_xattrs = has_exported_xattrs(proc_fd_path(inode, path));
+	struct fd_path path = proc_fd_path(inode);
+	state->has_xattrs = has_exported_xattrs(path.text);
 	if (is_own(ids, status))
 		return;
-	state->has_acl = state->has_xattrs && getxattr(path, ACCESS_ACL_NAME, NULL, 0) > 0;
-	state->permissions = probe_permissions(path);
+	state->has_acl = state->has_xattrs && getxattr(path.text, ACCESS_ACL_NAME, NULL, 0) > 0;
+	state->permissions = probe_permissions(path.text);
 }
 
 /*

@@ -150,9 +150,8 @@ struct access find_access(struct filesystem *fs, const char *path, const struct 
 bool inode_path(const struct inode *inode, char *path)
 {
 	static const char suffix[] = " (deleted)";
-	char link[64];
 	struct stat status;
-	ssize_t length = readlink(proc_fd_path(inode, link), path, PATH_MAX - 1);
+	ssize_t length = readlink(proc_fd_path(inode).text, path, PATH_MAX - 1);
 	path[length > 0 ? length : 0] = '\0';
 	char *end = length < (ssize_t)sizeof suffix ? NULL : path + length - (sizeof suffix - 1);
 	if (end == NULL || strcmp(end, suffix) != 0)

@@ -26,11 +26,10 @@ bool may_be_program(const struct inode *inode)
 /* Opens a file for reading, without changing its atime or leaving its filesystem busy. Returns -1 on failure. */
 static int open_unobtrusively(struct filesystem *fs, struct inode *inode)
 {
-	char link[64];
 	bool was_open = inode->descriptor >= 0;
 	if (open_inode(fs, inode) != 0)
 		return -1;
-	int descriptor = open(proc_fd_path(inode, link), O_RDONLY | O_NOATIME | O_NONBLOCK | O_CLOEXEC);
+	int descriptor = open(proc_fd_path(inode).text, O_RDONLY | O_NOATIME | O_NONBLOCK | O_CLOEXEC);
 	if (!was_open)
 		inode_close_descriptor(&fs->inodes, &inode->descriptor);
 	return descriptor;

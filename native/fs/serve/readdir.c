@@ -15,9 +15,7 @@ int refresh_snapshot(struct filesystem *fs, struct inode *directory, size_t name
 	struct snapshot fresh = {0};
 	watch_inode(fs, directory);
 	/* Opening "." would require search permission, which a listing does not. */
-	char link[64];
-	int descriptor = open(proc_fd_path(directory, link), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	DIR *stream = descriptor < 0 ? NULL : fdopendir(descriptor);
+	DIR *stream = opendir(proc_fd_path(directory).text);
 	if (stream == NULL)
 		return errno;
 	const struct dirent *found;

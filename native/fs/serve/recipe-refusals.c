@@ -27,9 +27,8 @@ static bool is_optional_cache(const struct request *request, const char *path)
 /* The request's inode is the file itself, or the directory of the name that would change. */
 static bool is_permitted_locally(const struct request *request, bool is_read)
 {
-	char fd_path[64];
 	uint32_t opcode = request->header->opcode;
-	if (access(proc_fd_path(request->inode, fd_path), is_read ? R_OK : W_OK) == 0)
+	if (access(proc_fd_path(request->inode).text, is_read ? R_OK : W_OK) == 0)
 		return true;
 	/* The owner needs no write permission to change the mode, the times or an ACL. */
 	return errno == EACCES && (opcode == FUSE_SETATTR || opcode == FUSE_SETXATTR) &&

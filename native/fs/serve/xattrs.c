@@ -61,7 +61,6 @@ static int respond_with_value(struct request *request, size_t length)
 
 int do_getxattr(struct filesystem *fs, struct request *request)
 {
-	char path[64];
 	const char *name;
 	int error = read_xattr_name(fs, request, &name);
 	/* An ACL is as public as the mode. Other attributes count as content. */
@@ -69,7 +68,7 @@ int do_getxattr(struct filesystem *fs, struct request *request)
 		error = check_read(fs, request->inode);
 	if (error != 0)
 		return error;
-	ssize_t result = getxattr(proc_fd_path(request->inode, path), name, request->out, XATTR_SIZE_MAX);
+	ssize_t result = getxattr(proc_fd_path(request->inode).text, name, request->out, XATTR_SIZE_MAX);
 	/* The remote kernel would fail its permission check if it could not read the ACL. */
 	if (result < 0)
 		return errno == EOPNOTSUPP && is_acl_xattr(name) ? ENODATA : errno;
@@ -81,11 +80,10 @@ int do_getxattr(struct filesystem *fs, struct request *request)
 
 int do_listxattr(struct filesystem *fs, struct request *request)
 {
-	char path[64];
 	int error = open_inode(fs, request->inode);
 	if (error != 0)
 		return error;
-	ssize_t length = listxattr(proc_fd_path(request->inode, path), request->out, XATTR_LIST_MAX);
+	ssize_t length = listxattr(proc_fd_path(request->inode).text, request->out, XATTR_LIST_MAX);
 	if (length < 0)
 		return errno;
 	return respond_with_value(request, filter_names(request->out, (size_t)length));
@@ -94,7 +92,6 @@ int do_listxattr(struct filesystem *fs, struct request *request)
 /* Sets an attribute to the request's payload. Returns 0 or an errno value. */
 static int write_value(struct filesystem *fs, struct request *request, const char *name)
 {
-	char path[64];
 	const struct setxattr_in *in = request->in;
 	size_t length = in->size;
 	if (length > request->payload_length || length > XATTR_SIZE_MAX)
@@ -106,7 +103,7 @@ static int write_value(struct filesystem *fs, struct request *request, const cha
 		notify_about_ownership(request, request->inode, "cannot set the ACL of");
 	if (error != 0)
 		return error;
-	return BLOCKING_CALL(fs, setxattr(proc_fd_path(request->inode, path), name, value, length,
+	return BLOCKING_CALL(fs, setxattr(proc_fd_path(request->inode).text, name, value, length,
 	                                  (int)in->flags)) < 0
 	               ? errno
 	               : 0;
@@ -146,7 +143,6 @@ static int check_acl_change(struct filesystem *fs, const struct request *request
 
 int do_change_xattr(struct filesystem *fs, struct request *request)
 {
-	char path[64];
 	const char *name;
 	struct inode *inode = request->inode;
 	int error = read_xattr_name(fs, request, &name);
@@ -159,7 +155,7 @@ int do_change_xattr(struct filesystem *fs, struct request *request)
 	if (request->header->opcode == FUSE_SETXATTR)
 		error = write_value(fs, request, name);
 	else
-		error = BLOCKING_CALL(fs, removexattr(proc_fd_path(inode, path), name)) < 0 ? errno : 0;
+		error = BLOCKING_CALL(fs, removexattr(proc_fd_path(inode).text, name)) < 0 ? errno : 0;
 	if (error != 0)
 		return error;
 	/* An access ACL includes the mode. */
