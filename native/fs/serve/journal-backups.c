@@ -61,15 +61,6 @@ struct backup *read_backup(struct filesystem *fs, struct journal *journal, const
 	return NULL;
 }
 
-void add_backup(struct journal *journal, struct backup *backup)
-{
-	if (backup == NULL)
-		return;
-	backup->next = journal->backups;
-	journal->backups = backup;
-	add_entry(journal, backup->path, &backup->status);
-}
-
 void report_backup(uint32_t command, const struct backup *backup)
 {
 	char hex[2 * PATH_BYTES];

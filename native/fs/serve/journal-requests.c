@@ -254,12 +254,15 @@ static void back_up_operand(struct filesystem *fs, const struct request *request
 }
 
 /* The agent rewrites a file that has a backup, so only a change that the export policy has permitted may add one. */
-static void settle_backup(struct journal *journal, const struct operand *operand, int error)
+static void settle_backup(struct journal *journal, struct backup *backup, int error)
 {
-	if (error == 0)
-		add_backup(journal, operand->backup);
-	else
-		free(operand->backup);
+	if (backup == NULL || error != 0) {
+		free(backup);
+		return;
+	}
+	backup->next = journal->backups;
+	journal->backups = backup;
+	add_entry(journal, backup->path, &backup->status);
 }
 
 static int observe_change(struct filesystem *fs, struct request *request, request_handler *handler,
@@ -281,8 +284,8 @@ static int observe_change(struct filesystem *fs, struct request *request, reques
 	if (linked != NULL && error <= 0 && open_inode(fs, linked) == 0)
 		stat_file(linked->descriptor, "", &linked_status);
 	pthread_mutex_lock(&journal->lock);
-	settle_backup(journal, &change.source, error);
-	settle_backup(journal, &change.target, error);
+	settle_backup(journal, change.source.backup, error);
+	settle_backup(journal, change.target.backup, error);
 	bool is_refused =
 		error == EROFS || ((error == EACCES || error == EPERM) && fs->refusal.action != NULL);
 	if (!is_refused)

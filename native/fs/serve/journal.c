@@ -145,7 +145,10 @@ void update_entries(struct journal *journal, const struct statx *status)
 			each->status = *status;
 }
 
-/* Sets an entry's path to `head` followed by `tail`, which may point into the old path. Returns false on overflow. */
+/*
+ * Sets an entry's path to `head` followed by `tail`, which may point into the old path. Returns false on overflow,
+ * which frees all entries.
+ */
 static bool set_path(struct journal *journal, struct journal_entry *entry, const char *head, const char *tail)
 {
 	size_t length = strlen(head) + strlen(tail);
@@ -154,12 +157,10 @@ static bool set_path(struct journal *journal, struct journal_entry *entry, const
 	journal->bytes += length - (entry->path == NULL ? 0 : strlen(entry->path));
 	free(entry->path);
 	entry->path = path;
-	return journal->bytes <= JOURNAL_BYTES_MAX && length <= ENTRY_PATH_BYTES_MAX;
-}
-
-static void overflow(struct journal *journal)
-{
-	set_obstacle(journal, "it has created more files than dsh keeps track of");
+	bool is_full = journal->bytes > JOURNAL_BYTES_MAX || length > ENTRY_PATH_BYTES_MAX;
+	if (is_full)
+		set_obstacle(journal, "it has created more files than dsh keeps track of");
+	return !is_full;
 }
 
 void add_entry(struct journal *journal, const char *path, const struct statx *status)
@@ -170,8 +171,7 @@ void add_entry(struct journal *journal, const char *path, const struct statx *st
 	*entry = (struct journal_entry){.next = journal->entries, .status = *status};
 	journal->entries = entry;
 	journal->bytes += sizeof *entry;
-	if (!set_path(journal, entry, path, ""))
-		overflow(journal);
+	set_path(journal, entry, path, "");
 }
 
 void remove_entry(struct journal *journal, const char *path)
@@ -185,25 +185,15 @@ void remove_entry(struct journal *journal, const char *path)
 		set_obstacle(journal, "it has removed %s, which it did not create", path);
 }
 
-/* Returns the part of `path` that follows `top`, or NULL if the path is not at or below `top`. */
-static const char *strip_top(const char *path, const char *top)
-{
-	size_t length = strlen(top);
-	bool is_within = strncmp(path, top, length) == 0 && (path[length] == '\0' || path[length] == '/');
-	return is_within ? path + length : NULL;
-}
-
 void rename_entries(struct journal *journal, const char *from, const char *to, bool is_exchange)
 {
 	for (struct journal_entry *each = journal->entries; each != NULL; each = each->next) {
-		const char *forward = strip_top(each->path, from);
-		const char *tail = forward == NULL && is_exchange ? strip_top(each->path, to) : forward;
+		const char *forward = path_below(each->path, from);
+		const char *tail = forward == NULL && is_exchange ? path_below(each->path, to) : forward;
 		if (tail == NULL)
 			continue;
 		each->is_renamed = true;
-		if (!set_path(journal, each, forward != NULL ? to : from, tail)) {
-			overflow(journal);
+		if (!set_path(journal, each, forward != NULL ? to : from, tail))
 			return;
-		}
 	}
 }

@@ -83,8 +83,6 @@ void rename_entries(struct journal *journal, const char *from, const char *to, b
 /* Copies a file that is about to change. Returns NULL if it needs no backup, or cannot have one. */
 struct backup *read_backup(struct filesystem *fs, struct journal *journal, const struct statx *status,
                            const char *path);
-/* Passes a backup to the journal, whose lock the caller holds. Accepts NULL. */
-void add_backup(struct journal *journal, struct backup *backup);
 /* Sends a backup to the agent. */
 void report_backup(uint32_t command, const struct backup *backup);
 
