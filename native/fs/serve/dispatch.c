@@ -13,50 +13,73 @@ static int do_ioctl(struct filesystem *fs, struct request *request)
 	return in->cmd == DIRECTORY_FLOCK_IOCTL ? do_directory_flock(fs, request) : ENOTTY;
 }
 
-/* The handler for each opcode. */
+/* The handler and the traits of each opcode. */
 static const struct operation {
 	request_handler *handle;
 	/* The size of the fixed structure that precedes any names or data. */
 	size_t fixed_length;
+	enum { CHANGES = 1 << 0, ORDERED = 1 << 1, CLOSES = 1 << 2 } traits;
 } operations[] = {
-	[FUSE_LOOKUP] = {do_lookup, 0},
-	[FUSE_GETATTR] = {do_getattr, 0},
-	[FUSE_SETATTR] = {do_setattr, sizeof(struct fuse_setattr_in)},
-	[FUSE_READLINK] = {do_readlink, 0},
-	[FUSE_SYMLINK] = {do_make_entry, 0},
-	[FUSE_MKNOD] = {do_make_entry, sizeof(struct fuse_mknod_in)},
-	[FUSE_MKDIR] = {do_make_entry, sizeof(struct fuse_mkdir_in)},
-	[FUSE_UNLINK] = {do_remove, 0},
-	[FUSE_RMDIR] = {do_remove, 0},
-	[FUSE_RENAME] = {do_rename, sizeof(struct fuse_rename_in)},
-	[FUSE_RENAME2] = {do_rename, sizeof(struct fuse_rename2_in)},
-	[FUSE_LINK] = {do_make_entry, sizeof(struct fuse_link_in)},
-	[FUSE_OPEN] = {do_open, sizeof(struct fuse_open_in)},
-	[FUSE_READ] = {do_read, sizeof(struct fuse_read_in)},
-	[FUSE_WRITE] = {do_write, sizeof(struct fuse_write_in)},
-	[FUSE_STATFS] = {do_statfs, 0},
-	[FUSE_GETXATTR] = {do_getxattr, sizeof(struct fuse_getxattr_in)},
-	[FUSE_LISTXATTR] = {do_listxattr, sizeof(struct fuse_getxattr_in)},
-	[FUSE_SETXATTR] = {do_change_xattr, sizeof(struct setxattr_in)},
-	[FUSE_REMOVEXATTR] = {do_change_xattr, 0},
-	[FUSE_FSYNC] = {do_fsync, sizeof(struct fuse_fsync_in)},
-	[FUSE_FSYNCDIR] = {do_fsync, sizeof(struct fuse_fsync_in)},
-	[FUSE_FLUSH] = {do_flush, sizeof(struct fuse_flush_in)},
-	[FUSE_READDIR] = {do_readdir, sizeof(struct fuse_read_in)},
-	[FUSE_READDIRPLUS] = {do_readdir, sizeof(struct fuse_read_in)},
-	[FUSE_CREATE] = {do_create, sizeof(struct fuse_create_in)},
-	[FUSE_LSEEK] = {do_lseek, sizeof(struct fuse_lseek_in)},
-	[FUSE_FALLOCATE] = {do_fallocate, sizeof(struct fuse_fallocate_in)},
-	[FUSE_GETLK] = {do_lock, sizeof(struct fuse_lk_in)},
-	[FUSE_SETLK] = {do_lock, sizeof(struct fuse_lk_in)},
-	[FUSE_SETLKW] = {do_lock, sizeof(struct fuse_lk_in)},
-	[FUSE_IOCTL] = {do_ioctl, sizeof(struct fuse_ioctl_in)},
-	[FUSE_RELEASEDIR] = {do_releasedir, sizeof(struct fuse_release_in)},
-	[FUSE_RELEASE] = {do_release, sizeof(struct fuse_release_in)},
-	[OPCODE_LIST] = {do_list, sizeof(struct list_in)},
-	[OPCODE_FETCH] = {do_fetch, sizeof(struct fetch_in)},
-	[OPCODE_TMPFILE] = {do_tmpfile, sizeof(struct fuse_create_in)},
+	[FUSE_LOOKUP] = {do_lookup, 0, ORDERED},
+	[FUSE_GETATTR] = {do_getattr, 0, ORDERED},
+	[FUSE_SETATTR] = {do_setattr, sizeof(struct fuse_setattr_in), CHANGES},
+	[FUSE_READLINK] = {do_readlink, 0, 0},
+	[FUSE_SYMLINK] = {do_make_entry, 0, CHANGES | ORDERED},
+	[FUSE_MKNOD] = {do_make_entry, sizeof(struct fuse_mknod_in), CHANGES},
+	[FUSE_MKDIR] = {do_make_entry, sizeof(struct fuse_mkdir_in), CHANGES | ORDERED},
+	[FUSE_UNLINK] = {do_remove, 0, CHANGES},
+	[FUSE_RMDIR] = {do_remove, 0, CHANGES},
+	[FUSE_RENAME] = {do_rename, sizeof(struct fuse_rename_in), CHANGES},
+	[FUSE_RENAME2] = {do_rename, sizeof(struct fuse_rename2_in), CHANGES},
+	[FUSE_LINK] = {do_make_entry, sizeof(struct fuse_link_in), CHANGES | ORDERED},
+	[FUSE_OPEN] = {do_open, sizeof(struct fuse_open_in), 0},
+	[FUSE_READ] = {do_read, sizeof(struct fuse_read_in), 0},
+	[FUSE_WRITE] = {do_write, sizeof(struct fuse_write_in), CHANGES},
+	[FUSE_STATFS] = {do_statfs, 0, 0},
+	[FUSE_GETXATTR] = {do_getxattr, sizeof(struct fuse_getxattr_in), 0},
+	[FUSE_LISTXATTR] = {do_listxattr, sizeof(struct fuse_getxattr_in), 0},
+	[FUSE_SETXATTR] = {do_change_xattr, sizeof(struct setxattr_in), CHANGES},
+	[FUSE_REMOVEXATTR] = {do_change_xattr, 0, CHANGES},
+	[FUSE_FSYNC] = {do_fsync, sizeof(struct fuse_fsync_in), 0},
+	[FUSE_FSYNCDIR] = {do_fsync, sizeof(struct fuse_fsync_in), 0},
+	[FUSE_FLUSH] = {do_flush, sizeof(struct fuse_flush_in), CLOSES},
+	[FUSE_READDIR] = {do_readdir, sizeof(struct fuse_read_in), ORDERED},
+	[FUSE_READDIRPLUS] = {do_readdir, sizeof(struct fuse_read_in), ORDERED},
+	[FUSE_CREATE] = {do_create, sizeof(struct fuse_create_in), CHANGES | ORDERED},
+	[FUSE_LSEEK] = {do_lseek, sizeof(struct fuse_lseek_in), 0},
+	[FUSE_FALLOCATE] = {do_fallocate, sizeof(struct fuse_fallocate_in), CHANGES},
+	[FUSE_GETLK] = {do_lock, sizeof(struct fuse_lk_in), 0},
+	[FUSE_SETLK] = {do_lock, sizeof(struct fuse_lk_in), 0},
+	[FUSE_SETLKW] = {do_lock, sizeof(struct fuse_lk_in), 0},
+	[FUSE_IOCTL] = {do_ioctl, sizeof(struct fuse_ioctl_in), 0},
+	[FUSE_RELEASEDIR] = {do_releasedir, sizeof(struct fuse_release_in), CLOSES},
+	[FUSE_RELEASE] = {do_release, sizeof(struct fuse_release_in), CLOSES},
+	[OPCODE_LIST] = {do_list, sizeof(struct list_in), 0},
+	[OPCODE_FETCH] = {do_fetch, sizeof(struct fetch_in), 0},
+	[OPCODE_TMPFILE] = {do_tmpfile, sizeof(struct fuse_create_in), 0},
 };
+
+static struct operation get_operation(uint32_t opcode)
+{
+	return opcode < sizeof operations / sizeof operations[0] ? operations[opcode] : (struct operation){0};
+}
+
+bool is_change_request(const struct request *request)
+{
+	if (request->header->opcode == FUSE_OPEN)
+		return (((const struct fuse_open_in *)request->in)->flags & O_TRUNC) != 0;
+	return get_operation(request->header->opcode).traits & CHANGES;
+}
+
+bool has_ordered_response(uint32_t opcode)
+{
+	return get_operation(opcode).traits & ORDERED;
+}
+
+bool is_closing(uint32_t opcode)
+{
+	return get_operation(opcode).traits & CLOSES;
+}
 
 /*
  * Returns true for the requests that are served while none of the user's processes runs in the mount. Files that
@@ -66,33 +89,23 @@ static const struct operation {
 static bool is_always_served(const struct filesystem *fs, const struct request *request)
 {
 	const char *name = (const char *)request->payload;
-	const struct dentry *entry;
-	switch (request->header->opcode) {
-	case FUSE_WRITE:
-	case FUSE_FLUSH:
-	case FUSE_RELEASE:
-	case FUSE_RELEASEDIR:
-		return true;
-	case FUSE_LOOKUP:
-		if (memchr(name, '\0', request->payload_length) == NULL)
-			return false;
-		entry = dentry_find(&fs->inodes, request->inode, name);
-		return find_mount_point(fs, request->inode, name, false) != NULL ||
-		       (entry != NULL &&
-		        (entry->mount != NULL ||
-		         (entry->inode != NULL && S_ISDIR(entry->inode->cached_attributes.stx_mode))));
-	default:
+	uint32_t opcode = request->header->opcode;
+	if (opcode != FUSE_LOOKUP)
+		return opcode == FUSE_WRITE || is_closing(opcode);
+	if (memchr(name, '\0', request->payload_length) == NULL)
 		return false;
-	}
+	const struct dentry *entry = dentry_find(&fs->inodes, request->inode, name);
+	return find_mount_point(fs, request->inode, name, false) != NULL ||
+	       (entry != NULL &&
+	        (entry->mount != NULL ||
+	         (entry->inode != NULL && S_ISDIR(entry->inode->cached_attributes.stx_mode))));
 }
 
 static int run_handler(struct filesystem *fs, struct request *request)
 {
 	const struct fuse_in_header *header = request->header;
 	size_t length = header->len - sizeof *header;
-	struct operation operation = {0};
-	if (header->opcode < sizeof operations / sizeof operations[0])
-		operation = operations[header->opcode];
+	struct operation operation = get_operation(header->opcode);
 	if (operation.handle == NULL)
 		return ENOSYS;
 	/* FORGET may overtake a RELEASE (request-order.c), whose locks must still end. */

@@ -53,17 +53,11 @@ void fence_all_commands(struct server *server)
 /* Returns true if the request neither changes a file nor takes a lock. */
 static bool is_harmless(const struct request *request)
 {
-	switch (request->header->opcode) {
-	case FUSE_OPEN:
+	uint32_t opcode = request->header->opcode;
+	if (opcode == FUSE_OPEN)
 		return (((const struct fuse_open_in *)request->in)->flags & (O_ACCMODE | O_TRUNC)) ==
 		       O_RDONLY;
-	case FUSE_FLUSH:
-	case FUSE_RELEASE:
-	case FUSE_RELEASEDIR:
-		return true;
-	default:
-		return is_query(request->header->opcode);
-	}
+	return is_closing(opcode) || is_query(opcode);
 }
 
 /* Makes the node drop the data that it has cached for writes that will never be performed. */

@@ -31,31 +31,6 @@ struct change {
 	bool is_uncertain;
 };
 
-bool is_change_request(const struct request *request)
-{
-	switch (request->header->opcode) {
-	case FUSE_OPEN:
-		return (((const struct fuse_open_in *)request->in)->flags & O_TRUNC) != 0;
-	case FUSE_SETATTR:
-	case FUSE_WRITE:
-	case FUSE_FALLOCATE:
-	case FUSE_SETXATTR:
-	case FUSE_REMOVEXATTR:
-	case FUSE_CREATE:
-	case FUSE_MKNOD:
-	case FUSE_MKDIR:
-	case FUSE_SYMLINK:
-	case FUSE_LINK:
-	case FUSE_UNLINK:
-	case FUSE_RMDIR:
-	case FUSE_RENAME:
-	case FUSE_RENAME2:
-		return true;
-	default:
-		return false;
-	}
-}
-
 /* Returns the request's name with this index, or NULL if the handler is going to reject it. */
 static const char *peek_name(const struct request *request, int index)
 {

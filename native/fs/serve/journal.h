@@ -88,8 +88,6 @@ void report_backup(uint32_t command, const struct backup *backup);
 
 /* journal-requests.c */
 
-/* Returns true if the request changes a file or a name. */
-bool is_change_request(const struct request *request);
 /* Writes the path that a request would change to a buffer of PATH_BYTES. The request's inode must be open. */
 void find_changed_path(struct filesystem *fs, const struct request *request, char *path);
 /* Runs `handler`, and records what it changes in the journal of the request's command, if that has one. */

@@ -5,23 +5,6 @@
 #include <limits.h>
 #include <string.h>
 
-static enum message_type response_type(uint32_t opcode)
-{
-	switch (opcode) {
-	case FUSE_LOOKUP:
-	case FUSE_GETATTR:
-	case FUSE_READDIR:
-	case FUSE_READDIRPLUS:
-	case FUSE_CREATE:
-	case FUSE_MKDIR:
-	case FUSE_LINK:
-	case FUSE_SYMLINK:
-		return MESSAGE_ORDERED_RESPONSE;
-	default:
-		return MESSAGE_RESPONSE;
-	}
-}
-
 /*
  * NFS and other filesystems let kernel-internal codes escape. The remote kernel would reject such a response, and
  * its process would wait forever.
@@ -47,7 +30,9 @@ void send_response(struct server *server, const struct fuse_in_header *header, i
 		send_content(server, (struct message_label){MESSAGE_RESPONSE, header->pid, header->nodeid},
 		             &out, sizeof out, body, length);
 	else
-		send_message(server, response_type(opcode), &out, sizeof out, body, out.len - sizeof out);
+		send_message(server,
+		             has_ordered_response(opcode) ? MESSAGE_ORDERED_RESPONSE : MESSAGE_RESPONSE, &out,
+		             sizeof out, body, out.len - sizeof out);
 }
 
 void *init_response(struct request *request, size_t length)

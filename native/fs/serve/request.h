@@ -80,6 +80,12 @@ void finish_request(struct server *server, struct task *task);
 
 /* dispatch.c */
 
+/* Returns true if the request changes a file or a name. */
+bool is_change_request(const struct request *request);
+/* Returns true if the response is a MESSAGE_ORDERED_RESPONSE. */
+bool has_ordered_response(uint32_t opcode);
+/* Returns true for the opcodes that close a file or a directory. */
+bool is_closing(uint32_t opcode);
 /* Handles the FUSE request in `task`, whose header route_request has checked, and queues the response. */
 task_function dispatch_request;
 
