@@ -73,12 +73,11 @@ static void add_record(struct server *server, struct failed_write added, const c
 
 static void remove_record(struct server *server, struct failed_write *record)
 {
-	struct failed_write *previous = map_get(&server->failed_writes, record->status.stx_ino);
-	if (previous == record)
-		map_put(&server->failed_writes, record->status.stx_ino, record->next);
-	while (previous != record && previous->next != record)
-		previous = previous->next;
-	previous->next = record->next;
+	struct failed_write *first = map_get(&server->failed_writes, record->status.stx_ino), **link = &first;
+	while (*link != record)
+		link = &(*link)->next;
+	*link = record->next;
+	map_put(&server->failed_writes, record->status.stx_ino, first);
 	record->command->failed_write_count -= 1;
 	record->command->lost_write_count -= !record->is_reported;
 	release_command(record->command);

@@ -57,16 +57,12 @@ struct inode *inode_add(struct inode_table *table, uint64_t nodeid, const struct
 
 void inode_unhash(struct inode_table *table, struct inode *inode)
 {
-	struct inode *first = map_get(&table->by_ino, inode->hashed_ino);
-	if (first == inode) {
-		map_put(&table->by_ino, inode->hashed_ino, inode->next_same_ino);
-	} else {
-		struct inode *previous = first;
-		while (previous != NULL && previous->next_same_ino != inode)
-			previous = previous->next_same_ino;
-		if (previous != NULL)
-			previous->next_same_ino = inode->next_same_ino;
-	}
+	struct inode *first = map_get(&table->by_ino, inode->hashed_ino), **link = &first;
+	while (*link != NULL && *link != inode)
+		link = &(*link)->next_same_ino;
+	if (*link != NULL)
+		*link = inode->next_same_ino;
+	map_put(&table->by_ino, inode->hashed_ino, first);
 	inode->next_same_ino = NULL;
 }
 
@@ -170,14 +166,11 @@ void dentry_set(struct inode_table *table, struct inode *directory, const char *
 void dentry_remove(struct inode_table *table, struct dentry *entry)
 {
 	uint64_t hash = hash_dentry(entry->directory, entry->name);
-	struct dentry *previous = map_get(&table->dentries, hash);
-	if (previous == entry) {
-		map_put(&table->dentries, hash, entry->hash_next);
-	} else {
-		while (previous->hash_next != entry)
-			previous = previous->hash_next;
-		previous->hash_next = entry->hash_next;
-	}
+	struct dentry *first = map_get(&table->dentries, hash), **link = &first;
+	while (*link != entry)
+		link = &(*link)->hash_next;
+	*link = entry->hash_next;
+	map_put(&table->dentries, hash, first);
 	*entry->pprev = entry->next;
 	if (entry->next != NULL)
 		entry->next->pprev = entry->pprev;
