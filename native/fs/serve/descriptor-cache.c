@@ -111,8 +111,7 @@ void shrink_descriptor_caches(struct server *server)
 
 static bool is_on_same_mount(const struct inode *inode, const struct statx *other)
 {
-	return inode->cached_attributes.stx_dev_major == other->stx_dev_major &&
-	       inode->cached_attributes.stx_dev_minor == other->stx_dev_minor &&
+	return device_of(&inode->cached_attributes) == device_of(other) &&
 	       inode->cached_attributes.stx_mnt_id == other->stx_mnt_id;
 }
 

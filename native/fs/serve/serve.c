@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "clock.h"
@@ -108,8 +109,7 @@ static void complete_waits(struct session *session)
 	if (!send_due_lock_responses(&session->server) && !session->server.has_barriers)
 		return;
 	int64_t check_ms = start_stand_ins(&session->server);
-	if (check_ms < session->barrier_deadline_ms)
-		session->barrier_deadline_ms = check_ms;
+	session->barrier_deadline_ms = MIN(session->barrier_deadline_ms, check_ms);
 }
 
 static bool has_queued_messages(struct server *server)

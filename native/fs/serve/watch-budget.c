@@ -10,10 +10,13 @@
  * evicts the dentries that no process uses, and the watches go with the inodes. Whatever gets no watch is served
  * without caching.
  */
+#include <fcntl.h>
 #include <stdio.h>
 #include <sys/inotify.h>
+#include <sys/param.h>
 
 #include "clock.h"
+#include "descriptors.h"
 #include "filesystem.h"
 
 enum {
@@ -26,30 +29,18 @@ enum {
 	PRUNE_PAUSE_MS_MAX = 32 * 1000,
 };
 
-static size_t smaller(size_t one, size_t other)
-{
-	return one < other ? one : other;
-}
-
-static size_t larger(size_t one, size_t other)
-{
-	return one > other ? one : other;
-}
-
 /* Returns what is left of `amount`, or 0. */
 static size_t remainder_of(size_t amount, size_t used)
 {
-	return amount - smaller(amount, used);
+	return amount - MIN(amount, used);
 }
 
 static size_t read_limit(const char *path, unsigned fallback)
 {
 	unsigned limit;
-	FILE *stream = fopen(path, "re");
-	bool is_read = stream != NULL && fscanf(stream, "%u", &limit) == 1;
-	if (stream != NULL)
-		fclose(stream);
-	return is_read ? limit : fallback;
+	char text[32];
+	return sscanf(read_small_file(AT_FDCWD, path, text, sizeof text), "%u", &limit) == 1 ? limit
+	                                                                                     : fallback;
 }
 
 /* Returns half of the system's limit on `instances` or `watches`, or of the user namespace's if that is lower. */
@@ -58,7 +49,9 @@ static size_t read_share(const char *resource, unsigned fallback)
 	char system_path[64], namespace_path[64];
 	snprintf(system_path, sizeof system_path, "/proc/sys/fs/inotify/max_user_%s", resource);
 	snprintf(namespace_path, sizeof namespace_path, "/proc/sys/user/max_inotify_%s", resource);
-	return smaller(read_limit(system_path, fallback), read_limit(namespace_path, UINT32_MAX)) / 2;
+	size_t system_limit = read_limit(system_path, fallback);
+	size_t namespace_limit = read_limit(namespace_path, UINT32_MAX);
+	return MIN(system_limit, namespace_limit) / 2;
 }
 
 void init_watches(struct server *server)
@@ -76,12 +69,11 @@ static void update_claim(struct watch_budget *budget)
 {
 	struct ledger_total others = ledger_sum_others(&budget->ledger);
 	size_t pool = budget->watch_share / 4 * 3;
-	budget->limit =
-		smaller(larger(pool / (others.server_count + 1), remainder_of(pool, others.watch_count)),
-	                remainder_of(budget->watch_share, others.watch_count));
+	budget->limit = MIN(MAX(pool / (others.server_count + 1), remainder_of(pool, others.watch_count)),
+	                    remainder_of(budget->watch_share, others.watch_count));
 	/* A server above its limit keeps some spare watches while it shrinks, for the files that are read. */
-	size_t wanted = larger(smaller(budget->count + budget->count / 4 + SPARE_WATCHES, budget->limit),
-	                       smaller(budget->count + SPARE_WATCHES, budget->claim));
+	size_t wanted = MAX(MIN(budget->count + budget->count / 4 + SPARE_WATCHES, budget->limit),
+	                    MIN(budget->count + SPARE_WATCHES, budget->claim));
 	if (wanted == budget->claim)
 		return;
 	/* Check after claiming, so that two servers cannot both take the remainder. */
@@ -191,7 +183,7 @@ bool has_spare_watches(struct server *server)
 {
 	pthread_mutex_lock(&server->lock);
 	const struct watch_budget *budget = &server->watches.budget;
-	bool has_spare = budget->count + larger(budget->limit / 2, DEMAND_WATCHES_MIN) < budget->limit;
+	bool has_spare = budget->count + MAX(budget->limit / 2, DEMAND_WATCHES_MIN) < budget->limit;
 	pthread_mutex_unlock(&server->lock);
 	return has_spare;
 }

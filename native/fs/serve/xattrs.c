@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 #include <linux/limits.h>
+#include <linux/posix_acl.h>
 #include <string.h>
 #include <sys/xattr.h>
 
@@ -115,14 +116,7 @@ static int write_value(struct filesystem *fs, struct request *request, const cha
  */
 static int check_acl_change(struct filesystem *fs, const struct request *request)
 {
-	enum {
-		HEADER_BYTES = 4,
-		ENTRY_BYTES = 8,
-		OWNER = 0x01,
-		OWNING_GROUP = 0x04,
-		MASK = 0x10,
-		OTHERS = 0x20
-	};
+	enum { HEADER_BYTES = 4, ENTRY_BYTES = 8 };
 	struct statx status;
 	int error = stat_file(request->inode->descriptor, "", &status);
 	if (error != 0)
@@ -131,11 +125,11 @@ static int check_acl_change(struct filesystem *fs, const struct request *request
 	for (size_t at = HEADER_BYTES; at + ENTRY_BYTES <= request->payload_length; at += ENTRY_BYTES) {
 		uint8_t tag = request->payload[at];
 		mode_t permissions = request->payload[at + 2] & 07;
-		if (tag == OWNING_GROUP || tag == MASK)
+		if (tag == ACL_GROUP_OBJ || tag == ACL_MASK)
 			mode |= permissions << 3;
-		else if (tag == OTHERS)
+		else if (tag == ACL_OTHER)
 			mode |= permissions;
-		else if (tag != OWNER)
+		else if (tag != ACL_USER_OBJ)
 			mode |= permissions << 3 | permissions;
 	}
 	return check_mode_change(fs, request->inode, mode);
