@@ -52,8 +52,6 @@ struct inode_identity {
 
 /* ownership.c */
 
-/* Initializes the zeroed state. `mapped_id_count` comes from struct hello. */
-void init_identity(struct identity *identity, uint32_t mapped_id_count);
 /*
  * Converts a file's status to FUSE attributes, with the owner and mode that the remote kernel is to see, and
  * updates the inode's hints. `inode` is NULL for the placeholder of a mount or a mount point.

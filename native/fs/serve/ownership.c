@@ -12,12 +12,6 @@
 #include "request.h"
 #include "xattr-names.h"
 
-void init_identity(struct identity *identity, uint32_t mapped_id_count)
-{
-	id_map_init(&identity->ids, mapped_id_count);
-	pthread_mutex_init(&identity->originals.lock, NULL);
-}
-
 static bool is_own(const struct id_map *ids, const struct statx *status)
 {
 	return status->stx_uid == ids->own_ids[USER_ID];

@@ -58,7 +58,7 @@ static bool on_hello(struct session *session, const struct hello *hello, size_t 
 		return false;
 	}
 	session->has_hello = true;
-	init_identity(&session->server.identity, hello->mapped_id_count);
+	id_map_init(&session->server.identity.ids, hello->mapped_id_count);
 	session->control.remote_pid = hello->pid;
 	return true;
 }
@@ -158,23 +158,9 @@ static bool poll_once(struct session *session)
 	return flush_messages(server);
 }
 
-static void init_lock(pthread_mutex_t *lock)
-{
-	pthread_mutexattr_t attributes;
-	pthread_mutexattr_init(&attributes);
-#ifdef __GLIBC__
-	/* The lock is held only briefly, so spinning is cheaper than sleeping. */
-	pthread_mutexattr_settype(&attributes, PTHREAD_MUTEX_ADAPTIVE_NP);
-#endif
-	pthread_mutex_init(lock, &attributes);
-	pthread_mutexattr_destroy(&attributes);
-}
-
 /* Sets up the state that all threads share. Returns 0 or an errno value. */
 static int init_server(struct server *server, int shell_socket, const char *home)
 {
-	init_lock(&server->lock);
-	pthread_cond_init(&server->can_send, NULL);
 	set_nonblocking(shell_socket);
 	server->wire = (struct wire){.input = shell_socket, .output = shell_socket};
 	server->descriptors_max = raise_descriptor_limit();
@@ -183,7 +169,6 @@ static int init_server(struct server *server, int shell_socket, const char *home
 		return errno;
 	begin_command(server, 0, 0, false);
 	init_watches(server);
-	pthread_mutex_init(&server->policy.lock, NULL);
 	change_rule(server, RULE_WORKING, home, true);
 	stat_file(AT_FDCWD, home, &server->home_status);
 	read_mount_table(server);
@@ -194,7 +179,19 @@ static int init_server(struct server *server, int shell_socket, const char *home
 int run_server(char *const argv[], bool is_for_recipes)
 {
 	/* Static, because workers use the server until the process has exited. */
-	static struct session session = {.control.server = &session.server, .barrier_deadline_ms = NEVER};
+	static struct session session = {
+#ifdef __GLIBC__
+		/* The lock is held only briefly, so spinning is cheaper than sleeping. */
+		.server.lock = PTHREAD_ADAPTIVE_MUTEX_INITIALIZER_NP,
+#else
+		.server.lock = PTHREAD_MUTEX_INITIALIZER,
+#endif
+		.server.can_send = PTHREAD_COND_INITIALIZER,
+		.server.policy.lock = PTHREAD_MUTEX_INITIALIZER,
+		.server.identity.originals.lock = PTHREAD_MUTEX_INITIALIZER,
+		.control.server = &session.server,
+		.barrier_deadline_ms = NEVER,
+	};
 	signal(SIGPIPE, SIG_IGN);
 	session.server.is_for_recipes = is_for_recipes;
 	session.mountinfo = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC);
