@@ -20,29 +20,17 @@ enum {
 	RACY_SECONDS = 3,
 };
 
-static void send_invalidation(struct filesystem *fs, int notify_code, const void *body, size_t length,
-                              const char *name)
-{
-	uint8_t bytes[sizeof(struct fuse_out_header) + 64 + NAME_MAX + 1];
-	size_t name_length = name == NULL ? 0 : strlen(name) + 1;
-	struct fuse_out_header header = {
-		.len = (uint32_t)(sizeof header + length + name_length),
-		.error = notify_code,
-	};
-	memcpy(bytes, &header, sizeof header);
-	memcpy(bytes + sizeof header, body, length);
-	if (name != NULL)
-		memcpy(bytes + sizeof header + length, name, name_length);
-	send_message(fs->server, MESSAGE_INVALIDATE, bytes, header.len, NULL, 0);
-}
-
 void invalidate_dentry(struct filesystem *fs, const struct inode *directory, const char *name)
 {
-	struct fuse_notify_inval_entry_out entry = {
-		.parent = directory->nodeid,
-		.namelen = (uint32_t)strlen(name),
+	uint32_t length = (uint32_t)strlen(name);
+	struct {
+		struct fuse_out_header header;
+		struct fuse_notify_inval_entry_out body;
+	} message = {
+		{.len = (uint32_t)sizeof message + length + 1, .error = FUSE_NOTIFY_INVAL_ENTRY},
+		{.parent = directory->nodeid, .namelen = length},
 	};
-	send_invalidation(fs, FUSE_NOTIFY_INVAL_ENTRY, &entry, sizeof entry, name);
+	send_message(fs->server, MESSAGE_INVALIDATE, &message, sizeof message, name, length + 1);
 }
 
 static void send_inode_invalidation(struct filesystem *fs, struct inode *inode, int64_t length)
@@ -58,7 +46,9 @@ static void send_inode_invalidation(struct filesystem *fs, struct inode *inode, 
 	expire_permissions(fs, inode);
 	expedite_content(fs->server, inode->nodeid);
 	struct fuse_notify_inval_inode_out body = {.ino = inode->nodeid, .len = length};
-	send_invalidation(fs, FUSE_NOTIFY_INVAL_INODE, &body, sizeof body, NULL);
+	struct fuse_out_header header = {.len = sizeof header + sizeof body,
+	                                 .error = FUSE_NOTIFY_INVAL_INODE};
+	send_message(fs->server, MESSAGE_INVALIDATE, &header, sizeof header, &body, sizeof body);
 }
 
 void invalidate_inode(struct filesystem *fs, struct inode *inode)

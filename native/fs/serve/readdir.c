@@ -30,41 +30,20 @@ int refresh_snapshot(struct filesystem *fs, struct inode *directory, size_t name
 	return error;
 }
 
-/* Writes one fuse_dirent at `at`. Returns its length, or 0 if it does not fit. */
-static size_t write_dirent(const struct snapshot_entry *listed, const char *name, uint8_t *at,
-                           size_t capacity)
-{
-	size_t name_length = strlen(name);
-	size_t length = FUSE_DIRENT_ALIGN(FUSE_NAME_OFFSET + name_length);
-	if (length > capacity)
-		return 0;
-	struct fuse_dirent header = {
-		.ino = listed->inode_number,
-		.off = listed->cookie,
-		.namelen = (uint32_t)name_length,
-		.type = listed->type,
-	};
-	memset(at, 0, length);
-	memcpy(at, &header, FUSE_NAME_OFFSET);
-	memcpy(at + FUSE_NAME_OFFSET, name, name_length);
-	return length;
-}
-
 /*
  * Writes the fuse_entry_out (the nodeid and attributes) for one name. If it is left zeroed, the kernel looks
  * the name up on demand.
  */
-static void write_entry_out(struct filesystem *fs, struct inode *directory, const char *name, uint8_t *at)
+static void write_entry_out(struct filesystem *fs, struct inode *directory, const char *name,
+                            struct fuse_entry_out *out)
 {
-	struct fuse_entry_out entry = {0};
 	/* A lookup in an automounter's directory may wait for a mount. */
 	bool needs_lookup = !directory->is_autofs && strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
 	/* Reopen the directory, because looking up the earlier entries may have evicted its descriptor. */
 	if (!needs_lookup || open_inode(fs, directory) != 0 ||
 	    check_directory_access(fs, directory, S_IXOTH) != 0 ||
-	    lookup_entry(fs, directory, name, &entry) != 0)
-		entry = (struct fuse_entry_out){0};
-	memcpy(at, &entry, sizeof entry);
+	    lookup_entry(fs, directory, name, out) != 0)
+		*out = (struct fuse_entry_out){0};
 }
 
 int do_readdir(struct filesystem *fs, struct request *request)
@@ -86,18 +65,21 @@ int do_readdir(struct filesystem *fs, struct request *request)
 	size_t capacity = in->size < DATA_BYTES_MAX ? in->size : DATA_BYTES_MAX;
 	size_t index = snapshot_seek(listing, in->offset);
 	for (; index < listing->count; index += 1) {
-		uint8_t *at = (uint8_t *)request->out + request->out_length;
-		size_t left = capacity - request->out_length;
-		const char *name = snapshot_name(listing, &listing->entries[index]);
-		size_t length = left <= attributes_length
-		                        ? 0
-		                        : write_dirent(&listing->entries[index], name, at + attributes_length,
-		                                       left - attributes_length);
-		if (length == 0)
+		const struct snapshot_entry *listed = &listing->entries[index];
+		const char *name = snapshot_name(listing, listed);
+		struct fuse_dirent header = {.ino = listed->inode_number,
+		                             .off = listed->cookie,
+		                             .namelen = (uint32_t)strlen(name),
+		                             .type = listed->type};
+		size_t length = attributes_length + FUSE_DIRENT_SIZE(&header);
+		if (length > capacity - request->out_length)
 			break;
+		uint8_t *at = memset((uint8_t *)request->out + request->out_length, 0, length);
+		memcpy(at + attributes_length, &header, FUSE_NAME_OFFSET);
+		memcpy(at + attributes_length + FUSE_NAME_OFFSET, name, header.namelen);
 		if (has_attributes)
-			write_entry_out(fs, directory, name, at);
-		request->out_length += attributes_length + length;
+			write_entry_out(fs, directory, name, (void *)at);
+		request->out_length += length;
 	}
 	if (index > 0 && index == listing->count) {
 		struct readdir_end end = {directory->nodeid, listing->entries[index - 1].cookie,
