@@ -168,7 +168,6 @@ void lookup_mount_point(struct filesystem *fs, struct mount_point *mount_point, 
 int handle_mount_point_request(struct filesystem *fs, struct request *request)
 {
 	const char *name = (const char *)request->payload;
-	struct fuse_entry_out *entry = request->out;
 	struct fuse_attr_out *attributes = request->out;
 	struct mount_point *mount_point;
 	switch (request->header->opcode) {
@@ -178,8 +177,7 @@ int handle_mount_point_request(struct filesystem *fs, struct request *request)
 		mount_point = find_mount_point(fs, request->inode, name, false);
 		if (mount_point == NULL)
 			return ENOENT;
-		lookup_mount_point(fs, mount_point, entry);
-		request->out_length = sizeof *entry;
+		lookup_mount_point(fs, mount_point, init_response(request, sizeof(struct fuse_entry_out)));
 		return 0;
 	case FUSE_GETATTR:
 		*attributes = (struct fuse_attr_out){.attr_valid = FOREVER_SECONDS};

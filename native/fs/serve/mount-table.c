@@ -20,12 +20,12 @@ static void unescape(char *text)
 	*to = '\0';
 }
 
-static struct mount_table_entry *parse_entry(const char *line)
+static void prepend_entry(struct mount_table_entry **entries, const char *line)
 {
 	char root[PATH_MAX], path[PATH_MAX];
 	unsigned id, device_major, device_minor;
 	if (sscanf(line, "%u %*u %u:%u %4095s %4095s", &id, &device_major, &device_minor, root, path) != 5)
-		return NULL;
+		return;
 	unescape(path);
 	struct mount_table_entry *entry = allocate(1, sizeof *entry + strlen(path) + 1);
 	entry->id = id;
@@ -34,7 +34,8 @@ static struct mount_table_entry *parse_entry(const char *line)
 	entry->may_hang = entry->is_autofs || mount_kind_of_entry(line) != MOUNT_LOCAL;
 	entry->is_whole_filesystem = strcmp(root, "/") == 0;
 	strcpy(entry->path, path);
-	return entry;
+	entry->next = *entries;
+	*entries = entry;
 }
 
 /* Returns the entries with the latest mount first, so that the first match for a path is the visible one. */
@@ -42,13 +43,8 @@ static struct mount_table_entry *read_entries(FILE *mountinfo)
 {
 	struct mount_table_entry *entries = NULL;
 	char *line = NULL;
-	for (size_t capacity = 0; getline(&line, &capacity, mountinfo) > 0;) {
-		struct mount_table_entry *entry = parse_entry(line);
-		if (entry == NULL)
-			continue;
-		entry->next = entries;
-		entries = entry;
-	}
+	for (size_t capacity = 0; getline(&line, &capacity, mountinfo) > 0;)
+		prepend_entry(&entries, line);
 	free(line);
 	return entries;
 }

@@ -16,9 +16,10 @@ mode_t apply_umask(const struct inode *directory, mode_t mode, mode_t mask)
 	                                                                             : mode & ~(mask & 0777);
 }
 
+/* Returns 0 or an errno value. */
 static int change_owner(int descriptor, const char *name, uid_t user, gid_t group)
 {
-	return fchownat(descriptor, name, user, group, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW);
+	return fchownat(descriptor, name, user, group, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW) < 0 ? errno : 0;
 }
 
 void chown_to_creator(struct filesystem *fs, const struct request *request, int descriptor, const char *name)
@@ -31,12 +32,11 @@ void chown_to_creator(struct filesystem *fs, const struct request *request, int 
 	/* In a setgid directory, the file inherits the directory's group. */
 	if (request->inode->cached_attributes.stx_mode & S_ISGID)
 		group = UNCHANGED;
-	if (change_owner(descriptor, name, user, group) < 0) {
-		/*
-		 * Ignore the failure, because the file has been created anyway. The filesystem does not store
-		 * owners, or is an NFS export with root_squash.
-		 */
-	}
+	/*
+	 * Ignore a failure, because the file has been created anyway. The filesystem does not store owners, or is
+	 * an NFS export with root_squash.
+	 */
+	change_owner(descriptor, name, user, group);
 }
 
 /* Returns true if the chown looks like a step in copying a file's attributes to a new file. */
@@ -70,19 +70,17 @@ int set_owner(struct filesystem *fs, const struct request *request)
 {
 	const struct fuse_setattr_in *in = request->in;
 	struct id_map *ids = &fs->server->identity.ids;
+	int descriptor = request->inode->descriptor;
 	uint32_t user = in->valid & FATTR_UID ? in->uid : UNCHANGED;
 	uint32_t group = in->valid & FATTR_GID ? in->gid : UNCHANGED;
 	/*
 	 * An empty SETATTR is either chown(-1, -1), or precedes a write that clears the setuid bit. That write is
 	 * allowed even where the chown is not.
 	 */
-	if (user == UNCHANGED && group == UNCHANGED)
-		return in->valid != 0 ||
-		                       BLOCKING_CALL(fs, change_owner(request->inode->descriptor, "", user,
-		                                                      group)) == 0 ||
-		                       errno == EPERM
-		               ? 0
-		               : errno;
+	if (user == UNCHANGED && group == UNCHANGED) {
+		int error = in->valid != 0 ? 0 : BLOCKING_CALL(fs, change_owner(descriptor, "", user, group));
+		return error == EPERM ? 0 : error;
+	}
 	if ((user != UNCHANGED && !to_local_id(ids, USER_ID, &user)) ||
 	    (group != UNCHANGED && !to_local_id(ids, GROUP_ID, &group)))
 		return EINVAL;
@@ -94,7 +92,7 @@ int set_owner(struct filesystem *fs, const struct request *request)
 		/* The call still updates the ctime, and clears the setuid and setgid bits. */
 		user = group = UNCHANGED;
 	}
-	return BLOCKING_CALL(fs, change_owner(request->inode->descriptor, "", user, group)) < 0 ? errno : 0;
+	return BLOCKING_CALL(fs, change_owner(descriptor, "", user, group));
 }
 
 void notify_about_ownership(const struct request *request, const struct inode *inode, const char *action)

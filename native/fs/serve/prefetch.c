@@ -110,8 +110,7 @@ static void run_slice(struct filesystem *fs, struct task *task)
 		if (!fs->server->policy.is_suspended)
 			prefetch_path(fs, &item);
 	}
-	post_task(fs, create_task(fs->server, run_slice, "", 0));
-	free_task(fs->server, task);
+	post_task(fs, task);
 }
 
 void report_use(struct filesystem *fs, struct inode *inode, uint32_t command)
