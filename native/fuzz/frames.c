@@ -11,13 +11,6 @@
 
 const char program_name[] = "fuzz-frames";
 
-/* Reads every byte of a decoded value, so that the sanitizer checks its bounds. */
-static void touch(const char *bytes, size_t length)
-{
-	for (const volatile char *at = bytes; length > 0; length -= 1)
-		(void)*at++;
-}
-
 static void touch_strings(char *const *strings)
 {
 	for (; *strings != NULL; strings += 1)

@@ -119,8 +119,7 @@ static void append_write_data(struct request_buffer *request, uint32_t size)
 	for (size_t i = 0; i < size; i += 2)
 		data[i] = 'x';
 	struct block_diff diff = diff_block(zeros, data, size);
-	memcpy(data + size, &diff, sizeof diff);
-	request->header.len += sizeof diff;
+	append(request, &diff, sizeof diff);
 }
 
 /* Appends the body of a request that refers to a handle. Returns false for other opcodes. */
@@ -197,9 +196,8 @@ static void append_attribute_request(struct request_buffer *request, const struc
 	/* The version, then the tag with its permissions and the ID of each entry: u::6,u:1000:4,g::4,m::4,o::0 */
 	static const uint32_t acl[] = {2, 0x60001, ~0u, 0x40002, 1000, 0x40004, ~0u, 0x40010, ~0u, 0x20, ~0u};
 	uint32_t opcode = request->header.opcode;
-	/* Without FUSE_SETXATTR_EXT, struct fuse_setxattr_in has only these two members. */
 	if (opcode == FUSE_SETXATTR)
-		append(request, (uint32_t[]){sizeof acl, VARIANT(step, 0, 0, 1, 2)}, 2 * sizeof(uint32_t));
+		APPEND(request, setxattr_in, .size = sizeof acl, .flags = VARIANT(step, 0, 0, 1, 2));
 	else if (opcode != FUSE_REMOVEXATTR)
 		APPEND(request, fuse_getxattr_in, .size = VARIANT(step, 0, 4, 4096));
 	if (opcode != FUSE_LISTXATTR)

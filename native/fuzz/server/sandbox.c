@@ -32,22 +32,15 @@ int check(long result, const char *what)
 	_Exit(1);
 }
 
-static void write_file(const char *path, const char *text)
-{
-	int file = check(open(path, O_WRONLY), path);
-	check(write(file, text, strlen(text)), path);
-	close(file);
-}
-
 static void enter_namespaces(void)
 {
 	char user_map[32], group_map[32];
 	snprintf(user_map, sizeof user_map, "%d %u 1", SANDBOX_ID, geteuid());
 	snprintf(group_map, sizeof group_map, "%d %u 1", SANDBOX_ID, getegid());
 	check(unshare(CLONE_NEWUSER | CLONE_NEWNS | CLONE_NEWPID | CLONE_NEWNET), "unshare");
-	write_file("/proc/self/uid_map", user_map);
-	write_file("/proc/self/setgroups", "deny");
-	write_file("/proc/self/gid_map", group_map);
+	check(write_setting("/proc/self/uid_map", user_map) ? 0 : -1, "uid_map");
+	check(write_setting("/proc/self/setgroups", "deny") ? 0 : -1, "setgroups");
+	check(write_setting("/proc/self/gid_map", group_map) ? 0 : -1, "gid_map");
 }
 
 /* Replaces all mounts with an empty tmpfs, and a read-only /proc that shows only the sandbox's processes. */

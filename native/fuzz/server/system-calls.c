@@ -5,24 +5,20 @@
 #include <sys/types.h>
 #include <sys/uio.h>
 
+#include "fuzz.h"
+
 ssize_t __real_pwritev64v2(int descriptor, const struct iovec *parts, int count, off_t offset, int flags);
 int __real_setxattr(const char *path, const char *name, const void *value, size_t length, int flags);
-
-static void read_each_byte(const void *bytes, size_t length)
-{
-	for (const volatile char *at = bytes; length > 0; length -= 1)
-		(void)*at++;
-}
 
 ssize_t __wrap_pwritev64v2(int descriptor, const struct iovec *parts, int count, off_t offset, int flags)
 {
 	for (int i = 0; i < count; i += 1)
-		read_each_byte(parts[i].iov_base, parts[i].iov_len);
+		touch(parts[i].iov_base, parts[i].iov_len);
 	return __real_pwritev64v2(descriptor, parts, count, offset, flags);
 }
 
 int __wrap_setxattr(const char *path, const char *name, const void *value, size_t length, int flags)
 {
-	read_each_byte(value, length);
+	touch(value, length);
 	return __real_setxattr(path, name, value, length, flags);
 }

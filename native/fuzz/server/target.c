@@ -37,16 +37,12 @@ static int driver_socket;
 static int node_socket;
 
 /* AddressSanitizer calls this function. Its default quarantine of 256 MiB would slow down each fork. */
-const char *__asan_default_options(void);
-
 const char *__asan_default_options(void)
 {
 	return "quarantine_size_mb=4";
 }
 
 /* The linker redirects the file server's calls to these functions (--wrap). */
-int __wrap_start_remote_shell(char *const argv[]);
-_Noreturn void __wrap__exit(int status);
 
 int __wrap_start_remote_shell(char *const argv[])
 {
