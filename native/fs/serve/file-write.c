@@ -2,7 +2,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/uio.h>
-#include <unistd.h>
 
 #include "request.h"
 

@@ -6,7 +6,6 @@
  * only new duty is to report each name that appears, because the node takes an unlisted name to be absent.
  */
 #include <dirent.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 

@@ -11,7 +11,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/inotify.h>
-#include <unistd.h>
 
 #include "mount-kind.h"
 #include "filesystem.h"

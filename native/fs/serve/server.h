@@ -10,7 +10,6 @@
 #ifndef DSH_SERVER_H
 #define DSH_SERVER_H
 
-#include <linux/fuse.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>

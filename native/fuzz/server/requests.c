@@ -3,7 +3,6 @@
 #include <limits.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/ioctl.h>
 #include <sys/stat.h>
 
 #include "block-diff.h"

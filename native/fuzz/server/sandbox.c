@@ -1,6 +1,5 @@
 /* Creates the sandbox in which the file server is fuzzed, so that no request can reach this machine's files. */
 #include <errno.h>
-#include <fcntl.h>
 #include <linux/capability.h>
 #include <sched.h>
 #include <stdio.h>
