@@ -31,31 +31,6 @@ struct change {
 	bool is_uncertain;
 };
 
-bool is_change_request(const struct request *request)
-{
-	switch (request->header->opcode) {
-	case FUSE_OPEN:
-		return (((const struct fuse_open_in *)request->in)->flags & O_TRUNC) != 0;
-	case FUSE_SETATTR:
-	case FUSE_WRITE:
-	case FUSE_FALLOCATE:
-	case FUSE_SETXATTR:
-	case FUSE_REMOVEXATTR:
-	case FUSE_CREATE:
-	case FUSE_MKNOD:
-	case FUSE_MKDIR:
-	case FUSE_SYMLINK:
-	case FUSE_LINK:
-	case FUSE_UNLINK:
-	case FUSE_RMDIR:
-	case FUSE_RENAME:
-	case FUSE_RENAME2:
-		return true;
-	default:
-		return false;
-	}
-}
-
 /* Returns the request's name with this index, or NULL if the handler is going to reject it. */
 static const char *peek_name(const struct request *request, int index)
 {
@@ -254,12 +229,15 @@ static void back_up_operand(struct filesystem *fs, const struct request *request
 }
 
 /* The agent rewrites a file that has a backup, so only a change that the export policy has permitted may add one. */
-static void settle_backup(struct journal *journal, const struct operand *operand, int error)
+static void settle_backup(struct journal *journal, struct backup *backup, int error)
 {
-	if (error == 0)
-		add_backup(journal, operand->backup);
-	else
-		free(operand->backup);
+	if (backup == NULL || error != 0) {
+		free(backup);
+		return;
+	}
+	backup->next = journal->backups;
+	journal->backups = backup;
+	add_entry(journal, backup->path, &backup->status);
 }
 
 static int observe_change(struct filesystem *fs, struct request *request, request_handler *handler,
@@ -281,8 +259,8 @@ static int observe_change(struct filesystem *fs, struct request *request, reques
 	if (linked != NULL && error <= 0 && open_inode(fs, linked) == 0)
 		stat_file(linked->descriptor, "", &linked_status);
 	pthread_mutex_lock(&journal->lock);
-	settle_backup(journal, &change.source, error);
-	settle_backup(journal, &change.target, error);
+	settle_backup(journal, change.source.backup, error);
+	settle_backup(journal, change.target.backup, error);
 	bool is_refused =
 		error == EROFS || ((error == EACCES || error == EPERM) && fs->refusal.action != NULL);
 	if (!is_refused)

@@ -83,15 +83,11 @@ void rename_entries(struct journal *journal, const char *from, const char *to, b
 /* Copies a file that is about to change. Returns NULL if it needs no backup, or cannot have one. */
 struct backup *read_backup(struct filesystem *fs, struct journal *journal, const struct statx *status,
                            const char *path);
-/* Passes a backup to the journal, whose lock the caller holds. Accepts NULL. */
-void add_backup(struct journal *journal, struct backup *backup);
 /* Sends a backup to the agent. */
 void report_backup(uint32_t command, const struct backup *backup);
 
 /* journal-requests.c */
 
-/* Returns true if the request changes a file or a name. */
-bool is_change_request(const struct request *request);
 /* Writes the path that a request would change to a buffer of PATH_BYTES. The request's inode must be open. */
 void find_changed_path(struct filesystem *fs, const struct request *request, char *path);
 /* Runs `handler`, and records what it changes in the journal of the request's command, if that has one. */

@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 #include <linux/limits.h>
+#include <linux/posix_acl.h>
 #include <string.h>
 #include <sys/xattr.h>
 
@@ -61,7 +62,6 @@ static int respond_with_value(struct request *request, size_t length)
 
 int do_getxattr(struct filesystem *fs, struct request *request)
 {
-	char path[64];
 	const char *name;
 	int error = read_xattr_name(fs, request, &name);
 	/* An ACL is as public as the mode. Other attributes count as content. */
@@ -69,7 +69,7 @@ int do_getxattr(struct filesystem *fs, struct request *request)
 		error = check_read(fs, request->inode);
 	if (error != 0)
 		return error;
-	ssize_t result = getxattr(proc_fd_path(request->inode, path), name, request->out, XATTR_SIZE_MAX);
+	ssize_t result = getxattr(proc_fd_path(request->inode).text, name, request->out, XATTR_SIZE_MAX);
 	/* The remote kernel would fail its permission check if it could not read the ACL. */
 	if (result < 0)
 		return errno == EOPNOTSUPP && is_acl_xattr(name) ? ENODATA : errno;
@@ -81,11 +81,10 @@ int do_getxattr(struct filesystem *fs, struct request *request)
 
 int do_listxattr(struct filesystem *fs, struct request *request)
 {
-	char path[64];
 	int error = open_inode(fs, request->inode);
 	if (error != 0)
 		return error;
-	ssize_t length = listxattr(proc_fd_path(request->inode, path), request->out, XATTR_LIST_MAX);
+	ssize_t length = listxattr(proc_fd_path(request->inode).text, request->out, XATTR_LIST_MAX);
 	if (length < 0)
 		return errno;
 	return respond_with_value(request, filter_names(request->out, (size_t)length));
@@ -94,7 +93,6 @@ int do_listxattr(struct filesystem *fs, struct request *request)
 /* Sets an attribute to the request's payload. Returns 0 or an errno value. */
 static int write_value(struct filesystem *fs, struct request *request, const char *name)
 {
-	char path[64];
 	const struct setxattr_in *in = request->in;
 	size_t length = in->size;
 	if (length > request->payload_length || length > XATTR_SIZE_MAX)
@@ -106,7 +104,7 @@ static int write_value(struct filesystem *fs, struct request *request, const cha
 		notify_about_ownership(request, request->inode, "cannot set the ACL of");
 	if (error != 0)
 		return error;
-	return BLOCKING_CALL(fs, setxattr(proc_fd_path(request->inode, path), name, value, length,
+	return BLOCKING_CALL(fs, setxattr(proc_fd_path(request->inode).text, name, value, length,
 	                                  (int)in->flags)) < 0
 	               ? errno
 	               : 0;
@@ -118,14 +116,7 @@ static int write_value(struct filesystem *fs, struct request *request, const cha
  */
 static int check_acl_change(struct filesystem *fs, const struct request *request)
 {
-	enum {
-		HEADER_BYTES = 4,
-		ENTRY_BYTES = 8,
-		OWNER = 0x01,
-		OWNING_GROUP = 0x04,
-		MASK = 0x10,
-		OTHERS = 0x20
-	};
+	enum { HEADER_BYTES = 4, ENTRY_BYTES = 8 };
 	struct statx status;
 	int error = stat_file(request->inode->descriptor, "", &status);
 	if (error != 0)
@@ -134,11 +125,11 @@ static int check_acl_change(struct filesystem *fs, const struct request *request
 	for (size_t at = HEADER_BYTES; at + ENTRY_BYTES <= request->payload_length; at += ENTRY_BYTES) {
 		uint8_t tag = request->payload[at];
 		mode_t permissions = request->payload[at + 2] & 07;
-		if (tag == OWNING_GROUP || tag == MASK)
+		if (tag == ACL_GROUP_OBJ || tag == ACL_MASK)
 			mode |= permissions << 3;
-		else if (tag == OTHERS)
+		else if (tag == ACL_OTHER)
 			mode |= permissions;
-		else if (tag != OWNER)
+		else if (tag != ACL_USER_OBJ)
 			mode |= permissions << 3 | permissions;
 	}
 	return check_mode_change(fs, request->inode, mode);
@@ -146,7 +137,6 @@ static int check_acl_change(struct filesystem *fs, const struct request *request
 
 int do_change_xattr(struct filesystem *fs, struct request *request)
 {
-	char path[64];
 	const char *name;
 	struct inode *inode = request->inode;
 	int error = read_xattr_name(fs, request, &name);
@@ -159,7 +149,7 @@ int do_change_xattr(struct filesystem *fs, struct request *request)
 	if (request->header->opcode == FUSE_SETXATTR)
 		error = write_value(fs, request, name);
 	else
-		error = BLOCKING_CALL(fs, removexattr(proc_fd_path(inode, path), name)) < 0 ? errno : 0;
+		error = BLOCKING_CALL(fs, removexattr(proc_fd_path(inode).text, name)) < 0 ? errno : 0;
 	if (error != 0)
 		return error;
 	/* An access ACL includes the mode. */
