@@ -55,7 +55,9 @@ struct backup *read_backup(struct filesystem *fs, struct journal *journal, const
 	backup->status = *status;
 	backup->directory = inode->dentries->directory->cached_attributes;
 	strcpy(backup->path, path);
-	if (BLOCKING_CALL(fs, read_content(proc_fd_path(inode).text, backup)))
+	/* A stand-in may free the inode. */
+	struct fd_path source = proc_fd_path(inode);
+	if (BLOCKING_CALL(fs, read_content(source.text, backup)))
 		return backup;
 	free(backup);
 	return NULL;
