@@ -9,7 +9,7 @@
 import { createChannelPool } from './transport/channel-pool.ts';
 import { type Client, serveClient } from './client-connection.ts';
 import { startCommand } from './command.ts';
-import type { Services } from './command-state.ts';
+import type { Services } from './invocation.ts';
 import { createBuildThrottle } from './recipes/build-throttle.ts';
 import { createWarmUps } from './recipes/warm-up.ts';
 import { createDeviceMutex } from './filesystem/device-mutex.ts';

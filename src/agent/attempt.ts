@@ -1,11 +1,17 @@
 /** Runs a command where it has been placed, and decides whether it may be placed again if that fails. */
 import type { Frame } from '../core/wire/frame.ts';
-import { type CommandState, listBuildNodes, notify } from './command-state.ts';
+import {
+  type AttemptResult,
+  type FailedAttempt,
+  type Invocation,
+  listBuildNodes,
+  notify,
+} from './invocation.ts';
 import { describeFence } from './filesystem/fence.ts';
 import type { ChosenNode, Placement, RunnerPlacement } from './placement/placement.ts';
 import { ILLEGAL_INSTRUCTION } from './recipes/local-need.ts';
-import { prepareRetry } from './retry.ts';
-import type { AttemptResult, FailedAttempt } from './invocation.ts';
+import { findFileUsers } from './recipes/local-processes.ts';
+import { rollBack } from './recipes/rollback.ts';
 import { runOnNode } from './run-on-node.ts';
 
 /**
@@ -13,7 +19,7 @@ import { runOnNode } from './run-on-node.ts';
  * reason why the command must be placed again.
  */
 export async function runAttempt(
-  invocation: CommandState,
+  invocation: Invocation,
   placement: Exclude<Placement, { kind: 'refused' }>,
 ): Promise<'done' | FailedAttempt['kind']> {
   const result =
@@ -22,7 +28,6 @@ export async function runAttempt(
       : await runOnNode(
           invocation,
           placement.kind === 'runner' ? placement : toLocalRunner(placement),
-          invocation.services,
         );
   if (result.kind === 'finished') return 'done';
   invocation.isBetweenAttempts = true;
@@ -33,7 +38,7 @@ export async function runAttempt(
 
 /** Returns whether the command may be placed again. */
 function handleFailure(
-  invocation: CommandState,
+  invocation: Invocation,
   placement: ChosenNode,
   attempt: FailedAttempt,
 ): boolean | Promise<boolean> {
@@ -44,7 +49,7 @@ function handleFailure(
 
 /** Tells the client to run the command itself, once it holds the command's resource lock. */
 async function runInClient(
-  invocation: CommandState,
+  invocation: Invocation,
   { node, reservation, resourceLock }: ChosenNode,
 ): Promise<AttemptResult> {
   if (resourceLock !== undefined) {
@@ -74,7 +79,7 @@ function toLocalRunner(placement: ChosenNode): RunnerPlacement {
  * if there is to be none. If no retry starts, `invocation.failure` is the command's outcome.
  */
 async function handleLostAttempt(
-  invocation: CommandState,
+  invocation: Invocation,
   { node, reservation }: ChosenNode,
   lost: FailedAttempt,
 ): Promise<boolean> {
@@ -101,7 +106,7 @@ async function handleLostAttempt(
 
 /** Like `handleLostAttempt`, for a recipe command that needs the local node. */
 async function prepareLocalRerun(
-  invocation: CommandState,
+  invocation: Invocation,
   { node, reservation }: ChosenNode,
   attempt: FailedAttempt,
 ): Promise<boolean> {
@@ -127,11 +132,38 @@ async function prepareLocalRerun(
 }
 
 /**
+ * Makes a lost command ready to run again. Resolves to undefined on success, and otherwise to the
+ * reason why it must not run again. With --retry, the user vouches for the command's files. A recipe
+ * command is rerun only if dsh can undo all that it has done to them.
+ */
+async function prepareRetry(
+  { request, replay, output }: Invocation,
+  { fence, unobservedDirectory }: FailedAttempt,
+): Promise<string | undefined> {
+  const obstacle = replay.obstacle ?? output?.obstacle;
+  if (obstacle !== undefined) return obstacle;
+  if (fence?.isComplete === false) return 'its files are still in use';
+  if (!output) return undefined;
+  if (!fence || unobservedDirectory !== undefined)
+    return `dsh cannot tell what it has changed in ${unobservedDirectory ?? request.directory}, which is not forwarded`;
+  if (!fence.journal.ok) return fence.journal.reason;
+  const changes = fence.journal.value;
+  try {
+    if (changes.created.length + changes.backups.length > 0)
+      await rollBack(changes, await findFileUsers(request.clientPid));
+  } catch (error) {
+    return (error as Error).message;
+  }
+  await output.restart();
+  return undefined;
+}
+
+/**
  * Releases the reservation of a command that did not start, and records the failure. Returns whether
  * another node may be tried.
  */
 function handleFailedStart(
-  invocation: CommandState,
+  invocation: Invocation,
   { node, reservation }: ChosenNode,
   { kind, reason }: FailedAttempt,
 ): boolean {

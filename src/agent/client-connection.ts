@@ -8,7 +8,7 @@ import { type Frame, isFinalFrame, PROTOCOL_VERSION } from '../core/wire/frame.t
 import { type ClientWaker, createClientWaker } from './client-waker.ts';
 import { getWatchablePid } from './filesystem/fence.ts';
 import { type Command, startCommand } from './command.ts';
-import type { Services } from './command-state.ts';
+import type { Services } from './invocation.ts';
 import { createFrameLink } from './transport/frame-link.ts';
 import { type JobRequest, parseRequest } from './request.ts';
 

@@ -4,7 +4,7 @@
  *
  * Until the START frame is sent to a runner, the command has not run, so it can always be placed
  * again. If the channel is lost after START, the outcome is unknown. The command is then reported
- * as lost, unless it can be retried (`retry.ts`).
+ * as lost, unless it can be retried (`attempt.ts`).
  */
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,12 +12,12 @@ import type { CommandProfile } from '../core/wire/command-profile.ts';
 import type { FinalFrame, Frame } from '../core/wire/frame.ts';
 import { createLostFrame, runAttempt } from './attempt.ts';
 import {
-  type CommandState,
-  createCommandState,
+  type Invocation,
+  createInvocation,
   notify,
   notifyOncePerBuild,
   type Services,
-} from './command-state.ts';
+} from './invocation.ts';
 import { isInRunOrDevShm } from './filesystem/shared-filesystems.ts';
 import { formatOutcome, noReservation } from './placement/daemon-connection.ts';
 import { createPendingNotifier } from './placement/pending-notice.ts';
@@ -57,7 +57,7 @@ export function startCommand(
   sendToClient: (frame: Frame) => void,
   services: Services,
 ): Command {
-  const invocation = createCommandState(request, sendToClient, services);
+  const invocation = createInvocation(request, sendToClient, services);
   const { output, relay, reply, history } = invocation;
 
   /**
@@ -113,7 +113,7 @@ export function startCommand(
   };
 }
 
-async function placeAndRun(invocation: CommandState): Promise<void> {
+async function placeAndRun(invocation: Invocation): Promise<void> {
   const { request, services, history } = invocation;
   const { placer, unusableNodes } = services;
   // An orphan may hold the very resources that this command is about to wait for.
@@ -181,7 +181,7 @@ async function placeAndRun(invocation: CommandState): Promise<void> {
   }
 }
 
-function showNotices(invocation: CommandState, { notice, reminder }: ChosenNode): void {
+function showNotices(invocation: Invocation, { notice, reminder }: ChosenNode): void {
   const { previousFailureNotice, request, services } = invocation;
   if (previousFailureNotice) notify(invocation, previousFailureNotice);
   if (notice) notifyOncePerBuild(invocation, notice);
@@ -189,7 +189,7 @@ function showNotices(invocation: CommandState, { notice, reminder }: ChosenNode)
   invocation.notifyOnce('directories', services.unusableNodes.getNodesToSkip(request)?.message);
 }
 
-function getProfile({ history, slot, services }: CommandState): CommandProfile | undefined {
+function getProfile({ history, slot, services }: Invocation): CommandProfile | undefined {
   const profile = history?.getProfile();
   if (!profile || !slot) return profile;
   return { ...profile, ...services.buildThrottle.getActivity() };
@@ -199,7 +199,7 @@ function getProfile({ history, slot, services }: CommandState): CommandProfile |
  * Handles the case in which no node is left to try: falls back to the local node if the request
  * allows a fallback, and fails otherwise.
  */
-async function failOrRunLocally(invocation: CommandState, message: string): Promise<void> {
+async function failOrRunLocally(invocation: Invocation, message: string): Promise<void> {
   const {
     reply,
     request,
@@ -218,7 +218,7 @@ async function failOrRunLocally(invocation: CommandState, message: string): Prom
 }
 
 /** Makes a last attempt on the local node, even if it is excluded or draining. */
-async function rerunLocally(invocation: CommandState): Promise<void> {
+async function rerunLocally(invocation: Invocation): Promise<void> {
   if (invocation.isAbandoned) return;
   const result = await runAttempt(invocation, {
     kind: 'client',

@@ -1,10 +1,43 @@
-/** What an attempt to run a command works on, and how it can end. */
-import type { Frame } from '../core/wire/frame.ts';
-import type { CommandHistory } from './placement/command-history.ts';
-import type { Relay } from './relay.ts';
-import type { ReplayBuffer } from './replay-buffer.ts';
+/** The state that a command keeps across all attempts to run it, and how an attempt can end. */
+import type { FinalFrame, Frame } from '../core/wire/frame.ts';
+import { type Fence, getWatchablePid } from './filesystem/fence.ts';
+import type { FileForwarding } from './filesystem/file-forwarding.ts';
+import type { SharingDetector } from './filesystem/shared-filesystems.ts';
+import { createCommandHistory, type CommandHistory } from './placement/command-history.ts';
+import type { Reservation } from './placement/daemon-connection.ts';
+import type { Placer } from './placement/request-node.ts';
+import type { UnusableNodes } from './placement/unusable-nodes.ts';
+import type { WarmNodes } from './placement/warm-nodes.ts';
+import type { BuildThrottle, NodeLoad, RecipeSlot } from './recipes/build-throttle.ts';
+import { findBuildPid, isOutputCaptured } from './recipes/local-processes.ts';
+import { createRecipeOutput, type RecipeOutput } from './recipes/recipe-output.ts';
+import type { WarmUps } from './recipes/warm-up.ts';
+import { createRelay, type Relay } from './relay.ts';
+import { createReplayBuffer, type ReplayBuffer } from './replay-buffer.ts';
 import type { JobRequest } from './request.ts';
-import type { LostFiles } from './retry.ts';
+import type { ChannelPool } from './transport/channel-pool.ts';
+import type { TransportRecords } from './transport/orphans.ts';
+
+/** The agent-wide services that all commands share. */
+export interface Services {
+  readonly channels: ChannelPool;
+  readonly sharingDetector: SharingDetector;
+  readonly forwarding: FileForwarding;
+  readonly unusableNodes: UnusableNodes;
+  readonly warmNodes: WarmNodes;
+  /** The base environment for a new ssh. The request's environment overrides it. */
+  readonly environment: NodeJS.ProcessEnv;
+  readonly placer: Placer;
+  readonly transportRecords: TransportRecords;
+  readonly buildThrottle: BuildThrottle;
+  /** The throttle for recipe commands that must run locally. */
+  readonly localThrottle: BuildThrottle;
+  readonly warmUps: WarmUps;
+  /** Returns the number of connected clients. */
+  countClients(): number;
+  /** Returns true the first time it sees a key. Used to suppress repeated notices. */
+  isFirstTime(key: string): boolean;
+}
 
 /** One invocation of `dsh`: a command that a client is waiting for. */
 export interface Invocation {
@@ -25,13 +58,30 @@ export interface Invocation {
   isAbandoned: boolean;
   /** True from the failure of an attempt until the command is sent to the next node. */
   isBetweenAttempts: boolean;
+  /** Present for a recipe command that may be rerun. */
+  readonly output: RecipeOutput | undefined;
+  /** The slot in the build throttle, if dsh-make submitted this command. */
+  readonly slot: RecipeSlot | undefined;
+  readonly services: Services;
+  reservation: Reservation | undefined;
+  /** The final frame that the client receives if no other node is left. */
+  failure: FinalFrame | undefined;
+  /**
+   * With -v, a notice that says why the previous node failed. The notice is shown when the next
+   * node is tried.
+   */
+  previousFailureNotice: string | undefined;
+  /** The nodes on which the command was lost, and after which it is being retried. */
+  readonly lostNodes: string[];
+  /** Set while the client is trying to take a resource lock. */
+  onLockResult?: (isAcquired: boolean) => void;
 }
 
 /** `finished` means that the client has received the command's outcome. */
 export type AttemptResult = { readonly kind: 'finished' } | FailedAttempt;
 
 /** An attempt that produced no outcome. The command has not run, unless `kind` is `lost` or `needs-local`. */
-export interface FailedAttempt extends LostFiles {
+export interface FailedAttempt {
   /**
    * - `unreachable`: no channel to the node could be opened.
    * - `files-unavailable`: the node cannot access the caller's files.
@@ -44,4 +94,89 @@ export interface FailedAttempt extends LostFiles {
   readonly reason: string;
   /** Set if no final frame has arrived, so that `reason` does not say what became of the command. */
   readonly isUnconfirmed?: true;
+  /** Present if the command used file forwarding. */
+  readonly fence?: Fence | undefined;
+  /** Where a recipe command may have changed files that no journal records. */
+  readonly unobservedDirectory?: string | undefined;
+}
+
+/** Creates the state of a new command. A recipe command also requests its slot. */
+export function createInvocation(
+  request: JobRequest,
+  sendToClient: (frame: Frame) => void,
+  services: Services,
+): Invocation {
+  const output =
+    request.isRecipe && request.retries > 0
+      ? createRecipeOutput(
+          sendToClient,
+          (bytes) => relay.handleClientFrame({ type: 'credit', stream: 1, bytes }),
+          () => isOutputCaptured(request.clientPid),
+        )
+      : undefined;
+  const reply = output?.send ?? sendToClient;
+  const replay = createReplayBuffer(output !== undefined);
+  const relay = createRelay(reply, replay);
+  const history = createCommandHistory(request, services.warmNodes);
+  const invocation: Invocation = {
+    slot: acquireSlot({ request, history, services }),
+    history,
+    output,
+    replay,
+    request,
+    relay,
+    reply,
+    notifyOnce(topic, message) {
+      if (message && services.isFirstTime(`${request.session} ${topic}`))
+        notify(invocation, message);
+    },
+    services,
+    node: '',
+    reservation: undefined,
+    failure: undefined,
+    previousFailureNotice: undefined,
+    lostNodes: [],
+    isBetweenAttempts: false,
+    isAbandoned: false,
+  };
+  return invocation;
+}
+
+type NewCommand = Pick<Invocation, 'request' | 'history' | 'services'>;
+
+function acquireSlot(command: NewCommand): RecipeSlot | undefined {
+  const { request, services } = command;
+  if (!request.isRecipe || request.isWarmUp) return undefined;
+  if (request.isLocalOnly)
+    return services.localThrottle.acquire(
+      async () => [await services.placer.getLocalLoad(request)],
+      request.stragglerMs,
+    );
+  return services.buildThrottle.acquire(() => listBuildNodes(command, []), request.stragglerMs);
+}
+
+/** Returns the nodes whose CPUs count for the build throttle. */
+export function listBuildNodes(
+  { request, history, services }: NewCommand,
+  lostNodes: readonly string[],
+): Promise<readonly NodeLoad[]> {
+  const unusable = services.unusableNodes.getNodesToSkip(request)?.nodes ?? [];
+  return services.placer.listNodes(
+    request,
+    [...request.exclude, ...unusable, ...lostNodes],
+    history?.getProfile(),
+  );
+}
+
+/** Shows a notice to the command's user. */
+export function notify({ reply }: Invocation, message: string): void {
+  reply({ type: 'notice', message });
+}
+
+/** Shows a notice for each command, but only for the first of a build. */
+export function notifyOncePerBuild(invocation: Invocation, message: string): void {
+  const { request } = invocation;
+  if (request.isRecipe || request.isUnderMake || request.history?.isBuild)
+    invocation.notifyOnce(`${findBuildPid(getWatchablePid(request))} ${message}`, message);
+  else notify(invocation, message);
 }

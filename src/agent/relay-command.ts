@@ -19,7 +19,6 @@ import {
 } from './filesystem/fence.ts';
 import { watchFiles } from './filesystem/file-events.ts';
 import { findLocalNeed } from './recipes/local-need.ts';
-import type { LostFiles } from './retry.ts';
 import type { AttemptResult, FailedAttempt, Invocation } from './invocation.ts';
 
 /** Sends the command to the runner and relays its frames until it exits. */
@@ -86,12 +85,22 @@ async function concludeAttempt(
   result: RunResult,
   { files, closeFiles, findNeed, reportOutcome }: RelayedAttempt,
 ): Promise<AttemptResult> {
+  async function fenceAndFail(
+    kind: 'lost' | 'needs-local',
+    reason: string,
+  ): Promise<FailedAttempt> {
+    invocation.isBetweenAttempts = true;
+    // A detached job is retried as soon as it is reported as lost, so it must wait for any disk.
+    const timeoutMs = invocation.request.detached === undefined ? undefined : UNLIMITED_TIMEOUT_MS;
+    const fence = await files.fence?.(timeoutMs);
+    return { kind, reason, fence, unobservedDirectory: files.unobservedDirectory };
+  }
+
   if (result.kind === 'lost') {
     const need = findNeed();
-    if (need) return toLocalRerun(invocation, files, need);
-    const lostFiles = await fenceLostFiles(invocation, files);
-    const reason = `connection lost: ${result.reason}`;
-    return { kind: 'lost', reason, isUnconfirmed: true, ...lostFiles };
+    if (need) return fenceAndFail('needs-local', need);
+    const lost = await fenceAndFail('lost', `connection lost: ${result.reason}`);
+    return { ...lost, isUnconfirmed: true };
   }
   if (result.kind === 'not-sent') return { kind: 'unreachable', reason: 'the connection was lost' };
   const { frame } = result;
@@ -115,9 +124,8 @@ async function concludeAttempt(
       : frame;
   // A refusal may arrive while the files are being closed.
   const need = findNeed(frame);
-  if (need) return toLocalRerun(invocation, files, need);
-  if (outcome.type === 'lost')
-    return { kind: 'lost', reason: outcome.message, ...(await fenceLostFiles(invocation, files)) };
+  if (need) return fenceAndFail('needs-local', need);
+  if (outcome.type === 'lost') return fenceAndFail('lost', outcome.message);
   if (closeFiles || outcome.type === 'failed') reportOutcome(outcome);
   return { kind: 'finished' };
 }
@@ -154,21 +162,6 @@ function createClockChecks(
     onNodeClock: (timeMs) => (files.hasLocalTimestamps ? undefined : check(node, timeMs)),
     onNfsTimestamp: (timestampMs) => check(undefined, timestampMs),
   };
-}
-
-async function toLocalRerun(
-  invocation: Invocation,
-  files: CommandFiles,
-  reason: string,
-): Promise<FailedAttempt> {
-  return { kind: 'needs-local', reason, ...(await fenceLostFiles(invocation, files)) };
-}
-
-async function fenceLostFiles(invocation: Invocation, files: CommandFiles): Promise<LostFiles> {
-  invocation.isBetweenAttempts = true;
-  // A detached job is retried as soon as it is reported as lost, so it must wait for any disk.
-  const timeoutMs = invocation.request.detached === undefined ? undefined : UNLIMITED_TIMEOUT_MS;
-  return { fence: await files.fence?.(timeoutMs), unobservedDirectory: files.unobservedDirectory };
 }
 
 function describeCancellation({ type }: FinalFrame): string {

@@ -6,30 +6,15 @@ import { dirname, join } from 'node:path';
 import { quoteForShell } from '../core/text/shell-command.ts';
 import { readLink } from '../system/read-files.ts';
 import type { Channel } from './transport/channel.ts';
-import type { ChannelPool } from './transport/channel-pool.ts';
 import { SHORT_LEASE_MS } from './transport/leases.ts';
 import type { RunnerPlacement } from './placement/placement.ts';
-import type { UnusableNodes } from './placement/unusable-nodes.ts';
-import type { WarmNodes } from './placement/warm-nodes.ts';
 import type { CommandFiles } from './relay.ts';
 import { prepareFiles } from './filesystem/prepare-files.ts';
-import type { FilesystemSharing, SharingDetector } from './filesystem/shared-filesystems.ts';
-import type { FileForwarding } from './filesystem/file-forwarding.ts';
+import type { FilesystemSharing } from './filesystem/shared-filesystems.ts';
 import { getWatchablePid } from './filesystem/fence.ts';
 import { planInputFile } from './filesystem/input-file.ts';
 import type { AttemptResult, FailedAttempt, Invocation } from './invocation.ts';
 import { relayCommand } from './relay-command.ts';
-
-/** The agent-wide services that running a command on a node requires. */
-export interface NodeServices {
-  readonly channels: ChannelPool;
-  readonly sharingDetector: SharingDetector;
-  readonly forwarding: FileForwarding;
-  readonly unusableNodes: UnusableNodes;
-  readonly warmNodes: WarmNodes;
-  /** The base environment for a new ssh. The request's environment overrides it. */
-  readonly environment: NodeJS.ProcessEnv;
-}
 
 /**
  * A replacement for ssh that ignores the destination and runs the command locally. The destination
@@ -52,9 +37,8 @@ function getInstalledDshexec(): string {
 export async function runOnNode(
   invocation: Invocation,
   placement: RunnerPlacement,
-  services: NodeServices,
 ): Promise<AttemptResult> {
-  const { request } = invocation;
+  const { request, services } = invocation;
   const target = {
     destination: placement.destination,
     rttMs: placement.rttMs,
@@ -89,7 +73,7 @@ export async function runOnNode(
     if (sharing instanceof Error) return toUnreachableAttempt(sharing);
     const files = await giveUpInOutage(
       channel,
-      prepareFiles(request, { node: placement.node, channel, sharing }, services),
+      prepareFiles(invocation, placement.node, channel, sharing),
     ).catch(returnError);
     if (files instanceof Error && !channel.isConnected()) return toUnreachableAttempt(files);
     if (files instanceof Error) return { kind: 'files-unavailable', reason: files.message };

@@ -1,13 +1,7 @@
 /** Passes the file server's notices and failures on to a command's client. */
 import type { FinalFrame, Frame } from '../../core/wire/frame.ts';
-import type { CommandFiles, Relay } from '../relay.ts';
-import type { JobRequest } from '../request.ts';
-
-interface WatchedCommand {
-  readonly request: JobRequest;
-  readonly relay: Relay;
-  reply(frame: Frame): void;
-}
+import type { CommandFiles } from '../relay.ts';
+import type { Invocation } from '../invocation.ts';
 
 /**
  * Shows the user what the file server reports about the command. With file forwarding, returns a
@@ -16,7 +10,7 @@ interface WatchedCommand {
  */
 export function watchFiles(
   { subscribe, close }: CommandFiles,
-  { request, relay, reply }: WatchedCommand,
+  { request, relay, reply }: Invocation,
 ): ((frame: FinalFrame) => Promise<FinalFrame>) | undefined {
   if (!subscribe || !close) return undefined;
   let hasFailed = false;

@@ -2,13 +2,12 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { machine } from 'node:os';
 import { readUser } from '../../system/user.ts';
-import type { UnusableNodes } from '../placement/unusable-nodes.ts';
+import type { Invocation } from '../invocation.ts';
 import type { CommandFiles } from '../relay.ts';
 import type { JobRequest } from '../request.ts';
 import type { Channel } from '../transport/channel.ts';
 import { readCommandContext } from './command-grants.ts';
 import { getWatchablePid } from './fence.ts';
-import type { FileForwarding } from './file-forwarding.ts';
 import { planInputFile } from './input-file.ts';
 import {
   findUnobservedDirectory,
@@ -18,17 +17,6 @@ import {
 } from './mount-plan.ts';
 import { type FilesystemSharing, isInRunOrDevShm, isShared } from './shared-filesystems.ts';
 
-interface ConnectedNode {
-  readonly node: string;
-  readonly channel: Channel;
-  readonly sharing: FilesystemSharing;
-}
-
-interface FileServices {
-  readonly forwarding: FileForwarding;
-  readonly unusableNodes: UnusableNodes;
-}
-
 const home = findHome();
 
 /**
@@ -36,10 +24,12 @@ const home = findHome();
  * all on shared filesystems. Rejects with the reason if the files cannot be made available.
  */
 export async function prepareFiles(
-  request: JobRequest,
-  { node, channel, sharing }: ConnectedNode,
-  { forwarding, unusableNodes }: FileServices,
+  { request, services }: Invocation,
+  node: string,
+  channel: Channel,
+  sharing: FilesystemSharing,
 ): Promise<CommandFiles> {
+  const { forwarding, unusableNodes } = services;
   const { directory, handsOverDetachedJob, only } = request;
   if (sharing.architecture !== machine() && only.length === 0) {
     const reason = `the node has a different architecture, ${sharing.architecture}; use -H ${node} to run the command on it anyway`;

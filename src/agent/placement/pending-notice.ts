@@ -6,6 +6,7 @@ import type { GrantedGpu } from '../../core/gpus.ts';
 import { formatDuration } from '../../core/text/quantity.ts';
 import type { Reservation } from './daemon-connection.ts';
 import type { JobRequest } from '../request.ts';
+import type { RunnerPlacement } from './placement.ts';
 
 /** Tracks one command's wait in the queue, and sends notices about it to the client. */
 export interface PendingNotifier {
@@ -24,10 +25,7 @@ export interface PendingNotifier {
    */
   isCanceled(): boolean;
   /** Records that the command has been placed. */
-  onPlaced(placement: {
-    readonly node: string;
-    readonly gpus?: readonly GrantedGpu[] | undefined;
-  }): void;
+  onPlaced(placement: Pick<RunnerPlacement, 'node' | 'gpus'>): void;
 }
 
 /** How long a command waits before its first notice, if it is a GPU job or was run with -v. */
@@ -40,10 +38,7 @@ const BRIEF_NOTICE_DELAY_MS = 3000;
  */
 const UPDATE_INTERVAL_MS = 30_000;
 
-/**
- * The parts of an `Invocation` (`invocation.ts`) that the notifier uses, plus the command's
- * reservation.
- */
+/** The parts of an `Invocation` (`invocation.ts`) that the notifier uses. */
 interface PendingInvocation {
   readonly request: Pick<JobRequest, 'wait' | 'verbosity' | 'isUnderMake'>;
   reply(frame: { readonly type: 'notice'; readonly message: string }): void;
