@@ -8,7 +8,7 @@ import { checkClockSkew } from './filesystem/clock-skew.ts';
 import { createOutageReporter } from './outage-reporter.ts';
 import { formatOutcome } from './placement/daemon-connection.ts';
 import type { RunnerPlacement } from './placement/placement.ts';
-import type { CommandFiles, RunHandlers, RunResult } from './relay.ts';
+import type { CommandFiles, RunResult } from './relay.ts';
 import type { Attempt } from './remote-job.ts';
 import type { JobRequest } from './request.ts';
 import {
@@ -55,11 +55,16 @@ export async function relayCommand(
     request.isRecipe && !placement.isLocal ? findLocalNeed(files, frame) : undefined;
 
   history?.startRemoteRun(node, channel.getRttMs());
+  const startSentMs = Date.now();
   const result = await relay.run(createAttempt(request, placement, channel, files), {
     ...createOutageReporter(invocation, placement),
     observe: (frame) => history?.observe(frame),
     onStarted: (pid) => reservation.reportStarted(pid),
-    ...createClockChecks(invocation, node, files),
+    onClock(source, timeMs) {
+      if (source === 'node' && files.hasLocalTimestamps) return;
+      const owner = source === 'node' ? node : undefined;
+      invocation.notifyOnce('clock', checkClockSkew(request.command, owner, timeMs, startSentMs));
+    },
     onFinalFrame(frame) {
       if (frame.type === 'exited') reservation.markExited();
       // Report the outcome immediately, so that it reaches the client together with the last
@@ -144,24 +149,6 @@ function createAttempt(
   });
   const leaseMs = request.leaseMs ?? (request.isRecipe ? SHORT_LEASE_MS : DEFAULT_LEASE_MS);
   return { channel, command, files, leaseMs, isDetached: request.detached !== undefined };
-}
-
-/** Returns the handlers that warn about clock skew. Call it when START is sent. */
-function createClockChecks(
-  invocation: Invocation,
-  node: string,
-  files: CommandFiles,
-): Pick<RunHandlers, 'onNodeClock' | 'onNfsTimestamp'> {
-  const startSentMs = Date.now();
-  const check = (clockOwner: string | undefined, timeMs: number): void =>
-    invocation.notifyOnce(
-      'clock',
-      checkClockSkew(invocation.request.command, clockOwner, timeMs, startSentMs),
-    );
-  return {
-    onNodeClock: (timeMs) => (files.hasLocalTimestamps ? undefined : check(node, timeMs)),
-    onNfsTimestamp: (timestampMs) => check(undefined, timestampMs),
-  };
 }
 
 function describeCancellation({ type }: FinalFrame): string {

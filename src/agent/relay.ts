@@ -80,13 +80,11 @@ export interface RunHandlers extends Omit<LeaseHolder, 'onLost'> {
   /** Sees every frame from the runner except the final one. */
   observe(frame: Frame): void;
   onStarted(pid: number): void;
-  /** Receives the remote node's clock, in milliseconds since the epoch. */
-  onNodeClock(timeMs: number): void;
   /**
-   * Receives the newest timestamp that the NFS server set on the command's files, in milliseconds
-   * since the epoch.
+   * Receives a time in milliseconds since the epoch: the remote node's clock, or the newest timestamp
+   * that the NFS server set on the command's files.
    */
-  onNfsTimestamp(timestampMs: number): void;
+  onClock(source: 'node' | 'nfs', timeMs: number): void;
   /**
    * Receives the final frame, which reports the command's outcome. The relay does not forward this
    * frame to the client.
@@ -165,8 +163,8 @@ export function createRelay(reply: (frame: Frame) => void, replay: ReplayBuffer)
     } else if (frame.type === 'changed') {
       const timestampMs = readNewestCtimeMs(frame.fields);
       if (timestampMs === undefined) reply(frame);
-      else handlers.onNfsTimestamp(timestampMs);
-    } else if (frame.type === 'clock') handlers.onNodeClock(frame.timeMs);
+      else handlers.onClock('nfs', timestampMs);
+    } else if (frame.type === 'clock') handlers.onClock('node', frame.timeMs);
     else if (passThroughFrameTypes.has(frame.type)) reply(frame);
   }
 
