@@ -21,8 +21,7 @@ import {
 import { isInRunOrDevShm } from './filesystem/shared-filesystems.ts';
 import { formatOutcome, noReservation } from './placement/daemon-connection.ts';
 import { createPendingNotifier } from './placement/pending-notice.ts';
-import type { ChosenNode } from './placement/placement.ts';
-import { addSubmitOnlyFallback } from './placement/submit-only.ts';
+import type { ChosenNode, Placement } from './placement/placement.ts';
 import { isTerminationSignal } from './remote-job.ts';
 import type { JobRequest } from './request.ts';
 
@@ -139,15 +138,16 @@ async function placeAndRun(invocation: Invocation): Promise<void> {
       // A recipe command that has been lost twice may be what brings its nodes down.
       (request.isRecipe && invocation.lostNodes.length > 1) ||
       (unusableNodes.getNodesToSkip(request)?.isClusterWideFailure ?? false);
-    // The skipped nodes get their last chance before a submit-only local node does.
-    const nextPlacer = skippedUnusableNodes.length > 0 ? placer : addSubmitOnlyFallback(placer);
-    const placement = await nextPlacer.requestNode(
+    let placement = await placer.requestNode(
       request,
       excludedNodes,
       isLocalOnly,
       pendingNotifier,
       getProfile(invocation),
     );
+    // The skipped nodes get their last chance before a submit-only local node does.
+    if (placement.kind === 'refused' && placement.isSubmitOnly && skippedUnusableNodes.length === 0)
+      placement = (await placeOnSubmitOnlyNode(invocation, excludedNodes)) ?? placement;
     if (placement.kind === 'refused') {
       if (skippedUnusableNodes.length === 0) return failOrRunLocally(invocation, placement.reason);
       // The cached failures of these nodes may be stale, so try them as a last resort.
@@ -179,6 +179,18 @@ async function placeAndRun(invocation: Invocation): Promise<void> {
       await sleep(Math.random() * REJECTION_PAUSE_MS_MAX);
     }
   }
+}
+
+/** Falls back to a submit-only local node, unless the command has -H, --wait or --fallback=fail. */
+async function placeOnSubmitOnlyNode(
+  { request, services }: Invocation,
+  excluded: ReadonlySet<string>,
+): Promise<Placement | undefined> {
+  if (request.only.length > 0 || request.wait || request.requireCluster) return undefined;
+  const local = await services.placer.requestNode(request, excluded, true, undefined);
+  if (local.kind === 'refused') return undefined;
+  const notice = `no other node can run the command; running locally, although ${local.node} is submit-only (see dshctl status)`;
+  return { ...local, notice };
 }
 
 function showNotices(invocation: Invocation, { notice, reminder }: ChosenNode): void {
