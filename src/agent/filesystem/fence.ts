@@ -108,11 +108,6 @@ export async function awaitFence(
   };
 }
 
-/** Returns whether an event is part of the result of a fence, rather than a message for the user. */
-export function isFenceEvent({ kind }: FileEvent): boolean {
-  return kind !== 'notice' && kind !== 'failure';
-}
-
 /** Fences the command if a signal or its time limit has killed it. Resolves to the final frame to report. */
 export async function fenceIfKilled(
   frame: FinalFrame,

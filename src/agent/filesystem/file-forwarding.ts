@@ -48,18 +48,9 @@ const RETRY_FACTOR = 10;
  * @param timeoutMs How long a node may take to mount the remote filesystem.
  */
 export function createFileForwarding(timeoutMs: number): FileForwarding {
-  const sessionsByChannel = new Map<Channel, Map<string, Promise<Session>>>();
+  const sessionsByChannel = new WeakMap<Channel, Map<string, Promise<Session>>>();
   let findRules: RuleFinder | undefined;
   const findProfile = createPrefetchProfiles();
-
-  function getSessions(channel: Channel): Map<string, Promise<Session>> {
-    const existing = sessionsByChannel.get(channel);
-    if (existing) return existing;
-    const created = new Map<string, Promise<Session>>();
-    sessionsByChannel.set(channel, created);
-    void channel.closed.then(() => sessionsByChannel.delete(channel));
-    return created;
-  }
 
   /**
    * Returns the session for a command, starting one if necessary. Commands on one channel share a
@@ -68,7 +59,8 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
    * So do recipe commands, whose system directories are mounted differently (decision 49).
    */
   function getOrStartSession(options: SessionOptions, channel: Channel): Promise<Session> {
-    const channelSessions = getSessions(channel);
+    const channelSessions = sessionsByChannel.get(channel) ?? new Map<string, Promise<Session>>();
+    sessionsByChannel.set(channel, channelSessions);
     const key = JSON.stringify([
       options.usesNodeSystem,
       options.nodeDirectories,

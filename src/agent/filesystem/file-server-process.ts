@@ -31,7 +31,8 @@ export interface FileEvent {
   readonly message: string;
 }
 
-interface FileServer {
+/** A running file server. */
+export interface FileServer {
   /**
    * The PID of the remote process that holds the mount namespace. The file server prints it as its
    * first line of output.

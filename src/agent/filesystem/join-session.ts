@@ -1,6 +1,6 @@
 /** Manages one command's use of a file forwarding session, from its grants to its fence. */
 import type { FileEvent } from './file-server-process.ts';
-import { awaitFence, createFencer, type Fence, type Fencer, isFenceEvent } from './fence.ts';
+import { awaitFence, createFencer } from './fence.ts';
 import type { CommandRules } from './export-policy.ts';
 import { isWithin } from './mount-table.ts';
 import type { CommandFiles } from '../relay.ts';
@@ -65,7 +65,7 @@ export async function joinSession(
   }
   return {
     launchParameters: {
-      namespacePid: session.namespacePid,
+      namespacePid: Number(session.namespacePid),
       commandId,
       syncPoint: Number(syncPoint) || undefined,
       mountGeneration: sharing.mountGeneration,
@@ -75,7 +75,12 @@ export async function joinSession(
     ...(options.isRecipe && { refusalSignal: events.refusal.signal }),
     flushInvalidations: () => runControlCommand('sync'),
     subscribe: (listener) => void (events.onOther = listener),
-    fence: (timeoutMs) => fenceCommand(fencer, events, ending, timeoutMs),
+    async fence(timeoutMs) {
+      // The file server fences a refused command itself, and reports the journal at its end.
+      const response = events.refusal.signal.aborted ? ending?.then(() => '') : undefined;
+      if (!response) await fencer.drain();
+      return awaitFence(response ?? fencer.send(), events.ofFence, timeoutMs);
+    },
     retain() {
       hasBackgroundProcesses = true;
       return namespaceUser.retain();
@@ -86,18 +91,6 @@ export async function joinSession(
     },
     close: end,
   };
-}
-
-async function fenceCommand(
-  fencer: Fencer,
-  events: CommandEvents,
-  ending: Promise<void> | undefined,
-  timeoutMs: number | undefined,
-): Promise<Fence> {
-  // The file server fences a refused command itself, and reports the journal at its end.
-  const response = events.refusal.signal.aborted ? ending?.then(() => '') : undefined;
-  if (!response) await fencer.drain();
-  return awaitFence(response ?? fencer.send(), events.ofFence, timeoutMs);
 }
 
 /** A command's events, sorted by who needs them. */
@@ -113,8 +106,8 @@ function collectEvents({ listeners }: Session, commandId: number): CommandEvents
   listeners.set(commandId, (event) => {
     if (event.kind === 'used') events.usedPaths.push(event.message);
     else if (event.kind === 'refused') events.refusal.abort(event.message);
-    else if (isFenceEvent(event)) events.ofFence.push(event);
-    else events.onOther?.(event);
+    else if (event.kind === 'notice' || event.kind === 'failure') events.onOther?.(event);
+    else events.ofFence.push(event);
   });
   return events;
 }

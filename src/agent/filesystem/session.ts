@@ -9,7 +9,7 @@
 import { setMaxListeners } from 'node:events';
 import { findNativeProgram } from '../../system/native-programs.ts';
 import type { Channel } from '../transport/channel.ts';
-import { type FileEvent, startFileServer } from './file-server-process.ts';
+import { type FileServer, startFileServer } from './file-server-process.ts';
 import type { CommandContext } from './command-grants.ts';
 import { createSessionRules, type SessionRules } from './session-rules.ts';
 import { isWithin } from './mount-table.ts';
@@ -44,21 +44,15 @@ export interface SessionOptions extends ForwardingOptions {
 }
 
 /** One file server, and the mount namespace that it serves on a remote node. */
-export interface Session extends Pick<Channel, 'getRttMs'> {
-  /** The ID of the remote process that holds the mount namespace. */
-  readonly namespacePid: number;
+export interface Session extends FileServer, Pick<Channel, 'getRttMs'> {
   /** The commands and background processes that use the mount namespace. */
   readonly users: NamespaceUsers;
-  /** The functions that receive the events of each running command, by command ID. */
-  readonly listeners: Map<number, (event: FileEvent) => void>;
   /** Adds a command's rules to the export policy. */
   readonly applyRules: SessionRules;
   /** Aborted when the file server exits. Other sessions on the channel are not affected. */
   readonly stopSignal: AbortSignal;
   /** Returns the ID for a new command. */
   nextCommandId(): number;
-  /** Sends a control command. Resolves with its error message, and rejects if the server has exited. */
-  send(command: string): Promise<string>;
   /** Runs a control command on the file server. Rejects with the reason if it fails. */
   runControlCommand(command: string): Promise<void>;
   /**
@@ -108,7 +102,7 @@ export async function startSession(
     throw error;
   }
   return {
-    namespacePid: Number(server.namespacePid),
+    ...server,
     users: createNamespaceUsers({
       isInUse: async () => /busy/i.test(await server.send('check-unused').catch(() => '')),
       // Tell the file server to close its file descriptors, because open descriptors prevent the
@@ -118,10 +112,8 @@ export async function startSession(
     }),
     // A failure means that the session has stopped, which the command's other steps report.
     applyRules: createSessionRules((command) => void server.send(command).catch(() => {})),
-    send: server.send,
     getRttMs: channel.getRttMs,
     stopSignal: stopped.signal,
-    listeners: server.listeners,
     nextCommandId: () => (lastCommandId += 1),
     runControlCommand,
     prefetch: createPrefetcher(server.post),
