@@ -12,7 +12,6 @@ import { startCommand } from './command.ts';
 import type { Services } from './invocation.ts';
 import { createBuildThrottle } from './recipes/build-throttle.ts';
 import { createWarmUps } from './recipes/warm-up.ts';
-import { createDeviceMutex } from './filesystem/device-mutex.ts';
 import { createSentinelFiles, removeStaleSentinels } from './filesystem/sentinel-files.ts';
 import { createPlacer } from './placement/request-node.ts';
 import { createUnusableNodes } from './placement/unusable-nodes.ts';
@@ -148,7 +147,6 @@ function createServices(
     channels: createChannelPool(connectTimeoutMs, idleTimeoutMs, transportRecords),
     sharingDetector: createSharingDetector(
       createSentinelFiles(socketPath),
-      createDeviceMutex(),
       options.sharingTimeoutMs,
     ),
     forwarding: createFileForwarding(connectTimeoutMs),
@@ -176,11 +174,8 @@ function createFirstTimeCheck(): (key: string) => boolean {
   const seen = new Set<string>();
   return (key) => {
     if (seen.has(key)) return false;
-    for (const oldest of seen) {
-      if (seen.size < SEEN_KEYS_MAX) break;
-      seen.delete(oldest);
-    }
     seen.add(key);
+    if (seen.size > SEEN_KEYS_MAX) seen.delete(seen.values().next().value!);
     return true;
   };
 }

@@ -164,12 +164,7 @@ async function resolvePaths(paths: readonly (string | undefined)[]): Promise<str
 async function findAllowRules(paths: readonly string[], home: string): Promise<string[]> {
   const expanded = paths.map((path) => join(path.replace(/^~(?=\/|$)/, home), '.'));
   const all = [...expanded, ...(await resolvePaths(expanded))].filter((path) => path[0] === '/');
-  return formatRules(
-    toRules(
-      'allow',
-      all.map((path) => (path === '/' ? '/*' : path)),
-    ),
-  );
+  return formatRules(all.map((path) => ({ kind: 'allow', path: path === '/' ? '/*' : path })));
 }
 
 /** A control command is one line of limited length, whatever the name of a link's target is. */

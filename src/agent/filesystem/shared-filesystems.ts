@@ -19,7 +19,7 @@ import {
   type RemoteNodeInfo,
   readRemoteNodeInfo,
 } from './remote-stat.ts';
-import { type DeviceMutex, startInactivityTimeout } from './device-mutex.ts';
+import { createDeviceMutex, type DeviceMutex, startInactivityTimeout } from './device-mutex.ts';
 import type { SentinelFiles } from './sentinel-files.ts';
 import { findMount, findMountPoint, type MountTable, parseMountTable } from './mount-table.ts';
 
@@ -80,7 +80,6 @@ export function isInRunOrDevShm(path: string): boolean {
  */
 export function createSharingDetector(
   sentinels: SentinelFiles,
-  withDeviceLock: DeviceMutex,
   timeoutMs = SHARING_TIMEOUT_MS,
 ): SharingDetector {
   interface CachedComparison {
@@ -88,6 +87,7 @@ export function createSharingDetector(
     readonly result: Promise<FilesystemSharing>;
   }
   const cache = new Map<Channel, CachedComparison>();
+  const withDeviceLock = createDeviceMutex();
   let lastGeneration = 0;
 
   return {
@@ -184,6 +184,14 @@ function createSharingCheck(
   const resultsByDevicePair = new Map<string, Promise<boolean>>();
   const { home } = readUser();
 
+  function statLocal(path: string): Promise<DirectoryId | undefined> {
+    const device = findMount(localMounts, path)?.device ?? 0n;
+    return withDeviceLock(device, () => stat(path, { bigint: true })).then(
+      ({ dev, ino }) => ({ device: dev, inode: ino }),
+      () => undefined,
+    );
+  }
+
   /**
    * Creates a sentinel file in `path` and returns whether the remote node sees it. Returns
    * undefined if the file cannot be created.
@@ -206,8 +214,7 @@ function createSharingCheck(
     // If the home directory is on this filesystem, put the sentinel file there rather than in
     // `path`. Creating a file modifies its directory, and tar(1) reports an error if a directory
     // changes while being archived.
-    const containsLocalHome =
-      (await statLocal(home, localMounts, withDeviceLock))?.device === local.device;
+    const containsLocalHome = (await statLocal(home))?.device === local.device;
     const containsBothHomes =
       containsLocalHome && (await statRemote(channel, home))?.device === remote.device;
     const isSeen =
@@ -222,7 +229,7 @@ function createSharingCheck(
   }
 
   return async (path) => {
-    const local = await statLocal(path, localMounts, withDeviceLock);
+    const local = await statLocal(path);
     if (!local) return undefined;
     const mounts = [localMounts, remoteMounts].map((each) => findMount(each, path));
     if (!isSameKernel && !mounts.some((mount) => mount?.isNetwork)) return false;
@@ -235,20 +242,6 @@ function createSharingCheck(
       resultsByDevicePair.set(devicePair, isSameFilesystem(path, local, remote));
     return resultsByDevicePair.get(devicePair)!;
   };
-}
-
-async function statLocal(
-  path: string,
-  localMounts: MountTable,
-  withDeviceLock: DeviceMutex,
-): Promise<DirectoryId | undefined> {
-  const device = findMount(localMounts, path)?.device ?? 0n;
-  try {
-    const { dev, ino } = await withDeviceLock(device, () => stat(path, { bigint: true }));
-    return { device: dev, inode: ino };
-  } catch {
-    return undefined;
-  }
 }
 
 /**

@@ -154,19 +154,17 @@ export function createBuildThrottle(): BuildThrottle {
 
 function describeActivity(running: ReadonlySet<SlotRequest>, queuedCount: number): BuildActivity {
   const counts = new Map<string, number>();
-  for (const { node } of running) if (node) counts.set(node, (counts.get(node) ?? 0) + 1);
+  let longest: SlotRequest | undefined;
+  for (const each of running) {
+    if (!each.node) continue;
+    counts.set(each.node, (counts.get(each.node) ?? 0) + 1);
+    if (each.stragglerMs > (longest?.stragglerMs ?? 0)) longest = each;
+  }
   return {
-    stragglerNode: findLongestStraggler(running)?.node,
+    stragglerNode: longest?.node,
     otherRecipeCount: Math.max(0, running.size + queuedCount - 1),
     recipesByNode: [...counts].slice(0, RECIPE_NODES_MAX),
   };
-}
-
-function findLongestStraggler(requests: Iterable<SlotRequest>): SlotRequest | undefined {
-  let longest: SlotRequest | undefined;
-  for (const each of requests)
-    if (each.node && each.stragglerMs > (longest?.stragglerMs ?? 0)) longest = each;
-  return longest;
 }
 
 function countSlots(nodes: readonly NodeLoad[]): number {
