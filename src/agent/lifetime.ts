@@ -2,9 +2,9 @@
  * Decides how long an idle agent keeps running. Its connections and mounts make the next command
  * fast, so it stays for a working day, unless there is unlikely to be a next command for it.
  */
-import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { readProgramOutput } from '../system/program-output.ts';
 
 /** The idle policy of one agent. */
 export interface Lifetime {
@@ -85,13 +85,10 @@ async function isSandboxed(initMountsPath: string): Promise<boolean> {
 }
 
 /** systemd-logind reports these two states for a user who has processes but no open session. */
-function hasLoggedOut(): Promise<boolean> {
-  const args = ['show-user', '--property=State', String(process.getuid!())];
-  return new Promise<boolean>((resolve) => {
-    execFile('loginctl', args, { timeout: LOGINCTL_TIMEOUT_MS }, (_error, output) =>
-      resolve(/^State=(?:closing|lingering)$/m.test(output)),
-    );
-  }).catch(() => false);
+async function hasLoggedOut(): Promise<boolean> {
+  const argv = ['loginctl', 'show-user', '--property=State', String(process.getuid!())];
+  const output = await readProgramOutput(argv, { timeout: LOGINCTL_TIMEOUT_MS });
+  return /^State=(?:closing|lingering)$/m.test(output ?? '');
 }
 
 function readOrEmpty(path: string): Promise<string> {

@@ -2,7 +2,7 @@
  * Decides how to log in to a host, from the user's ssh configuration. ssh itself evaluates that
  * configuration (`ssh -G`), so `Include`, `Match` and command-line options all count.
  */
-import { execFile } from 'node:child_process';
+import { readProgramOutput } from './program-output.ts';
 import { DEFAULT_CONNECT_TIMEOUT_MS, isSsh, type LoginMethod } from './remote-shell.ts';
 
 /** What dsh needs to know about the ssh configuration of one destination. */
@@ -25,12 +25,10 @@ export async function readSshConfig(
 ): Promise<SshConfig> {
   const [program = 'ssh', ...options] = shell;
   const query = (...flags: string[]): Promise<string | undefined> =>
-    new Promise<string | undefined>((resolve) => {
-      const args = [...options, ...flags, '--', destination];
-      execFile(program, args, { env, timeout: QUERY_TIMEOUT_MS }, (error, output) =>
-        resolve(error ? undefined : output),
-      );
-    }).catch(() => undefined);
+    readProgramOutput([program, ...options, ...flags, '--', destination], {
+      env,
+      timeout: QUERY_TIMEOUT_MS,
+    });
   const text = (isSsh(shell, destination) && (await query('-G'))) || '';
   const configuredMs = 1000 * Number(/^connecttimeout (\d+)$/m.exec(text)?.[1]);
   const defaultMs = /^proxy(?:command|jump) /m.test(text)

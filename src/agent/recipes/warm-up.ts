@@ -5,10 +5,8 @@
  * that they can be prefetched. If there is no such file, the warm-up only starts a shell. It never
  * runs the build's own command, which could have any effect.
  */
-import { execFile } from 'node:child_process';
 import { open, realpath } from 'node:fs/promises';
 import { basename, resolve } from 'node:path';
-import { promisify } from 'node:util';
 import {
   compilerNamePattern,
   parseDependencies,
@@ -17,6 +15,7 @@ import {
 import { commandTags } from '../../core/wire/command.ts';
 import { encodeFields, readFields } from '../../core/wire/field-list.ts';
 import { type Frame, isFinalFrame } from '../../core/wire/frame.ts';
+import { readProgramOutput } from '../../system/program-output.ts';
 import type { CommandHistory } from '../placement/command-history.ts';
 import type { WarmNodes } from '../placement/warm-nodes.ts';
 import type { JobRequest } from '../request.ts';
@@ -163,18 +162,10 @@ async function listInputs(
   cwd: string,
   environment: readonly Uint8Array[],
 ): Promise<string[]> {
-  const [program, ...args] = toDependencyListing(dryCompilation);
+  const argv = toDependencyListing(dryCompilation);
   const env = Object.fromEntries(
     environment.map((each) => Buffer.from(each).toString().split(/=(.*)/s, 2)),
   );
-  try {
-    const { stdout } = await promisify(execFile)(program!, args, {
-      cwd,
-      env,
-      timeout: LISTING_TIMEOUT_MS,
-    });
-    return parseDependencies(stdout).map((path) => resolve(cwd, path));
-  } catch {
-    return [];
-  }
+  const rule = await readProgramOutput(argv, { cwd, env, timeout: LISTING_TIMEOUT_MS });
+  return rule === undefined ? [] : parseDependencies(rule).map((path) => resolve(cwd, path));
 }

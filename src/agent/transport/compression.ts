@@ -4,8 +4,8 @@
  * link with a high round-trip time. It stops if the link proves to be fast, and pauses during bulk
  * transfers that it cannot shrink.
  */
-import { execFile } from 'node:child_process';
 import { resolve } from 'node:path';
+import { readProgramOutput } from '../../system/program-output.ts';
 import { readText } from '../../system/read-files.ts';
 import { isSsh } from '../../system/remote-shell.ts';
 import { readUser } from '../../system/user.ts';
@@ -80,7 +80,7 @@ export function createCompressionPolicy(
  * Resolves with false if the user has turned compression off. `ssh -G` does not tell that from the
  * default, so it gets a configuration that ends with the opposite default.
  */
-function allowsCompression(
+async function allowsCompression(
   program: string,
   options: readonly string[],
   { destination, environment }: SshTarget,
@@ -89,14 +89,9 @@ function allowsCompression(
   // ssh cannot open /dev/stdin if that is a socket, as Node.js's pipes are.
   const script = 'printf %s "$0" | "$@"';
   const ssh = [program, ...options, '-F', '/dev/stdin', '-G', '--', destination];
-  return new Promise((onResult) => {
-    execFile(
-      '/bin/sh',
-      ['-c', script, `${includes.join('')}Compression yes\n`, ...ssh],
-      { env: environment, timeout: CONFIG_TIMEOUT_MS },
-      (_error, output) => onResult(/^compression yes$/m.test(output)),
-    );
-  });
+  const argv = ['/bin/sh', '-c', script, `${includes.join('')}Compression yes\n`, ...ssh];
+  const output = await readProgramOutput(argv, { env: environment, timeout: CONFIG_TIMEOUT_MS });
+  return /^compression yes$/m.test(output ?? '');
 }
 
 function listConfigFiles(options: readonly string[]): readonly string[] {
