@@ -16,7 +16,7 @@ import { cleanText } from '../core/text/clean-text.ts';
 import { isSsh, remoteArgv } from '../system/remote-shell.ts';
 import { findClusterId } from '../system/membership.ts';
 import { findNativeProgram } from '../system/native-programs.ts';
-import { extendTimeoutMs, listLoginMethods, readSshConfig } from '../system/ssh-config.ts';
+import { extendTimeoutMs, listLoginMethods } from '../system/ssh-config.ts';
 import { readUser } from '../system/user.ts';
 import type { RemoteShell } from './remote-shell.ts';
 import { startSpinner } from './progress.ts';
@@ -47,7 +47,7 @@ export async function runOnHost(
   input: string | Uint8Array = '',
 ): Promise<CommandResult> {
   if (isLocal) return runProgram(['sh', '-c', script], timeoutMs, input);
-  const [method] = listLoginMethods(await readSshConfig(argv, destination, process.env), true);
+  const [method] = await listLoginMethods(argv, destination, process.env, true);
   const shared =
     isSsh(argv, destination) && !method.usesMaster
       ? await connect?.(destination, method)

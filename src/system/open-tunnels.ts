@@ -14,7 +14,7 @@ import {
 import { SYSTEM_SOCKET } from './control-client.ts';
 import { createLineSplitter } from './line-splitter.ts';
 import { dshexecCommand, remoteArgv } from './remote-shell.ts';
-import { listLoginMethods, readSshConfig } from './ssh-config.ts';
+import { listLoginMethods } from './ssh-config.ts';
 
 interface TunnelOptions {
   /** The remote shell program and its options. */
@@ -107,13 +107,10 @@ async function runTunnel(
   // `own` selects the daemon of the user's single-user cluster.
   const daemonKind = tunnelSocketPath.startsWith(SYSTEM_SOCKET) ? 'system' : 'own';
   const command = `${dshexecCommand(environment)} --tunnel ${daemonKind}`;
-  for (const method of listLoginMethods(await readSshConfig(shell, destination, environment)))
-    await runRelay(
-      tunnelSocketPath,
-      login,
-      remoteArgv(shell, destination, command, method),
-      environment,
-    );
+  for (const method of await listLoginMethods(shell, destination, environment)) {
+    const argv = remoteArgv(shell, destination, command, method);
+    await runRelay(tunnelSocketPath, login, argv, environment);
+  }
 }
 
 function runRelay(

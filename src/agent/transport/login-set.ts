@@ -1,6 +1,6 @@
 /** Manages the logins of one transport: the one that carries it, and those that are trying to. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { listLoginMethods, readSshConfig } from '../../system/ssh-config.ts';
+import { listLoginMethods } from '../../system/ssh-config.ts';
 import type { CompressionPolicy } from './compression.ts';
 import {
   type Login,
@@ -139,10 +139,11 @@ function withEachMethod(
   let needsMaster = false;
   return async (action, mayPrompt = false) => {
     const { remoteShell, destination, environment } = getTarget();
-    const config = await readSshConfig(remoteShell, destination, environment);
     let failure: LoginExit | undefined;
     // A master may hang after an outage, so later logins avoid it unless nothing else gets in.
-    for (const method of listLoginMethods(config, action === 'start' ? undefined : needsMaster)) {
+    const prefersMaster = action === 'start' ? undefined : needsMaster;
+    const methods = await listLoginMethods(remoteShell, destination, environment, prefersMaster);
+    for (const method of methods) {
       failure = await attempt(action, { method, mayPrompt });
       if (!failure || failure.kind === 'gone') break;
       needsMaster ||= failure.kind === 'rejected';

@@ -16,7 +16,7 @@ import {
   privatePaths,
   verifyPrivateDirectory,
 } from '../../system/private-directory.ts';
-import { listLoginMethods, readSshConfig } from '../../system/ssh-config.ts';
+import { listLoginMethods } from '../../system/ssh-config.ts';
 import { recordUsedHost } from '../../system/used-hosts.ts';
 import { type LoginExit, startLogin } from './login.ts';
 import type { SshTarget } from './ssh.ts';
@@ -102,8 +102,8 @@ export function createTransportRecords(socketPath: string, timeoutMs: number): T
 }
 
 async function stopRemoteEnd(target: SshTarget, id: string, timeoutMs: number): Promise<LoginExit> {
-  const config = await readSshConfig(target.remoteShell, target.destination, target.environment);
-  const [method] = listLoginMethods(config, true);
+  const { remoteShell, destination, environment } = target;
+  const [method] = await listLoginMethods(remoteShell, destination, environment, true);
   return (await startLogin(target, 'stop', id, { method, timeoutMs })).exited;
 }
 
