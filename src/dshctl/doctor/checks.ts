@@ -38,6 +38,9 @@ export interface Finding {
   readonly fix: string;
 }
 
+/** What a check has found on one node, or undefined if all is well. */
+type Diagnosis = Pick<Finding, 'problem' | 'fix'> | undefined;
+
 /** A node whose probe has succeeded. */
 export interface ExaminedNode extends Host {
   readonly facts: NodeFacts;
@@ -60,37 +63,43 @@ export function findProblems(
   directory: string,
 ): readonly Finding[] {
   const localUid = nodes.find(({ isLocal }) => isLocal)?.facts.uid;
+  const run = (check: Finding['check'], examine: (node: ExaminedNode) => Diagnosis): Finding[] =>
+    nodes.flatMap((node) => {
+      const diagnosis = examine(node);
+      return diagnosis ? { check, node: node.name, ...diagnosis } : [];
+    });
   return [
-    ...nodes.flatMap((node) => checkVersion(node, version)),
-    ...nodes.flatMap(checkDaemon),
-    ...nodes.flatMap((node) => checkClusterFile(node, nodes)),
+    ...run('version', (node) => checkVersion(node, version)),
+    ...run('daemon', checkDaemon),
+    ...run('cluster-file', (node) => checkClusterFile(node, nodes)),
     ...sharedSettings.flatMap(([name, valueOf]) =>
-      findOutliers('key', nodes, fromDaemonInfo(valueOf), ({ majorityNode }) => ({
-        problem: `its ${name} differs from that of ${majorityNode}, so their daemons ignore each other`,
-        fix: `run dshctl up; or give it the ${name} of ${majorityNode}, and run systemctl restart dshd`,
+      run(
+        'key',
+        createOutlierCheck(nodes, fromDaemonInfo(valueOf), (_node, typical) => ({
+          problem: `its ${name} differs from that of ${typical.name}, so their daemons ignore each other`,
+          fix: `run dshctl up; or give it the ${name} of ${typical.name}, and run systemctl restart dshd`,
+        })),
+      ),
+    ),
+    ...run('firewall', (node) => checkFirewall(node, nodes)),
+    ...run('clock', checkClock),
+    ...run('gpus', checkGpus),
+    ...run('files', (node) => checkFiles(node, directory, localUid)),
+    ...run(
+      'user',
+      createOutlierCheck(nodes, uidOnSharedFilesystem, ({ name, facts }, typical) => ({
+        problem: `your user ID is ${facts.uid} (${facts.user}) on this node, but ${typical.facts.uid} on ${typical.name}`,
+        fix: `log in as the user with ID ${typical.facts.uid}: set ssh=USER@${name} in the cluster file`,
       })),
     ),
-    ...nodes.flatMap((node) => checkFirewall(node, nodes)),
-    ...nodes.flatMap(checkClock),
-    ...nodes.flatMap(checkGpus),
-    ...nodes.flatMap((node) => checkFiles(node, directory, localUid)),
-    ...findOutliers(
-      'user',
-      nodes,
-      uidOnSharedFilesystem,
-      ({ node, value, majority, majorityNode }) => ({
-        problem: `your user ID is ${value} (${node.facts.user}) on this node, but ${majority} on ${majorityNode}`,
-        fix: `log in as the user with ID ${majority}: set ssh=USER@${node.name} in the cluster file`,
-      }),
-    ),
-    ...nodes.flatMap(checkLogout),
+    ...run('logout', checkLogout),
   ];
 }
 
-function checkVersion({ name, facts }: ExaminedNode, version: string): Finding[] {
+function checkVersion({ name, facts }: ExaminedNode, version: string): Diagnosis {
   const installed = facts.dshVersion ?? version;
   const running = facts.daemon.about?.version ?? installed;
-  if (installed === version && running === installed) return [];
+  if (installed === version && running === installed) return undefined;
   const problem =
     installed === version
       ? `dsh ${installed} is installed, but the running dshd is ${running}`
@@ -99,24 +108,19 @@ function checkVersion({ name, facts }: ExaminedNode, version: string): Finding[]
   const fix = newest
     ? `install dsh ${newest} locally, then run dshctl up`
     : `run dshctl up ${name}`;
-  return [{ check: 'version', node: name, problem, fix }];
+  return { problem, fix };
 }
 
-function checkDaemon({ name, facts }: ExaminedNode): Finding[] {
+function checkDaemon({ name, facts }: ExaminedNode): Diagnosis {
   const { state, sockets } = facts.daemon;
   const locations = sockets.join(' or ');
-  if (state === 'running') return [];
-  const [problem, fix] =
-    state === 'absent'
-      ? [
-          `dshd is not running at ${locations}`,
-          `run dshctl up ${name}, or systemctl start dshd on ${name}`,
-        ]
-      : [
-          `dshd at ${locations} is not responding`,
-          'dshd is hung, or the node is low on memory: run systemctl restart dshd',
-        ];
-  return [{ check: 'daemon', node: name, problem, fix }];
+  if (state === 'running') return undefined;
+  if (state === 'absent') {
+    const fix = `run dshctl up ${name}, or systemctl start dshd on ${name}`;
+    return { problem: `dshd is not running at ${locations}`, fix };
+  }
+  const fix = 'dshd is hung, or the node is low on memory: run systemctl restart dshd';
+  return { problem: `dshd at ${locations} is not responding`, fix };
 }
 
 /**
@@ -124,11 +128,11 @@ function checkDaemon({ name, facts }: ExaminedNode): Finding[] {
  * A node's file need not list the whole cluster. But a daemon ignores the nodes that its file
  * omits, so two nodes can communicate only if each lists or has discovered the other.
  */
-function checkClusterFile(node: ExaminedNode, nodes: readonly ExaminedNode[]): Finding[] {
+function checkClusterFile(node: ExaminedNode, nodes: readonly ExaminedNode[]): Diagnosis {
   const ignored = nodes.filter(
     (other) => listsInClusterFile(other, node) && listsInClusterFile(node, other) === false,
   );
-  if (ignored.length === 0) return [];
+  if (ignored.length === 0) return undefined;
   const names = ignored.map(({ name }) => name).join(', ');
   const broadcast = [...ignored, node]
     .map(fromDaemonInfo((about) => about.broadcast))
@@ -136,16 +140,12 @@ function checkClusterFile(node: ExaminedNode, nodes: readonly ExaminedNode[]): F
   if (broadcast !== undefined) {
     const problem = `known to ${names}, but it has neither listed nor discovered ${names}`;
     const fix = `put broadcast=${broadcast} in the cluster files of all these nodes, or add ${names} to that of ${node.name}; then run systemctl reload dshd`;
-    return [{ check: 'cluster-file', node: node.name, problem, fix }];
+    return { problem, fix };
   }
-  return [
-    {
-      check: 'cluster-file',
-      node: node.name,
-      problem: `listed in the cluster file of ${names}, but its own cluster file omits ${names}`,
-      fix: `add ${names} to the cluster file of ${node.name}, and run systemctl reload dshd on that node`,
-    },
-  ];
+  return {
+    problem: `listed in the cluster file of ${names}, but its own cluster file omits ${names}`,
+    fix: `add ${names} to the cluster file of ${node.name}, and run systemctl reload dshd on that node`,
+  };
 }
 
 /**
@@ -182,7 +182,7 @@ function fromDaemonInfo<Value>(read: (about: DaemonInfo) => Value) {
  * Finds daemons that receive nothing from `sender`, although the cluster files and shared settings
  * are correct. In that case, the network must be dropping the packets of `sender`.
  */
-function checkFirewall(sender: ExaminedNode, nodes: readonly ExaminedNode[]): Finding[] {
+function checkFirewall(sender: ExaminedNode, nodes: readonly ExaminedNode[]): Diagnosis {
   const isCompatible = (other: ExaminedNode): boolean =>
     listsInClusterFile(sender, other) === true &&
     sharedSettings.every(
@@ -199,61 +199,55 @@ function checkFirewall(sender: ExaminedNode, nodes: readonly ExaminedNode[]): Fi
     ),
   );
   const names = unreachedNodes.filter(isCompatible).map(({ name }) => name);
-  if (names.length === 0) return [];
+  if (names.length === 0) return undefined;
   const port = sender.facts.daemon.about?.udpPort;
-  return [
-    {
-      check: 'firewall',
-      node: sender.name,
-      problem: `its packets to UDP port ${port} do not reach ${names.join(', ')}`,
-      fix: `open UDP port ${port} on these nodes, for example: ufw allow ${port}/udp, or firewall-cmd --add-port=${port}/udp`,
-    },
-  ];
+  return {
+    problem: `its packets to UDP port ${port} do not reach ${names.join(', ')}`,
+    fix: `open UDP port ${port} on these nodes, for example: ufw allow ${port}/udp, or firewall-cmd --add-port=${port}/udp`,
+  };
 }
 
 /** A larger skew misleads make and other programs that compare file timestamps. */
 const SKEW_MS_MAX = 500;
 
-function checkClock({ name, skewMs }: ExaminedNode): Finding[] {
-  if (Math.abs(skewMs) <= SKEW_MS_MAX) return [];
-  return [
-    {
-      check: 'clock',
-      node: name,
-      problem: `its clock is ${describeSkew(skewMs)} the local clock, so make may rebuild too much or too little`,
-      fix: 'synchronize it with NTP: apt-get install chrony, or timedatectl set-ntp true',
-    },
-  ];
+function checkClock({ skewMs }: ExaminedNode): Diagnosis {
+  if (Math.abs(skewMs) <= SKEW_MS_MAX) return undefined;
+  return {
+    problem: `its clock is ${describeSkew(skewMs)} the local clock, so make may rebuild too much or too little`,
+    fix: 'synchronize it with NTP: apt-get install chrony, or timedatectl set-ntp true',
+  };
 }
 
-function checkGpus({ name, facts }: ExaminedNode): Finding[] {
+function checkGpus({ facts }: ExaminedNode): Diagnosis {
   const ownStatus = facts.daemon.nodes?.find(({ self }) => self);
   const unresponsive = ownStatus?.gpus?.filter(({ state }) => state === 'unresponsive') ?? [];
-  if (unresponsive.length === 0) return [];
+  if (unresponsive.length === 0) return undefined;
   const problem = `no response from GPU ${unresponsive.map(({ index }) => index).join(', ')}`;
-  return [{ check: 'gpus', node: name, problem, fix: 'run nvidia-smi on that node for details' }];
+  return { problem, fix: 'run nvidia-smi on that node for details' };
 }
 
 function checkFiles(
-  { name, facts }: ExaminedNode,
+  { facts }: ExaminedNode,
   directory: string,
   localUid: number | undefined,
-): Finding[] {
+): Diagnosis {
   const { directoryError, forwardingError, uid } = facts;
-  if (facts.daemon.nodes?.some(({ self, state }) => self && state === 'submit-only')) return [];
+  if (facts.daemon.nodes?.some(({ self, state }) => self && state === 'submit-only'))
+    return undefined;
   if (forwardingError !== '') {
     // The node appends the fix for its system (native/fs/mount/mount-advice.c).
     const [problem = '', fix = 'see NODE REQUIREMENTS in man dsh'] =
       forwardingError.split(/; (.*)/);
-    return [{ check: 'files', node: name, problem, fix }];
+    return { problem, fix };
   }
   // ENOENT only means that the node does not share the directory, which is not a problem. A write
   // error is also ignored if the user has a different ID on the node, because the `user` check
   // reports that cause.
-  if (directoryError === '' || directoryError === 'ENOENT' || uid !== (localUid ?? uid)) return [];
+  if (directoryError === '' || directoryError === 'ENOENT' || uid !== (localUid ?? uid))
+    return undefined;
   const problem = `${directory} is not writable (${directoryError})`;
   const fix = 'export it to that node with rw, and mount it with rw';
-  return [{ check: 'files', node: name, problem, fix }];
+  return { problem, fix };
 }
 
 /**
@@ -265,54 +259,31 @@ function uidOnSharedFilesystem({ facts }: ExaminedNode): number | undefined {
   return facts.directoryError === 'ENOENT' ? undefined : facts.uid;
 }
 
-function checkLogout({ name, facts }: ExaminedNode): Finding[] {
-  if (!facts.isKilledAtLogout) return [];
-  return [
-    {
-      check: 'logout',
-      node: name,
-      problem: 'systemd kills your processes at logout, so jobs are lost when their login ends',
-      fix: `add ${facts.user} to KillExcludeUsers in /etc/systemd/logind.conf, and restart systemd-logind`,
-    },
-  ];
-}
-
-/** A node whose value differs from the most common one. */
-interface Outlier<Value> {
-  readonly node: ExaminedNode;
-  readonly value: Value;
-  readonly majority: Value;
-  readonly majorityNode: string;
+function checkLogout({ facts }: ExaminedNode): Diagnosis {
+  if (!facts.isKilledAtLogout) return undefined;
+  return {
+    problem: 'systemd kills your processes at logout, so jobs are lost when their login ends',
+    fix: `add ${facts.user} to KillExcludeUsers in /etc/systemd/logind.conf, and restart systemd-logind`,
+  };
 }
 
 /**
- * Returns a finding for each node whose value differs from the most common one. The local node's
- * value breaks a tie. Nodes without a value are skipped.
+ * Returns a check that fails for each node whose value differs from the most common one, which
+ * `typical` has. The local node's value breaks a tie. Nodes without a value pass.
  */
-export function findOutliers<Value extends string | number>(
-  check: Finding['check'],
+function createOutlierCheck(
   nodes: readonly ExaminedNode[],
-  valueOf: (node: ExaminedNode) => Value | undefined,
-  describe: (outlier: Outlier<Value>) => Pick<Finding, 'problem' | 'fix'>,
-): readonly Finding[] {
-  const known = nodes.flatMap((node) => {
-    const value = valueOf(node);
-    return value === undefined ? [] : [{ node, value }];
-  });
-  const votes = (wanted: Value): number =>
+  valueOf: (node: ExaminedNode) => string | number | undefined,
+  describe: (outlier: ExaminedNode, typical: ExaminedNode) => Diagnosis,
+): (node: ExaminedNode) => Diagnosis {
+  const known = nodes.filter((node) => valueOf(node) !== undefined);
+  const countVotes = (candidate: ExaminedNode): number =>
     known
-      .filter(({ value }) => value === wanted)
-      .reduce((sum, { node }) => sum + (node.isLocal ? 1.5 : 1), 0);
-  const [mostCommon] = known.toSorted((a, b) => votes(b.value) - votes(a.value));
-  return known
-    .filter(({ value }) => value !== mostCommon?.value)
-    .map(({ node, value }) => {
-      const outlier = {
-        node,
-        value,
-        majority: mostCommon!.value,
-        majorityNode: mostCommon!.node.name,
-      };
-      return { check, node: node.name, ...describe(outlier) };
-    });
+      .filter((node) => valueOf(node) === valueOf(candidate))
+      .reduce((sum, { isLocal }) => sum + (isLocal ? 1.5 : 1), 0);
+  const typical = known.toSorted((a, b) => countVotes(b) - countVotes(a))[0]!;
+  return (node) =>
+    known.includes(node) && valueOf(node) !== valueOf(typical)
+      ? describe(node, typical)
+      : undefined;
 }
