@@ -94,33 +94,33 @@ const metricColumns: readonly TextColumn<NodeStatus>[] = [
     text: ({ state }) => state,
     color: (node) => nodeColors[node.state],
   },
-  metricColumn('load', (node) => node.load.toFixed(2), undefined, loadColor),
-  metricColumn('cpus', ({ cpus }) => formatCpus(cpus), 2),
-  metricColumn(
-    'free',
-    ({ freeBytes }) => formatSize(freeBytes),
-    undefined,
-    (node) => (hasMetrics(node) && node.freeBytes < node.totalBytes / 20 ? 'red' : undefined),
-  ),
+  metricColumn('load', (node) => node.load.toFixed(2), { color: loadColor }),
+  metricColumn('cpus', ({ cpus }) => formatCpus(cpus), { dropPriority: 2 }),
+  metricColumn('free', ({ freeBytes }) => formatSize(freeBytes), {
+    color: (node) =>
+      hasMetrics(node) && node.freeBytes < node.totalBytes / 20 ? 'red' : undefined,
+  }),
   metricColumn('jobs', ({ jobs }) => String(jobs)),
 ];
 
 /** The columns that split the load into used and reserved CPUs. */
 export const cpuColumns: ExtraColumns = [
-  metricColumn('used', ({ usedCpus }) => usedCpus?.toFixed(1) ?? '-', 2),
-  metricColumn('resv', ({ reservedCpus = 0 }) => formatCpus(reservedCpus), 2),
+  metricColumn('used', ({ usedCpus }) => usedCpus?.toFixed(1) ?? '-', { dropPriority: 2 }),
+  metricColumn('resv', ({ reservedCpus = 0 }) => formatCpus(reservedCpus), { dropPriority: 2 }),
 ];
 
 const trailingColumns: readonly TextColumn<NodeStatus>[] = [
-  metricColumn('age', ({ ageSeconds }) => formatDuration(ageSeconds * 1000), 7),
-  metricColumn('rtt', ({ rttMs }) => (rttMs === undefined ? '-' : formatRtt(rttMs)), 6),
+  metricColumn('age', ({ ageSeconds }) => formatDuration(ageSeconds * 1000), { dropPriority: 7 }),
+  metricColumn('rtt', ({ rttMs }) => (rttMs === undefined ? '-' : formatRtt(rttMs)), {
+    dropPriority: 6,
+  }),
   {
     title: 'warm',
     dropPriority: 6,
     text: ({ isWarm }) => (isWarm === undefined ? '-' : isWarm ? 'yes' : 'no'),
   },
   { title: 'mount', dropPriority: 10, text: ({ mount }) => mount ?? '-' },
-  metricColumn('cost', ({ cost }) => cost?.toFixed(2) ?? '-', 8),
+  metricColumn('cost', ({ cost }) => cost?.toFixed(2) ?? '-', { dropPriority: 8 }),
   {
     title: 'via',
     dropPriority: 5,
@@ -133,16 +133,9 @@ const trailingColumns: readonly TextColumn<NodeStatus>[] = [
 function metricColumn(
   title: string,
   text: (node: NodeStatus) => string,
-  dropPriority?: number,
-  color?: (node: NodeStatus) => Color | undefined,
+  style: Pick<TextColumn<NodeStatus>, 'dropPriority' | 'color'> = {},
 ): TextColumn<NodeStatus> {
-  return {
-    title,
-    isNumber: true,
-    text: (node) => (hasMetrics(node) ? text(node) : '-'),
-    ...(dropPriority !== undefined && { dropPriority }),
-    ...(color && { color }),
-  };
+  return { title, isNumber: true, text: (node) => (hasMetrics(node) ? text(node) : '-'), ...style };
 }
 
 /**

@@ -2,6 +2,7 @@
 import { splitArguments } from '../core/text/shell-command.ts';
 import type { LoginMethod } from '../system/remote-shell.ts';
 import { exitError, exitStatuses } from './exit-status.ts';
+import type { CommandResult } from './remote-command.ts';
 
 /** The ssh-compatible command with which dshctl reaches other hosts. */
 export interface RemoteShell {
@@ -17,9 +18,7 @@ export interface RemoteShell {
 }
 
 /** The remote shell that goes through a shared connection, or the result of the failed login. */
-export type SharedConnection =
-  | Pick<RemoteShell, 'argv'>
-  | { readonly stdout: string; readonly stderr: string; readonly status: number | null };
+export type SharedConnection = Pick<RemoteShell, 'argv'> | CommandResult;
 
 /** The values of `--rsh` and `--timeout`. */
 export interface ShellOptions {

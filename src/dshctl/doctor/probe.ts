@@ -8,11 +8,10 @@ import { writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { hostname } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { DaemonInfo } from '../../core/wire/control-report.ts';
-import type { ControlReply, NodeStatus } from '../../core/wire/control.ts';
 import { daemonSocketPaths, isTrustedSocket } from '../../system/control-client.ts';
 import { readText } from '../../system/read-files.ts';
 import { readUser } from '../../system/user.ts';
+import type { CommandResult } from '../remote-command.ts';
 import {
   type DaemonFacts,
   FACTS_PREFIX,
@@ -71,7 +70,10 @@ async function queryDaemon(): Promise<DaemonFacts> {
  * Waits for load reports from all peers, for up to three gossip intervals, because a daemon may
  * have just started. Returns the latest node list.
  */
-async function waitForPeers(path: string, initial: OptionalNodeList): Promise<OptionalNodeList> {
+async function waitForPeers(
+  path: string,
+  initial: DaemonFacts['nodes'],
+): Promise<DaemonFacts['nodes']> {
   let nodes = initial;
   const deadlineMs = performance.now() + PEER_WAIT_MS;
   while (
@@ -84,17 +86,11 @@ async function waitForPeers(path: string, initial: OptionalNodeList): Promise<Op
   return nodes;
 }
 
-type OptionalNodeList = readonly NodeStatus[] | undefined;
-
-function nodesIn(responses: readonly DaemonResponse[]): OptionalNodeList {
+function nodesIn(responses: readonly DaemonResponse[]): DaemonFacts['nodes'] {
   return responses.find((reply) => reply.op === 'nodes')?.nodes;
 }
 
-interface DaemonResponse {
-  readonly op: ControlReply['op'];
-  readonly about?: DaemonInfo;
-  readonly nodes?: readonly NodeStatus[];
-}
+type DaemonResponse = Pick<DaemonFacts, 'about' | 'nodes'> & { readonly op: string };
 
 /**
  * Sends parameterless requests and returns the responses, or undefined if no daemon is listening.
@@ -123,11 +119,7 @@ function sendRequests(
   });
 }
 
-function runTool([file, ...rest]: readonly string[]): {
-  readonly status: number | null;
-  readonly stdout: string;
-  readonly stderr: string;
-} {
+function runTool([file, ...rest]: readonly string[]): CommandResult {
   // stdin is empty so that `dshexec --files` (see `checkForwarding`) exits once it has set up the
   // mount namespace.
   const { status, stdout, stderr } = spawnSync(file!, rest, {
