@@ -48,10 +48,12 @@ export async function findNode(daemon: DaemonLink, name: string | undefined): Pr
   throw exitError(explainUnknownNode(name!, names), exitStatuses.usage);
 }
 
-/** Returns the address of the local daemon's web page, if it has one. */
-export async function findWebPage(): Promise<string | undefined> {
+/** Queries the local daemon without starting it. Returns undefined if there is none, or on failure. */
+export async function tryQueryDaemon<Value>(
+  query: (daemon: DaemonLink) => Promise<Value>,
+): Promise<Value | undefined> {
   const daemon = await connectDaemon();
-  const about = await daemon?.about().catch(() => undefined);
+  const value = daemon && (await query(daemon).catch(() => undefined));
   daemon?.close();
-  return about?.webPage;
+  return value;
 }

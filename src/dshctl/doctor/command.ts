@@ -1,8 +1,9 @@
 /** Implements `dshctl doctor`, which finds problems in the cluster and suggests fixes. */
 import { parseNodes } from '../../core/cluster/cluster-edits.ts';
 import { explainUnknownNode } from '../../core/cluster/cluster.ts';
+import { formatCount, formatRtt } from '../../core/text/quantity.ts';
 import type { NodeStatus } from '../../core/wire/control.ts';
-import { connectDaemon } from '../../system/control-client.ts';
+import { tryQueryDaemon } from '../daemon-client.ts';
 import { exitError, exitStatuses } from '../exit-status.ts';
 import { resolveRemoteShell, type ShellOptions } from '../remote-shell.ts';
 import type { Host } from '../remote-command.ts';
@@ -12,7 +13,6 @@ import { listMembers } from '../up/members.ts';
 import { queryWarmNodes } from '../warm-nodes.ts';
 import { checks } from './checks.ts';
 import { formatFindings, diagnose } from './diagnose.ts';
-import { formatLinks, listLinks } from './links.ts';
 
 interface DoctorOptions extends ShellOptions {
   readonly directory?: string;
@@ -66,13 +66,32 @@ function findHosts(
 async function queryDaemonNodes(
   warmNodes?: readonly string[],
 ): Promise<readonly NodeStatus[] | undefined> {
-  const daemon = await connectDaemon();
-  try {
-    const nodes = await daemon?.nodes(warmNodes);
-    return nodes?.toSorted((a, b) => (a.name < b.name ? -1 : 1));
-  } catch {
-    return undefined;
-  } finally {
-    daemon?.close();
-  }
+  const nodes = await tryQueryDaemon((daemon) => daemon.nodes(warmNodes));
+  return nodes?.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** The link from the local node to a remote node that is up. A slow link is not a finding. */
+interface Link {
+  readonly node: string;
+  readonly rttMs: number;
+  /** Undefined if the agent did not respond. */
+  readonly isWarm: boolean | undefined;
+}
+
+/** Returns the links to the remote nodes that are up, nearest first. */
+function listLinks(nodes: readonly NodeStatus[]): Link[] {
+  return nodes
+    .flatMap(({ name, self, rttMs, isWarm }) =>
+      self || rttMs === undefined ? [] : { node: name, rttMs, isWarm },
+    )
+    .toSorted((a, b) => a.rttMs - b.rttMs);
+}
+
+/** Returns a line with the range of round-trip times and the number of warm nodes, if there are links. */
+function formatLinks(links: readonly Link[]): string {
+  if (links.length === 0) return '';
+  const extremes = [...new Set([links[0]!, links.at(-1)!])];
+  const range = extremes.map(({ node, rttMs }) => `${formatRtt(rttMs)} (${node})`).join(' to ');
+  const warmCount = links.filter(({ isWarm }) => isWarm).length;
+  return `round-trip time ${range}; ${warmCount} of ${formatCount(links.length, 'remote node')} warm\n`;
 }

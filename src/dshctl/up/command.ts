@@ -5,7 +5,7 @@ import { formatCount } from '../../core/text/quantity.ts';
 import { resumeJobService } from '../../system/job-service-startup.ts';
 import { findMembership } from '../../system/membership.ts';
 import { privatePaths, verifyPrivateDirectory } from '../../system/private-directory.ts';
-import { findWebPage } from '../daemon-client.ts';
+import { tryQueryDaemon } from '../daemon-client.ts';
 import { formatFindings, diagnose } from '../doctor/diagnose.ts';
 import { exitError, exitStatuses } from '../exit-status.ts';
 import { print, printJson } from '../output.ts';
@@ -56,7 +56,8 @@ async function setUpHosts(
   const succeeded = hosts.filter(({ name }) => !failedNames.includes(name));
   const isRunning = !isDryRun && succeeded[0]?.isLocal && findMembership(process.env);
   if (isRunning) await resumeJobService();
-  const webPage = isRunning ? await findWebPage() : undefined;
+  const about = isRunning ? await tryQueryDaemon((daemon) => daemon.about()) : undefined;
+  const webPage = about?.webPage;
   if (!json) print(formatResults(results) + (webPage ? `web page: ${webPage}\n` : ''));
   const findings = isRunning && succeeded.length > 1 ? await diagnose(succeeded, shell) : undefined;
   if (json) printJson({ hosts: results, findings: findings ?? [], webPage });
