@@ -39,7 +39,25 @@ export interface ValueSpec {
   readonly isOptional: boolean;
   readonly isVariadic: boolean;
   readonly choices: readonly string[];
+  readonly kind: ValueKind;
 }
+
+/**
+ * A source of completion candidates. `dshctl __complete` lists nodes and jobs, and the shell
+ * provides the rest. A value of kind `none` cannot be completed.
+ */
+export type ValueKind = 'choices' | 'none' | (typeof placeholderKinds)[number][1];
+
+const placeholderKinds = [
+  ['NODE', 'nodes'],
+  ['NODE,...', 'node-list'],
+  ['JOB', 'jobs'],
+  ['HOST', 'hosts'],
+  ['USER', 'users'],
+  ['FILE', 'files'],
+  ['DIR', 'directories'],
+  ['COMMAND', 'command'],
+] as const;
 
 /**
  * Returns the spec of a command, with its visible options and subcommands. Omits the `help`
@@ -53,7 +71,7 @@ export function describeCommand(command: CommandUnknownOpts): CommandSpec {
     path: commandPath(command),
     summary: help.subcommandDescription(command),
     options: help.visibleOptions(command).map(describeOption),
-    arguments: command.registeredArguments.map(describeArgument),
+    arguments: command.registeredArguments.map((each) => describeValue(each.name(), each)),
     commands: commands.map(describeCommand),
     definition: command,
   };
@@ -66,21 +84,18 @@ export function flattenCommands(command: CommandSpec): readonly CommandSpec[] {
 
 function describeOption(option: Option): OptionSpec {
   const placeholder = / [<[](.*)[>\]]$/.exec(option.flags)?.[1]?.replaceAll('> <', ' ');
-  const { optional: isOptional, variadic: isVariadic, argChoices: choices = [] } = option;
   return {
     short: option.short,
     long: option.long!,
-    value: placeholder === undefined ? undefined : { placeholder, isOptional, isVariadic, choices },
+    value: placeholder === undefined ? undefined : describeValue(placeholder, option),
     summary: option.description.split('\n\n')[0]!,
     definition: option,
   };
 }
 
-function describeArgument(argument: Argument): ValueSpec {
-  return {
-    placeholder: argument.name(),
-    isOptional: !argument.required,
-    isVariadic: argument.variadic,
-    choices: argument.argChoices ?? [],
-  };
+function describeValue(placeholder: string, definition: Argument | Option): ValueSpec {
+  const { required, variadic: isVariadic, argChoices: choices = [] } = definition;
+  const namedKind = placeholderKinds.find(([name]) => name === placeholder)?.[1] ?? 'none';
+  const kind = choices.length > 0 ? 'choices' : namedKind;
+  return { placeholder, isOptional: !required, isVariadic, choices, kind };
 }

@@ -1,6 +1,5 @@
 /** Generates the completion script for bash, which needs the bash-completion package. */
 import { type CommandSpec, flattenCommands, type ValueSpec } from '../command-spec.ts';
-import { valueKindOf } from './value-kinds.ts';
 
 /**
  * The fixed part of the script: shell functions that complete the last word on the command line.
@@ -119,5 +118,5 @@ function formatOptionValueCases({ path, options }: CommandSpec): string[] {
 }
 
 function formatValueKind(value: ValueSpec): string {
-  return `'${[valueKindOf(value), ...value.choices].join(' ')}'`;
+  return `'${[value.kind, ...value.choices].join(' ')}'`;
 }

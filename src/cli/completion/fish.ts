@@ -3,9 +3,9 @@ import {
   type CommandSpec,
   flattenCommands,
   type OptionSpec,
+  type ValueKind,
   type ValueSpec,
 } from '../command-spec.ts';
-import { valueKindOf, type ValueKind } from './value-kinds.ts';
 
 /** The fish expression that lists the completion candidates for each kind of value. */
 const candidatesByKind: Readonly<Record<Exclude<ValueKind, 'choices'>, string>> = {
@@ -47,7 +47,7 @@ export function formatFishCompletion(programs: readonly CommandSpec[]): string {
 }
 
 function formatCommandRules(command: CommandSpec): string {
-  if (valueKindOf(command.arguments[0]) === 'command') return formatWrapperRules(command);
+  if (command.arguments[0]?.kind === 'command') return formatWrapperRules(command);
   const [program, ...words] = command.path.split(' ');
   const condition = [
     '__dsh_in_subcommand',
@@ -97,8 +97,7 @@ function formatOption({ short, long, value, summary }: OptionSpec): string {
 }
 
 function formatCandidates(value: ValueSpec): string {
-  const kind = valueKindOf(value);
-  return quote(kind === 'choices' ? value.choices.join(' ') : candidatesByKind[kind]);
+  return quote(value.kind === 'choices' ? value.choices.join(' ') : candidatesByKind[value.kind]);
 }
 
 function quote(text: string): string {

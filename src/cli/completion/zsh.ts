@@ -4,9 +4,9 @@ import {
   type CommandSpec,
   flattenCommands,
   type OptionSpec,
+  type ValueKind,
   type ValueSpec,
 } from '../command-spec.ts';
-import { valueKindOf, type ValueKind } from './value-kinds.ts';
 
 /** The `_arguments` action that completes each kind of value. */
 const actions: Readonly<Record<Exclude<ValueKind, 'choices'>, string>> = {
@@ -48,7 +48,7 @@ function formatFunction(command: CommandSpec): string {
     : command.arguments.map(formatArgument);
   const specs = [...command.options.flatMap(formatOption), ...operands].map(quoteForShell);
   // After the first operand, options belong to the subcommand or to the command that dsh runs.
-  const stopsAtOperand = hasSubcommands || valueKindOf(command.arguments[0]) === 'command';
+  const stopsAtOperand = hasSubcommands || command.arguments[0]?.kind === 'command';
   const call = [`_arguments -s -S${stopsAtOperand ? " -A '-*'" : ''}`, ...specs].join(' \\\n    ');
   if (!hasSubcommands) return `${name}() {\n  ${call}\n}\n`;
   return `${name}() {
@@ -72,13 +72,12 @@ function formatOption({ short, long, value, summary }: OptionSpec): string[] {
 }
 
 function formatArgument(value: ValueSpec): string {
-  if (valueKindOf(value) === 'command') return '*::command:_normal';
+  if (value.kind === 'command') return '*::command:_normal';
   return value.isVariadic ? `*${formatValue({ ...value, isOptional: false })}` : formatValue(value);
 }
 
 function formatValue(value: ValueSpec): string {
-  const kind = valueKindOf(value);
-  const action = kind === 'choices' ? `(${value.choices.join(' ')})` : actions[kind];
+  const action = value.kind === 'choices' ? `(${value.choices.join(' ')})` : actions[value.kind];
   return `${value.isOptional ? '::' : ':'}${escapeText(value.placeholder)}:${action}`;
 }
 
