@@ -20,26 +20,26 @@ export interface SentinelFiles {
    * Creates a sentinel file and returns its name. Returns undefined if that fails, as when the
    * directory is not writable or the filesystem is full.
    */
-  create(directory: Buffer): Promise<string | undefined>;
+  create(directory: string): Promise<string | undefined>;
   /** Removes a sentinel file. Succeeds even if the remote node has already removed it. */
-  remove(directory: Buffer, name: string): Promise<void>;
+  remove(directory: string, name: string): Promise<void>;
 }
 
 /** Creates the sentinel file manager of the agent that listens at `socketPath`. */
 export function createSentinelFiles(socketPath: string): SentinelFiles {
   const getLinkPath = (name: string): string => `${socketPath}${name}.${process.pid}`;
 
-  async function remove(directory: Buffer, name: string): Promise<void> {
+  async function remove(directory: string, name: string): Promise<void> {
     // This fails if the directory has just become read-only, in which case the file remains.
-    await succeeds(rm(joinPath(directory, name), { force: true }));
+    await succeeds(rm(`${directory}/${name}`, { force: true }));
     await succeeds(rm(getLinkPath(name), { force: true }));
   }
 
   return {
     async create(directory) {
       const name = `.dsh-${randomName(8)}`;
-      await succeeds(symlink(joinPath(directory, name), getLinkPath(name)));
-      const created = writeFile(joinPath(directory, name), '', { flag: 'wx', mode: 0o600 });
+      await succeeds(symlink(`${directory}/${name}`, getLinkPath(name)));
+      const created = writeFile(`${directory}/${name}`, '', { flag: 'wx', mode: 0o600 });
       if (await succeeds(created)) return name;
       await remove(directory, name);
       return undefined;
@@ -59,10 +59,6 @@ export async function removeStaleSentinels(socketPath: string): Promise<void> {
     await succeeds(readlink(link, 'buffer').then((sentinel) => rm(sentinel, { force: true })));
     await succeeds(rm(link, { force: true }));
   }
-}
-
-function joinPath(directory: Buffer, name: string): Buffer {
-  return Buffer.concat([directory, Buffer.from(`/${name}`)]);
 }
 
 function succeeds(work: Promise<unknown>): Promise<boolean> {

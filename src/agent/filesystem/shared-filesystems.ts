@@ -197,10 +197,10 @@ function createSharingCheck(
    * undefined if the file cannot be created.
    */
   async function probeWithSentinel(path: string, device: bigint): Promise<boolean | undefined> {
-    const name = await withDeviceLock(device, () => sentinels.create(Buffer.from(path)));
+    const name = await withDeviceLock(device, () => sentinels.create(path));
     if (name === undefined) return undefined;
     const remoteDirectory = await statRemote(channel, path, name).finally(() => {
-      void withDeviceLock(device, () => sentinels.remove(Buffer.from(path), name));
+      void withDeviceLock(device, () => sentinels.remove(path, name));
     });
     return remoteDirectory !== undefined;
   }

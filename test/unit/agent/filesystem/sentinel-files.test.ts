@@ -20,23 +20,23 @@ function prepare(name: string): { socketPath: string; runtime: string; work: str
 test('removing a sentinel file also removes its link', async () => {
   const { socketPath, runtime, work } = prepare('removed');
   const files = createSentinelFiles(socketPath);
-  const name = await files.create(Buffer.from(work));
+  const name = await files.create(work);
   expect(readdirSync(work)).toEqual([name]);
-  await files.remove(Buffer.from(work), name!);
+  await files.remove(work, name!);
   expect([...readdirSync(work), ...readdirSync(runtime)]).toEqual([]);
 });
 
 test('nothing is left behind if the file cannot be created', async () => {
   const { socketPath, runtime } = prepare('none');
-  expect(await createSentinelFiles(socketPath).create(Buffer.from('/proc/self'))).toBeUndefined();
+  expect(await createSentinelFiles(socketPath).create('/proc/self')).toBeUndefined();
   expect(readdirSync(runtime)).toEqual([]);
 });
 
 test('only the sentinel files of killed agents are cleaned up', async () => {
   const { socketPath, runtime, work } = prepare('killed');
   const files = createSentinelFiles(socketPath);
-  const stale = await files.create(Buffer.from(work));
-  const used = await files.create(Buffer.from(work));
+  const stale = await files.create(work);
+  const used = await files.create(work);
   const { pid } = spawnSync('true');
   const link = join(runtime, `agent.sock${stale}`);
   renameSync(`${link}.${process.pid}`, `${link}.${pid}`);
