@@ -78,10 +78,8 @@ async function connect(
   idleLeaseMs: number,
 ): Promise<Channel> {
   const timeoutMs = context.timeoutMs + LOGIN_ROUND_TRIPS * Math.floor(target.rttMs ?? 0);
-  const { channel, version, measureLink } = createChannel(
-    await startTransport(target, { ...context, timeoutMs }),
-    idleLeaseMs,
-  );
+  const transport = await startTransport(target, { ...context, timeoutMs });
+  const { channel, version } = createChannel(transport, idleLeaseMs);
   const timer = setTimeout(
     channel.close,
     timeoutMs,
@@ -90,8 +88,11 @@ async function connect(
   const result = await Promise.race([version, channel.closed]);
   clearTimeout(timer);
   if (result === PROTOCOL_VERSION) {
-    if (target.rttMs === undefined && isSsh(target.remoteShell, target.destination))
-      await measureLink(target);
+    if (target.rttMs === undefined && isSsh(target.remoteShell, target.destination)) {
+      // No daemon has measured this link.
+      channel.updateTarget({ ...target, rttMs: await channel.measureRttMs() });
+      void transport.startCompression();
+    }
     return channel;
   }
   if (typeof result === 'number') {
@@ -103,16 +104,11 @@ async function connect(
   throw new Error(await channel.closed);
 }
 
-interface NewChannel {
-  readonly channel: Channel;
-  /** Resolves when the runner's HELLO arrives. */
-  readonly version: Promise<number>;
-  /** Adapts the channel to a link that no daemon has measured. */
-  measureLink(target: SshTarget): Promise<void>;
-}
-
-/** Wraps a transport in a channel. */
-function createChannel(transport: Transport, idleLeaseMs: number): NewChannel {
+/** Wraps a transport in a channel. `version` resolves when the runner's HELLO arrives. */
+function createChannel(
+  transport: Transport,
+  idleLeaseMs: number,
+): { channel: Channel; version: Promise<number> } {
   /** The jobs by their number on this channel. Number 0 marks frames about the channel itself. */
   const jobs = new Map<number, ActiveJob>();
   let lastJobNumber = 0;
@@ -173,11 +169,7 @@ function createChannel(transport: Transport, idleLeaseMs: number): NewChannel {
     },
     close,
   };
-  async function measureLink(target: SshTarget): Promise<void> {
-    channel.updateTarget({ ...target, rttMs: await connection.measureRttMs() });
-    void transport.startCompression();
-  }
-  return { channel, version, measureLink };
+  return { channel, version };
 }
 
 interface ActiveJob extends RemoteJob {

@@ -24,6 +24,8 @@ export interface Connection {
   wake(timeoutMs: number): Promise<boolean>;
   /** Returns true if the runner responds in time from now on. */
   probe(timeoutMs: number): Promise<boolean>;
+  /** Resolves with the shortest of a few round trips. No probe may be pending. */
+  measureRttMs(): Promise<number>;
   /** Keeps the channel open through outages up to this long. Returns a function that ends that. */
   acquireLease(leaseMs: number, holder: LeaseHolder): () => void;
   hasLeases(): boolean;
@@ -33,8 +35,6 @@ export interface Connection {
 export interface ConnectionControl {
   /** Records that a frame has arrived from the runner. */
   recordFrame(frame: Frame): void;
-  /** Resolves with the shortest of a few round trips. No probe may be pending. */
-  measureRttMs(): Promise<number>;
   /** Ends all leases and stops the timer. */
   close(reason: string): void;
 }
