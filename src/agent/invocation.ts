@@ -65,12 +65,12 @@ export interface Invocation {
   readonly services: Services;
   reservation: Reservation | undefined;
   /** The final frame that the client receives if no other node is left. */
-  failure: FinalFrame | undefined;
+  failure?: FinalFrame;
   /**
    * With -v, a notice that says why the previous node failed. The notice is shown when the next
    * node is tried.
    */
-  previousFailureNotice: string | undefined;
+  previousFailureNotice?: string;
   /** The nodes on which the command was lost, and after which it is being retried. */
   readonly lostNodes: string[];
   /** Set while the client is trying to take a resource lock. */
@@ -133,8 +133,6 @@ export function createInvocation(
     services,
     node: '',
     reservation: undefined,
-    failure: undefined,
-    previousFailureNotice: undefined,
     lostNodes: [],
     isBetweenAttempts: false,
     isAbandoned: false,

@@ -57,9 +57,9 @@ interface TrackedJob {
   readonly placedAtMs: number;
   link: DaemonLink;
   jobId: number;
-  pid: number | undefined;
+  pid?: number | undefined;
   /** When the current outage began. Undefined while the command is connected. */
-  disconnectedAtMs: number | undefined;
+  disconnectedAtMs?: number | undefined;
 }
 
 /**
@@ -96,14 +96,7 @@ export function createDaemonConnection(
   return {
     ...reconnectingLink,
     trackReservation(link, job, details) {
-      const tracked: TrackedJob = {
-        details,
-        placedAtMs: Date.now(),
-        link,
-        jobId: job,
-        pid: undefined,
-        disconnectedAtMs: undefined,
-      };
+      const tracked: TrackedJob = { details, placedAtMs: Date.now(), link, jobId: job };
       let isStartReported = false;
       let hasExited = false;
       trackedJobs.add(tracked);
