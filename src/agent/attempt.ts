@@ -9,7 +9,7 @@ import {
 } from './invocation.ts';
 import { describeFence } from './filesystem/fence.ts';
 import type { ChosenNode, Placement, RunnerPlacement } from './placement/placement.ts';
-import { ILLEGAL_INSTRUCTION } from './recipes/local-need.ts';
+import { ILLEGAL_INSTRUCTION } from './relay-command.ts';
 import { findFileUsers } from './recipes/local-processes.ts';
 import { rollBack } from './recipes/rollback.ts';
 import { runOnNode } from './run-on-node.ts';

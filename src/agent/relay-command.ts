@@ -1,7 +1,8 @@
 /** The last step of an attempt: runs the command on a prepared node, and determines its outcome. */
+import { constants } from 'node:os';
 import { formatGpuLock, gpuEnvironment } from '../core/gpus.ts';
 import { appendLaunchParameters } from '../core/wire/launch-parameters.ts';
-import type { FinalFrame } from '../core/wire/frame.ts';
+import type { FinalFrame, Frame } from '../core/wire/frame.ts';
 import type { Channel } from './transport/channel.ts';
 import { DEFAULT_LEASE_MS, SHORT_LEASE_MS } from './transport/leases.ts';
 import { checkClockSkew } from './filesystem/clock-skew.ts';
@@ -17,9 +18,12 @@ import {
   CANCELED_TIMEOUT_MS,
   UNLIMITED_TIMEOUT_MS,
 } from './filesystem/fence.ts';
-import { watchFiles } from './filesystem/file-events.ts';
-import { findLocalNeed } from './recipes/local-need.ts';
 import type { AttemptResult, FailedAttempt, Invocation } from './invocation.ts';
+
+const { SIGILL } = constants.signals;
+
+/** The reason for rerunning a program that was probably built for the local CPU, as by -march=native. */
+export const ILLEGAL_INSTRUCTION = 'the command executed an illegal instruction';
 
 /** Sends the command to the runner and relays its frames until it exits. */
 export async function relayCommand(
@@ -74,6 +78,40 @@ export async function relayCommand(
     },
   });
   return concludeAttempt(invocation, result, { files, closeFiles, findNeed, reportOutcome });
+}
+
+/**
+ * Shows the user what the file server reports about the command. With file forwarding, returns a
+ * function that closes the command's files and resolves to the final frame to report. If the file
+ * server has reported a failure, such as a lost write, exit status 0 becomes 1.
+ */
+function watchFiles(
+  { subscribe, close }: CommandFiles,
+  { request, relay, reply }: Invocation,
+): ((frame: FinalFrame) => Promise<FinalFrame>) | undefined {
+  if (!subscribe || !close) return undefined;
+  let hasFailed = false;
+  const deferred: Frame[] = [];
+  subscribe(({ kind, message }) => {
+    hasFailed ||= kind === 'failure';
+    // ssh tries to read its keys even if ssh-agent has them, so that matters only after a failure.
+    const isProbe =
+      request.environment['SSH_AUTH_SOCK'] && /may not read [^;]*\/\.ssh\//.test(message);
+    if (isProbe) deferred.push({ type: 'notice', message });
+    else reply({ type: kind === 'failure' ? 'error' : 'notice', message });
+  });
+  return async (frame) => {
+    try {
+      await close();
+    } catch (error) {
+      const message = `file forwarding failed: ${(error as Error).message}`;
+      return { type: 'lost', pid: relay.pid, message };
+    }
+    if (frame.type !== 'exited' || frame.status !== 0) for (const notice of deferred) reply(notice);
+    return hasFailed && frame.type === 'exited' && frame.status === 0
+      ? { ...frame, status: 1 }
+      : frame;
+  };
 }
 
 interface RelayedAttempt {
@@ -133,6 +171,20 @@ async function concludeAttempt(
   if (outcome.type === 'lost') return fenceAndFail('lost', outcome.message);
   if (closeFiles || outcome.type === 'failed') reportOutcome(outcome);
   return { kind: 'finished' };
+}
+
+/**
+ * Returns why a remote recipe command must run again on the local node, or undefined. Its remote
+ * result may then not be the one that make would get.
+ *
+ * @param frame The final frame, if one has arrived.
+ */
+function findLocalNeed({ refusalSignal }: CommandFiles, frame?: FinalFrame): string | undefined {
+  if (refusalSignal?.aborted) return String(refusalSignal.reason);
+  const isIllegal =
+    (frame?.type === 'signaled' && frame.signal === SIGILL) ||
+    (frame?.type === 'exited' && frame.status === 128 + SIGILL);
+  return isIllegal ? ILLEGAL_INSTRUCTION : undefined;
 }
 
 function createAttempt(
