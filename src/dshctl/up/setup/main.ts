@@ -6,20 +6,23 @@
  * The program therefore also works where another version of dsh is installed, and the cluster key
  * never appears in a command line. On failure, the program prints one line and exits with status 1.
  */
+import { nameInLine } from '../../../core/cluster/cluster-edits.ts';
 import { mayRestartDaemon } from '../../../system/membership.ts';
 import { privatePaths, verifyPrivateDirectory } from '../../../system/private-directory.ts';
+import { readText } from '../../../system/read-files.ts';
 import { readClusterState } from '../cluster-config.ts';
 import { chooseDirectories, findConfigs, findNode } from './directories.ts';
 import { removeClusterFiles, writeClusterFiles, writeMembership } from './files.ts';
-import { inspect } from './inspect.ts';
+import { listUnfinishedJobs, listTransports } from './jobs.ts';
 import {
+  type InspectRequest,
   RESPONSE_PREFIX,
   type RestartRequest,
   type SetupRequest,
   type SetupResponse,
   type StartRequest,
 } from './protocol.ts';
-import { stopUserCluster } from './stop-user-cluster.ts';
+import { ownsJobs, stopUserCluster } from './stop-user-cluster.ts';
 import { claimSystemFiles, startSystemDaemon, stopSystemDaemon } from './system-daemon.ts';
 import { startUserDaemon } from './user-daemon.ts';
 
@@ -86,4 +89,22 @@ async function restart({ clusterId, name, prefix }: RestartRequest): Promise<str
   if (prefix !== membership.prefix) writeMembership({ ...membership, prefix });
   if (membership.scope === 'system') return startSystemDaemon(prefix);
   return startUserDaemon({ ...membership, prefix, port: state.port, isSlurmStep: false });
+}
+
+/**
+ * Returns the unfinished detached jobs and the transports that this host has started in the cluster,
+ * and whether this host's cluster file still lists the node on which `dshctl down` runs.
+ */
+async function inspect({ clusterId, requestingNode }: InspectRequest): Promise<SetupResponse> {
+  const [directories] = findConfigs(clusterId);
+  // Avoid the full cluster file parser, because a syntax error must not prevent `dshctl down`.
+  const nodeNames =
+    directories && readText(`${directories.config}/cluster`)?.split('\n').map(nameInLine);
+  return {
+    isInOtherCluster: nodeNames !== undefined && !nodeNames.includes(requestingNode),
+    ...(ownsJobs(clusterId) && {
+      jobs: await listUnfinishedJobs(),
+      transports: listTransports(),
+    }),
+  };
 }
