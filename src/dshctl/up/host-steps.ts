@@ -13,20 +13,17 @@ export interface HostResult {
   readonly text: string;
 }
 
-/** The steps of one command. */
-export interface HostSteps {
-  /** Runs a step on the hosts of `items`. Returns the results of those on which it did not throw. */
-  run<Item extends { readonly host: Host }, Out>(
-    title: string,
-    items: readonly Item[],
-    work: (item: Item) => Promise<Out>,
-  ): Promise<readonly Out[]>;
-}
+/** Runs a step on the hosts of `items`. Returns the results of those on which it did not throw. */
+export type RunStep = <Item extends { readonly host: Host }, Out>(
+  title: string,
+  items: readonly Item[],
+  work: (item: Item) => Promise<Out>,
+) => Promise<readonly Out[]>;
 
 /** Returns the results of `runSteps`, followed by one for each step that has failed. */
 export async function withHostSteps(
   hosts: readonly Host[],
-  runSteps: (steps: HostSteps) => Promise<readonly HostResult[]>,
+  runSteps: (runStep: RunStep) => Promise<readonly HostResult[]>,
 ): Promise<readonly HostResult[]> {
   const failures: HostResult[] = [];
   const progress = new Map(hosts.map((host) => [host, 'connecting']));
@@ -37,7 +34,7 @@ export async function withHostSteps(
     if (spinner) spinner.text = formatProgress(progress);
   }
 
-  const run: HostSteps['run'] = async (title, items, work) => {
+  const runStep: RunStep = async (title, items, work) => {
     async function runOne(item: (typeof items)[number]) {
       show(item.host, `${title}...`);
       try {
@@ -52,7 +49,7 @@ export async function withHostSteps(
     }
     return (await pMap(items, runOne, { concurrency: CONNECTIONS_MAX })).flat();
   };
-  return [...(await runSteps({ run }).finally(() => spinner?.stop())), ...failures];
+  return [...(await runSteps(runStep).finally(() => spinner?.stop())), ...failures];
 }
 
 /** Lines that have scrolled away cannot be redrawn, so a large cluster shows only its busy hosts. */

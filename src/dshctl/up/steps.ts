@@ -12,7 +12,7 @@ import type { Host } from '../remote-command.ts';
 import type { RemoteShell } from '../remote-shell.ts';
 import { assignAddresses } from './addresses.ts';
 import type { ClusterConfig } from './cluster-config.ts';
-import { type HostResult, type HostSteps, withHostSteps } from './host-steps.ts';
+import { type HostResult, type RunStep, withHostSteps } from './host-steps.ts';
 import { installOnHost } from './install.ts';
 import { type InstallPlan, planInstall, type ProbedHost, probeHost } from './preflight.ts';
 import { startDaemon } from './run-setup.ts';
@@ -40,15 +40,15 @@ interface PlannedHost extends ProbedHost {
  *   configuration has been written.
  */
 export function bringUp(plan: Plan): Promise<readonly HostResult[]> {
-  return withHostSteps(plan.hosts, async (steps) => {
-    const ready = await prepareHosts(plan, steps);
+  return withHostSteps(plan.hosts, async (runStep) => {
+    const ready = await prepareHosts(plan, runStep);
     const [local, ...remote] = ready;
     if (!local?.host.isLocal) return skip(ready, 'the local node has failed');
     if (plan.cluster.text === '' && plan.hosts.length > 1 && remote.length === 0)
       return skip(ready, 'no other host is ready');
     const cluster = { ...plan.cluster, text: buildClusterFile(plan, ready) };
     const start = (hosts: readonly PlannedHost[]): Promise<readonly HostResult[]> =>
-      steps.run('starting dshd', hosts, (each) => startOnHost(each, { ...plan, cluster }));
+      runStep('starting dshd', hosts, (each) => startOnHost(each, { ...plan, cluster }));
     // No host may get a key that the local node has not stored.
     const [first] = await start([local]);
     return first ? [first, ...(await start(remote))] : skip(remote, 'the local node has failed');
@@ -57,14 +57,14 @@ export function bringUp(plan: Plan): Promise<readonly HostResult[]> {
 
 async function prepareHosts(
   { hosts, shell, cluster, isDryRun }: Plan,
-  steps: HostSteps,
+  runStep: RunStep,
 ): Promise<readonly PlannedHost[]> {
-  const probed = await steps.run(
+  const probed = await runStep(
     'probing',
     hosts.map((host) => ({ host })),
     ({ host }) => probeHost(host, shell, cluster),
   );
-  return steps.run('installing dsh', probed, async (each) => {
+  return runStep('installing dsh', probed, async (each) => {
     const { host } = each;
     rejectAlias(each, probed);
     const install = planInstall(each, 'build');

@@ -23,10 +23,11 @@ import { shimKinds } from '../shims/kinds.ts';
 import { removeShims } from '../shims/remove.ts';
 import { readClusterConfig } from './cluster-config.ts';
 import { refuseToKillJobs } from './down.ts';
-import { formatResults, type HostResult, type HostSteps, withHostSteps } from './host-steps.ts';
+import { formatResults, type HostResult, type RunStep, withHostSteps } from './host-steps.ts';
 import { listMembers } from './members.ts';
 import { sendInspectOrStop } from './run-setup.ts';
 import { listUnfinishedJobs, listTransports } from './setup/jobs.ts';
+import type { SetupResponse } from './setup/protocol.ts';
 import { stopCommands } from './setup/stop-user-cluster.ts';
 
 interface UninstallOptions extends ShellOptions {
@@ -49,7 +50,7 @@ export async function uninstall(options: UninstallOptions): Promise<number> {
   const [local, ...remote] = listTargets(options);
   const results = await withHostSteps(
     remote.map(({ host }) => host),
-    (steps) => uninstallRemote(local, remote, force, steps),
+    (runStep) => uninstallRemote(local, remote, force, runStep),
   );
   print(formatResults(results));
   const failed = remote.filter(({ host }) =>
@@ -112,10 +113,10 @@ async function uninstallRemote(
   local: Target,
   remote: readonly Target[],
   isForced: boolean,
-  steps: HostSteps,
+  runStep: RunStep,
 ): Promise<readonly HostResult[]> {
   const requestingNode = local.host.name;
-  const inspected = await steps.run('inspecting', remote, async (target) => {
+  const inspected = await runStep('inspecting', remote, async (target) => {
     const { host, shell, clusterId } = target;
     const response = clusterId
       ? await sendInspectOrStop(host, shell, { op: 'inspect', clusterId, requestingNode })
@@ -125,20 +126,16 @@ async function uninstallRemote(
       ? { host, shell, clusterId: undefined }
       : { ...target, ...response };
   });
-  const all = [
+  const all: readonly (Target & SetupResponse)[] = [
     { ...local, jobs: await listUnfinishedJobs(), transports: listTransports() },
     ...inspected,
   ];
   if (!isForced)
-    refuseToKillJobs(
-      all.flatMap((each) =>
-        ('jobs' in each ? each.jobs : []).map((id) => `${each.host.name}:${id}`),
-      ),
-    );
-  const transports = all.flatMap((each) => ('transports' in each ? each.transports : []));
+    refuseToKillJobs(all.flatMap(({ host, jobs = [] }) => jobs.map((id) => `${host.name}:${id}`)));
+  const transports = all.flatMap((each) => each.transports ?? []);
   await stopCommands();
-  const stopped = await steps.run('stopping dshd', inspected, (target) => stop(target, transports));
-  return steps.run('removing files', stopped, (target) =>
+  const stopped = await runStep('stopping dshd', inspected, (target) => stop(target, transports));
+  return runStep('removing files', stopped, (target) =>
     runScript(target, buildScript(target, transports)),
   );
 }
