@@ -17,6 +17,7 @@ import {
 } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { getSystemErrorMap } from 'node:util';
+import { orUndefined } from '../../core/result.ts';
 
 /** Creates or replaces a file, and gives it exactly `mode`, regardless of the umask. */
 export function replaceFile(path: string, text: string, mode: number): void {
@@ -66,11 +67,7 @@ export function createDirectories(directory: string): void {
 
 /** Removes a directory if it is empty, and ignores all errors. */
 export function removeIfEmpty(directory: string): void {
-  try {
-    rmdirSync(directory);
-  } catch {
-    // It contains other files, or is already gone.
-  }
+  orUndefined(() => rmdirSync(directory));
 }
 
 /**
@@ -106,11 +103,8 @@ function replace(path: string, create: (temporary: string) => void): void {
     create(temporary);
     renameSync(temporary, path);
   } catch (error) {
-    try {
-      unlinkSync(temporary);
-    } catch {
-      // It may not exist, and the first error is the one to report.
-    }
+    // It may not exist, and the first error is the one to report.
+    orUndefined(() => unlinkSync(temporary));
     throw fileError('write', path, error);
   }
 }

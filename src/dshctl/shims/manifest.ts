@@ -6,6 +6,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import * as v from 'valibot';
+import { parseJson, validate } from '../../core/schema.ts';
 import { verifyPrivateDirectory, privatePaths } from '../../system/private-directory.ts';
 import { listNames } from '../../system/read-files.ts';
 import { exitStatuses } from '../exit-status.ts';
@@ -85,11 +86,8 @@ export function deleteManifest(manifest: Manifest): void {
 }
 
 function readManifest(path: string): Manifest {
-  const result = v.safeParse(
-    v.pipe(v.string(), v.parseJson(), manifestSchema),
-    readFileSync(path, 'utf8'),
-  );
-  if (result.success) return result.output;
+  const result = validate(manifestSchema, parseJson(readFileSync(path, 'utf8')));
+  if (result.ok) return result.value;
   throw new Error(`${path} is corrupt; delete it, and create the shims again`);
 }
 
