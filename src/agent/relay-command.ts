@@ -174,8 +174,8 @@ async function concludeAttempt(
 }
 
 /**
- * Returns why a remote recipe command must run again on the local node, or undefined. Its remote
- * result may then not be the one that make would get.
+ * Returns why a remote recipe command must run again on the local node to get the result that make
+ * would get, or undefined.
  *
  * @param frame The final frame, if one has arrived.
  */

@@ -1,6 +1,6 @@
 /** Manages one command's use of a file forwarding session, from its grants to its fence. */
 import type { FileEvent } from './file-server-process.ts';
-import { awaitFence, createFencer } from './fence.ts';
+import { awaitFence, createFencer, type Fence, type Fencer } from './fence.ts';
 import type { CommandRules } from './export-policy.ts';
 import { isWithin } from './mount-table.ts';
 import type { CommandFiles } from '../relay.ts';
@@ -75,12 +75,7 @@ export async function joinSession(
     ...(options.isRecipe && { refusalSignal: events.refusal.signal }),
     flushInvalidations: () => runControlCommand('sync'),
     subscribe: (listener) => void (events.onOther = listener),
-    async fence(timeoutMs) {
-      // The file server fences a refused command itself, and reports the journal at its end.
-      const response = events.refusal.signal.aborted ? ending?.then(() => '') : undefined;
-      if (!response) await fencer.drain();
-      return awaitFence(response ?? fencer.send(), events.ofFence, timeoutMs);
-    },
+    fence: (timeoutMs) => fenceCommand(fencer, events, ending, timeoutMs),
     retain() {
       hasBackgroundProcesses = true;
       return namespaceUser.retain();
@@ -91,6 +86,18 @@ export async function joinSession(
     },
     close: end,
   };
+}
+
+async function fenceCommand(
+  fencer: Fencer,
+  events: CommandEvents,
+  ending: Promise<void> | undefined,
+  timeoutMs: number | undefined,
+): Promise<Fence> {
+  // The file server fences a refused command itself, and reports the journal at its end.
+  const response = events.refusal.signal.aborted ? ending?.then(() => '') : undefined;
+  if (!response) await fencer.drain();
+  return awaitFence(response ?? fencer.send(), events.ofFence, timeoutMs);
 }
 
 /** A command's events, sorted by who needs them. */
