@@ -1,14 +1,15 @@
 /** The last step of an attempt: runs the command on a prepared node, and determines its outcome. */
+import { constants } from 'node:os';
 import { formatGpuLock, gpuEnvironment } from '../core/gpus.ts';
 import { appendLaunchParameters } from '../core/wire/launch-parameters.ts';
-import type { FinalFrame } from '../core/wire/frame.ts';
+import type { FinalFrame, Frame } from '../core/wire/frame.ts';
 import type { Channel } from './transport/channel.ts';
 import { DEFAULT_LEASE_MS, SHORT_LEASE_MS } from './transport/leases.ts';
 import { checkClockSkew } from './filesystem/clock-skew.ts';
 import { createOutageReporter } from './outage-reporter.ts';
 import { formatOutcome } from './placement/daemon-connection.ts';
 import type { RunnerPlacement } from './placement/placement.ts';
-import type { CommandFiles, RunHandlers, RunResult } from './relay.ts';
+import type { CommandFiles, RunResult } from './relay.ts';
 import type { Attempt } from './remote-job.ts';
 import type { JobRequest } from './request.ts';
 import {
@@ -17,10 +18,12 @@ import {
   CANCELED_TIMEOUT_MS,
   UNLIMITED_TIMEOUT_MS,
 } from './filesystem/fence.ts';
-import { watchFiles } from './filesystem/file-events.ts';
-import { findLocalNeed } from './recipes/local-need.ts';
-import type { LostFiles } from './retry.ts';
 import type { AttemptResult, FailedAttempt, Invocation } from './invocation.ts';
+
+const { SIGILL } = constants.signals;
+
+/** The reason for rerunning a program that was probably built for the local CPU, as by -march=native. */
+export const ILLEGAL_INSTRUCTION = 'the command executed an illegal instruction';
 
 /** Sends the command to the runner and relays its frames until it exits. */
 export async function relayCommand(
@@ -56,11 +59,16 @@ export async function relayCommand(
     request.isRecipe && !placement.isLocal ? findLocalNeed(files, frame) : undefined;
 
   history?.startRemoteRun(node, channel.getRttMs());
+  const startSentMs = Date.now();
   const result = await relay.run(createAttempt(request, placement, channel, files), {
     ...createOutageReporter(invocation, placement),
     observe: (frame) => history?.observe(frame),
     onStarted: (pid) => reservation.reportStarted(pid),
-    ...createClockChecks(invocation, node, files),
+    onClock(source, timeMs) {
+      if (source === 'node' && files.hasLocalTimestamps) return;
+      const owner = source === 'node' ? node : undefined;
+      invocation.notifyOnce('clock', checkClockSkew(request.command, owner, timeMs, startSentMs));
+    },
     onFinalFrame(frame) {
       if (frame.type === 'exited') reservation.markExited();
       // Report the outcome immediately, so that it reaches the client together with the last
@@ -70,6 +78,40 @@ export async function relayCommand(
     },
   });
   return concludeAttempt(invocation, result, { files, closeFiles, findNeed, reportOutcome });
+}
+
+/**
+ * Shows the user what the file server reports about the command. With file forwarding, returns a
+ * function that closes the command's files and resolves to the final frame to report. If the file
+ * server has reported a failure, such as a lost write, exit status 0 becomes 1.
+ */
+function watchFiles(
+  { subscribe, close }: CommandFiles,
+  { request, relay, reply }: Invocation,
+): ((frame: FinalFrame) => Promise<FinalFrame>) | undefined {
+  if (!subscribe || !close) return undefined;
+  let hasFailed = false;
+  const deferred: Frame[] = [];
+  subscribe(({ kind, message }) => {
+    hasFailed ||= kind === 'failure';
+    // ssh tries to read its keys even if ssh-agent has them, so that matters only after a failure.
+    const isProbe =
+      request.environment['SSH_AUTH_SOCK'] && /may not read [^;]*\/\.ssh\//.test(message);
+    if (isProbe) deferred.push({ type: 'notice', message });
+    else reply({ type: kind === 'failure' ? 'error' : 'notice', message });
+  });
+  return async (frame) => {
+    try {
+      await close();
+    } catch (error) {
+      const message = `file forwarding failed: ${(error as Error).message}`;
+      return { type: 'lost', pid: relay.pid, message };
+    }
+    if (frame.type !== 'exited' || frame.status !== 0) for (const notice of deferred) reply(notice);
+    return hasFailed && frame.type === 'exited' && frame.status === 0
+      ? { ...frame, status: 1 }
+      : frame;
+  };
 }
 
 interface RelayedAttempt {
@@ -86,12 +128,22 @@ async function concludeAttempt(
   result: RunResult,
   { files, closeFiles, findNeed, reportOutcome }: RelayedAttempt,
 ): Promise<AttemptResult> {
+  async function fenceAndFail(
+    kind: 'lost' | 'needs-local',
+    reason: string,
+  ): Promise<FailedAttempt> {
+    invocation.isBetweenAttempts = true;
+    // A detached job is retried as soon as it is reported as lost, so it must wait for any disk.
+    const timeoutMs = invocation.request.detached === undefined ? undefined : UNLIMITED_TIMEOUT_MS;
+    const fence = await files.fence?.(timeoutMs);
+    return { kind, reason, fence, unobservedDirectory: files.unobservedDirectory };
+  }
+
   if (result.kind === 'lost') {
     const need = findNeed();
-    if (need) return toLocalRerun(invocation, files, need);
-    const lostFiles = await fenceLostFiles(invocation, files);
-    const reason = `connection lost: ${result.reason}`;
-    return { kind: 'lost', reason, isUnconfirmed: true, ...lostFiles };
+    if (need) return fenceAndFail('needs-local', need);
+    const lost = await fenceAndFail('lost', `connection lost: ${result.reason}`);
+    return { ...lost, isUnconfirmed: true };
   }
   if (result.kind === 'not-sent') return { kind: 'unreachable', reason: 'the connection was lost' };
   const { frame } = result;
@@ -115,11 +167,24 @@ async function concludeAttempt(
       : frame;
   // A refusal may arrive while the files are being closed.
   const need = findNeed(frame);
-  if (need) return toLocalRerun(invocation, files, need);
-  if (outcome.type === 'lost')
-    return { kind: 'lost', reason: outcome.message, ...(await fenceLostFiles(invocation, files)) };
+  if (need) return fenceAndFail('needs-local', need);
+  if (outcome.type === 'lost') return fenceAndFail('lost', outcome.message);
   if (closeFiles || outcome.type === 'failed') reportOutcome(outcome);
   return { kind: 'finished' };
+}
+
+/**
+ * Returns why a remote recipe command must run again on the local node to get the result that make
+ * would get, or undefined.
+ *
+ * @param frame The final frame, if one has arrived.
+ */
+function findLocalNeed({ refusalSignal }: CommandFiles, frame?: FinalFrame): string | undefined {
+  if (refusalSignal?.aborted) return String(refusalSignal.reason);
+  const isIllegal =
+    (frame?.type === 'signaled' && frame.signal === SIGILL) ||
+    (frame?.type === 'exited' && frame.status === 128 + SIGILL);
+  return isIllegal ? ILLEGAL_INSTRUCTION : undefined;
 }
 
 function createAttempt(
@@ -136,39 +201,6 @@ function createAttempt(
   });
   const leaseMs = request.leaseMs ?? (request.isRecipe ? SHORT_LEASE_MS : DEFAULT_LEASE_MS);
   return { channel, command, files, leaseMs, isDetached: request.detached !== undefined };
-}
-
-/** Returns the handlers that warn about clock skew. Call it when START is sent. */
-function createClockChecks(
-  invocation: Invocation,
-  node: string,
-  files: CommandFiles,
-): Pick<RunHandlers, 'onNodeClock' | 'onNfsTimestamp'> {
-  const startSentMs = Date.now();
-  const check = (clockOwner: string | undefined, timeMs: number): void =>
-    invocation.notifyOnce(
-      'clock',
-      checkClockSkew(invocation.request.command, clockOwner, timeMs, startSentMs),
-    );
-  return {
-    onNodeClock: (timeMs) => (files.hasLocalTimestamps ? undefined : check(node, timeMs)),
-    onNfsTimestamp: (timestampMs) => check(undefined, timestampMs),
-  };
-}
-
-async function toLocalRerun(
-  invocation: Invocation,
-  files: CommandFiles,
-  reason: string,
-): Promise<FailedAttempt> {
-  return { kind: 'needs-local', reason, ...(await fenceLostFiles(invocation, files)) };
-}
-
-async function fenceLostFiles(invocation: Invocation, files: CommandFiles): Promise<LostFiles> {
-  invocation.isBetweenAttempts = true;
-  // A detached job is retried as soon as it is reported as lost, so it must wait for any disk.
-  const timeoutMs = invocation.request.detached === undefined ? undefined : UNLIMITED_TIMEOUT_MS;
-  return { fence: await files.fence?.(timeoutMs), unobservedDirectory: files.unobservedDirectory };
 }
 
 function describeCancellation({ type }: FinalFrame): string {
