@@ -10,12 +10,7 @@ import { createReplayState, type ReplayState } from './gossip/replay-protection.
 import { createRoundTrips, type RoundTrips } from './gossip/round-trips.ts';
 import { createJobRegistry, type JobRegistry } from './jobs/job-registry.ts';
 import type { PublishedJobs } from './jobs/published-jobs.ts';
-import {
-  updateLoadEstimate,
-  LOAD_TAU_MS,
-  LOADAVG_TAU_MS,
-  type LoadEstimate,
-} from './load/load-estimate.ts';
+import { updateLoadEstimate, type LoadEstimate } from './load/load-estimate.ts';
 import {
   createReservationTable,
   type ReservationTable,
@@ -281,7 +276,7 @@ export function createDaemonState(options: DaemonOptions, nowMs: number): Daemon
     draining: false,
     estimate: updateLoadEstimate(undefined, options.measurement.runnable, nowMs),
     wallOffsetMs: (options.clockMs ?? options.epoch) - nowMs,
-    reservations: createReservationTable(LOAD_TAU_MS, LOADAVG_TAU_MS),
+    reservations: createReservationTable(),
     table: createTable(roster),
     replayState: createReplayState(count),
     roundTrips: createRoundTrips(),

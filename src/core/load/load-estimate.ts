@@ -59,11 +59,10 @@ export interface LoadCorrection {
   recentImpulses: Impulse[];
   /** The sum of the CPUs in `recentImpulses`. */
   recentCpus: number;
-  /**
-   * The starts and finishes before the last load sample. One sum decays at the rate of dsh's run
-   * queue average, and the other at the rate of the kernel's load average.
-   */
-  readonly decayingSums: readonly [DecayingSum, DecayingSum];
+  /** The starts and finishes before `sampledMs`, decayed to that time, by time constant. */
+  readonly decayedSums: Map<number, number>;
+  /** The time of the last load sample. */
+  sampledMs: number;
 }
 
 /** A sudden change in the load: positive `cpus` when a job starts, negative when it finishes. */
@@ -72,21 +71,14 @@ interface Impulse {
   readonly cpus: number;
 }
 
-/** A sum of impulses that all decay by e^(-t/tau), stored as a single number. */
-interface DecayingSum {
-  readonly tauMs: number;
-  /** The value of the sum at `atMs`. */
-  sum: number;
-  atMs: number;
-}
-
-/** Returns a correction of zero for the two averages that have these time constants. */
-export function createLoadCorrection(tauMs: number, loadavgTauMs: number): LoadCorrection {
+/** Returns a correction of zero. */
+export function createLoadCorrection(): LoadCorrection {
   return {
     startingCpus: 0,
     recentImpulses: [],
     recentCpus: 0,
-    decayingSums: [createDecayingSum(tauMs), createDecayingSum(loadavgTauMs)],
+    decayedSums: new Map(),
+    sampledMs: 0,
   };
 }
 
@@ -98,11 +90,15 @@ export function queueImpulse(correction: LoadCorrection, cpus: number, atMs: num
 
 /** Advances to a new load sample. It reflects the queued impulses, so they begin to decay. */
 export function decayImpulses(correction: LoadCorrection, sampledMs: number): void {
-  for (const decaying of correction.decayingSums) {
-    decayTo(decaying, sampledMs);
-    for (const { atMs, cpus } of correction.recentImpulses)
-      addImpulse(decaying, cpus, Math.min(atMs, sampledMs));
+  for (const tauMs of [LOAD_TAU_MS, LOADAVG_TAU_MS]) {
+    const decaySince = (atMs: number): number => Math.exp(-Math.max(0, sampledMs - atMs) / tauMs);
+    let sum = (correction.decayedSums.get(tauMs) ?? 0) * decaySince(correction.sampledMs);
+    // Tiny remainders are meaningless as load, and arithmetic on very small numbers is slow.
+    if (Math.abs(sum) < 1e-9) sum = 0;
+    for (const { atMs, cpus } of correction.recentImpulses) sum += cpus * decaySince(atMs);
+    correction.decayedSums.set(tauMs, sum);
   }
+  correction.sampledMs = sampledMs;
   correction.recentImpulses = [];
   correction.recentCpus = 0;
 }
@@ -113,24 +109,5 @@ export function decayImpulses(correction: LoadCorrection, sampledMs: number): vo
  * have finished.
  */
 export function unmeasuredLoad(correction: LoadCorrection, tauMs: number): number {
-  const decaying = correction.decayingSums.find((each) => each.tauMs === tauMs);
-  return (decaying?.sum ?? 0) + correction.recentCpus + correction.startingCpus;
-}
-
-function createDecayingSum(tauMs: number): DecayingSum {
-  return { tauMs, sum: 0, atMs: 0 };
-}
-
-/** Decays the sum to the time `toMs`. An earlier time has no effect. */
-function decayTo(decaying: DecayingSum, toMs: number): void {
-  if (toMs <= decaying.atMs) return;
-  decaying.sum *= Math.exp(-(toMs - decaying.atMs) / decaying.tauMs);
-  // Tiny remainders are meaningless as load, and arithmetic on very small numbers is slow.
-  if (Math.abs(decaying.sum) < 1e-9) decaying.sum = 0;
-  decaying.atMs = toMs;
-}
-
-/** Adds an impulse that occurred at `atMs`, which must not be later than the sum's own time. */
-function addImpulse(decaying: DecayingSum, amount: number, atMs: number): void {
-  decaying.sum += amount * Math.exp(-(decaying.atMs - atMs) / decaying.tauMs);
+  return (correction.decayedSums.get(tauMs) ?? 0) + correction.recentCpus + correction.startingCpus;
 }

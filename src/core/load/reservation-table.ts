@@ -95,13 +95,10 @@ export interface ReservationTable extends LoadCorrection {
   lastPlaceholderId: number;
 }
 
-/**
- * Returns an empty table. The arguments are the time constants of the two averages that the table
- * corrects: dsh's run queue average and the kernel's load average.
- */
-export function createReservationTable(tauMs: number, loadavgTauMs: number): ReservationTable {
+/** Returns an empty table. */
+export function createReservationTable(): ReservationTable {
   return {
-    ...createLoadCorrection(tauMs, loadavgTauMs),
+    ...createLoadCorrection(),
     jobs: new Map(),
     liveJobCount: 0,
     liveCpus: 0,

@@ -4,13 +4,12 @@ import { describe, expect, it } from 'vitest';
 import {
   updateLoadEstimate,
   LOAD_TAU_MS,
-  LOADAVG_TAU_MS,
   type LoadEstimate,
   unmeasuredLoad,
 } from '../../../../src/core/load/load-estimate.ts';
 import {
   countLiveJobs,
-  createReservationTable as createTableWithTimeConstants,
+  createReservationTable,
   decayReservations,
   type ReservationTable,
   markFinished,
@@ -21,9 +20,6 @@ import {
 import { addJobToHash, emptyDigest, reconcile } from '../../../../src/core/load/reconcile.ts';
 
 const SAMPLE_MS = 200;
-
-const createReservationTable = (): ReservationTable =>
-  createTableWithTimeConstants(LOAD_TAU_MS, LOADAVG_TAU_MS);
 
 function reserveJob(
   reservations: ReservationTable,
