@@ -10,9 +10,8 @@ import { completeReport } from './job-state.ts';
 export interface JobRegistry {
   /** Running and pending jobs, by job ID. */
   readonly unfinished: Map<number, RegisteredJob>;
-  /** A ring buffer. The next job to finish replaces the oldest one, at `nextIndex`. */
+  /** Oldest first. */
   readonly finished: RegisteredJob[];
-  nextIndex: number;
 }
 
 /** How many finished jobs the registry retains. */
@@ -25,18 +24,18 @@ interface RegisteredJob {
   readonly cpus: number;
   readonly gpus?: number | undefined;
   readonly placedMs: number;
-  startedMs: number | undefined;
+  startedMs?: number | undefined;
   /** When the current outage began. Undefined while the job is connected. */
-  disconnectedMs: number | undefined;
-  finishedMs: number | undefined;
+  disconnectedMs?: number | undefined;
+  finishedMs?: number | undefined;
   /** The process ID on the job's node. */
-  pid: number | undefined;
-  outcome: string | undefined;
+  pid?: number | undefined;
+  outcome?: string | undefined;
 }
 
 /** Returns an empty registry. */
 export function createJobRegistry(): JobRegistry {
-  return { unfinished: new Map(), finished: [], nextIndex: 0 };
+  return { unfinished: new Map(), finished: [] };
 }
 
 /** Adds a placed or pending job, replacing any entry with the same ID but keeping its GPUs. */
@@ -45,19 +44,8 @@ export function registerJob(
   placed: Pick<RegisteredJob, 'job' | 'node' | 'cpus' | 'gpus' | 'placedMs'>,
   label: JobLabel = noLabel,
 ): void {
-  unfinished.set(placed.job, {
-    job: placed.job,
-    node: placed.node,
-    label,
-    cpus: placed.cpus,
-    gpus: placed.gpus || unfinished.get(placed.job)?.gpus,
-    placedMs: placed.placedMs,
-    startedMs: undefined,
-    disconnectedMs: undefined,
-    finishedMs: undefined,
-    pid: undefined,
-    outcome: undefined,
-  });
+  const gpus = placed.gpus || unfinished.get(placed.job)?.gpus;
+  unfinished.set(placed.job, { label, ...placed, gpus });
 }
 
 /** Records a job's process ID and, on the first call, its start time. Ignores unknown jobs. */
@@ -96,18 +84,15 @@ export function registerFinish(
   entry.disconnectedMs = undefined;
   entry.finishedMs = nowMs;
   entry.outcome = outcome;
-  registry.finished[registry.nextIndex] = entry;
-  registry.nextIndex = (registry.nextIndex + 1) % FINISHED_JOBS_MAX;
+  registry.finished.push(entry);
+  if (registry.finished.length > FINISHED_JOBS_MAX) registry.finished.shift();
 }
 
 /** Returns the running and pending jobs followed by the finished ones, each group newest first. */
-export function listPlacements(
-  { unfinished, finished, nextIndex }: JobRegistry,
-  nowMs: number,
-): JobReport[] {
-  const live = [...unfinished.values()].toReversed();
-  const past = [...finished.slice(nextIndex), ...finished.slice(0, nextIndex)].toReversed();
-  return [...live, ...past].map((entry) => toJobReport(entry, nowMs));
+export function listPlacements({ unfinished, finished }: JobRegistry, nowMs: number): JobReport[] {
+  return [...finished, ...unfinished.values()]
+    .toReversed()
+    .map((entry) => toJobReport(entry, nowMs));
 }
 
 const noLabel: JobLabel = { user: '', command: '' };
