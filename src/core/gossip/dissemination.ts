@@ -8,7 +8,7 @@
  */
 import { buildDigests } from '../jobs/client-jobs.ts';
 import { type Context, isInUse } from '../daemon-state.ts';
-import { copyReports, dropExpired, mergeReport, mergeRelayed, TICK_MS } from './table.ts';
+import { packReports, dropExpired, mergeReport, mergeRelayed, TICK_MS } from './table.ts';
 import { requestPeerTable } from './hello.ts';
 import { listForeignJobs } from '../load/foreign-jobs.ts';
 import { countReservedCpus, releaseDispatcherReservations } from '../load/reservation-table.ts';
@@ -134,7 +134,8 @@ function sendStatePackets(context: Context, relayedReportCount: number): void {
   state.lastSentReservedCpus = countReservedCpus(state.reservations);
   advanceSequence(context);
   const ownReport = encodeLoadReport(localReport(state, nowMs));
-  const reports = appendRelayedReports(context, ownReport, relayedReportCount);
+  const relayedNodes = pickReportsToRelay(state, relayedReportCount, nowMs);
+  const reports = packReports(state.table, relayedNodes, nowMs, ownReport);
   const digests = buildDigests(state.jobs);
   const recipients = new Set(drawPeers(state, fanOut(state), context.random));
   for (const nodeIndex of recipients) {
@@ -180,19 +181,6 @@ export function sendForeignJobs(context: Context, nodeIndexes: Iterable<number>)
   const encoded = encodeForeignJobs(listForeignJobs(state, state.selfIndex));
   for (const nodeIndex of nodeIndexes)
     sendPacket(context, state.roster.nodes[nodeIndex]!.id, { type: 'foreign', encoded });
-}
-
-function appendRelayedReports(
-  { state, nowMs }: Context,
-  ownReport: Uint8Array,
-  count: number,
-): Uint8Array {
-  const relayedNodes = pickReportsToRelay(state, count, nowMs);
-  if (relayedNodes.length === 0) return ownReport;
-  const reports = new Uint8Array((1 + relayedNodes.length) * LOAD_REPORT_BYTES);
-  reports.set(ownReport);
-  copyReports(state.table, relayedNodes, reports.subarray(LOAD_REPORT_BYTES), nowMs);
-  return reports;
 }
 
 /**

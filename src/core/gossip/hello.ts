@@ -4,11 +4,11 @@
  * tell whether a packet is new or replayed challenges the sender to echo a nonce.
  */
 import type { Context, DaemonState } from '../daemon-state.ts';
-import { ageOf, copyReports, mergeRelayed, TICK_MS } from './table.ts';
+import { ageOf, packReports, mergeRelayed, TICK_MS } from './table.ts';
 import { drawPeers, dropTimeoutMs } from './peers.ts';
 import { sendPacket } from './send.ts';
 import { type PacketBody, WELCOME_REPORTS_MAX } from '../wire/packet.ts';
-import { AGE_MS_MAX, LOAD_REPORT_BYTES } from '../wire/load-report.ts';
+import { AGE_MS_MAX } from '../wire/load-report.ts';
 
 type Hello = Extract<PacketBody, { type: 'hello' }>;
 type Welcome = Extract<PacketBody, { type: 'welcome' }>;
@@ -68,8 +68,7 @@ export function handleHello(
   const { state, nowMs } = context;
   const relayable = isEpochProven && page !== NO_PAGE ? listRelayable(context) : [];
   const nodeIndexes = relayable.slice(page * WELCOME_REPORTS_MAX, (page + 1) * WELCOME_REPORTS_MAX);
-  const reports = new Uint8Array(nodeIndexes.length * LOAD_REPORT_BYTES);
-  copyReports(state.table, nodeIndexes, reports, nowMs);
+  const reports = packReports(state.table, nodeIndexes, nowMs);
   const pages = Math.ceil(relayable.length / WELCOME_REPORTS_MAX);
   sendPacket(context, state.roster.nodes[nodeIndex]!.id, {
     type: 'welcome',
@@ -104,9 +103,6 @@ function sendHello(context: Context, nodeIndex: number, page: number): void {
 /** Returns the indexes of the nodes whose reports are recent enough to be relayed. */
 function listRelayable({ state, nowMs }: Context): number[] {
   const maxAgeMs = Math.min(dropTimeoutMs(state), AGE_MS_MAX);
-  const nodeIndexes: number[] = [];
-  for (let nodeIndex = 0; nodeIndex < state.table.known.length; nodeIndex += 1) {
-    if (ageOf(state.table, nodeIndex, nowMs) <= maxAgeMs) nodeIndexes.push(nodeIndex);
-  }
-  return nodeIndexes;
+  const nodeIndexes = [...state.roster.nodes.keys()];
+  return nodeIndexes.filter((nodeIndex) => ageOf(state.table, nodeIndex, nowMs) <= maxAgeMs);
 }

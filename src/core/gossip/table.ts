@@ -66,11 +66,7 @@ export function createTable(roster: Roster, previous?: Table): Table {
   for (const [nodeIndex, { id }] of roster.nodes.entries()) {
     const old = previous.roster.indexById.get(id);
     if (old === undefined) continue;
-    const at = old * LOAD_REPORT_BYTES;
-    table.reports.set(
-      previous.reports.subarray(at, at + LOAD_REPORT_BYTES),
-      nodeIndex * LOAD_REPORT_BYTES,
-    );
+    table.reports.set(encodedReportOf(previous, old), nodeIndex * LOAD_REPORT_BYTES);
     table.measuredMs[nodeIndex] = previous.measuredMs[old]!;
     if (previous.known[old] === 0) continue;
     table.versions[nodeIndex] = previous.versions[old]!;
@@ -144,18 +140,25 @@ export function msSinceLastSeen(table: Table, nodeIndex: number, nowMs: number):
   return Math.floor(nowMs) - table.measuredMs[nodeIndex]!;
 }
 
-/** Copies the encoded reports of the given nodes to `target`, with their current ages. */
-export function copyReports(
+/** Returns `prefix` followed by the encoded reports of the given nodes, with their current ages. */
+export function packReports(
   table: Table,
   nodeIndexes: readonly number[],
-  target: Uint8Array,
   nowMs: number,
-): void {
+  prefix: ArrayLike<number> = [],
+): Uint8Array {
+  const packed = new Uint8Array(prefix.length + nodeIndexes.length * LOAD_REPORT_BYTES);
+  packed.set(prefix);
   for (const [index, nodeIndex] of nodeIndexes.entries()) {
-    const row = nodeIndex * LOAD_REPORT_BYTES;
-    target.set(table.reports.subarray(row, row + LOAD_REPORT_BYTES), index * LOAD_REPORT_BYTES);
-    writeAge(target, index * LOAD_REPORT_BYTES, ageOf(table, nodeIndex, nowMs));
+    const at = prefix.length + index * LOAD_REPORT_BYTES;
+    packed.set(encodedReportOf(table, nodeIndex), at);
+    writeAge(packed, at, ageOf(table, nodeIndex, nowMs));
   }
+  return packed;
+}
+
+function encodedReportOf({ reports }: Table, nodeIndex: number): Uint8Array {
+  return reports.subarray(nodeIndex * LOAD_REPORT_BYTES, (nodeIndex + 1) * LOAD_REPORT_BYTES);
 }
 
 /** Drops the nodes whose report is older than `timeoutMs`, and returns their indexes. */
