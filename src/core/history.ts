@@ -11,13 +11,7 @@ import { ageOf, TICK_MS } from './gossip/table.ts';
 import { localReport } from './load/local-load.ts';
 import { usableAgeMs } from './gossip/peers.ts';
 import type { HistoryResponse } from './wire/web-api.ts';
-import {
-  LOAD_REPORT_BYTES,
-  readCpus,
-  readFreeBytes,
-  readLoad,
-  readTotalBytes,
-} from './wire/load-report.ts';
+import { LOAD_REPORT_BYTES, decodeLoadReport, type LoadReport } from './wire/load-report.ts';
 
 /** The length of the history: one hour. */
 const HISTORY_TICKS = 2400;
@@ -42,7 +36,7 @@ export interface History {
   /** Cluster totals. They have no gaps, because the local node always contributes. */
   readonly cluster: Series;
   /** Running sums for the point in progress. */
-  readonly sums: Sums;
+  sums: Sums;
   /** Points completed since the start. */
   pointCount: number;
   lastPointMs: number;
@@ -54,12 +48,9 @@ interface Series {
   readonly memory: Float32Array;
 }
 
-interface Sums {
+interface Sums extends Series {
   ticks: number;
   readonly samples: Uint16Array;
-  readonly load: Float32Array;
-  readonly cpus: Float32Array;
-  readonly memory: Float32Array;
   clusterUsedBytes: number;
   clusterTotalBytes: number;
 }
@@ -90,12 +81,7 @@ export function createHistory(roster: Roster, nowMs: number, previous?: History)
     cpus: new Uint16Array(pointsPerNode * count).fill(NO_VALUE),
     memory: new Uint16Array(pointsPerNode * count).fill(NO_VALUE),
     cluster: canReuse ? previous.cluster : createSeries(pointsPerNode),
-    sums: {
-      ticks: 0,
-      samples: new Uint16Array(count),
-      ...createSeries(count),
-      ...zeroClusterBytes,
-    },
+    sums: createSums(count),
     pointCount: canReuse ? previous.pointCount : 0,
     lastPointMs: canReuse ? previous.lastPointMs : nowMs,
   };
@@ -110,13 +96,10 @@ export function sampleHistory(history: History, state: DaemonState, nowMs: numbe
   for (let nodeIndex = 0; nodeIndex < roster.nodes.length; nodeIndex += 1) {
     if (nodeIndex === state.selfIndex || ageOf(state.table, nodeIndex, nowMs) > usableAgeMs(state))
       continue;
-    const at = nodeIndex * LOAD_REPORT_BYTES;
-    const cpus = roster.nodes[nodeIndex]!.cpus ?? readCpus(reports, at);
-    const total = readTotalBytes(reports, at);
-    addSample(sums, nodeIndex, readLoad(reports, at), cpus, readFreeBytes(reports, at), total);
+    const report = decodeLoadReport(reports, nodeIndex * LOAD_REPORT_BYTES);
+    addSample(sums, nodeIndex, report, roster.nodes[nodeIndex]!.cpus);
   }
-  const local = localReport(state, nowMs);
-  addSample(sums, state.selfIndex, local.load, local.cpus, local.freeBytes, local.totalBytes);
+  addSample(sums, state.selfIndex, localReport(state, nowMs));
   sums.ticks += 1;
   if (sums.ticks === history.ticksPerPoint) addPoint(history, nowMs);
 }
@@ -133,14 +116,13 @@ export function getHistory(
   const nodeIndex = name === undefined ? undefined : history.roster.indexByName.get(name);
   if (name !== undefined && nodeIndex === undefined) return undefined;
   const available = Math.min(history.pointCount, history.pointsPerNode);
-  const pointNumbers = Array.from(
-    { length: available },
-    (_, index) => history.pointCount - available + index,
-  );
   const readSeries = (kind: keyof Series, scale: number): (number | null)[] =>
-    pointNumbers.map((point) =>
-      readPoint(history, kind, scale, point % history.pointsPerNode, nodeIndex),
-    );
+    Array.from({ length: available }, (_, index) => {
+      const point = (history.pointCount - available + index) % history.pointsPerNode;
+      if (nodeIndex === undefined) return round(history.cluster[kind][point]!);
+      const value = history[kind][point * history.roster.nodes.length + nodeIndex]!;
+      return value === NO_VALUE ? null : round(value / scale);
+    });
   return {
     node: name ?? null,
     stepSeconds: (history.ticksPerPoint * TICK_MS) / 1000,
@@ -151,7 +133,10 @@ export function getHistory(
   };
 }
 
-const zeroClusterBytes = { clusterUsedBytes: 0, clusterTotalBytes: 0 };
+function createSums(count: number): Sums {
+  const samples = new Uint16Array(count);
+  return { ticks: 0, samples, ...createSeries(count), clusterUsedBytes: 0, clusterTotalBytes: 0 };
+}
 
 function createSeries(length: number): Series {
   return {
@@ -174,14 +159,8 @@ function copyNodeHistories(history: History, previous: History): void {
   }
 }
 
-function addSample(
-  sums: Sums,
-  nodeIndex: number,
-  load: number,
-  cpus: number,
-  freeBytes: number,
-  totalBytes: number,
-): void {
+function addSample(sums: Sums, nodeIndex: number, report: LoadReport, cpus = report.cpus): void {
+  const { load, freeBytes, totalBytes } = report;
   const usedBytes = totalBytes - freeBytes;
   sums.samples[nodeIndex]! += 1;
   sums.load[nodeIndex]! += load;
@@ -209,26 +188,13 @@ function addPoint(history: History, nowMs: number): void {
   cluster.cpus[point] = total.cpus;
   cluster.memory[point] =
     sums.clusterTotalBytes > 0 ? sums.clusterUsedBytes / sums.clusterTotalBytes : 0;
-  for (const column of [sums.samples, sums.load, sums.cpus, sums.memory]) column.fill(0);
-  Object.assign(sums, { ticks: 0, ...zeroClusterBytes });
+  history.sums = createSums(roster.nodes.length);
   history.pointCount += 1;
   history.lastPointMs = nowMs;
 }
 
 function encodeMean(sum: number, samples: number, scale: number): number {
   return samples === 0 ? NO_VALUE : Math.min(NO_VALUE - 1, Math.round((sum / samples) * scale));
-}
-
-function readPoint(
-  history: History,
-  kind: keyof Series,
-  scale: number,
-  point: number,
-  nodeIndex: number | undefined,
-): number | null {
-  if (nodeIndex === undefined) return round(history.cluster[kind][point]!);
-  const value = history[kind][point * history.roster.nodes.length + nodeIndex]!;
-  return value === NO_VALUE ? null : round(value / scale);
 }
 
 function round(value: number): number {

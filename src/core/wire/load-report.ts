@@ -24,7 +24,7 @@
  * of the restart, because they get the node's reports only as relayed by other daemons. The number
  * wraps after 12 days, but reports expire within minutes.
  */
-import { readU32, writeU16, writeU32 } from './bytes.ts';
+import { readU16, readU32, writeU16, writeU32 } from './bytes.ts';
 
 /** The size of an encoded load report. */
 export const LOAD_REPORT_BYTES = 20;
@@ -114,13 +114,13 @@ export function decodeLoadReport(bytes: Uint8Array, at: number): LoadReport {
     id: readNodeId(bytes, at),
     sequence: readSequence(bytes, at),
     ageMs: readAgeMs(bytes, at),
-    load: readLoad(bytes, at),
+    load: decodeMinifloat(readU16(bytes, at + 11) >> 4, METRIC_FORMAT) / 64,
     idleShare: (bytes[at + 19]! >> 3) / IDLE_SHARE_MAX,
-    loadavg: readLoadavg(bytes, at),
+    loadavg: decodeMinifloat(readU16(bytes, at + 12) & 0xfff, METRIC_FORMAT) / 64,
     cpus: readCpus(bytes, at),
-    freeBytes: readFreeBytes(bytes, at),
+    freeBytes: decodeFraction(readU16(bytes, at + 9) & 0xfff, readTotalBytes(bytes, at)),
     totalBytes: readTotalBytes(bytes, at),
-    jobs: readJobs(bytes, at),
+    jobs: decodeMinifloat(bytes[at + 18]!, COUNT_FORMAT),
     draining: (flags & DRAINING) !== 0,
     hasMemoryPressure: (flags & MEMORY_PRESSURE) !== 0,
     hasGpus: (flags & HAS_GPUS) !== 0,
@@ -144,28 +144,12 @@ export function readSequence(bytes: Uint8Array, at: number): number {
 
 /** Returns the age of the encoded report at offset `at`. */
 export function readAgeMs(bytes: Uint8Array, at: number): number {
-  return decodeMinifloat((bytes[at + 8]! << 4) | (bytes[at + 9]! >> 4), METRIC_FORMAT) * 4;
-}
-
-/** Returns the free memory in the encoded report at offset `at`. */
-export function readFreeBytes(bytes: Uint8Array, at: number): number {
-  const fraction = ((bytes[at + 9]! & 0xf) << 8) | bytes[at + 10]!;
-  return decodeFraction(fraction, readTotalBytes(bytes, at));
-}
-
-/** Returns the one-second load in the encoded report at offset `at`. */
-export function readLoad(bytes: Uint8Array, at: number): number {
-  return decodeMinifloat((bytes[at + 11]! << 4) | (bytes[at + 12]! >> 4), METRIC_FORMAT) / 64;
-}
-
-function readLoadavg(bytes: Uint8Array, at: number): number {
-  return decodeMinifloat(((bytes[at + 12]! & 0xf) << 8) | bytes[at + 13]!, METRIC_FORMAT) / 64;
+  return decodeMinifloat(readU16(bytes, at + 8) >> 4, METRIC_FORMAT) * 4;
 }
 
 /** Returns the CPU count in the encoded report at offset `at`. The count is at least 1/8. */
 export function readCpus(bytes: Uint8Array, at: number): number {
-  const code = (bytes[at + 14]! << 4) | (bytes[at + 15]! >> 4);
-  return Math.max(1, decodeMinifloat(code, METRIC_FORMAT)) / 8;
+  return Math.max(1, decodeMinifloat(readU16(bytes, at + 14) >> 4, METRIC_FORMAT)) / 8;
 }
 
 /** Returns the flag bits of the encoded report at offset `at`. */
@@ -175,11 +159,7 @@ export function readFlags(bytes: Uint8Array, at: number): number {
 
 /** Returns the total memory in the encoded report at offset `at`. */
 export function readTotalBytes(bytes: Uint8Array, at: number): number {
-  return decodeMemory((bytes[at + 16]! << 8) | bytes[at + 17]!);
-}
-
-function readJobs(bytes: Uint8Array, at: number): number {
-  return decodeMinifloat(bytes[at + 18]!, COUNT_FORMAT);
+  return decodeMemory(readU16(bytes, at + 16));
 }
 
 /** Returns the mount support in the encoded report at offset `at`. */
@@ -209,9 +189,7 @@ export const HAS_FOREIGN_JOBS = 8;
  * for which it held the report.
  */
 export function writeAge(bytes: Uint8Array, at: number, ageMs: number): void {
-  const code = encodeAge(ageMs);
-  bytes[at + 8] = code >> 4;
-  bytes[at + 9] = ((code & 0xf) << 4) | (bytes[at + 9]! & 0xf);
+  writeU16(bytes, at + 8, (encodeAge(ageMs) << 4) | (bytes[at + 9]! & 0xf));
 }
 
 interface MinifloatFormat {
