@@ -13,15 +13,9 @@
  * sender's line of a cluster file, and step 0 is an _announcement_: a broadcast whose MAC is for
  * the receiver ANY_NODE.
  */
-import { readU32, readU48, writeU16, writeU32, writeU48 } from './bytes.ts';
-import {
-  PACKET_HEADER_BYTES,
-  PACKET_MAGIC,
-  PACKET_VERSION,
-  packetOffsets,
-  packetTypes,
-} from './packet.ts';
-import { checkPacketHeader } from './packet-codec.ts';
+import { readU32, readU48, writeU48 } from './bytes.ts';
+import { PACKET_HEADER_BYTES, packetOffsets, packetTypes } from './packet.ts';
+import { allocatePacket, checkPacketHeader } from './packet-codec.ts';
 
 /** A decoded HANDSHAKE packet. */
 export interface Handshake {
@@ -52,11 +46,8 @@ const DESCRIPTION_OFFSET = ECHOED_NONCE_OFFSET + 12;
 /** Encodes a handshake with a zero key ID and MAC, which an `Authenticator` then fills in. */
 export function encodeHandshake(handshake: Handshake): Uint8Array {
   const description = new TextEncoder().encode(handshake.description);
-  const bytes = new Uint8Array(DESCRIPTION_OFFSET + description.byteLength);
-  writeU16(bytes, 0, PACKET_MAGIC);
-  bytes[packetOffsets.version] = PACKET_VERSION;
-  bytes[packetOffsets.type] = packetTypes.handshake;
-  writeU32(bytes, packetOffsets.sender, handshake.sender);
+  const bodyBytes = DESCRIPTION_OFFSET - PACKET_HEADER_BYTES + description.byteLength;
+  const bytes = allocatePacket(packetTypes.handshake, handshake.sender, bodyBytes);
   writeNonce(bytes, packetOffsets.epoch, handshake.nonce);
   bytes[STEP_OFFSET] = handshake.step;
   writeNonce(bytes, ECHOED_NONCE_OFFSET, handshake.echoedNonce);

@@ -28,24 +28,24 @@ import {
 } from './load-report.ts';
 
 /** Encodes a packet with a zero key ID and MAC, which an `Authenticator` then fills in. */
-export function encodePacket({
-  sender,
-  epoch,
-  counter,
-  timestamp,
-  echo,
-  body,
-}: Packet): Uint8Array {
-  const bytes = new Uint8Array(PACKET_HEADER_BYTES + bodyLength(body));
-  writeU16(bytes, 0, PACKET_MAGIC);
-  bytes[packetOffsets.version] = PACKET_VERSION;
-  bytes[packetOffsets.type] = packetTypes[body.type];
-  writeU32(bytes, packetOffsets.sender, sender);
+export function encodePacket(packet: Packet): Uint8Array {
+  const { sender, epoch, counter, timestamp, echo, body } = packet;
+  const bytes = allocatePacket(packetTypes[body.type], sender, bodyLength(body));
   writeU48(bytes, packetOffsets.epoch, epoch);
   writeU48(bytes, packetOffsets.counter, counter);
   writeU32(bytes, packetOffsets.timestamp, timestamp);
   writeU32(bytes, packetOffsets.echo, echo);
   writeBody(bytes, PACKET_HEADER_BYTES, body);
+  return bytes;
+}
+
+/** Returns a packet in which only the magic number, version, type and sender are filled in. */
+export function allocatePacket(type: number, sender: number, bodyBytes: number): Uint8Array {
+  const bytes = new Uint8Array(PACKET_HEADER_BYTES + bodyBytes);
+  writeU16(bytes, 0, PACKET_MAGIC);
+  bytes[packetOffsets.version] = PACKET_VERSION;
+  bytes[packetOffsets.type] = type;
+  writeU32(bytes, packetOffsets.sender, sender);
   return bytes;
 }
 
@@ -101,6 +101,7 @@ function bodyLength(body: PacketBody): number {
 }
 
 function writeBody(bytes: Uint8Array, at: number, body: PacketBody): void {
+  if ('encoded' in body) return bytes.set(body.encoded, at);
   switch (body.type) {
     case 'state':
       writeU16(bytes, at, clampToU16(body.liveJobs));
@@ -138,12 +139,6 @@ function writeBody(bytes: Uint8Array, at: number, body: PacketBody): void {
       writeU16(bytes, at + 4, body.page);
       writeU16(bytes, at + 6, body.pages);
       bytes.set(body.reports, at + fixedBodyBytes.welcome);
-      return;
-    case 'gpus':
-    case 'foreign':
-    case 'pending':
-    case 'offer':
-      bytes.set(body.encoded, at);
       return;
   }
 }
