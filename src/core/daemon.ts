@@ -25,7 +25,6 @@ import {
   beginSelection,
   cancelSelections,
   handleSelectionTimeouts,
-  nextSelectionDeadline,
 } from './placement/choose-node.ts';
 import { explainJob } from './placement/explain.ts';
 import { disseminate, sendStateTo, schedulePush } from './gossip/dissemination.ts';
@@ -48,7 +47,7 @@ import { createTable } from './gossip/table.ts';
 import { clearOffers } from './queue/offers.ts';
 import { removeDispatcherFromQueue } from './queue/node-queue.ts';
 import { enqueueJob, mustQueue, refreshPendingJobs } from './queue/pending-jobs.ts';
-import { nextSchedulerDeadline, runScheduler } from './queue/scheduler.ts';
+import { runScheduler } from './queue/scheduler.ts';
 import type { Authenticator } from './wire/packet.ts';
 import type { NodeStatus } from './wire/control.ts';
 import type { ControlRequest } from './wire/control-request.ts';
@@ -124,12 +123,12 @@ export function step(
 
 /** Returns the time, on the monotonic clock, by which `step` must get a `wakeup` event. */
 export function nextWakeup(state: DaemonState): number {
-  return Math.min(
-    state.nextTickMs,
-    state.nextPushMs ?? Infinity,
-    nextSelectionDeadline(state.selections),
-    nextSchedulerDeadline(state),
-  );
+  let wakeupMs = Math.min(state.nextTickMs, state.nextPushMs ?? Infinity);
+  for (const { deadlineMs } of state.selections.values()) wakeupMs = Math.min(wakeupMs, deadlineMs);
+  for (const { untilMs } of state.queue.offers) wakeupMs = Math.min(wakeupMs, untilMs);
+  for (const { untilMs, chooseAtMs } of state.pendingJobs.values())
+    wakeupMs = Math.min(wakeupMs, untilMs, chooseAtMs);
+  return wakeupMs;
 }
 
 /**

@@ -168,14 +168,6 @@ export function handleSelectionTimeouts(context: Context): void {
   }
 }
 
-/** Returns the earliest deadline of the given selections, or Infinity if there are none. */
-export function nextSelectionDeadline(selections: ReadonlyMap<number, NodeSelection>): number {
-  let deadlineMs = Infinity;
-  for (const selection of selections.values())
-    deadlineMs = Math.min(deadlineMs, selection.deadlineMs);
-  return deadlineMs;
-}
-
 /**
  * Cancels all selections in progress and returns their requests, so that they can be restarted.
  * Call this before the node indexes change.

@@ -157,11 +157,6 @@ export function expireQueue({ state, nowMs }: Context): void {
   if (!queue.entries.every(isFresh)) queue.entries = queue.entries.filter(isFresh);
 }
 
-/** Returns when the next open offer expires, or Infinity if there is none. */
-export function nextQueueDeadline({ offers }: Queue): number {
-  return offers.reduce((first, { untilMs }) => Math.min(first, untilMs), Infinity);
-}
-
 function* listByPriority({ entries, demotedUntilMs }: Queue, nowMs: number): Generator<Turn> {
   const isDemoted = ({ dispatcher }: QueueEntry): boolean => demotedUntilMs.has(dispatcher);
   const responsive = entries.filter((entry) => !isDemoted(entry));

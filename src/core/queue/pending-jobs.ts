@@ -125,15 +125,11 @@ function resolveQueueTime(
   return (waitedMs > 0 && state.clients.get(client)!.retainedQueueTimes.shift()) || nowMs;
 }
 
-/**
- * Removes a pending job because its client disconnected or canceled it. Returns false if the client
- * has no such job.
- */
-export function withdrawJob(context: Context, client: number, job: number): boolean {
+/** Removes a pending job because its client disconnected or canceled it. Ignores unknown jobs. */
+export function withdrawJob(context: Context, client: number, job: number): void {
   const pending = context.state.pendingJobs.get(job);
-  if (pending?.request.client !== client) return false;
+  if (pending?.request.client !== client) return;
   dequeueAndRefuse(context, pending, 'the request was withdrawn');
-  return true;
 }
 
 /** Handles a node's offer of resources for a job, declining it if the job is no longer pending. */
@@ -234,18 +230,6 @@ function reportPendingReasons(context: Context, classes: JobClassCache): void {
     pending.reason = reason;
     effects.push({ type: 'reply', client, reply: { op: 'pending', id, job, reason } });
   }
-}
-
-/**
- * Returns the next time at which a pending job times out or the dispatcher must choose among a
- * job's offers. Returns Infinity if there is no such time.
- */
-export function nextPendingDeadline(pendingJobs: ReadonlyMap<number, PendingJob>): number {
-  let deadlineMs = Infinity;
-  for (const { untilMs, chooseAtMs } of pendingJobs.values()) {
-    deadlineMs = Math.min(deadlineMs, untilMs, chooseAtMs);
-  }
-  return deadlineMs;
 }
 
 function dequeueAndRefuse(

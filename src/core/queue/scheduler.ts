@@ -3,17 +3,11 @@
  * resources (`node-queue.ts`). As a dispatcher, it has the pending jobs that its own clients
  * submitted (`pending-jobs.ts`).
  */
-import type { Context, DaemonState } from '../daemon-state.ts';
+import type { Context } from '../daemon-state.ts';
 import { sendPacket } from '../gossip/send.ts';
 import { encodeOffer } from '../wire/queue-packets.ts';
-import { expireQueue, makeOffers, nextQueueDeadline } from './node-queue.ts';
-import {
-  enqueueJob,
-  chooseOffers,
-  expirePendingJobs,
-  nextPendingDeadline,
-  receiveOffer,
-} from './pending-jobs.ts';
+import { expireQueue, makeOffers } from './node-queue.ts';
+import { enqueueJob, chooseOffers, expirePendingJobs, receiveOffer } from './pending-jobs.ts';
 
 /**
  * Queues the jobs that found no free CPU, handles timeouts, and makes and accepts offers. Call this
@@ -41,9 +35,4 @@ export function runScheduler(context: Context): void {
       }
     }
   }
-}
-
-/** Returns when `runScheduler` next has a deadline to handle, or Infinity if it has none. */
-export function nextSchedulerDeadline({ queue, pendingJobs }: DaemonState): number {
-  return Math.min(nextQueueDeadline(queue), nextPendingDeadline(pendingJobs));
 }
