@@ -10,8 +10,8 @@ import {
 } from '../gpus.ts';
 import { localReport } from '../load/local-load.ts';
 import { countDedicatedCpus } from '../load/reservation-table.ts';
-import { LOAD_REPORT_BYTES, readTotalBytes } from '../wire/load-report.ts';
 import type { ResourceRequest } from './resource-request.ts';
+import { getCapacity } from '../jobs/reservations.ts';
 
 /**
  * A node may run this many more processes than it has CPUs. That keeps the CPUs busy while a
@@ -65,13 +65,8 @@ export function listReportedGpus(state: DaemonState, nodeIndex: number): readonl
  * `totalBytes` is set to the size of that memory.
  */
 export function listNodeGpus(state: DaemonState, nodeIndex: number): readonly Gpu[] {
-  const nodeMemoryBytes =
-    nodeIndex === state.selfIndex
-      ? state.measurement.totalBytes
-      : readTotalBytes(state.table.reports, nodeIndex * LOAD_REPORT_BYTES);
-  return listReportedGpus(state, nodeIndex).map((gpu) =>
-    fillInUnifiedMemorySize(gpu, nodeMemoryBytes),
-  );
+  const { totalBytes } = getCapacity(state, nodeIndex);
+  return listReportedGpus(state, nodeIndex).map((gpu) => fillInUnifiedMemorySize(gpu, totalBytes));
 }
 
 function fillInUnifiedMemorySize<AnyGpu extends Gpu>(gpu: AnyGpu, nodeMemoryBytes: number): AnyGpu {

@@ -1,12 +1,9 @@
 /** Resource requests, and the pending requests that represent jobs in a node's queue. */
 import type { JobConstraints } from '../wire/constraints.ts';
+import type { Allocation } from '../load/reservation-table.ts';
 
 /** The resources that a job needs from one node, all at the same time. */
-export interface ResourceRequest {
-  readonly cpus: number;
-  readonly memoryBytes: number;
-  /** The CPUs stay reserved even while the job is idle (`--cpus`). */
-  readonly hasDedicatedCpus?: true;
+export interface ResourceRequest extends Omit<Allocation, 'lockId'> {
   /** The job waits for all CPUs of a node, even if it has GPUs. */
   readonly isExclusive?: true;
   readonly gpus: number;

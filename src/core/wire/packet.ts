@@ -42,6 +42,7 @@
  * and UDP headers (122 with IPv6). One with 65 reports is 1,354 bytes.
  */
 import type { LoadReport } from './load-report.ts';
+import type { Allocation } from '../load/reservation-table.ts';
 
 /**
  * The version of the datagram protocol.
@@ -66,15 +67,11 @@ export const WELCOME_REPORTS_MAX = 64;
 export const PAGES_MAX = 256;
 
 /** The body of RESERVE, which reserves resources for one of the sender's jobs. */
-export interface ReserveBody {
+export interface ReserveBody extends Allocation {
   readonly type: 'reserve';
   /** 0 if no reply is expected. */
   readonly nonce: number;
   readonly job: number;
-  readonly cpus: number;
-  readonly memoryBytes: number;
-  readonly hasDedicatedCpus?: true;
-  readonly lockId?: number;
   readonly isStarted?: true;
 }
 
