@@ -40,31 +40,23 @@ export function parseClusterFile(text: string): ParsedClusterFile {
   const entriesByAddress = new Map<string, NodeEntry>();
   let broadcast: string | undefined;
   for (const [index, content] of text.split('\n').entries()) {
-    const fields = content
-      .replace(/#.*/, '')
-      .split(/\s+/)
-      .filter((field) => field !== '');
-    if (fields.length === 0) continue;
+    const fields = content.replace(/#.*/, '').match(/\S+/g);
+    if (!fields) continue;
     const line = index + 1;
+    const fail = (message: string): ParsedClusterFile => ({ ok: false, error: { line, message } });
     if (isBroadcastLine(fields)) {
       const message = checkBroadcastLine(fields, broadcast);
-      if (message !== undefined) return { ok: false, error: { line, message } };
-      broadcast = fields[0]!.slice(BROADCAST_PREFIX.length);
+      if (message !== undefined) return fail(message);
+      broadcast = fields[0].slice(BROADCAST_PREFIX.length);
       continue;
     }
     const node = parseNode(fields);
-    if (typeof node === 'string') return { ok: false, error: { line, message: node } };
+    if (typeof node === 'string') return fail(node);
     const nodeAddresses = addressesOf(node);
     const duplicateAddress = nodeAddresses.find((address) => entriesByAddress.has(address));
     const other = entriesById.get(node.id) ?? entriesByAddress.get(duplicateAddress ?? '');
-    if (other)
-      return {
-        ok: false,
-        error: { line, message: describeConflict(node, other, duplicateAddress) },
-      };
-    if (entriesById.size === CLUSTER_NODES_MAX) {
-      return { ok: false, error: { line, message: `more than ${CLUSTER_NODES_MAX} nodes` } };
-    }
+    if (other) return fail(describeConflict(node, other, duplicateAddress));
+    if (entriesById.size === CLUSTER_NODES_MAX) return fail(`more than ${CLUSTER_NODES_MAX} nodes`);
     const entry = { node, line };
     entriesById.set(node.id, entry);
     for (const address of nodeAddresses) entriesByAddress.set(address, entry);
@@ -217,9 +209,7 @@ function parseAttribute(field: string): Attribute | string {
   if (separator < 0) return `'${field}' after the attributes: expected key=value`;
   const key = field.slice(0, separator);
   const value = field.slice(separator + 1);
-  const definition = Object.hasOwn(attributeDefinitions, key)
-    ? attributeDefinitions[key]
-    : undefined;
+  const definition = attributeKeys.includes(key) && attributeDefinitions[key];
   if (!definition) return `attribute '${key}': expected one of ${attributeKeys.join(', ')}`;
   const result = v.safeParse(definition.schema, value);
   return result.success ? result.output : `${key} '${value}': expected ${definition.expected}`;

@@ -6,27 +6,13 @@ import type { Result } from '../result.ts';
  * expansions are not interpreted. Fails on an unclosed quote or an empty command.
  */
 export function splitArguments(text: string): Result<readonly string[]> {
-  const argv: string[] = [];
-  let argument: string | undefined;
-  let quote = '';
-  for (const character of text) {
-    if (quote !== '') {
-      if (character === quote) quote = '';
-      else argument += character;
-    } else if (character === "'" || character === '"') {
-      quote = character;
-      argument ??= '';
-    } else if (/[ \t\n\v\f\r]/.test(character)) {
-      if (argument !== undefined) argv.push(argument);
-      argument = undefined;
-    } else {
-      argument = (argument ?? '') + character;
-    }
-  }
-  if (quote !== '') return { ok: false, reason: `the quote ${quote} is not closed` };
-  if (argument !== undefined) argv.push(argument);
-  if (argv.length === 0) return { ok: false, reason: 'expected a command such as ssh' };
-  return { ok: true, value: argv };
+  const quoted = /'[^']*'|"[^"]*"/g;
+  const [unclosed] = /['"]/.exec(text.replace(quoted, '')) ?? [];
+  if (unclosed) return { ok: false, reason: `the quote ${unclosed} is not closed` };
+  const words = text.match(/(?:'[^']*'|"[^"]*"|[^'" \t\n\v\f\r])+/g);
+  if (!words) return { ok: false, reason: 'expected a command such as ssh' };
+  const unquote = (word: string): string => word.replace(quoted, (part) => part.slice(1, -1));
+  return { ok: true, value: words.map(unquote) };
 }
 
 /**
