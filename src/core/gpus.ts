@@ -3,7 +3,7 @@
  * on them (`GpuLock`), and builds a job's GPU environment variables.
  */
 import * as v from 'valibot';
-import { type Infer, nonNegative, unsigned } from './schema.ts';
+import { exactOptionalField, type Infer, nonNegative, unsigned } from './schema.ts';
 
 /** The state of a GPU on any node. */
 export type Gpu = Infer<typeof gpuSchema>;
@@ -39,8 +39,9 @@ export const gpuSchema = v.pipe(
       ),
     ),
     externalBytes: v.pipe(v.number(), v.description('Memory used by programs outside dsh.')),
-    utilization: v.exactOptional(
-      v.pipe(nonNegative, v.description('Utilization in the last second, from 0 to 1, if known.')),
+    utilization: exactOptionalField(
+      nonNegative,
+      'Utilization in the last second, from 0 to 1, if known.',
     ),
     state: v.pipe(
       v.picklist(gpuStates),
@@ -51,9 +52,7 @@ export const gpuSchema = v.pipe(
     ),
     user: v.pipe(v.string(), v.description('Comma-separated user names; may be empty.')),
     heldSeconds: v.pipe(v.number(), v.description('Time since the oldest job locked the GPU.')),
-    id: v.exactOptional(
-      v.pipe(v.string(), v.description("UUID or PCI address; only for the daemon's own node.")),
-    ),
+    id: exactOptionalField(v.string(), "UUID or PCI address; only for the daemon's own node."),
   }),
   v.description('A GPU of a node.'),
   v.metadata({ ref: 'Gpu' }),

@@ -16,6 +16,14 @@ export const nonNegative = v.pipe(v.number(), v.finite(), v.minValue(0));
 /** An integer, zero or more, that a double represents exactly. */
 export const unsigned = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
+/** Returns the schema of an optional field, with its description for the API reference. */
+export function exactOptionalField<Schema extends v.GenericSchema>(
+  schema: Schema,
+  description: string,
+) {
+  return v.exactOptional(v.pipe(schema, v.description(description)));
+}
+
 const REASON_CHARACTERS_MAX = 200;
 
 /** Validates untrusted data. The reason for a failure names the first invalid field. */

@@ -10,15 +10,11 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import { dirname } from 'node:path';
 import {
   ADMIN_SUFFIX,
-  administratorOps,
+  isAdministratorRequest,
   CONTROL_REQUEST_BYTES_MAX,
   type ControlReply,
 } from '../core/wire/control.ts';
-import {
-  type ControlRequest,
-  decodeControlRequest,
-  type DecodedRequest,
-} from '../core/wire/control-request.ts';
+import { type ControlRequest, decodeControlRequest } from '../core/wire/control-request.ts';
 import { createLineSplitter } from '../system/line-splitter.ts';
 import { checkSocketPath } from '../system/socket-path.ts';
 import { bindError, describeError } from './log.ts';
@@ -31,6 +27,7 @@ import type { DaemonInfo } from '../core/wire/control-report.ts';
  */
 const BACKLOG_BYTES_MAX = 1024 * 1024;
 const CLIENTS_MAX = 4096;
+const ADMIN_ONLY = `allowed only on the administrator's socket, whose name ends with ${ADMIN_SUFFIX}`;
 /**
  * How long one client may occupy the event loop. The time is short, because a peer that asks this
  * daemon for a fresh load report waits only 20 ms.
@@ -74,8 +71,8 @@ export async function openControlSocket(
   const accept = (socket: Socket, isAdmin: boolean): void => {
     lastClientId += 1;
     const client = lastClientId;
-    const unregister = (): void => void clients.delete(client);
-    clients.set(client, serveConnection(socket, { client, isAdmin, path, handlers, unregister }));
+    socket.on('close', () => clients.delete(client));
+    clients.set(client, serveConnection(socket, { client, isAdmin, path, handlers }));
   };
   // Every local user may request a placement; ssh decides who may run a command on the chosen node.
   const servers = [
@@ -132,8 +129,6 @@ export async function listenOnUnixSocket(
   return server;
 }
 
-type ErrorReply = { op: 'error'; id: number | undefined; reason: string };
-
 interface Connection {
   readonly socket: Socket;
   reply(reply: ControlReply): void;
@@ -144,12 +139,11 @@ interface ConnectionOptions {
   readonly isAdmin: boolean;
   readonly path: string;
   readonly handlers: ControlSocketHandlers;
-  unregister(): void;
 }
 
 function serveConnection(
   socket: Socket,
-  { client, isAdmin, path, handlers, unregister }: ConnectionOptions,
+  { client, isAdmin, path, handlers }: ConnectionOptions,
 ): Connection {
   const splitter = createLineSplitter(CONTROL_REQUEST_BYTES_MAX);
   let bufferedLines: string[] = [];
@@ -176,9 +170,11 @@ function serveConnection(
   }
 
   function handle(line: string): void {
-    const decoded = authorize(decodeControlRequest(line), isAdmin);
-    if (!decoded.ok) return writeError(socket, decoded);
+    const decoded = decodeControlRequest(line);
+    if (!decoded.ok) return writeError(socket, decoded.id, decoded.reason);
     const { request } = decoded;
+    if (!isAdmin && isAdministratorRequest(request))
+      return writeError(socket, request.id, `${request.op}: ${ADMIN_ONLY}`);
     if ('id' in request) idsAwaitingResponse.add(request.id);
     if (request.op !== 'about') verifier.submit(request);
     else reply({ op: 'about', id: request.id, about: handlers.describe() });
@@ -218,22 +214,12 @@ function serveConnection(
     closeIfDone();
   });
   socket.on('error', () => socket.destroy());
-  socket.on('close', () => {
-    unregister();
-    handlers.onClose(client);
-  });
+  socket.on('close', () => handlers.onClose(client));
   return { socket, reply };
 }
 
-function writeError(socket: Socket, { id, reason }: Extract<DecodedRequest, { ok: false }>): void {
-  socket.write(`${JSON.stringify({ op: 'error', id, reason } satisfies ErrorReply)}\n`);
-}
-
-function authorize(decoded: DecodedRequest, isAdmin: boolean): DecodedRequest {
-  if (isAdmin || !decoded.ok || !administratorOps.includes(decoded.request.op)) return decoded;
-  const { op } = decoded.request;
-  const reason = `${op}: allowed only on the administrator's socket, whose name ends with ${ADMIN_SUFFIX}`;
-  return 'id' in decoded.request ? { ok: false, reason, id: decoded.request.id } : decoded;
+function writeError(socket: Socket, id: number | undefined, reason: string): void {
+  socket.write(`${JSON.stringify({ op: 'error', id, reason })}\n`);
 }
 
 /**

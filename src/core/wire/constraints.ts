@@ -3,7 +3,7 @@
  * limits of a job's _label_: the user name and command line that `dshctl jobs` shows for the job.
  */
 import * as v from 'valibot';
-import { type Infer, unsigned } from '../schema.ts';
+import { exactOptionalField, type Infer, unsigned } from '../schema.ts';
 import { GPUS_MAX } from './gpu-list.ts';
 
 /** The conditions that a node must meet to run a job. */
@@ -32,23 +32,18 @@ const nodeNames = v.pipe(v.array(v.string()), v.maxLength(NODE_NAMES_MAX));
 const queueOptionsSchema = v.object({
   gpus: v.pipe(unsigned, v.maxValue(GPUS_MAX)),
   gpuMemoryBytes: v.pipe(unsigned, v.description('Memory that each GPU must have.')),
-  isFractional: v.exactOptional(
-    v.pipe(v.literal(true), v.description('The job shares a GPU and reserves gpuMemoryBytes.')),
+  isFractional: exactOptionalField(
+    v.literal(true),
+    'The job shares a GPU and reserves gpuMemoryBytes.',
   ),
-  limitMs: v.exactOptional(
-    v.pipe(unsigned, v.description('Longest time to stay pending; missing if unlimited.')),
-  ),
+  limitMs: exactOptionalField(unsigned, 'Longest time to stay pending; missing if unlimited.'),
   waitedMs: v.pipe(unsigned, v.description('Time already spent pending in earlier attempts.')),
 });
 
 /** The schema of the kind of mount that a job needs on a remote node. */
-export const mountNeedSchema = v.exactOptional(
-  v.pipe(
-    v.picklist(['optional', 'as-root']),
-    v.description(
-      'optional: the job may work without a mount. as-root: the caller is root. Missing if the node must mount for an ordinary user.',
-    ),
-  ),
+export const mountNeedSchema = exactOptionalField(
+  v.picklist(['optional', 'as-root']),
+  'optional: the job may work without a mount. as-root: the caller is root. Missing if the node must mount for an ordinary user.',
 );
 
 /** The schema of `JobConstraints`. */
@@ -58,18 +53,15 @@ export const constraintsSchema = v.pipe(
     exclude: nodeNames,
     cpus: v.pipe(cpusSchema, v.description('CPUs that the job needs.')),
     memoryBytes: v.pipe(unsigned, v.description('Memory that the job needs.')),
-    hasDedicatedCpus: v.exactOptional(
-      v.pipe(v.literal(true), v.description('The CPUs stay reserved even while the job is idle.')),
+    hasDedicatedCpus: exactOptionalField(
+      v.literal(true),
+      'The CPUs stay reserved even while the job is idle.',
     ),
-    isExclusive: v.exactOptional(
-      v.pipe(v.literal(true), v.description('The queued job needs all CPUs of its node.')),
-    ),
+    isExclusive: exactOptionalField(v.literal(true), 'The queued job needs all CPUs of its node.'),
     mount: mountNeedSchema,
-    wait: v.exactOptional(
-      v.pipe(
-        queueOptionsSchema,
-        v.description('Present if the job may be queued. Also holds its GPU request.'),
-      ),
+    wait: exactOptionalField(
+      queueOptionsSchema,
+      'Present if the job may be queued. Also holds its GPU request.',
     ),
   }),
   v.metadata({ ref: 'JobConstraints' }),

@@ -15,7 +15,7 @@ import * as v from 'valibot';
 import { gpuSchema, grantedGpuSchema } from '../gpus.ts';
 import { foreignJobsSchema } from '../load/foreign-jobs.ts';
 import { lockGrantSchema } from '../load/resource-locks.ts';
-import { type Infer, nonNegative, parseJson, unsigned } from '../schema.ts';
+import { exactOptionalField, type Infer, nonNegative, parseJson, unsigned } from '../schema.ts';
 import type { DaemonInfo, Counters, DecisionReport, JobReport } from './control-report.ts';
 import type { ControlRequest } from './control-request.ts';
 
@@ -30,8 +30,10 @@ export const CONTROL_REPLY_BYTES_MAX = 48 * 1024 * 1024;
 /** The suffix that turns the control socket's path into that of the administrator's socket. */
 export const ADMIN_SUFFIX = '.admin';
 
-/** The operations that only the administrator's socket accepts. */
-export const administratorOps: readonly ControlRequest['op'][] = ['drain', 'undrain'];
+/** Returns whether only the administrator's socket accepts a request. */
+export function isAdministratorRequest(request: ControlRequest) {
+  return request.op === 'drain' || request.op === 'undrain';
+}
 
 /** Decodes a line that the daemon sent. Returns undefined if it is not a valid response. */
 export function decodeControlReply(line: string): ControlReply | undefined {
@@ -163,48 +165,34 @@ export const nodeStatusSchema = v.pipe(
     load: v.pipe(nonNegative, v.description('Runnable processes, plus jobs about to start.')),
     loadavg: v.pipe(nonNegative, v.description('One-minute load average, plus reservations.')),
     cpus: v.pipe(nonNegative, v.description('CPUs that jobs may use; 0 if unknown.')),
-    usedCpus: v.exactOptional(v.pipe(nonNegative, v.description('The load without reservations.'))),
-    reservedCpus: v.exactOptional(v.pipe(nonNegative, v.description('CPUs that jobs requested.'))),
+    usedCpus: exactOptionalField(nonNegative, 'The load without reservations.'),
+    reservedCpus: exactOptionalField(nonNegative, 'CPUs that jobs requested.'),
     freeBytes: v.pipe(v.number(), v.description('Memory for jobs; negative if overcommitted.')),
     totalBytes: v.pipe(nonNegative, v.description('Total memory.')),
     jobs: v.pipe(unsigned, v.description('Running dsh jobs.')),
     loadWeight: v.pipe(nonNegative, v.description('As set in the cluster file.')),
     memoryWeight: v.pipe(nonNegative, v.description('As set in the cluster file.')),
     ageSeconds: v.pipe(nonNegative, v.description('Time since the metrics were measured.')),
-    rttMs: v.exactOptional(
-      v.pipe(nonNegative, v.description('Round-trip time to the node. Missing if it is not up.')),
+    rttMs: exactOptionalField(nonNegative, 'Round-trip time to the node. Missing if it is not up.'),
+    isWarm: exactOptionalField(
+      v.boolean(),
+      'Whether the user can start a command there without a login or a mount. ' +
+        'Missing if the request is not for a particular user.',
     ),
-    isWarm: v.exactOptional(
-      v.pipe(
-        v.boolean(),
-        v.description(
-          'Whether the user can start a command there without a login or a mount. ' +
-            'Missing if the request is not for a particular user.',
-        ),
-      ),
-    ),
-    mount: v.exactOptional(
-      v.pipe(
-        v.picklist(['yes', 'root-only', 'no']),
-        v.description("Whether the node can mount callers' files. Missing if unknown."),
-      ),
+    mount: exactOptionalField(
+      v.picklist(['yes', 'root-only', 'no']),
+      "Whether the node can mount callers' files. Missing if unknown.",
     ),
     cost: costSchema,
     terms: v.exactOptional(costTermsSchema),
     self: v.pipe(v.boolean(), v.description('True for the node whose daemon responds.')),
-    route: v.exactOptional(
-      v.pipe(
-        v.picklist(['udp', 'ssh', 'none']),
-        v.description(
-          'How packets reach the node. Missing for the local node, or if tunnels are unused.',
-        ),
-      ),
+    route: exactOptionalField(
+      v.picklist(['udp', 'ssh', 'none']),
+      'How packets reach the node. Missing for the local node, or if tunnels are unused.',
     ),
-    version: v.exactOptional(v.pipe(v.string(), v.description('Version of its dshd, if known.'))),
-    gpus: v.exactOptional(v.pipe(v.array(gpuSchema), v.description('Missing if it has none.'))),
-    foreignJobs: v.exactOptional(
-      v.pipe(v.array(foreignJobsSchema), v.description('Missing if it has none.')),
-    ),
+    version: exactOptionalField(v.string(), 'Version of its dshd, if known.'),
+    gpus: exactOptionalField(v.array(gpuSchema), 'Missing if it has none.'),
+    foreignJobs: exactOptionalField(v.array(foreignJobsSchema), 'Missing if it has none.'),
     note: v.pipe(
       v.string(),
       v.description('Why it is excluded or is a last resort. May be empty.'),
