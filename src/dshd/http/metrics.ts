@@ -29,18 +29,23 @@ export function renderMetrics(input: MetricsInput): Promise<string> {
   const registry = new Registry();
   // Skip nodes that have never sent a load report, because their values are only placeholders.
   const reporting = input.nodes.filter(({ state }) => state !== 'unknown');
-  addDaemonMetrics([registry], input);
-  addCounters([registry], input.counters);
-  addClusterMetrics([registry], input.nodes);
-  addNodeMetrics([registry], reporting);
-  addGpuMetrics([registry], reporting);
+  const gauge: AddGauge = (name, help, labelNames = []) =>
+    new Gauge({ name, help, labelNames, registers: [registry] });
+  const counter: AddCounter = (name, help, labelNames = []) =>
+    new Counter({ name, help, labelNames, registers: [registry] });
+  addDaemonMetrics(gauge, counter, input);
+  addCounters(counter, input.counters);
+  addClusterMetrics(gauge, input.nodes);
+  addNodeMetrics(gauge, reporting);
+  addGpuMetrics(gauge, reporting);
   return registry.metrics();
 }
 
-// `registers` is prom-client's name for the registries to which a new metric is added.
-function addDaemonMetrics(registers: Registry[], { self, version, streams }: MetricsInput): void {
-  const gauge = (name: string, help: string, labelNames: string[] = []): Gauge =>
-    new Gauge({ name, help, labelNames, registers });
+type AddGauge = (name: string, help: string, labelNames?: string[]) => Gauge;
+type AddCounter = (name: string, help: string, labelNames?: string[]) => Counter;
+
+function addDaemonMetrics(gauge: AddGauge, counter: AddCounter, input: MetricsInput): void {
+  const { self, version, streams } = input;
   gauge('dshd_info', 'Node name and version of this daemon.', ['node', 'version'])
     .labels(self, version)
     .set(1);
@@ -52,8 +57,7 @@ function addDaemonMetrics(registers: Registry[], { self, version, streams }: Met
   gauge('process_resident_memory_bytes', 'Resident memory of this process.').set(rss());
   gauge('process_start_time_seconds', 'Process start time, in Unix time.').set(startedSeconds);
   const { user, system } = process.cpuUsage();
-  const cpu = { name: 'process_cpu_seconds_total', help: 'CPU time of this process.', registers };
-  new Counter(cpu).inc((user + system) / 1e6);
+  counter('process_cpu_seconds_total', 'CPU time of this process.').inc((user + system) / 1e6);
 }
 
 const daemonCounters = [
@@ -66,31 +70,15 @@ const daemonCounters = [
   ['probesMissed', 'dshd_missed_probes_total', 'Probes of other nodes that timed out.'],
 ] as const;
 
-function addCounters(registers: Registry[], counters: Counters): void {
-  for (const [key, name, help] of daemonCounters)
-    new Counter({ name, help, registers }).inc(counters[key]);
-  const refused = new Counter({
-    name: 'dshd_refused_packets_total',
-    help: 'Refused packets, by reason.',
-    labelNames: ['reason'],
-    registers,
-  });
+function addCounters(counter: AddCounter, counters: Counters): void {
+  for (const [key, name, help] of daemonCounters) counter(name, help).inc(counters[key]);
+  const refused = counter('dshd_refused_packets_total', 'Refused packets, by reason.', ['reason']);
   for (const [reason, count] of Object.entries(counters.refused)) refused.inc({ reason }, count);
 }
 
-function addClusterMetrics(registers: Registry[], nodes: readonly NodeStatus[]): void {
-  const byState = new Gauge({
-    name: 'dsh_nodes',
-    help: 'Nodes in the cluster file, by state.',
-    labelNames: ['state'],
-    registers,
-  });
-  const up = new Gauge({
-    name: 'dsh_node_up',
-    help: '1 if the node is eligible for jobs.',
-    labelNames: ['node'],
-    registers,
-  });
+function addClusterMetrics(gauge: AddGauge, nodes: readonly NodeStatus[]): void {
+  const byState = gauge('dsh_nodes', 'Nodes in the cluster file, by state.', ['state']);
+  const up = gauge('dsh_node_up', '1 if the node is eligible for jobs.', ['node']);
   for (const state of nodeStates) byState.set({ state }, 0);
   for (const { name, state, cost } of nodes) {
     byState.inc({ state });
@@ -107,10 +95,10 @@ const nodeGauges = [
   ['ageSeconds', 'dsh_node_age_seconds', 'Age of the latest load report of the node.'],
 ] as const;
 
-function addNodeMetrics(registers: Registry[], nodes: readonly NodeStatus[]): void {
+function addNodeMetrics(gauge: AddGauge, nodes: readonly NodeStatus[]): void {
   for (const [key, name, help] of nodeGauges) {
-    const gauge = new Gauge({ name, help, labelNames: ['node'], registers });
-    for (const node of nodes) gauge.set({ node: node.name }, node[key]);
+    const metric = gauge(name, help, ['node']);
+    for (const node of nodes) metric.set({ node: node.name }, node[key]);
   }
 }
 
@@ -125,14 +113,14 @@ const gpuGauges: readonly [read: (gpu: Gpu) => number | undefined, name: string,
   ],
 ];
 
-function addGpuMetrics(registers: Registry[], nodes: readonly NodeStatus[]): void {
+function addGpuMetrics(gauge: AddGauge, nodes: readonly NodeStatus[]): void {
   const gpus = nodes.flatMap((node) => (node.gpus ?? []).map((gpu) => ({ node: node.name, gpu })));
   if (gpus.length === 0) return;
   for (const [read, name, help] of gpuGauges) {
-    const gauge = new Gauge({ name, help, labelNames: ['node', 'gpu', 'model'], registers });
+    const metric = gauge(name, help, ['node', 'gpu', 'model']);
     for (const { node, gpu } of gpus) {
       const value = read(gpu);
-      if (value !== undefined) gauge.set({ node, gpu: gpu.index, model: gpu.model }, value);
+      if (value !== undefined) metric.set({ node, gpu: gpu.index, model: gpu.model }, value);
     }
   }
 }
