@@ -1,10 +1,11 @@
 /** Client-side routing: the URL fragment selects the view. */
 import { jobKey } from '../core/jobs/job-state.ts';
+import { orUndefined } from '../core/result.ts';
 
 /** Parses a URL fragment such as `#/node/newton`. The overview's `view` is empty. */
 export function parseRoute(hash: string): { readonly view: string; readonly name: string } {
   const [, view = '', name = ''] = /^#?\/?([^/]*)\/?(.*)$/.exec(hash) ?? [];
-  return { view, name: decode(name) };
+  return { view, name: orUndefined(() => decodeURIComponent(name)) ?? name };
 }
 
 /** Returns the URL fragment of a node's page. */
@@ -15,12 +16,4 @@ export function nodeHref(name: string): string {
 /** Returns the URL fragment of a job's page. */
 export function jobHref(job: { user: string; id: string }): string {
   return `#/job/${encodeURI(jobKey(job))}`;
-}
-
-function decode(parameter: string): string {
-  try {
-    return decodeURIComponent(parameter);
-  } catch {
-    return parameter;
-  }
 }
