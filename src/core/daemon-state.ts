@@ -248,6 +248,8 @@ export interface DaemonOptions {
    * was set back since the previous start, because the epoch must increase even then.
    */
   readonly clockMs?: number;
+  /** Job IDs start after this one. Default: 0. */
+  readonly lastJobId?: number;
   readonly cluster: Cluster;
   readonly policy: Policy;
   /** A node's load report is dropped after this many ticks without a newer one (`--max-loops`). */
@@ -299,7 +301,7 @@ export function createDaemonState(options: DaemonOptions, nowMs: number): Daemon
     virtualLoads: new Map(),
     decisions: [],
     counters: createCounters(),
-    lastJobId: 0,
+    lastJobId: options.lastJobId ?? 0,
     packetCounter: 0,
     sequence: 0,
     // The first tick is due immediately, so that peers notice a restarted daemon within one tick.

@@ -10,6 +10,7 @@ import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { hasAccess, readText } from '../system/read-files.ts';
 import { describeError, type Log } from './log.ts';
+import { orUndefined } from '../core/result.ts';
 
 /** The system clocks from which `createClock` derives its time. */
 interface ClockSources {
@@ -61,9 +62,16 @@ export function createClock({
  * tell this run of the daemon from earlier runs. It must increase with every start, or peers would
  * reject new packets as stale. The file lets the next run choose a later epoch even if the wall
  * clock was set back.
+ *
+ * The file also holds a bound on the job IDs in use. The next run continues from that bound, even
+ * after a crash, so that a stale `dshctl kill f17` cannot hit another command.
  */
 interface EpochFile {
   readonly epoch: number;
+  /** This run's job IDs must be higher than this. */
+  readonly lastJobId: number;
+  /** Keeps later runs from using the IDs up to `job`. Call this before a client sees that ID. */
+  reserveJobIds(job: number): void;
   /**
    * Saves the epoch; call this when the rest of startup has succeeded. At shutdown, `close` saves
    * the epoch plus the daemon's running time, so that the next epoch is later than every packet of
@@ -71,6 +79,11 @@ interface EpochFile {
    */
   persist(): { close(): void };
 }
+
+/** Job IDs are reserved in blocks, so that few placements have to write the file. */
+const JOB_ID_BLOCK = 1000;
+/** A run starts over from 1 beyond this ID, because packets have 32 bits for it. */
+const FIRST_JOB_ID_MAX = 2 ** 30;
 
 interface EpochLocation {
   /** The value of `--state-dir`. */
@@ -87,13 +100,16 @@ interface EpochLocation {
 export function loadEpochFile(location: EpochLocation, log: Log): EpochFile {
   const path = epochPath(location);
   const startedMs = performance.now();
-  const epoch = Math.max(Date.now(), (readEpoch(path) ?? 0) + 1);
+  const [savedEpoch, savedJobId] = readText(path)?.split(' ') ?? [];
+  const epoch = Math.max(Date.now(), parseBelow(savedEpoch, 2 ** 48) + 1);
+  const lastJobId = parseBelow(savedJobId, FIRST_JOB_ID_MAX);
+  let reservedJobId = lastJobId;
   const save = (value: number): void => {
     try {
-      writeFileSync(`${path}.new`, `${value}\n`);
+      writeFileSync(`${path}.new`, `${value} ${reservedJobId}\n`);
       renameSync(`${path}.new`, path);
     } catch (error) {
-      rmSync(`${path}.new`, { force: true });
+      orUndefined(() => rmSync(`${path}.new`));
       log(
         `cannot save the start time in ${path}: ${describeError(error)}; choose another directory with --state-dir`,
       );
@@ -101,6 +117,12 @@ export function loadEpochFile(location: EpochLocation, log: Log): EpochFile {
   };
   return {
     epoch,
+    lastJobId,
+    reserveJobIds(job) {
+      if (job <= reservedJobId) return;
+      reservedJobId = Math.ceil(job / JOB_ID_BLOCK) * JOB_ID_BLOCK;
+      save(epoch);
+    },
     persist() {
       save(epoch);
       return { close: () => save(Math.ceil(epoch + performance.now() - startedMs)) };
@@ -124,7 +146,8 @@ function isWritableDirectory(directory: string | undefined): boolean {
   return hasAccess(directory ?? '', constants.W_OK | constants.X_OK);
 }
 
-function readEpoch(path: string): number | undefined {
-  const value = Number(readText(path));
-  return Number.isSafeInteger(value) && value > 0 && value < 2 ** 48 ? value : undefined;
+/** Parses a positive integer below `limit`. Returns 0 for anything else. */
+function parseBelow(text: string | undefined, limit: number): number {
+  const value = Number(text);
+  return Number.isSafeInteger(value) && value > 0 && value < limit ? value : 0;
 }

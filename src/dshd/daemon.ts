@@ -90,6 +90,8 @@ async function assemble(
       dropAfterTicks: maxLoops,
       version: encodeVersion(DSH_VERSION),
       epoch: epochFile.epoch,
+      lastJobId: epochFile.lastJobId,
+      reserveJobIds: epochFile.reserveJobIds,
       clockMs: Date.now(),
       measurement: measurer.sample(),
       perform: (effect) => perform(effect),

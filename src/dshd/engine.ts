@@ -55,14 +55,17 @@ interface EngineOptions extends DaemonOptions {
   countRunnable(): number;
   /** Called when an idle period ends, that is, when `isInUse` changes from false to true. */
   onIdleEnd(): void;
+  /** Called with the highest job ID so far, before any client sees it. */
+  reserveJobIds(job: number): void;
 }
 
 /** The client ID for every `PortRequest`. IDs of control socket connections start at 1. */
 const PORT_CLIENT = 0;
+const shutdownReply: ControlReply = { op: 'error', reason: 'dshd is shutting down' };
 
 /** Creates the core's initial state and an engine that runs it in real time. */
 export function createEngine(engineOptions: EngineOptions): Engine {
-  const { perform, readLocks, countRunnable, onIdleEnd, ...options } = engineOptions;
+  const { perform, readLocks, countRunnable, onIdleEnd, reserveJobIds, ...options } = engineOptions;
   const clock = createClock();
   const state = createDaemonState(options, clock());
   let wasInUse = false;
@@ -75,6 +78,7 @@ export function createEngine(engineOptions: EngineOptions): Engine {
     if (isClosed) return undefined;
     const nowMs = clock();
     const effects = step(state, event, nowMs, Math.random);
+    reserveJobIds(state.lastJobId);
     let response: ControlReply | undefined;
     // Respond to clients before sending datagrams, because sending a single datagram takes as long
     // as the whole `step` call.
@@ -134,10 +138,8 @@ export function createEngine(engineOptions: EngineOptions): Engine {
       return state.counters.packetsRefused === packetsRefused;
     },
     request: (request) =>
-      dispatch({ type: 'request', client: PORT_CLIENT, request: { ...request, id: 0 } }) ?? {
-        op: 'error',
-        reason: 'dshd is shutting down',
-      },
+      dispatch({ type: 'request', client: PORT_CLIENT, request: { ...request, id: 0 } }) ??
+      shutdownReply,
     isInUse: () => isInUse(state, clock()),
     knownNodes: () => knownNodes(state, clock()),
     recordHistory: () => sampleHistory(ensureHistory(), state, clock()),

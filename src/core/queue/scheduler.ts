@@ -25,7 +25,7 @@ export function runScheduler(context: Context): void {
     for (const { dispatcher, job, gpus } of offers) {
       if (dispatcher === state.cluster.self.id) receiveOffer(context, state.selfIndex, job, gpus);
       else {
-        // Job IDs start over when a daemon restarts, so the offer also carries the dispatcher's
+        // Job IDs may start over when a daemon restarts, so the offer also carries the dispatcher's
         // epoch.
         const epoch = state.replayState.epochs[state.roster.indexById.get(dispatcher)!]!;
         sendPacket(context, dispatcher, {

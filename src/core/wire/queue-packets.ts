@@ -88,8 +88,8 @@ export function decodePendingRequests(bytes: Uint8Array): PendingRequest[] | und
 
 interface OfferBody {
   /**
-   * The dispatcher's epoch (its start time). It is needed because a restarted dispatcher reuses job
-   * IDs.
+   * The dispatcher's epoch (its start time). It is needed because a restarted dispatcher may reuse
+   * job IDs.
    */
   readonly epoch: number;
   readonly job: number;

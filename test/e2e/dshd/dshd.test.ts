@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { defaultConstraints } from '../../../src/core/wire/constraints.ts';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { type CommandResult, runCommand } from '../../../tools/lab/run-command.ts';
 import { startLabWithoutSsh } from '../../../tools/lab/loopback.ts';
@@ -33,9 +34,9 @@ function dshd(...args: readonly string[]): Promise<CommandResult> {
   return runCommand([process.execPath, program, ...listenArgs, ...args]);
 }
 
-async function terminate(pid: number): Promise<void> {
+async function terminate(pid: number, signal = 'SIGTERM'): Promise<void> {
   const identity = readProcess(pid)!;
-  process.kill(pid, 'SIGTERM');
+  process.kill(pid, signal);
   await waitUntil(`process ${pid} to exit`, () => !isAlive(identity));
 }
 
@@ -120,6 +121,18 @@ describe('dshd in the background', () => {
     // The epoch file persists, so that the next start has a later epoch even if the clock goes
     // backwards.
     expect(readdirSync(directory)).toEqual(['dshd.sock.epoch']);
+  });
+
+  test('does not reuse job IDs after a crash or a restart', async () => {
+    const request = JSON.stringify({ op: 'place', id: 1, constraints: defaultConstraints });
+    const replies: unknown[] = [];
+    for (const signal of ['SIGKILL', 'SIGTERM', 'SIGTERM']) {
+      const pid = Number((await dshd('-b', '-p', '--state-dir', directory)).stdout);
+      const reply = await text(connect(join(directory, 'dshd.sock')).end(`${request}\n`));
+      await terminate(pid, signal);
+      replies.push(JSON.parse(reply));
+    }
+    expect(replies).toMatchObject([{ job: 1 }, { job: 1001 }, { job: 2001 }]);
   });
 
   test('reports the port or socket conflict with a running daemon and leaves that daemon running', async () => {
