@@ -10,12 +10,7 @@ import { createReplayState, type ReplayState } from './gossip/replay-protection.
 import { createRoundTrips, type RoundTrips } from './gossip/round-trips.ts';
 import { createJobRegistry, type JobRegistry } from './jobs/job-registry.ts';
 import type { PublishedJobs } from './jobs/published-jobs.ts';
-import {
-  updateLoadEstimate,
-  LOAD_TAU_MS,
-  LOADAVG_TAU_MS,
-  type LoadEstimate,
-} from './load/load-estimate.ts';
+import { updateLoadEstimate, type LoadEstimate } from './load/load-estimate.ts';
 import {
   createReservationTable,
   type ReservationTable,
@@ -253,6 +248,8 @@ export interface DaemonOptions {
    * was set back since the previous start, because the epoch must increase even then.
    */
   readonly clockMs?: number;
+  /** Job IDs start after this one. Default: 0. */
+  readonly lastJobId?: number;
   readonly cluster: Cluster;
   readonly policy: Policy;
   /** A node's load report is dropped after this many ticks without a newer one (`--max-loops`). */
@@ -281,7 +278,7 @@ export function createDaemonState(options: DaemonOptions, nowMs: number): Daemon
     draining: false,
     estimate: updateLoadEstimate(undefined, options.measurement.runnable, nowMs),
     wallOffsetMs: (options.clockMs ?? options.epoch) - nowMs,
-    reservations: createReservationTable(LOAD_TAU_MS, LOADAVG_TAU_MS),
+    reservations: createReservationTable(),
     table: createTable(roster),
     replayState: createReplayState(count),
     roundTrips: createRoundTrips(),
@@ -304,7 +301,7 @@ export function createDaemonState(options: DaemonOptions, nowMs: number): Daemon
     virtualLoads: new Map(),
     decisions: [],
     counters: createCounters(),
-    lastJobId: 0,
+    lastJobId: options.lastJobId ?? 0,
     packetCounter: 0,
     sequence: 0,
     // The first tick is due immediately, so that peers notice a restarted daemon within one tick.
