@@ -11,11 +11,6 @@
 
 #include "memory.h"
 
-/* Headers before Linux 4.13 lack this option. */
-#ifndef SO_PEERGROUPS
-#define SO_PEERGROUPS 59
-#endif
-
 /* From <linux/capability.h>, which musl-gcc cannot include. */
 enum {
 	CAPABILITY_VERSION_3 = 0x20080522,
