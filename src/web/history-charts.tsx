@@ -42,7 +42,7 @@ function Chart({ history, metric, format }: ChartProps) {
     const times = timesOf(history);
     if (times.length === 0) return undefined;
     const capacities = history.cpus.map((cpus) => (metric === 'load' ? cpus : cpus && 1));
-    const options = createOptions(container.current!.clientWidth, times, format);
+    const options = createOptions(container.current!, times, format);
     const plot = new uPlot(options, [times, [...history[metric]], capacities], container.current!);
     return () => plot.destroy();
   }, [history, isDark, innerWidth]);
@@ -62,12 +62,15 @@ function timesOf({ load, stepSeconds, ageSeconds }: HistoryResponse): number[] {
 }
 
 function createOptions(
-  width: number,
+  container: HTMLElement,
   times: readonly number[],
   format: (value: number) => string,
 ): uPlot.Options {
-  const style = getComputedStyle(document.documentElement);
-  const color = (name: string): string => style.getPropertyValue(name).trim();
+  // A canvas cannot resolve light-dark(), so the container does.
+  function color(name: string): string {
+    container.style.color = `var(${name})`;
+    return getComputedStyle(container).color;
+  }
   const axis: uPlot.Axis = {
     stroke: color('--muted'),
     grid: { stroke: color('--border'), width: 1 },
@@ -77,7 +80,7 @@ function createOptions(
   // A single value draws no line, so show it as a point.
   const line = { width: 1.5, points: { show: times.length === 1 } };
   return {
-    width,
+    width: container.clientWidth,
     height: HEIGHT_PX,
     legend: { show: false },
     cursor: { show: false },
