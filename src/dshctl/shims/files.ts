@@ -22,7 +22,7 @@ import { orUndefined } from '../../core/result.ts';
 /** Creates or replaces a file, and gives it exactly `mode`, regardless of the umask. */
 export function replaceFile(path: string, text: string, mode: number): void {
   replace(path, (temporary) => {
-    writeFileSync(temporary, text, { mode, flag: 'wx' });
+    writeFileSync(temporary, text, { mode, flag: 'wx', flush: true });
     chmodSync(temporary, mode);
   });
 }

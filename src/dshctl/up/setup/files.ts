@@ -1,14 +1,5 @@
 /** Writes and removes a cluster's configuration on this host (`src/system/membership.ts`). */
-import { randomUUID } from 'node:crypto';
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  realpathSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { chmodSync, mkdirSync, rmSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { dirname } from 'node:path';
 import {
@@ -24,7 +15,7 @@ import {
   readMemberships,
 } from '../../../system/membership.ts';
 import { readText } from '../../../system/read-files.ts';
-import { removeIfEmpty } from '../../shims/files.ts';
+import { removeIfEmpty, replaceFile, resolveLinks } from '../../shims/files.ts';
 import { type ClusterState, readClusterState, readIfExists } from '../cluster-config.ts';
 import type { StartRequest } from './protocol.ts';
 
@@ -110,17 +101,7 @@ export function removeEntries(directory: string, names: readonly string[]): void
  */
 export function updateFile(path: string, text: string, mode: number): boolean {
   const isChanged = readText(path)?.trimEnd() !== text.trimEnd();
-  if (isChanged) {
-    const target = existsSync(path) ? realpathSync(path) : path;
-    const temporary = `${target}.new-${randomUUID()}`;
-    try {
-      writeFileSync(temporary, `${text.trimEnd()}\n`, { mode, flush: true });
-      renameSync(temporary, target);
-    } catch (error) {
-      rmSync(temporary, { force: true });
-      throw new Error(`cannot write ${path}: ${(error as Error).message}`, { cause: error });
-    }
-  }
+  if (isChanged) replaceFile(resolveLinks(path), `${text.trimEnd()}\n`, mode);
   chmodSync(path, mode);
   return isChanged;
 }
