@@ -11,8 +11,8 @@
  * PIDs are reused, so dshctl first verifies the target. A process cannot be the job's client if it
  * started after the job was placed, or if it belongs to another user.
  */
-import { readFileSync, statSync } from 'node:fs';
-import { constants } from 'node:os';
+import { statSync } from 'node:fs';
+import { constants, uptime } from 'node:os';
 import { formatTaskId } from '../../core/detached/job.ts';
 import { isFinished, isForeground } from '../../core/jobs/job-state.ts';
 import { cleanText } from '../../core/text/clean-text.ts';
@@ -20,6 +20,7 @@ import { LABEL_USER_MAX } from '../../core/wire/constraints.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
 import { callJobService } from '../../system/job-client.ts';
 import { listProcessTree, signalProcess, type ProcessIdentity } from '../../system/process-tree.ts';
+import { readProgramOutput } from '../../system/program-output.ts';
 import { exitStatuses } from '../exit-status.ts';
 import { withDaemon } from '../daemon-client.ts';
 import { printDiagnostic } from '../output.ts';
@@ -30,19 +31,14 @@ import { runOnSubmittingNodes } from './submitting-node.ts';
 /** Sends a signal to each job, and returns the first nonzero exit status. */
 export async function kill(ids: readonly JobId[], signal: NodeJS.Signals): Promise<number> {
   // Cancel the local jobs together, or the pending ones would start as the running ones exit.
-  const localIds = ids.filter(({ node }) => node === undefined).map(({ job }) => job);
-  const signaled = new Set(
-    await signalTasks(
-      localIds.filter((id) => !isForeground({ id })),
-      signal,
-    ),
-  );
+  const localIds = ids.flatMap(({ node, job: id }) => (node || isForeground({ id }) ? [] : id));
+  const signaled = await signalTasks(localIds, signal);
   return runOnSubmittingNodes(ids, ['kill', '-s', signal], async (id) => {
     const reason = isForeground({ id })
       ? await killForegroundJob(await withDaemon((daemon) => daemon.jobs()), id, signal)
       : await findUnsignaledReason(
           id,
-          localIds.includes(id) ? signaled : new Set(await signalTasks([id], signal)),
+          localIds.includes(id) ? signaled : await signalTasks([id], signal),
         );
     if (reason === undefined) return exitStatuses.success;
     printDiagnostic(`job ${id}: ${reason}`);
@@ -96,13 +92,7 @@ async function killForegroundJob(
   const job = jobs.find((each) => each.id === id);
   if (!job) return 'no such job; see dshctl jobs --all';
   const tree = job.clientPid === undefined ? [] : listProcessTree(job.clientPid);
-  const [client] = tree;
-  const owner = client && readOwnerUid(client);
-  const killTarget = client && {
-    ageSeconds: readAgeSeconds(client),
-    owner,
-    ownerName: await userNameOf(owner),
-  };
+  const killTarget = tree[0] && (await readKillTarget(tree[0]));
   const reason = validateKillTarget(job, killTarget, process.getuid!());
   if (reason !== undefined) return reason;
   // SIGKILL kills the whole process tree, as it does on a remote node.
@@ -112,13 +102,10 @@ async function killForegroundJob(
 }
 
 /** Signals detached jobs, and returns the IDs of the tasks that got the signal or were canceled. */
-async function signalTasks(
-  ids: readonly string[],
-  signal: NodeJS.Signals,
-): Promise<readonly string[]> {
+async function signalTasks(ids: readonly string[], signal: NodeJS.Signals): Promise<Set<string>> {
   const cancels = ['SIGINT', 'SIGTERM', 'SIGKILL'].includes(signal);
   const change = { signal: constants.signals[signal], target: 'all', cancels } as const;
-  return ids.length === 0 ? [] : callJobService({ op: 'change', ids, change });
+  return new Set(ids.length === 0 ? [] : await callJobService({ op: 'change', ids, change }));
 }
 
 async function findUnsignaledReason(
@@ -137,19 +124,10 @@ async function findUnsignaledReason(
  */
 const CLOCK_TICK_SECONDS = 0.01;
 
-function readAgeSeconds({ startTicks }: ProcessIdentity): number {
-  const [uptime = ''] = readFileSync('/proc/uptime', 'latin1').split(' ');
-  return Number(uptime) - Number(startTicks) * CLOCK_TICK_SECONDS;
-}
-
-function readOwnerUid({ pid }: ProcessIdentity): number | undefined {
-  return statSync(`/proc/${pid}`, { throwIfNoEntry: false })?.uid;
-}
-
-/** Returns a user's name as dsh reports it, which is the numeric ID if the user has no name. */
-async function userNameOf(owner: number | undefined): Promise<string | undefined> {
-  if (owner === undefined) return undefined;
-  const { execa } = await import('execa');
-  const { failed, stdout } = await execa({ reject: false, cleanup: false })`id -nu ${owner}`;
-  return failed ? String(owner) : cleanText(stdout, LABEL_USER_MAX);
+async function readKillTarget({ pid, startTicks }: ProcessIdentity): Promise<KillTarget> {
+  const ageSeconds = uptime() - Number(startTicks) * CLOCK_TICK_SECONDS;
+  const owner = statSync(`/proc/${pid}`, { throwIfNoEntry: false })?.uid;
+  // dsh reports a user without a name by the numeric ID.
+  const name = (await readProgramOutput(['id', '-nu', `${owner}`], {})) ?? `${owner}`;
+  return { ageSeconds, owner, ownerName: cleanText(name.trim(), LABEL_USER_MAX) };
 }
