@@ -34,11 +34,9 @@ export async function stopUserCluster(request: Omit<StopRequest, 'op'>): Promise
   // From now on, nobody restarts the daemon.
   for (const { config } of configs) rmSync(`${config}/nodes/${name}`, { force: true });
   if (isDefault) await stopCommands();
-  const remoteEnds = listProcesses().filter((each) =>
-    transports.includes(getTransportId(each) ?? ''),
-  );
-  await terminate([...findListeners(`${runtime}/dshd.sock`), ...remoteEnds].map(pidOf));
-  for (const { pid } of listProcesses().filter(isObsoleteLockHolder)) sendSignal(pid, 'SIGKILL');
+  const remoteEnds = findPids((each) => transports.includes(getTransportId(each) ?? ''));
+  await terminate([...findListeners(`${runtime}/dshd.sock`).map(({ pid }) => pid), ...remoteEnds]);
+  for (const pid of findPids(isObsoleteLockHolder)) sendSignal(pid, 'SIGKILL');
   const keptFile = keepsConfig ? undefined : configs.map(removeClusterFiles).find(Boolean);
   const runtimeFiles = listNames(runtime).filter((each) =>
     /^(?:dshd|start|repairs)|epoch/.test(each),
@@ -57,17 +55,9 @@ export function ownsJobs(clusterId: string): boolean {
 /** Stops the user's agents and detached jobs on this host, and whatever would start new ones. */
 export async function stopCommands(): Promise<void> {
   await cancelJobs();
-  for (const { pid } of listProcesses().filter(isJobSupervisor)) killTree(pid);
-  await terminate(
-    listProcesses()
-      .filter((each) => isAgent(each) || isJobService(each))
-      .map(pidOf),
-  );
-  await terminate(
-    listProcesses()
-      .filter(isRepair)
-      .map(({ pid }) => -pid),
-  );
+  for (const pid of findPids(isJobSupervisor)) killTree(pid);
+  await terminate(findPids((each) => isAgent(each) || isJobService(each)));
+  await terminate(findPids(isRepair).map((pid) => -pid));
 }
 
 function isStillInUse(): boolean {
@@ -80,19 +70,10 @@ function isStillInUse(): boolean {
 
 /** Removes the programs and caches, but not the logs of detached jobs. */
 async function removeSharedFiles(): Promise<void> {
-  const [temporary, persistent, home] = [
-    privatePaths.temporary(),
-    privatePaths.persistent(),
-    privatePaths.home(),
-  ].map(findPrivateDirectory);
-  const prefixes = [temporary, persistent, home].flatMap((each) =>
-    each ? realpathSync(each) : [],
-  );
-  await terminate(
-    listProcesses()
-      .filter((each) => runsFrom(prefixes, each))
-      .map(pidOf),
-  );
+  const prefixes = [privatePaths.temporary(), privatePaths.persistent(), privatePaths.home()]
+    .map(findPrivateDirectory)
+    .flatMap((each) => (each ? realpathSync(each) : []));
+  await terminate(findPids((each) => runsFrom(prefixes, each)));
   for (const prefix of prefixes)
     removeEntries(
       prefix,
@@ -100,8 +81,8 @@ async function removeSharedFiles(): Promise<void> {
     );
 }
 
-function pidOf({ pid }: HostProcess): number {
-  return pid;
+function findPids(matches: (candidate: HostProcess) => boolean): number[] {
+  return listProcesses().flatMap((each) => (matches(each) ? each.pid : []));
 }
 
 function isJobSupervisor(candidate: HostProcess): boolean {
