@@ -132,11 +132,7 @@ export function applyExport(environment: Environment, exportOption: string): Env
 
 /** Returns the files that --input, --output, --error and --open-mode specify. */
 export function parseStreams(options: ParsedOptions): Streams {
-  const mode = options.read(
-    'open-mode',
-    (text) => /^(append|truncate)$/.exec(text)?.[0],
-    'append or truncate',
-  );
+  const mode = options.match('open-mode', /^(append|truncate)$/, 'append or truncate');
   const path = (name: string): string | undefined =>
     options.get(name)?.replace(/^none$/i, '/dev/null');
   return {

@@ -42,6 +42,8 @@ export interface ParsedOptions {
     parse: (text: string) => Value | undefined,
     expected: string,
   ): Value | undefined;
+  /** Like `read`, for a value that must match a pattern. */
+  match(name: string, pattern: RegExp, expected: string): string | undefined;
   readonly operands: readonly string[];
 }
 
@@ -74,6 +76,9 @@ export function parseOptions(
       const value = text === undefined ? undefined : parseValue(text);
       if (text === undefined || value !== undefined) return value;
       throw new Error(`--${name}=${text}: expected ${expected}`);
+    },
+    match(name, pattern, expected) {
+      return this.read(name, (text) => pattern.exec(text)?.[0], expected);
     },
     operands,
   };

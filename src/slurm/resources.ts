@@ -53,12 +53,8 @@ export function parseResources(options: ParsedOptions): Resources {
     options.read(name, parseMemoryMebibytes, 'a size such as 4000M or 4G');
   const readHosts = (name: string): readonly string[] =>
     options.read(name, parseHosts, 'nodes such as a,b[1-3]') ?? [];
-  options.read(
-    'nodes',
-    (text) => /^1(-\d+)?$/.exec(text)?.[0],
-    '1, because a dsh job runs on one node',
-  );
-  options.read('gpu-bind', (text) => /^(none|closest)$/.exec(text)?.[0], 'none or closest');
+  options.match('nodes', /^1(-\d+)?$/, '1, because a dsh job runs on one node');
+  options.match('gpu-bind', /^(none|closest)$/, 'none or closest');
   const { gpusPerNode, gpusPerTask, ...gpuModelAndMemory } = parseGpuRequest(options);
   const tasksPerNode = readCount('ntasks-per-node') ?? readCount('tasks-per-node');
   const requestedTasks =

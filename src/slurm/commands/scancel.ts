@@ -24,11 +24,7 @@ export async function scancel(args: readonly string[]): Promise<number> {
   if (hasEmptyFilter || (filters.length + options.operands.length === 0 && !options.has('me'))) {
     throw new Error('No job identification provided');
   }
-  options.read(
-    'states',
-    (text) => /^(pending|pd|running|r)$/i.exec(text)?.[0],
-    'PENDING or RUNNING',
-  );
+  options.match('states', /^(pending|pd|running|r)$/i, 'PENDING or RUNNING');
   const signal = options.read('signal', parseSignal, 'a signal such as USR1') ?? 'SIGKILL';
   const target = options.has('full') ? 'all' : options.has('batch') ? 'script' : 'steps';
   const ids = listTasks(await selectJobs(options.operands, options)).map(({ task }) =>

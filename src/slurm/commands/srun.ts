@@ -27,7 +27,7 @@ const optionTable: OptionTable = {
 export async function srun(args: readonly string[]): Promise<number> {
   const options = parseOptions('srun', optionTable, args);
   if (options.operands.length === 0) throw new Error('no command was given; try srun hostname');
-  options.read('mpi', (text) => /^none$/.exec(text)?.[0], 'none; start MPI programs with mpirun');
+  options.match('mpi', /^none$/, 'none; start MPI programs with mpirun');
   if (!process.env['SLURM_JOB_ID'] || !findJobDirectory())
     return runInAllocation(await allocate(options), args);
   const otherNodes = parseResources(options).only.filter((node) => node !== hostname());
