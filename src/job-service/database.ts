@@ -1,5 +1,6 @@
 /** Opens the job database, migrates its schema, and reserves the space that a full disk would deny. */
 import { statSync } from 'node:fs';
+import { orUndefined } from '../core/result.ts';
 import { type Database, openDatabase } from './sqlite.ts';
 
 /**
@@ -50,11 +51,8 @@ export function transact(database: Database, write: () => void): void {
     write();
     database.exec('COMMIT');
   } catch (error) {
-    try {
-      database.exec('ROLLBACK');
-    } catch {
-      // After some errors, SQLite has already rolled back.
-    }
+    // After some errors, SQLite has already rolled back.
+    orUndefined(() => database.exec('ROLLBACK'));
     throw error;
   }
 }

@@ -11,7 +11,7 @@ import { endTurn } from '../queue/announcements.ts';
 import { withdrawJob } from '../queue/pending-jobs.ts';
 import type { ControlRequest } from '../wire/control-request.ts';
 import { defaultConstraints } from '../wire/constraints.ts';
-import { registerConnection, registerFinish, registerStart } from './job-registry.ts';
+import { registerFinish, registerStart } from './job-registry.ts';
 import { requestReservation } from './reservations.ts';
 
 /** Registers a new connection to the control socket. */
@@ -70,9 +70,9 @@ export function markJobConnection(
   client: number,
   { job, disconnectedMs }: Extract<ControlRequest, { op: 'connection' }>,
 ): void {
-  if (!ownedJob(context, client, job)) return;
-  const sinceMs = disconnectedMs === undefined ? undefined : context.nowMs - disconnectedMs;
-  registerConnection(context.state.registry, job, sinceMs);
+  const entry = context.state.registry.unfinished.get(job);
+  if (!entry || !ownedJob(context, client, job)) return;
+  entry.disconnectedMs = disconnectedMs === undefined ? undefined : context.nowMs - disconnectedMs;
 }
 
 /**

@@ -61,16 +61,6 @@ export function registerStart(
   entry.pid = pid;
 }
 
-/** Records when a job was disconnected, or with undefined, that it is connected again. */
-export function registerConnection(
-  { unfinished }: JobRegistry,
-  job: number,
-  disconnectedMs: number | undefined,
-): void {
-  const entry = unfinished.get(job);
-  if (entry) entry.disconnectedMs = disconnectedMs;
-}
-
 /** Moves a job to the list of finished jobs and records its outcome. Ignores unknown jobs. */
 export function registerFinish(
   registry: JobRegistry,
