@@ -192,9 +192,6 @@ static void on_supervisor_message(struct job *job, const struct supervisor_messa
 		drain_output_and_modes(job, link);
 		link_send_byte(link, job->number, FRAME_STOPPED, (uint8_t)value);
 		break;
-	case MESSAGE_CONTINUED:
-		link_send(link, job->number, FRAME_CONTINUED, NULL, 0);
-		break;
 	case MESSAGE_EXITED:
 		job->has_reusable_supervisor = message->is_reusable;
 		send_usage(job, message, link);
@@ -203,20 +200,12 @@ static void on_supervisor_message(struct job *job, const struct supervisor_messa
 		else
 			set_outcome(job, FRAME_EXITED, WEXITSTATUS(value), link);
 		break;
-	case MESSAGE_CHANGED:
-	case MESSAGE_NOTICE:
-		link_send(link, job->number, message->type == MESSAGE_CHANGED ? FRAME_CHANGED : FRAME_NOTICE,
-		          message->text, message->text_length);
-		break;
-	case MESSAGE_BACKGROUND:
-		link_send(link, job->number, FRAME_BACKGROUND, NULL, 0);
+	case MESSAGE_FRAME:
+		link_send(link, job->number, (uint8_t)value, message->text, message->text_length);
 		break;
 	case MESSAGE_INPUT_PIPED:
 		job->is_input_file_piped = true;
 		link_send_credit(link, job->number, STDIN_FILENO, STREAM_WINDOW_BYTES);
-		break;
-	case MESSAGE_INPUT_OFFSET:
-		link_send(link, job->number, FRAME_INPUT_OFFSET, message->text, message->text_length);
 		break;
 	case MESSAGE_USAGE:
 		send_usage(job, message, link);

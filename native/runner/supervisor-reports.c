@@ -96,7 +96,7 @@ static void send_wait_notice(const struct supervisor *self)
 {
 	char text[MESSAGE_BYTES_MAX];
 	snprintf(text, sizeof text, "waiting for %s on %s", awaited_path(self->coherence), host_name());
-	send_message(self, MESSAGE_NOTICE, 0, text, strlen(text));
+	send_message(self, MESSAGE_FRAME, FRAME_NOTICE, text, strlen(text));
 }
 
 /* Waits for the thread that runs the coherence barrier before the command. Returns false on a timeout. */
@@ -152,7 +152,7 @@ static void send_file_reports(const struct supervisor *self, struct buffer *repo
 			length += report_length;
 		if (length == 0)
 			return;
-		send_message(self, MESSAGE_CHANGED, 0, buffer_front(reports), length);
+		send_message(self, MESSAGE_FRAME, FRAME_CHANGED, buffer_front(reports), length);
 		buffer_consume(reports, length);
 	}
 }
@@ -200,7 +200,7 @@ static void report_input_offset(struct supervisor *self)
 		return;
 	write_u64(payload + 1, (uint64_t)lseek(self->input_file, 0, SEEK_CUR));
 	close_descriptor(&self->input_file);
-	send_message(self, MESSAGE_INPUT_OFFSET, 0, payload, sizeof payload);
+	send_message(self, MESSAGE_FRAME, FRAME_INPUT_OFFSET, payload, sizeof payload);
 }
 
 void report_exit(struct supervisor *self, enum supervisor_message_type type)
@@ -248,7 +248,7 @@ void send_exit(struct supervisor *self, enum supervisor_message_type type)
 	bool gives_up = changes == CHANGES_BLOCKED && (self->is_signaled || self->is_timed_out);
 	self->delayed_exit_type = changes == CHANGES_NONE || gives_up ? 0 : type;
 	if (gives_up)
-		send_message(self, MESSAGE_NOTICE, 0, notice, sizeof notice - 1);
+		send_message(self, MESSAGE_FRAME, FRAME_NOTICE, notice, sizeof notice - 1);
 	if (self->delayed_exit_type == 0)
 		send_to_runner(self, type, self->status);
 	else

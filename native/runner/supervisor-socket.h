@@ -27,8 +27,6 @@ enum supervisor_message_type {
 	MESSAGE_FAILED,
 	/* The command has been stopped, for example by ^Z. `value` is the signal. */
 	MESSAGE_STOPPED,
-	/* The command runs again. */
-	MESSAGE_CONTINUED,
 	/*
 	 * The command has exited, on its own or after MESSAGE_TERMINATE. `value` is its wait(2) status, and
 	 * `file_wait` is set.
@@ -37,21 +35,12 @@ enum supervisor_message_type {
 	/* The command has reached its time limit, and all of its processes have exited. */
 	MESSAGE_TIMED_OUT,
 	/*
-	 * `text` holds file reports (file-report.h) for the files that the command changed. Precedes EXITED or
-	 * TIMED_OUT.
+	 * A frame that the runner only passes on. `value` is its type, and `text` is its payload. It must precede
+	 * EXITED or TIMED_OUT.
 	 */
-	MESSAGE_CHANGED,
-	/* `text` is a message for the user. */
-	MESSAGE_NOTICE,
-	/*
-	 * The command has left processes running, and they may still need the command's mount namespace.
-	 * Precedes EXITED.
-	 */
-	MESSAGE_BACKGROUND,
+	MESSAGE_FRAME,
 	/* The command reads the caller's regular file through its pipe (input-file.h). Follows STARTED. */
 	MESSAGE_INPUT_PIPED,
-	/* `text` is the payload of an INPUT_OFFSET frame. Precedes EXITED or TIMED_OUT. */
-	MESSAGE_INPUT_OFFSET,
 	/* `usage` is that of a detached job so far. */
 	MESSAGE_USAGE,
 

@@ -61,9 +61,10 @@ static void on_command_exit(struct supervisor *self, bool is_childless)
 		return;
 	self->is_reusable =
 		is_childless && !has_terminal && self->coherence == NULL && self->command->gpu_count == 0;
+	/* Processes that the command has left running may still need its mount namespace. */
 	if (!is_childless && self->command->namespace_pid != 0) {
 		flag_command(COMMAND_EXITED);
-		send_to_runner(self, MESSAGE_BACKGROUND, 0);
+		send_to_runner(self, MESSAGE_FRAME, FRAME_BACKGROUND);
 	}
 	report_exit(self, MESSAGE_EXITED);
 }
@@ -88,7 +89,7 @@ static bool reap_children(struct supervisor *self)
 			continue;
 		}
 		if (WIFCONTINUED(status)) {
-			send_to_runner(self, MESSAGE_CONTINUED, 0);
+			send_to_runner(self, MESSAGE_FRAME, FRAME_CONTINUED);
 			continue;
 		}
 		self->is_reaped = true;
