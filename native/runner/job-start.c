@@ -22,8 +22,8 @@ static struct job *create_job(uint32_t number, const struct command *command, co
 	job->number = number;
 	job->terminal = ends->terminal;
 	job->started_due_ms = NEVER;
-	job->namespace_pid = command->namespace_pid;
-	job->min_nice = command->min_nice;
+	job->supervisor.namespace_pid = command->namespace_pid;
+	job->supervisor.min_nice = command->min_nice;
 	job->lease_ms = command->lease_ms;
 	job->waits_for_eof = command->waits_for_eof;
 	sink_init(&job->input, ends->input, number, 0);
@@ -50,15 +50,15 @@ static bool fork_supervisor(struct job *job, const struct command *command, stru
 	int supervisor_socket[2];
 	if (!supervisor_socket_open(supervisor_socket))
 		return false;
-	job->supervisor = fork();
-	if (job->supervisor == 0)
+	job->supervisor.pid = fork();
+	if (job->supervisor.pid == 0)
 		supervise(command, ends, supervisor_socket[1]);
 	close(supervisor_socket[1]);
-	if (job->supervisor < 0)
+	if (job->supervisor.pid < 0)
 		close(supervisor_socket[0]);
 	else
-		job->supervisor_socket = supervisor_socket[0];
-	return job->supervisor > 0;
+		job->supervisor.socket = supervisor_socket[0];
+	return job->supervisor.pid > 0;
 }
 
 /*
@@ -72,18 +72,18 @@ static bool reuse_supervisor(struct job *job, const struct frame *start_frame, c
 	bool can_reuse = command->terminals == 0 && command->gpu_count == 0 &&
 	                 command->resource_lock == NULL && start_frame->length <= MESSAGE_START_BYTES_MAX;
 	for (size_t i = pool->count; can_reuse && i-- > 0;) {
-		struct idle_supervisor idle = pool->list[i];
+		struct supervisor_handle idle = pool->list[i];
 		if ((idle.namespace_pid != 0 && idle.namespace_pid != command->namespace_pid) ||
 		    idle.min_nice != command->min_nice)
 			continue;
 		pool->count -= 1;
 		pool->list[i] = pool->list[pool->count];
-		job->supervisor_socket = idle.supervisor_socket;
-		job->supervisor = idle.supervisor;
-		if (supervisor_socket_send_command(idle.supervisor_socket, start_frame->payload,
-		                                   start_frame->length, ends->command))
+		job->supervisor.socket = idle.socket;
+		job->supervisor.pid = idle.pid;
+		if (supervisor_socket_send_command(idle.socket, start_frame->payload, start_frame->length,
+		                                   ends->command))
 			return true;
-		close(idle.supervisor_socket);
+		close(idle.socket);
 	}
 	return false;
 }
@@ -91,15 +91,15 @@ static bool reuse_supervisor(struct job *job, const struct frame *start_frame, c
 void release_supervisor(struct job *job, struct supervisor_pool *pool)
 {
 	struct supervisor_message release = {.type = MESSAGE_RELEASE};
-	if (job->supervisor_socket < 0)
+	if (job->supervisor.socket < 0)
 		return;
 	if (!job->has_reusable_supervisor) {
 		/*
 		 * If the socket closed without MESSAGE_RELEASE, the supervisor would kill all remaining
 		 * processes.
 		 */
-		supervisor_socket_send(job->supervisor_socket, &release);
-		close(job->supervisor_socket);
+		supervisor_socket_send(job->supervisor.socket, &release);
+		close(job->supervisor.socket);
 		return;
 	}
 	/*
@@ -107,12 +107,11 @@ void release_supervisor(struct job *job, struct supervisor_pool *pool)
 	 * used.
 	 */
 	if (pool->count == IDLE_SUPERVISORS_MAX) {
-		close(pool->list[0].supervisor_socket);
+		close(pool->list[0].socket);
 		pool->count -= 1;
 		memmove(pool->list, pool->list + 1, pool->count * sizeof pool->list[0]);
 	}
-	pool->list[pool->count++] = (struct idle_supervisor){job->supervisor_socket, job->supervisor,
-	                                                     job->namespace_pid, job->min_nice};
+	pool->list[pool->count++] = job->supervisor;
 }
 
 struct job *job_start(const struct frame *start_frame, const struct command *command,

@@ -23,15 +23,15 @@ static void send_to_supervisor(const struct job *job, enum supervisor_message_ty
                                pid_t target)
 {
 	struct supervisor_message message = {.type = type, .value = value, .target = target};
-	if (job->supervisor_socket < 0)
+	if (job->supervisor.socket < 0)
 		return;
 	/*
 	 * If the message cannot be sent, shut down the socket, which makes the supervisor kill all of the job's
 	 * processes at once. The exception is MESSAGE_SIGNAL: an undelivered signal does not justify killing
 	 * the job, so it is simply dropped.
 	 */
-	if (!supervisor_socket_send(job->supervisor_socket, &message) && type != MESSAGE_SIGNAL)
-		shutdown(job->supervisor_socket, SHUT_WR);
+	if (!supervisor_socket_send(job->supervisor.socket, &message) && type != MESSAGE_SIGNAL)
+		shutdown(job->supervisor.socket, SHUT_WR);
 }
 
 static void close_streams(struct job *job)
@@ -94,7 +94,7 @@ static void finish_if_complete(struct job *job, struct link *link)
 {
 	if (job->is_finished || !job->outcome.is_known)
 		return;
-	if (job->is_abandoned ? job->supervisor_socket < 0 : !has_open_output(job))
+	if (job->is_abandoned ? job->supervisor.socket < 0 : !has_open_output(job))
 		send_final_frame(job, link);
 }
 
@@ -149,11 +149,11 @@ static void set_outcome(struct job *job, uint8_t type, int value, struct link *l
  */
 static void on_supervisor_lost(struct job *job, struct link *link)
 {
-	close_descriptor(&job->supervisor_socket);
+	close_descriptor(&job->supervisor.socket);
 	if (job->outcome.is_known)
 		return;
 	send_started_frame(job, link);
-	signal_session(job->supervisor, SIGKILL, 0);
+	signal_session(job->supervisor.pid, SIGKILL, 0);
 	/* No frame about a stream, such as DATA or EOF, may precede STARTED. */
 	if (job->command_pid == 0)
 		close_streams(job);
@@ -220,8 +220,8 @@ static void on_supervisor_message(struct job *job, const struct supervisor_messa
 static void read_supervisor_messages(struct job *job, struct link *link)
 {
 	struct supervisor_message message;
-	while (!job->is_finished && job->supervisor_socket >= 0) {
-		enum receive_result state = supervisor_socket_receive(job->supervisor_socket, &message);
+	while (!job->is_finished && job->supervisor.socket >= 0) {
+		enum receive_result state = supervisor_socket_receive(job->supervisor.socket, &message);
 		if (state == RECEIVED_NOTHING)
 			return;
 		if (state == RECEIVED_EOF)
@@ -317,8 +317,8 @@ void job_watch(struct job *job, struct watch_list *list, const struct link *link
 	 * may precede STARTED or accompany FAILED.
 	 */
 	bool is_paused = job->command_pid == 0 || link_is_congested(link);
-	job->socket_watch_index = job->supervisor_socket >= 0 && !link_is_full(link)
-	                                  ? watch_add(list, job->supervisor_socket, POLLIN)
+	job->socket_watch_index = job->supervisor.socket >= 0 && !link_is_full(link)
+	                                  ? watch_add(list, job->supervisor.socket, POLLIN)
 	                                  : -1;
 	job->input_watch_index = sink_watch(&job->input, list);
 	keyboard_watch(job, list);

@@ -31,22 +31,24 @@ struct job_outcome {
 	uint8_t value;
 };
 
-/* The runner's state for one command. */
-struct job {
-	/* The number that identifies the job in the channel's frames. */
-	uint32_t number;
-	/*
-	 * The runner's end of the supervisor socket (supervisor-socket.h), or -1 once the supervisor has
-	 * exited.
-	 */
-	int supervisor_socket;
-	pid_t supervisor;
-	/* True if the supervisor can be reused for another command. */
-	bool has_reusable_supervisor;
+/* What the runner knows about a supervisor, whether busy or idle. */
+struct supervisor_handle {
+	/* The runner's end of the supervisor socket (supervisor-socket.h), or -1 once the supervisor has exited. */
+	int socket;
+	pid_t pid;
 	/* The PID of the process whose namespaces the supervisor has joined (join-namespace.h), or 0. */
 	uint64_t namespace_pid;
 	/* The minimum nice level (priority.h), which applies to the supervisor's whole session. */
 	int min_nice;
+};
+
+/* The runner's state for one command. */
+struct job {
+	/* The number that identifies the job in the channel's frames. */
+	uint32_t number;
+	struct supervisor_handle supervisor;
+	/* True if the supervisor can be reused for another command. */
+	bool has_reusable_supervisor;
 	/* The command's PID, or 0 until it has started. */
 	pid_t command_pid;
 	/*
@@ -93,12 +95,7 @@ struct job {
  * command.
  */
 struct supervisor_pool {
-	struct idle_supervisor {
-		int supervisor_socket;
-		pid_t supervisor;
-		uint64_t namespace_pid;
-		int min_nice;
-	} list[IDLE_SUPERVISORS_MAX];
+	struct supervisor_handle list[IDLE_SUPERVISORS_MAX];
 	size_t count;
 };
 

@@ -170,7 +170,7 @@ void keyboard_watch(struct job *job, struct watch_list *list)
 static void poll_for_reader(struct job *job, struct link *link)
 {
 	struct keyboard *keyboard = &job->keyboard;
-	bool has_reader = has_terminal_reader(job->supervisor, job->terminal);
+	bool has_reader = has_terminal_reader(job->supervisor.pid, job->terminal);
 	/*
 	 * In noncanonical mode, eventually respond to the KEYS request even if no process is seen reading: a
 	 * busy game never blocks on input, and `screen -r` leaves the reading to a process outside the
