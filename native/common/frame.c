@@ -4,7 +4,6 @@
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "bytes.h"
 
@@ -116,7 +115,6 @@ void failure_set(struct failure *failure, enum failure_reason reason, const char
 	vsnprintf(failure->message, sizeof failure->message, format, values);
 	va_end(values);
 	failure->reason = reason;
-	failure->length = strlen(failure->message);
 }
 
 /* The layout of terminal modes: four 32-bit flag words, the line discipline and the control characters. */

@@ -174,10 +174,9 @@ enum failure_reason {
 	FAILURE_INCOHERENT = 7,
 };
 
-/* A failure to start a command, with a message of `length` bytes for the user. */
+/* A failure to start a command, with a message for the user. */
 struct failure {
 	enum failure_reason reason;
-	size_t length;
 	char message[MESSAGE_BYTES_MAX];
 };
 

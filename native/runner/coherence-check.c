@@ -97,10 +97,8 @@ static void run_barrier(void *argument)
 	 * Paths are relative to the working directory. If that directory is missing, the supervisor reports the
 	 * error when it launches the command.
 	 */
-	if (chdir(command->directory) < 0) {
-		check->has_passed = true;
+	if (chdir(command->directory) < 0)
 		return;
-	}
 	watch_directory(check, ".");
 	for (size_t i = 0; i < command->argument_file_count; i += 1) {
 		const struct file_report *file = &command->argument_files[i];
@@ -109,7 +107,6 @@ static void run_barrier(void *argument)
 		else if (!wait_for_file(check, file, last_watched))
 			return;
 	}
-	check->has_passed = true;
 }
 
 static void restart_barrier_deadline(struct coherence_check *check)

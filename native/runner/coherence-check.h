@@ -22,8 +22,7 @@ struct coherence_check {
 	struct barrier barrier;
 	struct change_tracker tracker;
 	struct worker worker;
-	/* The result of the barrier that precedes the command: whether it passed, and if not, why. */
-	bool has_passed;
+	/* Why the barrier that precedes the command has failed. The reason stays 0 if it passes. */
 	struct failure failure;
 	/* One encoded snapshot of attributes (file-report.h) for each file that the command changed. */
 	struct buffer reports;

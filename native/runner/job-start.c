@@ -136,7 +136,7 @@ struct job *job_start(const struct frame *start_frame, const struct command *com
 		return job;
 	}
 	failure_set(&failure, FAILURE_SPAWN_FAILED, "%s: %s", command->arguments[0], strerror(errno));
-	link_send_failure(link, number, (uint8_t)failure.reason, failure.message, failure.length);
+	link_send_failure(link, number, (uint8_t)failure.reason, failure.message, strlen(failure.message));
 	if (job != NULL) {
 		endpoints_close(&ends);
 		sink_close(&job->keyboard.keystroke_sink);

@@ -51,7 +51,7 @@ void report_failure(struct supervisor *self, const struct failure *failure)
 {
 	self->has_failed_to_start = true;
 	release_resource_lock();
-	send_message(self, MESSAGE_FAILED, (int)failure->reason, failure->message, failure->length);
+	send_message(self, MESSAGE_FAILED, (int)failure->reason, failure->message, strlen(failure->message));
 }
 
 /*
@@ -81,8 +81,9 @@ void report_start(struct supervisor *self)
 	send_to_runner(self, MESSAGE_STARTED, self->command_pid);
 	if (self->input_method == INPUT_PIPED)
 		send_to_runner(self, MESSAGE_INPUT_PIPED, 0);
-	if (self->timeout_ms > 0 && self->timeout_ms < TIMEOUT_MS_MAX && !self->is_terminating)
-		self->deadline_ms = now_ms() + (int64_t)self->timeout_ms;
+	uint64_t timeout_ms = self->command->timeout_ms;
+	if (timeout_ms > 0 && timeout_ms < TIMEOUT_MS_MAX && !self->is_terminating)
+		self->deadline_ms = now_ms() + (int64_t)timeout_ms;
 }
 
 /* Returns the path that the coherence barrier is currently waiting for. */
@@ -132,7 +133,7 @@ bool wait_for_coherence(struct supervisor *self, struct failure *failure)
 	self->coherence = &coherence;
 	if (wait_for_barrier_thread(self)) {
 		*failure = coherence.failure;
-		return coherence.has_passed;
+		return failure->reason == 0;
 	}
 	failure_set(failure, FAILURE_INCOHERENT,
 	            "the filesystem of %s did not respond within %.1f s (--coherence-timeout)",

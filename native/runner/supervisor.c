@@ -299,7 +299,7 @@ static void run_command(struct supervisor *self, struct endpoints *ends)
 			poll_pending_exit(self);
 		if (self->delayed_exit_type != 0)
 			send_exit(self, self->delayed_exit_type);
-		if (self->deadline_ms != NEVER && now_ms() >= self->deadline_ms)
+		if (now_ms() >= self->deadline_ms)
 			handle_deadline(self);
 		if (now_ms() >= self->sample_at_ms)
 			report_usage(self);
@@ -337,7 +337,6 @@ _Noreturn void supervise(const struct command *command, struct endpoints *ends, 
 			.signals = self.signals,
 			.terminal = self.terminal,
 			.is_session_priority_set = self.is_session_priority_set,
-			.timeout_ms = current.timeout_ms,
 			.deadline_ms = NEVER,
 			/*
 			 * This wait status is reported if the command survives SIGKILL, in which case wait(2)

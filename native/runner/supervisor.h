@@ -73,8 +73,6 @@ struct supervisor {
 	enum supervisor_message_type pending_exit_type;
 	/* The same for a message that waits for the changes of killed processes (command-registry.h). */
 	enum supervisor_message_type delayed_exit_type;
-	/* The command's time limit, or 0 for none. */
-	uint64_t timeout_ms;
 	/* When the time limit or the grace period expires. */
 	int64_t deadline_ms;
 };
