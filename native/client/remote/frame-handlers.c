@@ -165,7 +165,6 @@ static void handle_lock(struct relay *relay, const struct frame *frame)
  */
 static bool handle_frame(struct relay *relay, const struct frame *frame)
 {
-	struct streams *streams = &relay->streams;
 	switch (frame->type) {
 	case FRAME_NOTICE:
 	case FRAME_ERROR:
@@ -189,21 +188,6 @@ static bool handle_frame(struct relay *relay, const struct frame *frame)
 	case FRAME_STARTED:
 		start_streams(relay, read_u32(frame->payload));
 		return true;
-	case FRAME_DATA:
-		return streams_handle_data(streams, &relay->link, frame->payload[0], frame->payload + 1,
-		                           frame->length - 1);
-	case FRAME_CREDIT:
-		streams_handle_credit(streams, frame->payload[0], read_u32(frame->payload + 1));
-		return true;
-	case FRAME_BROKEN:
-		streams_handle_broken(streams, frame->payload[0]);
-		return true;
-	case FRAME_KEYS:
-		keyboard_handle_input_wanted(&streams->keyboard);
-		return true;
-	case FRAME_MODES:
-		streams_handle_modes(streams, frame->payload);
-		return true;
 	case FRAME_CHANGED:
 		buffer_append(&relay->changes, frame->payload, frame->length);
 		return true;
@@ -219,14 +203,11 @@ static bool handle_frame(struct relay *relay, const struct frame *frame)
 		handle_connection(relay, frame->payload[0] != 0);
 		return true;
 	case FRAME_STOPPED:
-		if (streams->is_open)
+		if (relay->streams.is_open)
 			handle_stopped(relay, frame->payload[0]);
 		return true;
 	default:
-		/*
-		 * EOF on an output needs no action, because the local outputs close when this process exits.
-		 */
-		return true;
+		return streams_handle_frame(&relay->streams, frame, &relay->link);
 	}
 }
 

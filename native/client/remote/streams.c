@@ -119,11 +119,11 @@ static bool has_added_carriage_returns(const struct streams *streams, uint8_t st
 	       (stream == STDIN_FILENO || descriptor_mask_has(streams->stdio->terminals, stream));
 }
 
-bool streams_handle_data(struct streams *streams, struct link *link, uint8_t stream, const uint8_t *bytes,
-                         size_t length)
+static bool handle_data(struct streams *streams, struct link *link, uint8_t stream, const uint8_t *bytes,
+                        size_t length)
 {
 	static uint8_t stripped[DATA_BYTES_MAX];
-	if (!streams->is_open || stream >= STREAM_COUNT || !is_output(streams, stream))
+	if (stream >= STREAM_COUNT || !is_output(streams, stream))
 		return true;
 	if (!streams->is_output_open[stream])
 		open_output(streams, stream);
@@ -139,26 +139,34 @@ bool streams_handle_data(struct streams *streams, struct link *link, uint8_t str
 	return is_within_window;
 }
 
-void streams_handle_credit(struct streams *streams, uint8_t stream, uint32_t bytes)
+bool streams_handle_frame(struct streams *streams, const struct frame *frame, struct link *link)
 {
-	if (stream == STDIN_FILENO)
-		streams->input.credit_bytes += bytes;
-}
-
-void streams_handle_broken(struct streams *streams, uint8_t stream)
-{
-	if (stream == STDIN_FILENO)
-		source_close(&streams->input);
-	else if (stream == KEYBOARD_STREAM)
-		keyboard_close(&streams->keyboard);
-}
-
-void streams_handle_modes(struct streams *streams, const uint8_t *modes)
-{
+	const uint8_t *payload = frame->payload;
 	if (!streams->is_open)
-		return;
-	terminal_apply_modes(streams->terminal, modes);
-	keyboard_reset(&streams->keyboard);
+		return true;
+	/* EOF on an output needs no action, because the local outputs close when this process exits. */
+	switch (frame->type) {
+	case FRAME_DATA:
+		return handle_data(streams, link, payload[0], payload + 1, frame->length - 1);
+	case FRAME_CREDIT:
+		if (payload[0] == STDIN_FILENO)
+			streams->input.credit_bytes += read_u32(payload + 1);
+		break;
+	case FRAME_BROKEN:
+		if (payload[0] == STDIN_FILENO)
+			source_close(&streams->input);
+		else if (payload[0] == KEYBOARD_STREAM)
+			keyboard_close(&streams->keyboard);
+		break;
+	case FRAME_KEYS:
+		keyboard_handle_input_wanted(&streams->keyboard);
+		break;
+	case FRAME_MODES:
+		terminal_apply_modes(streams->terminal, payload);
+		keyboard_reset(&streams->keyboard);
+		break;
+	}
+	return true;
 }
 
 void streams_send_window_size(const struct streams *streams, struct link *link)
@@ -226,8 +234,6 @@ void streams_close_input(struct streams *streams)
 void streams_flush(struct streams *streams, struct link *link, bool waits_forever)
 {
 	struct watch_list list = {0};
-	if (!streams->is_open)
-		return;
 	for (;;) {
 		list.count = 0;
 		streams_watch(streams, &list, link);

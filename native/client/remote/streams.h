@@ -3,8 +3,6 @@
 #define DSH_STREAMS_H
 
 #include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
 
 #include "keyboard.h"
 #include "link.h"
@@ -43,15 +41,11 @@ struct streams {
  * cannot be put back if the command fails to start.
  */
 void streams_open(struct streams *streams, const struct stdio_setup *stdio, struct terminal *terminal);
-/* Handles a DATA frame. Returns false if the agent has exceeded its flow control window. */
-bool streams_handle_data(struct streams *streams, struct link *link, uint8_t stream, const uint8_t *bytes,
-                         size_t length);
-/* Handles a CREDIT frame, which allows the client to send an additional `bytes` bytes on `stream`. */
-void streams_handle_credit(struct streams *streams, uint8_t stream, uint32_t bytes);
-/* Handles a BROKEN frame, which means that the command no longer reads this stream. */
-void streams_handle_broken(struct streams *streams, uint8_t stream);
-/* Handles a MODES frame, which means that the command has changed its terminal modes. */
-void streams_handle_modes(struct streams *streams, const uint8_t *modes);
+/*
+ * Handles a frame about a stream or the terminal, and ignores any other. Returns false if the agent has exceeded
+ * its flow control window.
+ */
+bool streams_handle_frame(struct streams *streams, const struct frame *frame, struct link *link);
 /* Sends the current size of the local terminal in a RESIZE frame. */
 void streams_send_window_size(const struct streams *streams, struct link *link);
 
