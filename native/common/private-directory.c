@@ -9,8 +9,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static const char temporary_prefix[] = "/tmp/dsh-";
-
 static bool is_private(const struct stat *status)
 {
 	return S_ISDIR(status->st_mode) && status->st_uid == getuid() && (status->st_mode & 0777) == 0700;
@@ -84,6 +82,6 @@ int open_private_directory(struct private_directory *result, enum private_direct
 
 const char *format_private_temporary_path(uid_t user, char path[PRIVATE_TEMPORARY_PATH_BYTES])
 {
-	snprintf(path, PRIVATE_TEMPORARY_PATH_BYTES, "%s%u", temporary_prefix, user);
+	snprintf(path, PRIVATE_TEMPORARY_PATH_BYTES, "/tmp/dsh-%u", user);
 	return path;
 }

@@ -8,6 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "host-variables.h"
 #include "options/option-values.h"
 
 static const char build_usage[] =
@@ -66,11 +67,10 @@ static void set_option(struct build_options *options, const char *argument)
 
 static bool makes_hint_pointless(const char *argument)
 {
-	static const char *const prefixes[] = {"--jobs", "--parallel", "--version", "--dry-run",
-	                                       "--question"};
-	for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i += 1)
-		if (skip_prefix(argument, prefixes[i]) != NULL)
-			return true;
+	static const char *const prefixes[] = {"--jobs",    "--parallel", "--version",
+	                                       "--dry-run", "--question", NULL};
+	if (has_any_prefix(argument, prefixes))
+		return true;
 	/* The letters before it must be options that take no value. */
 	return argument[0] == '-' && strspn(argument + 1 + strspn(argument + 1, "BdeiksrRw"), "jJnqv") > 0;
 }

@@ -58,9 +58,9 @@ uint64_t recipe_signature(char *const argv[])
 
 uint64_t hash_command(char *const argv[], const char *directory)
 {
-	uint64_t value = hash(directory, strlen(directory));
+	uint64_t value = hash_text(directory);
 	for (; *argv != NULL; argv += 1) {
-		uint64_t pair[] = {value, hash(*argv, strlen(*argv))};
+		uint64_t pair[] = {value, hash_text(*argv)};
 		value = hash((const char *)pair, sizeof pair);
 	}
 	return value;

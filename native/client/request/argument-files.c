@@ -19,6 +19,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "coherence-barrier.h"
 #include "fields.h"
 #include "file-report.h"
 #include "frame.h"
@@ -97,13 +98,11 @@ static void put_symlink_target(struct collector *collector, const char *path)
 	free(target);
 }
 
-static void put_parent_directory(struct collector *collector, const char *path, size_t length)
+static void put_parent_directory(struct collector *collector, const char *path)
 {
 	char parent[REPORT_PATH_BYTES_MAX + 1];
 	struct stat status;
-	memcpy(parent, path, length);
-	parent[length] = '\0';
-	if (lstat(parent, &status) < 0)
+	if (!parent_directory(path, parent) || lstat(parent, &status) < 0)
 		return;
 	if (S_ISDIR(status.st_mode))
 		put_file_report(collector, parent, &status);
@@ -121,7 +120,7 @@ static void put_path_or_parent(struct collector *collector, const char *path)
 		return;
 	if (lstat(path, &status) < 0) {
 		if (slash != NULL && slash > path)
-			put_parent_directory(collector, path, (size_t)(slash - path));
+			put_parent_directory(collector, path);
 	} else if (S_ISREG(status.st_mode) || S_ISDIR(status.st_mode)) {
 		put_file_report(collector, path, &status);
 	} else if (S_ISLNK(status.st_mode)) {
