@@ -2,8 +2,10 @@
 #include "job.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "bytes.h"
@@ -48,8 +50,9 @@ static struct job *create_job(uint32_t number, const struct command *command, co
 static bool fork_supervisor(struct job *job, const struct command *command, struct endpoints *ends)
 {
 	int supervisor_socket[2];
-	if (!supervisor_socket_open(supervisor_socket))
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, supervisor_socket) < 0)
 		return false;
+	fcntl(supervisor_socket[0], F_SETFL, O_NONBLOCK);
 	job->supervisor.pid = fork();
 	if (job->supervisor.pid == 0)
 		supervise(command, ends, supervisor_socket[1]);

@@ -5,20 +5,11 @@
 #include "supervisor-socket.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <sys/socket.h>
 
 #include "descriptors.h"
 
 enum { HEADER_BYTES = offsetof(struct supervisor_message, text) };
-
-bool supervisor_socket_open(int ends[2])
-{
-	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
-		return false;
-	fcntl(ends[0], F_SETFL, O_NONBLOCK);
-	return true;
-}
 
 bool supervisor_socket_send(int socket, const struct supervisor_message *message)
 {

@@ -90,11 +90,6 @@ enum receive_result {
 	RECEIVED_EOF,
 };
 
-/*
- * Creates the socket pair with close-on-exec. `ends[0]` is the runner's, and is non-blocking. Returns false and
- * sets errno on failure.
- */
-bool supervisor_socket_open(int ends[2]);
 /* Sends a message. Returns false if the peer has exited or, at the runner's end, if the socket is full. */
 bool supervisor_socket_send(int socket, const struct supervisor_message *message);
 /* Receives one message without blocking. */

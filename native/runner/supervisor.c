@@ -67,12 +67,6 @@ static void on_signals(struct supervisor *self)
 	handle_child_events(self);
 }
 
-static void send_signal(const struct supervisor *self, int signal, pid_t group)
-{
-	if (!self->is_reaped)
-		kill(group > 1 ? -group : -self->command_pid, signal);
-}
-
 static void on_runner_message(struct supervisor *self)
 {
 	struct supervisor_message message;
@@ -87,7 +81,8 @@ static void on_runner_message(struct supervisor *self)
 	}
 	if (message.type == MESSAGE_SIGNAL) {
 		self->is_signaled = true;
-		send_signal(self, message.value, message.target);
+		if (!self->is_reaped)
+			kill(message.target > 1 ? -message.target : -self->command_pid, message.value);
 	} else if (message.type == MESSAGE_TERMINATE) {
 		self->is_abandoned = true;
 		begin_termination(self, message.value);
