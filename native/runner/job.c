@@ -3,7 +3,6 @@
 
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -43,7 +42,7 @@ static void close_streams(struct job *job)
 		source_close(&job->outputs[stream]);
 }
 
-/* Closes the job's descriptors. Call it after sending the final frame. */
+/* Closes the job's descriptors and frees its buffers. Call it after sending the final frame. */
 static void close_job(struct job *job)
 {
 	close_streams(job);
@@ -353,11 +352,4 @@ void job_handle_events(struct job *job, const struct watch_list *list, struct li
 	if (job->started_due_ms <= now_ms())
 		send_started_frame(job, link);
 	finish_if_complete(job, link);
-}
-
-void job_free(struct job *job)
-{
-	buffer_free(&job->input.pending);
-	buffer_free(&job->keyboard.keystroke_sink.pending);
-	free(job);
 }

@@ -100,8 +100,8 @@ struct supervisor_pool {
 };
 
 /*
- * Starts the command that was decoded from `start_frame`. Returns a job to free with job_free, or NULL after
- * sending FAILED.
+ * Starts the command that was decoded from `start_frame`. Returns a job to free once it has finished, or NULL
+ * after sending FAILED.
  */
 struct job *job_start(const struct frame *start_frame, const struct command *command,
                       struct supervisor_pool *pool, struct link *link);
@@ -121,7 +121,5 @@ void job_expire(struct job *job, struct link *link);
 void job_watch(struct job *job, struct watch_list *list, const struct link *link);
 /* Handles the events that poll(2) reported for the job's entries in the watch list. */
 void job_handle_events(struct job *job, const struct watch_list *list, struct link *link);
-/* Frees the job's memory. Does not close its descriptors. */
-void job_free(struct job *job);
 
 #endif

@@ -78,7 +78,7 @@ static int serve(void)
 	raise_file_limit();
 	set_nonblocking_if_pipe_or_socket(STDIN_FILENO);
 	set_nonblocking_if_pipe_or_socket(STDOUT_FILENO);
-	return serve_agent(STDIN_FILENO, STDOUT_FILENO) ? 0 : EXIT_NOT_STARTED;
+	return serve_agent() ? 0 : EXIT_NOT_STARTED;
 }
 
 int main(int argc, char *argv[])

@@ -162,7 +162,7 @@ static void remove_finished_jobs(struct runner *runner)
 		struct job *job = runner->jobs[i];
 		if (job->is_finished) {
 			release_supervisor(job, &runner->pool);
-			job_free(job);
+			free(job);
 		} else
 			runner->jobs[remaining++] = job;
 	}
@@ -251,28 +251,16 @@ static enum link_state poll_once(struct runner *runner)
 	return state == LINK_OPEN ? link_flush(&runner->link) : state;
 }
 
-/* Frees memory only. The descriptors close when the process exits, which terminates the jobs. */
-static void free_runner(struct runner *runner)
+bool serve_agent(void)
 {
-	for (size_t i = 0; i < runner->job_count; i += 1)
-		job_free(runner->jobs[i]);
-	free(runner->jobs);
-	free(runner->list.entries);
-	buffer_free(&runner->link.received);
-	buffer_free(&runner->link.queued);
-}
-
-bool serve_agent(int input, int output)
-{
-	struct runner runner = {.link = {.input = input, .output = output},
-	                        .heartbeats = {boot_time_ms(), boot_time_ms()},
-	                        .idle_slot = -1};
-	enum link_state state;
+	/* The state lasts until the process exits, which closes the descriptors and so terminates the jobs. */
+	static struct runner runner = {.link = {.input = STDIN_FILENO, .output = STDOUT_FILENO},
+	                               .idle_slot = -1};
+	runner.heartbeats = (struct heartbeats){boot_time_ms(), boot_time_ms()};
 	mount_tracker_open(&runner.mount_tracker);
 	link_send_hello(&runner.link);
-	state = link_flush(&runner.link);
+	enum link_state state = link_flush(&runner.link);
 	while (state == LINK_OPEN)
 		state = poll_once(&runner);
-	free_runner(&runner);
 	return state == LINK_CLOSED;
 }

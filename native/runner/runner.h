@@ -5,9 +5,9 @@
 #include <stdbool.h>
 
 /*
- * Serves an agent over two descriptors. Returns true when the agent disconnects, or false after printing an
+ * Serves an agent over stdin and stdout. Returns true when the agent disconnects, or false after printing an
  * error if the agent violates the protocol.
  */
-bool serve_agent(int input, int output);
+bool serve_agent(void);
 
 #endif
