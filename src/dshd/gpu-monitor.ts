@@ -13,7 +13,7 @@ import {
 import { startNvidiaMonitor } from './nvidia.ts';
 import type { DshdOptions } from './options.ts';
 import { listNames, readLink, readText } from '../system/read-files.ts';
-import { createUserNameLookup } from './user-names.ts';
+import { getProcessOwner, getUserName } from './user-names.ts';
 
 /** A source of the current state of all local GPUs. */
 export interface GpuMonitor {
@@ -25,18 +25,18 @@ export interface GpuMonitor {
 export function startGpuMonitor(options: Pick<DshdOptions, 'procfs' | 'sysfs'>): GpuMonitor {
   const { procfs, sysfs } = options;
   const nvidia = startNvidiaMonitor(process.env, sysfs);
-  const readAmd = createAmdReader(sysfs);
-  const users = createUserNameLookup(procfs);
+  // The cards are enumerated only once, because GPUs are not hot-plugged.
+  const amdCards = listAmdCards(`${sysfs}/class/drm`);
   return {
     read() {
-      const readings = [...nvidia.readings(), ...readAmd()];
+      const readings = [...nvidia.readings(), ...amdCards.map(readAmdCard)];
       if (readings.length === 0) return [];
       const usage: GpuUsage = {
         locks: parseGpuLocks(readText(`${procfs}/net/unix`) ?? ''),
         processes: nvidia.processes(),
         uptimeSeconds: Math.floor(uptime()),
-        getUserName: users.byUid,
-        getProcessOwner: users.byPid,
+        getUserName,
+        getProcessOwner: (pid) => getProcessOwner(procfs, pid),
         isDescendant: createAncestryTest(procfs),
       };
       return readings.map((reading) => classifyGpu(reading, usage));
@@ -64,15 +64,6 @@ function createAncestryTest(procfs: string): GpuUsage['isDescendant'] {
 const AMD_VENDOR = '0x1002';
 /** A card with less dedicated memory than this is taken to be an integrated GPU, and is ignored. */
 const VRAM_BYTES_MIN = 2 ** 31;
-
-/**
- * Returns a function that reads the AMD GPUs from sysfs. The cards are enumerated only once,
- * because GPUs are not hot-plugged.
- */
-function createAmdReader(sysfs: string): () => readonly GpuReading[] {
-  const cards = listAmdCards(`${sysfs}/class/drm`);
-  return () => cards.map(readAmdCard);
-}
 
 interface AmdCard {
   /** The path of the card's device directory in sysfs. */

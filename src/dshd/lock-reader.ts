@@ -2,7 +2,7 @@
 import { uptime } from 'node:os';
 import { parseResourceLocks, type ResourceLock } from '../core/load/resource-locks.ts';
 import { readText } from '../system/read-files.ts';
-import { createUserNameLookup } from './user-names.ts';
+import { getUserName } from './user-names.ts';
 
 /**
  * Any user can lengthen the kernel's socket list. Beyond about 10,000 sockets, the daemon pauses
@@ -13,13 +13,12 @@ const CHARACTERS_PER_PAUSE_MS = 1000;
 
 /** Returns a function that lists the current locks of a pool. Without a socket list, there are none. */
 export function createLockReader(procfs: string): (pool: string) => readonly ResourceLock[] {
-  const users = createUserNameLookup(procfs);
   let locks: readonly ResourceLock[] = [];
   let nextReadMs = -Infinity;
   return (pool) => {
     if (performance.now() < nextReadMs) return locks;
     const text = readText(`${procfs}/net/unix`) ?? '';
-    locks = parseResourceLocks(text, pool, uptime(), users.byUid);
+    locks = parseResourceLocks(text, pool, uptime(), getUserName);
     nextReadMs =
       performance.now() + (text.length - UNTHROTTLED_CHARACTERS_MAX) / CHARACTERS_PER_PAUSE_MS;
     return locks;

@@ -14,13 +14,11 @@
  */
 import { readFileSync } from 'node:fs';
 import { availableParallelism, freemem, totalmem } from 'node:os';
-import { performance } from 'node:perf_hooks';
 import type { Measurement } from '../core/daemon-state.ts';
 import {
   effectiveCpus,
   effectiveMemory,
   findMemoryGroups,
-  type MemoryGroup,
   locateCgroups,
   readMemoryUsage,
   readCpuQuota,
@@ -144,12 +142,7 @@ function readInitialLoad(procfs: string): LoadAverage {
   throw new Error(`${path}: expected a line such as "0.20 0.18 0.12 1/80 11206", not ${line}`);
 }
 
-interface Limits {
-  readonly cpus: number;
-  readonly memoryGroups: readonly MemoryGroup[];
-}
-
-function readLimits(procfs: string, sysfs: string, totalBytes: number): Limits {
+function readLimits(procfs: string, sysfs: string, totalBytes: number) {
   const cgroups = locateCgroups(
     readText(`${procfs}/self/cgroup`) ?? '',
     readText(`${procfs}/self/mountinfo`) ?? '',
@@ -163,7 +156,7 @@ function readLimits(procfs: string, sysfs: string, totalBytes: number): Limits {
 }
 
 /** Returns a function that computes a value on demand and caches it for `ttlMs`. */
-function cacheFor<T>(ttlMs: number, readClockMs: () => number, compute: () => T): () => T {
+export function cacheFor<T>(ttlMs: number, readClockMs: () => number, compute: () => T): () => T {
   let value: T;
   let expiresMs = -Infinity;
   return () => {

@@ -1,37 +1,24 @@
 /** Looks up the names of local users, for display. */
 import { readText } from '../system/read-files.ts';
-
-interface UserNameLookup {
-  byUid(uid: number): string;
-  byPid(pid: number): string;
-}
+import { cacheFor } from './measure.ts';
 
 /** How long /etc/passwd is cached. */
 const USER_CACHE_MS = 60_000;
 
+const getNamesByUid = cacheFor(USER_CACHE_MS, () => performance.now(), readPasswd);
+
 /**
- * Returns functions that look up user names for display. They read only /etc/passwd, so a user who
- * exists only in a directory service such as LDAP is shown by ID.
+ * Returns a user's name. This reads only /etc/passwd, so a user who exists only in a directory
+ * service such as LDAP is shown by ID.
  */
-export function createUserNameLookup(procfs: string): UserNameLookup {
-  let names = new Map<number, string>();
-  let lastReadMs = -Infinity;
+export function getUserName(uid: number): string {
+  return getNamesByUid().get(uid) ?? String(uid);
+}
 
-  function byUid(uid: number): string {
-    if (performance.now() - lastReadMs > USER_CACHE_MS) {
-      names = readPasswd();
-      lastReadMs = performance.now();
-    }
-    return names.get(uid) ?? String(uid);
-  }
-
-  return {
-    byUid,
-    byPid(pid) {
-      const uid = /^Uid:\s+(\d+)/m.exec(readText(`${procfs}/${pid}/status`) ?? '')?.[1];
-      return uid === undefined ? '' : byUid(Number(uid));
-    },
-  };
+/** Returns the name of a process's user, or an empty string if the process is gone. */
+export function getProcessOwner(procfs: string, pid: number): string {
+  const uid = /^Uid:\s+(\d+)/m.exec(readText(`${procfs}/${pid}/status`) ?? '')?.[1];
+  return uid === undefined ? '' : getUserName(Number(uid));
 }
 
 function readPasswd(): Map<number, string> {
