@@ -22,7 +22,7 @@ interface AddressResolver {
 
 interface AddressResolverOptions {
   /**
-   * Returns all addresses of a name, or throws if the lookup fails. Default: the system resolver.
+   * Returns all addresses of a name, or rejects if the lookup fails. Default: the system resolver.
    */
   resolve?(name: string): Promise<readonly string[]>;
   /**
@@ -131,12 +131,7 @@ async function resolveNode(
   resolve: (name: string) => Promise<readonly string[]>,
 ): Promise<readonly string[]> {
   const literals = literalAddresses(node);
-  if (literals.length > 0) return literals;
-  try {
-    return await resolve(node.name);
-  } catch {
-    return [];
-  }
+  return literals.length > 0 ? literals : resolve(node.name).catch(() => []);
 }
 
 async function lookupAddresses(name: string): Promise<readonly string[]> {

@@ -3,6 +3,7 @@
  * throwaway namespaces. When in doubt, the result is `unknown`, so that the node keeps taking jobs.
  */
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { statSync } from 'node:fs';
 import { type MountSupport, mountSupports } from '../core/wire/load-report.ts';
 import { findNativeProgram } from '../system/native-programs.ts';
@@ -78,15 +79,12 @@ async function runProbes(): Promise<MountSupport> {
 }
 
 /** Runs the probe for a caller with this user ID. Rejects if the probe gives no result. */
-function canMountFor(uid: number): Promise<boolean> {
-  return new Promise((resolve, reject) => {
-    const options = { stdio: 'ignore', timeout: PROBE_TIMEOUT_MS } as const;
-    spawn(findNativeProgram('dsh-files'), ['probe', String(uid)], options)
-      .on('error', reject)
-      .on('exit', (status) =>
-        status === 0 || status === 1 ? resolve(status === 0) : reject(new Error('no result')),
-      );
-  });
+async function canMountFor(uid: number): Promise<boolean> {
+  const options = { stdio: 'ignore', timeout: PROBE_TIMEOUT_MS } as const;
+  const probe = spawn(findNativeProgram('dsh-files'), ['probe', String(uid)], options);
+  await once(probe, 'exit');
+  if (probe.exitCode !== 0 && probe.exitCode !== 1) throw new Error('no result');
+  return probe.exitCode === 0;
 }
 
 /** Root needs no user namespace, but it needs a capability that containers usually drop. */

@@ -3,6 +3,7 @@ import { isAbsolute } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import * as v from 'valibot';
 import { builtinPolicies, type Policy } from '../core/placement/cost.ts';
+import { orUndefined } from '../core/result.ts';
 import { validate } from '../core/schema.ts';
 import { describeError, type Log } from './log.ts';
 
@@ -56,16 +57,13 @@ function toPolicy(exported: unknown, path: string, log: Log): Policy {
  * are used only for display, so if `terms` throws, the wrapper returns no components.
  */
 function wrapTermsFunction(terms: PolicyFunction): NonNullable<Policy['terms']> {
-  return (candidate, constraints) => {
-    try {
+  return (candidate, constraints) =>
+    orUndefined(() => {
       const components = terms({ ...candidate }, { ...constraints });
       const entries =
         typeof components === 'object' && components !== null ? Object.entries(components) : [];
       return Object.fromEntries(entries.filter(([, value]) => Number.isFinite(value)));
-    } catch {
-      return {};
-    }
-  };
+    }) ?? {};
 }
 
 /**
