@@ -64,26 +64,21 @@ export async function openControlSocket(
   path: string,
   handlers: ControlSocketHandlers,
 ): Promise<ControlSocket> {
-  const checked = checkSocketPath(`${path}${ADMIN_SUFFIX}`);
+  const adminPath = `${path}${ADMIN_SUFFIX}`;
+  const checked = checkSocketPath(adminPath);
   if (!checked.ok) throw new Error(`${checked.reason}: choose another with --socket`);
   const clients = new Map<number, Connection>();
   let lastClientId = 0;
-  const accept = (socket: Socket, isAdmin: boolean): void => {
+  const accept = (isAdmin: boolean) => (socket: Socket) => {
     lastClientId += 1;
     const client = lastClientId;
     socket.on('close', () => clients.delete(client));
     clients.set(client, serveConnection(socket, { client, isAdmin, path, handlers }));
   };
   // Every local user may request a placement; ssh decides who may run a command on the chosen node.
-  const servers = [
-    await listenOnUnixSocket(path, PUBLIC_SOCKET_MODE, (socket) => accept(socket, false)),
-  ];
+  const servers = [await listenOnUnixSocket(path, PUBLIC_SOCKET_MODE, accept(false))];
   try {
-    servers.push(
-      await listenOnUnixSocket(`${path}${ADMIN_SUFFIX}`, PRIVATE_SOCKET_MODE, (socket) =>
-        accept(socket, true),
-      ),
-    );
+    servers.push(await listenOnUnixSocket(adminPath, PRIVATE_SOCKET_MODE, accept(true)));
   } catch (error) {
     servers[0]!.close();
     throw error;

@@ -40,13 +40,13 @@ function runKeygen(file: string | undefined): void {
   try {
     printOrExit('dshd', generateKey(file));
   } catch (error) {
-    reportFailure((error as Error).message, exitStatuses.startupFailed);
+    reportFailure((error as Error).message);
   }
 }
 
 async function launchInBackground(options: DshdOptions): Promise<void> {
   const started = await startInBackground(findNativeProgram('dsh-node'), process.argv.slice(1));
-  if (!started.ok) reportFailure(started.reason, exitStatuses.startupFailed);
+  if (!started.ok) reportFailure(started.reason);
   else if (options.printPid) printOrExit('dshd', `${started.pid}\n`);
 }
 
@@ -77,7 +77,7 @@ async function runDaemon(
   } catch (error) {
     const reason = describeError(error);
     if (reportReadiness) reportReadiness(reason);
-    else reportFailure(reason, exitStatuses.startupFailed);
+    else reportFailure(reason);
     process.exitCode = exitStatuses.startupFailed;
   }
 }
@@ -117,9 +117,9 @@ function ensureWritableDirectory(directory: string): boolean {
   }
 }
 
-function reportFailure(reason: string, status: number): void {
+function reportFailure(reason: string): void {
   process.stderr.write(`dshd: ${reason}\n`);
-  process.exitCode = status;
+  process.exitCode = exitStatuses.startupFailed;
 }
 
 await main();

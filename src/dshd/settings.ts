@@ -14,6 +14,7 @@ import { type ClusterFile, parseClusterFile } from '../core/cluster/cluster-file
 import { isDescribable, SETTINGS_BYTES_MAX } from '../core/cluster/node-description.ts';
 import { describeError, type Log } from './log.ts';
 import type { Policy } from '../core/placement/cost.ts';
+import { formatCount } from '../core/text/quantity.ts';
 import type { Authenticator } from '../core/wire/packet.ts';
 import { DEFAULT_KEY_FILE, type Key, readKeys } from './key-file.ts';
 import { createAuthenticator } from './authenticator.ts';
@@ -65,21 +66,20 @@ export function describeSettings({ clusterFile }: DshdOptions, settings: Setting
   const { cluster, policy, allowsNonLoopback, keys, broadcast } = settings;
   const { self, peers } = cluster;
   const file = clusterFile ?? DEFAULT_CLUSTER_FILE;
-  const membership =
-    peers.length === 0
-      ? `node ${self.name}, the only one in ${file}`
-      : `node ${self.name}, one of ${peers.length + 1} in ${file}`;
-  const keyCountText = `${keys.length} key${keys.length > 1 ? 's' : ''}`;
-  const trust =
-    keys.length > 0 ? keyCountText : allowsNonLoopback ? 'no key' : 'no key, loopback only';
+  const membership = peers.length === 0 ? 'the only one' : `one of ${peers.length + 1}`;
+  const withoutKey = allowsNonLoopback ? 'no key' : 'no key, loopback only';
+  const trust = keys.length > 0 ? formatCount(keys.length, 'key') : withoutKey;
   const discovery = broadcast === undefined ? '' : `, discovery on ${broadcast}`;
-  return `${membership}${discovery}, policy ${policy.name}, ${trust}`;
+  return `node ${self.name}, ${membership} in ${file}${discovery}, policy ${policy.name}, ${trust}`;
 }
 
 /** Returns the warning that the daemon ignores the named nodes because it has no cluster key. */
 export function formatMissingKeyWarning(names: readonly string[]): string {
-  const shownNames = names.slice(0, 4).join(', ') + (names.length > 4 ? ', ...' : '');
-  return `without a key this dshd ignores ${shownNames}: run dshd keygen ${DEFAULT_KEY_FILE} and copy that file to all nodes, or use --auth none on a network that you trust`;
+  return `without a key this dshd ignores ${formatNames(names, 4)}: run dshd keygen ${DEFAULT_KEY_FILE} and copy that file to all nodes, or use --auth none on a network that you trust`;
+}
+
+function formatNames(names: readonly string[], countMax: number): string {
+  return names.slice(0, countMax).join(', ') + (names.length > countMax ? ', ...' : '');
 }
 
 /** Returns the daemon's response to an `about` request. */
@@ -179,10 +179,9 @@ function findLocalNode(
   if (name !== undefined) {
     const named = nodes.find((node) => node.name === name);
     if (named || nodes.length === 0 || broadcast !== undefined) return named;
-    const shownNames = nodes.map((node) => node.name).slice(0, 8);
-    const more = nodes.length > shownNames.length ? ', ...' : '';
+    const names = nodes.map((node) => node.name);
     throw new Error(
-      `--name '${name}': expected a node of the cluster file: ${shownNames.join(', ')}${more}`,
+      `--name '${name}': expected a node of the cluster file: ${formatNames(names, 8)}`,
     );
   }
   const host = hostname();

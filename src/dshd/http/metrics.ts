@@ -3,13 +3,10 @@
  * counters. A daemon reports on every node in its cluster file, so one scrape covers the whole
  * cluster.
  */
-import { Counter, Gauge, prometheusContentType, Registry } from 'prom-client';
+import { Counter, Gauge, Registry } from 'prom-client';
 import type { Gpu } from '../../core/gpus.ts';
 import type { Counters } from '../../core/wire/control-report.ts';
 import { type NodeStatus, nodeStates } from '../../core/wire/control.ts';
-
-/** The Content-Type of the Prometheus text exposition format. */
-export const METRICS_CONTENT_TYPE = prometheusContentType;
 
 interface MetricsInput {
   /** The local node's name. */

@@ -3,11 +3,12 @@ import type { HttpBindings } from '@hono/node-server';
 import { Hono } from 'hono';
 import { validator } from 'hono-openapi';
 import { HTTPException } from 'hono/http-exception';
+import { prometheusContentType } from 'prom-client';
 import * as v from 'valibot';
 import * as api from '../../core/wire/web-api.ts';
 import type { Engine } from '../engine.ts';
 import { createEventStreams, type EventStreams } from './events.ts';
-import { METRICS_CONTENT_TYPE, renderMetrics } from './metrics.ts';
+import { renderMetrics } from './metrics.ts';
 import { describeOperation } from './openapi.ts';
 import { errorResponse, jsonResponse, textResponse } from './responses.ts';
 
@@ -166,7 +167,7 @@ function addMonitoringRoutes(routes: Routes, sources: RouteSources, streams: Eve
       const { nodes } = query(engine, 'nodes');
       const { counters } = query(engine, 'counters');
       const input = { self, version, nodes, counters, streams: streams.count() };
-      return textResponse(await renderMetrics(input), METRICS_CONTENT_TYPE);
+      return textResponse(await renderMetrics(input), prometheusContentType);
     },
   );
   routes.get(

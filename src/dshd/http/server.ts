@@ -13,6 +13,7 @@ import { describeError, type Log } from '../log.ts';
 import type { DshdOptions } from '../options.ts';
 import { listenOn } from '../tcp-ports.ts';
 import { checkRequest, type Rejection, securityHeaders } from './guard.ts';
+import type { RouteSources } from './routes.ts';
 
 const CONNECTIONS_MAX = 512;
 const HEADER_BYTES_MAX = 8192;
@@ -24,12 +25,9 @@ const REQUEST_TIMEOUT_MS = 10_000;
  */
 const IDLE_TIMEOUT_MS = 30_000;
 
-interface HttpContext {
+interface HttpContext extends RouteSources {
   readonly options: Pick<DshdOptions, 'httpPort' | 'isHttpPortGiven' | 'listen'>;
   readonly engine: Engine;
-  /** The local node's name. */
-  readonly self: string;
-  readonly version: string;
 }
 
 /**
