@@ -8,13 +8,14 @@ import {
   type Frame,
   FRAME_HEADER_BYTES,
   FRAME_PAYLOAD_BYTES_MAX,
+  type FrameLayout,
   type FrameType,
   frameTypes,
 } from './frame.ts';
 
 /** The layouts by frame type number. */
 const layoutsByNumber = new Map(
-  Object.entries(frameTypes).map(([type, { code, fields }]) => [
+  Object.entries<FrameLayout>(frameTypes).map(([type, { code, fields }]) => [
     code,
     { type: type as FrameType, fields: Object.entries(fields) },
   ]),
@@ -133,7 +134,7 @@ export function createFrameSplitter(concat = concatChunks): FrameSplitter {
  * Concatenates chunks. It is called only once a frame is complete, so a large frame is copied only
  * once.
  */
-function concatChunks(chunks: readonly Uint8Array[], byteCount: number): Uint8Array {
+export function concatChunks(chunks: readonly Uint8Array[], byteCount: number): Uint8Array {
   const joined = new Uint8Array(byteCount);
   let at = 0;
   for (const chunk of chunks) {

@@ -59,7 +59,6 @@
  * that newer peers may send them. A malformed frame of a known type closes the connection.
  */
 import type { FailureReason } from '../outcome.ts';
-import type { FileWait, Measurement } from './history-entry.ts';
 
 /**
  * The protocol version that HELLO carries. Both sides must have the same version. The version is
@@ -90,59 +89,50 @@ export type Stream = 0 | 1 | 2 | 3;
  * A decoded frame, without its job number. `fields` is the whole payload, still encoded. In
  * `credit`, `bytes` is a byte count.
  */
-export type Frame =
-  | { readonly type: 'hello'; readonly version: number; readonly capabilities: number }
-  | { readonly type: 'request' | 'start' | 'changed' | 'modes'; readonly fields: Uint8Array }
-  | { readonly type: 'placed' | 'run-local' | 'warm'; readonly node: string }
-  | { readonly type: 'lock'; readonly lock: string }
-  | { readonly type: 'lock-result'; readonly isAcquired: number }
-  | { readonly type: 'started'; readonly pid: number }
-  | { readonly type: 'failed'; readonly reason: FailureReason; readonly message: string }
-  | { readonly type: 'exited'; readonly status: number }
-  | { readonly type: 'signaled'; readonly signal: number }
-  | { readonly type: 'lost'; readonly pid: number; readonly message: string }
-  | { readonly type: 'data'; readonly stream: Stream; readonly bytes: Uint8Array }
-  | { readonly type: 'fragment'; readonly stream: Stream; readonly bytes: Uint8Array }
-  | { readonly type: 'eof' | 'broken'; readonly stream: Stream }
-  | { readonly type: 'credit'; readonly stream: Stream; readonly bytes: number }
-  | { readonly type: 'signal' | 'stopped'; readonly signal: number }
-  | { readonly type: 'resize'; readonly rows: number; readonly columns: number }
-  | { readonly type: 'notice'; readonly message: string }
-  | { readonly type: 'error'; readonly message: string }
-  | { readonly type: 'abandon' | 'ping' | 'pong' | 'keys' | 'background' | 'continued' }
-  | { readonly type: 'timed-out' }
-  | { readonly type: 'list-warm' | 'needs-local' }
-  | { readonly type: 'exit-pending'; readonly final: FinalFrame }
-  | { readonly type: 'heartbeat'; readonly leaseMs: number; readonly idleLeaseMs: number }
-  | { readonly type: 'clock'; readonly timeMs: number }
-  | { readonly type: 'input-offset'; readonly method: number; readonly offset: number }
-  | { readonly type: 'connection'; readonly isConnected: 0 | 1 }
-  | { readonly type: 'usage'; readonly cpuMs: number; readonly peakMemoryBytes: number }
-  | ({ readonly type: 'file-wait' } & FileWait)
-  | ({ readonly type: 'measurement' } & Measurement);
+export type Frame = {
+  [Type in FrameType]: { readonly type: Type } & Payload<(typeof frameTypes)[Type]['fields']>;
+}[FrameType];
+
+type Payload<Fields extends FrameLayout['fields']> = {
+  readonly [Name in keyof Fields]: Name extends keyof EnumFields
+    ? EnumFields[Name]
+    : ValuesByKind[Fields[Name]];
+};
+
+/** The integer fields that have only a few valid values. */
+interface EnumFields {
+  stream: Stream;
+  reason: FailureReason;
+  isConnected: 0 | 1;
+}
 
 /** A frame that reports a command's outcome. No other frame of that command follows it. */
 export type FinalFrame = Extract<Frame, { readonly type: (typeof finalTypes)[number] }>;
 
 /** The name of a frame's type. */
-export type FrameType = Frame['type'];
+export type FrameType = keyof typeof frameTypes;
 
 /**
- * How a field is encoded. A number means an integer of that many bytes. A field of any other kind
- * occupies the rest of the payload. The kind `frame` consists of the type byte and payload of a
- * nested frame.
+ * The decoded value of each kind of field. A number means an integer of that many bytes. A field of
+ * any other kind occupies the rest of the payload. The kind `frame` consists of the type byte and
+ * payload of a nested frame.
  */
-type FieldKind = 1 | 2 | 4 | 8 | 'text' | 'bytes' | 'frame';
+interface ValuesByKind extends Record<1 | 2 | 4 | 8, number> {
+  text: string;
+  bytes: Uint8Array;
+  frame: FinalFrame;
+}
 
-interface FrameLayout {
+/** The encoding of one frame type. */
+export interface FrameLayout {
   /** The type number, mirrored in `native/common/frame.h`. */
   readonly code: number;
   /** The fields of the payload, in wire order. */
-  readonly fields: { readonly [field: string]: FieldKind };
+  readonly fields: { readonly [field: string]: keyof ValuesByKind };
 }
 
 /** The encoding of each frame type. */
-export const frameTypes: { readonly [T in FrameType]: FrameLayout } = {
+export const frameTypes = {
   hello: { code: 1, fields: { version: 4, capabilities: 4 } },
   request: { code: 2, fields: { fields: 'bytes' } },
   start: { code: 3, fields: { fields: 'bytes' } },
@@ -228,7 +218,7 @@ export const frameTypes: { readonly [T in FrameType]: FrameLayout } = {
   measurement: { code: 44, fields: { runMs: 4, firstTrips: 4, repeatTrips: 4 } },
   /** From the agent to the client: this recipe command, and so similar ones, must run locally. */
   'needs-local': { code: 45, fields: {} },
-};
+} as const satisfies Record<string, FrameLayout>;
 
 /** Returns the time between SIGTERM and SIGKILL for a command whose lease has expired. */
 export function getLeaseGraceMs(leaseMs: number): number {
