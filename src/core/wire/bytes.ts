@@ -2,7 +2,7 @@
 
 /**
  * A cursor that never throws. Past the end of its input it returns zeros and records the failure,
- * so a decoder can read all its fields and then check `isExhausted` or `hasFailed` once.
+ * so a decoder can read all its fields and then check `isExhausted` once.
  */
 export interface ByteReader {
   u8(): number;
@@ -11,8 +11,8 @@ export interface ByteReader {
   /** Enough for milliseconds since 1970 until the year 10889. */
   u48(): number;
   bytes(length: number): Uint8Array;
-  remaining(): number;
-  hasFailed(): boolean;
+  /** Returns true if input remains and no read has failed. */
+  hasMore(): boolean;
   /** Returns true if the whole input has been read and no read has failed. */
   isExhausted(): boolean;
 }
@@ -46,8 +46,7 @@ export function createReader(input: Uint8Array): ByteReader {
     u32: () => readU32(bytes(4), 0),
     u48: () => readU48(bytes(6), 0),
     bytes,
-    remaining: () => input.byteLength - offset,
-    hasFailed: () => failed,
+    hasMore: () => !failed && offset < input.byteLength,
     isExhausted: () => !failed && offset === input.byteLength,
   };
 }

@@ -33,7 +33,7 @@ export function encodeForeignJobs(owners: readonly ForeignJobs[]): Uint8Array {
 export function decodeForeignJobs(bytes: Uint8Array): ForeignJobs[] | undefined {
   const reader = createReader(bytes);
   const owners: ForeignJobs[] = [];
-  while (reader.remaining() > 0 && !reader.hasFailed() && owners.length < OWNERS_MAX) {
+  while (reader.hasMore() && owners.length < OWNERS_MAX) {
     owners.push({
       uid: reader.u32(),
       jobs: reader.u16(),

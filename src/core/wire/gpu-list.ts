@@ -47,7 +47,7 @@ export function encodeGpus(gpus: readonly Gpu[]): Uint8Array {
 export function decodeGpus(bytes: Uint8Array): Gpu[] | undefined {
   const reader = createReader(bytes);
   const gpus: Gpu[] = [];
-  while (reader.remaining() > 0 && !reader.hasFailed() && gpus.length < GPUS_MAX) {
+  while (reader.hasMore() && gpus.length < GPUS_MAX) {
     const [index, kind, state, busy] = [reader.u8(), reader.u8(), reader.u8(), reader.u8()];
     gpus.push({
       index,

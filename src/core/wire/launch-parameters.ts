@@ -4,6 +4,7 @@
  */
 import { commandTags } from './command.ts';
 import { encodeFields } from './field-list.ts';
+import { concatChunks } from './frame-codec.ts';
 
 /** The node-specific settings of a command. */
 export interface LaunchParameters {
@@ -68,8 +69,5 @@ export function appendLaunchParameters(
     [commandTags.inputCopy, parameters.inputCopy],
     [commandTags.usesNodeLogin, parameters.usesNodeLogin ? 1 : undefined],
   ]);
-  const combined = new Uint8Array(command.byteLength + fields.byteLength);
-  combined.set(command);
-  combined.set(fields, command.byteLength);
-  return combined;
+  return concatChunks([command, fields], command.byteLength + fields.byteLength);
 }

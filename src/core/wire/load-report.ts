@@ -76,20 +76,10 @@ export function encodeLoadReport(report: LoadReport): Uint8Array {
   const total = encodeMemory(report.totalBytes);
   writeU32(bytes, 0, report.id);
   writeU32(bytes, 4, report.sequence);
-  writeTwo12BitValues(
-    bytes,
-    8,
-    encodeAge(report.ageMs),
-    encodeFraction(report.freeBytes, decodeMemory(total)),
-  );
-  const load = encodeMinifloat(report.load * 64, METRIC_FORMAT, Math.round);
-  writeTwo12BitValues(
-    bytes,
-    11,
-    load,
-    encodeMinifloat(report.loadavg * 64, METRIC_FORMAT, Math.round),
-  );
-  const cpus = encodeMinifloat(Math.max(1, report.cpus * 8), METRIC_FORMAT, Math.round);
+  const freeFraction = encodeFraction(report.freeBytes, decodeMemory(total));
+  writeTwo12BitValues(bytes, 8, encodeAge(report.ageMs), freeFraction);
+  writeTwo12BitValues(bytes, 11, encodeMetric(report.load * 64), encodeMetric(report.loadavg * 64));
+  const cpus = encodeMetric(Math.max(1, report.cpus * 8));
   const flags =
     (report.draining ? DRAINING : 0) |
     (report.hasMemoryPressure ? MEMORY_PRESSURE : 0) |
@@ -201,6 +191,10 @@ const METRIC_FORMAT: MinifloatFormat = { mantissaBits: 9, exponentMax: 7 };
 const COUNT_FORMAT: MinifloatFormat = { mantissaBits: 5, exponentMax: 7 };
 const MEMORY_FORMAT: MinifloatFormat = { mantissaBits: 11, exponentMax: 31 };
 const FRACTION_MAX = 4095;
+
+function encodeMetric(units: number): number {
+  return encodeMinifloat(units, METRIC_FORMAT, Math.round);
+}
 
 /** Rounds up, so that no report looks younger than it is. */
 function encodeAge(ageMs: number): number {

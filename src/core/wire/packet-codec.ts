@@ -56,7 +56,7 @@ export function allocatePacket(type: number, sender: number, bodyBytes: number):
 export function checkPacketHeader(bytes: Uint8Array): RefusalKind | undefined {
   if (bytes.byteLength > PACKET_BYTES_MAX) return 'oversized';
   if (bytes.byteLength < PACKET_HEADER_BYTES) return 'truncated';
-  if (((bytes[0]! << 8) | bytes[1]!) !== PACKET_MAGIC) return 'foreign';
+  if (readU16(bytes, 0) !== PACKET_MAGIC) return 'foreign';
   return bytes[packetOffsets.version] === PACKET_VERSION ? undefined : 'version';
 }
 
@@ -108,7 +108,7 @@ function writeBody(bytes: Uint8Array, at: number, body: PacketBody): void {
       writeU16(bytes, at + 2, body.jobsHash);
       writeU16(bytes, at + 4, body.version >>> 8);
       bytes[at + 6] = body.version;
-      writeU16(bytes, at + 7, clampToU16(Math.round(body.reservedCpus * 8)));
+      writeU16(bytes, at + 7, clampToU16(body.reservedCpus * 8));
       bytes.set(body.reports, at + fixedBodyBytes.state);
       return;
     case 'probe':

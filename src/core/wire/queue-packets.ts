@@ -121,7 +121,7 @@ export function decodeOffer(bytes: Uint8Array): OfferBody | undefined {
   const epoch = reader.u48();
   const job = reader.u32();
   const gpus: GrantedGpu[] = [];
-  while (reader.remaining() > 0 && !reader.hasFailed()) {
+  while (reader.hasMore()) {
     const [index, kind] = [reader.u8(), reader.u8() === 1 ? 'amd' : 'nvidia'] as const;
     const share = { bytes: reader.u32() * MEBIBYTE, capacityBytes: reader.u32() * MEBIBYTE };
     const id = new TextDecoder().decode(reader.bytes(reader.u8()));

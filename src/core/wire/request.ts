@@ -89,7 +89,7 @@ export interface Request {
   readonly remoteShell: string;
   readonly retries: number;
   /** The longest outage that the command survives. Absent unless the user has set it. */
-  readonly leaseMs?: number;
+  readonly leaseMs?: number | undefined;
   /**
    * `NAME=value` entries for the agent and for the remote shell that the agent starts. They do not
    * affect the command's environment.
@@ -98,7 +98,7 @@ export interface Request {
   /** The client's process ID, or 0 if unknown. */
   readonly clientPid: number;
   /** The inode number of the PID namespace in which `clientPid` is valid. */
-  readonly clientPidNamespace?: number;
+  readonly clientPidNamespace?: number | undefined;
   /**
    * The working directory with symbolic links resolved, or empty if the client does not know it.
    */
@@ -142,9 +142,9 @@ export interface Request {
   /** The CPUs stay reserved even while the job is idle (`--cpus`). */
   readonly hasDedicatedCpus?: true;
   /** If stdin is a regular file that has a name, its absolute path. */
-  readonly stdinPath?: Uint8Array;
+  readonly stdinPath?: Uint8Array | undefined;
   /** If stdin is a regular file of at most STREAM_WINDOW_BYTES, its whole content. */
-  readonly stdinCopy?: Uint8Array;
+  readonly stdinCopy?: Uint8Array | undefined;
   /** Stdin is a regular file that only its owner may read. */
   readonly isStdinOwnerOnly?: true;
   /** Absent if placement must ignore the runtime history. */
@@ -174,10 +174,6 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
   const command = all(requestTags.command)[0];
   if (command === undefined) return { ok: false, reason: 'a request without a command' };
   const [detached] = texts(requestTags.detached);
-  const [stdinPath] = all(requestTags.stdinPath);
-  const [stdinCopy] = all(requestTags.stdinCopy);
-  const leaseMs = number(requestTags.leaseMs);
-  const clientPidNamespace = number(requestTags.clientPidNamespace);
   const limitMs = number(requestTags.waitMs);
   const gpus = number(requestTags.gpus) ?? 0;
   const gpuMemoryBytes = number(requestTags.gpuMemoryBytes) ?? 0;
@@ -203,8 +199,8 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       requireCluster: number(requestTags.requireCluster) === 1,
       remoteShell: texts(requestTags.remoteShell)[0] ?? 'ssh',
       retries: number(requestTags.retries) ?? 0,
-      ...(leaseMs !== undefined && { leaseMs }),
-      ...(clientPidNamespace !== undefined && { clientPidNamespace }),
+      leaseMs: number(requestTags.leaseMs),
+      clientPidNamespace: number(requestTags.clientPidNamespace),
       remoteShellEnvironment: texts(requestTags.remoteShellEnvironment),
       clientPid: number(requestTags.clientPid) ?? 0,
       directory: texts(requestTags.realDirectory)[0] ?? '',
@@ -222,8 +218,8 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       ...(number(requestTags.hasDedicatedCpus) === 1 && { hasDedicatedCpus: true }),
       ...(history && { history }),
       ...(stragglerMs > 0 && { stragglerMs }),
-      ...(stdinPath && { stdinPath }),
-      ...(stdinCopy && { stdinCopy }),
+      stdinPath: all(requestTags.stdinPath)[0],
+      stdinCopy: all(requestTags.stdinCopy)[0],
       ...(number(requestTags.isStdinOwnerOnly) === 1 && { isStdinOwnerOnly: true }),
     },
   };

@@ -18,9 +18,8 @@
  *
  * New columns are only ever appended, so readers should ignore extra ones.
  */
+import { MEBIBYTE } from '../gpus.ts';
 import type { NodeStatus } from './control.ts';
-
-const MEBIBYTE = 1024 * 1024;
 
 /** Formats a node's status line, without a trailing newline. */
 export function formatStatusLine(node: NodeStatus): string {
