@@ -159,19 +159,16 @@ export function findMemoryGroups(
   paths: CgroupPaths,
   totalBytes: number,
 ): MemoryGroup[] {
-  const unified = paths.unified.map((directory) => ({
-    directory,
-    version: 2 as const,
-    limitBytes: parseBytes(read(`${directory}/memory.max`)),
-  }));
-  const memory = paths.memory.map((directory) => ({
-    directory,
-    version: 1 as const,
-    limitBytes: parseBytes(read(`${directory}/memory.limit_in_bytes`)),
-  }));
-  return [...unified, ...memory].filter(
-    (group) => group.limitBytes > 0 && group.limitBytes < totalBytes,
-  );
+  const readGroups = (directories: readonly string[], version: 1 | 2, limitFile: string) =>
+    directories.map((directory) => ({
+      directory,
+      version,
+      limitBytes: parseBytes(read(`${directory}/${limitFile}`)),
+    }));
+  return [
+    ...readGroups(paths.unified, 2, 'memory.max'),
+    ...readGroups(paths.memory, 1, 'memory.limit_in_bytes'),
+  ].filter((group) => group.limitBytes > 0 && group.limitBytes < totalBytes);
 }
 
 /** Reads a group's memory usage and pressure. A missing file counts as 0. */
