@@ -44,12 +44,7 @@ import {
   setDeadline,
 } from './deadlines.ts';
 import { recordDecision } from './explain.ts';
-import {
-  createEvaluationContext,
-  hasFreeCpu,
-  type EvaluationContext,
-  evaluateNode,
-} from './evaluate.ts';
+import { createEvaluationContext, createEvaluator, hasFreeCpu, evaluateNode } from './evaluate.ts';
 import type { NodeSelection, PlacementRequest } from './placement-state.ts';
 import { isDown } from './reachability.ts';
 import { applyHistory, hasFreeLocalCpu, type HistoryVerdict } from './short-commands.ts';
@@ -135,10 +130,8 @@ export function receiveReply(context: Context, nodeIndex: number, nonce: number)
   const selection = state.selections.get(nonce);
   if (!selection?.outstanding.delete(nodeIndex)) return;
   selection.latenciesMs.set(nodeIndex, nowMs - getSentMs(selection, nodeIndex));
-  const isFree = hasFreeCpu(
-    evaluateNode(evaluationContextFor(context, selection), nodeIndex),
-    selection.request.constraints,
-  );
+  const evaluate = createEvaluator(context, selection);
+  const isFree = hasFreeCpu(evaluate(nodeIndex), selection.request.constraints);
   if (isFree && selection.reservation?.nodeIndex === nodeIndex)
     completeSelection(context, selection);
   else if (selection.request.constraints.wait) deferToQueue(context, selection);
@@ -234,10 +227,8 @@ function shouldExtendDeadline(context: Context, selection: NodeSelection): boole
     listAwaited(context, selection).every((nodeIndex) => context.state.unresponsive.has(nodeIndex))
   )
     return false;
-  const evaluationContext = evaluationContextFor(context, selection);
-  return ![...latenciesMs.keys()].some((nodeIndex) =>
-    hasFreeCpu(evaluateNode(evaluationContext, nodeIndex), request.constraints),
-  );
+  const evaluate = createEvaluator(context, selection);
+  return ![...latenciesMs.keys()].some((each) => hasFreeCpu(evaluate(each), request.constraints));
 }
 
 /**
@@ -247,10 +238,7 @@ function shouldExtendDeadline(context: Context, selection: NodeSelection): boole
 function decide(context: Context, selection: NodeSelection): void {
   const { random, state, nowMs } = context;
   const { latenciesMs, evaluations, outstanding, reservation } = selection;
-  const evaluationContext = evaluationContextFor(context, selection);
-  const replied = [...latenciesMs.keys()].map((nodeIndex) =>
-    evaluateNode(evaluationContext, nodeIndex),
-  );
+  const replied = [...latenciesMs.keys()].map(createEvaluator(context, selection));
   const responsive = evaluations.filter(({ nodeIndex }) => !state.unresponsive.has(nodeIndex));
   const best =
     findCheapest(replied, random, reservation?.nodeIndex) ?? findCheapest(responsive, random);
@@ -315,11 +303,4 @@ function completeSelection(context: Context, selection: NodeSelection): void {
   recordDecision(context, selection);
   const placement = recordPlacement(context, request, reservation!.nodeIndex, reservation!.job);
   effects.push({ type: 'reply', client, reply: { op: 'placed', id, ...placement, ...advice } });
-}
-
-function evaluationContextFor(
-  { state, nowMs }: Context,
-  { request, reservation }: NodeSelection,
-): EvaluationContext {
-  return createEvaluationContext(state, request, nowMs, reservation?.nodeIndex);
 }

@@ -6,7 +6,7 @@ import type { Context } from '../daemon-state.ts';
 import { linkDelayMs } from '../gossip/round-trips.ts';
 import { ageOf } from '../gossip/table.ts';
 import type { JobConstraints } from '../wire/constraints.ts';
-import { createEvaluationContext, evaluateNode } from './evaluate.ts';
+import { createEvaluator } from './evaluate.ts';
 import type { Evaluation, NodeSelection } from './placement-state.ts';
 
 /**
@@ -37,20 +37,18 @@ export function setDeadline(context: Context, selection: NodeSelection, timeoutM
  * fast links, and the distant ones whose last reports are outdated or beat every node that has replied.
  */
 export function listAwaited(context: Context, selection: NodeSelection): number[] {
-  const { request, reservation, outstanding, latenciesMs } = selection;
+  const { reservation, outstanding, latenciesMs } = selection;
   const isAlwaysAwaited = (nodeIndex: number): boolean =>
     nodeIndex === reservation?.nodeIndex ||
     getDelayMs(context, nodeIndex) === 0 ||
     isReportOutdated(context, nodeIndex);
   if ([...outstanding].every(isAlwaysAwaited)) return [...outstanding];
-  const { state, nowMs } = context;
-  const evaluationContext = createEvaluationContext(state, request, nowMs, reservation?.nodeIndex);
-  const replied = [...latenciesMs.keys()].map((each) => evaluateNode(evaluationContext, each));
+  const evaluate = createEvaluator(context, selection);
+  const replied = [...latenciesMs.keys()].map(evaluate);
   const preferred = replied.filter(({ lastResort }) => lastResort === undefined);
   const bestCost = Math.min(...preferred.map(({ cost }) => cost));
   return [...outstanding].filter(
-    (nodeIndex) =>
-      isAlwaysAwaited(nodeIndex) || evaluateNode(evaluationContext, nodeIndex).cost < bestCost,
+    (nodeIndex) => isAlwaysAwaited(nodeIndex) || evaluate(nodeIndex).cost < bestCost,
   );
 }
 

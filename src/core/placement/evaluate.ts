@@ -1,5 +1,5 @@
 /** Evaluates a node for one more job: computes its cost, or determines why it is excluded. */
-import type { DaemonState } from '../daemon-state.ts';
+import type { Context, DaemonState } from '../daemon-state.ts';
 import { ageOf, msSinceLastSeen, type Table } from '../gossip/table.ts';
 import { usableAgeMs } from '../gossip/peers.ts';
 import { estimateRttMs } from '../gossip/round-trips.ts';
@@ -23,6 +23,7 @@ import {
   type EvaluationRequest,
   type LastResort,
   lastResortNotes,
+  type NodeSelection,
 } from './placement-state.ts';
 import { findRestriction } from './restrictions.ts';
 
@@ -100,6 +101,15 @@ export function evaluateNode(evaluationContext: EvaluationContext, nodeIndex: nu
   const cost = state.policy.cost(node, constraints);
   if (Number.isFinite(cost)) return { nodeIndex, node, cost, exclusion, lastResort };
   return { nodeIndex, node, cost: Infinity, exclusion: 'policy', lastResort };
+}
+
+/** Returns a function that evaluates a node for a selection's job, without the job's own load. */
+export function createEvaluator(
+  { state, nowMs }: Context,
+  { request, reservation }: NodeSelection,
+): (nodeIndex: number) => Evaluation {
+  const evaluationContext = createEvaluationContext(state, request, nowMs, reservation?.nodeIndex);
+  return (nodeIndex) => evaluateNode(evaluationContext, nodeIndex);
 }
 
 /** Returns a remote node's load report, or zeros if there is none. */

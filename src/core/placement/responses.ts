@@ -26,7 +26,7 @@ import {
   exclusionNotes,
   type PlacementRequest,
 } from './placement-state.ts';
-import { explainIsolation } from './reachability.ts';
+import { explainIsolation, isDown } from './reachability.ts';
 import { getMountSupport } from './restrictions.ts';
 
 /**
@@ -179,7 +179,6 @@ function toNodeStatus(evaluationContext: EvaluationContext, evaluation: Evaluati
   const { nodeIndex, node, cost, exclusion } = evaluation;
   const { name, load, loadavg, cpus, freeBytes, totalBytes, jobs, self } = node;
   const isEligible = exclusion === undefined;
-  const isUp = exclusion !== 'never-seen' && exclusion !== 'stale';
   const version = decodeVersion(self ? state.version : state.table.versions[nodeIndex]!);
   const gpus = listReportedGpus(state, nodeIndex);
   const foreignJobs = listForeignJobs(state, nodeIndex);
@@ -203,7 +202,7 @@ function toNodeStatus(evaluationContext: EvaluationContext, evaluation: Evaluati
     loadWeight: node.loadWeight,
     memoryWeight: node.memoryWeight,
     ageSeconds: node.ageMs / 1000,
-    ...(isUp && { rttMs: node.rttMs }),
+    ...(!isDown(evaluation) && { rttMs: node.rttMs }),
     ...(warmNodes && { isWarm: node.isWarm }),
     ...(mount !== 'unknown' && { mount }),
     cost: isEligible ? cost : null,
