@@ -30,8 +30,8 @@ import {
   parseLoadavg,
   parseMeminfo,
   parsePressure,
-  parseTaskStat,
-  type TaskStat,
+  parseTaskStatus,
+  type TaskStatus,
 } from '../core/proc/proc-files.ts';
 import { listNumericNames, readLink, readText } from '../system/read-files.ts';
 
@@ -199,7 +199,7 @@ function createRunnableCounter(procfs: string, readClockMs: () => number): () =>
 const INITIAL_PID_NAMESPACE = 'pid:[4026531836]';
 
 /**
- * The most threads that one scan reads. This limits a scan to about 8 ms, which matters because a
+ * The most threads that one scan reads. This limits a scan to about 10 ms, which matters because a
  * peer that requests a fresh load report waits at most 20 ms. The scan starts with the newest
  * processes, which include the jobs.
  */
@@ -224,7 +224,7 @@ function countThreads(procfs: string): { threads: number; runnable: number } {
   return { threads, runnable };
 }
 
-function* readThreads(procfs: string): Generator<TaskStat> {
+function* readThreads(procfs: string): Generator<TaskStatus> {
   // Not process.pid, because procfs may belong to another PID namespace, in which this process has
   // a different PID.
   const self = readLink(`${procfs}/self`);
@@ -236,13 +236,13 @@ function* readThreads(procfs: string): Generator<TaskStat> {
   }
 }
 
-function* readOtherThreads(procfs: string, pid: string): Generator<TaskStat> {
+function* readOtherThreads(procfs: string, pid: string): Generator<TaskStatus> {
   for (const thread of listNumericNames(`${procfs}/${pid}/task`)) {
     const stat = thread === pid ? undefined : readThread(`${procfs}/${pid}/task/${thread}`);
     if (stat) yield stat;
   }
 }
 
-function readThread(directory: string): TaskStat | undefined {
-  return parseTaskStat(readText(`${directory}/stat`) ?? '');
+function readThread(directory: string): TaskStatus | undefined {
+  return parseTaskStatus(readText(`${directory}/status`) ?? '');
 }

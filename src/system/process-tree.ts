@@ -2,6 +2,7 @@
  * Finds and signals a process and all its descendants, including those in other process groups and
  * sessions.
  */
+import { findNamedNumber } from '../core/proc/proc-files.ts';
 import { orUndefined } from '../core/result.ts';
 import { listNumericNames, readText } from './read-files.ts';
 
@@ -17,12 +18,16 @@ export interface ProcessIdentity {
  * exist. Skips the job service and its jobs, which do not belong to the command that started it.
  */
 export function listProcessTree(pid: number): ProcessIdentity[] {
-  const all = listNumericNames('/proc').flatMap((each) => readProcess(Number(each)) ?? []);
-  const tree = new Set(all.filter((each) => each.pid === pid));
+  // Unlike `stat`, the `status` of an unrelated process never blocks on a hung filesystem.
+  const parents = listNumericNames('/proc').map((each) => {
+    const status = readText(`/proc/${each}/status`) ?? '';
+    const isService = status.startsWith('Name:\tdsh-job-service');
+    return [Number(each), isService ? undefined : findNamedNumber(status, 'PPid:')] as const;
+  });
+  const tree = new Set([pid]);
   for (const member of tree)
-    for (const each of all)
-      if (each.parent === member.pid && each.name !== 'dsh-job-service') tree.add(each);
-  return [...tree];
+    for (const [child, parent] of parents) if (parent === member) tree.add(child);
+  return readProcess(pid) ? [...tree].flatMap((each) => readProcess(each) ?? []) : [];
 }
 
 /**
@@ -75,7 +80,6 @@ export function sendSignal(pid: number, signal: NodeJS.Signals | number): boolea
 }
 
 interface ProcessStatus extends ProcessIdentity {
-  readonly name: string;
   /** A letter, such as T for stopped or Z for a zombie. */
   readonly state: string;
   readonly parent: number;
@@ -85,13 +89,12 @@ interface ProcessStatus extends ProcessIdentity {
 /** Reads /proc/PID/stat (see proc(5)). Returns undefined if the process does not exist. */
 export function readProcess(pid: number): ProcessStatus | undefined {
   // The name may contain any character.
-  const [, name = '', rest] = /\((.*)\) (.*)/s.exec(readText(`/proc/${pid}/stat`) ?? '') ?? [];
+  const [, rest] = /\(.*\) (.*)/s.exec(readText(`/proc/${pid}/stat`) ?? '') ?? [];
   if (rest === undefined) return undefined;
   const fields = rest.split(' ');
   const field = (number: number): string => fields[number - 3]!;
   return {
     pid,
-    name,
     state: field(3),
     parent: Number(field(4)),
     startTicks: field(22),

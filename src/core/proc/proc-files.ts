@@ -65,27 +65,23 @@ export function parsePressure(text: string): number | undefined {
 
 const FULL_AVG10 = /^full avg10=(\d{1,3}(?:\.\d{1,6})?)(?: |$)/m;
 
-/** The fields of /proc/PID/stat that dsh uses. */
-export interface TaskStat {
+/** The fields of /proc/PID/status that dsh uses. */
+export interface TaskStatus {
   /** The state letter, such as `R` (runnable), `D` (uninterruptible sleep) or `S` (sleeping). */
   readonly state: string;
   /** The number of threads in the process. */
   readonly threads: number;
 }
 
-/** Parses the stat file of a process or thread. */
-export function parseTaskStat(text: string): TaskStat | undefined {
-  // The field in parentheses is the program's name. The program can set it freely, so it may
-  // contain spaces, newlines and parentheses.
-  const end = text.lastIndexOf(') ');
-  const fields = end < 0 ? [] : text.slice(end + 2).split(' ', THREADS_FIELD + 1);
-  const threads = parseNumber(fields[THREADS_FIELD]);
-  const [state = ''] = fields;
-  return threads === undefined || !/^[A-Za-z]$/.test(state) ? undefined : { state, threads };
+/**
+ * Parses the status file of a process or thread. The shorter stat file is unsuitable, because
+ * reading it blocks while the process waits for a network filesystem in execve(2).
+ */
+export function parseTaskStatus(text: string): TaskStatus | undefined {
+  const state = /\nState:\t([A-Za-z]) /.exec(text)?.[1];
+  const threads = findNamedNumber(text, 'Threads:');
+  return state === undefined || threads === undefined ? undefined : { state, threads };
 }
-
-/** The index of `num_threads` (field 20 in proc(5)), counted from the state (field 3). */
-const THREADS_FIELD = 17;
 
 /** Returns how many CPUs a process may run on, given its /proc/PID/status. */
 export function parseAffinityCount(statusText: string): number | undefined {

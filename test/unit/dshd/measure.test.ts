@@ -27,8 +27,7 @@ function writeMemory(availableMib: number): void {
 }
 
 function writeTask(directory: string, name: string, state: string, threads: number): void {
-  const fields = `1 0 0 0 -1 4194304 78 0 0 0 0 0 0 0 20 0 ${threads} 0 127428`;
-  write(`proc/${directory}/stat`, `4 (${name}) ${state} ${fields}\n`);
+  write(`proc/${directory}/status`, `Name:\t${name}\nState:\t${state} (x)\nThreads:\t${threads}\n`);
 }
 
 function measure(): Measurer {
@@ -143,7 +142,7 @@ describe('a pid namespace', () => {
     for (const thread of ['32', '33', '34']) {
       writeTask(`32/task/${thread}`, 'java', thread === '32' ? 'S' : 'R', 3);
     }
-    write('proc/tty/stat', '4 (not a process) R');
+    writeTask('tty', 'not a process', 'R', 1);
     expect(measure().sample().runnable).toBe(3);
   });
 

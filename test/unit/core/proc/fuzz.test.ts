@@ -18,7 +18,7 @@ import {
   parseLoadavg,
   parseMeminfo,
   parsePressure,
-  parseTaskStat,
+  parseTaskStatus,
 } from '../../../../src/core/proc/proc-files.ts';
 import { GIB, cgroupLayouts } from './cgroup-layouts.ts';
 
@@ -47,7 +47,7 @@ test('the /proc parsers return finite, non-negative numbers for any input', () =
         parseMeminfo,
         parseAffinityCount,
         parsePressure,
-        parseTaskStat,
+        parseTaskStatus,
       ]) {
         expect(finite(parse(text))).toBe(true);
       }

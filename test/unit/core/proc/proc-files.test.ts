@@ -7,7 +7,7 @@ import {
   parseMeminfo,
   findNamedNumber,
   parsePressure,
-  parseTaskStat,
+  parseTaskStatus,
 } from '../../../../src/core/proc/proc-files.ts';
 
 const KIB = 1024;
@@ -98,21 +98,21 @@ test('pressure: parses the full stall fraction of the last ten seconds', () => {
   expect(parsePressure('')).toBeUndefined();
 });
 
-const afterState = '1 0 0 0 -1 4194304 78 0 0 0 0 0 0 0 20 0';
-
 test.each([
-  ['a plain name', `4 (cat) R ${afterState} 1 0 127428`, { state: 'R', threads: 1 }],
   [
-    'a name that looks like fields',
-    `4 (x) Z 1) (y) D ${afterState} 31 0`,
+    'a runnable thread',
+    'Name:\tcat\nState:\tR (running)\nThreads:\t1\n',
+    { state: 'R', threads: 1 },
+  ],
+  [
+    'a misleading name',
+    'Name:\tState:\tR x\nState:\tD (disk sleep)\nThreads:\t31\n',
     { state: 'D', threads: 31 },
   ],
-  ['a name with a newline', `4 (a\nb) S ${afterState} 2 0`, { state: 'S', threads: 2 }],
-  ['no name', `4 R ${afterState} 1 0`, undefined],
-  ['a truncated line', '4 (cat) R 1 0 0', undefined],
+  ['a truncated file', 'Name:\tcat\nState:\tR (running)\n', undefined],
   ['an empty file', '', undefined],
-])('task stat: handles %s', (_, text, expected) => {
-  expect(parseTaskStat(text)).toEqual(expected);
+])('task status: handles %s', (_, text, expected) => {
+  expect(parseTaskStatus(text)).toEqual(expected);
 });
 
 test('parseNumber accepts only unsigned decimal numbers', () => {
