@@ -1,11 +1,15 @@
 /* Accumulates the results of wait4(2), and samples running processes in /proc. */
 #include "usage.h"
 
+#include <pthread.h>
 #include <stdlib.h>
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "clock.h"
 #include "descendants.h"
+
+enum { SAMPLE_WAIT_MS = 50 };
 
 static uint64_t to_microseconds(struct timeval time)
 {
@@ -19,22 +23,41 @@ void usage_add(struct usage *total, const struct rusage *process)
 	total->peak_memory_bytes = MAX(total->peak_memory_bytes, (uint64_t)process->ru_maxrss * 1024);
 }
 
-void usage_sample(struct usage *total)
+/* Runs in the sampling thread. */
+static void *add_running_processes(void *argument)
 {
+	struct usage *sample = argument;
 	struct descendants list;
-	uint64_t fields[STAT_FIELD_COUNT], ticks = 0, pages = 0;
+	uint64_t fields[STAT_FIELD_COUNT];
 	/* Parents come first, so a child that is reaped meanwhile is not counted twice. */
 	list_descendants(&list, getpid(), false);
 	for (size_t i = 0; i < list.count; i += 1) {
 		read_process_stat(list.pids[i], fields);
 		for (int number = STAT_UTIME; number <= STAT_CSTIME; number += 1)
-			ticks += fields[number];
-		pages += fields[STAT_RSS];
+			sample->cpu_us += fields[number] * 1000000 / (uint64_t)sysconf(_SC_CLK_TCK);
+		uint64_t resident_bytes = fields[STAT_RSS] * (uint64_t)sysconf(_SC_PAGESIZE);
+		sample->peak_memory_bytes = MAX(sample->peak_memory_bytes, resident_bytes);
 	}
 	free(list.pids);
-	total->peak_memory_bytes = MAX(total->peak_memory_bytes, pages * (uint64_t)sysconf(_SC_PAGESIZE));
-	uint64_t running_us = ticks * 1000000 / (uint64_t)sysconf(_SC_CLK_TCK);
-	total->sampled_cpu_us = MAX(total->sampled_cpu_us, total->cpu_us + running_us);
+	return NULL;
+}
+
+void usage_sample(struct usage *total)
+{
+	static pthread_t thread;
+	static struct usage sample;
+	if (!total->is_sampling) {
+		sample = *total;
+		if (pthread_create(&thread, NULL, add_running_processes, &sample) != 0)
+			return;
+	}
+	int64_t due_ms = wall_clock_ms() + SAMPLE_WAIT_MS;
+	struct timespec due = {due_ms / 1000, due_ms % 1000 * 1000000};
+	total->is_sampling = pthread_timedjoin_np(thread, NULL, &due) != 0;
+	if (total->is_sampling)
+		return;
+	total->peak_memory_bytes = MAX(total->peak_memory_bytes, sample.peak_memory_bytes);
+	total->sampled_cpu_us = MAX(total->sampled_cpu_us, sample.cpu_us);
 }
 
 uint64_t usage_cpu_ms(const struct usage *total)

@@ -59,8 +59,8 @@ static void on_command_exit(struct supervisor *self, bool is_childless)
 		self->deadline_ms = NEVER;
 	if (self->is_terminating || self->has_failed_to_start || !is_remote_filesystem_alive(self->command))
 		return;
-	self->is_reusable =
-		is_childless && !has_terminal && self->coherence == NULL && self->command->gpu_count == 0;
+	self->is_reusable = is_childless && !has_terminal && !self->usage.is_sampling &&
+	                    self->coherence == NULL && self->command->gpu_count == 0;
 	/* Processes that the command has left running may still need its mount namespace. */
 	if (!is_childless && self->command->namespace_pid != 0) {
 		flag_command(COMMAND_EXITED);

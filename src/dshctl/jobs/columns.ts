@@ -58,8 +58,8 @@ export const unfinishedColumns: readonly Column[] = [
   numberColumn('cpus', 'cpus', formatCpus, 2),
   numberColumn('gpus', 'gpus', String, 3),
   elapsedColumn,
-  numberColumn('cpu', 'cpuSeconds', formatSeconds, 4),
-  numberColumn('memory', 'peakMemoryBytes', formatSize, 4),
+  numberColumn('cpu', 'cpuSeconds', formatSeconds, 5),
+  numberColumn('memory', 'peakMemoryBytes', formatSize, 5),
   numberColumn('pid', 'pid', String, 4),
   { ...commandColumn, widthMin: 28 },
 ];

@@ -90,7 +90,7 @@ function renderTables(state: TopState, frame: TopFrame): string[] {
     const isSelected = index > 0 && visible[index - 1]!.name === state.selected;
     return isSelected ? `${screen.paint('cyan', '>')} ${line}` : `  ${line}`;
   });
-  if (all.length === 0) nodeLines.push('  no node matches');
+  if (all.length === 0 && state.nodes.length > 0) nodeLines.push('  no node matches');
   const hiddenCount = all.length - visible.length;
   const range =
     hiddenCount > 0 ? `; nodes ${first + 1} to ${first + visible.length} of ${all.length}` : '';
