@@ -3,7 +3,7 @@
  * Node.js, which keeps each installation fast; runtime.test.ts covers hosts without it.
  */
 import { writeFileSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { type FreshHosts, startFreshHosts } from '../../fixtures/fresh-hosts.ts';
 
 const requirements = ['namespaces', 'iproute2', 'openssh-server', 'debian-root'];
@@ -19,6 +19,12 @@ describe('dshctl up as an ordinary user', { tags: requirements }, () => {
     writeFileSync(shell, script, { mode: 0o755 });
     await fresh.run('h3', `usermod -s ${shell} anna`);
     await fresh.install('h1', 'anna');
+  });
+  // A cluster that a failed test leaves behind would fail the following ones, and hide the cause.
+  afterEach(async ({ task }) => {
+    if (task.result?.state !== 'fail') return;
+    await fresh.run('h1', 'dshctl down --force', { user: 'anna' });
+    await fresh.run('h2', 'dshctl down --force', { user: 'ben' });
   });
   afterAll(async () => fresh.close());
 
