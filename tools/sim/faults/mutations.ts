@@ -111,8 +111,8 @@ export const mutations: readonly Mutation[] = [
     patches: [
       {
         file: 'gossip/table.ts',
-        find: 'writeAge(target, index * LOAD_REPORT_BYTES, ageOf(table, nodeIndex, nowMs));',
-        replace: 'writeAge(target, index * LOAD_REPORT_BYTES, 0);',
+        find: 'writeAge(packed, at, ageOf(table, nodeIndex, nowMs));',
+        replace: 'writeAge(packed, at, 0);',
       },
     ],
   },
@@ -167,8 +167,8 @@ export const mutations: readonly Mutation[] = [
     patches: [
       {
         file: 'load/load-estimate.ts',
-        find: 'decaying.sum *= Math.exp(-(toMs - decaying.atMs) / decaying.tauMs);',
-        replace: 'decaying.sum *= 1;',
+        find: '* decaySince(correction.sampledMs);',
+        replace: '* 1;',
       },
     ],
   },

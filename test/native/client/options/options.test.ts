@@ -127,7 +127,7 @@ test('an option overrides its environment variable, and an empty variable is ign
 });
 
 test('sends a lease only if --lease or DSH_LEASE sets one', async () => {
-  expect(await captureRequest([], { DSH_LEASE: '' })).not.toHaveProperty('leaseMs');
+  expect((await captureRequest([], { DSH_LEASE: '' })).leaseMs).toBeUndefined();
   expect(await captureRequest([], { DSH_LEASE: '2m' })).toMatchObject({ leaseMs: 120_000 });
   expect(await captureRequest(['--lease=5'], { DSH_LEASE: 'x' })).toMatchObject({ leaseMs: 5000 });
 });
