@@ -199,9 +199,8 @@ function createRunnableCounter(procfs: string, readClockMs: () => number): () =>
 const INITIAL_PID_NAMESPACE = 'pid:[4026531836]';
 
 /**
- * The most threads that one scan reads. This limits a scan to about 10 ms, which matters because a
- * peer that requests a fresh load report waits at most 20 ms. The scan starts with the newest
- * processes, which include the jobs.
+ * The most threads that one scan reads. A scan must be short, because a peer that requests a fresh
+ * load report waits at most 20 ms. It starts with the newest processes, which include the jobs.
  */
 const SCANNED_THREADS_MAX = 500;
 
