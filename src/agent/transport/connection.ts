@@ -4,7 +4,7 @@
  */
 import type { Frame } from '../../core/wire/frame.ts';
 import { createDormancy, DORMANT_LEASE_MS } from './dormancy.ts';
-import { type HeartbeatMonitor, createHeartbeatMonitor } from './heartbeat.ts';
+import { type HeartbeatMonitor, createHeartbeatMonitor, OUTAGE_SILENCE_MS } from './heartbeat.ts';
 import { createLeases, type LeaseHolder, type Leases } from './leases.ts';
 import type { Reconnector } from './login-set.ts';
 import type { Transport } from './transport.ts';
@@ -39,8 +39,6 @@ export interface ConnectionControl {
   close(reason: string): void;
 }
 
-/** An outage begins after this much silence, or when ssh exits. */
-const OUTAGE_SILENCE_MS = 4000;
 const RTT_SAMPLES = 3;
 const RTT_MS_MAX = 3000;
 

@@ -36,6 +36,8 @@ interface HeartbeatHandlers {
 
 /** Frequent enough to keep the connection in the tables of routers and firewalls. */
 export const DORMANT_HEARTBEAT_MS = 60_000;
+/** An outage begins after this much silence, or when ssh exits. */
+export const OUTAGE_SILENCE_MS = 4000;
 const RECENT_MS = 2 * HEARTBEAT_MS;
 /**
  * A heartbeat renews the lease only as of the previous echo (`frame.ts`), which may itself predate

@@ -40,15 +40,16 @@ export interface LoginSet extends Reconnector {
    * Ends all logins. Resolves with whether the remote end is known to be gone.
    *
    * @param shouldStopRemoteEnd Whether to log in once more, because the local end could not tell it.
+   * @param graceMs How long ssh may take to deliver the last packets.
    */
-  close(shouldStopRemoteEnd: boolean): Promise<boolean>;
+  close(shouldStopRemoteEnd: boolean, graceMs: number): Promise<boolean>;
 }
 
 type LoginResult = Promise<LoginExit | undefined>;
 type AttemptOptions = Omit<LoginOptions, 'timeoutMs'>;
 
-/** How long ssh may take to deliver the last packets. It normally exits within one round trip. */
-const CLOSE_GRACE_MS = 500;
+/** When a transport closes, its ssh normally exits within one round trip of its local end. */
+export const CLOSE_GRACE_MS = 500;
 const CREDENTIAL_VARIABLES = ['SSH_AUTH_SOCK', 'KRB5CCNAME'];
 
 /**
@@ -88,7 +89,7 @@ export function createLoginSet(
       // After the first rejection, the old ssh may still be about to recover.
       const isRejectedAgain = exit.kind === 'rejected' && rejectionCount > 1;
       // The local end's exit may be reported after that of ssh, which would look like an outage.
-      if (exit.isClean) await waitForClose();
+      if (exit.isClean) await waitForClose(CLOSE_GRACE_MS);
       if (!isClosed && (!current || isRemoteEndGone || isRejectedAgain)) listener?.(exit);
     });
     if (isClosed && action !== 'stop') login.kill('the transport has ended');
@@ -122,9 +123,10 @@ export function createLoginSet(
       if (haveDifferentCredentials(latest, target)) schedule.reset();
       target = latest;
     },
-    async close(shouldStopRemoteEnd) {
+    async close(shouldStopRemoteEnd, graceMs) {
       isClosed = true;
-      await endLogins(running, current);
+      if (current) await Promise.race([current.exited, waitForClose(graceMs)]);
+      await killLogins(running);
       if (shouldStopRemoteEnd) await logIn('stop');
       return isRemoteEndGone;
     },
@@ -156,14 +158,13 @@ function recordResult(schedule: ReconnectSchedule, failure: LoginExit | undefine
   schedule.recordResult(failure?.kind ?? 'responded', performance.now());
 }
 
-async function endLogins(logins: ReadonlySet<Login>, current: Login | undefined): Promise<void> {
-  if (current) await Promise.race([current.exited, waitForClose()]);
+async function killLogins(logins: ReadonlySet<Login>): Promise<void> {
   for (const login of logins) login.kill('the transport has ended');
   await Promise.all([...logins].map((login) => login.exited));
 }
 
-function waitForClose(): Promise<void> {
-  return sleep(CLOSE_GRACE_MS, undefined, { ref: false });
+function waitForClose(graceMs: number): Promise<void> {
+  return sleep(graceMs, undefined, { ref: false });
 }
 
 function haveDifferentCredentials(one: SshTarget, other: SshTarget): boolean {

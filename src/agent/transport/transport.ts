@@ -8,7 +8,8 @@ import { explainSshError } from '../../core/text/ssh-errors.ts';
 import { findNativeProgram } from '../../system/native-programs.ts';
 import { randomName } from '../filesystem/sentinel-files.ts';
 import { createCompressionPolicy } from './compression.ts';
-import { createLoginSet, type Reconnector } from './login-set.ts';
+import { OUTAGE_SILENCE_MS } from './heartbeat.ts';
+import { CLOSE_GRACE_MS, createLoginSet, type Reconnector } from './login-set.ts';
 import type { TransportRecords } from './orphans.ts';
 import { type SshTarget, spawnWithPipes, trackLastLine, waitForExit } from './ssh.ts';
 
@@ -56,7 +57,10 @@ export async function startTransport(
   const onShutdown = (): void => stop('this dsh agent was stopped');
   const exited = localEnd.exited.then(async ({ reason, isClean }) => {
     shutdown.removeEventListener('abort', onShutdown);
-    const isRemoteEndGone = await logins.close(!isClean);
+    // A running agent stops orphans later. For one that exits, this ssh is the last chance to tell
+    // the node, which would otherwise keep the commands running until their leases expire.
+    const graceMs = shutdown.aborted ? OUTAGE_SILENCE_MS : CLOSE_GRACE_MS;
+    const isRemoteEndGone = await logins.close(!isClean, graceMs);
     closeRecord?.(isRemoteEndGone);
     return stopReason ?? reason;
   });

@@ -2,6 +2,7 @@
  * Tests that no process of a job outlives the dsh processes that it depends on. Kills each of them
  * in turn, for each kind of command. docs/internals/failures.md describes the guarantees.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import type { NetnsLab } from '../../../tools/lab/netns.ts';
@@ -32,6 +33,8 @@ const CLEANUP_GOAL_MS = 2000;
 const CLEANUP_TIMEOUT_MS = 30_000;
 /** Long enough for a busy host to renew it. */
 const LEASE_SECONDS = 4;
+/** A delay that a busy host or a congested link can cause, and that is not yet an outage. */
+const STALL_MS = 1000;
 const forever = 'sleep 1000';
 
 /** Scripts for the kinds of command. Each prints `up` when it is ready. */
@@ -163,6 +166,17 @@ describe('no process of a job survives', {
       for (const job of jobs) await expectLost(job);
     },
   );
+
+  test.each(['SIGTERM', 'SIGKILL'] as const)('%s of the agent while ssh stalls', async (signal) => {
+    const job = await startJob('sleeps');
+    const ssh = findComponent(lab, 'ssh client');
+    signalProcess(ssh, 'SIGSTOP');
+    signalProcess(findComponent(lab, 'agent'), signal);
+    await sleep(STALL_MS);
+    signalProcess(ssh, 'SIGCONT');
+    await expectNothingLeft([job], CLEANUP_TIMEOUT_MS);
+    await expectLost(job);
+  });
 
   describe('SIGKILL of the supervisor', () => {
     // A killed supervisor cannot clean up processes that are in their own session.

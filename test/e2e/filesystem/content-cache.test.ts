@@ -30,7 +30,8 @@ describe('the content cache', { tags: forwardingTags }, () => {
    * the system directories already, because the cost of that varies.
    */
   async function remount(): Promise<void> {
-    const waitForExit = "while pgrep -f 'dsh-file[s] ' >/dev/null; do sleep 0.05; done";
+    const waitForExit = `timeout 50 sh -c "while pgrep -f 'dsh-file[s] '; do sleep 0.05; done" >/dev/null ||
+      ps -eLo stat,wchan,comm >&2`;
     await read(`kill $(pgrep -f agent.cj[s]); ${waitForExit}`);
     await runRemotely(waitForExit);
     // Without env, this would prefetch the files that `measureReading` has read.
