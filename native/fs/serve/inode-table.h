@@ -74,7 +74,7 @@ struct inode {
 	bool is_watch_passive;
 	/* True if the remote kernel may have cached content, because it has read the file. */
 	bool is_read;
-	/* True if the node has received or written content or hashes since the last invalidation. */
+	/* True if the node has had content, hashes or an unwatched listing since the last invalidation. */
 	bool has_cached_content;
 	/* True if the node has content from a time when a further change could have left the status as it was. */
 	bool is_racy;

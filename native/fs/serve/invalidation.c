@@ -109,8 +109,8 @@ void invalidate_if_changed(struct filesystem *fs, struct inode *inode, const str
 
 void record_sent_attributes(struct filesystem *fs, struct inode *inode, const struct statx *status)
 {
-	/* The kernel holds no file data for a directory, so there is nothing to invalidate. */
-	if (S_ISDIR(status->stx_mode))
+	/* Events invalidate a directory's listing, unless it was read without a watch. */
+	if (S_ISDIR(status->stx_mode) && !inode->has_cached_content)
 		inode->cached_attributes = *status;
 	else
 		invalidate_if_changed(fs, inode, status);

@@ -58,6 +58,9 @@ int do_readdir(struct filesystem *fs, struct request *request)
 		error = refresh_snapshot(fs, directory, SIZE_MAX);
 	if (error != 0)
 		return error;
+	/* The kernel would keep the listing until the mtime differs, but tar and rsync restore that. */
+	if (directory->watch < 0)
+		record_cached_content(directory);
 	bool has_attributes = request->header->opcode == FUSE_READDIRPLUS;
 	size_t attributes_length = has_attributes ? sizeof(struct fuse_entry_out) : 0;
 	size_t capacity = in->size < DATA_BYTES_MAX ? in->size : DATA_BYTES_MAX;

@@ -2,7 +2,7 @@
  * Tests that a user's file servers together use at most half of the inotify limits, and stay correct
  * at that bound. The real limits are system-wide, so files with lower values are mounted over them.
  */
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { ScenarioLab } from '../../../fixtures/scenario-lab.ts';
 
 const limits = '/proc/sys/user/max_inotify';
@@ -54,6 +54,19 @@ for i in range(200):
       echo $(($(count_sent) - start))`;
     expect(Number(await run(script))).toBeLessThan(1_000_000);
   });
+
+  // The file server distrusts a ctime for four seconds.
+  test.for([0, 5])(
+    'an unwatched listing is current despite a restored mtime (age %i s)',
+    async (age) => {
+      await lab.runAsRoot('h1', 'echo 2 >/run/watches');
+      onTestFinished(async () => void (await lab.runAsRoot('h1', 'echo 400 >/run/watches')));
+      const script = `mkdir d; touch -d @1 d/a d; sleep ${age}; via a ls -m d
+      touch -d @1 d/b d; via a ls -m d
+      rm d/a; via a test -d d; touch -d @1 d; via a ls -m d`;
+      expect(await run(script)).toBe('a\na, b\nb\n');
+    },
+  );
 
   test('a server without an instance is correct, and takes over from one that crashes', {
     tags: ['full-suite'],
