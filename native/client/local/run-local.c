@@ -235,6 +235,19 @@ static bool spawn_command(struct process_tree *tree, const struct relay *relay, 
 	return true;
 }
 
+/*
+ * Has the kernel kill `target`, as for kill(2), when this process dies, or nobody if it is 0. Unlike
+ * PR_SET_PDEATHSIG, this reaches a process group: closing either end of a pipe signals the other end's owner.
+ */
+static void kill_on_death(const int pipe_ends[2], pid_t target)
+{
+	for (int i = 0; i < 2; i += 1) {
+		fcntl(pipe_ends[i], F_SETOWN, target);
+		fcntl(pipe_ends[i], F_SETSIG, SIGKILL);
+		fcntl(pipe_ends[i], F_SETFL, O_ASYNC);
+	}
+}
+
 /* Waits for the command, and reports a detached job's usage meanwhile. Returns false at the time limit. */
 static bool wait_for_command(struct process_tree *tree, const struct options *options)
 {
@@ -255,6 +268,11 @@ static void run_supervised(const struct relay *relay, struct outcome *outcome)
 	int64_t start_ms = now_ms();
 	if (!spawn_command(&tree, relay, outcome))
 		return;
+	/* A detached job's children would otherwise keep running unlisted, and next to its retry. */
+	int lifeline[2];
+	bool has_lifeline = relay->options->is_detached && pipe2(lifeline, O_CLOEXEC) == 0;
+	if (has_lifeline)
+		kill_on_death(lifeline, tree.signal_target);
 	if (wait_for_command(&tree, relay->options)) {
 		outcome->has_background_processes = waitpid(-1, NULL, WNOHANG) == 0;
 		bool is_signaled = WIFSIGNALED(tree.status);
@@ -264,6 +282,8 @@ static void run_supervised(const struct relay *relay, struct outcome *outcome)
 		outcome->kind = OUTCOME_TIMED_OUT;
 		terminate_tree(&tree);
 	}
+	if (has_lifeline)
+		kill_on_death(lifeline, 0);
 	outcome->cpu_ms = usage_cpu_ms(&tree.usage);
 	outcome->system_ms = clamp_ms(tree.usage.system_us / 1000);
 	report_job_usage(outcome->cpu_ms, tree.usage.peak_memory_bytes);

@@ -31,6 +31,13 @@ export default function defineTests(lab: ServiceLab): void {
     },
   );
 
+  test("a local job's children die with its client, but outlive a normal exit", async () => {
+    await lab.check(`detach -H h1 --sh 'echo $PPID >client; flock lock sh -c "touch up; sleep 600"; :'
+      wait_for test -e up; dshctl wait $(detach -H h1 --sh 'flock lock touch survived &')
+      kill -KILL $(cat client)`);
+    await lab.waitForFile('survived');
+  });
+
   test('a submitter with too few descriptors does not start a service', async () => {
     expect(await lab.run('prlimit --nofile=24 dsh --detach true')).toMatchObject({
       status: 125,
