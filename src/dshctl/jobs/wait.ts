@@ -97,8 +97,8 @@ export function toWaitResult({ job, task }: JobTask): WaitResult {
   const id = formatTaskId({ job, task });
   const outcome = getOutcome(task);
   if (!outcome) return { id, state: task.node ? 'running' : 'pending', status: null };
-  const status = outcome.status || Number(task.state === 'canceled');
-  return { id, state: outcome.kind, status, reason: outcome.message };
+  if (task.state === 'canceled' && outcome.status === 0) return { id, state: 'killed', status: 1 };
+  return { id, state: outcome.kind, status: outcome.status, reason: outcome.message };
 }
 
 /**

@@ -103,6 +103,13 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     ).toBe(143);
   });
 
+  test('reports a canceled job as such, even if it exits with status 0', async () => {
+    const job = await detach('-H h1', 'trap "exit 0" TERM; sleep 30 & : >trapped; wait');
+    const { status, stdout } = await sh(`until [ -e trapped ]; do sleep 0.1; done
+      dshctl kill ${job}; dshctl wait --json ${job}`);
+    expect({ status, stdout }).toEqual({ status: 1, stdout: expect.stringContaining('"killed"') });
+  });
+
   test('logs late output under its own task, although the supervisor has moved on', async () => {
     const job = await detach(
       '-H h1 --array 1-9%3',
