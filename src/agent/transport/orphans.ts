@@ -52,7 +52,14 @@ const ORPHAN_AGE_MS_MAX = 7 * 86_400_000;
  */
 export function createTransportRecords(socketPath: string, timeoutMs: number): TransportRecords {
   if (isInRemoteCommand()) return { add: () => () => {}, stopOrphans() {} };
+  const unreachableHosts = new Set<string>();
   let lastScanMs = -Infinity;
+  let lastScan = Promise.resolve();
+
+  async function scan(getEnvironment: () => NodeJS.ProcessEnv): Promise<void> {
+    const [directory, ids] = await listRecords().catch(() => ['', []] as const);
+    await Promise.allSettled(ids.map((id) => stopIfOrphaned(directory, id, getEnvironment())));
+  }
 
   async function stopIfOrphaned(
     directory: string,
@@ -73,13 +80,19 @@ export function createTransportRecords(socketPath: string, timeoutMs: number): T
       const exit = target && (await stopRemoteEnd(target, id, timeoutMs));
       // After a rejection, more attempts would only provoke the node.
       if (isOld || (exit && exit.kind !== 'failed')) await rm(`${directory}/${id}`);
+      else if (target) unreachableHosts.add(target.destination);
     } finally {
       await file.close();
     }
   }
 
   return {
-    add(id, { destination, remoteShell, environment: { DSH_EXEC = '', DSH_SOCKET } }) {
+    add(id, { destination, remoteShell, environment }) {
+      const { DSH_EXEC = '', DSH_SOCKET } = environment;
+      // The host is reachable now, and may be about to retry the command of its orphan.
+      lastScan = lastScan.then(async () => {
+        if (unreachableHosts.delete(destination)) await scan(() => environment);
+      });
       // With either variable, the user manages the hosts by hand.
       if (!DSH_EXEC && !DSH_SOCKET) void recordUsedHost({ destination, remoteShell });
       const record = { socketPath, destination, remoteShell, environment: { DSH_EXEC } };
@@ -92,11 +105,7 @@ export function createTransportRecords(socketPath: string, timeoutMs: number): T
     stopOrphans(getEnvironment) {
       if (performance.now() - lastScanMs < SCAN_INTERVAL_MS) return;
       lastScanMs = performance.now();
-      void listRecords().then(
-        ([directory, ids]) =>
-          Promise.allSettled(ids.map((id) => stopIfOrphaned(directory, id, getEnvironment()))),
-        () => {},
-      );
+      lastScan = scan(getEnvironment);
     },
   };
 }

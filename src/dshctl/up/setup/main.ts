@@ -22,7 +22,7 @@ import {
   type SetupResponse,
   type StartRequest,
 } from './protocol.ts';
-import { ownsJobs, stopUserCluster } from './stop-user-cluster.ts';
+import { isStillInUse, ownsJobs, stopUserCluster } from './stop-user-cluster.ts';
 import { claimSystemFiles, startSystemDaemon, stopSystemDaemon } from './system-daemon.ts';
 import { startUserDaemon } from './user-daemon.ts';
 
@@ -102,9 +102,8 @@ async function inspect({ clusterId, requestingNode }: InspectRequest): Promise<S
     directories && readText(`${directories.config}/cluster`)?.split('\n').map(nameInLine);
   return {
     isInOtherCluster: nodeNames !== undefined && !nodeNames.includes(requestingNode),
-    ...(ownsJobs(clusterId) && {
-      jobs: await listUnfinishedJobs(),
-      transports: listTransports(),
-    }),
+    ...(ownsJobs(clusterId) && { jobs: await listUnfinishedJobs() }),
+    // On an unused host, the transports are orphans, such as those that an earlier `down` has left.
+    ...((ownsJobs(clusterId) || !isStillInUse()) && { transports: listTransports() }),
   };
 }

@@ -42,7 +42,8 @@ export async function stopUserCluster(request: Omit<StopRequest, 'op'>): Promise
     /^(?:dshd|start|repairs)|epoch/.test(each),
   );
   removeEntries(runtime, runtimeFiles);
-  if (!isStillInUse()) await removeSharedFiles();
+  // A repeated `down` needs the transport records to stop the commands on the nodes that failed.
+  if (!isStillInUse()) await removeSharedFiles(keepsConfig ? /^(?:jobs|transports)/ : /^jobs/);
   return keptFile === undefined ? {} : { keptFile };
 }
 
@@ -60,7 +61,8 @@ export async function stopCommands(): Promise<void> {
   await terminate(findPids(isRepair).map((pid) => -pid));
 }
 
-function isStillInUse(): boolean {
+/** Returns whether any cluster, agent or remote caller uses this account on this host. */
+export function isStillInUse(): boolean {
   return (
     listMemberships().length > 0 ||
     findListeners(`${privatePaths.temporary()}/dshd.sock`).length > 0 ||
@@ -68,8 +70,8 @@ function isStillInUse(): boolean {
   );
 }
 
-/** Removes the programs and caches, but not the logs of detached jobs. */
-async function removeSharedFiles(): Promise<void> {
+/** Removes the programs and caches, except for the entries whose names match `retained`. */
+async function removeSharedFiles(retained: RegExp): Promise<void> {
   const prefixes = [privatePaths.temporary(), privatePaths.persistent(), privatePaths.home()]
     .map(findPrivateDirectory)
     .flatMap((each) => (each ? realpathSync(each) : []));
@@ -77,7 +79,7 @@ async function removeSharedFiles(): Promise<void> {
   for (const prefix of prefixes)
     removeEntries(
       prefix,
-      listNames(prefix).filter((name) => !name.startsWith('jobs')),
+      listNames(prefix).filter((name) => !retained.test(name)),
     );
 }
 

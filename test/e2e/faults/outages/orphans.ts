@@ -1,5 +1,5 @@
 /** Checks that commands do not wait out their leases for a caller that is known to be gone. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { waitUntil } from '../../../../tools/lab/wait.ts';
 import type { OutageLab } from '../../../fixtures/outage-lab.ts';
 
@@ -8,16 +8,50 @@ export default function defineTests(lab: OutageLab): void {
   const job = `dsh -H h2 sh -c 'touch started; exec sleep 600'`;
   const isRunning = (): boolean => lab.listLeftovers('h2').includes('sleep 600');
 
-  test('after the caller has crashed, its next agent stops the commands of the previous one', async () => {
+  async function startJob(): Promise<void> {
     await lab.check(`${job} >/dev/null 2>&1 &`);
     await waitUntil('the command to have loaded its program', isRunning);
+    await lab.check('wait_for grep -rq h2 /var/tmp/dsh-$UID/transports');
+  }
+  const crashCaller = (): Promise<string> =>
+    lab.check(`pkill -9 -u $UID -f 'agent[.]cjs|dsh-transpor[t]|dsh-file[s]' || true`);
+
+  test('after the caller has crashed, its next agent stops the commands of the previous one', async () => {
+    await startJob();
     await lab.host('h2').disconnect();
-    await lab.check(`wait_for grep -rq h2 /var/tmp/dsh-$UID/transports
-      pkill -9 -u $UID -f 'agent[.]cjs|dsh-transpor[t]|dsh-file[s]' || true`);
+    await crashCaller();
     await lab.host('h2').reconnect();
     expect(isRunning()).toBe(true);
     await lab.check('dsh -H h1 true');
     await lab.waitUntilClean('h2');
+  });
+
+  test('an orphan that was unreachable is stopped when its node is used again', {
+    tags: ['full-suite'],
+  }, async () => {
+    await startJob();
+    await lab.host('h2').cut();
+    lab.killSsh('h1');
+    await crashCaller();
+    await lab.check(`dsh -H h1 true; wait_for pkill -9 -u $UID -f 'transport sto[p]'`);
+    await lab.host('h2').mend();
+    expect(isRunning()).toBe(true);
+    await lab.check('wait_for dsh -H h2 true 2>/dev/null');
+    await waitUntil('the orphan to be stopped', () => !isRunning());
+  });
+
+  test('a repeated dshctl down stops the commands on a node that the first could not reach', {
+    tags: ['full-suite'],
+  }, async () => {
+    onTestFinished(async () => void (await lab.check('dshctl up h2 h3')));
+    await startJob();
+    await lab.refuseLogins('h2');
+    lab.killSsh('h1');
+    expect(await lab.run('dshctl down --force')).toMatchObject({ status: 1 });
+    await lab.allowLogins('h2');
+    expect(isRunning()).toBe(true);
+    await lab.check('dshctl down --force');
+    await waitUntil('the orphan to be stopped', () => !isRunning());
   });
 
   test('an agent that is still running keeps its commands when another one starts', async () => {
