@@ -56,6 +56,11 @@ static const struct payload_rule rules[] = {
 	[FRAME_MEASUREMENT] = {"measurement", 12, 12, false},
 	[FRAME_NEEDS_LOCAL] = {"needs-local", 0, 0, false},
 	[FRAME_FRAGMENT] = {"fragment", 1, 1 + DATA_BYTES_MAX, true},
+	[FRAME_SOCKET_RULES] = {"socket-rules", 0, FRAME_PAYLOAD_BYTES_MAX, false},
+	[FRAME_CONNECT] = {"connect", 11, 11 + MESSAGE_BYTES_MAX, false},
+	[FRAME_LISTEN] = {"listen", 11, 11 + MESSAGE_BYTES_MAX, false},
+	[FRAME_SOCKET_RESULT] = {"socket-result", 2, 2, false},
+	[FRAME_ACCEPT] = {"accept", 4, 4, false},
 };
 
 static bool is_known_type(uint8_t type)

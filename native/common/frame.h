@@ -84,6 +84,11 @@ enum frame_type {
 	FRAME_FILE_WAIT = 43,
 	FRAME_MEASUREMENT = 44,
 	FRAME_NEEDS_LOCAL = 45,
+	FRAME_SOCKET_RULES = 50,
+	FRAME_CONNECT = 51,
+	FRAME_LISTEN = 52,
+	FRAME_SOCKET_RESULT = 53,
+	FRAME_ACCEPT = 54,
 };
 
 /* How a command got the regular file on the caller's stdin (runner/input-file.h): INPUT_OFFSET's first byte. */
@@ -136,6 +141,7 @@ enum command_tag {
 	TAG_RESOURCE_LOCK = 35,
 	TAG_SYNC_POINT = 36,
 	TAG_USES_NODE_LOGIN = 37,
+	TAG_FORWARDS_SOCKETS = 38,
 	TAG_COUNT,
 };
 

@@ -1,37 +1,60 @@
 /*
- * What the runner and `dsh-files mount` share in order to intercept the system calls that the kernel never passes
- * on to a FUSE filesystem: flock(2) on a directory, syncfs(2) and sync(2).
+ * What the runner and the syscall broker share in order to intercept system calls: those that the kernel never passes
+ * on to a FUSE filesystem, and those that give `localhost` its meaning.
  *
- * Commands run under a seccomp filter (runner/syscall-filter.c) that hands each such call to the syscall broker
- * (fs/mount/syscall-broker.c). See seccomp_unotify(2).
+ * Commands run under a seccomp filter (runner/syscall-filter.c) that hands each such call to the broker
+ * (fs/broker). See seccomp_unotify(2).
  */
 #ifndef DSH_INTERCEPTION_H
 #define DSH_INTERCEPTION_H
 
 #include <linux/audit.h>
+#include <linux/filter.h>
 #include <linux/seccomp.h>
+#include <stdbool.h>
+#include <stdint.h>
 #include <sys/ioctl.h>
 
 /*
- * The name of the broker's datagram socket in the working directory of `dsh-files mount`. Each datagram carries one seccomp listener. The socket
- * does not exist if the kernel is too old.
+ * The name of the broker's datagram socket in the working directory of `dsh-files mount`. The socket does not
+ * exist if the kernel is too old.
  */
 #define SYSCALL_BROKER_SOCKET "syscall-broker"
 
-/* The numbers of the intercepted system calls in 32-bit programs. */
-enum {
-	SYS_FLOCK_32_BIT = 143,
-	SYS_SYNC_32_BIT = 36,
-#ifdef __aarch64__
-	SYS_SYNCFS_32_BIT = 373,
-#else
-	SYS_SYNCFS_32_BIT = 344,
-#endif
+/*
+ * A datagram to the broker. A supervisor sends one before each command, and attaches its seccomp listener to the
+ * first. If `supervisor` is 0, the attached descriptor is the socket stream to the agent instead.
+ */
+struct broker_message {
+	int32_t supervisor;
+	uint32_t command;
 };
 
-/* Headers before Linux 5.19 lack this flag. */
-#ifndef SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV
-#define SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV (1UL << 5)
-#endif
+/* The system calls that the filter distinguishes. Those from CALL_CONNECT on matter only for socket forwarding. */
+enum call_kind {
+	CALL_FLOCK,
+	CALL_SYNCFS,
+	CALL_SYNC,
+	CALL_CONNECT,
+	CALL_LISTEN,
+	/* The multiplexer for all socket calls in 32-bit x86 programs. */
+	CALL_SOCKETCALL,
+	CALL_LANDLOCK_CREATE_RULESET,
+	CALL_LANDLOCK_RESTRICT_SELF,
+	CALL_IO_URING_SETUP,
+	CALL_SENDTO,
+	CALL_SENDMSG,
+	CALL_SENDMMSG,
+	CALL_KIND_COUNT,
+};
+
+/* Returns the number of a system call in 64-bit or 32-bit programs, or one that is unassigned if they lack it. */
+uint32_t get_call_number(enum call_kind kind, bool is_64_bit);
+/* Installs a seccomp filter and returns its listener. Returns -1 and sets errno on failure. */
+int install_listener(const struct sock_fprog *program);
+/* Returns a socket to the broker of the `dsh-files mount` process with this PID, or -1 with errno set. */
+int connect_to_broker(uint64_t namespace_pid);
+/* Sends a message, with a descriptor unless that is -1. Returns false and sets errno on failure. */
+bool send_to_broker(int broker, struct broker_message message, int descriptor);
 
 #endif

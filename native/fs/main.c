@@ -1,5 +1,5 @@
 /*
- * dsh-files: forwards the caller's files to commands on a remote node. The program has four modes:
+ * dsh-files: forwards the caller's files and sockets to commands on a remote node. Its modes are:
  *
  *   dsh-files serve [--recipes] HOME_DIRECTORY COMMAND...
  *       The file server, on the local node. The agent starts one per remote node. HOME_DIRECTORY is the
@@ -8,29 +8,33 @@
  *       The remote filesystem. `dshexec --files` starts it on the remote node, with the caller's IDs.
  *   dsh-files probe UID
  *       Exits with status 0 if this node can mount for a caller with that ID, and otherwise with 1. dshd runs it.
- *   dsh-files peer
- *       Prints the ID of the user who is connected to the Unix socket on descriptor 3. dshd runs it.
+ *   dsh-files sockets PID
+ *       Hands standard input to the syscall broker of the mount with this PID. `dshexec --sockets` runs it.
+ *   dsh-files sockets probe
+ *       Prints why this node cannot forward sockets, if it cannot. `dshctl doctor` runs it.
+ *   dsh-files peer | peer-name | bound
+ *       Prints the user ID or the name of the peer of the Unix socket on descriptor 3, or the result of
+ *       probe_socket_file for the file on that descriptor (src/system/socket-probe.ts).
  *
  * With --recipes, the file server rather than the remote kernel refuses changes to system directories.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 
+#include "broker/broker.h"
 #include "diagnostic.h"
 #include "installation.h"
 #include "mount/mount.h"
 #include "serve/server.h"
+#include "socket-probe.h"
 
 const char program_name[] = "dsh-files";
 
-static int print_peer_uid(int socket)
+static int print_forwarding_obstacle(void)
 {
-	struct ucred peer;
-	socklen_t length = sizeof peer;
-	return getsockopt(socket, SOL_SOCKET, SO_PEERCRED, &peer, &length) < 0 ||
-	       printf("%u\n", peer.uid) < 0;
+	const char *obstacle = find_forwarding_obstacle();
+	return obstacle != NULL && puts(obstacle) < 0;
 }
 
 int main(int argc, char *argv[])
@@ -49,7 +53,14 @@ int main(int argc, char *argv[])
 		                                                                                        : 1;
 	if (argc == 2 && strcmp(argv[1], "peer") == 0)
 		return print_peer_uid(3);
+	if (argc == 2 && strcmp(argv[1], "peer-name") == 0)
+		return print_peer_name(3);
+	if (argc == 2 && strcmp(argv[1], "bound") == 0)
+		return printf("%d\n", probe_socket_file("/proc/self/fd/3")) < 0;
+	if (argc == 3 && strcmp(argv[1], "sockets") == 0)
+		return strcmp(argv[2], "probe") == 0 ? print_forwarding_obstacle()
+		                                     : attach_socket_stream(strtoull(argv[2], NULL, 10));
 	print_diagnostic(
-		"expected 'serve HOME_DIRECTORY COMMAND...', 'mount UID GIDS', 'probe UID' or 'peer'");
+		"expected 'serve HOME_DIRECTORY COMMAND...', 'mount UID GIDS', 'sockets PID' or a probe");
 	return EXIT_NOT_STARTED;
 }

@@ -371,7 +371,7 @@ enum { OPCODE_LIST = 62 };
 #define MOUNT_ROOT_RDEV 1
 
 /*
- * The ioctl(2) commands that stand for system calls for which FUSE has no request (mount/intercepted-calls.c). The
+ * The ioctl(2) commands that stand for system calls for which FUSE has no request (broker/file-calls.c). The
  * argument is the ID of the calling thread, shifted left by IOCTL_THREAD_SHIFT. DIRECTORY_FLOCK_IOCTL, a
  * non-blocking flock(2), adds LOCK_SH, LOCK_EX or LOCK_UN. The RELEASEDIR that ends the lock gets no response.
  */

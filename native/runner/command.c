@@ -200,6 +200,7 @@ static void read_numbers(struct command *command, const struct field last_fields
 	command->namespace_pid = number_or_default(&last_fields[TAG_NAMESPACE_PID], 0);
 	command->id = (uint32_t)number_or_default(&last_fields[TAG_COMMAND_ID], 0);
 	command->sync_point = (uint32_t)number_or_default(&last_fields[TAG_SYNC_POINT], 0);
+	command->forwards_sockets = number_or_default(&last_fields[TAG_FORWARDS_SOCKETS], 0) == 1;
 	command->uses_node_login = number_or_default(&last_fields[TAG_USES_NODE_LOGIN], 0) == 1;
 	command->is_directory_check = number_or_default(&last_fields[TAG_DIRECTORY_CHECK], 0) == 1;
 }

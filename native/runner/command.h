@@ -124,6 +124,8 @@ struct command {
 	uint64_t namespace_pid;
 	/* With file forwarding, the ID under which the file server knows the command (command-registry.h). */
 	uint32_t id;
+	/* True if `localhost` and Unix sockets are the caller's (fs/broker/sockets.h). */
+	bool forwards_sockets;
 	/* The sync point that the remote filesystem must have reached before the command starts, or 0. */
 	uint32_t sync_point;
 	/* The caller's supplementary groups, which apply in those namespaces. */

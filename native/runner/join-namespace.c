@@ -87,7 +87,6 @@ static bool join_user_and_mount_namespaces(uint64_t pid)
 		return true;
 	if (!join_one_namespace(pid, "user", CLONE_NEWUSER) || !join_one_namespace(pid, "mnt", CLONE_NEWNS))
 		return false;
-	intercept_syscalls(pid);
 	for (char **each = environ; *each != NULL; each += 1)
 		if (is_host_variable(*each))
 			*each = prefix_path_with_node_root(*each);
@@ -101,7 +100,7 @@ bool join_namespace(const struct command *command, struct failure *failure)
 	errno = ESRCH;
 	if (pid == 0)
 		return true;
-	if (is_dsh_files_process(pid) && join_user_and_mount_namespaces(pid) &&
+	if (is_dsh_files_process(pid) && join_user_and_mount_namespaces(pid) && intercept_syscalls(command) &&
 	    register_command(command->id)) {
 		/* This fails harmlessly if the user namespace maps only the caller's IDs. */
 		if (setgroups(command->group_count, command->groups) < 0)

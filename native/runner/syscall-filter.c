@@ -1,60 +1,106 @@
-/* Installs the seccomp filter that intercepts system calls, and sends its listener to the syscall broker. */
+/*
+ * Builds and installs the seccomp filter, and sends its listener to the syscall broker. The filter reads arguments
+ * only after it has matched a call's number, so the kernel caches its verdicts for all other system calls.
+ */
 #include "syscall-filter.h"
 
-#include <linux/filter.h>
+#include <errno.h>
+#include <linux/net.h>
 #include <stddef.h>
-#include <stdio.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "descriptors.h"
 #include "interception.h"
 
-/*
- * Returns the filter's listener, or -1. The filter reads no arguments, so the kernel caches its verdicts and
- * does not run it for other system calls.
- */
-static int install_filter(void)
+/* A seccomp program under construction. */
+struct filter {
+	struct sock_filter instructions[16 * CALL_KIND_COUNT];
+	unsigned short count;
+};
+
+static void emit(struct filter *filter, uint16_t code, uint32_t value, uint8_t if_true, uint8_t if_false)
 {
-	struct sock_filter instructions[] = {
-		BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, arch)),
-		BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, __AUDIT_ARCH_64BIT, 0, 4),
-		BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
-		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_flock, 6, 0),
-		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_syncfs, 5, 0),
-		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_sync, 4, 5),
-		BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
-		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_FLOCK_32_BIT, 2, 0),
-		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_SYNCFS_32_BIT, 1, 0),
-		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_SYNC_32_BIT, 0, 1),
-		BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF),
-		BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
-	};
-	struct sock_fprog program = {sizeof instructions / sizeof instructions[0], instructions};
-	/* Without SPEC_ALLOW, kernels before 5.16 enable speculation mitigations that slow down the command. */
-	unsigned long flags = SECCOMP_FILTER_FLAG_NEW_LISTENER | SECCOMP_FILTER_FLAG_SPEC_ALLOW;
-	/* Since Linux 5.19, signals can be kept from interrupting a call that the broker is performing. */
-	long listener = syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER,
-	                        flags | SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV, &program);
-	return (int)(listener >= 0 ? listener
-	                           : syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, flags, &program));
+	filter->instructions[filter->count++] = (struct sock_filter){code, if_true, if_false, value};
 }
 
-void intercept_syscalls(uint64_t namespace_pid)
+/* Makes the jump at `index` skip everything that has been emitted since, if its condition is false. */
+static void end_branch(struct filter *filter, unsigned short index)
 {
-	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	snprintf(address.sun_path, sizeof address.sun_path, "/proc/%ju/cwd/" SYSCALL_BROKER_SOCKET,
-	         (uintmax_t)namespace_pid);
-	int broker = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	if (broker < 0)
-		return;
-	int listener = connect(broker, (const void *)&address, sizeof address) == 0 ? install_filter() : -1;
-	if (listener >= 0) {
-		/* If this fails, the filter has no listener, and the intercepted calls fail with ENOSYS. */
-		send_descriptors(broker, NULL, 0, &listener, 1);
-		close(listener);
+	filter->instructions[index].jf = (uint8_t)(filter->count - index - 1);
+}
+
+static void load_argument(struct filter *filter, uint32_t index)
+{
+	emit(filter, BPF_LD | BPF_ABS, (uint32_t)offsetof(struct seccomp_data, args) + 8 * index, 0, 0);
+}
+
+/*
+ * io_uring and MSG_FASTOPEN can connect without connect(2), and would reach the node's own services. They fail as on
+ * a kernel that lacks them, so programs fall back.
+ */
+static void emit_verdict(struct filter *filter, enum call_kind kind)
+{
+	switch (kind) {
+	case CALL_IO_URING_SETUP:
+		emit(filter, BPF_RET, SECCOMP_RET_ERRNO | ENOSYS, 0, 0);
+		break;
+	case CALL_SENDTO:
+	case CALL_SENDMSG:
+	case CALL_SENDMMSG:
+		load_argument(filter, kind == CALL_SENDMSG ? 2 : 3);
+		emit(filter, BPF_JMP | BPF_JSET, MSG_FASTOPEN, 0, 1);
+		emit(filter, BPF_RET, SECCOMP_RET_ERRNO | EOPNOTSUPP, 0, 0);
+		emit(filter, BPF_RET, SECCOMP_RET_ALLOW, 0, 0);
+		break;
+	case CALL_SOCKETCALL:
+		load_argument(filter, 0);
+		emit(filter, BPF_JMP | BPF_JEQ, SYS_CONNECT, 1, 0);
+		emit(filter, BPF_JMP | BPF_JEQ, SYS_LISTEN, 0, 1);
+		emit(filter, BPF_RET, SECCOMP_RET_USER_NOTIF, 0, 0);
+		emit(filter, BPF_RET, SECCOMP_RET_ALLOW, 0, 0);
+		break;
+	default:
+		emit(filter, BPF_RET, SECCOMP_RET_USER_NOTIF, 0, 0);
 	}
-	close(broker);
+}
+
+static void emit_calls(struct filter *filter, bool is_64_bit, bool forwards_sockets)
+{
+	emit(filter, BPF_LD | BPF_ABS, offsetof(struct seccomp_data, nr), 0, 0);
+	for (enum call_kind kind = 0; kind < (forwards_sockets ? CALL_KIND_COUNT : CALL_CONNECT); kind += 1) {
+		unsigned short branch = filter->count;
+		emit(filter, BPF_JMP | BPF_JEQ, get_call_number(kind, is_64_bit), 0, 0);
+		emit_verdict(filter, kind);
+		end_branch(filter, branch);
+	}
+	emit(filter, BPF_RET, SECCOMP_RET_ALLOW, 0, 0);
+}
+
+/* Returns the filter's listener, or -1. */
+static int install_filter(bool forwards_sockets)
+{
+	struct filter filter = {0};
+	emit(&filter, BPF_LD | BPF_ABS, offsetof(struct seccomp_data, arch), 0, 0);
+	unsigned short branch = filter.count;
+	emit(&filter, BPF_JMP | BPF_JSET, __AUDIT_ARCH_64BIT, 0, 0);
+	emit_calls(&filter, true, forwards_sockets);
+	end_branch(&filter, branch);
+	emit_calls(&filter, false, forwards_sockets);
+	return install_listener(&(struct sock_fprog){filter.count, filter.instructions});
+}
+
+bool intercept_syscalls(const struct command *command)
+{
+	/* A supervisor stays in one mount namespace, whose commands all agree on `forwards_sockets`. */
+	static int broker = -1;
+	struct broker_message message = {getpid(), command->id};
+	if (broker >= 0)
+		return !command->forwards_sockets || send_to_broker(broker, message, -1);
+	broker = connect_to_broker(command->namespace_pid);
+	int listener = broker < 0 ? -1 : install_filter(command->forwards_sockets);
+	/* If sending fails, the filter has no listener, and the intercepted calls fail with ENOSYS. */
+	bool is_installed = listener >= 0 && send_to_broker(broker, message, listener);
+	close_descriptor(&listener);
+	return is_installed || !command->forwards_sockets;
 }

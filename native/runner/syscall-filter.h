@@ -1,14 +1,14 @@
-/* Makes flock(2) on directories, syncfs(2) and sync(2) reach the local node (interception.h). */
+/* Subjects a supervisor and its commands to the syscall broker (interception.h). */
 #ifndef DSH_SYSCALL_FILTER_H
 #define DSH_SYSCALL_FILTER_H
 
-#include <stdint.h>
+#include "command.h"
 
 /*
- * Routes those calls of this process and its future descendants to the syscall broker of a `dsh-files mount` process. Call it once, right
- * after joining the namespaces: the capabilities that the process then has let it install a filter without
- * setting no_new_privs. Does nothing if there is no broker, or if the kernel refuses the filter.
+ * Installs the seccomp filter on the first call, and tells the broker which command runs under it from now on. The
+ * process must have joined the command's namespaces. Returns false and sets errno if the command needs socket
+ * forwarding and cannot get it. Any other command runs without a filter if the node does not support one.
  */
-void intercept_syscalls(uint64_t namespace_pid);
+bool intercept_syscalls(const struct command *command);
 
 #endif

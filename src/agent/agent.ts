@@ -85,13 +85,13 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     onConnection(socket) {
       const client = serveClient(socket, services, () => {
         clients.delete(client);
-        if (client.hasCommand()) lastUsedMs = performance.now();
+        if (client.getCommand()) lastUsedMs = performance.now();
         if (!isListening) finishStoppingIfNoClients();
       });
       clients.add(client);
     },
     onPoll() {
-      if ([...clients].some((client) => client.hasCommand()) || channels.isInUse())
+      if ([...clients].some((client) => client.getCommand()) || channels.isInUse())
         lastUsedMs = performance.now();
       const idleMs = performance.now() - lastUsedMs;
       const isUnused = clients.size === 0;
@@ -158,6 +158,10 @@ function createServices(
       () => services.buildThrottle.recount(),
     ),
     countClients: () => clients.size,
+    listClientPids: () =>
+      [...clients]
+        .map((client) => client.getCommand()?.getClientPid() ?? 0)
+        .filter((pid) => pid !== 0),
     isFirstTime: createFirstTimeCheck(),
     environment: withoutRequestVariables(environment),
   };

@@ -16,8 +16,8 @@ import { type JobRequest, parseRequest } from './request.ts';
 export interface Client {
   /** Reports the command's outcome to the client and disconnects. Called when the agent stops. */
   stop(): void;
-  /** Returns false if the client has sent no command. dshctl's queries must not keep the agent alive. */
-  hasCommand(): boolean;
+  /** Returns undefined if the client has sent none. dshctl's queries must not keep the agent alive. */
+  getCommand(): Command | undefined;
 }
 
 /** The job number in a client's frames. Each client runs exactly one command. */
@@ -115,7 +115,7 @@ export function serveClient(socket: Socket, services: Services, onDisconnect: ()
   }
 
   return {
-    hasCommand: () => command !== undefined,
+    getCommand: () => command,
     stop() {
       // If the client has not received HELLO, its command has not run. Just disconnect, and the
       // client retries with the next agent.

@@ -18,6 +18,7 @@ import {
   notifyOncePerBuild,
   type Services,
 } from './invocation.ts';
+import { getWatchablePid } from './filesystem/fence.ts';
 import { isInRunOrDevShm } from './filesystem/shared-filesystems.ts';
 import { formatOutcome, noReservation } from './placement/daemon-connection.ts';
 import { createPendingNotifier } from './placement/pending-notice.ts';
@@ -27,6 +28,8 @@ import type { JobRequest } from './request.ts';
 
 /** A command in progress, as its client connection controls it. */
 export interface Command {
+  /** Returns the client's PID, or 0 if it is in another PID namespace. */
+  getClientPid(): number;
   /** Handles a frame from the client. */
   onFrame(frame: Frame): void;
   /** Records the outcome of a command that the client ran itself. */
@@ -80,6 +83,7 @@ export function startCommand(
     reply({ type: 'lost', pid: relay.pid, message: `the agent failed: ${error.message}` });
   });
   return {
+    getClientPid: () => getWatchablePid(request),
     abandon,
     onLocalExit(frame) {
       history?.finishLocalRun(true);

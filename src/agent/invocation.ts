@@ -35,6 +35,8 @@ export interface Services {
   readonly warmUps: WarmUps;
   /** Returns the number of connected clients. */
   countClients(): number;
+  /** Returns the PIDs of those clients, as far as they are known. */
+  listClientPids(): readonly number[];
   /** Returns true the first time it sees a key. Used to suppress repeated notices. */
   isFirstTime(key: string): boolean;
 }

@@ -193,11 +193,15 @@ function createAttempt(
   channel: Channel,
   files: CommandFiles,
 ): Attempt {
+  const { environmentOverrides = [] } = files.launchParameters;
   const command = appendLaunchParameters(request.command, {
     resourceLock,
     minNice: isLocal ? 0 : nice,
     ...files.launchParameters,
-    ...(gpus && { gpus: gpus.map(formatGpuLock), environmentOverrides: gpuEnvironment(gpus) }),
+    ...(gpus && {
+      gpus: gpus.map(formatGpuLock),
+      environmentOverrides: [...environmentOverrides, ...gpuEnvironment(gpus)],
+    }),
   });
   const leaseMs = request.leaseMs ?? (request.isRecipe ? SHORT_LEASE_MS : DEFAULT_LEASE_MS);
   return { channel, command, files, leaseMs, isDetached: request.detached !== undefined };

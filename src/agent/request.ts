@@ -3,9 +3,12 @@ import { basename, resolve } from 'node:path';
 import type { Result } from '../core/result.ts';
 import { splitArguments } from '../core/text/shell-command.ts';
 import { decodeRequest, type Request } from '../core/wire/request.ts';
+import { type LocalhostOption, parseLocalhost } from './sockets/localhost-option.ts';
 
 /** A client's request to run a command. */
-export interface JobRequest extends Omit<Request, 'remoteShell' | 'remoteShellEnvironment'> {
+export interface JobRequest
+  extends Omit<Request, 'remoteShell' | 'remoteShellEnvironment' | 'localhostLists'> {
+  readonly localhost: LocalhostOption;
   /** The remote shell program and its arguments. */
   readonly remoteShell: readonly string[];
   /**
@@ -30,7 +33,9 @@ export interface JobRequest extends Omit<Request, 'remoteShell' | 'remoteShellEn
 export function parseRequest(fields: Uint8Array): Result<JobRequest> {
   const request = decodeRequest(fields);
   if (!request.ok) return { ok: false, reason: `malformed request: ${request.reason}` };
-  const { remoteShellEnvironment, remoteShell, ...others } = request.value;
+  const { remoteShellEnvironment, remoteShell, localhostLists = [], ...others } = request.value;
+  const localhost = parseLocalhost(localhostLists, others.directory);
+  if (!localhost.ok) return localhost;
   const argv = splitArguments(remoteShell);
   if (!argv.ok) return { ok: false, reason: `-e ${remoteShell}: ${argv.reason}` };
   if (basename(argv.value[0]!) === 'rsh') {
@@ -43,7 +48,16 @@ export function parseRequest(fields: Uint8Array): Result<JobRequest> {
   }
   // The client only prefixes relative paths, so they may still contain `.`, `..` or a final slash.
   const nodeDirectories = others.nodeDirectories.map((path) => resolve('/', path));
-  return { ok: true, value: { ...others, nodeDirectories, remoteShell: argv.value, environment } };
+  return {
+    ok: true,
+    value: {
+      ...others,
+      nodeDirectories,
+      remoteShell: argv.value,
+      environment,
+      localhost: localhost.value,
+    },
+  };
 }
 
 const requestVariablePattern =

@@ -2,18 +2,16 @@
  * Identifies the user of a control connection, so that nobody can queue, take over or publish jobs
  * under another name. That takes a child process, because Node.js cannot read SO_PEERCRED.
  */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { statSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { dirname } from 'node:path';
-import { text } from 'node:stream/consumers';
 import { isAccounted } from '../core/queue/accounts.ts';
 import { cleanText } from '../core/text/clean-text.ts';
 import { LABEL_USER_MAX } from '../core/wire/constraints.ts';
 import type { ControlReply } from '../core/wire/control.ts';
 import type { ControlRequest } from '../core/wire/control-request.ts';
-import { findNativeProgram } from '../system/native-programs.ts';
+import { readProgramOutput } from '../system/program-output.ts';
+import { probeSocket } from '../system/socket-probe.ts';
 
 /** The user at the other end of a connection. A `trusted` one may claim any name. */
 type PeerUser = 'trusted' | { readonly name: string };
@@ -86,20 +84,10 @@ async function lookUpPeer(socket: Socket, path: string): Promise<PeerUser | unde
   // No other user can reach the socket of a single-user cluster.
   const directory = statSync(dirname(path));
   if (directory.uid === process.getuid!() && (directory.mode & 0o077) === 0) return 'trusted';
-  const uid = await readOutput(findNativeProgram('dsh-files'), ['peer'], socket);
-  if (uid === '') return undefined;
+  const uid = await probeSocket('peer', socket);
+  if (uid === undefined) return undefined;
   if (uid === '0' || Number(uid) === process.getuid!()) return 'trusted';
   // Unlike /etc/passwd, `id` also knows the users of a directory service.
-  const name = await readOutput('id', ['-nu', uid]).catch(() => '');
-  return { name: cleanText(name || uid, LABEL_USER_MAX) };
-}
-
-/** Passes the socket as descriptor 3, because `spawn` makes descriptors 0 to 2 blocking. */
-async function readOutput(program: string, args: string[], socket?: Socket): Promise<string> {
-  const child = spawn(program, args, {
-    stdio: ['ignore', 'pipe', 'ignore', socket ?? 'ignore'],
-    timeout: LOOKUP_TIMEOUT_MS,
-  });
-  await once(child, 'spawn');
-  return (await text(child.stdout!)).trim();
+  const name = await readProgramOutput(['id', '-nu', uid], { timeout: LOOKUP_TIMEOUT_MS });
+  return { name: cleanText(name?.trim() || uid, LABEL_USER_MAX) };
 }

@@ -34,6 +34,7 @@ enum option_id {
 	OPTION_VERBOSE,
 	OPTION_QUIET,
 	OPTION_ALLOW,
+	OPTION_LOCALHOST,
 	OPTION_NODE_DIR,
 	OPTION_NODE_SYSTEM,
 	OPTION_NO_MOUNT,
@@ -43,7 +44,7 @@ enum option_id {
 	OPTION_VERSION,
 };
 
-enum { OPTION_COUNT = 34 };
+enum { OPTION_COUNT = 35 };
 
 static const struct option_spec {
 	/* The short option, or 0 if there is none. */
@@ -81,6 +82,7 @@ static const struct option_spec {
 	[OPTION_VERBOSE] = {'v', "--verbose", no_argument, NULL, NULL},
 	[OPTION_QUIET] = {'q', "--quiet", no_argument, NULL, NULL},
 	[OPTION_ALLOW] = {0, "--allow", required_argument, "PATH", NULL},
+	[OPTION_LOCALHOST] = {0, "--localhost", required_argument, "LIST", NULL},
 	[OPTION_NODE_DIR] = {0, "--node-dir", required_argument, "DIR", NULL},
 	[OPTION_NODE_SYSTEM] = {0, "--node-system", no_argument, NULL, NULL},
 	[OPTION_NO_MOUNT] = {0, "--no-mount", no_argument, NULL, NULL},
@@ -148,9 +150,11 @@ static const char *const dshctl_commands[] = {"up", "down", "doctor", "uninstall
 	"  -v, --verbose               print the chosen node; -vv also prints why\n" \
 	"  -q, --quiet                 print errors, but no notices\n" \
 	"\n" \
-	"Files:\n" \
+	"Files and sockets:\n" \
 	"      --allow <PATH>          let the remote node read and change a protected\n" \
 	"                              PATH\n" \
+	"      --localhost <LIST>      allow more local ports and sockets, or use the\n" \
+	"                              node's\n" \
 	"      --node-dir <DIR>        use the remote node's own DIR, such as /scratch\n" \
 	"      --node-system           use the remote node's own programs and libraries\n" \
 	"      --no-mount              run on the node's own filesystem, without your\n" \

@@ -84,6 +84,7 @@ static void set_option(enum option_id id, char *value)
 	case OPTION_UNTIL_EOF:         parsed.waits_for_eof = true; break;
 	case OPTION_VERBOSE:           parsed.verbosity += parsed.verbosity < 2 ? 1 : 0; break;
 	case OPTION_QUIET:             parsed.is_quiet = true; break;
+	case OPTION_LOCALHOST:         string_list_add(&parsed.localhost_lists, value); break;
 	case OPTION_ALLOW:             string_list_add(&parsed.allowed_paths, value); break;
 	case OPTION_NODE_DIR:          string_list_add(&parsed.node_directories, value); break;
 	case OPTION_NODE_SYSTEM:       parsed.uses_node_system = true; break;

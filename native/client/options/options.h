@@ -115,6 +115,8 @@ struct options {
 	struct string_list excluded_nodes;
 	/* Paths that the export policy does not protect (--allow). */
 	struct string_list allowed_paths;
+	/* The values of --localhost, which the agent parses. */
+	struct string_list localhost_lists;
 	/* Directories that stay node-local instead of being forwarded. */
 	struct string_list node_directories;
 	/* True if the command uses the remote node's own programs and libraries (--node-system). */

@@ -58,6 +58,7 @@ enum {
 	TAG_SKIPS_MOUNT = 75,
 	TAG_IS_LOCAL_ONLY = 76,
 	TAG_JOB_AGE_MS = 77,
+	TAG_LOCALHOST = 78,
 };
 
 static void put_terminal(struct buffer *buffer, const struct terminal *terminal)
@@ -162,6 +163,15 @@ static void put_paths(struct buffer *buffer, uint16_t tag, const struct string_l
 	}
 }
 
+static void put_localhost_lists(struct buffer *buffer, const struct string_list *option_values)
+{
+	const char *variable = getenv("DSH_LOCALHOST");
+	if (variable != NULL && *variable != '\0')
+		put_text(buffer, TAG_LOCALHOST, variable);
+	for (size_t i = 0; i < option_values->count; i += 1)
+		put_text(buffer, TAG_LOCALHOST, option_values->values[i]);
+}
+
 /*
  * Adds the environment variables with which the agent starts the remote shell (usually ssh). They let the
  * remote shell find credentials and programs, and show a password prompt. DSH_SOCKET and DSH_SHOW (see dsh(1))
@@ -222,6 +232,7 @@ static void put_request(struct request *request, const char *directory)
 	put_paths(buffer, TAG_NODE_DIRECTORY, &options->node_directories, "DSH_NODE_DIRS",
 	          real_directory[0] != '\0' ? real_directory : directory);
 	put_paths(buffer, TAG_ALLOWED_PATH, &options->allowed_paths, "DSH_ALLOW", directory);
+	put_localhost_lists(buffer, &options->localhost_lists);
 	put_nonzero_number(buffer, TAG_NODE_SYSTEM, options->uses_node_system);
 	put_nonzero_number(buffer, TAG_SKIPS_MOUNT, options->skips_mount);
 	put_nodes(buffer, TAG_ONLY, &options->allowed_nodes);

@@ -21,6 +21,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "broker/broker.h"
 #include "command-registry.h"
 #include "descriptors.h"
 #include "mount.h"
@@ -62,7 +63,8 @@ static bool create_command_registry(struct remote_fs *fs)
 
 static bool start_threads(struct remote_fs *fs)
 {
-	if (!syscall_broker_start(fs) || !watchdog_start(fs) || pipe2(fs->notifier_pipe, O_CLOEXEC) < 0)
+	if (!broker_start(fs->proc, &fs->broker_lifeline) || !watchdog_start(fs) ||
+	    pipe2(fs->notifier_pipe, O_CLOEXEC) < 0)
 		return false;
 	/* This descriptor keeps listing the mounts of the hidden root after the root directory has changed. */
 	int mount_table = openat(fs->proc, "self/mountinfo", O_RDONLY | O_CLOEXEC);

@@ -354,20 +354,6 @@ bool watchdog_add_device(const struct remote_fs *fs, int clone);
  */
 bool unshare_notifier_descriptors(const struct remote_fs *fs, int descriptor);
 
-/* syscall-broker.c */
-
-/*
- * Forks the syscall broker, unless the kernel is too old for it. Call it in the hidden root,
- * before starting any thread. Returns false and sets errno on failure.
- */
-bool syscall_broker_start(struct remote_fs *fs);
-
-/* intercepted-calls.c */
-
-struct seccomp_notif;
-/* Responds, now or from another thread, to a call that `listener` has intercepted. Blocks only if it is out of threads. */
-void handle_intercepted_call(int proc, int listener, const struct seccomp_notif *notification);
-
 /* namespace-usage.c */
 
 /* Returns true if any process other than dsh's own uses the mount namespace. */

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "bound-sockets.h"
 #include "request.h"
 
 int do_readlink(struct filesystem *fs, struct request *request)
@@ -49,25 +50,27 @@ static int make_link(struct filesystem *fs, const struct request *request, const
 	return 0;
 }
 
+static int make_node(struct filesystem *fs, const struct request *request, const char *name)
+{
+	const struct fuse_mknod_in *in = request->in;
+	int directory = request->inode->descriptor;
+	mode_t mode = apply_umask(request->inode, in->mode, in->umask);
+	if (S_ISSOCK(mode))
+		return BLOCKING_CALL(fs, make_socket_file(directory, name, mode, request->command->id));
+	/* A remote node must never reach the local node's devices, even if the caller is the root user. */
+	errno = EPERM;
+	return S_ISCHR(mode) || S_ISBLK(mode) ? -1 : BLOCKING_CALL(fs, mknodat(directory, name, mode, 0));
+}
+
 /* Performs MKNOD, MKDIR, SYMLINK or LINK. Returns 0, or -1 with errno set. */
 static int create_entry(struct filesystem *fs, const struct request *request, const char *name)
 {
 	int directory = request->inode->descriptor;
-	const struct fuse_mknod_in *new_node = request->in;
 	const struct fuse_mkdir_in *new_directory = request->in;
 	const char *target = (const char *)request->payload;
 	switch (request->header->opcode) {
 	case FUSE_MKNOD:
-		/*
-		 * A remote node must never reach the local node's devices, even if the caller is the root user.
-		 */
-		errno = EPERM;
-		return S_ISCHR(new_node->mode) || S_ISBLK(new_node->mode)
-		               ? -1
-		               : BLOCKING_CALL(fs, mknodat(directory, name,
-		                                           apply_umask(request->inode, new_node->mode,
-		                                                       new_node->umask),
-		                                           0));
+		return make_node(fs, request, name);
 	case FUSE_MKDIR:
 		return BLOCKING_CALL(fs, mkdirat(directory, name,
 		                                 apply_umask(request->inode, new_directory->mode & 07777,

@@ -1,6 +1,6 @@
 /*
  * Confines the file server. A seccomp filter leaves it the system calls for files, memory and threads, so it
- * cannot run programs, open sockets, mount filesystems, or signal or trace other processes. Landlock closes the
+ * cannot run programs, make connections, mount filesystems, or signal or trace other processes. Landlock closes the
  * routes to the same ends that lead through files, such as /proc/PID/mem and new device nodes.
  *
  * Landlock cannot enforce the export policy itself. Its rules can neither exclude a file from a tree nor be
@@ -95,6 +95,8 @@ static const uint32_t allowed_calls[] = {
 	SYS_clock_gettime, SYS_gettimeofday, SYS_nanosleep, SYS_clock_nanosleep, SYS_getrandom, SYS_getpid,
 	SYS_gettid, SYS_getuid, SYS_geteuid, SYS_getgid, SYS_getegid, SYS_getgroups, SYS_getrlimit, SYS_uname,
 	SYS_sysinfo,
+	/* Sockets for the agent (bound-sockets.h). A stream socket cannot send to an address. */
+	SYS_bind, SYS_sendmsg,
 	/* Whether a client still exists. */
 	SYS_pidfd_open, SYS_getsid,
 #ifdef __x86_64__
@@ -138,6 +140,17 @@ static void deny_signal_owners(struct filter *filter)
 	emit(filter, BPF_RET, SECCOMP_RET_ALLOW, 0, 0);
 }
 
+static void allow_unix_stream_sockets(struct filter *filter)
+{
+	emit(filter, BPF_JMP | BPF_JEQ, SYS_socket, 0, 6);
+	emit(filter, BPF_LD | BPF_ABS, offsetof(struct seccomp_data, args), 0, 0);
+	emit(filter, BPF_JMP | BPF_JEQ, AF_UNIX, 0, 3);
+	emit(filter, BPF_LD | BPF_ABS, offsetof(struct seccomp_data, args) + 8, 0, 0);
+	emit(filter, BPF_JMP | BPF_JEQ, SOCK_STREAM, 0, 1);
+	emit(filter, BPF_RET, SECCOMP_RET_ALLOW, 0, 0);
+	emit(filter, BPF_RET, SECCOMP_RET_ERRNO | EPERM, 0, 0);
+}
+
 static void apply_seccomp(void)
 {
 	struct filter filter = {0};
@@ -150,6 +163,7 @@ static void apply_seccomp(void)
 		emit(&filter, BPF_RET, SECCOMP_RET_ALLOW, 0, 0);
 	}
 	deny_signal_owners(&filter);
+	allow_unix_stream_sockets(&filter);
 	allow_with_argument(&filter, SYS_clone, 0, CLONE_THREAD, CLONE_THREAD);
 	allow_with_argument(&filter, SYS_tgkill, 0, UINT32_MAX, (uint32_t)getpid());
 	allow_with_argument(&filter, SYS_prlimit64, 0, UINT32_MAX, 0);

@@ -11,6 +11,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "bound-sockets.h"
 #include "clock.h"
 #include "commands.h"
 #include "control.h"
@@ -195,6 +196,7 @@ int run_server(char *const argv[], bool is_for_recipes)
 	signal(SIGPIPE, SIG_IGN);
 	session.server.is_for_recipes = is_for_recipes;
 	session.mountinfo = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC);
+	bound_sockets_init();
 	int shell_socket = start_remote_shell(argv + 1);
 	umask(0);
 	/* Let the kernel reap children. */

@@ -10,7 +10,8 @@ import type { Channel } from '../transport/channel.ts';
 import { createRuleFinder, type RuleFinder } from './export-policy.ts';
 import type { CommandFiles } from '../relay.ts';
 import type { FilesystemSharing } from './shared-filesystems.ts';
-import { listUnobservedDirectories } from './mount-plan.ts';
+import { listNodePatterns } from '../sockets/policy.ts';
+import { listNodeDirectories, listUnobservedDirectories } from './mount-plan.ts';
 import { createPrefetchProfiles } from './prefetch-profiles.ts';
 import { joinSession } from './join-session.ts';
 import {
@@ -54,7 +55,8 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
 
   /**
    * Returns the session for a command, starting one if necessary. Commands on one channel share a
-   * session if they have the same --node-system, --node-dir and --allow settings.
+   * session if they have the same --node-system, --node-dir and --allow settings, and agree on which
+   * sockets are the node's.
    * Watching a mount makes its first use wait for the local node, so that gets a session of its own.
    * So do recipe commands, whose system directories are mounted differently (decision 49).
    */
@@ -67,6 +69,7 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
       options.allowedPaths,
       options.watchesMounts,
       options.isRecipe,
+      options.nodePatterns,
     ]);
     const session = channelSessions.get(key) ?? startSession(options, channel, timeoutMs);
     if (channelSessions.has(key)) return session;
@@ -91,9 +94,14 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
       findRules ??= createRuleFinder(options.home);
       const watchesMounts =
         options.hasJournal && listUnobservedDirectories(sharing, options).length > 0;
+      const { policy } = options.socketCommand;
+      const nodePatterns =
+        policy.mode === 'node'
+          ? undefined
+          : listNodePatterns(policy, listNodeDirectories(sharing, options));
       const profile = findProfile(options.context);
       const [session, rules] = await Promise.all([
-        getOrStartSession({ watchesMounts, ...options }, channel),
+        getOrStartSession({ watchesMounts, nodePatterns, ...options }, channel),
         findRules(options.context, options.allowedPaths, sharing),
         profile.record(options.likelyPaths, []),
       ]);

@@ -31,6 +31,16 @@ export interface FileEvent {
   readonly message: string;
 }
 
+/** A Unix socket that the file server has bound for a remote command. It does not listen yet. */
+export interface BoundSocket {
+  /** 0 for a process that has outlived its command. */
+  readonly commandId: number;
+  /** The socket file's `DEVICE:INODE`. */
+  readonly fileId: string;
+  /** A handle for `net.Server.listen`. */
+  readonly handle: { close(): void };
+}
+
 /** A running file server. */
 export interface FileServer {
   /**
@@ -47,6 +57,8 @@ export interface FileServer {
   post(commands: readonly string[]): void;
   /** The functions that receive the events of each running command, by command ID. */
   readonly listeners: Map<number, (event: FileEvent) => void>;
+  /** Sets the function that takes ownership of each bound socket. */
+  onBoundSocket(listener: (socket: BoundSocket) => void): void;
   stop(): void;
   /** Rejects when the process exits, with the last line of its standard error as the message. */
   readonly exited: Promise<never>;
@@ -63,7 +75,7 @@ export async function startFileServer(
   argv: readonly [string, ...string[]],
   timeoutMs: number,
 ): Promise<FileServer> {
-  const child = await spawnWithPipes(argv, process.env);
+  const child = await spawnWithPipes(argv, process.env, 'ipc');
   const exited = rejectOnExit(child);
   const pending = new Map<number, (response: string | Promise<never>) => void>();
   const listeners = new Map<number, (event: FileEvent) => void>();
@@ -110,6 +122,14 @@ export async function startFileServer(
       for (const command of commands) writer.write(`0 ${command}`);
     },
     listeners,
+    onBoundSocket(listener) {
+      // The handle is missing if the agent is out of descriptors.
+      child.on(
+        'message',
+        (message: Omit<BoundSocket, 'handle'>, handle) =>
+          handle && listener({ ...message, handle } as BoundSocket),
+      );
+    },
     stop: () => void child.stdin.destroy(),
     exited,
   };

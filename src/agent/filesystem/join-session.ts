@@ -1,8 +1,10 @@
 /** Manages one command's use of a file forwarding session, from its grants to its fence. */
+import type { LaunchParameters } from '../../core/wire/launch-parameters.ts';
 import type { FileEvent } from './file-server-process.ts';
 import { awaitFence, createFencer, type Fence, type Fencer } from './fence.ts';
 import type { CommandRules } from './export-policy.ts';
 import { isWithin } from './mount-table.ts';
+import { joinSockets } from '../sockets/command-sockets.ts';
 import type { CommandFiles } from '../relay.ts';
 import { isShared, type FilesystemSharing } from './shared-filesystems.ts';
 import { getMountSource } from './mount-plan.ts';
@@ -20,19 +22,21 @@ export async function joinSession(
   { rules, profile }: { rules: CommandRules; profile: PrefetchProfile },
 ): Promise<CommandFiles> {
   const { listeners, runControlCommand } = session;
-  const { directory, home } = options;
+  const { directory } = options;
   const commandId = session.nextCommandId();
   const withdrawRules = session.applyRules(rules);
   let needsExport = false;
-  let syncPoint: string;
+  const events = collectEvents(session, commandId);
+  const getRefusal = () => (options.hasJournal && !ending ? events.refusal : undefined);
+  const sockets = joinSockets(session.sockets, commandId, options.socketCommand, getRefusal);
   const namespaceUser = session.users.add(() => {
     withdrawRules();
+    sockets.close().catch(() => {});
     // Ignore a failure: the session may have stopped, which also revokes the export.
     if (needsExport) runControlCommand(`unexport ${directory}`).catch(() => {});
   });
   let hasBackgroundProcesses = false;
   let ending: Promise<void> | undefined;
-  const events = collectEvents(session, commandId);
   const fencer = createFencer(session, commandId, () => hasBackgroundProcesses);
 
   function end(): Promise<void> {
@@ -40,36 +44,26 @@ export async function joinSession(
     ending ??= Promise.all([
       runControlCommand(`end ${commandId}${hasBackgroundProcesses ? ' now' : ''}`),
       namespaceUser.release(),
+      hasBackgroundProcesses || sockets.close(),
     ])
       .then(() => profile.record(events.usedPaths, options.context.argv))
       .finally(() => listeners.delete(commandId));
     return ending;
   }
 
-  try {
-    // `begin` comes first, because until then the file server refuses the lookups of a mount.
-    runControlCommand(
-      `begin ${commandId} ${options.clientPid}${options.hasJournal ? ' journal' : ''}`,
-    ).catch(() => {});
-    session.prefetch(profile, sharing, options);
-    const plan = await session.applyMountPlan(sharing);
-    needsExport = !isWithin(directory, home) && getMountSource(plan, directory) === 'caller';
-    // The command must see all local changes that were made before it was invoked.
-    [, syncPoint] = await Promise.all([
-      needsExport && runControlCommand(`export ${directory}`),
-      session.send('sync-point'),
-    ]);
-  } catch (error) {
+  const exportDirectory = (): Promise<void> => {
+    needsExport = true;
+    return runControlCommand(`export ${directory}`);
+  };
+  const [fileParameters, socketParameters] = await Promise.all([
+    beginCommand(session, sharing, options, { commandId, profile, exportDirectory }),
+    sockets.getLaunchParameters(),
+  ]).catch((error: unknown) => {
     end().catch(() => {});
     throw error;
-  }
+  });
   return {
-    launchParameters: {
-      namespacePid: Number(session.namespacePid),
-      commandId,
-      syncPoint: Number(syncPoint) || undefined,
-      mountGeneration: sharing.mountGeneration,
-    },
+    launchParameters: { ...fileParameters, ...socketParameters },
     hasLocalTimestamps: !isShared(sharing, directory),
     stopSignal: session.stopSignal,
     ...(options.isRecipe && { refusalSignal: events.refusal.signal }),
@@ -81,10 +75,46 @@ export async function joinSession(
       return namespaceUser.retain();
     },
     release(isRunning) {
+      // The command was canceled or lost, and may be about to run again.
+      if (!ending && !hasBackgroundProcesses) sockets.reset();
       if (isRunning || fencer.isDraining) fencer.send().catch(() => {});
       end().catch(() => {});
     },
     close: end,
+  };
+}
+
+interface NewCommand {
+  readonly commandId: number;
+  readonly profile: PrefetchProfile;
+  exportDirectory(): Promise<void>;
+}
+
+/** Announces the command to the file server, and prepares its mounts. */
+async function beginCommand(
+  session: Session,
+  sharing: FilesystemSharing,
+  options: ForwardingOptions,
+  { commandId, profile, exportDirectory }: NewCommand,
+): Promise<LaunchParameters> {
+  const { directory, home, clientPid, hasJournal } = options;
+  // `begin` comes first, because until then the file server refuses the lookups of a mount.
+  session
+    .runControlCommand(`begin ${commandId} ${clientPid}${hasJournal ? ' journal' : ''}`)
+    .catch(() => {});
+  session.prefetch(profile, sharing, options);
+  const plan = await session.applyMountPlan(sharing);
+  const needsExport = !isWithin(directory, home) && getMountSource(plan, directory) === 'caller';
+  // The command must see all local changes that were made before it was invoked.
+  const [, syncPoint] = await Promise.all([
+    needsExport && exportDirectory(),
+    session.send('sync-point'),
+  ]);
+  return {
+    namespacePid: Number(session.namespacePid),
+    commandId,
+    syncPoint: Number(syncPoint) || undefined,
+    mountGeneration: sharing.mountGeneration,
   };
 }
 

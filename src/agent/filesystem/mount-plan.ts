@@ -36,7 +36,10 @@ export type MountPlan = ReadonlyMap<string, MountSource>;
  * Returns the directories that the node's administrator or the user has declared node-local. Omits
  * `/`, because declaring `/` has the same meaning as --node-system.
  */
-function listNodeDirectories(sharing: FilesystemSharing, options: MountOptions): readonly string[] {
+export function listNodeDirectories(
+  sharing: FilesystemSharing,
+  options: MountOptions,
+): readonly string[] {
   return [...sharing.nodeDirectories, ...options.nodeDirectories].filter(
     (path) => path !== '/' && !path.includes('\n'),
   );

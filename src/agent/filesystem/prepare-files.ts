@@ -5,6 +5,7 @@ import { readUser } from '../../system/user.ts';
 import type { Invocation } from '../invocation.ts';
 import type { CommandFiles } from '../relay.ts';
 import type { JobRequest } from '../request.ts';
+import { createSocketCommand } from '../sockets/command-sockets.ts';
 import type { Channel } from '../transport/channel.ts';
 import { readCommandContext } from './command-grants.ts';
 import { getWatchablePid } from './fence.ts';
@@ -24,11 +25,12 @@ const home = findHome();
  * all on shared filesystems. Rejects with the reason if the files cannot be made available.
  */
 export async function prepareFiles(
-  { request, services }: Invocation,
+  invocation: Invocation,
   node: string,
   channel: Channel,
   sharing: FilesystemSharing,
 ): Promise<CommandFiles> {
+  const { request, services } = invocation;
   const { forwarding, unusableNodes } = services;
   const { directory, handsOverDetachedJob, only } = request;
   if (sharing.architecture !== machine() && only.length === 0) {
@@ -42,13 +44,48 @@ export async function prepareFiles(
   const unobservedDirectory = isRerunnable
     ? findUnobservedDirectory(sharing, mountOptions)
     : undefined;
+  const socketCommand = createSocketCommand(invocation, node, home);
   if (!needsForwarding(sharing, mountOptions)) {
     unusableNodes.recordSuccess(node);
+    if (!handsOverDetachedJob && !isShared(sharing, '/'))
+      socketCommand.onObstacle('no files are forwarded to it');
     return {
       launchParameters: { ...input, mountGeneration: sharing.mountGeneration },
       unobservedDirectory,
     };
   }
+  checkForwardable(request, sharing);
+  const context = readCommandContext(request.command, directory);
+  const options = {
+    ...mountOptions,
+    allowedPaths: request.allowedPaths,
+    context,
+    likelyPaths: request.likelyPaths ?? [],
+    clientPid: getWatchablePid(request),
+    isRecipe: request.isRecipe,
+    socketCommand,
+    hasJournal: isRerunnable && unobservedDirectory === undefined,
+  };
+  try {
+    const files = await forwarding.forward(sharing, options, channel);
+    unusableNodes.recordSuccess(node);
+    return {
+      ...files,
+      launchParameters: { ...input, ...files.launchParameters },
+      unobservedDirectory,
+    };
+  } catch (error) {
+    const reason = explainFailure(error as Error, sharing, mountOptions);
+    if (channel.isConnected()) unusableNodes.recordFailure(node, reason);
+    throw new Error(reason, { cause: error });
+  }
+}
+
+/** Throws the reason if the command's working directory cannot be forwarded. */
+function checkForwardable(
+  { directory, handsOverDetachedJob }: JobRequest,
+  sharing: FilesystemSharing,
+): void {
   if (handsOverDetachedJob) {
     throw new Error(
       'the node does not share your working directory, so the job cannot be detached on it; use --detach without a node, or copy the directory there and add --node-dir .',
@@ -63,37 +100,22 @@ export async function prepareFiles(
       `${directory} is node-local and cannot be forwarded; change to another directory`,
     );
   }
-  const context = readCommandContext(request.command, directory);
-  const options = {
+}
+
+function explainFailure(
+  error: Error,
+  sharing: FilesystemSharing,
+  mountOptions: MountOptions,
+): string {
+  const needsForwardingWithNodeSystem = needsForwarding(sharing, {
     ...mountOptions,
-    allowedPaths: request.allowedPaths,
-    context,
-    likelyPaths: request.likelyPaths ?? [],
-    clientPid: getWatchablePid(request),
-    isRecipe: request.isRecipe,
-    hasJournal: isRerunnable && unobservedDirectory === undefined,
-  };
-  try {
-    const files = await forwarding.forward(sharing, options, channel);
-    unusableNodes.recordSuccess(node);
-    return {
-      ...files,
-      launchParameters: { ...input, ...files.launchParameters },
-      unobservedDirectory,
-    };
-  } catch (error) {
-    const needsForwardingWithNodeSystem = needsForwarding(sharing, {
-      ...mountOptions,
-      usesNodeSystem: true,
-    });
-    const hint = needsForwardingWithNodeSystem
-      ? ''
-      : '; the node shares your directories, so --node-system would work';
-    // The hint precedes the node's own advice, which ends with a command to copy.
-    const reason = (error as Error).message.replace(/(?=; )|$/, hint);
-    if (channel.isConnected()) unusableNodes.recordFailure(node, reason);
-    throw new Error(reason, { cause: error });
-  }
+    usesNodeSystem: true,
+  });
+  const hint = needsForwardingWithNodeSystem
+    ? ''
+    : '; the node shares your directories, so --node-system would work';
+  // The hint precedes the node's own advice, which ends with a command to copy.
+  return error.message.replace(/(?=; )|$/, hint);
 }
 
 function chooseMountOptions(request: JobRequest, sharing: FilesystemSharing): MountOptions {

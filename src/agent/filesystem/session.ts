@@ -8,6 +8,8 @@
  */
 import { setMaxListeners } from 'node:events';
 import { findNativeProgram } from '../../system/native-programs.ts';
+import type { SocketCommand } from '../sockets/request-context.ts';
+import { type SocketForwarding, startSocketForwarding } from '../sockets/socket-forwarding.ts';
 import type { Channel } from '../transport/channel.ts';
 import { type FileServer, startFileServer } from './file-server-process.ts';
 import type { CommandContext } from './command-grants.ts';
@@ -35,12 +37,15 @@ export interface ForwardingOptions extends MountOptions {
   /** Whether the file server records what the command changes, for a rollback. */
   readonly hasJournal: boolean;
   readonly isRecipe: boolean;
+  readonly socketCommand: SocketCommand;
 }
 
 /** The options of the command that starts a session. */
 export interface SessionOptions extends ForwardingOptions {
   /** Whether the journals must reflect that a command has entered a directory that is not forwarded. */
   readonly watchesMounts: boolean;
+  /** The ports and sockets that stay the node's, or undefined if all do. */
+  readonly nodePatterns: readonly string[] | undefined;
 }
 
 /** One file server, and the mount namespace that it serves on a remote node. */
@@ -61,6 +66,8 @@ export interface Session extends FileServer, Pick<Channel, 'getRttMs'> {
    */
   applyMountPlan(sharing: FilesystemSharing): Promise<MountPlan>;
   readonly prefetch: Prefetcher;
+  /** Undefined with `--localhost=node`. */
+  readonly sockets: SocketForwarding | undefined;
 }
 
 /** More than a mount takes. */
@@ -72,16 +79,7 @@ export async function startSession(
   channel: Channel,
   timeoutMs: number,
 ): Promise<Session> {
-  const program = findNativeProgram('dsh-files');
-  const groups = new Set([process.getgid!(), ...process.getgroups!()]);
-  const mode = options.isRecipe ? ['--recipes'] : [];
-  const streamArgv = channel.getStreamArgv(
-    ['--files', process.getuid!(), [...groups].join(','), ...mode].join(' '),
-  );
-  const server = await startFileServer(
-    [program, 'serve', ...mode, options.home, ...streamArgv],
-    timeoutMs + MOUNT_ROUND_TRIPS * Math.floor(channel.getRttMs()),
-  );
+  const server = await mountOnNode(options, channel, timeoutMs);
   const stopped = new AbortController();
   // Each running command adds a listener.
   setMaxListeners(0, stopped.signal);
@@ -94,7 +92,9 @@ export async function startSession(
 
   let applied: { sharing: FilesystemSharing; plan: MountPlan; done: Promise<unknown> } | undefined;
   let lastCommandId = 0;
+  let sockets: SocketForwarding | undefined;
   try {
+    sockets = await forwardSockets(server, channel, options);
     await runControlCommand(`export ${options.home}`);
     if (options.usesNodeSystem) await runControlCommand('mount node-system');
   } catch (error) {
@@ -103,6 +103,7 @@ export async function startSession(
   }
   return {
     ...server,
+    sockets,
     users: createNamespaceUsers({
       isInUse: async () => /busy/i.test(await server.send('check-unused').catch(() => '')),
       // Tell the file server to close its file descriptors, because open descriptors prevent the
@@ -140,4 +141,35 @@ export async function startSession(
       return plan;
     },
   };
+}
+
+function mountOnNode(
+  options: SessionOptions,
+  channel: Channel,
+  timeoutMs: number,
+): Promise<FileServer> {
+  const program = findNativeProgram('dsh-files');
+  const groups = new Set([process.getgid!(), ...process.getgroups!()]);
+  const mode = options.isRecipe ? ['--recipes'] : [];
+  const streamArgv = channel.getStreamArgv(
+    ['--files', process.getuid!(), [...groups].join(','), ...mode].join(' '),
+  );
+  return startFileServer(
+    [program, 'serve', ...mode, options.home, ...streamArgv],
+    timeoutMs + MOUNT_ROUND_TRIPS * Math.floor(channel.getRttMs()),
+  );
+}
+
+/** Starts socket forwarding, which ends with the file server. Does not wait for the node. */
+async function forwardSockets(
+  server: FileServer,
+  channel: Channel,
+  { nodePatterns }: SessionOptions,
+): Promise<SocketForwarding | undefined> {
+  const argv = channel.getStreamArgv(`--sockets ${Number(server.namespacePid)}`);
+  const sockets = nodePatterns && (await startSocketForwarding(argv, nodePatterns));
+  server.onBoundSocket(sockets?.addBoundSocket ?? (({ handle }) => handle.close()));
+  server.exited.catch(() => sockets?.destroy());
+  sockets?.obstacle.catch(server.stop);
+  return sockets;
 }

@@ -88,7 +88,7 @@ export async function startLogin(
   const environment = mayPrompt
     ? target.environment
     : { ...target.environment, SSH_ASKPASS_REQUIRE: 'never' };
-  const child = await spawnWithPipes([...wrapper, ...argv] as typeof argv, environment, 4);
+  const child = await spawnWithPipes([...wrapper, ...argv] as typeof argv, environment, 'pipe');
   // ssh gets a socket to the local end, which relays to descriptor 3 until the preamble arrives.
   const shell = (action === 'stop' ? child.stdout : child.stdio[3]) as Duplex;
   const getLastErrorLine = trackLastLine(child.stderr);

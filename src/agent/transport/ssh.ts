@@ -44,22 +44,23 @@ export function sshArgv(
 const STDERR_GRACE_MS = 200;
 
 /**
- * Spawns a program whose first `pipeCount` descriptors are sockets to this process.
+ * Spawns a program whose standard streams are sockets to this process.
  *
+ * @param extra The program's descriptor 3.
  * @throws A one-line error if the program cannot be started.
  */
 export function spawnWithPipes(
   [program, ...args]: readonly [string, ...string[]],
   environment: NodeJS.ProcessEnv,
-  pipeCount = 3,
+  extra: 'pipe' | 'ipc' | 'ignore' = 'ignore',
 ): Promise<ChildProcessWithoutNullStreams> {
   return new Promise((resolve, reject) => {
     // Do not touch the child's pipes before the `spawn` event. If no file descriptors are left, the
     // pipes do not exist.
     const child = spawn(program, args, {
       env: environment,
-      stdio: Array<'pipe'>(pipeCount).fill('pipe'),
-    });
+      stdio: ['pipe', 'pipe', 'pipe', extra],
+    }) as ChildProcessWithoutNullStreams;
     child.once('spawn', () => {
       // A write to an exiting process fails with EPIPE. The exit is reported separately.
       child.stdin.on('error', () => {});

@@ -102,7 +102,7 @@ interface LocalEnd {
 }
 
 async function startLocalEnd(id: string): Promise<LocalEnd> {
-  const child = await spawnWithPipes([findNativeProgram('dsh-transport'), 'local', id], {}, 4);
+  const child = await spawnWithPipes([findNativeProgram('dsh-transport'), 'local', id], {}, 'pipe');
   const socket = child.stdio[3] as Duplex;
   const getLastErrorLine = trackLastLine(child.stderr);
   const exited = waitForExit(child).then((description) => {

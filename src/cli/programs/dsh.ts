@@ -188,12 +188,18 @@ This matches the behavior of ssh. By default, dsh exits when the command exits, 
 
 function addFileOptions(dsh: Command): void {
   dsh
-    .optionsGroup('Files:')
+    .optionsGroup('Files and sockets:')
     .option(
       '--allow <PATH>',
       `let the remote node read and change a protected PATH
 
 By default, a remote node cannot read your credentials or change your start-up files. This option lifts that protection for a file, or for a directory and everything in it. It may be repeated, and applies in addition to the paths in \`DSH_ALLOW\`.`,
+    )
+    .option(
+      '--localhost <LIST>',
+      `allow more local ports and sockets, or use the node's
+
+By default, \`localhost\` in a remote command is the local node, but the command cannot reach debuggers, Docker, ssh-agent or most other Unix sockets. LIST is a comma-separated list of the ports, port ranges and paths to allow as well. A path must contain a slash, and a directory stands for the sockets below it. The word \`node\` turns forwarding off, so that \`localhost\` is the remote node. The word \`caller\` selects the default, which root does not get otherwise. This option may be repeated, and applies after the list in \`DSH_LOCALHOST\`.`,
     )
     .option(
       '--node-dir <DIR>',

@@ -103,6 +103,8 @@ export const commandTags = {
   syncPoint: 36,
   /** Set for `--no-mount` (`native/runner/node-login.h`). */
   usesNodeLogin: 37,
+  /** Set if the command's socket calls go to the syscall broker (`sockets.ts`). */
+  forwardsSockets: 38,
 } as const;
 
 /** The size of encoded termios settings (see `commandTags.modes`). */

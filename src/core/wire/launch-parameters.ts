@@ -25,6 +25,8 @@ export interface LaunchParameters {
    * command depends on. The command waits on the node until the kernel has processed those.
    */
   readonly syncPoint?: number | undefined;
+  /** If true, `localhost` and Unix sockets are the caller's. Needs file forwarding. */
+  readonly forwardsSockets?: boolean;
   /** How long the command may run without a heartbeat from the agent. If absent, forever. */
   readonly leaseMs?: number;
   /** The GPU locks to acquire, as `formatGpuLock` returns them. */
@@ -60,6 +62,7 @@ export function appendLaunchParameters(
     [commandTags.namespacePid, parameters.namespacePid],
     [commandTags.commandId, parameters.commandId],
     [commandTags.syncPoint, parameters.syncPoint],
+    [commandTags.forwardsSockets, parameters.forwardsSockets ? 1 : undefined],
     [commandTags.leaseMs, parameters.leaseMs],
     ...gpus.map((lock) => [commandTags.gpu, lock] as const),
     ...environmentOverrides.map((variable) => [commandTags.environmentOverride, variable] as const),

@@ -70,6 +70,7 @@ export const requestTags = {
   skipsMount: 75,
   isLocalOnly: 76,
   jobAgeMs: 77,
+  localhost: 78,
 } as const;
 
 /** A client's request to run a command. */
@@ -109,6 +110,8 @@ export interface Request {
   readonly nodeDirectories: readonly string[];
   /** The paths that the export policy does not protect. Each starts with `/` or `~`. */
   readonly allowedPaths: readonly string[];
+  /** The value of DSH_LOCALHOST, followed by those of `--localhost`. */
+  readonly localhostLists?: readonly string[];
   /**
    * The command uses the remote node's system directories (programs, libraries and settings)
    * instead of forwarded ones.
@@ -186,6 +189,7 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
     offset: number(requestTags.historyOffset) ?? 0,
     isBuild: number(requestTags.isBuild) === 1,
   };
+  const localhostLists = texts(requestTags.localhost);
   return {
     ok: true,
     value: {
@@ -205,6 +209,7 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       clientPid: number(requestTags.clientPid) ?? 0,
       directory: texts(requestTags.realDirectory)[0] ?? '',
       nodeDirectories: texts(requestTags.nodeDirectory),
+      ...(localhostLists.length > 0 && { localhostLists }),
       allowedPaths: texts(requestTags.allowedPath),
       usesNodeSystem: number(requestTags.usesNodeSystem) === 1,
       ...(number(requestTags.skipsMount) === 1 && { skipsMount: true }),

@@ -25,6 +25,7 @@ export const checks = {
   clock: 'the clocks agree',
   gpus: 'all GPU drivers respond',
   files: 'commands on all nodes can use your files',
+  localhost: 'commands on all nodes reach your localhost',
   user: 'you have the same user ID on nodes that share your files',
   logout: 'your processes outlive a logout',
 } as const;
@@ -85,6 +86,7 @@ export function findProblems(
     ...run('clock', checkClock),
     ...run('gpus', checkGpus),
     ...run('files', (node) => checkFiles(node, directory, localUid)),
+    ...run('localhost', checkLocalhost),
     ...run(
       'user',
       createOutlierCheck(nodes, uidOnSharedFilesystem, ({ name, facts }, typical) => ({
@@ -232,8 +234,7 @@ function checkFiles(
   localUid: number | undefined,
 ): Diagnosis {
   const { directoryError, forwardingError, uid } = facts;
-  if (facts.daemon.nodes?.some(({ self, state }) => self && state === 'submit-only'))
-    return undefined;
+  if (isSubmitOnly(facts)) return undefined;
   if (forwardingError !== '') {
     // The node appends the fix for its system (native/fs/mount/mount-advice.c).
     const [problem = '', fix = 'see NODE REQUIREMENTS in man dsh'] =
@@ -248,6 +249,19 @@ function checkFiles(
   const problem = `${directory} is not writable (${directoryError})`;
   const fix = 'export it to that node with rw, and mount it with rw';
   return { problem, fix };
+}
+
+function checkLocalhost({ facts }: ExaminedNode): Diagnosis {
+  if (facts.socketObstacle === '' || facts.forwardingError !== '' || isSubmitOnly(facts))
+    return undefined;
+  return {
+    problem: `commands get this node's own localhost, because ${facts.socketObstacle}`,
+    fix: 'see NODE REQUIREMENTS in man dsh, or run commands that use localhost on other nodes',
+  };
+}
+
+function isSubmitOnly({ daemon }: NodeFacts): boolean {
+  return daemon.nodes?.some(({ self, state }) => self && state === 'submit-only') ?? false;
 }
 
 /**

@@ -79,6 +79,8 @@ export const nodeFactsSchema = v.object({
   directoryError: v.string(),
   /** Why file forwarding to the node is impossible. Empty if it works or is not needed. */
   forwardingError: v.string(),
+  /** Why the node cannot forward sockets. Empty if it can. */
+  socketObstacle: v.string(),
   /** Whether systemd-logind kills the processes of this login when it ends. */
   isKilledAtLogout: v.boolean(),
   /** The node's wall clock when the probe finished, and the probe's run time. */

@@ -45,6 +45,7 @@ async function probe({
     dshVersion: /^dshexec (\S+)$/m.exec(version.stdout)?.[1] ?? null,
     daemon,
     directoryError,
+    socketObstacle: runTool(['sh', '-c', `${dshexec} --sockets probe`]).stdout.trim(),
     forwardingError:
       hasSameSystemFiles && directoryError !== 'ENOENT' ? '' : checkForwarding(dshexec, callerIds),
     isKilledAtLogout: isKilledAtLogout(),

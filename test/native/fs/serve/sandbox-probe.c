@@ -1,4 +1,5 @@
 /* Enters the file server's sandbox, and prints what it can still do there. Run it in an empty directory. */
+#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -24,7 +25,13 @@ int main(void)
 	enter_sandbox();
 	report("rename", mkdir("a", 0700) | mkdir("b", 0700) | rename("a", "b/a"));
 	report("other process", open(path, O_RDONLY));
-	report("socket", socket(AF_UNIX, SOCK_STREAM, 0));
+	report("network socket", socket(AF_INET, SOCK_STREAM, 0));
+	report("datagram socket", socket(AF_UNIX, SOCK_DGRAM, 0));
+	int bound = socket(AF_UNIX, SOCK_STREAM, 0);
+	struct sockaddr unnamed = {.sa_family = AF_UNIX};
+	report("bind", bind(bound, &unnamed, sizeof unnamed.sa_family));
+	report("listen", listen(bound, 1));
+	report("connect", connect(bound, &unnamed, sizeof unnamed) < 0 && errno == EPERM ? -1 : 0);
 	report("signal", kill(parent, 0));
 	report("signal owner", fcntl(STDIN_FILENO, F_SETOWN, parent));
 	report("fork", fork());

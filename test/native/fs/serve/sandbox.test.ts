@@ -15,7 +15,11 @@ test('leaves only file operations', () => {
   expect(results, landlock).toEqual([
     'rename: yes',
     landlock === 'Landlock: yes' ? 'other process: no' : expect.anything(),
-    'socket: no',
+    'network socket: no',
+    'datagram socket: no',
+    'bind: yes',
+    'listen: no',
+    'connect: no',
     'signal: no',
     'signal owner: no',
     'fork: no',

@@ -30,7 +30,13 @@ function examined(name: string, change: Partial<NodeFacts> = {}, more = {}): Exa
   const nodes = names.map((other) => fakeNodeStatus(other, { self: other === name }));
   const daemon = { state: 'running', sockets: [], about: about as never, nodes } as const;
   const facts = { uid: 1000, user: 'ann', dshVersion: '1.0', daemon, directoryError: '' };
-  const others = { forwardingError: '', isKilledAtLogout: false, clockMs: 0, elapsedMs: 0 };
+  const others = {
+    forwardingError: '',
+    socketObstacle: '',
+    isKilledAtLogout: false,
+    clockMs: 0,
+    elapsedMs: 0,
+  };
   const host = { name, destination: name, isLocal: name === 'h1', skewMs: 0 };
   return { ...host, facts: { ...facts, ...others, ...change }, ...more };
 }
@@ -93,6 +99,11 @@ test.each<[string, ExaminedNode, string[]]>([
     'unavailable file forwarding',
     examined('h2', { directoryError: 'ENOENT', forwardingError: 'no FUSE' }),
     ['h2 files: no FUSE'],
+  ],
+  [
+    'unavailable socket forwarding',
+    examined('h2', { socketObstacle: 'it is old' }),
+    ["h2 localhost: commands get this node's own localhost, because it is old"],
   ],
   [
     'a different user ID on a shared filesystem',

@@ -1,0 +1,71 @@
+/* The numbers of the intercepted system calls, and the way to the syscall broker. */
+#include "interception.h"
+
+#include <stdio.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "descriptors.h"
+
+/* Headers before Linux 5.19 lack this flag. */
+#ifndef SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV
+#define SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV (1UL << 5)
+#endif
+
+enum { UNASSIGNED = 0xffff };
+
+static const struct {
+	uint16_t native, x86, arm;
+} numbers[CALL_KIND_COUNT] = {
+	[CALL_FLOCK] = {SYS_flock, 143, 143},
+	[CALL_SYNCFS] = {SYS_syncfs, 344, 373},
+	[CALL_SYNC] = {SYS_sync, 36, 36},
+	[CALL_CONNECT] = {SYS_connect, 362, 283},
+	[CALL_LISTEN] = {SYS_listen, 363, 284},
+	[CALL_SOCKETCALL] = {UNASSIGNED, 102, UNASSIGNED},
+	[CALL_LANDLOCK_CREATE_RULESET] = {444, 444, 444},
+	[CALL_LANDLOCK_RESTRICT_SELF] = {446, 446, 446},
+	[CALL_IO_URING_SETUP] = {425, 425, 425},
+	[CALL_SENDTO] = {SYS_sendto, 369, 290},
+	[CALL_SENDMSG] = {SYS_sendmsg, 370, 296},
+	[CALL_SENDMMSG] = {SYS_sendmmsg, 345, 374},
+};
+
+uint32_t get_call_number(enum call_kind kind, bool is_64_bit)
+{
+#ifdef __aarch64__
+	return is_64_bit ? numbers[kind].native : numbers[kind].arm;
+#else
+	return is_64_bit ? numbers[kind].native : numbers[kind].x86;
+#endif
+}
+
+int install_listener(const struct sock_fprog *program)
+{
+	/* Without SPEC_ALLOW, kernels before 5.16 enable speculation mitigations that slow down the command. */
+	unsigned long flags = SECCOMP_FILTER_FLAG_NEW_LISTENER | SECCOMP_FILTER_FLAG_SPEC_ALLOW;
+	/* Since Linux 5.19, signals can be kept from interrupting a call that the broker is performing. */
+	long listener = syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER,
+	                        flags | SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV, program);
+	return (int)(listener >= 0 ? listener
+	                           : syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, flags, program));
+}
+
+int connect_to_broker(uint64_t namespace_pid)
+{
+	struct sockaddr_un address = {.sun_family = AF_UNIX};
+	snprintf(address.sun_path, sizeof address.sun_path, "/proc/%ju/cwd/" SYSCALL_BROKER_SOCKET,
+	         (uintmax_t)namespace_pid);
+	int broker = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	if (broker >= 0 && connect(broker, (const void *)&address, sizeof address) < 0)
+		close_descriptor(&broker);
+	return broker;
+}
+
+bool send_to_broker(int broker, struct broker_message message, int descriptor)
+{
+	return send_descriptors(broker, &(struct iovec){&message, sizeof message}, 1, &descriptor,
+	                        descriptor < 0 ? 0 : 1);
+}

@@ -1,0 +1,160 @@
+/*
+ * The broker's main thread, which receives calls. It must be quick, because until it has received a call, a signal
+ * can make that call fail with EINTR.
+ */
+#include "broker.h"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "descriptors.h"
+#include "memory.h"
+#include "sockets.h"
+
+/* SECCOMP_IOCTL_NOTIF_SET_FLAGS and its only flag, since Linux 6.6. */
+#define SET_LISTENER_FLAGS SECCOMP_IOW(4, __u64)
+#define SYNC_WAKE_UP 1UL
+
+/* The seccomp filter of one supervisor, which runs one command at a time. */
+struct filter {
+	struct filter *next;
+	int listener;
+	int watch_index;
+	pid_t supervisor;
+	uint32_t command;
+	struct landlock_use landlock;
+};
+
+/* Newest first, because a filter can outlive its supervisor, whose PID may then be reused. */
+static struct filter *filters;
+
+static void add_filter(pid_t supervisor, int listener)
+{
+	struct filter *filter = allocate(1, sizeof *filter);
+	*filter = (struct filter){
+		.next = filters, .listener = listener, .watch_index = -1, .supervisor = supervisor};
+	filters = filter;
+	/* Run on the CPU that the calling thread has just left. This works with poll(2), but not with epoll. */
+	ioctl(listener, SET_LISTENER_FLAGS, SYNC_WAKE_UP);
+}
+
+/* Returns false if no message is pending. */
+static bool receive_message(int proc, int socket)
+{
+	struct broker_message message;
+	int descriptor;
+	if (receive_descriptors(socket, &(struct iovec){&message, sizeof message}, 1, &descriptor, 1,
+	                        MSG_DONTWAIT) != sizeof message)
+		return false;
+	if (message.supervisor == 0)
+		start_agent_link(proc, descriptor);
+	else if (descriptor >= 0)
+		add_filter(message.supervisor, descriptor);
+	struct filter *filter = filters;
+	while (filter != NULL && filter->supervisor != message.supervisor)
+		filter = filter->next;
+	if (filter != NULL) {
+		filter->command = message.command;
+		filter->landlock = (struct landlock_use){0};
+	}
+	return true;
+}
+
+static struct call decode_call(int proc, const struct filter *filter,
+                               const struct seccomp_notif *notification)
+{
+	const struct seccomp_data *data = &notification->data;
+	bool is_64_bit = (data->arch & __AUDIT_ARCH_64BIT) != 0;
+	struct call call = {
+		.proc = proc,
+		.listener = filter->listener,
+		.id = notification->id,
+		.thread_id = (pid_t)notification->pid,
+		.command = filter->command,
+		.landlock = filter->landlock,
+		.arguments = {data->args[0], data->args[1], data->args[2]},
+	};
+	while (get_call_number(call.kind, is_64_bit) != (uint32_t)data->nr)
+		call.kind += 1;
+	return call;
+}
+
+static void receive_call(int proc, struct filter *filter)
+{
+	struct seccomp_notif notification = {0};
+	/* This fails if a signal has interrupted the call in the meantime. */
+	if (ioctl(filter->listener, SECCOMP_IOCTL_NOTIF_RECV, &notification) < 0)
+		return;
+	struct call call = decode_call(proc, filter, &notification);
+	if (call.kind < CALL_CONNECT)
+		handle_file_call(&call);
+	else if (call.kind <= CALL_SOCKETCALL)
+		handle_socket_call(&call);
+	else
+		handle_landlock_call(&call, &filter->landlock);
+}
+
+static void poll_once(int proc, int socket, struct watch_list *list)
+{
+	list->count = 0;
+	for (struct filter *each = filters; each != NULL; each = each->next)
+		each->watch_index = watch_add(list, each->listener, POLLIN);
+	/* Polled last and read first, so that a command is known before its first call. */
+	int socket_index = watch_add(list, socket, POLLIN);
+	poll(list->entries, list->count, -1);
+	while (watch_is_ready(list, socket_index) && receive_message(proc, socket))
+		continue;
+	for (struct filter **link = &filters, *each; (each = *link) != NULL;) {
+		int events = each->watch_index < 0 ? 0 : list->entries[each->watch_index].revents;
+		if (events & POLLIN)
+			receive_call(proc, each);
+		if (events & POLLHUP) {
+			*link = each->next;
+			close(each->listener);
+			free(each);
+		} else
+			link = &each->next;
+	}
+}
+
+_Noreturn static void run_broker(int proc, int socket, int lifeline, pid_t parent)
+{
+	struct rlimit files;
+	struct watch_list list = {0};
+	close_descriptors_except((int[]){proc, socket, lifeline}, 3);
+	/* Occupy the standard descriptors, which close_descriptor never closes. */
+	for (int descriptor = 0; descriptor <= STDERR_FILENO; descriptor += 1)
+		dup2(proc, descriptor);
+	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	if (getppid() != parent)
+		_exit(0);
+	/* Each running command and each connection takes one descriptor, and each waiting call two more. */
+	if (getrlimit(RLIMIT_NOFILE, &files) == 0)
+		setrlimit(RLIMIT_NOFILE, &(struct rlimit){files.rlim_max, files.rlim_max});
+	for (;;)
+		poll_once(proc, socket, &list);
+}
+
+bool broker_start(int proc, int *lifeline)
+{
+	static const struct sockaddr_un address = {AF_UNIX, SYSCALL_BROKER_SOCKET};
+	int pipe_ends[2];
+	*lifeline = -1;
+	if (!is_kernel_supported())
+		return true;
+	int messages = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	if (messages < 0 || bind(messages, (const void *)&address, sizeof address) < 0 ||
+	    pipe2(pipe_ends, O_CLOEXEC) < 0)
+		return false;
+	pid_t parent = getpid(), child = fork();
+	if (child == 0)
+		run_broker(proc, messages, pipe_ends[1], parent);
+	*lifeline = pipe_ends[0];
+	close(pipe_ends[1]);
+	close(messages);
+	return child > 0;
+}

@@ -1,0 +1,76 @@
+/* Resolves the path of a Unix socket with the root and working directory of the thread that has named it. */
+#include "sockets.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sched.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "descriptors.h"
+
+static bool read_proc_link(int proc, const char *link, char path[PATH_MAX])
+{
+	ssize_t length = readlinkat(proc, link, path, PATH_MAX - 1);
+	path[length > 0 ? length : 0] = '\0';
+	return length > 0;
+}
+
+/* Opens `name` without following /proc/self to the broker. Programs use such paths to shorten long ones. */
+static int open_as_thread(const struct call *call, const char *name)
+{
+	static const char self[] = "/proc/self/";
+	char path[sizeof(union address) + 32];
+	if (name[0] != '/')
+		snprintf(path, sizeof path, "%d/cwd/%s", call->thread_id, name);
+	else if (strncmp(name, self, sizeof self - 1) == 0)
+		snprintf(path, sizeof path, "%d/%s", call->thread_id, name + sizeof self - 1);
+	else
+		strcpy(path, name);
+	return openat(call->proc, path, O_PATH);
+}
+
+static bool make_absolute(const struct call *call, const char *name, char path[PATH_MAX])
+{
+	char link[32];
+	snprintf(link, sizeof link, "%d/cwd", call->thread_id);
+	path[0] = '\0';
+	if (name[0] != '/' && !read_proc_link(call->proc, link, path))
+		return false;
+	size_t length = strlen(path);
+	errno = ENAMETOOLONG;
+	return length + (size_t)snprintf(path + length, PATH_MAX - length, "%s%s", length > 0 ? "/" : "",
+	                                 name) <
+	       PATH_MAX;
+}
+
+bool open_socket_file(const struct call *call, const union address *address, struct socket_file *file,
+                      char path[PATH_MAX])
+{
+	char root[32];
+	snprintf(root, sizeof root, "%d/root", call->thread_id);
+	file->descriptor = -1;
+	/* With its own CLONE_FS, only this thread changes its directories. */
+	if (!read_proc_link(call->proc, root, path) || unshare(CLONE_FS) < 0 || fchdir(call->proc) < 0 ||
+	    chroot(root) < 0)
+		return false;
+	file->is_sandboxed = strcmp(path, "/") != 0 || !shares_namespace(call, "mnt");
+	file->descriptor = open_as_thread(call, address->local.sun_path);
+	if (fstat(file->descriptor, &file->status) == 0)
+		return read_proc_link(call->proc, get_file_address(file->descriptor).local.sun_path, path);
+	close_descriptor(&file->descriptor);
+	return make_absolute(call, address->local.sun_path, path);
+}
+
+union address get_file_address(int descriptor)
+{
+	union address address = {.local.sun_family = AF_UNIX};
+	snprintf(address.local.sun_path, sizeof address.local.sun_path, "self/fd/%d", descriptor);
+	return address;
+}
+
+bool is_runtime_path(const char *path)
+{
+	return strncmp(path, "/run/", 5) == 0 || strncmp(path, "/dev/", 5) == 0;
+}

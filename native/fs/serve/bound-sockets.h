@@ -1,0 +1,17 @@
+/*
+ * Creates the file of a remote command's Unix socket by binding a local socket, which the agent receives. If the
+ * command then listens, so does the agent (src/agent/sockets/unix-listeners.ts). It could not do that with a file from
+ * mknod(2), which would look stale to every other machine.
+ */
+#ifndef DSH_BOUND_SOCKETS_H
+#define DSH_BOUND_SOCKETS_H
+
+#include <stdint.h>
+#include <sys/types.h>
+
+/* Finds the agent's IPC channel, if it has provided one. Call it before starting any other program. */
+void bound_sockets_init(void);
+/* Like mknodat(2), for a socket file that `command` creates. */
+int make_socket_file(int directory, const char *name, mode_t mode, uint32_t command);
+
+#endif

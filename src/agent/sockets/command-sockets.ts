@@ -1,0 +1,125 @@
+/** One command's use of socket forwarding: its policy, and what its user is told. */
+import { cleanText } from '../../core/text/clean-text.ts';
+import { quoteForShell } from '../../core/text/shell-command.ts';
+import { commandTags } from '../../core/wire/command.ts';
+import { readFields } from '../../core/wire/field-list.ts';
+import type { LaunchParameters } from '../../core/wire/launch-parameters.ts';
+import { type Invocation, notifyOncePerBuild } from '../invocation.ts';
+import type { JobRequest } from '../request.ts';
+import { normalizeSocketPath } from './localhost-option.ts';
+import type { SocketPolicy } from './policy.ts';
+import type { SocketCommand } from './request-context.ts';
+import type { SocketForwarding } from './socket-forwarding.ts';
+import { MESSAGE_CHARACTERS_MAX } from './socket-stream.ts';
+
+/** A command that retries or scans must not flood its own output. */
+const NOTICES_MAX = 20;
+
+/** Describes a command to socket forwarding. Each notice is shown once. */
+export function createSocketCommand(
+  invocation: Invocation,
+  node: string,
+  home: string,
+): SocketCommand {
+  const shown = new Set<string>();
+
+  function notify(message: string): void {
+    if (shown.has(message) || shown.size >= NOTICES_MAX) return;
+    shown.add(message);
+    notifyOncePerBuild(invocation, cleanText(message, MESSAGE_CHARACTERS_MAX));
+  }
+
+  return {
+    policy: createPolicy(invocation.request, home),
+    notify,
+    async onRefusal(target) {
+      const item = String(target);
+      const option = `--localhost=${/^[\w./-]+$/.test(item) ? item : quoteForShell(item)}`;
+      notify(`${describeRefusal(target)}; to permit it, pass ${option} or add it to DSH_LOCALHOST`);
+    },
+    onObstacle(reason) {
+      if (invocation.request.localhost.mode === 'node' || invocation.request.isWarmUp) return;
+      invocation.notifyOnce(
+        `localhost ${node}`,
+        `${node}: localhost is the node's own, because ${reason}; to accept that, set DSH_LOCALHOST=node`,
+      );
+    },
+    listClientPids: invocation.services.listClientPids,
+  };
+}
+
+/** A command that is registered with its session's socket forwarding. */
+export interface CommandSockets {
+  /** Waits until the node is ready, and returns what the runner must know. */
+  getLaunchParameters(): Promise<LaunchParameters>;
+  /** See `SocketForwarding.resetConnections`. */
+  reset(): void;
+  /** See `SocketForwarding.removeCommand`. Idempotent. */
+  close(): Promise<void>;
+}
+
+/**
+ * Registers a command. Does nothing without `forwarding`.
+ *
+ * @param getRefusal Returns what to abort in order to rerun the command locally, if that is possible.
+ */
+export function joinSockets(
+  forwarding: SocketForwarding | undefined,
+  commandId: number,
+  command: SocketCommand,
+  getRefusal: () => AbortController | undefined,
+): CommandSockets {
+  let closing: Promise<void> | undefined;
+  const refusedCalls: (() => void)[] = [];
+  forwarding?.addCommand(commandId, {
+    ...command,
+    async onRefusal(target) {
+      const refusal = getRefusal();
+      if (!refusal) return command.onRefusal(target);
+      refusal.abort(describeRefusal(target));
+      // What the recipe does about the error could rule out a rollback.
+      await new Promise<void>((resolve) => refusedCalls.push(resolve));
+    },
+  });
+  return {
+    async getLaunchParameters() {
+      const obstacle = await forwarding?.obstacle;
+      if (obstacle !== undefined) command.onObstacle(obstacle);
+      return forwarding && obstacle === undefined ? toLaunchParameters(command.policy) : {};
+    },
+    reset: () => forwarding?.resetConnections(commandId),
+    async close() {
+      for (const resume of refusedCalls) resume();
+      await (closing ??= forwarding?.removeCommand(commandId));
+    },
+  };
+}
+
+/** SSH_AUTH_SOCK is normally the node's, unless the user has named the local one. */
+function toLaunchParameters({ paths, sshAgentPath = '' }: SocketPolicy): LaunchParameters {
+  const overrides = paths.includes(sshAgentPath) ? [`SSH_AUTH_SOCK=${sshAgentPath}`] : [];
+  return { forwardsSockets: true, environmentOverrides: overrides };
+}
+
+function describeRefusal(target: number | string): string {
+  const name = typeof target === 'number' ? `port ${target} on localhost` : target;
+  return cleanText(`remote commands may not connect to ${name}`, MESSAGE_CHARACTERS_MAX);
+}
+
+function createPolicy(
+  { localhost, directory, command, environment }: JobRequest,
+  home: string,
+): SocketPolicy {
+  const sshAgentPath = environment['SSH_AUTH_SOCK'];
+  return {
+    ...localhost,
+    isRoot: process.getuid!() === 0,
+    home,
+    // Most commands never connect, and should not pay for decoding.
+    get directories(): SocketPolicy['directories'] {
+      const fields = readFields(command);
+      return [directory, ...(fields.ok ? fields.value.texts(commandTags.directory) : [])];
+    },
+    sshAgentPath: sshAgentPath ? normalizeSocketPath(sshAgentPath) : undefined,
+  };
+}

@@ -1,0 +1,129 @@
+/** Connects to a local port or Unix socket on a node's request, if the policy permits that. */
+import { once } from 'node:events';
+import { readlinkSync } from 'node:fs';
+import { open, realpath } from 'node:fs/promises';
+import { connect, type NetConnectOpts, type Socket } from 'node:net';
+import { constants } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { endpointFlags, type SocketRequest } from '../../core/wire/sockets.ts';
+import { probeSocket } from '../../system/socket-probe.ts';
+import { normalizeSocketPath } from './localhost-option.ts';
+import {
+  isSensitiveSocket,
+  mayConnectToPath,
+  mayConnectToPort,
+  type SocketPolicy,
+} from './policy.ts';
+import { listListeningInodes } from './port-owners.ts';
+import {
+  createSystemError,
+  getErrorCode,
+  type RequestContext,
+  socketOptions,
+} from './request-context.ts';
+
+/** Node.js has no name for this flag of open(2). */
+const O_PATH = 0o1000_0000;
+const BACKLOG_RETRY_MS = 10;
+const BOUND_NAMES_MAX = 1000;
+
+/** The paths to which sockets were bound, by the identity and ctime of their files. */
+const boundNames = new Map<string, string>();
+
+/** Returns a connected socket. Rejects with the local error, or with EACCES after a refusal. */
+export function connectLocally(request: SocketRequest, context: RequestContext): Promise<Socket> {
+  return request.flags & endpointFlags.unix
+    ? connectToPath(request, context)
+    : connectToPort(request, context);
+}
+
+async function connectToPort(
+  { flags, port }: SocketRequest,
+  context: RequestContext,
+): Promise<Socket> {
+  const host = flags & endpointFlags.ipv6 ? '::1' : '127.0.0.1';
+  if (mayConnectToPort(context.policy, port)) return openConnection({ host, port }, context.signal);
+  // Programs probe such ports in passing, which is not worth a notice if nothing listens.
+  if ((await listListeningInodes(port)).length === 0) throw createSystemError('ECONNREFUSED');
+  return refuse(context, port);
+}
+
+/** Opens the file only once, because the node can replace any link on the way to it. */
+async function connectToPath(request: SocketRequest, context: RequestContext): Promise<Socket> {
+  const policy = await resolveNamedPaths(context.policy);
+  const file = await open(request.path, O_PATH);
+  try {
+    const link = `/proc/self/fd/${file.fd}`;
+    const { dev, ino, ctimeNs } = await file.stat({ bigint: true });
+    if (request.inode !== 0 && BigInt.asUintN(32, ino) !== BigInt(request.inode))
+      throw createSystemError('ENOENT');
+    const path = readlinkSync(link);
+    const isPermitted = mayConnectToPath(policy, path);
+    if (!isPermitted || request.flags & endpointFlags.notStream) {
+      // Only a socket that really is stale may look so, because programs then replace it.
+      if (Number(await probeSocket('bound', file.fd)) === constants.errno.ECONNREFUSED)
+        throw createSystemError('ECONNREFUSED');
+      if (!isPermitted) await refuse(context, path);
+      context.notify(`cannot forward ${path}: it is not a stream socket; run the command locally`);
+      throw createSystemError('EOPNOTSUPP');
+    }
+    const socket = await openConnection({ path: link }, context.signal);
+    return await checkBoundName(socket, `${dev}:${ino}:${ctimeNs}`, { ...context, policy });
+  } finally {
+    void file.close().catch(() => {});
+  }
+}
+
+/** A named link stands for its target, unless the node may have pointed it at a sensitive socket. */
+async function resolveNamedPaths(policy: SocketPolicy): Promise<SocketPolicy> {
+  const targets = policy.paths.map(async (path) => {
+    const target = await realpath(path).catch(() => path);
+    return isSensitiveSocket(policy, target) && !isSensitiveSocket(policy, path) ? path : target;
+  });
+  return { ...policy, paths: [...policy.paths, ...(await Promise.all(targets))] };
+}
+
+async function openConnection(target: NetConnectOpts, signal: AbortSignal): Promise<Socket> {
+  for (;;) {
+    const socket = connect({ ...socketOptions, ...target }).on('error', () => {});
+    try {
+      await once(socket.pause(), 'connect', { signal });
+      return socket;
+    } catch (error) {
+      socket.destroy();
+      // A Unix socket's backlog is full. Only a blocking connect(2) would wait for room.
+      if (getErrorCode(error) !== 'EAGAIN') throw error;
+    }
+    await sleep(BACKLOG_RETRY_MS, undefined, { signal });
+  }
+}
+
+/**
+ * Applies the policy to the path to which the server has bound its socket, before any data flows.
+ * The node could have moved or linked a refused socket to a permitted path.
+ */
+async function checkBoundName(
+  socket: Socket,
+  key: string,
+  context: RequestContext,
+): Promise<Socket> {
+  const name = boundNames.get(key) ?? (await probeSocket('peer-name', socket));
+  if (boundNames.size >= BOUND_NAMES_MAX) boundNames.clear();
+  if (name !== undefined) boundNames.set(key, name);
+  if (name !== undefined && isBoundNamePermitted(context.policy, name)) return socket;
+  socket.destroy();
+  if (name === undefined) throw createSystemError('EIO');
+  return refuse(context, name);
+}
+
+function isBoundNamePermitted(policy: SocketPolicy, name: string): boolean {
+  if (/^\/(?!proc\/)/.test(name)) return mayConnectToPath(policy, normalizeSocketPath(name));
+  // The name is relative to an unknown directory.
+  const suffix = `/${name.split('/').at(-1)}`;
+  return !isSensitiveSocket(policy, suffix) || policy.paths.some((path) => path.endsWith(suffix));
+}
+
+async function refuse(context: RequestContext, target: number | string): Promise<never> {
+  await context.onRefusal(target);
+  throw createSystemError('EACCES');
+}

@@ -1,0 +1,42 @@
+/** What the handlers of CONNECT and LISTEN share. They report a failure by throwing a system error. */
+import type { Socket } from 'node:net';
+import { constants } from 'node:os';
+import type { SocketPolicy } from './policy.ts';
+
+/** The command on whose behalf the node makes a request. */
+export interface SocketCommand {
+  readonly policy: SocketPolicy;
+  /** Shows a line to the user. */
+  notify(message: string): void;
+  /**
+   * Reports that the policy has refused a port or a path at which a server listens. The command gets
+   * its error when this resolves.
+   */
+  onRefusal(target: number | string): Promise<void>;
+  /** Reports why the command gets the node's own `localhost`. */
+  onObstacle(reason: string): void;
+  /** Returns the PIDs of the agent's clients, whose descendants are the local dsh commands. */
+  listClientPids(): readonly number[];
+}
+
+/** The context of one request. */
+export interface RequestContext extends SocketCommand {
+  /** Aborted when the node withdraws the request, or the command ends. This closes a listener. */
+  readonly signal: AbortSignal;
+  /** For a listener: forwards a connection that it has accepted. */
+  accept(socket: Socket): void;
+}
+
+/** The options of every forwarded socket. The command's own socket has already batched its writes. */
+export const socketOptions = { allowHalfOpen: true, noDelay: true } as const;
+
+/** Creates an error like those of Node.js's system calls. */
+export function createSystemError(code: keyof typeof constants.errno): Error {
+  return Object.assign(new Error(code), { code });
+}
+
+/** Returns the name of a system error, such as `ENOENT`. Any other error counts as `EIO`. */
+export function getErrorCode(error: unknown): keyof typeof constants.errno {
+  const { code = '' } = error as NodeJS.ErrnoException;
+  return Object.hasOwn(constants.errno, code) ? (code as keyof typeof constants.errno) : 'EIO';
+}

@@ -1,0 +1,170 @@
+/**
+ * Makes the local loopback and Unix sockets available to the commands in one remote mount namespace,
+ * and their servers to local programs. The node only asks: every request is checked against the
+ * policy of a command that is running on it.
+ */
+import type { Socket } from 'node:net';
+import { constants } from 'node:os';
+import type { Frame } from '../../core/wire/frame.ts';
+import { endpointFlags, type SocketRequest } from '../../core/wire/sockets.ts';
+import type { BoundSocket } from '../filesystem/file-server-process.ts';
+import { connectLocally } from './connect.ts';
+import { type Connection, relayConnection } from './connection.ts';
+import { drainConnections } from './drain.ts';
+import { getErrorCode, type RequestContext, type SocketCommand } from './request-context.ts';
+import { openSocketStream, type SocketStream } from './socket-stream.ts';
+import { createTcpListeners } from './tcp-listeners.ts';
+import { createUnixListeners, type UnixListeners } from './unix-listeners.ts';
+
+/** The socket forwarding of one session. */
+export interface SocketForwarding extends Pick<SocketStream, 'obstacle' | 'destroy'> {
+  /** Lets the node make requests for a command. */
+  addCommand(commandId: number, command: SocketCommand): void;
+  /**
+   * Ends a command's access and closes its listeners. Resolves once what it has sent is delivered, and
+   * rejects if the stream closes first.
+   */
+  removeCommand(commandId: number): Promise<void>;
+  /** Resets a command's connections, so that nothing more from it has an effect. */
+  resetConnections(commandId: number): void;
+  /** Takes a socket that the file server has bound for a command. */
+  addBoundSocket(socket: BoundSocket): void;
+}
+
+interface State {
+  readonly stream: SocketStream;
+  readonly commands: Map<number, SocketCommand>;
+  /** The listeners and the pending connections, by ID. */
+  readonly requests: Map<number, { commandId: number; controller: AbortController }>;
+  readonly connections: Map<number, Connection & { commandId: number }>;
+  readonly listenOnPort: ReturnType<typeof createTcpListeners>;
+  readonly unixListeners: UnixListeners;
+  lastAcceptedId: number;
+}
+
+/** Bounds the descriptors that one node can make the agent hold. */
+const SOCKETS_MAX = 4096;
+
+/** Starts forwarding. The parameters are those of `openSocketStream`. */
+export async function startSocketForwarding(
+  argv: readonly string[],
+  nodePatterns: readonly string[],
+): Promise<SocketForwarding> {
+  const stream = await openSocketStream(argv, nodePatterns, (id, frame) =>
+    handleFrame(state, id, frame),
+  );
+  const state: State = {
+    stream,
+    commands: new Map(),
+    requests: new Map(),
+    connections: new Map(),
+    listenOnPort: createTcpListeners(),
+    unixListeners: createUnixListeners(),
+    lastAcceptedId: 0,
+  };
+  stream.closed.addEventListener('abort', () => {
+    for (const id of state.requests.keys()) withdrawRequest(state, id);
+    for (const connection of state.connections.values()) connection.reset();
+  });
+  return {
+    obstacle: stream.obstacle,
+    destroy: stream.destroy,
+    addCommand: (commandId, command) => void state.commands.set(commandId, command),
+    removeCommand: (commandId) => removeCommand(state, commandId),
+    resetConnections(commandId) {
+      for (const connection of listConnections(state, commandId)) connection.reset();
+    },
+    addBoundSocket: (socket) =>
+      state.commands.size > 0 ? state.unixListeners.add(socket) : socket.handle.close(),
+  };
+}
+
+function handleFrame(state: State, id: number, frame: Frame): void {
+  const { stream, requests, connections, commands } = state;
+  if (frame.type === 'connect' || frame.type === 'listen') {
+    const isNewId = id % 2 === 1 && !requests.has(id) && !connections.has(id);
+    if (isNewId) void handleRequest(state, id, frame);
+    else stream.destroy();
+  } else if (frame.type === 'notice')
+    commands.get(id)?.notify(`${frame.message}; run the command locally, or pass --localhost=node`);
+  else if (frame.type === 'abandon' && requests.has(id)) withdrawRequest(state, id);
+  else connections.get(id)?.handleFrame(frame);
+}
+
+async function handleRequest(state: State, id: number, request: SocketRequest): Promise<void> {
+  const respond = (errno: number): void => state.stream.send(id, { type: 'socket-result', errno });
+  const command = state.commands.get(request.commandId);
+  if (!command) return respond(constants.errno.EACCES);
+  if (isFull(state, command)) return respond(constants.errno.ENFILE);
+  const context = addRequest(state, id, request.commandId, command);
+  try {
+    if (request.type === 'connect') {
+      const socket = await connectLocally(request, context);
+      if (context.signal.aborted) socket.destroy();
+      context.signal.throwIfAborted();
+      state.requests.delete(id);
+      addConnection(state, id, request.commandId, socket);
+    } else if (request.flags & endpointFlags.unix)
+      await state.unixListeners.listen(request, context);
+    else await state.listenOnPort(request, context);
+    respond(0);
+  } catch (error) {
+    withdrawRequest(state, id);
+    respond(constants.errno[getErrorCode(error)]);
+  }
+}
+
+function isFull({ requests, connections }: State, command: SocketCommand): boolean {
+  if (requests.size + connections.size < SOCKETS_MAX) return false;
+  command.notify(
+    `cannot forward more than ${SOCKETS_MAX} sockets at once; run the command locally`,
+  );
+  return true;
+}
+
+function addRequest(
+  state: State,
+  id: number,
+  commandId: number,
+  command: SocketCommand,
+): RequestContext {
+  const controller = new AbortController();
+  state.requests.set(id, { commandId, controller });
+  return {
+    ...command,
+    signal: controller.signal,
+    accept(socket) {
+      if (controller.signal.aborted || isFull(state, command)) return void socket.destroy();
+      state.lastAcceptedId = (state.lastAcceptedId + 2) % 2 ** 32;
+      state.stream.send(state.lastAcceptedId, { type: 'accept', listenerId: id });
+      addConnection(state, state.lastAcceptedId, commandId, socket);
+    },
+  };
+}
+
+function addConnection(state: State, id: number, commandId: number, socket: Socket): void {
+  const connection = relayConnection(socket, (frame) => state.stream.send(id, frame));
+  state.connections.set(id, { ...connection, commandId });
+  void connection.closed.then(() => state.connections.delete(id));
+}
+
+function withdrawRequest({ requests }: State, id: number): void {
+  requests.get(id)?.controller.abort();
+  requests.delete(id);
+}
+
+function removeCommand(state: State, commandId: number): Promise<void> {
+  state.commands.delete(commandId);
+  for (const [id, request] of state.requests) {
+    if (request.commandId !== commandId) continue;
+    withdrawRequest(state, id);
+    state.stream.send(id, { type: 'abandon' });
+  }
+  // The file server does not know to which command a background process belongs.
+  state.unixListeners.release(state.commands.size > 0 ? commandId : undefined);
+  return drainConnections(listConnections(state, commandId), state.stream);
+}
+
+function listConnections({ connections }: State, commandId: number): Connection[] {
+  return [...connections.values()].filter((each) => each.commandId === commandId);
+}

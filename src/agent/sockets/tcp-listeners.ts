@@ -1,0 +1,120 @@
+/** Listens on the local loopback on behalf of the servers in one remote mount namespace. */
+import { once } from 'node:events';
+import { createServer, type Server } from 'node:net';
+import { endpointFlags, type SocketRequest } from '../../core/wire/sockets.ts';
+import { mayListenOnPort } from './policy.ts';
+import { isHeldByCommand, markForwardedPort } from './port-owners.ts';
+import {
+  createSystemError,
+  getErrorCode,
+  type RequestContext,
+  socketOptions,
+} from './request-context.ts';
+
+/** One local socket. With SO_REUSEPORT, it stands for several remote ones. */
+interface SharedListener {
+  readonly server: Server;
+  readonly marker: Promise<Server>;
+  readonly users: Set<RequestContext>;
+}
+
+type Listeners = Map<string, SharedListener>;
+
+/**
+ * Creates the handler of LISTEN for ports. It rejects with EADDRINUSE if listen(2) must fail, and
+ * with another error if the server should run without being forwarded.
+ */
+export function createTcpListeners(): (
+  request: SocketRequest,
+  context: RequestContext,
+) => Promise<void> {
+  const listeners: Listeners = new Map();
+  return async (request, context) => {
+    const { port, flags } = request;
+    if (!mayListenOnPort(context.policy, port)) {
+      if (!(flags & endpointFlags.ephemeral))
+        context.notify(
+          `port ${port} is not forwarded because you are root; pass --localhost=${port} to forward it`,
+        );
+      throw createSystemError('EACCES');
+    }
+    try {
+      await listenOnLoopback(listeners, request, context);
+    } catch (error) {
+      const reason = await explainFailure(getErrorCode(error), request, context);
+      if (reason === undefined || context.signal.aborted) throw error;
+      context.notify(
+        `port ${port} is not forwarded because ${reason}; use another port to reach the server from the local node`,
+      );
+      throw createSystemError('EBUSY');
+    }
+  };
+}
+
+async function listenOnLoopback(
+  listeners: Listeners,
+  { flags, port }: SocketRequest,
+  context: RequestContext,
+): Promise<void> {
+  const listenAt = (host: string) => joinListener(listeners, host, port, context);
+  const leaveIpv4 = flags & endpointFlags.ipv4 ? await listenAt('127.0.0.1') : undefined;
+  if (!(flags & endpointFlags.ipv6)) return;
+  await listenAt('::1').catch(async (error: unknown) => {
+    // If the local node lacks IPv6, `localhost` must still lead to the server.
+    if (['EADDRNOTAVAIL', 'EAFNOSUPPORT'].includes(getErrorCode(error)))
+      return listenAt('127.0.0.1');
+    await leaveIpv4?.();
+    throw error;
+  });
+}
+
+/** Listens until the context's signal is aborted, or the returned function is called. */
+async function joinListener(
+  listeners: Listeners,
+  host: string,
+  port: number,
+  context: RequestContext,
+): Promise<() => Promise<unknown>> {
+  context.signal.throwIfAborted();
+  const key = `${host} ${port}`;
+  const listener = listeners.get(key) ?? openListener(host, port);
+  const { server, marker, users } = listener;
+  listeners.set(key, listener);
+  users.add(context);
+
+  async function leave(): Promise<void> {
+    if (!users.delete(context) || users.size > 0) return;
+    listeners.delete(key);
+    server.close();
+    (await marker.catch(() => undefined))?.close();
+  }
+
+  // A server cannot be closed before it listens, which takes until the next tick.
+  await marker.catch((error: unknown) => leave().then(() => Promise.reject(error)));
+  if (context.signal.aborted) await leave();
+  else context.signal.addEventListener('abort', () => void leave());
+  return leave;
+}
+
+function openListener(host: string, port: number): SharedListener {
+  const users = new Set<RequestContext>();
+  const server = createServer(socketOptions, (socket) => [...users].at(-1)!.accept(socket));
+  server.on('error', () => {}).listen({ host, port, backlog: 4096 });
+  return {
+    server,
+    users,
+    marker: once(server, 'listening').then(() => markForwardedPort(host, port)),
+  };
+}
+
+/** Returns why a server is not forwarded, or undefined if it must fail as it would locally. */
+async function explainFailure(
+  code: string,
+  { flags, port }: SocketRequest,
+  context: RequestContext,
+): Promise<string | undefined> {
+  if (code !== 'EADDRINUSE') return `listening on it locally has failed with ${code}`;
+  if (await isHeldByCommand(port, context.listClientPids())) return 'another dsh command uses it';
+  // The node's kernel has probably chosen the port, and the local one would have chosen another.
+  return flags & endpointFlags.ephemeral ? 'a local program uses it' : undefined;
+}

@@ -1,0 +1,78 @@
+/**
+ * Listens on the Unix sockets that remote commands create, so that local programs reach the remote
+ * server instead of taking its socket for stale. The file server has already bound those sockets
+ * (`native/fs/serve/bound-sockets.h`), so the export policy has decided where they may be.
+ */
+import { once } from 'node:events';
+import { stat } from 'node:fs/promises';
+import { createServer, type Socket } from 'node:net';
+import { setImmediate } from 'node:timers/promises';
+import type { SocketRequest } from '../../core/wire/sockets.ts';
+import { probeSocket } from '../../system/socket-probe.ts';
+import type { BoundSocket } from '../filesystem/file-server-process.ts';
+import { createSystemError, type RequestContext, socketOptions } from './request-context.ts';
+
+/** The Unix sockets of one remote mount namespace. */
+export interface UnixListeners {
+  /** Keeps a socket until the node asks to listen on it. */
+  add(socket: BoundSocket): void;
+  /** Handles LISTEN. Rejects if the server must run without being forwarded. */
+  listen(request: SocketRequest, context: RequestContext): Promise<void>;
+  /** Closes the sockets on which a command, or else any command, has not listened. */
+  release(commandId?: number): void;
+}
+
+/** Datagram sockets never listen, and nothing reports that they have closed. */
+const UNUSED_SOCKETS_MAX = 256;
+
+/** Creates an empty set of listeners. */
+export function createUnixListeners(): UnixListeners {
+  const unused = new Map<string, BoundSocket>();
+
+  function close({ fileId, handle }: BoundSocket): void {
+    unused.delete(fileId);
+    handle.close();
+  }
+
+  return {
+    add(socket) {
+      unused.set(socket.fileId, socket);
+      if (unused.size > UNUSED_SOCKETS_MAX) close(unused.values().next().value!);
+    },
+    async listen({ path, inode }, context) {
+      const { dev, ino } = await stat(path, { bigint: true });
+      // The socket was sent before this request, but the event loop reads one socket per turn.
+      for (let turn = 0; turn < UNUSED_SOCKETS_MAX && !unused.has(`${dev}:${ino}`); turn += 1)
+        await setImmediate();
+      const socket = unused.get(`${dev}:${ino}`);
+      if (socket && unused.delete(socket.fileId)) return listenOn(socket, context);
+      if (BigInt.asUintN(32, ino) === BigInt(inode))
+        context.notify(
+          `cannot forward the socket ${path}, so it looks stale to other nodes; give it a short name in /tmp`,
+        );
+      throw createSystemError('EOPNOTSUPP');
+    },
+    release(commandId) {
+      for (const socket of unused.values())
+        if (commandId === undefined || socket.commandId === commandId) close(socket);
+    },
+  };
+}
+
+async function listenOn({ handle }: BoundSocket, context: RequestContext): Promise<void> {
+  const options = { ...socketOptions, pauseOnConnect: true };
+  const server = createServer(options, (socket) => void acceptIfOwner(socket, context));
+  await once(server.on('error', () => {}).listen(handle), 'listening');
+  if (context.signal.aborted) server.close();
+  else context.signal.addEventListener('abort', () => server.close());
+}
+
+/** The remote server takes every client for this user, as in PostgreSQL's peer authentication. */
+async function acceptIfOwner(socket: Socket, context: RequestContext): Promise<void> {
+  const uid = await probeSocket(
+    'peer',
+    socket.on('error', () => {}),
+  );
+  if (uid === '0' || Number(uid) === process.getuid!()) context.accept(socket);
+  else socket.destroy();
+}

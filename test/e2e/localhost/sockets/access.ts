@@ -1,0 +1,122 @@
+/** Checks the defaults, `--localhost`, other accounts, and the ways around the system call filter. */
+import { expect, test } from 'vitest';
+import type { SocketLab } from '../fixtures/socket-lab.ts';
+
+/** Defines the tests. */
+export default function defineTests(lab: SocketLab): void {
+  test('a debugger and ssh-agent are refused unless named', async () => {
+    await lab.serve('9229');
+    expect(await lab.run('dsh -H h2 peer ask 9229 9229 2375')).toMatchObject({
+      stdout: 'EACCES EACCES ECONNREFUSED\n',
+      stderr:
+        'dsh: remote commands may not connect to port 9229 on localhost; to permit it, pass --localhost=9229 or add it to DSH_LOCALHOST\n',
+    });
+    expect(await lab.check('DSH_LOCALHOST=9229 dsh -H h2 peer ask 9229')).toBe('h1');
+    const { stdout, stderr } = await lab.run(`eval "$(ssh-agent)" >/dev/null
+      dsh -H h2 env SSH_AUTH_SOCK=$SSH_AUTH_SOCK ssh-add -l; echo $?
+      dsh -H h2 --localhost=$SSH_AUTH_SOCK ssh-add -l`);
+    expect(stdout).toBe('2\nThe agent has no identities.\n');
+    expect(stderr).toContain('pass --localhost=/tmp/ssh-');
+    expect(await lab.run('dsh -H h2 --localhost=70000 true')).toMatchObject({
+      status: 125,
+      stderr: expect.stringMatching(/^dsh: invalid item '70000'.*\n$/),
+    });
+  });
+
+  test('a refused recipe command runs again locally', async () => {
+    await lab.serve('9229');
+    await lab.drain('h1', 'h3');
+    const output = await lab.check(`printf 'out:\\n\\tsh script >out\\n' >Makefile
+      # A build measures the first command of each kind locally.
+      echo 'timeout 1 yes >/dev/null; true' >script; dsh-make -s -j4; rm out
+      echo 'touch /dev/shm/tried; peer ask 9229' >script; dsh-make -s -j4; cat out`);
+    expect(output).toBe('h1');
+    await lab.check('test -e /dev/shm/tried', { host: 'h2' });
+  });
+
+  test("other accounts reach neither the caller's servers nor the command's Unix socket", async () => {
+    await lab.serve('7001');
+    const spy = `from peer import *
+tried = set()
+while len(tried) < 50:
+    for fields in map(str.split, open("/proc/net/tcp")):
+        port = str(int(fields[1][-4:], 16)) if fields[1].startswith("0100007F") else "7001"
+        if int(port) > 30000: tried.add(time.time() // 0.05)
+        if int(port) > 30000 or port == "7001": assert ask(port) != "h1"`;
+    const command = lab.python(
+      'dsh -H h2',
+      `
+      names = set()
+      while not os.path.exists("done"): names.add(ask("7001"))
+      print(*names)`,
+    );
+    await lab.check(`PYTHONPATH=${lab.hosts.shared} python3 -B`, {
+      host: 'h2',
+      user: 'ben',
+      input: spy,
+    });
+    await lab.check('touch done');
+    expect(await command).toBe('h1');
+    await lab.serve('./open.sock', { prefix: 'umask 0; dsh -H h2' });
+    expect(await lab.check('peer ask ./open.sock')).toBe('h2');
+    expect(await lab.check('peer ask ./open.sock', { user: 'ben' })).not.toBe('h2');
+  });
+
+  test("no other way to connect reaches the node's server", async () => {
+    for (const host of ['h1', 'h2']) await lab.serve('7001', { host });
+    const output = await lab.python(
+      'dsh -H h2',
+      `
+      import ctypes
+      libc = ctypes.CDLL(None, use_errno=True)
+      print("io_uring", libc.syscall(425, 1, bytes(120)), errno.errorcode[ctypes.get_errno()])
+      print("Fast Open", attempt(socket.socket().sendto, b"x", socket.MSG_FASTOPEN, ("127.0.0.1", 7001)))
+      os.system("unshare -Urn peer ask 7001")
+      libc.prctl(4, 0)
+      print("not dumpable", ask("7001"))`,
+    );
+    expect(output.split('\n')).toEqual([
+      'io_uring -1 ENOSYS',
+      'Fast Open ENOTSUP',
+      'ENETUNREACH',
+      'not dumpable h1',
+    ]);
+  });
+
+  test('a Landlock sandbox stays closed, and affects no other process', async ({ skip }) => {
+    await lab.serve('7001');
+    const script = `
+      import ctypes
+      libc = ctypes.CDLL(None)
+      if os.fork() == 0:
+          libc.prctl(38, 1, 0, 0, 0)
+          libc.syscall(446, libc.syscall(444, struct.pack("QQ", 0, 2), 16, 0), 0)
+      else: os.wait()
+      print(ask("7001"))`;
+    skip((await lab.python('', script)) !== 'EACCES\nh1', 'Landlock cannot restrict TCP');
+    const lines = (await lab.python('dsh -H h2', script)).split('\n').sort();
+    expect(lines).toEqual(['EACCES', expect.stringContaining('from a Landlock sandbox'), 'h1']);
+  });
+
+  test('a node without seccomp listeners gives a notice, and doctor names it', async () => {
+    // As in WSL 2, every process already has a filter with a listener, and cannot get another.
+    const wrapper = `import ctypes, os, struct, subprocess, sys
+libc, allow = ctypes.CDLL(None), ctypes.create_string_buffer(struct.pack("HBBI", 6, 0, 0, 0x7FFF0000))
+libc.prctl(38, 1, 0, 0, 0)
+libc.syscall(317 if os.uname().machine == "x86_64" else 277, 1, 8, struct.pack("HP", 1, ctypes.addressof(allow)))
+sys.exit(subprocess.call(sys.argv[1:]))`;
+    for (const host of ['h1', 'h3'])
+      await lab.check('cat >/tmp/wrapper.py', { host, input: wrapper });
+    await lab.serve('7001', { host: 'h3' });
+    const prefix = `export DSH_EXEC="python3 /tmp/wrapper.py $HOME/.local/bin/dshexec"`;
+    expect(await lab.run(`${prefix}; dsh -H h3 peer ask 7001; dsh -H h3 true`)).toMatchObject({
+      stdout: 'h3\n',
+      stderr: expect.stringMatching(
+        /^dsh: h3: localhost is the node's own, because it does not allow seccomp listeners;.*\n$/,
+      ),
+    });
+    expect((await lab.run(`${prefix}; dshctl doctor`)).stdout).toContain(
+      'does not allow seccomp listeners',
+    );
+  });
+}

@@ -1,0 +1,69 @@
+/** Checks which server a connection to loopback reaches, and how a command's ports appear locally. */
+import { expect, test } from 'vitest';
+import type { SocketLab } from '../fixtures/socket-lab.ts';
+
+/** Defines the tests. */
+export default function defineTests(lab: SocketLab): void {
+  test("loopback is the caller's, and other traffic is native", async () => {
+    await lab.serve(':::7001');
+    await lab.serve(':::7001 :::7002', { host: 'h2' });
+    const ask = (addresses: string) => lab.check(`dsh -H h2 peer ask ${addresses} 2>&1`);
+    expect(await ask('7001 ::1:7001 0.0.0.0:7001 :::7001 ::ffff:127.0.0.1:7001')).toBe(
+      'h1 h1 h1 h1 h1',
+    );
+    expect(await ask('7002 ::1:7002')).toBe('ECONNREFUSED ECONNREFUSED');
+    expect(await ask('127.0.0.53:7001 h2:7001')).toBe('h2 h2');
+    expect(await lab.check('dsh --localhost=node -H h2 peer ask 7001 7002')).toBe('h2 h2');
+    await lab.serve('53', { host: 'h2', user: 'root' });
+    expect(await ask('53')).toBe('h2');
+  });
+
+  test("a command's port exists from listen until close, or until the command ends", async () => {
+    const command = lab.python(
+      'dsh -H h2',
+      `
+      for _ in range(20):
+          listen("7001").close()
+          assert ask("7001") == "ECONNREFUSED"
+      shared = [socket.create_server(("", 7002), reuse_port=True) for _ in range(2)]
+      shared[1].close()
+      unbound = socket.socket()
+      unbound.listen()
+      for each in shared[0], unbound, listen("::1:7003"): serve(each)
+      ports = f"7001 7002 {unbound.getsockname()[1]} ::1:7003 h1:7002"
+      open("ports", "w").write(ports)
+      wait_for_file("done")`,
+    );
+    const ports = await lab.waitForFile('ports', 'h1');
+    expect(await lab.check(`peer ask ${ports}; touch done`)).toBe(
+      'ECONNREFUSED h2 h2 h2 ECONNREFUSED',
+    );
+    expect(await command).toBe('');
+    expect(await lab.check('peer ask 7002 ::1:7003')).toBe('ECONNREFUSED ECONNREFUSED');
+  });
+
+  test('a port that is taken fails only if a local program has it', async () => {
+    await lab.serve('7001');
+    expect((await lab.serve('7001', { prefix: 'dsh -H h2' })).output).toBe('EADDRINUSE');
+    await lab.serve('7002', { prefix: 'dsh -H h3' });
+    await lab.serve('7003', { prefix: 'dsh -H h1' });
+    expect(await lab.check('dsh -H h2 peer ask 7002 7003')).toBe('h3 h1');
+    for (const port of [7002, 7003]) {
+      const output = await lab.python(
+        'dsh -H h2',
+        `serve(listen("${port}")); print(ask("${port}"))`,
+      );
+      expect(output).toMatch(
+        /^dsh: port \d+ is not forwarded because another dsh command uses it;.*\nh2$/,
+      );
+    }
+  });
+
+  test('a daemon keeps its port and its access after dsh has exited', async () => {
+    await lab.serve('7001');
+    await lab.check(`dsh -H h2 sh -c 'setsid sh -c "touch started; until [ -e go ]; do sleep 0.1; done
+      peer ask 7001; exec peer serve 7002" >log 2>&1 & until [ -e started ]; do sleep 0.1; done'; touch go`);
+    expect(await lab.waitForFile('log', 'listening')).toBe('h1\nlistening\n');
+    expect(await lab.check('peer ask 7002')).toBe('h2');
+  });
+}
