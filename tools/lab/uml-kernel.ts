@@ -188,7 +188,7 @@ export function writeRunScript(
     // All hosts share this system's system directories, and their kernels lack the FUSE support
     // that file forwarding needs. These variables make commands use each node's own directories
     // instead.
-    'export DSH_NODE_SYSTEM=1 DSH_NODE_DIRS=/root',
+    'export DSH_NODE_SYSTEM=1 DSH_NODE_DIRS=/root DSH_LOCALHOST=node',
     '[ -t 0 ] && terminal=-t',
     `exec ${ssh} $terminal "$(export -p); cd ${directory} && exec \${*@Q}"`,
   ];

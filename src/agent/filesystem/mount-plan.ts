@@ -18,6 +18,8 @@ export interface MountOptions {
    * --node-system.
    */
   readonly usesNodeSystem: boolean;
+  /** Whether the user has asked for socket forwarding, which needs a mount namespace. */
+  readonly needsSockets?: boolean;
 }
 
 /**
@@ -50,6 +52,7 @@ export function listNodeDirectories(
  * the command may use is either shared or node-local.
  */
 export function needsForwarding(sharing: FilesystemSharing, options: MountOptions): boolean {
+  if (options.needsSockets) return true;
   const nodeDirectories = listNodeDirectories(sharing, options);
   const { directory, home, usesNodeSystem } = options;
   const requiredPaths = usesNodeSystem

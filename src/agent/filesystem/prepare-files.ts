@@ -6,6 +6,7 @@ import type { Invocation } from '../invocation.ts';
 import type { CommandFiles } from '../relay.ts';
 import type { JobRequest } from '../request.ts';
 import { createSocketCommand } from '../sockets/command-sockets.ts';
+import { isForwardingRequested } from '../sockets/localhost-option.ts';
 import type { Channel } from '../transport/channel.ts';
 import { readCommandContext } from './command-grants.ts';
 import { getWatchablePid } from './fence.ts';
@@ -47,8 +48,8 @@ export async function prepareFiles(
   const socketCommand = createSocketCommand(invocation, node, home);
   if (!needsForwarding(sharing, mountOptions)) {
     unusableNodes.recordSuccess(node);
-    if (!handsOverDetachedJob && !isShared(sharing, '/'))
-      socketCommand.onObstacle('no files are forwarded to it');
+    if (!handsOverDetachedJob && !isSameMachine(sharing))
+      socketCommand.onObstacle('it needs no file forwarding (--localhost=caller overrides that)');
     return {
       launchParameters: { ...input, mountGeneration: sharing.mountGeneration },
       unobservedDirectory,
@@ -134,7 +135,13 @@ function chooseMountOptions(request: JobRequest, sharing: FilesystemSharing): Mo
     home: handsOverDetachedJob ? directory : home,
     nodeDirectories,
     usesNodeSystem,
+    needsSockets:
+      isForwardingRequested(request.localhost) && !handsOverDetachedJob && !isSameMachine(sharing),
   };
+}
+
+function isSameMachine(sharing: FilesystemSharing): boolean {
+  return sharing.isSameKernel && isShared(sharing, '/');
 }
 
 /**

@@ -32,6 +32,8 @@ export interface FilesystemSharing {
   readonly mountGeneration: number;
   /** The remote node's architecture. */
   readonly architecture: string;
+  /** Whether both nodes are the same machine, or containers on it. */
+  readonly isSameKernel: boolean;
   /** The directories that the node's administrator has declared node-local. */
   readonly nodeDirectories: readonly string[];
   /** Maps each local or remote mount point to whether both nodes have the same filesystem at it. */
@@ -161,12 +163,17 @@ async function compareMounts(
   return {
     mountGeneration,
     architecture: remoteNode.architecture,
+    isSameKernel: isLocalKernel(remoteNode.bootId),
     nodeDirectories: remoteNode.nodeDirectories,
     isSharedByMountPoint,
     readOnlyMountPoints: [...isSharedByMountPoint.keys()].filter(
       (path) => findMount(remoteMounts, path)?.isReadOnly,
     ),
   };
+}
+
+function isLocalKernel(bootId: string): boolean {
+  return bootId === readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
 }
 
 /**
@@ -180,7 +187,7 @@ function createSharingCheck(
   { bootId }: RemoteNodeInfo,
   { sentinels, withDeviceLock }: Omit<ComparisonContext, 'onSharedAfterTimeout'>,
 ): (path: string) => Promise<boolean | undefined> {
-  const isSameKernel = bootId === readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
+  const isSameKernel = isLocalKernel(bootId);
   const resultsByDevicePair = new Map<string, Promise<boolean>>();
   const { home } = readUser();
 

@@ -48,6 +48,11 @@ export function parseLocalhost(
   return { ok: true, value: { mode, ports, paths } };
 }
 
+/** Returns whether the user has asked for anything to be forwarded. */
+export function isForwardingRequested({ mode, ports, paths }: LocalhostOption): boolean {
+  return mode === 'caller' || (mode === 'default' && ports.length + paths.length > 0);
+}
+
 function parsePortRange(text: string): PortRange | undefined {
   if (!/^\d+(?:-\d+)?$/.test(text)) return undefined;
   const [first = 0, last = first] = text.split('-').map(Number);

@@ -59,6 +59,15 @@ export default function defineTests(lab: SocketLab): void {
     }
   });
 
+  test('a command that needs no forwarded files gets a notice, or forwarding on request', async () => {
+    for (const host of ['h1', 'h2']) await lab.serve('7001', { host });
+    const ask = (option: string) =>
+      lab.check(`cd; dsh -H h2 --node-system --node-dir ~ ${option} peer ask 7001 2>&1`);
+    expect(await ask('--localhost=node')).toBe('h2');
+    expect(await ask('')).toMatch(/^dsh: h2: localhost is the node's own.*\nh2$/);
+    expect(await ask('--localhost=caller')).toBe('h1');
+  });
+
   test('a daemon keeps its port and its access after dsh has exited', async () => {
     await lab.serve('7001');
     await lab.check(`dsh -H h2 sh -c 'setsid sh -c "touch started; until [ -e go ]; do sleep 0.1; done

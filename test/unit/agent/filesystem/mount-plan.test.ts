@@ -20,6 +20,7 @@ function share(
 ): FilesystemSharing {
   return {
     mountGeneration: 1,
+    isSameKernel: false,
     architecture: 'x86_64',
     nodeDirectories,
     readOnlyMountPoints: [],
