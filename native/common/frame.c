@@ -61,6 +61,7 @@ static const struct payload_rule rules[] = {
 	[FRAME_LISTEN] = {"listen", 11, 11 + MESSAGE_BYTES_MAX, false},
 	[FRAME_SOCKET_RESULT] = {"socket-result", 2, 2, false},
 	[FRAME_ACCEPT] = {"accept", 4, 4, false},
+	[FRAME_RESET] = {"reset", 0, 0, false},
 };
 
 static bool is_known_type(uint8_t type)

@@ -89,6 +89,7 @@ enum frame_type {
 	FRAME_LISTEN = 52,
 	FRAME_SOCKET_RESULT = 53,
 	FRAME_ACCEPT = 54,
+	FRAME_RESET = 55,
 };
 
 /* How a command got the regular file on the caller's stdin (runner/input-file.h): INPUT_OFFSET's first byte. */

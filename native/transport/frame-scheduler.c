@@ -1,4 +1,4 @@
-/* Sorts the channel's frames into an express queue and one queue per job, and drains those in turn. */
+/* Sorts a stream's frames into an express queue and one queue per job, and drains those in turn. */
 #include "frame-scheduler.h"
 
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /*
- * Decides the order in which the channel's frames (frame.h) are sent when they cannot all be sent at once. The
+ * Decides the order in which a stream's frames (frame.h) are sent when they cannot all be sent at once. The
  * result is again a sequence of frames, so the receiver needs no counterpart. This is a state machine without I/O.
  *
  * Signals and other urgent frames go first. The remaining frames of a job keep their order. Jobs take turns, and

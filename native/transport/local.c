@@ -111,10 +111,9 @@ static void handle_request(struct local_end *self, struct control_request *reque
 		set_nonblocking(login->report);
 		return;
 	}
-	struct stream *stream = add_stream(&self->transport, ++self->last_stream, request->descriptors[0]);
-	stream->error_output = request->descriptors[1];
-	struct packet open = {PACKET_OPEN, stream->number, (const uint8_t *)request->text,
+	struct packet open = {PACKET_OPEN, ++self->last_stream, (const uint8_t *)request->text,
 	                      strlen(request->text)};
+	add_stream(&self->transport, &open, request->descriptors[0])->error_output = request->descriptors[1];
 	sequencer_send(&self->transport.sequencer, open);
 }
 
@@ -161,7 +160,8 @@ int run_local_end(const char *id)
 	for (size_t i = 0; i < PENDING_LOGINS_MAX; i += 1)
 		self.logins[i] = (struct login){.socket = -1, .report = -1};
 	transport_init(&self.transport);
-	add_stream(&self.transport, CHANNEL_STREAM, AGENT_DESCRIPTOR)->error_output = STDERR_FILENO;
+	struct packet channel = {.type = PACKET_OPEN, .stream = CHANNEL_STREAM};
+	add_stream(&self.transport, &channel, AGENT_DESCRIPTOR)->error_output = STDERR_FILENO;
 	while (poll_once(&self, listener, id))
 		continue;
 	transport_finish(&self.transport);

@@ -73,7 +73,7 @@ static void open_stream(struct transport *transport, const struct packet *open)
 		exec_program(((struct remote_end *)transport)->dshexec, open, sockets[1], errors[1]);
 	if (child > 0) {
 		set_nonblocking(errors[0]);
-		add_stream(transport, open->stream, sockets[0])->error_input = errors[0];
+		add_stream(transport, open, sockets[0])->error_input = errors[0];
 	} else {
 		char reason[128];
 		int length = snprintf(reason, sizeof reason, "cannot start a process on the node: %s\n",

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "bytes.h"
@@ -17,19 +18,28 @@
 
 enum {
 	/*
-	 * The channel is read ahead, so that a signal can pass earlier frames. The jobs' own flow control keeps this
+	 * Frames are read ahead, so that a signal can pass earlier frames. The jobs' own flow control keeps this
 	 * backlog to STREAM_WINDOW_BYTES (frame.h) per busy input or output, and so usually far below this limit.
 	 */
 	FRAME_BACKLOG_BYTES_MAX = 256 * 1024 * 1024,
 	CREDIT_BATCH_BYTES = INITIAL_CREDIT_BYTES / 4,
 };
 
-struct stream *add_stream(struct transport *self, uint32_t number, int socket)
+/* Returns true for the channel and for a socket stream (src/core/wire/sockets.ts). */
+static bool carries_frames(const struct packet *open)
+{
+	static const char option[] = "--sockets ";
+	return open->stream == CHANNEL_STREAM ||
+	       (open->length >= sizeof option && memcmp(open->payload, option, sizeof option - 1) == 0);
+}
+
+struct stream *add_stream(struct transport *self, const struct packet *open, int socket)
 {
 	struct stream *stream = allocate(1, sizeof *stream);
 	*stream = (struct stream){
 		.next = self->streams,
-		.number = number,
+		.number = open->stream,
+		.is_framed = carries_frames(open),
 		.socket = socket,
 		.error_output = -1,
 		.error_input = -1,
@@ -58,17 +68,15 @@ static size_t get_allowance(const struct transport *self, const struct stream *s
 
 static bool should_read(const struct transport *self, const struct stream *stream)
 {
-	return stream->number == CHANNEL_STREAM
-	               ? frame_scheduler_length(&self->frames) < FRAME_BACKLOG_BYTES_MAX
-	               : get_allowance(self, stream) > 0;
+	return stream->is_framed ? frame_scheduler_length(&stream->frames) < FRAME_BACKLOG_BYTES_MAX
+	                         : get_allowance(self, stream) > 0;
 }
 
 void watch_streams(struct transport *self)
 {
 	for (struct stream *each = self->streams; each != NULL; each = each->next) {
 		/* A stream must be known to have data before there is room, or the channel would take it all. */
-		bool is_watched =
-			should_read(self, each) || (each->number != CHANNEL_STREAM && !each->is_readable);
+		bool is_watched = should_read(self, each) || (!each->is_framed && !each->is_readable);
 		int events = (is_watched ? POLLIN : 0) | (buffer_length(&each->pending) > 0 ? POLLOUT : 0);
 		each->socket_watch_index = watch_add(&self->list, each->socket, (short)events);
 		each->error_watch_index =
@@ -148,18 +156,17 @@ static void handle_events(struct transport *self, struct stream *stream)
 {
 	int events =
 		stream->socket_watch_index < 0 ? 0 : self->list.entries[stream->socket_watch_index].revents;
-	struct buffer *pending = &stream->pending, *frames = &self->frames.input;
+	struct buffer *pending = &stream->pending, *frames = &stream->frames.input;
 	if (events != 0 && buffer_length(pending) > 0)
 		buffer_consume(pending,
 		               write_socket(self, stream, buffer_front(pending), buffer_length(pending)));
 	if (watch_is_ready(&self->list, stream->error_watch_index))
 		read_errors(stream);
-	stream->is_readable =
-		(events & ~POLLOUT) != 0 || (stream->is_readable && stream->number != CHANNEL_STREAM);
+	stream->is_readable = (events & ~POLLOUT) != 0 || (stream->is_readable && !stream->is_framed);
 	/* A program that has exited needs no more service, so do not wait for room to send its last output. */
 	if (!should_read(self, stream))
 		stream->has_eof = (events & (POLLHUP | POLLERR)) != 0;
-	else if (stream->is_readable && stream->number == CHANNEL_STREAM)
+	else if (stream->is_readable && stream->is_framed)
 		buffer_commit(frames, read_socket(stream, buffer_reserve(frames, PACKET_PAYLOAD_BYTES_MAX),
 		                                  PACKET_PAYLOAD_BYTES_MAX));
 }
@@ -168,12 +175,12 @@ static void handle_events(struct transport *self, struct stream *stream)
 static bool send_data(struct transport *self, struct stream *stream)
 {
 	size_t allowance = get_allowance(self, stream);
-	bool is_channel = stream->number == CHANNEL_STREAM;
-	if (is_channel ? frame_scheduler_length(&self->frames) == 0 : allowance == 0 || !stream->is_readable)
+	if (stream->is_framed ? frame_scheduler_length(&stream->frames) == 0
+	                      : allowance == 0 || !stream->is_readable)
 		return false;
 	uint8_t *payload = sequencer_reserve(&self->sequencer, allowance);
-	size_t length = is_channel ? frame_scheduler_take(&self->frames, payload, allowance)
-	                           : read_socket(stream, payload, allowance);
+	size_t length = stream->is_framed ? frame_scheduler_take(&stream->frames, payload, allowance)
+	                                  : read_socket(stream, payload, allowance);
 	if (length == 0)
 		return false;
 	sequencer_send(&self->sequencer, (struct packet){PACKET_DATA, stream->number, payload, length});
@@ -211,13 +218,14 @@ static void close_stream(struct transport *self, struct stream *stream)
 	close_descriptor(&stream->error_output);
 	buffer_free(&stream->error_tail);
 	buffer_free(&stream->pending);
+	frame_scheduler_free(&stream->frames);
 	free(stream);
 }
 
-static bool is_finished(const struct transport *self, const struct stream *stream)
+static bool is_finished(const struct stream *stream)
 {
 	return stream->has_eof || (stream->is_closed_by_peer && buffer_length(&stream->pending) == 0) ||
-	       (stream->number == CHANNEL_STREAM && self->frames.is_invalid);
+	       stream->frames.is_invalid;
 }
 
 void serve_streams(struct transport *self)
@@ -227,7 +235,7 @@ void serve_streams(struct transport *self)
 	while (send_next_packet(self))
 		continue;
 	for (struct stream **link = &self->streams, *each; (each = *link) != NULL;) {
-		if (is_finished(self, each)) {
+		if (is_finished(each)) {
 			*link = each->next;
 			close_stream(self, each);
 		} else

@@ -29,6 +29,9 @@ struct stream {
 	/* How many more bytes the peer accepts, and how many have been delivered since the last CREDIT. */
 	uint64_t credit_bytes;
 	size_t delivered_bytes;
+	/* Whether the stream consists of frames, and those that wait to be sent. */
+	bool is_framed;
+	struct frame_scheduler frames;
 	/* Received data that the socket has not accepted yet. */
 	struct buffer pending;
 	/* True once the peer has closed the stream, and once the socket has reached end of file. */
@@ -50,8 +53,6 @@ struct transport {
 	int output;
 	/* The open streams, least recently served first. */
 	struct stream *streams;
-	/* The outgoing frames of CHANNEL_STREAM. */
-	struct frame_scheduler frames;
 	/* Handles PACKET_OPEN. NULL at the local end, because a node must not start anything there. */
 	void (*open_stream)(struct transport *self, const struct packet *packet);
 	struct watch_list list;
@@ -73,8 +74,8 @@ void transport_finish(struct transport *self);
 
 /* streams.c */
 
-/* Adds a stream, which takes ownership of `socket`. */
-struct stream *add_stream(struct transport *self, uint32_t number, int socket);
+/* Adds the stream that a PACKET_OPEN describes, which takes ownership of `socket`. */
+struct stream *add_stream(struct transport *self, const struct packet *open, int socket);
 /* Returns the open stream with this number, or NULL. */
 struct stream *find_stream(const struct transport *self, uint32_t number);
 /* Adds the streams' descriptors to the watch list. */

@@ -50,8 +50,8 @@ static void handle_frame(const struct frame *frame)
 	case FRAME_ACCEPT:
 		handle_accept(read_u32(frame->payload), frame->job);
 		break;
-	case FRAME_ABANDON:
-		handle_server_abandoned(frame->job);
+	case FRAME_RESET:
+		handle_server_reset(frame->job);
 		/* fallthrough */
 	default:
 		handle_connection_frame(frame);

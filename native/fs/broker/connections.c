@@ -35,7 +35,7 @@ struct connection {
 	/* The errno of a failed write, or 0. What the command has sent before is still forwarded. */
 	int write_error;
 	/* Whether the agent has reset the connection, and whether this end must do so. */
-	bool is_abandoned;
+	bool is_reset;
 	bool has_failed;
 };
 
@@ -119,18 +119,18 @@ void handle_connection_frame(const struct frame *frame)
 	struct connection *self = map_get(&connections_by_id, frame->job);
 	if (self == NULL)
 		return;
-	if (frame->type == FRAME_DATA)
+	if (frame->type == FRAME_DATA || frame->type == FRAME_FRAGMENT)
 		handle_data(self, frame->payload + 1, frame->length - 1);
 	else if (frame->type == FRAME_CREDIT)
 		self->credit_bytes += read_u32(frame->payload + 1);
 	self->has_received_eof |= frame->type == FRAME_EOF;
-	self->is_abandoned |= frame->type == FRAME_ABANDON;
+	self->is_reset |= frame->type == FRAME_RESET;
 }
 
 void watch_connections(struct watch_list *list, const struct link *link)
 {
 	for (struct connection *each = connections; each != NULL; each = each->next) {
-		bool has_room = each->is_abandoned || (each->credit_bytes > 0 && !link_is_congested(link));
+		bool has_room = each->is_reset || (each->credit_bytes > 0 && !link_is_congested(link));
 		int events = (has_room && !each->has_sent_eof ? POLLIN : 0) |
 		             (buffer_length(&each->pending) > 0 ? POLLOUT : 0);
 		each->watch_index =
@@ -142,11 +142,11 @@ static void read_socket(struct connection *self, struct link *link)
 {
 	uint8_t *frame = buffer_reserve(&link->queued, FRAME_HEADER_BYTES + 1 + DATA_BYTES_MAX);
 	struct iovec data = {frame + FRAME_HEADER_BYTES + 1,
-	                     self->is_abandoned ? 1 : MIN(self->credit_bytes, DATA_BYTES_MAX)};
+	                     self->is_reset ? 1 : MIN(self->credit_bytes, DATA_BYTES_MAX)};
 	struct msghdr message = {.msg_iov = &data, .msg_iovlen = 1};
-	/* Data for an abandoned connection stays unread, so that closing resets even a Unix socket. */
-	ssize_t length = recvmsg(self->socket, &message, self->is_abandoned ? MSG_PEEK : 0);
-	if (length > 0 && !self->is_abandoned) {
+	/* Data for a reset connection stays unread, so that closing resets even a Unix socket. */
+	ssize_t length = recvmsg(self->socket, &message, self->is_reset ? MSG_PEEK : 0);
+	if (length > 0 && !self->is_reset) {
 		frame_write_header(frame, self->id, FRAME_DATA, 1 + (size_t)length);
 		frame[FRAME_HEADER_BYTES] = 0;
 		buffer_commit(&link->queued, FRAME_HEADER_BYTES + 1 + (size_t)length);
@@ -179,13 +179,13 @@ static void serve_connection(struct connection *self, const struct watch_list *l
 		self->delivered_bytes = 0;
 	}
 	self->has_failed |= (self->has_sent_eof && self->write_error != 0) ||
-	                    (self->is_abandoned && buffer_length(pending) == 0);
+	                    (self->is_reset && buffer_length(pending) == 0);
 }
 
 static void close_connection(struct connection *self, struct link *link)
 {
-	if (self->has_failed && !self->is_abandoned)
-		link_send(link, self->id, FRAME_ABANDON, NULL, 0);
+	if (self->has_failed && !self->is_reset)
+		link_send(link, self->id, FRAME_RESET, NULL, 0);
 	map_remove(&connections_by_id, self->id);
 	close_descriptor(&self->socket);
 	buffer_free(&self->pending);

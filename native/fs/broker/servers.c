@@ -37,7 +37,7 @@ static bool check_server(struct server *server)
 {
 	if (server->is_listening && !is_socket_listening(server)) {
 		server->is_listening = false;
-		send_frame(server->id, FRAME_ABANDON, NULL, 0);
+		send_frame(server->id, FRAME_RESET, NULL, 0);
 	}
 	return server->is_listening;
 }
@@ -104,7 +104,7 @@ void serve_until_closed(struct server *server)
 	}
 	map_remove(&servers, server->id);
 	/* The agent may listen although the call has failed. */
-	send_frame(server->id, FRAME_ABANDON, NULL, 0);
+	send_frame(server->id, FRAME_RESET, NULL, 0);
 	pthread_mutex_unlock(&sockets_lock);
 	close(server->watch);
 	buffer_free(&server->backlog);
@@ -145,7 +145,7 @@ void handle_accept(uint32_t server_id, uint32_t connection_id)
 {
 	struct server *server = map_get(&servers, server_id);
 	if (server == NULL) {
-		send_frame(connection_id, FRAME_ABANDON, NULL, 0);
+		send_frame(connection_id, FRAME_RESET, NULL, 0);
 		return;
 	}
 	add_connection(connection_id, server->command);
@@ -154,7 +154,7 @@ void handle_accept(uint32_t server_id, uint32_t connection_id)
 	pthread_cond_signal(&server->changed);
 }
 
-void handle_server_abandoned(uint32_t id)
+void handle_server_reset(uint32_t id)
 {
 	struct server *server = map_get(&servers, id);
 	if (server != NULL)

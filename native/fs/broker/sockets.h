@@ -162,8 +162,8 @@ int find_tcp_server(uint32_t command, const struct endpoint *endpoint);
 bool has_unix_server(const struct stat *status);
 /* Locked. Handles ACCEPT. */
 void handle_accept(uint32_t server_id, uint32_t connection_id);
-/* Locked. Handles ABANDON, if `id` is a server's. */
-void handle_server_abandoned(uint32_t id);
+/* Locked. Handles RESET, if `id` is a server's. */
+void handle_server_reset(uint32_t id);
 
 /* connections.c */
 
@@ -174,7 +174,7 @@ int request_connection(struct socket_request *request, const struct call *call,
 void add_connection(uint32_t id, uint32_t command);
 /* Starts relaying to `socket`, and takes ownership of it. If `socket` is -1, resets the connection. */
 void attach_connection(uint32_t id, int socket);
-/* Locked. Handles DATA, EOF, CREDIT or ABANDON, if the frame belongs to a connection. */
+/* Locked. Handles DATA, EOF, CREDIT or RESET, if the frame belongs to a connection. */
 void handle_connection_frame(const struct frame *frame);
 /* Locked. Adds the relay sockets to the watch list. */
 void watch_connections(struct watch_list *list, const struct link *link);

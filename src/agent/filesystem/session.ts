@@ -167,7 +167,9 @@ async function forwardSockets(
   { nodePatterns }: SessionOptions,
 ): Promise<SocketForwarding | undefined> {
   const argv = channel.getStreamArgv(`--sockets ${Number(server.namespacePid)}`);
-  const sockets = nodePatterns && (await startSocketForwarding(argv, nodePatterns));
+  const flushInvalidations = () => server.send('sync');
+  const sockets =
+    nodePatterns && (await startSocketForwarding({ argv, nodePatterns, flushInvalidations }));
   server.onBoundSocket(sockets?.addBoundSocket ?? (({ handle }) => handle.close()));
   server.exited.catch(() => sockets?.destroy());
   sockets?.obstacle.catch(server.stop);

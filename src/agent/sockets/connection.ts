@@ -5,7 +5,7 @@ import { watchEnding } from './socket-ending.ts';
 
 /** An established connection. */
 export interface Connection {
-  /** Handles DATA, CREDIT, EOF or ABANDON from the node. */
+  /** Handles DATA, CREDIT, EOF or RESET from the node. */
   handleFrame(frame: Frame): void;
   /** Returns how many of the node's bytes the local socket has accepted. */
   countDeliveredBytes(): number;
@@ -36,16 +36,17 @@ export function relayConnection(socket: Socket, send: Send): Connection {
   socket.on('error', () => {});
   const closed = new Promise<void>((resolve) => {
     socket.once('close', () => {
-      if (!ending.isClean()) send({ type: 'abandon' });
+      if (!ending.isClean()) send({ type: 'reset' });
       resolve();
     });
   });
   return {
     handleFrame(frame) {
-      if (frame.type === 'data' && !sink.write(frame.bytes)) reset();
+      const isData = frame.type === 'data' || frame.type === 'fragment';
+      if (isData && !sink.write(frame.bytes)) reset();
       else if (frame.type === 'credit') source.addCredit(frame.bytes);
       else if (frame.type === 'eof') sink.finish(end);
-      else if (frame.type === 'abandon') {
+      else if (frame.type === 'reset') {
         // A peer that only writes would never take the remaining data.
         const readBytesMax = socket.bytesRead + STREAM_WINDOW_BYTES;
         socket

@@ -3,32 +3,33 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from './connection.ts';
 import type { SocketStream } from './socket-stream.ts';
 
-/** Without progress for this long and a round trip, the local peers are not reading. */
+/** Without progress for this long and a round trip, the local peer is not reading. */
 const STALL_MS = 500;
 
 /**
- * Resolves when the connections have closed, or have stalled. A peer may not read until `dsh` has
- * exited, so stalled connections finish in the background, as they would in the kernel.
+ * Resolves when a connection has closed or stalled. Its peer may not read until `dsh` has exited, so
+ * a stalled connection finishes in the background, as it would in the kernel.
  *
  * @throws If the stream closes first.
  */
-export async function drainConnections(
-  connections: readonly Connection[],
+export async function drainConnection(
+  id: number,
+  connection: Connection,
   stream: SocketStream,
 ): Promise<void> {
-  if (connections.length === 0) return;
-  for (const connection of connections) connection.closeWhenDelivered();
-  const closed = Promise.all(connections.map((each) => each.closed));
-  const countBytes = () => connections.reduce((sum, each) => sum + each.countDeliveredBytes(), 0);
-  for (let lastBytes = -1; lastBytes !== countBytes(); ) {
-    lastBytes = countBytes();
-    // The pings keep an outage from counting as a stall.
-    const pause = stream
-      .ping()
-      .then(() => sleep(STALL_MS, undefined, { ref: false }))
-      .then(stream.ping);
-    if (await Promise.race([closed, pause])) break;
+  const closed = connection.closed.then(() => true);
+  connection.closeWhenDelivered();
+  for (let lastBytes = -1; lastBytes !== connection.countDeliveredBytes(); ) {
+    lastBytes = connection.countDeliveredBytes();
+    if (await Promise.race([closed, awaitProgress(id, stream)])) break;
   }
   if (stream.closed.aborted)
     throw new Error('data that the command has sent to a socket may be lost');
+}
+
+/** Gives the node time to send more. The pings keep an outage from counting as a stall. */
+async function awaitProgress(id: number, stream: SocketStream): Promise<void> {
+  await stream.ping(id);
+  await sleep(STALL_MS, undefined, { ref: false });
+  await stream.ping(id);
 }

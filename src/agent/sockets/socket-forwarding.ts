@@ -10,9 +10,9 @@ import { endpointFlags, type SocketRequest } from '../../core/wire/sockets.ts';
 import type { BoundSocket } from '../filesystem/file-server-process.ts';
 import { connectLocally } from './connect.ts';
 import { type Connection, relayConnection } from './connection.ts';
-import { drainConnections } from './drain.ts';
+import { drainConnection } from './drain.ts';
 import { getErrorCode, type RequestContext, type SocketCommand } from './request-context.ts';
-import { openSocketStream, type SocketStream } from './socket-stream.ts';
+import { openSocketStream, type SocketStream, type SocketStreamOptions } from './socket-stream.ts';
 import { createTcpListeners } from './tcp-listeners.ts';
 import { createUnixListeners, type UnixListeners } from './unix-listeners.ts';
 
@@ -45,14 +45,11 @@ interface State {
 /** Bounds the descriptors that one node can make the agent hold. */
 const SOCKETS_MAX = 4096;
 
-/** Starts forwarding. The parameters are those of `openSocketStream`. */
+/** Starts forwarding, without waiting for the node. */
 export async function startSocketForwarding(
-  argv: readonly string[],
-  nodePatterns: readonly string[],
+  options: SocketStreamOptions,
 ): Promise<SocketForwarding> {
-  const stream = await openSocketStream(argv, nodePatterns, (id, frame) =>
-    handleFrame(state, id, frame),
-  );
+  const stream = await openSocketStream(options, (id, frame) => handleFrame(state, id, frame));
   const state: State = {
     stream,
     commands: new Map(),
@@ -72,7 +69,7 @@ export async function startSocketForwarding(
     addCommand: (commandId, command) => void state.commands.set(commandId, command),
     removeCommand: (commandId) => removeCommand(state, commandId),
     resetConnections(commandId) {
-      for (const connection of listConnections(state, commandId)) connection.reset();
+      for (const [, connection] of listConnections(state, commandId)) connection.reset();
     },
     addBoundSocket: (socket) =>
       state.commands.size > 0 ? state.unixListeners.add(socket) : socket.handle.close(),
@@ -87,7 +84,7 @@ function handleFrame(state: State, id: number, frame: Frame): void {
     else stream.destroy();
   } else if (frame.type === 'notice')
     commands.get(id)?.notify(`${frame.message}; run the command locally, or pass --localhost=node`);
-  else if (frame.type === 'abandon' && requests.has(id)) withdrawRequest(state, id);
+  else if (frame.type === 'reset' && requests.has(id)) withdrawRequest(state, id);
   else connections.get(id)?.handleFrame(frame);
 }
 
@@ -153,18 +150,19 @@ function withdrawRequest({ requests }: State, id: number): void {
   requests.delete(id);
 }
 
-function removeCommand(state: State, commandId: number): Promise<void> {
+async function removeCommand(state: State, commandId: number): Promise<void> {
   state.commands.delete(commandId);
   for (const [id, request] of state.requests) {
     if (request.commandId !== commandId) continue;
     withdrawRequest(state, id);
-    state.stream.send(id, { type: 'abandon' });
+    state.stream.send(id, { type: 'reset' });
   }
   // The file server does not know to which command a background process belongs.
   state.unixListeners.release(state.commands.size > 0 ? commandId : undefined);
-  return drainConnections(listConnections(state, commandId), state.stream);
+  const connections = listConnections(state, commandId);
+  await Promise.all(connections.map(([id, each]) => drainConnection(id, each, state.stream)));
 }
 
-function listConnections({ connections }: State, commandId: number): Connection[] {
-  return [...connections.values()].filter((each) => each.commandId === commandId);
+function listConnections({ connections }: State, commandId: number): [number, Connection][] {
+  return [...connections].filter(([, each]) => each.commandId === commandId);
 }

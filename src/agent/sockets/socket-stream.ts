@@ -11,8 +11,8 @@ import { spawnWithPipes, trackLastLine } from '../transport/ssh.ts';
 export interface SocketStream extends Pick<FrameLink, 'send' | 'destroy'> {
   /** Resolves with why the node cannot forward sockets, if so. Rejects if the stream closes first. */
   readonly obstacle: Promise<string | undefined>;
-  /** Resolves once everything that the broker has sent so far has arrived, or the stream has closed. */
-  ping(): Promise<void>;
+  /** Resolves once what the broker has sent on a connection has arrived, or the stream has closed. */
+  ping(id: number): Promise<void>;
   readonly closed: AbortSignal;
 }
 
@@ -21,15 +21,19 @@ const QUEUED_BYTES_MAX = 1024 * 1024 * 1024;
 /** The most characters of a message that contains text from the node. */
 export const MESSAGE_CHARACTERS_MAX = 1000;
 
-/**
- * Opens the stream.
- *
- * @param argv A command that connects its stdin to `dshexec --sockets`.
- * @param nodePatterns What stays the node's.
- */
+/** How to open a socket stream. */
+export interface SocketStreamOptions {
+  /** A command that connects its stdin to `dshexec --sockets`. */
+  readonly argv: readonly string[];
+  /** What stays the node's (see `encodeSocketRules`). */
+  readonly nodePatterns: readonly string[];
+  /** Resolves when the node has been notified of all local changes to files so far. */
+  flushInvalidations(): Promise<unknown>;
+}
+
+/** Opens the stream, without waiting for the node. */
 export async function openSocketStream(
-  argv: readonly string[],
-  nodePatterns: readonly string[],
+  { argv, nodePatterns, flushInvalidations }: SocketStreamOptions,
   onFrame: (id: number, frame: Frame) => void,
 ): Promise<SocketStream> {
   // Node.js closes a child's stdin when the child exits, and does not read from it.
@@ -37,32 +41,56 @@ export async function openSocketStream(
   const socket = child.stdio[3] as Duplex;
   const getLastErrorLine = trackLastLine(child.stderr);
   const closed = new AbortController();
-  const pendingPings: (() => void)[] = [];
+  const pendingPings = new Map<number, () => void>();
   let failure: string | undefined;
   const link = createFrameLink(socket, socket, {
     onFrame(id, frame) {
       if (frame.type === 'failed') failure = cleanText(frame.message, MESSAGE_CHARACTERS_MAX);
       if (frame.type === 'failed' || socket.writableLength > QUEUED_BYTES_MAX) link.destroy();
-      else if (frame.type === 'pong') pendingPings.shift()?.();
+      else if (frame.type === 'pong') pendingPings.get(id)?.();
       else onFrame(id, frame);
     },
     onClose() {
       closed.abort();
-      for (const resolve of pendingPings) resolve();
+      for (const resolve of pendingPings.values()) resolve();
     },
   });
 
-  async function ping(): Promise<void> {
-    link.send(0, { type: 'ping' });
-    if (!closed.signal.aborted) await new Promise<void>((resolve) => pendingPings.push(resolve));
+  async function ping(id: number): Promise<void> {
+    link.send(id, { type: 'ping' });
+    if (!closed.signal.aborted) await new Promise<void>((resolve) => pendingPings.set(id, resolve));
+    pendingPings.delete(id);
   }
 
   link.send(0, { type: 'socket-rules', fields: encodeSocketRules(readNetworkId(), nodePatterns) });
-  const obstacle = ping().then(() => {
+  const obstacle = ping(0).then(() => {
     if (!closed.signal.aborted || failure !== undefined) return failure;
     throw new Error(`cannot forward sockets: ${getLastErrorLine() || 'the connection was lost'}`);
   });
-  return { ...link, obstacle, ping, closed: closed.signal };
+  const send = orderAfterInvalidations(link, flushInvalidations);
+  return { send, destroy: link.destroy, obstacle, ping, closed: closed.signal };
+}
+
+/** A message may prompt its receiver to read a changed file, so it must not overtake that invalidation. */
+function orderAfterInvalidations(
+  link: FrameLink,
+  flushInvalidations: () => Promise<unknown>,
+): FrameLink['send'] {
+  let batch: [number, Frame][] = [];
+  let previousBatchSent: Promise<unknown> = Promise.resolve();
+
+  function sendBatch(): void {
+    const frames = batch;
+    batch = [];
+    previousBatchSent = Promise.all([previousBatchSent, flushInvalidations()]).then(() => {
+      for (const [id, frame] of frames) link.send(id, frame);
+    }, link.destroy);
+  }
+
+  return (id, frame) => {
+    if (frame.type === 'credit') link.send(id, frame);
+    else if (batch.push([id, frame]) === 1) setImmediate(sendBatch);
+  };
 }
 
 function readNetworkId(): string {

@@ -218,12 +218,13 @@ export const frameTypes = {
   measurement: { code: 44, fields: { runMs: 4, firstTrips: 4, repeatTrips: 4 } },
   /** From the agent to the client: this recipe command, and so similar ones, must run locally. */
   'needs-local': { code: 45, fields: {} },
-  /** This type and the next four occur only on a socket stream (`sockets.ts`). */
+  /** This type and the next five occur only on a socket stream (`sockets.ts`). */
   'socket-rules': { code: 50, fields: { fields: 'bytes' } },
   connect: { code: 51, fields: { commandId: 4, flags: 1, port: 2, inode: 4, path: 'text' } },
   listen: { code: 52, fields: { commandId: 4, flags: 1, port: 2, inode: 4, path: 'text' } },
   'socket-result': { code: 53, fields: { errno: 2 } },
   accept: { code: 54, fields: { listenerId: 4 } },
+  reset: { code: 55, fields: {} },
 } as const satisfies Record<string, FrameLayout>;
 
 /** Returns the time between SIGTERM and SIGKILL for a command whose lease has expired. */

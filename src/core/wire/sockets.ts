@@ -1,21 +1,21 @@
 /**
  * The protocol of socket forwarding, between the agent and the syscall broker of one remote mount
  * namespace (`native/fs/broker`). It runs on a stream of the transport, the _socket stream_, and
- * consists of frames (`frame.ts`).
+ * consists of frames (`frame.ts`). As on a channel, the transport lets the connections take turns.
  *
  * The agent starts with SOCKET_RULES and PING. The node responds with PONG, or with FAILED if it
  * cannot forward sockets. After that, a frame's job number identifies a connection or a listener.
  * The node chooses odd numbers, and the agent even ones.
  *
  *     to the local node     CONNECT -> SOCKET_RESULT -> data
- *     a remote server       LISTEN -> SOCKET_RESULT -> ... -> ABANDON
+ *     a remote server       LISTEN -> SOCKET_RESULT -> ... -> RESET
  *     to that server        ACCEPT -> data
  *
  * SOCKET_RESULT carries 0 or an errno value. EADDRINUSE makes listen(2) fail, whereas after any
  * other error the server runs without being forwarded.
  *
  * Each direction of a connection is stream 0, with DATA, CREDIT and EOF as on a channel. A connection
- * ends with EOF in both directions, or with ABANDON, which resets it after the data so far. ABANDON
+ * ends with EOF in both directions, or with RESET, which takes effect after the data so far. RESET
  * also withdraws a request or a listener.
  *
  * NOTICE tells the agent what the broker could not forward. Its job number is a command ID.

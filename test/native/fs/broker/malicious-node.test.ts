@@ -78,24 +78,25 @@ test('data beyond the credit resets the connection', async () => {
   await request({ port });
   const bytes = new Uint8Array(DATA_BYTES_MAX);
   for (let count = 0; count < 1000; count += 1) link.send(1, { type: 'data', stream: 0, bytes });
-  await expect.poll(() => received.get('1 abandon'), deadline).toBeDefined();
+  await expect.poll(() => received.get('1 reset'), deadline).toBeDefined();
 });
 
 async function startNode(changes: Partial<SocketPolicy> = {}) {
   const directory = createTemporaryDirectory();
   for (const name of ['project', 'other']) mkdirSync(`${directory}/${name}`);
   const { server } = await listen({ path: `${directory}/stream` });
-  const forwarding = await startSocketForwarding(
-    [process.execPath, '-e', relayScript, `${directory}/stream`],
-    [],
-  );
+  const forwarding = await startSocketForwarding({
+    argv: [process.execPath, '-e', relayScript, `${directory}/stream`],
+    nodePatterns: [],
+    async flushInvalidations() {},
+  });
   onTestFinished(forwarding.destroy);
   const [socket] = (await once(server, 'connection')) as [Socket];
   const received = new Map<string, Frame>();
   const link = createFrameLink(socket, socket, {
     onFrame(id, frame) {
       received.set(`${id} ${frame.type}`, frame);
-      if (frame.type === 'ping') link.send(0, { type: 'pong' });
+      if (frame.type === 'ping') link.send(id, { type: 'pong' });
     },
     onClose() {},
   });
