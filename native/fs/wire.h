@@ -124,6 +124,8 @@ enum message_type {
 	MESSAGE_OWN_DIRECTORY,
 	/* struct delegated_file. Nothing else can reach the file, so the node may keep its changes to itself. */
 	MESSAGE_DELEGATED,
+	/* struct pipe_message (pipe-protocol.h). Like a lock, it follows all earlier invalidations. */
+	MESSAGE_PIPE,
 };
 
 /* The header of a message. `length` is the size of the body in bytes, without padding. */
@@ -354,6 +356,9 @@ enum { OPCODE_TMPFILE = 51 };
 
 /* dsh's own request for a directory's MESSAGE_LISTING, with a struct list_in. It gets no response. */
 enum { OPCODE_LIST = 62 };
+
+/* dsh's own request about a named pipe, with a struct pipe_message. It gets no FUSE response. */
+enum { OPCODE_PIPE = 59 };
 
 /*
  * The bits of a nodeid from this position up identify the local filesystem that contains the inode. The

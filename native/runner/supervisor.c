@@ -45,7 +45,7 @@
 #include "join-namespace.h"
 
 /* How often to retry a delayed exit message. */
-enum { EXIT_RETRY_MS = 50 };
+enum { EXIT_RETRY_MS = 10 };
 /* The pause between two checks of a sync point doubles within these bounds. */
 enum { SYNC_PAUSE_US_MIN = 50, SYNC_PAUSE_US_MAX = 20 * 1000 };
 
@@ -63,6 +63,9 @@ static void on_signals(struct supervisor *self)
 			kill(-self->command_pid, SIGHUP);
 			kill(-self->command_pid, SIGCONT);
 		}
+		/* The supervisor is in the terminal's foreground while the report of the exit is delayed. */
+		if (information.ssi_signo == SIGINT && self->is_reaped)
+			self->is_signaled = true;
 	}
 	handle_child_events(self);
 }
@@ -109,6 +112,7 @@ static bool open_signalfd(struct supervisor *self)
 	sigemptyset(&wanted);
 	sigaddset(&wanted, SIGCHLD);
 	sigaddset(&wanted, SIGHUP);
+	sigaddset(&wanted, SIGINT);
 	self->signals = signalfd(-1, &wanted, SFD_CLOEXEC | SFD_NONBLOCK);
 	return self->signals >= 0;
 }

@@ -20,6 +20,7 @@
 #include "manifests.h"
 #include "path-table.h"
 #include "pending-requests.h"
+#include "pipe-lookups.h"
 #include "recent-responses.h"
 #include "sparse-copy.h"
 #include "wire.h"
@@ -138,6 +139,7 @@ struct remote_fs {
 	struct twins twins;
 	struct written_files written;
 	struct early_creates early;
+	struct pipe_link pipes;
 	/*
 	 * The files that may have been replaced by another file at the same path, while the kernel still caches
 	 * the old dentry. The key is the nodeid. The value is the PID of the last process whose open failed

@@ -54,6 +54,7 @@ void forget_cached_inode(struct remote_fs *fs, uint64_t nodeid, bool is_system_m
 		drop_own_directory(&fs->early, nodeid);
 	}
 	drop_pushed_attributes(fs, nodeid);
+	drop_pipe_dentries(nodeid);
 	forget_manifest(&fs->manifests, nodeid);
 	free(map_remove(&fs->paths, nodeid));
 }

@@ -95,7 +95,8 @@ int lookup_entry(struct filesystem *fs, struct inode *directory, const char *nam
 	uint64_t cache_seconds = is_watched ? FOREVER_SECONDS : 0;
 	*out = (struct fuse_entry_out){
 		.nodeid = inode->nodeid,
-		.entry_valid = cache_seconds,
+		/* Only a lookup tells the node that a FIFO is being opened (mount/pipe-lookups.h). */
+		.entry_valid = S_ISFIFO(status.stx_mode) ? 0 : cache_seconds,
 		.attr_valid = has_setid_bits(&status) ? 0 : cache_seconds,
 	};
 	record_sent_attributes(fs, inode, &status);
