@@ -141,6 +141,7 @@ async function placeAndRun(invocation: Invocation): Promise<void> {
       isInRunOrDevShm(request.directory) ||
       // A recipe command that has been lost twice may be what brings its nodes down.
       (request.isRecipe && invocation.lostNodes.length > 1) ||
+      request.networkPipe !== undefined ||
       (unusableNodes.getNodesToSkip(request)?.isClusterWideFailure ?? false);
     let placement = await placer.requestNode(
       request,

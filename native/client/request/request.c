@@ -38,6 +38,7 @@ enum {
 	TAG_HANDS_OVER_DETACHED_JOB = 54,
 	TAG_REAL_DIRECTORY = 55,
 	TAG_NODE_DIRECTORY = 56,
+	TAG_NETWORK_PIPE = 83,
 	TAG_NODE_SYSTEM = 57,
 	TAG_IS_RECIPE = 58,
 	TAG_HAS_DEDICATED_CPUS = 59,
@@ -263,6 +264,8 @@ static void put_request(struct request *request, const char *directory)
 		put_history(buffer, request->history);
 	put_nonzero_number(buffer, TAG_STRAGGLER_MS, options->straggler_ms);
 	put_client_pid(buffer);
+	if (get_network_pipe() != NULL)
+		put_text(buffer, TAG_NETWORK_PIPE, get_network_pipe());
 	put_remote_shell_environment(buffer);
 }
 

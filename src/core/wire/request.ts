@@ -47,6 +47,7 @@ export const requestTags = {
   realDirectory: 55,
   /** `--node-dir`: a node-local path, repeated. */
   nodeDirectory: 56,
+  networkPipe: 83,
   /** `--node-system`. */
   usesNodeSystem: 57,
   isRecipe: 58,
@@ -104,6 +105,8 @@ export interface Request {
    * The working directory with symbolic links resolved, or empty if the client does not know it.
    */
   readonly directory: string;
+  /** A named pipe on a network filesystem that the arguments name. */
+  readonly networkPipe?: string | undefined;
   /**
    * Absolute paths for which the command uses the remote node's files instead of forwarded ones.
    */
@@ -207,6 +210,7 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       clientPidNamespace: number(requestTags.clientPidNamespace),
       remoteShellEnvironment: texts(requestTags.remoteShellEnvironment),
       clientPid: number(requestTags.clientPid) ?? 0,
+      networkPipe: texts(requestTags.networkPipe)[0],
       directory: texts(requestTags.realDirectory)[0] ?? '',
       nodeDirectories: texts(requestTags.nodeDirectory),
       ...(localhostLists.length > 0 && { localhostLists }),
