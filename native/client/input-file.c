@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/magic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/vfs.h>
 #include <unistd.h>
@@ -15,40 +16,57 @@
 /* A copy costs no more than dsh reads ahead from a pipe. */
 enum { COPY_BYTES_MAX = STREAM_WINDOW_BYTES };
 
-void input_file_inspect(struct input_file *file, const struct stat *status)
+void input_file_inspect(struct input_file *file, int descriptor, const struct stat *status)
 {
-	off_t offset = S_ISREG(status->st_mode) ? lseek(STDIN_FILENO, 0, SEEK_CUR) : -1;
-	*file = (struct input_file){.is_present = offset >= 0, .status = *status, .offset = offset};
+	off_t offset = S_ISREG(status->st_mode) ? lseek(descriptor, 0, SEEK_CUR) : -1;
+	*file = (struct input_file){
+		.descriptor = descriptor,
+		.flags = fcntl(descriptor, F_GETFL),
+		.is_present = offset >= 0,
+		.status = *status,
+		.offset = offset >= 0 ? offset : 0,
+	};
 }
 
-void put_input_file(struct buffer *buffer, const struct input_file *file)
+void encode_input_file(const struct input_file *file, uint8_t bytes[INPUT_FILE_BYTES])
 {
-	uint8_t bytes[INPUT_FILE_BYTES];
 	write_u64(bytes, (uint64_t)file->offset);
 	write_u64(bytes + 8, file->status.st_ino);
 	write_u64(bytes + 16, (uint64_t)file->status.st_mtim.tv_sec);
 	write_u32(bytes + 24, (uint32_t)file->status.st_mtim.tv_nsec);
 	write_u16(bytes + 28, file->status.st_mode & 0777);
-	write_u16(bytes + 30, (uint16_t)(fcntl(STDIN_FILENO, F_GETFL) & (O_ACCMODE | O_APPEND)));
+	write_u16(bytes + 30, (uint16_t)(file->flags & (O_ACCMODE | O_APPEND)));
+}
+
+void put_input_file(struct buffer *buffer, const struct input_file *file)
+{
+	uint8_t bytes[INPUT_FILE_BYTES];
+	encode_input_file(file, bytes);
 	put_bytes(buffer, TAG_INPUT_FILE, bytes, sizeof bytes);
+}
+
+bool find_input_path(const struct input_file *file, char path[PATH_MAX])
+{
+	char link[32];
+	struct stat status;
+	snprintf(link, sizeof link, "/proc/self/fd/%d", file->descriptor);
+	ssize_t length = readlink(link, path, PATH_MAX - 1);
+	path[length > 0 ? length : 0] = '\0';
+	return path[0] == '/' && lstat(path, &status) == 0 && status.st_dev == file->status.st_dev &&
+	       status.st_ino == file->status.st_ino;
 }
 
 void put_input_path(struct buffer *buffer, uint16_t tag, const struct input_file *file)
 {
 	char path[PATH_MAX];
-	struct stat status;
-	ssize_t length = readlink("/proc/self/fd/0", path, sizeof path - 1);
-	path[length > 0 ? length : 0] = '\0';
-	if (path[0] == '/' && lstat(path, &status) == 0 && status.st_dev == file->status.st_dev &&
-	    status.st_ino == file->status.st_ino)
+	if (find_input_path(file, path))
 		put_text(buffer, tag, path);
 }
 
-/* Returns whether stdin is a file like /proc/mounts, which has content although its size is 0. */
-static bool has_unknown_size(const struct input_file *file)
+bool has_unknown_size(const struct input_file *file)
 {
 	struct statfs filesystem;
-	return file->status.st_size == 0 && fstatfs(STDIN_FILENO, &filesystem) == 0 &&
+	return file->status.st_size == 0 && fstatfs(file->descriptor, &filesystem) == 0 &&
 	       filesystem.f_blocks == 0 && filesystem.f_type != TMPFS_MAGIC;
 }
 
@@ -60,7 +78,7 @@ void put_input_copy(struct buffer *buffer, uint16_t tag, const struct input_file
 	uint8_t *content = allocate(size + 1, 1);
 	ssize_t count = 0;
 	while (length < size &&
-	       (count = pread(STDIN_FILENO, content + length, size - length, (off_t)length)) > 0)
+	       (count = pread(file->descriptor, content + length, size - length, (off_t)length)) > 0)
 		length += (size_t)count;
 	if (count >= 0)
 		put_bytes(buffer, tag, content, length);
@@ -73,8 +91,8 @@ const char *input_file_finish(const struct input_file *file, const struct input_
 	/* If the command did not move the offset, leave it alone: the caller may have read on meanwhile. */
 	if (!file->is_present || result->method == 0 || result->offset == file->offset)
 		return NULL;
-	lseek(STDIN_FILENO, result->offset, SEEK_SET);
-	if (result->method == INPUT_REOPENED || fstat(STDIN_FILENO, &status) < 0 ||
+	lseek(file->descriptor, result->offset, SEEK_SET);
+	if (result->method == INPUT_REOPENED || fstat(file->descriptor, &status) < 0 ||
 	    result->offset >= status.st_size)
 		return NULL;
 	if (result->method == INPUT_PIPED)

@@ -5,6 +5,7 @@
 #ifndef DSH_CLIENT_INPUT_FILE_H
 #define DSH_CLIENT_INPUT_FILE_H
 
+#include <limits.h>
 #include <stdbool.h>
 #include <sys/stat.h>
 #include <sys/types.h>
@@ -12,9 +13,12 @@
 #include "buffer.h"
 #include "frame.h"
 
-/* The regular file on stdin, as it was when dsh started. */
+/* The file on stdin or on an inherited descriptor, as it was when dsh started. */
 struct input_file {
-	/* False if stdin is anything else. The other members are then unset. */
+	int descriptor;
+	/* The result of F_GETFL. */
+	int flags;
+	/* True for a regular file. Otherwise `offset` is 0. */
 	bool is_present;
 	struct stat status;
 	off_t offset;
@@ -26,8 +30,14 @@ struct input_result {
 	off_t offset;
 };
 
-/* Fills in `file`, given the result of fstat(2) on stdin. */
-void input_file_inspect(struct input_file *file, const struct stat *status);
+/* Fills in `file`, given the result of fstat(2) on `descriptor`. */
+void input_file_inspect(struct input_file *file, int descriptor, const struct stat *status);
+/* Encodes the file's description, as for TAG_INPUT_FILE. */
+void encode_input_file(const struct input_file *file, uint8_t bytes[INPUT_FILE_BYTES]);
+/* Stores the file's absolute path. Returns false if no path leads to the file. */
+bool find_input_path(const struct input_file *file, char path[PATH_MAX]);
+/* Returns whether this is a file like /proc/mounts, which has content although its size is 0. */
+bool has_unknown_size(const struct input_file *file);
 /* Appends the field of START that describes the file. */
 void put_input_file(struct buffer *buffer, const struct input_file *file);
 /* Appends the file's path as the field `tag`, unless no path leads to the file. */

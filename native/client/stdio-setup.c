@@ -84,7 +84,8 @@ void stdio_inspect(struct stdio_setup *stdio, const struct options *options)
 		stdio->null_devices |= 1;
 	}
 	if (!descriptor_mask_has(stdio->terminals | stdio->closed | stdio->null_devices, STDIN_FILENO))
-		input_file_inspect(&stdio->input_file, &status[STDIN_FILENO]);
+		input_file_inspect(&stdio->input_file, STDIN_FILENO, &status[STDIN_FILENO]);
+	inspect_descriptors(&stdio->inherited, options, stdio->terminals);
 }
 
 /*

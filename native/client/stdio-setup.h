@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "inherited/descriptor-table.h"
 #include "input-file.h"
 #include "options/options.h"
 #include "stream.h"
@@ -22,6 +23,8 @@ struct stdio_setup {
 	/* The first descriptor that is connected to a local terminal, or -1. */
 	int local_terminal;
 	struct input_file input_file;
+	/* The descriptors above 2. */
+	struct descriptor_table inherited;
 };
 
 /* Returns whether `descriptor` is in `mask`. */

@@ -2,6 +2,7 @@
 #include "descendants.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -125,6 +126,38 @@ void list_descendants(struct descendants *list, pid_t root, bool sends_sigstop)
 		add_children(list, list->pids[i], sends_sigstop);
 	while (!kernel_lists_children && add_children_by_scanning(list, root, sends_sigstop))
 		continue;
+}
+
+/* Compares the links in /proc/PID/fd, because following them could block on a filesystem. */
+static bool has_descriptor_link(pid_t pid, const char *target)
+{
+	char path[PATH_BYTES];
+	snprintf(path, sizeof path, "/proc/%d/fd", pid);
+	DIR *directory = opendir(path);
+	if (directory == NULL)
+		return errno != ENOENT;
+	bool is_found = false;
+	for (struct dirent *entry; !is_found && (entry = readdir(directory)) != NULL;) {
+		char link[PATH_BYTES] = "";
+		is_found = readlinkat(dirfd(directory), entry->d_name, link, sizeof link - 1) < 0
+		                   ? errno == EACCES
+		                   : strcmp(link, target) == 0;
+	}
+	closedir(directory);
+	return is_found;
+}
+
+bool is_open_in_descendants(pid_t root, int socket)
+{
+	char path[PATH_BYTES], target[PATH_BYTES] = "";
+	struct descendants list;
+	snprintf(path, sizeof path, "/proc/self/fd/%d", socket);
+	list_descendants(&list, root, false);
+	bool is_found = readlink(path, target, sizeof target - 1) < 0 || list.count == 0;
+	for (size_t i = 0; !is_found && i < list.count; i += 1)
+		is_found = has_descriptor_link(list.pids[i], target);
+	free(list.pids);
+	return is_found;
 }
 
 void signal_session(pid_t session, int signal, pid_t excluded)

@@ -33,6 +33,8 @@ struct descendants {
 void list_descendants(struct descendants *list, pid_t root, bool sends_sigstop);
 /* Reads the fields of /proc/PID/stat from STAT_PARENT on. They are 0 if the process has exited. */
 void read_process_stat(pid_t pid, uint64_t fields[STAT_FIELD_COUNT]);
+/* Returns whether a descendant of `root` may have the same socket open as `socket`. */
+bool is_open_in_descendants(pid_t root, int socket);
 /* Sends a signal to every process of a session except `excluded`, which may be 0. */
 void signal_session(pid_t session, int signal, pid_t excluded);
 

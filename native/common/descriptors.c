@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -88,6 +89,23 @@ bool write_setting(const char *path, const char *text)
 	if (file >= 0)
 		close(file);
 	return is_written;
+}
+
+int get_held_lock(int descriptor)
+{
+	char path[40], text[512];
+	snprintf(path, sizeof path, "/proc/self/fdinfo/%d", descriptor);
+	const char *locks = strstr(read_small_file(AT_FDCWD, path, text, sizeof text), "lock:");
+	return locks == NULL ? F_UNLCK : strstr(locks, "WRITE") != NULL ? F_WRLCK : F_RDLCK;
+}
+
+const char *get_memory_device_path(unsigned minor_number)
+{
+	static const char *const paths[] = {
+		[3] = "/dev/null",   [5] = "/dev/zero",    [7] = "/dev/full",
+		[8] = "/dev/random", [9] = "/dev/urandom",
+	};
+	return minor_number < sizeof paths / sizeof paths[0] ? paths[minor_number] : NULL;
 }
 
 union descriptor_control {

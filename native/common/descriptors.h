@@ -25,9 +25,13 @@ void set_nonblocking(int descriptor);
 char *read_small_file(int directory, const char *path, char *text, size_t size);
 /* Writes `text` to an existing file, such as one in /proc. Returns false and sets errno on failure. */
 bool write_setting(const char *path, const char *text);
+/* Returns the strongest lock that is held through a descriptor: F_WRLCK, F_RDLCK or F_UNLCK. */
+int get_held_lock(int descriptor);
+/* Returns the path of a stateless device with major number 1, such as /dev/null, or NULL for any other. */
+const char *get_memory_device_path(unsigned minor_number);
 
 /* The most descriptors that one message may carry. */
-enum { PASSED_DESCRIPTORS_MAX = 3 };
+enum { PASSED_DESCRIPTORS_MAX = 253 };
 
 /* Sends a message with `count` descriptors over a Unix socket. Returns false and sets errno on failure. */
 bool send_descriptors(int socket, struct iovec *parts, uint8_t part_count, const int *descriptors,

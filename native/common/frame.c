@@ -55,6 +55,11 @@ static const struct payload_rule rules[] = {
 	[FRAME_FILE_WAIT] = {"file-wait", 12, 12, false},
 	[FRAME_MEASUREMENT] = {"measurement", 12, 12, false},
 	[FRAME_NEEDS_LOCAL] = {"needs-local", 0, 0, false},
+	[FRAME_DESCRIPTOR_CLOSED] = {"descriptor-closed", 1, 1, true},
+	[FRAME_DESCRIPTOR_PIPED] = {"descriptor-piped", 1, 1, true},
+	[FRAME_DESCRIPTOR_OFFSET] = {"descriptor-offset", 1 + INPUT_OFFSET_BYTES, 1 + INPUT_OFFSET_BYTES,
+                                     true},
+	[FRAME_DESCRIPTOR_LOCKED] = {"descriptor-locked", 1, 1, true},
 	[FRAME_FRAGMENT] = {"fragment", 1, 1 + DATA_BYTES_MAX, true},
 	[FRAME_SOCKET_RULES] = {"socket-rules", 0, FRAME_PAYLOAD_BYTES_MAX, false},
 	[FRAME_CONNECT] = {"connect", 11, 11 + MESSAGE_BYTES_MAX, false},
@@ -76,7 +81,7 @@ static bool is_well_formed(const struct frame *frame)
 		return false;
 	if (frame->type == FRAME_FAILED)
 		return frame->payload[0] >= FAILURE_NO_NODE && frame->payload[0] <= FAILURE_INCOHERENT;
-	return !rule->has_stream || frame->payload[0] <= KEYBOARD_STREAM;
+	return !rule->has_stream || frame->payload[0] < FIRST_INHERITED_STREAM + INHERITED_MAX;
 }
 
 enum frame_read_result frame_read(const uint8_t *bytes, size_t length, struct frame *frame,
@@ -105,6 +110,12 @@ enum frame_read_result frame_read(const uint8_t *bytes, size_t length, struct fr
 	snprintf(reason, FRAME_REASON_BYTES, "malformed %s frame of %u bytes", rules[frame->type].name,
 	         payload_bytes);
 	return FRAME_INVALID;
+}
+
+bool is_inherited_frame(const struct frame *frame)
+{
+	return is_known_type(frame->type) && rules[frame->type].has_stream &&
+	       frame->payload[0] >= FIRST_INHERITED_STREAM;
 }
 
 void frame_write_header(uint8_t *at, uint32_t job, uint8_t type, size_t payload_bytes)

@@ -6,6 +6,7 @@
 #ifndef DSH_FRAME_H
 #define DSH_FRAME_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <termios.h>
@@ -31,6 +32,9 @@ enum {
 	STREAM_COUNT = 3,
 	/* The stream for input typed at the client's terminal. */
 	KEYBOARD_STREAM = 3,
+	/* The streams of inherited descriptors follow. One SCM_RIGHTS message can carry them with stdio. */
+	FIRST_INHERITED_STREAM = 4,
+	INHERITED_MAX = 250,
 	/* The payload of INPUT_OFFSET: an input_method and a file offset. */
 	INPUT_OFFSET_BYTES = 9,
 	/* Added to every lease, because the time from which it is counted may precede an outage by this much. */
@@ -84,6 +88,10 @@ enum frame_type {
 	FRAME_FILE_WAIT = 43,
 	FRAME_MEASUREMENT = 44,
 	FRAME_NEEDS_LOCAL = 45,
+	FRAME_DESCRIPTOR_CLOSED = 46,
+	FRAME_DESCRIPTOR_PIPED = 47,
+	FRAME_DESCRIPTOR_OFFSET = 48,
+	FRAME_DESCRIPTOR_LOCKED = 49,
 	FRAME_SOCKET_RULES = 50,
 	FRAME_CONNECT = 51,
 	FRAME_LISTEN = 52,
@@ -97,6 +105,22 @@ enum input_method {
 	INPUT_REOPENED = 1,
 	INPUT_COPIED = 2,
 	INPUT_PIPED = 3,
+};
+
+/* How a command gets an inherited descriptor: the first byte of TAG_INHERITED. */
+enum inherited_kind {
+	INHERITED_DUPLICATE = 1,
+	/* A device that is alike on all nodes, such as /dev/null. */
+	INHERITED_DEVICE = 2,
+	INHERITED_STREAM = 3,
+	/* A regular file or a directory. Its stream is used only if it can be neither reopened nor copied. */
+	INHERITED_FILE = 4,
+};
+
+/* The directions of an inherited descriptor's stream, as the command sees them: the bits of the second byte. */
+enum inherited_direction {
+	INHERITED_INPUT = 1,
+	INHERITED_OUTPUT = 2,
 };
 
 /* The field tags of START, which describes a command. src/core/wire/command.ts describes the fields. */
@@ -143,6 +167,9 @@ enum command_tag {
 	TAG_SYNC_POINT = 36,
 	TAG_USES_NODE_LOGIN = 37,
 	TAG_FORWARDS_SOCKETS = 38,
+	TAG_INHERITED = 39,
+	TAG_INHERITED_PATH = 40,
+	TAG_INHERITED_COPY = 41,
 	TAG_COUNT,
 };
 
@@ -156,6 +183,8 @@ enum {
 	WINDOW_SIZE_BYTES = 8,
 	/* The size of the description of a regular file on stdin (TAG_INPUT_FILE). */
 	INPUT_FILE_BYTES = 32,
+	/* The size of the description of an inherited descriptor (TAG_INHERITED). */
+	INHERITED_BYTES = 10 + INPUT_FILE_BYTES,
 	/*
 	 * The maximum number of groups in TAG_GROUPS. Some users belong to hundreds of groups, although NFS
 	 * passes only 16 to its server.
@@ -218,6 +247,9 @@ enum frame_read_result {
  */
 enum frame_read_result frame_read(const uint8_t *bytes, size_t length, struct frame *frame,
                                   size_t *frame_bytes, char *reason);
+
+/* Returns whether a valid frame concerns the stream of an inherited descriptor. */
+bool is_inherited_frame(const struct frame *frame);
 
 /* Writes a frame header of FRAME_HEADER_BYTES to `at`. */
 void frame_write_header(uint8_t *at, uint32_t job, uint8_t type, size_t payload_bytes);

@@ -144,10 +144,10 @@ int sink_watch(const struct sink *sink, struct watch_list *list)
 	return watch_add(list, sink->descriptor, POLLOUT);
 }
 
-static void sink_mark_broken(struct sink *sink, struct link *link, int error)
+void sink_mark_broken(struct sink *sink, struct link *link, int error)
 {
 	sink_close(sink);
-	if (!sink->is_broken)
+	if (!sink->is_broken && !sink->is_silent)
 		link_send_byte(link, sink->job, FRAME_BROKEN, sink->stream);
 	sink->is_broken = true;
 	sink->error = error;
@@ -178,7 +178,8 @@ static size_t write_some(struct sink *sink, struct link *link, const uint8_t *by
 	while (written < 0 && errno == EINTR);
 	if (written > 0) {
 		sink->written_bytes += (size_t)written;
-		link_send_credit(link, sink->job, sink->stream, (size_t)written);
+		if (!sink->is_silent)
+			link_send_credit(link, sink->job, sink->stream, (size_t)written);
 		return (size_t)written;
 	}
 	if (written < 0 && errno != EAGAIN)

@@ -79,6 +79,8 @@ struct sink {
 	uint32_t job;
 	uint8_t stream;
 	bool is_terminal;
+	/* True if the sink sends neither CREDIT nor BROKEN, because its owner reports to the peer. */
+	bool is_silent;
 	/* True once an EOF frame has arrived. */
 	bool has_eof;
 	/* True once the sink has sent BROKEN, which tells the peer that the stream has no reader. */
@@ -123,6 +125,8 @@ bool sink_handle_data(struct sink *sink, struct link *link, const uint8_t *bytes
 void sink_handle_eof(struct sink *sink);
 /* Writes pending data and sends CREDIT for it. After a write error, closes the sink and sends BROKEN. */
 void sink_write(struct sink *sink, struct link *link);
+/* Closes the sink and sends BROKEN, as after a write that has failed with the errno `error`. */
+void sink_mark_broken(struct sink *sink, struct link *link, int error);
 /* Closes the descriptor and discards pending data. */
 void sink_close(struct sink *sink);
 

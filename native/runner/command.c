@@ -120,6 +120,49 @@ static void read_limit(struct command *command, const uint8_t *value)
 	command->limits[resource] = (struct limit){true, read_u64(value + 2), read_u64(value + 10)};
 }
 
+static struct input_file decode_input_file(const uint8_t *value)
+{
+	return (struct input_file){
+		.is_present = true,
+		.offset = (off_t)read_u64(value),
+		.inode = read_u64(value + 8),
+		.mtime = {.tv_sec = (time_t)read_u64(value + 16), .tv_nsec = (long)read_u32(value + 24)},
+		.mode = read_u16(value + 28) & 0777,
+		.flags = read_u16(value + 30) & (O_ACCMODE | O_APPEND),
+	};
+}
+
+static void read_inherited(struct command *command, const uint8_t *value)
+{
+	int number = (int)read_u32(value + 2);
+	if (command->inherited_count == INHERITED_MAX || number < STREAM_COUNT)
+		return;
+	command->inherited[command->inherited_count++] = (struct inherited){
+		.kind = value[0],
+		.directions = value[1] & (INHERITED_INPUT | INHERITED_OUTPUT),
+		.number = number,
+		.origin = (int)read_u32(value + 6),
+		.file = decode_input_file(value + 10),
+		.opened = -1,
+	};
+}
+
+/* Reads the path or the content of an inherited file, which follows the file's index. */
+static void read_inherited_source(struct command *command, struct string_copier *copier,
+                                  const struct field *field)
+{
+	if (field->length == 0 || field->value[0] >= command->inherited_count)
+		return;
+	struct input_file *file = &command->inherited[field->value[0]].file;
+	struct field source = {field->tag, field->value + 1, field->length - 1};
+	if (field->tag == TAG_INHERITED_PATH)
+		file->path = copy_string_field(copier, &source);
+	else {
+		file->copy = copy_field(copier, &source);
+		file->copy_bytes = source.length;
+	}
+}
+
 /*
  * Reads a string or a repeatable field. A field with the wrong size for its tag is ignored, as in
  * src/core/wire/command.ts.
@@ -137,6 +180,10 @@ static void read_string_or_repeated_field(struct command *command, struct string
 		read_limit(command, field->value);
 	else if (field->tag == TAG_ARGUMENT_FILE)
 		read_argument_file(command, copier, field);
+	else if (field->tag == TAG_INHERITED && field->length == INHERITED_BYTES)
+		read_inherited(command, field->value);
+	else if (field->tag == TAG_INHERITED_PATH || field->tag == TAG_INHERITED_COPY)
+		read_inherited_source(command, copier, field);
 	else if (field->tag == TAG_GPU)
 		command->gpus[command->gpu_count++] = copy_string_field(copier, field);
 	else if (field->tag == TAG_RESOURCE_LOCK)
@@ -214,15 +261,8 @@ static void read_input_file(struct command *command, struct string_copier *copie
 	if (last_fields[TAG_INPUT_FILE].length != INPUT_FILE_BYTES ||
 	    ((command->closed | command->null_devices | command->terminals) & 1) != 0)
 		return;
-	command->input_file = (struct input_file){
-		.is_present = true,
-		.offset = (off_t)read_u64(value),
-		.inode = read_u64(value + 8),
-		.mtime = {.tv_sec = (time_t)read_u64(value + 16), .tv_nsec = (long)read_u32(value + 24)},
-		.mode = read_u16(value + 28) & 0777,
-		.flags = read_u16(value + 30) & (O_ACCMODE | O_APPEND),
-		.copy_bytes = copy->length,
-	};
+	command->input_file = decode_input_file(value);
+	command->input_file.copy_bytes = copy->length;
 	command->input_file.path = path->value != NULL ? copy_string_field(copier, path) : NULL;
 	command->input_file.copy = copy->value != NULL ? copy_field(copier, copy) : NULL;
 }
@@ -252,6 +292,7 @@ const char *command_decode(const uint8_t *bytes, size_t length, struct command *
 	command->arguments = allocate(counts[TAG_ARGUMENT] + 1, sizeof(char *));
 	command->environment =
 		allocate(counts[TAG_ENVIRONMENT] + counts[TAG_ENVIRONMENT_OVERRIDE] + 1, sizeof(char *));
+	command->inherited = allocate(counts[TAG_INHERITED], sizeof(struct inherited));
 	command->gpus = allocate(counts[TAG_GPU], sizeof(char *));
 	command->argument_files = allocate(counts[TAG_ARGUMENT_FILE], sizeof(struct file_report));
 	read_groups(command, &last_fields[TAG_GROUPS]);
@@ -283,6 +324,7 @@ void command_free(struct command *command)
 	free(command->environment);
 	free(command->argument_files);
 	free(command->gpus);
+	free(command->inherited);
 	free(command->groups);
 	free(command->string_storage);
 	free(command->pwd_variable);

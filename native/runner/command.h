@@ -19,6 +19,9 @@
 /* The `mount_generation` of a command that does not rely on a shared filesystem check (directory-check.h). */
 #define NO_MOUNT_GENERATION UINT64_MAX
 
+/* The most descriptors that a command gets. */
+enum { COMMAND_ENDS_MAX = STREAM_COUNT + INHERITED_MAX };
+
 /* A resource limit for setrlimit(2). UINT64_MAX means unlimited. */
 struct limit {
 	bool is_given;
@@ -41,6 +44,20 @@ struct input_file {
 	/* The whole content, or NULL. */
 	const char *copy;
 	size_t copy_bytes;
+};
+
+/* A descriptor above 2 that the command inherits from the caller. */
+struct inherited {
+	enum inherited_kind kind;
+	/* The `inherited_direction` bits, or 0 if the descriptor has no stream. */
+	uint8_t directions;
+	int number;
+	/* The original of a duplicate, or the minor number of a device. */
+	int origin;
+	struct input_file file;
+	/* Set by the supervisor: how the command gets a file, and a descriptor that shares its offset, or -1. */
+	enum input_method method;
+	int opened;
 };
 
 /* A program with its arguments, environment and process attributes. */
@@ -72,6 +89,8 @@ struct command {
 	uint8_t closed;
 	uint8_t null_devices;
 	struct input_file input_file;
+	struct inherited *inherited;
+	size_t inherited_count;
 	/* Standard error is the same open file as standard output. */
 	bool has_merged_output;
 	/* The window size and the termios(3) modes of the caller's terminal, if the frame includes them. */

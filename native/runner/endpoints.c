@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "descriptors.h"
@@ -121,12 +122,12 @@ static bool open_streams(struct endpoints *ends, const struct command *command)
 bool endpoints_open(struct endpoints *ends, const struct command *command)
 {
 	*ends = (struct endpoints){
-		.command = {-1, -1, -1},
 		.input = -1,
 		.outputs = {-1, -1, -1},
 		.terminal = -1,
 		.slave = -1,
 	};
+	memset(ends->command, -1, sizeof ends->command);
 	if (open_streams(ends, command))
 		return true;
 	endpoints_close(ends);
@@ -135,7 +136,7 @@ bool endpoints_open(struct endpoints *ends, const struct command *command)
 
 void endpoints_close_command_side(struct endpoints *ends)
 {
-	for (int descriptor = 0; descriptor < STREAM_COUNT; descriptor += 1) {
+	for (int descriptor = 0; descriptor < COMMAND_ENDS_MAX; descriptor += 1) {
 		if (ends->command[descriptor] == ends->slave)
 			ends->command[descriptor] = -1;
 		close_descriptor(&ends->command[descriptor]);

@@ -13,9 +13,9 @@
 struct endpoints {
 	/*
 	 * The command's ends, or -1 for a closed stream or /dev/null. All streams that are connected to the
-	 * terminal share one descriptor.
+	 * terminal share one descriptor. The ends for inherited descriptors follow.
 	 */
-	int command[STREAM_COUNT];
+	int command[COMMAND_ENDS_MAX];
 	/* The runner's end of standard input, or -1. */
 	int input;
 	/*

@@ -127,8 +127,9 @@ struct job *job_start(const struct frame *start_frame, const struct command *com
 	bool is_started = endpoints_open(&ends, command);
 	if (is_started) {
 		job = create_job(number, command, &ends);
-		is_started = reuse_supervisor(job, start_frame, command, &ends, pool) ||
-		             fork_supervisor(job, command, &ends);
+		is_started = inherited_streams_open(job, command, ends.command + STREAM_COUNT) &&
+		             (reuse_supervisor(job, start_frame, command, &ends, pool) ||
+		              fork_supervisor(job, command, &ends));
 	}
 	if (is_started) {
 		if (command->input_file.is_present) {
@@ -143,6 +144,7 @@ struct job *job_start(const struct frame *start_frame, const struct command *com
 	if (job != NULL) {
 		endpoints_close(&ends);
 		sink_close(&job->keyboard.keystroke_sink);
+		inherited_streams_close(job);
 		free(job);
 	}
 	return NULL;
@@ -157,7 +159,8 @@ struct job *job_start(const struct frame *start_frame, const struct command *com
  */
 void schedule_started_frame(struct job *job)
 {
-	job->started_due_ms = now_ms() + (job->input.descriptor < 0 ? STARTED_DELAY_MS : 0);
+	job->started_due_ms =
+		now_ms() + (job->input.descriptor < 0 && job->inherited_count == 0 ? STARTED_DELAY_MS : 0);
 }
 
 void send_started_frame(struct job *job, struct link *link)

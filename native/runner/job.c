@@ -37,6 +37,7 @@ static void close_streams(struct job *job)
 {
 	sink_close(&job->input);
 	close_descriptor(&job->input_reader);
+	inherited_streams_close(job);
 	sink_close(&job->keyboard.keystroke_sink);
 	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
 		source_close(&job->outputs[stream]);
@@ -84,6 +85,14 @@ static bool has_open_output(const struct job *job)
 	return false;
 }
 
+static bool has_open_inherited_output(const struct job *job)
+{
+	for (size_t i = 0; i < job->inherited_count; i += 1)
+		if (job->inherited[i].output.descriptor >= 0)
+			return true;
+	return false;
+}
+
 /*
  * Sends the final frame once the outcome is known and all output has been relayed. An abandoned job finishes as
  * soon as its supervisor exits, because the client no longer reads the output or grants flow control credit for
@@ -93,15 +102,19 @@ static void finish_if_complete(struct job *job, struct link *link)
 {
 	if (job->is_finished || !job->outcome.is_known)
 		return;
-	if (job->is_abandoned ? job->supervisor.socket < 0 : !has_open_output(job))
+	if (!has_open_output(job))
+		inherited_streams_finish(job, link);
+	if (job->is_abandoned ? job->supervisor.socket < 0
+	                      : !has_open_output(job) && !has_open_inherited_output(job))
 		send_final_frame(job, link);
 }
 
 /* Returns true if some output is waiting for flow control credit, which also delays the final frame. */
 static bool is_waiting_for_credit(const struct job *job)
 {
-	for (int stream = 0; stream < STREAM_COUNT; stream += 1) {
-		const struct source *output = &job->outputs[stream];
+	for (size_t i = 0; i < STREAM_COUNT + job->inherited_count; i += 1) {
+		const struct source *output =
+			i < STREAM_COUNT ? &job->outputs[i] : &job->inherited[i - STREAM_COUNT].output;
 		if (output->descriptor >= 0 && output->is_reading_final_bytes &&
 		    output->credit_bytes < output->remaining_bytes)
 			return true;
@@ -137,6 +150,7 @@ static void set_outcome(struct job *job, uint8_t type, int value, struct link *l
 		return;
 	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
 		source_limit_to_buffered(&job->outputs[stream]);
+	inherited_streams_finish(job, link);
 	if (is_waiting_for_credit(job) && type != FRAME_LOST && !job->is_expired)
 		link_send(link, job->number, FRAME_EXIT_PENDING, payload,
 		          type == FRAME_TIMED_OUT ? 1 : sizeof payload);
@@ -250,6 +264,11 @@ static void close_broken_output(struct job *job, int stream)
 bool job_handle_frame(struct job *job, const struct frame *frame, struct link *link)
 {
 	const uint8_t *payload = frame->payload;
+	if (is_inherited_frame(frame)) {
+		bool is_valid = inherited_streams_handle_frame(job, frame, link);
+		finish_if_complete(job, link);
+		return is_valid;
+	}
 	switch (frame->type) {
 	case FRAME_DATA:
 	case FRAME_FRAGMENT:
@@ -321,6 +340,7 @@ void job_watch(struct job *job, struct watch_list *list, const struct link *link
 	                                  : -1;
 	job->input_watch_index = sink_watch(&job->input, list);
 	keyboard_watch(job, list);
+	inherited_streams_watch(job, list, is_paused);
 	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
 		job->output_watch_indexes[stream] =
 			is_paused ? -1 : watch_output(&job->outputs[stream], list);
@@ -337,6 +357,7 @@ static void handle_output(struct job *job, int stream, const struct watch_list *
 	/* A pipe that has merely reached end of file produces no frame, so STARTED need not be sent yet. */
 	if (output->is_terminal || list->entries[index].revents != POLLHUP)
 		send_started_frame(job, link);
+	inherited_streams_report_reads(job, link);
 	relay_output_and_modes(job, output, link);
 }
 
@@ -345,6 +366,7 @@ void job_handle_events(struct job *job, const struct watch_list *list, struct li
 	if (watch_is_ready(list, job->input_watch_index))
 		sink_write(&job->input, link);
 	keyboard_handle_events(job, list, link);
+	inherited_streams_handle_events(job, list, link);
 	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
 		handle_output(job, stream, list, link);
 	if (watch_is_ready(list, job->socket_watch_index))

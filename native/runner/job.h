@@ -12,6 +12,7 @@
 
 #include "command.h"
 #include "frame.h"
+#include "inherited-streams.h"
 #include "keyboard.h"
 #include "link.h"
 #include "stream.h"
@@ -84,6 +85,8 @@ struct job {
 	bool is_input_file_piped;
 	struct source outputs[STREAM_COUNT];
 	struct keyboard keyboard;
+	struct inherited_stream *inherited;
+	size_t inherited_count;
 	/* The index of each descriptor in the current watch list (the array passed to poll(2)), or -1. */
 	int socket_watch_index;
 	int input_watch_index;

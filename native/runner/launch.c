@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "directory-check.h"
+#include "inherited-files.h"
 #include "priority.h"
 #include "host-variables.h"
 #include "supervisor-socket.h"
@@ -117,10 +118,11 @@ static bool enter_directory(const struct command *command, struct failure *failu
 }
 
 static void set_up_and_exec(const struct command *command, const struct endpoints *ends,
-                            int supervisor_socket, struct failure *failure)
+                            int supervisor_socket, int *exec_pipe, struct failure *failure)
 {
 	become_process_group_leader(ends);
-	if (!set_descriptors(command, ends)) {
+	if (!set_descriptors(command, ends) ||
+	    !place_inherited_descriptors(command, ends, (int *[]){&supervisor_socket, exec_pipe, NULL})) {
 		failure_set(failure, FAILURE_SPAWN_FAILED, "%s: %s", command->arguments[0], strerror(errno));
 		return;
 	}
@@ -155,7 +157,7 @@ _Noreturn void launch(const struct command *command, const struct endpoints *end
 	struct failure failure = {0};
 	/* Do this first, so that this process dies even if the supervisor is killed early. */
 	die_with_parent(supervisor);
-	set_up_and_exec(command, ends, supervisor_socket, &failure);
+	set_up_and_exec(command, ends, supervisor_socket, &exec_pipe, &failure);
 	if (write(exec_pipe, &failure, sizeof failure) < 0)
 		_exit(1);
 	_exit(0);

@@ -46,27 +46,27 @@ bool may_start_command(int socket)
 }
 
 bool supervisor_socket_send_command(int socket, const uint8_t *start_payload, size_t length,
-                                    const int streams[STREAM_COUNT])
+                                    const int streams[COMMAND_ENDS_MAX])
 {
 	struct supervisor_message fixed_part = {.type = MESSAGE_START};
 	struct iovec parts[] = {{&fixed_part, HEADER_BYTES}, {(void *)(uintptr_t)start_payload, length}};
-	int sent[STREAM_COUNT];
+	int sent[COMMAND_ENDS_MAX];
 	size_t count = 0;
-	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
+	for (int stream = 0; stream < COMMAND_ENDS_MAX; stream += 1)
 		if (streams[stream] >= 0)
 			sent[count++] = streams[stream];
 	return send_descriptors(socket, parts, 2, sent, count);
 }
 
 size_t supervisor_socket_receive_command(int socket, uint8_t start_payload[MESSAGE_START_BYTES_MAX],
-                                         int streams[STREAM_COUNT])
+                                         int streams[COMMAND_ENDS_MAX])
 {
 	struct supervisor_message fixed_part;
 	struct iovec parts[] = {{&fixed_part, HEADER_BYTES}, {start_payload, MESSAGE_START_BYTES_MAX}};
 	ssize_t length;
 	/* Skip signals that arrived too late for the previous command. */
 	do
-		length = receive_descriptors(socket, parts, 2, streams, STREAM_COUNT, MSG_CMSG_CLOEXEC);
+		length = receive_descriptors(socket, parts, 2, streams, COMMAND_ENDS_MAX, MSG_CMSG_CLOEXEC);
 	while (length >= HEADER_BYTES && fixed_part.type == MESSAGE_SIGNAL);
 	if (length <= HEADER_BYTES || fixed_part.type != MESSAGE_START)
 		return 0;

@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "command-registry.h"
+#include "command.h"
 #include "frame.h"
 #include "usage.h"
 
@@ -105,12 +106,12 @@ bool may_start_command(int socket);
  * are not -1. Returns false if the supervisor has exited.
  */
 bool supervisor_socket_send_command(int socket, const uint8_t *start_payload, size_t length,
-                                    const int streams[STREAM_COUNT]);
+                                    const int streams[COMMAND_ENDS_MAX]);
 /*
  * Waits for a command from supervisor_socket_send_command. Returns the length of `start_payload`, or 0 if no
  * command will arrive. `streams` receives the descriptors in order, padded with -1.
  */
 size_t supervisor_socket_receive_command(int socket, uint8_t start_payload[MESSAGE_START_BYTES_MAX],
-                                         int streams[STREAM_COUNT]);
+                                         int streams[COMMAND_ENDS_MAX]);
 
 #endif

@@ -38,6 +38,7 @@
 #include "command-registry.h"
 #include "command.h"
 #include "descriptors.h"
+#include "inherited-files.h"
 #include "input-file.h"
 #include "priority.h"
 #include "launch.h"
@@ -141,8 +142,8 @@ static bool become_subreaper(void)
  */
 static bool become_supervisor(struct supervisor *self, const struct endpoints *ends)
 {
-	const int *streams = ends->command;
-	int retained[] = {self->supervisor_socket, ends->slave, streams[0], streams[1], streams[2]};
+	int retained[2 + COMMAND_ENDS_MAX] = {self->supervisor_socket, ends->slave};
+	memcpy(retained + 2, ends->command, sizeof ends->command);
 	close_descriptors_except(retained, sizeof retained / sizeof retained[0]);
 	return open_missing_standard_descriptors() && open_signalfd(self) &&
 	       become_session_leader(self, ends) && become_subreaper();
@@ -268,7 +269,8 @@ static void run_command(struct supervisor *self, struct endpoints *ends)
 		report_failure(self, &failure);
 		_exit(0);
 	}
-	if (!attach_input_file(self, ends) || !spawn_command(self, ends))
+	if (!attach_input_file(self, ends) || !open_inherited_files(command, ends) ||
+	    !spawn_command(self, ends))
 		fail_to_spawn(self, command);
 	while (!self->is_reusable) {
 		struct pollfd watched[] = {
@@ -310,15 +312,19 @@ static void receive_next_command(const struct supervisor *self, struct command *
                                  struct endpoints *ends)
 {
 	static uint8_t start_payload[MESSAGE_START_BYTES_MAX];
-	int streams[STREAM_COUNT];
+	int streams[COMMAND_ENDS_MAX], next = 0;
 	size_t length = supervisor_socket_receive_command(self->supervisor_socket, start_payload, streams);
 	/* Decoding should succeed, because the runner has already decoded the same START. */
 	if (length == 0 || command_decode(start_payload, length, command) != NULL)
 		_exit(0);
-	*ends = (struct endpoints){.command = {-1, -1, -1}, .slave = -1};
-	for (int stream = 0, next = 0; stream < STREAM_COUNT; stream += 1)
+	*ends = (struct endpoints){.slave = -1};
+	memset(ends->command, -1, sizeof ends->command);
+	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
 		if (((command->closed | command->null_devices) >> stream & 1) == 0)
 			ends->command[stream] = streams[next++];
+	for (size_t i = 0; i < command->inherited_count; i += 1)
+		if (command->inherited[i].directions != 0)
+			ends->command[STREAM_COUNT + i] = streams[next++];
 }
 
 _Noreturn void supervise(const struct command *command, struct endpoints *ends, int supervisor_socket)

@@ -139,6 +139,7 @@ async function placeAndRun(invocation: Invocation): Promise<void> {
   while (!invocation.isAbandoned) {
     const isLocalOnly =
       isInRunOrDevShm(request.directory) ||
+      request.descriptorObstacle !== undefined ||
       // A recipe command that has been lost twice may be what brings its nodes down.
       (request.isRecipe && invocation.lostNodes.length > 1) ||
       request.networkPipe !== undefined ||

@@ -123,6 +123,10 @@ const passThroughFrameTypes: ReadonlySet<FrameType> = new Set([
   'keys',
   'usage',
   'input-offset',
+  'descriptor-closed',
+  'descriptor-piped',
+  'descriptor-offset',
+  'descriptor-locked',
 ]);
 
 /**

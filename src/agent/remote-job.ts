@@ -177,9 +177,9 @@ function orderAfterInvalidations(
  * write, and passing that on would cost a packet each time.
  */
 function batchCredit(job: RemoteJob): (stream: Stream, bytes: number) => void {
-  const pendingBytes = [0, 0, 0, 0];
+  const pendingBytes: number[] = [];
   return (stream, bytes) => {
-    const totalBytes = pendingBytes[stream]! + bytes;
+    const totalBytes = (pendingBytes[stream] ?? 0) + bytes;
     const isDue = totalBytes >= STREAM_WINDOW_BYTES / 4;
     pendingBytes[stream] = isDue ? 0 : totalBytes;
     if (isDue) job.send({ type: 'credit', stream, bytes: totalBytes });

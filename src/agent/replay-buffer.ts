@@ -4,7 +4,12 @@
  * signals that the lost attempt received.
  */
 import { constants } from 'node:os';
-import { type Frame, type FrameType, STREAM_WINDOW_BYTES } from '../core/wire/frame.ts';
+import {
+  FIRST_INHERITED_STREAM,
+  type Frame,
+  type FrameType,
+  STREAM_WINDOW_BYTES,
+} from '../core/wire/frame.ts';
 
 /** The frames for the next attempt of one command. */
 export interface ReplayBuffer {
@@ -46,14 +51,16 @@ export function createReplayBuffer(mayRepeatOutput: boolean): ReplayBuffer {
       // Only the latest window size matters, and a user may keep resizing the window for hours.
       if (frame.type === 'resize')
         buffer.frames = buffer.frames.filter(({ type }) => type !== 'resize');
-      if (frame.type === 'data') inputBytes += frame.bytes.length;
+      if (frame.type === 'data' && frame.stream < FIRST_INHERITED_STREAM)
+        inputBytes += frame.bytes.length;
       const hasRoom = buffer.frames.length < FRAMES_MAX && inputBytes <= STREAM_WINDOW_BYTES;
       if (hasRoom) buffer.frames.push(frame);
       else discard(INPUT_OBSTACLE);
       return hasRoom;
     },
     onSent(frame: Frame): void {
-      if (frame.type === 'data') discard(INPUT_OBSTACLE);
+      // The input of an inherited descriptor is consumed only when the runner's CREDIT arrives.
+      if (frame.type === 'data' && frame.stream < FIRST_INHERITED_STREAM) discard(INPUT_OBSTACLE);
       if (frame.type !== 'signal') return;
       if (!jobControlSignals.includes(frame.signal)) discard('it has received a signal');
       buffer.frames = buffer.frames.filter((each) => each !== frame);

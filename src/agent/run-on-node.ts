@@ -39,6 +39,8 @@ export async function runOnNode(
   placement: RunnerPlacement,
 ): Promise<AttemptResult> {
   const { request, services } = invocation;
+  if (request.descriptorObstacle !== undefined && !placement.isLocal)
+    return { kind: 'files-unavailable', reason: request.descriptorObstacle };
   const target = {
     destination: placement.destination,
     rttMs: placement.rttMs,

@@ -48,10 +48,6 @@ const exclusions: readonly Exclusion[] = [
   },
   { names: ['run-jobs'], reason: 'requires a terminal' },
   {
-    names: ['run-redir'],
-    reason: 'passes file descriptors other than 0, 1 and 2, which dsh does not forward',
-  },
-  {
     names: ['run-nameref', 'run-procsub'],
     reason:
       'flaky without dsh too: a coprocess or an awaited process substitution may not have been reaped yet (1 of 60 runs on 0.3 CPU)',

@@ -134,10 +134,6 @@ make -k -j4 $(make -s --eval="$names" names | grep -vxE "$excluded")
 grep -a '' _*`,
   exclusions: [
     {
-      names: ['devfd', 'devfd1', 'devfd2'],
-      reason: 'they pass file descriptors other than 0, 1 and 2 (docs/internals/conformance.md)',
-    },
-    {
       names: ['pid'],
       reason:
         'a remote command has a different PID from the process that the caller started (docs/internals/conformance.md)',

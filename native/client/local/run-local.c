@@ -35,11 +35,6 @@ enum {
 	 */
 	KILL_ATTEMPTS_MAX = 8,
 	KILL_WAIT_MS = 250,
-	/*
-	 * The lowest descriptor number at which the command inherits the agent's socket. Lower numbers, with
-	 * one or two digits, are left free because scripts use them.
-	 */
-	AGENT_SOCKET_DESCRIPTOR_MIN = 100,
 };
 
 static void exec_command(const struct relay *relay, struct outcome *outcome)

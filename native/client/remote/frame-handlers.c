@@ -148,7 +148,7 @@ static void start_streams(struct relay *relay, uint32_t remote_pid)
 	if (relay->options->is_recipe)
 		report_recipe_start(relay->node);
 	if (!relay->streams.is_open)
-		streams_open(&relay->streams, relay->stdio, relay->terminal);
+		streams_open(&relay->streams, relay->stdio, relay->terminal, relay->options);
 }
 
 /* Tries to take the resource lock of a command that will run locally, and tells the agent the result. */

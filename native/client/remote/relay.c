@@ -108,7 +108,7 @@ enum relay_result relay_command(struct relay *relay, struct outcome *outcome)
 	/*
 	 * dsh failed to read the command's input or to write its output, for example because the disk was full.
 	 */
-	if (relay->streams.has_io_error)
+	if (relay->streams.has_io_error || descriptor_relay_has_failed(&relay->streams.inherited))
 		outcome_override_success(outcome, 1);
 	return RELAY_FINISHED;
 }

@@ -36,7 +36,8 @@ static void open_input(struct streams *streams)
 		input->eof_char = streams->terminal->eof_char;
 }
 
-void streams_open(struct streams *streams, const struct stdio_setup *stdio, struct terminal *terminal)
+void streams_open(struct streams *streams, const struct stdio_setup *stdio, struct terminal *terminal,
+                  const struct options *options)
 {
 	*streams = (struct streams){
 		.stdio = stdio,
@@ -46,6 +47,7 @@ void streams_open(struct streams *streams, const struct stdio_setup *stdio, stru
 		.output_watch_indexes = {-1, -1, -1},
 	};
 	open_input(streams);
+	descriptor_relay_open(&streams->inherited, &stdio->inherited, options);
 	keyboard_init(&streams->keyboard, stdio, terminal);
 }
 
@@ -144,6 +146,8 @@ bool streams_handle_frame(struct streams *streams, const struct frame *frame, st
 	const uint8_t *payload = frame->payload;
 	if (!streams->is_open)
 		return true;
+	if (is_inherited_frame(frame))
+		return descriptor_relay_handle_frame(&streams->inherited, frame, link);
 	/* EOF on an output needs no action, because the local outputs close when this process exits. */
 	switch (frame->type) {
 	case FRAME_DATA:
@@ -202,6 +206,7 @@ int streams_watch(struct streams *streams, struct watch_list *list, const struct
 		streams->input_watch_index = watch_add(list, input->descriptor, POLLIN);
 	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
 		streams->output_watch_indexes[stream] = sink_watch(&streams->outputs[stream], list);
+	descriptor_relay_watch(&streams->inherited, list, link);
 	return wait_ms;
 }
 
@@ -220,6 +225,7 @@ void streams_handle_events(struct streams *streams, const struct watch_list *lis
 	if (watch_is_ready(list, streams->input_watch_index) && input->descriptor >= 0 && may_read(input))
 		source_read(input, link);
 	report_read_error(streams);
+	descriptor_relay_handle_events(&streams->inherited, list, link);
 	keyboard_handle(&streams->keyboard, list, link);
 }
 
@@ -229,6 +235,7 @@ void streams_close_input(struct streams *streams)
 		return;
 	source_close(&streams->input);
 	keyboard_close(&streams->keyboard);
+	descriptor_relay_finish(&streams->inherited);
 }
 
 void streams_flush(struct streams *streams, struct link *link, bool waits_forever)

@@ -4,6 +4,7 @@
 
 #include <stdbool.h>
 
+#include "inherited/descriptor-relay.h"
 #include "keyboard.h"
 #include "link.h"
 #include "stdio-setup.h"
@@ -23,6 +24,7 @@ struct streams {
 	struct keyboard keyboard;
 	struct sink outputs[STREAM_COUNT];
 	bool is_output_open[STREAM_COUNT];
+	struct descriptor_relay inherited;
 	/*
 	 * True if reading the input or writing an output has failed. A write to a pipe that has no reader does
 	 * not count as a failure.
@@ -40,7 +42,8 @@ struct streams {
  * Starts forwarding the streams. Call it only after the command has started, because input that dsh has read
  * cannot be put back if the command fails to start.
  */
-void streams_open(struct streams *streams, const struct stdio_setup *stdio, struct terminal *terminal);
+void streams_open(struct streams *streams, const struct stdio_setup *stdio, struct terminal *terminal,
+                  const struct options *options);
 /*
  * Handles a frame about a stream or the terminal, and ignores any other. Returns false if the agent has exceeded
  * its flow control window.

@@ -60,6 +60,8 @@ enum {
 	TAG_IS_LOCAL_ONLY = 76,
 	TAG_JOB_AGE_MS = 77,
 	TAG_LOCALHOST = 78,
+	TAG_DESCRIPTOR_PATH = 79,
+	TAG_DESCRIPTOR_OBSTACLE = 80,
 };
 
 static void put_terminal(struct buffer *buffer, const struct terminal *terminal)
@@ -119,6 +121,7 @@ static void put_command_fields(struct buffer *buffer, struct request *request, c
 	put_nonzero_number(buffer, TAG_MERGED_OUTPUT, request->stdio->has_merged_output);
 	if (request->stdio->input_file.is_present)
 		put_input_file(buffer, &request->stdio->input_file);
+	put_descriptors(buffer, &request->stdio->inherited);
 	put_terminal(buffer, request->terminal);
 	put_nonzero_number(buffer, TAG_TIMEOUT_MS, options->timeout_ms);
 	put_nonzero_number(buffer, TAG_MEMORY_LIMIT, options->memory_limit);
@@ -229,6 +232,9 @@ static void put_request(struct request *request, const char *directory)
 	put_command_fields(buffer, request, directory);
 	close_field(buffer, command);
 	put_input_sources(buffer, &request->stdio->input_file);
+	put_descriptor_paths(buffer, TAG_DESCRIPTOR_PATH, &request->stdio->inherited);
+	if (request->stdio->inherited.obstacle[0] != '\0')
+		put_text(buffer, TAG_DESCRIPTOR_OBSTACLE, request->stdio->inherited.obstacle);
 	put_text(buffer, TAG_REAL_DIRECTORY, real_directory);
 	put_paths(buffer, TAG_NODE_DIRECTORY, &options->node_directories, "DSH_NODE_DIRS",
 	          real_directory[0] != '\0' ? real_directory : directory);

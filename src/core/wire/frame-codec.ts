@@ -11,6 +11,7 @@ import {
   type FrameLayout,
   type FrameType,
   frameTypes,
+  STREAM_MAX,
 } from './frame.ts';
 
 /** The layouts by frame type number. */
@@ -182,7 +183,7 @@ function decodeFinalFrame(bytes: Uint8Array): Frame | string | undefined {
 }
 
 function isValid(frame: Frame): boolean {
-  if ('stream' in frame && frame.stream > 3) return false;
+  if ('stream' in frame && frame.stream > STREAM_MAX) return false;
   if (frame.type === 'data' || frame.type === 'fragment')
     return frame.bytes.byteLength <= DATA_BYTES_MAX;
   if (frame.type === 'modes') return frame.fields.byteLength === MODES_BYTES;

@@ -55,6 +55,11 @@
  * (`native/runner/input-file.h`). Stream 0 therefore starts without credit in that case, and
  * INPUT_OFFSET precedes the final frame.
  *
+ * The streams from 4 on belong to inherited descriptors, in the order of `commandTags.inherited`, and
+ * can flow in both directions. The client only peeks at their input. CREDIT from the runner says how
+ * much the command has read; the client then consumes that much, and sends more once all is read. EOF
+ * from the runner means shutdown(2).
+ *
  * Type numbers are part of the protocol: append, and never renumber. Unknown types are ignored, so
  * that newer peers may send them. A malformed frame of a known type closes the connection.
  */
@@ -82,8 +87,13 @@ export const DATA_BYTES_MAX = 65_536;
 /** The flow control window: how many bytes of a stream may be sent before a CREDIT is needed. */
 export const STREAM_WINDOW_BYTES = 1_048_576;
 
-/** stdin, stdout, stderr, or keyboard input. */
-export type Stream = 0 | 1 | 2 | 3;
+/** The stream of the first inherited descriptor. */
+export const FIRST_INHERITED_STREAM = 4;
+/** The highest stream number. */
+export const STREAM_MAX = 253;
+
+/** stdin (0), stdout (1), stderr (2), keyboard input (3), or an inherited descriptor. */
+export type Stream = number;
 
 /**
  * A decoded frame, without its job number. `fields` is the whole payload, still encoded. In
@@ -218,6 +228,14 @@ export const frameTypes = {
   measurement: { code: 44, fields: { runMs: 4, firstTrips: 4, repeatTrips: 4 } },
   /** From the agent to the client: this recipe command, and so similar ones, must run locally. */
   'needs-local': { code: 45, fields: {} },
+  /** The command is done with an inherited descriptor, so the client closes its own copy. */
+  'descriptor-closed': { code: 46, fields: { stream: 1 } },
+  /** The node could neither reopen nor copy an inherited file, so the command uses its stream. */
+  'descriptor-piped': { code: 47, fields: { stream: 1 } },
+  /** Like INPUT_OFFSET, for an inherited file that was reopened or copied. */
+  'descriptor-offset': { code: 48, fields: { stream: 1, method: 1, offset: 8 } },
+  /** The command has locked the pipe or the copy that stands for an inherited file. */
+  'descriptor-locked': { code: 49, fields: { stream: 1 } },
   /** This type and the next five occur only on a socket stream (`sockets.ts`). */
   'socket-rules': { code: 50, fields: { fields: 'bytes' } },
   connect: { code: 51, fields: { commandId: 4, flags: 1, port: 2, inode: 4, path: 'text' } },

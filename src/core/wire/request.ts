@@ -72,6 +72,8 @@ export const requestTags = {
   isLocalOnly: 76,
   jobAgeMs: 77,
   localhost: 78,
+  descriptorPath: 79,
+  descriptorObstacle: 80,
 } as const;
 
 /** A client's request to run a command. */
@@ -153,6 +155,10 @@ export interface Request {
   readonly stdinCopy?: Uint8Array | undefined;
   /** Stdin is a regular file that only its owner may read. */
   readonly isStdinOwnerOnly?: true;
+  /** The paths of inherited files, each encoded like `commandTags.inheritedPath`. */
+  readonly descriptorPaths?: readonly Uint8Array[];
+  /** Why an inherited descriptor ties the command to the local node, and what to do about it. */
+  readonly descriptorObstacle?: string | undefined;
   /** Absent if placement must ignore the runtime history. */
   readonly history?: HistorySlot;
   /** The CPU time of a recipe command's last run, if that was far above the average of similar ones. */
@@ -185,6 +191,7 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
   const gpuMemoryBytes = number(requestTags.gpuMemoryBytes) ?? 0;
   const wait = limitMs !== undefined && toQueueOptions(gpus, gpuMemoryBytes, limitMs);
   const stragglerMs = number(requestTags.stragglerMs) ?? 0;
+  const descriptorPaths = all(requestTags.descriptorPath);
   const [entry] = all(requestTags.historyEntry);
   const history = entry?.length === HISTORY_ENTRY_BYTES && {
     entry,
@@ -227,6 +234,8 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       ...(number(requestTags.hasDedicatedCpus) === 1 && { hasDedicatedCpus: true }),
       ...(history && { history }),
       ...(stragglerMs > 0 && { stragglerMs }),
+      ...(descriptorPaths.length > 0 && { descriptorPaths }),
+      descriptorObstacle: texts(requestTags.descriptorObstacle)[0],
       stdinPath: all(requestTags.stdinPath)[0],
       stdinCopy: all(requestTags.stdinCopy)[0],
       ...(number(requestTags.isStdinOwnerOnly) === 1 && { isStdinOwnerOnly: true }),

@@ -92,13 +92,11 @@ export const attributeCases: readonly Case[] = [
     name: 'reads an inherited descriptor above 2',
     run: `echo five >file; exec $dsh cat /dev/fd/5 5<file`,
     expected: { stdout: 'five\n' },
-    difference: {
-      on: ['remote'],
-      exit: 1,
-      stdout: '',
-      stderr: 'cat: /dev/fd/5: No such file or directory\n',
-      reason: 'extra descriptors',
-    },
+  },
+  {
+    name: 'reads and writes process substitutions',
+    run: `bash -c "$dsh sort -o >(cat) <(echo b) <(echo a)" | cat`,
+    expected: { stdout: 'a\nb\n' },
   },
   {
     name: 'inherits an ignored signal',

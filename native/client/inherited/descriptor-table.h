@@ -1,0 +1,41 @@
+/*
+ * Lists the descriptors above 2 that dsh has inherited, and describes them in the request.
+ * docs/internals/decisions/0053-inherited-descriptors.md explains how each kind reaches a remote command.
+ */
+#ifndef DSH_DESCRIPTOR_TABLE_H
+#define DSH_DESCRIPTOR_TABLE_H
+
+#include "input-file.h"
+#include "options/options.h"
+
+/* One descriptor that is passed to the command. */
+struct inherited_descriptor {
+	/* `descriptor`, `flags` and `status` are set for every kind. */
+	struct input_file file;
+	enum inherited_kind kind;
+	/* The `inherited_direction` bits of its stream. */
+	uint8_t directions;
+	/* The original of a duplicate, or the minor number of a device. */
+	int origin;
+	/* True if the node should try to open the file by its path. */
+	bool should_reopen;
+	/* True if the caller holds an exclusive lock through this descriptor. */
+	bool is_locked;
+};
+
+/* The descriptors in ascending order. Entry N has the stream FIRST_INHERITED_STREAM + N. */
+struct descriptor_table {
+	struct inherited_descriptor *entries;
+	size_t count;
+	/* Why the command cannot run on another node, or empty. */
+	char obstacle[256];
+};
+
+/* Fills in an empty table. `terminals` is the mask of the standard descriptors that get a remote terminal. */
+void inspect_descriptors(struct descriptor_table *table, const struct options *options, uint8_t terminals);
+/* Appends the fields of START that describe the descriptors. */
+void put_descriptors(struct buffer *buffer, const struct descriptor_table *table);
+/* Appends a field `tag`, with the index and the path, for each file that the node should reopen. */
+void put_descriptor_paths(struct buffer *buffer, uint16_t tag, const struct descriptor_table *table);
+
+#endif

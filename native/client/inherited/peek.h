@@ -1,0 +1,17 @@
+/*
+ * Reads pipes and sockets without consuming their data, and later consumes what the remote command has read.
+ * No function blocks, or changes the flags of a descriptor, which other processes share.
+ */
+#ifndef DSH_PEEK_H
+#define DSH_PEEK_H
+
+#include "input-file.h"
+
+/* Copies the first bytes of a pipe or a socket. The result is as for read(2). */
+ssize_t peek_input(const struct input_file *input, uint8_t *bytes, size_t length);
+/* Removes `expected` from the front. Returns false if another process has read those bytes in the meantime. */
+bool consume_input(const struct input_file *input, const uint8_t *expected, size_t length);
+/* Enlarges a pipe that `length` bytes have largely filled, because each round trip transfers at most its capacity. */
+void grow_pipe(int pipe, size_t length);
+
+#endif
