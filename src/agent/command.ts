@@ -19,6 +19,7 @@ import {
   type Services,
 } from './invocation.ts';
 import { getWatchablePid } from './filesystem/fence.ts';
+import { namesRuntimeFile } from './filesystem/runtime-files.ts';
 import { isInRunOrDevShm } from './filesystem/shared-filesystems.ts';
 import { formatOutcome, noReservation } from './placement/daemon-connection.ts';
 import { createPendingNotifier } from './placement/pending-notice.ts';
@@ -139,6 +140,7 @@ async function placeAndRun(invocation: Invocation): Promise<void> {
   while (!invocation.isAbandoned) {
     const isLocalOnly =
       isInRunOrDevShm(request.directory) ||
+      namesRuntimeFile(request) ||
       request.descriptorObstacle !== undefined ||
       // A recipe command that has been lost twice may be what brings its nodes down.
       (request.isRecipe && invocation.lostNodes.length > 1) ||

@@ -13,6 +13,7 @@ import { prepareFiles } from './filesystem/prepare-files.ts';
 import { type FilesystemSharing, isShared } from './filesystem/shared-filesystems.ts';
 import { getWatchablePid } from './filesystem/fence.ts';
 import { planInputFile } from './filesystem/input-file.ts';
+import { checkRuntimeFiles } from './filesystem/runtime-files.ts';
 import type { AttemptResult, FailedAttempt, Invocation } from './invocation.ts';
 import { relayCommand } from './relay-command.ts';
 
@@ -73,6 +74,8 @@ export async function runOnNode(
       .compare(channel, staleSharing)
       .catch(returnError);
     if (sharing instanceof Error) return toUnreachableAttempt(sharing);
+    const reason = checkRuntimeFiles(invocation, sharing);
+    if (reason !== undefined) return { kind: 'files-unavailable', reason };
     const files = await giveUpInOutage(
       channel,
       prepareFiles(invocation, placement.node, channel, sharing),

@@ -173,16 +173,20 @@ void inspect_descriptors(struct descriptor_table *table, const struct options *o
 	/* A recipe command that uses a descriptor runs locally, and a detached job outlives its caller's. */
 	if (options->is_recipe || options->is_detached || options->hands_over_detached_job)
 		return;
-	DIR *directory = opendir("/proc/self/fd");
-	if (directory == NULL)
-		return;
-	for (struct dirent *each; (each = readdir(directory)) != NULL;) {
-		int number = atoi(each->d_name);
-		/* The descriptors that this process has opened are all close-on-exec. */
-		if (number > STDERR_FILENO && fcntl(number, F_GETFD) == 0)
-			add_descriptor(table, number, options, terminals);
-	}
-	closedir(directory);
+	/* opendir(3) would map and unmap memory, which is a measurable part of a short command. */
+	struct dirent entries[2];
+	int directory = open("/proc/self/fd", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	for (long length; (length = syscall(SYS_getdents64, directory, entries, sizeof entries)) > 0;)
+		for (long at = 0; at < length;) {
+			const struct dirent *entry = (const void *)((const char *)entries + at);
+			int number = atoi(entry->d_name);
+			at += entry->d_reclen;
+			/* The descriptors that this process has opened are all close-on-exec. */
+			if (number > STDERR_FILENO && fcntl(number, F_GETFD) == 0)
+				add_descriptor(table, number, options, terminals);
+		}
+	if (directory >= 0)
+		close(directory);
 }
 
 static void put_indexed(struct buffer *buffer, uint16_t tag, size_t index, const void *bytes, size_t length)

@@ -17,6 +17,7 @@
 #include "frame.h"
 #include "host-variables.h"
 #include "memory.h"
+#include "runtime-files.h"
 #include "signals.h"
 
 bool is_valid_variable(const char *entry)
@@ -139,6 +140,8 @@ static void put_environment(struct buffer *buffer)
 			continue;
 		if (is_make_flags_variable(*entry))
 			put_make_flags(buffer, *entry);
+		else if (strncmp(*entry, "PATH=", 5) == 0)
+			put_search_path(buffer, *entry);
 		else
 			put_text(buffer, TAG_ENVIRONMENT, *entry);
 	}

@@ -17,6 +17,7 @@
 #include "host-variables.h"
 #include "argument-files.h"
 #include "remote/coherence.h"
+#include "runtime-files.h"
 
 /* The field tags of REQUEST. They mirror requestTags in src/core/wire/request.ts. */
 enum {
@@ -62,6 +63,8 @@ enum {
 	TAG_LOCALHOST = 78,
 	TAG_DESCRIPTOR_PATH = 79,
 	TAG_DESCRIPTOR_OBSTACLE = 80,
+	TAG_RUNTIME_FILE = 81,
+	TAG_SHADOWING_PROGRAM = 82,
 };
 
 static void put_terminal(struct buffer *buffer, const struct terminal *terminal)
@@ -235,6 +238,7 @@ static void put_request(struct request *request, const char *directory)
 	put_descriptor_paths(buffer, TAG_DESCRIPTOR_PATH, &request->stdio->inherited);
 	if (request->stdio->inherited.obstacle[0] != '\0')
 		put_text(buffer, TAG_DESCRIPTOR_OBSTACLE, request->stdio->inherited.obstacle);
+	put_runtime_files(buffer, TAG_RUNTIME_FILE, TAG_SHADOWING_PROGRAM, options, real_directory);
 	put_text(buffer, TAG_REAL_DIRECTORY, real_directory);
 	put_paths(buffer, TAG_NODE_DIRECTORY, &options->node_directories, "DSH_NODE_DIRS",
 	          real_directory[0] != '\0' ? real_directory : directory);

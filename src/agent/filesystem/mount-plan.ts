@@ -4,7 +4,12 @@
  * node's administrator has declared node-local.
  */
 import { findMountPoint, isWithin } from './mount-table.ts';
-import { isNodeLocalPath, isShared, type FilesystemSharing } from './shared-filesystems.ts';
+import {
+  isInRunOrDevShm,
+  isNodeLocalPath,
+  isShared,
+  type FilesystemSharing,
+} from './shared-filesystems.ts';
 
 /** The parts of a request that determine its mount namespace. */
 export interface MountOptions {
@@ -36,14 +41,15 @@ export type MountPlan = ReadonlyMap<string, MountSource>;
 
 /**
  * Returns the directories that the node's administrator or the user has declared node-local. Omits
- * `/`, because declaring `/` has the same meaning as --node-system.
+ * `/`, because declaring `/` has the same meaning as --node-system, and /run and /dev/shm, which need
+ * no mount.
  */
 export function listNodeDirectories(
   sharing: FilesystemSharing,
   options: MountOptions,
 ): readonly string[] {
   return [...sharing.nodeDirectories, ...options.nodeDirectories].filter(
-    (path) => path !== '/' && !path.includes('\n'),
+    (path) => path !== '/' && !isInRunOrDevShm(path) && !path.includes('\n'),
   );
 }
 

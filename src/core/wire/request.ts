@@ -74,6 +74,8 @@ export const requestTags = {
   localhost: 78,
   descriptorPath: 79,
   descriptorObstacle: 80,
+  runtimeFile: 81,
+  shadowingProgram: 82,
 } as const;
 
 /** A client's request to run a command. */
@@ -159,6 +161,10 @@ export interface Request {
   readonly descriptorPaths?: readonly Uint8Array[];
   /** Why an inherited descriptor ties the command to the local node, and what to do about it. */
   readonly descriptorObstacle?: string | undefined;
+  /** The paths in /run and /dev/shm that the command names, directly or through PATH. */
+  readonly runtimeFiles?: readonly string[];
+  /** Programs in those directories that hide others in PATH. */
+  readonly shadowingPrograms?: readonly string[];
   /** Absent if placement must ignore the runtime history. */
   readonly history?: HistorySlot;
   /** The CPU time of a recipe command's last run, if that was far above the average of similar ones. */
@@ -192,6 +198,8 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
   const wait = limitMs !== undefined && toQueueOptions(gpus, gpuMemoryBytes, limitMs);
   const stragglerMs = number(requestTags.stragglerMs) ?? 0;
   const descriptorPaths = all(requestTags.descriptorPath);
+  const runtimeFiles = texts(requestTags.runtimeFile);
+  const shadowingPrograms = texts(requestTags.shadowingProgram);
   const [entry] = all(requestTags.historyEntry);
   const history = entry?.length === HISTORY_ENTRY_BYTES && {
     entry,
@@ -236,6 +244,8 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       ...(stragglerMs > 0 && { stragglerMs }),
       ...(descriptorPaths.length > 0 && { descriptorPaths }),
       descriptorObstacle: texts(requestTags.descriptorObstacle)[0],
+      ...(runtimeFiles.length > 0 && { runtimeFiles }),
+      ...(shadowingPrograms.length > 0 && { shadowingPrograms }),
       stdinPath: all(requestTags.stdinPath)[0],
       stdinCopy: all(requestTags.stdinCopy)[0],
       ...(number(requestTags.isStdinOwnerOnly) === 1 && { isStdinOwnerOnly: true }),

@@ -132,7 +132,10 @@ describe('a per-user cluster', {
     await fresh.install('h3', 'root');
     await runOk('h3', 'dshctl up h1', 'root');
     const script = 'touch /dev/shm/begun; until [ -e /dev/shm/down ]; do sleep 0.1; done; cat data';
-    const outsider = runOk('h3', `echo over >data; dsh -q -H h1 sh -c '${script}'`);
+    const outsider = runOk(
+      'h3',
+      `echo over >data; dsh -q -H h1 --node-dir /dev/shm sh -c '${script}'`,
+    );
     const stop =
       'until [ -e /dev/shm/begun ]; do sleep 0.1; done; dshctl down; touch /dev/shm/down';
     expect(await Promise.all([outsider, runOk('h1', stop)])).toEqual([

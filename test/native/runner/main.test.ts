@@ -113,7 +113,7 @@ describe('the runner', () => {
       'frame of 4294967295 bytes; at most 8388608 are allowed',
     ],
     ['a truncated frame', '00000003 00000000 01 000000', 'malformed hello frame of 3 bytes'],
-    ['an unknown stream', '00000001 00000001 0d 04', 'malformed broken frame of 1 bytes'],
+    ['an unknown stream', '00000001 00000001 0d fe', 'malformed broken frame of 1 bytes'],
     ['an unknown reason', '00000001 00000001 07 00', 'malformed failed frame of 1 bytes'],
   ])('reports a protocol error for %s', (__, hex, reason) => {
     const { status, stderr } = serve(['--serve'], Buffer.from(hex.replaceAll(' ', ''), 'hex'));

@@ -26,7 +26,7 @@ export default function defineTests(lab: OutageLab): void {
       await lab.check(`dshctl kill ${job}`);
 
       // mkdir fails if two of these jobs overlap.
-      const sweep = `seq 4 | xargs -P4 -n1 dsh -qn --wait --cpus ${cpus} -H ${node} \\
+      const sweep = `seq 4 | xargs -P4 -n1 dsh -qn --node-dir /dev/shm --wait --cpus ${cpus} -H ${node} \\
         sh -c 'mkdir /dev/shm/busy && sleep 0.1 && rmdir /dev/shm/busy'`;
       await Promise.all([lab.check(sweep), lab.check(sweep, ben)]);
     }
@@ -51,10 +51,13 @@ export default function defineTests(lab: OutageLab): void {
   test('a job keeps its CPUs while its caller is away and its daemons restart', async () => {
     const h3 = { host: 'h3' };
     const { cpus } = await readStatus(lab, 'h2');
-    const job = await lab.check(`dsh --detach --wait --cpus ${cpus} -H h2 \\
+    const job = await lab.check(`dsh --detach --wait --cpus ${cpus} -H h2 --node-dir /dev/shm \\
       sh -c 'echo >started; until [ -e /dev/shm/finish ]; do sleep 0.2; done'`);
     await lab.waitForFile('started');
-    await lab.check(`dsh --detach --wait --cpus 1 -H h2 touch /dev/shm/second`, h3);
+    await lab.check(
+      `dsh --detach --wait --cpus 1 -H h2 --node-dir /dev/shm touch /dev/shm/second`,
+      h3,
+    );
 
     await lab.host('h1').cut();
     const readForeignJobs = async () => (await readStatus(lab, 'h2', h3)).foreignJobs;

@@ -44,6 +44,23 @@ export default function defineTests(lab: OutageLab): void {
       ['a suspended caller', 5],
     ]));
 
+  test('inherited pipes survive an outage, and a retry gets their unread input', async () => {
+    const copy =
+      'head -c 99999 <&3 >&4; touch up; until [ -e go ]; do sleep 0.1; done; cat <&3 >&4';
+    const survivor = lab.check(
+      `dsh -qH h2 sh -c '${copy}' 3< <(seq 500000) 4> >(cmp - <(seq 500000) && echo same) | cat`,
+    );
+    await lab.waitForFile('up');
+    expect(lab.killSsh('h1')).toBeGreaterThan(0);
+    await lab.check('touch go');
+    expect(await survivor).toBe('same');
+    const crash = `until read -t 0 -u 3; do sleep 0.05; done
+      if mkdir once; then kill -9 $PPID; exec sleep 100; fi 2>&-; cat <&3 >&4`;
+    expect(
+      await lab.check(`dsh -qn --retry 1 -H h2,h3 bash -c '${crash}' 3< <(seq 2) 4> >(cat) | cat`),
+    ).toBe('1\n2');
+  });
+
   test.for<Step>([
     ['a cut', 8],
     ['a cut', 45],

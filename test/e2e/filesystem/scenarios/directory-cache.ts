@@ -34,7 +34,7 @@ export default function testDirectoryCache(lab: ScenarioLab): void {
   );
 }
 
-const lookUpBesideReader = `head -c 30M /dev/zero >big
+const lookUpBesideReader = `head -c 30M /dev/zero >big; export DSH_NODE_DIRS=/dev/shm
   $on bash -c 'test -e 0; echo $$ >/dev/shm/searcher; while ! test -e $((++i)); do read -t 0.05 <> <(:); done' &
   searcher=$!
   $on python3 -IS -c "import os, time

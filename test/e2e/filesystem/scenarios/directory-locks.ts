@@ -151,7 +151,7 @@ END
   },
   {
     title: 'a directory of the node itself is locked there',
-    script: `$on flock -n /dev/shm sh -c 'flock -n /dev/shm true; echo $?'`,
+    script: `DSH_NODE_DIRS=/dev/shm $on flock -n /dev/shm sh -c 'flock -n /dev/shm true; echo $?'`,
     expected: '1\n',
   },
 ];

@@ -36,7 +36,9 @@ export default function defineTests(lab: ServiceLab): void {
     const h2 = { host: 'h2' } as const;
     const script = `open F, ">out"; syswrite F, "x"; sleep 1 until -e "/dev/shm/go";
       syswrite F, "y"; exec "/proc/self/exe", "-e0"`;
-    await lab.check(`detach -H h2 --lease 60s perl -e '${script}'; wait_for test -s out`);
+    await lab.check(
+      `detach -H h2 --lease 60s --node-dir /dev/shm perl -e '${script}'; wait_for test -s out`,
+    );
     const supervisor = await lab.check('ps -o ppid= -C perl | xargs', h2);
     const daemon = await lab.check('pgrep -x dshd', h2);
     await lab.host('h2').cut();

@@ -167,3 +167,18 @@ describe('standard output', () => {
     expect(stderr).toMatch(/flags:\s*0[0-7]*0001\n/);
   });
 });
+
+describe('an inherited descriptor', () => {
+  test.for([
+    { type: 'credit', stream: 4, bytes: 5 },
+    { type: 'data', stream: 4, bytes: bytes('forged') },
+  ] as const)('stays intact if the node sends an invalid $type frame', async (frame) => {
+    const child = dsh.shell('exec 3< <(echo one); $DSH -n true; echo $?; cat <&3');
+    const client = await agent.accept();
+    client.send({ type: 'started', pid: 7 });
+    await client.expect('data');
+    client.send({ type: 'data', stream: 253, bytes: bytes('unknown') });
+    client.send(frame);
+    expect(await waitForExit(child)).toMatchObject({ stdout: '123\none\n' });
+  });
+});
