@@ -139,12 +139,9 @@ async function placeAndRun(invocation: Invocation): Promise<void> {
   let rejections = 0;
   while (!invocation.isAbandoned) {
     const isLocalOnly =
-      isInRunOrDevShm(request.directory) ||
-      namesRuntimeFile(request) ||
-      request.descriptorObstacle !== undefined ||
+      usesUnforwardedFile(request) ||
       // A recipe command that has been lost twice may be what brings its nodes down.
       (request.isRecipe && invocation.lostNodes.length > 1) ||
-      request.networkPipe !== undefined ||
       (unusableNodes.getNodesToSkip(request)?.isClusterWideFailure ?? false);
     let placement = await placer.requestNode(
       request,
@@ -199,6 +196,15 @@ async function placeOnSubmitOnlyNode(
   if (local.kind === 'refused') return undefined;
   const notice = `no other node can run the command; running locally, although ${local.node} is submit-only (see dshctl status)`;
   return { ...local, notice };
+}
+
+function usesUnforwardedFile(request: JobRequest): boolean {
+  return (
+    isInRunOrDevShm(request.directory) ||
+    namesRuntimeFile(request) ||
+    request.descriptorObstacle !== undefined ||
+    request.networkPipe !== undefined
+  );
 }
 
 function showNotices(invocation: Invocation, { notice, reminder }: ChosenNode): void {

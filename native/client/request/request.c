@@ -39,7 +39,6 @@ enum {
 	TAG_HANDS_OVER_DETACHED_JOB = 54,
 	TAG_REAL_DIRECTORY = 55,
 	TAG_NODE_DIRECTORY = 56,
-	TAG_NETWORK_PIPE = 83,
 	TAG_NODE_SYSTEM = 57,
 	TAG_IS_RECIPE = 58,
 	TAG_HAS_DEDICATED_CPUS = 59,
@@ -65,6 +64,7 @@ enum {
 	TAG_DESCRIPTOR_OBSTACLE = 80,
 	TAG_RUNTIME_FILE = 81,
 	TAG_SHADOWING_PROGRAM = 82,
+	TAG_NETWORK_PIPE = 83,
 };
 
 static void put_terminal(struct buffer *buffer, const struct terminal *terminal)

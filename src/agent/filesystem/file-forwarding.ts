@@ -11,7 +11,7 @@ import { createRuleFinder, type RuleFinder } from './export-policy.ts';
 import type { CommandFiles } from '../relay.ts';
 import type { FilesystemSharing } from './shared-filesystems.ts';
 import { listNodePatterns } from '../sockets/policy.ts';
-import { listNodeDirectories, listUnobservedDirectories } from './mount-plan.ts';
+import { listUnobservedDirectories } from './mount-plan.ts';
 import { createPrefetchProfiles } from './prefetch-profiles.ts';
 import { joinSession } from './join-session.ts';
 import {
@@ -98,7 +98,7 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
       const nodePatterns =
         policy.mode === 'node'
           ? undefined
-          : listNodePatterns(policy, listNodeDirectories(sharing, options));
+          : listNodePatterns(policy, [...sharing.nodeDirectories, ...options.nodeDirectories]);
       const profile = findProfile(options.context);
       const [session, rules] = await Promise.all([
         getOrStartSession({ watchesMounts, nodePatterns, ...options }, channel),

@@ -44,10 +44,7 @@ export type MountPlan = ReadonlyMap<string, MountSource>;
  * `/`, because declaring `/` has the same meaning as --node-system, and /run and /dev/shm, which need
  * no mount.
  */
-export function listNodeDirectories(
-  sharing: FilesystemSharing,
-  options: MountOptions,
-): readonly string[] {
+function listNodeDirectories(sharing: FilesystemSharing, options: MountOptions): readonly string[] {
   return [...sharing.nodeDirectories, ...options.nodeDirectories].filter(
     (path) => path !== '/' && !isInRunOrDevShm(path) && !path.includes('\n'),
   );

@@ -78,7 +78,7 @@ export function listNodePatterns(
     ...NODE_PORTS.map(String),
     ...nodeSockets,
     privatePaths.temporary(),
-    ...nodeDirectories.map(escapePattern),
+    ...nodeDirectories.filter((path) => path !== '/').map(escapePattern),
   ];
 }
 

@@ -47,7 +47,6 @@ export const requestTags = {
   realDirectory: 55,
   /** `--node-dir`: a node-local path, repeated. */
   nodeDirectory: 56,
-  networkPipe: 83,
   /** `--node-system`. */
   usesNodeSystem: 57,
   isRecipe: 58,
@@ -76,6 +75,7 @@ export const requestTags = {
   descriptorObstacle: 80,
   runtimeFile: 81,
   shadowingProgram: 82,
+  networkPipe: 83,
 } as const;
 
 /** A client's request to run a command. */
