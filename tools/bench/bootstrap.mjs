@@ -37,6 +37,7 @@ const packagesByBenchmark = {
   // Checks that dsh-make produces the same files as make.
   same: [sourceUnpacker, rootBuilder],
   links: [sourceUnpacker, rootBuilder],
+  localhost: [rootBuilder],
   nfs: nfsPackages,
   outages: [{ name: 'nftables', program: 'nft' }, rootBuilder],
   setup: [{ name: 'nftables', program: 'nft' }, rootBuilder],
@@ -89,7 +90,7 @@ async function listMissingRequirements(args) {
   const missingPrivileges = process.getuid?.() === 0 ? [] : ['root'];
   const missingFilesystems =
     !['outages', 'setup'].some(isSelected) || (await ensureDebianRoots()) ? [] : ['debian-root'];
-  const needsWorkloadRoot = ['build', 'kernel', 'links', 'same'].some(isSelected);
+  const needsWorkloadRoot = ['build', 'kernel', 'links', 'localhost', 'same'].some(isSelected);
   return [
     ...missingPrivileges,
     ...missingFilesystems,

@@ -12,6 +12,7 @@ import { integer } from '../../src/cli/option-values.ts';
 import { benchLinks } from './benchmarks/links.ts';
 import { LINKS, WORKLOADS } from './links/results.ts';
 import { formatLinkResults } from './links/tables.ts';
+import { benchLocalhost } from './benchmarks/localhost.ts';
 import { benchLuaBuild } from './benchmarks/lua-build.ts';
 import { benchCpuOverhead } from './benchmarks/cpu-overhead.ts';
 import { benchDaemon } from './benchmarks/daemon.ts';
@@ -42,6 +43,7 @@ const benchmarks: Readonly<
   same: benchIdenticalBuilds,
   files: benchFiles,
   links: benchLinks,
+  localhost: benchLocalhost,
   stream: benchStream,
   daemon: benchDaemon,
   nfs: benchNfs,
@@ -60,7 +62,9 @@ const program = createProgram('bench')
   .option('--quick', 'only check that the benchmarks work; the results are meaningless')
   .option('--only <name>', 'in kernel, build, same and outages, measure only this tool or part')
   .option('--checkout <directory>', 'in outages and links, measure this built checkout')
-  .addOption(new Option('--link <name...>', 'in links, use only these links').choices(LINKS))
+  .addOption(
+    new Option('--link <name...>', 'in links and localhost, use only these links').choices(LINKS),
+  )
   .addOption(new Option('--workload <name...>', 'in links, run only these').choices(WORKLOADS))
   .option('--limit <seconds>', 'in links, stop slow runs after this time', integer(1, 300))
   .option(
@@ -68,7 +72,11 @@ const program = createProgram('bench')
     'in the kernel and build benchmarks, pass this -j to make',
     integer(1, 100_000),
   )
-  .option('--rounds <n>', 'in kernel and build, time each tool this often', integer(1, 100))
+  .option(
+    '--rounds <n>',
+    'in kernel, build and localhost, time each tool this often',
+    integer(1, 100),
+  )
   .addHelpText(
     'after',
     formatExamples(
