@@ -48,6 +48,7 @@ describe('a new user', { tags: requirements }, () => {
     expect(printed.replace(/localhost:\d+/, 'localhost:21413')).toContain(report);
     expect(printed).toContain('\nkepler\nHELLO\n');
     expect(printed).toContain('\nhello, cluster\n');
+    expect(printed).toContain('\nHELLO, CLUSTER\n');
     expect(printed).toMatch(/ anna +succeeded +kepler .* 0 +cc .* -c /);
     const listLeftovers =
       'ps -eo user,args | grep ^anna; find ~anna /tmp /var/tmp -name "*dsh*" -user anna';
