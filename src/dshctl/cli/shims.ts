@@ -91,8 +91,7 @@ function defineCodingAgents(shims: Command): void {
     .option(
       '--anywhere',
       'also run builds on other nodes\n\n' +
-        'For a remote build, `localhost` is the remote node. Do not use this option if tests ' +
-        'connect to a local server.',
+        '`DSH_LOCALHOST` selects which local servers a remote build can reach; see `man dsh`.',
     )
     .addHelpText(
       'after',
