@@ -29,6 +29,7 @@ export const capabilityProbes = {
     ['debian', 'debian-other'].every((name) => existsSync(`${projectDirectory}/build/${name}`)),
   'workload-root': () =>
     existsSync(`${projectDirectory}/build/debian-workloads/srv/node-project/node_modules`),
+  'application-root': () => existsSync(`${projectDirectory}/build/debian-applications`),
   // Link profiles with a delay (`tools/lab/link.ts`).
   'tap-devices': () => canUnshare(['--net'], 'ip tuntap add tap mode tap'),
 };

@@ -2,7 +2,8 @@
  * Creates minimal Debian root filesystems with sshd. A test cluster (`tools/lab`) uses them for
  * hosts that must share no files with the underlying system. `build/debian` uses the underlying system's
  * Debian release and has a compiler. `build/debian-other` uses a different release and has no
- * compiler. `build/debian-workloads` has the programs of `tools/lab/workloads.ts`.
+ * compiler. `build/debian-workloads` has the programs of `tools/lab/workloads.ts`, and
+ * `build/debian-applications` has database servers and Jupyter.
  * All come from the underlying system's apt repositories. Must run as the root user.
  */
 import { spawn } from 'node:child_process';
@@ -33,6 +34,11 @@ const workloadPackages = [
   ...'automake bc bison cmake flex libtool meson xz-utils'.split(' '),
   ...'distcc distcc-pump icecc rsync sshfs'.split(' '),
 ];
+// The servers and clients of `test/e2e/localhost/applications.test.ts`.
+const applicationPackages = [
+  ...'postgresql python3-psycopg2 python3-pytest-xdist python3-redis redis-server'.split(' '),
+  ...'entr jupyter-notebook time'.split(' '),
+];
 
 /** Suffix of the file that records which packages a root filesystem was created with. */
 const PACKAGE_LIST_SUFFIX = '.packages';
@@ -44,6 +50,11 @@ export async function ensureDebianRoots() {
     ensureDebianRoot('debian-other', [...basePackages, 'apparmor'], { isOtherRelease: true }),
   ]);
   return results.every(Boolean);
+}
+
+/** Creates `build/debian-applications` if needed, and resolves to whether it exists. */
+export function ensureApplicationRoot() {
+  return ensureDebianRoot('debian-applications', [...basePackages, ...applicationPackages]);
 }
 
 /**

@@ -7,7 +7,7 @@
 import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { listMissingPackages, testPackages } from './debian-packages.mjs';
-import { ensureDebianRoots, ensureWorkloadRoot } from './debian-root.mjs';
+import { ensureApplicationRoot, ensureDebianRoots, ensureWorkloadRoot } from './debian-root.mjs';
 import { ensureDebianSources } from './debian-sources.mjs';
 import { readOutput, run, log } from '../build/process.mjs';
 
@@ -27,7 +27,11 @@ async function provisionTests() {
   // skipped.
   const packages = install(testPackages).filter(isInstallable);
   const sources = ensureDebianSources().map((name) => `the source of ${name}`);
-  const roots = await Promise.all([ensureDebianRoots(), ensureWorkloadRoot()]);
+  const roots = await Promise.all([
+    ensureDebianRoots(),
+    ensureWorkloadRoot(),
+    ensureApplicationRoot(),
+  ]);
   return [...packages, ...sources, ...(roots.every(Boolean) ? [] : ['a minimal Debian'])];
 }
 

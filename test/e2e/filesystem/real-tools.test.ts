@@ -7,6 +7,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { isOnPath } from '../../../tools/provision/debian-packages.mjs';
+import { attachDirectory } from '../../fixtures/attach-directory.ts';
 import { type ScenarioLab, scenarioLabTags, useScenarioLab } from '../../fixtures/scenario-lab.ts';
 
 interface Tool {
@@ -121,23 +122,19 @@ describe('real tools', { tags: [...scenarioLabTags, 'full-suite'], timeout: 900_
 
 /** Lays this system's /usr under that of h1, and adds the tools that are installed elsewhere. */
 async function borrowTools(lab: ScenarioLab): Promise<void> {
-  attach(lab, '/usr', '/opt/usr');
-  attach(lab, '/etc', '/opt/etc');
-  if (jupyterPrefix) attach(lab, jupyterPrefix, jupyterPrefix);
+  const host = lab.hosts.lab.host('h1');
+  attachDirectory(host, '/usr', '/opt/usr');
+  attachDirectory(host, '/etc', '/opt/etc');
+  if (jupyterPrefix) attachDirectory(host, jupyterPrefix, jupyterPrefix);
   if (isOnPath('cargo'))
-    attach(lab, execFileSync('rustc', ['--print', 'sysroot']).toString().trim(), '/opt/rust');
+    attachDirectory(
+      host,
+      execFileSync('rustc', ['--print', 'sysroot']).toString().trim(),
+      '/opt/rust',
+    );
   await lab.runAsRoot(
     'h1',
     `mount -t overlay -o ro,lowerdir=/usr:/opt/usr none /usr
     cd /opt/etc; cp -an alternatives $(ls -d java* maven python3* 2>/dev/null) /etc || true`,
   );
-}
-
-/** Mounts a directory of this system on h1, read-only. Only open_tree(2) crosses namespaces. */
-function attach(lab: ScenarioLab, source: string, target: string): void {
-  const openTree = '$d = syscall(428, -100, $p = shift, 1); $d == 3 or die $!; exec @ARGV';
-  const moveMount = 'syscall(429, 3, $e = "", -100, $p = shift, 4) == 0 or die $!';
-  const script = `mkdir -p $0; perl -e '${moveMount}' $0; mount -o remount,bind,ro $0`;
-  const inside = lab.hosts.lab.host('h1').wrapCommand(['sh', '-ec', script, target]);
-  execFileSync('perl', ['-e', openTree, source, ...inside]);
 }

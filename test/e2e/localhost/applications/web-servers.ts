@@ -1,0 +1,63 @@
+/** Runs web servers on a node, and opens the URLs that they print in a browser on the caller. */
+import { expect, test } from 'vitest';
+import { projectDirectory } from '../../../../tools/lab/project-paths.ts';
+import type { ApplicationLab } from '../../../fixtures/application-lab.ts';
+import { attachDirectory } from '../../../fixtures/attach-directory.ts';
+import { readDocSection } from '../../../fixtures/doc-section.ts';
+import { readRecipes } from './workarounds.ts';
+
+const notebook = {
+  nbformat: 4,
+  nbformat_minor: 4,
+  metadata: { kernelspec: { name: 'python3', display_name: 'Python 3' } },
+  cells: [],
+};
+
+/** Defines the tests. */
+export function defineWebServerTests(lab: ApplicationLab): void {
+  test('Jupyter runs a cell on the node, and is listed only on that node', async () => {
+    const [start, list] = readRecipes("Jupyter's server list");
+    await lab.write('a.ipynb', JSON.stringify(notebook));
+    await lab.start(start!);
+    const files = await lab.openInBrowser(await lab.waitForOutput(/http:\/\/localhost:\S+/));
+    const [page] = await Promise.all([
+      files.waitForEvent('popup'),
+      files.getByText('a.ipynb').first().click(),
+    ]);
+    await page.locator('.kernel_idle_icon').waitFor();
+    await page.locator('.code_cell .CodeMirror').click();
+    await page.keyboard.insertText('import socket; print(socket.gethostname(), 6 * 7)');
+    await page.keyboard.press('Shift+Enter');
+    expect(await page.locator('.output_stdout').textContent()).toBe('kepler 42\n');
+    await page.keyboard.press('Control+s');
+    await lab.run("wait_for grep -q 'kepler 42' a.ipynb");
+
+    expect(await lab.run(list!)).toContain('http://localhost:8888/');
+    expect(await lab.run('jupyter notebook list')).not.toContain('http:');
+    expect(await lab.run(list!), 'the record is deleted').not.toContain('http:');
+  });
+
+  test("the tutorial's server lists the caller's directory", async () => {
+    const { spans } = readDocSection('docs/tutorial.md', 'Run a remote command');
+    await lab.write('notes.txt', '');
+    await lab.start(`PYTHONUNBUFFERED=1 ${spans.find((span) => span.includes('http.server'))}`);
+    const page = await lab.openInBrowser(await lab.waitForOutput(/http:\/\/[\d.:]+\//));
+    expect(await page.getByRole('link').textContent()).toBe('notes.txt');
+  });
+
+  test('Vite serves a page, and with polling reloads it after a local edit', async () => {
+    // vitest depends on Vite.
+    const modules = '/srv/node_modules';
+    attachDirectory(lab.hosts.lab.host('newton'), `${projectDirectory}/node_modules`, modules);
+    await lab.run(`mkdir node_modules; ln -s ${modules}/.bin node_modules`);
+    await lab.write('index.html', '<body><script type="module" src="main.ts"></script></body>');
+    await lab.write('main.ts', "document.body.append('first version' as string);");
+    await lab.start(readRecipes('File watchers')[0]!);
+    const page = await lab.openInBrowser(await lab.waitForOutput(/http:\/\/localhost:\d+\//));
+    await page.getByText('first version').waitFor();
+    expect(await lab.run('dshctl jobs')).toMatch(/ running .* (curie|hubble|kepler) .*vite/);
+
+    await lab.run('sed -i s/first/second/ main.ts');
+    await page.getByText('second version').waitFor();
+  });
+}
