@@ -63,7 +63,7 @@ export function listGrants(context: CommandContext, home: string, workingTree: s
     .flatMap((name) => splitPaths(variables[name]));
   const programs = splitPaths(`${variables['PATH']}:${programDirectory}`);
   const jupyterFiles = context.isJupyter
-    ? ['.local/share/jupyter/runtime/jupyter_cookie_secret']
+    ? ['jupyter', 'notebook'].map((name) => `.local/share/jupyter/runtime/${name}_cookie_secret`)
     : [];
   return [
     ...toRules('usable', [context.directory, workingTree, ...trees]),
