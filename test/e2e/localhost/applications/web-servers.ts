@@ -37,6 +37,16 @@ export function defineWebServerTests(lab: ApplicationLab): void {
     expect(await lab.run(list!), 'the record is deleted').not.toContain('http:');
   });
 
+  test('Jupyter moves to the next port if a local Jupyter is running', async () => {
+    await lab.run('rm -rf ~/.local/share/jupyter; touch notes.txt');
+    await lab.start('jupyter notebook --no-browser &>local.log');
+    await lab.run('wait_for grep -qs localhost:8888 local.log');
+    await lab.start('dsh jupyter notebook --no-browser');
+    const url = await lab.waitForOutput(/http:\/\/localhost:\S+/);
+    expect(new URL(url).port).toBe('8889');
+    await (await lab.openInBrowser(url)).getByText('notes.txt').waitFor();
+  });
+
   test("the tutorial's server lists the caller's directory", async () => {
     const { spans } = readDocSection('docs/tutorial.md', 'Run a remote command');
     await lab.write('notes.txt', '');
