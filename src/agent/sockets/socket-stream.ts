@@ -6,6 +6,7 @@ import { encodeSocketRules } from '../../core/wire/sockets.ts';
 import { readLink, readText } from '../../system/read-files.ts';
 import { createFrameLink, type FrameLink } from '../transport/frame-link.ts';
 import { spawnWithPipes, trackLastLine } from '../transport/ssh.ts';
+import { createOrderedSender } from './ordered-sender.ts';
 
 /** An open stream. The remote mount ends with it, unless the node has reported an obstacle. */
 export interface SocketStream extends Pick<FrameLink, 'send' | 'destroy'> {
@@ -46,7 +47,8 @@ export async function openSocketStream(
   const link = createFrameLink(socket, socket, {
     onFrame(id, frame) {
       if (frame.type === 'failed') failure = cleanText(frame.message, MESSAGE_CHARACTERS_MAX);
-      if (frame.type === 'failed' || socket.writableLength > QUEUED_BYTES_MAX) link.destroy();
+      const queuedBytes = socket.writableLength + countWaitingBytes();
+      if (frame.type === 'failed' || queuedBytes > QUEUED_BYTES_MAX) link.destroy();
       else if (frame.type === 'pong') pendingPings.get(id)?.();
       else onFrame(id, frame);
     },
@@ -67,30 +69,8 @@ export async function openSocketStream(
     if (!closed.signal.aborted || failure !== undefined) return failure;
     throw new Error(`cannot forward sockets: ${getLastErrorLine() || 'the connection was lost'}`);
   });
-  const send = orderAfterInvalidations(link, flushInvalidations);
+  const { send, countWaitingBytes } = createOrderedSender(link, flushInvalidations);
   return { send, destroy: link.destroy, obstacle, ping, closed: closed.signal };
-}
-
-/** A message may prompt its receiver to read a changed file, so it must not overtake that invalidation. */
-function orderAfterInvalidations(
-  link: FrameLink,
-  flushInvalidations: () => Promise<unknown>,
-): FrameLink['send'] {
-  let batch: [number, Frame][] = [];
-  let previousBatchSent: Promise<unknown> = Promise.resolve();
-
-  function sendBatch(): void {
-    const frames = batch;
-    batch = [];
-    previousBatchSent = Promise.all([previousBatchSent, flushInvalidations()]).then(() => {
-      for (const [id, frame] of frames) link.send(id, frame);
-    }, link.destroy);
-  }
-
-  return (id, frame) => {
-    if (frame.type === 'credit') link.send(id, frame);
-    else if (batch.push([id, frame]) === 1) setImmediate(sendBatch);
-  };
 }
 
 function readNetworkId(): string {
