@@ -7,6 +7,7 @@ import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { endpointFlags, type SocketRequest } from '../../core/wire/sockets.ts';
 import { probeSocket } from '../../system/socket-probe.ts';
+import { isWithin } from '../filesystem/mount-table.ts';
 import { normalizeSocketPath } from './localhost-option.ts';
 import {
   isSensitiveSocket,
@@ -74,9 +75,10 @@ async function connectToPath(request: SocketRequest, context: RequestContext): P
   }
 }
 
-/** A named link stands for its target, unless the node may have pointed it at a sensitive socket. */
+/** A named link stands for its target only in directories where the node cannot have planted it. */
 async function resolveNamedPaths(policy: SocketPolicy): Promise<SocketPolicy> {
   const targets = policy.paths.map(async (path) => {
+    if (!isWithin(path, '/run') && !isWithin(path, `${policy.home}/.ssh`)) return path;
     const target = await realpath(path).catch(() => path);
     return isSensitiveSocket(policy, target) && !isSensitiveSocket(policy, path) ? path : target;
   });

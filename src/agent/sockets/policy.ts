@@ -27,7 +27,7 @@ const sensitivePorts: Record<string, PortRange> = {
 };
 
 const sensitiveSocket =
-  /\/(?:\.ssh|\.?gnupg|keyring|ssh-\w{6,12}|(?:tmux|dsh)-\d+|run\/user\/\d+\/dsh)\/|\/(?:S\.(?:gpg-agent|scdaemon)[^/]*|agent\.\d+|ssh[-_]?agent[^/]*|(?:docker|podman|containerd|buildkitd)\.sock)$/;
+  /\/(?:\.ssh|\.?gnupg|keyring|\.X11-unix|ssh-\w{6,12}|(?:tmux|dsh)-\d+|run(?:\/user\/\d+)?\/(?:dsh|systemd))\/|\/(?:run\/user\/\d+\/bus|S\.(?:gpg-agent|scdaemon)[^/]*|agent\.\d+|ssh[-_]?agent[^/]*|(?:docker|podman|containerd|buildkitd)\.sock)$/;
 const databaseSocket =
   /^\/(?:run\/(?:postgresql|mysqld?|mariadb|redis|valkey)\/[^/]+|var\/lib\/mysql\/mysqlx?\.sock|(?:tmp|run)\/(?:\.s\.PGSQL\.\d+|(?:mysqlx?|redis|valkey)\.sock))$/;
 

@@ -47,6 +47,17 @@ test('a refused socket stays refused under every name', async () => {
     .toEqual([0, 0]);
 });
 
+test.for(['secret', '.'])(
+  'replacing a named path with a link to %s permits nothing',
+  async (target) => {
+    const directory = createTemporaryDirectory();
+    const { request } = await startNode({ paths: [`${directory}/named`] });
+    await listen({ path: `${directory}/secret` });
+    symlinkSync(target, `${directory}/named`);
+    expect(await request({ flags: endpointFlags.unix, path: `${directory}/secret` })).toBe(EACCES);
+  },
+);
+
 test('an abstract socket is out of reach', async () => {
   const { directory, request } = await startNode();
   const path = `\0${directory}/project/abstract`;

@@ -47,6 +47,9 @@ test.for([
   '/tmp/ssh-XXXXXXabcdef/agent.12',
   '/run/user/1000/gnupg/S.gpg-agent',
   '/tmp/tmux-1000/default',
+  '/tmp/.X11-unix/X0',
+  '/run/user/1000/bus',
+  '/run/user/1000/systemd/private',
   '/home/ann/app/keys',
   '/home/ann/app/docker.sock',
 ])('%s must be named exactly', (target) => {
