@@ -100,9 +100,9 @@ export function startCommand(
       output?.onClientFrame(frame);
       history?.observe(frame);
       if (
-        invocation.isBetweenAttempts &&
         frame.type === 'signal' &&
-        isTerminationSignal(frame.signal)
+        isTerminationSignal(frame.signal) &&
+        (invocation.isBetweenAttempts || relay.isDraining())
       ) {
         abandon();
         return reply({ type: 'signaled', signal: frame.signal });

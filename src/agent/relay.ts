@@ -31,6 +31,10 @@ export interface CommandFiles {
   readonly stopSignal?: AbortSignal;
   /** Aborted, with a one-line reason, if a recipe command is refused what it could do locally. */
   readonly refusalSignal?: AbortSignal;
+  /** If the command has forwarded connections, returns a promise that resolves when they have closed. */
+  watchConnections?(): Promise<unknown> | undefined;
+  /** Returns whether `close` is waiting for data that the command has sent to a socket. */
+  isDrainingSockets?(): boolean;
   /** Records that the command has left processes running, which still need its files. Resolves when
    * they have exited. */
   retain?(): Promise<void>;
@@ -66,11 +70,13 @@ export interface Relay {
    * false if the command has not started and the client has overflowed the replay buffer.
    */
   handleClientFrame(frame: Frame): boolean;
+  /** Returns whether the command has exited, but its outcome waits for data that it has sent to a socket. */
+  isDraining(): boolean;
   /** Starts the command on a channel and relays frames until it exits. */
   run(attempt: Attempt, handlers: RunHandlers): Promise<RunResult>;
   /**
    * Terminates the command. Returns false if the command was not running: either START has not been
-   * sent, or the final frame, which reports the command's outcome, has already arrived.
+   * sent, or the final frame has already arrived and nothing is left to drain.
    */
   abandon(): boolean;
 }
@@ -137,7 +143,8 @@ const passThroughFrameTypes: ReadonlySet<FrameType> = new Set([
 export function createRelay(reply: (frame: Frame) => void, replay: ReplayBuffer): Relay {
   let remoteJob: RemoteJob | undefined;
   let currentFiles: CommandFiles | undefined;
-  const relay = { hasStarted: false, pid: 0, handleClientFrame, run, abandon };
+  const isDraining = (): boolean => currentFiles?.isDrainingSockets?.() ?? false;
+  const relay = { hasStarted: false, pid: 0, handleClientFrame, isDraining, run, abandon };
 
   function handleClientFrame(frame: Frame): boolean {
     // Buffer the frame first, because `sendToCommand` may discard the buffer.
@@ -196,9 +203,10 @@ export function createRelay(reply: (frame: Frame) => void, replay: ReplayBuffer)
   }
 
   function abandon(): boolean {
+    const wasRunning = remoteJob !== undefined || isDraining();
     void remoteJob?.abandon();
     currentFiles?.release?.(remoteJob !== undefined);
-    return remoteJob !== undefined;
+    return wasRunning;
   }
 
   return relay;

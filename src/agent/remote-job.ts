@@ -85,7 +85,7 @@ export function startRemoteJob(attempt: Attempt, handlers: AttemptHandlers): Rem
       if (frame.type === 'background') return retainFiles(attempt);
       if (frame.type === 'started') timeout.onStarted();
       if (frame.type === 'exit-pending') timeout.stop();
-      if (isFinalFrame(frame)) end();
+      if (isFinalFrame(frame) && end()) retainConnections(attempt, handlers);
       handlers.onFrame(frame);
     }),
     onConnectionChange(isConnected) {
@@ -142,6 +142,13 @@ function orderAfterRefusal(
 /** Passes the command's lease on to the processes that it has left running. */
 function retainFiles({ channel, files, leaseMs }: Attempt): void {
   void files.retain?.().finally(channel.acquireLease(leaseMs, { onLost() {} }));
+}
+
+/** Passes the command's lease on to its connections, whose last data may still be on the node. */
+function retainConnections({ channel, files, leaseMs }: Attempt, handlers: AttemptHandlers): void {
+  void files
+    .watchConnections?.()
+    ?.finally(channel.acquireLease(leaseMs, { ...handlers, onLost() {} }));
 }
 
 /** The longest time that a signal waits for earlier frames and cache invalidations. */

@@ -70,13 +70,16 @@ export async function joinSession(
     flushInvalidations: () => runControlCommand('sync'),
     subscribe: (listener) => void (events.onOther = listener),
     fence: (timeoutMs) => fenceCommand(fencer, events, ending, timeoutMs),
-    retain() {
+    watchConnections: sockets.watch,
+    isDrainingSockets: () => !hasBackgroundProcesses && sockets.isDraining(),
+    async retain() {
       hasBackgroundProcesses = true;
-      return namespaceUser.retain();
+      await namespaceUser.retain();
+      await sockets.watch();
     },
     release(isRunning) {
       // The command was canceled or lost, and may be about to run again.
-      if (!ending && !hasBackgroundProcesses) sockets.reset();
+      if ((!ending || sockets.isDraining()) && !hasBackgroundProcesses) sockets.reset();
       if (isRunning || fencer.isDraining) fencer.send().catch(() => {});
       end().catch(() => {});
     },

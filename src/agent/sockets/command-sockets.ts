@@ -52,6 +52,10 @@ export function createSocketCommand(
 export interface CommandSockets {
   /** Waits until the node is ready, and returns what the runner must know. */
   getLaunchParameters(): Promise<LaunchParameters>;
+  /** See `SocketForwarding.watchConnections`. */
+  watch(): Promise<unknown> | undefined;
+  /** Returns whether `close` is waiting for connections. */
+  isDraining(): boolean;
   /** See `SocketForwarding.resetConnections`. */
   reset(): void;
   /** See `SocketForwarding.removeCommand`. Idempotent. */
@@ -70,6 +74,8 @@ export function joinSockets(
   getRefusal: () => AbortController | undefined,
 ): CommandSockets {
   let closing: Promise<void> | undefined;
+  let isClosed = false;
+  const watch = () => forwarding?.watchConnections(commandId);
   const refusedCalls: (() => void)[] = [];
   forwarding?.addCommand(commandId, {
     ...command,
@@ -87,10 +93,12 @@ export function joinSockets(
       if (obstacle !== undefined) command.onObstacle(obstacle);
       return forwarding && obstacle === undefined ? toLaunchParameters(command.policy) : {};
     },
+    watch,
+    isDraining: () => closing !== undefined && !isClosed && watch() !== undefined,
     reset: () => forwarding?.resetConnections(commandId),
     async close() {
       for (const resume of refusedCalls) resume();
-      await (closing ??= forwarding?.removeCommand(commandId));
+      await (closing ??= forwarding?.removeCommand(commandId).finally(() => (isClosed = true)));
     },
   };
 }

@@ -25,6 +25,8 @@ export interface SocketForwarding extends Pick<SocketStream, 'obstacle' | 'destr
    * rejects if the stream closes first.
    */
   removeCommand(commandId: number): Promise<void>;
+  /** If a command has connections, returns a promise that resolves when they have closed. */
+  watchConnections(commandId: number): Promise<unknown> | undefined;
   /** Resets a command's connections, so that nothing more from it has an effect. */
   resetConnections(commandId: number): void;
   /** Takes a socket that the file server has bound for a command. */
@@ -68,6 +70,10 @@ export async function startSocketForwarding(
     destroy: stream.destroy,
     addCommand: (commandId, command) => void state.commands.set(commandId, command),
     removeCommand: (commandId) => removeCommand(state, commandId),
+    watchConnections(commandId) {
+      const closings = listConnections(state, commandId).map(([, each]) => each.closed);
+      return closings.length > 0 ? Promise.all(closings) : undefined;
+    },
     resetConnections(commandId) {
       for (const [, connection] of listConnections(state, commandId)) connection.reset();
     },

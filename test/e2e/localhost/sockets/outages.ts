@@ -58,4 +58,24 @@ export default function defineTests(lab: SocketLab): void {
       expect(await lab.check('peer ask 7002')).toBe('ECONNREFUSED');
     },
   );
+
+  test.for([
+    ['survives a broken connection', 0, '1500000'],
+    ['is discarded by a signal', 143, 'ECONNRESET'],
+  ] as const)('data that is in transit after the exit %s', async ([, status, size]) => {
+    await lab.serve('7001');
+    const script = `from peer import *; client = connect("7001", "count size"); open("ready", "w").close()
+wait_for_file("go"); held = listen("7002"); print("sending", flush=True); client.sendall(bytes(1500000)); os._exit(0)`;
+    const command = lab.run(`dsh -H h2 python3 -c '${script}' >log & echo $! >pid; wait $!`);
+    await lab.waitForFile('ready');
+    await lab.host('h2').limitBandwidth(1000);
+    await lab.check('touch go');
+    await lab.waitForFile('log', 'sending');
+    await lab.check(`is_closed() { ! grep -q dsh-port/7002/ /proc/net/unix; }; wait_for is_closed`);
+    if (status === 0) lab.killSsh('h1');
+    else await lab.check('kill $(<pid); wait_for test -s size');
+    await lab.host('h2').limitBandwidth();
+    expect((await command).status).toBe(status);
+    expect(await lab.waitForFile('size', '\n')).toBe(`${size}\n`);
+  });
 }
