@@ -51,7 +51,12 @@ static int describe_server(const struct call *call, int socket, struct server *s
 		return fail_inspection(call);
 	endpoint->flags = ENDPOINT_UNIX;
 	endpoint->inode = (uint32_t)server->file.status.st_ino;
-	return server->file.descriptor < 0 || is_node_path(endpoint->path) ? LEAVE_TO_KERNEL : 0;
+	if (is_node_path(endpoint->path))
+		return LEAVE_TO_KERNEL;
+	if (server->file.descriptor >= 0)
+		return 0;
+	refuse_call(call, "cannot forward a Unix socket whose path has changed between bind and listen");
+	return LEAVE_TO_KERNEL;
 }
 
 /* Returns the result of the call. */

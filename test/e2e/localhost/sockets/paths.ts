@@ -55,4 +55,10 @@ export default function defineTests(lab: SocketLab): void {
     );
     expect(output).toMatch(/^dsh: cannot pass a file descriptor over a forwarded Unix socket;.*$/);
   });
+
+  test('a socket that cannot be found at listen gets a notice', async () => {
+    const script =
+      's = socket.socket(socket.AF_UNIX); s.bind("a"); os.chdir("/"); s.listen(); ask("7001")';
+    expect(await lab.python('dsh -H h2', script)).toMatch(/^dsh: .* between bind and listen;.*$/);
+  });
 }
