@@ -17,15 +17,23 @@ static bool read_proc_link(int proc, const char *link, char path[PATH_MAX])
 	return length > 0;
 }
 
+/* If a path leads through /proc/self, returns the part below that. Otherwise returns NULL. */
+static const char *strip_proc_self(const char *name)
+{
+	if (strncmp(name, "/proc/self/", 11) == 0 || strncmp(name, "/proc/thread-self/", 18) == 0)
+		return strchr(name + strlen("/proc/"), '/') + 1;
+	return strncmp(name, "/dev/fd/", 8) == 0 ? name + strlen("/dev/") : NULL;
+}
+
 /* Opens `name` without following /proc/self to the broker. Programs use such paths to shorten long ones. */
 static int open_as_thread(const struct call *call, const char *name)
 {
-	static const char self[] = "/proc/self/";
+	const char *below_self = strip_proc_self(name);
 	char path[sizeof(union address) + 32];
 	if (name[0] != '/')
 		snprintf(path, sizeof path, "%d/cwd/%s", call->thread_id, name);
-	else if (strncmp(name, self, sizeof self - 1) == 0)
-		snprintf(path, sizeof path, "%d/%s", call->thread_id, name + sizeof self - 1);
+	else if (below_self != NULL)
+		snprintf(path, sizeof path, "%d/%s", call->thread_id, below_self);
 	else
 		strcpy(path, name);
 	return openat(call->proc, path, O_PATH);

@@ -47,6 +47,8 @@ export default function defineTests(lab: SocketLab): void {
       assert client.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED) == os.getpid()
       assert os.stat("own").st_mode & 0o777 == 0o750
       assert attempt(listen, "./own") == "EADDRINUSE"
+      for prefix in "/dev", "/proc/self", "/proc/thread-self":
+          for name in "own", "local": connect(f"{prefix}/fd/{os.open('.', 0)}/{name}")
       server.close()
       assert ask("./own") == "ECONNREFUSED"
       client = connect("./local")
