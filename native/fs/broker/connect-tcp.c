@@ -84,7 +84,9 @@ static bool send_syn(struct handshake *self)
 	static _Atomic in_port_t last_port;
 	if ((self->is_deferred || !open_listener(self, last_port)) && !open_listener(self, 0))
 		return false;
-	last_port = self->address.ipv4.sin_port;
+	/* A refused connection still retransmits its SYN, which the next listener must not accept. */
+	if (!self->is_deferred)
+		last_port = self->address.ipv4.sin_port;
 	set_socket_option(self->socket, IPPROTO_TCP, TCP_FASTOPEN_CONNECT, 0);
 	if (self->is_deferred)
 		set_socket_option(self->socket, IPPROTO_TCP, TCP_SYNCNT, SYN_RETRIES_MAX);
