@@ -42,6 +42,8 @@ interface State {
   readonly listenOnPort: ReturnType<typeof createTcpListeners>;
   readonly unixListeners: UnixListeners;
   lastAcceptedId: number;
+  /** Includes withdrawn requests, which can hold a descriptor until their handler returns. */
+  unansweredCount: number;
 }
 
 /** Bounds the descriptors that one node can make the agent hold. */
@@ -60,6 +62,7 @@ export async function startSocketForwarding(
     listenOnPort: createTcpListeners(),
     unixListeners: createUnixListeners(),
     lastAcceptedId: 0,
+    unansweredCount: 0,
   };
   stream.closed.addEventListener('abort', () => {
     for (const id of state.requests.keys()) withdrawRequest(state, id);
@@ -100,6 +103,7 @@ async function handleRequest(state: State, id: number, request: SocketRequest): 
   if (!command) return respond(constants.errno.EACCES);
   if (isFull(state, command)) return respond(constants.errno.ENFILE);
   const context = addRequest(state, id, request.commandId, command);
+  state.unansweredCount += 1;
   try {
     if (request.type === 'connect') {
       const socket = await connectLocally(request, context);
@@ -115,10 +119,14 @@ async function handleRequest(state: State, id: number, request: SocketRequest): 
     withdrawRequest(state, id);
     respond(constants.errno[getErrorCode(error)]);
   }
+  state.unansweredCount -= 1;
 }
 
-function isFull({ requests, connections }: State, command: SocketCommand): boolean {
-  if (requests.size + connections.size < SOCKETS_MAX) return false;
+function isFull(
+  { requests, connections, unansweredCount }: State,
+  command: SocketCommand,
+): boolean {
+  if (Math.max(requests.size, unansweredCount) + connections.size < SOCKETS_MAX) return false;
   command.notify(
     `cannot forward more than ${SOCKETS_MAX} sockets at once; run the command locally`,
   );
