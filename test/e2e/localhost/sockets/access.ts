@@ -46,10 +46,12 @@ while len(tried) < 50:
     const command = lab.python(
       'dsh -H h2',
       `
-      names = set()
+      names = {ask("7001")}
+      open("ready", "w").close()
       while not os.path.exists("done"): names.add(ask("7001"))
       print(*names)`,
     );
+    await lab.waitForFile('ready');
     await lab.check(`PYTHONPATH=${lab.hosts.shared} python3 -B`, {
       host: 'h2',
       user: 'ben',

@@ -73,7 +73,7 @@ wait_for_file("go"); held = listen("7002"); print("sending", flush=True); client
     await lab.waitForFile('log', 'sending');
     await lab.check(`is_closed() { ! grep -q dsh-port/7002/ /proc/net/unix; }; wait_for is_closed`);
     if (status === 0) lab.killSsh('h1');
-    else await lab.check('kill $(<pid); wait_for test -s size');
+    else await lab.check('stop() { kill $(<pid); test -s size; }; wait_for stop');
     await lab.host('h2').limitBandwidth();
     expect((await command).status).toBe(status);
     expect(await lab.waitForFile('size', '\n')).toBe(`${size}\n`);
