@@ -19,6 +19,8 @@
 
 /* The pause between two checks doubles within these bounds, because many servers only test whether a port is free. */
 enum { POLL_MS_MIN = 2, POLL_MS_MAX = 250 };
+/* With very many servers, the pause grows further, so that their total cost stays bounded. */
+enum { POLL_MS_PER_SERVER = 2 };
 
 static struct map servers;
 
@@ -100,7 +102,8 @@ void serve_until_closed(struct server *server)
 		if (buffer_length(&server->backlog) > 0)
 			deliver_connection(server);
 		else if (!await_condition(&server->changed, pause_ms))
-			pause_ms = MIN(2 * pause_ms, POLL_MS_MAX);
+			pause_ms =
+				MIN(2 * pause_ms, MAX(POLL_MS_MAX, POLL_MS_PER_SERVER * (int)servers.count));
 	}
 	map_remove(&servers, server->id);
 	/* The agent may listen although the call has failed. */

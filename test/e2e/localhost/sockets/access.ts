@@ -23,6 +23,23 @@ export default function defineTests(lab: SocketLab): void {
     });
   });
 
+  test('root reaches and forwards only what is named', async () => {
+    await lab.serve('7001');
+    const dsh = '/home/anna/.local/bin/dsh -H h2';
+    const script = `${dsh} peer ask 7001; ${dsh} --localhost=7001 peer ask 7001`;
+    expect(await lab.check(script, { user: 'root' })).toBe('EACCES\nh1');
+    const { output } = await lab.serve('7002 7003', {
+      user: 'root',
+      prefix: `${dsh} --localhost=7003`,
+    });
+    expect(output).toContain('port 7002 is not forwarded because you are root');
+    expect(await lab.check('peer ask 7002 7003')).toBe('ECONNREFUSED h2');
+    // The port belongs to another user's command.
+    expect((await lab.serve('7003', { prefix: 'dsh -H h3' })).output).toContain(
+      'another dsh command',
+    );
+  });
+
   test('a refused recipe command runs again locally', async () => {
     await lab.serve('9229');
     await lab.drain('h1', 'h3');

@@ -9,19 +9,23 @@ export default function defineTests(lab: SocketLab): void {
   async function survive(seconds: number): Promise<void> {
     await lab.serve('7001 ./a.sock');
     await lab.serve('7002', { prefix: 'dsh -q -H h2' });
-    const echo = (addresses: string) => `
+    const echo = (addresses: string, port: number) => `
       clients, data = [connect(each, "echo") for each in "${addresses}".split()], os.urandom(1 << 23)
       # Each node has its own /dev/shm, which works during the outage.
       trigger = os.open("/dev/shm", 0)
       os.close(os.open("ready-${seconds}", os.O_CREAT, dir_fd=trigger))
       while not os.access("cut-${seconds}", 0, dir_fd=trigger): time.sleep(0.02)
       for each in clients: threading.Thread(target=lambda c: (c.sendall(data), c.shutdown(1)), args=[each]).start()
+      listening = threading.Thread(target=lambda: serve(listen("${port}")))
+      listening.start()
       impatient = socket.socket()
       impatient.settimeout(0.1)
       print(attempt(impatient.connect, ("127.0.0.1", 7001)), impatient.close(), ask("7001"))
+      listening.join()
+      assert ask("${port}") == socket.gethostname()
       print(*(read_all(each) == data for each in clients))`;
-    const remote = lab.python('dsh -q -H h2', echo('7001 ./a.sock'));
-    const local = lab.python('', echo('7002'));
+    const remote = lab.python('dsh -q -H h2', echo('7001 ./a.sock', 7003));
+    const local = lab.python('', echo('7002', 7004));
     for (const host of ['h1', 'h2'])
       await lab.check(`wait_for test -e /dev/shm/ready-${seconds}`, { host });
     await lab.host('h2').cut();
