@@ -13,6 +13,7 @@
 #include "diagnostic.h"
 #include "history/command-history.h"
 #include "history/direct-placement.h"
+#include "inherited/descriptor-uses.h"
 #include "installation.h"
 #include "local/run-local.h"
 #include "options/hints.h"
@@ -139,6 +140,18 @@ static void run(const struct options *options, const struct job_launch *job, str
 		wait_for_coherence(options, relay.node, &relay.changes, outcome);
 }
 
+static void refuse_process_substitution(const struct options *options, struct outcome *outcome)
+{
+	int descriptor = find_substituted_descriptor(options->command);
+	if (descriptor < 0)
+		return;
+	outcome_not_started(
+		outcome,
+		"a detached job cannot inherit descriptor %d; open it inside the command, as with bash -c",
+		descriptor);
+	outcome_exit(outcome);
+}
+
 int main(int argc, char *argv[])
 {
 	static struct outcome foreground_outcome;
@@ -156,6 +169,8 @@ int main(int argc, char *argv[])
 	const struct options *options = is_recipe     ? prepare_recipe(argv + 1, &history)
 	                                : job != NULL ? read_options(job->argc, job->argv)
 	                                              : read_options(argc, argv);
+	if (job == NULL && (options->is_detached || options->detach_node != NULL))
+		refuse_process_substitution(options, outcome);
 	if (options->detach_node != NULL)
 		options = build_remote_detach_options(options, argv);
 	lock_installation();

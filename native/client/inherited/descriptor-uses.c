@@ -2,6 +2,7 @@
 #include "descriptor-uses.h"
 
 #include <ctype.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -101,4 +102,16 @@ bool looks_like_lock_file(const struct input_file *file)
 	/* "block" and "clock" do not count. */
 	return (word != NULL && strchr("bcBC", word[-1]) == NULL) || strstr(name, ".lck") != NULL ||
 	       strstr(path, "/lock/") != NULL || strstr(path, "/locks/") != NULL;
+}
+
+int find_substituted_descriptor(char *const argv[])
+{
+	for (char *const *each = argv; *each != NULL; each += 1) {
+		const char *path = strstr(*each, "/fd/");
+		int number = path == NULL ? -1 : atoi(path + strlen("/fd/"));
+		if (number > 2 && fcntl(number, F_GETFD) == 0 &&
+		    find_descriptor_uses(argv, number) & USE_PATH)
+			return number;
+	}
+	return -1;
 }

@@ -9,6 +9,8 @@ enum { USE_PATH = 1, USE_REDIRECTION = 2, USE_LOCK = 4 };
 
 /* Returns the USE_* bits for a descriptor. */
 int find_descriptor_uses(char *const argv[], int descriptor);
+/* Returns an inherited descriptor that the arguments name by its path, as after process substitution, or -1. */
+int find_substituted_descriptor(char *const argv[]);
 /* Returns whether a descriptor belongs to make's jobserver, or to an outer dsh that runs its command locally. */
 bool is_internal_descriptor(int descriptor, const struct stat *status);
 /* Returns whether a file is empty and has a path like /run/lock/a, a.lock or lockfile. */

@@ -125,6 +125,12 @@ const locks: readonly Scenario[] = [
     expected: '0\n1\n0\n1\n1\n1\n',
   },
   {
+    title: 'a detached job with process substitution is refused',
+    script: `\${on:+$on --detach} cp <(echo a) f; echo $?`,
+    expected: '0\n',
+    expectedThroughDsh: /^125\ndsh: a detached job cannot inherit descriptor 63;.*\n$/,
+  },
+  {
     title: 'a command that locks a descriptor for its caller runs locally',
     script: `exec 9>f; \${on:+dsh} flock -n 9; flock -n f true; echo $?; $on sh -c 'flock -u 9 && :'; echo $?`,
     expected: '1\n0\n',
