@@ -19,7 +19,7 @@ import {
   type Services,
 } from './invocation.ts';
 import { getWatchablePid } from './filesystem/fence.ts';
-import { namesRuntimeFile } from './filesystem/runtime-files.ts';
+import { findRuntimeFile } from './filesystem/runtime-files.ts';
 import { isInRunOrDevShm } from './filesystem/shared-filesystems.ts';
 import { formatOutcome, noReservation } from './placement/daemon-connection.ts';
 import { createPendingNotifier } from './placement/pending-notice.ts';
@@ -136,10 +136,11 @@ async function placeAndRun(invocation: Invocation): Promise<void> {
   let skippedUnusableNodes =
     unusable?.nodes.filter((node) => !request.exclude.includes(node)) ?? [];
   const excludedNodes = new Set([...request.exclude, ...skippedUnusableNodes]);
+  const usesUnforwardedFile = checkUnforwardedFiles(invocation);
   let rejections = 0;
   while (!invocation.isAbandoned) {
     const isLocalOnly =
-      usesUnforwardedFile(request) ||
+      usesUnforwardedFile ||
       // A recipe command that has been lost twice may be what brings its nodes down.
       (request.isRecipe && invocation.lostNodes.length > 1) ||
       (unusableNodes.getNodesToSkip(request)?.isClusterWideFailure ?? false);
@@ -198,13 +199,16 @@ async function placeOnSubmitOnlyNode(
   return { ...local, notice };
 }
 
-function usesUnforwardedFile(request: JobRequest): boolean {
-  return (
-    isInRunOrDevShm(request.directory) ||
-    namesRuntimeFile(request) ||
-    request.descriptorObstacle !== undefined ||
-    request.networkPipe !== undefined
-  );
+/** Returns whether the command uses a file that no other node can get. With -v, says which. */
+function checkUnforwardedFiles(invocation: Invocation): boolean {
+  const { request } = invocation;
+  const path = isInRunOrDevShm(request.directory)
+    ? request.directory
+    : (findRuntimeFile(request) ?? request.networkPipe);
+  const reason = path === undefined ? request.descriptorObstacle : `${path} cannot be forwarded`;
+  if (reason !== undefined && request.verbosity > 0 && request.only.length === 0)
+    invocation.reply({ type: 'notice', message: `only the local node is eligible: ${reason}` });
+  return reason !== undefined;
 }
 
 function showNotices(invocation: Invocation, { notice, reminder }: ChosenNode): void {

@@ -8,9 +8,9 @@ import type { JobRequest } from '../request.ts';
 import { isWithin } from './mount-table.ts';
 import { type FilesystemSharing, isShared } from './shared-filesystems.ts';
 
-/** Returns whether the command names a file in the caller's /run or /dev/shm, and so should run locally. */
-export function namesRuntimeFile(request: JobRequest): boolean {
-  return findUnreachable(request.runtimeFiles, request) !== undefined;
+/** Returns a file in the caller's /run or /dev/shm that the command names, so that it should run locally. */
+export function findRuntimeFile(request: JobRequest): string | undefined {
+  return findUnreachable(request.runtimeFiles, request);
 }
 
 /** Returns an error message if a node lacks such a file. Warns if the command's children might miss a program there. */

@@ -92,7 +92,7 @@ function handleFrame(state: State, id: number, frame: Frame): void {
     if (isNewId) void handleRequest(state, id, frame);
     else stream.destroy();
   } else if (frame.type === 'notice')
-    commands.get(id)?.notify(`${frame.message}; run the command locally, or pass --localhost=node`);
+    commands.get(id)?.notify(`${frame.message}; if the command needs that, run it locally`);
   else if (frame.type === 'reset' && requests.has(id)) withdrawRequest(state, id);
   else connections.get(id)?.handleFrame(frame);
 }

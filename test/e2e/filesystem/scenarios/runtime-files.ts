@@ -19,7 +19,7 @@ export default function testRuntimeFiles(lab: ScenarioLab): void {
       done
       cat error; dsh -v sh -c 'echo a >/run/mine/out'; cat /run/mine/out`);
     expect(output).toMatch(
-      /^dsh: h2: \/run\/a is node-local .* --node-dir \/run .*\na\ndsh: h1\n$/,
+      /^dsh: h2: \/run\/a is node-local .* --node-dir \/run .*\na\ndsh: .*out cannot be forwarded\ndsh: h1\n$/,
     );
   });
 
