@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <linux/kcmp.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -78,6 +79,13 @@ static bool is_connected_stream(int descriptor)
 	       getpeername(descriptor, (struct sockaddr *)&peer, &(socklen_t){sizeof peer}) == 0;
 }
 
+/* Returns true for a file in /proc or /sys that cannot be read, for example because its process has exited. */
+static bool is_unreadable(const struct input_file *file)
+{
+	return file->status.st_blocks == 0 && poll(&(struct pollfd){file->descriptor, POLLIN, 0}, 1, 0) > 0 &&
+	       pread(file->descriptor, &(char){0}, 1, file->offset) < 0;
+}
+
 /* Chooses how the command gets a regular file. A stream has one direction, because it cannot share an offset. */
 static void plan_file(struct inherited_descriptor *entry, char *const argv[])
 {
@@ -99,6 +107,9 @@ static void plan_file(struct inherited_descriptor *entry, char *const argv[])
 			file->offset < file->status.st_size || is_named ? INHERITED_INPUT : INHERITED_OUTPUT;
 	/* A pipe would swallow a lock, or a write through /dev/fd. */
 	if (is_lock_file || (access_mode == O_RDWR && is_named && file->status.st_size > COPY_BYTES_MAX))
+		entry->directions = 0;
+	/* The error would fail even a command that ignores the descriptor. */
+	if (entry->directions == INHERITED_INPUT && uses == 0 && is_unreadable(file))
 		entry->directions = 0;
 }
 

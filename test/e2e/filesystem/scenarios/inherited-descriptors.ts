@@ -75,6 +75,11 @@ const files: readonly Scenario[] = [
     expected: '1\n500000\n2\n3\na\nb\nc\nd\n',
   },
   {
+    title: 'an unreadable file does not fail a command that ignores it',
+    script: `$on cat <(echo a) 3</sys/class/net/lo/speed 4</proc/self/ns/net; echo $?`,
+    expected: 'a\n0\n',
+  },
+  {
     title: 'a write error fails the command',
     script: `mount_tmpfs disk 4K; $on sh -c 'head -c 8192 /dev/zero >&3 2>&-' 3>disk/f; echo $?`,
     expected: '1\n',
