@@ -26,16 +26,29 @@ static bool has_number_after(const char *text, const char *prefix, int number)
 	return false;
 }
 
-/* Returns whether a script has a flock(1) command whose last argument is the descriptor. */
+/* Returns whether a script has a flock(1) command whose only operand is the descriptor. */
 static bool has_flock_command(const char *script, int descriptor)
 {
 	for (const char *at = script; (at = strstr(at, "flock ")) != NULL; at += 1) {
-		const char *word = at + strcspn(at, ";&|)\n");
-		while (word[-1] == ' ')
-			word -= 1;
-		while (word > at && word[-1] != ' ')
-			word -= 1;
-		if (starts_with_number(word, descriptor))
+		const char *end = at + strcspn(at, ";&|)\n"), *word = at, *last;
+		do {
+			last = word;
+			word += strcspn(word, " ");
+			word += strspn(word, " ");
+		} while (word < end && strchr("-$\".0123456789", *word) != NULL);
+		if (word >= end && starts_with_number(last, descriptor))
+			return true;
+	}
+	return false;
+}
+
+/* Returns whether a script opens a descriptor of its own with this number, as in `9>lock`. */
+static bool opens_descriptor(const char *script, int descriptor)
+{
+	for (const char *at = script; (at = strpbrk(at, " \t)}")) != NULL; at += 1) {
+		const char *rest = at + 1 + strspn(at + 1, "0123456789");
+		if ((*rest == '<' || *rest == '>') && starts_with_number(at + 1, descriptor) &&
+		    strncmp(rest + 1, "&-", 2) != 0)
 			return true;
 	}
 	return false;
@@ -50,6 +63,8 @@ int find_descriptor_uses(char *const argv[], int descriptor)
 		if (has_number_after(text, "/dev/fd/", descriptor) ||
 		    has_number_after(text, "/proc/self/fd/", descriptor))
 			uses |= USE_PATH;
+		if (opens_descriptor(text, descriptor))
+			continue;
 		if (has_number_after(text, ">&", descriptor) || has_number_after(text, "<&", descriptor))
 			uses |= USE_REDIRECTION;
 		if (has_flock_command(text, descriptor) ||

@@ -142,6 +142,11 @@ const locks: readonly Scenario[] = [
     expectedThroughDsh: /^1\n125\ndsh: h2: a lock on descriptor 9 cannot be shared .*\n$/,
   },
   {
+    title: 'a command can reuse the number of a descriptor for its own lock',
+    script: `exec 9>a; flock 9; $on sh -c '(flock 9; echo 1) 9>b'; $on sh -c 'flock b echo 9'`,
+    expected: '1\n9\n',
+  },
+  {
     title: 'a lock that does not reach the file fails the command',
     script: `echo 'flock 9' >script; $on sh script 9>f; echo $?`,
     expected: '0\n',
