@@ -179,15 +179,47 @@ static void check_main_program(const struct collector *collector, const char *na
 		put_text(collector->buffer, collector->tag, found->target);
 }
 
+/* Returns the index of the pattern in `grep -r /run .` or the script in `sed -n /run/p`, or 0. */
+static size_t find_pattern(char *const argv[])
+{
+	const char *slash = strrchr(argv[0], '/'), *name = slash != NULL ? slash + 1 : argv[0];
+	bool is_search = strcmp(name, "grep") == 0 || strcmp(name, "rg") == 0;
+	if (!is_search && strcmp(name, "sed") != 0 && strcmp(name, "awk") != 0)
+		return 0;
+	size_t index = 0;
+	for (size_t i = 1; argv[i] != NULL; i += 1) {
+		/* Any other option may take a file, or supply the pattern. */
+		if (argv[i][0] == '-' && argv[i][1 + strspn(argv[i] + 1, "EFHILPRchilnoqrsvwx")] != '\0')
+			return 0;
+		if (argv[i][0] != '-' && index == 0)
+			index = i;
+	}
+	/* Options of awk mean something else, and only a script's leading address is certainly no file. */
+	if (strcmp(name, "awk") == 0 && index != 1)
+		return 0;
+	return is_search || strncmp(argv[index], "/run/", 5) == 0 ? index : 0;
+}
+
+/* Returns the part of an argument that may name files. */
+static const char *skip_literal(const char *argument, bool is_pattern)
+{
+	if (is_pattern)
+		return argument + strcspn(argument, separators);
+	/* A macro such as -DPID_FILE="/run/a" is a string for the compiler. */
+	return strncmp(argument, "-D", 2) == 0 && strstr(argument, "=\"") != NULL ? "" : argument;
+}
+
 void put_runtime_files(struct buffer *buffer, uint16_t tag, uint16_t shadow_tag,
                        const struct options *options, const char *directory)
 {
 	struct collector collector = {buffer, tag, directory};
 	char *const *argv = options->command;
+	size_t pattern = find_pattern(argv);
 	check_main_program(&collector, argv[0]);
 	for (size_t i = 0; argv[i] != NULL; i += 1) {
 		/* recipe/local-rules.c checks the paths in a recipe command, and knows that a macro is not a file. */
-		check_words(&collector, argv[i], options->is_recipe ? check_program : check_word);
+		check_words(&collector, skip_literal(argv[i], i > 0 && i == pattern),
+		            options->is_recipe ? check_program : check_word);
 		if (!options->is_recipe && strpbrk(argv[i], separators) != NULL && access(argv[i], F_OK) == 0)
 			check_path(&collector, argv[i]);
 		if (i > 0 && i < SCRIPT_ARGUMENTS_MAX)

@@ -33,6 +33,15 @@ export default function testRuntimeFiles(lab: ScenarioLab): void {
     expect(output).toBe('h2\n0\n');
   });
 
+  test('patterns and macros are not paths', async () => {
+    const output = await run(`echo /run >f; $on sed -n /run/p f; $on awk '/run/ {print}' f
+      $on grep -c /run f; $on true '-DA="/run/a"'
+      for each in 'grep -f /run/a f' 'grep /run/a -ea' 'grep a /run/a' 'awk /run/{print>"/run/a"} f'; do
+        $on $each 2>/dev/null; echo $?
+      done`);
+    expect(output).toBe(`/run\n/run\n1\n${'125\n'.repeat(4)}`);
+  });
+
   test('a PATH entry that passes through /run is resolved', async () => {
     const output =
       await run(`${createTools}; ln -s $PWD/new /run/mine/bin; ln -s /var/run/mine/bin link
