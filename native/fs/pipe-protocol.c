@@ -9,7 +9,9 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-enum { WINDOW_MIN = 16 * 1024 };
+#include "clock.h"
+
+enum { WINDOW_MIN = 16 * 1024, EAGER_RELAYS_MAX = 16 };
 
 /* A pipe with room for one buffer. splice(2) into it reveals where the source's buffers end. */
 static int scratch[2] = {-1, -1};
@@ -18,6 +20,11 @@ size_t get_pipe_credit(const struct pipe_window *window)
 {
 	uint64_t end = window->acknowledged + MIN(WINDOW_MIN + window->acknowledged / 4, PIPE_WINDOW_MAX);
 	return end > window->sent ? end - window->sent : 0;
+}
+
+int64_t schedule_pipe_check(size_t idle_count)
+{
+	return idle_count > EAGER_RELAYS_MAX ? now_ms() + 2 * (int64_t)idle_count : 0;
 }
 
 bool init_records(void)

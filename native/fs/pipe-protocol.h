@@ -83,6 +83,8 @@ struct pipe_window {
 
 /* Returns how many bytes may be sent now. The window grows with the transfer, so a short read takes little. */
 size_t get_pipe_credit(const struct pipe_window *window);
+/* Returns when to check a relay without a peer again. Checks open the pipe, so many such relays must take turns. */
+int64_t schedule_pipe_check(size_t idle_count);
 /* Creates the pipe that read_records needs. Only one thread may use it. Returns false and sets errno on failure. */
 bool init_records(void);
 /* Appends records from a pipe until it is empty, or `limit` bytes have been added. Returns false at end of file. */

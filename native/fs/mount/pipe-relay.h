@@ -81,6 +81,8 @@ struct relay {
 	bool has_stranded_data;
 	/* A process with a non-blocking read end that has never had a writer, or 0. */
 	pid_t early_reader;
+	/* The result of schedule_pipe_check. */
+	int64_t check_ms;
 	/* When to send PIPE_RESUME, or 0. */
 	int64_t resume_ms;
 	/* The records that wait for room in the pipe, and at most how many bytes in the pipe came from the peer. */

@@ -11,6 +11,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "clock.h"
 #include "descriptors.h"
 #include "memory.h"
 #include "pipe-relay.h"
@@ -65,9 +66,25 @@ void close_relay(struct relay *relay, struct buffer *leftovers)
 	}
 }
 
-static void run_relays(struct pipe_thread *thread, pid_t returned_thread)
+static bool is_idle(const struct relay *relay)
 {
+	return relay->state == RELAY_WAITING && relay->resume_ms == 0 &&
+	       (relay->openers == NULL || relay->openers->state == OPENER_ADMITTED);
+}
+
+/* `returned_thread` is about to open the FIFO `nodeid`, unless both are 0. */
+static void run_relays(struct pipe_thread *thread, pid_t returned_thread, uint64_t nodeid)
+{
+	size_t idle_count = 0;
+	for (const struct relay *each = thread->relays; each != NULL; each = each->next)
+		idle_count += is_idle(each);
 	for (struct relay *each = thread->relays; each != NULL; each = each->next) {
+		bool is_involved = each->entry.nodeid == nodeid ||
+		                   (each->openers != NULL && each->openers->call.thread == returned_thread);
+		if (each->state == RELAY_CLOSING ||
+		    (is_idle(each) && !is_involved && now_ms() < each->check_ms))
+			continue;
+		each->check_ms = schedule_pipe_check(idle_count);
 		/* This comes first, so that the relay sees all that an exiting command has done. */
 		find_exiting_users(each);
 		remove_finished_openers(each, returned_thread);
@@ -108,7 +125,7 @@ static void on_lookup(struct pipe_thread *thread, struct pipe_lookup lookup)
 	if (read_open_call(thread->fs->proc, lookup.origin.thread, &call) &&
 	    !is_repeated_lookup(thread, &lookup, &call)) {
 		/* Whatever the process has closed before must take effect first, also on other pipes. */
-		run_relays(thread, call.thread);
+		run_relays(thread, call.thread, lookup.response.entry.nodeid);
 		struct relay *relay = get_relay(thread, &lookup);
 		if (relay != NULL) {
 			add_opener(relay, &lookup, &call);
@@ -215,7 +232,7 @@ static void *run_thread(void *argument)
 	sem_post(&started);
 	for (int wait_ms = 1;
 	     is_ready && wire_fill(&thread->wire) && wire_dispatch(&thread->wire, on_message, thread);) {
-		run_relays(thread, 0);
+		run_relays(thread, 0, 0);
 		wait_ms = wait_for_events(thread, wait_ms) ? 1 : MIN(2 * wait_ms, PIPE_CHECK_MS_MAX);
 	}
 	return NULL;

@@ -153,6 +153,7 @@ static void close_for_node(struct local_pipe *pipe, const struct pipe_request *r
 void handle_pipe_request(struct local_pipe *pipe, const struct pipe_request *request)
 {
 	const struct pipe_message *message = &request->message;
+	pipe->check_ms = 0;
 	switch (message->type) {
 	case PIPE_OPEN:
 		send_pipe_opened(pipe->server, *message, open_for_node(pipe, request));

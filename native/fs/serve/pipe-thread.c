@@ -6,6 +6,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "clock.h"
 #include "descriptors.h"
 #include "memory.h"
 #include "pipes.h"
@@ -32,8 +33,14 @@ bool has_predecessor(const struct local_pipe *pipe)
 
 static void run_pipes(void)
 {
+	size_t idle_count = 0;
+	for (const struct local_pipe *each = pipes; each != NULL; each = each->next)
+		idle_count += !each->has_peer && !each->is_closing;
 	for (struct local_pipe **link = &pipes, *each; (each = *link) != NULL;) {
-		run_pipe_unless_fenced(each);
+		if (each->has_peer || each->is_closing || each->check_ms <= now_ms()) {
+			run_pipe_unless_fenced(each);
+			each->check_ms = schedule_pipe_check(idle_count);
+		}
 		if (each->is_closing && each->writer < 0) {
 			*link = each->next;
 			send_pipe_event(each, PIPE_CLOSED, 0);
@@ -108,6 +115,10 @@ static void *run_pipe_thread(void *server)
 		for (const struct local_pipe *each = pipes; each != NULL; each = each->next)
 			watched[count++] = watch_local_pipe(each);
 		bool is_idle = poll(watched, count, pipes == NULL ? -1 : wait_ms) == 0;
+		count = 1;
+		for (struct local_pipe *each = pipes; each != NULL; each = each->next)
+			if (watched[count++].revents != 0)
+				each->check_ms = 0;
 		wait_ms = is_idle ? MIN(2 * wait_ms, PIPE_CHECK_MS_MAX) : 1;
 	}
 	return NULL;

@@ -44,6 +44,8 @@ struct local_pipe {
 	bool is_fenced;
 	/* The remote thread that has last been refused with a notice. */
 	uint32_t refused_thread;
+	/* The result of schedule_pipe_check, or 0 after an event. */
+	int64_t check_ms;
 	/* When to tell the user that data is stuck on the node, 0 if none is, or NEVER after the notice. */
 	int64_t notice_ms;
 	/* The records that wait for room in the pipe, and those that the node has not acknowledged. */

@@ -135,6 +135,13 @@ for _ in 1, 2: select.select([p], [], []); print(os.read(p, 9))' &
     expected: '50\n50\n',
   },
   {
+    title: 'a pipe connects while hundreds of others are open',
+    tags: ['full-suite'],
+    script: `$on bash -c 'mkfifo {1..300}; for i in {1..300}; do exec {x}<>$i; done; echo a >p; head -n 1 <&$x' &
+      cat p; echo b >300; wait`,
+    expected: 'a\nb\n',
+  },
+  {
     title: 'a pipe can be changed, renamed and replaced on either machine',
     script: `show='stat -c "%a %h %F" p p 2>&- | uniq'
       for where in '' "$on"; do
