@@ -9,6 +9,8 @@
 
 /* A sending relay cannot take a reader. It may be about to end, so the reader waits this long before it is refused. */
 enum { TURNAROUND_MS = 500 };
+/* Opens wait for the file server again once it is this many relays behind. */
+enum { CLOSING_RELAYS_MAX = 64 };
 
 static void count_user(struct pipe_thread *thread, uint32_t command, int change)
 {
@@ -72,6 +74,31 @@ static void release_lookup(struct relay *relay, struct opener *opener, int error
 	wire_send(&relay->thread->wire, MESSAGE_RESPONSE, &opener->lookup, sizeof opener->lookup, NULL, 0);
 }
 
+struct pipe_grant *get_grant(const struct relay *relay)
+{
+	return &relay->thread->grants[relay->entry.nodeid % PIPE_GRANTS_MAX];
+}
+
+static void record_grant(const struct relay *relay, const struct opener *opener)
+{
+	struct pipe_grant *grant = get_grant(relay);
+	if (grant->nodeid != relay->entry.nodeid || grant->command != opener->lookup.origin.command)
+		*grant = (struct pipe_grant){relay->entry.nodeid, opener->lookup.origin.command, 0};
+	grant->ends |= opener->call.usage & PIPE_BOTH_ENDS;
+}
+
+/* Only a blocking open can go ahead, because the kernel makes it wait for a peer that the file server finds later. */
+static bool is_granted(const struct relay *relay, const struct opener *opener)
+{
+	const struct pipe_grant *grant = get_grant(relay);
+	size_t closing_count = 0;
+	for (const struct relay *each = relay->thread->relays; each != NULL; each = each->next)
+		closing_count += each->state == RELAY_CLOSING;
+	return grant->nodeid == relay->entry.nodeid && grant->command == opener->lookup.origin.command &&
+	       grant->ends == PIPE_BOTH_ENDS && !(opener->call.usage & PIPE_NONBLOCKING) &&
+	       relay->state == RELAY_WAITING && closing_count < CLOSING_RELAYS_MAX;
+}
+
 void request_opens(struct relay *relay)
 {
 	uint32_t ends = relay->usage | get_opening_ends(relay, false);
@@ -82,6 +109,10 @@ void request_opens(struct relay *relay)
 			continue;
 		bool needs_peer = usage == (PIPE_WRITES | PIPE_NONBLOCKING) && !(ends & PIPE_READS);
 		if (new_ends == 0 && !needs_peer && has_user(relay, &each->lookup.origin)) {
+			release_lookup(relay, each, 0);
+		} else if (is_granted(relay, each)) {
+			/* No thread waits for the response. */
+			send_open(relay, &each->lookup.origin, usage, -1);
 			release_lookup(relay, each, 0);
 		} else {
 			each->state = OPENER_REQUESTED;
@@ -103,6 +134,8 @@ void finish_open_request(struct relay *relay, const struct pipe_message *message
 	if (message->value != 0) {
 		*link = opener->next;
 		free(opener);
+	} else if (relay->state == RELAY_WAITING) {
+		record_grant(relay, opener);
 	}
 }
 

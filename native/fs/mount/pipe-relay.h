@@ -35,6 +35,15 @@ struct pipe_user {
 	bool is_exiting;
 };
 
+/* The ends of a FIFO that a command has opened without meeting a peer. It can open them again without a round trip. */
+struct pipe_grant {
+	uint64_t nodeid;
+	uint32_t command;
+	uint32_t ends;
+};
+
+enum { PIPE_GRANTS_MAX = 61 };
+
 /* The state of the pipe thread. */
 struct pipe_thread {
 	struct remote_fs *fs;
@@ -44,6 +53,8 @@ struct pipe_thread {
 	uint64_t last_id;
 	/* The number of each command's struct pipe_user, in place of a pointer. */
 	struct map user_counts;
+	/* A direct-mapped cache, indexed by nodeid. */
+	struct pipe_grant grants[PIPE_GRANTS_MAX];
 };
 
 /* The node's end of a relay. */
@@ -119,6 +130,8 @@ void add_opener(struct relay *relay, const struct pipe_lookup *lookup, const str
  */
 bool is_repeated_lookup(const struct pipe_thread *thread, const struct pipe_lookup *lookup,
                         const struct open_call *call);
+/* Returns the cache slot for the grant of a FIFO. It may hold that of another. */
+struct pipe_grant *get_grant(const struct relay *relay);
 /* Admits the new openers, or asks the file server for them. */
 void request_opens(struct relay *relay);
 /* Handles PIPE_OPENED. */

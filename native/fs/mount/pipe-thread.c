@@ -171,6 +171,10 @@ static void on_pipe_message(struct pipe_thread *thread, const struct pipe_messag
 	struct relay **link = &thread->relays;
 	while (*link != NULL && (*link)->id != message->relay)
 		link = &(*link)->next;
+	/* Anything else is a refusal, or comes from a peer. */
+	if (*link != NULL && message->type != PIPE_CLOSED &&
+	    (message->type != PIPE_OPENED || message->value != 0))
+		get_grant(*link)->ends = 0;
 	if (*link == NULL || ((*link)->state == RELAY_CLOSING) != (message->type == PIPE_CLOSED))
 		return;
 	if (message->type == PIPE_CLOSED)

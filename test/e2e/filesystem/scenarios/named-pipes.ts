@@ -142,6 +142,13 @@ for _ in 1, 2: select.select([p], [], []); print(os.read(p, 9))' &
     expected: 'a\nb\n',
   },
   {
+    title: 'a pipe that a command has used by itself still connects to others',
+    script: `$on sh -c 'own() { for i in $(seq 20); do echo $i >p & read x <p; wait; done; echo $x; }
+        own; : >q; cat p; own; : >q; echo b >p' >out &
+      cat q; echo a >p; cat q p; wait; cat out`,
+    expected: 'b\n20\na\n20\n',
+  },
+  {
     title: 'a pipe can be changed, renamed and replaced on either machine',
     script: `show='stat -c "%a %h %F" p p 2>&- | uniq'
       for where in '' "$on"; do
