@@ -26,7 +26,10 @@ enum pipe_message_type {
 	PIPE_USAGE,
 	/* Remote processes still read the pipe after PIPE_NO_WRITER. */
 	PIPE_RESUME,
-	/* The relay's last message. It carries the records that were left in the node's pipe. */
+	/*
+	 * The relay's last message. It carries the records that were left in the node's pipe. The value is 1 if the next
+	 * relay will read what this one has sent.
+	 */
 	PIPE_CLOSE,
 	/* From either end: records, and the number of their bytes that the receiver has written to its pipe. */
 	PIPE_DATA,

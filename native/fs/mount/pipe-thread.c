@@ -57,8 +57,10 @@ void close_relay(struct relay *relay, struct buffer *leftovers)
 {
 	close_descriptor(&relay->reader);
 	close_descriptor(&relay->writer);
+	bool wants_data_back = relay->state == RELAY_BROKEN && relay->usage & PIPE_READS;
 	relay->state = RELAY_CLOSING;
-	send_relay_message(relay, (struct pipe_message){.type = PIPE_CLOSE}, leftovers);
+	send_relay_message(relay, (struct pipe_message){.type = PIPE_CLOSE, .value = wants_data_back},
+	                   leftovers);
 	if (relay->usage & PIPE_BOTH_ENDS || relay->openers != NULL) {
 		struct relay *successor = add_relay(relay);
 		pass_on_openers(relay, successor);

@@ -155,7 +155,8 @@ static void wait_for_next_reader(struct relay *relay)
 	probe_ends(relay);
 	uint32_t ends = relay->usage | get_opening_ends(relay, true);
 	bool is_empty = !relay->has_stranded_data && relay->window.sent == relay->window.acknowledged;
-	if (!(ends & PIPE_WRITES) || (ends & PIPE_READS && is_empty))
+	/* For a reader that is already there, the successor fetches that data back. */
+	if (!(ends & PIPE_WRITES) || relay->usage & PIPE_READS || (ends & PIPE_READS && is_empty))
 		close_relay(relay, NULL);
 }
 

@@ -2,11 +2,15 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "clock.h"
 #include "descriptors.h"
 #include "fence.h"
 #include "journal.h"
 #include "memory.h"
 #include "pipes.h"
+
+/* The PIPE_OPEN of a successor directly follows PIPE_CLOSE, but it may be refused. */
+enum { LINGER_MS = 2000 };
 
 static void add_client(struct local_pipe *pipe, uint32_t id)
 {
@@ -142,6 +146,7 @@ static void acknowledge_records(struct local_pipe *pipe, size_t length)
 static void close_for_node(struct local_pipe *pipe, const struct pipe_request *request)
 {
 	pipe->is_closing = true;
+	pipe->linger_ms = request->message.value != 0 ? now_ms() + LINGER_MS : 0;
 	struct command *command = begin_pipe_change(pipe);
 	if (command == NULL)
 		return;

@@ -73,7 +73,8 @@ static void write_for_node(struct local_pipe *pipe)
 	size_t rest = buffer_length(&pipe->received);
 	bool has_reader = !has_pipe_event(pipe->writer, POLLERR);
 	if (pipe->is_closing) {
-		if (rest == 0 || !has_reader)
+		bool is_empty = rest == 0 && count_unread_bytes(pipe->writer) == 0;
+		if (has_reader ? rest == 0 : is_empty || pipe->linger_ms <= now_ms())
 			close_descriptor(&pipe->writer);
 		return;
 	}

@@ -46,6 +46,8 @@ struct local_pipe {
 	uint32_t refused_thread;
 	/* The result of schedule_pipe_check, or 0 after an event. */
 	int64_t check_ms;
+	/* Until when a closing relay keeps unread data in the pipe for its successor, or 0. */
+	int64_t linger_ms;
 	/* When to tell the user that data is stuck on the node, 0 if none is, or NEVER after the notice. */
 	int64_t notice_ms;
 	/* The records that wait for room in the pipe, and those that the node has not acknowledged. */

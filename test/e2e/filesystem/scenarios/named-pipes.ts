@@ -105,6 +105,12 @@ for _ in 1, 2: select.select([p], [], []); print(os.read(p, 9))' &
     expected: '20\na\nb\nc\n',
   },
   {
+    title: 'a command with both ends gets back what another reader has left',
+    script: `{ read x; echo $x; } <p & reader=$!; ./opening $reader
+      $on sh -c 'exec 3<>p; seq 2 >&3; cat q; head -n 1 <&3' & wait $reader; : >q; wait`,
+    expected: '1\n2\n',
+  },
+  {
     title: 'looking at a pipe does not open it',
     script: `echo kept >p & ./opening $!
       $on sh -c 'test -p p && stat -c %F p; ls -l p | cut -c1; find . -name p -type p
