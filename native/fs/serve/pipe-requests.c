@@ -120,7 +120,8 @@ static int open_for_node(struct local_pipe *pipe, const struct pipe_request *req
 	uint32_t usage = request->message.value, previous = pipe->usage;
 	if (refuse_second_reader(pipe, &request->message))
 		return EBUSY;
-	add_client(pipe, request->message.command);
+	if (!pipe->is_fenced)
+		add_client(pipe, request->message.command);
 	pipe->permitted = request->permitted | (previous & PIPE_BOTH_ENDS);
 	pipe->usage |= usage & PIPE_BOTH_ENDS;
 	pipe->is_persistent |= usage & PIPE_READS && usage & PIPE_NONBLOCKING;
