@@ -169,6 +169,7 @@ export async function runDshctlOn(
   // ones, because the remote node records its detached jobs in its own filesystem.
   const { home } = readUser();
   const nodeLocalOptions = [
+    '--localhost=node',
     '--node-system',
     '--node-dir',
     existsSync(home) ? realpathSync(home) : home,
