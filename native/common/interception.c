@@ -63,9 +63,3 @@ int connect_to_broker(uint64_t namespace_pid)
 		close_descriptor(&broker);
 	return broker;
 }
-
-bool send_to_broker(int broker, struct broker_message message, int descriptor)
-{
-	return send_descriptors(broker, &(struct iovec){&message, sizeof message}, 1, &descriptor,
-	                        descriptor < 0 ? 0 : 1);
-}

@@ -18,17 +18,11 @@
 /*
  * The name of the broker's datagram socket in the working directory of `dsh-files mount`. The socket does not
  * exist if the kernel is too old.
+ *
+ * A supervisor sends two descriptors: its seccomp listener, and a memfd in which it stores the ID of its current
+ * command as a uint32_t. So starting a command does not wake the broker. A single descriptor is the socket stream.
  */
 #define SYSCALL_BROKER_SOCKET "syscall-broker"
-
-/*
- * A datagram to the broker. A supervisor sends one before each command, and attaches its seccomp listener to the
- * first. If `supervisor` is 0, the attached descriptor is the socket stream to the agent instead.
- */
-struct broker_message {
-	int32_t supervisor;
-	uint32_t command;
-};
 
 /* The system calls that the filter distinguishes. Those from CALL_CONNECT on matter only for socket forwarding. */
 enum call_kind {
@@ -54,7 +48,5 @@ uint32_t get_call_number(enum call_kind kind, bool is_64_bit);
 int install_listener(const struct sock_fprog *program);
 /* Returns a socket to the broker of the `dsh-files mount` process with this PID, or -1 with errno set. */
 int connect_to_broker(uint64_t namespace_pid);
-/* Sends a message, with a descriptor unless that is -1. Returns false and sets errno on failure. */
-bool send_to_broker(int broker, struct broker_message message, int descriptor);
 
 #endif

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <linux/net.h>
 #include <stddef.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -90,17 +91,25 @@ static int install_filter(bool forwards_sockets)
 	return install_listener(&(struct sock_fprog){filter.count, filter.instructions});
 }
 
+/* Returns the file for the command ID that the broker has received, or -1. */
+static int register_filter(const struct command *command)
+{
+	int broker = connect_to_broker(command->namespace_pid);
+	int command_file = broker < 0 ? -1 : memfd_create("dsh-command", MFD_CLOEXEC);
+	int listener = command_file < 0 ? -1 : install_filter(command->forwards_sockets);
+	/* If sending fails, the filter has no listener, and the intercepted calls fail with ENOSYS. */
+	if (listener < 0 || !send_descriptors(broker, NULL, 0, (int[]){listener, command_file}, 2))
+		close_descriptor(&command_file);
+	close_descriptor(&listener);
+	close_descriptor(&broker);
+	return command_file;
+}
+
 bool intercept_syscalls(const struct command *command)
 {
 	/* A supervisor stays in one mount namespace, whose commands all agree on `forwards_sockets`. */
-	static int broker = -1;
-	struct broker_message message = {getpid(), command->id};
-	if (broker >= 0)
-		return !command->forwards_sockets || send_to_broker(broker, message, -1);
-	broker = connect_to_broker(command->namespace_pid);
-	int listener = broker < 0 ? -1 : install_filter(command->forwards_sockets);
-	/* If sending fails, the filter has no listener, and the intercepted calls fail with ENOSYS. */
-	bool is_installed = listener >= 0 && send_to_broker(broker, message, listener);
-	close_descriptor(&listener);
-	return is_installed || !command->forwards_sockets;
+	static int command_file = -1;
+	if (command_file < 0)
+		command_file = register_filter(command);
+	return !command->forwards_sockets || (command_file >= 0 && pwrite(command_file, &command->id, sizeof command->id, 0) > 0);
 }

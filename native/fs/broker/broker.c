@@ -23,45 +23,40 @@
 struct filter {
 	struct filter *next;
 	int listener;
+	int command_file;
 	int watch_index;
-	pid_t supervisor;
 	uint32_t command;
 	struct landlock_use landlock;
 };
 
-/* Newest first, because a filter can outlive its supervisor, whose PID may then be reused. */
 static struct filter *filters;
 
-static void add_filter(pid_t supervisor, int listener)
+static void add_filter(int listener, int command_file)
 {
 	struct filter *filter = allocate(1, sizeof *filter);
-	*filter = (struct filter){
-		.next = filters, .listener = listener, .watch_index = -1, .supervisor = supervisor};
+	*filter = (struct filter){filters, listener, command_file, .watch_index = -1};
 	filters = filter;
 	/* Run on the CPU that the calling thread has just left. This works with poll(2), but not with epoll. */
 	ioctl(listener, SET_LISTENER_FLAGS, SYNC_WAKE_UP);
 }
 
-/* Returns false if no message is pending. */
-static bool receive_message(int proc, int socket)
+static void receive_message(int proc, int socket)
 {
-	struct broker_message message;
-	int descriptor;
-	if (receive_descriptors(socket, &(struct iovec){&message, sizeof message}, 1, &descriptor, 1,
-	                        MSG_DONTWAIT) != sizeof message)
-		return false;
-	if (message.supervisor == 0)
-		start_agent_link(proc, descriptor);
-	else if (descriptor >= 0)
-		add_filter(message.supervisor, descriptor);
-	struct filter *filter = filters;
-	while (filter != NULL && filter->supervisor != message.supervisor)
-		filter = filter->next;
-	if (filter != NULL) {
-		filter->command = message.command;
+	int descriptors[2];
+	receive_descriptors(socket, NULL, 0, descriptors, 2, MSG_DONTWAIT);
+	if (descriptors[1] >= 0)
+		add_filter(descriptors[0], descriptors[1]);
+	else if (get_socket_option(descriptors[0], SOL_SOCKET, SO_TYPE) == SOCK_STREAM)
+		start_agent_link(proc, descriptors[0]);
+	else
+		close_descriptor(&descriptors[0]);
+}
+
+static void update_command(struct filter *filter)
+{
+	uint32_t previous = filter->command;
+	if (pread(filter->command_file, &filter->command, sizeof filter->command, 0) > 0 && filter->command != previous)
 		filter->landlock = (struct landlock_use){0};
-	}
-	return true;
 }
 
 static struct call decode_call(int proc, const struct filter *filter,
@@ -89,6 +84,7 @@ static void receive_call(int proc, struct filter *filter)
 	/* This fails if a signal has interrupted the call in the meantime. */
 	if (ioctl(filter->listener, SECCOMP_IOCTL_NOTIF_RECV, &notification) < 0)
 		return;
+	update_command(filter);
 	struct call call = decode_call(proc, filter, &notification);
 	if (call.kind < CALL_CONNECT)
 		handle_file_call(&call);
@@ -103,11 +99,10 @@ static void poll_once(int proc, int socket, struct watch_list *list)
 	list->count = 0;
 	for (struct filter *each = filters; each != NULL; each = each->next)
 		each->watch_index = watch_add(list, each->listener, POLLIN);
-	/* Polled last and read first, so that a command is known before its first call. */
 	int socket_index = watch_add(list, socket, POLLIN);
 	poll(list->entries, list->count, -1);
-	while (watch_is_ready(list, socket_index) && receive_message(proc, socket))
-		continue;
+	if (watch_is_ready(list, socket_index))
+		receive_message(proc, socket);
 	for (struct filter **link = &filters, *each; (each = *link) != NULL;) {
 		int events = each->watch_index < 0 ? 0 : list->entries[each->watch_index].revents;
 		if (events & POLLIN)
@@ -115,6 +110,7 @@ static void poll_once(int proc, int socket, struct watch_list *list)
 		if (events & POLLHUP) {
 			*link = each->next;
 			close(each->listener);
+close(each->command_file);
 			free(each);
 		} else
 			link = &each->next;
@@ -132,7 +128,7 @@ _Noreturn static void run_broker(int proc, int socket, int lifeline, pid_t paren
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	if (getppid() != parent)
 		_exit(0);
-	/* Each running command and each connection takes one descriptor, and each waiting call two more. */
+	/* Each command, connection and waiting call takes a few descriptors. */
 	if (getrlimit(RLIMIT_NOFILE, &files) == 0)
 		setrlimit(RLIMIT_NOFILE, &(struct rlimit){files.rlim_max, files.rlim_max});
 	for (;;)

@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "descriptors.h"
 #include "diagnostic.h"
 #include "link.h"
 
@@ -80,7 +81,7 @@ int attach_socket_stream(uint64_t namespace_pid)
 		_exit(0);
 	}
 	int broker = connect_to_broker(namespace_pid);
-	if (broker >= 0 && send_to_broker(broker, (struct broker_message){0}, STDIN_FILENO))
+	if (broker >= 0 && send_descriptors(broker, NULL, 0, &(int){STDIN_FILENO}, 1))
 		return 0;
 	print_diagnostic("cannot reach the syscall broker: %s", strerror(errno));
 	return EXIT_NOT_STARTED;
