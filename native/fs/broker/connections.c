@@ -138,7 +138,8 @@ void watch_connections(struct watch_list *list, const struct link *link)
 	}
 }
 
-static void read_socket(struct connection *self, struct link *link)
+/* Returns true if there may be more to read. */
+static bool read_socket(struct connection *self, struct link *link)
 {
 	uint8_t *frame = buffer_reserve(&link->queued, FRAME_HEADER_BYTES + 1 + DATA_BYTES_MAX);
 	struct iovec data = {frame + FRAME_HEADER_BYTES + 1,
@@ -159,6 +160,7 @@ static void read_socket(struct connection *self, struct link *link)
 		self->has_failed = length >= 0 || errno != EAGAIN;
 	if (message.msg_flags & MSG_CTRUNC)
 		send_refusal(self->command, "cannot pass a file descriptor over a forwarded Unix socket");
+	return length == DATA_BYTES_MAX;
 }
 
 static void serve_connection(struct connection *self, const struct watch_list *list, struct link *link)
@@ -173,7 +175,8 @@ static void serve_connection(struct connection *self, const struct watch_list *l
 		self->is_shut_down = true;
 	}
 	if (watch.events & POLLIN && watch.revents & ~POLLOUT)
-		read_socket(self, link);
+		while (read_socket(self, link) && self->credit_bytes > 0 && !link_is_congested(link))
+			continue;
 	if (self->delivered_bytes >= CREDIT_BATCH_BYTES) {
 		link_send_credit(link, self->id, 0, self->delivered_bytes);
 		self->delivered_bytes = 0;
