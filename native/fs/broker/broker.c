@@ -55,7 +55,8 @@ static void receive_message(int proc, int socket)
 static void update_command(struct filter *filter)
 {
 	uint32_t previous = filter->command;
-	if (pread(filter->command_file, &filter->command, sizeof filter->command, 0) > 0 && filter->command != previous)
+	if (pread(filter->command_file, &filter->command, sizeof filter->command, 0) > 0 &&
+	    filter->command != previous)
 		filter->landlock = (struct landlock_use){0};
 }
 
@@ -110,7 +111,7 @@ static void poll_once(int proc, int socket, struct watch_list *list)
 		if (events & POLLHUP) {
 			*link = each->next;
 			close(each->listener);
-close(each->command_file);
+			close(each->command_file);
 			free(each);
 		} else
 			link = &each->next;

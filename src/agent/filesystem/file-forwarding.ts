@@ -10,7 +10,7 @@ import type { Channel } from '../transport/channel.ts';
 import { createRuleFinder, type RuleFinder } from './export-policy.ts';
 import type { CommandFiles } from '../relay.ts';
 import type { FilesystemSharing } from './shared-filesystems.ts';
-import { listNodePatterns } from '../sockets/policy.ts';
+import { listNodeExceptions } from '../sockets/policy.ts';
 import { listUnobservedDirectories } from './mount-plan.ts';
 import { createPrefetchProfiles } from './prefetch-profiles.ts';
 import { joinSession } from './join-session.ts';
@@ -63,13 +63,14 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
   function getOrStartSession(options: SessionOptions, channel: Channel): Promise<Session> {
     const channelSessions = sessionsByChannel.get(channel) ?? new Map<string, Promise<Session>>();
     sessionsByChannel.set(channel, channelSessions);
+    const { option } = options.socketCommand;
     const key = JSON.stringify([
       options.usesNodeSystem,
       options.nodeDirectories,
       options.allowedPaths,
       options.watchesMounts,
       options.isRecipe,
-      options.nodePatterns,
+      option.mode === 'node' || listNodeExceptions(option),
     ]);
     const session = channelSessions.get(key) ?? startSession(options, channel, timeoutMs);
     if (channelSessions.has(key)) return session;
@@ -94,14 +95,9 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
       findRules ??= createRuleFinder(options.home);
       const watchesMounts =
         options.hasJournal && listUnobservedDirectories(sharing, options).length > 0;
-      const { policy } = options.socketCommand;
-      const nodePatterns =
-        policy.mode === 'node'
-          ? undefined
-          : listNodePatterns(policy, [...sharing.nodeDirectories, ...options.nodeDirectories]);
       const profile = findProfile(options.context);
       const [session, rules] = await Promise.all([
-        getOrStartSession({ watchesMounts, nodePatterns, ...options }, channel),
+        getOrStartSession({ watchesMounts, sharing, ...options }, channel),
         findRules(options.context, options.allowedPaths, sharing),
         profile.record(options.likelyPaths, []),
       ]);

@@ -8,6 +8,7 @@
  */
 import { setMaxListeners } from 'node:events';
 import { findNativeProgram } from '../../system/native-programs.ts';
+import { listNodePatterns } from '../sockets/policy.ts';
 import type { SocketCommand } from '../sockets/request-context.ts';
 import { type SocketForwarding, startSocketForwarding } from '../sockets/socket-forwarding.ts';
 import type { Channel } from '../transport/channel.ts';
@@ -44,8 +45,7 @@ export interface ForwardingOptions extends MountOptions {
 export interface SessionOptions extends ForwardingOptions {
   /** Whether the journals must reflect that a command has entered a directory that is not forwarded. */
   readonly watchesMounts: boolean;
-  /** The ports and sockets that stay the node's, or undefined if all do. */
-  readonly nodePatterns: readonly string[] | undefined;
+  readonly sharing: FilesystemSharing;
 }
 
 /** One file server, and the mount namespace that it serves on a remote node. */
@@ -164,14 +164,19 @@ function mountOnNode(
 async function forwardSockets(
   server: FileServer,
   channel: Channel,
-  { nodePatterns }: SessionOptions,
+  { socketCommand: { option }, sharing, nodeDirectories }: SessionOptions,
 ): Promise<SocketForwarding | undefined> {
-  const argv = channel.getStreamArgv(`--sockets ${Number(server.namespacePid)}`);
-  const flushInvalidations = () => server.send('sync');
-  const sockets =
-    nodePatterns && (await startSocketForwarding({ argv, nodePatterns, flushInvalidations }));
-  server.onBoundSocket(sockets?.addBoundSocket ?? (({ handle }) => handle.close()));
-  server.exited.catch(() => sockets?.destroy());
-  sockets?.obstacle.catch(server.stop);
+  if (option.mode === 'node') {
+    server.onBoundSocket(({ handle }) => handle.close());
+    return undefined;
+  }
+  const sockets = await startSocketForwarding({
+    argv: channel.getStreamArgv(`--sockets ${Number(server.namespacePid)}`),
+    nodePatterns: listNodePatterns(option, [...sharing.nodeDirectories, ...nodeDirectories]),
+    flushInvalidations: () => server.send('sync'),
+  });
+  server.onBoundSocket(sockets.addBoundSocket);
+  server.exited.catch(sockets.destroy);
+  sockets.obstacle.catch(server.stop);
   return sockets;
 }

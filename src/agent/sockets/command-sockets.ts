@@ -21,6 +21,7 @@ export function createSocketCommand(
   node: string,
   home: string,
 ): SocketCommand {
+  let policy: SocketPolicy | undefined;
   const shown = new Set<string>();
 
   function notify(message: string): void {
@@ -30,7 +31,9 @@ export function createSocketCommand(
   }
 
   return {
-    policy: createPolicy(invocation.request, home),
+    // Most commands never connect, and should not pay for a policy.
+    getPolicy: () => (policy ??= createPolicy(invocation.request, home)),
+    option: invocation.request.localhost,
     notify,
     async onRefusal(target) {
       const item = String(target);
@@ -91,7 +94,7 @@ export function joinSockets(
     async getLaunchParameters() {
       const obstacle = await forwarding?.obstacle;
       if (obstacle !== undefined) command.onObstacle(obstacle);
-      return forwarding && obstacle === undefined ? toLaunchParameters(command.policy) : {};
+      return forwarding && obstacle === undefined ? toLaunchParameters(command) : {};
     },
     watch,
     isDraining: () => closing !== undefined && !isClosed && watch() !== undefined,
@@ -104,7 +107,9 @@ export function joinSockets(
 }
 
 /** SSH_AUTH_SOCK is normally the node's, unless the user has named the local one. */
-function toLaunchParameters({ paths, sshAgentPath = '' }: SocketPolicy): LaunchParameters {
+function toLaunchParameters(command: SocketCommand): LaunchParameters {
+  if (command.option.paths.length === 0) return { forwardsSockets: true };
+  const { paths, sshAgentPath = '' } = command.getPolicy();
   const overrides = paths.includes(sshAgentPath) ? [`SSH_AUTH_SOCK=${sshAgentPath}`] : [];
   return { forwardsSockets: true, environmentOverrides: overrides };
 }
@@ -118,16 +123,13 @@ function createPolicy(
   { localhost, directory, command, environment }: JobRequest,
   home: string,
 ): SocketPolicy {
+  const fields = readFields(command);
   const sshAgentPath = environment['SSH_AUTH_SOCK'];
   return {
     ...localhost,
     isRoot: process.getuid!() === 0,
     home,
-    // Most commands never connect, and should not pay for decoding.
-    get directories(): SocketPolicy['directories'] {
-      const fields = readFields(command);
-      return [directory, ...(fields.ok ? fields.value.texts(commandTags.directory) : [])];
-    },
+    directories: [directory, ...(fields.ok ? fields.value.texts(commandTags.directory) : [])],
     sshAgentPath: sshAgentPath ? normalizeSocketPath(sshAgentPath) : undefined,
   };
 }

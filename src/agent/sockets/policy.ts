@@ -69,17 +69,21 @@ export function isSensitiveSocket(policy: SocketPolicy, path: string): boolean {
 
 /** Returns the patterns for what stays the node's (see `encodeSocketRules`). */
 export function listNodePatterns(
-  { paths }: LocalhostOption,
+  option: LocalhostOption,
   nodeDirectories: readonly string[],
 ): string[] {
-  const exceptions = paths.filter((path) => /^\/(?:run|dev|var\/lib)\//.test(path));
   return [
-    ...exceptions.map((path) => `!${escapePattern(path)}`),
+    ...listNodeExceptions(option).map((path) => `!${escapePattern(path)}`),
     ...NODE_PORTS.map(String),
     ...nodeSockets,
     privatePaths.temporary(),
     ...nodeDirectories.filter((path) => path !== '/').map(escapePattern),
   ];
+}
+
+/** Returns the named paths that might otherwise stay the node's. */
+export function listNodeExceptions({ paths }: LocalhostOption): string[] {
+  return paths.filter((path) => /^\/(?:run|dev|var\/lib)\//.test(path));
 }
 
 function isInRange(port: number, [first, last]: PortRange): boolean {

@@ -1,11 +1,13 @@
 /** What the handlers of CONNECT and LISTEN share. They report a failure by throwing a system error. */
 import type { Socket } from 'node:net';
 import { constants } from 'node:os';
+import type { LocalhostOption } from './localhost-option.ts';
 import type { SocketPolicy } from './policy.ts';
 
 /** The command on whose behalf the node makes a request. */
 export interface SocketCommand {
-  readonly policy: SocketPolicy;
+  readonly option: LocalhostOption;
+  getPolicy(): SocketPolicy;
   /** Shows a line to the user. */
   notify(message: string): void;
   /**
@@ -21,6 +23,7 @@ export interface SocketCommand {
 
 /** The context of one request. */
 export interface RequestContext extends SocketCommand {
+  readonly policy: SocketPolicy;
   /** Aborted when the node withdraws the request, or the command ends. This closes a listener. */
   readonly signal: AbortSignal;
   /** For a listener: forwards a connection that it has accepted. */

@@ -143,6 +143,7 @@ function addRequest(
   state.requests.set(id, { commandId, controller });
   return {
     ...command,
+    policy: command.getPolicy(),
     signal: controller.signal,
     accept(socket) {
       if (controller.signal.aborted || isFull(state, command)) return void socket.destroy();

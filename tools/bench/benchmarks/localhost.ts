@@ -79,7 +79,7 @@ function listForwardedComparisons(link: LinkName): Comparison[] {
     dsh: underDsh(`${args} 127.0.0.1:${SERVER_PORT}`),
     baselines: { '`ssh -L`': [`${PROBE} ${args} 127.0.0.1:${TUNNEL_PORT}`, 'h2'] },
   });
-  const count = Math.ceil(150 / (profile.rttMs + 2));
+  const count = Math.ceil(400 / (profile.rttMs + 2));
   return [
     {
       ...define('connect to the caller', 'ms', `connect ${count}`),
@@ -103,7 +103,7 @@ async function compare(
   context.log(title);
   const probes = Object.entries({ dsh, ...baselines });
   const samples = probes.map((): number[] => []);
-  for (let round = 0; round < (context.rounds ?? context.fullOrQuick(3, 1)); round++) {
+  for (let round = 0; round < (context.rounds ?? context.fullOrQuick(7, 1)); round++) {
     for (const [i, [, probe]] of probes.entries())
       samples[i]!.push(Number(await lab.run(...probe)));
   }

@@ -120,12 +120,13 @@ async function startNode(changes: Partial<SocketPolicy> = {}) {
     home: '/home/ann',
   } as const;
   forwarding.addCommand(1, {
-    policy: {
+    option: defaults,
+    getPolicy: () => ({
       ...defaults,
       directories: [`${directory}/project`],
       sshAgentPath: undefined,
       ...changes,
-    },
+    }),
     notify() {},
     onObstacle() {},
     async onRefusal() {},
