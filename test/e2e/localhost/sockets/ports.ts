@@ -68,6 +68,14 @@ export default function defineTests(lab: SocketLab): void {
     expect(await ask('--localhost=caller')).toBe('h1');
   });
 
+  test("a node that has the caller's network but not its files does not collide with itself", async () => {
+    const script =
+      'from peer import *; serve(listen("7001")); print(ask("7001"), os.path.exists("/.dsh"))';
+    const input = `mount -t tmpfs none /mnt; cp peer.py /mnt; cd /mnt
+      /home/anna/.local/bin/dsh -n -e 'ssh -o StrictHostKeyChecking=accept-new -o HostName=h1' -H alias --localhost=caller python3 -c '${script}' 2>&1`;
+    expect(await lab.check('unshare -m sh -e', { user: 'root', input })).toBe('h1 True');
+  });
+
   test('a daemon keeps its port and its access after dsh has exited', async () => {
     await lab.serve('7001');
     await lab.check(`dsh -H h2 sh -c 'setsid sh -c "touch started; until [ -e go ]; do sleep 0.1; done
