@@ -13,12 +13,12 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
-#include <sys/uio.h>
 #include <termios.h>
 #include <unistd.h>
 
 #include "descendants.h"
 #include "endpoints.h"
+#include "process-memory.h"
 
 enum {
 	PATH_BYTES = 64,
@@ -48,13 +48,6 @@ static bool is_target_terminal(const struct target_terminal *target, pid_t pid, 
 	snprintf(path, sizeof path, "/proc/%d/fd/%ld", pid, descriptor);
 	return stat(path, &status) == 0 && S_ISCHR(status.st_mode) &&
 	       (status.st_rdev == target->device || status.st_rdev == makedev(5, 0));
-}
-
-static bool read_process_memory(pid_t pid, unsigned long address, void *bytes, size_t length)
-{
-	struct iovec destination = {bytes, length};
-	struct iovec source = {(void *)address, length};
-	return process_vm_readv(pid, &destination, 1, &source, 1, 0) == (ssize_t)length;
 }
 
 static bool is_in_poll_set(const struct target_terminal *target, pid_t pid,

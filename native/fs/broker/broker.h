@@ -74,8 +74,6 @@ bool start_call(const struct call *call, int (*perform)(const struct call *call)
 pid_t read_process_id(const struct call *call);
 /* Returns a duplicate of the descriptor in the call's first argument, or -1 with errno set. */
 int duplicate_descriptor(const struct call *call);
-/* Reads the calling process's memory. Returns false and sets errno on failure. */
-bool read_memory(const struct call *call, uint64_t address, void *bytes, size_t length);
 /* Returns the mount_kind of the filesystem with this st_dev, or -1 on failure. */
 int read_mount_kind(const struct call *call, dev_t device);
 /* Returns true if the thread still waits for the response. */

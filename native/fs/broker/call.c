@@ -1,10 +1,8 @@
 /* Access to the process that has made an intercepted call, and the thread that performs the call for it. */
 #include "broker.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
-#include <sys/uio.h>
 #include <unistd.h>
 
 #include "memory.h"
@@ -64,13 +62,6 @@ int duplicate_descriptor(const struct call *call)
 	int duplicate = (int)syscall(SYS_pidfd_getfd, process, (int)call->arguments[0], 0);
 	close(process);
 	return duplicate;
-}
-
-bool read_memory(const struct call *call, uint64_t address, void *bytes, size_t length)
-{
-	struct iovec local = {bytes, length}, remote = {(void *)(uintptr_t)address, length};
-	errno = EFAULT;
-	return process_vm_readv(call->thread_id, &local, 1, &remote, 1, 0) == (ssize_t)length;
 }
 
 int read_mount_kind(const struct call *call, dev_t device)

@@ -6,6 +6,7 @@
 #include "broker.h"
 
 #include "mount/mount.h"
+#include "process-memory.h"
 
 /* LANDLOCK_ACCESS_FS_RESOLVE_UNIX and LANDLOCK_ACCESS_NET_CONNECT_TCP, which older headers lack. */
 enum { RESOLVE_UNIX = 1 << 16, CONNECT_TCP = 1 << 1 };
@@ -22,7 +23,7 @@ static void record_ruleset(const struct call *call, struct landlock_use *use)
 		uint64_t files, network;
 	} handled = {0};
 	size_t length = call->arguments[1] < sizeof handled ? call->arguments[1] : sizeof handled;
-	bool is_read = read_memory(call, call->arguments[0], &handled, length);
+	bool is_read = read_process_memory(call->thread_id, call->arguments[0], &handled, length);
 	use->restricts_unix |= !is_read || handled.files & RESOLVE_UNIX;
 	use->restricts_tcp |= !is_read || handled.network & CONNECT_TCP;
 }

@@ -5,6 +5,8 @@
 #include <linux/net.h>
 #include <netinet/tcp.h>
 
+#include "process-memory.h"
+
 /* The size of an IPv6 address without `sin6_scope_id`, which the kernel accepts too. */
 enum { SHORT_IPV6_ADDRESS_BYTES = 24 };
 
@@ -14,7 +16,8 @@ static bool unpack_socketcall(struct call *call)
 	uint32_t arguments[3] = {0};
 	call->kind = (uint32_t)call->arguments[0] == SYS_CONNECT ? CALL_CONNECT : CALL_LISTEN;
 	size_t count = call->kind == CALL_CONNECT ? 3 : 2;
-	if (!read_memory(call, (uint32_t)call->arguments[1], arguments, count * sizeof arguments[0]))
+	if (!read_process_memory(call->thread_id, (uint32_t)call->arguments[1], arguments,
+	                         count * sizeof arguments[0]))
 		return false;
 	for (size_t i = 0; i < count; i += 1)
 		call->arguments[i] = arguments[i];
@@ -28,7 +31,7 @@ static int start_connect(struct call *call)
 	socklen_t length = (socklen_t)call->arguments[2];
 	if (length > sizeof *address)
 		return LEAVE_TO_KERNEL;
-	if (!read_memory(call, call->arguments[1], &call->address, length))
+	if (!read_process_memory(call->thread_id, call->arguments[1], &call->address, length))
 		return fail_inspection(call);
 	if (address->any.sa_family == AF_UNIX) {
 		const char *path = address->local.sun_path;

@@ -15,6 +15,7 @@
 #include "descriptors.h"
 #include "diagnostic.h"
 #include "link.h"
+#include "process-memory.h"
 
 bool is_kernel_supported(void)
 {
@@ -45,7 +46,7 @@ static bool can_inspect(pid_t pid)
 	struct call call = {.proc = open("/proc", O_PATH), .thread_id = pid, .arguments = {STDOUT_FILENO}};
 	int duplicate = duplicate_descriptor(&call);
 	close(call.proc);
-	return close(duplicate) == 0 && read_memory(&call, (uintptr_t)&byte, &byte, 1);
+	return close(duplicate) == 0 && read_process_memory(pid, (uintptr_t)&byte, &byte, 1);
 }
 
 const char *find_forwarding_obstacle(void)

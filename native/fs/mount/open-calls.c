@@ -5,13 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
-#include <sys/uio.h>
 #include <unistd.h>
 
 #include "clock.h"
 #include "descriptors.h"
 #include "pipe-relay.h"
 #include "statx.h"
+#include "process-memory.h"
 
 /* The 64-bit calls that have the numbers of the 32-bit ones never cause a lookup. */
 enum { CALL_OPENAT2 = 437, CALL_I386_OPEN = 5, CALL_I386_OPENAT = 295 };
@@ -59,8 +59,7 @@ static unsigned long parse_open_flags(const struct open_call *call)
 		return third;
 	case CALL_OPENAT2:
 		/* struct open_how starts with the flags. */
-		process_vm_readv(call->thread, &(struct iovec){&flags, sizeof flags}, 1,
-		                 &(struct iovec){(void *)third, sizeof flags}, 1, 0);
+		read_process_memory(call->thread, third, &flags, sizeof flags);
 		return flags;
 	default:
 		return O_PATH;

@@ -1,4 +1,5 @@
 /** Parses a node's mount table, /proc/self/mountinfo, and finds the mount that contains a path. */
+import { resolve } from 'node:path';
 import { unescapePath } from '../../core/proc/cgroups.ts';
 
 interface Mount {
@@ -82,4 +83,9 @@ function makeDevice(major: bigint, minor: bigint): bigint {
     (minor & 0xffn) |
     ((minor & ~0xffn) << 12n)
   );
+}
+
+/** Normalizes an absolute path without following links, except for the universal `/var/run`. */
+export function normalizePath(path: string): string {
+  return resolve(path).replace(/^\/var(?=\/run(?:\/|$))/, '');
 }

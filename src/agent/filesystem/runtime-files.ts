@@ -5,7 +5,7 @@
 import { normalize } from 'node:path';
 import type { Invocation } from '../invocation.ts';
 import type { JobRequest } from '../request.ts';
-import { isWithin } from './mount-table.ts';
+import { isWithin, normalizePath } from './mount-table.ts';
 import { type FilesystemSharing, isShared } from './shared-filesystems.ts';
 
 /** Returns a file in the caller's /run or /dev/shm that the command names, so that it should run locally. */
@@ -42,7 +42,7 @@ function findUnreachable(
   if (!paths || request.skipsMount) return undefined;
   const nodeDirectories = [...request.nodeDirectories, ...(sharing?.nodeDirectories ?? [])]
     .filter((path) => path !== '/')
-    .map((path) => path.replace(/^\/var\/run\b/, '/run'));
+    .map(normalizePath);
   return paths
     .map(normalize)
     .find(

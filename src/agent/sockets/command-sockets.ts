@@ -6,7 +6,7 @@ import { readFields } from '../../core/wire/field-list.ts';
 import type { LaunchParameters } from '../../core/wire/launch-parameters.ts';
 import { type Invocation, notifyOncePerBuild } from '../invocation.ts';
 import type { JobRequest } from '../request.ts';
-import { normalizeSocketPath } from './localhost-option.ts';
+import { normalizePath } from '../filesystem/mount-table.ts';
 import type { SocketPolicy } from './policy.ts';
 import type { SocketCommand } from './request-context.ts';
 import type { SocketForwarding } from './socket-forwarding.ts';
@@ -130,6 +130,6 @@ function createPolicy(
     isRoot: process.getuid!() === 0,
     home,
     directories: [directory, ...(fields.ok ? fields.value.texts(commandTags.directory) : [])],
-    sshAgentPath: sshAgentPath ? normalizeSocketPath(sshAgentPath) : undefined,
+    sshAgentPath: sshAgentPath ? normalizePath(sshAgentPath) : undefined,
   };
 }

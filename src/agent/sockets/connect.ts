@@ -7,8 +7,7 @@ import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { endpointFlags, type SocketRequest } from '../../core/wire/sockets.ts';
 import { probeSocket } from '../../system/socket-probe.ts';
-import { isWithin } from '../filesystem/mount-table.ts';
-import { normalizeSocketPath } from './localhost-option.ts';
+import { isWithin, normalizePath } from '../filesystem/mount-table.ts';
 import {
   isSensitiveSocket,
   mayConnectToPath,
@@ -119,7 +118,7 @@ async function checkBoundName(
 }
 
 function isBoundNamePermitted(policy: SocketPolicy, name: string): boolean {
-  if (/^\/(?!proc\/)/.test(name)) return mayConnectToPath(policy, normalizeSocketPath(name));
+  if (/^\/(?!proc\/)/.test(name)) return mayConnectToPath(policy, normalizePath(name));
   // The name is relative to an unknown directory.
   const suffix = `/${name.split('/').at(-1)}`;
   return !isSensitiveSocket(policy, suffix) || policy.paths.some((path) => path.endsWith(suffix));

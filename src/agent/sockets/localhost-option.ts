@@ -2,6 +2,7 @@
 import { resolve } from 'node:path';
 import type { Result } from '../../core/result.ts';
 import { readUser } from '../../system/user.ts';
+import { normalizePath } from '../filesystem/mount-table.ts';
 
 /** What the user has chosen for a command. */
 export interface LocalhostOption {
@@ -65,16 +66,11 @@ function fail(item: string, reason: string): Result<never> {
 
 /** Shells do not expand `~` after `=` or a comma. */
 function toAbsolutePath(path: string, directory: string): string {
-  return normalizeSocketPath(
+  return normalizePath(
     resolve(
       '/',
       directory,
       path.replace(/^~(?=\/)/, () => readUser().home),
     ),
   );
-}
-
-/** Normalizes an absolute path without following links, except for the universal `/var/run`. */
-export function normalizeSocketPath(path: string): string {
-  return resolve(path).replace(/^\/var(?=\/run(?:\/|$))/, '');
 }
