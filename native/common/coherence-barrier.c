@@ -10,7 +10,7 @@
 #include <sys/vfs.h>
 
 #include "clock.h"
-#include "statx.h"
+#include "kernel-abi.h"
 
 enum {
 	PAUSE_MS_MIN = 1,

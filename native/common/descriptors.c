@@ -10,10 +10,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-/* Older headers lack this number, which is the same on all architectures. */
-#ifndef SYS_close_range
-#define SYS_close_range 436
-#endif
+#include "kernel-abi.h"
 
 enum {
 	/*
@@ -35,7 +32,7 @@ bool open_missing_standard_descriptors(void)
 
 static void close_descriptor_range(int first, int last)
 {
-	if (first > last || syscall(SYS_close_range, (unsigned)first, (unsigned)last, 0U) == 0)
+	if (first > last || syscall(NR_CLOSE_RANGE, (unsigned)first, (unsigned)last, 0U) == 0)
 		return;
 	/* Fall back to a loop on Linux before 5.9. */
 	for (int each = first; each <= last && each < OPEN_DESCRIPTORS_MAX; each += 1)

@@ -8,11 +8,7 @@
 #include <unistd.h>
 
 #include "descriptors.h"
-
-/* Headers before Linux 5.19 lack this flag. */
-#ifndef SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV
-#define SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV (1UL << 5)
-#endif
+#include "kernel-abi.h"
 
 enum { UNASSIGNED = 0xffff };
 
@@ -25,9 +21,9 @@ static const struct {
 	[CALL_CONNECT] = {SYS_connect, 362, 283},
 	[CALL_LISTEN] = {SYS_listen, 363, 284},
 	[CALL_SOCKETCALL] = {UNASSIGNED, 102, UNASSIGNED},
-	[CALL_LANDLOCK_CREATE_RULESET] = {444, 444, 444},
-	[CALL_LANDLOCK_RESTRICT_SELF] = {446, 446, 446},
-	[CALL_IO_URING_SETUP] = {425, 425, 425},
+	[CALL_LANDLOCK_CREATE_RULESET] = {NR_LANDLOCK_CREATE_RULESET, 444, 444},
+	[CALL_LANDLOCK_RESTRICT_SELF] = {NR_LANDLOCK_RESTRICT_SELF, 446, 446},
+	[CALL_IO_URING_SETUP] = {NR_IO_URING_SETUP, 425, 425},
 	[CALL_SENDTO] = {SYS_sendto, 369, 290},
 	[CALL_SENDMSG] = {SYS_sendmsg, 370, 296},
 	[CALL_SENDMMSG] = {SYS_sendmmsg, 345, 374},

@@ -10,10 +10,11 @@
 
 #include <linux/audit.h>
 #include <linux/filter.h>
-#include <linux/seccomp.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/ioctl.h>
+
+#include "kernel-abi.h"
 
 /*
  * The name of the broker's datagram socket in the working directory of `dsh-files mount`. The socket does not

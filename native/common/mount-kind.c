@@ -10,7 +10,7 @@
 #include <sys/sysmacros.h>
 
 #include "diagnostic.h"
-#include "statx.h"
+#include "kernel-abi.h"
 
 enum { LINE_BYTES = 4096 };
 

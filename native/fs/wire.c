@@ -9,11 +9,6 @@
 
 #include "memory.h"
 
-/* Headers before Linux 5.16 lack this flag, and those kernels ignore it. */
-#ifndef FOPEN_NOFLUSH
-#define FOPEN_NOFLUSH (1 << 5)
-#endif
-
 enum {
 	READ_BYTES = 256 * 1024,
 	/* More than the reads that a kernel normally has pending, plus an invalidation for each name that it caches. */

@@ -19,7 +19,6 @@
 #ifndef DSH_WIRE_H
 #define DSH_WIRE_H
 
-#include <linux/fuse.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -28,6 +27,7 @@
 #include "blocks.h"
 #include "buffer.h"
 #include "fair-queue.h"
+#include "kernel-abi.h"
 #include "quantum.h"
 
 /* The message types. Each comment describes the body. The missing numbers are retired. */
@@ -350,9 +350,6 @@ enum {
 
 /* Set in the command ID of a request from a process that has its own session, and so may outlive the command. */
 #define DAEMON_BIT (UINT32_C(1) << 31)
-
-/* Headers before Linux 6.1 lack this opcode. */
-enum { OPCODE_TMPFILE = 51 };
 
 /* dsh's own request for a directory's MESSAGE_LISTING, with a struct list_in. It gets no response. */
 enum { OPCODE_LIST = 62 };

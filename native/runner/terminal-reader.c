@@ -18,6 +18,7 @@
 
 #include "descendants.h"
 #include "endpoints.h"
+#include "kernel-abi.h"
 #include "process-memory.h"
 
 enum {
@@ -125,9 +126,7 @@ static bool waits_for_input(const struct target_terminal *target, pid_t pid,
 	case SYS_epoll_wait:
 #endif
 	case SYS_epoll_pwait:
-#ifdef SYS_epoll_pwait2
-	case SYS_epoll_pwait2:
-#endif
+	case NR_EPOLL_PWAIT2:
 		return is_in_epoll_set(target, pid, blocked_call);
 	case SYS_nanosleep:
 	case SYS_clock_nanosleep:

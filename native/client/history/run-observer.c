@@ -10,7 +10,7 @@
 #include "clock.h"
 #include "command-history.h"
 #include "descriptors.h"
-#include "pidfd.h"
+#include "kernel-abi.h"
 
 /* A longer command is placed like an unknown one (src/core/placement/short-commands.ts). */
 enum { RUN_MS_MAX = 60 * 1000 };
@@ -28,9 +28,9 @@ static bool can_fork_unnoticed(void)
 /* Returns true if the process exits with status 0 in time. POLLHUP means that its parent has reaped it. */
 static bool wait_for_success(int process)
 {
-	struct pidfd_exit_info info = {.mask = PIDFD_EXIT_MASK};
+	struct pidfd_info info = {.mask = PIDFD_INFO_EXIT};
 	return poll(&(struct pollfd){.fd = process}, 1, RUN_MS_MAX) == 1 &&
-	       syscall(SYS_ioctl, process, PIDFD_EXIT_REQUEST, &info) == 0 && info.mask & PIDFD_EXIT_MASK &&
+	       syscall(SYS_ioctl, process, PIDFD_GET_INFO, &info) == 0 && info.mask & PIDFD_INFO_EXIT &&
 	       info.wait_status == 0;
 }
 
@@ -68,9 +68,9 @@ void observe_first_run(struct history *history)
 	if (history->path[0] != '/' || history->is_build || history->entry.state != HISTORY_EMPTY ||
 	    !can_fork_unnoticed())
 		return;
-	int process = (int)syscall(SYS_pidfd_open, getpid(), 0);
+	int process = (int)syscall(NR_PIDFD_OPEN, getpid(), 0);
 	if (process >= 0 &&
-	    syscall(SYS_ioctl, process, PIDFD_EXIT_REQUEST, &(struct pidfd_exit_info){0}) == 0)
+	    syscall(SYS_ioctl, process, PIDFD_GET_INFO, &(struct pidfd_info){0}) == 0)
 		start_observer(history, process);
 	close_descriptor(&process);
 }

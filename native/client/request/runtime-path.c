@@ -10,12 +10,9 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-/* Older headers lack this number, which is the same on all architectures. */
-#ifndef SYS_openat2
-#define SYS_openat2 437
-#endif
+#include "kernel-abi.h"
 
-enum { SYMLINKS_MAX = 40, RESOLVE_WITHOUT_SYMLINKS = 4 };
+enum { SYMLINKS_MAX = 40 };
 
 static bool is_within(const char *path, const char *directory)
 {
@@ -98,8 +95,8 @@ bool has_runtime_name(const char *path)
 /* Rules most paths out with one lookup. Before Linux 5.6, it always returns true. */
 static bool may_have_symlink(const char *path)
 {
-	const uint64_t how[] = {O_PATH | O_CLOEXEC, 0, RESOLVE_WITHOUT_SYMLINKS};
-	int opened = (int)syscall(SYS_openat2, AT_FDCWD, path, how, sizeof how);
+	struct open_how how = {.flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_NO_SYMLINKS};
+	int opened = (int)syscall(NR_OPENAT2, AT_FDCWD, path, &how, sizeof how);
 	if (opened >= 0)
 		close(opened);
 	return opened < 0 && errno != ENOENT;

@@ -2,6 +2,7 @@
 #include "sockets.h"
 
 #include <errno.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -114,7 +115,7 @@ void start_agent_link(int proc, int stream)
 uint32_t next_socket_id(void)
 {
 	static _Atomic uint32_t last_id = 1;
-	return last_id += 2;
+	return atomic_fetch_add(&last_id, 2) + 2;
 }
 
 void send_request(struct socket_request *request, uint32_t id, const struct call *call,

@@ -15,10 +15,6 @@
 #include "memory.h"
 #include "sockets.h"
 
-/* SECCOMP_IOCTL_NOTIF_SET_FLAGS and its only flag, since Linux 6.6. */
-#define SET_LISTENER_FLAGS SECCOMP_IOW(4, __u64)
-#define SYNC_WAKE_UP 1UL
-
 /* The seccomp filter of one supervisor, which runs one command at a time. */
 struct filter {
 	struct filter *next;
@@ -37,7 +33,7 @@ static void add_filter(int listener, int command_file)
 	*filter = (struct filter){filters, listener, command_file, .watch_index = -1};
 	filters = filter;
 	/* Run on the CPU that the calling thread has just left. This works with poll(2), but not with epoll. */
-	ioctl(listener, SET_LISTENER_FLAGS, SYNC_WAKE_UP);
+	ioctl(listener, SECCOMP_IOCTL_NOTIF_SET_FLAGS, SECCOMP_USER_NOTIF_FD_SYNC_WAKE_UP);
 }
 
 static void receive_message(int proc, int socket)

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "kernel-abi.h"
 #include "memory.h"
 #include "mount-kind.h"
 #include "mount/mount.h"
-#include "pidfd.h"
 
 void respond(const struct call *call, int result)
 {
@@ -54,12 +54,12 @@ pid_t read_process_id(const struct call *call)
 
 int duplicate_descriptor(const struct call *call)
 {
-	int process = (int)syscall(SYS_pidfd_open, call->thread_id, PIDFD_THREAD);
+	int process = (int)syscall(NR_PIDFD_OPEN, call->thread_id, PIDFD_THREAD);
 	if (process < 0)
-		process = (int)syscall(SYS_pidfd_open, read_process_id(call), 0);
+		process = (int)syscall(NR_PIDFD_OPEN, read_process_id(call), 0);
 	if (process < 0)
 		return -1;
-	int duplicate = (int)syscall(SYS_pidfd_getfd, process, (int)call->arguments[0], 0);
+	int duplicate = (int)syscall(NR_PIDFD_GETFD, process, (int)call->arguments[0], 0);
 	close(process);
 	return duplicate;
 }

@@ -18,8 +18,8 @@
 #include <unistd.h>
 
 #include "broker.h"
+#include "kernel-abi.h"
 #include "mount-kind.h"
-#include "statx.h"
 #include "wire.h"
 
 /* The pause between attempts doubles up to this limit. */

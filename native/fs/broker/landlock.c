@@ -5,11 +5,9 @@
  */
 #include "broker.h"
 
+#include "kernel-abi.h"
 #include "mount/mount.h"
 #include "process-memory.h"
-
-/* LANDLOCK_ACCESS_FS_RESOLVE_UNIX and LANDLOCK_ACCESS_NET_CONNECT_TCP, which older headers lack. */
-enum { RESOLVE_UNIX = 1 << 16, CONNECT_TCP = 1 << 1 };
 
 static bool has_no_new_privs(const struct call *call)
 {
@@ -24,8 +22,8 @@ static void record_ruleset(const struct call *call, struct landlock_use *use)
 	} handled = {0};
 	size_t length = call->arguments[1] < sizeof handled ? call->arguments[1] : sizeof handled;
 	bool is_read = read_process_memory(call->thread_id, call->arguments[0], &handled, length);
-	use->restricts_unix |= !is_read || handled.files & RESOLVE_UNIX;
-	use->restricts_tcp |= !is_read || handled.network & CONNECT_TCP;
+	use->restricts_unix |= !is_read || handled.files & LANDLOCK_ACCESS_FS_RESOLVE_UNIX;
+	use->restricts_tcp |= !is_read || handled.network & LANDLOCK_ACCESS_NET_CONNECT_TCP;
 }
 
 void handle_landlock_call(const struct call *call, struct landlock_use *use)

@@ -4,7 +4,6 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/openat2.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +12,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "kernel-abi.h"
 #include "memory.h"
 #include "mount.h"
 
@@ -103,7 +103,7 @@ int open_in_root(const char *root, const char *path)
 	int directory = open(root, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	int found;
 	/* EAGAIN means that a mount or a rename happened meanwhile, which the lookup itself can cause. */
-	while ((found = (int)syscall(SYS_openat2, directory, path, &how, sizeof how)) < 0 && errno == EAGAIN)
+	while ((found = (int)syscall(NR_OPENAT2, directory, path, &how, sizeof how)) < 0 && errno == EAGAIN)
 		continue;
 	if (found < 0 && errno == ENOSYS)
 		found = openat(directory, path + 1, O_PATH | O_CLOEXEC);

@@ -127,7 +127,7 @@ bool disk_cache_reserve(struct disk_cache *cache, size_t length)
 	int64_t charge = charge_for(cache, (int64_t)length);
 	while (cache->budget_bytes <= charge && cache->is_evicting)
 		nanosleep(&(struct timespec){.tv_nsec = 1000 * 1000}, NULL);
-	bool has_budget = (cache->budget_bytes -= charge) > 0;
+	bool has_budget = atomic_fetch_sub(&cache->budget_bytes, charge) > charge;
 	if (cache->budget_bytes >= cache->budget_low_bytes || atomic_exchange(&cache->is_evicting, true))
 		return has_budget;
 	if (pthread_create(&thread, NULL, evict_files, cache) == 0)

@@ -2,13 +2,13 @@
 #include "disk-cache.h"
 
 #include <fcntl.h>
-#include <linux/openat2.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "kernel-abi.h"
 #include "private-directory.h"
 
 enum {
@@ -83,7 +83,7 @@ bool load_from_node_file(const struct disk_cache *cache, const char *path, uint6
 	struct open_how how = {.flags = O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC,
 	                       .resolve = RESOLVE_NO_XDEV | RESOLVE_IN_ROOT};
 	struct stat status;
-	int file = (int)syscall(SYS_openat2, cache->root, path, &how, sizeof how);
+	int file = (int)syscall(NR_OPENAT2, cache->root, path, &how, sizeof how);
 	if (file < 0)
 		return false;
 	bool is_equal = fstat(file, &status) == 0 && S_ISREG(status.st_mode) &&

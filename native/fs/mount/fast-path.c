@@ -9,14 +9,6 @@
 #include "mount.h"
 #include "xattr-names.h"
 
-/*
- * With this flag, the kernel does not ask for `security.capability` before every write. Headers before Linux 5.11
- * lack it, and those kernels ignore it.
- */
-#ifndef FUSE_HANDLE_KILLPRIV_V2
-#define FUSE_HANDLE_KILLPRIV_V2 (1 << 28)
-#endif
-
 /* The kernel's __FMODE_EXEC, which is among the flags of an OPEN for execve(2). */
 enum { EXECUTE_FLAG = 0x20 };
 
@@ -31,6 +23,7 @@ static void respond_to_init(struct remote_fs *fs, const struct fuse_in_header *h
 		.major = FUSE_KERNEL_VERSION,
 		.minor = 31,
 		.max_readahead = offered->max_readahead,
+		/* Without KILLPRIV_V2, the kernel asks for `security.capability` before every write. */
 		.flags = offered->flags &
 	                 (FUSE_ASYNC_READ | FUSE_BIG_WRITES | FUSE_PARALLEL_DIROPS | FUSE_MAX_PAGES |
 	                  FUSE_CACHE_SYMLINKS | FUSE_DO_READDIRPLUS | FUSE_EXPLICIT_INVAL_DATA |
@@ -40,8 +33,8 @@ static void respond_to_init(struct remote_fs *fs, const struct fuse_in_header *h
 		.congestion_threshold = 48,
 		.max_write = DATA_BYTES_MAX,
 		.time_gran = 1,
-		.max_pages = DATA_BYTES_MAX / 4096,
 	};
+	set_max_pages(&negotiated, DATA_BYTES_MAX / 4096);
 	kernel_respond(fs, header, 0, &negotiated, sizeof negotiated);
 }
 

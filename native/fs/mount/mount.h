@@ -26,11 +26,6 @@
 #include "wire.h"
 #include "written-files.h"
 
-/* Headers before Linux 5.11 lack this flag, which accompanies each chown(2). */
-#ifndef FATTR_KILL_SUIDGID
-#define FATTR_KILL_SUIDGID (1 << 11)
-#endif
-
 /* A file handle that is open for writing, or that has been used for locking. */
 struct handle {
 	uint64_t id;

@@ -9,12 +9,12 @@
 
 #include "clock.h"
 #include "descriptors.h"
+#include "kernel-abi.h"
 #include "pipe-relay.h"
-#include "statx.h"
 #include "process-memory.h"
 
 /* The 64-bit calls that have the numbers of the 32-bit ones never cause a lookup. */
-enum { CALL_OPENAT2 = 437, CALL_I386_OPEN = 5, CALL_I386_OPENAT = 295 };
+enum { CALL_I386_OPEN = 5, CALL_I386_OPENAT = 295 };
 /* How long a thread may take from sending its request to falling asleep. */
 enum { SLEEP_TIMEOUT_MS = 10 * 1000 };
 
@@ -57,7 +57,7 @@ static unsigned long parse_open_flags(const struct open_call *call)
 #endif
 	case SYS_openat:
 		return third;
-	case CALL_OPENAT2:
+	case NR_OPENAT2:
 		/* struct open_how starts with the flags. */
 		read_process_memory(call->thread, third, &flags, sizeof flags);
 		return flags;

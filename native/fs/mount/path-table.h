@@ -6,11 +6,11 @@
 #define DSH_PATH_TABLE_H
 
 #include <limits.h>
-#include <linux/fuse.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
+#include "kernel-abi.h"
 #include "map.h"
 
 /* A directory's name and the nodeid of its parent directory. */

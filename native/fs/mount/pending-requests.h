@@ -8,12 +8,12 @@
 #ifndef DSH_PENDING_REQUESTS_H
 #define DSH_PENDING_REQUESTS_H
 
-#include <linux/fuse.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
 #include "command-registry.h"
+#include "kernel-abi.h"
 #include "map.h"
 
 struct remote_fs;

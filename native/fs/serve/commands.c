@@ -10,8 +10,8 @@
 
 #include "descriptors.h"
 #include "journal.h"
+#include "kernel-abi.h"
 #include "memory.h"
-#include "pidfd.h"
 
 /* These stand for all fenced commands that have ended, because their requests may arrive at any later time. */
 static struct command fenced_commands[] = {
@@ -23,7 +23,7 @@ void begin_command(struct server *server, uint32_t id, pid_t client, bool has_jo
 {
 	struct command *command = allocate(1, sizeof *command);
 	*command = (struct command){.id = id, .reference_count = 1, .is_running = id != 0, .client = client};
-	command->client_pidfd = client == 0 ? -1 : (int)syscall(SYS_pidfd_open, client, 0);
+	command->client_pidfd = client == 0 ? -1 : (int)syscall(NR_PIDFD_OPEN, client, 0);
 	command->journal = has_journal ? create_journal(server) : NULL;
 	pthread_mutex_lock(&server->lock);
 	struct command *previous = map_get(&server->commands, id);

@@ -10,6 +10,7 @@
 
 #include "clock.h"
 #include "handles.h"
+#include "kernel-abi.h"
 
 /*
  * The part of the descriptor limit that the cache leaves free, for descriptors that are always open and for
@@ -112,7 +113,7 @@ void shrink_descriptor_caches(struct server *server)
 static bool is_on_same_mount(const struct inode *inode, const struct statx *other)
 {
 	return device_of(&inode->cached_attributes) == device_of(other) &&
-	       inode->cached_attributes.stx_mnt_id == other->stx_mnt_id;
+	       mount_id_of(&inode->cached_attributes) == mount_id_of(other);
 }
 
 bool is_released_when_idle(const struct filesystem *fs, const struct inode *inode)

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "kernel-abi.h"
 #include "memory.h"
 
 struct inode *inode_find(const struct inode_table *table, uint64_t nodeid)
@@ -20,7 +21,7 @@ struct inode *inode_find(const struct inode_table *table, uint64_t nodeid)
 bool is_same_file(const struct statx *one, const struct statx *other)
 {
 	return one->stx_ino == other->stx_ino && one->stx_dev_major == other->stx_dev_major &&
-	       one->stx_dev_minor == other->stx_dev_minor && one->stx_mnt_id == other->stx_mnt_id &&
+	       one->stx_dev_minor == other->stx_dev_minor && mount_id_of(one) == mount_id_of(other) &&
 	       ((one->stx_mode ^ other->stx_mode) & S_IFMT) == 0 &&
 	       one->stx_btime.tv_sec == other->stx_btime.tv_sec &&
 	       one->stx_btime.tv_nsec == other->stx_btime.tv_nsec;

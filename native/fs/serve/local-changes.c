@@ -12,8 +12,9 @@
 #include <string.h>
 #include <sys/inotify.h>
 
-#include "mount-kind.h"
 #include "filesystem.h"
+#include "kernel-abi.h"
+#include "mount-kind.h"
 
 /*
  * Invalidates an inode after the inotify event `mask`, unless the remote node caused the event itself:
@@ -313,7 +314,7 @@ static bool is_on_watched_filesystem(const struct inode *inode)
 		return false;
 	const struct statx *one = &directory->cached_attributes, *other = &inode->cached_attributes;
 	return device_of(one) == device_of(other) ||
-	       (one->stx_mnt_id != 0 && one->stx_mnt_id == other->stx_mnt_id);
+	       (mount_id_of(one) != 0 && mount_id_of(one) == mount_id_of(other));
 }
 
 static bool add_inode_watch(struct filesystem *fs, struct inode *inode, bool reports_opens)

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "filesystem.h"
+#include "kernel-abi.h"
 #include "memory.h"
 
 static bool is_same_mount(const struct mount *mount, const struct mount *wanted)
@@ -53,7 +54,7 @@ int add_root_mount(struct server *server)
 		register_mount(server, (struct mount){.path = "/",
 		                                      .is_looked_up = true,
 		                                      .device = device_of(&status),
-		                                      .id = status.stx_mnt_id});
+		                                      .id = mount_id_of(&status)});
 	return error;
 }
 
@@ -149,14 +150,14 @@ int stat_entry(struct filesystem *fs, const struct inode *directory, const char 
 		return error;
 	struct mount wanted = {
 		.device = device_of(status),
-		.id = status->stx_mnt_id,
+		.id = mount_id_of(status),
 		.is_automount = directory->is_autofs || status->stx_attributes & STATX_ATTR_AUTOMOUNT,
 	};
 	if (wanted.device == device_of(&directory->cached_attributes) &&
-	    wanted.id == directory->cached_attributes.stx_mnt_id && !wanted.is_automount)
+	    wanted.id == mount_id_of(&directory->cached_attributes) && !wanted.is_automount)
 		return 0;
 	/* overlayfs gives each layer's files a device of their own. */
-	if (wanted.id != 0 && wanted.id == directory->cached_attributes.stx_mnt_id &&
+	if (wanted.id != 0 && wanted.id == mount_id_of(&directory->cached_attributes) &&
 	    !S_ISDIR(status->stx_mode))
 		return 0;
 	if (!wanted.is_automount && !may_device_hang(fs->server, wanted.device))

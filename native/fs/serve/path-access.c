@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "filesystem.h"
+#include "kernel-abi.h"
 #include "system-directories.h"
 
 /* Beyond this many, a file loses its exemption when the remote kernel forgets it. */

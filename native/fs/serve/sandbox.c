@@ -13,7 +13,6 @@
 #include <fcntl.h>
 #include <linux/audit.h>
 #include <linux/filter.h>
-#include <linux/seccomp.h>
 #include <sched.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -23,39 +22,24 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "pidfd.h"
+#include "kernel-abi.h"
 
-/* These are spelled out because older headers lack them. They are the same on all architectures. */
-enum {
-	/* The first system call of Linux 5.1. */
-	FIRST_RECENT_CALL = 424,
-	CALL_CLOSE_RANGE = 436,
-	CALL_OPENAT2 = 437,
-	CALL_FACCESSAT2 = 439,
-	CALL_LANDLOCK_CREATE_RULESET = 444,
-	CALL_LANDLOCK_ADD_RULE = 445,
-	CALL_LANDLOCK_RESTRICT_SELF = 446,
-	LANDLOCK_QUERY_VERSION = 1,
-	LANDLOCK_PATH_BENEATH = 1,
-	LANDLOCK_EXECUTE = 1 << 0,
-	LANDLOCK_MAKE_CHAR = 1 << 6,
-	LANDLOCK_MAKE_BLOCK = 1 << 11,
-	LANDLOCK_REFER = 1 << 13,
-};
+/* The first system call of Linux 5.1. */
+enum { FIRST_RECENT_CALL = 424 };
 
 static void apply_landlock(void)
 {
 	/* Version 1 forbids every rename and link from one directory to another. */
-	if (syscall(CALL_LANDLOCK_CREATE_RULESET, NULL, 0, LANDLOCK_QUERY_VERSION) < 2)
+	if (syscall(NR_LANDLOCK_CREATE_RULESET, NULL, 0, LANDLOCK_CREATE_RULESET_VERSION) < 2)
 		return;
-	uint64_t handled = LANDLOCK_EXECUTE | LANDLOCK_MAKE_CHAR | LANDLOCK_MAKE_BLOCK | LANDLOCK_REFER;
-	int ruleset = (int)syscall(CALL_LANDLOCK_CREATE_RULESET, &handled, sizeof handled, 0);
+	uint64_t handled = LANDLOCK_ACCESS_FS_EXECUTE | LANDLOCK_ACCESS_FS_MAKE_CHAR | LANDLOCK_ACCESS_FS_MAKE_BLOCK | LANDLOCK_ACCESS_FS_REFER;
+	int ruleset = (int)syscall(NR_LANDLOCK_CREATE_RULESET, &handled, sizeof handled, 0);
 	struct {
 		uint64_t allowed;
 		int32_t directory;
-	} rule = {LANDLOCK_REFER, open("/", O_PATH | O_CLOEXEC)};
-	if (syscall(CALL_LANDLOCK_ADD_RULE, ruleset, LANDLOCK_PATH_BENEATH, &rule, 0) == 0)
-		syscall(CALL_LANDLOCK_RESTRICT_SELF, ruleset, 0);
+	} rule = {LANDLOCK_ACCESS_FS_REFER, open("/", O_PATH | O_CLOEXEC)};
+	if (syscall(NR_LANDLOCK_ADD_RULE, ruleset, LANDLOCK_RULE_PATH_BENEATH, &rule, 0) == 0)
+		syscall(NR_LANDLOCK_RESTRICT_SELF, ruleset, 0);
 	close(rule.directory);
 	close(ruleset);
 }
@@ -73,12 +57,12 @@ static void apply_landlock(void)
 static const uint32_t allowed_calls[] = {
 	/* Descriptors. */
 	SYS_read, SYS_write, SYS_readv, SYS_writev, SYS_pread64, SYS_pwrite64, SYS_preadv, SYS_pwritev,
-	SYS_preadv2, SYS_pwritev2, SYS_lseek, SYS_close, CALL_CLOSE_RANGE, SYS_dup, SYS_dup3,
+	SYS_preadv2, SYS_pwritev2, SYS_lseek, SYS_close, NR_CLOSE_RANGE, SYS_dup, SYS_dup3,
 	SYS_flock, SYS_ppoll, SYS_pipe2, SYS_eventfd2, SYS_signalfd4, SYS_fsync, SYS_fdatasync, SYS_syncfs, SYS_sync,
 	SYS_ftruncate, SYS_fallocate, SYS_inotify_init1, SYS_inotify_add_watch, SYS_inotify_rm_watch, SYS_splice,
 	/* Files. */
-	SYS_openat, CALL_OPENAT2, SYS_statx, SYS_fstat, SYS_newfstatat, SYS_statfs, SYS_fstatfs, SYS_getdents64,
-	SYS_readlinkat, SYS_faccessat, CALL_FACCESSAT2, SYS_mkdirat, SYS_mknodat, SYS_symlinkat, SYS_linkat,
+	SYS_openat, NR_OPENAT2, SYS_statx, SYS_fstat, SYS_newfstatat, SYS_statfs, SYS_fstatfs, SYS_getdents64,
+	SYS_readlinkat, SYS_faccessat, NR_FACCESSAT2, SYS_mkdirat, SYS_mknodat, SYS_symlinkat, SYS_linkat,
 	SYS_unlinkat, SYS_renameat, SYS_renameat2, SYS_truncate, SYS_fchmod, SYS_fchmodat, SYS_fchown,
 	SYS_fchownat, SYS_utimensat, SYS_getxattr, SYS_lgetxattr, SYS_fgetxattr, SYS_setxattr,
 	SYS_lsetxattr, SYS_fsetxattr, SYS_listxattr, SYS_llistxattr, SYS_flistxattr, SYS_removexattr,
@@ -87,10 +71,7 @@ static const uint32_t allowed_calls[] = {
 	SYS_brk, SYS_mmap, SYS_munmap, SYS_mremap, SYS_mprotect, SYS_madvise, SYS_futex, SYS_set_robust_list,
 	SYS_set_tid_address, SYS_sched_yield, SYS_sched_getaffinity, SYS_exit, SYS_exit_group,
 	SYS_rt_sigaction, SYS_rt_sigprocmask, SYS_rt_sigreturn, SYS_rt_sigtimedwait, SYS_sigaltstack,
-	SYS_restart_syscall,
-#ifdef SYS_rseq
-	SYS_rseq,
-#endif
+	SYS_restart_syscall, NR_RSEQ,
 	/* Time and facts about this process. */
 	SYS_clock_gettime, SYS_gettimeofday, SYS_nanosleep, SYS_clock_nanosleep, SYS_getrandom, SYS_getpid,
 	SYS_gettid, SYS_getuid, SYS_geteuid, SYS_getgid, SYS_getegid, SYS_getgroups, SYS_getrlimit, SYS_uname,
@@ -98,7 +79,7 @@ static const uint32_t allowed_calls[] = {
 	/* Sockets for the agent (bound-sockets.h). A stream socket cannot send to an address. */
 	SYS_bind, SYS_sendmsg,
 	/* Whether a client still exists. */
-	SYS_pidfd_open, SYS_getsid,
+	NR_PIDFD_OPEN, SYS_getsid,
 #ifdef __x86_64__
 	SYS_open, SYS_stat, SYS_lstat, SYS_access, SYS_readlink, SYS_mkdir, SYS_unlink, SYS_rename, SYS_chmod,
 	SYS_chown, SYS_poll, SYS_pipe, SYS_dup2, SYS_time,
