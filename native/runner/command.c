@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "bytes.h"
-#include "host-variables.h"
+#include "environment.h"
 #include "memory.h"
 #include "node-login.h"
 

@@ -15,9 +15,9 @@
 #include <unistd.h>
 
 #include "command-registry.h"
-#include "syscall-filter.h"
-#include "host-variables.h"
+#include "environment.h"
 #include "memory.h"
+#include "syscall-filter.h"
 
 /* The paths at which this node's own root directory and its GPU drivers appear inside the mount namespace. */
 static const char node_root[] = "/.dsh/node";
@@ -63,7 +63,7 @@ static bool join_one_namespace(uint64_t pid, const char *proc_name, int clone_fl
 static const char *const node_local_prefixes[] = {"/run/", "/dev/", "/proc/", "/sys/", NULL};
 
 /*
- * Prefixes the path in a host-specific environment variable (host-variables.h) with /.dsh/node, because the
+ * Prefixes the path in a session variable (environment.h) with /.dsh/node, because the
  * node's own files appear under that directory in the mount namespace. Returns the new NAME=VALUE string, or
  * `variable` itself if it needs no change.
  */
@@ -88,7 +88,7 @@ static bool join_user_and_mount_namespaces(uint64_t pid)
 	if (!join_one_namespace(pid, "user", CLONE_NEWUSER) || !join_one_namespace(pid, "mnt", CLONE_NEWNS))
 		return false;
 	for (char **each = environ; *each != NULL; each += 1)
-		if (is_host_variable(*each))
+		if (is_session_variable(*each))
 			*each = prefix_path_with_node_root(*each);
 	joined_pid = pid;
 	return true;

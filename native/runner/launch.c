@@ -13,13 +13,13 @@
 #include <unistd.h>
 
 #include "directory-check.h"
+#include "environment.h"
 #include "inherited-files.h"
-#include "priority.h"
-#include "host-variables.h"
-#include "supervisor-socket.h"
-#include "memory.h"
-#include "program.h"
 #include "join-namespace.h"
+#include "memory.h"
+#include "priority.h"
+#include "program.h"
+#include "supervisor-socket.h"
 
 /* Starts a process group, so that signals reach the command and its children, but not the supervisor. */
 static void become_process_group_leader(const struct endpoints *ends)
@@ -82,7 +82,7 @@ char **make_environment(const struct command *command)
 	char **environment = allocate(count + node_variable_count + 2, sizeof(char *));
 	memcpy(environment, command->environment, count * sizeof(char *));
 	for (char **each = environ; *each != NULL; each += 1)
-		if (is_host_variable(*each) && find_same_variable(command->environment, *each) == NULL)
+		if (is_session_variable(*each) && find_same_variable(command->environment, *each) == NULL)
 			environment[count++] = *each;
 	if (command->namespace_pid != 0)
 		add_gpu_driver_paths(environment, count);

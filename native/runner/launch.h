@@ -8,7 +8,7 @@
 #include "command.h"
 
 /*
- * Returns the command's environment, extended with this node's host-specific variables (host-variables.h). If
+ * Returns the command's environment, extended with this node's session variables (environment.h). If
  * the command sets one of those variables itself, its value wins. Free the result with free_environment.
  */
 char **make_environment(const struct command *command);

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "host-variables.h"
+#include "environment.h"
 #include "memory.h"
 
 /* The caller's values would name an account or directories that this node lacks. dsh(1) has the same list. */

@@ -16,7 +16,7 @@
 #include "clock.h"
 #include "command-registry.h"
 #include "descriptors.h"
-#include "host-variables.h"
+#include "environment.h"
 #include "resource-locks.h"
 
 /* A longer time limit than this (35 years) is treated as none. */

@@ -1,6 +1,7 @@
 /** Inspects the process that submits a job, so that the job runs as if that process had started it. */
 import { readFileSync, readlinkSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { isSessionVariable } from '../core/session-variables.ts';
 import { type JobConstraints, toQueueOptions } from '../core/wire/constraints.ts';
 import type { JobRequest, Launch } from '../core/wire/job-service.ts';
 import { getMountNeed } from '../system/mount-need.ts';
@@ -136,12 +137,10 @@ function toConstraints(request: JobRequest<'detach'>): JobConstraints {
 }
 
 /** Gives a job that a remote node has submitted the credentials and sockets of the submitting job. */
-export function inheritHostVariables(launch: Launch, parent: Launch): Launch {
-  const pattern =
-    /^(?:SSH_|KRB5|(?:XDG_RUNTIME_DIR|DBUS_SESSION_BUS_ADDRESS|DSH_AGENT|DSH_SOCKET)=)/;
+export function inheritSessionVariables(launch: Launch, parent: Launch): Launch {
   const environment = [
-    ...launch.environment.filter((entry) => !pattern.test(entry)),
-    ...parent.environment.filter((entry) => pattern.test(entry)),
+    ...launch.environment.filter((entry) => !isSessionVariable(entry)),
+    ...parent.environment.filter(isSessionVariable),
   ];
   return { ...launch, environment };
 }

@@ -15,7 +15,7 @@ import {
   requestSchema,
 } from '../core/wire/job-service.ts';
 import { createLineSplitter } from '../system/line-splitter.ts';
-import { checkCaller, inheritHostVariables, readDetachRequest } from './caller.ts';
+import { checkCaller, inheritSessionVariables, readDetachRequest } from './caller.ts';
 import { listJobs, waitForJobs } from './queries.ts';
 import { type Service, waitForCycle } from './service-state.ts';
 import { submitJob } from './submit.ts';
@@ -114,7 +114,7 @@ function handleChannelRequest(
     throw new Error('use sbatch to start a job from inside another job');
   return submitJob(service, client, key, {
     ...request,
-    launch: inheritHostVariables(request.launch, own),
+    launch: inheritSessionVariables(request.launch, own),
   });
 }
 

@@ -7,6 +7,7 @@ import type { JobTask } from '../core/detached/job.ts';
 import { readUser } from '../system/user.ts';
 import { getBatchOptions, type Streams } from './job.ts';
 import type { ParsedOptions } from './options.ts';
+import { jobVariables } from './job-variables.ts';
 import type { Resources } from './resources.ts';
 
 type Environment = NodeJS.ProcessEnv;
@@ -22,13 +23,9 @@ delete process.env['DSH_OPEN_FILES'];
  * variables that describe that outer job are omitted.
  */
 export function submissionEnvironment(resources: Resources): Environment {
-  const outerJobVariablePattern = process.env['DSH_SLURM_JOB']
-    ? /^SLURMD?_|_VISIBLE_DEVICES$/
-    : /^SLURM_JOB_?ID$/;
+  const omitted = process.env['DSH_SLURM_JOB'] ? jobVariables : ['SLURM_JOB_ID', 'SLURM_JOBID'];
   return {
-    ...Object.fromEntries(
-      Object.entries(process.env).filter(([each]) => !outerJobVariablePattern.test(each)),
-    ),
+    ...Object.fromEntries(Object.entries(process.env).filter(([each]) => !omitted.includes(each))),
     ...resources.allocationEnvironment,
     DSH_SLURM: '1',
     SLURM_CLUSTER_NAME: 'dsh',

@@ -1,4 +1,4 @@
-/** Generates the C headers with the options and help texts of the native programs. */
+/** Generates the C headers with the definitions that the native programs share with TypeScript. */
 import type { CommandSpec, OptionSpec } from '../../src/cli/command-spec.ts';
 import { GENERATED_NOTICE, renderHelp } from './help-text.ts';
 
@@ -34,6 +34,15 @@ ${formatHelpMacro(dsh)}`,
 /** Returns the contents of `native/runner/help.generated.h`. */
 export function formatHelpHeader(dshexec: CommandSpec): string {
   return formatHeaderFile('DSH_HELP_H', formatHelpMacro(dshexec));
+}
+
+/** Returns the contents of `native/common/session-variables.generated.h`. */
+export function formatSessionVariables(names: readonly string[]): string {
+  const rows = [...names.map(quote), 'NULL'].map((row) => `\t${row},\n`).join('');
+  return formatHeaderFile(
+    'DSH_SESSION_VARIABLES_H',
+    `#include <stddef.h>\n\nstatic char *const session_variables[] = {\n${rows}};`,
+  );
 }
 
 function formatHeaderFile(guard: string, body: string): string {

@@ -6,7 +6,7 @@ import type { CommandSpec } from '../../src/cli/command-spec.ts';
 
 /** The notice that marks generated files and sections. */
 export const GENERATED_NOTICE =
-  'Generated from the command-line definitions by `npm run generate`. Do not edit.';
+  'Generated from the TypeScript definitions by `npm run generate`. Do not edit.';
 
 /**
  * A documented option or argument. Its paragraphs are complete sentences and may contain `code`

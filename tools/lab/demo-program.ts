@@ -15,7 +15,7 @@ export interface DemoProgramOptions {
   readonly paddingFunctions?: number;
   /**
    * Whether each compile prints a line such as `beta compiled main.c`, with the node name from
-   * HOSTNAME.
+   * SSH_CONNECTION.
    */
   readonly printsNodeNames?: boolean;
 }
@@ -67,7 +67,7 @@ function makefile(printsNodeNames: boolean): string {
     `program: ${objects}`,
     `\t$(CC) -o $@ ${objects}`,
     '%.o: %.c',
-    `\t$(CC) -O2 -c $<${printsNodeNames ? ' && echo "$$HOSTNAME compiled $<"' : ''}`,
+    `\t$(CC) -O2 -c $<${printsNodeNames ? ' && set -- $$SSH_CONNECTION && echo "$$3 compiled $<"' : ''}`,
     'clean:',
     '\trm -f program *.o\n',
   ].join('\n');

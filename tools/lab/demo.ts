@@ -98,7 +98,7 @@ async function echoAndRun(lab: Lab, commandLine: string, directory: string): Pro
   console.log(`$ ${commandLine}`);
   await execa('sh', ['-c', commandLine], {
     cwd: directory,
-    env: { ...lab.environment('alpha'), HOSTNAME: 'alpha' },
+    env: { ...lab.environment('alpha'), SSH_CONNECTION: '127.0.0.1 0 alpha 0' },
     extendEnv: false,
     stdio: ['ignore', 'inherit', 1],
     // ^C must reach only the demo process, which then kills all of the lab's processes.

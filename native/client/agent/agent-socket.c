@@ -36,7 +36,7 @@ static bool copy_socket_path(char path[SOCKET_PATH_BYTES], const char *full_path
 
 bool find_agent_socket(char path[SOCKET_PATH_BYTES], struct outcome *outcome)
 {
-	char full_path[PATH_MAX + 32], directory[PATH_MAX];
+	char full_path[PATH_MAX + NAME_MAX + 1], directory[PATH_MAX];
 	const char *configured_path = getenv("DSH_AGENT");
 	if (configured_path != NULL && configured_path[0] == '/')
 		return copy_socket_path(path, configured_path, outcome);

@@ -18,7 +18,7 @@
 
 #include "descriptors.h"
 #include "diagnostic.h"
-#include "host-variables.h"
+#include "environment.h"
 #include "installation.h"
 
 /*

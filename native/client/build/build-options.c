@@ -8,7 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "host-variables.h"
+#include "environment.h"
 #include "options/option-values.h"
 
 static const char build_usage[] =

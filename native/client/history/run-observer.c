@@ -69,8 +69,7 @@ void observe_first_run(struct history *history)
 	    !can_fork_unnoticed())
 		return;
 	int process = (int)syscall(NR_PIDFD_OPEN, getpid(), 0);
-	if (process >= 0 &&
-	    syscall(SYS_ioctl, process, PIDFD_GET_INFO, &(struct pidfd_info){0}) == 0)
+	if (process >= 0 && syscall(SYS_ioctl, process, PIDFD_GET_INFO, &(struct pidfd_info){0}) == 0)
 		start_observer(history, process);
 	close_descriptor(&process);
 }

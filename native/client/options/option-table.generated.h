@@ -1,4 +1,4 @@
-/* Generated from the command-line definitions by `npm run generate`. Do not edit. */
+/* Generated from the TypeScript definitions by `npm run generate`. Do not edit. */
 /* clang-format off */
 #ifndef DSH_OPTION_TABLE_H
 #define DSH_OPTION_TABLE_H

@@ -9,12 +9,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "clock.h"
 #include "buffer.h"
 #include "build-log.h"
+#include "clock.h"
 #include "diagnostic.h"
+#include "environment.h"
 #include "history/command-history.h"
-#include "host-variables.h"
 #include "local-rules.h"
 #include "memory.h"
 #include "path-search.h"

@@ -13,9 +13,9 @@
 #include <unistd.h>
 
 #include "bytes.h"
+#include "environment.h"
 #include "fields.h"
 #include "frame.h"
-#include "host-variables.h"
 #include "memory.h"
 #include "runtime-files.h"
 #include "signals.h"
@@ -136,7 +136,7 @@ static bool is_make_flags_variable(const char *variable)
 static void put_environment(struct buffer *buffer)
 {
 	for (char **entry = environ; *entry != NULL; entry += 1) {
-		if (!is_valid_variable(*entry) || is_host_variable(*entry))
+		if (!is_valid_variable(*entry) || is_session_variable(*entry))
 			continue;
 		if (is_make_flags_variable(*entry))
 			put_make_flags(buffer, *entry);

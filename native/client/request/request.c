@@ -9,13 +9,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "argument-files.h"
 #include "bytes.h"
 #include "caller.h"
 #include "diagnostic.h"
+#include "environment.h"
 #include "fields.h"
 #include "frame.h"
-#include "host-variables.h"
-#include "argument-files.h"
 #include "remote/coherence.h"
 #include "runtime-files.h"
 

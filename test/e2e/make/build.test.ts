@@ -125,7 +125,7 @@ function digest(path: string): string {
 function countingCompiler(): { counted: string; workers(): string[] } {
   const counted = join(directory, 'counting-cc');
   const log = `${counted}.log`;
-  const logHost = `echo "\${SSH_CONNECTION:-\${HOSTNAME:-local}}" | cut -d' ' -f3 >>${log}`;
+  const logHost = `echo "\${SSH_CONNECTION:-local}" | cut -d' ' -f3 >>${log}`;
   rmSync(log, { force: true });
   writeFileSync(counted, `#!/bin/sh\n${logHost}\nexec gcc "$@"\n`);
   chmodSync(counted, 0o755);

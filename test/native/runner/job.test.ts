@@ -11,7 +11,7 @@ import { waitUntil } from '../../../tools/lab/wait.ts';
 import { childrenOf } from '../processes.ts';
 import { nativeRunner } from '../program.ts';
 import { STREAM_WINDOW_BYTES } from '../../../src/core/wire/frame.ts';
-import { isHostVariable } from '../../fixtures/host-variables.ts';
+import { isSessionVariable } from '../../fixtures/session-variables.ts';
 import { createLivenessPipe } from '../../fixtures/liveness-pipe.ts';
 import { startRunner, type TestJob, type TestRunner, toBytes } from '../../fixtures/runner.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
@@ -20,8 +20,8 @@ const tempDirectory = createTemporaryDirectory();
 let runner: TestRunner;
 
 beforeAll(async () => {
-  // Remove host-specific variables, such as those of a desktop login, which the runner would add.
-  const env = Object.entries(process.env).filter(([name]) => !isHostVariable(name));
+  // Remove session variables, such as those of a desktop login, which the runner would add.
+  const env = Object.entries(process.env).filter(([name]) => !isSessionVariable(name));
   runner = await startRunner(nativeRunner, { env: Object.fromEntries(env) });
   return () => runner.link.destroy();
 });

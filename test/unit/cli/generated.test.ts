@@ -5,15 +5,21 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
-import { formatHelpHeader, formatOptionTable } from '../../../tools/generate/c-headers.ts';
+import {
+  formatHelpHeader,
+  formatOptionTable,
+  formatSessionVariables,
+} from '../../../tools/generate/c-headers.ts';
 import { updateManual } from '../../../tools/generate/manual.ts';
 import { formatReference } from '../../../tools/generate/reference.ts';
 import { formatCompletion } from '../../../src/cli/completion/script.ts';
+import { sessionVariables } from '../../../src/core/session-variables.ts';
 import { dsh, dshClassic, dshctl, dshd, dshexec, programs } from './programs.ts';
 
 const generators: Readonly<Record<string, (current: string) => string>> = {
   'native/client/options/option-table.generated.h': () => formatOptionTable(dsh, dshctl),
   'native/runner/help.generated.h': () => formatHelpHeader(dshexec),
+  'native/common/session-variables.generated.h': () => formatSessionVariables(sessionVariables),
   'man/dsh.1': (page) => updateManual(page, dsh),
   'man/dshctl.1': (page) => updateManual(page, dshctl),
   'man/dshd.8': (page) => updateManual(page, dshd),

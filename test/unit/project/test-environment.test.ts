@@ -1,9 +1,9 @@
 /** Checks that tests run in a normalized environment. */
 import { expect, test } from 'vitest';
-import { isHostVariable } from '../../fixtures/host-variables.ts';
+import { isSessionVariable } from '../../fixtures/session-variables.ts';
 
-test('tests do not inherit host-specific environment variables, the locale or the umask', () => {
-  expect(Object.keys(process.env).filter(isHostVariable)).toEqual([]);
+test('tests do not inherit session variables, the locale or the umask', () => {
+  expect(Object.keys(process.env).filter(isSessionVariable)).toEqual([]);
   expect(process.env['LANG']).toBe('C.UTF-8');
   expect(process.umask()).toBe(0o022);
 });

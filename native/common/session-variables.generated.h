@@ -1,0 +1,49 @@
+/* Generated from the TypeScript definitions by `npm run generate`. Do not edit. */
+/* clang-format off */
+#ifndef DSH_SESSION_VARIABLES_H
+#define DSH_SESSION_VARIABLES_H
+
+#include <stddef.h>
+
+static char *const session_variables[] = {
+	"DBUS_SESSION_BUS_ADDRESS",
+	"DBUS_SESSION_BUS_PID",
+	"DBUS_STARTER_ADDRESS",
+	"DBUS_STARTER_BUS_TYPE",
+	"DESKTOP_STARTUP_ID",
+	"DISPLAY",
+	"ICEAUTHORITY",
+	"SESSION_MANAGER",
+	"WAYLAND_DISPLAY",
+	"WAYLAND_SOCKET",
+	"WINDOWID",
+	"XAUTHORITY",
+	"GNOME_KEYRING_CONTROL",
+	"GNOME_KEYRING_PID",
+	"GPG_AGENT_INFO",
+	"GPG_TTY",
+	"KRB5CCNAME",
+	"SSH_AGENT_PID",
+	"SSH_AUTH_SOCK",
+	"SSH_CLIENT",
+	"SSH_CONNECTION",
+	"SSH_TTY",
+	"SSH_USER_AUTH",
+	"TMUX",
+	"TMUX_PANE",
+	"NOTIFY_SOCKET",
+	"XDG_RUNTIME_DIR",
+	"XDG_SEAT",
+	"XDG_SEAT_PATH",
+	"XDG_SESSION_CLASS",
+	"XDG_SESSION_DESKTOP",
+	"XDG_SESSION_ID",
+	"XDG_SESSION_PATH",
+	"XDG_SESSION_TYPE",
+	"XDG_VTNR",
+	"DSH_AGENT",
+	"DSH_SOCKET",
+	NULL,
+};
+
+#endif

@@ -1,0 +1,20 @@
+/** Lists the environment variables that dsh sets to describe a Slurm job, by their exact names. */
+
+const suffixes = [
+  ['JOB_ID', 'JOBID', 'JOB_NAME', 'JOB_PARTITION', 'RESTART_COUNT'],
+  ['ARRAY_JOB_ID', 'ARRAY_TASK_ID', 'ARRAY_TASK_COUNT'],
+  ['ARRAY_TASK_MIN', 'ARRAY_TASK_MAX', 'ARRAY_TASK_STEP'],
+  ['NODELIST', 'JOB_NODELIST', 'NNODES', 'JOB_NUM_NODES', 'NODEID'],
+  ['NTASKS', 'NPROCS', 'NTASKS_PER_NODE', 'TASKS_PER_NODE', 'PROCID', 'LOCALID'],
+  ['CPUS_ON_NODE', 'JOB_CPUS_PER_NODE', 'CPUS_PER_TASK', 'CPUS_PER_GPU'],
+  ['MEM_PER_NODE', 'MEM_PER_CPU'],
+  ['GPUS', 'GPUS_ON_NODE', 'GPUS_PER_NODE', 'GPUS_PER_TASK'],
+  ['STEP_ID', 'STEPID', 'STEP_NODELIST', 'STEP_NUM_NODES', 'STEP_NUM_TASKS', 'STEP_TASKS_PER_NODE'],
+].flat();
+
+/** What a nested job does not inherit. Similar names, such as SLURM_TMPDIR, are the user's. */
+export const jobVariables: readonly string[] = [
+  'SLURMD_NODENAME',
+  ...suffixes.map((suffix) => `SLURM_${suffix}`),
+  ...['AMD', 'CUDA', 'HIP', 'NVIDIA', 'ROCR'].map((prefix) => `${prefix}_VISIBLE_DEVICES`),
+];

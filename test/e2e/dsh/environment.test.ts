@@ -1,0 +1,59 @@
+/** Tests that the caller's environment variables arrive, however a command reaches its node. */
+import { readFileSync } from 'node:fs';
+import { describe, expect, test } from 'vitest';
+import { shellQuote } from '../../../tools/lab/configuration.ts';
+import { batchTags, useBatchLab } from '../../fixtures/batch-lab.ts';
+import { documentedSessionVariables } from '../../fixtures/session-variables.ts';
+
+const userNames = readFileSync(`${import.meta.dirname}/variable-names.txt`, 'utf8')
+  .replaceAll(/^#.*/gm, '')
+  .match(/\S+/g)!;
+// The lab needs the real values of dsh's own variables.
+const sessionNames = documentedSessionVariables.filter((name) => !name.startsWith('DSH_'));
+const assign = (name: string): string => `${name}=/caller's ${name}="é"`;
+const env = ['env', ...[...userNames, ...sessionNames].map(assign)].map(shellQuote).join(' ');
+
+// The loop makes the recipe worth distributing. Unlike dash, `bash -p` passes on every name.
+const prepare = `cat >dump <<'END'
+#!/bin/bash -p
+(for ((i = 0; i < 50000; i++)); do :; done)
+[ "$(hostname)" = h1 ] || { env >part$1; mv part$1 result; }
+END
+chmod +x dump; printf 'all: 1 2 3 4 5 6\\n1 2 3 4 5 6: ; @./dump $@\\n' >Makefile
+printf '#!/bin/bash -p\\nsbatch -W -w h3 dump\\n' >outer`;
+
+describe('environment variables', { tags: [...batchTags, 'make'] }, () => {
+  const { sh } = useBatchLab();
+
+  test.for([
+    ['a remote command', 'dsh -H h2 ./dump'],
+    ['a nested command', 'dsh -H h2 dsh -H h3 ./dump'],
+    ["a command on the node's filesystem", 'dsh -H h2 --node-system ./dump'],
+    ['a detached job', 'dsh --detach -H h2 ./dump | xargs dshctl wait'],
+    ['an array task', 'dsh --detach --array 1 -H h2 ./dump | xargs dshctl wait'],
+    ['a job that was handed over', 'dsh --detach=h2 -H h3 ./dump | xargs dshctl wait'],
+    ['a recipe', "bash -pc 'until [ -e result ]; do dsh-make -j6 --dsh-exclude=h1 || exit; done'"],
+    ['a batch job', 'sbatch -W -w h2 dump'],
+    // The visible GPUs are a part of the outer job's allocation.
+    ['a nested batch job', 'sbatch -W -w h2 outer', 'CUDA_VISIBLE_DEVICES'],
+  ])('reach %s, except for those of the session', async ([, command, omitted]) => {
+    const { stdout, stderr } = await sh(`${prepare}\n{ ${env} ${command}; } >&2; cat result`);
+    const received = stdout.split('\n').filter((entry) => entry.includes("/caller's"));
+    const expected = userNames.filter((name) => name !== omitted).map(assign);
+    expect(received.sort(), stderr).toEqual(expected.sort());
+  });
+
+  test('HOST selects the directory that a remote command deletes', async () => {
+    const script = `mkdir -p out/{arm,x86}; HOST=arm dsh -H h2 sh -c 'rm -rf out/$HOST'; ls out`;
+    expect(await sh(script)).toMatchObject({ stdout: 'x86\n', stderr: '' });
+  });
+
+  test('a nested batch job has no more Slurm variables than any other', async () => {
+    const { stdout, stderr } =
+      await sh(`echo 'env | grep -oE "^(SLURM|.*_DEVICES)\\w*" | sort' >list
+      sbatch -W -o plain --wrap 'sh list' >&2
+      sbatch -W -a 3 -n 1 -c 2 --mem 10M --gpus 1 --wrap "srun sbatch -W -o nested --wrap 'sh list'" >&2
+      diff plain nested && grep -x SLURM_JOB_ID nested`);
+    expect(stdout, stderr).toBe('SLURM_JOB_ID\n');
+  });
+});
