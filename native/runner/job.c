@@ -21,7 +21,7 @@ enum { ABANDON_GRACE_MS = 1000 };
 static void send_to_supervisor(const struct job *job, enum supervisor_message_type type, int value,
                                pid_t target)
 {
-	struct supervisor_message message = {.type = type, .value = value, .target = target};
+	struct supervisor_message message = {.type = (int32_t)type, .value = value, .target = target};
 	if (job->supervisor.socket < 0)
 		return;
 	/*

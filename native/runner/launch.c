@@ -62,7 +62,7 @@ static void set_signals(const struct command *command)
 /* Applies the caller's resource limits, capped at this node's hard limits. Other limits remain unchanged. */
 static void apply_limits(const struct command *command)
 {
-	for (int resource = 0; resource < RLIM_NLIMITS; resource += 1) {
+	for (uint8_t resource = 0; resource < RLIM_NLIMITS; resource += 1) {
 		const struct limit *limit = &command->limits[resource];
 		struct rlimit current;
 		if (!limit->is_given || getrlimit(resource, &current) < 0)

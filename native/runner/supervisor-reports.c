@@ -26,7 +26,7 @@ static void send_message(const struct supervisor *self, enum supervisor_message_
                          const void *text, size_t length)
 {
 	struct supervisor_message message = {
-		.type = type,
+		.type = (int32_t)type,
 		.value = value,
 		.usage = self->usage,
 		.file_wait = type == MESSAGE_EXITED ? get_file_wait() : (struct file_wait){0},

@@ -26,7 +26,7 @@
  * higher limit, or none.
  */
 struct required_limit {
-	int resource;
+	uint8_t resource;
 	/* The option letter of this resource in ulimit. */
 	char letter;
 	rlim_t minimum;
@@ -69,7 +69,7 @@ static void lift_limits(void)
 	cpu_set_t all;
 	for (int i = 0; i < REQUIRED_LIMIT_COUNT; i += 1)
 		ensure_hard_limit(&required_limits[i]);
-	for (int resource = 0; resource < RLIM_NLIMITS; resource += 1) {
+	for (uint8_t resource = 0; resource < RLIM_NLIMITS; resource += 1) {
 		struct rlimit limit;
 		/* A core dump of the agent is of no use. */
 		if (resource == RLIMIT_CORE || getrlimit(resource, &limit) < 0)

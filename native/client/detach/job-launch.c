@@ -50,7 +50,7 @@ void job_launch_decode(struct job_launch *launch, char *body)
 static bool apply_limits(char *next)
 {
 	bool is_complete = true;
-	for (int resource = 0; resource < RLIM_NLIMITS && *next != '\0'; resource += 1) {
+	for (uint8_t resource = 0; resource < RLIM_NLIMITS && *next != '\0'; resource += 1) {
 		struct rlimit wanted, current;
 		wanted.rlim_cur = strtoull(next, &next, 10);
 		wanted.rlim_max = strtoull(next, &next, 10);

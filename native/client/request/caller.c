@@ -149,8 +149,8 @@ static void put_environment(struct buffer *buffer)
 
 static void put_resource_limits(struct buffer *buffer)
 {
-	for (int resource = 0; resource < RLIM_NLIMITS; resource += 1) {
-		uint8_t bytes[LIMIT_BYTES] = {(uint8_t)resource};
+	for (uint8_t resource = 0; resource < RLIM_NLIMITS; resource += 1) {
+		uint8_t bytes[LIMIT_BYTES] = {resource};
 		struct rlimit limit;
 		if (getrlimit(resource, &limit) < 0)
 			continue;
