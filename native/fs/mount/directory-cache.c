@@ -44,7 +44,7 @@ static struct cached_entry *insert_entry(struct listing *listing, const char *na
 {
 	struct cached_entry *entry = allocate(1, sizeof *entry + listed_size);
 	entry->listed = (void *)(entry + 1);
-	strcpy(entry->listed->text, name);
+	memcpy(entry->listed->text, name, strlen(name) + 1);
 	entry->next = map_get(&listing->entries, hash_name(name));
 	map_put(&listing->entries, hash_name(name), entry);
 	return entry;

@@ -140,7 +140,7 @@ int do_tmpfile(struct filesystem *fs, struct request *request)
 		error = check_creation(fs, request->inode, "(unnamed)", S_IFREG | (in->mode & 07777));
 	if (error != 0)
 		return error;
-	int flags = O_TMPFILE | O_RDWR | O_CLOEXEC | (in->flags & O_EXCL);
+	int flags = O_TMPFILE | O_RDWR | O_CLOEXEC | (int)(in->flags & O_EXCL);
 	mode_t mode = apply_umask(request->inode, in->mode & 07777, in->umask);
 	int descriptor = BLOCKING_CALL(fs, openat(request->inode->descriptor, ".", flags, mode));
 	if (descriptor < 0)

@@ -28,7 +28,7 @@ static uint8_t probe_permissions(const char *path)
 {
 	uint8_t permissions = 0;
 	for (uint8_t bit = X_OK; bit <= R_OK; bit = (uint8_t)(bit * 2))
-		permissions |= access(path, bit) == 0 ? bit : 0;
+		permissions |= (uint8_t)(access(path, bit) == 0 ? bit : 0);
 	return permissions;
 }
 
