@@ -1,6 +1,6 @@
 # Builds the native programs: the client (client/), the runner (runner/), the remote filesystem (fs/), the
 # transport (transport/), the Node.js launcher (launcher/) and the build hook (hook/), with their shared
-# code (common/). They need only a C11 compiler and libc (glibc or musl).
+# code (common/). They need gcc 10 or clang 14, glibc 2.28 or musl, and the headers of Linux 4.18.
 #
 #   make -C native                  build the programs in build/native
 #   make -C native STATIC=          link dynamically against the system's C library
@@ -29,10 +29,16 @@ FORTIFY := $(if $(filter-out __OPTIMIZE__,$(MACROS)),,$(if $(MACROS),-D_FORTIFY_
 HARDENING = -fstack-protector-strong $(FORTIFY)
 RELRO := -Wl,-z,relro,-z,now
 
+# Expands to `yes` if a program links with the given flags and does not crash. conda's gcc, for one, adds a run
+# path, on which a static PIE crashes at startup. A cross-compiled program fails to start instead, with status 126.
+can_link = $(shell exec 2>/dev/null; ulimit -c 0; probe=$$(mktemp); echo 'int main(void) { return 0; }' | \
+	$(CC) -fPIE -x c -o "$$probe" - -x none $(1) && { "$$probe"; [ $$? -lt 128 ]; } && echo yes; rm -f "$$probe")
+
 # Static linking saves 0.2 ms per start (2 x AMD EPYC, glibc 2.36, 2026-11-25). STATIC holds the
-# linker flag, and is empty if there is no static libc.
-STATIC ?= $(shell echo 'int main(void) { return 0; }' | \
-	$(CC) -fPIE -static-pie -x c -o /dev/null - 2>/dev/null && echo -static-pie)
+# linker flag, and is empty if there is no usable static libc.
+ifeq ($(origin STATIC),undefined)
+STATIC := $(if $(call can_link,-static-pie),-static-pie)
+endif
 
 OUTPUT := $(BUILD)
 ifeq ($(SAN),1)
@@ -57,8 +63,7 @@ WITH_MUSL := -specs=$(MUSL)/musl-gcc.specs -idirafter /usr/include -idirafter /u
 # musl's specs file does not support -static-pie, so these flags spell it out. They also give
 # threads the same stack size as glibc does.
 MUSL_START := -static -nostartfiles -Wl,-pie,--no-dynamic-linker,-z,text,-z,stack-size=8388608 $(MUSL)/rcrt1.o $(MUSL)/crti.o $(MUSL)/crtn.o
-HAS_MUSL := $(if $(MUSL),$(shell echo 'int main(void) { return 0; }' | \
-	$(CC) $(WITH_MUSL) -fPIE -x c -o /dev/null - -x none $(MUSL_START) 2>/dev/null && echo yes))
+HAS_MUSL := $(if $(MUSL),$(call can_link,$(WITH_MUSL) $(MUSL_START)))
 endif
 
 COMMON := $(wildcard common/*.c)
