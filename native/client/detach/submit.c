@@ -141,21 +141,9 @@ _Noreturn void submit_job(const struct options *options)
 
 const struct options *build_remote_detach_options(const struct options *original, char *argv[])
 {
-	/*
-	 * On the remote node, the shell's parent is the runner. dsh is next to it, unless that runner was installed
-	 * on first use. `dshctl up` may since have added the other programs.
-	 *
-	 * The job inherits this shell's environment. So the script assigns no variable, and runs in bash, because dash
-	 * drops exported functions and other names that it cannot parse. With -p, bash passes them on unread.
-	 */
-	static char script[] =
-		"try() { [ ! -x \"$1\" ] || exec \"$@\"; }; set -- \"$(readlink /proc/$PPID/exe)\" \"$@\"; "
-		"try \"${1%/*}/dsh\" \"${@:2}\"; try \"${1%/lib/*}/bin/dsh\" \"${@:2}\"; "
-		"try /usr/local/lib/dsh/../../bin/dsh \"${@:2}\"; "
-		"echo 'dsh: --detach=NODE needs a node of the cluster; run dshctl up NODE' >&2; exit 125";
 	static struct options options;
 	options = (struct options){
-		.command = prepend_arguments((char *[]){"/bin/bash", "--norc", "-pc", script}, 4, argv),
+		.command = prepend_arguments((char *[]){INSTALLED_CLIENT}, 1, argv + 1),
 		.hands_over_detached_job = true,
 		.is_quiet = original->is_quiet,
 		.has_null_stdin = true,

@@ -13,16 +13,17 @@ const sessionNames = documentedSessionVariables.filter((name) => !name.startsWit
 const assign = (name: string): string => `${name}=/caller's ${name}="é"`;
 const env = ['env', ...[...userNames, ...sessionNames].map(assign)].map(shellQuote).join(' ');
 
-// The loop makes the recipe worth distributing. Unlike dash, `bash -p` passes on every name.
-const prepare = `cat >dump <<'END'
-#!/bin/bash -p
-(for ((i = 0; i < 50000; i++)); do :; done)
-[ "$(hostname)" = h1 ] || { env >part$1; mv part$1 result; }
+// These scripts are in Perl, because shells change the environment. The loop makes the recipe worth
+// distributing.
+const prepare = String.raw`cat >dump <<'END'
+#!/usr/bin/perl
+$sum += $_ for 1 .. 5e6; exit if qx(uname -n) eq "h1\n";
+open STDOUT, ">part$ARGV[0]"; system "env"; rename "part$ARGV[0]", "result";
 END
-chmod +x dump; printf 'all: 1 2 3 4 5 6\\n1 2 3 4 5 6: ; @./dump $@\\n' >Makefile
-printf '#!/bin/bash -p\\nsbatch -W -w h3 dump\\n' >outer`;
+chmod +x dump; printf 'all: 1 2 3 4 5 6\n1 2 3 4 5 6: ; @./dump $@\n' >Makefile
+printf '#!/usr/bin/perl\nexec qw(sbatch -W -w h3 dump)' >outer`;
 
-describe('environment variables', { tags: [...batchTags, 'make'] }, () => {
+describe('environment variables', { tags: [...batchTags, 'make', 'perl'] }, () => {
   const { sh } = useBatchLab();
 
   test.for([
@@ -32,7 +33,8 @@ describe('environment variables', { tags: [...batchTags, 'make'] }, () => {
     ['a detached job', 'dsh --detach -H h2 ./dump | xargs dshctl wait'],
     ['an array task', 'dsh --detach --array 1 -H h2 ./dump | xargs dshctl wait'],
     ['a job that was handed over', 'dsh --detach=h2 -H h3 ./dump | xargs dshctl wait'],
-    ['a recipe', "bash -pc 'until [ -e result ]; do dsh-make -j6 --dsh-exclude=h1 || exit; done'"],
+    ['a recipe', 'dsh-make -j6 --dsh-exclude=h1'],
+    ['a job step', 'srun -w h2 ./dump'],
     ['a batch job', 'sbatch -W -w h2 dump'],
     // The visible GPUs are a part of the outer job's allocation.
     ['a nested batch job', 'sbatch -W -w h2 outer', 'CUDA_VISIBLE_DEVICES'],
