@@ -98,7 +98,8 @@ async function waitForExit(shell: ChildProcess, lockPath: string): Promise<numbe
       receivedSignal = signal;
       // dshexec notices the removal and terminates the command.
       rmSync(lockPath, { force: true });
-      shell.kill(signal);
+      // On ^C, ssh may already have exited, and older versions do so with status 0.
+      if (!shell.kill(signal)) process.kill(process.pid, signal);
     });
   }
   const [status] = (await once(shell, 'exit')) as [number | null];
