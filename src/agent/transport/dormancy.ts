@@ -6,6 +6,7 @@
 import { DORMANT_HEARTBEAT_MS, type HeartbeatMonitor } from './heartbeat.ts';
 import { SHORT_LEASE_MS } from './leases.ts';
 import type { Reconnector } from './login-set.ts';
+import { TIME_SCALE } from './time-scale.ts';
 import type { Transport } from './transport.ts';
 
 /** The idle state of one connection. */
@@ -20,7 +21,7 @@ export interface Dormancy {
 
 /** The lease that outlasts the pauses between dormant heartbeats. The idle lease extends it. */
 export const DORMANT_LEASE_MS = 3 * DORMANT_HEARTBEAT_MS;
-const DORMANT_AFTER_INTERVALS = 30;
+const DORMANT_AFTER_INTERVALS = 30 * TIME_SCALE;
 /** How long the old ssh may be silent before a new login competes with it. */
 const LOGIN_DELAY_MS = 1000;
 

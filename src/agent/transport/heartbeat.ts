@@ -6,6 +6,7 @@
  * itself was suspended does not count against the node.
  */
 import { type Frame, HEARTBEAT_MS } from '../../core/wire/frame.ts';
+import { TIME_SCALE } from './time-scale.ts';
 
 /** Monitors one channel's peer. */
 export interface HeartbeatMonitor {
@@ -35,7 +36,7 @@ interface HeartbeatHandlers {
 }
 
 /** Frequent enough to keep the connection in the tables of routers and firewalls. */
-export const DORMANT_HEARTBEAT_MS = 60_000;
+export const DORMANT_HEARTBEAT_MS = 60_000 * TIME_SCALE;
 /** An outage begins after this much silence, or when ssh exits. */
 export const OUTAGE_SILENCE_MS = 4000;
 const RECENT_MS = 2 * HEARTBEAT_MS;

@@ -3,6 +3,7 @@
  * network's return, and never to look like an attack to fail2ban or to sshd's own penalties.
  */
 import type { LoginExit } from './login.ts';
+import { TIME_SCALE } from './time-scale.ts';
 
 /** The pacing of the logins for one transport. Times are on any one monotonic clock. */
 export interface ReconnectSchedule {
@@ -30,7 +31,7 @@ const DELAY_MS_MAX = 30_000;
  * The delays after logins that sshd has seen, but that did not end the outage: 10 s, 40 s, 160 s
  * and then 10 minutes. fail2ban's default is to ban a host after five failures in ten minutes.
  */
-const BACKOFF_MS_MIN = 10_000;
+const BACKOFF_MS_MIN = 10_000 * TIME_SCALE;
 const BACKOFF_FACTOR = 4;
 const BACKOFF_MS_MAX = 600_000;
 

@@ -62,14 +62,14 @@ describe('dsh(1)', () => {
     expect(statusHelp!.split('Examples')[0]!.match(/\b\d{3}\b/g)).toEqual(documented);
   });
 
-  it('documents every environment variable that dsh reads', () => {
+  it('documents every environment variable that dsh reads, except those for tests', () => {
     const sources = ['src/agent', 'native/client'].flatMap((directory) =>
       readdirSync(join(root, directory), { recursive: true, encoding: 'utf8' })
         .filter((path) => /\.(tsx?|c)$/.test(path))
         .map((path) => read(`${directory}/${path}`)),
     );
     const found = sources.flatMap(
-      (text) => text.match(/(?<=\['|getenv_nonempty\(")DSH_[A-Z_]+(?='\]|"\))/g) ?? [],
+      (text) => text.match(/(?<=\['|getenv_nonempty\(")DSH_(?!TEST_)[A-Z_]+(?='\]|"\))/g) ?? [],
     );
     const documented = readManualList('dsh.1', 'ENVIRONMENT').map(({ tag }) =>
       tag.replace('Ev ', ''),

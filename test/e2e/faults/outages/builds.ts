@@ -104,7 +104,7 @@ END
   });
 
   test('a recipe command that is lost twice runs locally', {
-    tags: ['make', 'full-suite'],
+    tags: ['make'],
   }, async () => {
     const targets = await prepare({ poison: 'echo start; hostname >>$1; hang; echo end' });
     await lab.check('echo h3 >>doomed');
@@ -119,7 +119,7 @@ END
   });
 
   test('a rerun duplicates no value, and loses no input', {
-    tags: ['make', 'full-suite'],
+    tags: ['make'],
   }, async () => {
     const targets = await prepare({
       value: 'echo one; hang; echo two',
@@ -161,25 +161,19 @@ END
     ['the runner', 'h2', /dshexec-serve --serve/, 0],
     ['the remote filesystem', 'h2', /dsh-files mount/, 0],
     ['the file server', 'h1', /dsh-files serve/, 2],
-  ] as const)(
-    '%s is killed',
-    { tags: ['make', 'full-suite'] },
-    async ([, host, pattern, status]) => {
-      const targets = await prepare({ appends: 'echo one >>$1; hang; echo two >>$1' });
-      const build = lab.run(`${make} appends.o`);
-      await waitForHangs(targets);
-      // The children that these programs fork have the same command line.
-      const [victim] = lab
-        .listProcesses(host)
-        .filter(({ commandLine }) => pattern.test(commandLine));
-      signalProcess(victim!, 'SIGKILL');
-      const result = await build;
-      expect(result.status, result.stderr).toBe(status);
-      expect(lab.readFile('appends.o')).toBe(status === 0 ? 'one\ntwo\n' : undefined);
-    },
-  );
+  ] as const)('%s is killed', { tags: ['make'] }, async ([, host, pattern, status]) => {
+    const targets = await prepare({ appends: 'echo one >>$1; hang; echo two >>$1' });
+    const build = lab.run(`${make} appends.o`);
+    await waitForHangs(targets);
+    // The children that these programs fork have the same command line.
+    const [victim] = lab.listProcesses(host).filter(({ commandLine }) => pattern.test(commandLine));
+    signalProcess(victim!, 'SIGKILL');
+    const result = await build;
+    expect(result.status, result.stderr).toBe(status);
+    expect(lab.readFile('appends.o')).toBe(status === 0 ? 'one\ntwo\n' : undefined);
+  });
 
-  test('--retry falls back to the local node', { tags: ['full-suite'] }, async () => {
+  test('--retry falls back to the local node', async () => {
     await prepare({ plain: 'hang; hostname; cat' });
     const command = lab.run('{ wait_for test -e go; echo input; } | dsh --retry 1 sh job plain.o');
     await waitForHangs(['plain.o']);

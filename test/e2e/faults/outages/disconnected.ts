@@ -128,7 +128,7 @@ export default function defineTests(lab: OutageLab): void {
     expect(await lab.waitForFile('output', 'second')).toBe('first\nsecond\n');
   });
 
-  test('a command that floods its output is held back', { tags: ['full-suite'] }, async () => {
+  test('a command that floods its output is held back', async () => {
     await installWaiter();
     const flood = `'for i in {1..200}; do printf %01048576d 0; echo $i >&3; done; exit'`;
     const result = lab.run(`dsh -H h2 bash waiter flood ${flood} 2>notices | wc -c`);

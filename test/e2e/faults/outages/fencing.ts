@@ -3,7 +3,6 @@ import { basename } from 'node:path';
 import { expect, test } from 'vitest';
 import type { OutageLab } from '../../../fixtures/outage-lab.ts';
 
-const fullSuite = { tags: ['full-suite'] };
 const python = { tags: ['python3'] };
 
 /** Defines the tests. */
@@ -48,21 +47,17 @@ function defineKillTests(lab: OutageLab): void {
     expect(await lab.check(script)).toBe('NEW\nNEW\njob\nkill\nresult');
   });
 
-  test(
-    'a handler saves a checkpoint on SIGTERM, and so does one on --timeout',
-    fullSuite,
-    async () => {
-      await writeJob(
-        lab,
-        `trap 'sleep 0.5; seq 100000 >$1.tmp; mv $1.tmp $1; trap - TERM; kill $$' TERM
+  test('a handler saves a checkpoint on SIGTERM, and so does one on --timeout', async () => {
+    await writeJob(
+      lab,
+      `trap 'sleep 0.5; seq 100000 >$1.tmp; mv $1.tmp $1; trap - TERM; kill $$' TERM
       touch $1.ready; while :; do sleep 0.05; done`,
-      );
-      const script = `dsh -H h2 sh job signaled & wait_for test -e signaled.ready
+    );
+    const script = `dsh -H h2 sh job signaled & wait_for test -e signaled.ready
       kill $!; wait $! || echo $?; seq 100000 | cmp - signaled
       dsh --timeout 1 -H h2 sh job timed-out || echo $?; seq 100000 | cmp - timed-out`;
-      expect(await lab.check(script)).toBe('143\n124');
-    },
-  );
+    expect(await lab.check(script)).toBe('143\n124');
+  });
 
   test('only the setsid leftovers of a killed command can still write', async () => {
     await writeJob(
@@ -111,7 +106,7 @@ function defineOutageTests(lab: OutageLab): void {
     await lab.check(script);
   });
 
-  test('--timeout kills a command that has filled the send queue', fullSuite, async () => {
+  test('--timeout kills a command that has filled the send queue', async () => {
     await writeJob(
       lab,
       `exec 3>a 4>b 5>c; head -c 1 /dev/zero >&3; mark ready; await go; trap '' TERM
@@ -129,9 +124,7 @@ function defineOutageTests(lab: OutageLab): void {
   test('a command that is given up beside another does not overwrite a newer file', python, () =>
     giveUpWriter(`{ dsh -H h2 sh -c 'echo; exec sleep 600' 2>/dev/null & } | head -n 1`),
   );
-  test('neither does one that is given up alone', { tags: ['python3', 'full-suite'] }, () =>
-    giveUpWriter(''),
-  );
+  test('neither does one that is given up alone', { tags: ['python3'] }, () => giveUpWriter(''));
 
   async function giveUpWriter(neighbor: string): Promise<void> {
     await lab.check(`${neighbor}\nprintf %-100s old >mapped`);
@@ -166,9 +159,7 @@ mark('.done')
 time.sleep(600)`;
 
 function defineLeaseTests(lab: OutageLab): void {
-  test('at lease expiry a blocked command runs its handler, and dsh names its files', {
-    tags: ['full-suite'],
-  }, async () => {
+  test('at lease expiry a blocked command runs its handler, and dsh names its files', async () => {
     await writeJob(
       lab,
       `trap 'mark saved; exit' TERM; exec 3>checkpoint; mark ready; await go
@@ -184,7 +175,7 @@ function defineLeaseTests(lab: OutageLab): void {
     expect(await lab.check('wait_for dsh -H h2 ls; ls')).toBe('checkpoint\njob\ncheckpoint\njob');
   });
 
-  test('dsh names the open files of a command whose supervisor is killed', fullSuite, async () => {
+  test('dsh names the open files of a command whose supervisor is killed', async () => {
     await writeJob(lab, 'exec 3>checkpoint; kill -9 $PPID; sleep 600');
     const stderr = expect.stringContaining(`may be incomplete: ${lab.directory}/checkpoint\n`);
     expect(await lab.run('dsh -H h2 sh job')).toMatchObject({ status: 123, stderr });

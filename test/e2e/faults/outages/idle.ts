@@ -10,8 +10,8 @@ export default function defineTests(lab: OutageLab): void {
   /** Prints a file and identifies the mount. A stale heartbeat would exceed the short lease. */
   const command = `dsh --lease 5 -H h2 sh -c 'cat file; readlink /proc/self/ns/mnt; pgrep -o dsh-files'`;
 
-  async function warmUp(): Promise<string> {
-    const output = await lab.check(`echo old >file; ${command}`);
+  async function warmUp(environment = ''): Promise<string> {
+    const output = await lab.check(`echo old >file; ${environment} ${command}`);
     // The node learns from the next heartbeat that the channel is idle.
     await sleep(2 * HEARTBEAT_MS);
     return output.replace('old', 'new');
@@ -38,16 +38,16 @@ export default function defineTests(lab: OutageLab): void {
     await lab.waitUntilClean('h2');
   });
 
-  test('an idle mount survives a sleep and a new address', { tags: ['full-suite'] }, async () => {
-    const expected = await warmUp();
+  test('an idle mount survives a sleep and a new address', async () => {
+    const expected = await warmUp('DSH_TEST_TIME_SCALE=0.25');
     const { accepted } = lab.countLogins('h2');
-    // The connection becomes dormant after 30 s, and has missed a heartbeat after 90 s.
-    await sleep(35_000);
+    // The connection becomes dormant after 8 s, and has missed a heartbeat after 23 s.
+    await sleep(10_000);
     await lab.host('h1').cut();
-    await sleep(60_000);
+    await sleep(15_000);
     await lab.suspend('h1');
     await lab.host('h1').setAddress('10.77.0.99');
-    await sleep(20_000);
+    await sleep(5000);
     await lab.wake('h1');
     expect(lab.countLogins('h2').accepted).toBe(accepted);
     expect(await lab.check(`echo new >file; wait_for ${command}`)).toBe(expected);

@@ -69,21 +69,22 @@ export default function defineTests(lab: OutageLab): void {
     expect(lab.readFile('asked'), 'plain ssh prompts').toBe('');
   });
 
-  test('refused logins back off, until one succeeds', { tags: ['full-suite'] }, async () => {
-    const finish = await startCommand();
+  test('refused logins back off, until one succeeds', async () => {
+    const finish = await startCommand('DSH_TEST_TIME_SCALE=0.4');
     const { refused } = lab.countLogins('h2');
     const countRefused = (): number => lab.countLogins('h2').refused - refused;
     await lab.refuseLogins('h2');
     lab.killSsh('h1');
 
     await eventually(() => expect(countRefused()).toBe(2));
-    await sleep(20_000);
+    // The delay has grown from 4 s to 16 s.
+    await sleep(7000);
     expect(countRefused()).toBe(2);
     await lab.allowLogins('h2');
     await finish(/^dsh: h2: connection lost.*\n.*Permission denied.*\n.*restored\n$/);
   });
 
-  test('a missing dshexec is not mistaken for a reboot', { tags: ['full-suite'] }, async () => {
+  test('a missing dshexec is not mistaken for a reboot', async () => {
     const finish = await startCommand();
     await lab.check('cd /var/tmp/dsh-$UID; mv lib hidden', { host: 'h2' });
     lab.killSsh('h1');
@@ -110,9 +111,7 @@ export default function defineTests(lab: OutageLab): void {
     expect(await attack('h2', 'anna', 'attach'), 'the owner').toContain('dsh-transport');
   });
 
-  test('a new command avoids a node that is up but refuses logins', {
-    tags: ['full-suite'],
-  }, async () => {
+  test('a new command avoids a node that is up but refuses logins', async () => {
     await startCommand();
     await lab.drain('h3');
     await lab.refuseLogins('h2');

@@ -26,9 +26,7 @@ export default function defineTests(lab: OutageLab): void {
     await lab.waitUntilClean('h2');
   });
 
-  test('an orphan that was unreachable is stopped when its node is used again', {
-    tags: ['full-suite'],
-  }, async () => {
+  test('an orphan that was unreachable is stopped when its node is used again', async () => {
     await startJob();
     await lab.host('h2').cut();
     lab.killSsh('h1');
@@ -40,9 +38,7 @@ export default function defineTests(lab: OutageLab): void {
     await waitUntil('the orphan to be stopped', () => !isRunning());
   });
 
-  test('a repeated dshctl down stops the commands on a node that the first could not reach', {
-    tags: ['full-suite'],
-  }, async () => {
+  test('a repeated dshctl down stops the commands on a node that the first could not reach', async () => {
     onTestFinished(async () => void (await lab.check('dshctl up h2 h3')));
     await startJob();
     await lab.refuseLogins('h2');
@@ -72,9 +68,7 @@ export default function defineTests(lab: OutageLab): void {
     await lab.waitUntilClean('h2');
   });
 
-  test('a nested command is stopped when the lease of the outer one expires', {
-    tags: ['full-suite'],
-  }, async () => {
+  test('a nested command is stopped when the lease of the outer one expires', async () => {
     const result = lab.run(`dsh --lease 3 --allow ~/.ssh -H h3 ${job}`);
     await Promise.race([result, lab.waitForFile('started')]);
     await lab.host('h1').cut();

@@ -5,11 +5,7 @@ import type { OutageLab } from '../../../fixtures/outage-lab.ts';
 /** Defines the tests. */
 export default function defineTests(lab: OutageLab): void {
   test('commands exit with 123 or are rerun, if the reboot removes dsh', () => check('h2', 'h3'));
-  test(
-    'commands exit with 123 or are rerun, if dsh stays installed',
-    { tags: ['full-suite'] },
-    () => check('h3', 'h2'),
-  );
+  test('commands exit with 123 or are rerun, if dsh stays installed', () => check('h3', 'h2'));
 
   async function check(node: string, other: string): Promise<void> {
     await lab.check(`echo 'hostname >>$1.runs; [ $(hostname) = ${other} ] || sleep 600' >job`);

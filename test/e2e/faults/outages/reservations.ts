@@ -32,9 +32,7 @@ export default function defineTests(lab: OutageLab): void {
     }
   });
 
-  test("two users' clusters never share reserved memory", {
-    tags: ['full-suite'],
-  }, async (context) => {
+  test("two users' clusters never share reserved memory", async (context) => {
     const { freeBytes, totalBytes } = await readStatus(lab, 'h2');
     context.skip(freeBytes < 0.6 * totalBytes, 'less than 60% of the memory is free');
     const ben = await startSecondCluster(lab);

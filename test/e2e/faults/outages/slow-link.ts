@@ -25,9 +25,7 @@ export default function defineTests(lab: OutageLab): void {
     expect(lab.host('h2').countLinkBytes().down - before).toBeLessThan(2e6);
   });
 
-  test('a bulk transfer of random data continues without compression', {
-    tags: ['full-suite'],
-  }, async () => {
+  test('a bulk transfer of random data continues without compression', async () => {
     await slowDownLink();
     const result = lab.check(`dsh -H h2 sh -c 'head -c 100M /dev/urandom | tee data | cksum'`);
     const listLogins = (): string[] =>

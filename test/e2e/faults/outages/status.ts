@@ -75,9 +75,7 @@ export default function defineTests(lab: OutageLab): void {
     expect(lab.readFile('out')).toBe('batch\n');
   });
 
-  test('removing an unreachable node cancels the jobs that wait for it, and no others', {
-    tags: ['full-suite'],
-  }, async () => {
+  test('removing an unreachable node cancels the jobs that wait for it, and no others', async () => {
     const job = `sh -c 'touch $(hostname); until [ -e go ]; do sleep 0.2; done'`;
     const [canceled, kept] = ['h2', 'h3'].map((node) => lab.run(`dsh -H ${node} ${job}; exit`));
     const detached = await lab.check('dsh --detach -H h2 sleep 600');

@@ -37,7 +37,10 @@ export default function defineTests(lab: OutageLab): void {
 
   test('commands survive a series of short outages', () =>
     survive([
-      ['a cut', 8],
+      // This outlasts the lease of 15 s that a connection has without commands.
+      ['a cut', 20],
+      ['a frozen node', 0],
+      ['a frozen caller', 5],
       ['a killed ssh', 0],
       ['a killed sshd', 0],
       ['a new address of the caller', 0],
@@ -61,14 +64,12 @@ export default function defineTests(lab: OutageLab): void {
     ).toBe('1\n2');
   });
 
-  test.for<Step>([
-    ['a cut', 8],
-    ['a cut', 45],
-    ['a cut', 120],
-    ['a suspended caller', 60],
-    ['a frozen node', 15],
-    ['a frozen caller', 15],
-  ])('commands survive %s for %d s', { tags: ['full-suite'] }, (step) => survive([step]));
+  test('commands survive outages of minutes', { tags: ['full-suite'] }, () =>
+    survive([
+      ['a cut', 120],
+      ['a suspended caller', 60],
+    ]),
+  );
 }
 
 function defineOutages(lab: OutageLab) {

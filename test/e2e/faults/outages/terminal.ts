@@ -31,9 +31,7 @@ export default function defineTests(lab: OutageLab): void {
     await lab.waitForFile(`${name}.screen`, `same${status}`);
   }
 
-  test('^Z and ^C return the prompt in every terminal mode, and no typed input is lost', {
-    tags: ['full-suite'],
-  }, async () => {
+  test('^Z and ^C return the prompt in every terminal mode, and no typed input is lost', async () => {
     await lab.check(`echo 'echo ready; exec cat' >copy`);
     const names = Object.keys(commands);
     for (const [name, command] of Object.entries({ ...commands, resumed: commands.raw }))
