@@ -2,11 +2,10 @@
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { prepareEnvironment } from './test/fixtures/environment.ts';
 import { defineRequirementTags } from './test/fixtures/requirements.ts';
-
-const isCi = Boolean(process.env['DSH_TEST_CI']);
+import { TopicsFirstSequencer } from './test/fixtures/sequencer.ts';
 
 prepareEnvironment();
-const tags = await defineRequirementTags(isCi);
+const tags = defineRequirementTags(process.env['DSH_TEST_MODE']);
 
 /**
  * Defines a vitest project.
@@ -36,8 +35,8 @@ function project(
   };
 }
 
-// A distributed build is dsh's main use case, and the only end-to-end test that `npm test` runs.
-const buildTest = 'test/e2e/make/build.test.ts';
+// A distributed build is dsh's main use case, so these are the end-to-end tests that `npm test` runs.
+const buildTests = 'test/e2e/make/{build,forwarded-build}.test.ts';
 
 // These tests simulate hours of queueing, which takes a minute of CPU time on Node.js 20, so they
 // have a project of their own.
@@ -46,19 +45,11 @@ const queueTests = [
   'test/unit/core/queue/scheduler.test.ts',
 ];
 
-// CI has just run `npm test`, so it repeats only the tests that now run differently: the C programs
-// with sanitizers, and dsh-classic and dshexec with rsh and more shells installed.
-const unitTests = isCi
-  ? 'test/{unit/agent,native}/**/*.test.ts'
-  : 'test/{unit,native}/**/*.test.ts';
-const spec1998Tests = isCi
-  ? 'test/spec-1998/{classic,lock-file}.test.ts'
-  : 'test/spec-1998/*.test.ts';
-
 export default defineConfig({
   test: {
     globalSetup: 'test/fixtures/environment.ts',
-    reporters: ['default', './test/fixtures/skip-reporter.ts'],
+    reporters: ['default', './test/fixtures/summary-reporter.ts'],
+    sequence: { sequencer: TopicsFirstSequencer },
     allowOnly: false,
     // V8 instruments only the test workers. The programs run as child processes, so their coverage
     // would be greatly underreported.
@@ -71,12 +62,13 @@ export default defineConfig({
     // processes.
     maxWorkers: 4,
     projects: [
-      project('unit', [unitTests], 5, { exclude: queueTests }),
+      project('unit', ['test/unit/**/*.test.ts'], 5, { exclude: queueTests }),
+      project('native', ['test/native/**/*.test.ts'], 5, { globalSetup: 'test/native/program.ts' }),
       project('queues', queueTests, 5),
-      project('build', isCi ? [] : [buildTest], 8),
-      project('spec-1998', [spec1998Tests], 8),
+      project('build', [buildTests], 8),
+      project('spec-1998', ['test/spec-1998/*.test.ts'], 8),
       project('e2e', ['test/e2e/**/*.test.ts'], 8, {
-        exclude: [buildTest, 'test/e2e/{faults,minimal,nfs,web}/**'],
+        exclude: [buildTests, 'test/e2e/{faults,minimal,nfs,vm,web}/**'],
       }),
       project('conformance', ['test/conformance/**/*.test.ts'], 5),
       project('faults', ['test/e2e/faults/**/*.test.ts'], 8),
@@ -85,6 +77,7 @@ export default defineConfig({
       // Runs after the projects above, because it boots four User-Mode Linux kernels (768 MB each),
       // which saturate a two-CPU host.
       project('nfs', ['test/e2e/nfs/**/*.test.ts'], 20, { sequence: { groupOrder: 1 } }),
+      project('vm', ['test/e2e/vm/**/*.test.ts'], 20, { sequence: { groupOrder: 1 } }),
       // Most of these tests run a complete `npm test`, so they run last, one at a time.
       project('minimal', ['test/e2e/minimal/**/*.test.ts'], 30, {
         sequence: { groupOrder: 2 },

@@ -44,22 +44,18 @@ wrap dsh "$dynamic/dsh"
 
 # The sanitizers find everything except reads of uninitialized memory, so valgrind runs only the
 # tests that cover the most code.
-files='test/native/runner/job test/native/runner/terminal test/native/client/remote/relay test/native/client/request/request'
-slow_files='test/native/runner/launch test/native/runner/channel-close test/native/runner/coherence-check test/native/client/remote/coherence
+files='test/native/runner/job test/native/runner/terminal test/native/client/remote/relay test/native/client/request/request
+  test/native/runner/launch test/native/runner/channel-close test/native/runner/coherence-check test/native/client/remote/coherence
   test/native/client/request/argument-files test/native/client/local/run-local test/native/client/remote/terminal'
-if [ -n "${DSH_TEST_CI-}" ]; then
-  skipped 'too slow for CI; run npm run test:all' "$slow_files"
-  slow_files=
-fi
 set --
-for file in $files $slow_files; do set -- "$@" "$file.test.ts"; done
+for file in $files; do set -- "$@" "$file.test.ts"; done
 
 # Skip the tests that need something that is impossible under valgrind: an exec that fails halfway,
 # closed descriptors, open file limits, a shell without a working directory, and a command that
 # inherits no extra descriptor (valgrind leaves its log open).
 skipped 'valgrind cannot run them' 'the tests that -t excludes below'
 DSH_TEST_NATIVE=$build/dshexec-serve-valgrind DSH_TEST_NATIVE_CLIENT=$build/dsh-valgrind \
-  npx vitest run --project unit --testTimeout=300000 --hookTimeout=300000 \
+  npx vitest run --project native --testTimeout=300000 --hookTimeout=300000 \
   -t '^(?!.*(without its interpreter|argument list that is too long|<&-|gets any bytes in its|leak no descriptors|that was removed))' \
   "$@"
 

@@ -59,7 +59,7 @@ echo "%CONFIG_FLAGS = (CC => 'gcc', CPP => 'gcc -E', AR => 'ar', USE_SYSTEM_GLOB
 (cd tests/scripts && ls -d */*) | grep -vxE "$excluded" | xargs -P6 -n8 sh -c '
 cp -r tests part.$$ && cd part.$$ && perl run_make_tests.pl -srcdir .. -make "$0" "$@" >suite-output 2>&1' "$program"
 cat part.*/suite-output`,
-  // A nested dsh starts its own agent, and features/output-sync allows a sub-make only a second.
+  // A nested dsh starts its own agent, and the suite allows each make only five seconds.
   warmUp: `echo 'all: ; $(MAKE) --version' | "$program" -f - >/dev/null`,
   exclusions: [
     {
@@ -70,6 +70,10 @@ cat part.*/suite-output`,
     {
       names: ['misc/close_stdout'],
       reason: 'a remote command does not notice a full local disk (docs/internals/conformance.md)',
+    },
+    {
+      names: ['features/output-sync'],
+      reason: 'orders its jobs with sleeps, so even the direct run fails on a busy host',
     },
     {
       names: ['misc/fopen-fail'],

@@ -1,4 +1,4 @@
-/** Builds the native programs on demand for tests. */
+/** Locates the native programs for tests, and builds the variants that only tests use. */
 import { spawnSync } from 'node:child_process';
 import { chmodSync, copyFileSync, mkdirSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -17,22 +17,25 @@ export const isSanitized = process.env.DSH_TEST_SANITIZED !== undefined;
  * (`native/check-valgrind.sh`).
  */
 export const nativeRunner: string =
-  process.env.DSH_TEST_NATIVE ?? buildNativeProgram('dshexec-serve');
+  process.env.DSH_TEST_NATIVE ?? findNativeProgram('dshexec-serve');
 
 /** The path of the client. DSH_TEST_NATIVE_CLIENT selects another build or a wrapper. */
-export const nativeClient: string = process.env.DSH_TEST_NATIVE_CLIENT ?? buildNativeProgram('dsh');
+export const nativeClient: string = process.env.DSH_TEST_NATIVE_CLIENT ?? findNativeProgram('dsh');
 
-/** Builds a program, with sanitizers if `isSanitized`, and returns its path. */
-export function buildNativeProgram(name: string): string {
-  return isSanitized
-    ? buildNativeTarget('sanitized', `san/${name}`)
-    : buildNativeTarget('all', name);
+/** Returns the path of a program that `npm run build` or `setup` has built. */
+export function findNativeProgram(name: string, hasSanitizers = isSanitized): string {
+  return join(buildDirectory, 'native', hasSanitizers ? 'san' : '', name);
 }
 
-/** Builds a target of `native/Makefile`, once per process, and returns the path of `product`. */
-export function buildNativeTarget(target: string, product: string): string {
-  const path = join(buildDirectory, 'native', product);
-  if (builtTargets.has(target)) return path;
+/** Brings the programs up to date. vitest calls this once, if a run includes native tests. */
+export function setup(): void {
+  buildNativeTarget('all');
+  if (isSanitized) buildNativeTarget('sanitized');
+}
+
+/** Builds a target of `native/Makefile`, once per process. */
+export function buildNativeTarget(target: string): void {
+  if (builtTargets.has(target)) return;
   mkdirSync(buildDirectory, { recursive: true });
   // Hold a lock, because test files run in parallel and each one builds the target.
   const make = ['make', '-s', `-j${availableParallelism()}`, '-C', join(root, 'native'), target];
@@ -40,7 +43,6 @@ export function buildNativeTarget(target: string, product: string): string {
   const { status, stderr } = spawnSync('flock', args, { encoding: 'utf8' });
   if (status !== 0) throw new Error(`make -C native ${target} failed:\n${stderr}`);
   builtTargets.add(target);
-  return path;
 }
 
 /**

@@ -80,13 +80,20 @@ line' '*' 'é'`;
     expect(stderr).toMatch(/no-dshexec: .*not found/);
   });
 
-  test('reports an unknown outcome if the lock file is not removed', async () => {
+  test('reports an unknown outcome if the lock file is not removed', {
+    tags: ['slow'],
+  }, async () => {
     const { status, stderr } = await sh('dsh-classic -e true true');
     expect(status).toBe(123);
     expect(stderr).toMatch(/^dsh-classic: .*\/\.dsh-\S+ was not removed: .* outcome is unknown/);
   });
 
   test('terminates the command on a signal', () => expectTerminationOnSignal('dsh-classic'));
+
+  test('dies of a signal even if ssh has first exited with 0, as OpenSSH 8.4 does', async () => {
+    writeFileSync(`${root}/old-ssh`, '(while kill -0 $$; do sleep 0.05; done; kill $PPID) &');
+    expect((await sh(`dsh-classic -e 'sh ${root}/old-ssh' true; echo $?`)).stdout).toBe('143\n');
+  });
 });
 
 async function expectTerminationOnSignal(dsh: string): Promise<void> {

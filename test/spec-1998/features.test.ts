@@ -14,7 +14,7 @@ import { reserveLoopbackNetwork, readPort } from '../../tools/lab/network.ts';
 import { writeProcfs } from '../../tools/lab/procfs.ts';
 import { projectDirectory } from '../../tools/lab/project-paths.ts';
 import { waitUntil } from '../../tools/lab/wait.ts';
-import { startLab, transport } from '../fixtures/ssh-lab.ts';
+import { requireSsh, startLab, transport } from '../fixtures/ssh-lab.ts';
 import { createTemporaryDirectory } from '../fixtures/temporary-directory.ts';
 
 const root = createTemporaryDirectory();
@@ -78,9 +78,8 @@ describe(`dsh 0.1.3 ${transport}`, () => {
     );
   });
 
-  test('It uses rsh or ssh to connect to the remote machine', {
-    tags: ['openssh-server'],
-  }, async () => {
+  test('It uses rsh or ssh to connect to the remote machine', async ({ skip }) => {
+    requireSsh(skip);
     const { stdout } = await sh(`dsh-classic -r 'echo kepler' sh -c 'echo $SSH_CONNECTION'`);
     expect(stdout.split(' ')[2]).toBe(lab.host('kepler').address);
   });

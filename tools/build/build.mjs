@@ -31,7 +31,7 @@ export function ensureBuild() {
   const builtMs = Math.min(
     ...['dist/dshd.js', 'dist/digest', 'build/tools/lab.js'].map(modifiedMs),
   );
-  const sources = ['src', 'native', 'tools'].flatMap(listFiles);
+  const sources = ['bin', 'man', 'native', 'packaging', 'src', 'tools'].flatMap(listFiles);
   if (wasBuiltWithThisNodejs() && sources.every((file) => modifiedMs(file) <= builtMs)) return;
   if (!run(['node', 'tools/build/check-tools.cjs']))
     throw new Error('required build tools are missing');

@@ -20,7 +20,7 @@ const isSelected = fileFiltersByLinter[linter];
 if (!isSelected) throw new Error(`expected one of ${Object.keys(fileFiltersByLinter).join(', ')}`);
 if (!isOnPath(linter)) {
   log(`skipped ${linter}: ${formatMissingPackagesMessage([linter])}`);
-  process.exit(process.env.DSH_TEST_CI ? 1 : 0);
+  process.exit(process.env.DSH_TEST_MODE === 'ci' ? 1 : 0);
 }
 
 const { stdout } = await execa({ lines: true })`git ls-files --cached --others --exclude-standard`;

@@ -6,7 +6,7 @@
 import { execaNode } from 'execa';
 import { log } from '../build/process.mjs';
 
-const isCi = Boolean(process.env.DSH_TEST_CI);
+const isCi = process.env.DSH_TEST_MODE === 'ci';
 const suites = [
   ['faults', '--seeds', isCi ? '50' : '1000'],
   ['faults', '--nodes', '40', '--seeds', isCi ? '1' : '4'],

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';
 import { isAlive, type ProcessIdentity, readProcess } from './process-table.ts';
-import { TIMEOUT_MS, waitUntil } from './wait.ts';
+import { waitUntil } from './wait.ts';
 
 /** How to start a background program, and how to detect that it is ready. */
 export interface ProgramSpec {
@@ -11,6 +11,8 @@ export interface ProgramSpec {
   readonly environment: NodeJS.ProcessEnv;
   /** The file to which stdout and stderr are appended. */
   readonly log: string;
+  /** How long the program may take to become ready. Default: one minute. */
+  readonly startupTimeoutMs?: number;
   isReady(): Promise<boolean>;
 }
 
@@ -44,13 +46,12 @@ export function startProgram(program: ProgramSpec): ProcessIdentity {
 /**
  * Waits until `program` is ready.
  *
- * @throws As soon as the program exits or `timeoutMs` has elapsed. The error includes the tail of
+ * @throws As soon as the program exits or its startup times out. The error includes the tail of
  *   the program's log.
  */
 export async function waitUntilReady(
   program: ProgramSpec,
   identity: ProcessIdentity,
-  timeoutMs: number = TIMEOUT_MS,
 ): Promise<void> {
   try {
     await waitUntil(
@@ -59,7 +60,7 @@ export async function waitUntilReady(
         if (!isAlive(identity)) throw new Error('exited during startup');
         return program.isReady();
       },
-      timeoutMs,
+      program.startupTimeoutMs,
     );
   } catch (error) {
     throw createStartupError(program, (error as Error).message);

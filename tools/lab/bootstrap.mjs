@@ -16,7 +16,7 @@ try {
   ensureBuild();
   // With --apart, each host gets its own root filesystem, which is a minimal Debian.
   const hasWorkloads = process.argv.includes('--workloads');
-  if (hasWorkloads || process.argv.includes('--apart')) {
+  if (hasWorkloads || process.argv.includes('--apart') || process.argv.includes('--vm')) {
     const missing = listMissingPackages([
       ...labPackages,
       { name: 'mmdebstrap', program: 'mmdebstrap' },

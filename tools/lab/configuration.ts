@@ -27,8 +27,10 @@ export function sshdConfiguration(
   host: HostInfo,
   options: readonly string[] = [],
 ): string {
+  const keyExchange = process.env['DSH_LAB_KEY_EXCHANGE'];
   return joinLines([
     ...options,
+    ...(keyExchange ? [`KexAlgorithms ${keyExchange}`] : []),
     `ListenAddress ${host.address}`,
     `Port ${ports.ssh}`,
     `HostKey ${host.directory}/host_key`,

@@ -76,6 +76,11 @@ program
     }),
   )
   .addOption(
+    new Option('--vm', 'like --apart, and the last host is a virtual machine with systemd').implies(
+      { apart: true, netns: true },
+    ),
+  )
+  .addOption(
     new Option('--uml', 'give each host its own kernel, with /mnt/work over NFS').conflicts([
       'apart',
       'netns',
@@ -86,7 +91,7 @@ program
     'with --netns, limit each host to this percentage of one CPU',
     integer(1, QUOTA_PERCENT_MAX),
   )
-  .action((hosts, { netns, apart = false, workloads, uml, quota }, command) => {
+  .action((hosts, { netns, apart = false, workloads, vm, uml, quota }, command) => {
     if (quota !== undefined && !netns) command.error('--quota needs --netns');
     const kind = uml ? 'uml' : netns ? 'netns' : 'loopback';
     const rootfs = workloads ? 'debian-workloads' : 'debian';
@@ -96,6 +101,7 @@ program
       quotaPercent: quota,
       hasSeparateRoots: apart,
       rootfs,
+      vmHost: vm && `h${hosts}`,
     });
   });
 
@@ -163,6 +169,7 @@ interface UpOptions {
   readonly quotaPercent: number | undefined;
   readonly hasSeparateRoots: boolean;
   readonly rootfs: 'debian' | 'debian-workloads';
+  readonly vmHost: string | undefined;
 }
 
 async function startLabAndPrintHints({
@@ -171,6 +178,7 @@ async function startLabAndPrintHints({
   quotaPercent,
   hasSeparateRoots,
   rootfs,
+  vmHost,
 }: UpOptions): Promise<void> {
   if (readLabState(labDirectory)) {
     throw new Error(
@@ -183,6 +191,7 @@ async function startLabAndPrintHints({
   const separateRootOptions = {
     hasSeparateRoots,
     rootfs,
+    vmHost,
     daemons: false,
     sshdOptions: [`SetEnv ${LAB_VARIABLE}=${labDirectory}`],
   };

@@ -22,6 +22,7 @@ import {
   waitUntilReady,
 } from './background-program.ts';
 import { projectDirectory } from './project-paths.ts';
+import { routeCommandsToVm } from './vm.ts';
 import { waitUntil } from './wait.ts';
 
 /**
@@ -57,7 +58,7 @@ export function createNetnsBackend(host: HostInfo, initPid: number): HostBackend
   const processes: HostBackend['processes'] = () =>
     findInNamespace('pid', initPid).filter(({ pid }) => pid !== initPid);
 
-  return {
+  return routeCommandsToVm(host, {
     wrapCommand,
     async start(program) {
       const [file, ...rest] = wrapCommand([program.file, ...program.arguments]);
@@ -72,7 +73,7 @@ export function createNetnsBackend(host: HostInfo, initPid: number): HostBackend
       await execa({ reject: false })`nsenter --target ${initPid} --pid sh -c ${script}`;
       return targets;
     },
-  };
+  });
 }
 
 /**

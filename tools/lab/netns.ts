@@ -24,6 +24,7 @@ import { createQuotas } from './cpu-quota.ts';
 import { projectDirectory } from './project-paths.ts';
 import type { LabState } from './state-file.ts';
 import { prepareSshd } from './sshd.ts';
+import { prepareVm, vmProgramSpec } from './vm.ts';
 
 /** Options of a netns lab. */
 export interface NetnsOptions extends LabOptions {
@@ -41,6 +42,8 @@ export interface NetnsOptions extends LabOptions {
    * has another Debian release and no compiler.
    */
   readonly otherReleaseHost?: string | undefined;
+  /** With `hasSeparateRoots`, the name of one host that is a virtual machine (`vm.ts`). */
+  readonly vmHost?: string | undefined;
 }
 
 /** A lab host whose network can be disrupted. */
@@ -83,7 +86,11 @@ export async function startNetnsLab(options: NetnsOptions): Promise<NetnsLab> {
           ...options,
         });
       },
-      prepare: prepareSshd,
+      async prepare(...args) {
+        const sshdProgramOf = await prepareSshd(...args);
+        return (host, backend) =>
+          host.name === options.vmHost ? vmProgramSpec(host) : sshdProgramOf(host, backend);
+      },
     },
     options,
   );
@@ -159,6 +166,7 @@ async function bootHosts(
     hasSeparateRoots,
     rootfs = 'debian',
     otherReleaseHost,
+    vmHost,
   }: { readonly bridgePid: number; readonly initPids: Map<string, number> } & Partial<NetnsOptions>,
 ): ReturnType<LabDriver['boot']> {
   const names = hostInfos.map(({ name }) => name);
@@ -170,7 +178,8 @@ async function bootHosts(
 
   for (const info of hostInfos) {
     const rootfsName = info.name === otherReleaseHost ? 'debian-other' : rootfs;
-    const rootArguments = hasSeparateRoots ? [findDebianRoot(rootfsName), directory] : [];
+    const isVm = info.name === vmHost;
+    const rootArguments = hasSeparateRoots && !isVm ? [findDebianRoot(rootfsName), directory] : [];
     const environment = {
       ...environmentWithLabVariable(directory),
       DSH_LAB_QUOTA: `${quotaPercent ?? ''}`,
@@ -182,6 +191,7 @@ async function bootHosts(
       ...(hasSeparateRoots && { hasSeparateRoots }),
     });
     await connectHost(bridgePid, init.pid, info);
+    if (isVm) await prepareVm(info, init.pid);
     initPids.set(info.name, init.pid);
   }
   return (info) => createNetnsBackend(info, initPids.get(info.name)!);

@@ -3,6 +3,8 @@
  * started, and for a lab whose startup failed halfway.
  */
 import { rmSync } from 'node:fs';
+import { privatePaths } from '../../src/system/private-directory.ts';
+import { listNames, readText } from '../../src/system/read-files.ts';
 import { jobStoreName, LAB_VARIABLE } from './configuration.ts';
 import {
   descendantsOf,
@@ -36,7 +38,15 @@ export async function destroyLab(directory: string): Promise<void> {
   await removeQuotas(directory);
   for (const store of state.hosts.map(jobStoreName).filter(Boolean))
     rmSync(`/var/tmp/dsh-${process.getuid!()}/jobs-${store}`, { recursive: true, force: true });
+  removeTransportRecords(`${directory}/`);
   rmSync(directory, { recursive: true, force: true });
+}
+
+/** Removes the records that killed agents have left, if their sockets' paths start with `prefix`. */
+export function removeTransportRecords(prefix: string): void {
+  const directory = `${privatePaths.persistent()}/transports`;
+  for (const path of listNames(directory).map((name) => `${directory}/${name}`))
+    if (readText(path)?.includes(`"socketPath":"${prefix}`)) rmSync(path, { force: true });
 }
 
 /**

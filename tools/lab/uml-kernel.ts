@@ -63,12 +63,13 @@ export function startKernel(
     arguments: rest,
     environment,
     log: `${host.directory}/host.log`,
+    startupTimeoutMs: BOOT_TIMEOUT_MS,
     isReady: () => createPortProbes(bridgePid, host.address).acceptsConnections(CONTROL_PORT),
   };
   const outermostProcess = startProgram(program);
   return {
     outermostProcess,
-    waitUntilUp: () => waitUntilReady(program, outermostProcess, BOOT_TIMEOUT_MS),
+    waitUntilUp: () => waitUntilReady(program, outermostProcess),
   };
 }
 

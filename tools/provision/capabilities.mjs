@@ -15,6 +15,8 @@ export const capabilityProbes = {
     canUnshare(labHostNamespaces, 'ip link add bridge type bridge && ip link add cable type veth'),
   'privileged-namespaces': () => canUnshare(labHostNamespaces),
   'user-namespaces': () => canUnshare(['--map-root-user', '--mount']),
+  // Older versions of util-linux can map the user only to root.
+  'unshare-keep-caps': () => /--keep-caps/.test(readOutput(['unshare', '--help']) ?? ''),
   fuse: canMountFuse,
   'loop-devices': () => isRootUser() && existsSync('/dev/loop-control'),
   // A container or Yama may forbid ptrace.
@@ -30,6 +32,7 @@ export const capabilityProbes = {
   'workload-root': () =>
     existsSync(`${projectDirectory}/build/debian-workloads/srv/node-project/node_modules`),
   'application-root': () => existsSync(`${projectDirectory}/build/debian-applications`),
+  'vm-image': () => existsSync(`${projectDirectory}/build/debian-vm/disk.ext4`),
   // Link profiles with a delay (`tools/lab/link.ts`).
   'tap-devices': () => canUnshare(['--net'], 'ip tuntap add tap mode tap'),
 };

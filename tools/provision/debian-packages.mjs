@@ -37,7 +37,16 @@ export const nfsPackages = [
   { name: 'kmod', program: 'insmod' },
 ];
 
-/** The packages that `npm run test:all` needs. */
+/** The packages that create and run the lab's virtual machine. */
+export const vmPackages = [
+  ...labPackages,
+  { name: 'mmdebstrap', program: 'mmdebstrap' },
+  { name: 'e2fsprogs', program: 'mke2fs' },
+  { name: 'qemu-system-x86', program: 'qemu-system-x86_64' },
+  { name: 'qemu-utils', program: 'qemu-img' },
+];
+
+/** The packages that the tests need, apart from those of the virtual machine. */
 export const testPackages = [
   ...labPackages,
   ...nfsPackages,
@@ -46,7 +55,6 @@ export const testPackages = [
   { name: 'nftables', program: 'nft' },
   { name: 'bindfs', program: 'bindfs' },
   { name: 'btrfs-progs', program: 'mkfs.btrfs' },
-  { name: 'systemd', program: 'systemctl' },
   { name: 'rsync', program: 'rsync' },
   { name: 'acl', program: 'setfacl' },
   { name: 'parallel', program: 'parallel' },
@@ -76,6 +84,7 @@ export const testPackages = [
   { name: 'python3-pytest-xdist', file: '/usr/lib/python3/dist-packages/xdist' },
   { name: 'stress-ng', program: 'stress-ng' },
   { name: 'fio', program: 'fio' },
+  { name: 'clang', program: 'clang' },
   { name: 'clang-format', program: 'clang-format' },
   { name: 'shellcheck', program: 'shellcheck' },
   { name: 'valgrind', program: 'valgrind' },

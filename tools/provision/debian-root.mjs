@@ -45,9 +45,10 @@ const PACKAGE_LIST_SUFFIX = '.packages';
 
 /** Creates both root filesystems concurrently if needed, and resolves to whether both exist. */
 export async function ensureDebianRoots() {
+  const otherRelease = readHostRelease() === 'trixie' ? 'bookworm' : 'trixie';
   const results = await Promise.all([
     ensureDebianRoot('debian', [...basePackages, ...buildPackages, ...developerTools]),
-    ensureDebianRoot('debian-other', [...basePackages, 'apparmor'], { isOtherRelease: true }),
+    ensureDebianRoot('debian-other', [...basePackages, 'apparmor'], otherRelease),
   ]);
   return results.every(Boolean);
 }
@@ -85,24 +86,21 @@ export async function ensureWorkloadRoot() {
  * Creates `build/NAME` with the given packages if needed, and resolves to whether it exists.
  * @param {string} name
  * @param {readonly string[]} packages
+ * @param release A code name such as `bookworm`. Default: that of the underlying system.
  */
-export async function ensureDebianRoot(name, packages, { isOtherRelease = false } = {}) {
+export async function ensureDebianRoot(name, packages, release = readHostRelease()) {
   if (isUpToDate(name, packages)) return true;
   const sourceLists = ['/etc/apt/sources.list.d/debian.sources', '/etc/apt/sources.list'];
   const sourceList = sourceLists.find((file) => existsSync(file));
-  const release = /^VERSION_CODENAME=(.*)$/m.exec(readFileSync('/etc/os-release', 'utf8'))?.[1];
   const canCreate =
     process.getuid?.() === 0 && sourceList && release && readOutput(['mmdebstrap', '--version']);
   if (!canCreate) return false;
   mkdirSync(`${projectDirectory}/build`, { recursive: true });
-  if (!isOtherRelease) return createRootFilesystem(name, release, sourceList, packages);
-  const otherRelease = release === 'trixie' ? 'bookworm' : 'trixie';
-  return createRootFilesystem(
-    name,
-    otherRelease,
-    writeSourceList(otherRelease, release, sourceList),
-    packages,
-  );
+  return createRootFilesystem(name, release, writeSourceList(name, release, sourceList), packages);
+}
+
+function readHostRelease() {
+  return /^VERSION_CODENAME=(.*)$/m.exec(readFileSync('/etc/os-release', 'utf8'))?.[1] ?? '';
 }
 
 /**
@@ -126,7 +124,12 @@ async function createRootFilesystem(name, release, sourceList, packages) {
   const rootfs = `${projectDirectory}/build/${name}`;
   log(`creating a minimal Debian ${release} in ${rootfs}`);
   rmSync(`${rootfs}.new`, { recursive: true, force: true });
-  const args = ['--quiet', '--variant=minbase', `--include=${packages.join(',')}`];
+  const args = [
+    '--quiet',
+    '--variant=minbase',
+    '--dpkgopt=force-unsafe-io',
+    `--include=${packages.join(',')}`,
+  ];
   const child = spawn('mmdebstrap', [...args, release, `${rootfs}.new`, sourceList], {
     stdio: 'inherit',
   });
@@ -139,15 +142,14 @@ async function createRootFilesystem(name, release, sourceList, packages) {
 }
 
 /**
- * Writes a copy of the apt source list `sourceList` in which `release` is replaced with
- * `otherRelease`, and returns the copy's path.
+ * Writes a copy of the apt source list `sourceList` that selects `release`, and returns its path.
  *
- * @param {string} otherRelease
+ * @param {string} name
  * @param {string} release
  * @param {string} sourceList
  */
-function writeSourceList(otherRelease, release, sourceList) {
-  const file = `${projectDirectory}/build/${otherRelease}${extname(sourceList)}`;
-  writeFileSync(file, readFileSync(sourceList, 'utf8').replaceAll(release, otherRelease));
+function writeSourceList(name, release, sourceList) {
+  const file = `${projectDirectory}/build/${name}${extname(sourceList)}`;
+  writeFileSync(file, readFileSync(sourceList, 'utf8').replaceAll(readHostRelease(), release));
   return file;
 }

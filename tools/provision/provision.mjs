@@ -1,38 +1,65 @@
 /**
- * Implements `npm run provision`, which installs the Debian packages for the full test suite, and
- * puts source packages and minimal Debian root filesystems in `build/`. `npm run provision --
- * NAME…` installs only the named packages. This is the only script in the project that modifies the
- * host. It exits with status 1 if anything is still missing.
+ * Implements `npm run provision`, the only script in the project that modifies the host. It exits
+ * with status 1 if anything is still missing, except that it skips conda-forge without micromamba.
+ *
+ *     npm run provision                   everything that the tests need, except the virtual machine
+ *     npm run provision -- vm             QEMU, and the image of the lab's virtual machine
+ *     npm run provision -- conda:NAME…    environments of `conda-environments.mjs`
+ *     npm run provision -- PACKAGE…       Debian packages
  */
 import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { listMissingPackages, testPackages } from './debian-packages.mjs';
+import { condaNames, ensureCondaEnvironments } from './conda-environments.mjs';
+import { listMissingPackages, testPackages, vmPackages } from './debian-packages.mjs';
 import { ensureApplicationRoot, ensureDebianRoots, ensureWorkloadRoot } from './debian-root.mjs';
 import { ensureDebianSources } from './debian-sources.mjs';
-import { readOutput, run, log } from '../build/process.mjs';
+import { ensureVmImage } from './vm-image.mjs';
+import { exitWithError, readOutput, run, log } from '../build/process.mjs';
 
 if (process.getuid?.() !== 0 || !readOutput(['apt-get', '--version'])) {
   log('provision: this installs Debian packages: run it as root on a host with apt-get');
   process.exit(1);
 }
 
-const requestedPackages = process.argv.slice(2).map((name) => ({ name }));
-const missing = requestedPackages.length > 0 ? install(requestedPackages) : await provisionTests();
+// Tests use the results as other users.
+process.umask(0o022);
+const requests = process.argv.slice(2);
+const unknown = requests.find(
+  (each) => /^(-|conda:)/.test(each) && !condaNames.some((name) => each === `conda:${name}`),
+);
+if (unknown)
+  exitWithError(
+    'provision',
+    `${unknown}: expected a Debian package, vm, or conda:{${condaNames.join()}}`,
+  );
+const missing = await (requests.length > 0 ? provisionRequests() : provisionTests());
 if (missing.length > 0) log(`provision: could not get ${missing.join(', ')}`);
 process.exit(missing.length > 0 ? 1 : 0);
 
+/** Installs what the arguments name, and returns the names of what is still missing. */
+async function provisionRequests() {
+  const environments = condaNames.filter((name) => requests.includes(`conda:${name}`));
+  const packages = requests
+    .filter((request) => !request.startsWith('conda:'))
+    .flatMap((name) => (name === 'vm' ? vmPackages : [{ name }]));
+  const failed = [...install(packages), ...ensureCondaEnvironments(environments)];
+  if (requests.includes('vm') && !(await ensureVmImage())) failed.push('the virtual machine');
+  return failed;
+}
+
 /** Installs everything that the tests need, and returns the names of what is still missing. */
 async function provisionTests() {
-  // A package that does not exist for this release or architecture is not an error; its tests are
-  // skipped.
-  const packages = install(testPackages).filter(isInstallable);
-  const sources = ensureDebianSources().map((name) => `the source of ${name}`);
-  const roots = await Promise.all([
-    ensureDebianRoots(),
-    ensureWorkloadRoot(),
-    ensureApplicationRoot(),
-  ]);
-  return [...packages, ...sources, ...(roots.every(Boolean) ? [] : ['a minimal Debian'])];
+  // dpkg uses one CPU, so the root filesystems are created in the background meanwhile.
+  install([{ name: 'mmdebstrap', program: 'mmdebstrap' }]);
+  const roots = Promise.all([ensureDebianRoots(), ensureWorkloadRoot(), ensureApplicationRoot()]);
+  return [
+    // A package that does not exist for this release or architecture is not an error; its tests are
+    // skipped.
+    ...install(testPackages).filter(isInstallable),
+    ...ensureDebianSources().map((name) => `the source of ${name}`),
+    ...ensureCondaEnvironments().map((name) => `conda:${name}`),
+    ...((await roots).every(Boolean) ? [] : ['a minimal Debian']),
+  ];
 }
 
 /**

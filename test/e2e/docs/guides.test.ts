@@ -15,7 +15,7 @@ import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts'
 const PROGRAM_OUTPUT = 'eight small files were compiled and linked together \n';
 
 describe('documented recipes', {
-  tags: ['full-suite', 'openssh-server', 'gcc', 'libc6-dev', 'make'],
+  tags: ['openssh-server', 'gcc', 'libc6-dev', 'make'],
 }, () => {
   const root = createTemporaryDirectory();
   let lab: Lab;

@@ -25,7 +25,7 @@ describe('an ordinary user who follows the README', {
   let installOutput: string;
   beforeAll(async () => {
     // curie runs a different Debian release and has no compiler.
-    fresh = await startFreshHosts(hosts, 'curie');
+    fresh = await startFreshHosts(hosts, { otherReleaseHost: 'curie' });
     await addProgram('kepler', 'nvidia-smi', fakeNvidiaSmi);
     await provideNodeJs();
     await provideClone();

@@ -85,7 +85,7 @@ exec /usr/bin/ssh -F ${home}/.ssh/config "$@"
 }
 
 describe('recipes for tools that use ssh directly', {
-  tags: ['full-suite', 'openssh-server', 'openssh-client'],
+  tags: ['openssh-server', 'openssh-client'],
 }, () => {
   beforeAll(async () => {
     lab = await startLoopbackLab({ hosts: 3 });

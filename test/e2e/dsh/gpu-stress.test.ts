@@ -43,7 +43,7 @@ record 'done', $count if @gpus == $count;
 `;
 
 describe('GPU jobs', {
-  tags: ['full-suite', 'root', 'iproute2', 'openssh-server', 'openssh-client'],
+  tags: ['root', 'iproute2', 'openssh-server', 'openssh-client'],
 }, () => {
   const directory = createTemporaryDirectory();
   const restarts = new Map<string, Promise<void>>();

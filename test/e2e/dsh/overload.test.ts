@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { startNetnsLab } from '../../../tools/lab/netns.ts';
 
 describe('nodes limited to 40% of a CPU', {
-  tags: ['full-suite', 'root', 'iproute2', 'openssh-server', 'cpu-quota'],
+  tags: ['root', 'iproute2', 'openssh-server', 'cpu-quota'],
 }, () => {
   test('run all of 500 concurrent commands, starting without an agent', async () => {
     const lab = await startNetnsLab({ hosts: 3, quotaPercent: 40 });

@@ -91,7 +91,7 @@ test('only a successful run with the same arguments and directory counts', async
   expect(await run(script)).toBe('h2 h2 h2 h2 h2');
 });
 
-test('options and DSH_NO_HISTORY override the history', { tags: ['full-suite'] }, async () => {
+test('options and DSH_NO_HISTORY override the history', async () => {
   const script = `dsh sh where; for options in '-H h2' '-H h1,h2' '-x h1' '--cpus 4' --wait
     do cold dsh $options sh where; done; DSH_NO_HISTORY=1 cold dsh sh where`;
   expect(await run(script)).toBe('h2 h2 h2 h2 h2 h2 h2');
@@ -111,14 +111,10 @@ test.for([
     'replaces dsh',
     "THEN='sleep 6' cold setsid -w dsh sh where; until ! cmp -s before $DSH_AGENT.history; do sleep .1; done",
   ],
-] as const)(
-  'a command stops being short after a long run that %s',
-  { tags: ['full-suite'] },
-  async ([, longRun]) => {
-    const script = `dsh sh where; cp $DSH_AGENT.history before; ${longRun}; cold dsh sh where`;
-    expect(await run(script)).toBe('h2 h1 h2');
-  },
-);
+] as const)('a command stops being short after a long run that %s', async ([, longRun]) => {
+  const script = `dsh sh where; cp $DSH_AGENT.history before; ${longRun}; cold dsh sh where`;
+  expect(await run(script)).toBe('h2 h1 h2');
+});
 
 test('a command that replaces dsh counts if it succeeds', { tags: ['pidfd-exit'] }, async () => {
   // As under an interactive shell, each command leads a process group. Its observer has its arguments.

@@ -8,7 +8,7 @@ import { writeIdleGpus } from '../../fixtures/scripted-gpus.ts';
 
 const requirements = ['namespaces', 'iproute2', 'openssh-server', 'debian-root', 'nftables'];
 
-describe('on an ssh-only network', { tags: ['full-suite', ...requirements] }, () => {
+describe('on an ssh-only network', { tags: requirements }, () => {
   let fresh: FreshHosts;
   beforeAll(async () => {
     fresh = await startFreshHosts(['h1', 'h2', 'h3']);

@@ -16,7 +16,7 @@ const createUnrelated = `{ set -e; echo ben >/tmp/of-ben; echo ben >/var/tmp/of-
 const listUnrelated = `ps -eo user,args --no-headers | grep 'sleep infinity$' | sort; cat /var/tmp/of-ben ~anna/.local/lib/dsh-data/file`;
 
 describe('a per-user cluster', {
-  tags: ['full-suite', 'namespaces', 'iproute2', 'openssh-server', 'debian-root'],
+  tags: ['namespaces', 'iproute2', 'openssh-server', 'debian-root'],
 }, () => {
   let fresh: FreshHosts;
   let unrelatedState: string;

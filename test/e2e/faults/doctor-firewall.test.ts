@@ -6,7 +6,7 @@ import type { NodeStatus } from '../../../src/core/wire/control.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
 describe('a firewall on one node', {
-  tags: ['full-suite', 'namespaces', 'iproute2', 'openssh-server', 'nftables'],
+  tags: ['namespaces', 'iproute2', 'openssh-server', 'nftables'],
 }, () => {
   const directory = createTemporaryDirectory();
   let lab: NetnsLab;

@@ -33,7 +33,7 @@ let lab: Lab;
 let directory: string;
 
 describe('under the default limits of sshd', {
-  tags: ['full-suite', 'openssh-server', 'openssh-client'],
+  tags: ['openssh-server', 'openssh-client'],
 }, () => {
   beforeAll(async () => {
     lab = await startLoopbackLab({ hosts: 3, sshdOptions: defaultLimits });

@@ -73,9 +73,7 @@ describe('file forwarding', { tags: forwardingTags }, () => {
     expect([125, 127]).toContain((await mistyped).status);
   });
 
-  test('ends on both nodes when the lease expires, and recovers afterwards', {
-    tags: ['full-suite'],
-  }, async () => {
+  test('ends on both nodes when the lease expires, and recovers afterwards', async () => {
     const host = lab().host('h3');
     await run('rm -f begun');
     const running = run(`dsh --lease 4 -H h3 sh -c 'echo >begun; exec sleep 1000'`);

@@ -10,7 +10,7 @@ describe('the remote filesystem', { tags: scenarioLabTags }, () => {
   const lab = useScenarioLab();
 
   describe('as an ordinary user', () => testAs('anna'));
-  describe('as root', { tags: ['full-suite'] }, () => testAs('root'));
+  describe('as root', () => testAs('root'));
 
   function testAs(user: 'root' | 'anna'): void {
     const run = (script: string) => lab.runThroughDsh(script, { user, parent: '/opt' });

@@ -11,20 +11,12 @@ import { type FreshHosts, startFreshHosts } from '../../fixtures/fresh-hosts.ts'
 const ROUNDS = Number(process.env['DSH_FILES_ROUNDS'] ?? 1);
 
 describe('file forwarding on fresh hosts', {
-  tags: [
-    'full-suite',
-    'namespaces',
-    'iproute2',
-    'openssh-server',
-    'debian-root',
-    'dpkg-dev',
-    'source:lua5.4',
-  ],
+  tags: ['namespaces', 'iproute2', 'openssh-server', 'debian-root', 'dpkg-dev', 'source:lua5.4'],
 }, () => {
   const user = 'anna';
   let fresh: FreshHosts;
   beforeAll(async () => {
-    fresh = await startFreshHosts(['h1', 'h2', 'h3'], 'h3');
+    fresh = await startFreshHosts(['h1', 'h2', 'h3'], { otherReleaseHost: 'h3' });
     const team = 'mkdir -m 2775 /srv/team; chgrp team /srv/team';
     await fresh.run('h1', `groupadd team; usermod -aG team ${user}; ${team}`);
     const driver = `cd /tmp; echo 'int cuInit(int flags) { return 42 + flags; }' >c.c

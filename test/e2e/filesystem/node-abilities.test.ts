@@ -37,7 +37,7 @@ function extractFix(message: string): string {
 }
 
 async function startCluster(): Promise<void> {
-  fresh = await startFreshHosts(['h1', 'h2', 'gpubox'], 'h2');
+  fresh = await startFreshHosts(['h1', 'h2', 'gpubox'], { otherReleaseHost: 'h2' });
   const { shared } = fresh;
   copyFileSync(`${projectDirectory}/test/fixtures/deny-namespaces.c`, `${shared}/deny.c`);
   copyFileSync(`${projectDirectory}/dist/${machine()}/dsh-files`, `${shared}/dsh-files`);

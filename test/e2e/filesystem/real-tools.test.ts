@@ -6,6 +6,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { condaPrefix, hasCondaEnvironment } from '../../../tools/provision/conda-environments.mjs';
 import { isOnPath } from '../../../tools/provision/debian-packages.mjs';
 import { attachDirectory } from '../../fixtures/attach-directory.ts';
 import { type ScenarioLab, scenarioLabTags, useScenarioLab } from '../../fixtures/scenario-lab.ts';
@@ -20,7 +21,7 @@ interface Tool {
 }
 
 /** A conda environment with nbconvert and ipykernel. */
-const jupyterPrefix = process.env['DSH_TEST_JUPYTER'] ?? '';
+const jupyterPrefix = condaPrefix('jupyter');
 
 const tools: readonly Tool[] = [
   {
@@ -93,7 +94,7 @@ const tools: readonly Tool[] = [
   },
   {
     name: 'Jupyter',
-    isAvailable: jupyterPrefix !== '',
+    isAvailable: hasCondaEnvironment('jupyter'),
     setup: `PATH=${jupyterPrefix}/bin:$PATH; jupyter --generate-config >/dev/null 2>&1 || true
       python -m ipykernel install --user --name own >/dev/null 2>&1
       python -c 'import nbformat as n; n.write(n.v4.new_notebook(cells=[n.v4.new_code_cell("print(chr(111) + chr(107))")]), "a.ipynb")'`,
@@ -102,7 +103,7 @@ const tools: readonly Tool[] = [
   },
 ];
 
-describe('real tools', { tags: [...scenarioLabTags, 'full-suite'], timeout: 900_000 }, () => {
+describe('real tools', { tags: scenarioLabTags, timeout: 900_000 }, () => {
   const lab = useScenarioLab();
   beforeAll(() => borrowTools(lab));
 
@@ -125,7 +126,7 @@ async function borrowTools(lab: ScenarioLab): Promise<void> {
   const host = lab.hosts.lab.host('h1');
   attachDirectory(host, '/usr', '/opt/usr');
   attachDirectory(host, '/etc', '/opt/etc');
-  if (jupyterPrefix) attachDirectory(host, jupyterPrefix, jupyterPrefix);
+  if (hasCondaEnvironment('jupyter')) attachDirectory(host, jupyterPrefix, jupyterPrefix);
   if (isOnPath('cargo'))
     attachDirectory(
       host,

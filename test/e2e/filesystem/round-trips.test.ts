@@ -92,23 +92,19 @@ describe('on hosts that share nothing', { tags }, () => {
     ['tar xpf ../files.tar --same-owner', 1],
     ['cp -a ../files .', 2],
     ['git clone -q ../files', 2],
-  ] as const)(
-    '%s takes %i round trips per file',
-    { tags: ['full-suite'] },
-    async ([command, perFile]) => {
-      await lab.lab.host('h1').setLink('none');
-      await lab.run(`rm -rf unpack; mkdir -p unpack/{files,first,second}; cd unpack/files
+  ] as const)('%s takes %i round trips per file', async ([command, perFile]) => {
+    await lab.lab.host('h1').setLink('none');
+    await lab.run(`rm -rf unpack; mkdir -p unpack/{files,first,second}; cd unpack/files
       seq 300 | split -l 1; tar cf ../files.tar -C .. files
       [[ '${command}' != git* ]] || { git init -q --template=; git add .
         git -c user.name=a -c user.email=a@example.org commit -qm a; git gc -q; }
       cd ../first; dsh -H h2 ${command}`);
-      const requests = await recordRequests(lab.lab.host('h2'), () =>
-        lab.run(`cd unpack/second; dsh -H h2 ${command}; diff -r -x .git files ../files`),
-      );
-      // A clone needs over a hundred for its own files.
-      expect(requests.length, summarizeRequests(requests)).toBeLessThan(300 * perFile + 200);
-    },
-  );
+    const requests = await recordRequests(lab.lab.host('h2'), () =>
+      lab.run(`cd unpack/second; dsh -H h2 ${command}; diff -r -x .git files ../files`),
+    );
+    // A clone needs over a hundred for its own files.
+    expect(requests.length, summarizeRequests(requests)).toBeLessThan(300 * perFile + 200);
+  });
 
   describe('content that the node has seen is not sent again', () => {
     beforeAll(async () => {

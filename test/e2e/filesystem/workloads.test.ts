@@ -7,7 +7,7 @@ import { describe, expect, test } from 'vitest';
 import { unpackSource } from '../../../tools/bench/source-tree.ts';
 import { useForwardingLab, forwardingTags } from '../../fixtures/forwarding-lab.ts';
 
-describe('on the remote filesystem', { tags: ['full-suite', ...forwardingTags] }, () => {
+describe('on the remote filesystem', { tags: forwardingTags }, () => {
   const { lab, run: runLine } = useForwardingLab();
 
   async function run(script: string): Promise<string> {
@@ -19,7 +19,7 @@ describe('on the remote filesystem', { tags: ['full-suite', ...forwardingTags] }
   describe('zlib', { tags: ['source:zlib', 'dpkg-dev', 'gcc', 'libc6-dev', 'make'] }, () => {
     test('builds the same object files and passes its tests', async () => {
       const source = await unpackSource('zlib', `${lab().directory}/zlib`);
-      const output = await run(`cp -r ${source} zlib; cd zlib; ./configure >/dev/null
+      const output = await run(`cp -r ${source} zlib; cd zlib; CFLAGS=-O0 ./configure >/dev/null
         make -s; md5sum *.o *.lo *.so.* *.a >../sums; make -s clean
         make -s -j8 CC='dsh gcc'; md5sum --quiet -c ../sums; make -q CC='dsh gcc'
         dsh -H h2 make test`);

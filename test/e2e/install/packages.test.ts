@@ -12,6 +12,7 @@ import {
 } from 'node:fs';
 import { machine } from 'node:os';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { condaPrefix } from '../../../tools/provision/conda-environments.mjs';
 import { type CommandResult, runCommand } from '../../../tools/lab/run-command.ts';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
@@ -110,7 +111,7 @@ describe('on a fresh host', {
 }, () => {
   let fresh: FreshHosts;
   beforeAll(async () => {
-    fresh = await startFreshHosts(['h1', 'h2'], 'h1');
+    fresh = await startFreshHosts(['h1', 'h2'], { otherReleaseHost: 'h1' });
   });
   afterAll(async () => fresh.close());
 
@@ -207,9 +208,9 @@ describe('on a fresh host', {
 });
 
 test('a Debian package built with a shared-library Node.js depends on nodejs', {
-  tags: ['conda-node', 'dpkg'],
+  tags: ['conda:nodejs', 'dpkg'],
 }, async () => {
-  const node = `${process.env['DSH_TEST_CONDA_NODE']}/bin/node`;
+  const node = `${condaPrefix('nodejs')}/bin/node`;
   const file = (await run('make', '-s', 'deb', `DSH_NODEJS=${node}`)).trim();
   expect(await run('dpkg-deb', '--field', file, 'Depends')).toBe(
     'openssh-client, nodejs (>= 20.19)\n',

@@ -5,6 +5,7 @@
 import { machine } from 'node:os';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { execa } from 'execa';
+import { condaPrefix } from '../../../tools/provision/conda-environments.mjs';
 import { type FreshHosts, startFreshHosts } from '../../fixtures/fresh-hosts.ts';
 
 const tags = ['namespaces', 'iproute2', 'openssh-server', 'debian-root'];
@@ -71,11 +72,11 @@ describe('a self-contained Node.js', { tags }, () => {
   });
 });
 
-describe('a shared-library Node.js', { tags: [...tags, 'conda-node'] }, () => {
+describe('a shared-library Node.js', { tags: [...tags, 'conda:nodejs'] }, () => {
   let node: string;
   beforeAll(async () => {
     fresh = await startFreshHosts(['h1', 'h2']);
-    const conda = process.env['DSH_TEST_CONDA_NODE']!;
+    const conda = condaPrefix('nodejs');
     await execa`cp -a ${conda}/bin ${conda}/lib ${fresh.shared}`;
     node = `${fresh.shared}/bin/node`;
     await fresh.install('h1', user, { DSH_NODEJS: node });

@@ -14,7 +14,7 @@ until [ -e $1.enough ]; do sleep 0.1; done
 echo trained >$1.model`;
 
 describe('detached jobs without a shared filesystem', {
-  tags: ['full-suite', 'namespaces', 'iproute2', 'openssh-server', 'debian-root'],
+  tags: ['namespaces', 'iproute2', 'openssh-server', 'debian-root'],
 }, () => {
   let fresh: FreshHosts;
   const sh = (line: string): Promise<CommandResult> => fresh.run('h1', line, { user: 'anna' });

@@ -8,6 +8,6 @@ import { defineWorkaroundTests } from './applications/workarounds.ts';
 describe('real applications', { tags: applicationLabTags }, () => {
   const lab = useApplicationLab();
   describe('databases', () => defineDatabaseTests(lab));
-  describe('web servers', { tags: ['chromium', 'full-suite'] }, () => defineWebServerTests(lab));
+  describe('web servers', { tags: ['chromium'] }, () => defineWebServerTests(lab));
   describe('workarounds', () => defineWorkaroundTests(lab));
 });

@@ -20,7 +20,7 @@ import type { Lab } from '../../../tools/lab/cluster.ts';
 import type { LabHost } from '../../../tools/lab/host.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
-import { startLab, transport } from '../../fixtures/ssh-lab.ts';
+import { requireSsh, startLab, transport } from '../../fixtures/ssh-lab.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
 const BUILD_TIMEOUT_MS = 240_000;
@@ -53,9 +53,8 @@ describe(`a build on four hosts ${transport}`, () => {
     },
   );
 
-  test('succeeds if sshd and dshd on a host are killed during the build', {
-    tags: ['openssh-server'],
-  }, async () => {
+  test('succeeds if sshd and dshd on a host are killed during the build', async ({ skip }) => {
+    requireSsh(skip);
     const { hanging, waitForHang, release } = hangingCompiler();
     const building = build(`dsh ${hanging}`);
     const victim = await waitForHang();
@@ -65,9 +64,10 @@ describe(`a build on four hosts ${transport}`, () => {
     await victim.start();
   });
 
-  test('succeeds with --retry if a host crashes with all its jobs', {
-    tags: ['openssh-server'],
-  }, async () => {
+  test('succeeds with --retry if a host crashes with all its jobs', { tags: ['slow'] }, async ({
+    skip,
+  }) => {
+    requireSsh(skip);
     const { hanging, waitForHang } = hangingCompiler();
     // A host that stays down looks like an outage, so only the lease ends the wait for it.
     const building = build(`dsh --lease 5 --retry 3 ${hanging}`);

@@ -38,7 +38,7 @@ const makefiles: Readonly<Record<string, readonly [rules: string, invocation?: s
   ],
 };
 
-describe('dsh-make', { tags: ['full-suite', ...forwardingTags, 'make'] }, () => {
+describe('dsh-make', { tags: [...forwardingTags, 'make'] }, () => {
   const { lab, read, run } = useForwardingLab();
 
   test.each(Object.entries(makefiles))(
@@ -75,7 +75,7 @@ describe('dsh-make', { tags: ['full-suite', ...forwardingTags, 'make'] }, () => 
   describe('zlib', { tags: ['source:zlib', 'dpkg-dev', 'gcc', 'libc6-dev'] }, () => {
     test('builds the same object files and leaves nothing out of date', async () => {
       const source = await unpackSource('zlib', `${lab().directory}/zlib`);
-      const output = await read(`cp -r ${source} zlib; cd zlib; ./configure >/dev/null
+      const output = await read(`cp -r ${source} zlib; cd zlib; CFLAGS=-O0 ./configure >/dev/null
         make -s; md5sum *.o *.lo *.so.* *.a example minigzip >../sums; make -s clean
         dsh-make -s -j8; md5sum --quiet -c ../sums; make -q; dsh-make -s test`);
       expect(output).toMatch(/\*\*\* zlib test OK \*\*\*/);

@@ -18,9 +18,9 @@ export interface Variant {
    * Puts the clone below a mode 700 directory with a space in its name, and sets the umask to 077.
    */
   readonly isPrivate?: boolean;
-  /** Uses Debian 13 if the test host runs Debian 12, and vice versa. */
-  readonly isOtherRelease?: boolean;
-  /** Drops CAP_SYS_ADMIN, as in a container. */
+  /** Default: bookworm, which is Debian 12. */
+  readonly release?: 'bullseye' | 'bookworm' | 'trixie';
+  /** Has no /dev/fuse, and cannot create namespaces or mounts, as in a container. */
   readonly isConfined?: boolean;
   /** Leaves apt without package sources, so that OpenSSH cannot be installed. */
   readonly isWithoutArchives?: boolean;
@@ -48,6 +48,7 @@ export async function runOnMinimalDebian(
   const directory = createTemporaryDirectory();
   const extra = `${directory}/extra`;
   addNode(extra);
+  cpSync(`${projectDirectory}/test/fixtures/deny-namespaces.c`, `${extra}/confine.c`);
   addNetworkSettings(extra, variant);
   const clone = addClone(extra, image, variant);
   const script = `umask ${umaskOf(variant)}; cd ${shellQuote(clone)} && exec 2>&1 && ${line}`;
@@ -77,9 +78,9 @@ export async function runOnMinimalDebian(
   return { ...result, changes };
 }
 
-async function ensureImage({ isOtherRelease = false }: Variant): Promise<string> {
-  const name = isOtherRelease ? 'debian-minimal-other' : 'debian-minimal';
-  if (!(await ensureDebianRoot(name, ['git', 'gcc', 'libc6-dev', 'make'], { isOtherRelease }))) {
+async function ensureImage({ release = 'bookworm' }: Variant): Promise<string> {
+  const name = `debian-minimal-${release}`;
+  if (!(await ensureDebianRoot(name, ['git', 'gcc', 'libc6-dev', 'make'], release))) {
     throw new Error(`cannot create build/${name}`);
   }
   return `${projectDirectory}/build/${name}`;
@@ -134,17 +135,21 @@ function addClone(extra: string, image: string, variant: Variant): string {
   return clone;
 }
 
+const confine = 'rm /dev/fuse && cc -o /dev/confine /confine.c && exec /dev/confine "$@"';
+
 function login(variant: Variant): readonly string[] {
   const isRoot = variant.user === 'root';
   const path = `/usr/local/bin:/usr/bin:/bin${isRoot ? ':/usr/sbin:/sbin' : ''}`;
   return [
-    'setpriv',
+    ...(variant.isConfined ? ['sh', '-c', confine, 'sh'] : []),
+    '/usr/bin/setpriv',
     ...(isRoot ? [] : [`--reuid=${UID}`, `--regid=${UID}`, '--clear-groups']),
     ...(variant.isConfined ? ['--bounding-set=-sys_admin'] : []),
     'env',
     '-i',
     `PATH=${path}`,
     `HOME=${homeOf(variant)}`,
+    'DSH_WERROR=1',
     `USER=${variant.user}`,
   ];
 }

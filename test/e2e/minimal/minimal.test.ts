@@ -8,21 +8,14 @@ import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { runOnMinimalDebian, type Variant } from './minimal-debian.ts';
 
 const variants: Readonly<Record<string, Variant>> = {
-  'root-plain': { user: 'root' },
-  'user-plain': { user: 'anna' },
-  'root-private': { user: 'root', isPrivate: true },
-  'user-private': { user: 'anna', isPrivate: true },
-  'container-other-release': {
-    user: 'root',
-    isPrivate: true,
-    isConfined: true,
-    isOtherRelease: true,
-  },
-  'user-other-release': { user: 'anna', isPrivate: true, isOtherRelease: true },
+  'debian-11': { user: 'anna', release: 'bullseye' },
+  'debian-12': { user: 'anna', release: 'bookworm' },
+  'debian-13': { user: 'anna', release: 'trixie', isPrivate: true },
+  container: { user: 'root', isPrivate: true, isConfined: true },
   'without-ssh': { user: 'anna', isPrivate: true, isWithoutArchives: true },
 };
 
-describe('npm run demo and npm test pass and change nothing outside the clone', {
+describe('npm run demo and npm test pass and leave only caches outside the clone', {
   tags: ['full-suite', 'root', 'privileged-namespaces', 'mmdebstrap'],
 }, () => {
   test.each(Object.entries(variants))('%s', async (name, variant) => {
@@ -35,11 +28,15 @@ describe('npm run demo and npm test pass and change nothing outside the clone', 
     // sshd.
     const report = stripVTControlCharacters(stdout);
     expect.soft(report).toMatch(/^ ✓ .*test\/e2e\/make\/build\.test\.ts \(\d+ tests/m);
-    const reason = /^ ↓ test\/e2e\/make\/build\.test\.ts .*?: (needs \w+)/m.exec(report)?.[1];
-    expect.soft(reason).toBe(variant.isWithoutArchives ? 'needs ssh' : undefined);
+    expect.soft(report.includes('skipped, needs ssh')).toBe(variant.isWithoutArchives ?? false);
+    expect.soft(/skipped, .*forwarded-build/.test(report)).toBe(variant.isConfined ?? false);
+    expect.soft(report.split(' Test Files ')[1]?.split('\n').length).toBeLessThanOrEqual(24);
     // npm caches compiled code in /tmp, and a compiler leaves its temporary file behind when its
     // host is killed.
     const harmless = /^\/tmp($|\/node-compile-cache|\/cc\w{6}\.s$)/;
-    expect(changes.filter((path) => !harmless.test(path))).toEqual([]);
+    // Any use of dsh creates the user's private directories, with their small caches.
+    const own = `dsh-${variant.user === 'root' ? 0 : 1000}`;
+    const caches = new RegExp(`^(/var)?(/tmp(/${own}(/history|/profiles.*|/transports)?)?)?$`);
+    expect(changes.filter((path) => !harmless.test(path) && !caches.test(path))).toEqual([]);
   });
 });

@@ -5,6 +5,7 @@
 import { readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { machine } from 'node:os';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { condaPrefix } from '../../../tools/provision/conda-environments.mjs';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { daemonArguments } from '../../../tools/lab/configuration.ts';
 import { startLabWithoutSsh } from '../../../tools/lab/loopback.ts';
@@ -31,11 +32,11 @@ beforeAll(async () => {
   writeFileSync(`${directory}/preload.cjs`, preload);
 });
 
-const condaNode = `${process.env['DSH_TEST_CONDA_NODE']}/bin/node`;
+const condaNode = `${condaPrefix('nodejs')}/bin/node`;
 
 describe('on the Node.js of the build', () =>
   testOn(realpathSync(`${nativeProgramDirectory}/node`)));
-describe("on conda's Node.js", { tags: ['conda-node'] }, () => testOn(condaNode));
+describe("on conda's Node.js", { tags: ['conda:nodejs'] }, () => testOn(condaNode));
 
 function testOn(node: string): void {
   let lab: Lab;

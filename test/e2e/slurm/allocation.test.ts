@@ -12,7 +12,7 @@ const labRequirements = ['root', 'namespaces', 'iproute2', 'openssh-server', 'sl
 const buildRequirements = ['gcc', 'make', 'dpkg-dev', 'source:lua5.4'];
 
 describe('inside a Slurm allocation', {
-  tags: ['full-suite', ...labRequirements, ...buildRequirements],
+  tags: [...labRequirements, ...buildRequirements],
 }, () => {
   const nodes = ['h1', 'h2', 'h3'];
   const user = 'www-data';

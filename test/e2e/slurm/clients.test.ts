@@ -85,7 +85,7 @@ rule word:
     resources: mem_mb=100, runtime=5
     shell: "[ {wildcards.word} = a ] && echo step $SLURM_STEP_ID >{output}"`;
 
-describe('Slurm clients', { tags: ['full-suite', ...batchTags, 'snakemake'] }, () => {
+describe('Slurm clients', { tags: [...batchTags, 'snakemake'] }, () => {
   const { sh } = useBatchLab();
   const write = (file: string, text: string): string => `cat >${file} <<'END'\n${text}\nEND\n`;
 

@@ -1,5 +1,6 @@
 /** Runs Python libraries that submit Slurm jobs against the commands of `dshctl shims slurm`. */
 import { describe, test } from 'vitest';
+import { condaPrefix } from '../../../tools/provision/conda-environments.mjs';
 import { batchTags, useBatchLab } from '../../fixtures/batch-lab.ts';
 
 const submitit = `import submitit, time, pathlib
@@ -40,10 +41,9 @@ executor = parsl.HighThroughputExecutor(address=socket.gethostbyname("h1"), max_
 with parsl.load(parsl.Config(executors=[executor])):
     print(get_job_id().result())`;
 
-/** A conda environment with the three libraries; see CONTRIBUTING.md. */
-const prefix = process.env['DSH_TEST_SLURM_CLIENTS'];
+const prefix = condaPrefix('slurm-clients');
 
-describe('Python clients of Slurm', { tags: batchTags }, () => {
+describe('Python clients of Slurm', { tags: [...batchTags, 'conda:slurm-clients'] }, () => {
   const { sh } = useBatchLab();
 
   test.for([
@@ -54,8 +54,7 @@ describe('Python clients of Slurm', { tags: batchTags }, () => {
     ],
     ['dask-jobqueue starts, uses and cancels two workers', dask, "['1', '2'] 190\n"],
     ['Parsl runs a task in an exclusive job, and cancels the job', parsl, '1\n'],
-  ])('%s', async ([, program, expected], { expect, skip }) => {
-    skip(!prefix, 'needs DSH_TEST_SLURM_CLIENTS, a conda environment');
+  ])('%s', async ([, program, expected], { expect }) => {
     const { stdout, stderr } = await sh(`cat >example.py <<'END'\n${program}\nEND
       PATH=$PATH:${prefix}/bin ${prefix}/bin/python example.py && await '[ -z "$(squeue -h)" ]' && echo done`);
     expect(stdout, stderr).toBe(`${expected}done\n`);

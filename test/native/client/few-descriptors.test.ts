@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { waitForExit, prepareClient } from './client.ts';
 import { startFakeAgent, type FakeAgent } from './fake-agent.ts';
-import { buildNativeTarget } from '../program.ts';
+import { findNativeProgram } from '../program.ts';
 
 const input = 'some input\n';
 
 describe('with few descriptors', async () => {
   // Use the unsanitized build, because sanitizers need more memory than some tests allow.
-  const dsh = await prepareClient(buildNativeTarget('all', 'dsh'));
+  const dsh = await prepareClient(findNativeProgram('dsh', false));
   let agent: FakeAgent;
   beforeAll(async () => {
     writeFileSync(join(dsh.directory, 'input'), input);

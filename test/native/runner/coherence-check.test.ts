@@ -15,7 +15,7 @@ import {
 import { startRunner, type TestRunner, toBytes } from '../../fixtures/runner.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 import type { Coherence } from '../../fixtures/wire/command-codec.ts';
-import { buildNativeTarget, nativeRunner } from '../program.ts';
+import { findNativeProgram, nativeRunner } from '../program.ts';
 
 const tempDirectory = createTemporaryDirectory();
 let runner: TestRunner;
@@ -118,7 +118,7 @@ describe('after a command, the runner reports', () => {
 
   it('each of 100 nested directories, even with thread stacks as small as with musl', async () => {
     const wrapper = join(tempDirectory, 'small');
-    const program = buildNativeTarget('all', 'dshexec-serve');
+    const program = findNativeProgram('dshexec-serve', false);
     writeFileSync(wrapper, `#!/bin/sh\nulimit -s 128; exec ${shellQuote(program)} "$@"\n`, {
       mode: 0o755,
     });

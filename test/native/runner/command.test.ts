@@ -48,10 +48,16 @@ describe('a command', () => {
   });
 
   it('receives duplicate and malformed environment variables unchanged', async () => {
-    const environment = toBytes('TWICE=first', 'PATH=/bin', 'TWICE=second', 'nothing', '=x');
+    const environment = toBytes(
+      'TWICE=first',
+      'PATH=/usr/bin:/bin',
+      'TWICE=second',
+      'nothing',
+      '=x',
+    );
     const script = 'tr "\\0" "\\n" <"/proc/$$/environ"';
     expect(await outputOf(script, { environment })).toBe(
-      'TWICE=first\nPATH=/bin\nTWICE=second\nnothing\n=x\n',
+      'TWICE=first\nPATH=/usr/bin:/bin\nTWICE=second\nnothing\n=x\n',
     );
   });
 

@@ -1,4 +1,8 @@
-/** Fuzzes the native frame and command decoders under AddressSanitizer. */
+/**
+ * Fuzzes the native frame and command decoders under AddressSanitizer.
+ *
+ * @module-tag slow
+ */
 import * as fc from 'fast-check';
 import { describe, it } from 'vitest';
 import { encodeFrame } from '../../../src/core/wire/frame-codec.ts';

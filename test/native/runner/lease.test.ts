@@ -92,7 +92,7 @@ test.concurrent('only a few idle runners wait for agents that have vanished', as
 });
 
 test.concurrent('a command ends the long lease of an idle runner', {
-  tags: ['full-suite'],
+  tags: ['slow'],
 }, async ({ expect }) => {
   const runner = await startRunner(nativeRunner);
   runner.channel.send({ type: 'heartbeat', leaseMs: HOUR_MS, idleLeaseMs: HOUR_MS });

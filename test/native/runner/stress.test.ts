@@ -1,4 +1,8 @@
-/** Stress-tests the runner with many jobs and much data. Timings are printed, not asserted. */
+/**
+ * Stress-tests the runner with many jobs and much data. Timings are printed, not asserted.
+ *
+ * @module-tag slow
+ */
 import { spawn } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { beforeAll, describe, expect, it } from 'vitest';

@@ -1,4 +1,8 @@
-/** Tests the local end of the transport against a node that sends arbitrary packets. */
+/**
+ * Tests the local end of the transport against a node that sends arbitrary packets.
+ *
+ * @module-tag slow
+ */
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -8,7 +12,7 @@ import { text } from 'node:stream/consumers';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
-import { buildNativeProgram } from '../program.ts';
+import { findNativeProgram } from '../program.ts';
 
 interface Packet {
   readonly type: number;
@@ -17,7 +21,7 @@ interface Packet {
   readonly payload?: Uint8Array;
 }
 
-const program = buildNativeProgram('dsh-transport');
+const program = findNativeProgram('dsh-transport');
 const file = `${createTemporaryDirectory()}/packets`;
 const types = { data: 1, open: 2, close: 3, ackRequest: 5 };
 const violation = {

@@ -1,15 +1,19 @@
-/** Runs the transport's state machines, which perform no I/O, in the C simulations beside this file. */
+/**
+ * Runs the transport's state machines, which perform no I/O, in the C simulations beside this file.
+ *
+ * @module-tag slow
+ */
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { testSeed } from '../../fixtures/seed.ts';
-import { buildNativeTarget, isSanitized } from '../program.ts';
+import { buildNativeTarget, findNativeProgram, isSanitized } from '../program.ts';
 
 /** DSH_TRANSPORT_TRIALS makes the randomized simulations run longer. */
 const TRIALS = Number(process.env['DSH_TRANSPORT_TRIALS'] ?? 100);
 
 function simulate(name: string, ...numbers: number[]): Record<string, number> {
-  const target = isSanitized ? 'sanitized-simulations' : 'simulations';
-  const program = buildNativeTarget(target, `${isSanitized ? 'san/' : ''}${name}-simulation`);
+  buildNativeTarget(isSanitized ? 'sanitized-simulations' : 'simulations');
+  const program = findNativeProgram(`${name}-simulation`);
   const output = execFileSync(program, numbers.map(String));
   return JSON.parse(output.toString());
 }

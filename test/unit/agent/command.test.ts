@@ -254,7 +254,9 @@ describe('a lost channel', () => {
     expect(client.frames.all.some(({ type }) => type === 'run-local')).toBe(false);
   });
 
-  test('causes no rerun of a recipe command on a node that shares its files', async () => {
+  test('causes no rerun of a recipe command on a node that shares its files', {
+    tags: ['slow'],
+  }, async () => {
     harness = await startHarness(programs, ['dies-when-started', 'h2']);
     expect(
       await harness.run('true', { retries: 2, isRecipe: true }).takeFinalFrame(),

@@ -45,7 +45,7 @@ function parse(args: readonly string[], stops: boolean): string[] {
   ];
 }
 
-test('options, operands and errors match those of getopt_long', () => {
+test('options, operands and errors match those of getopt_long', { tags: ['slow'] }, () => {
   fc.assert(
     fc.property(commandLines, fc.boolean(), (args, stops) => {
       const expected = parseWithLibc(args, stops);

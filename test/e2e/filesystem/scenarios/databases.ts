@@ -96,6 +96,5 @@ END
     expected: '10 ok\n0\n20 ok\n',
     expectedThroughDsh: /^1\n20 ok\ndsh: cannot use .*\/r\.db: another machine .*\n$/,
     hasBystander: true,
-    tags: ['full-suite'],
   },
 ];

@@ -7,13 +7,13 @@ export default function testDevices(lab: ScenarioLab): void {
   lab.compare([...scenarios, ...sandboxScenarios]);
   describe('below a system directory', () =>
     lab.compare(scenarios.slice(0, 1), { parent: '/opt' }));
-  describe('rare cases', { tags: ['full-suite', 'btrfs-progs', 'bindfs', 'loop-devices'] }, () => {
+  describe('rare cases', { tags: ['btrfs-progs', 'bindfs', 'loop-devices'] }, () => {
     beforeAll(async () => {
       for (const name of ['mkfs.btrfs', 'btrfs', 'bindfs']) await lab.addProgram(name);
     });
     lab.compare(rareScenarios);
   });
-  describe('as root', { tags: ['full-suite'] }, () => {
+  describe('as root', () => {
     lab.compare(scenarios, { parent: '/opt', user: 'root' });
   });
 }
@@ -182,7 +182,6 @@ const sandboxScenarios: readonly Scenario[] = [
   },
   {
     title: 'a new filesystem is first used while the caller is briefly out of processes',
-    tags: ['full-suite'],
     script: `limit() { for pid in $(pgrep -x -u $UID dsh-files); do prlimit --nproc=$1: -p $pid; done; }
       $on true; mount_tmpfs disk 1m; echo content >disk/file; limit 1
       $on sh -c ': >started; cat disk/file' & wait_for test -e started

@@ -5,8 +5,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Scenario, ScenarioLab } from '../../../fixtures/scenario-lab.ts';
 
-const fullSuite = { tags: ['full-suite'] };
-
 /** Defines the tests. */
 export default function testDirectoryCache(lab: ScenarioLab): void {
   lab.compare(scenarios);
@@ -14,24 +12,20 @@ export default function testDirectoryCache(lab: ScenarioLab): void {
     lab.compare([localChanges], { parent: '/opt' });
   });
 
-  test(
-    'a lookup that waits for an invalidation during an outage can be killed',
-    fullSuite,
-    async () => {
-      const result = lab.runThroughDsh(`shared=${lab.hosts.shared}; ${lookUpBesideReader}`);
-      // Only the node's packets are lost, so the invalidation arrives, and waits for the READ.
-      await lab.runAsRoot(
-        'h2',
-        `cd /dev/shm; poll() { for _ in {1..300}; do "$@" && return; sleep 0.1; done; return 1; }
+  test('a lookup that waits for an invalidation during an outage can be killed', async () => {
+    const result = lab.runThroughDsh(`shared=${lab.hosts.shared}; ${lookUpBesideReader}`);
+    // Only the node's packets are lost, so the invalidation arrives, and waits for the READ.
+    await lab.runAsRoot(
+      'h2',
+      `cd /dev/shm; poll() { for _ in {1..300}; do "$@" && return; sleep 0.1; done; return 1; }
       poll test -s searcher -a -s reader; route="blackhole $(getent hosts h1 | cut -d' ' -f1)"
       echo 0 | tee /proc/sys/net/ipv4/conf/*/rp_filter
       trap 'ip route del $route; rm -f searcher reader go' EXIT; ip route add $route; touch go
       poll grep -q '^State:.D' /proc/$(<reader)/status; touch ${lab.hosts.shared}/reading; sleep 2
       kill -KILL $(<searcher); poll test ! -e /proc/$(<searcher)`,
-      );
-      expect(await result).toMatch(/^137\n/);
-    },
-  );
+    );
+    expect(await result).toMatch(/^137\n/);
+  });
 }
 
 const lookUpBesideReader = `head -c 30M /dev/zero >big; export DSH_NODE_DIRS=/dev/shm
@@ -92,7 +86,6 @@ const scenarios: readonly Scenario[] = [
     script: `mount_tmpfs disk 8m; cd disk; echo old >f; echo new >g; sleep 11; $on test -e missed
       { wait_for test -e ready; mv g f; echo; } | $on sh -c 'exec 3<f; : >ready; read _; cat - f <&3'`,
     expected: 'old\nnew\n',
-    tags: ['full-suite'],
   },
   {
     title: 'the names that a command creates, renames and removes agree with its listing',

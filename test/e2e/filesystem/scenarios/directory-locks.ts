@@ -6,7 +6,7 @@ import type { Scenario, ScenarioLab } from '../../../fixtures/scenario-lab.ts';
 export default function testDirectoryLocks(lab: ScenarioLab): void {
   const prepared = scenarios.map((each) => ({ ...each, script: `${preamble}\n${each.script}` }));
   lab.compare(prepared);
-  describe('as root', { tags: ['full-suite'] }, () => lab.compare(prepared, { user: 'root' }));
+  describe('as root', () => lab.compare(prepared, { user: 'root' }));
 }
 
 /**
@@ -77,7 +77,6 @@ print(libc.flock(directory, 2), os.strerror(ctypes.get_errno())); signal.alarm(0
   },
   {
     title: 'locks still apply after the syscall broker was killed',
-    tags: ['full-suite'],
     script: `$on ./hold 2>/dev/null & wait_for test -e held
       # The broker is the first child of each mount process.
       [ -z "$on" ] || ssh h2 'for mount in $(pgrep -x -u $UID dsh-files); do
@@ -132,7 +131,6 @@ END
   },
   {
     title: 'a lock applies to a sandboxed process, and to the 32-bit system call on x86',
-    tags: ['full-suite'],
     script: `gcc -o locker -x c - <<'END'
 #include <fcntl.h>
 #include <sys/file.h>

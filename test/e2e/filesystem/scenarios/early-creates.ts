@@ -78,7 +78,6 @@ for s in map(os.stat, ['d/1', 'd/2', 'd/3', 'd/4', 'd']):
   },
   {
     title: 'the file follows a directory that was just renamed',
-    tags: ['full-suite'],
     script: `${race('EXCL', 'mv d e')}; cat e/new`,
     expected: 'status 0\nremote\n',
   },
@@ -90,7 +89,6 @@ for s in map(os.stat, ['d/1', 'd/2', 'd/3', 'd/4', 'd']):
   },
   {
     title: "root's tar restores different owners, modes and times",
-    tags: ['full-suite'],
     user: 'root',
     script: `mkdir d out; for i in $(seq 10 40); do
         seq $i >d/$i; chown $((i / 8)):$((i / 5)) d/$i; chmod 6$((i % 8))0 d/$i; touch -d @$i d/$i
@@ -100,7 +98,6 @@ for s in map(os.stat, ['d/1', 'd/2', 'd/3', 'd/4', 'd']):
   },
   {
     title: 'a default ACL applies to new files',
-    tags: ['full-suite'],
     script: `$on python3 -IS - <<'END'
 import os, struct
 acl = struct.pack('<I' + 'HHi' * 3, 2, 1, 7, -1, 4, 7, -1, 32, 0, -1)
@@ -137,7 +134,6 @@ const failures: readonly Scenario[] = [
   },
   {
     title: 'a directory that was just made read-only fails the command that never closes the file',
-    tags: ['full-suite'],
     script: `${race('TRUNC', 'chmod 555 d', "print('done')")}; ls d`,
     expected: 'open EACCES\nstatus 0\nfirst\n',
     expectedThroughDsh: lateFailure('done', 'first\n', 'Permission denied'),
@@ -154,7 +150,6 @@ const failures: readonly Scenario[] = [
   },
   {
     title: 'a symbolic link that has just appeared is not followed',
-    tags: ['full-suite'],
     script: `${race('TRUNC', 'ln -s ../state d/new')}; cat state`,
     expected: 'status 0\nremote\n',
     expectedThroughDsh: lateFailure('close EEXIST', 'precious\n', 'File exists'),

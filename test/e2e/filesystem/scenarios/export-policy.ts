@@ -68,7 +68,6 @@ const usable: readonly Scenario[] = [
       sbatch -Q -W -o out -w h$((\${#on} ? 2 : 1)) --wrap 'srun echo step; squeue -h -o %T; sbatch -Q -W -o out2 --wrap "echo inner"' >/dev/null
       cat out out2`,
     expected: 'step\nRUNNING\ninner\n',
-    tags: ['full-suite'],
   },
   {
     title: 'directories can be setgid, and a setuid file can lose permissions',

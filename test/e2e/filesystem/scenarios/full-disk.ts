@@ -10,7 +10,7 @@ export default function testFullDisk(lab: ScenarioLab): void {
     setup: 'mkdir small; mount -t tmpfs -o size=64k,uid=$(id -u $user) none small',
   };
   lab.compare(scenarios, options);
-  describe('as root', { tags: ['full-suite'] }, () => {
+  describe('as root', () => {
     lab.compare(scenarios, { ...options, user: 'root' });
   });
 }
@@ -57,7 +57,6 @@ const scenarios: readonly Scenario[] = [
   },
   {
     title: 'a batch job completes although another command fills a disk',
-    tags: ['full-suite'],
     script: `dshctl shims slurm >/dev/null 2>&1; PATH=~/.local/share/dsh-shims/slurm:$PATH
       job=$(sbatch --parsable -w h2 --wrap 'touch up; until [ -e down ]; do sleep 0.1; done')
       sbatch -d afterok:$job --wrap 'touch successor' >/dev/null; wait_for test -e up || exit

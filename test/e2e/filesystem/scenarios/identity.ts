@@ -54,7 +54,6 @@ const credentials: readonly Scenario[] = [
   },
   {
     title: 'access is right for a member of more groups than an ID map can hold',
-    tags: ['full-suite'],
     setup: 'install -d -m 2770 -g 1000800 team',
     script: `export DSH_AGENT=$PWD/agent.sock DSH_AGENT_IDLE=3
       as_root setpriv --reuid anna --regid anna --groups $(seq -s, 1000000 2 1000800) \\
@@ -247,7 +246,6 @@ const withoutUidmap: readonly Scenario[] = [
 const otherCallers: readonly Scenario[] = [
   {
     title: 'a caller with large IDs logs in to the node as another user',
-    tags: ['full-suite'],
     parent: '/tmp',
     setup: 'chown dora: .; install -d -m 2770 -g big team; echo a >team/f; chmod 660 team/f',
     script: `as_root setpriv --reuid dora --regid dora --init-groups env HOME=/home/dora DSH_AGENT=$PWD/agent.sock \\
@@ -256,7 +254,6 @@ const otherCallers: readonly Scenario[] = [
   },
   {
     title: 'root logs in to the node as an ordinary user',
-    tags: ['full-suite'],
     user: 'root',
     setup:
       'install -d -m 700 -o dora private; echo a >private/f; chown dora:far private/f; chmod 640 private/f',

@@ -142,7 +142,6 @@ for _ in 1, 2: select.select([p], [], []); print(os.read(p, 9))' &
   },
   {
     title: 'a pipe connects while hundreds of others are open',
-    tags: ['full-suite'],
     script: `$on bash -c 'mkfifo {1..300}; for i in {1..300}; do exec {x}<>$i; done; echo a >p; head -n 1 <&$x' &
       cat p; echo b >300; wait`,
     expected: 'a\nb\n',

@@ -18,7 +18,7 @@ export default function testRandomOperations(lab: ScenarioLab): void {
   const timeout = 2 * TIMEOUT_MS;
   test('give the local result, or fail and keep the old data', { timeout }, () => compare(lab));
 
-  test('do so on Wi-Fi too', { timeout, tags: ['full-suite', 'tap-devices'] }, async () => {
+  test('do so on Wi-Fi too', { timeout, tags: ['tap-devices'] }, async () => {
     await lab.hosts.lab.host('h1').setLink('wifi');
     onTestFinished(() => lab.hosts.lab.host('h1').setLink('none'));
     await compare(lab);

@@ -45,7 +45,6 @@ const scenarios: readonly Scenario[] = [
       edit a 'm[1::2] = b"B" * (len(m) // 2)'; resume
       python3 -c 'print(open("a", "rb").read() == b"AB" * 20 * 2**20)'; rm a`,
     expected: 'status 0\nTrue\n',
-    tags: ['full-suite'],
   },
   {
     title: 'write-back keeps what the other machine writes and appends',

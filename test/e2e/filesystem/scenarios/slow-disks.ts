@@ -60,20 +60,20 @@ const scenarios: readonly Scenario[] = [
   },
   {
     title: 'many commands that wait for a frozen disk block nobody else',
-    tags: ['loop-devices', 'full-suite'],
+    tags: ['loop-devices'],
     script: `${freezeDuring('for i in $(seq 100); do { mkdir disk/$i; echo >disk/$i/f; } & done; wait')}
       ls disk/*/f | wc -l`,
     expected: 'works\n0\n0\n100\n',
   },
   {
     title: 'a disk that stays frozen for longer than the short lease fails no command',
-    tags: ['loop-devices', 'full-suite'],
+    tags: ['loop-devices'],
     script: `${freezeDuring('head -c 100M /dev/zero >&3', '[ -z "$on" ] || sleep 25')}; wc -c <disk/f`,
     expected: 'works\n0\n0\n104857600\n',
   },
   {
     title: 'SIGTERM ends a command whose write waits for a frozen disk, with a warning',
-    tags: ['loop-devices', 'full-suite'],
+    tags: ['loop-devices'],
     script: `[ -n "$on" ] || exit 0; mount_ext4 disk 256M
       $on sh -c 'exec >disk/f; touch opened; until [ -e frozen ]; do sleep 0.1; done; echo a; sleep 600' 2>errors &
       wait_for test -e opened; as_root fsfreeze -f disk; touch frozen; ${waitForFrozenThread}

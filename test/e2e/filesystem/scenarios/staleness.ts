@@ -10,7 +10,6 @@ import { testSeed } from '../../../fixtures/seed.ts';
 const requestedSteps = Number(process.env['DSH_STALENESS_STEPS'] ?? 0);
 const TIMEOUT_MS = 300_000 + requestedSteps * 20_000;
 const options = { timeout: 2 * TIMEOUT_MS };
-const fullSuite = { ...options, tags: ['full-suite'] };
 
 /** Defines the tests. */
 export default function testStaleness(lab: ScenarioLab): void {
@@ -43,14 +42,14 @@ export default function testStaleness(lab: ScenarioLab): void {
     expect(await runSteps('check_staleness.py', 30)).toHaveProperty('overflow_events');
   });
 
-  test('also with too few inotify watches', fullSuite, async () => {
+  test('also with too few inotify watches', options, async () => {
     const limit = '/proc/sys/user/max_inotify_watches';
     await lab.runAsRoot('h1', `echo 240 >/run/watches; mount --bind /run/watches ${limit}`);
     onTestFinished(async () => void (await lab.runAsRoot('h1', `umount ${limit}`)));
     expect(await runSteps('check_staleness.py', 11)).toHaveProperty('overflow_events');
   });
 
-  test('also on a slow link', { ...options, tags: ['full-suite', 'tap-devices'] }, async () => {
+  test('also on a slow link', { ...options, tags: ['tap-devices'] }, async () => {
     await lab.hosts.lab.host('h1').setLink('wifi');
     onTestFinished(() => lab.hosts.lab.host('h1').setLink('none'));
     expect(await runSteps('check_staleness.py', 11)).toHaveProperty('overflow_events');
@@ -68,7 +67,7 @@ export default function testStaleness(lab: ScenarioLab): void {
 
   test.for(['size=64k,nr_inodes=1000', 'size=100m,nr_inodes=8'])(
     'a tiny cache (%s) changes no result',
-    fullSuite,
+    { ...options, tags: ['full-suite'] },
     async (mountOptions) => {
       await mountCache(mountOptions);
       expect(await runSteps('check_cache_damage.py', 7)).toHaveProperty('fill_bytes');

@@ -114,7 +114,6 @@ const scenarios: readonly Scenario[] = [
   },
   {
     title: 'so does a command that times out',
-    tags: ['full-suite'],
     script: `seq 3 >f; exec <f
       \${on:-timeout} \${on:+--timeout} 5 sh -c 'read x; exec sleep 600' 2>/dev/null; echo $?; cat`,
     expected: '124\n2\n3\n',

@@ -4,13 +4,13 @@ import type { Scenario, ScenarioLab } from '../../../fixtures/scenario-lab.ts';
 
 /** Defines the tests. */
 export default function testStress(lab: ScenarioLab): void {
-  describe('fio', { tags: ['full-suite', 'fio', 'loop-devices'] }, () => {
+  describe('fio', { tags: ['fio', 'loop-devices'] }, () => {
     beforeAll(() => lab.addProgram('fio'));
     lab.compare(['psync', 'mmap', 'libaio --direct=1 --iodepth=8'].map(verifyWithFio));
   });
   describe('stress-ng', { tags: ['full-suite', 'stress-ng', 'loop-devices'] }, () => {
     beforeAll(() => lab.addProgram('stress-ng'));
-    lab.compare(stressors.map(runStressor), { hasBystander: true });
+    lab.compare([allStressors]);
   });
   lab.compare([millionFiles]);
 }
@@ -30,18 +30,21 @@ const stressors = `access chmod chown copy-file dentry dir dirdeep dirmany fallo
   flock fpunch fsize getdent hdd io iomix lease link locka lockf lockofd mknod msync open rename seek
   symlink sync-file touch utime xattr`.split(/\s+/);
 
-function runStressor(name: string): Scenario {
+const allStressors: Scenario = {
+  title: 'every file stressor passes',
+  hasBystander: true,
+  timeoutMs: 420_000,
+  script: `mount_ext4 disk 1G; cd disk\n${stressors.map(formatStressorRun).join('\n')}`,
+  expected: stressors.map((name) => `${name} 0\n`).join(''),
+};
+
+function formatStressorRun(name: string): string {
   const limits = ['copy-file', 'fallocate', 'hdd', 'iomix', 'msync', 'sync-file'].includes(name)
     ? `--${name}-bytes ${name === 'copy-file' ? 128 : 8}m`
     : '';
-  return {
-    title: `${name} passes`,
-    // The chmod stressor tries the setuid bit, and tolerates the refusal.
-    script: `mount_ext4 disk 1G; cd disk
-      $on stress-ng --${name} 1 ${limits} -t 1 --verify &>../log; echo $?
-      grep -E 'fail:|error:|skipping|dsh:' ../log | grep -v 'may not set the setuid'; ls -A`,
-    expected: '0\n',
-  };
+  // The chmod stressor tries the setuid bit, and tolerates the refusal.
+  return `$on stress-ng --${name} 1 ${limits} -t 1 --verify &>../log; echo ${name} $?
+    grep -E 'fail:|error:|skipping|dsh:' ../log | grep -v 'may not set the setuid'; ls -A`;
 }
 
 const millionFiles: Scenario = {

@@ -68,9 +68,7 @@ for i in range(200):
     },
   );
 
-  test('a server without an instance is correct, and takes over from one that crashes', {
-    tags: ['full-suite'],
-  }, async () => {
+  test('a server without an instance is correct, and takes over from one that crashes', async () => {
     const script = `via a true; first=$(servers); via b true; via c true
       for text in one two; do echo $text >file; via d cat file; done; instances | wc -l
       kill -KILL $first

@@ -6,7 +6,7 @@ import type { Scenario, ScenarioLab } from '../../../fixtures/scenario-lab.ts';
 export default function testWorkingDirectories(lab: ScenarioLab): void {
   const options = { parent: '/opt' };
   lab.compare(scenarios, options);
-  describe('as root', { tags: ['full-suite'] }, () => {
+  describe('as root', () => {
     lab.compare(scenarios, { ...options, user: 'root' });
   });
 }

@@ -47,7 +47,6 @@ const reporting: readonly Scenario[] = [
   },
   {
     title: 'an error that was reported late sticks to its handle, in each order of calls',
-    tags: ['full-suite'],
     script: forEachOrder(`attempt(os.write, f, b'<EDQUOT>'); attempt(os.fsync, f)
     seen.update(attempt(call, f) for call in order)`),
     expected: 'None\n0\nmore\n',
@@ -82,9 +81,8 @@ END`,
     ['the file is renamed afterwards', `echo "<EIO>" >lost; mv lost lost2`],
     ['the file is only appended to afterwards', `echo "<EIO>" >lost; echo more >>lost`],
     ['only one of its names is removed', `echo "<EIO>" >lost; ln lost lost2; rm lost`],
-  ].map(([title, commands], index) => ({
+  ].map(([title, commands]) => ({
     title: `dsh fails and names the file if ${title}`,
-    tags: index === 0 ? [] : ['full-suite'],
     script: `$on bash -c 'exec 2>/dev/null; ${commands}; true'; echo $?`,
     expected: '0\n',
     expectedThroughDsh: /^1\ndsh: .*\/lost.*Input\/output error.*\n$/,

@@ -38,7 +38,7 @@ export default function defineTests(lab: ServiceLab): void {
     expect(await listIds()).toBe('1 5_[1-2] 8_[1-50%4] 2 3 4');
   });
 
-  test('a job is accepted while the daemon hangs', { tags: ['full-suite'] }, async () => {
+  test('a job is accepted while the daemon hangs', async () => {
     await lab.check(`daemon=$(cat /tmp/dsh-$UID/dshd.pid); kill -STOP $daemon
       timeout 60 dsh --detach --wait true || :; kill -CONT $daemon; dshctl wait 1`);
   });

@@ -41,10 +41,14 @@ export default function defineTests(lab: ServiceLab): void {
     );
     const supervisor = await lab.check('ps -o ppid= -C perl | xargs', h2);
     const daemon = await lab.check('pgrep -x dshd', h2);
+    const job = await lab.check('pgrep -x perl', h2);
+    const isSamplerBlocked = `grep -q "^State:.D" /proc/${supervisor}/task/*/status`;
+    // On recent kernels, such as Linux 7.3, the job's /proc files stay readable, so no sampler blocks.
+    const isInExecve = `timeout 1 grep -qE "^(59|221) " /proc/${job}/syscall`;
     await lab.host('h2').cut();
     try {
       await lab.check(
-        `touch /dev/shm/go; wait_for sh -c 'grep -q "^State:.D" /proc/${supervisor}/task/*/status'
+        `touch /dev/shm/go; wait_for sh -c '${isSamplerBlocked} || ${isInExecve}'
         grep -q "^State:.[RS]" /proc/${supervisor}/status
         wait_for grep -q "^State:.S" /proc/${daemon}/status; rm /dev/shm/go`,
         h2,

@@ -84,7 +84,6 @@ export function defineDatabaseTests(lab: ApplicationLab): void {
     ['that dsh places', documented!.replace('16*', '3*'), /^(?!.*newton)\w/],
   ] as const)(
     'pytest-xdist workers %s give the local result',
-    { tags: ['full-suite'] },
     async ([, command, expectedHosts]) => {
       await lab.write('test_outcomes.py', otherOutcomes);
       const listResults = (pytest: string) =>

@@ -1,5 +1,6 @@
 /** Runs the recipes of `docs/guide/workarounds.md`. Those for Vite and Jupyter are in `web-servers.ts`. */
 import { expect, test } from 'vitest';
+import { condaPrefix } from '../../../../tools/provision/conda-environments.mjs';
 import type { ApplicationLab } from '../../../fixtures/application-lab.ts';
 import { attachDirectory } from '../../../fixtures/attach-directory.ts';
 import { readDocSection } from '../../../fixtures/doc-section.ts';
@@ -43,8 +44,8 @@ export function defineWorkaroundTests(lab: ApplicationLab): void {
     expect(await measureKibibytes('command time -v dsh ./simulate')).toBeLessThan(100 << 10);
   });
 
-  test('Gradle builds on a node during a local build', { tags: ['gradle'] }, async () => {
-    const prefix = process.env['DSH_TEST_GRADLE']!;
+  test('Gradle builds on a node during a local build', { tags: ['conda:gradle'] }, async () => {
+    const prefix = condaPrefix('gradle');
     attachDirectory(lab.hosts.lab.host('newton'), prefix, prefix);
     const activate = `export PATH=$PATH:${prefix}/bin JAVA_HOME=${prefix}/lib/jvm`;
     await lab.run('mkdir a b; touch {a,b}/settings.gradle');

@@ -20,7 +20,7 @@ import { prepareClient, niceSuffix } from '../client.ts';
 
 const dsh = await prepareClient();
 const client = withRuntime(dsh.path, 'false');
-/** A user who has no directory in /tmp. */
+/** A user who has no directory in /tmp or /var/tmp. */
 const uid = 54_321;
 const fallback = `/tmp/dsh-${uid}`;
 const log = `agent-${PROTOCOL_VERSION}.sock${niceSuffix}.log`;
@@ -35,7 +35,10 @@ beforeEach(() => {
   chownSync(temporary, uid, uid);
   chownSync(xdgRuntime, uid, uid);
 });
-afterEach(() => rmSync(fallback, { recursive: true, force: true }));
+afterEach(() => {
+  if (process.getuid!() !== 0) return;
+  for (const path of [fallback, `/var${fallback}`]) rmSync(path, { recursive: true, force: true });
+});
 
 /**
  * Runs dsh and returns its stderr. Even if dsh accepts the directory, no agent starts, because the

@@ -8,13 +8,13 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { waitForExit, prepareClient, niceSuffix } from '../client.ts';
 import { startFakeDaemon } from '../fake-daemon.ts';
 import { unprivileged } from '../../../fixtures/temporary-directory.ts';
-import { buildNativeTarget } from '../../program.ts';
+import { findNativeProgram } from '../../program.ts';
 
 const isRoot = process.getuid!() === 0;
 
 describe('an agent', async () => {
   // Use the unsanitized build, because sanitizers need more memory than some tests allow.
-  const dsh = await prepareClient(buildNativeTarget('all', 'dsh'));
+  const dsh = await prepareClient(findNativeProgram('dsh', false));
   // An unprivileged user must be able to use the directory too.
   chmodSync(dsh.directory, 0o777);
   afterEach(() => {

@@ -1,4 +1,8 @@
-/** Fuzzes the client, under AddressSanitizer, with an agent that violates the protocol. */
+/**
+ * Fuzzes the client, under AddressSanitizer, with an agent that violates the protocol.
+ *
+ * @module-tag slow
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
@@ -8,7 +12,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Frame, frameTypes, PROTOCOL_VERSION } from '../../../../src/core/wire/frame.ts';
 import { encodeFrame } from '../../../../src/core/wire/frame-codec.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
-import { buildNativeProgram } from '../../program.ts';
+import { findNativeProgram } from '../../program.ts';
 
 /** The number of random inputs, which differ on every run. */
 const RUNS = 100;
@@ -59,7 +63,7 @@ const agentOutput = fc
 describe('the native client', () => {
   const directory = createTemporaryDirectory();
   const socketPath = join(directory, 'agent.sock');
-  const client = buildNativeProgram('dsh');
+  const client = findNativeProgram('dsh');
   let server: Server;
   let response: Buffer;
   // The open connections. There may be several per run, because the client reconnects if it gets no

@@ -130,7 +130,9 @@ describe('a remote command', () => {
     );
   });
 
-  test('is reported as lost if the agent does not acknowledge a request to terminate', async () => {
+  test('is reported as lost if the agent does not acknowledge a request to terminate', {
+    tags: ['slow'],
+  }, async () => {
     // The cases run concurrently, because each takes 10 s.
     const responsive = await runPlaced('exec $DSH true');
     const paused = await runPlaced('exec $DSH true');

@@ -11,7 +11,7 @@ import { createFrameLink } from '../../../../src/agent/transport/frame-link.ts';
 import { DATA_BYTES_MAX, type Frame } from '../../../../src/core/wire/frame.ts';
 import { endpointFlags, type SocketRequest } from '../../../../src/core/wire/sockets.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
-import { buildNativeProgram } from '../../program.ts';
+import { findNativeProgram } from '../../program.ts';
 
 const { EACCES } = constants.errno;
 const deadline = { timeout: 30_000, interval: 5 };
@@ -21,7 +21,7 @@ const relayScript = `const stdin = new net.Socket({ fd: 0 });
 beforeAll(() => {
   // The agent looks for its native programs beside its script.
   const directory = createTemporaryDirectory();
-  symlinkSync(dirname(buildNativeProgram('dsh-files')), `${directory}/${machine()}`);
+  symlinkSync(dirname(findNativeProgram('dsh-files')), `${directory}/${machine()}`);
   process.argv[1] = `${directory}/agent.cjs`;
 });
 

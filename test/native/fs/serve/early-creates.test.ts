@@ -6,14 +6,14 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import * as fuse from '../../../fixtures/fuse-protocol.ts';
 import { type MaliciousNode, startMaliciousNode } from '../../../fixtures/malicious-node.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
-import { buildNativeProgram } from '../../program.ts';
+import { findNativeProgram } from '../../program.ts';
 
 const { encodeNames, encodeStruct, opcodes } = fuse;
 const { EACCES, EIO, EPERM } = constants.errno;
 const { O_EXCL, O_TRUNC, O_WRONLY } = fs.constants;
 const ACKNOWLEDGED_FLAG = 2 ** 31;
 const FATTR_MODE = 1;
-const program = buildNativeProgram('dsh-files');
+const program = findNativeProgram('dsh-files');
 let remote: MaliciousNode;
 let root: string;
 let command = 0;

@@ -32,7 +32,7 @@ import {
   parseReaddirplus,
 } from '../../../fixtures/fuse-protocol.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
-import { buildNativeProgram } from '../../program.ts';
+import { findNativeProgram } from '../../program.ts';
 
 const { EACCES, EROFS, EXDEV } = constants.errno;
 const tempDirectory = createTemporaryDirectory();
@@ -45,7 +45,7 @@ const serverWrapper = `exec unshare -m sh -c '
   mkdir -p "$3/jail/proc" && mount -t proc proc "$3/jail/proc" && exec "$@"' sh`;
 // Copy the program, because the checkout may be in one of the replaced directories.
 const program = join(tempDirectory, 'dsh-files');
-copyFileSync(buildNativeProgram('dsh-files'), program);
+copyFileSync(findNativeProgram('dsh-files'), program);
 const asRoot = { tags: ['root', 'privileged-namespaces'] };
 let attacker: MaliciousNode;
 let listings: string;

@@ -29,10 +29,10 @@ import {
   opcodes,
 } from '../../../fixtures/fuse-protocol.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
-import { buildNativeTarget, buildNativeProgram } from '../../program.ts';
+import { findNativeProgram } from '../../program.ts';
 
 const { ENOENT, EACCES, EBUSY, EINVAL, ESTALE, EPERM, ELOOP, EOPNOTSUPP } = constants.errno;
-const program = buildNativeProgram('dsh-files');
+const program = findNativeProgram('dsh-files');
 const tempDirectory = createTemporaryDirectory();
 let attacker: MaliciousNode;
 
@@ -121,10 +121,10 @@ test('synthesizes mount points for node-local paths, even over existing files', 
   expect(readFileSync(join(attacker.home, 'work/file'), 'utf8')).toBe('content');
 });
 
-test('evicts dentries when the node has cached too many', async () => {
+test('evicts dentries when the node has cached too many', { tags: ['slow'] }, async () => {
   attacker.node.close();
   let invalidatedCount = 0;
-  attacker = await startMaliciousNode(buildNativeTarget('all', 'dsh-files'), tempDirectory, {
+  attacker = await startMaliciousNode(findNativeProgram('dsh-files', false), tempDirectory, {
     onNotification: (code) => {
       invalidatedCount += Number(code === notificationCodes.invalidateEntry);
     },

@@ -18,11 +18,11 @@ import {
   startMaliciousNode,
 } from '../../../fixtures/malicious-node.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
-import { buildNativeProgram } from '../../program.ts';
+import { findNativeProgram } from '../../program.ts';
 
 const MIB = 1024 * 1024;
 const READ_COUNT = 12;
-const program = buildNativeProgram('dsh-files');
+const program = findNativeProgram('dsh-files');
 const tempDirectory = createTemporaryDirectory();
 const content = randomBytes(MIB);
 let remote: MaliciousNode;

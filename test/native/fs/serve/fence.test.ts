@@ -11,14 +11,14 @@ import type { FsClient } from '../../../fixtures/fs-client.ts';
 import { findFile, type FuseKernel, startFuseKernel } from '../../../fixtures/fuse-kernel-model.ts';
 import * as fuse from '../../../fixtures/fuse-protocol.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
-import { buildNativeProgram } from '../../program.ts';
+import { findNativeProgram } from '../../program.ts';
 
 const { encodeNames, encodeStruct, opcodes } = fuse;
 const { EIO } = constants.errno;
 const { O_CREAT, O_RDONLY, O_RDWR, O_TRUNC, O_WRONLY } = fs.constants;
 const DIRECTORY_FLOCK_IOCTL = 0xd501;
 const DAEMON_BIT = 2 ** 31;
-const program = buildNativeProgram('dsh-files');
+const program = findNativeProgram('dsh-files');
 let kernel: FuseKernel;
 let node: FsClient;
 let home: string;

@@ -19,11 +19,11 @@ import {
 } from '../../../fixtures/fuse-protocol.ts';
 import { type MaliciousNode, startMaliciousNode } from '../../../fixtures/malicious-node.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
-import { buildNativeProgram } from '../../program.ts';
+import { findNativeProgram } from '../../program.ts';
 
 const HASH_BYTES = 32;
 const FETCH_SPECULATIVE = 2n;
-const program = buildNativeProgram('dsh-files');
+const program = findNativeProgram('dsh-files');
 const tempDirectory = createTemporaryDirectory();
 let remote: MaliciousNode;
 let path: string;
@@ -130,12 +130,15 @@ test('a change discards the blocks that have not been sent', async () => {
 });
 
 test('without a watch, an equal status does not confirm content that was young', {
-  tags: ['user-namespaces'],
+  tags: ['user-namespaces', 'unshare-keep-caps'],
 }, async () => {
   const limit = 'echo 0 >/proc/sys/user/max_inotify_watches';
   // The remote shell is Node.js, which the new namespace may not reach through /proc.
   const server = 'exec "$1" "$2" "$3" "$0" "$5" "$6"';
-  await start('', `exec unshare -Ur sh -c '${limit}; ${server}' ${shellQuote(process.execPath)}`);
+  await start(
+    '',
+    `exec unshare --map-current-user --keep-caps sh -c '${limit}; ${server}' ${shellQuote(process.execPath)}`,
+  );
   const revalidate = (): Promise<number> =>
     remote.errnoOf(opcodes.getattr, file, encodeStruct(0n, 0n));
   // On a busy host, the file may have aged by the time it is read.

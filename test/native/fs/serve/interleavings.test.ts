@@ -2,6 +2,8 @@
  * Tests cache coherence when a local change lands in the middle of a request. Such windows last
  * microseconds, so random tests rarely hit them. Here, each change is tried before and after every
  * statx(2) that the file server makes for the request (breakpoints.c).
+ *
+ * @module-tag slow
  */
 import { once } from 'node:events';
 import * as fs from 'node:fs';
@@ -11,13 +13,14 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import * as kernels from '../../../fixtures/fuse-kernel-model.ts';
 import { encodeStruct, opcodes } from '../../../fixtures/fuse-protocol.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
-import { buildNativeTarget } from '../../program.ts';
+import { buildNativeTarget, findNativeProgram } from '../../program.ts';
 import { findStaleEntries, ignoreErrors } from './stale-entries.ts';
 
 type Operation<T> = (path: string) => T;
 
 const OLD_SECONDS = 1000;
-const program = buildNativeTarget('breakpoints', 'dsh-files-breakpoints');
+const program = findNativeProgram('dsh-files-breakpoints', false);
+beforeAll(() => buildNativeTarget('breakpoints'));
 const tempDirectory = createTemporaryDirectory();
 const home = join(tempDirectory, 'home');
 let kernel: kernels.FuseKernel;

@@ -10,13 +10,13 @@ import { createRandom, pick } from '../../../../tools/sim/random.ts';
 import * as kernels from '../../../fixtures/fuse-kernel-model.ts';
 import { testSeed } from '../../../fixtures/seed.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
-import { buildNativeProgram } from '../../program.ts';
+import { findNativeProgram } from '../../program.ts';
 import { findStaleEntries, ignoreErrors } from './stale-entries.ts';
 
 const SEEDS = Number(process.env['DSH_FILES_SEEDS'] ?? 100);
 const ROUNDS = 20;
 const NAMES = ['a', 'b', 'd', 'd/a', 'd/b', 'c', 'e', 'e/a'];
-const program = buildNativeProgram('dsh-files');
+const program = findNativeProgram('dsh-files');
 const tempDirectory = createTemporaryDirectory();
 const home = join(tempDirectory, 'home');
 let kernel: kernels.FuseKernel;
@@ -31,6 +31,7 @@ afterAll(async () => {
 });
 
 test('the remote kernel never retains stale data after random concurrent changes', {
+  tags: ['slow'],
   timeout: 60_000 + SEEDS * 1000,
 }, async () => {
   for (let seed = testSeed; seed < testSeed + SEEDS; seed += 1) {

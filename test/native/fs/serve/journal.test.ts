@@ -10,13 +10,13 @@ import { rollBack } from '../../../../src/agent/recipes/rollback.ts';
 import * as fuse from '../../../fixtures/fuse-protocol.ts';
 import { type MaliciousNode, startMaliciousNode } from '../../../fixtures/malicious-node.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
-import { buildNativeProgram } from '../../program.ts';
+import { findNativeProgram } from '../../program.ts';
 
 const { encodeNames, encodeStruct, opcodes } = fuse;
 const { O_APPEND, O_RDWR, O_TRUNC } = fs.constants;
 const [FATTR_MODE, FATTR_SIZE, FATTR_MTIME] = [1, 8, 32];
 const [FUSE_FALLOCATE, FUSE_TMPFILE, RENAME_EXCHANGE] = [43, 51, 2];
-const program = buildNativeProgram('dsh-files');
+const program = findNativeProgram('dsh-files');
 let remote: MaliciousNode;
 let root: string;
 let lastCommand = 0;
@@ -183,13 +183,15 @@ function checkRandomCommands(paths: readonly string[], check: (obstacle?: string
   return fc.assert(property, { numRuns: Number(process.env['DSH_FILES_SEEDS'] ?? 100) / 4 });
 }
 
-test('a command that changes only its own files is always rolled back', async () => {
+test('a command that changes only its own files is always rolled back', {
+  tags: ['slow'],
+}, async () => {
   await checkRandomCommands(['a', 'ab', 'a/b', 'ab/b', 'dir/a'], (obstacle) =>
     expect(obstacle).toBeUndefined(),
   );
 });
 
-test('a rollback restores the tree exactly, or removes nothing', async () => {
+test('a rollback restores the tree exactly, or removes nothing', { tags: ['slow'] }, async () => {
   await checkRandomCommands(
     ['a', 'b', 'a/b', 'dir', 'dir/a', 'old'],
     (obstacle = 'did not create') => expect(obstacle).toContain('did not create'),

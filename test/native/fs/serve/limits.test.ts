@@ -1,6 +1,8 @@
 /**
  * Tests the file server at its resource limits, and with directories that change while they are
  * listed.
+ *
+ * @module-tag slow
  */
 import * as fs from 'node:fs';
 import { constants } from 'node:os';
@@ -20,9 +22,9 @@ import {
   parseReaddirplus,
 } from '../../../fixtures/fuse-protocol.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
-import { buildNativeProgram } from '../../program.ts';
+import { findNativeProgram } from '../../program.ts';
 
-const program = buildNativeProgram('dsh-files');
+const program = findNativeProgram('dsh-files');
 const tempDirectory = createTemporaryDirectory();
 let remote: MaliciousNode;
 

@@ -6,9 +6,9 @@ import { eventually } from '../../../fixtures/eventually.ts';
 import { encodeStruct, notificationCodes, opcodes } from '../../../fixtures/fuse-protocol.ts';
 import { type MaliciousNode, startMaliciousNode } from '../../../fixtures/malicious-node.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
-import { buildNativeProgram } from '../../program.ts';
+import { findNativeProgram } from '../../program.ts';
 
-const program = buildNativeProgram('dsh-files');
+const program = findNativeProgram('dsh-files');
 let attacker: MaliciousNode;
 let received: { code: number; body: Buffer }[];
 
@@ -55,7 +55,9 @@ test('an idle mount closes removed files, even if the node never forgets them', 
   await eventually(() => expect(listOpenFiles()).not.toContain('large-'));
 });
 
-test('a request that outlasts its command leaves no disk busy', { tags: ['root'] }, async () => {
+test('a request that outlasts its command leaves no disk busy', {
+  tags: ['root', 'privileged-namespaces'],
+}, async () => {
   const disk = `${attacker.home}/disk`;
   mkdirSync(disk);
   execFileSync('mount', ['-t', 'tmpfs', 'none', disk]);

@@ -13,10 +13,10 @@ import {
 } from '../../../fixtures/malicious-node.ts';
 import { encodeStruct, encodeNames, opcodes } from '../../../fixtures/fuse-protocol.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
-import { buildNativeProgram } from '../../program.ts';
+import { findNativeProgram } from '../../program.ts';
 
 const { ENOTDIR, ESTALE } = constants.errno;
-const program = buildNativeProgram('dsh-files');
+const program = findNativeProgram('dsh-files');
 
 /**
  * Starts the file server with three bindfs mounts. `$3` is the home directory. Each bindfs is a

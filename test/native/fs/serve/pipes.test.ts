@@ -7,9 +7,9 @@ import { expect, onTestFinished, test } from 'vitest';
 import { encodeStruct, opcodes } from '../../../fixtures/fuse-protocol.ts';
 import { startMaliciousNode } from '../../../fixtures/malicious-node.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
-import { buildNativeProgram } from '../../program.ts';
+import { findNativeProgram } from '../../program.ts';
 
-const program = buildNativeProgram('dsh-files');
+const program = findNativeProgram('dsh-files');
 const tempDirectory = createTemporaryDirectory();
 
 /** From native/fs/pipe-protocol.h. */

@@ -29,12 +29,12 @@ import {
   startMaliciousNode,
 } from '../../../fixtures/malicious-node.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
-import { buildNativeProgram } from '../../program.ts';
+import { findNativeProgram } from '../../program.ts';
 
 const { EACCES, EPERM, EXDEV } = constants.errno;
 const SETXATTR = 21;
 const TMPFILE = 51;
-const program = buildNativeProgram('dsh-files');
+const program = findNativeProgram('dsh-files');
 const parent = createTemporaryDirectory();
 let attacker: MaliciousNode;
 let pushed: string;

@@ -9,10 +9,10 @@ import { shellQuote } from '../../../../tools/lab/configuration.ts';
 import * as kernels from '../../../fixtures/fuse-kernel-model.ts';
 import { encodeStruct, encodeNames, opcodes } from '../../../fixtures/fuse-protocol.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
-import { buildNativeProgram } from '../../program.ts';
+import { findNativeProgram } from '../../program.ts';
 
 const MIB = 1_048_576;
-const program = buildNativeProgram('dsh-files');
+const program = findNativeProgram('dsh-files');
 let kernel: kernels.FuseKernel;
 let home: string;
 
@@ -34,7 +34,9 @@ afterEach(async () => {
   await kernel.node.exited;
 });
 
-test('serves more files and directories than the descriptor limit', async () => {
+test('serves more files and directories than the descriptor limit', {
+  tags: ['slow'],
+}, async () => {
   await start('ulimit -n 100; exec');
   for (let i = 0; i < 300; i += 1) {
     fs.mkdirSync(join(home, `${i}`));

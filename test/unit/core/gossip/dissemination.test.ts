@@ -1,6 +1,8 @@
 /**
  * Tests gossip in clusters too large for all-to-all sending, and with new daemons, wrong clocks and
  * mismatched cluster files.
+ *
+ * @module-tag slow
  */
 import { describe, expect, it } from 'vitest';
 import { nodeId } from '../../../../src/core/cluster/cluster.ts';

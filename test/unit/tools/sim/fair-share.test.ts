@@ -1,4 +1,8 @@
-/** Tests the simulator's `fair-share` suite. */
+/**
+ * Tests the simulator's `fair-share` suite.
+ *
+ * @module-tag slow
+ */
 import { expect, test } from 'vitest';
 import { runScenario, scenarios } from '../../../../tools/sim/fair-share.ts';
 

@@ -1,4 +1,8 @@
-/** Tests the fault injection trials, and that the invariant checks detect mutations of the core. */
+/**
+ * Tests the fault injection trials, and that the invariant checks detect mutations of the core.
+ *
+ * @module-tag slow
+ */
 import { describe, expect, it } from 'vitest';
 import { faultClassNames } from '../../../../tools/sim/faults/fault-classes.ts';
 import {

@@ -1,4 +1,8 @@
-/** Compares GPU queueing in the real core with an ideal central queue. */
+/**
+ * Compares GPU queueing in the real core with an ideal central queue.
+ *
+ * @module-tag slow
+ */
 import { expect, it } from 'vitest';
 import { createRandom } from '../../../../tools/sim/random.ts';
 import {

@@ -1,4 +1,8 @@
-/** Validates the simulation against queueing theory, and compares the placement strategies. */
+/**
+ * Validates the simulation against queueing theory, and compares the placement strategies.
+ *
+ * @module-tag slow
+ */
 import { describe, expect, it } from 'vitest';
 import {
   oracleStrategy,
