@@ -59,8 +59,8 @@ DSH_TEST_NATIVE=$build/dshexec-serve-valgrind DSH_TEST_NATIVE_CLIENT=$build/dsh-
   -t '^(?!.*(without its interpreter|argument list that is too long|<&-|gets any bytes in its|leak no descriptors|that was removed))' \
   "$@"
 
-# Older versions lack openat2(2), and warn about it in five lines. The client then does without that call.
-find "$logs" -type f -exec sed -i '/WARNING: unhandled .* syscall: 437$/,+4d' {} +
+# Older versions lack pidfd_open(2) and openat2(2), and warn in five lines. The client then does without them.
+find "$logs" -type f -exec sed -i '/WARNING: unhandled .* syscall: 43[47]$/,+4d' {} +
 # With -q, valgrind writes only errors.
 if find "$logs" -type f -size +0 | grep .; then
   echo 'check-valgrind: valgrind found errors; see the files listed above' >&2

@@ -12,7 +12,7 @@ import {
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { type CommandResult, runCommand } from '../../tools/lab/run-command.ts';
 import { reserveLoopbackNetwork, ports, readPort } from '../../tools/lab/network.ts';
 import { readProcess } from '../../tools/lab/process-table.ts';
@@ -22,11 +22,17 @@ import { waitUntil } from '../../tools/lab/wait.ts';
 /** The user ID of `nobody`, which is the same on every Linux. */
 const NOBODY = 65_534;
 
+/** Succeeds if process 1 reaps orphans. start-stop-daemon takes a zombie for a running daemon. */
+const probeReaper = 'pid=$(sleep 0.1 & echo $!); while [ -e /proc/$pid ]; do sleep 0.1; done';
+
 describe('rc.dsh', { tags: ['root', 'dpkg'] }, () => {
   let directory: string;
   let address: string;
+  let hasReaper: boolean;
 
+  beforeEach(({ skip }) => skip(!hasReaper, 'needs an init process that reaps orphans'));
   beforeAll(async () => {
+    hasReaper = (await runCommand(['sh', '-c', probeReaper], { timeoutMs: 5000 })).status === 0;
     directory = mkdtempSync(join(tmpdir(), 'rc-dsh-'));
     // The daemon runs as `nobody`, which must be able to enter this directory and may have no
     // access to the source tree.

@@ -21,6 +21,8 @@ export const capabilityProbes = {
   'loop-devices': () => isRootUser() && existsSync('/dev/loop-control'),
   // A container or Yama may forbid ptrace.
   strace: () => readOutput(['strace', '-o', '/dev/null', 'true']) !== undefined,
+  'cap-sys-ptrace': () => /^Effective.*sys_ptrace/m.test(readOutput(['setpriv', '-dd']) ?? ''),
+  'uniform-devices': hasUniformDevices,
   // A pidfd reveals the exit status of a process that is not a child.
   'pidfd-exit': () => release().localeCompare('6.15', 'en', { numeric: true }) >= 0,
   'cpu-quota': canLimitCpu,
@@ -61,6 +63,13 @@ function canMountFuse() {
   const options = 'fd=3,rootmode=40000,user_id=0,group_id=0';
   const script = `mount -cin -t fuse -o ${options} probe "$1" 3<>/dev/fuse`;
   return canUnshare(isRootUser() ? ['--mount'] : ['--map-root-user', '--mount'], script);
+}
+
+/** On overlayfs, a temporary file may have another device number than its directory. */
+function hasUniformDevices() {
+  const script = 'file=$(mktemp); stat -Lc %d "$file" "${file%/*}"; rm "$file"';
+  const [file, directory] = readOutput(['sh', '-c', script])?.split('\n') ?? [];
+  return file === directory;
 }
 
 /**

@@ -5,10 +5,14 @@ import { existsSync, lstatSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startAgent } from '../../../src/agent/agent.ts';
+import { readProcess } from '../../../tools/lab/process-table.ts';
 import { bundleProgram } from './fixtures/bundle.ts';
 import { connectClient, requestShell } from './fixtures/client.ts';
 import { createPrograms, type Programs, type Harness, startHarness } from './fixtures/harness.ts';
 import { eventually } from '../../fixtures/eventually.ts';
+
+/** In a container, an orphan may stay a zombie. */
+const hasExited = (pid: number): boolean => readProcess(pid)?.isZombie ?? true;
 
 let programs: Programs;
 beforeAll(async () => {
@@ -117,7 +121,7 @@ describe('an agent exits', () => {
     );
     expect(await connecting.takeFinalFrame()).toMatchObject({ type: 'failed', reason: 'no-node' });
     await harness.agent.stopped;
-    await eventually(() => expect(() => process.kill(pid, 0)).toThrow('ESRCH'));
+    await eventually(() => expect(hasExited(pid)).toBe(true));
     expect(harness.daemon.liveJobs()).toBe(0);
   });
 });
@@ -142,7 +146,7 @@ test('a killed agent leaves nothing that blocks the next one', async () => {
   const runner = Number(/runner (\d+)/.exec(await client.takeOutput('.\n'))![1]);
   first.kill('SIGKILL');
   await client.closed;
-  await eventually(() => expect(() => process.kill(runner, 0)).toThrow('ESRCH'));
+  await eventually(() => expect(hasExited(runner)).toBe(true));
 
   const inode = lstatSync(socketPath).ino;
   const second = await spawnAgent();

@@ -10,8 +10,6 @@ import { startFakeDaemon } from '../fake-daemon.ts';
 import { unprivileged } from '../../../fixtures/temporary-directory.ts';
 import { findNativeProgram } from '../../program.ts';
 
-const isRoot = process.getuid!() === 0;
-
 describe('an agent', async () => {
   // Use the unsanitized build, because sanitizers need more memory than some tests allow.
   const dsh = await prepareClient(findNativeProgram('dsh', false));
@@ -33,9 +31,13 @@ describe('an agent', async () => {
   }
 
   test('resets the limits, priority and CPU affinity that it inherits', async () => {
+    // In a container, not even root may.
+    const canRaisePriority = (await waitForExit(dsh.shell('nice -n -1 true'))).stderr === '';
     const script =
       'ulimit -St 100; ulimit -Sn 30; ulimit -Sv 5000000; umask 0; exec chrt -b 0 taskset 1 $DSH -q true';
-    const { status } = await waitForExit(dsh.shell(isRoot ? `renice 5 $$; ${script}` : script));
+    const { status } = await waitForExit(
+      dsh.shell(canRaisePriority ? `renice 5 $$; ${script}` : script),
+    );
     expect(status).toBe(0);
     const [agent] = findAgents(dsh.agentPath);
     const limits = readFileSync(`/proc/${agent!.pid}/limits`, 'utf8');
@@ -47,7 +49,7 @@ describe('an agent', async () => {
     const cpusOf = (text: string): string => /^Cpus_allowed:.*/m.exec(text)![0];
     expect(cpusOf(state)).toBe(cpusOf(readFileSync('/proc/self/status', 'utf8')));
     const fields = readFileSync(`/proc/${agent!.pid}/stat`, 'latin1').split(') ')[1]!.split(' ');
-    expect(fields[19 - 3]).toBe(isRoot ? '0' : `${getPriority()}`);
+    expect(fields[19 - 3]).toBe(canRaisePriority ? '0' : `${getPriority()}`);
     expect(fields[41 - 3], 'the scheduling policy').toBe('0');
   });
 

@@ -47,7 +47,9 @@ async function sendExit(
 
 const on = ['--coherence=on', '--coherence-timeout=1'];
 
-test('reports the local state of the files that the arguments name', async () => {
+test('reports the local state of the files that the arguments name', {
+  tags: ['uniform-devices'],
+}, async () => {
   writeFileSync(path('a.c'), 'text');
   const child = dsh.start([...on, 'gcc', '-c', 'a.c', '-Iruntime', '-o', 'runtime/new.o']);
   const client = await agent.accept();

@@ -1,4 +1,8 @@
-/** Tests which files the client finds in a command's arguments. */
+/**
+ * Tests which files the client finds in a command's arguments.
+ *
+ * @module-tag uniform-devices
+ */
 import { mkdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';

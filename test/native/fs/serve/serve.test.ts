@@ -163,7 +163,7 @@ test('a hung network filesystem does not block other requests', {
 
 // The simulated node's requests carry UID 0, which is the file server's UID only if the tests run
 // as root.
-test('a read-only file is not modified', { tags: ['root'] }, async () => {
+test('a read-only file is not modified', { tags: ['root', 'cap-sys-ptrace'] }, async () => {
   await start('exec setpriv --bounding-set -dac_override,-dac_read_search');
   fs.writeFileSync(join(home, 'mine'), 'old', { mode: 0o444 });
   await kernels.appendFile(kernel, 'mine', 'new');
