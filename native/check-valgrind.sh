@@ -51,12 +51,12 @@ set --
 for file in $files; do set -- "$@" "$file.test.ts"; done
 
 # Skip the tests that need something that is impossible under valgrind: an exec that fails halfway,
-# closed descriptors, open file limits, a shell without a working directory, and a command that
+# closed descriptors, open file limits, stopping on ^Z, a shell without a working directory, and a command that
 # inherits no extra descriptor (valgrind leaves its log open).
 skipped 'valgrind cannot run them' 'the tests that -t excludes below'
 DSH_TEST_NATIVE=$build/dshexec-serve-valgrind DSH_TEST_NATIVE_CLIENT=$build/dsh-valgrind \
   npx vitest run --project native --testTimeout=300000 --hookTimeout=300000 \
-  -t '^(?!.*(without its interpreter|argument list that is too long|<&-|gets any bytes in its|leak no descriptors|that was removed))' \
+  -t '^(?!.*(without its interpreter|argument list that is too long|<&-|gets any bytes in its|leak no descriptors|that was removed|\^Z.*stops dsh))' \
   "$@"
 
 # Older versions lack pidfd_open(2) and openat2(2), and warn in five lines. The client then does without them.
