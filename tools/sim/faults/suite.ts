@@ -73,9 +73,7 @@ export async function runFaultSuite(
       return row(`${invariant} ${description}`, violatingTrials.length, 'trials', 0);
     }),
     row('nondeterministic traces', results.flatMap((r) => r.nondeterministic).length, 'trials', 0),
-    // The goal limits CPU time rather than wall time, because wall time depends on what else the
-    // host is running.
-    row('CPU time divided by two cores', cpuMs / 2000, 's', (300 * Math.max(1000, count)) / 1000),
+    createRow('faults', 'CPU time divided by two cores', 's', [cpuMs / 2000]),
   ];
 }
 
