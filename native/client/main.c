@@ -11,8 +11,8 @@
 #include "detach/service-connection.h"
 #include "detach/submit.h"
 #include "diagnostic.h"
-#include "history/command-history.h"
-#include "history/direct-placement.h"
+#include "history/history-location.h"
+#include "history/signature.h"
 #include "inherited/descriptor-uses.h"
 #include "installation.h"
 #include "local/run-local.h"
@@ -20,6 +20,7 @@
 #include "options/options.h"
 #include "outcome.h"
 #include "recipe/recipe-client.h"
+#include "recipe/recipe-costs.h"
 #include "remote/coherence.h"
 #include "remote/relay.h"
 #include "request/request.h"
@@ -46,31 +47,15 @@ static enum relay_result handle_missing_agent(const struct options *options, str
 	return fall_back_to_local(options, outcome);
 }
 
-/* Tries to get a local CPU from dshd, because no agent is running. */
-static bool place_without_agent(struct relay *relay, const struct request *request)
-{
-	relay->link.input = place_directly(request->options, request->history, &relay->direct_job);
-	relay->is_placed_locally = relay->link.input >= 0;
-	return relay->is_placed_locally;
-}
-
 /* Submits the command to the agent. Returns when the command has finished or must run locally. */
 static enum relay_result run_via_agent(struct relay *relay, const struct request *request,
                                        struct outcome *outcome)
 {
 	static struct agent_connector connector;
 	bool has_socket_path = agent_connector_init(&connector, outcome);
-	/* Without an agent, only a client that supervises the command can notice that it has become long. */
-	connector.is_start_deferred =
-		may_place_directly(request->options, request->history) && is_in_callers_group();
 	enum relay_result result = RELAY_NO_HELLO;
 	while (result == RELAY_NO_HELLO) {
 		int socket = has_socket_path ? agent_connect(&connector, outcome) : -1;
-		if (socket == AGENT_NOT_STARTED) {
-			connector.is_start_deferred = false;
-			result = place_without_agent(relay, request) ? RELAY_RUN_LOCAL : RELAY_NO_HELLO;
-			continue;
-		}
 		relay->link = (struct link){.input = socket, .output = socket};
 		relay->connector = &connector;
 		if (socket < 0) {
@@ -103,8 +88,8 @@ static void run(const struct options *options, const struct job_launch *job, str
 		return;
 	}
 	terminal_init(&terminal, &stdio, options->terminal);
-	if (!options->is_recipe)
-		find_command_history(history, options);
+	if (options->is_compiler_shim && options->uses_history)
+		history_open(history, recipe_signature(options->command), true);
 	request = (struct request){
 		.options = options,
 		.history = history,
@@ -131,7 +116,7 @@ static void run(const struct options *options, const struct job_launch *job, str
 	enum relay_result result =
 		options->should_measure_locally ? RELAY_RUN_LOCAL : run_via_agent(&relay, &request, outcome);
 	if (result == RELAY_RUN_LOCAL)
-		run_local(&relay, history, outcome);
+		run_local(&relay, outcome);
 	if (result != RELAY_FINISHED)
 		return;
 	/* Close the agent's socket, so that a descriptor is free for the coherence barrier. */
@@ -179,7 +164,8 @@ int main(int argc, char *argv[])
 	run(options, job, &history, outcome);
 	if (options->is_recipe)
 		finish_recipe(options, &history, outcome);
-	record_run(&history, outcome);
+	if (options->is_compiler_shim)
+		record_run(&history, outcome);
 	add_not_found_hint(options->command, outcome);
 	outcome_exit(outcome);
 }

@@ -26,12 +26,8 @@ struct outcome {
 	int value;
 	/* The command's resource usage (usage.h), or 0 if it is unknown. */
 	uint64_t cpu_ms;
-	/* Which of the next four figures are known. src/core/wire/history-entry.ts describes them. */
-	enum { MEASURED_NOWHERE, MEASURED_LOCALLY, MEASURED_REMOTELY } measurement;
+	/* The elapsed time of a local command, or 0. */
 	uint32_t run_ms;
-	uint32_t system_ms;
-	uint32_t first_trips;
-	uint32_t repeat_trips;
 	/* True if processes that a local command started are still running. */
 	bool has_background_processes;
 	/* True if a recipe command could not get its local result on a remote node. */

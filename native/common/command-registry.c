@@ -100,23 +100,3 @@ bool is_sync_point_reached(uint32_t sync_point)
 	struct flock byte = {.l_type = F_WRLCK, .l_start = sync_points_start + sync_point, .l_len = 1};
 	return fcntl(own_entry, F_GETLK, &byte) == 0 && byte.l_type != F_UNLCK;
 }
-
-static off_t file_wait_offset(uint32_t id)
-{
-	return (off_t)(id % FILE_WAIT_SLOT_COUNT * sizeof(struct file_wait));
-}
-
-void set_file_wait(int registry, const struct file_wait *wait)
-{
-	if (pwrite(registry, wait, sizeof *wait, file_wait_offset(wait->command)) < 0)
-		errno = 0;
-}
-
-struct file_wait get_file_wait(void)
-{
-	struct file_wait wait;
-	uint32_t id = own_value & COMMAND_ID_MASK;
-	bool is_read =
-		own_entry >= 0 && pread(own_entry, &wait, sizeof wait, file_wait_offset(id)) == sizeof wait;
-	return is_read && wait.command == id ? wait : (struct file_wait){0};
-}

@@ -9,7 +9,6 @@
  * In the other direction, `dsh-files mount` locks the byte at a command's ID to hold back the report of its exit.
  * A second byte does the same for named pipes, and the supervisor locks it too once it is waiting.
  * `dsh-files mount` also publishes the latest sync point (fs/serve/control.c) as the length of a lock.
- * The file's content is a small table, in which it publishes how long each command has waited for files.
  */
 #ifndef DSH_COMMAND_REGISTRY_H
 #define DSH_COMMAND_REGISTRY_H
@@ -34,19 +33,6 @@ enum changes_in_flight {
 	/* They wait for a disk that does not respond. */
 	CHANGES_BLOCKED,
 };
-
-/* What the file server has cost a command so far. The runtime history uses it. */
-struct file_wait {
-	uint32_t command;
-	/* The time in which at least one request was pending. */
-	uint32_t wait_ms;
-	uint32_t request_count;
-	/* How many of the requests were changes, which no cache saves. */
-	uint32_t change_count;
-};
-
-/* The size of a table that is indexed by command ID. A command replaces the one that is this much older. */
-enum { FILE_WAIT_SLOT_COUNT = 1024 };
 
 /*
  * Registers this process as the supervisor of command `id`, in place of any earlier command. The process must
@@ -73,9 +59,5 @@ bool is_waiting_for_pipes(int registry, uint32_t id);
 void publish_sync_point(int registry, uint32_t sync_point);
 /* Returns true if this or a later sync point has been published. The process must have registered a command. */
 bool is_sync_point_reached(uint32_t sync_point);
-/* Publishes a command's figures. Only `dsh-files mount` calls this function. */
-void set_file_wait(int registry, const struct file_wait *wait);
-/* Returns the figures for the command of this process, which are all 0 if there are none. */
-struct file_wait get_file_wait(void);
 
 #endif

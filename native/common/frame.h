@@ -13,7 +13,7 @@
 
 /* The protocol's version and limits. */
 enum {
-	PROTOCOL_VERSION = 10,
+	PROTOCOL_VERSION = 11,
 	/*
 	 * The job number (see `struct frame`) that a client and the agent use in their frames. It is constant
 	 * because their connection carries only one command.
@@ -85,8 +85,6 @@ enum frame_type {
 	FRAME_LOCK_RESULT = 38,
 	FRAME_FRAGMENT = 39,
 	FRAME_CONTINUED = 40,
-	FRAME_FILE_WAIT = 43,
-	FRAME_MEASUREMENT = 44,
 	FRAME_NEEDS_LOCAL = 45,
 	FRAME_DESCRIPTOR_CLOSED = 46,
 	FRAME_DESCRIPTOR_PIPED = 47,

@@ -118,17 +118,8 @@ enum {
 	LANDLOCK_ACCESS_NET_CONNECT_TCP = 1 << 1,
 };
 
-/* The first version of the argument of PIDFD_GET_INFO. It and the macros replace <linux/pidfd.h>. */
-struct pidfd_info {
-	/* The fields that are requested, and afterward those that are valid. */
-	uint64_t mask;
-	uint32_t unused[13];
-	/* As from wait(2). */
-	int32_t wait_status;
-};
-#define PIDFD_THREAD O_EXCL                                /* 6.9 */
-#define PIDFD_GET_INFO _IOWR(0xffU, 11, struct pidfd_info) /* 6.13 */
-#define PIDFD_INFO_EXIT (1 << 3)                           /* 6.15 */
+/* A flag of pidfd_open(2). */
+#define PIDFD_THREAD O_EXCL /* 6.9 */
 
 /* FUSE. A kernel ignores the flags that it does not know. */
 #ifndef FUSE_MAX_PAGES /* 4.20 */

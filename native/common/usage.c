@@ -19,7 +19,6 @@ static uint64_t to_microseconds(struct timeval time)
 void usage_add(struct usage *total, const struct rusage *process)
 {
 	total->cpu_us += to_microseconds(process->ru_utime) + to_microseconds(process->ru_stime);
-	total->system_us += to_microseconds(process->ru_stime);
 	total->peak_memory_bytes = MAX(total->peak_memory_bytes, (uint64_t)process->ru_maxrss * 1024);
 }
 

@@ -12,7 +12,6 @@ enum { USAGE_INTERVAL_MS = 3000 };
 struct usage {
 	/* User and system time. */
 	uint64_t cpu_us;
-	uint64_t system_us;
 	/* The largest `cpu_us` of any sample, which also covers processes that nobody waits for. */
 	uint64_t sampled_cpu_us;
 	/*

@@ -175,15 +175,10 @@ static void on_supervisor_lost(struct job *job, struct link *link)
 
 static void send_usage(const struct job *job, const struct supervisor_message *message, struct link *link)
 {
-	uint8_t usage[16], wait[12];
+	uint8_t usage[16];
 	write_u64(usage, usage_cpu_ms(&message->usage));
 	write_u64(usage + 8, message->usage.peak_memory_bytes);
 	link_send(link, job->number, FRAME_USAGE, usage, sizeof usage);
-	write_u32(wait, message->file_wait.wait_ms);
-	write_u32(wait + 4, message->file_wait.request_count);
-	write_u32(wait + 8, message->file_wait.change_count);
-	if (message->file_wait.request_count > 0)
-		link_send(link, job->number, FRAME_FILE_WAIT, wait, sizeof wait);
 }
 
 static void on_supervisor_message(struct job *job, const struct supervisor_message *message,

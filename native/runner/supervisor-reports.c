@@ -29,7 +29,6 @@ static void send_message(const struct supervisor *self, enum supervisor_message_
 		.type = (int32_t)type,
 		.value = value,
 		.usage = self->usage,
-		.file_wait = type == MESSAGE_EXITED ? get_file_wait() : (struct file_wait){0},
 		.is_reusable = self->is_reusable,
 		.text_length = (uint32_t)length,
 	};

@@ -12,7 +12,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "command-registry.h"
 #include "command.h"
 #include "frame.h"
 #include "usage.h"
@@ -28,10 +27,7 @@ enum supervisor_message_type {
 	MESSAGE_FAILED,
 	/* The command has been stopped, for example by ^Z. `value` is the signal. */
 	MESSAGE_STOPPED,
-	/*
-	 * The command has exited, on its own or after MESSAGE_TERMINATE. `value` is its wait(2) status, and
-	 * `file_wait` is set.
-	 */
+	/* The command has exited, on its own or after MESSAGE_TERMINATE. `value` is its wait(2) status. */
 	MESSAGE_EXITED,
 	/* The command has reached its time limit, and all of its processes have exited. */
 	MESSAGE_TIMED_OUT,
@@ -69,7 +65,6 @@ struct supervisor_message {
 	int32_t type;
 	int32_t value;
 	int32_t target;
-	struct file_wait file_wait;
 	/*
 	 * With MESSAGE_EXITED: the command has left no process or state behind, so the supervisor can run
 	 * another command.

@@ -61,7 +61,6 @@ async function runInClient(
       return { kind: 'rejected', reason: 'other jobs hold the requested CPUs or memory' };
   }
   reservation.reportStarted();
-  invocation.history?.startLocalRun();
   invocation.reply({ type: 'run-local', node });
   return { kind: 'finished' };
 }

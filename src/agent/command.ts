@@ -8,12 +8,13 @@
  */
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { CommandProfile } from '../core/wire/command-profile.ts';
+import type { BuildProfile } from '../core/wire/build-profile.ts';
 import type { FinalFrame, Frame } from '../core/wire/frame.ts';
 import { createLostFrame, runAttempt } from './attempt.ts';
 import {
   type Invocation,
   createInvocation,
+  getBuildProfile,
   notify,
   notifyOncePerBuild,
   type Services,
@@ -61,7 +62,7 @@ export function startCommand(
   services: Services,
 ): Command {
   const invocation = createInvocation(request, sendToClient, services);
-  const { output, relay, reply, history } = invocation;
+  const { output, relay, reply } = invocation;
 
   /**
    * Terminates the command, and releases its slot and reservation. Returns whether the command was
@@ -70,7 +71,6 @@ export function startCommand(
   function abandon(): boolean {
     if (!invocation.isAbandoned) invocation.slot?.release();
     invocation.isAbandoned = true;
-    history?.finishLocalRun(false);
     const wasRunning = relay.abandon();
     // For a command that the client runs itself, a disconnect is a normal exit, so it is not
     // recorded as canceled.
@@ -86,10 +86,7 @@ export function startCommand(
   return {
     getClientPid: () => getWatchablePid(request),
     abandon,
-    onLocalExit(frame) {
-      history?.finishLocalRun(true);
-      invocation.reservation?.release(formatOutcome(frame));
-    },
+    onLocalExit: (frame) => invocation.reservation?.release(formatOutcome(frame)),
     stop(message) {
       const isLost = abandon() || invocation.failure?.type === 'lost';
       if (isLost) reply(createLostFrame(relay.pid, `${invocation.node}: ${message}`));
@@ -98,7 +95,6 @@ export function startCommand(
     onFrame(frame) {
       if (frame.type === 'lock-result') return invocation.onLockResult?.(frame.isAcquired === 1);
       output?.onClientFrame(frame);
-      history?.observe(frame);
       if (
         frame.type === 'signal' &&
         isTerminationSignal(frame.signal) &&
@@ -118,7 +114,7 @@ export function startCommand(
 }
 
 async function placeAndRun(invocation: Invocation): Promise<void> {
-  const { request, services, history } = invocation;
+  const { request, services } = invocation;
   const { placer, unusableNodes } = services;
   // An orphan may hold the very resources that this command is about to wait for.
   services.transportRecords.stopOrphans(() => ({
@@ -166,8 +162,8 @@ async function placeAndRun(invocation: Invocation): Promise<void> {
     if (invocation.isAbandoned) return reservation.release();
     invocation.slot?.recordNode(node);
     pendingNotifier?.onPlaced(placement);
-    if (history && placement.nodesToWarm)
-      services.warmUps.start(placement.nodesToWarm, { request, history }, services.countClients());
+    if (placement.nodesToWarm?.length)
+      services.warmUps.start(placement.nodesToWarm, invocation, services.countClients());
     for (const line of placement.explanation ?? []) notify(invocation, line);
     if (excludedNodes.has(node)) {
       // Give up, because the daemon would keep choosing this node.
@@ -219,8 +215,9 @@ function showNotices(invocation: Invocation, { notice, reminder }: ChosenNode): 
   invocation.notifyOnce('directories', services.unusableNodes.getNodesToSkip(request)?.message);
 }
 
-function getProfile({ history, slot, services }: Invocation): CommandProfile | undefined {
-  const profile = history?.getProfile();
+function getProfile(invocation: Invocation): BuildProfile | undefined {
+  const { slot, services } = invocation;
+  const profile = getBuildProfile(invocation);
   if (!profile || !slot) return profile;
   return { ...profile, ...services.buildThrottle.getActivity() };
 }

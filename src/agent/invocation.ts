@@ -1,14 +1,15 @@
 /** The state that a command keeps across all attempts to run it, and how an attempt can end. */
+import type { BuildProfile } from '../core/wire/build-profile.ts';
 import type { FinalFrame, Frame } from '../core/wire/frame.ts';
 import { type Fence, getWatchablePid } from './filesystem/fence.ts';
 import type { FileForwarding } from './filesystem/file-forwarding.ts';
 import type { SharingDetector } from './filesystem/shared-filesystems.ts';
-import { createCommandHistory, type CommandHistory } from './placement/command-history.ts';
 import type { Reservation } from './placement/daemon-connection.ts';
 import type { Placer } from './placement/request-node.ts';
 import type { UnusableNodes } from './placement/unusable-nodes.ts';
 import type { WarmNodes } from './placement/warm-nodes.ts';
 import type { BuildThrottle, NodeLoad, RecipeSlot } from './recipes/build-throttle.ts';
+import { findDryCompilation } from './recipes/compilation.ts';
 import { findBuildPid, isOutputCaptured } from './recipes/local-processes.ts';
 import { createRecipeOutput, type RecipeOutput } from './recipes/recipe-output.ts';
 import type { WarmUps } from './recipes/warm-up.ts';
@@ -46,7 +47,8 @@ export interface Invocation {
   readonly request: JobRequest;
   readonly relay: Relay;
   readonly replay: ReplayBuffer;
-  readonly history: CommandHistory | undefined;
+  /** See `findDryCompilation`. Its first argument is the compiler. */
+  readonly dryCompilation: readonly string[] | undefined;
   /** Sends a frame to the client. */
   reply(frame: Frame): void;
   /**
@@ -119,10 +121,10 @@ export function createInvocation(
   const reply = output?.send ?? sendToClient;
   const replay = createReplayBuffer(output !== undefined);
   const relay = createRelay(reply, replay);
-  const history = createCommandHistory(request, services.warmNodes);
+  const dryCompilation = findDryCompilation(request);
   const invocation: Invocation = {
-    slot: acquireSlot({ request, history, services }),
-    history,
+    slot: acquireSlot({ request, dryCompilation, services }),
+    dryCompilation,
     output,
     replay,
     request,
@@ -142,7 +144,7 @@ export function createInvocation(
   return invocation;
 }
 
-type NewCommand = Pick<Invocation, 'request' | 'history' | 'services'>;
+type NewCommand = Pick<Invocation, 'request' | 'dryCompilation' | 'services'>;
 
 function acquireSlot(command: NewCommand): RecipeSlot | undefined {
   const { request, services } = command;
@@ -157,15 +159,26 @@ function acquireSlot(command: NewCommand): RecipeSlot | undefined {
 
 /** Returns the nodes whose CPUs count for the build throttle. */
 export function listBuildNodes(
-  { request, history, services }: NewCommand,
+  command: NewCommand,
   lostNodes: readonly string[],
 ): Promise<readonly NodeLoad[]> {
+  const { request, services } = command;
   const unusable = services.unusableNodes.getNodesToSkip(request)?.nodes ?? [];
   return services.placer.listNodes(
     request,
     [...request.exclude, ...unusable, ...lostNodes],
-    history?.getProfile(),
+    getBuildProfile(command),
   );
+}
+
+/** Returns what placement needs to know about a build command, or undefined for any other command. */
+export function getBuildProfile({
+  request,
+  dryCompilation,
+  services,
+}: NewCommand): BuildProfile | undefined {
+  const { isBuild, expectedCpuMs } = request;
+  return isBuild && { expectedCpuMs, cachedNodes: services.warmNodes.list(dryCompilation?.[0]) };
 }
 
 /** Shows a notice to the command's user. */
@@ -176,7 +189,7 @@ export function notify({ reply }: Invocation, message: string): void {
 /** Shows a notice for each command, but only for the first of a build. */
 export function notifyOncePerBuild(invocation: Invocation, message: string): void {
   const { request } = invocation;
-  if (request.isRecipe || request.isUnderMake || request.history?.isBuild)
+  if (request.isRecipe || request.isUnderMake || request.isBuild)
     invocation.notifyOnce(`${findBuildPid(getWatchablePid(request))} ${message}`, message);
   else notify(invocation, message);
 }

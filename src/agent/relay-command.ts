@@ -34,7 +34,6 @@ export async function relayCommand(
 ): Promise<AttemptResult> {
   const { node, reservation } = placement;
   const { request, relay } = invocation;
-  const history = placement.isLocal ? undefined : invocation.history;
   if (invocation.node !== node) {
     invocation.node = node;
     invocation.reply({ type: 'placed', node });
@@ -48,8 +47,8 @@ export async function relayCommand(
   const closeFiles = watchFiles(files, invocation);
 
   function reportOutcome(frame: FinalFrame): void {
-    const measurement = frame.type === 'exited' && frame.status === 0 && history?.finishRemoteRun();
-    if (measurement) invocation.reply(measurement);
+    if (frame.type === 'exited' && frame.status === 0)
+      invocation.services.warmNodes.recordCached(node, invocation.dryCompilation?.[0]);
     const hasReason = frame.type === 'failed';
     invocation.reply(hasReason ? { ...frame, message: `${node}: ${frame.message}` } : frame);
     reservation.release(formatOutcome(frame));
@@ -58,11 +57,9 @@ export async function relayCommand(
   const findNeed = (frame?: FinalFrame): string | undefined =>
     request.isRecipe && !placement.isLocal ? findLocalNeed(files, frame) : undefined;
 
-  history?.startRemoteRun(node, channel.getRttMs());
   const startSentMs = Date.now();
   const result = await relay.run(createAttempt(request, placement, channel, files), {
     ...createOutageReporter(invocation, placement),
-    observe: (frame) => history?.observe(frame),
     onStarted: (pid) => reservation.reportStarted(pid),
     onClock(source, timeMs) {
       if (source === 'node' && files.hasLocalTimestamps) return;

@@ -83,8 +83,6 @@ export interface Relay {
 
 /** The functions that observe one attempt. */
 export interface RunHandlers extends Omit<LeaseHolder, 'onLost'> {
-  /** Sees every frame from the runner except the final one. */
-  observe(frame: Frame): void;
   onStarted(pid: number): void;
   /**
    * Receives a time in milliseconds since the epoch: the remote node's clock, or the newest timestamp
@@ -160,7 +158,6 @@ export function createRelay(reply: (frame: Frame) => void, replay: ReplayBuffer)
   }
 
   function handleRunnerFrame(frame: Frame, handlers: RunHandlers): void {
-    handlers.observe(frame);
     if (frame.type === 'started') {
       // Forward only the first STARTED, because this frame makes the client start reading its
       // input.

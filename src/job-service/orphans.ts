@@ -17,7 +17,7 @@ export function stopOrphans(service: Service, job: Job, intervalMs: number): voi
   if (performance.now() < lastRequestMs + intervalMs) return;
   lastRequestMs = performance.now();
   if (listNames(`${privatePaths.persistent()}/transports`).length === 0) return;
-  const env = { ...readEnvironment(service, job), DSH_NO_HISTORY: '1' };
+  const env = readEnvironment(service, job);
   const options = { argv0: 'dsh-stop-orphans', env, cwd: '/', stdio: 'ignore' } as const;
   spawn(findNativeProgram('dsh'), ['--sh', ':'], options).on('error', () => {});
 }

@@ -3,7 +3,7 @@
  * provide these capabilities, and in a container even the root user may lack some of them.
  */
 import { accessSync, constants, existsSync, mkdirSync, readFileSync, rmdirSync } from 'node:fs';
-import { release, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { projectDirectory, readOutput } from '../build/process.mjs';
 
 /** A probe for each capability, by vitest tag name. The probes have no lasting side effects. */
@@ -24,7 +24,6 @@ export const capabilityProbes = {
   'cap-sys-ptrace': () => /^Effective.*sys_ptrace/m.test(readOutput(['setpriv', '-dd']) ?? ''),
   'uniform-devices': hasUniformDevices,
   // A pidfd reveals the exit status of a process that is not a child.
-  'pidfd-exit': () => release().localeCompare('6.15', 'en', { numeric: true }) >= 0,
   'cpu-quota': canLimitCpu,
   'cgroup-v1': () =>
     ['cpu/cgroup.procs', 'memory/memory.limit_in_bytes'].every(isCgroupFileWritable),

@@ -159,8 +159,6 @@ int agent_connect(struct agent_connector *connector, struct outcome *outcome)
 					return -1;
 				continue;
 			}
-			if (connector->is_start_deferred)
-				return AGENT_NOT_STARTED;
 			if (!advance_agent_startup(connector, outcome))
 				return -1;
 			break;

@@ -26,12 +26,7 @@ struct agent_connector {
 	 * `socket_path` has been changed to that of a separate agent for clients with the same limits.
 	 */
 	bool has_checked_limits;
-	/* True if agent_connect must not start an agent. */
-	bool is_start_deferred;
 };
-
-/* The result of agent_connect if no agent is running and `is_start_deferred` is set. */
-enum { AGENT_NOT_STARTED = -2 };
 
 /*
  * Initializes `connector` with the socket path and the deadline. Returns false if the path cannot be

@@ -2,13 +2,12 @@
 #include "history-location.h"
 
 #include <stdio.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "options/option-values.h"
 #include "private-directory.h"
 
-static bool open_persistent_table(struct history *history, uint64_t key, bool is_build)
+static bool open_persistent_table(struct history *history, uint64_t key, bool is_signature)
 {
 	struct private_directory directory;
 	/* Inside a remote command, the directory is the caller's, and the export policy protects it. */
@@ -20,28 +19,24 @@ static bool open_persistent_table(struct history *history, uint64_t key, bool is
 	close(descriptor);
 	char path[sizeof history->path];
 	snprintf(path, sizeof path, "%.64s/history", directory.path);
-	return history_open_at(history, path, key, is_build);
+	return history_open_at(history, path, key, is_signature);
 }
 
-static bool open_table_beside_socket(struct history *history, uint64_t key, bool is_build)
+static bool open_table_beside_socket(struct history *history, uint64_t key, bool is_signature)
 {
 	struct outcome ignored;
-	struct stat status;
 	char socket_path[SOCKET_PATH_BYTES];
 	if (!find_agent_socket(socket_path, &ignored))
 		return false;
-	/* Leave nothing behind if DSH_AGENT names some other file by mistake. */
-	if (!is_build && lstat(socket_path, &status) == 0 && !S_ISSOCK(status.st_mode))
-		return false;
 	char path[sizeof history->path];
 	snprintf(path, sizeof path, "%s.history", socket_path);
-	return history_open_at(history, path, key, is_build);
+	return history_open_at(history, path, key, is_signature);
 }
 
-bool history_open(struct history *history, uint64_t key, bool is_build)
+bool history_open(struct history *history, uint64_t key, bool is_signature)
 {
 	*history = (struct history){0};
 	/* A separate agent has a separate history. */
-	return (getenv_nonempty("DSH_AGENT") == NULL && open_persistent_table(history, key, is_build)) ||
-	       open_table_beside_socket(history, key, is_build);
+	return (getenv_nonempty("DSH_AGENT") == NULL && open_persistent_table(history, key, is_signature)) ||
+	       open_table_beside_socket(history, key, is_signature);
 }

@@ -5,6 +5,6 @@
 #include "history-table.h"
 
 /* Like history_open_at, for the user's own table. */
-bool history_open(struct history *history, uint64_t key, bool is_build);
+bool history_open(struct history *history, uint64_t key, bool is_signature);
 
 #endif

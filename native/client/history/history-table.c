@@ -10,10 +10,10 @@
 #include "clock.h"
 
 enum {
-	/* Builds have their own part, so that thousands of one-time commands cannot evict their entries. */
-	BUILD_ENTRY_COUNT = 8192,
-	COMMAND_ENTRY_COUNT = 16384,
-	TABLE_BYTES = (BUILD_ENTRY_COUNT + COMMAND_ENTRY_COUNT) * sizeof(struct history_entry),
+	/* Signatures have their own part, so that thousands of stragglers cannot evict them. */
+	SIGNATURE_ENTRY_COUNT = 8192,
+	STRAGGLER_ENTRY_COUNT = 16384,
+	TABLE_BYTES = (SIGNATURE_ENTRY_COUNT + STRAGGLER_ENTRY_COUNT) * sizeof(struct history_entry),
 	DAY_MS = 24 * 60 * 60 * 1000,
 	/* Makefiles change, so what a build has learned expires. A mark is never renewed, and so expires sooner. */
 	MEASUREMENT_DAYS = 30,
@@ -67,19 +67,17 @@ bool history_reload(struct history *history)
 	bool is_usable =
 		pread(file, &entry, sizeof entry, history->offset) == sizeof entry || allocate_table(file);
 	close(file);
-	bool is_found = entry.check == check && entry.state != HISTORY_EMPTY &&
-	                !(history->is_build && is_expired(&entry));
-	history->entry =
-		is_found ? entry : (struct history_entry){.check = check, .first_trips = TRIPS_UNKNOWN};
+	bool is_found = entry.check == check && entry.state != HISTORY_EMPTY && !is_expired(&entry);
+	history->entry = is_found ? entry : (struct history_entry){.check = check};
 	return is_usable;
 }
 
-bool history_open_at(struct history *history, const char *path, uint64_t key, bool is_build)
+bool history_open_at(struct history *history, const char *path, uint64_t key, bool is_signature)
 {
-	uint64_t index = is_build ? key % BUILD_ENTRY_COUNT : BUILD_ENTRY_COUNT + key % COMMAND_ENTRY_COUNT;
+	uint64_t index = is_signature ? key % SIGNATURE_ENTRY_COUNT
+	                              : SIGNATURE_ENTRY_COUNT + key % STRAGGLER_ENTRY_COUNT;
 	*history = (struct history){
 		.offset = (off_t)(index * sizeof history->entry),
-		.is_build = is_build,
 		.entry.check = (uint32_t)(key >> 32),
 	};
 	snprintf(history->path, sizeof history->path, "%s", path);

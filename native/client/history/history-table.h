@@ -1,5 +1,5 @@
 /*
- * The runtime history: a per-user table of what commands cost when they last ran. It holds hashes and times,
+ * The runtime history: a per-user table of what the commands of builds have cost. It holds hashes and times,
  * never arguments. It is only a hint, so processes share it without locking, and every error is ignored.
  */
 #ifndef DSH_HISTORY_TABLE_H
@@ -23,21 +23,17 @@ enum history_state {
 	HISTORY_RECURSIVE,
 };
 
-/* The value of `first_trips` for a command that has only run locally. */
-#define TRIPS_UNKNOWN UINT32_MAX
-
-/* An entry, as it is stored and sent to the agent. src/core/wire/history-entry.ts describes the times. */
+/* An entry, as it is stored. */
 struct history_entry {
 	/* The upper half of the key. The lower half determines the entry's position. */
 	uint32_t check;
 	uint32_t state;
 	/* When the entry was written; see history_age_ms. */
 	uint32_t written_ticks;
+	/* The elapsed time of the last local run. */
 	uint32_t run_ms;
+	/* The CPU time: for a signature, the average of the last few runs. */
 	uint32_t cpu_ms;
-	uint32_t system_ms;
-	uint32_t first_trips;
-	uint32_t repeat_trips;
 };
 
 /* One key's place in the table. */
@@ -45,14 +41,15 @@ struct history {
 	/* Empty if there is no table. */
 	char path[SOCKET_PATH_BYTES + 16];
 	off_t offset;
-	/* True if the key is a signature, which similar commands of a build share. */
-	bool is_build;
 	/* The entry as it was last read or written. */
 	struct history_entry entry;
 };
 
-/* Reads the entry for `key`, and creates the table if necessary. Returns false if there can be no table. */
-bool history_open_at(struct history *history, const char *path, uint64_t key, bool is_build);
+/*
+ * Reads the entry for `key`, which is a signature or the hash of one straggler (signature.h). Creates the table if
+ * necessary. Returns false if there can be no table.
+ */
+bool history_open_at(struct history *history, const char *path, uint64_t key, bool is_signature);
 /* Reads the entry again, because a concurrent command may have changed it. Returns false without a table. */
 bool history_reload(struct history *history);
 /* Stores `history->entry`. If two processes write the same place at once, one of them wins. */

@@ -1,5 +1,5 @@
 /*
- * The keys of the runtime history. In a build, the key is a signature that similar commands share, so that one
+ * The keys of the runtime history. Most are signatures, which similar commands share, so that one
  * command's cost predicts that of the others.
  */
 #ifndef DSH_SIGNATURE_H

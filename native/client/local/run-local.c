@@ -14,8 +14,6 @@
 #include "clock.h"
 #include "descendants.h"
 #include "detach/job-supervisor.h"
-#include "history/direct-placement.h"
-#include "history/run-observer.h"
 #include "installation.h"
 #include "options/hints.h"
 #include "program.h"
@@ -168,7 +166,11 @@ static void terminate_tree(struct process_tree *tree)
 	}
 }
 
-bool is_in_callers_group(void)
+/*
+ * Returns whether dsh shares the caller's process group. It does under xargs, make and scripts, whereas an
+ * interactive shell creates a process group for each command line.
+ */
+static bool is_in_callers_group(void)
 {
 	return getpgid(getppid()) == getpgrp() && getpgrp() != getpid();
 }
@@ -280,10 +282,8 @@ static void run_supervised(const struct relay *relay, struct outcome *outcome)
 	if (has_lifeline)
 		kill_on_death(lifeline, 0);
 	outcome->cpu_ms = usage_cpu_ms(&tree.usage);
-	outcome->system_ms = clamp_ms(tree.usage.system_us / 1000);
 	report_job_usage(outcome->cpu_ms, tree.usage.peak_memory_bytes);
 	outcome->run_ms = clamp_ms((uint64_t)(now_ms() - start_ms));
-	outcome->measurement = MEASURED_LOCALLY;
 }
 
 /*
@@ -317,7 +317,7 @@ static bool needs_supervision(const struct relay *relay)
 	       (relay->is_placed_locally && is_in_callers_group());
 }
 
-void run_local(struct relay *relay, struct history *history, struct outcome *outcome)
+void run_local(struct relay *relay, struct outcome *outcome)
 {
 	if (relay->options->is_recipe)
 		report_recipe_start(NULL);
@@ -325,14 +325,10 @@ void run_local(struct relay *relay, struct history *history, struct outcome *out
 		run_supervised(relay, outcome);
 		/* The daemon checks the lock as soon as it hears of the exit. */
 		release_resource_lock();
-		if (relay->direct_job != 0)
-			finish_direct_job(relay->link.input, relay->direct_job, outcome);
-		else if (relay->is_placed_locally)
+		if (relay->is_placed_locally)
 			send_outcome(&relay->link, outcome);
 		return;
 	}
-	if (relay->is_placed_locally)
-		observe_first_run(history);
 	pass_agent_socket_to_command(relay->link.input);
 	pass_resource_lock_to_command();
 	exec_command(relay, outcome);

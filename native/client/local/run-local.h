@@ -2,14 +2,13 @@
 #ifndef DSH_RUN_LOCAL_H
 #define DSH_RUN_LOCAL_H
 
-#include "history/history-table.h"
 #include "outcome.h"
 #include "remote/relay.h"
 
 /*
-	 * The lowest descriptor number at which the command inherits the agent's socket. Lower numbers, with
-	 * one or two digits, are left free because scripts use them.
-	 */
+ * The lowest descriptor number at which the command inherits the agent's socket. Lower numbers, with
+ * one or two digits, are left free because scripts use them.
+ */
 enum { AGENT_SOCKET_DESCRIPTOR_MIN = 100 };
 
 /*
@@ -17,11 +16,6 @@ enum { AGENT_SOCKET_DESCRIPTOR_MIN = 100 };
  * RELAY_RUN_LOCAL. The agent considers the job running for as long as the client's connection stays open. If
  * the function returns, it has set `outcome`.
  */
-void run_local(struct relay *relay, struct history *history, struct outcome *outcome);
-/*
- * Returns whether dsh shares the caller's process group. It does under xargs, make and scripts, whereas an
- * interactive shell creates a process group for each command line.
- */
-bool is_in_callers_group(void);
+void run_local(struct relay *relay, struct outcome *outcome);
 
 #endif

@@ -158,11 +158,9 @@ static void validate_and_complete_options(void)
 		usage_error("--name, --array and --after apply only to detached jobs; add --detach");
 	if (parsed.memory_bytes < parsed.memory_limit)
 		parsed.memory_bytes = parsed.memory_limit;
-	/* The node's files are not the caller's, so neither their versions nor past run times are comparable. */
-	if (parsed.skips_mount) {
+	/* The node's files are not the caller's, so their versions are not comparable. */
+	if (parsed.skips_mount)
 		parsed.coherence = COHERENCE_OFF;
-		parsed.uses_history = false;
-	}
 	/* Hosts outside the cluster have no queue, so there only %N can keep all tasks from starting at once. */
 	bool is_queued_array =
 		parsed.array != NULL && !(is_given[OPTION_HOST] && strchr(parsed.array, '%') != NULL);

@@ -14,7 +14,6 @@
 #include "clock.h"
 #include "diagnostic.h"
 #include "environment.h"
-#include "history/command-history.h"
 #include "local-rules.h"
 #include "memory.h"
 #include "path-search.h"

@@ -1,8 +1,9 @@
-/* Interprets a recipe command's words and its entry in the runtime history. */
+/* Interprets a recipe command's words, and reads and updates its entry in the runtime history. */
 #include "recipe-costs.h"
 
 #include <poll.h>
 
+#include "clock.h"
 #include "command-words.h"
 #include "history/signature.h"
 #include "programs.h"
@@ -11,7 +12,7 @@ enum {
 	/*
 	 * A command that takes at least this much CPU time is worth running remotely. For comparison,
 	 * dispatching a command costs the local node 2 to 5 ms of CPU time, and also adds overhead on the
-	 * remote node. A distant node needs more (src/core/placement/short-commands.ts).
+	 * remote node. A distant node needs more (src/core/placement/build-commands.ts).
 	 */
 	LONG_COST_MS_MIN = 20,
 	/* Any real compiler takes this long, and one tiny source file says nothing about the next. */
@@ -21,6 +22,8 @@ enum {
 	/* If the first measurement of a signature is still running after this time, the signature counts as long. */
 	MEASUREMENT_AGE_MS_MAX = 20,
 	MEASUREMENT_POLL_MS = 2,
+	/* The weight of earlier runs in the average CPU time, relative to a new one. */
+	HISTORY_WEIGHT = 3,
 };
 
 struct recipe_traits find_recipe_traits(char *const argv[])
@@ -70,5 +73,20 @@ void await_first_measurement(struct history *history)
 	       history_age_ms(&history->entry) < MEASUREMENT_AGE_MS_MAX) {
 		poll(NULL, 0, MEASUREMENT_POLL_MS);
 		history_reload(history);
+	}
+}
+
+void record_run(struct history *history, const struct outcome *outcome)
+{
+	struct history_entry *entry = &history->entry;
+	if (!history_reload(history) || entry->state == HISTORY_PINNED || entry->state == HISTORY_RECURSIVE)
+		return;
+	if (outcome->kind == OUTCOME_EXITED && outcome->value == 0) {
+		uint64_t weight = entry->state == HISTORY_MEASURED ? HISTORY_WEIGHT : 0;
+		entry->cpu_ms = clamp_ms((weight * entry->cpu_ms + outcome->cpu_ms) / (weight + 1));
+		entry->run_ms = outcome->run_ms > 0 ? outcome->run_ms : entry->run_ms;
+		history_mark(history, HISTORY_MEASURED);
+	} else if (entry->state == HISTORY_MEASURING) {
+		history_mark(history, HISTORY_EMPTY);
 	}
 }

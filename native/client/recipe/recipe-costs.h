@@ -7,6 +7,7 @@
 
 #include "build-context.h"
 #include "history/history-table.h"
+#include "outcome.h"
 
 /* The expected cost of a recipe command. */
 enum recipe_cost {
@@ -38,5 +39,7 @@ enum recipe_cost recipe_cost(const struct history_entry *entry, struct recipe_tr
  * starts at once would count as long.
  */
 void await_first_measurement(struct history *history);
+/* Adds a run to the history, unless it has failed and so may have ended early. */
+void record_run(struct history *history, const struct outcome *outcome);
 
 #endif

@@ -18,10 +18,9 @@ enum {
 	SOURCE_BYTES_PER_MS = 1024,
 };
 
-/* The key differs from that of the same command outside a build. */
 static bool open_entry(struct history *history, char *const argv[])
 {
-	return history_open(history, ~hash_command(argv, physical_directory()), false);
+	return history_open(history, hash_command(argv, physical_directory()), false);
 }
 
 /* Guesses from the size of the first C or C++ source file that the command names. */

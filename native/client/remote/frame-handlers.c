@@ -72,12 +72,6 @@ static bool decode_outcome(const struct frame *frame, struct outcome *outcome)
 		outcome->cpu_ms = read_u64(frame->payload);
 		report_job_usage(outcome->cpu_ms, read_u64(frame->payload + 8));
 		return false;
-	case FRAME_MEASUREMENT:
-		outcome->measurement = MEASURED_REMOTELY;
-		outcome->run_ms = read_u32(frame->payload);
-		outcome->first_trips = read_u32(frame->payload + 4);
-		outcome->repeat_trips = read_u32(frame->payload + 8);
-		return false;
 	default:
 		return false;
 	}

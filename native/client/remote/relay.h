@@ -52,8 +52,6 @@ struct relay {
 	bool has_hello;
 	bool is_finished;
 	bool is_placed_locally;
-	/* If not 0, `link` leads to dshd instead of the agent, and this is the job's ID (history/direct-placement.h). */
-	unsigned long direct_job;
 	/* The node that the command was placed on, or empty before placement. */
 	char node[MESSAGE_BYTES_MAX + 1];
 	/* The pid of the remote process, or 0 until it has started. */

@@ -51,9 +51,6 @@ enum {
 	TAG_ALLOWED_PATH = 66,
 	TAG_REQUESTED_LEASE_MS = 67,
 	TAG_CLIENT_PID_NAMESPACE = 69,
-	TAG_HISTORY_ENTRY = 70,
-	TAG_HISTORY_PATH = 71,
-	TAG_HISTORY_OFFSET = 72,
 	TAG_IS_BUILD = 73,
 	TAG_STRAGGLER_MS = 74,
 	TAG_SKIPS_MOUNT = 75,
@@ -65,6 +62,7 @@ enum {
 	TAG_RUNTIME_FILE = 81,
 	TAG_SHADOWING_PROGRAM = 82,
 	TAG_NETWORK_PIPE = 83,
+	TAG_EXPECTED_CPU_MS = 84,
 };
 
 static void put_terminal(struct buffer *buffer, const struct terminal *terminal)
@@ -220,10 +218,9 @@ static void put_client_pid(struct buffer *buffer)
 
 static void put_history(struct buffer *buffer, const struct history *history)
 {
-	put_bytes(buffer, TAG_HISTORY_ENTRY, &history->entry, sizeof history->entry);
-	put_text(buffer, TAG_HISTORY_PATH, history->path);
-	put_number(buffer, TAG_HISTORY_OFFSET, (uint64_t)history->offset);
-	put_nonzero_number(buffer, TAG_IS_BUILD, history->is_build);
+	put_number(buffer, TAG_IS_BUILD, true);
+	if (history->entry.state == HISTORY_MEASURED)
+		put_number(buffer, TAG_EXPECTED_CPU_MS, history->entry.cpu_ms);
 }
 
 static void put_request(struct request *request, const char *directory)

@@ -1,4 +1,4 @@
-/* Tracks and times pending requests, and abandons those whose processes are being killed. */
+/* Tracks pending requests, and abandons those whose processes are being killed. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -39,53 +39,6 @@ static void respond_early(struct remote_fs *fs, const struct fuse_in_header *hea
 		kernel_respond_early(fs, header, header->opcode == FUSE_LOOKUP ? ENOMEM : EIO, "", 0);
 }
 
-/* Returns true unless the command would wait for this request locally too, or does not wait for it at all. */
-static bool is_overhead(const struct pending_request *request)
-{
-	return request->origin.command != 0 && request->header.opcode != FUSE_SETLKW &&
-	       request->header.opcode != FUSE_RELEASE && request->header.opcode != FUSE_RELEASEDIR;
-}
-
-static struct wait_timer *find_timer(struct remote_fs *fs, const struct pending_request *request)
-{
-	return &fs->pending.timers[request->origin.command % FILE_WAIT_SLOT_COUNT];
-}
-
-/*
- * Starts counting a request toward its command's waiting time, from which the agent estimates how long the command
- * would take locally. Concurrent requests count once.
- */
-static void begin_file_wait(struct remote_fs *fs, const struct pending_request *request)
-{
-	const struct fuse_in_header *header = &request->header;
-	struct wait_timer *timer = find_timer(fs, request);
-	if (!is_overhead(request) || request->origin.command < timer->total.command)
-		return;
-	if (timer->total.command != request->origin.command)
-		*timer = (struct wait_timer){.total.command = request->origin.command};
-	if (timer->pending_count++ == 0)
-		timer->since_ms = now_ms();
-	timer->total.request_count += 1;
-	timer->total.change_count +=
-		is_change(header) || header->opcode == FUSE_FLUSH || header->opcode == FUSE_FSYNC;
-}
-
-/* Stops counting the request, and publishes the total. Call it before the kernel gets the response. */
-static void end_file_wait(struct remote_fs *fs, const struct pending_request *request)
-{
-	struct wait_timer *timer = find_timer(fs, request);
-	if (!is_overhead(request) || timer->total.command != request->origin.command)
-		return;
-	timer->pending_count -= 1;
-	/* Most short waits span no tick of this clock, so they cost no system call, but the sum is right on average. */
-	int64_t elapsed_ms = now_ms() - timer->since_ms;
-	if (elapsed_ms == 0)
-		return;
-	timer->since_ms += elapsed_ms;
-	timer->total.wait_ms += (uint32_t)elapsed_ms;
-	set_file_wait(fs->command_registry, &timer->total);
-}
-
 bool add_pending_request(struct remote_fs *fs, const struct fuse_in_header *header, struct origin origin)
 {
 	struct pending_requests *pending = &fs->pending;
@@ -107,7 +60,6 @@ bool add_pending_request(struct remote_fs *fs, const struct fuse_in_header *head
 	if (pending->by_id.count == 0 || request->check_ms < pending->check_ms)
 		pending->check_ms = request->check_ms;
 	map_put(&pending->by_id, header->unique, request);
-	begin_file_wait(fs, request);
 	return true;
 }
 
@@ -152,7 +104,6 @@ bool finish_pending_request(struct remote_fs *fs, const struct fuse_out_header *
 	}
 	bool is_waiting = request->state == REQUEST_WAITING;
 	map_remove(&fs->pending.by_id, response->unique);
-	end_file_wait(fs, request);
 	if (is_waiting && response->error == 0)
 		record_creator_response(fs, request, body, response->len - sizeof *response);
 	if (!is_waiting) {

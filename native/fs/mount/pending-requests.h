@@ -39,14 +39,6 @@ struct pending_request {
 	uint8_t body[];
 };
 
-/* Adds up the time for which a command has pending requests. */
-struct wait_timer {
-	struct file_wait total;
-	uint32_t pending_count;
-	/* While requests are pending, the time up to which `total` is complete. */
-	int64_t since_ms;
-};
-
 /* All pending requests. */
 struct pending_requests {
 	struct map by_id;
@@ -54,7 +46,6 @@ struct pending_requests {
 	struct map abandoned_counts;
 	/* No request has an earlier `check_ms`. */
 	int64_t check_ms;
-	struct wait_timer timers[FILE_WAIT_SLOT_COUNT];
 };
 
 /* pending-requests.c */

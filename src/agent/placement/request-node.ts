@@ -2,8 +2,8 @@
 import { availableParallelism, loadavg } from 'node:os';
 import { toAllocation } from '../../core/load/reservation-table.ts';
 import { formatResourceLock } from '../../core/load/resource-locks.ts';
-import { needsWarmUp } from '../../core/placement/short-commands.ts';
-import type { CommandProfile } from '../../core/wire/command-profile.ts';
+import { needsWarmUp } from '../../core/placement/build-commands.ts';
+import type { BuildProfile } from '../../core/wire/build-profile.ts';
 import { LABEL_COMMAND_MAX, type QueueOptions } from '../../core/wire/constraints.ts';
 import type { NodeStatus } from '../../core/wire/control.ts';
 import type { JobLabel } from '../../core/wire/control-request.ts';
@@ -41,13 +41,13 @@ export interface Placer {
     excluded: ReadonlySet<string>,
     isLocalOnly: boolean,
     pendingNotifier: PendingNotifier | undefined,
-    profile?: CommandProfile,
+    profile?: BuildProfile,
   ): Promise<Placement>;
   /** Returns the local node and the remote nodes that accept commands with this profile. */
   listNodes(
     request: JobRequest,
     excluded?: readonly string[],
-    profile?: CommandProfile,
+    profile?: BuildProfile,
   ): Promise<readonly NodeLoad[]>;
   /** Returns the local node's CPUs and load, even if it accepts no commands from the daemon. */
   getLocalLoad(request: JobRequest): Promise<NodeLoad>;
@@ -194,7 +194,7 @@ async function toPlacement(
     node,
     reservation,
     resourceLock: lock && formatResourceLock(lock, request),
-    explanation: request.verbosity === 0 ? [] : await explain(request, link, reply),
+    explanation: request.verbosity < 2 ? [] : await explain(link, reply.job),
     nodesToWarm,
     ...(isolation && { notice: `${isolation}; running locally (see dshctl status)` }),
   };
@@ -206,7 +206,7 @@ async function toPlacement(
 export function selectBuildNodes(
   nodes: readonly NodeStatus[],
   excluded: readonly string[],
-  profile: CommandProfile | undefined,
+  profile: BuildProfile | undefined,
 ): NodeLoad[] {
   // If the local node is draining, commands go to cold nodes too.
   const skipsColdNodes = profile && nodes.some(({ self, state }) => self && state === 'ok');
@@ -223,16 +223,8 @@ export function selectBuildNodes(
     }));
 }
 
-/**
- * Returns the explanation for `-vv`. If the daemon has none, the command runs without it. `-v` only
- * says why the runtime history has kept a command on the local node.
- */
-async function explain(
-  { verbosity }: JobRequest,
-  link: DaemonLink,
-  { job, isLocal, localReason }: Extract<PlaceReply, { op: 'placed' }>,
-): Promise<readonly string[]> {
-  if (verbosity < 2) return isLocal && localReason ? [`${localReason}; running locally`] : [];
+/** Returns the explanation for `-vv`. If the daemon has none, the command runs without it. */
+async function explain(link: DaemonLink, job: number): Promise<readonly string[]> {
   const reply = await link.explain(job).catch(() => undefined);
   if (reply?.op !== 'explained') return [];
   // Import the table library lazily, because only `dsh -vv` needs it and it would slow down the

@@ -13,24 +13,21 @@ export interface WarmNodes {
    * @param stopSignal Aborted when file forwarding stops. Undefined if the files are all shared.
    */
   record(node: string, channel: Channel, stopSignal: AbortSignal | undefined): void;
-  /** Records that a warm node has fetched the files of the commands that `cacheKey` stands for. */
-  recordCached(node: string, cacheKey: string): void;
+  /** Records that a warm node has fetched a command's compiler, if the command has one. */
+  recordCached(node: string, compiler: string | undefined): void;
   /**
    * Returns the names of the nodes that are warm now. A node is not warm during an outage.
    *
-   * @param cacheKey If given, selects the nodes that need not fetch the files of these commands.
+   * @param compiler If given, selects the nodes that need not fetch this compiler.
    */
-  list(cacheKey?: string): string[];
+  list(compiler?: string): string[];
 }
 
 interface WarmNode {
   readonly channel: Channel;
   readonly stopSignal: AbortSignal | undefined;
-  readonly cacheKeys: Set<string>;
+  readonly compilers: Set<string>;
 }
-
-/** Beyond this, a node's oldest key is dropped. */
-const CACHE_KEYS_MAX = 1000;
 
 /** Creates the tracker. All nodes start cold. */
 export function createWarmNodes(): WarmNodes {
@@ -38,17 +35,16 @@ export function createWarmNodes(): WarmNodes {
   return {
     record(node, channel, stopSignal) {
       const earlier = nodes.get(node);
-      const cacheKeys = earlier && !hasEnded(earlier) ? earlier.cacheKeys : new Set<string>();
-      nodes.set(node, { channel, stopSignal, cacheKeys });
+      const compilers = earlier && !hasEnded(earlier) ? earlier.compilers : new Set<string>();
+      nodes.set(node, { channel, stopSignal, compilers });
     },
-    recordCached(node, cacheKey) {
-      const keys = nodes.get(node)?.cacheKeys.add(cacheKey);
-      if (keys && keys.size > CACHE_KEYS_MAX) keys.delete(keys.values().next().value!);
+    recordCached(node, compiler) {
+      if (compiler !== undefined) nodes.get(node)?.compilers.add(compiler);
     },
-    list(cacheKey) {
+    list(compiler) {
       const names: string[] = [];
       for (const [name, node] of nodes) {
-        const hasFiles = cacheKey === undefined || !node.stopSignal || node.cacheKeys.has(cacheKey);
+        const hasFiles = compiler === undefined || !node.stopSignal || node.compilers.has(compiler);
         if (hasEnded(node)) nodes.delete(name);
         else if (hasFiles && node.channel.isConnected()) names.push(name);
       }

@@ -7,7 +7,8 @@
  * While a CPU is idle, the throttle admits commands beyond that limit. The commands that hold the
  * slots may have been stopped by ^Z, or may be waiting for a command that is still queued.
  */
-import { type BuildActivity, RECIPE_NODES_MAX } from '../../core/wire/command-profile.ts';
+import { EXTRA_SLOTS_PER_NODE } from '../../core/placement/build-load.ts';
+import { type BuildActivity, RECIPE_NODES_MAX } from '../../core/wire/build-profile.ts';
 
 /** Limits how many recipe commands run at once. */
 export interface BuildThrottle {
@@ -60,7 +61,6 @@ interface SlotRequest {
   grant(): void;
 }
 
-const EXTRA_SLOTS_PER_NODE = 2;
 /** A node's load is averaged over about this long, so polling faster would gain nothing. */
 const POLL_INTERVAL_MS = 1000;
 /**

@@ -16,7 +16,6 @@ import { commandTags } from '../../core/wire/command.ts';
 import { encodeFields, readFields } from '../../core/wire/field-list.ts';
 import { type Frame, isFinalFrame } from '../../core/wire/frame.ts';
 import { readProgramOutput } from '../../system/program-output.ts';
-import type { CommandHistory } from '../placement/command-history.ts';
 import type { WarmNodes } from '../placement/warm-nodes.ts';
 import type { JobRequest } from '../request.ts';
 
@@ -32,7 +31,7 @@ export interface WarmUps {
 
 interface BuildCommand {
   readonly request: JobRequest;
-  readonly history: CommandHistory;
+  readonly dryCompilation: readonly string[] | undefined;
 }
 
 /** Starts a command, and passes the frames that a client would get to `onFrame`. */
@@ -63,7 +62,7 @@ export function createWarmUps(
 
   async function warmUp(
     node: string,
-    { cacheKey }: CommandHistory,
+    compiler: string | undefined,
     pendingRequest: Promise<JobRequest>,
   ): Promise<void> {
     running.add(node);
@@ -74,21 +73,22 @@ export function createWarmUps(
     running.delete(node);
     // Even a compilation that has failed has fetched the compiler.
     const hasRun = outcome.type !== 'lost' && warmNodes.list().includes(node);
-    if (hasRun && cacheKey !== undefined) warmNodes.recordCached(node, cacheKey);
+    if (hasRun) warmNodes.recordCached(node, compiler);
     if (hasRun) return onWarm();
     failed.add(node);
     setTimeout(() => failed.delete(node), RETRY_AFTER_MS).unref();
   }
 
   return {
-    start(nodes, { request, history }, demand) {
-      const neededCount = demand - warmNodes.list(history.cacheKey).length;
+    start(nodes, { request, dryCompilation }, demand) {
+      const compiler = dryCompilation?.[0];
+      const neededCount = demand - warmNodes.list(compiler).length;
       const chosen = nodes
         .filter((node) => !running.has(node) && !failed.has(node))
         .slice(0, Math.max(0, Math.min(neededCount, CONCURRENT_MAX) - running.size));
       if (chosen.length === 0) return;
-      const pendingRequest = createRequest(request, history.dryCompilation);
-      for (const node of chosen) warmUp(node, history, pendingRequest).catch(() => {});
+      const pendingRequest = createRequest(request, dryCompilation);
+      for (const node of chosen) warmUp(node, compiler, pendingRequest).catch(() => {});
     },
   };
 }
@@ -121,7 +121,7 @@ async function createRequest(
     [commandTags.devNull, 0b111],
     [commandTags.timeoutMs, TIMEOUT_MS],
   ]);
-  const { history: _history, stdinPath: _path, stdinCopy: _copy, ...rest } = request;
+  const { isBuild: _isBuild, stdinPath: _path, stdinCopy: _copy, ...rest } = request;
   // With the other settings of the build's command, the warm-up gets the same mount namespace.
   return {
     ...rest,

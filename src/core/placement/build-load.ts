@@ -1,9 +1,9 @@
 /** Corrects a node's measured load with what the build throttle knows about the running builds. */
-import type { BuildActivity } from '../wire/command-profile.ts';
+import type { BuildActivity } from '../wire/build-profile.ts';
 import type { Candidate } from './cost.ts';
 
-/** As many processes as the build throttle admits beyond a node's CPUs. */
-const STRAGGLER_LOAD = 2;
+/** How many commands the build throttle admits beyond a node's CPUs. */
+export const EXTRA_SLOTS_PER_NODE = 2;
 /**
  * The load of the build tool and the file servers. It is less than one process, so the local node
  * comes last in each round of commands, but is not left out.
@@ -27,5 +27,5 @@ export function addBuildLoad(node: Candidate, build: BuildActivity): Candidate {
  */
 function protectStraggler(node: Candidate): Candidate {
   const wouldCompete = Math.round(node.load) >= node.cpus;
-  return wouldCompete ? { ...node, load: node.load + STRAGGLER_LOAD } : node;
+  return wouldCompete ? { ...node, load: node.load + EXTRA_SLOTS_PER_NODE } : node;
 }

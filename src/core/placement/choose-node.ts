@@ -2,8 +2,8 @@
  * Chooses the node for a job. This process is called a _selection_:
  *
  * 1. The daemon estimates each node's load from its last report, plus the jobs sent to it since.
- * 2. The policy gives each node a cost (`cost.ts`). The lowest cost wins. The runtime history may
- *    rule out nodes on which the command would be slower than locally (`short-commands.ts`).
+ * 2. The policy gives each node a cost (`cost.ts`). The lowest cost wins. A command of a build skips
+ *    the nodes on which it would be slower than locally (`build-commands.ts`).
  * 3. Stale reports mislead, so the daemon draws a shortlist of up to six nodes (`candidates.ts`),
  *    and adds the local node to it.
  * 4. It sends a reservation to the cheapest node, whose reply contains its current load. If that
@@ -30,7 +30,7 @@ import { sendPacket } from '../gossip/send.ts';
 import { TICK_MS } from '../gossip/table.ts';
 import { requestReservation } from '../jobs/reservations.ts';
 import { cancelReservation } from '../load/reservation-table.ts';
-import { recordPlacement, refuse, refuseWithoutNode } from './responses.ts';
+import { recordPlacement, refuseWithoutNode } from './responses.ts';
 import { drawShortlist, findCheapest, evaluateNodes, selectCandidates } from './candidates.ts';
 import {
   canSkipReply,
@@ -45,9 +45,8 @@ import {
 } from './deadlines.ts';
 import { recordDecision } from './explain.ts';
 import { createEvaluationContext, createEvaluator, hasFreeCpu, evaluateNode } from './evaluate.ts';
-import type { NodeSelection, PlacementRequest } from './placement-state.ts';
-import { isDown } from './reachability.ts';
-import { applyHistory, hasFreeLocalCpu, type HistoryVerdict } from './short-commands.ts';
+import type { Evaluation, NodeSelection, PlacementRequest } from './placement-state.ts';
+import { applyBuildRules, listNodesToWarm } from './build-commands.ts';
 
 /**
  * Starts choosing a node for a job. The client gets its response either immediately, or once the
@@ -55,7 +54,7 @@ import { applyHistory, hasFreeLocalCpu, type HistoryVerdict } from './short-comm
  */
 export function beginSelection(context: Context, request: PlacementRequest): void {
   const { state, nowMs, random } = context;
-  const { evaluations, ...advice } = evaluateWithHistory(context, request);
+  const evaluations = evaluateForRequest(context, request);
   const candidates = selectCandidates(evaluations);
   // The local node's metrics are always fresh, so it is always on the shortlist.
   const self = candidates.find(({ node }) => node.self);
@@ -64,12 +63,6 @@ export function beginSelection(context: Context, request: PlacementRequest): voi
   const isFree = cheapest !== undefined && hasFreeCpu(cheapest, request.constraints);
   if (request.constraints.wait && !isFree) {
     state.requestsToEnqueue.push(request);
-    return;
-  }
-  const isFreeLocally = cheapest?.node.self && hasFreeLocalCpu(cheapest.node, request.constraints);
-  // Only an agent can repair a node, or tell the user that all are down.
-  if (request.profile?.mustBeLocal && (!isFreeLocally || evaluations.some(isDown))) {
-    refuse(context, request, 'the command needs an agent');
     return;
   }
   if (!cheapest) {
@@ -91,9 +84,8 @@ export function beginSelection(context: Context, request: PlacementRequest): voi
     deadlineMs: nowMs + HEDGE_DELAY_MS + getDelayMs(context, cheapest.nodeIndex),
     reservation: undefined,
     hasMoved: false,
-    advice,
   };
-  if (candidates.length === 1 || (cheapest === self && isFree) || request.profile?.mustBeLocal) {
+  if (candidates.length === 1 || (cheapest === self && isFree)) {
     reserveOn(context, selection, cheapest.nodeIndex);
     completeSelection(context, selection);
     return;
@@ -106,16 +98,15 @@ export function beginSelection(context: Context, request: PlacementRequest): voi
   } else if (!isFree || others.length === 0) probeOthers(context, selection);
 }
 
-function evaluateWithHistory(
+function evaluateForRequest(
   { state, nowMs, random }: Context,
   request: PlacementRequest,
-): HistoryVerdict {
-  const { profile, constraints: resources } = request;
+): readonly Evaluation[] {
   const evaluationContext = createEvaluationContext(state, request, nowMs);
   const evaluations = evaluateNodes(evaluationContext, random);
-  if (!profile || resources.only.length > 0 || resources.wait) return { evaluations };
+  if (!request.profile || request.constraints.only.length > 0) return evaluations;
   const self = evaluateNode(evaluationContext, state.selfIndex);
-  return applyHistory(evaluations, self, { profile, resources, policy: state.policy });
+  return applyBuildRules(evaluations, self, request.profile, state.policy);
 }
 
 /**
@@ -291,7 +282,7 @@ function releaseReservation(context: Context, { reservation, nonce }: NodeSelect
 
 function completeSelection(context: Context, selection: NodeSelection): void {
   const { state, effects } = context;
-  const { request, nonce, reservation, advice } = selection;
+  const { request, nonce, reservation, evaluations } = selection;
   const { client, id } = request;
   state.selections.delete(nonce);
   if (!state.clients.has(client)) {
@@ -302,5 +293,6 @@ function completeSelection(context: Context, selection: NodeSelection): void {
   state.counters.placements += 1;
   recordDecision(context, selection);
   const placement = recordPlacement(context, request, reservation!.nodeIndex, reservation!.job);
+  const advice = request.profile && { nodesToWarm: listNodesToWarm(evaluations) };
   effects.push({ type: 'reply', client, reply: { op: 'placed', id, ...placement, ...advice } });
 }

@@ -8,7 +8,7 @@ import { estimateRttMs, FAST_RTT_MS } from '../gossip/round-trips.ts';
 import { localLoad } from '../load/local-load.ts';
 import { countReservedCpus } from '../load/reservation-table.ts';
 import type { ControlRequest } from '../wire/control-request.ts';
-import { hasFreeLocalCpu, isSerialStep } from './short-commands.ts';
+import { hasFreeLocalCpu, isSerialStep } from './build-commands.ts';
 
 /** A smaller load outweighs no slow link. */
 const NEGLIGIBLE_LOAD = 0.01;
@@ -21,13 +21,13 @@ export function needsRunnableCount(
 ): boolean {
   if (request.op !== 'place') return false;
   const { profile, constraints, warmNodes } = request;
-  if (profile?.isBuild && !isSerialStep(profile)) return false;
+  if (profile && !isSerialStep(profile)) return false;
   if (constraints.only.length > 0 || constraints.wait) return false;
   const cpus = state.cluster.self.cpus ?? state.measurement.cpus;
-  const isFreeAt = (load: number): boolean => hasFreeLocalCpu({ cpus, load }, constraints);
+  const isFreeAt = (load: number): boolean => hasFreeLocalCpu({ cpus, load });
   const [loadMin, load] = [currentLoad(state, 0), localLoad(state)];
   if (!isFreeAt(loadMin) || load - loadMin < NEGLIGIBLE_LOAD) return false;
-  if (profile?.pastRuns && !isFreeAt(load)) return true;
+  if (profile && !isFreeAt(load)) return true;
   return warmNodes !== undefined && !hasFastLink(state, new Set(warmNodes), nowMs);
 }
 

@@ -12,7 +12,7 @@ import {
   LOAD_REPORT_BYTES,
 } from '../wire/load-report.ts';
 import type { JobConstraints } from '../wire/constraints.ts';
-import type { BuildActivity } from '../wire/command-profile.ts';
+import type { BuildActivity } from '../wire/build-profile.ts';
 import { addBuildLoad } from './build-load.ts';
 import type { Candidate, JobResources } from './cost.ts';
 import { currentLoad } from './current-load.ts';

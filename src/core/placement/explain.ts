@@ -118,7 +118,7 @@ export function recordDecision({ state, nowMs }: Context, selection: NodeSelecti
       .map((node) => describeShortlisted(evaluationContext, selection, node)),
     reason:
       candidates.size === 1
-        ? (selection.advice.localReason ?? 'the only usable node')
+        ? 'the only usable node'
         : (selection.reason ??
           describeChoiceReason(selection, evaluateNode(evaluationContext, nodeIndex))),
   });

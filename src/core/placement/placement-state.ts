@@ -3,9 +3,8 @@
  * evaluations.
  */
 import type { DecisionReport } from '../wire/control-report.ts';
-import type { CommandProfile } from '../wire/command-profile.ts';
+import type { BuildProfile } from '../wire/build-profile.ts';
 import type { JobConstraints } from '../wire/constraints.ts';
-import type { Placement } from '../wire/control.ts';
 import type { JobLabel } from '../wire/control-request.ts';
 import type { Candidate, JobResources } from './cost.ts';
 
@@ -18,7 +17,7 @@ export interface EvaluationRequest {
   readonly warmNodes?: readonly string[] | undefined;
   /** The local runnable processes when the request arrived, if they were counted. */
   readonly runnable?: number | undefined;
-  readonly profile?: CommandProfile | undefined;
+  readonly profile?: BuildProfile | undefined;
   /**
    * Treats every round-trip time as 0. The clients of the TCP ports forward no files, and expect a
    * ranking by load and memory alone, as in the original dsh.
@@ -70,8 +69,6 @@ export interface NodeSelection {
   hasMoved: boolean;
   /** Why the node was chosen, if the replies do not show that. */
   reason?: string;
-  /** What the runtime history adds to the response. */
-  readonly advice: Pick<Placement, 'localReason' | 'nodesToWarm'>;
 }
 
 /**
@@ -130,7 +127,6 @@ export const exclusionNotes = {
   'too-little-memory': 'too little free memory for --mem',
   policy: 'rejected by the policy',
   slower: 'slower than the local node for this command',
-  'too-distant': 'too distant for so short a command',
   cold: 'distant and not warm yet',
 };
 

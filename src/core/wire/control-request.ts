@@ -6,7 +6,7 @@ import * as v from 'valibot';
 import { grantedGpuSchema } from '../gpus.ts';
 import { type Infer, parseJson, unsigned, validate } from '../schema.ts';
 import { cleanText } from '../text/clean-text.ts';
-import { commandProfileSchema } from './command-profile.ts';
+import { buildProfileSchema } from './build-profile.ts';
 import { jobReportSchema } from './control-report.ts';
 import {
   cpusSchema,
@@ -109,7 +109,7 @@ const requestSchema = v.variant('op', [
     /** The next ordinary request with the same `label.user` and `label.detached` takes the job over. */
     isProvisional: v.exactOptional(v.literal(true)),
     warmNodes,
-    profile: ignoreIfInvalid(commandProfileSchema),
+    profile: ignoreIfInvalid(buildProfileSchema),
   }),
   /** `outcome` is as in `JobReport`. `pid` is present if the client sent no `started` request. */
   v.object({

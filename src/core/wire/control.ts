@@ -93,8 +93,6 @@ const replySchema = v.variant('op', [
     gpus: v.exactOptional(v.array(grantedGpuSchema)),
     /** Present if the job must take a resource lock. */
     lock: v.exactOptional(lockGrantSchema),
-    /** If the runtime history has ruled out remote nodes, the reason for the best of them. */
-    localReason: v.exactOptional(v.string()),
     /** The best of the nodes that a build could use if the client warmed them up. */
     nodesToWarm: v.exactOptional(v.array(v.string())),
   }),

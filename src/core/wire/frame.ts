@@ -70,7 +70,7 @@ import type { FailureReason } from '../outcome.ts';
  * also part of the name of the agent's socket, so incrementing it keeps new clients from using an
  * agent that was started before an upgrade.
  */
-export const PROTOCOL_VERSION = 10;
+export const PROTOCOL_VERSION = 11;
 /** The size of a frame's length, job and type. */
 export const FRAME_HEADER_BYTES = 9;
 /**
@@ -222,10 +222,6 @@ export const frameTypes = {
   /** From dshctl, in place of REQUEST. The agent sends WARM for each warm node, and then closes. */
   'list-warm': { code: 41, fields: {} },
   warm: { code: 42, fields: { node: 'text' } },
-  /** To the agent, before the final frame: how long the command waited for the file server. */
-  'file-wait': { code: 43, fields: { waitMs: 4, requestCount: 4, changeCount: 4 } },
-  /** From the agent to the client, before the final frame: what to store in the runtime history. */
-  measurement: { code: 44, fields: { runMs: 4, firstTrips: 4, repeatTrips: 4 } },
   /** From the agent to the client: this recipe command, and so similar ones, must run locally. */
   'needs-local': { code: 45, fields: {} },
   /** The command is done with an inherited descriptor, so the client closes its own copy. */

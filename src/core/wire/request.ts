@@ -6,11 +6,10 @@
 import type { Result } from '../result.ts';
 import { type QueueOptions, toQueueOptions } from './constraints.ts';
 import { readFields } from './field-list.ts';
-import { HISTORY_ENTRY_BYTES } from './history-entry.ts';
 
 /**
  * The tags of REQUEST. A field that has no comment here is described in `Request`. Append new tags
- * and never reuse old ones. Tags 35, 41, 43, 45, 47, 48 and 50 are retired.
+ * and never reuse old ones. Tags 35, 41, 43, 45, 47, 48, 50 and 70 to 72 are retired.
  */
 export const requestTags = {
   command: 32,
@@ -62,9 +61,6 @@ export const requestTags = {
   allowedPath: 66,
   leaseMs: 67,
   clientPidNamespace: 69,
-  historyEntry: 70,
-  historyPath: 71,
-  historyOffset: 72,
   isBuild: 73,
   stragglerMs: 74,
   skipsMount: 75,
@@ -76,6 +72,7 @@ export const requestTags = {
   runtimeFile: 81,
   shadowingProgram: 82,
   networkPipe: 83,
+  expectedCpuMs: 84,
 } as const;
 
 /** A client's request to run a command. */
@@ -165,20 +162,12 @@ export interface Request {
   readonly runtimeFiles?: readonly string[];
   /** Programs in those directories that hide others in PATH. */
   readonly shadowingPrograms?: readonly string[];
-  /** Absent if placement must ignore the runtime history. */
-  readonly history?: HistorySlot;
+  /** The command comes from `dsh-make` or a compiler shim, and DSH_NO_HISTORY is not set. */
+  readonly isBuild?: true;
+  /** The average CPU time of similar build commands, if the runtime history has any. */
+  readonly expectedCpuMs?: number | undefined;
   /** The CPU time of a recipe command's last run, if that was far above the average of similar ones. */
   readonly stragglerMs?: number;
-}
-
-/** A command's place in the runtime history. */
-export interface HistorySlot {
-  /** See `history-entry.ts`. */
-  readonly entry: Uint8Array;
-  readonly path: string;
-  readonly offset: number;
-  /** The command comes from `dsh-make` or a compiler shim, and shares its entry with similar ones. */
-  readonly isBuild: boolean;
 }
 
 /**
@@ -200,13 +189,6 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
   const descriptorPaths = all(requestTags.descriptorPath);
   const runtimeFiles = texts(requestTags.runtimeFile);
   const shadowingPrograms = texts(requestTags.shadowingProgram);
-  const [entry] = all(requestTags.historyEntry);
-  const history = entry?.length === HISTORY_ENTRY_BYTES && {
-    entry,
-    path: texts(requestTags.historyPath)[0] ?? '',
-    offset: number(requestTags.historyOffset) ?? 0,
-    isBuild: number(requestTags.isBuild) === 1,
-  };
   const localhostLists = texts(requestTags.localhost);
   return {
     ok: true,
@@ -240,7 +222,8 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       allowsLocalFallback: number(requestTags.allowsLocalFallback) === 1,
       isUnderMake: number(requestTags.isUnderMake) === 1,
       ...(number(requestTags.hasDedicatedCpus) === 1 && { hasDedicatedCpus: true }),
-      ...(history && { history }),
+      ...(number(requestTags.isBuild) === 1 && { isBuild: true }),
+      expectedCpuMs: number(requestTags.expectedCpuMs),
       ...(stragglerMs > 0 && { stragglerMs }),
       ...(descriptorPaths.length > 0 && { descriptorPaths }),
       descriptorObstacle: texts(requestTags.descriptorObstacle)[0],

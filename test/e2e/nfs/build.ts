@@ -63,7 +63,7 @@ export function testBuilds({ lab, read, run }: Hosts): void {
     async () => {
       const tree = await prepare();
       // The runtime history could keep all builds but the first on the local node.
-      const make = `cd ${tree}; DSH_NO_HISTORY=1 make -j6 ${target} CC="dsh -v ${COMPILER}"`;
+      const make = `cd ${tree}; make -j6 ${target} CC="dsh -v ${COMPILER}"`;
       for (let count = 0; count < builds; count += 1) {
         const startMs = performance.now();
         const building = run(make);

@@ -231,7 +231,7 @@ describe('a listener that is not a compatible agent', () => {
       encodeFrame(0, otherHello),
     );
     // Without DSH_AGENT, the client would use this user's real runtime history.
-    const env = { DSH_AGENT: undefined, DSH_NO_HISTORY: '1' };
+    const env = { DSH_AGENT: undefined };
     const child = dsh.start(['-q', 'echo', 'hello'], { env });
     try {
       expect(await waitForExit(child)).toMatchObject({ status: 0, stdout: 'hello\n', stderr: '' });

@@ -299,6 +299,6 @@ function ageHistory(days: number): void {
   const numbers = new Uint32Array(readFileSync(path).buffer);
   writeFileSync(
     path,
-    numbers.map((each, index) => (index % 8 === 2 ? each - (days * 86_400_000) / 4 : each)),
+    numbers.map((each, index) => (index % 5 === 2 ? each - (days * 86_400_000) / 4 : each)),
   );
 }

@@ -4,7 +4,7 @@ import { createRoundTrips } from '../../../../src/core/gossip/round-trips.ts';
 import { mergeReport } from '../../../../src/core/gossip/table.ts';
 import { LOAD_REPORT_BYTES } from '../../../../src/core/wire/load-report.ts';
 import { countLiveJobs } from '../../../../src/core/load/reservation-table.ts';
-import type { CommandProfile } from '../../../../src/core/wire/command-profile.ts';
+import type { BuildProfile } from '../../../../src/core/wire/build-profile.ts';
 import type { JobConstraints } from '../../../../src/core/wire/constraints.ts';
 import type { ControlReply } from '../../../../src/core/wire/control.ts';
 import {
@@ -13,7 +13,7 @@ import {
   type VirtualCluster,
 } from '../../../fixtures/virtual-cluster.ts';
 
-type PlaceOptions = Partial<JobConstraints> & { warmNodes?: string[]; profile?: CommandProfile };
+type PlaceOptions = Partial<JobConstraints> & { warmNodes?: string[]; profile?: BuildProfile };
 type ByNode = { readonly [name: string]: number };
 
 /** Returns a settled cluster of four-CPU nodes with the given loads, in which h1 places the jobs. */
@@ -213,7 +213,7 @@ it.for([
   ['does not compete', { h1: 9, h2: 4, h3: 5 }, 'h3'],
   ['competes if the others are far busier', { h1: 9, h2: 4, h3: 7 }, 'h2'],
 ] as const)("on a straggler's node, a build command %s", ([, loads, expected]) => {
-  const profile = { isBuild: true, cachedNodes: [], stragglerNode: 'h2' };
+  const profile = { cachedNodes: [], stragglerNode: 'h2' };
   expect(place(createCluster(loads), { profile }).node).toBe(expected);
 });
 
@@ -223,6 +223,6 @@ it.for([
   ['still uses the local node', { h1: 0, h2: 2, h3: 1 }, 'h1'],
 ] as const)('a parallel build %s', ([, loads, expected]) => {
   const recipesByNode: [string, number][] = [['h2', 2]];
-  const profile = { isBuild: true, cachedNodes: [], otherRecipeCount: 2, recipesByNode };
+  const profile = { cachedNodes: [], otherRecipeCount: 2, recipesByNode };
   expect(place(createCluster(loads), { profile }).node).toBe(expected);
 });

@@ -1,11 +1,7 @@
 /** Tests what the daemon tells a client whose job stays local for lack of any other node. */
 import { assert, expect, test } from 'vitest';
 import type { JobConstraints } from '../../../../src/core/wire/constraints.ts';
-import {
-  createVirtualCluster,
-  unconstrained,
-  type VirtualCluster,
-} from '../../../fixtures/virtual-cluster.ts';
+import { createVirtualCluster, type VirtualCluster } from '../../../fixtures/virtual-cluster.ts';
 
 type PeerState = 'ok' | 'down' | 'never-seen' | 'cannot-mount' | 'submit-only';
 
@@ -56,19 +52,4 @@ test('a peer that gossips counts as unreachable after the client has failed to r
   assert(reply.op === 'placed');
   cluster.send('local', { op: 'unreachable', job: reply.job });
   expect(requestIsolation(cluster)).toBe(UNREACHABLE);
-});
-
-const refusal = { op: 'refused', reason: 'the command needs an agent' };
-
-test.for<[PeerState[], object]>([
-  [['ok'], { op: 'placed', isLocal: true }],
-  [['ok', 'down'], refusal],
-  [['ok', 'never-seen'], refusal],
-])('with peers %j, a client without an agent gets %j', ([peers, expected]) => {
-  const cluster = createCluster(peers);
-  const replies: object[] = [];
-  cluster.onReply = (reply) => void replies.push(reply);
-  const profile = { isBuild: false, cachedNodes: [], mustBeLocal: true };
-  cluster.send('local', { op: 'place', id: 1, constraints: unconstrained, profile });
-  expect(replies).toMatchObject([expected]);
 });

@@ -49,8 +49,6 @@ const frame: fc.Arbitrary<Frame> = fc.oneof(
   fc.record({ type: of('input-offset'), method: fc.nat(3), offset: fc.maxSafeNat() }),
   fc.record({ type: of('connection'), isConnected: fc.constantFrom(0 as const, 1 as const) }),
   fc.record({ type: of('usage'), cpuMs: fc.maxSafeNat(), peakMemoryBytes: fc.maxSafeNat() }),
-  fc.record({ type: of('file-wait'), waitMs: u32, requestCount: u32, changeCount: u32 }),
-  fc.record({ type: of('measurement'), runMs: u32, firstTrips: u32, repeatTrips: u32 }),
   fc.record({ type: of('modes'), fields: fc.uint8Array({ minLength: 49, maxLength: 49 }) }),
   fc.record({ type: of('clock'), timeMs: fc.maxSafeNat() }),
   fc.record({

@@ -1,0 +1,95 @@
+/**
+ * Keeps the commands of a build off the nodes where they would be slower than on the local node. The
+ * policy then ranks the remaining nodes as usual. None of this applies to an explicit `dsh COMMAND`.
+ *
+ * @see docs/internals/decisions/0043-runtime-history.md
+ */
+import type { BuildProfile } from '../wire/build-profile.ts';
+import { defaultConstraints } from '../wire/constraints.ts';
+import { EXTRA_SLOTS_PER_NODE } from './build-load.ts';
+import type { Candidate, Policy } from './cost.ts';
+import type { Evaluation, Exclusion } from './placement-state.ts';
+
+/** A node with at least this RTT is _distant_. On a busy host, even loopback can show 2 or 3 ms. */
+const DISTANT_RTT_MS = 4;
+/** A command that takes fewer round trips than this would spend most of its time in transit. */
+const ROUND_TRIPS_MIN = 5;
+/** For a longer command, the overhead of running remotely does not matter. */
+const SHORT_MS_MAX = 60_000;
+/** Recent work lingers in the load, so a CPU counts as free until it is this busy. */
+const FREE_CPU_LOAD_MAX = 0.75;
+const NODES_TO_WARM_MAX = 8;
+
+/**
+ * Excludes the remote nodes that a build command should avoid. Excludes none unless the local node
+ * can take the command.
+ *
+ * @param evaluations May lack the local node, if they are a sample.
+ */
+export function applyBuildRules(
+  evaluations: readonly Evaluation[],
+  self: Evaluation,
+  profile: BuildProfile,
+  policy: Policy,
+): readonly Evaluation[] {
+  if (self.cost === Infinity || self.lastResort !== undefined) return evaluations;
+  const apply = (remote: Evaluation): Evaluation => {
+    const exclusion = remote.cost < Infinity && findExclusion(self.node, remote.node, profile);
+    if (!exclusion || isPreferredByPolicy(self, remote.node, policy)) return remote;
+    return { ...remote, cost: Infinity, exclusion };
+  };
+  const remotes = evaluations.filter(({ node }) => !node.self).sort((a, b) => a.cost - b.cost);
+  return [self, ...remotes.map(apply)];
+}
+
+/** Returns the names of the best nodes that `applyBuildRules` has excluded only for being cold. */
+export function listNodesToWarm(evaluations: readonly Evaluation[]): string[] {
+  return evaluations
+    .filter(({ exclusion, lastResort }) => exclusion === 'cold' && lastResort === undefined)
+    .slice(0, NODES_TO_WARM_MAX)
+    .map(({ node }) => node.name);
+}
+
+/** Returns whether one more process would get a CPU of its own on the local node. */
+export function hasFreeLocalCpu({ cpus, load }: Pick<Candidate, 'cpus' | 'load'>): boolean {
+  return load + 1 < Math.max(cpus, 1) + FREE_CPU_LOAD_MAX;
+}
+
+/** Returns whether a command is the only recipe command, so that the whole build waits for it. */
+export function isSerialStep({ otherRecipeCount }: BuildProfile): boolean {
+  return otherRecipeCount === 0;
+}
+
+/** Returns whether a node is distant, and lacks the files that a build command needs. */
+export function needsWarmUp(
+  { name, rttMs }: Pick<Candidate, 'name' | 'rttMs'>,
+  { cachedNodes }: BuildProfile,
+): boolean {
+  return rttMs >= DISTANT_RTT_MS && !cachedNodes.includes(name);
+}
+
+function findExclusion(
+  self: Candidate,
+  node: Candidate,
+  profile: BuildProfile,
+): Exclusion | undefined {
+  const { expectedCpuMs = Infinity } = profile;
+  const isDistant = node.rttMs >= DISTANT_RTT_MS;
+  // The prediction may be wrong, so it never gives the local node more than its share of the throttle.
+  const hasLocalSlot = self.load < self.cpus + EXTRA_SLOTS_PER_NODE;
+  if (isDistant && hasLocalSlot && expectedCpuMs < ROUND_TRIPS_MIN * node.rttMs) return 'slower';
+  if (needsWarmUp(node, profile)) return 'cold';
+  const gainsNothing = hasFreeLocalCpu(self) && node.speed <= self.speed;
+  const paysOverhead = expectedCpuMs <= SHORT_MS_MAX && (isDistant || isSerialStep(profile));
+  return gainsNothing && paysOverhead ? 'slower' : undefined;
+}
+
+/**
+ * Returns whether the policy or the cluster file favors a node for what it is, rather than for its
+ * load or link. That is so if the local node would cost less under the other node's identity.
+ */
+function isPreferredByPolicy(self: Evaluation, node: Candidate, policy: Policy): boolean {
+  const { name, tags, loadWeight } = node;
+  const renamed = { ...self.node, name, tags, loadWeight, self: false };
+  return policy.cost(renamed, defaultConstraints) < self.cost;
+}
