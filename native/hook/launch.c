@@ -1,6 +1,6 @@
 /*
  * Starts the recipe client in place of a build tool's commands. Short commands are recognized here, so that they cost
- * no extra process.
+ * no extra process while a local slot is free.
  */
 #include "launch.h"
 
@@ -12,6 +12,7 @@
 #include "history/signature.h"
 #include "path-search.h"
 #include "recipe/build-log.h"
+#include "recipe/local-slots.h"
 #include "recipe/programs.h"
 #include "recipe/recipe-costs.h"
 
@@ -113,16 +114,24 @@ static bool is_due_for_measurement(void)
 	return build.is_traced || now.tv_nsec / 1000 % REMEASURE_ONE_IN == 0;
 }
 
-static bool needs_recipe_client(const struct launch *launch, struct recipe_traits traits)
+static enum recipe_cost find_cost(const struct launch *launch, struct recipe_traits traits)
 {
 	struct history history;
 	history_open_at(&history, build.history_path, recipe_key(&build, launch->argv, launch->environment),
 	                true);
-	enum recipe_cost cost = recipe_cost(&history.entry, traits);
-	if (cost != COST_SHORT || is_due_for_measurement())
-		return cost != COST_RECURSIVE;
+	return recipe_cost(&history.entry, traits);
+}
+
+static int start_in_slot(struct launch launch, struct executable executable, int slot)
+{
 	log_build_event(&build, "short");
-	return false;
+	/* With exec(3), this process becomes the command. */
+	if (launch.pid == NULL)
+		assign_local_slot(slot, getpid());
+	int result = start_directly(launch, executable);
+	if (launch.pid != NULL)
+		assign_local_slot(slot, result == 0 ? *launch.pid : 0);
+	return result;
 }
 
 /* Compares two paths, apart from repeated slashes, which an element of PATH may end in. */
@@ -171,9 +180,15 @@ int launch_program(struct launch launch)
 	if (is_shell_function(&launch) && !traits.is_recursive)
 		return launch.start(&launch);
 	traits.is_recursive |= !traits.is_compilation && inherits_jobserver(&launch);
-	bool is_recipe = own_kind != PROGRAM_CARGO || compiles_crate(launch.argv);
-	if (is_recipe && needs_recipe_client(&launch, traits) && is_found_by_name(&launch, path) &&
-	    start_recipe_client(launch) == 0)
+	if (own_kind == PROGRAM_CARGO && !compiles_crate(launch.argv))
+		return start_directly(launch, executable);
+	enum recipe_cost cost = find_cost(&launch, traits);
+	int slot = cost == COST_SHORT && !is_due_for_measurement()
+	                   ? lock_local_slot(build.history_path, SLOT_SHORT)
+	                   : -1;
+	if (slot >= 0)
+		return start_in_slot(launch, executable, slot);
+	if (cost != COST_RECURSIVE && is_found_by_name(&launch, path) && start_recipe_client(launch) == 0)
 		return 0;
 	return start_directly(launch, executable);
 }

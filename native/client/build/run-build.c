@@ -6,7 +6,9 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -15,7 +17,10 @@
 #include "history/history-location.h"
 #include "history/signature.h"
 #include "installation.h"
+#include "path-search.h"
 #include "program.h"
+#include "recipe/command-words.h"
+#include "recipe/programs.h"
 #include "recipe/recipe-client.h"
 #include "supervisor.h"
 
@@ -81,6 +86,17 @@ static void start_outermost_build(const struct build_options *options, struct bu
 		fork_build_supervisor(options, build);
 }
 
+/* Returns false for an arbitrary script, which may run its commands itself, as SCons does. */
+static bool is_known_to_build(const char *program)
+{
+	char path[PATH_MAX];
+	struct word name = word_basename((struct word){program, strlen(program)});
+	return is_word_in(name, "cmake meson dpkg-buildpackage") ||
+	       is_build_tool(classify_program_name(name.text, name.length)) ||
+	       (find_executable(program, getenv("PATH"), path) &&
+	        is_build_tool(inspect_executable(path).kind));
+}
+
 void run_build_if_requested(char *argv[])
 {
 	struct build_context build;
@@ -101,6 +117,10 @@ void run_build_if_requested(char *argv[])
 	if (!pass_build_hook(&build, program))
 		print_diagnostic(
 			"%s is statically linked or not a supported build tool; building locally (see dsh-make(1))",
+			program);
+	else if (!is_known_to_build(program))
+		print_diagnostic(
+			"cannot intercept the commands of %s; they run locally and unthrottled, unless it starts make, ninja or Cargo",
 			program);
 	exec_or_exit(options.command);
 }

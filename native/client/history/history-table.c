@@ -13,7 +13,8 @@ enum {
 	/* Signatures have their own part, so that thousands of stragglers cannot evict them. */
 	SIGNATURE_ENTRY_COUNT = 8192,
 	STRAGGLER_ENTRY_COUNT = 16384,
-	TABLE_BYTES = (SIGNATURE_ENTRY_COUNT + STRAGGLER_ENTRY_COUNT) * sizeof(struct history_entry),
+	TABLE_BYTES = HISTORY_HEADER_BYTES +
+	              (SIGNATURE_ENTRY_COUNT + STRAGGLER_ENTRY_COUNT) * sizeof(struct history_entry),
 	DAY_MS = 24 * 60 * 60 * 1000,
 	/* Makefiles change, so what a build has learned expires. A mark is never renewed, and so expires sooner. */
 	MEASUREMENT_DAYS = 30,
@@ -22,8 +23,7 @@ enum {
 	TICK_MS = 4,
 };
 
-/* Under a low `ulimit -f`, a write would kill the client with SIGXFSZ. */
-static bool may_write(void)
+bool history_may_write(void)
 {
 	struct rlimit size;
 	return getrlimit(RLIMIT_FSIZE, &size) == 0 && size.rlim_cur >= TABLE_BYTES;
@@ -32,7 +32,7 @@ static bool may_write(void)
 /* Allocates the whole table, so that it keeps working when the disk fills up. */
 static bool allocate_table(int file)
 {
-	if (!may_write())
+	if (!history_may_write())
 		return false;
 	if (fallocate(file, 0, 0, TABLE_BYTES) == 0)
 		return true;
@@ -77,7 +77,7 @@ bool history_open_at(struct history *history, const char *path, uint64_t key, bo
 	uint64_t index = is_signature ? key % SIGNATURE_ENTRY_COUNT
 	                              : SIGNATURE_ENTRY_COUNT + key % STRAGGLER_ENTRY_COUNT;
 	*history = (struct history){
-		.offset = (off_t)(index * sizeof history->entry),
+		.offset = (off_t)(HISTORY_HEADER_BYTES + index * sizeof history->entry),
 		.entry.check = (uint32_t)(key >> 32),
 	};
 	snprintf(history->path, sizeof history->path, "%s", path);
@@ -96,7 +96,7 @@ void history_mark(struct history *history, enum history_state state)
 void history_write(struct history *history)
 {
 	history->entry.written_ticks = now_ticks();
-	int file = may_write() ? open(history->path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC) : -1;
+	int file = history_may_write() ? open(history->path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC) : -1;
 	if (file < 0)
 		return;
 	if (pwrite(file, &history->entry, sizeof history->entry, history->offset) < 0)

@@ -11,6 +11,9 @@
 
 #include "agent/agent-socket.h"
 
+/* The size of the file's header, which holds the local slots (recipe/local-slots.h). */
+enum { HISTORY_HEADER_BYTES = 512 };
+
 /* What an entry says about its commands. */
 enum history_state {
 	HISTORY_EMPTY,
@@ -56,6 +59,8 @@ bool history_reload(struct history *history);
 void history_write(struct history *history);
 /* Stores the entry with a new state. */
 void history_mark(struct history *history, enum history_state state);
+/* Returns false under a low `ulimit -f`, where a write would kill the process with SIGXFSZ. */
+bool history_may_write(void);
 /* Returns the time since an entry was written. */
 uint64_t history_age_ms(const struct history_entry *entry);
 

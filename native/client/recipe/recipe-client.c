@@ -1,6 +1,7 @@
 /*
  * Decides how to run a recipe command, based on the cost (CPU time) of earlier commands with the same signature
- * (see history/signature.h). A long command is submitted to the agent. Any other runs locally, and is measured.
+ * (see history/signature.h). A long command is submitted to the agent. Any other runs in a local slot, or is
+ * submitted too if none is free. All of them are measured.
  */
 #include "recipe-client.h"
 
@@ -15,6 +16,7 @@
 #include "diagnostic.h"
 #include "environment.h"
 #include "local-rules.h"
+#include "local-slots.h"
 #include "memory.h"
 #include "path-search.h"
 #include "programs.h"
@@ -70,36 +72,31 @@ static void log_submission(char *argv[])
 	buffer_free(&text);
 }
 
-/*
- * Takes one of the slots in which new commands start without the agent, until this process exits. Each slot is a
- * locked byte of the history. Without a limit, `-j100` could start a hundred different test programs at once.
- */
-static bool acquire_measurement_slot(const struct history *history)
+/* Returns why a command that is not known to be long must run locally, or NULL if it may overflow to other nodes. */
+static const char *find_measurement_reason(const struct history *history, struct recipe_traits traits)
 {
-	enum { SLOT_COUNT = 4 };
-	int file = open(history->path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
-	int descriptor = fcntl(file, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
-	close(file);
-	for (off_t slot = 0; slot < SLOT_COUNT; slot += 1)
-		if (fcntl(descriptor, F_OFD_SETLK,
-		          &(struct flock){.l_type = F_WRLCK, .l_start = slot, .l_len = 1}) == 0)
-			return true;
-	return false;
+	if (traits.uses_sccache)
+		return "sccache";
+	return history->entry.state == HISTORY_EMPTY    ? "new"
+	       : history->entry.state == HISTORY_PINNED ? "pinned"
+	                                                : NULL;
 }
 
-static void prepare_measurement(struct options *options, struct history *history, struct recipe_traits traits)
+/* Returns false if the command is to be submitted like a long one. A slot stays locked until this process exits. */
+static bool prepare_measurement(struct options *options, struct history *history, struct recipe_traits traits)
 {
-	options->should_measure_locally = true;
-	if (history->entry.state == HISTORY_EMPTY) {
+	enum recipe_cost cost = recipe_cost(&history->entry, traits);
+	if (cost == COST_LONG)
+		return false;
+	const char *reason = find_measurement_reason(history, traits);
+	if (history->entry.state == HISTORY_EMPTY)
 		history_mark(history, HISTORY_MEASURING);
-		recipe.local_reason = "new";
-		options->should_measure_locally = acquire_measurement_slot(history);
-		options->is_local_only = true;
-	} else {
-		recipe.local_reason = history->entry.state == HISTORY_PINNED ? "pinned" : "short";
-	}
-	if (traits.uses_sccache)
-		recipe.local_reason = "sccache";
+	recipe.local_reason = reason != NULL ? reason : "short";
+	options->is_local_only = reason != NULL;
+	options->should_measure_locally =
+		cost == COST_RECURSIVE ||
+		lock_local_slot(history->path, cost == COST_SHORT ? SLOT_SHORT : SLOT_UNKNOWN) >= 0;
+	return options->should_measure_locally || options->is_local_only;
 }
 
 static void prepare_submission(struct options *options, const struct history *history)
@@ -127,10 +124,8 @@ const struct options *prepare_recipe(char *argv[], struct history *history)
 	build->enclosing_recipe = recipe_key(build, argv, environ);
 	history_open_at(history, build->history_path, build->enclosing_recipe, true);
 	await_first_measurement(history);
-	if (recipe_cost(&history->entry, traits) == COST_LONG)
+	if (!prepare_measurement(options, history, traits))
 		prepare_submission(options, history);
-	else
-		prepare_measurement(options, history, traits);
 	return options;
 }
 

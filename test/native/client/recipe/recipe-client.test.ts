@@ -293,12 +293,12 @@ describe('a long recipe command', () => {
   });
 });
 
-/** Makes all entries older. Their third number is a time in units of 4 ms. */
+/** Makes all entries older. They follow a header of 128 numbers, and their third number is a time in units of 4 ms. */
 function ageHistory(days: number): void {
   const path = `${dsh.agentPath}.history`;
   const numbers = new Uint32Array(readFileSync(path).buffer);
   writeFileSync(
     path,
-    numbers.map((each, index) => (index % 5 === 2 ? each - (days * 86_400_000) / 4 : each)),
+    numbers.map((each, index) => ((index - 128) % 5 === 2 ? each - (days * 86_400_000) / 4 : each)),
   );
 }
