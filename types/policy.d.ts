@@ -26,6 +26,8 @@ export interface Candidate {
   readonly speed: number;
   readonly freeBytes: number;
   readonly totalBytes: number;
+  /** The number of free GPUs, or 0 if the job would take none of them. */
+  readonly freeGpus: number;
   /** The number of dsh jobs on the node. */
   readonly jobs: number;
   /** The node's load and memory weights in the cluster file. Both default to 1. */

@@ -35,7 +35,7 @@ const char program_name[] = "dsh";
 static enum relay_result handle_missing_agent(const struct options *options, struct outcome *outcome)
 {
 	bool is_forbidden = errno == EPERM || errno == EACCES || errno == EROFS;
-	bool needs_cluster = options->requires_cluster || options->should_queue || options->is_detached ||
+	bool needs_cluster = options->requires_cluster || options->needs_queue || options->is_detached ||
 	                     options->allowed_nodes.count > 0;
 	if (!options->allows_local_fallback && (!is_forbidden || needs_cluster)) {
 		size_t length = strlen(outcome->message);

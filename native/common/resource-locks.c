@@ -1,8 +1,7 @@
-/* Locks a job's CPUs, with one unit per CPU, and its memory, with one unit per MiB (node-locks.h). */
+/* Locks a job's CPUs, with one unit per millicpu, and its memory, with one unit per MiB (node-locks.h). */
 #include "resource-locks.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <sys/stat.h>
 
@@ -11,9 +10,9 @@
 
 enum { NAME_BYTES = 96 };
 
-/* The job takes up to `wanted` of the node's `total` units, and cannot start with fewer than `required`. */
+/* The job takes `wanted` of the node's `total` units, or all of them if there are fewer. */
 struct amount {
-	unsigned wanted, required, total;
+	unsigned wanted, total;
 };
 
 static int lock_file = -1;
@@ -29,9 +28,9 @@ static bool lock_amount(const char *kind, const char *pool, struct amount amount
 	struct stat network = {0};
 	stat("/proc/self/ns/net", &network);
 	snprintf(resource, sizeof resource, "%s/%s/%llu", kind, pool, (unsigned long long)network.st_ino);
+	unsigned required = amount.wanted < amount.total ? amount.wanted : amount.total;
 	errno = 0;
-	return lock_units(lock_file, resource, amount.wanted, amount.total) >= amount.required ||
-	       errno != EAGAIN;
+	return lock_units(lock_file, resource, required, amount.total) == required || errno != EAGAIN;
 }
 
 bool acquire_resource_lock(const char *lock)
@@ -40,15 +39,15 @@ bool acquire_resource_lock(const char *lock)
 	unsigned id;
 	struct amount cpus, memory;
 	release_resource_lock();
-	if (sscanf(lock, "%32[^/]/%10u/%9u,%9u,%9u/%9u,%9u,%9u", pool, &id, &cpus.wanted, &cpus.required,
-	           &cpus.total, &memory.wanted, &memory.required, &memory.total) != 8)
+	if (sscanf(lock, "%32[^/]/%10u/%9u,%9u/%9u,%9u", pool, &id, &cpus.wanted, &cpus.total, &memory.wanted,
+	           &memory.total) != 6)
 		return true;
 	lock_file = open_lock_file();
 	if (!lock_amount("cpus", pool, cpus) || !lock_amount("memory", pool, memory)) {
 		release_resource_lock();
 		return false;
 	}
-	snprintf(name, sizeof name, "dsh-job/%s/%u/%u/%u", pool, id, cpus.wanted, memory.wanted);
+	snprintf(name, sizeof name, "dsh-job/%s/%u/%.7g/%u", pool, id, cpus.wanted / 1e3, memory.wanted);
 	advertisement = advertise_lock(name);
 	return true;
 }
@@ -57,12 +56,4 @@ void release_resource_lock(void)
 {
 	close_descriptor(&lock_file);
 	close_descriptor(&advertisement);
-}
-
-void pass_resource_lock_to_command(void)
-{
-	if (lock_file >= 0)
-		fcntl(lock_file, F_SETFD, 0);
-	if (advertisement >= 0)
-		fcntl(advertisement, F_SETFD, 0);
 }

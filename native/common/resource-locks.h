@@ -17,7 +17,5 @@
 bool acquire_resource_lock(const char *lock);
 /* Releases the lock, if this process holds one. */
 void release_resource_lock(void);
-/* Keeps the lock across execve(2), for a command that has no supervisor. */
-void pass_resource_lock_to_command(void);
 
 #endif

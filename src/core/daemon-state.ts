@@ -18,15 +18,15 @@ import {
 } from './load/reservation-table.ts';
 import type { ForeignJobs } from './load/foreign-jobs.ts';
 import type { Policy } from './placement/cost.ts';
-import type {
-  NodeSelection,
-  StoredDecision,
-  VirtualLoad,
-  PlacementRequest,
-} from './placement/placement-state.ts';
+import type { NodeSelection, StoredDecision, VirtualLoad } from './placement/placement-state.ts';
 import type { Gpu, LocalGpu } from './gpus.ts';
 import { createTable, type Table } from './gossip/table.ts';
-import { createQueue, type Queue, type PendingJob } from './queue/queue-state.ts';
+import {
+  type Announcement,
+  createQueue,
+  type Queue,
+  type PendingJob,
+} from './queue/queue-state.ts';
 import {
   type Authenticator,
   refusalKinds,
@@ -81,6 +81,8 @@ export interface PlacedJob extends Allocation {
         readonly placement: Placement;
       }
     | undefined;
+  /** The ID of the parent whose CPUs the job has borrowed (`queue/nested-jobs.ts`). */
+  readonly lender: string | undefined;
   isStarted: boolean;
 }
 
@@ -164,11 +166,6 @@ export interface DaemonState {
    */
   readonly selections: Map<number, NodeSelection>;
   /**
-   * Requests that found no free CPU in this step. `runScheduler` enqueues them before the step
-   * ends.
-   */
-  readonly requestsToEnqueue: PlacementRequest[];
-  /**
    * The GPUs of other nodes, by node ID. Retained while a node is down, because it may come back.
    */
   readonly gpus: Map<number, readonly Gpu[]>;
@@ -178,8 +175,10 @@ export interface DaemonState {
   readonly queue: Queue;
   /** The pending jobs of local clients, by job ID. */
   readonly pendingJobs: Map<number, PendingJob>;
-  /** IDs of the nodes in whose queues at least one job of `pendingJobs` is waiting. */
-  readonly nodesWithPendingRequests: Set<number>;
+  /** The nodes in whose queues at least one job of `pendingJobs` is waiting, by node ID. */
+  readonly announcements: Map<number, Announcement>;
+  /** While only the best node knows of a pending job, when to announce it to the others. */
+  nextAnnouncementMs: number | undefined;
   /**
    * Load that this daemon temporarily adds to a node that it chose, because the node's reports do
    * not include the new job yet. The key is the nonce of the placement.
@@ -292,12 +291,12 @@ export function createDaemonState(options: DaemonOptions, nowMs: number): Daemon
     registry: createJobRegistry(),
     publishedJobs: { clients: new Map(), finished: new Map() },
     selections: new Map(),
-    requestsToEnqueue: [],
     gpus: new Map(),
     foreignJobs: new Map(),
     queue: createQueue(),
     pendingJobs: new Map(),
-    nodesWithPendingRequests: new Set(),
+    announcements: new Map(),
+    nextAnnouncementMs: undefined,
     virtualLoads: new Map(),
     decisions: [],
     counters: createCounters(),

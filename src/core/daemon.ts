@@ -44,9 +44,9 @@ import {
 import type { Policy } from './placement/cost.ts';
 import { receive } from './gossip/receive.ts';
 import { createTable } from './gossip/table.ts';
-import { clearOffers } from './queue/offers.ts';
+import { declineOffers } from './queue/offers.ts';
 import { removeDispatcherFromQueue } from './queue/node-queue.ts';
-import { enqueueJob, mustQueue, refreshPendingJobs } from './queue/pending-jobs.ts';
+import { enqueueJob, refreshPendingJobs } from './queue/pending-jobs.ts';
 import { runScheduler } from './queue/scheduler.ts';
 import type { Authenticator } from './wire/packet.ts';
 import type { NodeStatus } from './wire/control.ts';
@@ -75,7 +75,7 @@ export type DaemonEvent =
   | { readonly type: 'route-opened'; readonly node: number }
   | { readonly type: 'client-opened'; readonly client: number }
   | { readonly type: 'client-closed'; readonly client: number }
-  | RequestEvent
+  | { readonly type: 'request'; readonly client: number; readonly request: ControlRequest }
   | {
       readonly type: 'configured';
       readonly cluster: Cluster;
@@ -83,14 +83,6 @@ export type DaemonEvent =
       /** Default: unchanged. */
       readonly authenticator?: Authenticator;
     };
-
-interface RequestEvent {
-  readonly type: 'request';
-  readonly client: number;
-  readonly request: ControlRequest;
-  /** A fresh count of the local runnable processes. See `needsRunnableCount`. */
-  readonly runnable?: number;
-}
 
 /**
  * Applies one event to `state`, runs any periodic work that is due, and returns the effects (I/O)
@@ -124,6 +116,7 @@ export function step(
 /** Returns the time, on the monotonic clock, by which `step` must get a `wakeup` event. */
 export function nextWakeup(state: DaemonState): number {
   let wakeupMs = Math.min(state.nextTickMs, state.nextPushMs ?? Infinity);
+  wakeupMs = Math.min(wakeupMs, state.nextAnnouncementMs ?? Infinity);
   for (const { deadlineMs } of state.selections.values()) wakeupMs = Math.min(wakeupMs, deadlineMs);
   for (const { untilMs } of state.queue.offers) wakeupMs = Math.min(wakeupMs, untilMs);
   for (const { untilMs, chooseAtMs } of state.pendingJobs.values())
@@ -143,7 +136,7 @@ export function needsLocks({ reservations }: DaemonState): boolean {
  * lists them.
  */
 export function knownNodes(state: DaemonState, nowMs: number): NodeStatus[] {
-  const request = { client: 0, constraints: classicConstraints, ignoresRtt: true };
+  const request = { client: 0, constraints: classicConstraints, isClassic: true };
   return listNodes(state, request, nowMs).filter((node) => node.state !== 'unknown');
 }
 
@@ -175,7 +168,7 @@ function handleEvent(context: Context, event: DaemonEvent): void {
       closeClient(context, event.client);
       return;
     case 'request':
-      handleRequest(context, event);
+      handleRequest(context, event.client, event.request);
       return;
     case 'configured':
       configure(context, event);
@@ -183,7 +176,7 @@ function handleEvent(context: Context, event: DaemonEvent): void {
   }
 }
 
-function handleRequest(context: Context, { client, request, runnable }: RequestEvent): void {
+function handleRequest(context: Context, client: number, request: ControlRequest): void {
   const { state, nowMs, effects } = context;
   if (request.op === 'place' || request.op === 'best') {
     state.lastRequestMs = nowMs;
@@ -203,8 +196,8 @@ function handleRequest(context: Context, { client, request, runnable }: RequestE
   switch (request.op) {
     case 'place':
       if (tryHandover(context, { ...request, client })) return;
-      if (mustQueue(state, request.constraints)) enqueueJob(context, { ...request, client });
-      else beginSelection(context, { ...request, client, runnable });
+      if (request.constraints.wait) enqueueJob(context, { ...request, client });
+      else beginSelection(context, { ...request, client });
       return;
     case 'best':
       respondWithBestNode(context, { ...request, client });
@@ -265,6 +258,8 @@ function configure(
 ): void {
   const { state, nowMs } = context;
   const canceledRequests = cancelSelections(context);
+  // The nodes that remain in the cluster will repeat their offers.
+  for (const pending of state.pendingJobs.values()) declineOffers(context, pending);
   const previousTable = state.table;
   const roster = rosterOf(cluster);
   const previousIndexOf = (nodeIndex: number): number | undefined =>
@@ -287,6 +282,5 @@ function configure(
     releaseDispatcherReservations(state.reservations, id, nowMs);
     removeDispatcherFromQueue(state.queue, id);
   }
-  clearOffers(state);
   for (const request of canceledRequests) beginSelection(context, request);
 }

@@ -120,7 +120,7 @@ const trailingColumns: readonly TextColumn<NodeStatus>[] = [
     text: ({ isWarm }) => (isWarm === undefined ? '-' : isWarm ? 'yes' : 'no'),
   },
   { title: 'mount', dropPriority: 10, text: ({ mount }) => mount ?? '-' },
-  metricColumn('cost', ({ cost }) => cost?.toFixed(2) ?? '-', { dropPriority: 8 }),
+  metricColumn('cost', ({ cost }) => cost?.toFixed(3) ?? '-', { dropPriority: 8 }),
   {
     title: 'via',
     dropPriority: 5,

@@ -96,7 +96,6 @@ async function assemble(
       measurement: measurer.sample(),
       perform: (effect) => perform(effect),
       readLocks: createLockReader(options.procfs),
-      countRunnable: measurer.countRunnable,
       routeOf: (node) => network.routeOf(node),
       onIdleEnd: () => sampler.sampleSoon(),
     }),

@@ -12,7 +12,6 @@ import {
 import { type DaemonEvent, knownNodes, needsLocks, nextWakeup, step } from '../core/daemon.ts';
 import { createHistory, type History, sampleHistory, getHistory } from '../core/history.ts';
 import type { ResourceLock } from '../core/load/resource-locks.ts';
-import { needsRunnableCount } from '../core/placement/current-load.ts';
 import type { ControlReply, NodeStatus } from '../core/wire/control.ts';
 import type { HistoryResponse } from '../core/wire/web-api.ts';
 import type { JobConstraints } from '../core/wire/constraints.ts';
@@ -51,8 +50,6 @@ interface EngineOptions extends DaemonOptions {
   perform(effect: Effect): void;
   /** Returns the resource locks that are held in a pool of the local node. */
   readLocks(pool: string): readonly ResourceLock[];
-  /** Returns how many local processes are runnable now. */
-  countRunnable(): number;
   /** Called when an idle period ends, that is, when `isInUse` changes from false to true. */
   onIdleEnd(): void;
   /** Called with the highest job ID so far, before any client sees it. */
@@ -65,7 +62,7 @@ const shutdownReply: ControlReply = { op: 'error', reason: 'dshd is shutting dow
 
 /** Creates the core's initial state and an engine that runs it in real time. */
 export function createEngine(engineOptions: EngineOptions): Engine {
-  const { perform, readLocks, countRunnable, onIdleEnd, reserveJobIds, ...options } = engineOptions;
+  const { perform, readLocks, onIdleEnd, reserveJobIds, ...options } = engineOptions;
   const clock = createClock();
   const state = createDaemonState(options, clock());
   let wasInUse = false;
@@ -127,11 +124,7 @@ export function createEngine(engineOptions: EngineOptions): Engine {
   }
 
   return {
-    dispatch(event) {
-      const needsCount =
-        event.type === 'request' && needsRunnableCount(state, event.request, clock());
-      dispatch(needsCount ? { ...event, runnable: countRunnable() } : event);
-    },
+    dispatch,
     receive(from, bytes) {
       const { packetsRefused } = state.counters;
       dispatch({ type: 'datagram', from, bytes });

@@ -42,8 +42,6 @@ export interface Measurer {
    * because memory figures are cached for 1 s, and CPU and memory limits for 10 s.
    */
   sample(): Measurement;
-  /** Counts the runnable processes afresh, on behalf of a client. Blocks for a few milliseconds. */
-  countRunnable(): number;
 }
 
 interface MeasurerOptions {
@@ -86,19 +84,12 @@ export function createMeasurer(options: MeasurerOptions): Measurer {
   const isNested = isNestedPidNamespace(procfs);
   const countInNamespace = createRunnableCounter(procfs, readClockMs);
 
-  function readRunnable(): number {
-    load = parseLoadavg(readText(`${procfs}/loadavg`) ?? '') ?? load;
-    // loadavg includes this process, which is running while it reads the file.
-    return Math.max(0, load.runnable - 1);
-  }
-
   return {
-    countRunnable: () =>
-      countSettled(isNested ? () => countThreads(procfs).runnable : readRunnable),
     sample() {
-      const runnable = readRunnable();
+      load = parseLoadavg(readText(`${procfs}/loadavg`) ?? '') ?? load;
       return {
-        runnable: isNested ? countInNamespace() : runnable,
+        // loadavg includes this process, which is running while it reads the file.
+        runnable: isNested ? countInNamespace() : Math.max(0, load.runnable - 1),
         loadavg: load.oneMinute,
         cpus: getLimits().cpus,
         ...getMemory(),
@@ -109,21 +100,6 @@ export function createMeasurer(options: MeasurerOptions): Measurer {
 
 const MEMORY_TTL_MS = 1000;
 const LIMITS_TTL_MS = 10_000;
-const RECOUNTS_MAX = 2;
-const RECOUNT_PAUSE_MS = 1;
-
-/**
- * Returns the lowest of a few counts. The processes that have just passed a request to the daemon
- * need a moment, and perhaps its CPU, to go back to sleep.
- */
-function countSettled(count: () => number): number {
-  let lowest = count();
-  for (let recounts = 0; lowest > 0 && recounts < RECOUNTS_MAX; recounts += 1) {
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, RECOUNT_PAUSE_MS);
-    lowest = Math.min(lowest, count());
-  }
-  return lowest;
-}
 
 function readInitialLoad(procfs: string): LoadAverage {
   const path = `${procfs}/loadavg`;

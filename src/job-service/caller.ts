@@ -2,15 +2,21 @@
 import { readFileSync, readlinkSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { isSessionVariable } from '../core/session-variables.ts';
-import { type JobConstraints, toQueueOptions } from '../core/wire/constraints.ts';
+import {
+  type JobConstraints,
+  MILLICPUS_PER_CPU,
+  toQueueOptions,
+} from '../core/wire/constraints.ts';
 import type { JobRequest, Launch } from '../core/wire/job-service.ts';
 import { getMountNeed } from '../system/mount-need.ts';
 import {
   describeCaller,
   fromBytes,
+  fromEnvironmentEntries,
   readAttributes,
   readStatusField,
 } from '../system/process-attributes.ts';
+import { connectOrStartDaemon } from '../system/repairs.ts';
 import { readProcess } from '../system/process-tree.ts';
 import { readLink } from '../system/read-files.ts';
 import { getVariable } from './launch.ts';
@@ -78,7 +84,7 @@ function readStrings(pid: number, file: 'cmdline' | 'environ'): string[] {
 }
 
 /** Builds the job that a `dsh --detach` process describes. */
-export function readDetachRequest(request: JobRequest<'detach'>): NewJob {
+export async function readDetachRequest(request: JobRequest<'detach'>): Promise<NewJob> {
   const {
     caller,
     name,
@@ -104,13 +110,14 @@ export function readDetachRequest(request: JobRequest<'detach'>): NewJob {
     .split(/(?<=[,?:])/)
     .filter((part) => !node || part !== `${node}:`)
     .join('');
+  const skipsQueue = request.isQueueOptional && !(await hasQueue(request, launch));
   return {
     launch,
     submission: {
       name,
       command: command.flat().join(' '),
       directory: fromBytes(directory),
-      constraints: toConstraints(request),
+      constraints: toConstraints(skipsQueue ? { ...request, waitMs: undefined } : request),
       remoteShell,
       array,
       dependency: conditions.replaceAll(/(?<=^|[,?])(?=\d)/g, 'afterok:'),
@@ -120,18 +127,26 @@ export function readDetachRequest(request: JobRequest<'detach'>): NewJob {
   };
 }
 
+/** Returns false without a daemon, and if `-H` names only hosts outside the cluster. */
+async function hasQueue({ only }: JobRequest<'detach'>, { environment }: Launch): Promise<boolean> {
+  const daemon = await connectOrStartDaemon(fromEnvironmentEntries(environment));
+  const nodes = (await daemon?.nodes().finally(daemon.close)) ?? [];
+  return nodes.some(({ name }) => only?.split(',').includes(name) ?? true);
+}
+
 function toConstraints(request: JobRequest<'detach'>): JobConstraints {
-  const { only, exclude, cpus, memoryBytes, hasDedicatedCpus, gpus, gpuMemoryBytes, waitMs } =
-    request;
+  const { only, exclude, millicpus, memoryBytes, gpus, gpuMemoryBytes, waitMs } = request;
   return {
     only: only?.split(',') ?? [],
     exclude: exclude?.split(',') ?? [],
-    cpus,
+    cpus: millicpus === undefined ? 1 : millicpus / MILLICPUS_PER_CPU,
     memoryBytes,
-    ...(hasDedicatedCpus && { hasDedicatedCpus }),
     ...getMountNeed({ usesNodeSystem: request.isMountOptional }),
     ...(waitMs !== undefined && {
-      wait: { ...toQueueOptions(gpus, gpuMemoryBytes, waitMs), waitedMs: 0 },
+      wait: {
+        ...toQueueOptions(gpus, gpuMemoryBytes, waitMs, millicpus !== undefined),
+        waitedMs: 0,
+      },
     }),
   };
 }

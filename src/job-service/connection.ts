@@ -78,7 +78,7 @@ async function handleRequest(
         service,
         client,
         key,
-        request.op === 'submit' ? request : readDetachRequest(request),
+        request.op === 'submit' ? request : await readDetachRequest(request),
       );
     case 'list':
       await waitForCycle(service, client);

@@ -43,11 +43,11 @@ export function buildLaunch(service: Service, { job, task }: JobTask): string {
 
 /** These are not stored, because the installation that has submitted the job may be gone by now. */
 function buildBatchArguments({ job, task }: JobTask): string[] {
-  const { only, exclude, cpus, hasDedicatedCpus, memoryBytes, wait } = job.constraints;
-  const { gpus, gpuMemoryBytes, isFractional } = wait!;
+  const { only, exclude, cpus, memoryBytes, wait } = job.constraints;
+  const { gpus, gpuMemoryBytes, isFractional, skipsCpuWait } = wait!;
   return [
     ['--detach', '--wait', `--mem=${memoryBytes}`],
-    `--${hasDedicatedCpus ? 'cpus' : 'load'}=${task.grant?.cpus ?? cpus}`,
+    skipsCpuWait ? [] : `--cpus=${task.grant?.cpus ?? cpus}`,
     gpus > 0 && !isFractional ? `--gpus=${gpus}` : [],
     gpuMemoryBytes > 0 ? `--${isFractional ? 'gpu-mem' : 'min-gpu-mem'}=${gpuMemoryBytes}` : [],
     (task.grant ? [task.grant.node] : only).map((node) => `--host=${node}`),

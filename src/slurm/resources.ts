@@ -1,6 +1,6 @@
 /** Parses the resource requests of sbatch and srun, and translates them into constraints. */
 import { MEBIBYTE } from '../core/gpus.ts';
-import { type JobConstraints, toQueueOptions } from '../core/wire/constraints.ts';
+import { type JobConstraints, parseParent, toQueueOptions } from '../core/wire/constraints.ts';
 import type { NodeStatus } from '../core/wire/control.ts';
 import { getMountNeed } from '../system/mount-need.ts';
 import { connectOrStartDaemon } from '../system/repairs.ts';
@@ -144,14 +144,24 @@ function parseGpus(text: string): { readonly model?: string; readonly count: num
   return model === undefined ? undefined : { model, count: Number(count) };
 }
 
-/** Returns the constraints with which the job waits in dsh's queue. */
-export async function toConstraints(options: ParsedOptions): Promise<JobConstraints> {
+/**
+ * Returns the constraints with which the job waits in dsh's queue.
+ *
+ * @param isAwaited The submitter waits for the job, and so can lend its own CPUs to it.
+ */
+export async function toConstraints(
+  options: ParsedOptions,
+  isAwaited: boolean,
+): Promise<JobConstraints> {
   const resources = parseResources(options);
   const { cpus, memoryMebibytes, gpus, gpuModel, gpuMebibytes, excluded } = resources;
   const nodes = gpuModel === '' && excluded.length === 0 ? [] : await listNodes();
   const only = gpuModel === '' ? resources.only : findNodesWithGpuModel(nodes, resources);
-  const wait = { ...toQueueOptions(gpus, gpuMebibytes * MEBIBYTE, 0), waitedMs: 0 };
   const isExclusive = options.has('exclusive');
+  const hasCpuRequest = cpus > 1 || isExclusive || options.has('cpus-per-task');
+  const wait = { ...toQueueOptions(gpus, gpuMebibytes * MEBIBYTE, 0, hasCpuRequest), waitedMs: 0 };
+  const mayBorrow = isAwaited && !isExclusive && !wait.skipsCpuWait;
+  const parent = mayBorrow && parseParent(process.env['DSH_HOLDS_CPUS']);
   return {
     only,
     exclude: [
@@ -161,11 +171,9 @@ export async function toConstraints(options: ParsedOptions): Promise<JobConstrai
     ],
     cpus,
     memoryBytes: memoryMebibytes * MEBIBYTE,
-    // A GPU job does not wait for free CPUs, because that could leave a GPU idle.
-    ...((wait.gpus === 0 || isExclusive) && { hasDedicatedCpus: true }),
     ...(isExclusive && { isExclusive }),
     ...getMountNeed(),
-    wait,
+    wait: { ...wait, ...(parent && { parent }) },
   };
 }
 

@@ -79,7 +79,7 @@ async function parseSubmission(options: ParsedOptions, isAllocation: boolean): P
       owner: isAllocation ? identifyProcess(process.pid) : undefined,
       options: parseBatchOptions(options),
     },
-    constraints: await toConstraints(options),
+    constraints: await toConstraints(options, isAllocation || options.has('wait')),
   };
 }
 

@@ -109,7 +109,7 @@ export const mixes: readonly Mix[] = [
 ];
 
 /**
- * The first job arrives after this warm-up, because a newly started daemon makes no offers for 3 s.
+ * The first job arrives after this warm-up, in which the daemons learn of each other's GPUs.
  */
 export const WARM_UP_MS = 10_000;
 
@@ -159,7 +159,7 @@ function submit(world: World, job: GpuJob, onStart: () => void): void {
   const { daemon } = world.nodes[job.submittingNode]!;
   const constraints = {
     ...defaultConstraints,
-    wait: { gpus: job.gpus, gpuMemoryBytes: 0, waitedMs: 0 },
+    wait: { gpus: job.gpus, gpuMemoryBytes: 0, skipsCpuWait: true as const, waitedMs: 0 },
   };
   const label = { user: job.user ?? '', command: '' };
   daemon.requestNode(AGENT_CLIENT_ID, { op: 'place', constraints, label }, (reply) => {

@@ -25,6 +25,10 @@ export interface JobSpec {
   readonly workMs: number;
   readonly threads: number;
   readonly memoryBytes: number;
+  /** The job is submitted without `--mem`. */
+  readonly isMemoryUndeclared?: boolean;
+  /** How long the job sleeps before it computes, as when it waits for its input. */
+  readonly idleMs?: number;
   /** If set, the job alternates between computing for `burstMs` and sleeping for `sleepMs`. */
   readonly dutyCycle?: { readonly burstMs: number; readonly sleepMs: number };
 }
@@ -39,6 +43,8 @@ export interface Host {
   killAll(): void;
   /** Returns the number of threads that are running or waiting for a CPU. */
   runnable(): number;
+  /** Returns the jobs, each with the `workMs` that it has left. No daemon can know this. */
+  listRemainingWork(): JobSpec[];
   freeBytes(): number;
   isThrashing(): boolean;
   /** Returns how many times the host has started thrashing. */
@@ -68,7 +74,7 @@ const THRASHING_SPEED = 0.1;
 /** The time that a job takes to allocate all of its memory. */
 const MEMORY_RAMP_MS = 3000;
 /** The fraction of memory that the operating system uses. */
-const SYSTEM_MEMORY_FRACTION = 0.1;
+export const SYSTEM_MEMORY_FRACTION = 0.1;
 
 /** Creates an idle host. */
 export function createHost(clock: VirtualClock, spec: HostSpec): Host {
@@ -98,7 +104,8 @@ export function createHost(clock: VirtualClock, spec: HostSpec): Host {
         burstEnd: undefined,
       };
       state.runningJobs.add(runningJob);
-      beginBurst(state, runningJob);
+      if (job.idleMs) clock.after(job.idleMs, () => wake(state, runningJob));
+      else beginBurst(state, runningJob);
       reschedule(state);
       return runningJob;
     },
@@ -115,6 +122,18 @@ export function createHost(clock: VirtualClock, spec: HostSpec): Host {
       for (const { onExit } of killed) onExit('killed');
     },
     runnable: () => state.runnableThreads,
+    listRemainingWork() {
+      updateAttainedService(state);
+      return [...state.runningJobs].map(
+        ({ job, remainingWorkMs, burstEnd = state.attainedServiceMs }) =>
+          job.workMs === Infinity
+            ? job
+            : {
+                ...job,
+                workMs: remainingWorkMs + (burstEnd - state.attainedServiceMs) * job.threads,
+              },
+      );
+    },
     freeBytes: () => Math.max(0, spec.totalBytes * (1 - SYSTEM_MEMORY_FRACTION) - usedBytes(state)),
     isThrashing: () => state.isThrashing,
     updateThrashing() {

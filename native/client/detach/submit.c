@@ -78,8 +78,9 @@ static void send_request(FILE *service, const struct options *options, const str
 	put_list(service, "after", &options->dependencies);
 	put_list(service, "only", &options->allowed_nodes);
 	put_list(service, "exclude", &options->excluded_nodes);
-	put_number(service, "cpus", options->cpus);
-	put_number(service, "hasDedicatedCpus", options->has_dedicated_cpus);
+	if (options->has_cpu_request)
+		put_number(service, "millicpus", options->millicpus);
+	put_number(service, "isQueueOptional", options->should_queue && !options->needs_queue);
 	put_number(service, "memoryBytes", options->memory_bytes);
 	put_number(service, "gpus", options->gpus);
 	put_number(service, "gpuMemoryBytes", options->gpu_memory_bytes);
@@ -148,7 +149,6 @@ const struct options *build_remote_detach_options(const struct options *original
 		.is_quiet = original->is_quiet,
 		.has_null_stdin = true,
 		.terminal = TERMINAL_NEVER,
-		.cpus = 1,
 		.lease_ms = original->lease_ms,
 		.coherence = original->coherence,
 		.coherence_timeout_ms = original->coherence_timeout_ms,

@@ -330,6 +330,5 @@ void run_local(struct relay *relay, struct outcome *outcome)
 		return;
 	}
 	pass_agent_socket_to_command(relay->link.input);
-	pass_resource_lock_to_command();
 	exec_command(relay, outcome);
 }

@@ -13,7 +13,6 @@ enum option_id {
 	OPTION_FALLBACK,
 	OPTION_RSH,
 	OPTION_CPUS,
-	OPTION_LOAD,
 	OPTION_MEM,
 	OPTION_MEM_LIMIT,
 	OPTION_GPUS,
@@ -44,7 +43,7 @@ enum option_id {
 	OPTION_VERSION,
 };
 
-enum { OPTION_COUNT = 35 };
+enum { OPTION_COUNT = 34 };
 
 static const struct option_spec {
 	/* The short option, or 0 if there is none. */
@@ -61,7 +60,6 @@ static const struct option_spec {
 	[OPTION_FALLBACK] = {0, "--fallback", required_argument, "MODE", (const char *const[]){"local", "fail", NULL}},
 	[OPTION_RSH] = {'e', "--rsh", required_argument, "SHELL", NULL},
 	[OPTION_CPUS] = {0, "--cpus", required_argument, "N", NULL},
-	[OPTION_LOAD] = {0, "--load", required_argument, "N", NULL},
 	[OPTION_MEM] = {0, "--mem", required_argument, "SIZE", NULL},
 	[OPTION_MEM_LIMIT] = {0, "--mem-limit", required_argument, "SIZE", NULL},
 	[OPTION_GPUS] = {0, "--gpus", required_argument, "N", NULL},
@@ -111,12 +109,12 @@ static const char *const dshctl_commands[] = {"up", "down", "doctor", "uninstall
 	"  -e, --rsh <SHELL>           connect with SHELL (default: $DSH_RSH, or ssh)\n" \
 	"\n" \
 	"Resources:\n" \
-	"      --cpus <N>              reserve N CPUs until the command exits\n" \
-	"      --load <N>              expect the command to keep N CPUs busy, but do not\n" \
-	"                              reserve them (default: 1)\n" \
-	"      --mem <SIZE>            reserve SIZE of free memory, such as 512M or 1.5G\n" \
-	"      --mem-limit <SIZE>      reserve SIZE of memory, and kill the command if it\n" \
-	"                              uses more\n" \
+	"      --cpus <N>              queue for N CPUs, such as 4 or 0.5 (default for a\n" \
+	"                              queued job: 1)\n" \
+	"      --mem <SIZE>            queue for SIZE of free memory, such as 512M or\n" \
+	"                              1.5G\n" \
+	"      --mem-limit <SIZE>      queue for SIZE of memory, and kill the command if\n" \
+	"                              it uses more\n" \
 	"      --gpus <N>              queue for N whole GPUs on one node\n" \
 	"      --min-gpu-mem <SIZE>    queue for whole GPUs that have at least SIZE of\n" \
 	"                              memory\n" \

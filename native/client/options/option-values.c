@@ -93,6 +93,18 @@ uint64_t parse_size(const char *name, const char *text)
 	return bytes;
 }
 
+uint64_t parse_millicpus(const char *name, const char *text)
+{
+	/* Mirrors src/core/wire/constraints.ts. */
+	enum { CPUS_MAX = 4096 };
+	char *rest;
+	double cpus = strtod(text, &rest);
+	bool is_decimal = rest != text && *rest == '\0' && text[strspn(text, "0123456789.")] == '\0';
+	if (!is_decimal || cpus > CPUS_MAX || (cpus > 0 && cpus * MILLICPUS_PER_CPU < 1))
+		usage_error("%s %s: expected 0, or a number from 0.001 to %d", name, text, CPUS_MAX);
+	return (uint64_t)(cpus * MILLICPUS_PER_CPU + 0.5);
+}
+
 static bool try_parse_duration(const char *text, uint64_t *ms)
 {
 	static const struct unit units[] = {{"ms", 1},   {"s", 1e3},   {"m", 6e4},

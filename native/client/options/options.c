@@ -1,9 +1,13 @@
 /* Stores each option's value, applies defaults, and rejects conflicting options. */
 #include "options.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "clock.h"
 #include "hints.h"
 #include "option-parser.h"
 
@@ -14,7 +18,7 @@ enum {
 	 * `--wait=0` accepts only resources that are free now, but must still allow time for the nodes to
 	 * respond.
 	 */
-	WAIT_MS_MIN = 100,
+	WAIT_MS_MIN = 500,
 	COUNT_MAX = 999999,
 	/* The most GPUs that dsh supports on one node (src/core/wire/gpu-list.ts). */
 	GPUS_MAX = 16,
@@ -31,7 +35,6 @@ static const struct conflict {
 	{OPTION_TERMINAL, OPTION_NO_TERMINAL, "remove one"},
 	{OPTION_DETACH, OPTION_TERMINAL, "a detached job has no terminal"},
 	{OPTION_NO_MOUNT, OPTION_COHERENCE, "on a shared filesystem, use --node-system"},
-	{OPTION_CPUS, OPTION_LOAD, "remove one"},
 	{OPTION_GPUS, OPTION_GPU_MEM, "to choose whole GPUs by size, use --min-gpu-mem"},
 	{OPTION_MIN_GPU_MEM, OPTION_GPU_MEM, "either request whole GPUs or share one"},
 };
@@ -63,8 +66,7 @@ static void set_option(enum option_id id, char *value)
 	case OPTION_EXCLUDE:           parse_nodes(name, value, &parsed.excluded_nodes); break;
 	case OPTION_WAIT:              parsed.wait_ms = parse_wait_ms(name, value); break;
 	case OPTION_RSH:               parsed.remote_shell = value; break;
-	case OPTION_CPUS:
-	case OPTION_LOAD:              parsed.cpus = parse_count(name, value, 1, COUNT_MAX); break;
+	case OPTION_CPUS:              parsed.millicpus = parse_millicpus(name, value); break;
 	case OPTION_MEM:               parsed.memory_bytes = parse_size(name, value); break;
 	case OPTION_MEM_LIMIT:         parsed.memory_limit = parse_size(name, value); break;
 	case OPTION_GPUS:              parsed.gpus = parse_count(name, value, 1, GPUS_MAX); break;
@@ -161,27 +163,41 @@ static void validate_and_complete_options(void)
 	/* The node's files are not the caller's, so their versions are not comparable. */
 	if (parsed.skips_mount)
 		parsed.coherence = COHERENCE_OFF;
-	/* Hosts outside the cluster have no queue, so there only %N can keep all tasks from starting at once. */
-	bool is_queued_array =
-		parsed.array != NULL && !(is_given[OPTION_HOST] && strchr(parsed.array, '%') != NULL);
-	parsed.should_queue = is_given[OPTION_WAIT] || needs_gpu() || is_queued_array;
 }
 
 /*
- * Completes the CPU request. If --cpus is given, dsh sets DSH_HOLDS_CPUS in the command's environment. A nested
- * dsh that finds this variable does not queue for CPUs, because it could wait forever for the CPUs that the
- * outer command has reserved.
+ * Tells the nested dsh commands of a queued job about the CPUs that they may borrow (src/core/queue/nested-jobs.ts).
+ * A detached job borrows none, because it may outlive its parent.
  */
-static void configure_cpus(void)
+static void exchange_parent_variable(void)
 {
-	static const char holds_cpus_variable[] = "DSH_HOLDS_CPUS";
+	static const char name[] = "DSH_HOLDS_CPUS";
+	char value[sizeof parsed.parent];
+	uint64_t millicpus = parsed.has_cpu_request ? parsed.millicpus : MILLICPUS_PER_CPU;
+	const char *inherited = getenv(name) != NULL ? getenv(name) : "";
+	unsigned long depth = strtoul(inherited, NULL, 10) + 1;
 	if (parsed.is_detached)
-		unsetenv(holds_cpus_variable);
-	parsed.should_queue &= needs_gpu() || getenv_nonempty(holds_cpus_variable) == NULL;
-	parsed.has_dedicated_cpus = is_given[OPTION_CPUS];
-	if (parsed.has_dedicated_cpus)
-		setenv(holds_cpus_variable, "1", true);
-	parsed.cpus = parsed.cpus > 0 ? parsed.cpus : 1;
+		unsetenv(name);
+	else
+		snprintf(parsed.parent, sizeof parsed.parent, "%s", inherited);
+	if (!parsed.should_queue || millicpus == 0)
+		return;
+	snprintf(value, sizeof value, "%lu:%" PRIu64 ":%d.%" PRId64, depth, millicpus, getpid(), now_ms());
+	setenv(name, value, true);
+}
+
+static void configure_queueing(void)
+{
+	parsed.has_cpu_request = is_given[OPTION_CPUS];
+	parsed.should_queue = is_given[OPTION_WAIT] || parsed.has_cpu_request || parsed.memory_bytes > 0 ||
+	                      needs_gpu() || parsed.array != NULL;
+	exchange_parent_variable();
+	/* Without a queue, only %N can keep all tasks from starting at once. */
+	bool is_unlimited_array =
+		parsed.array != NULL && !(is_given[OPTION_HOST] && strchr(parsed.array, '%') != NULL);
+	/* A nested command may be on a node whose daemon it cannot reach. */
+	bool must_wait = is_given[OPTION_WAIT] && parsed.parent[0] == '\0';
+	parsed.needs_queue = must_wait || needs_gpu() || is_unlimited_array;
 }
 
 const struct options *read_options(int argc, char *argv[])
@@ -195,6 +211,6 @@ const struct options *read_options(int argc, char *argv[])
 	apply_defaults();
 	validate_and_complete_options();
 	if (parsed.detach_node == NULL)
-		configure_cpus();
+		configure_queueing();
 	return &parsed;
 }

@@ -82,10 +82,11 @@ struct options {
 	bool is_compiler_shim;
 	/* False if placement must ignore the runtime history (DSH_NO_HISTORY). */
 	bool uses_history;
-	/* The value of --cpus or --load. */
-	uint64_t cpus;
-	/* True if the CPUs stay reserved until the command exits (--cpus rather than --load). */
-	bool has_dedicated_cpus;
+	/* Whether --cpus was given, and its value in thousandths. */
+	bool has_cpu_request;
+	uint64_t millicpus;
+	/* DSH_HOLDS_CPUS of the queued job that has started dsh, or empty. */
+	char parent[64];
 	/* The memory to reserve: the larger of --mem and --mem-limit. */
 	uint64_t memory_bytes;
 	/* --mem-limit in bytes, or 0 for no limit. */
@@ -99,6 +100,8 @@ struct options {
 	uint64_t gpu_memory_bytes;
 	/* True if the job is queued until a node has the requested resources free. */
 	bool should_queue;
+	/* True if the job must fail where there is no queue, instead of starting immediately. */
+	bool needs_queue;
 	/* The longest time in the queue, or 0 for no limit. */
 	uint64_t wait_ms;
 	/* The maximum number of times to rerun the command after a lost connection (--retry). */

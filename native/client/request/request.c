@@ -24,7 +24,7 @@ enum {
 	TAG_COMMAND = 32,
 	TAG_ONLY = 33,
 	TAG_EXCLUDE = 34,
-	TAG_CPUS = 36,
+	TAG_MILLICPUS = 36,
 	TAG_MEMORY = 37,
 	TAG_SESSION = 38,
 	TAG_VERBOSITY = 39,
@@ -41,7 +41,6 @@ enum {
 	TAG_NODE_DIRECTORY = 56,
 	TAG_NODE_SYSTEM = 57,
 	TAG_IS_RECIPE = 58,
-	TAG_HAS_DEDICATED_CPUS = 59,
 	TAG_ALLOWS_LOCAL_FALLBACK = 60,
 	TAG_IS_UNDER_MAKE = 61,
 	TAG_DETACHED = 62,
@@ -63,6 +62,8 @@ enum {
 	TAG_SHADOWING_PROGRAM = 82,
 	TAG_NETWORK_PIPE = 83,
 	TAG_EXPECTED_CPU_MS = 84,
+	TAG_IS_QUEUE_OPTIONAL = 85,
+	TAG_PARENT = 86,
 };
 
 static void put_terminal(struct buffer *buffer, const struct terminal *terminal)
@@ -245,7 +246,8 @@ static void put_request(struct request *request, const char *directory)
 	put_nonzero_number(buffer, TAG_SKIPS_MOUNT, options->skips_mount);
 	put_nodes(buffer, TAG_ONLY, &options->allowed_nodes);
 	put_nodes(buffer, TAG_EXCLUDE, &options->excluded_nodes);
-	put_number(buffer, TAG_CPUS, options->cpus);
+	if (options->has_cpu_request)
+		put_number(buffer, TAG_MILLICPUS, options->millicpus);
 	put_nonzero_number(buffer, TAG_MEMORY, options->memory_bytes);
 	put_nonzero_number(buffer, TAG_GPUS, options->gpus);
 	put_nonzero_number(buffer, TAG_GPU_MEMORY, options->gpu_memory_bytes);
@@ -257,7 +259,9 @@ static void put_request(struct request *request, const char *directory)
 	put_nonzero_number(buffer, TAG_JOB_AGE_MS, request->job_age_ms);
 	put_nonzero_number(buffer, TAG_IS_RECIPE, options->is_recipe);
 	put_nonzero_number(buffer, TAG_IS_LOCAL_ONLY, options->is_local_only);
-	put_nonzero_number(buffer, TAG_HAS_DEDICATED_CPUS, options->has_dedicated_cpus);
+	put_nonzero_number(buffer, TAG_IS_QUEUE_OPTIONAL, options->should_queue && !options->needs_queue);
+	if (options->parent[0] != '\0')
+		put_text(buffer, TAG_PARENT, options->parent);
 	put_nonzero_number(buffer, TAG_ALLOWS_LOCAL_FALLBACK, options->allows_local_fallback);
 	put_nonzero_number(buffer, TAG_IS_UNDER_MAKE, getenv("MAKELEVEL") != NULL);
 	put_number(buffer, TAG_SESSION, (uint64_t)getsid(0));

@@ -28,10 +28,8 @@ export interface PendingNotifier {
   onPlaced(placement: Pick<RunnerPlacement, 'node' | 'gpus'>): void;
 }
 
-/** How long a command waits before its first notice, if it is a GPU job or was run with -v. */
-const DETAILED_NOTICE_DELAY_MS = 1000;
-/** How long any other command waits before its notice. */
-const BRIEF_NOTICE_DELAY_MS = 3000;
+/** How long a command waits before its first notice. */
+const NOTICE_DELAY_MS = 1000;
 /**
  * The shortest time between two notices about one command. Many commands may be pending in one
  * terminal, and each released GPU changes the pending reason of every one.
@@ -82,10 +80,9 @@ export function createPendingNotifier(invocation: PendingInvocation): PendingNot
       reason = newReason;
       if (invocation.isAbandoned) reservation.release();
       else invocation.reservation = reservation;
-      const firstDelayMs = isDetailed ? DETAILED_NOTICE_DELAY_MS : BRIEF_NOTICE_DELAY_MS;
       noticeTimer ??= setTimeout(
         reportReason,
-        reportedReason === undefined ? firstDelayMs : UPDATE_INTERVAL_MS,
+        reportedReason === undefined ? NOTICE_DELAY_MS : UPDATE_INTERVAL_MS,
       );
     },
     onPlaced({ node, gpus }) {
@@ -94,7 +91,7 @@ export function createPendingNotifier(invocation: PendingInvocation): PendingNot
       // job locks the chosen resources before the command starts.
       noticeTimer = undefined;
       reportedReason = undefined;
-      if (isDetailed && waitedMs() >= DETAILED_NOTICE_DELAY_MS) {
+      if (isDetailed && waitedMs() >= NOTICE_DELAY_MS) {
         notify(`${node}${gpus ? formatGpuSuffix(gpus) : ''}, after ${formatDuration(waitedMs())}`);
       }
     },

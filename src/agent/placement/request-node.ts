@@ -28,7 +28,7 @@ import { placeOnNamedHost, placeWithoutDaemon } from './without-daemon.ts';
 /** The agent's interface to the daemon's placement service. */
 export interface Placer {
   /**
-   * Requests a node and reserves resources on it. With --wait, resolves only when the job leaves
+   * Requests a node and reserves resources on it. For a queued job, resolves only when it leaves
    * the queue.
    *
    * @param excluded The nodes that the request excludes, and those already tried.
@@ -109,6 +109,7 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
       // A queued request survives a restart of the daemon.
       if (!response.link && pendingNotifier && pendingNotifier.waitedMs() > 0) {
         response = await daemon.requestAfterRestart(sendPlaceRequest, pendingNotifier.isCanceled);
+        if (!response.link) return { kind: 'refused', reason: response.reason };
       }
       if (!response.link) return placeWithoutDaemon(request, excluded, response.reason);
       const { link, reply } = response;
@@ -123,11 +124,12 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
         return link.nodes(warmNodes.list(), getMountNeed(request));
       });
       if (!response.link) return [measureLocalLoad()];
-      return selectBuildNodes(response.reply, excluded, profile);
+      return selectBuildNodes(withoutParentHold(response.reply, request), excluded, profile);
     },
     async getLocalLoad(request) {
       const response = await getDaemonConnection(request).request((link) => link.nodes());
-      return (response.link && response.reply.find(({ self }) => self)) || measureLocalLoad();
+      const nodes = response.link ? withoutParentHold(response.reply, request) : [];
+      return nodes.find(({ self }) => self) ?? measureLocalLoad();
     },
     isWatching: maintenance.isWatching,
     close() {
@@ -138,12 +140,29 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
 }
 
 /** A detached job's age counts for its position in the queue, but not against its wait limit. */
-function toQueueOptions({ wait, jobAgeMs = 0 }: JobRequest, waitedMs: number): QueueOptions {
+function toQueueOptions(
+  { wait, parent, jobAgeMs = 0 }: JobRequest,
+  waitedMs: number,
+): QueueOptions {
   return {
     ...wait!,
+    ...(parent && !wait!.skipsCpuWait && { parent }),
     waitedMs: waitedMs + jobAgeMs,
     ...(wait?.limitMs !== undefined && { limitMs: wait.limitMs + jobAgeMs }),
   };
+}
+
+/**
+ * A build inside a queued job may use that job's CPUs, which count as load even while they are idle.
+ * Its throttle would otherwise never find an idle CPU for a command that the running ones wait for.
+ */
+function withoutParentHold(
+  nodes: readonly NodeStatus[],
+  { parent }: JobRequest,
+): readonly NodeStatus[] {
+  return nodes.map((node) =>
+    parent && node.self ? { ...node, load: node.usedCpus ?? node.load } : node,
+  );
 }
 
 function measureLocalLoad(): NodeLoad {

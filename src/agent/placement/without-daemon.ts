@@ -1,7 +1,7 @@
 /** Places the commands that no daemon can place: on a host that the user has named, or locally. */
 import { hostname } from 'node:os';
 import { DEFAULT_POOL } from '../../core/cluster/cluster.ts';
-import { formatResourceLock, needsLock } from '../../core/load/resource-locks.ts';
+import { formatResourceLock } from '../../core/load/resource-locks.ts';
 import { findNearest } from '../../core/text/nearest.ts';
 import { downStates, type NodeStatus } from '../../core/wire/control.ts';
 import { findMembership } from '../../system/membership.ts';
@@ -19,7 +19,7 @@ export function placeWithoutDaemon(
   reason: string,
 ): Placement {
   if (request.only.length > 0) return placeOnNamedHost(request, excluded, [], reason);
-  if (request.requireCluster || request.wait) return { kind: 'refused', reason };
+  if (request.requireCluster || needsQueue(request)) return { kind: 'refused', reason };
   const notice = `${reason}; running locally (run dshctl doctor to find out why)`;
   // Someone who has no cluster knows that commands run locally.
   const message = findMembership(request.environment) ? { notice } : { reminder: notice };
@@ -41,14 +41,15 @@ export function placeOnNamedHost(
   const { only, wait, isWarmUp } = request;
   const members = new Map(nodes.map((node) => [node.name, node]));
   const outsiders = only.filter((name) => !members.has(name));
-  if (outsiders.length > 0 && (wait || outsiders.length < only.length)) {
-    const feature = wait ? 'to queue for it' : 'to compare it with nodes';
+  if (outsiders.length > 0 && (needsQueue(request) || outsiders.length < only.length)) {
+    const feature = needsQueue(request) ? 'to queue for it' : 'to compare it with nodes';
     return { kind: 'refused', reason: `${reason} (${feature}, run dshctl up ${outsiders[0]})` };
   }
   const name = only.find(
     (each) => !excluded.has(each) && downStates.has(members.get(each)?.state ?? 'unknown'),
   );
-  if (name === undefined || wait || isWarmUp) return { kind: 'refused', reason };
+  if (name === undefined || (wait && members.has(name)) || isWarmUp)
+    return { kind: 'refused', reason };
   const member = members.get(name);
   if (!member && name === hostname()) return { kind: 'client', ...choose(request, name) };
   return {
@@ -60,9 +61,13 @@ export function placeOnNamedHost(
   };
 }
 
+function needsQueue({ wait, isQueueOptional }: JobRequest): boolean {
+  return wait !== undefined && !isQueueOptional;
+}
+
 function choose(request: JobRequest, node: string): ChosenNode {
   // Without a capacity, the lock always succeeds. It only informs the daemons on that host.
   const grant = { id: 0, pool: DEFAULT_POOL, totalCpus: 0, totalBytes: 0 };
-  const resourceLock = needsLock(request) ? formatResourceLock(grant, request) : undefined;
+  const resourceLock = request.wait ? formatResourceLock(grant, request) : undefined;
   return { node, reservation: noReservation, resourceLock };
 }

@@ -55,7 +55,9 @@ A host that is not in the cluster needs no setup, because dsh installs its progr
       '--wait [DURATION]',
       `queue until the resources are free, but no longer than DURATION
 
-Without this option, the command starts immediately on the least loaded node. With it, the user who holds the fewest GPUs or CPUs goes next (fair share), and each user's oldest command goes first. After three seconds, dsh prints the pending reason, except when run by \`make\`. If DURATION expires, dsh exits with status 125; by default there is no limit. With \`--wait=0\`, the command starts only if the resources are already free.`,
+A plain command starts immediately on the best node. This option, \`--array\` and every resource request queue it instead, for one CPU unless \`--cpus\` says otherwise. The user who holds the fewest GPUs or CPUs goes next (fair share), and each user's oldest command goes first. After a second, dsh prints the pending reason, except when run by \`make\`.
+
+By default there is no time limit. If DURATION expires, dsh exits with status 125, so \`--wait=0\` fails unless the resources are already free. A request that no node is large enough for fails at once.`,
     )
     .addOption(
       new Option(
@@ -80,20 +82,14 @@ function addResourceOptions(dsh: Command): void {
     .optionsGroup('Resources:')
     .option(
       '--cpus <N>',
-      `reserve N CPUs until the command exits
+      `queue for N CPUs, such as 4 or 0.5 (default for a queued job: 1)
 
-Reserved CPUs count as busy even while the command is idle. Without \`--wait\`, the command starts immediately, even if no node has N free CPUs. A command that uses \`--wait\` without \`--cpus\` may start even on a node whose CPUs are all reserved, because the queue lets a node's load exceed its CPU count by one. If a command that has reserved CPUs runs \`dsh --wait\` itself, the nested job starts immediately, instead of queueing for the CPUs that its parent holds.`,
+The job holds the CPUs until it exits, even while it is idle, but dsh does not stop it from using more. Use a fraction or 0 for jobs that mostly wait. A GPU job waits for CPUs only if this option is given. If the command runs queued dsh commands itself, they borrow its CPUs, so they cannot deadlock on them.`,
     )
-    .option(
-      '--load <N>',
-      `expect the command to keep N CPUs busy, but do not reserve them (default: 1)
-
-Placement uses this estimate for the first few seconds, until the command's real load has been measured. With \`--wait\`, the command queues until some node's load plus N is at most that node's CPU count plus one. A command that requests GPUs does not wait for idle CPUs; it needs only a node that has at least N CPUs. This option cannot be combined with \`--cpus\`.`,
-    )
-    .option('--mem <SIZE>', 'reserve SIZE of free memory, such as 512M or 1.5G')
+    .option('--mem <SIZE>', 'queue for SIZE of free memory, such as 512M or 1.5G')
     .option(
       '--mem-limit <SIZE>',
-      `reserve SIZE of memory, and kill the command if it uses more
+      `queue for SIZE of memory, and kill the command if it uses more
 
 Under systemd, the limit applies to the command and its children combined. Without systemd, it applies to each process separately.`,
     )
@@ -155,7 +151,7 @@ The job has no standard input and no terminal, and continues after you log out. 
       '--array <INDICES>',
       `run one task for each of INDICES, such as 1-100 or 0-90:10,95; with %N appended, at most N at a time
 
-Each task finds its index in \`DSH_ARRAY_INDEX\`, and has an ID such as \`41_4\`. This option implies \`--wait\`, unless both %N and \`-H\` are given.`,
+Each task finds its index in \`DSH_ARRAY_INDEX\`, and has an ID such as \`41_4\`. Tasks queue for one CPU each, unless \`--cpus\` says otherwise. A host outside the cluster has no queue, so it requires %N.`,
     )
     .option(
       '--after <JOB,...>',

@@ -17,11 +17,9 @@ import {
 } from './replay-protection.ts';
 import { handleHello, sendChallenge, isChallengeResponse, receiveWelcome } from './hello.ts';
 import {
-  cancelReservation,
   releaseDispatcherReservations,
   markFinished,
   markStarted,
-  reserve,
   toAllocation,
 } from '../load/reservation-table.ts';
 import { advanceSequence, localReport } from '../load/local-load.ts';
@@ -31,14 +29,15 @@ import { dropNode, mergeReport } from './table.ts';
 import type { Packet, RefusalKind, ReserveBody } from '../wire/packet.ts';
 import { decodePacket, checkPacketHeader } from '../wire/packet-codec.ts';
 import {
+  admitJob,
   removeOffer,
   removeDispatcherFromQueue,
   receivePendingRequests,
 } from '../queue/node-queue.ts';
-import { receiveOffer } from '../queue/pending-jobs.ts';
+import { receiveOffer, receiveProbeReply } from '../queue/offers.ts';
 import { decodeForeignJobs } from '../wire/foreign-job-list.ts';
 import { decodeGpus } from '../wire/gpu-list.ts';
-import { encodeLoadReport } from '../wire/load-report.ts';
+import { encodeLoadReport, readNodeId } from '../wire/load-report.ts';
 import { decodeOffer, decodePendingRequests } from '../wire/queue-packets.ts';
 
 /**
@@ -155,15 +154,15 @@ function handlePacket(context: Context, nodeIndex: number, { sender, body }: Pac
       state.unresponsive.delete(nodeIndex);
       if (body.nonce === 0) return;
       state.roundTrips.peers.get(sender)!.repliedMs = nowMs;
+      receiveProbeReply(state, sender, body.nonce);
       receiveReply(context, nodeIndex, body.nonce);
       return;
     case 'started':
       markStarted(state.reservations, sender, body.job, nowMs);
       return;
     case 'release':
-      if (removeOffer(state.queue, sender, body.job)) {
-        cancelReservation(state.reservations, sender, body.job, nowMs);
-      } else markFinished(state.reservations, sender, body.job, nowMs);
+      removeOffer(state.queue, sender, body.job);
+      markFinished(state.reservations, sender, body.job, nowMs);
       return;
     case 'hello':
       handleHello(context, nodeIndex, body, true);
@@ -186,7 +185,10 @@ function handlePacket(context: Context, nodeIndex: number, { sender, body }: Pac
       return;
     case 'offer': {
       const offer = decodeOffer(body.encoded);
-      if (offer?.epoch === state.epoch) receiveOffer(context, nodeIndex, offer.job, offer.gpus);
+      if (offer?.epoch !== state.epoch || readNodeId(offer.report, 0) !== sender) return;
+      mergeReport(state.table, nodeIndex, offer.report, 0, nowMs);
+      state.unresponsive.delete(nodeIndex);
+      receiveOffer(context, nodeIndex, offer.job, offer.gpus);
       return;
     }
   }
@@ -203,13 +205,12 @@ function receivePending(context: Context, nodeIndex: number, encoded: Uint8Array
 function receiveReserve(context: Context, dispatcher: number, body: ReserveBody): void {
   const { state, nowMs } = context;
   const { nonce, job } = body;
-  reserve(state.reservations, { dispatcher, job, ...toAllocation(body) }, nowMs);
+  admitJob(context, { dispatcher, job, ...toAllocation(body) });
   // No STARTED packet follows the renewal of a running job's reservation.
   if (body.isStarted) markStarted(state.reservations, dispatcher, job, nowMs);
   state.jobsConfirmedMs.set(dispatcher, nowMs);
-  removeOffer(state.queue, dispatcher, job);
   state.lastRequestMs = nowMs;
-  // Nonce 0 means that no reply is expected, as when the dispatcher accepts an offer.
+  // Nonce 0 means that no reply is expected, as when the dispatcher renews a reservation.
   if (nonce !== 0) sendReply(context, dispatcher, nonce);
 }
 

@@ -28,8 +28,6 @@ interface Peer extends WindowedMinimum {
   receivedMs: number;
   /** When the peer last replied during a placement. */
   repliedMs: number;
-  /** When this daemon last released a reservation on the peer. */
-  releasedMs: number;
   /** The estimate that the last probes have verified. */
   verifiedMs: number;
   /** How many probes the current verification may still send. */
@@ -149,7 +147,6 @@ function createPeer(): Peer {
     timestamp: 0,
     receivedMs: 0,
     repliedMs: -Infinity,
-    releasedMs: -Infinity,
     verifiedMs: 0,
     probesLeft: 0,
   };

@@ -22,8 +22,6 @@ export function sendPacket({ state, nowMs, effects }: Context, to: number, body:
     echo,
     body,
   });
-  const peer = body.type === 'release' && state.roundTrips.peers.get(to);
-  if (peer) peer.releasedMs = nowMs;
   state.authenticator.seal(bytes, to);
   state.counters.packetsSent += 1;
   state.counters.bytesSent += bytes.byteLength;

@@ -3,7 +3,9 @@
  * report, and notifies each job's node.
  */
 import type { Backoff, Client, Context, PlacedJob } from '../daemon-state.ts';
+import { estimateRttMs } from '../gossip/round-trips.ts';
 import { sendPacket } from '../gossip/send.ts';
+import { TICK_MS } from '../gossip/table.ts';
 import { markFinished, markStarted, toAllocation } from '../load/reservation-table.ts';
 import { addJobToHash, emptyDigest, type JobDigest } from '../load/reconcile.ts';
 import { recordPlacement } from '../placement/responses.ts';
@@ -104,8 +106,11 @@ export function finishJob(
   registerFinish(state.registry, job, outcome, nowMs);
   state.clients.get(client)?.jobs.delete(job);
   if (placed.node === state.cluster.self.id)
-    markFinished(state.reservations, placed.node, job, nowMs);
-  else sendPacket(context, placed.node, { type: 'release', job });
+    return markFinished(state.reservations, placed.node, job, nowMs);
+  sendPacket(context, placed.node, { type: 'release', job });
+  // A script's next command would otherwise avoid the node. Negative keys are not nonces.
+  const releasedMs = nowMs + estimateRttMs(state.roundTrips, placed.node, nowMs);
+  state.virtualLoads.set(-job, { ...placed, releasedMs, untilMs: nowMs + 2 * TICK_MS });
 }
 
 const RETAINED_QUEUE_TIMES_MAX = 64;

@@ -47,7 +47,8 @@ function findProvisionalJob(
   );
 }
 
-/** The client of an exclusive job requests the CPUs that it was granted, so that flag is ignored. */
+/** Ignores the flags that apply only to the wait, which the job's own client does not repeat. */
 function getResourceKey({ constraints }: Pick<PlacementRequest, 'constraints'>): string {
-  return JSON.stringify({ ...toResourceRequest(constraints), isExclusive: undefined });
+  const { isExclusive: _, skipsCpuWait: __, ...resources } = toResourceRequest(constraints);
+  return JSON.stringify(resources);
 }

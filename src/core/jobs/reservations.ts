@@ -2,28 +2,35 @@
 import { poolOf } from '../cluster/cluster.ts';
 import type { Context, DaemonState } from '../daemon-state.ts';
 import { sendPacket } from '../gossip/send.ts';
-import { type Allocation, reserve, toAllocation } from '../load/reservation-table.ts';
-import { type LockGrant, needsLock } from '../load/resource-locks.ts';
-import { LOAD_REPORT_BYTES, readCpus, readTotalBytes } from '../wire/load-report.ts';
+import { TICK_MS } from '../gossip/table.ts';
+import { type Allocation, toAllocation } from '../load/reservation-table.ts';
+import type { LockGrant } from '../load/resource-locks.ts';
+import { getCapacity } from '../queue/free-resources.ts';
+import { admitJob } from '../queue/node-queue.ts';
+import type { JobConstraints } from '../wire/constraints.ts';
+
+type JobRequest = Allocation & Pick<JobConstraints, 'wait'>;
 
 /**
  * Reserves resources for a job on the node with the ID `node`: directly if it is the local node,
  * otherwise with a RESERVE packet.
  *
- * @param nonce If not 0, a remote node sends a reply that contains it.
+ * @param nonce If not 0, a remote node sends a reply that contains it. Until then, the job counts
+ *   as a `VirtualLoad`.
  */
 export function requestReservation(
   context: Context,
   node: number,
   job: number,
-  request: Allocation,
+  request: JobRequest,
   nonce = 0,
 ): void {
   const { state, nowMs } = context;
   const allocation = assignLockId(state, job, request);
   if (node === state.cluster.self.id)
-    reserve(state.reservations, { dispatcher: node, job, ...allocation }, nowMs);
-  else sendPacket(context, node, { type: 'reserve', nonce, job, ...allocation });
+    return admitJob(context, { dispatcher: node, job, ...allocation });
+  sendPacket(context, node, { type: 'reserve', nonce, job, ...allocation });
+  if (nonce !== 0) state.virtualLoads.set(nonce, { node, ...allocation, untilMs: nowMs + TICK_MS });
 }
 
 /**
@@ -42,33 +49,28 @@ export function renewReservations(context: Context): void {
 }
 
 /**
- * Returns a job's allocation, with a lock ID if it needs one. A job that outlived the previous
+ * Returns a job's allocation, with a lock ID if it was queued. A job that outlived the previous
  * daemon keeps its ID. Each run of each daemon counts from a different pseudorandom base.
  */
-export function assignLockId(state: DaemonState, job: number, request: Allocation): Allocation {
-  if (request.lockId !== undefined || !needsLock(request)) return toAllocation(request);
+export function assignLockId(state: DaemonState, job: number, request: JobRequest): Allocation {
+  const allocation = toAllocation(request);
+  if (allocation.lockId !== undefined || !request.wait) return allocation;
   const base = Math.imul(state.cluster.self.id ^ state.epoch, 0x9e3779b1);
-  return { ...toAllocation(request), lockId: (base + job) >>> 0 || 1 };
+  return { ...allocation, lockId: (base + job) >>> 0 || 1 };
 }
 
 /** Returns what the agent must know to have the lock `id` taken on a node. */
-export function grantLock(state: DaemonState, nodeIndex: number, id: number): LockGrant {
-  return { id, pool: poolOf(state.roster.nodes[nodeIndex]!), ...getCapacity(state, nodeIndex) };
-}
-
-/**
- * Returns a node's CPUs and memory. Capacity does not change while a node is down, so this uses the
- * node's last report, however old.
- */
-export function getCapacity(
-  { measurement, roster, selfIndex, table }: DaemonState,
+export function grantLock(
+  state: DaemonState,
   nodeIndex: number,
-): { readonly totalCpus: number; readonly totalBytes: number } {
-  const at = nodeIndex * LOAD_REPORT_BYTES;
-  const isSelf = nodeIndex === selfIndex;
-  const measuredCpus = isSelf ? measurement.cpus : readCpus(table.reports, at);
+  id: number,
+  { wait }: JobConstraints,
+): LockGrant {
+  const { totalCpus, totalBytes } = getCapacity(state, nodeIndex);
   return {
-    totalCpus: roster.nodes[nodeIndex]!.cpus ?? measuredCpus,
-    totalBytes: isSelf ? measurement.totalBytes : readTotalBytes(table.reports, at),
+    id,
+    pool: poolOf(state.roster.nodes[nodeIndex]!),
+    totalCpus: wait?.skipsCpuWait ? 0 : totalCpus,
+    totalBytes,
   };
 }

@@ -5,6 +5,7 @@
 import * as v from 'valibot';
 import type { DaemonState } from '../daemon-state.ts';
 import { type Infer, nonNegative, unsigned } from '../schema.ts';
+import { addCpus } from '../wire/constraints.ts';
 import { formatCount, formatSize } from '../text/quantity.ts';
 import { HAS_FOREIGN_JOBS, LOAD_REPORT_BYTES, readFlags } from '../wire/load-report.ts';
 import type { ResourceLock } from './resource-locks.ts';
@@ -18,7 +19,7 @@ export const foreignJobsSchema = v.pipe(
     uid: v.pipe(unsigned, v.description('User ID on that node.')),
     user: v.string(),
     jobs: unsigned,
-    cpus: v.pipe(unsigned, v.description('Dedicated CPUs.')),
+    cpus: v.pipe(nonNegative, v.description('Dedicated CPUs.')),
     memoryBytes: v.pipe(nonNegative, v.description('Reserved memory.')),
   }),
   v.description("What one user's jobs from another cluster or an unreachable caller hold."),
@@ -41,7 +42,7 @@ function sumByOwner(locks: readonly ResourceLock[]): ForeignJobs[] {
       uid,
       user,
       jobs: before.jobs + 1,
-      cpus: before.cpus + cpus,
+      cpus: addCpus(before.cpus, cpus),
       memoryBytes: before.memoryBytes + memoryBytes,
     });
   }

@@ -44,9 +44,15 @@ export function localReport(state: DaemonState, nowMs: number): LoadReport {
  * busy even while idle, but the measurement does not show which job is using the CPUs. So while any
  * job has dedicated CPUs, the load is at least the sum of all reservations.
  */
-export function localLoad({ estimate, reservations }: DaemonState): number {
+export function localLoad(state: DaemonState): number {
+  const { reservations } = state;
   const minLoad = countDedicatedCpus(reservations) > 0 ? countReservedCpus(reservations) : 0;
-  return Math.max(minLoad, estimate.runnable + unmeasuredLoad(reservations, LOAD_TAU_MS));
+  return Math.max(minLoad, runnableLoad(state));
+}
+
+/** Returns the local node's runnable processes, including those of jobs that are about to start. */
+export function runnableLoad({ estimate, reservations }: DaemonState): number {
+  return estimate.runnable + unmeasuredLoad(reservations, LOAD_TAU_MS);
 }
 
 /**

@@ -4,6 +4,7 @@
  * finish, to correct the measured load (`load-estimate.ts`).
  */
 import type { GrantedGpu } from '../gpus.ts';
+import { addCpus } from '../wire/constraints.ts';
 import {
   createLoadCorrection,
   decayImpulses,
@@ -26,23 +27,15 @@ export interface Allocation {
   readonly cpus: number;
   readonly memoryBytes: number;
   /**
-   * The CPUs are dedicated to the job (`--cpus`): they count as busy until it finishes, even while
-   * it is idle.
+   * Identifies the resource lock of a queued job. Never 0. Such a job's CPUs are _dedicated_: they count
+   * as busy until it finishes, even while it is idle.
    */
-  readonly hasDedicatedCpus?: true;
-  /** Identifies the job's resource lock, if it needs one. Never 0. */
   readonly lockId?: number;
 }
 
-/** Copies the fields of an `Allocation` from a larger object. */
-export function toAllocation(source: Allocation): Allocation {
-  const { cpus, memoryBytes, hasDedicatedCpus, lockId } = source;
-  return {
-    cpus,
-    memoryBytes,
-    ...(hasDedicatedCpus && { hasDedicatedCpus }),
-    ...(lockId !== undefined && { lockId }),
-  };
+/** Extracts an `Allocation` from a larger object, such as the constraints of a job. */
+export function toAllocation({ cpus, memoryBytes, lockId }: Allocation): Allocation {
+  return { cpus, memoryBytes, ...(lockId !== undefined && { lockId }) };
 }
 
 /**
@@ -58,8 +51,6 @@ export interface Reservation extends Allocation {
 /** A reservation and the progress of its job. */
 export interface ReservationEntry extends Reservation {
   readonly reservedMs: number;
-  /** An offer has none until its dispatcher accepts it. */
-  lockId?: number;
   /** Undefined until the job starts. */
   startedMs: number | undefined;
   isFinished: boolean;
@@ -73,7 +64,7 @@ export interface ReservationTable extends LoadCorrection {
   liveJobCount: number;
   /** CPUs reserved by all live jobs. */
   liveCpus: number;
-  /** CPUs that are dedicated to jobs, rounded up per job. */
+  /** CPUs that are dedicated to jobs. */
   dedicatedCpus: number;
   /** Live jobs that have reserved memory. */
   readonly withMemory: Set<ReservationEntry>;
@@ -127,33 +118,29 @@ export function reserve(
 ): boolean {
   const { dispatcher, job, cpus } = reservation;
   const entries = reservations.jobs.get(dispatcher) ?? new Map<number, ReservationEntry>();
-  const existing = entries.get(job);
-  if (existing) {
-    adoptLock(reservations, existing, reservation.lockId);
-    return true;
-  }
+  if (entries.has(job)) return true;
   if (entries.size >= ENTRIES_MAX - reservations.liveJobCount) return false;
   reservations.jobs.set(dispatcher, entries);
   const entry = { ...reservation, reservedMs: nowMs, startedMs: undefined, isFinished: false };
   entries.set(job, entry);
   reservations.liveJobCount += 1;
-  reservations.liveCpus += cpus;
-  if (entry.hasDedicatedCpus) reservations.dedicatedCpus += Math.ceil(cpus);
+  updateCpuTotals(reservations, entry, cpus);
   reservations.startingCpus += cpus;
   if (entry.memoryBytes > 0) reservations.withMemory.add(entry);
   if (reservation.gpus) reservations.withGpus.add(entry);
-  adoptLock(reservations, entry, reservation.lockId);
+  adoptLock(reservations, entry);
   return true;
 }
 
+function updateCpuTotals(reservations: ReservationTable, entry: Allocation, change: number): void {
+  reservations.liveCpus = addCpus(reservations.liveCpus, change);
+  if (entry.lockId !== undefined)
+    reservations.dedicatedCpus = addCpus(reservations.dedicatedCpus, change);
+}
+
 /** Links an entry to its job's lock, which then no longer counts as foreign. */
-function adoptLock(
-  reservations: ReservationTable,
-  entry: ReservationEntry,
-  lockId: number | undefined,
-): void {
-  if (lockId === undefined || reservations.lockIds.has(lockId)) return;
-  entry.lockId = lockId;
+function adoptLock(reservations: ReservationTable, { lockId }: Allocation): void {
+  if (lockId === undefined) return;
   reservations.lockIds.add(lockId);
   setForeignLocks(reservations, reservations.foreignLocks);
 }
@@ -213,8 +200,7 @@ export function markFinished(
   entries.delete(job);
   if (entries.size === 0) reservations.jobs.delete(dispatcher);
   reservations.liveJobCount -= 1;
-  reservations.liveCpus -= entry.cpus;
-  if (entry.hasDedicatedCpus) reservations.dedicatedCpus -= Math.ceil(entry.cpus);
+  updateCpuTotals(reservations, entry, -entry.cpus);
   reservations.withMemory.delete(entry);
   if (entry.lockId !== undefined) {
     // Only the kernel knows whether the job is really gone.
@@ -225,18 +211,6 @@ export function markFinished(
   // A job that never ran left no trace in the measured load.
   if (entry.startedMs === undefined) reservations.startingCpus -= entry.cpus;
   else queueImpulse(reservations, -entry.cpus, nowMs);
-}
-
-/** Releases the reservation of a job that was never launched, so its GPUs are free immediately. */
-export function cancelReservation(
-  reservations: ReservationTable,
-  dispatcher: number,
-  job: number,
-  nowMs: number,
-): void {
-  const entry = reservations.jobs.get(dispatcher)?.get(job);
-  markFinished(reservations, dispatcher, job, nowMs);
-  if (entry) reservations.withGpus.delete(entry);
 }
 
 /**

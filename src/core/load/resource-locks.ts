@@ -12,6 +12,8 @@
 import * as v from 'valibot';
 import { MEBIBYTE } from '../gpus.ts';
 import { type Infer, nonNegative, unsigned } from '../schema.ts';
+import { toMillicpus } from '../wire/constraints.ts';
+import type { Allocation } from './reservation-table.ts';
 
 /** A running job's lock, as any user of the node may have advertised it. */
 export interface ResourceLock {
@@ -33,23 +35,10 @@ export const lockGrantSchema = v.object({
   id: unsigned,
   /** See `poolOf` in `../cluster/cluster.ts`. */
   pool: v.string(),
-  /** The node's capacity, or 0 if it is unknown. */
+  /** The node's capacity, or 0 if the job need not check it. */
   totalCpus: nonNegative,
   totalBytes: nonNegative,
 });
-
-/** The parts of a resource request that determine its lock. */
-interface LockRequest {
-  readonly cpus: number;
-  readonly memoryBytes: number;
-  readonly hasDedicatedCpus?: true;
-  readonly wait?: { readonly gpus: number } | undefined;
-}
-
-/** Returns whether a job holds resources even while it is idle. Other jobs take no lock. */
-export function needsLock({ hasDedicatedCpus, memoryBytes }: LockRequest): boolean {
-  return hasDedicatedCpus === true || memoryBytes > 0;
-}
 
 /**
  * Reports and reservations round memory sizes down by up to 1 in 1024. With this margin, the kernel
@@ -59,22 +48,15 @@ const MEMORY_MARGIN = 1 + 1 / 256;
 
 /**
  * Formats the lock that a supervisor must take as `POOL/ID/CPUS/MEMORY`. Each resource has the form
- * `WANTED,REQUIRED,TOTAL`, with memory in MiB. The job starts only if it gets the required amounts.
+ * `WANTED,TOTAL`, in millicpus or MiB. The job starts only if it gets the lower of the two.
  */
-export function formatResourceLock(grant: LockGrant, request: LockRequest): string {
-  const cpus = request.hasDedicatedCpus ? Math.ceil(request.cpus) : 0;
-  // Only a queued job without GPUs waits for free CPUs (see `tryFit`).
-  const requiredCpus = request.wait?.gpus === 0 ? cpus : 0;
-  const mebibytes = Math.floor(request.memoryBytes / MEBIBYTE);
-  const totalMebibytes = Math.ceil((grant.totalBytes * MEMORY_MARGIN) / MEBIBYTE);
-  const formatResource = (wanted: number, required: number, total: number): string =>
-    `${wanted},${Math.min(required, total)},${total}`;
-  return [
-    grant.pool,
-    grant.id,
-    formatResource(cpus, requiredCpus, Math.ceil(grant.totalCpus)),
-    formatResource(mebibytes, mebibytes, totalMebibytes),
-  ].join('/');
+export function formatResourceLock(grant: LockGrant, request: Allocation): string {
+  const millicpus = [request.cpus, Math.ceil(grant.totalCpus)].map(toMillicpus);
+  const mebibytes = [
+    Math.floor(request.memoryBytes / MEBIBYTE),
+    Math.ceil((grant.totalBytes * MEMORY_MARGIN) / MEBIBYTE),
+  ];
+  return [grant.pool, grant.id, millicpus.join(), mebibytes.join()].join('/');
 }
 
 /** The most locks that a daemon counts, because any user can advertise any number of them. */
@@ -82,7 +64,7 @@ export const LOCKS_MAX = 4096;
 
 /** `@dsh-job/POOL/ID/CPUS/MIB/UID/PID/SINCE`, where SINCE is in seconds since boot. */
 const lockPattern =
-  / @dsh-job\/([\w.-]{1,32})\/(\d{1,10})\/(\d{1,4})\/(\d{1,9})\/(\d{1,10})\/\d{1,7}\/(\d{1,10})$/gm;
+  / @dsh-job\/([\w.-]{1,32})\/(\d{1,10})\/(\d{1,4}(?:\.\d{1,3})?)\/(\d{1,9})\/(\d{1,10})\/\d{1,7}\/(\d{1,10})$/gm;
 
 /**
  * Parses the resource locks of one pool in /proc/net/unix, where each appears as an abstract socket

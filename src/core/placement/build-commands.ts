@@ -7,6 +7,7 @@
 import type { BuildProfile } from '../wire/build-profile.ts';
 import { defaultConstraints } from '../wire/constraints.ts';
 import { EXTRA_SLOTS_PER_NODE } from './build-load.ts';
+import { byCost } from './candidates.ts';
 import type { Candidate, Policy } from './cost.ts';
 import type { Evaluation, Exclusion } from './placement-state.ts';
 
@@ -38,7 +39,7 @@ export function applyBuildRules(
     if (!exclusion || isPreferredByPolicy(self, remote.node, policy)) return remote;
     return { ...remote, cost: Infinity, exclusion };
   };
-  const remotes = evaluations.filter(({ node }) => !node.self).sort((a, b) => a.cost - b.cost);
+  const remotes = evaluations.filter(({ node }) => !node.self).sort(byCost);
   return [self, ...remotes.map(apply)];
 }
 
@@ -48,16 +49,6 @@ export function listNodesToWarm(evaluations: readonly Evaluation[]): string[] {
     .filter(({ exclusion, lastResort }) => exclusion === 'cold' && lastResort === undefined)
     .slice(0, NODES_TO_WARM_MAX)
     .map(({ node }) => node.name);
-}
-
-/** Returns whether one more process would get a CPU of its own on the local node. */
-export function hasFreeLocalCpu({ cpus, load }: Pick<Candidate, 'cpus' | 'load'>): boolean {
-  return load + 1 < Math.max(cpus, 1) + FREE_CPU_LOAD_MAX;
-}
-
-/** Returns whether a command is the only recipe command, so that the whole build waits for it. */
-export function isSerialStep({ otherRecipeCount }: BuildProfile): boolean {
-  return otherRecipeCount === 0;
 }
 
 /** Returns whether a node is distant, and lacks the files that a build command needs. */
@@ -79,8 +70,10 @@ function findExclusion(
   const hasLocalSlot = self.load < self.cpus + EXTRA_SLOTS_PER_NODE;
   if (isDistant && hasLocalSlot && expectedCpuMs < ROUND_TRIPS_MIN * node.rttMs) return 'slower';
   if (needsWarmUp(node, profile)) return 'cold';
-  const gainsNothing = hasFreeLocalCpu(self) && node.speed <= self.speed;
-  const paysOverhead = expectedCpuMs <= SHORT_MS_MAX && (isDistant || isSerialStep(profile));
+  const hasFreeLocalCpu = self.load + 1 < Math.max(self.cpus, 1) + FREE_CPU_LOAD_MAX;
+  const isSerialStep = profile.otherRecipeCount === 0;
+  const gainsNothing = hasFreeLocalCpu && node.speed <= self.speed;
+  const paysOverhead = expectedCpuMs <= SHORT_MS_MAX && (isDistant || isSerialStep);
   return gainsNothing && paysOverhead ? 'slower' : undefined;
 }
 

@@ -116,6 +116,19 @@ export function findCheapest(
   );
 }
 
+/** Orders evaluations, cheapest first. */
+export function byCost(a: Evaluation, b: Evaluation): number {
+  return a.cost - b.cost;
+}
+
+/** Returns whether `node` is a preferred node that `findCheapest` would choose over `other`. */
+export function ranksBefore(node: Evaluation, other: Evaluation): boolean {
+  return (
+    node.lastResort === undefined &&
+    node.cost < (other.lastResort === undefined ? other.cost : Infinity)
+  );
+}
+
 /**
  * Draws an index with probability proportional to its weight. Returns -1 if no weight is positive.
  */

@@ -10,7 +10,7 @@
  *    node has a free CPU, it is chosen.
  * 5. Otherwise, or after 4 ms without a reply, the daemon _probes_ the rest of the shortlist: it
  *    asks those nodes for their current load. It waits 20 ms in total, or up to 100 ms if no node
- *    that has replied has a free CPU.
+ *    that has replied has a free CPU, or if a late one has reported a lower cost.
  * 6. The cheapest node that replied wins. If that is a different node, the reservation moves to it.
  * 7. The winner's reply shows whether other dispatchers have just reserved its free CPUs. If so,
  *    step 6 repeats once.
@@ -18,20 +18,24 @@
  * These times are for a fast link. `deadlines.ts` extends them for distant nodes, and skips the waits
  * that are not worth a long round trip.
  *
- * If there is only one candidate, it is chosen without waiting for a reply. With `--wait`, the
- * selection stops after step 4, and the job is queued if no CPU is free. The nodes then make
- * offers, as for `--gpus`; see `../queue/`.
+ * If there is only one candidate, it is chosen without waiting for a reply. A queued job is ranked by
+ * the same costs, but among the nodes that offer its resources (`../queue/offers.ts`).
  *
  * @see "How a node is chosen" in docs/internals/placement.md, for the measurements behind this
  *   rule.
  */
 import type { Context } from '../daemon-state.ts';
 import { sendPacket } from '../gossip/send.ts';
-import { TICK_MS } from '../gossip/table.ts';
 import { requestReservation } from '../jobs/reservations.ts';
-import { cancelReservation } from '../load/reservation-table.ts';
+import { markFinished } from '../load/reservation-table.ts';
 import { recordPlacement, refuseWithoutNode } from './responses.ts';
-import { drawShortlist, findCheapest, evaluateNodes, selectCandidates } from './candidates.ts';
+import {
+  drawShortlist,
+  findCheapest,
+  evaluateNodes,
+  ranksBefore,
+  selectCandidates,
+} from './candidates.ts';
 import {
   canSkipReply,
   EXTENDED_TIMEOUT_MS,
@@ -43,7 +47,7 @@ import {
   PROBE_TIMEOUT_MS,
   setDeadline,
 } from './deadlines.ts';
-import { recordDecision } from './explain.ts';
+import { recordSelection } from './explain.ts';
 import { createEvaluationContext, createEvaluator, hasFreeCpu, evaluateNode } from './evaluate.ts';
 import type { Evaluation, NodeSelection, PlacementRequest } from './placement-state.ts';
 import { applyBuildRules, listNodesToWarm } from './build-commands.ts';
@@ -60,15 +64,11 @@ export function beginSelection(context: Context, request: PlacementRequest): voi
   const self = candidates.find(({ node }) => node.self);
   const shortlist = new Set([...drawShortlist(candidates, random), ...(self ? [self] : [])]);
   const cheapest = findCheapest([...shortlist], random);
-  const isFree = cheapest !== undefined && hasFreeCpu(cheapest, request.constraints);
-  if (request.constraints.wait && !isFree) {
-    state.requestsToEnqueue.push(request);
-    return;
-  }
   if (!cheapest) {
     refuseWithoutNode(context, request);
     return;
   }
+  const isFree = hasFreeCpu(cheapest, request.constraints);
   const others = [...shortlist].filter((node) => node !== cheapest && node !== self);
   const selection: NodeSelection = {
     request,
@@ -125,9 +125,8 @@ export function receiveReply(context: Context, nodeIndex: number, nonce: number)
   const isFree = hasFreeCpu(evaluate(nodeIndex), selection.request.constraints);
   if (isFree && selection.reservation?.nodeIndex === nodeIndex)
     completeSelection(context, selection);
-  else if (selection.request.constraints.wait) deferToQueue(context, selection);
   else if (selection.unprobed.length > 0) probeOthers(context, selection);
-  else if (isFree) decide(context, selection);
+  else if (isFree && !expectsBetterReply(context, selection)) decide(context, selection);
   else awaitReplies(context, selection, selection.timeoutMs);
 }
 
@@ -136,8 +135,7 @@ export function handleSelectionTimeouts(context: Context): void {
   const { state, nowMs } = context;
   for (const selection of state.selections.values()) {
     if (selection.deadlineMs > nowMs) continue;
-    if (selection.request.constraints.wait) deferToQueue(context, selection);
-    else if (selection.unprobed.length > 0) hedge(context, selection);
+    if (selection.unprobed.length > 0) hedge(context, selection);
     else if (shouldExtendDeadline(context, selection))
       setDeadline(context, selection, EXTENDED_TIMEOUT_MS);
     else {
@@ -161,17 +159,6 @@ export function cancelSelections(context: Context): PlacementRequest[] {
   for (const selection of selections) releaseReservation(context, selection);
   context.state.selections.clear();
   return selections.map(({ request }) => request);
-}
-
-/**
- * Abandons the selection and queues the `--wait` job, because the cheapest node did not confirm
- * that it has a free CPU.
- */
-function deferToQueue(context: Context, selection: NodeSelection): void {
-  const { state } = context;
-  state.selections.delete(selection.nonce);
-  releaseReservation(context, selection);
-  if (state.clients.has(selection.request.client)) state.requestsToEnqueue.push(selection.request);
 }
 
 /** Probes the rest of the shortlist, because the node with the reservation is late. */
@@ -209,7 +196,7 @@ function awaitReplies(context: Context, selection: NodeSelection, timeoutMs: num
 
 /**
  * Returns whether to wait longer for replies. Waiting is worthwhile if every node that has replied
- * is busy, and at least one of the remaining nodes is not already known to be unresponsive.
+ * is busy or worse, unless all remaining nodes are already known to be unresponsive.
  */
 function shouldExtendDeadline(context: Context, selection: NodeSelection): boolean {
   const { latenciesMs, timeoutMs, request } = selection;
@@ -219,7 +206,19 @@ function shouldExtendDeadline(context: Context, selection: NodeSelection): boole
   )
     return false;
   const evaluate = createEvaluator(context, selection);
-  return ![...latenciesMs.keys()].some((each) => hasFreeCpu(evaluate(each), request.constraints));
+  const hasFreeNode = [...latenciesMs.keys()].some((each) =>
+    hasFreeCpu(evaluate(each), request.constraints),
+  );
+  return !hasFreeNode || expectsBetterReply(context, selection);
+}
+
+/** Returns whether a node that has yet to reply ranks before all that have. */
+function expectsBetterReply(context: Context, selection: NodeSelection): boolean {
+  const evaluate = createEvaluator(context, selection);
+  const replied = [...selection.latenciesMs.keys()].map(evaluate);
+  return [...selection.outstanding]
+    .map(evaluate)
+    .some((late) => replied.every((each) => ranksBefore(late, each)));
 }
 
 /**
@@ -257,17 +256,14 @@ function decide(context: Context, selection: NodeSelection): void {
  * to which the node replies.
  */
 function reserveOn(context: Context, selection: NodeSelection, nodeIndex: number): void {
-  const { state, nowMs } = context;
+  const { state } = context;
   const { nonce, request, outstanding } = selection;
-  const { cpus, memoryBytes } = request.constraints;
   const { id: node } = state.roster.nodes[nodeIndex]!;
   state.lastJobId += 1;
   const job = state.lastJobId;
   selection.reservation = { nodeIndex, job };
   requestReservation(context, node, job, request.constraints, nonce);
-  if (nodeIndex === state.selfIndex) return;
-  outstanding.add(nodeIndex);
-  state.virtualLoads.set(nonce, { node, cpus, memoryBytes, untilMs: nowMs + TICK_MS });
+  if (nodeIndex !== state.selfIndex) outstanding.add(nodeIndex);
 }
 
 function releaseReservation(context: Context, { reservation, nonce }: NodeSelection): void {
@@ -276,7 +272,7 @@ function releaseReservation(context: Context, { reservation, nonce }: NodeSelect
   const node = state.roster.nodes[reservation.nodeIndex]!.id;
   state.virtualLoads.delete(nonce);
   if (reservation.nodeIndex === state.selfIndex)
-    cancelReservation(state.reservations, node, reservation.job, nowMs);
+    markFinished(state.reservations, node, reservation.job, nowMs);
   else sendPacket(context, node, { type: 'release', job: reservation.job });
 }
 
@@ -291,7 +287,7 @@ function completeSelection(context: Context, selection: NodeSelection): void {
     return;
   }
   state.counters.placements += 1;
-  recordDecision(context, selection);
+  recordSelection(context, selection);
   const placement = recordPlacement(context, request, reservation!.nodeIndex, reservation!.job);
   const advice = request.profile && { nodesToWarm: listNodesToWarm(evaluations) };
   effects.push({ type: 'reply', client, reply: { op: 'placed', id, ...placement, ...advice } });

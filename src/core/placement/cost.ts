@@ -19,11 +19,13 @@ export interface Candidate {
   readonly speed: number;
   readonly freeBytes: number;
   readonly totalBytes: number;
+  /** The number of free GPUs, or 0 if the job would take none of them. */
+  readonly freeGpus: number;
   /** The number of dsh jobs on the node. */
   readonly jobs: number;
-  /** From the cluster file. A higher value makes the node's load cost more. */
+  /** From the cluster file. A weight of 2 means that jobs take twice as long. */
   readonly loadWeight: number;
-  /** From the cluster file. A higher value makes the node's memory cost less. */
+  /** From the cluster file. It multiplies the node's free memory. */
   readonly memoryWeight: number;
   /** Time since the metrics were measured. */
   readonly ageMs: number;
@@ -45,6 +47,8 @@ export interface Policy {
   cost(candidate: Candidate, resources: JobResources): number;
   /** Returns the named terms of the cost, to explain a decision. */
   terms?(candidate: Candidate, resources: JobResources): { readonly [name: string]: number };
+  /** Replaces `cost` for the TCP ports 8181 and 8282. */
+  readonly classicCost?: Policy['cost'];
 }
 
 /** The resources that a job requests, as a policy sees them. */
@@ -59,60 +63,83 @@ export const builtinPolicies: { readonly [name: string]: Policy } = {
   loadavg: createPolicy('loadavg', ({ loadavg }) => loadavg),
 };
 
-/** Returns a policy whose cost is the sum of a load term, a memory term and a link term. */
+/** Returns a policy whose cost is the sum of `computeTerms`, for the load including the link's. */
 function createPolicy(name: string, getLoad: (candidate: Candidate) => number): Policy {
-  const loadTerm = (candidate: Candidate, { cpus }: JobResources): number =>
-    loadCost(candidate, getLoad(candidate) + cpus);
+  const cost: Policy['cost'] = (candidate, resources) =>
+    sumTerms(computeTerms(candidate, resources, getLoad(candidate) + getLinkLoad(candidate)));
   return {
     name,
-    cost: (candidate, resources) =>
-      loadTerm(candidate, resources) +
-      memoryCost(candidate, resources.memoryBytes) +
-      linkCost(candidate),
-    terms: (candidate, resources) => ({
-      load: loadTerm(candidate, resources),
-      memory: memoryCost(candidate, resources.memoryBytes),
-      link: linkCost(candidate),
-    }),
+    cost,
+    // As in the original dsh, the weight multiplies the load even on a node with free CPUs, so that
+    // consecutive queries rotate in proportion to the weights.
+    classicCost: (candidate, resources) =>
+      (cost({ ...candidate, cpus: 1, load: 0, loadavg: 0 }, resources) * (getLoad(candidate) + 1)) /
+      candidate.cpus,
+    terms(candidate, resources) {
+      const terms = computeTerms(candidate, resources, getLoad(candidate));
+      const { gpus, ...others } = terms;
+      return {
+        ...others,
+        ...(gpus > 0 && { gpus }),
+        link: cost(candidate, resources) - sumTerms(terms),
+      };
+    },
+  };
+}
+
+/** These fractions of the run time are small, so that they decide only between about equal nodes. */
+const DISCOUNT_PER_CPU_DOUBLING = 0.01;
+const DISCOUNT_PER_MEMORY_DOUBLING = 0.0025;
+/** Packs GPU jobs (best fit), so that a large one finds enough GPUs on another node. */
+const SURCHARGE_PER_FREE_GPU = 0.01;
+const GIBIBYTE = 2 ** 30;
+
+/**
+ * Returns the job's expected run `time`, relative to an idle node of speed 1, and the tie-breakers.
+ * Idle CPUs and free memory do not make a job faster, but it may use more than it has requested.
+ */
+function computeTerms(node: Candidate, job: JobResources, load: number) {
+  const time =
+    (estimateSlowdown(node.cpus, load, Math.max(1, job.cpus)) * node.loadWeight) / node.speed;
+  const freeGibibytes = (node.memoryWeight * (node.freeBytes - job.memoryBytes)) / GIBIBYTE;
+  return {
+    time,
+    idle: -time * DISCOUNT_PER_CPU_DOUBLING * countDoublings(node.cpus - load),
+    memory: -time * DISCOUNT_PER_MEMORY_DOUBLING * countDoublings(freeGibibytes),
+    gpus: time * SURCHARGE_PER_FREE_GPU * node.freeGpus,
   };
 }
 
 /**
- * Estimates the job's slowdown on the node: processes per CPU, including the job, scaled by the
- * node's weight and speed.
+ * Returns 1 if the job's processes get CPUs of their own. Otherwise, the slowdown that they cause to
+ * others counts too. Without that, jobs would crowd onto a fast node until it is as slow as the rest.
  */
-function loadCost(candidate: Candidate, load: number): number {
-  return (candidate.loadWeight * load) / (candidate.cpus * candidate.speed);
+function estimateSlowdown(cpus: number, load: number, processes: number): number {
+  const sumDelays = (count: number): number => count * Math.max(0, count / cpus - 1);
+  return 1 + (sumDelays(load + processes) - sumDelays(load)) / processes;
 }
 
-/**
- * Returns the opportunity cost of the job's memory. The cost doubles with each additional tenth of
- * the node's memory in use. With default weights, full memory costs 1, which is as much as a load
- * of one process per CPU. As in the original dsh, a higher `memoryWeight` means faster memory and
- * so a lower cost.
- *
- * @see Amir et al., "An Opportunity Cost Approach for Job Assignment in a Scalable Computing
- *   Cluster", IEEE TPDS, 2000.
- */
-function memoryCost(candidate: Candidate, requestedBytes: number): number {
-  const usedFraction = 1 - (candidate.freeBytes - requestedBytes) / candidate.totalBytes;
-  return 2 ** (10 * (usedFraction - 1)) / candidate.memoryWeight;
+function countDoublings(amount: number): number {
+  return Math.log2(1 + Math.max(0, amount));
+}
+
+function sumTerms({ time, idle, memory, gpus }: ReturnType<typeof computeTerms>): number {
+  return time + idle + memory + gpus;
 }
 
 /** The load, in processes, that a cold node counts as having in addition to its own. */
-const COLD_LOAD = 0.25;
+const COLD_LOAD = 1 / 8;
 /** Likewise for each doubling of the round-trip time beyond that of a fast link. */
-const LOAD_PER_RTT_DOUBLING = 1 / 32;
-const DISTANCE_LOAD_MAX = 0.25;
+const LOAD_PER_RTT_DOUBLING = 1 / 64;
+const DISTANCE_LOAD_MAX = 1 / 8;
 
 /**
- * Returns the cost of a cold or distant node, which is 0 for a warm node on a fast link. It is at
- * most that of half a process. So it decides between about equally loaded nodes, but a job that may
- * run for hours never shares a CPU to save a login.
+ * Returns the load that a cold or distant node counts as having, at most a quarter of a process. So
+ * it decides between equally loaded nodes, but a job that may run for hours never shares a CPU to
+ * save a login.
  */
-function linkCost(candidate: Candidate): number {
-  const { rttMs, isWarm } = candidate;
+function getLinkLoad({ rttMs, isWarm }: Candidate): number {
   const doublings = rttMs > FAST_RTT_MS ? Math.log2(rttMs / FAST_RTT_MS) : 0;
   const distanceLoad = Math.min(DISTANCE_LOAD_MAX, LOAD_PER_RTT_DOUBLING * doublings);
-  return loadCost(candidate, distanceLoad + (isWarm ? 0 : COLD_LOAD));
+  return distanceLoad + (isWarm ? 0 : COLD_LOAD);
 }

@@ -4,7 +4,6 @@
  */
 import type { Context } from '../daemon-state.ts';
 import { linkDelayMs } from '../gossip/round-trips.ts';
-import { ageOf } from '../gossip/table.ts';
 import type { JobConstraints } from '../wire/constraints.ts';
 import { createEvaluator } from './evaluate.ts';
 import type { Evaluation, NodeSelection } from './placement-state.ts';
@@ -34,14 +33,12 @@ export function setDeadline(context: Context, selection: NodeSelection, timeoutM
 
 /**
  * Returns the nodes whose replies are worth waiting for: the one with the reservation, those on
- * fast links, and the distant ones whose last reports are outdated or beat every node that has replied.
+ * fast links, and the distant ones whose last reports beat every node that has replied.
  */
 export function listAwaited(context: Context, selection: NodeSelection): number[] {
   const { reservation, outstanding, latenciesMs } = selection;
   const isAlwaysAwaited = (nodeIndex: number): boolean =>
-    nodeIndex === reservation?.nodeIndex ||
-    getDelayMs(context, nodeIndex) === 0 ||
-    isReportOutdated(context, nodeIndex);
+    nodeIndex === reservation?.nodeIndex || getDelayMs(context, nodeIndex) === 0;
   if ([...outstanding].every(isAlwaysAwaited)) return [...outstanding];
   const evaluate = createEvaluator(context, selection);
   const replied = [...latenciesMs.keys()].map(evaluate);
@@ -50,15 +47,6 @@ export function listAwaited(context: Context, selection: NodeSelection): number[
   return [...outstanding].filter(
     (nodeIndex) => isAlwaysAwaited(nodeIndex) || evaluate(nodeIndex).cost < bestCost,
   );
-}
-
-/** Returns whether a node's last report may still count a job that this daemon has since released. */
-function isReportOutdated(context: Context, nodeIndex: number): boolean {
-  const { state, nowMs } = context;
-  const peer = state.roundTrips.peers.get(state.roster.nodes[nodeIndex]!.id);
-  // A report's age lacks its time in transit, and the release has had to travel too.
-  const ageMs = ageOf(state.table, nodeIndex, nowMs) + getDelayMs(context, nodeIndex);
-  return peer !== undefined && nowMs - peer.releasedMs <= ageMs;
 }
 
 /** Returns the time by which a node should have replied. */
@@ -87,10 +75,10 @@ export function getDelayMs({ state, nowMs }: Context, nodeIndex: number): number
  */
 export function canSkipReply(
   { state, nowMs }: Context,
-  { cpus, wait }: JobConstraints,
+  { cpus }: JobConstraints,
   { nodeIndex, node, lastResort }: Evaluation,
 ): boolean {
-  if (node.rttMs < PROBE_TIMEOUT_MS || wait || lastResort !== undefined) return false;
+  if (node.rttMs < PROBE_TIMEOUT_MS || lastResort !== undefined) return false;
   const peer = state.roundTrips.peers.get(state.roster.nodes[nodeIndex]!.id);
   // After a reply, the shortest command takes one more round trip.
   const isAlive = peer !== undefined && nowMs - peer.repliedMs <= node.rttMs + EXTENDED_TIMEOUT_MS;

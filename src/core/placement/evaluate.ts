@@ -4,6 +4,7 @@ import { ageOf, msSinceLastSeen, type Table } from '../gossip/table.ts';
 import { usableAgeMs } from '../gossip/peers.ts';
 import { estimateRttMs } from '../gossip/round-trips.ts';
 import { localReport } from '../load/local-load.ts';
+import { countFreeGpus } from '../queue/free-resources.ts';
 import { formatDuration } from '../text/quantity.ts';
 import {
   decodeLoadReport,
@@ -15,7 +16,6 @@ import type { JobConstraints } from '../wire/constraints.ts';
 import type { BuildActivity } from '../wire/build-profile.ts';
 import { addBuildLoad } from './build-load.ts';
 import type { Candidate, JobResources } from './cost.ts';
-import { currentLoad } from './current-load.ts';
 import {
   type Exclusion,
   exclusionNotes,
@@ -28,10 +28,11 @@ import {
 import { findRestriction } from './restrictions.ts';
 
 /**
- * If the job would leave less than this fraction of a node's memory free, the node is a _last
- * resort_: it is chosen only if every other eligible node is a last resort too.
+ * If the job would leave less memory free than both of these limits, the node is a _last resort_: it
+ * is chosen only if every other eligible node is a last resort too.
  */
 const FREE_MEMORY_FRACTION_MIN = 0.05;
+const FREE_BYTES_MIN = 2 ** 30;
 
 /** The inputs shared by all evaluations of one request at one moment. */
 export interface EvaluationContext {
@@ -40,13 +41,13 @@ export interface EvaluationContext {
   /** The names of the remote nodes that are warm. If undefined, all nodes count as warm. */
   readonly warmNodes: ReadonlySet<string> | undefined;
   /** See `EvaluationRequest`. */
-  readonly ignoresRtt: boolean;
+  readonly isClassic: boolean;
   readonly build: BuildActivity | undefined;
   readonly nowMs: number;
   /** The local node's current load report. */
   readonly local: LoadReport;
   /** By node ID: the resources of jobs that were sent to the node but are not in its report yet. */
-  readonly virtualLoad: ReadonlyMap<number, JobResources>;
+  readonly virtualLoad: ReadonlyMap<number, VirtualLoadSum>;
   /**
    * The nodes that the client's remote shell (normally ssh) could not reach, by node ID. Each is
    * avoided until its `untilMs`.
@@ -59,25 +60,27 @@ export interface EvaluationContext {
   readonly reservedIndex: number | undefined;
 }
 
+interface VirtualLoadSum extends JobResources {
+  readonly jobs: number;
+}
+
 /** Prepares to evaluate nodes for a client's request at the time `nowMs`. */
 export function createEvaluationContext(
   state: DaemonState,
-  { client, constraints, warmNodes, runnable, profile, ignoresRtt = false }: EvaluationRequest,
+  { client, constraints, warmNodes, profile, isClassic = false }: EvaluationRequest,
   nowMs: number,
   reservedIndex?: number,
 ): EvaluationContext {
-  const report = localReport(state, nowMs);
-  const local = runnable === undefined ? report : { ...report, load: currentLoad(state, runnable) };
   return {
     state,
     constraints,
     warmNodes: warmNodes && new Set(warmNodes),
-    ignoresRtt,
+    isClassic,
     build: profile,
     nowMs,
     // Round the local metrics as the wire format rounds those of remote nodes. Without this, the
     // rounding error would decide every tie between the local node and a remote one.
-    local: decodeLoadReport(encodeLoadReport(local), 0),
+    local: decodeLoadReport(encodeLoadReport(localReport(state, nowMs)), 0),
     virtualLoad: sumVirtualLoads(state, nowMs),
     unreachable: state.clients.get(client)?.unreachable ?? new Map(),
     reservedIndex,
@@ -98,7 +101,11 @@ export function evaluateNode(evaluationContext: EvaluationContext, nodeIndex: nu
   const exclusion = findExclusion(evaluationContext, nodeIndex, node);
   const lastResort = findLastResort(evaluationContext, nodeIndex, node, report);
   if (exclusion !== undefined) return { nodeIndex, node, cost: Infinity, exclusion, lastResort };
-  const cost = state.policy.cost(node, constraints);
+  const { policy } = state;
+  const cost =
+    evaluationContext.isClassic && policy.classicCost
+      ? policy.classicCost(node, constraints)
+      : policy.cost(node, constraints);
   if (Number.isFinite(cost)) return { nodeIndex, node, cost, exclusion, lastResort };
   return { nodeIndex, node, cost: Infinity, exclusion: 'policy', lastResort };
 }
@@ -124,10 +131,7 @@ const emptyReport: LoadReport = {
   cpus: 0,
 };
 
-/**
- * Returns whether the node has a free CPU for the job, so that the job would not run faster
- * elsewhere.
- */
+/** Returns whether the node has a free CPU for the job. */
 export function hasFreeCpu(
   { node, cost, lastResort }: Evaluation,
   { cpus }: JobResources,
@@ -175,12 +179,22 @@ export function findUserExclusion(
   return only.length > 0 && !only.includes(name) ? 'not-named' : undefined;
 }
 
-function sumVirtualLoads({ virtualLoads }: DaemonState, nowMs: number): Map<number, JobResources> {
-  const sums = new Map<number, JobResources>();
-  for (const { node, cpus, memoryBytes, untilMs } of virtualLoads.values()) {
-    if (untilMs <= nowMs) continue;
-    const sum = sums.get(node) ?? { cpus: 0, memoryBytes: 0 };
-    sums.set(node, { cpus: sum.cpus + cpus, memoryBytes: sum.memoryBytes + memoryBytes });
+/** Also drops the outdated ones, of which a stream of short jobs leaves hundreds between two ticks. */
+function sumVirtualLoads(state: DaemonState, nowMs: number): Map<number, VirtualLoadSum> {
+  const sums = new Map<number, VirtualLoadSum>();
+  for (const [key, { node, cpus, memoryBytes, untilMs, releasedMs }] of state.virtualLoads) {
+    const reportedMs = nowMs - ageOf(state.table, state.roster.indexById.get(node) ?? 0, nowMs);
+    if (untilMs <= nowMs || reportedMs >= (releasedMs ?? Infinity)) {
+      state.virtualLoads.delete(key);
+      continue;
+    }
+    const sign = releasedMs === undefined ? 1 : -1;
+    const sum = sums.get(node) ?? { jobs: 0, cpus: 0, memoryBytes: 0 };
+    sums.set(node, {
+      jobs: sum.jobs + sign,
+      cpus: sum.cpus + sign * cpus,
+      memoryBytes: sum.memoryBytes + sign * memoryBytes,
+    });
   }
   return sums;
 }
@@ -206,13 +220,14 @@ function toCandidate(
     loadavg: Math.max(0, report.loadavg + extraCpus),
     cpus: cpus ?? report.cpus,
     speed,
-    freeBytes: report.freeBytes - extraBytes,
+    freeBytes: Math.min(report.totalBytes, report.freeBytes - extraBytes),
     totalBytes: report.totalBytes,
-    jobs: report.jobs,
+    freeGpus: countFreeGpus(state, nodeIndex, constraints),
+    jobs: Math.max(0, report.jobs + (virtual?.jobs ?? 0) - (nodeIndex === reservedIndex ? 1 : 0)),
     loadWeight,
     memoryWeight,
     ageMs,
-    rttMs: self || evaluationContext.ignoresRtt ? 0 : estimateRttMs(state.roundTrips, id, nowMs),
+    rttMs: self || evaluationContext.isClassic ? 0 : estimateRttMs(state.roundTrips, id, nowMs),
     isWarm: self || (warmNodes?.has(name) ?? true),
     self,
   };
@@ -232,7 +247,10 @@ function findExclusion(
   if (userExclusion !== undefined) return userExclusion;
   const restriction = findRestriction(state, nodeIndex, constraints);
   if (restriction !== undefined) return restriction;
-  return constraints.memoryBytes > node.freeBytes ? 'too-little-memory' : undefined;
+  // A queued job can wait for the memory.
+  return !constraints.wait && constraints.memoryBytes > node.freeBytes
+    ? 'too-little-memory'
+    : undefined;
 }
 
 function findLastResort(
@@ -244,6 +262,6 @@ function findLastResort(
   if (state.unresponsive.has(nodeIndex)) return 'unresponsive';
   if (draining) return 'draining';
   if (hasMemoryPressure) return 'memory-pressure';
-  const isLow = freeBytes - constraints.memoryBytes < FREE_MEMORY_FRACTION_MIN * totalBytes;
-  return isLow ? 'low-memory' : undefined;
+  const freeBytesMin = Math.min(FREE_BYTES_MIN, FREE_MEMORY_FRACTION_MIN * totalBytes);
+  return freeBytes - constraints.memoryBytes < freeBytesMin ? 'low-memory' : undefined;
 }

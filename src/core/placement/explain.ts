@@ -7,12 +7,12 @@ import { computeJobClass } from '../queue/capacity.ts';
 import { listHolders } from '../queue/pending-reasons.ts';
 import { toResourceRequest } from '../queue/resource-request.ts';
 import type { PendingJob } from '../queue/queue-state.ts';
-import type { Context, DaemonState } from '../daemon-state.ts';
+import type { Context } from '../daemon-state.ts';
 import { formatRtt, formatSize } from '../text/quantity.ts';
 import type { TextColumn } from '../text/text-table.ts';
 import type { ControlReply } from '../wire/control.ts';
 import type { DecisionReport, ExcludedNodes, ShortlistedNode } from '../wire/control-report.ts';
-import { selectCandidates } from './candidates.ts';
+import { byCost, selectCandidates } from './candidates.ts';
 import {
   createEvaluationContext,
   describeExclusion,
@@ -21,16 +21,11 @@ import {
   evaluateNode,
   summarizeExclusion,
 } from './evaluate.ts';
-import type {
-  NodeSelection,
-  Evaluation,
-  StoredDecision,
-  PlacementRequest,
-} from './placement-state.ts';
+import type { NodeSelection, Evaluation, StoredDecision } from './placement-state.ts';
 
 /** How many decisions are retained. */
 const DECISIONS_MAX = 256;
-/** How many node names are listed for each exclusion reason. */
+/** How many nodes are listed for each exclusion reason, and in a queued job's comparison. */
 const LISTED_NAMES_MAX = 8;
 
 /** Returns the summary lines that precede the table of shortlisted nodes. */
@@ -46,7 +41,7 @@ export function summarizeDecision(report: DecisionReport): string[] {
 /** The columns of the table of shortlisted nodes. */
 export const shortlistColumns: readonly TextColumn<ShortlistedNode>[] = [
   { title: 'node', text: ({ node }) => node },
-  { title: 'cost', isNumber: true, text: ({ cost }) => cost?.toFixed(3) ?? '-' },
+  { title: 'cost', isNumber: true, text: ({ cost }) => cost?.toFixed(4) ?? '-' },
   { title: 'load', isNumber: true, text: ({ load }) => load.toFixed(2) },
   { title: 'cpus', isNumber: true, text: ({ cpus }) => String(cpus) },
   { title: 'free', isNumber: true, text: ({ freeBytes }) => formatSize(freeBytes) },
@@ -64,7 +59,7 @@ export const shortlistColumns: readonly TextColumn<ShortlistedNode>[] = [
     dropPriority: 1,
     text: ({ terms }) =>
       Object.entries(terms)
-        .map(([name, value]) => `${name} ${value.toFixed(3)}`)
+        .map(([name, value]) => `${name} ${value.toFixed(4)}`)
         .join(', '),
   },
   { title: 'note', text: ({ note }) => note },
@@ -97,56 +92,63 @@ function describeExcluded({ excluded }: DecisionReport): string {
   return groups.length > 0 ? `; skipped: ${groups.join(', ')}` : '';
 }
 
-/** Records how a job's node was chosen, for later `explain` requests. */
-export function recordDecision({ state, nowMs }: Context, selection: NodeSelection): void {
-  const { request, evaluations, shortlist } = selection;
+/** Records how a selection has chosen its job's node, for later `explain` requests. */
+export function recordSelection({ state, nowMs }: Context, selection: NodeSelection): void {
+  const { request, evaluations, shortlist, latenciesMs } = selection;
   const { nodeIndex, job } = selection.reservation!;
-  const candidates = new Set(selectCandidates(evaluations));
   const evaluationContext = createEvaluationContext(state, request, nowMs, nodeIndex);
-  storeDecision(state, {
+  const nodes = [...new Set([nodeIndex, ...shortlist])].map((each) =>
+    evaluateNode(evaluationContext, each),
+  );
+  storeDecision(evaluationContext, evaluations, {
     job,
-    node: state.roster.nodes[nodeIndex]!.name,
-    policy: state.policy.name,
-    constraints: request.constraints,
+    node: nodes[0]!.node.name,
+    reason: describeChoiceReason(selection, nodes[0]!),
+    shortlist: nodes
+      .toSorted(byCost)
+      .map((node) => describeShortlisted(evaluationContext, node, latenciesMs.get(node.nodeIndex))),
+  });
+}
+
+/** Records how a queued job's node, `best`, compared with the other nodes. */
+export function recordOfferChoice(
+  evaluationContext: EvaluationContext,
+  job: number,
+  evaluations: readonly Evaluation[],
+  best: Evaluation,
+): void {
+  const others = evaluations
+    .filter((each) => each.nodeIndex !== best.nodeIndex && each.cost < Infinity)
+    .sort(byCost);
+  const describe = (each: Evaluation): ShortlistedNode => {
+    const row = describeShortlisted(evaluationContext, each);
+    return row.note || each.cost >= best.cost
+      ? row
+      : { ...row, note: 'did not offer the resources' };
+  };
+  storeDecision(evaluationContext, evaluations, {
+    job,
+    node: best.node.name,
+    reason: 'the best node that had the requested resources free',
+    shortlist: [best, ...others].slice(0, LISTED_NAMES_MAX).sort(byCost).map(describe),
+  });
+}
+
+function storeDecision(
+  { state: { decisions, policy }, constraints, nowMs }: EvaluationContext,
+  evaluations: readonly Evaluation[],
+  choice: Pick<StoredDecision, 'job' | 'node' | 'reason' | 'shortlist'>,
+): void {
+  const candidates = new Set(selectCandidates(evaluations));
+  decisions.push({
+    ...choice,
+    policy: policy.name,
+    constraints,
     chosenMs: nowMs,
     usable: candidates.size,
     evaluated: evaluations.length,
     excluded: groupExcluded(evaluations.filter((node) => !candidates.has(node))),
-    shortlist: [...new Set([...shortlist, nodeIndex])]
-      .map((each) => evaluateNode(evaluationContext, each))
-      .sort((a, b) => a.cost - b.cost)
-      .map((node) => describeShortlisted(evaluationContext, selection, node)),
-    reason:
-      candidates.size === 1
-        ? 'the only usable node'
-        : (selection.reason ??
-          describeChoiceReason(selection, evaluateNode(evaluationContext, nodeIndex))),
   });
-}
-
-/** Records that a pending job was placed by accepting a node's offer. */
-export function recordOfferDecision(
-  { state, nowMs }: Context,
-  { constraints }: PlacementRequest,
-  nodeIndex: number,
-  job: number,
-): void {
-  storeDecision(state, {
-    job,
-    node: state.roster.nodes[nodeIndex]!.name,
-    policy: state.policy.name,
-    constraints,
-    chosenMs: nowMs,
-    usable: 1,
-    evaluated: 1,
-    excluded: [],
-    shortlist: [],
-    reason: 'the first node to offer the requested resources',
-  });
-}
-
-function storeDecision({ decisions }: DaemonState, decision: StoredDecision): void {
-  decisions.push(decision);
   if (decisions.length > DECISIONS_MAX) decisions.shift();
 }
 
@@ -180,9 +182,11 @@ function explainPending(context: Context, { job, reason, request }: PendingJob):
 }
 
 function describeChoiceReason(
-  { request, latenciesMs, outstanding, unprobed }: NodeSelection,
+  { request, latenciesMs, outstanding, unprobed, evaluations, reason }: NodeSelection,
   node: Evaluation,
 ): string {
+  if (selectCandidates(evaluations).length === 1) return 'the only usable node';
+  if (reason !== undefined) return reason;
   if (!latenciesMs.has(node.nodeIndex))
     return 'no node responded in time, so dshd chose from the last load reports';
   const wasChosenEarly =
@@ -194,11 +198,10 @@ function describeChoiceReason(
 
 function describeShortlisted(
   evaluationContext: EvaluationContext,
-  { latenciesMs }: NodeSelection,
   evaluation: Evaluation,
+  latencyMs?: number,
 ): ShortlistedNode {
   const { nodeIndex, node, cost } = evaluation;
-  const latencyMs = latenciesMs.get(nodeIndex);
   const hasReplied = latencyMs !== undefined && !node.self;
   return {
     node: node.name,

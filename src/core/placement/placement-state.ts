@@ -15,14 +15,12 @@ export interface EvaluationRequest {
   readonly constraints: JobConstraints;
   /** The names of the remote nodes that are warm for the client, or undefined if it cannot tell. */
   readonly warmNodes?: readonly string[] | undefined;
-  /** The local runnable processes when the request arrived, if they were counted. */
-  readonly runnable?: number | undefined;
   readonly profile?: BuildProfile | undefined;
   /**
-   * Treats every round-trip time as 0. The clients of the TCP ports forward no files, and expect a
-   * ranking by load and memory alone, as in the original dsh.
+   * Set for the clients of the TCP ports. They forward no files, so every round-trip time counts as
+   * 0, and they expect the ranking of the original dsh (`Policy.classicCost`).
    */
-  readonly ignoresRtt?: boolean;
+  readonly isClassic?: boolean;
 }
 
 /** A client's request to choose a node for a job. */
@@ -89,6 +87,8 @@ export interface VirtualLoad extends JobResources {
   /** The node ID. */
   readonly node: number;
   readonly untilMs: number;
+  /** Set for a job that has finished. Its load is subtracted instead, from the reports that arrive before this time. */
+  readonly releasedMs?: number;
 }
 
 /** The result of evaluating one node for a job. */

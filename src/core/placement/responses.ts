@@ -6,10 +6,11 @@ import type { Context, DaemonState } from '../daemon-state.ts';
 import { estimateRttMs } from '../gossip/round-trips.ts';
 import { registerJob } from '../jobs/job-registry.ts';
 import { assignLockId, grantLock } from '../jobs/reservations.ts';
-import { describeForeignJobs, listForeignJobs } from '../load/foreign-jobs.ts';
+import { listForeignJobs } from '../load/foreign-jobs.ts';
 import { countReservedCpus } from '../load/reservation-table.ts';
 import { countGpus, getAccountId, isAccounted } from '../queue/accounts.ts';
 import { listReportedGpus } from '../queue/free-resources.ts';
+import { getLender } from '../queue/resource-request.ts';
 import type { NodeStatus, NodeState, Placement } from '../wire/control.ts';
 import { decodeVersion } from '../wire/packet.ts';
 import { findCheapest, evaluateNodes } from './candidates.ts';
@@ -23,7 +24,6 @@ import {
 import {
   type Evaluation,
   type EvaluationRequest,
-  exclusionNotes,
   type PlacementRequest,
 } from './placement-state.ts';
 import { explainIsolation, isDown } from './reachability.ts';
@@ -59,11 +59,11 @@ export function recordPlacement(
     ...(isolation && { isolation }),
     ...(!isLocal && { rttMs: estimateRttMs(state.roundTrips, node, placedMs) }),
     ...(nice !== undefined && { nice }),
-    ...(lockId !== undefined && { lock: grantLock(state, nodeIndex, lockId) }),
+    ...(lockId !== undefined && { lock: grantLock(state, nodeIndex, lockId, constraints) }),
     ...granted,
   };
   const gpus = countGpus(granted?.gpus);
-  const hasAccount = gpus > 0 || isAccounted({ constraints, label });
+  const hasAccount = lockId !== undefined || gpus > 0 || isAccounted({ constraints, label });
   state.jobs.set(job, {
     client,
     node,
@@ -72,6 +72,7 @@ export function recordPlacement(
     account: hasAccount ? getAccountId(label?.user ?? '', gpus) : undefined,
     held: gpus || constraints.cpus,
     provisional: isProvisional && label && { label, constraints, placement },
+    lender: getLender(constraints),
     isStarted: false,
   });
   return placement;
@@ -102,11 +103,7 @@ const LISTED_NODES_MAX = 8;
 /** Returns an error message that lists why each node cannot run the job. */
 export function explainRefusal({ state, nowMs }: Context, request: PlacementRequest): string {
   const nodes = listNodes(state, request, nowMs);
-  const reasons = nodes.slice(0, LISTED_NODES_MAX).map(({ name, note, foreignJobs = [] }) => {
-    const isShortOfMemory = note === exclusionNotes['too-little-memory'];
-    const holder = isShortOfMemory && foreignJobs.find(({ memoryBytes }) => memoryBytes > 0);
-    return `${name}: ${note}${holder ? `, and ${describeForeignJobs(name, holder)}` : ''}`;
-  });
+  const reasons = nodes.slice(0, LISTED_NODES_MAX).map(({ name, note }) => `${name}: ${note}`);
   const more = nodes.length > LISTED_NODES_MAX ? '; ...' : '';
   return `no node can run the command (${reasons.join('; ')}${more})`;
 }
@@ -132,7 +129,7 @@ const VIRTUAL_LOADS_MAX = 4096;
 export function respondWithBestNode(context: Context, request: PlacementRequest): void {
   const { state, nowMs, random, effects } = context;
   const { client, id, constraints } = request;
-  const evaluationContext = createEvaluationContext(state, { ...request, ignoresRtt: true }, nowMs);
+  const evaluationContext = createEvaluationContext(state, { ...request, isClassic: true }, nowMs);
   const best = findCheapest(evaluateNodes(evaluationContext, random), random);
   if (!best) {
     refuse(context, request, explainRefusal(context, request));

@@ -45,7 +45,7 @@ export function isAccounted({
   constraints,
   label,
 }: Pick<PlacementRequest, 'constraints' | 'label'>): boolean {
-  return Boolean(constraints.wait ?? constraints.hasDedicatedCpus) || label?.detached !== undefined;
+  return constraints.wait !== undefined || label?.detached !== undefined;
 }
 
 /** Returns the number of GPUs in a grant. A share counts as its fraction of the GPU's memory. */

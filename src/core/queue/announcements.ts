@@ -1,22 +1,19 @@
 /** Decides which pending requests a dispatcher announces to which nodes, in PENDING packets. */
 import type { Context, PlacedJob } from '../daemon-state.ts';
 import { sendPacket } from '../gossip/send.ts';
+import { evaluateNodes, findCheapest } from '../placement/candidates.ts';
+import { PROBE_TIMEOUT_MS } from '../placement/deadlines.ts';
+import { createEvaluationContext, evaluateNode, hasFreeCpu } from '../placement/evaluate.ts';
 import { encodePendingRequests, PENDING_REQUESTS_MAX } from '../wire/queue-packets.ts';
 import { listAccounts } from './accounts.ts';
-import {
-  canServe,
-  createQueueEvaluationContext,
-  getJobClass,
-  type JobClassCache,
-  resolveConstraints,
-} from './capacity.ts';
+import { canServe, getJobClass, type JobClassCache, resolveConstraints } from './capacity.ts';
 import { receivePendingRequests } from './node-queue.ts';
 import type { Account, PendingJob } from './queue-state.ts';
-import { isLarge, type PendingRequest, toResourceRequest } from './resource-request.ts';
+import { getLender, isLarge, type PendingRequest, toResourceRequest } from './resource-request.ts';
 
 /**
  * In a large cluster, the pending requests of each _job class_ (jobs with the same client and
- * constraints) go to a sample of this many suitable nodes per tick.
+ * constraints) go to this many suitable nodes per tick. Half are the cheapest, and half are random.
  */
 const SAMPLED_NODES_MAX = 32;
 /**
@@ -27,21 +24,46 @@ const SAMPLED_NODES_MAX = 32;
 const OLDEST_JOBS_FRACTION = 2 / 3;
 
 /**
+ * Announces a new pending job. If it is the only one, and the best node has a free CPU, that node
+ * gets a head start, which usually saves the offers of all others.
+ */
+export function announceJob(context: Context, { job, request, classKey }: PendingJob): void {
+  const { state, nowMs, random } = context;
+  if (state.pendingJobs.size === 1) {
+    const evaluations = evaluateNodes(createEvaluationContext(state, request, nowMs), random);
+    const best = findCheapest(evaluations, random);
+    if (best && request.constraints.wait!.gpus === 0 && hasFreeCpu(best, request.constraints)) {
+      state.nextAnnouncementMs = nowMs + PROBE_TIMEOUT_MS;
+      return sendPendingRequestsTo(context, best.nodeIndex);
+    }
+  }
+  // A node gets a fresh list after each of its offers, so only the first job of a class has to be
+  // announced immediately. With very many classes, even that would cost too much.
+  const classKeys = new Set<string>();
+  for (const other of state.pendingJobs.values()) {
+    if (other.job !== job && state.nextAnnouncementMs === undefined) classKeys.add(other.classKey);
+    if (classKeys.has(classKey) || classKeys.size > PENDING_REQUESTS_MAX) return;
+  }
+  sendPendingRequests(context);
+}
+
+/**
  * Sends pending requests to the nodes that could run the jobs. Also updates the nodes whose queues
  * still hold earlier requests from this dispatcher.
  */
-export function sendPendingRequests(context: Context, classes: JobClassCache): void {
+export function sendPendingRequests(context: Context, classes: JobClassCache = new Map()): void {
   const { state, random } = context;
-  if (state.pendingJobs.size === 0 && state.nodesWithPendingRequests.size === 0) return;
+  state.nextAnnouncementMs = undefined;
+  if (state.pendingJobs.size === 0 && state.announcements.size === 0) return;
   const targets = new Set<number>();
   for (const pending of state.pendingJobs.values()) getJobClass(context, classes, pending);
   for (const { nodeIndexes } of classes.values()) {
     for (const nodeIndex of sample(nodeIndexes, SAMPLED_NODES_MAX, random)) targets.add(nodeIndex);
   }
   for (const id of assignClaims(context, classes)) targets.add(state.roster.indexById.get(id)!);
-  for (const id of state.nodesWithPendingRequests) {
+  for (const id of state.announcements.keys()) {
     const nodeIndex = state.roster.indexById.get(id);
-    if (nodeIndex === undefined) state.nodesWithPendingRequests.delete(id);
+    if (nodeIndex === undefined) state.announcements.delete(id);
     else targets.add(nodeIndex);
   }
   const accounts = listAccounts(state);
@@ -63,8 +85,8 @@ export function sendPendingRequestsTo(
   const requests = accounts
     .flatMap((account) => selectRequests(context, nodeIndex, account, countMax))
     .slice(0, PENDING_REQUESTS_MAX);
-  if (requests.length === 0) state.nodesWithPendingRequests.delete(id);
-  else state.nodesWithPendingRequests.add(id);
+  if (requests.length === 0) state.announcements.delete(id);
+  else state.announcements.set(id, { isAnswered: nodeIndex === state.selfIndex });
   if (nodeIndex === state.selfIndex) receivePendingRequests(context, id, requests);
   else sendPacket(context, id, { type: 'pending', encoded: encodePendingRequests(requests) });
 }
@@ -91,14 +113,21 @@ function selectRequests(
   const { state, nowMs } = context;
   const isServableByClass = new Map<string, boolean>();
   const requests: PendingRequest[] = [];
-  for (const { request, classKey, job, account, submittedMs, claimedNode } of jobs) {
+  // The older jobs may be waiting for a borrower's parent, so they must not crowd the borrower out.
+  const rank = ({ request }: PendingJob): number => (getLender(request.constraints) ? 0 : 1);
+  const ordered = jobs.toSorted((a, b) => rank(a) - rank(b));
+  for (const { request, classKey, job, account, submittedMs, claimedNode } of ordered) {
     if (requests.length === countMax) break;
     if (requests.length >= countMax * OLDEST_JOBS_FRACTION && isServableByClass.has(classKey))
       continue;
-    const resources = toResourceRequest(resolveConstraints(state, nodeIndex, request.constraints));
+    const resources = toResourceRequest(resolveConstraints(context, nodeIndex, request));
     const isServable =
       isServableByClass.get(classKey) ??
-      canServe(createQueueEvaluationContext(context, request), nodeIndex, resources);
+      canServe(
+        state,
+        evaluateNode(createEvaluationContext(state, request, nowMs), nodeIndex),
+        resources,
+      );
     isServableByClass.set(classKey, isServable);
     if (!isServable) continue;
     const hasClaim = claimedNode === state.roster.nodes[nodeIndex]!.id;
@@ -151,6 +180,7 @@ function sample(
   random: () => number,
 ): readonly number[] {
   const remaining = [...nodeIndexes];
-  while (remaining.length > count) remaining.splice(Math.floor(random() * remaining.length), 1);
-  return remaining;
+  const cheapest = remaining.splice(0, count / 2);
+  while (remaining.length > count / 2) remaining.splice(Math.floor(random() * remaining.length), 1);
+  return [...cheapest, ...remaining];
 }

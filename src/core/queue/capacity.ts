@@ -5,16 +5,16 @@
 import type { Context, DaemonState } from '../daemon-state.ts';
 import { TICK_MS } from '../gossip/table.ts';
 import type { Gpu } from '../gpus.ts';
-import { getCapacity } from '../jobs/reservations.ts';
+import { byCost } from '../placement/candidates.ts';
 import { explainRefusal } from '../placement/responses.ts';
-import { exclusionNotes, type PlacementRequest } from '../placement/placement-state.ts';
-import { findRestriction } from '../placement/restrictions.ts';
 import {
-  createEvaluationContext,
-  findUserExclusion,
-  type EvaluationContext,
-  evaluateNode,
-} from '../placement/evaluate.ts';
+  type Evaluation,
+  exclusionNotes,
+  type PlacementRequest,
+} from '../placement/placement-state.ts';
+import { findRestriction } from '../placement/restrictions.ts';
+import { createEvaluationContext, findUserExclusion, evaluateNode } from '../placement/evaluate.ts';
+import type { Result } from '../result.ts';
 import type { JobConstraints } from '../wire/constraints.ts';
 import { HAS_GPUS, LOAD_REPORT_BYTES, readFlags, readNodeId } from '../wire/load-report.ts';
 import {
@@ -22,58 +22,62 @@ import {
   describeAvailability,
   describeForeignHolders,
 } from './pending-reasons.ts';
-import { listEmptiestSharedGpus, listNodeGpus } from './free-resources.ts';
-import { type ResourceRequest, toResourceRequest } from './resource-request.ts';
+import { getCapacity, listEmptiestSharedGpus, listNodeGpus } from './free-resources.ts';
+import { getLender, type ResourceRequest, toResourceRequest } from './resource-request.ts';
 import type { PendingJob } from './queue-state.ts';
 
 /** A daemon that has just started knows the cluster's GPUs after this many ticks. */
 const GPU_DISCOVERY_TICKS = 3;
-/** Nodes that are powered on together are assumed to boot within this time of each other. */
-const BOOT_WINDOW_MS = 300_000;
 
 /** Returns whether a node is reachable, accepts jobs, and has the capacity for the request. */
 export function canServe(
-  evaluationContext: EvaluationContext,
-  nodeIndex: number,
+  state: DaemonState,
+  { nodeIndex, exclusion, lastResort }: Evaluation,
   resources: ResourceRequest,
 ): boolean {
-  const { exclusion, lastResort } = evaluateNode(evaluationContext, nodeIndex);
   // A drain by an administrator (`state.draining`) blocks all jobs. A drain by the node's user
   // still admits jobs that were submitted on that node, because users drain their node to have it
   // for themselves.
-  const isDraining =
-    nodeIndex === evaluationContext.state.selfIndex
-      ? evaluationContext.state.draining
-      : lastResort === 'draining';
+  const isDraining = nodeIndex === state.selfIndex ? state.draining : lastResort === 'draining';
   const isAccepting = exclusion === undefined && !isDraining;
-  return isAccepting && hasCapacity(evaluationContext.state, nodeIndex, resources);
+  return isAccepting && hasCapacity(state, nodeIndex, resources);
 }
 
 /**
- * Returns an error message if no node could satisfy the request even when idle. Returns undefined
- * if some node can, or if it is too early to tell.
+ * Checks whether any node could satisfy the request when idle, even one that is down. The value is
+ * false if that depends on nodes that have yet to report their size.
  */
-export function unsatisfiableReason(
-  context: Context,
-  request: PlacementRequest,
-): string | undefined {
+export function checkSatisfiable(context: Context, request: PlacementRequest): Result<boolean> {
   const { state, nowMs } = context;
   const { constraints } = request;
-  const uptimeMs = nowMs - state.startedMs;
   const resources = toResourceRequest(constraints);
-  if (resources.gpus > 0 && uptimeMs < GPU_DISCOVERY_TICKS * TICK_MS) return undefined;
   const { nodes } = state.roster;
-  const allowed = nodes
-    .map((_, nodeIndex) => nodeIndex)
-    .filter((nodeIndex) => findUserExclusion(constraints, nodes[nodeIndex]!.name) === undefined);
-  const reported = allowed.filter((nodeIndex) => hasReported(state, nodeIndex));
-  const isLargeEnough = (nodeIndex: number) => hasCapacity(state, nodeIndex, resources);
+  const allowed = [...nodes.keys()].filter(
+    (each) => !findUserExclusion(constraints, nodes[each]!.name),
+  );
+  if (allowed.length === 0) return { ok: false, reason: explainRefusal(context, request) };
+  const large = allowed.filter((each) =>
+    hasReported(state, each)
+      ? hasCapacity(state, each, resources)
+      : resources.cpus <= Math.ceil(nodes[each]!.cpus ?? Infinity),
+  );
+  const usable = large.filter((each) => !findRestriction(state, each, constraints));
+  if (resources.gpus > 0 && nowMs - state.startedMs < GPU_DISCOVERY_TICKS * TICK_MS)
+    return { ok: true, value: false };
+  if (usable.length > 0)
+    return { ok: true, value: usable.some((each) => hasReported(state, each)) };
+  return { ok: false, reason: explainUnsatisfiable(state, constraints, large) };
+}
+
+/** @param large The nodes that would be large enough, but cannot take the job. */
+function explainUnsatisfiable(
+  state: DaemonState,
+  constraints: JobConstraints,
+  large: readonly number[],
+): string {
+  const { nodes } = state.roster;
+  const resources = toResourceRequest(constraints);
   const getRestriction = (nodeIndex: number) => findRestriction(state, nodeIndex, constraints);
-  if (reported.some((each) => isLargeEnough(each) && !getRestriction(each))) return undefined;
-  // The nodes that have not reported yet may still be booting.
-  if (reported.length < allowed.length && uptimeMs < BOOT_WINDOW_MS) return undefined;
-  if (reported.length === 0) return explainRefusal(context, request);
-  const large = reported.filter(isLargeEnough);
   const restricted = large.find((each) => getRestriction(each) === 'cannot-mount') ?? large[0];
   if (restricted !== undefined) {
     const note = exclusionNotes[getRestriction(restricted)!];
@@ -84,26 +88,20 @@ export function unsatisfiableReason(
 }
 
 /**
- * Returns an evaluation context that ignores the job's memory request, because a pending job can
- * wait until a node has enough free memory.
+ * Returns a job's constraints on a particular node. An exclusive job needs all CPUs. Borrowed CPUs are
+ * on the local node, so they count on another only if the local one cannot run the job.
  */
-export function createQueueEvaluationContext(
-  { state, nowMs }: Context,
-  { client, constraints }: PlacementRequest,
-): EvaluationContext {
-  return createEvaluationContext(
-    state,
-    { client, constraints: { ...constraints, memoryBytes: 0 } },
-    nowMs,
-  );
-}
-
-/** Returns a job's constraints on a particular node, where an exclusive job needs all CPUs. */
 export function resolveConstraints(
-  state: DaemonState,
+  { state, nowMs }: Context,
   nodeIndex: number,
-  constraints: JobConstraints,
+  request: PlacementRequest,
 ): JobConstraints {
+  const { constraints } = request;
+  if (getLender(constraints) && nodeIndex !== state.selfIndex) {
+    const self = evaluateNode(createEvaluationContext(state, request, nowMs), state.selfIndex);
+    const { skipsCpuWait: _, ...wait } = constraints.wait!;
+    if (canServe(state, self, toResourceRequest(constraints))) return { ...constraints, wait };
+  }
   if (!constraints.isExclusive) return constraints;
   const { totalCpus } = getCapacity(state, nodeIndex);
   return { ...constraints, cpus: Math.ceil(Math.max(constraints.cpus, totalCpus)) };
@@ -136,7 +134,7 @@ function hasCapacity(state: DaemonState, nodeIndex: number, resources: ResourceR
  * what those jobs have in common. Thousands of jobs may be pending, but they fall into few classes.
  */
 export interface JobClass {
-  /** The nodes that could run these jobs. */
+  /** The nodes that could run these jobs, cheapest first. */
   readonly nodeIndexes: readonly number[];
   /** For the pending reason: where GPUs are free, or which foreign jobs are in the way. */
   readonly availability: string;
@@ -166,14 +164,16 @@ export function getJobClass(
 
 /** Finds the nodes that could run a request, and summarizes their free GPUs. */
 export function computeJobClass(context: Context, request: PlacementRequest): JobClass {
-  const { state } = context;
-  const evaluationContext = createQueueEvaluationContext(context, request);
+  const { state, nowMs } = context;
+  const evaluationContext = createEvaluationContext(state, request, nowMs);
   const resources = toResourceRequest(request.constraints);
   const nodeIndexes = state.roster.nodes
-    .map((_, nodeIndex) => nodeIndex)
-    .filter((nodeIndex) => canServe(evaluationContext, nodeIndex, resources));
-  if (resources.gpus === 0)
-    return { nodeIndexes, availability: describeForeignHolders(state, nodeIndexes, resources) };
+    .map((_, nodeIndex) => evaluateNode(evaluationContext, nodeIndex))
+    .filter((evaluation) => canServe(state, evaluation, resources))
+    .sort(byCost)
+    .map(({ nodeIndex }) => nodeIndex);
+  if (resources.gpus === 0 && nodeIndexes.length > 0)
+    return { nodeIndexes, availability: describeForeignHolders(state, nodeIndexes) };
   const gpus = nodeIndexes.flatMap((nodeIndex) =>
     listNodeGpus(state, nodeIndex).map((gpu) => ({ ...gpu, nodeIndex })),
   );

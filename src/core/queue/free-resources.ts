@@ -8,23 +8,19 @@ import {
   type LocalGpu,
   shareableBytes,
 } from '../gpus.ts';
-import { localReport } from '../load/local-load.ts';
+import { localReport, runnableLoad } from '../load/local-load.ts';
 import { countDedicatedCpus } from '../load/reservation-table.ts';
+import { addCpus, type JobConstraints } from '../wire/constraints.ts';
+import { LOAD_REPORT_BYTES, readCpus, readTotalBytes } from '../wire/load-report.ts';
 import type { ResourceRequest } from './resource-request.ts';
-import { getCapacity } from '../jobs/reservations.ts';
 
-/**
- * A node may run this many more processes than it has CPUs. That keeps the CPUs busy while a
- * process starts or waits for I/O, as with `make -j$(($(nproc) + 1))`.
- */
-const OVERSUBSCRIBED_CPUS = 1;
+/** This much load from outside the queue is ignored, so that one busy process blocks no job. */
+const TOLERATED_LOAD = 1;
 
 /** What the local node can still offer. */
 export interface FreeResources {
-  /** How many more processes the node can run, counting OVERSUBSCRIBED_CPUS as extra CPUs. */
+  /** The CPUs that are neither dedicated to jobs nor busy. */
   cpus: number;
-  /** The node's actual CPUs, minus those that are dedicated to jobs. */
-  undedicatedCpus: number;
   memoryBytes: number;
   /** Smallest first, so that large GPUs remain for the jobs that need them. */
   gpus: readonly LocalGpu[];
@@ -39,15 +35,34 @@ export interface FreeResources {
  * Returns a scratch copy of the local node's free resources, for `tryFit` and `subtractRequest`.
  */
 export function getFreeResources(state: DaemonState, nowMs: number): FreeResources {
-  const { cpus, load, freeBytes, totalBytes } = localReport(state, nowMs);
-  return {
-    cpus: Math.ceil(cpus) + OVERSUBSCRIBED_CPUS - load,
-    undedicatedCpus: Math.ceil(cpus) - countDedicatedCpus(state.reservations),
+  const { cpus, freeBytes, totalBytes } = localReport(state, nowMs);
+  const busyCpus = Math.round(runnableLoad(state)) - TOLERATED_LOAD;
+  const free: FreeResources = {
+    cpus: addCpus(Math.ceil(cpus), -Math.max(busyCpus, countDedicatedCpus(state.reservations))),
     memoryBytes: freeBytes,
     gpus: localGpus(state)
       .map((gpu) => fillInUnifiedMemorySize(gpu, totalBytes))
       .toSorted((a, b) => a.totalBytes - b.totalBytes || a.index - b.index),
     closedGpuIds: new Set(),
+  };
+  for (const { resources, gpus } of state.queue.offers) subtractRequest(free, resources, gpus);
+  return free;
+}
+
+/**
+ * Returns a node's CPUs and memory. Capacity does not change while a node is down, so this uses the
+ * node's last report, however old.
+ */
+export function getCapacity(
+  { measurement, roster, selfIndex, table }: DaemonState,
+  nodeIndex: number,
+): { readonly totalCpus: number; readonly totalBytes: number } {
+  const at = nodeIndex * LOAD_REPORT_BYTES;
+  const isSelf = nodeIndex === selfIndex;
+  const measuredCpus = isSelf ? measurement.cpus : readCpus(table.reports, at);
+  return {
+    totalCpus: roster.nodes[nodeIndex]!.cpus ?? measuredCpus,
+    totalBytes: isSelf ? measurement.totalBytes : readTotalBytes(table.reports, at),
   };
 }
 
@@ -67,6 +82,20 @@ export function listReportedGpus(state: DaemonState, nodeIndex: number): readonl
 export function listNodeGpus(state: DaemonState, nodeIndex: number): readonly Gpu[] {
   const { totalBytes } = getCapacity(state, nodeIndex);
   return listReportedGpus(state, nodeIndex).map((gpu) => fillInUnifiedMemorySize(gpu, totalBytes));
+}
+
+/** Returns `Candidate.freeGpus`. A fractional job that fits on a shared GPU takes no free one, and gets 0. */
+export function countFreeGpus(
+  state: DaemonState,
+  nodeIndex: number,
+  { wait }: JobConstraints,
+): number {
+  if (!wait?.gpus) return 0;
+  const gpus = listNodeGpus(state, nodeIndex);
+  const hasShare = (gpu: Gpu): boolean =>
+    gpu.state === 'shared' && shareableBytes(gpu) >= wait.gpuMemoryBytes;
+  if (wait.isFractional && gpus.some(hasShare)) return 0;
+  return gpus.filter((gpu) => gpu.state === 'free').length;
 }
 
 function fillInUnifiedMemorySize<AnyGpu extends Gpu>(gpu: AnyGpu, nodeMemoryBytes: number): AnyGpu {
@@ -98,9 +127,14 @@ export function localGpus({
 }
 
 /** Returns the GPU list with the given GPU marked as allocated, or with a share of it reserved. */
-function applyGrant(gpus: readonly LocalGpu[], { id, share }: GrantedGpu): readonly LocalGpu[] {
+export function applyGrant<AnyGpu extends Gpu & { readonly id?: string }>(
+  gpus: readonly AnyGpu[],
+  { id, index, share }: GrantedGpu,
+): readonly AnyGpu[] {
   return gpus.map((gpu) => {
-    if (gpu.id !== id || !['free', 'shared', 'used'].includes(gpu.state)) return gpu;
+    // Remote nodes report no IDs.
+    const isGranted = gpu.id === undefined ? gpu.index === index : gpu.id === id;
+    if (!isGranted || !['free', 'shared', 'used'].includes(gpu.state)) return gpu;
     if (!share) return { ...gpu, state: 'allocated' };
     return { ...gpu, state: 'shared', reservedBytes: gpu.reservedBytes + share.bytes };
   });
@@ -109,21 +143,13 @@ function applyGrant(gpus: readonly LocalGpu[], { id, share }: GrantedGpu): reado
 /**
  * Returns the GPUs that a request would get (an empty list if it needs none), or undefined if the
  * request does not fit.
- *
- * GPU jobs skip the CPU check unless they are exclusive. They often keep several CPUs busy, and busy
- * CPUs should not leave a GPU idle.
  */
 export function tryFit(
   free: FreeResources,
   resources: ResourceRequest,
 ): readonly GrantedGpu[] | undefined {
-  // Round the free CPUs, so that a single process that is always busy cannot block a job that
-  // requests all CPUs.
-  const cpus = resources.hasDedicatedCpus
-    ? Math.min(Math.round(free.cpus), free.undedicatedCpus)
-    : free.cpus;
-  if ((resources.gpus === 0 || resources.isExclusive) && resources.cpus > cpus) return undefined;
-  if (resources.memoryBytes > free.memoryBytes) return undefined;
+  if (!resources.skipsCpuWait && resources.cpus > Math.max(0, free.cpus)) return undefined;
+  if (resources.memoryBytes > Math.max(0, free.memoryBytes)) return undefined;
   const gpus = chooseGpus(free, resources);
   return gpus.length === resources.gpus ? gpus : undefined;
 }
@@ -140,10 +166,11 @@ export function subtractRequest(
   gpus: readonly GrantedGpu[] | undefined,
 ): void {
   const granted = gpus ?? chooseGpus(free, resources);
-  if (resources.gpus === 0) free.cpus -= resources.cpus;
-  if (resources.hasDedicatedCpus) free.undedicatedCpus -= resources.cpus;
+  // A job that still lacks its GPUs may wait for days, during which others can use the CPUs.
+  if (granted.length === resources.gpus || resources.isExclusive)
+    free.cpus = addCpus(free.cpus, -resources.cpus);
   free.memoryBytes -= resources.memoryBytes;
-  // GPU jobs do not wait for CPUs, so they could otherwise starve an exclusive job.
+  // GPU jobs need not wait for CPUs, so they could otherwise starve an exclusive job.
   free.gpus = resources.isExclusive ? [] : granted.reduce(applyGrant, free.gpus);
   closeSharedGpus(free, resources, resources.gpus - granted.length);
 }
@@ -210,6 +237,6 @@ function chooseGpus(
  * other GPUs stay completely free. A GPU that is in use outside dsh comes last, because the future
  * memory use of the other program is unknown.
  */
-export function gpuShareCost(gpu: Gpu): number {
+function gpuShareCost(gpu: Gpu): number {
   return shareableBytes(gpu) + (hasNoExternalUse(gpu) ? 0 : 2 ** 50);
 }

@@ -2,15 +2,15 @@
  * A node's queue of the pending jobs that are waiting for its resources. Each entry is a _pending
  * request_: a job's resource request, as announced by the job's dispatcher.
  *
- * The node offers free resources in fair-share order (`fair-share.ts`), and reserves them
- * briefly. The job's dispatcher accepts with a RESERVE packet, or declines with RELEASE if the job
- * was placed elsewhere first.
+ * The node offers free resources in fair-share order (`fair-share.ts`), and sets them aside
+ * briefly. The job's dispatcher accepts with a RESERVE packet, or declines with RELEASE if another
+ * node is better. An open offer does not count as load, because that would distort this comparison.
  */
-import type { Context } from '../daemon-state.ts';
+import type { Context, DaemonState } from '../daemon-state.ts';
 import { linkDelayMs } from '../gossip/round-trips.ts';
-import { cancelReservation, reserve, toAllocation } from '../load/reservation-table.ts';
+import { type Reservation, reserve } from '../load/reservation-table.ts';
 import { localReport } from '../load/local-load.ts';
-import type { PendingRequest } from './resource-request.ts';
+import { isLarge, type PendingRequest } from './resource-request.ts';
 import type { Offer, Queue, QueueEntry } from './queue-state.ts';
 import { countGpus } from './accounts.ts';
 import { markOvertaken, takeTurns, type Turn } from './fair-share.ts';
@@ -28,10 +28,10 @@ const OFFER_TIMEOUT_MS = 1000;
  */
 const DEMOTION_MS = 5000;
 /**
- * A restarted node makes no offers for this long, so that the dispatchers can first resend their
- * pending requests.
+ * If jobs were pending when a node restarted, it makes no offers for this long, so that all
+ * dispatchers can first resend their pending requests.
  */
-const STARTUP_DELAY_MS = 3000;
+const RECOVERY_MS = 3000;
 /** A pending request expires after five ticks unless its dispatcher sends it again. */
 const PENDING_REQUEST_TTL_MS = 7500;
 /**
@@ -65,14 +65,14 @@ export function receivePendingRequests(
 }
 
 /**
- * Reserves free resources for the jobs at the front of the queue, and returns the offers to send. A
+ * Sets free resources aside for the jobs at the front of the queue, and returns the offers to send. A
  * job that does not fit is skipped. If the dispatcher has asked this node to set resources aside
  * for the skipped job (`hasClaim`), later jobs cannot take the resources that the skipped job
  * needs.
  */
 export function makeOffers({ state, nowMs }: Context): readonly Offer[] {
-  const { queue, reservations, startedMs } = state;
-  if (queue.entries.length === 0 || nowMs < startedMs + STARTUP_DELAY_MS) return [];
+  const { queue, reservations } = state;
+  if (queue.entries.length === 0 || isRecovering(state, nowMs)) return [];
   if (reservations.hasStaleLocks) return [];
   const { hasMemoryPressure, draining } = localReport(state, nowMs);
   if (hasMemoryPressure || state.draining) return [];
@@ -80,28 +80,28 @@ export function makeOffers({ state, nowMs }: Context): readonly Offer[] {
   const newOffers: Offer[] = [];
   for (const turn of listByPriority(queue, nowMs)) {
     const { dispatcher, job, resources, hasClaim, sinceMs } = turn.entry;
-    const offered = reservations.jobs.get(dispatcher)?.get(job);
+    const offered =
+      findOffer(queue, dispatcher, job) ?? reservations.jobs.get(dispatcher)?.get(job);
     if (offered) {
-      turn.account.held += countGpus(offered.gpus) || offered.cpus;
+      turn.account.held += countGpus(offered.gpus) || resources.cpus;
       continue;
     }
     // A node that its user has drained still runs locally submitted jobs (see `canServe`).
     if (draining && dispatcher !== state.cluster.self.id) continue;
     const gpus = tryFit(free, resources);
     if (gpus) {
-      const reservation = {
+      const delayMs = linkDelayMs(state.roundTrips, dispatcher, nowMs);
+      newOffers.push({
         dispatcher,
         job,
-        ...toAllocation(resources),
-        ...(gpus.length > 0 && { gpus }),
-      };
-      // Without a reservation, the same offer would be repeated endlessly.
-      if (!reserve(reservations, reservation, nowMs)) continue;
-      const delayMs = linkDelayMs(state.roundTrips, dispatcher, nowMs);
-      newOffers.push({ dispatcher, job, gpus, untilMs: nowMs + OFFER_TIMEOUT_MS + 2 * delayMs });
+        resources,
+        gpus,
+        untilMs: nowMs + OFFER_TIMEOUT_MS + 2 * delayMs,
+      });
       markOvertaken(turn, free, nowMs);
     }
-    if (gpus || hasClaim) {
+    // A job of one CPU has no claim, but a stream of fractional ones must not starve it either.
+    if (gpus || hasClaim || (resources.gpus === 0 && !isLarge(resources))) {
       subtractRequest(free, resources, gpus);
       turn.account.held += countGpus(gpus) || resources.gpus || resources.cpus;
     }
@@ -112,18 +112,33 @@ export function makeOffers({ state, nowMs }: Context): readonly Offer[] {
   return newOffers;
 }
 
-/**
- * Removes an open offer that its dispatcher has accepted or declined, and lifts any demotion of
- * that dispatcher. Returns false if no such offer was open.
- */
-export function removeOffer(queue: Queue, dispatcher: number, job: number): boolean {
-  queue.demotedUntilMs.delete(dispatcher);
-  const remaining = queue.offers.filter(
-    (offer) => offer.dispatcher !== dispatcher || offer.job !== job,
+/** Returns whether the daemon has just restarted, and still expects requests that were pending before. */
+function isRecovering({ queue, startedMs }: DaemonState, nowMs: number): boolean {
+  return (
+    nowMs < startedMs + RECOVERY_MS &&
+    queue.entries.some(({ submittedMs }) => submittedMs < startedMs)
   );
-  const wasOpen = remaining.length < queue.offers.length;
-  queue.offers = remaining;
-  return wasOpen;
+}
+
+/** Adds a reservation on the local node. If the job has an offer, the reservation takes its place. */
+export function admitJob({ state, nowMs }: Context, reservation: Reservation): void {
+  const { gpus = [] } = removeOffer(state.queue, reservation.dispatcher, reservation.job) ?? {};
+  reserve(state.reservations, { ...reservation, ...(gpus.length > 0 && { gpus }) }, nowMs);
+}
+
+/**
+ * Removes an offer that its dispatcher has accepted or declined, and lifts any demotion of that
+ * dispatcher. Returns the offer, if it was still open.
+ */
+export function removeOffer(queue: Queue, dispatcher: number, job: number): Offer | undefined {
+  const offer = findOffer(queue, dispatcher, job);
+  queue.demotedUntilMs.delete(dispatcher);
+  queue.offers = queue.offers.filter((each) => each !== offer);
+  return offer;
+}
+
+function findOffer({ offers }: Queue, dispatcher: number, job: number): Offer | undefined {
+  return offers.find((offer) => offer.dispatcher === dispatcher && offer.job === job);
 }
 
 /** Removes the entries and offers of a dispatcher that has restarted or left the cluster. */
@@ -135,7 +150,7 @@ export function removeDispatcherFromQueue(queue: Queue, dispatcher: number): voi
 }
 
 /**
- * Releases the reservations of expired offers, lifts expired demotions, and removes pending
+ * Withdraws expired offers, lifts expired demotions, and removes pending
  * requests that were not refreshed.
  */
 export function expireQueue({ state, nowMs }: Context): void {
@@ -143,9 +158,7 @@ export function expireQueue({ state, nowMs }: Context): void {
   const isOpen = ({ untilMs }: Offer): boolean => untilMs > nowMs;
   if (!queue.offers.every(isOpen)) {
     for (const offer of queue.offers) {
-      if (isOpen(offer)) continue;
-      cancelReservation(state.reservations, offer.dispatcher, offer.job, nowMs);
-      queue.demotedUntilMs.set(offer.dispatcher, nowMs + DEMOTION_MS);
+      if (!isOpen(offer)) queue.demotedUntilMs.set(offer.dispatcher, nowMs + DEMOTION_MS);
     }
     queue.offers = queue.offers.filter(isOpen);
   }
@@ -160,7 +173,14 @@ export function expireQueue({ state, nowMs }: Context): void {
 function* listByPriority({ entries, demotedUntilMs }: Queue, nowMs: number): Generator<Turn> {
   const isDemoted = ({ dispatcher }: QueueEntry): boolean => demotedUntilMs.has(dispatcher);
   const responsive = entries.filter((entry) => !isDemoted(entry));
-  yield* takeTurns(responsive, nowMs);
+  // A job that borrows CPUs uses its parent's turn. It must not queue behind jobs that wait for that parent.
+  const isBorrower = ({ resources }: QueueEntry): boolean =>
+    resources.skipsCpuWait === true && resources.gpus === 0;
+  yield* takeTurns(responsive.filter(isBorrower), nowMs);
+  yield* takeTurns(
+    responsive.filter((entry) => !isBorrower(entry)),
+    nowMs,
+  );
   yield* takeTurns(entries.filter(isDemoted), nowMs);
 }
 

@@ -1,86 +1,150 @@
 /**
- * The dispatcher's handling of offers. If several nodes offer GPUs, the job goes to the node that
- * would have the fewest free GPUs left (best fit), so that large jobs find enough GPUs on the other
- * nodes.
+ * The dispatcher's choice among offers: the policy's cheapest node wins, as for an immediate job.
+ *
+ * The first offer usually comes from the nearest node rather than the best one, and a full node sends
+ * nothing. So the dispatcher probes every better node that has made no offer. A node sends its offers
+ * before it replies, so a reply alone means that it has no room for the job.
  */
 import type { Context, DaemonState } from '../daemon-state.ts';
-import type { GrantedGpu } from '../gpus.ts';
-import { linkDelayMs } from '../gossip/round-trips.ts';
 import { sendPacket } from '../gossip/send.ts';
+import type { GrantedGpu } from '../gpus.ts';
 import { requestReservation } from '../jobs/reservations.ts';
-import { cancelReservation } from '../load/reservation-table.ts';
+import { evaluateNodes, findCheapest, ranksBefore } from '../placement/candidates.ts';
+import { createEvaluationContext, evaluateNode, hasFreeCpu } from '../placement/evaluate.ts';
+import { recordOfferChoice } from '../placement/explain.ts';
+import type { Evaluation } from '../placement/placement-state.ts';
+import { recordPlacement } from '../placement/responses.ts';
+import { addCpus } from '../wire/constraints.ts';
+import { sendPendingRequestsTo } from './announcements.ts';
+import { resolveConstraints } from './capacity.ts';
+import { applyGrant } from './free-resources.ts';
 import { removeOffer } from './node-queue.ts';
-import { gpuShareCost, listNodeGpus } from './free-resources.ts';
 import type { PendingJob } from './queue-state.ts';
+import { getLender } from './resource-request.ts';
 
 /**
- * How long to collect competing offers. Nodes on a LAN respond within this time of each other. Distant
- * nodes do not, so the delay of the offering node's link is added.
+ * The longest wait for better nodes, which is half the lifetime of an offer. A node that misses it is
+ * unresponsive, so later jobs do not wait for it again.
  */
-const OFFER_WINDOW_MS = 2;
+const OFFER_WINDOW_MS = 500;
 
-/** Records a node's offer for a pending job, and schedules the choice among its offers. */
-export function addOffer(
-  { state, nowMs }: Context,
-  pending: PendingJob,
-  node: number,
+/** Handles a node's offer of resources for a job, declining it if the job is no longer pending. */
+export function receiveOffer(
+  context: Context,
+  nodeIndex: number,
+  job: number,
   gpus: readonly GrantedGpu[],
 ): void {
-  pending.offers.set(node, gpus);
-  const delayMs = node === state.cluster.self.id ? 0 : linkDelayMs(state.roundTrips, node, nowMs);
-  // All CPUs are equivalent, so there is no better offer to wait for.
-  const chooseAtMs = gpus.length === 0 ? nowMs : nowMs + OFFER_WINDOW_MS + delayMs;
-  pending.chooseAtMs = Math.min(pending.chooseAtMs, chooseAtMs);
-}
-
-/**
- * Returns the ID of the node that made the best offer. For whole GPUs, that is the node that would
- * have the fewest free GPUs left. For a fractional GPU, it is the node whose offered GPU has the
- * lowest `gpuShareCost`.
- */
-export function findBestOffer(state: DaemonState, { offers }: PendingJob): number {
-  const offerCost = (node: number): number => {
-    const nodeIndex = state.roster.indexById.get(node)!;
-    const gpus = listNodeGpus(state, nodeIndex);
-    const [offered] = offers.get(node)!;
-    if (offered?.share) {
-      const gpu = gpus.find(({ index }) => index === offered.index);
-      return gpu
-        ? gpuShareCost(gpu) + (nodeIndex === state.selfIndex ? offered.share.bytes : 0)
-        : Infinity;
-    }
-    const free = gpus.filter((gpu) => gpu.state === 'free').length;
-    // The local GPU list already reflects the local offer.
-    return nodeIndex === state.selfIndex ? free : free - offers.get(node)!.length;
-  };
-  return [...offers.keys()].reduce((best, node) =>
-    offerCost(node) < offerCost(best) ? node : best,
-  );
-}
-
-/**
- * Discards all offers after the cluster's list of nodes has changed, because some of the offering
- * nodes may be gone. The remaining nodes will repeat their offers.
- */
-export function clearOffers({ pendingJobs }: DaemonState): void {
-  for (const pending of pendingJobs.values()) {
-    pending.offers.clear();
-    pending.chooseAtMs = Infinity;
-  }
-}
-
-/** Accepts a node's offer, so that its reservation no longer expires. */
-export function acceptOffer(context: Context, node: number, { job, request }: PendingJob): void {
-  const { state } = context;
-  if (node === state.cluster.self.id) removeOffer(state.queue, node, job);
-  requestReservation(context, node, job, request.constraints);
-}
-
-/** Declines a node's offer, which releases its reservation. */
-export function declineOffer(context: Context, node: number, job: number): void {
   const { state, nowMs } = context;
-  if (node === state.cluster.self.id) {
-    removeOffer(state.queue, node, job);
-    cancelReservation(state.reservations, node, job, nowMs);
-  } else sendPacket(context, node, { type: 'release', job });
+  const pending = state.pendingJobs.get(job);
+  if (pending) {
+    pending.offers.set(nodeIndex, gpus);
+    pending.chooseAtMs = Math.min(pending.chooseAtMs, nowMs + OFFER_WINDOW_MS, pending.untilMs);
+  } else if (state.jobs.get(job)?.node !== state.roster.nodes[nodeIndex]!.id)
+    declineOffer(context, nodeIndex, job);
+}
+
+/** Handles a REPLY from the node with the ID `node`, in case it answers a probe for offers. */
+export function receiveProbeReply(
+  { announcements }: DaemonState,
+  node: number,
+  nonce: number,
+): void {
+  const announcement = announcements.get(node);
+  if (announcement?.probeNonce === nonce) announcement.isAnswered = true;
+}
+
+/**
+ * Places the next job that has offers, unless it has to wait for a better one. Returns whether it did.
+ * Jobs choose one at a time, because the offers that one declines go to the next.
+ */
+export function placeNextJob(context: Context): boolean {
+  const { state, nowMs, random } = context;
+  const offered = [...state.pendingJobs.values()].filter(({ offers }) => offers.size > 0);
+  const pending = offered.find(({ chooseAtMs }) => chooseAtMs <= nowMs) ?? offered[0];
+  if (!pending) return false;
+  const evaluationContext = createEvaluationContext(state, pending.request, nowMs);
+  const evaluate = (nodeIndex: number) => evaluateNode(evaluationContext, nodeIndex);
+  const best = findCheapest([...pending.offers.keys()].map(evaluate), random);
+  if (best) {
+    // The node with the head start has turned out to be busy.
+    if (state.nextAnnouncementMs !== undefined && !hasFreeCpu(best, pending.request.constraints))
+      return false;
+    const awaited = [...state.announcements.keys()]
+      .flatMap((id) => state.roster.indexById.get(id) ?? [])
+      .map(evaluate)
+      .filter((each) => ranksBefore(each, best) && probeForOffers(context, each));
+    if (awaited.length > 0 && nowMs < pending.chooseAtMs) return false;
+    for (const { nodeIndex } of awaited) state.unresponsive.add(nodeIndex);
+    state.counters.probesMissed += awaited.length;
+    recordOfferChoice(
+      evaluationContext,
+      pending.job,
+      evaluateNodes(evaluationContext, random),
+      best,
+    );
+    acceptOffer(context, pending, best.nodeIndex);
+  }
+  declineOffers(context, pending);
+  return best !== undefined;
+}
+
+/** Returns whether offers from a node may still be on their way, and if so, probes it once. */
+function probeForOffers(context: Context, { nodeIndex }: Evaluation): boolean {
+  const { id } = context.state.roster.nodes[nodeIndex]!;
+  const announcement = context.state.announcements.get(id)!;
+  if (announcement.isAnswered) return false;
+  if (announcement.probeNonce === undefined) {
+    announcement.probeNonce = createNonce(context);
+    sendPacket(context, id, { type: 'probe', nonce: announcement.probeNonce });
+  }
+  return true;
+}
+
+function acceptOffer(context: Context, pending: PendingJob, nodeIndex: number): void {
+  const { state, effects } = context;
+  const { job, sinceMs, offers, request } = pending;
+  const { id: node } = state.roster.nodes[nodeIndex]!;
+  const constraints = resolveConstraints(context, nodeIndex, request);
+  const gpus = offers.get(nodeIndex)!;
+  offers.delete(nodeIndex);
+  state.pendingJobs.delete(job);
+  // Borrowed CPUs are already reserved, for the parent.
+  const lentCpus =
+    nodeIndex === state.selfIndex && getLender(constraints) ? constraints.wait!.parent!.cpus : 0;
+  const cpus = Math.max(0, addCpus(constraints.cpus, -lentCpus));
+  requestReservation(context, node, job, { ...constraints, cpus }, createNonce(context));
+  // The next job may choose before the node has sent its new list of GPUs.
+  if (state.gpus.has(node)) state.gpus.set(node, gpus.reduce(applyGrant, state.gpus.get(node)!));
+  state.counters.placements += 1;
+  const placement = recordPlacement(context, { ...request, constraints }, nodeIndex, job, sinceMs, {
+    ...(gpus.length > 0 && { gpus }),
+    ...(constraints.isExclusive && { cpus: constraints.cpus }),
+  });
+  sendPendingRequestsTo(context, nodeIndex);
+  effects.push({
+    type: 'reply',
+    client: request.client,
+    reply: { op: 'placed', id: request.id, ...placement },
+  });
+}
+
+/** Declines all of a job's open offers. */
+export function declineOffers(context: Context, pending: PendingJob): void {
+  for (const nodeIndex of pending.offers.keys()) declineOffer(context, nodeIndex, pending.job);
+  pending.offers.clear();
+  pending.chooseAtMs = Infinity;
+}
+
+function declineOffer(context: Context, nodeIndex: number, job: number): void {
+  const { state } = context;
+  const { id: node } = state.roster.nodes[nodeIndex]!;
+  // The node's list is outdated. Replace it first, or the node would repeat the offer.
+  sendPendingRequestsTo(context, nodeIndex);
+  if (nodeIndex === state.selfIndex) removeOffer(state.queue, node, job);
+  else sendPacket(context, node, { type: 'release', job });
+}
+
+function createNonce({ random }: Context): number {
+  return Math.floor(random() * 2 ** 32);
 }

@@ -3,28 +3,17 @@
  *
  * The dispatcher announces a job's resource request to the nodes that have the capacity for it.
  * This _pending request_ goes out in a PENDING packet, immediately and then on every tick. The
- * dispatcher accepts one of the resulting offers and declines the rest.
+ * dispatcher accepts the best of the resulting offers (`offers.ts`).
  */
 import { formatDuration } from '../text/quantity.ts';
-import type { Context, DaemonState } from '../daemon-state.ts';
-import type { GrantedGpu } from '../gpus.ts';
+import type { Context } from '../daemon-state.ts';
 import { registerFinish, registerJob } from '../jobs/job-registry.ts';
-import { needsLock } from '../load/resource-locks.ts';
-import { recordPlacement, refuse } from '../placement/responses.ts';
-import { recordOfferDecision } from '../placement/explain.ts';
+import { refuse } from '../placement/responses.ts';
 import type { PlacementRequest } from '../placement/placement-state.ts';
-import { PENDING_REQUESTS_MAX } from '../wire/queue-packets.ts';
-import type { JobConstraints } from '../wire/constraints.ts';
-import {
-  computeJobClass,
-  unsatisfiableReason,
-  getJobClass,
-  resolveConstraints,
-  type JobClassCache,
-} from './capacity.ts';
-import { acceptOffer, addOffer, declineOffer, findBestOffer } from './offers.ts';
+import { computeJobClass, checkSatisfiable, getJobClass, type JobClassCache } from './capacity.ts';
+import { declineOffers } from './offers.ts';
 import { getAccountId, resolveSubmissionTime } from './accounts.ts';
-import { sendPendingRequests, sendPendingRequestsTo } from './announcements.ts';
+import { announceJob, sendPendingRequests } from './announcements.ts';
 import { describeResources } from './pending-reasons.ts';
 import { toResourceRequest } from './resource-request.ts';
 import type { PendingJob } from './queue-state.ts';
@@ -37,31 +26,14 @@ import type { PendingJob } from './queue-state.ts';
 const RECOVERY_MS = 10_000;
 
 /**
- * Returns whether a job must go through the queue rather than through direct placement
- * (`choose-node.ts`).
- *
- * While nothing is pending, a `--wait` job without GPUs or dedicated CPUs is placed directly, which
- * needs far fewer packets. The job is queued only if direct placement finds no free CPU.
- */
-export function mustQueue(
-  { pendingJobs }: DaemonState,
-  { wait, hasDedicatedCpus }: JobConstraints,
-): boolean {
-  return wait !== undefined && (wait.gpus > 0 || hasDedicatedCpus || pendingJobs.size > 0);
-}
-
-/**
  * Queues a job and sends the client its pending reason, or refuses the job if its request is
  * unsatisfiable.
  */
 export function enqueueJob(context: Context, request: PlacementRequest): void {
   const { state, nowMs, effects } = context;
   const { client, id, constraints, label } = request;
-  const unsatisfiable = unsatisfiableReason(context, request);
-  if (unsatisfiable !== undefined) {
-    refuse(context, request, unsatisfiable);
-    return;
-  }
+  const satisfiable = checkSatisfiable(context, request);
+  if (!satisfiable.ok) return refuse(context, request, satisfiable.reason);
   const { waitedMs = 0, limitMs = Infinity } = constraints.wait ?? {};
   state.lastJobId += 1;
   const job = state.lastJobId;
@@ -72,7 +44,6 @@ export function enqueueJob(context: Context, request: PlacementRequest): void {
   const account = getAccountId(label?.user ?? '', resources.gpus);
   // The class includes the client, because that client's remote shell may not reach every node.
   const classKey = JSON.stringify([client, account, { ...constraints, wait: resources }]);
-  const isDeferred = canDeferAnnouncement(state, classKey);
   state.pendingJobs.set(job, {
     request,
     classKey,
@@ -83,6 +54,7 @@ export function enqueueJob(context: Context, request: PlacementRequest): void {
     sinceMs,
     untilMs: nowMs - waitedMs + limitMs,
     claimedNode: undefined,
+    isSatisfiable: satisfiable.value,
     reason,
     offers: new Map(),
     chooseAtMs: Infinity,
@@ -91,20 +63,7 @@ export function enqueueJob(context: Context, request: PlacementRequest): void {
   const { cpus, gpus } = resources;
   registerJob(state.registry, { job, node: '', cpus, gpus, placedMs: sinceMs }, label);
   effects.push({ type: 'reply', client, reply: { op: 'pending', id, job, reason } });
-  if (!isDeferred) sendPendingRequests(context, new Map());
-}
-
-/**
- * A node gets a fresh list of pending requests after each of its offers, so only the first job of a
- * class has to be announced immediately. With very many classes, even that would cost too much.
- */
-function canDeferAnnouncement({ pendingJobs }: DaemonState, classKey: string): boolean {
-  const classKeys = new Set<string>();
-  for (const pending of pendingJobs.values()) {
-    classKeys.add(pending.classKey);
-    if (pending.classKey === classKey || classKeys.size > PENDING_REQUESTS_MAX) return true;
-  }
-  return false;
+  announceJob(context, state.pendingJobs.get(job)!);
 }
 
 /**
@@ -132,64 +91,17 @@ export function withdrawJob(context: Context, client: number, job: number): void
   dequeueAndRefuse(context, pending, 'the request was withdrawn');
 }
 
-/** Handles a node's offer of resources for a job, declining it if the job is no longer pending. */
-export function receiveOffer(
-  context: Context,
-  nodeIndex: number,
-  job: number,
-  gpus: readonly GrantedGpu[],
-): void {
-  const { state } = context;
-  const { id: node } = state.roster.nodes[nodeIndex]!;
-  const pending = state.pendingJobs.get(job);
-  if (pending) addOffer(context, pending, node, gpus);
-  else {
-    // The node's list is outdated. Replace it first, or the node would repeat the offer.
-    sendPendingRequestsTo(context, nodeIndex);
-    if (state.jobs.get(job)?.node !== node) declineOffer(context, node, job);
-  }
-  chooseOffers(context);
-}
-
-/** Places each pending job that has finished collecting offers, and declines its other offers. */
-export function chooseOffers(context: Context): void {
-  const { state, nowMs } = context;
-  for (const pending of state.pendingJobs.values()) {
-    if (pending.chooseAtMs > nowMs) continue;
-    const best = findBestOffer(state, pending);
-    placePendingJob(context, pending, best);
-    for (const node of pending.offers.keys()) {
-      // Tell the node which job is next.
-      sendPendingRequestsTo(context, state.roster.indexById.get(node)!);
-      if (node !== best) declineOffer(context, node, pending.job);
-    }
-  }
-}
-
-function placePendingJob(context: Context, pending: PendingJob, node: number): void {
-  const { state, effects } = context;
-  const { job, sinceMs, offers } = pending;
-  const nodeIndex = state.roster.indexById.get(node)!;
-  const constraints = resolveConstraints(state, nodeIndex, pending.request.constraints);
-  const request = { ...pending.request, constraints };
-  const { client, id } = request;
-  state.pendingJobs.delete(job);
-  acceptOffer(context, node, { ...pending, request });
-  state.counters.placements += 1;
-  const gpus = offers.get(node)!;
-  const placement = recordPlacement(context, request, nodeIndex, job, sinceMs, {
-    ...(gpus.length > 0 && { gpus }),
-    ...(constraints.isExclusive && { cpus: constraints.cpus }),
-  });
-  recordOfferDecision(context, request, nodeIndex, job);
-  effects.push({ type: 'reply', client, reply: { op: 'placed', id, ...placement } });
-}
-
 /**
- * Resends the requests of all pending jobs and updates their pending reasons. Call this on every
- * tick.
+ * Refuses the pending jobs that have turned out to be unsatisfiable. Resends the requests of the
+ * others, and updates their pending reasons. Call this on every tick.
  */
 export function refreshPendingJobs(context: Context): void {
+  for (const pending of context.state.pendingJobs.values()) {
+    if (pending.isSatisfiable) continue;
+    const satisfiable = checkSatisfiable(context, pending.request);
+    if (satisfiable.ok) pending.isSatisfiable = satisfiable.value;
+    else dequeueAndRefuse(context, pending, satisfiable.reason);
+  }
   const classes: JobClassCache = new Map();
   sendPendingRequests(context, classes);
   reportPendingReasons(context, classes);
@@ -221,9 +133,6 @@ function reportPendingReasons(context: Context, classes: JobClassCache): void {
   for (const pending of state.pendingJobs.values()) {
     const { request, job } = pending;
     const { client, id, constraints } = request;
-    // Jobs that need only a free CPU get no updates, because they wait only briefly and hundreds of
-    // them may be pending.
-    if (constraints.wait?.gpus === 0 && !needsLock(constraints)) continue;
     const { availability } = getJobClass(context, classes, pending);
     const reason = describeResources(toResourceRequest(constraints)) + availability;
     if (reason === pending.reason) continue;
@@ -232,15 +141,12 @@ function reportPendingReasons(context: Context, classes: JobClassCache): void {
   }
 }
 
-function dequeueAndRefuse(
-  context: Context,
-  { job, request, offers }: PendingJob,
-  reason: string,
-): void {
+function dequeueAndRefuse(context: Context, pending: PendingJob, reason: string): void {
+  const { job, request } = pending;
   const { state, nowMs } = context;
   state.pendingJobs.delete(job);
   state.clients.get(request.client)?.jobs.delete(job);
-  for (const node of offers.keys()) declineOffer(context, node, job);
+  declineOffers(context, pending);
   registerFinish(state.registry, job, 'not started', nowMs);
   refuse(context, request, reason);
 }

@@ -2,7 +2,6 @@
 import type { Context, DaemonState } from '../daemon-state.ts';
 import { type Gpu, shareableBytes } from '../gpus.ts';
 import { describeForeignJobs, listForeignJobs } from '../load/foreign-jobs.ts';
-import { needsLock } from '../load/resource-locks.ts';
 import { formatCount, formatDuration, formatSize } from '../text/quantity.ts';
 import { listNodeGpus } from './free-resources.ts';
 import type { ResourceRequest } from './resource-request.ts';
@@ -21,6 +20,7 @@ export function describeResources({
   gpuMemoryBytes,
   isFractional,
   isExclusive,
+  skipsCpuWait,
 }: ResourceRequest): string {
   const size = gpuMemoryBytes > 0 ? ` of ${formatSize(gpuMemoryBytes)}` : '';
   const gpu = isFractional
@@ -29,10 +29,11 @@ export function describeResources({
   const parts = [
     ...(gpus > 0 ? [gpu] : []),
     ...(isExclusive ? ['all CPUs of a node'] : []),
-    ...(cpus > 1 ? [`${cpus} CPUs`] : []),
+    ...(cpus === 1 && !skipsCpuWait && !isExclusive ? ['a CPU'] : []),
+    ...(cpus !== 1 && cpus > 0 ? [`${cpus} CPUs`] : []),
     ...(memoryBytes > 0 ? [`${formatSize(memoryBytes)} of memory`] : []),
   ];
-  return parts.length === 0 ? 'a CPU' : parts.join(' and ');
+  return parts.join(' and ') || 'a node';
 }
 
 /** Describes the free GPUs of the given nodes, as a suffix for a pending reason. */
@@ -59,12 +60,8 @@ export function describeAvailability(
  * Names the foreign jobs that hold CPUs or memory on the given nodes, as a suffix for a pending
  * reason. The user could not find them with `dshctl jobs`.
  */
-export function describeForeignHolders(
-  state: DaemonState,
-  nodeIndexes: readonly number[],
-  resources: ResourceRequest,
-): string {
-  const holders = needsLock(resources) ? listForeignHolders(state, nodeIndexes) : [];
+export function describeForeignHolders(state: DaemonState, nodeIndexes: readonly number[]): string {
+  const holders = listForeignHolders(state, nodeIndexes);
   return holders.length === 0 ? '' : `: ${shorten(holders, 1).join(', ')}`;
 }
 

@@ -1,7 +1,7 @@
 /** The state of queueing: the local node's queue, and the pending jobs of local clients. */
 import type { GrantedGpu } from '../gpus.ts';
 import type { PlacementRequest } from '../placement/placement-state.ts';
-import type { PendingRequest } from './resource-request.ts';
+import type { PendingRequest, ResourceRequest } from './resource-request.ts';
 
 /** The local node's queue: the jobs that are waiting for its resources, from all dispatchers. */
 export interface Queue {
@@ -39,10 +39,11 @@ export interface Account<Job> {
   readonly jobs: Job[];
 }
 
-/** A provisional reservation for a pending job, which expires at `untilMs`. */
+/** Resources that are set aside for a pending job until `untilMs`. */
 export interface Offer {
   readonly dispatcher: number;
   readonly job: number;
+  readonly resources: ResourceRequest;
   readonly gpus: readonly GrantedGpu[];
   readonly untilMs: number;
 }
@@ -65,15 +66,25 @@ export interface PendingJob {
    * sets their resources aside until this job fits, so that smaller jobs cannot starve this one.
    */
   claimedNode: number | undefined;
+  /** True once some node is known to be large enough for the job. */
+  isSatisfiable: boolean;
   /** The pending reason that was last sent to the client. */
   reason: string;
   /**
-   * The offers received so far. Maps the ID of each offering node to the GPUs that it offers, if
+   * The offers received so far. Maps the index of each offering node to the GPUs that it offers, if
    * any. A repeated offer from a node replaces the earlier one.
    */
   readonly offers: Map<number, readonly GrantedGpu[]>;
-  /** When to choose among the offers. Infinity until the first one arrives. */
+  /** When to stop waiting for better offers. Infinity until the first one arrives. */
   chooseAtMs: number;
+}
+
+/** What a dispatcher knows about the last list of pending requests that it has sent to a node. */
+export interface Announcement {
+  /** The nonce of the PROBE that has followed the list, if any. */
+  probeNonce?: number;
+  /** The node has replied to that probe, so it has made all the offers that it can make for now. */
+  isAnswered: boolean;
 }
 
 /** Returns an empty queue. */

@@ -1,10 +1,11 @@
 /** Resource requests, and the pending requests that represent jobs in a node's queue. */
 import type { JobConstraints } from '../wire/constraints.ts';
-import type { Allocation } from '../load/reservation-table.ts';
 
 /** The resources that a job needs from one node, all at the same time. */
-export interface ResourceRequest extends Omit<Allocation, 'lockId'> {
-  /** The job waits for all CPUs of a node, even if it has GPUs. */
+export interface ResourceRequest extends Pick<JobConstraints, 'cpus' | 'memoryBytes'> {
+  /** The job starts even if its CPUs are busy: it borrows its parent's, or has only requested GPUs. */
+  readonly skipsCpuWait?: true;
+  /** The job waits for all CPUs of a node. */
   readonly isExclusive?: true;
   readonly gpus: number;
   /** The memory that each GPU must have. */
@@ -43,7 +44,6 @@ export const HELD_SCALE = 1024;
 export function toResourceRequest({
   cpus,
   memoryBytes,
-  hasDedicatedCpus,
   isExclusive,
   wait,
 }: JobConstraints): ResourceRequest {
@@ -53,7 +53,7 @@ export function toResourceRequest({
     gpus: wait?.gpus ?? 0,
     gpuMemoryBytes: wait?.gpuMemoryBytes ?? 0,
     ...(wait?.isFractional && { isFractional: true }),
-    ...(hasDedicatedCpus && { hasDedicatedCpus }),
+    ...(wait?.skipsCpuWait && { skipsCpuWait: true }),
     ...(isExclusive && { isExclusive }),
   };
 }
@@ -64,4 +64,13 @@ export function toResourceRequest({
  */
 export function isLarge({ cpus, memoryBytes, gpus, isExclusive }: ResourceRequest): boolean {
   return gpus > 1 || cpus > 1 || memoryBytes > 0 || isExclusive === true;
+}
+
+/**
+ * Identifies the loan from which a job has borrowed its CPUs, if it has (`nested-jobs.ts`). Each parent
+ * has its own. The children that are larger than their parents share one for each depth of nesting.
+ */
+export function getLender({ cpus, wait }: JobConstraints): string | undefined {
+  const parent = wait?.skipsCpuWait && wait.parent;
+  return parent && (cpus <= parent.cpus ? parent.id : `depth ${parent.depth}`);
 }

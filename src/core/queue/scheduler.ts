@@ -5,34 +5,42 @@
  */
 import type { Context } from '../daemon-state.ts';
 import { sendPacket } from '../gossip/send.ts';
+import { advanceSequence, localReport } from '../load/local-load.ts';
+import { encodeLoadReport } from '../wire/load-report.ts';
 import { encodeOffer } from '../wire/queue-packets.ts';
+import { sendPendingRequests } from './announcements.ts';
+import { lendParentCpus } from './nested-jobs.ts';
 import { expireQueue, makeOffers } from './node-queue.ts';
-import { enqueueJob, chooseOffers, expirePendingJobs, receiveOffer } from './pending-jobs.ts';
+import { placeNextJob, receiveOffer } from './offers.ts';
+import { expirePendingJobs } from './pending-jobs.ts';
 
-/**
- * Queues the jobs that found no free CPU, handles timeouts, and makes and accepts offers. Call this
- * after every event that the daemon handles.
- */
+/** Makes and accepts offers, and handles timeouts. Call this after every event that the daemon handles. */
 export function runScheduler(context: Context): void {
-  const { state } = context;
-  for (const request of state.requestsToEnqueue.splice(0)) enqueueJob(context, request);
-  chooseOffers(context);
-  expirePendingJobs(context);
   expireQueue(context);
-  // The local queue holds only the oldest jobs of each dispatcher. Placing a local job makes room
-  // in that queue for another job, so repeat until there are no new offers.
-  for (let offers = makeOffers(context); offers.length > 0; offers = makeOffers(context)) {
-    for (const { dispatcher, job, gpus } of offers) {
-      if (dispatcher === state.cluster.self.id) receiveOffer(context, state.selfIndex, job, gpus);
-      else {
-        // Job IDs may start over when a daemon restarts, so the offer also carries the dispatcher's
-        // epoch.
-        const epoch = state.replayState.epochs[state.roster.indexById.get(dispatcher)!]!;
-        sendPacket(context, dispatcher, {
-          type: 'offer',
-          encoded: encodeOffer({ epoch, job, gpus }),
-        });
-      }
+  if (context.nowMs >= (context.state.nextAnnouncementMs ?? Infinity)) sendPendingRequests(context);
+  lendParentCpus(context);
+  // Each placement changes what the local node can offer to the next job.
+  while (sendOffers(context) || placeNextJob(context)) continue;
+  expirePendingJobs(context);
+}
+
+/** Returns whether there were any new offers. */
+function sendOffers(context: Context): boolean {
+  const { state } = context;
+  const offers = makeOffers(context);
+  for (const { dispatcher, job, gpus } of offers) {
+    if (dispatcher === state.cluster.self.id) {
+      receiveOffer(context, state.selfIndex, job, gpus);
+      continue;
     }
+    // Job IDs may start over when a daemon restarts, so the offer also carries the dispatcher's epoch.
+    const epoch = state.replayState.epochs[state.roster.indexById.get(dispatcher)!]!;
+    advanceSequence(context);
+    const report = encodeLoadReport(localReport(state, context.nowMs));
+    sendPacket(context, dispatcher, {
+      type: 'offer',
+      encoded: encodeOffer({ epoch, job, report, gpus }),
+    });
   }
+  return offers.length > 0;
 }

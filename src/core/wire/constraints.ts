@@ -14,19 +14,15 @@ export type JobConstraints = Infer<typeof constraintsSchema>;
  */
 export type QueueOptions = Infer<typeof queueOptionsSchema>;
 
-/**
- * The smallest CPU request that a packet can encode. A request for 0 CPUs is not allowed, because
- * jobs that add no load could fill a node's memory unnoticed.
- */
-export const CPUS_MIN = 0.125;
 /** The largest CPU request. */
 export const CPUS_MAX = 4096;
+const PARENT_ID_CHARACTERS_MAX = 64;
 const NODE_NAMES_MAX = 4096;
 /** The most warm nodes that a request lists. Any others count as cold. */
 export const WARM_NODES_MAX = 200;
 
-/** The schema of a CPU request, which may be fractional. */
-export const cpusSchema = v.pipe(v.number(), v.minValue(CPUS_MIN), v.maxValue(CPUS_MAX));
+/** The schema of a CPU request, which may be fractional or 0. */
+export const cpusSchema = v.pipe(v.number(), v.minValue(0), v.maxValue(CPUS_MAX));
 const nodeNames = v.pipe(v.array(v.string()), v.maxLength(NODE_NAMES_MAX));
 
 const queueOptionsSchema = v.object({
@@ -35,6 +31,18 @@ const queueOptionsSchema = v.object({
   isFractional: exactOptionalField(
     v.literal(true),
     'The job shares a GPU and reserves gpuMemoryBytes.',
+  ),
+  skipsCpuWait: exactOptionalField(
+    v.literal(true),
+    'The job holds its CPUs, but does not wait until they are free.',
+  ),
+  parent: exactOptionalField(
+    v.object({
+      id: v.pipe(v.string(), v.maxLength(PARENT_ID_CHARACTERS_MAX)),
+      cpus: cpusSchema,
+      depth: unsigned,
+    }),
+    'The queued job that has started this one, and whose CPUs it may borrow.',
   ),
   limitMs: exactOptionalField(unsigned, 'Longest time to stay pending; missing if unlimited.'),
   waitedMs: v.pipe(unsigned, v.description('Time already spent pending in earlier attempts.')),
@@ -53,15 +61,11 @@ export const constraintsSchema = v.pipe(
     exclude: nodeNames,
     cpus: v.pipe(cpusSchema, v.description('CPUs that the job needs.')),
     memoryBytes: v.pipe(unsigned, v.description('Memory that the job needs.')),
-    hasDedicatedCpus: exactOptionalField(
-      v.literal(true),
-      'The CPUs stay reserved even while the job is idle.',
-    ),
     isExclusive: exactOptionalField(v.literal(true), 'The queued job needs all CPUs of its node.'),
     mount: mountNeedSchema,
     wait: exactOptionalField(
       queueOptionsSchema,
-      'Present if the job may be queued. Also holds its GPU request.',
+      'Present if the job is queued, and then holds its CPUs even while idle. Includes its GPU request.',
     ),
   }),
   v.metadata({ ref: 'JobConstraints' }),
@@ -69,19 +73,42 @@ export const constraintsSchema = v.pipe(
 
 /**
  * Converts the options of dsh. GPU memory without a number of GPUs means a fractional GPU, and a
- * `limitMs` of 0 means no limit.
+ * `limitMs` of 0 means no limit. A GPU job waits for CPUs only if it has requested them, so that
+ * the default CPU never leaves a GPU idle.
  */
 export function toQueueOptions(
   gpus: number,
   gpuMemoryBytes: number,
   limitMs: number,
+  hasCpuRequest: boolean,
 ): Omit<QueueOptions, 'waitedMs'> {
   return {
     gpus,
     gpuMemoryBytes,
     ...(gpus === 0 && gpuMemoryBytes > 0 && { gpus: 1, isFractional: true }),
+    ...(gpus + gpuMemoryBytes > 0 && !hasCpuRequest && { skipsCpuWait: true }),
     ...(limitMs > 0 && { limitMs }),
   };
+}
+
+/** Parses DSH_HOLDS_CPUS, which is `DEPTH:MILLICPUS:UNIQUE`. Returns undefined if it is malformed. */
+export function parseParent(id = ''): QueueOptions['parent'] {
+  const [, depth, millicpus] = /^(\d{1,9}):(\d{1,7}):[\d.]{1,40}$/.exec(id) ?? [];
+  const cpus = Number(millicpus) / MILLICPUS_PER_CPU;
+  return cpus <= CPUS_MAX ? { id, cpus, depth: Number(depth) } : undefined;
+}
+
+/** CPUs are requested in thousandths. They are added up as such, because 10 times 0.1 must make 1. */
+export const MILLICPUS_PER_CPU = 1000;
+
+/** Converts CPUs to a whole number of thousandths. */
+export function toMillicpus(cpus: number): number {
+  return Math.round(cpus * MILLICPUS_PER_CPU);
+}
+
+/** Adds two amounts of CPUs without a rounding error. */
+export function addCpus(a: number, b: number): number {
+  return (toMillicpus(a) + toMillicpus(b)) / MILLICPUS_PER_CPU;
 }
 
 /** One CPU on any node. Used to rank nodes when there is no particular job. */

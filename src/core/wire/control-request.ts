@@ -140,7 +140,6 @@ const requestSchema = v.variant('op', [
     node: v.string(),
     cpus: cpusSchema,
     memoryBytes: unsigned,
-    hasDedicatedCpus: v.exactOptional(v.literal(true)),
     /** The ID of the resource lock that the job holds. */
     lockId: v.exactOptional(v.pipe(unsigned, v.minValue(1), v.maxValue(2 ** 32 - 1))),
     /** The job's GPUs, which count toward its user's fair share. */

@@ -4,12 +4,13 @@
  *
  *     uid     4
  *     jobs    2
- *     CPUs    4
+ *     CPUs    4  in thousandths
  *     memory  2  encoded by `encodeMemory`
  *     user    1  length, followed by the text
  */
 import type { ForeignJobs } from '../load/foreign-jobs.ts';
 import { createReader, createWriter } from './bytes.ts';
+import { MILLICPUS_PER_CPU, toMillicpus } from './constraints.ts';
 import { readText, writeText } from './gpu-list.ts';
 import { decodeMemory, encodeMemory } from './load-report.ts';
 
@@ -22,7 +23,7 @@ export function encodeForeignJobs(owners: readonly ForeignJobs[]): Uint8Array {
   for (const { uid, jobs, cpus, memoryBytes, user } of owners.slice(0, OWNERS_MAX)) {
     writer.u32(uid);
     writer.u16(jobs);
-    writer.u32(cpus);
+    writer.u32(Math.min(toMillicpus(cpus), 2 ** 32 - 1));
     writer.u16(encodeMemory(memoryBytes));
     writeText(writer, user);
   }
@@ -37,7 +38,7 @@ export function decodeForeignJobs(bytes: Uint8Array): ForeignJobs[] | undefined 
     owners.push({
       uid: reader.u32(),
       jobs: reader.u16(),
-      cpus: reader.u32(),
+      cpus: reader.u32() / MILLICPUS_PER_CPU,
       memoryBytes: decodeMemory(reader.u16()),
       user: readText(reader),
     });

@@ -5,6 +5,7 @@
  * The closures of a `ByteReader` would double the cost.
  */
 import { readU16, readU32, readU48, writeU16, writeU32, writeU48 } from './bytes.ts';
+import { MILLICPUS_PER_CPU, toMillicpus } from './constraints.ts';
 import {
   type Packet,
   PACKET_BYTES_MAX,
@@ -82,7 +83,7 @@ const fixedBodyBytes = {
   state: 9,
   probe: 4,
   reply: 4,
-  reserve: 17,
+  reserve: 19,
   started: 4,
   release: 4,
   hello: 6,
@@ -90,8 +91,7 @@ const fixedBodyBytes = {
 } as const;
 
 /** The flags of RESERVE. */
-const DEDICATED = 1;
-const STARTED = 2;
+const STARTED = 1;
 
 function bodyLength(body: PacketBody): number {
   if ('encoded' in body) return body.encoded.byteLength;
@@ -121,10 +121,10 @@ function writeBody(bytes: Uint8Array, at: number, body: PacketBody): void {
     case 'reserve':
       writeU32(bytes, at, body.nonce);
       writeU32(bytes, at + 4, body.job);
-      writeU16(bytes, at + 8, clampToU16(body.cpus * 8));
-      writeU16(bytes, at + 10, encodeMemory(body.memoryBytes));
-      writeU32(bytes, at + 12, body.lockId ?? 0);
-      bytes[at + 16] = (body.hasDedicatedCpus ? DEDICATED : 0) | (body.isStarted ? STARTED : 0);
+      writeU32(bytes, at + 8, toMillicpus(body.cpus));
+      writeU16(bytes, at + 12, encodeMemory(body.memoryBytes));
+      writeU32(bytes, at + 14, body.lockId ?? 0);
+      bytes[at + 18] = body.isStarted ? STARTED : 0;
       return;
     case 'started':
     case 'release':
@@ -193,16 +193,15 @@ function readBody(type: number, bytes: Uint8Array, at: number): PacketBody | und
 }
 
 function readReserve(bytes: Uint8Array, at: number): PacketBody {
-  const lockId = readU32(bytes, at + 12);
-  const flags = bytes[at + 16]!;
+  const lockId = readU32(bytes, at + 14);
+  const flags = bytes[at + 18]!;
   return {
     type: 'reserve',
     nonce: readU32(bytes, at),
     job: readU32(bytes, at + 4),
-    cpus: readU16(bytes, at + 8) / 8,
-    memoryBytes: decodeMemory(readU16(bytes, at + 10)),
+    cpus: readU32(bytes, at + 8) / MILLICPUS_PER_CPU,
+    memoryBytes: decodeMemory(readU16(bytes, at + 12)),
     ...(lockId !== 0 && { lockId }),
-    ...((flags & DEDICATED) !== 0 && { hasDedicatedCpus: true }),
     ...((flags & STARTED) !== 0 && { isStarted: true }),
   };
 }

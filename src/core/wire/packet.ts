@@ -20,8 +20,8 @@
  *     PROBE    nonce 4; requests the receiver's current load report. With nonce 0, it is not part of
  *              a placement, and only measures the round-trip time
  *     REPLY    nonce 4, one load report; the response to PROBE and RESERVE
- *     RESERVE  nonce 4, job 4, CPUs 2 (in eighths), memory 2, lock ID 4 (0: none), flags 1 (1: the
- *              CPUs are dedicated, 2: the job has started); sent every tick if the job has a lock
+ *     RESERVE  nonce 4, job 4, millicpus 4, memory 2, lock ID 4 (0: none), flags 1 (1: the
+ *              job has started); sent every tick if the job has a lock
  *     STARTED  job 4
  *     RELEASE  job 4; the job has finished, or its reservation or offer is not needed
  *     HELLO    nonce 4, page 2; requests one page (up to 64) of the load reports that the receiver
@@ -51,7 +51,7 @@ import type { Allocation } from '../load/reservation-table.ts';
  * node is upgraded. It would not help if new daemons accepted the previous version, because old
  * daemons would still refuse the new one. Prefer adding packet types, which old daemons ignore.
  */
-export const PACKET_VERSION = 12;
+export const PACKET_VERSION = 13;
 /** The maximum size of a packet. */
 export const PACKET_BYTES_MAX = 1400;
 /** The size of the header, including the MAC. */

@@ -5,18 +5,18 @@
  *
  *     job         4
  *     waited      4  milliseconds
- *     CPUs        2  in eighths
+ *     CPUs        4  in thousandths
  *     memory      2  encoded by `encodeMemory`
  *     GPUs        1
  *     flags       1  1: claim (the receiver must set freed resources aside until the job fits),
- *                    2: dedicated CPUs, 4: fractional GPU, 8: exclusive
+ *                    2: does not wait for CPUs, 4: fractional GPU, 8: exclusive
  *     GPU memory  2  per GPU
  *     account     4
  *     held        4  the account's GPUs or CPUs, in 1024ths
  *     waited      4  milliseconds for which the account has waited for its turn
  *
- * OFFER says what a node has reserved for a pending job. It has the dispatcher's epoch (its start
- * time, 6 bytes) and the job ID (4), followed by an entry for each GPU:
+ * OFFER says what a node has set aside for a pending job. It has the dispatcher's epoch (its start
+ * time, 6 bytes), the job ID (4) and the node's load report, followed by an entry for each GPU:
  *
  *     index     1
  *     kind      1  0: NVIDIA, 1: AMD
@@ -27,15 +27,16 @@
 import { type GrantedGpu, MEBIBYTE } from '../gpus.ts';
 import { HELD_SCALE, type PendingRequest } from '../queue/resource-request.ts';
 import { createReader, createWriter } from './bytes.ts';
-import { decodeMemory, encodeMemory } from './load-report.ts';
+import { MILLICPUS_PER_CPU, toMillicpus } from './constraints.ts';
+import { decodeMemory, encodeMemory, LOAD_REPORT_BYTES } from './load-report.ts';
 
-const PENDING_REQUEST_BYTES = 28;
+const PENDING_REQUEST_BYTES = 30;
 const CLAIM = 1;
-const DEDICATED_CPUS = 2;
+const SKIPS_CPU_WAIT = 2;
 const FRACTIONAL = 4;
 const EXCLUSIVE = 8;
 /** The most pending requests in one PENDING packet. */
-export const PENDING_REQUESTS_MAX = 48;
+export const PENDING_REQUESTS_MAX = 44;
 
 /** Encodes the body of a PENDING packet. */
 export function encodePendingRequests(pendingRequests: readonly PendingRequest[]): Uint8Array {
@@ -45,12 +46,12 @@ export function encodePendingRequests(pendingRequests: readonly PendingRequest[]
     const { job, resources, waitedMs, hasClaim, account, held, accountWaitedMs } = request;
     writer.u32(job);
     writer.u32(toU32(waitedMs));
-    writer.u16(Math.min(0xffff, Math.round(resources.cpus * 8)));
+    writer.u32(toMillicpus(resources.cpus));
     writer.u16(encodeMemory(resources.memoryBytes));
     writer.u8(resources.gpus);
     writer.u8(
       (hasClaim ? CLAIM : 0) |
-        (resources.hasDedicatedCpus ? DEDICATED_CPUS : 0) |
+        (resources.skipsCpuWait ? SKIPS_CPU_WAIT : 0) |
         (resources.isFractional ? FRACTIONAL : 0) |
         (resources.isExclusive ? EXCLUSIVE : 0),
     );
@@ -69,14 +70,14 @@ export function decodePendingRequests(bytes: Uint8Array): PendingRequest[] | und
   const reader = createReader(bytes);
   return Array.from({ length: count }, () => {
     const [job, waitedMs] = [reader.u32(), reader.u32()];
-    const [cpus, memoryBytes] = [reader.u16() / 8, decodeMemory(reader.u16())];
+    const [cpus, memoryBytes] = [reader.u32() / MILLICPUS_PER_CPU, decodeMemory(reader.u16())];
     const [gpus, flags, gpuMemoryBytes] = [reader.u8(), reader.u8(), decodeMemory(reader.u16())];
     const resources = {
       cpus,
       memoryBytes,
       gpus,
       gpuMemoryBytes,
-      ...((flags & DEDICATED_CPUS) !== 0 && { hasDedicatedCpus: true as const }),
+      ...((flags & SKIPS_CPU_WAIT) !== 0 && { skipsCpuWait: true as const }),
       ...((flags & FRACTIONAL) !== 0 && { isFractional: true as const }),
       ...((flags & EXCLUSIVE) !== 0 && { isExclusive: true as const }),
     };
@@ -93,14 +94,17 @@ interface OfferBody {
    */
   readonly epoch: number;
   readonly job: number;
+  /** The encoded load report by which the dispatcher ranks the offer. */
+  readonly report: Uint8Array;
   readonly gpus: readonly GrantedGpu[];
 }
 
 /** Encodes the body of an OFFER packet. */
-export function encodeOffer({ epoch, job, gpus }: OfferBody): Uint8Array {
+export function encodeOffer({ epoch, job, report, gpus }: OfferBody): Uint8Array {
   const writer = createWriter();
   writer.u48(epoch);
   writer.u32(job);
+  writer.bytes(report);
   for (const { index, kind, id, share } of gpus) {
     const bytes = new TextEncoder().encode(id);
     writer.u8(index);
@@ -120,6 +124,7 @@ export function decodeOffer(bytes: Uint8Array): OfferBody | undefined {
   const reader = createReader(bytes);
   const epoch = reader.u48();
   const job = reader.u32();
+  const report = reader.bytes(LOAD_REPORT_BYTES);
   const gpus: GrantedGpu[] = [];
   while (reader.hasMore()) {
     const [index, kind] = [reader.u8(), reader.u8() === 1 ? 'amd' : 'nvidia'] as const;
@@ -129,5 +134,5 @@ export function decodeOffer(bytes: Uint8Array): OfferBody | undefined {
   }
   // The ID becomes part of a lock name and is passed to other programs.
   const hasValidIds = gpus.every(({ id }) => /^[\w:.-]{1,64}$/.test(id));
-  return reader.isExhausted() && hasValidIds ? { epoch, job, gpus } : undefined;
+  return reader.isExhausted() && hasValidIds ? { epoch, job, report, gpus } : undefined;
 }

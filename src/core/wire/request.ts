@@ -4,12 +4,17 @@
  * agent can forward a command without decoding it.
  */
 import type { Result } from '../result.ts';
-import { type QueueOptions, toQueueOptions } from './constraints.ts';
+import {
+  MILLICPUS_PER_CPU,
+  parseParent,
+  type QueueOptions,
+  toQueueOptions,
+} from './constraints.ts';
 import { readFields } from './field-list.ts';
 
 /**
  * The tags of REQUEST. A field that has no comment here is described in `Request`. Append new tags
- * and never reuse old ones. Tags 35, 41, 43, 45, 47, 48, 50 and 70 to 72 are retired.
+ * and never reuse old ones. Tags 35, 41, 43, 45, 47, 48, 50, 59 and 70 to 72 are retired.
  */
 export const requestTags = {
   command: 32,
@@ -17,7 +22,8 @@ export const requestTags = {
   only: 33,
   /** `-x`: a node to exclude, repeated. */
   exclude: 34,
-  cpus: 36,
+  /** `--cpus` in thousandths, if it was given. */
+  millicpus: 36,
   memoryBytes: 37,
   /** The caller's session ID, so that a notice is printed only once per session. */
   session: 38,
@@ -49,8 +55,6 @@ export const requestTags = {
   /** `--node-system`. */
   usesNodeSystem: 57,
   isRecipe: 58,
-  /** `--cpus`, as opposed to `--load`: the CPUs stay reserved even while the job is idle. */
-  hasDedicatedCpus: 59,
   /** `--fallback=local`. */
   allowsLocalFallback: 60,
   isUnderMake: 61,
@@ -73,6 +77,9 @@ export const requestTags = {
   shadowingProgram: 82,
   networkPipe: 83,
   expectedCpuMs: 84,
+  isQueueOptional: 85,
+  /** DSH_HOLDS_CPUS of the enclosing job. */
+  parent: 86,
 } as const;
 
 /** A client's request to run a command. */
@@ -146,8 +153,10 @@ export interface Request {
    * command is pending, and reports an outage only once for the whole build.
    */
   readonly isUnderMake: boolean;
-  /** The CPUs stay reserved even while the job is idle (`--cpus`). */
-  readonly hasDedicatedCpus?: true;
+  /** Where there is no queue, as on a host outside the cluster, the job starts immediately. */
+  readonly isQueueOptional?: true;
+  /** The queued job that has started this command. */
+  readonly parent?: NonNullable<QueueOptions['parent']>;
   /** If stdin is a regular file that has a name, its absolute path. */
   readonly stdinPath?: Uint8Array | undefined;
   /** If stdin is a regular file of at most STREAM_WINDOW_BYTES, its whole content. */
@@ -184,7 +193,10 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
   const limitMs = number(requestTags.waitMs);
   const gpus = number(requestTags.gpus) ?? 0;
   const gpuMemoryBytes = number(requestTags.gpuMemoryBytes) ?? 0;
-  const wait = limitMs !== undefined && toQueueOptions(gpus, gpuMemoryBytes, limitMs);
+  const millicpus = number(requestTags.millicpus);
+  const parent = parseParent(texts(requestTags.parent)[0]);
+  const wait =
+    limitMs !== undefined && toQueueOptions(gpus, gpuMemoryBytes, limitMs, millicpus !== undefined);
   const stragglerMs = number(requestTags.stragglerMs) ?? 0;
   const descriptorPaths = all(requestTags.descriptorPath);
   const runtimeFiles = texts(requestTags.runtimeFile);
@@ -196,7 +208,7 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       command,
       only: texts(requestTags.only),
       exclude: texts(requestTags.exclude),
-      cpus: number(requestTags.cpus) ?? 1,
+      cpus: millicpus === undefined ? 1 : millicpus / MILLICPUS_PER_CPU,
       memoryBytes: number(requestTags.memoryBytes) ?? 0,
       session: number(requestTags.session) ?? 0,
       verbosity: number(requestTags.verbosity) ?? 0,
@@ -216,12 +228,13 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       ...(number(requestTags.skipsMount) === 1 && { skipsMount: true }),
       ...(number(requestTags.isLocalOnly) === 1 && { isLocalOnly: true }),
       ...(wait && { wait }),
+      ...(parent && { parent }),
       handsOverDetachedJob: number(requestTags.handsOverDetachedJob) === 1,
       ...(detached !== undefined && { detached, jobAgeMs: number(requestTags.jobAgeMs) ?? 0 }),
       isRecipe: number(requestTags.isRecipe) === 1,
       allowsLocalFallback: number(requestTags.allowsLocalFallback) === 1,
       isUnderMake: number(requestTags.isUnderMake) === 1,
-      ...(number(requestTags.hasDedicatedCpus) === 1 && { hasDedicatedCpus: true }),
+      ...(number(requestTags.isQueueOptional) === 1 && { isQueueOptional: true }),
       ...(number(requestTags.isBuild) === 1 && { isBuild: true }),
       expectedCpuMs: number(requestTags.expectedCpuMs),
       ...(stragglerMs > 0 && { stragglerMs }),

@@ -70,7 +70,7 @@ async function setUpHosts(
   return failedNames.length === 0 ? exitStatuses.success : exitStatuses.failure;
 }
 
-const SINGLE_NODE_HINT = `Queue commands on this node with dsh --wait --cpus N COMMAND, and the builds of
+const SINGLE_NODE_HINT = `Queue commands on this node with dsh --cpus N COMMAND, and the builds of
 coding agents with dshctl shims agents. To add a node: dshctl up HOST
 `;
 

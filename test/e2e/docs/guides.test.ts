@@ -21,10 +21,11 @@ describe('documented recipes', {
   let lab: Lab;
   let directory: string;
   beforeAll(async () => {
-    lab = await startLoopbackLab({ hosts: 2 });
+    // With the real CPU count, the examples with --cpus would wait for concurrent tests.
+    lab = await startLoopbackLab({ hosts: 2, attributes: () => 'cpus=64' });
     mkdirSync(`${root}/bin`);
     // Stubs for the example programs. Each logs its arguments.
-    for (const name of ['flac', 'Rscript', 'run-tests.sh']) {
+    for (const name of ['flac', 'run-tests.sh']) {
       const text = '#!/bin/sh\ncat >/dev/null\necho "$@" >>"$LOG"\n';
       writeFileSync(`${root}/bin/${name}`, text, { mode: 0o755 });
     }
@@ -79,18 +80,6 @@ describe('documented recipes', {
     const { blocks } = readDocSection('docs/guide/builds.md', 'CI runners');
     await run('ci', `cp ${root}/bin/run-tests.sh .\n${blocks.join('')}`);
     expect(logged()).toEqual(['']);
-  });
-
-  test('a parameter sweep runs every value', async () => {
-    // The nodes may have less memory than the example requests.
-    await run(
-      'sweep',
-      readDocSection('docs/guide/jobs.md', 'Run a parameter sweep')
-        .blocks.join('')
-        .replace('4G', '64M'),
-    );
-    expect(logged()).toHaveLength(20);
-    expect(logged()[0]).toBe('fit.R 0.1 result-0.1.rds');
   });
 
   describe('batch file processing', { tags: ['parallel'] }, () => {

@@ -64,8 +64,10 @@ describe('dsh over ssh', { tags: ['openssh-server', 'openssh-client'] }, () => {
     '--mem-limit on %s terminates only a command that exceeds the limit',
     async (node) => {
       const allocate = 'dd if=/dev/zero of=/dev/null bs=100M count=1';
-      expect((await sh(`dsh --mem-limit 200M -H ${node} ${allocate}`)).status).toBe(0);
-      expect((await sh(`dsh --mem-limit 50M -H ${node} ${allocate}`)).status).toBeGreaterThan(0);
+      expect((await sh(`dsh --cpus 0 --mem-limit 200M -H ${node} ${allocate}`)).status).toBe(0);
+      expect(
+        (await sh(`dsh --cpus 0 --mem-limit 50M -H ${node} ${allocate}`)).status,
+      ).toBeGreaterThan(0);
     },
   );
 
@@ -108,7 +110,7 @@ describe('dsh over ssh', { tags: ['openssh-server', 'openssh-client'] }, () => {
     );
     for (const host of ['h2', 'h3']) {
       expect(explanation.stderr).toMatch(
-        new RegExp(String.raw`^dsh: ${host} +[\d.]+ .* load [\d.]+, memory`, 'm'),
+        new RegExp(String.raw`^dsh: ${host} +[\d.]+ .* time [\d.]+, idle .*, memory`, 'm'),
       );
     }
     expect(explanation.stderr).toMatch(/^dsh: h[23]$/m);
@@ -134,7 +136,7 @@ describe('dsh over ssh', { tags: ['openssh-server', 'openssh-client'] }, () => {
     ['dsh -H h2 /etc/passwd', 126, /\/etc\/passwd/],
     ['dsh --cpus many true', 125, /--cpus.*many/],
     ['dsh --mem 1Z true', 125, /--mem.*1Z/],
-    ['dsh --mem 900T true', 125, /too little free memory/],
+    ['dsh --mem 900T true', 125, /900TiB of memory: more than any node has/],
     ['dsh --color true', 125, /--color.*dsh --help/],
     ['dsh', 125, /command/],
     ['dsh -x h1,h2,h3 true', 125, /excluded by -x/],

@@ -47,7 +47,7 @@ describe('dsh --gpus', { tags: ['root', 'iproute2', 'openssh-server', 'openssh-c
       const { stdout, stderr } = await sh(
         `CUDA_VISIBLE_DEVICES=7 dsh -v -H ${host} --gpus 1 sh -c 'echo $CUDA_DEVICE_ORDER $CUDA_VISIBLE_DEVICES'`,
       );
-      // A daemon offers no GPUs for 3 s after it starts, so a pending notice may come first.
+      // On a busy host, a pending notice may come first.
       expect(stderr).toMatch(new RegExp(`(^|\n)dsh: ${host}\n$`));
       expect(stdout).toBe('PCI_BUS_ID 0\n');
     },

@@ -30,7 +30,7 @@ fail: ; @exit 3
 input: ; @cat
 nested: ; @$(MAKE) -s all; bash -c 'make -s'
 killed: ; @kill $$PPID; sleep 1
-held: ; @echo "$$DSH_HOLDS_CPUS"
+held: ; @echo "$\${DSH_HOLDS_CPUS:+1}"
 alone: ; @mkdir ../lock; sleep 0.3; rmdir ../lock
 long: ; @touch ../started; until [ -e ../stop ]; do sleep 0.1; done
 server: ; @sleep 1000 >/dev/null 2>&1 &

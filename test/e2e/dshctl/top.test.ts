@@ -10,7 +10,10 @@ import { startLabWithoutSsh } from '../../../tools/lab/loopback.ts';
 import { findByArguments } from '../../../tools/lab/process-table.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { openScreen, type Screen } from '../../../tools/lab/tmux.ts';
+import { writeProcfs } from '../../../tools/lab/procfs.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
+const procfs = createTemporaryDirectory();
 let lab: Lab;
 let screen: Screen;
 
@@ -19,7 +22,9 @@ const isTop = (argv: readonly string[]): boolean =>
 
 describe('dshctl top', { tags: ['tmux'] }, () => {
   beforeAll(async () => {
-    lab = await startLabWithoutSsh({ hosts: 4 });
+    // With the real load, queued jobs would wait for concurrent tests.
+    writeProcfs(procfs, { cpus: 2 });
+    lab = await startLabWithoutSsh({ hosts: 4, procfs: () => procfs });
   });
   afterAll(() => lab.close());
   beforeEach(async () => {

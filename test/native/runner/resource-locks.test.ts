@@ -22,8 +22,8 @@ async function startPool() {
 }
 
 test.each([
-  ['CPUs', '3,3,4/0,0,100', '1,1,4/0,0,100'],
-  ['memory', '1,1,4/60,60,100', '3,3,4/40,40,100'],
+  ['CPUs', '3,4/0,100', '1,4/0,100'],
+  ['memory', '1,4/60,100', '3,4/40,100'],
 ])('only one of several jobs gets the same %s, and the rest stays free', async (_, lock, rest) => {
   const { start } = await startPool();
   const first = start(lock);
@@ -38,19 +38,19 @@ test.each([
 
 test('a job that does not wait for CPUs starts on a full node, and advertises them all', async () => {
   const { start, listLocks } = await startPool();
-  await start('3,0,4/0,0,100').frame('started');
-  await start('3,0,4/1,1,100').frame('started');
+  await start('3000,3000/0,100').frame('started');
+  await start('2125,0/1,100').frame('started');
   expect(listLocks().toSorted((a, b) => a.memoryBytes - b.memoryBytes)).toMatchObject([
     { id: 7, cpus: 3, memoryBytes: 0, uid: process.getuid!() },
-    { id: 7, cpus: 3, memoryBytes: 2 ** 20 },
+    { id: 7, cpus: 2.125, memoryBytes: 2 ** 20 },
   ]);
-  expect(await start('1,1,4/0,0,100').finalFrame()).toMatchObject({ reason: 'no-node' });
+  expect(await start('1,4/0,100').finalFrame()).toMatchObject({ reason: 'no-node' });
 });
 
 test('the lock is gone when the exit is reported, even if a server stays behind', async () => {
   const { start, listLocks } = await startPool();
   const script = 'setsid sleep 5 <&- >&- 2>&- &';
-  expect(await start('4,4,4/0,0,100', script).finalFrame()).toMatchObject({ status: 0 });
+  expect(await start('4,4/0,100', script).finalFrame()).toMatchObject({ status: 0 });
   expect(listLocks()).toEqual([]);
-  await start('4,4,4/0,0,100').frame('started');
+  await start('4,4/0,100').frame('started');
 });

@@ -14,6 +14,7 @@ import {
 } from '../../../src/core/gpus.ts';
 import { parseGpuProcesses, parseGpuRow } from '../../../src/dshd/nvidia.ts';
 import { decodeGpus, encodeGpus } from '../../../src/core/wire/gpu-list.ts';
+import { LOAD_REPORT_BYTES } from '../../../src/core/wire/load-report.ts';
 import { decodeOffer, encodeOffer } from '../../../src/core/wire/queue-packets.ts';
 
 const id = 'GPU-9221d5d1-b60b-a624-bf14-0a1819cfda3b';
@@ -135,7 +136,13 @@ test('GPU lists and offers survive a round trip, and malformed ones are rejected
     externalBytes: expect.closeTo(gpu.usedBytes, -8),
   });
   const share = { bytes: 2 ** 33, capacityBytes: 2 ** 37 };
-  const offer = { epoch: 1, job: 7, gpus: [{ index: 2, id, kind: 'nvidia', share }] } as const;
+  const report = new Uint8Array(LOAD_REPORT_BYTES).fill(3);
+  const offer = {
+    epoch: 1,
+    job: 7,
+    report,
+    gpus: [{ index: 2, id, kind: 'nvidia', share }],
+  } as const;
   expect(decodeOffer(encodeOffer(offer))).toEqual(offer);
   for (const end of [1, 9, 16]) {
     expect(decodeOffer(encodeOffer(offer).subarray(0, end))).toBeUndefined();

@@ -76,7 +76,10 @@ function submit(users: GpuUsersState, request: GpuRequest): void {
   const retry = (): void => users.world.clock.after(RETRY_MS, () => submit(users, request));
   if (!submittingNode.daemon.state()) return retry();
   const waitedMs = Math.round(world.clock.nowMs() - submittedMs);
-  const constraints = { ...defaultConstraints, wait: { gpus, gpuMemoryBytes: 0, waitedMs } };
+  const constraints = {
+    ...defaultConstraints,
+    wait: { gpus, gpuMemoryBytes: 0, skipsCpuWait: true as const, waitedMs },
+  };
   submittingNode.daemon.openClient(client);
   const label = { user: `user${client % 3}`, command: '' };
   submittingNode.daemon.requestNode(client, { op: 'place', constraints, label }, (reply) => {

@@ -1,5 +1,4 @@
 /** Checks invariant I11, which concerns the jobs of `resource-users.ts`. */
-import type { Allocation } from '../../../src/core/load/reservation-table.ts';
 import type { Offer } from '../../../src/core/queue/queue-state.ts';
 import type { WorldNode } from '../world.ts';
 import { sumResources } from './resource-users.ts';
@@ -17,14 +16,13 @@ export const checkResourceLocks: Check = ({ world, resourceUsers, reportViolatio
   const checkedOffers = new WeakSet<Offer>();
   return {
     onStep(daemon) {
-      const { queue, reservations } = daemon.state()!;
+      const { queue } = daemon.state()!;
       const knownBeforeMs = world.clock.nowMs() - DISCOVERY_MS;
       for (const offer of queue.offers) {
         if (checkedOffers.has(offer)) continue;
         checkedOffers.add(offer);
-        const offered = reservations.jobs.get(offer.dispatcher)?.get(offer.job);
-        if (!offered || daemon.stalledUntilMs() > knownBeforeMs) continue;
-        if (!fits(world.nodes[world.indexOf(daemon.node.id)]!, offered, knownBeforeMs))
+        if (daemon.stalledUntilMs() > knownBeforeMs) continue;
+        if (!fits(world.nodes[world.indexOf(daemon.node.id)]!, offer, knownBeforeMs))
           reportViolation('I11', `${daemon.node.name} offered resources that running jobs hold`);
       }
     },
@@ -38,10 +36,14 @@ export const checkResourceLocks: Check = ({ world, resourceUsers, reportViolatio
   };
 };
 
-/** Returns whether an allocation fits beside the locks that were taken before `beforeMs`. */
-function fits({ spec, resourceLocks }: WorldNode, offered: Allocation, beforeMs: number): boolean {
+/** Returns whether an offer fits beside the locks that were taken before `beforeMs`. */
+function fits(
+  { spec, resourceLocks }: WorldNode,
+  { resources: offered }: Offer,
+  beforeMs: number,
+): boolean {
   const locks = [...resourceLocks].filter(([, atMs]) => atMs < beforeMs).map(([lock]) => lock);
-  const cpus = offered.hasDedicatedCpus ? offered.cpus : 0;
+  const cpus = offered.skipsCpuWait ? 0 : offered.cpus;
   const total = sumResources([...locks, { cpus, memoryBytes: offered.memoryBytes }]);
   return total.cpus <= spec.cpus && total.memoryBytes <= spec.totalBytes;
 }

@@ -211,7 +211,7 @@ export const mutations: readonly Mutation[] = [
       },
       {
         file: 'placement/choose-node.ts',
-        find: 'if (candidates.length === 1 || (cheapest === self && isFree) ||',
+        find: 'if (candidates.length === 1 ||',
         replace: 'if (candidates.length > 0 ||',
       },
     ],
@@ -267,8 +267,8 @@ export const mutations: readonly Mutation[] = [
     patches: [
       {
         file: 'placement/evaluate.ts',
-        find: 'local: decodeLoadReport(encodeLoadReport(local), 0),',
-        replace: 'local,',
+        find: 'local: decodeLoadReport(encodeLoadReport(localReport(state, nowMs)), 0),',
+        replace: 'local: localReport(state, nowMs),',
       },
     ],
   },
@@ -303,7 +303,11 @@ export const mutations: readonly Mutation[] = [
     description: 'a job gets a new lock ID when its dispatcher restarts, and so counts twice',
     invariant: 'I11',
     patches: [
-      { file: 'jobs/reservations.ts', find: 'request.lockId !== undefined || ', replace: '' },
+      {
+        file: 'jobs/reservations.ts',
+        find: 'allocation.lockId !== undefined || ',
+        replace: '!allocation.lockId && ',
+      },
     ],
   },
 ];

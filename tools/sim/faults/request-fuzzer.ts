@@ -6,7 +6,6 @@
 import type { ControlRequest } from '../../../src/core/wire/control-request.ts';
 import {
   CPUS_MAX,
-  CPUS_MIN,
   type QueueOptions,
   type JobConstraints,
 } from '../../../src/core/wire/constraints.ts';
@@ -46,7 +45,7 @@ type RequestGenerator = (options: FuzzerOptions) => ControlRequest;
 const id = 0;
 /** Extreme values for sizes in bytes and durations in milliseconds. */
 const extremeValues = [0, 1, 2 ** 20, 2 ** 33, 2 ** 50, Number.MAX_SAFE_INTEGER];
-const cpuCounts = [CPUS_MIN, 0.3, 1, 1, 1, 2, 64, CPUS_MAX];
+const cpuCounts = [0, 0.001, 0.3, 1, 1, 1, 2, 64, CPUS_MAX];
 
 const drawPlaceRequest: RequestGenerator = (options) => ({
   op: 'place',

@@ -71,7 +71,7 @@ function submit(users: Users, job: Job): void {
   const limitMs = Math.round(scenario.settledMs - world.clock.nowMs());
   if (limitMs <= 0) return void users.jobs.delete(job);
   const wait = { gpus: 0, gpuMemoryBytes: 0, waitedMs: 0, limitMs };
-  const constraints = { ...defaultConstraints, only, ...toRequest(cpus, memoryBytes), wait };
+  const constraints = { ...defaultConstraints, only, cpus, memoryBytes, wait };
   submittingNode.daemon.openClient(client);
   const label = { user: `user${client % 3}`, command: '' };
   submittingNode.daemon.requestNode(client, { op: 'place', constraints, label }, (reply) => {
@@ -79,12 +79,6 @@ function submit(users: Users, job: Job): void {
     if (reply?.op === 'placed') world.clock.after(START_DELAY_MS, () => start(users, job, reply));
     else world.clock.after(RETRY_MS, () => resubmit(users, job));
   });
-}
-
-function toRequest(cpus: number, memoryBytes: number) {
-  return cpus === 0
-    ? { cpus: 1, memoryBytes }
-    : { cpus, memoryBytes, hasDedicatedCpus: true as const };
 }
 
 function resubmit(users: Users, job: Job): void {
@@ -146,7 +140,13 @@ function resumeAfterRestarts(users: Users, job: Job): void {
   if (daemon.state() && daemon.state() !== job.dispatcher) {
     job.dispatcher = daemon.state();
     daemon.openClient(client);
-    const request = { node: target.node.name, ...toRequest(cpus, memoryBytes), lockId, runMs: 0 };
+    const request = {
+      node: target.node.name,
+      cpus,
+      memoryBytes,
+      lockId,
+      runMs: 0,
+    };
     daemon.send(client, { op: 'resume', id: 0, ...request, pid: undefined, label: undefined });
   }
   users.world.clock.after(RETRY_MS, () => resumeAfterRestarts(users, job));

@@ -166,11 +166,10 @@ export const checkReservations: Check = ({ world, scenario, reportViolation }) =
           if (dispatcher.index === target.index) continue;
           const reserved =
             target.daemon.state()!.reservations.jobs.get(dispatcher.node.id)?.size ?? 0;
-          const offered = countOffered(target.daemon.state()!, dispatcher.node.id);
           const live = countLiveJobs(dispatcher.daemon.state()!, target.node.id);
           const lastReported = reported.get(`${dispatcher.node.id}/${target.node.id}`) ?? live;
           const [least, most] = [Math.min(live, lastReported), Math.max(live, lastReported)];
-          if (reserved >= least && reserved - offered <= most) continue;
+          if (reserved >= least && reserved <= most) continue;
           const names = `${target.node.name} for ${dispatcher.node.name}`;
           reportViolation(
             'I3',
@@ -234,16 +233,6 @@ function listPeerEntries(
     const { sequence, load, ageMs } = report;
     return [{ id, epoch: replayState.epochs[index]!, sequence, measuredMs: localMs - ageMs, load }];
   });
-}
-
-/**
- * Counts the reservations for a dispatcher's jobs that are still only offers. The dispatcher's
- * response to an offer may still be in flight.
- */
-function countOffered({ reservations, queue }: DaemonState, dispatcher: number): number {
-  const jobs = reservations.jobs.get(dispatcher);
-  return queue.offers.filter((offer) => offer.dispatcher === dispatcher && jobs?.has(offer.job))
-    .length;
 }
 
 /** Counts the live jobs that this daemon's clients have on `node`. */

@@ -46,6 +46,17 @@ const WARM_UP_FRACTION = 0.1;
 /** How long a load report stays usable for placement: three ticks. */
 const REPORT_USABLE_MS = 4500;
 
+/** Runs each variant of a strategy, and returns the best result. */
+export function runBestVariant(
+  workload: Workload,
+  variants: readonly PlacementStrategy[],
+  seed: number,
+): RunResult {
+  return variants
+    .map((each) => runWorkload(workload, each, seed))
+    .sort((a, b) => a.metric - b.metric)[0]!;
+}
+
 /** Runs a workload to completion and returns its measurements. */
 export function runWorkload(
   workload: Workload,
@@ -120,11 +131,11 @@ function summarize(
 function slowdownOf({ nodes }: Workload, { job, startedMs, finishedMs }: JobOutcome): number {
   const speed = Math.max(...nodes.map((node) => node.speed));
   const cpus = Math.max(...nodes.map((node) => node.cpus));
-  const { workMs, threads, dutyCycle } = job;
+  const { workMs, threads, dutyCycle, idleMs = 0 } = job;
   const sleepsMs = dutyCycle
     ? Math.max(0, Math.ceil(workMs / dutyCycle.burstMs) - 1) * dutyCycle.sleepMs
     : 0;
-  return (finishedMs - startedMs) / (workMs / Math.min(threads, cpus) / speed + sleepsMs);
+  return (finishedMs - startedMs) / (workMs / Math.min(threads, cpus) / speed + sleepsMs + idleMs);
 }
 
 interface JobOutcome {

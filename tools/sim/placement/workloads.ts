@@ -87,6 +87,7 @@ export const workloads: readonly Workload[] = [
   externalLoadWorkload(),
   memoryHungryWorkload(),
   mixedJobsWorkload(),
+  ...[0.15, 0.5, 0.8].flatMap(unequalWorkloads),
   ...faultWorkloads(steadyWorkload('short-jobs', identicalNodes(16, 4), 2000, 0.7, 4000)),
 ];
 
@@ -107,7 +108,7 @@ function steadyWorkload(
 ): Workload {
   const jobsPerSecond = (load * capacityOf(nodes) * 1000) / meanMs;
   const cpuCounts = [...new Set(nodes.map(({ cpus }) => cpus))].join(' or ');
-  const speeds = new Set(nodes.map(({ speed }) => speed)).size > 1 ? ', speeds 1 and 2' : '';
+  const speeds = new Set(nodes.map(({ speed }) => speed)).size > 1 ? ', unequal speeds' : '';
   const shape = draw === exponential ? '' : ' (Pareto distribution)';
   return {
     name,
@@ -220,6 +221,44 @@ function mixedJobsWorkload(): Workload {
     title: '16 nodes of 8 CPUs, jobs of 4 s, load 0.6, some mostly asleep and some with 8 threads',
     arrivals: (random) => poissonArrivals(random, nodes.length, jobsPerSecond, 4000, draw),
   };
+}
+
+/** Returns the workloads on unequal nodes. Their names end in the load, as a percentage. */
+function unequalWorkloads(load: number): Workload[] {
+  const node = (cpus: number, speed: number, gibibytes: number): NodeSpec => ({
+    cpus,
+    speed,
+    totalBytes: gibibytes * GIBIBYTE,
+  });
+  const create = (
+    name: string,
+    nodes: readonly NodeSpec[],
+    change = (arrival: Arrival) => arrival,
+  ): Workload => {
+    const base = steadyWorkload(`${name}-${100 * load}`, nodes, 10_000, load, 3000 * load);
+    return { ...base, arrivals: (random) => base.arrivals(random).map(change) };
+  };
+  const changeJob = (fields: Partial<JobSpec>) => (arrival: Arrival) => ({
+    ...arrival,
+    job: { ...arrival.job, ...fields },
+  });
+  const allCombinations = [4, 16].flatMap((cpus) =>
+    [1, 2].flatMap((speed) => [8, 64].map((gibibytes) => node(cpus, speed, gibibytes))),
+  );
+  const laptopAndServers = [node(4, 0.5, 8), node(8, 1.5, 32), node(16, 1, 64), node(32, 0.8, 256)];
+  return [
+    create('fast-small-nodes', [node(32, 1, 16), node(32, 1, 16), node(8, 2, 16), node(8, 2, 16)]),
+    create(
+      'independent-sizes',
+      allCombinations,
+      changeJob({ memoryBytes: GIBIBYTE / 4, isMemoryUndeclared: true }),
+    ),
+    create('idle-start', allCombinations, changeJob({ idleMs: 5000 })),
+    {
+      ...create('laptop', laptopAndServers, (arrival) => ({ ...arrival, submittingNode: 0 })),
+      network: { linkRttsMs: [5] },
+    },
+  ];
 }
 
 /** Returns variants of `base` that each add one kind of fault, or slow links. */

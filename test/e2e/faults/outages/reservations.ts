@@ -39,7 +39,7 @@ export default function defineTests(lab: OutageLab): void {
     const dsh = `dsh -H h2 --mem ${Math.round((0.52 * totalBytes) / 2 ** 20)}M`;
     const job = await lab.check(`${dsh} --detach sh -c 'echo >started; sleep 600'`);
     await lab.waitForFile('started');
-    expect(await lab.run(`${dsh} true`, ben)).toMatchObject({ status: 125 });
+    expect(await lab.run(`${dsh} --wait=0 true`, ben)).toMatchObject({ status: 125 });
     const queued = lab.run(`${dsh} --wait test -e killed`, ben);
     await expect.poll(() => lab.check('dshctl jobs', ben), POLL).toContain('pending');
     await lab.check(`touch killed; dshctl kill ${job}`);

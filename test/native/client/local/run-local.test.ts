@@ -37,13 +37,10 @@ describe('a local command', () => {
     await client.closed;
   });
 
-  test.each([
-    ['in place of dsh', ''],
-    ['under supervision', '--wait'],
-  ])('holds its resource lock until it exits, if it runs %s', async (_, options) => {
-    const lock = { type: 'lock', lock: `test-${process.pid}/7/2,2,2/0,0,1` } as const;
+  test('holds its resource lock until it exits', async () => {
+    const lock = { type: 'lock', lock: `test-${process.pid}/7/2,2/0,1` } as const;
     // In a new session, dsh leads its process group, as under an interactive shell.
-    const first = dsh.shell(`exec "$DSH" ${options} sh -c 'echo; cat'`, { detached: true });
+    const first = dsh.shell(`exec "$DSH" --cpus 2 sh -c 'echo; cat'`, { detached: true });
     const holder = await agent.accept();
     holder.send(lock);
     expect(await holder.expect('lock-result')).toMatchObject({ isAcquired: 1 });

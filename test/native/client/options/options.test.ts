@@ -47,7 +47,7 @@ test.each([
     { requireCluster: false, allowsLocalFallback: true },
   ],
   [['--wait'], { wait: { gpus: 0, gpuMemoryBytes: 0 } }],
-  [['--wait=0'], { wait: { gpus: 0, gpuMemoryBytes: 0, limitMs: 100 } }],
+  [['--wait=0'], { wait: { gpus: 0, gpuMemoryBytes: 0, limitMs: 500 } }],
   [['--wait=1.5'], { wait: { gpus: 0, gpuMemoryBytes: 0, limitMs: 1500 } }],
   [['--wait=2m'], { wait: { gpus: 0, gpuMemoryBytes: 0, limitMs: 120_000 } }],
   [['--wait=1h30m'], { wait: { gpus: 0, gpuMemoryBytes: 0, limitMs: 5_400_000 } }],
@@ -57,20 +57,19 @@ test.each([
   expect(await captureRequest(args)).toMatchObject(request);
 });
 
-test.each([[[]], [['--wait']], [['--gpus=1']]])(
-  'with %j, only --cpus reserves CPUs',
-  async (more) => {
-    expect(await captureRequest([...more, '--cpus=2'])).toMatchObject({
-      cpus: 2,
-      hasDedicatedCpus: true,
-    });
-    const estimate = await captureRequest([...more, '--load=2']);
-    expect([estimate.cpus, estimate.hasDedicatedCpus]).toEqual([2, undefined]);
-  },
-);
+test('every resource request queues, and a plain command does not', async () => {
+  expect((await captureRequest([])).wait).toBeUndefined();
+  expect(await captureRequest(['--mem=1G'])).toMatchObject({ cpus: 1, wait: { gpus: 0 } });
+  for (const cpus of [0, 0.001, 0.29, 2.5])
+    expect(await captureRequest([`--cpus=${cpus}`])).toMatchObject({ cpus, wait: { gpus: 0 } });
+  expect((await captureRequest(['--gpus=1', '--cpus=1'])).wait).toEqual({
+    gpus: 1,
+    gpuMemoryBytes: 0,
+  });
+});
 
 test('only --gpu-mem shares a GPU', async () => {
-  const whole = { gpus: 1, gpuMemoryBytes: 2 ** 30 };
+  const whole = { gpus: 1, gpuMemoryBytes: 2 ** 30, skipsCpuWait: true };
   expect((await captureRequest(['--min-gpu-mem=1G'])).wait).toEqual(whole);
   expect((await captureRequest(['--gpu-mem=1G'])).wait).toEqual({ ...whole, isFractional: true });
 });
@@ -109,7 +108,7 @@ test('sizes and durations have the same syntax as in the other programs', async 
       const request = await captureRequest([
         option === '--mem' ? `--mem=${text}` : `--wait=${text}`,
       ]);
-      expect(request.wait?.limitMs ?? request.memoryBytes).toBe(Math.max(expected, 100));
+      expect(request.wait?.limitMs ?? request.memoryBytes).toBe(Math.max(expected, 500));
     },
   );
   await fc.assert(isSame);
@@ -160,7 +159,6 @@ describe('a usage error is one line that names the option, the value and the fix
       ['--gpus=2', '--gpu-mem=8G', 'ls'],
       '--gpus cannot be used with --gpu-mem; to choose whole GPUs by size, use --min-gpu-mem',
     ],
-    [['--cpus=2', '--load=2', 'ls'], '--cpus cannot be used with --load; remove one'],
     [['--rank=load', 'ls'], 'unknown option --rank; only dsh-classic supports it'],
     [['--one-shot', 'ls'], 'unknown option --one-shot; only dsh-classic supports it'],
     [['--mem-limit', '50', 'ls'], `--mem-limit 50: ${size}`],
@@ -169,8 +167,11 @@ describe('a usage error is one line that names the option, the value and the fix
     [['-nH'], 'option --host needs a value: --host NODE,...'],
     [['-H', '', 'ls'], "--host '': expected node names"],
     [['-x', 'a,,b', 'ls'], "--exclude 'a,,b': expected node names"],
-    [['--cpus', '0', 'ls'], '--cpus 0: expected an integer from 1 to 999999'],
-    [['--cpus', '1.5', 'ls'], '--cpus 1.5: expected an integer from 1 to 999999'],
+    [['--cpus', '-1', 'ls'], '--cpus -1: expected 0, or a number from 0.001 to 4096'],
+    [['--cpus', '0.0001', 'ls'], '--cpus 0.0001: expected 0, or a number from 0.001 to 4096'],
+    [['--cpus', '4097', 'ls'], '--cpus 4097: expected 0, or a number from 0.001 to 4096'],
+    [['--cpus', '1e3', 'ls'], '--cpus 1e3: expected 0, or a number from 0.001 to 4096'],
+    [['--cpus', '.', 'ls'], '--cpus .: expected 0, or a number from 0.001 to 4096'],
     [['--retry', '-1', 'ls'], '--retry -1: expected an integer from 0 to 999999'],
     [['--gpus', '17', 'ls'], '--gpus 17: expected an integer from 1 to 16'],
     [['-t', '-T', 'ls'], '--terminal cannot be used with --no-terminal; remove one'],

@@ -48,7 +48,7 @@ test('a command that queues again prints its pending reason again', () => {
 });
 
 test.each([
-  [2000, false, []],
+  [900, false, []],
   [100_000, false, ['waiting for 2 CPUs']],
   [100_000, true, []],
 ])(

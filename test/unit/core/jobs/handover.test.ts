@@ -26,7 +26,7 @@ function placeProvisionally(more: Partial<JobConstraints>) {
 }
 
 test.each([
-  ['queued', { wait, hasDedicatedCpus: true }],
+  ['queued', { wait }],
   ['direct', {}],
 ] as const)('a %s placement moves to the agent', (_, more) => {
   const { lab, constraints, sendAsService, countReservations } = placeProvisionally(more);
@@ -57,7 +57,7 @@ test('a GPU job does not take over a placement without a GPU', () => {
 });
 
 test('an exclusive placement moves to a request for its CPUs', () => {
-  const dedicated = { wait, hasDedicatedCpus: true } as const;
+  const dedicated = { wait } as const;
   const { lab } = placeProvisionally({ ...dedicated, isExclusive: true });
   const constraints = { ...unconstrained, ...dedicated, cpus: lab.placed(1)!.cpus! };
   lab.send('g1', { op: 'place', id: 2, constraints, label });
@@ -77,7 +77,7 @@ test.each(['excluded', 'unreachable'])('a placement on an %s node is released', 
 });
 
 test.each([0, 1])('an exclusive job with %i GPUs waits for all CPUs, and holds them', (gpus) => {
-  const small = { hasDedicatedCpus: true, wait: { ...wait, gpus: 0 } } as const;
+  const small = { wait: { ...wait, gpus: 0 } } as const;
   const { lab, constraints, sendAsService } = placeProvisionally(small);
   lab.cluster.measure('g1', { cpus: 16 });
   const exclusive = { ...constraints, isExclusive: true, wait: { ...wait, gpus } } as const;

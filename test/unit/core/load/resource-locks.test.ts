@@ -56,14 +56,11 @@ test('a Slurm allocation has its own pool', () => {
   expect([node, inJob, { ...inJob, pool: 'p' }].map(poolOf)).toEqual(['default', 'slurm-17', 'p']);
 });
 
-test.each([
-  ['a queued job', { wait }, '2,2,4'],
-  ['a job that is not queued', {}, '2,0,4'],
-  ['a GPU job', { wait: { gpus: 1 } }, '2,0,4'],
-])('the lock of %s requires free CPUs only if the job waits for them', (_, more, cpus) => {
+test('a lock is formatted in millicpus and MiB', () => {
   const grant = { id: 7, pool: 'p', totalCpus: 3.5, totalBytes: GIB };
-  const request = { cpus: 2, hasDedicatedCpus: true, memoryBytes: GIB / 2, ...more } as const;
-  expect(formatResourceLock(grant, request)).toBe(`p/7/${cpus}/512,512,1028`);
+  expect(formatResourceLock(grant, { cpus: 0.29, memoryBytes: GIB / 2 })).toBe(
+    'p/7/290,4000/512,1028',
+  );
 });
 
 /** g2 has four CPUs and 16 GiB, of which 8 are free. The jobs are idle. */
@@ -82,8 +79,7 @@ function createLab() {
       locks.map((lock) => ({ uid: 1000, user: 'ann', heldMs: 600_000, ...lock })),
     );
   const submit = (from: string, id: number, cpus: number, memoryBytes: number): void => {
-    const dedicated = cpus > 0 && ({ cpus, hasDedicatedCpus: true } as const);
-    const constraints = { ...unconstrained, only: ['g2'], ...dedicated, memoryBytes, wait };
+    const constraints = { ...unconstrained, only: ['g2'], cpus, memoryBytes, wait };
     lab.send(from, { op: 'place', id, constraints });
     cluster.run(10);
   };
@@ -133,7 +129,7 @@ describe.each(['g1', 'g2'])('a job from %s', (from) => {
     lab.cluster.start(from);
     lab.run(5000);
     expect(lab.status()).toMatchObject({ jobs: 1, load: 2, foreignJobs: [{ cpus: 2 }] });
-    const job = { node: 'g2', cpus: 2, hasDedicatedCpus: true, memoryBytes: 0, lockId } as const;
+    const job = { node: 'g2', cpus: 2, memoryBytes: 0, lockId } as const;
     lab.send(from, { op: 'resume', id: 2, ...job, runMs: 0, pid: undefined, label: undefined });
     lab.run(10_000);
     expect(lab.status()).toMatchObject({ jobs: 1, load: 2 });

@@ -17,6 +17,7 @@ const idle: Candidate = {
   speed: 1,
   freeBytes: 2 ** 33,
   totalBytes: 2 ** 34,
+  freeGpus: 0,
   jobs: 0,
   loadWeight: 1,
   memoryWeight: 1,

@@ -16,6 +16,7 @@ function createNodes(count: number, costOf: (nodeIndex: number) => number = () =
       speed: 1,
       freeBytes: 1,
       totalBytes: 1,
+      freeGpus: 0,
       jobs: 0,
       loadWeight: 1,
       memoryWeight: 1,

@@ -1,4 +1,4 @@
-/** Tests the link term of the built-in policies. */
+/** Tests the properties that the guide promises for the built-in policies. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { builtinPolicies, type Candidate } from '../../../../src/core/placement/cost.ts';
@@ -14,6 +14,7 @@ const candidate: fc.Arbitrary<Candidate> = fc.record({
   speed: between(0.1, 10),
   freeBytes: between(0, 2 ** 34),
   totalBytes: fc.constant(2 ** 34),
+  freeGpus: fc.constant(0),
   jobs: fc.nat(100),
   loadWeight: between(0.1, 10),
   memoryWeight: between(0.1, 10),
@@ -24,16 +25,46 @@ const candidate: fc.Arbitrary<Candidate> = fc.record({
 });
 const cost = (node: Candidate): number => builtinPolicies['fresh']!.cost(node, job);
 
-it.each([
-  ['fresh', 'load'],
-  ['loadavg', 'loadavg'],
-] as const)('%s depends only on load and memory for a warm node on a fast link', (name, load) => {
-  const property = fc.property(candidate, between(0, 3), (any, rttMs) => {
-    const node = { ...any, rttMs, isWarm: true };
-    const loadCost = (node.loadWeight * (node[load] + 1)) / (node.cpus * node.speed);
-    const usedFraction = 1 - node.freeBytes / node.totalBytes;
-    const memoryCost = 2 ** (10 * (usedFraction - 1)) / node.memoryWeight;
-    expect(builtinPolicies[name]!.cost(node, job)).toBe(loadCost + memoryCost);
+it.each<[string, (node: Candidate, factor: number) => Partial<Candidate>]>([
+  ['faster', ({ speed }, factor) => ({ speed: speed * factor })],
+  ['lighter in weight', ({ loadWeight }, factor) => ({ loadWeight: loadWeight / factor })],
+  [
+    'less loaded',
+    ({ load, loadavg }, factor) => ({ load: load / factor, loadavg: loadavg / factor }),
+  ],
+  ['larger', ({ cpus }, factor) => ({ cpus: cpus * factor })],
+  ['richer in memory', ({ freeBytes }, factor) => ({ freeBytes: freeBytes * factor })],
+])('never raises the cost of a node that becomes %s', (_, improve) => {
+  const resources = fc.record({ cpus: between(0, 64), memoryBytes: between(0, 2 ** 35) });
+  const property = fc.property(
+    candidate,
+    resources,
+    between(1.001, 10),
+    (node, request, factor) => {
+      for (const policy of Object.values(builtinPolicies)) {
+        const improved = policy.cost({ ...node, ...improve(node, factor) }, request);
+        expect(improved).toBeLessThanOrEqual(policy.cost(node, request) * (1 + 1e-12));
+      }
+    },
+  );
+  fc.assert(property);
+});
+
+it('prefers a small idle node to a huge one that is 15 % slower', () => {
+  const property = fc.property(candidate, (node) => {
+    const small = { ...node, load: 0, cpus: 2, freeBytes: 2 ** 31 };
+    expect(cost(small)).toBeLessThan(
+      cost({ ...small, cpus: 256, freeBytes: 2 ** 41, speed: 0.85 * node.speed }),
+    );
+  });
+  fc.assert(property);
+});
+
+it('compares amounts of idle CPUs and free memory, rather than fractions', () => {
+  const property = fc.property(candidate, (node) => {
+    const small = { ...node, load: 0, cpus: 4, freeBytes: 3 * 2 ** 30, totalBytes: 4 * 2 ** 30 };
+    expect(cost({ ...small, cpus: 64, load: 40 })).toBeLessThan(cost(small));
+    expect(cost({ ...small, freeBytes: 2 ** 35, totalBytes: 2 ** 38 })).toBeLessThan(cost(small));
   });
   fc.assert(property);
 });

@@ -47,7 +47,7 @@ test('a decision can be retrieved later by job ID', () => {
   ]);
   const sources = Object.fromEntries(decision.shortlist.map((each) => [each.node, each]));
   expect(Object.keys(sources).toSorted()).toEqual(['h1', 'h2', 'h4']);
-  expect(sources['h1']).toMatchObject({ source: 'self', terms: { load: expect.any(Number) } });
+  expect(sources['h1']).toMatchObject({ source: 'self', terms: { time: expect.any(Number) } });
   // h2 did not reply, so its age is that of its last report.
   expect(sources['h2']).toMatchObject({ source: 'timeout' });
   expect(sources['h4']!.source).toBe('probe');
@@ -157,10 +157,10 @@ test('a decision is formatted as a summary and a table of the shortlisted nodes'
   expect(formatDecision(decision)).toEqual([
     'job f7 placed on h3: the best of the nodes that responded in time',
     '4 of 4 nodes usable, compared by policy fresh',
-    'node   cost  load  cpus  free   rtt  warm  load source         cost terms  note',
-    'h2    0.100  0.10     1  1GiB  20ms  yes   probe timed out',
-    'h5    0.150  0.15     1  1GiB  30ms  no    last load report',
-    'h3    0.200  0.20     1  1GiB  40ms  yes   responded in 1.0ms',
-    'h1    0.900  0.90     1  1GiB   0ms  yes   local node',
+    'node    cost  load  cpus  free   rtt  warm  load source         cost terms  note',
+    'h2    0.1000  0.10     1  1GiB  20ms  yes   probe timed out',
+    'h5    0.1500  0.15     1  1GiB  30ms  no    last load report',
+    'h3    0.2000  0.20     1  1GiB  40ms  yes   responded in 1.0ms',
+    'h1    0.9000  0.90     1  1GiB   0ms  yes   local node',
   ]);
 });

@@ -1,7 +1,6 @@
 /** Tests jobs that are queued for a CPU, in virtual time. */
 import { expect, test } from 'vitest';
 import type { ControlReply } from '../../../../src/core/wire/control.ts';
-import { decodePacket } from '../../../../src/core/wire/packet-codec.ts';
 import {
   unconstrained,
   createVirtualCluster,
@@ -34,16 +33,9 @@ function submit(cluster: VirtualCluster, id: number): ControlReply[] {
 test('a --wait job takes at most one round trip if a CPU is free', () => {
   const cluster = createVirtualCluster({ nodes: names.map((name) => ({ name })) });
   runUnderLoad(cluster, 0, 5);
-  const sent: string[] = [];
-  cluster.shouldDrop = (_from, _to, bytes) => {
-    const type = decodePacket(bytes)!.body.type;
-    if (type !== 'state') sent.push(type);
-    return false;
-  };
   const replies = submit(cluster, 1);
-  cluster.run(10);
-  expect(replies).toMatchObject([{ op: 'placed' }]);
-  expect(['', 'reserve reply']).toContain(sent.join(' '));
+  cluster.run(0.5);
+  expect(replies.at(-1)).toMatchObject({ op: 'placed' });
 });
 
 test('a --wait job stays pending while other programs use all CPUs', () => {

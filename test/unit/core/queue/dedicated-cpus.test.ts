@@ -15,7 +15,7 @@ describe.each(['g1', 'g2'])('jobs from %s with dedicated CPUs', (from) => {
       lab.send(from, {
         op: 'place',
         id,
-        constraints: { ...unconstrained, only: ['g2'], cpus, hasDedicatedCpus: true, wait },
+        constraints: { ...unconstrained, only: ['g2'], cpus, wait },
       });
       lab.run(10);
       const placed = lab.placed(id);
@@ -36,7 +36,10 @@ describe.each(['g1', 'g2'])('jobs from %s with dedicated CPUs', (from) => {
   });
 
   test.each([
-    ['were not queued', {}],
+    [
+      'did not wait for them',
+      { wait: { gpus: 1, gpuMemoryBytes: 0, waitedMs: 0, skipsCpuWait: true as const } },
+    ],
     ['have a GPU', { wait: { gpus: 1, gpuMemoryBytes: 0, waitedMs: 0 } }],
   ])('retain their CPUs even if they %s', (_, more) => {
     const lab = createGpuCluster([0, 1]);
@@ -44,7 +47,6 @@ describe.each(['g1', 'g2'])('jobs from %s with dedicated CPUs', (from) => {
       ...unconstrained,
       only: ['g2'],
       cpus: 4,
-      hasDedicatedCpus: true,
     } as const;
     lab.send(from, { op: 'place', id: 0, constraints: { ...constraints, ...more } });
     lab.run(1000);

@@ -4,7 +4,7 @@ import { createQueueUsers, type JobSpec } from '../../../fixtures/queue-users.ts
 
 const gpu: JobSpec = { gpus: 1 };
 const share: JobSpec = { gpus: 1, isFractional: true, gpuMemoryBytes: 35 * 2 ** 30 };
-const cpu: JobSpec = { hasDedicatedCpus: true, only: ['g1'] };
+const cpu: JobSpec = { only: ['g1'] };
 
 describe.each([
   ['g1', 'g1'],
@@ -109,10 +109,10 @@ describe('the age of a detached job', () => {
 
 test.each([1, 32])('a freed CPU never waits for a tick with %i requests outstanding', (window) => {
   const team = createQueueUsers([0, 0, 0, 0]);
-  team.submit('anna', 'g1', 16 + window, { hasDedicatedCpus: true });
+  team.submit('anna', 'g1', 16 + window, {});
   for (let round = 0; round < 100; round += 1) {
     team.finish(1);
     expect(team.countRunning('anna')).toBe(16);
-    team.submit('anna', 'g1', 1, { hasDedicatedCpus: true });
+    team.submit('anna', 'g1', 1, {});
   }
 });

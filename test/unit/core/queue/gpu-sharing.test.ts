@@ -80,12 +80,18 @@ test('a small job is backfilled behind a hundred large ones', () => {
 });
 
 test('the pending reason names an unresponsive driver', () => {
-  const cluster = createVirtualCluster({ nodes: names.map((name) => ({ name })) });
+  const cluster = createVirtualCluster({ nodes: names.map((name) => ({ name, cpus: 32 })) });
   cluster.measure('g2', {
     gpus: readGpus('g2', []).map((gpu) => ({ ...gpu, state: 'unresponsive' })),
   });
   cluster.run(6000);
-  const wait = { gpus: 1, gpuMemoryBytes: GIB, waitedMs: 0, isFractional: true } as const;
+  const wait = {
+    gpus: 1,
+    gpuMemoryBytes: GIB,
+    skipsCpuWait: true as const,
+    waitedMs: 0,
+    isFractional: true,
+  } as const;
   expect(cluster.request('g1', 'place', { wait })).toMatchObject({
     reason: '1GiB of GPU memory: the GPU driver is not responding on g2',
   });
@@ -105,7 +111,7 @@ function simulate(
   jobs: readonly Job[],
   onStep: (pending: readonly Job[], freeGib: readonly number[]) => void = () => {},
 ): void {
-  const cluster = createVirtualCluster({ nodes: names.map((name) => ({ name })) });
+  const cluster = createVirtualCluster({ nodes: names.map((name) => ({ name, cpus: 32 })) });
   const [upcoming, pending, running] = [new Set(jobs), new Set<Job>(), new Set<Job>()];
   cluster.onReply = (reply) => {
     if (reply.op !== 'placed') return;
@@ -136,7 +142,12 @@ function simulate(
       if (job.atMs > nowMs) continue;
       upcoming.delete(job);
       pending.add(job);
-      const whole = { gpus: 1, gpuMemoryBytes: job.shareGib * GIB, waitedMs: 0 };
+      const whole = {
+        gpus: 1,
+        gpuMemoryBytes: job.shareGib * GIB,
+        skipsCpuWait: true as const,
+        waitedMs: 0,
+      };
       const wait = job.shareGib === 0 ? whole : { ...whole, isFractional: true as const };
       cluster.send(job.from, {
         op: 'place',

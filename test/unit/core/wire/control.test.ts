@@ -112,19 +112,17 @@ describe('a request', () => {
   });
 
   it.each([
-    [0, { hasDedicatedCpus: true, isFractional: undefined }],
-    [1, { hasDedicatedCpus: true, isFractional: true }],
-    [2, { hasDedicatedCpus: true, isFractional: undefined }],
+    [0, { isFractional: undefined }],
+    [1, { isFractional: true }],
+    [2, { isFractional: undefined }],
   ])('for %i GPUs retains only the flags that apply', (gpus, flags) => {
     const wait = { gpus, gpuMemoryBytes: 0, waitedMs: 0 };
     const constraints = {
       ...defaultConstraints,
-      hasDedicatedCpus: true,
       wait: { ...wait, isFractional: true },
     };
     const expected = {
       ...defaultConstraints,
-      hasDedicatedCpus: flags.hasDedicatedCpus,
       wait: { ...wait, isFractional: flags.isFractional },
     };
     expect(decodeControlRequest(JSON.stringify({ op: 'place', id: 1, constraints }))).toEqual({

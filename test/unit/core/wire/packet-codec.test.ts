@@ -51,7 +51,6 @@ const body: fc.Arbitrary<PacketBody> = fc.oneof(
       cpus: eighths,
       memoryBytes: memory,
       lockId: u32.filter((id) => id > 0),
-      hasDedicatedCpus: fc.constant(true as const),
       isStarted: fc.constant(true as const),
     },
     { requiredKeys: ['type', 'nonce', 'job', 'cpus', 'memoryBytes'] },

@@ -4,14 +4,13 @@
  * @module-tag slow
  */
 import { describe, expect, it } from 'vitest';
+import { forecastFinishes, oracleStrategies } from '../../../../tools/sim/placement/oracle.ts';
 import {
-  oracleStrategy,
   type PlacementStrategy,
-  strategies,
   randomStrategy,
   dshStrategy,
 } from '../../../../tools/sim/placement/placers.ts';
-import { runWorkload } from '../../../../tools/sim/placement/run.ts';
+import { runBestVariant, runWorkload } from '../../../../tools/sim/placement/run.ts';
 import {
   identicalNodes,
   cpuBoundJob,
@@ -56,6 +55,7 @@ describe('processor sharing', () => {
 
 describe('the placement strategies', () => {
   const small = steady(8, 0.6, 1500);
+  const strategies = [randomStrategy, dshStrategy, ...oracleStrategies];
 
   it.each(strategies.map((strategy) => [strategy.name, strategy] as const))(
     '%s places every job deterministically',
@@ -68,10 +68,26 @@ describe('the placement strategies', () => {
   );
 
   it('rank in the expected order: oracle, dsh, random', () => {
-    const order = [oracleStrategy, dshStrategy, randomStrategy];
+    const order = [oracleStrategies[0], dshStrategy, randomStrategy];
     const slowdowns = order.map((strategy) => slowdown(small, strategy, [1, 2]));
     expect(slowdowns).toEqual(slowdowns.toSorted((a, b) => a - b));
   });
+});
+
+it('the oracle forecasts how jobs share a CPU', () => {
+  const jobs = [600, 200, Infinity].map(cpuBoundJob);
+  const finishesMs = forecastFinishes({ cpus: 1, speed: 2, totalBytes: 1 }, jobs);
+  expect(jobs.map((job) => finishesMs.get(job))).toEqual([700, 300, undefined]);
+});
+
+it.each([
+  ['fast-small-nodes-15', 1.05],
+  ['fast-small-nodes-50', 1.15],
+  ['laptop-80', 1.15],
+])('on %s, dsh is within a factor of %d of the oracle', (name, factor) => {
+  const workload = workloads.find((each) => each.name === name)!;
+  const reference = runBestVariant(workload, oracleStrategies, 1).meanSlowdown;
+  expect(slowdown(workload, dshStrategy, [1])).toBeLessThan(factor * reference);
 });
 
 describe('the workloads', () => {
