@@ -6,6 +6,7 @@ import { execaSync } from 'execa';
 import type { Lab, LabOptions } from '../lab/cluster.ts';
 import type { CommandOptions } from '../lab/run-command.ts';
 import type { HostInfo } from '../lab/configuration.ts';
+import type { Quota } from '../lab/cpu-quota.ts';
 import { destroyLab } from '../lab/teardown.ts';
 import { startLabWithoutSsh, startLoopbackLab } from '../lab/loopback.ts';
 import { startNetnsLab } from '../lab/netns.ts';
@@ -23,7 +24,7 @@ import type { BenchContext } from './context.ts';
 export interface BenchLabOptions extends LabOptions {
   readonly hosts: number;
   /** The CPU quota of each host, where 100 is one CPU. Requires root. */
-  readonly quotaPercent?: number;
+  readonly quotaPercent?: Quota;
   /**
    * Whether each host is just a daemon, and commands start without ssh. By default, each host runs
    * an sshd, and has its own network namespace if possible, or else its own loopback address.
@@ -47,7 +48,7 @@ export async function startBenchLab(context: BenchContext, options: BenchLabOpti
     context.log(`${hosts} hosts on loopback addresses`);
     return startLoopbackLab(labOptions);
   }
-  const quotaText = quotaPercent === undefined ? '' : `, each with ${quotaPercent} % of a CPU`;
+  const quotaText = quotaPercent === undefined ? '' : `, with ${String(quotaPercent)} % of a CPU`;
   context.log(`${hosts} hosts in network namespaces${quotaText}`);
   return startNetnsLab({ ...labOptions, quotaPercent });
 }

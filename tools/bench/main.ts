@@ -28,6 +28,7 @@ import { benchOutages } from './benchmarks/outages.ts';
 import { benchIdenticalBuilds } from './benchmarks/identical-builds.ts';
 import { benchSetup } from './benchmarks/setup.ts';
 import { benchStream } from './benchmarks/stream.ts';
+import { benchSweep } from './benchmarks/sweep.ts';
 import { benchThroughput } from './benchmarks/throughput.ts';
 import { benchWorkloads } from './benchmarks/workloads.ts';
 
@@ -37,6 +38,7 @@ const benchmarks: Readonly<
   dispatch: benchDispatch,
   throughput: benchThroughput,
   jobs: benchJobs,
+  sweep: benchSweep,
   build: benchLuaBuild,
   kernel: benchKernel,
   // Checks that dsh-make produces the same files as make.

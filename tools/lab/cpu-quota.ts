@@ -21,6 +21,9 @@ export interface CgroupRoot {
   readonly directory: string;
 }
 
+/** A percentage of one CPU: the same for all hosts, or one for each. */
+export type Quota = number | readonly number[];
+
 /**
  * Creates a cgroup for each host, limited to `percent` of one CPU.
  *
@@ -31,7 +34,7 @@ export interface CgroupRoot {
 export function createQuotas(
   labDirectory: string,
   names: readonly string[],
-  percent: number,
+  percent: Quota,
 ): (name: string) => readonly string[] {
   const [quotaRoot, ...otherRoots] = findCgroupRoots();
   if (!quotaRoot) {
@@ -50,7 +53,8 @@ export function createQuotas(
     }
   }
   for (const name of names) {
-    for (const [file, value] of quotaSettings(quotaRoot.version, percent)) {
+    const hostPercent = typeof percent === 'number' ? percent : percent[names.indexOf(name)]!;
+    for (const [file, value] of quotaSettings(quotaRoot.version, hostPercent)) {
       writeFileSync(`${quotaCgroup}/${name}/${file}`, value);
     }
   }

@@ -20,7 +20,7 @@ import {
 import { createNetnsFaults, type NetnsFaults } from './netns-faults.ts';
 import { ports } from './network.ts';
 import type { ProcessIdentity } from './process-table.ts';
-import { createQuotas } from './cpu-quota.ts';
+import { createQuotas, type Quota } from './cpu-quota.ts';
 import { projectDirectory } from './project-paths.ts';
 import type { LabState } from './state-file.ts';
 import { prepareSshd } from './sshd.ts';
@@ -29,7 +29,7 @@ import { prepareVm, vmProgramSpec } from './vm.ts';
 /** Options of a netns lab. */
 export interface NetnsOptions extends LabOptions {
   /** The CPU quota of each host, where 100 is one CPU. Default: unlimited. */
-  readonly quotaPercent?: number | undefined;
+  readonly quotaPercent?: Quota | undefined;
   /**
    * Gives each host its own minimal Debian root filesystem. The only directory that such a host
    * shares with this system is the lab's directory.
@@ -182,7 +182,7 @@ async function bootHosts(
     const rootArguments = hasSeparateRoots && !isVm ? [findDebianRoot(rootfsName), directory] : [];
     const environment = {
       ...environmentWithLabVariable(directory),
-      DSH_LAB_QUOTA: `${quotaPercent ?? ''}`,
+      DSH_LAB_QUOTA: String(quotaPercent ?? ''),
     };
     const init = await startInit(info, [hostsFile, ...rootArguments], environment);
     registry.record(info.name, 'host', init);

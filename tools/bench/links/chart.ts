@@ -17,7 +17,6 @@ interface Mark {
 
 const marks: Readonly<Record<Method, Mark>> = {
   local: { label: 'local', shape: '<path class="local" d="M0-12v24"/>', lane: 0 },
-  auto: { label: 'dsh', shape: '<circle class="auto" r="4.5"/>', lane: 0 },
   warm: { label: 'dsh -H, warm', shape: '<circle class="warm" r="3"/>', lane: -8 },
   cold: { label: 'dsh -H, cold', shape: '<circle class="cold" r="3"/>', lane: -8 },
   rsync: { label: 'rsync; ssh; rsync', shape: '<path class="other" d="M-3-3h6v6h-6z"/>', lane: 8 },
@@ -27,7 +26,7 @@ const marks: Readonly<Record<Method, Mark>> = {
 
 const STYLE = `.stripe { fill: var(--stripe) }
 .grid { fill: none; stroke: var(--grid) } .local { stroke: var(--text); stroke-width: 2 }
-.auto { fill: var(--dsh) } .warm { fill: var(--host) } .other { fill: var(--other) }
+.warm { fill: var(--host) } .other { fill: var(--other) }
 .cold { fill: none; stroke: var(--host); stroke-width: 1.5 } .sshfs { fill: var(--sshfs) }
 .more { fill: none; stroke: var(--text) }`;
 

@@ -40,11 +40,8 @@ export async function measureCommand(
   await lab.clearCaches();
   // This run has no limit, because the following ones are to be the second and later runs.
   await recorder.once(cell('cold'), time(`dsh -H h2 ${command}`));
-  await recorder.interleave(
-    { link, workload },
-    // With `env`, bash does not use its built-in `true`.
-    { auto: time(`${limit} dsh ${command}`), local: time(`env ${command}`) },
-  );
+  // With `env`, bash does not use its built-in `true`.
+  await recorder.median(cell('local'), time(`env ${command}`));
   await recorder.median(cell('warm'), time(`${limit} dsh -H h2 ${command}`));
   // A command that was stopped may still be writing.
   await lab.stopAgent();

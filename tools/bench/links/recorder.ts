@@ -72,12 +72,9 @@ export function createRecorder(context: BenchContext): Recorder {
   };
 }
 
-/**
- * Returns whether a cell has reached the limit on a better link. That says nothing about `auto`,
- * which decides by the link where to run.
- */
+/** Returns whether a cell has reached the limit on a better link. */
 function hasTimedOutBefore(rows: readonly CellRow[], cell: Cell): boolean {
-  const betterLinks = cell.method === 'auto' ? [] : LINKS.slice(0, LINKS.indexOf(cell.link));
+  const betterLinks = LINKS.slice(0, LINKS.indexOf(cell.link));
   return betterLinks.some((link) => findCell(rows, { ...cell, link })?.outcome === 'timeout');
 }
 

@@ -8,11 +8,8 @@ export const LINKS = ['lan', 'wifi', 'vpn'] as const;
 /** The standard workloads, followed by the three scenarios in `builds.ts`. */
 export const WORKLOADS = [...Object.keys(workloads), 'lua', 'beside', 'cluster'];
 
-/**
- * A way to run a workload. `cold` and `warm` use `dsh -H`, or `dsh-make` for a build. `auto` is dsh
- * without `-H`.
- */
-export type Method = 'local' | 'auto' | 'cold' | 'warm' | 'rsync' | 'sshfs' | 'distcc';
+/** A way to run a workload. `cold` and `warm` use `dsh -H`, or `dsh-make` for a build. */
+export type Method = 'local' | 'cold' | 'warm' | 'rsync' | 'sshfs' | 'distcc';
 
 /** What was measured. */
 export interface Cell {

@@ -10,36 +10,27 @@ type Table = readonly (readonly string[])[];
 /** A bound on the time of one method, in terms of the workload's local time. */
 interface Goal {
   readonly title: string;
-  readonly workloads: readonly string[];
+  readonly workload: string;
   readonly method: Method;
-  /** Compares the slowest runs instead of the medians, so that one bad placement misses the goal. */
-  readonly isForEveryRun?: boolean;
   getBoundSeconds(localSeconds: number): number;
 }
 
 const goals: readonly Goal[] = [
   {
-    title: 'dsh from the second run on: at most 1.2 x local + 0.1 s',
-    workloads: Object.keys(workloads),
-    method: 'auto',
-    isForEveryRun: true,
-    getBoundSeconds: (local) => 1.2 * local + 0.1,
-  },
-  {
     title: 'cold dsh-make: no slower than make',
-    workloads: ['lua'],
+    workload: 'lua',
     method: 'cold',
     getBoundSeconds: (local) => local,
   },
   {
     title: 'warm gcc beside a 150 MB write: under 2 s',
-    workloads: ['beside'],
+    workload: 'beside',
     method: 'warm',
     getBoundSeconds: () => 2,
   },
   {
     title: 'warm dsh-make on five hosts: at least 3 x as fast as one',
-    workloads: ['cluster'],
+    workload: 'cluster',
     method: 'warm',
     getBoundSeconds: (local) => local / 3,
   },
@@ -47,7 +38,6 @@ const goals: readonly Goal[] = [
 
 const commandColumns = {
   local: 'local',
-  auto: 'dsh',
   warm: 'dsh -H, warm',
   cold: 'dsh -H, cold',
   rsync: 'rsync',
@@ -110,23 +100,14 @@ function formatWithRange(row: CellRow | undefined): string {
   return `${formatCell(row)} (${range.join(' to ')})`;
 }
 
-/** Returns whether the measured workloads meet a goal, or nothing if there are none. */
+/** Returns whether a goal is met, or nothing if its workload was not measured. */
 function judge(rows: readonly ResultRow[], goal: Goal, link: Cell['link']): string {
-  const verdicts = goal.workloads.flatMap((workload) => {
-    const [row, local] = [goal.method, 'local' as const].map((method) => {
-      const found = findCell(rows, { link, workload, method });
-      return found?.spread && goal.isForEveryRun ? { ...found, value: found.spread[1] } : found;
-    });
-    if (row === undefined || local === undefined) return [];
-    const isMet =
-      [row, local].every(({ outcome }) => outcome === 'success') &&
-      row.value <= goal.getBoundSeconds(local.value);
-    const times = `${formatCell(row)} s, locally ${formatCell(local)} s`;
-    return [{ isMet, text: goal.workloads.length > 1 ? `${workload} (${times})` : times }];
-  });
-  if (verdicts.length === 0) return '';
-  const missed = verdicts.filter(({ isMet }) => !isMet).map(({ text }) => text);
-  if (missed.length > 0) return `missed: ${missed.join(', ')}`;
-  if (goal.workloads.length === 1) return `met: ${verdicts[0]!.text}`;
-  return `met by ${verdicts.length} of ${goal.workloads.length} workloads`;
+  const [row, local] = [goal.method, 'local' as const].map((method) =>
+    findCell(rows, { link, workload: goal.workload, method }),
+  );
+  if (row === undefined || local === undefined) return '';
+  const isMet =
+    [row, local].every(({ outcome }) => outcome === 'success') &&
+    row.value <= goal.getBoundSeconds(local.value);
+  return `${isMet ? 'met' : 'missed'}: ${formatCell(row)} s, locally ${formatCell(local)} s`;
 }

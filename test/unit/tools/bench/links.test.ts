@@ -17,11 +17,8 @@ function cell(
 }
 
 test.for<[CellRow, string]>([
-  [cell('gcc', 'auto', 12.09), 'met by 1 of 14 workloads'],
-  [cell('gcc', 'auto', 12.2), 'missed: gcc (12.2 s, locally 10.0 s)'],
-  [{ ...cell('gcc', 'auto', 10), spread: [9, 13] }, 'missed: gcc (13.0 s, locally 10.0 s)'],
-  [cell('gcc', 'auto', 10, 'timeout'), 'missed: gcc (>10 s, locally 10.0 s)'],
-  [cell('gcc', 'auto', 0, 'failure'), 'missed: gcc (failed'],
+  [cell('lua', 'cold', 10, 'timeout'), 'missed: >10 s, locally 10.0 s'],
+  [cell('lua', 'cold', 0, 'failure'), 'missed: failed'],
   [cell('lua', 'cold', 10.1), 'missed'],
   [cell('beside', 'warm', 1.9), 'met'],
   [cell('cluster', 'warm', 3.3), 'met'],
@@ -36,7 +33,7 @@ test('a later result replaces an earlier one', () => {
     cell('tar', 'sshfs', 0, 'failure'),
     cell('tar', 'sshfs', 2),
   ];
-  expect(formatLinkReport(rows)).toContain('| tar | 1.00 |  |  |  |  | 2.00 |');
+  expect(formatLinkReport(rows)).toContain('| tar | 1.00 |  |  |  | 2.00 |');
   expect(drawLinkChart(rows)).toBe(drawLinkChart([rows[0]!, rows[2]!]));
   expect(drawLinkChart(rows)).not.toBe(drawLinkChart(rows.slice(0, 2)));
 });
