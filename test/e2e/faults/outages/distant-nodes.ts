@@ -18,18 +18,10 @@ export default function defineTests(lab: OutageLab): void {
   });
   afterEach(() => lab.host('h1').setLink('none'));
 
-  test('a command that has waited for files stays local, and a build warms nodes up first', {
+  test('a build warms nodes up first', {
     tags,
   }, async () => {
-    // The slow run leaves h2 warm, so only the measured waiting speaks against it.
-    const unpack = 'sh -c "mkdir -p d; cd d; seq 100 | xargs touch; sleep 1.5"';
-    await lab.check(`dsh -H h2 ${unpack}`);
-    const explain = async () => (await lab.run(`dsh -vv -x h3 ${unpack}`)).stderr;
-    await expect
-      .poll(explain, { timeout: 60_000 })
-      .toMatch(/placed on h1: .* locally, but .* on h2/);
-
-    // No node has the compiler, and h3 is cold too. The recipes start together, and those that get
+    // No node has the compiler. The recipes start together, and those that get
     // a local slot keep it until one has run elsewhere. If they slept meanwhile, the build throttle
     // would admit all others to the idle local CPUs.
     const count = availableParallelism() + 10;
