@@ -59,7 +59,7 @@ DSH_TEST_NATIVE=$build/dshexec-serve-valgrind DSH_TEST_NATIVE_CLIENT=$build/dsh-
   -t '^(?!.*(without its interpreter|argument list that is too long|<&-|gets any bytes in its|leak no descriptors|that was removed|\^Z.*stops dsh))' \
   "$@"
 
-# Older versions lack pidfd_open(2) and openat2(2), and warn in five lines. The client then does without them.
+# Older versions lack pidfd_open(2) and openat2(2), and warn in five lines. The programs then do without them.
 find "$logs" -type f -exec sed -i '/WARNING: unhandled .* syscall: 43[47]$/,+4d' {} +
 # With -q, valgrind writes only errors.
 if find "$logs" -type f -size +0 | grep .; then

@@ -81,7 +81,7 @@ export interface PlacedJob extends Allocation {
         readonly placement: Placement;
       }
     | undefined;
-  /** The ID of the parent whose CPUs the job has borrowed (`queue/nested-jobs.ts`). */
+  /** The loan from which the job has borrowed its CPUs (`queue/nested-jobs.ts`). */
   readonly lender: string | undefined;
   isStarted: boolean;
 }
@@ -181,7 +181,8 @@ export interface DaemonState {
   nextAnnouncementMs: number | undefined;
   /**
    * Load that this daemon temporarily adds to a node that it chose, because the node's reports do
-   * not include the new job yet. The key is the nonce of the placement.
+   * not include the new job yet. The key is the nonce of the placement, or the negated ID of a
+   * finished job.
    */
   readonly virtualLoads: Map<number, VirtualLoad>;
   /** The most recent placement decisions, oldest first. */

@@ -14,7 +14,7 @@ export interface ChosenNode {
   readonly reservation: Reservation;
   /** The resource lock that the command must hold, as `formatResourceLock` returns it. */
   readonly resourceLock?: string | undefined;
-  /** The lines that `dsh -v` or `-vv` prints to explain why this node was chosen. */
+  /** The lines that `dsh -vv` prints to explain why this node was chosen. */
   readonly explanation?: readonly string[];
   /** Why the command runs locally although the user may expect otherwise. */
   readonly notice?: string;

@@ -6,7 +6,7 @@
 import type { Context, DaemonState } from '../daemon-state.ts';
 import { ageOf, packReports, mergeRelayed, TICK_MS } from './table.ts';
 import { drawPeers, dropTimeoutMs } from './peers.ts';
-import { sendPacket } from './send.ts';
+import { createNonce, sendPacket } from './send.ts';
 import { type PacketBody, WELCOME_REPORTS_MAX } from '../wire/packet.ts';
 import { AGE_MS_MAX } from '../wire/load-report.ts';
 
@@ -95,7 +95,7 @@ export function receiveWelcome(context: Context, nodeIndex: number, body: Welcom
 
 function sendHello(context: Context, nodeIndex: number, page: number): void {
   const { state, nowMs, random } = context;
-  const nonce = Math.floor(random() * 2 ** 32);
+  const nonce = createNonce(random);
   state.hellos.set(nodeIndex, { nonce, sentMs: nowMs });
   sendPacket(context, state.roster.nodes[nodeIndex]!.id, { type: 'hello', nonce, page });
 }

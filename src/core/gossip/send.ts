@@ -27,3 +27,8 @@ export function sendPacket({ state, nowMs, effects }: Context, to: number, body:
   state.counters.bytesSent += bytes.byteLength;
   effects.push({ type: 'send', to, bytes });
 }
+
+/** Returns a random 32-bit number that identifies a request and its reply. */
+export function createNonce(random: () => number): number {
+  return Math.floor(random() * 2 ** 32);
+}

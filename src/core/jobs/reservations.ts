@@ -9,7 +9,7 @@ import { getCapacity } from '../queue/free-resources.ts';
 import { admitJob } from '../queue/node-queue.ts';
 import type { JobConstraints } from '../wire/constraints.ts';
 
-type JobRequest = Allocation & Pick<JobConstraints, 'wait'>;
+type ReservationRequest = Allocation & Pick<JobConstraints, 'wait'>;
 
 /**
  * Reserves resources for a job on the node with the ID `node`: directly if it is the local node,
@@ -22,7 +22,7 @@ export function requestReservation(
   context: Context,
   node: number,
   job: number,
-  request: JobRequest,
+  request: ReservationRequest,
   nonce = 0,
 ): void {
   const { state, nowMs } = context;
@@ -52,7 +52,11 @@ export function renewReservations(context: Context): void {
  * Returns a job's allocation, with a lock ID if it was queued. A job that outlived the previous
  * daemon keeps its ID. Each run of each daemon counts from a different pseudorandom base.
  */
-export function assignLockId(state: DaemonState, job: number, request: JobRequest): Allocation {
+export function assignLockId(
+  state: DaemonState,
+  job: number,
+  request: ReservationRequest,
+): Allocation {
   const allocation = toAllocation(request);
   if (allocation.lockId !== undefined || !request.wait) return allocation;
   const base = Math.imul(state.cluster.self.id ^ state.epoch, 0x9e3779b1);

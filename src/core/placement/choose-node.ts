@@ -25,7 +25,7 @@
  *   rule.
  */
 import type { Context } from '../daemon-state.ts';
-import { sendPacket } from '../gossip/send.ts';
+import { createNonce, sendPacket } from '../gossip/send.ts';
 import { requestReservation } from '../jobs/reservations.ts';
 import { markFinished } from '../load/reservation-table.ts';
 import { recordPlacement, refuseWithoutNode } from './responses.ts';
@@ -72,7 +72,7 @@ export function beginSelection(context: Context, request: PlacementRequest): voi
   const others = [...shortlist].filter((node) => node !== cheapest && node !== self);
   const selection: NodeSelection = {
     request,
-    nonce: Math.floor(random() * 2 ** 32),
+    nonce: createNonce(random),
     evaluations,
     shortlist: [...shortlist].map(({ nodeIndex }) => nodeIndex),
     unprobed: others.map(({ nodeIndex }) => nodeIndex),

@@ -4,6 +4,7 @@
  */
 import type { Context, DaemonState } from '../daemon-state.ts';
 import { estimateRttMs } from '../gossip/round-trips.ts';
+import { createNonce } from '../gossip/send.ts';
 import { registerJob } from '../jobs/job-registry.ts';
 import { assignLockId, grantLock } from '../jobs/reservations.ts';
 import { listForeignJobs } from '../load/foreign-jobs.ts';
@@ -144,7 +145,7 @@ export function respondWithBestNode(context: Context, request: PlacementRequest)
   if (state.virtualLoads.size >= VIRTUAL_LOADS_MAX) return;
   const { cpus, memoryBytes } = constraints;
   const node = state.roster.nodes[best.nodeIndex]!.id;
-  const nonce = Math.floor(random() * 2 ** 32);
+  const nonce = createNonce(random);
   state.virtualLoads.set(nonce, { node, cpus, memoryBytes, untilMs: nowMs + VIRTUAL_LOAD_MS });
 }
 

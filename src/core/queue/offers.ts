@@ -6,7 +6,7 @@
  * before it replies, so a reply alone means that it has no room for the job.
  */
 import type { Context, DaemonState } from '../daemon-state.ts';
-import { sendPacket } from '../gossip/send.ts';
+import { createNonce, sendPacket } from '../gossip/send.ts';
 import type { GrantedGpu } from '../gpus.ts';
 import { requestReservation } from '../jobs/reservations.ts';
 import { evaluateNodes, findCheapest, ranksBefore } from '../placement/candidates.ts';
@@ -95,7 +95,7 @@ function probeForOffers(context: Context, { nodeIndex }: Evaluation): boolean {
   const announcement = context.state.announcements.get(id)!;
   if (announcement.isAnswered) return false;
   if (announcement.probeNonce === undefined) {
-    announcement.probeNonce = createNonce(context);
+    announcement.probeNonce = createNonce(context.random);
     sendPacket(context, id, { type: 'probe', nonce: announcement.probeNonce });
   }
   return true;
@@ -113,7 +113,7 @@ function acceptOffer(context: Context, pending: PendingJob, nodeIndex: number): 
   const lentCpus =
     nodeIndex === state.selfIndex && getLender(constraints) ? constraints.wait!.parent!.cpus : 0;
   const cpus = Math.max(0, addCpus(constraints.cpus, -lentCpus));
-  requestReservation(context, node, job, { ...constraints, cpus }, createNonce(context));
+  requestReservation(context, node, job, { ...constraints, cpus }, createNonce(context.random));
   // The next job may choose before the node has sent its new list of GPUs.
   if (state.gpus.has(node)) state.gpus.set(node, gpus.reduce(applyGrant, state.gpus.get(node)!));
   state.counters.placements += 1;
@@ -143,8 +143,4 @@ function declineOffer(context: Context, nodeIndex: number, job: number): void {
   sendPendingRequestsTo(context, nodeIndex);
   if (nodeIndex === state.selfIndex) removeOffer(state.queue, node, job);
   else sendPacket(context, node, { type: 'release', job });
-}
-
-function createNonce({ random }: Context): number {
-  return Math.floor(random() * 2 ** 32);
 }
