@@ -67,8 +67,9 @@ export function createReconnectingLink(
     // jobs that were placed through it may still be running.
     if (socketPaths.length > 1 && readInode(socketPaths[0]!) !== preferredSocketInode)
       connecting = undefined;
-    // A broken connection may only mean that the daemon was restarted, so try twice.
-    for (let attempts = 0; attempts < 2; attempts += 1) {
+    // A broken connection may only mean that the daemon was restarted, so try again. A dying
+    // daemon's socket may still accept the second connection, so only the third attempt is conclusive.
+    for (let attempts = 0; attempts < 3; attempts += 1) {
       connecting ??= connect();
       const attempt = connecting;
       const link = await attempt;

@@ -10,7 +10,7 @@ import type { RunnerPlacement } from './placement.ts';
 
 /** Tracks one command's wait in the queue, and sends notices about it to the client. */
 export interface PendingNotifier {
-  /** Returns how long the command has been pending, in whole milliseconds. */
+  /** Returns how long the command has been pending, in whole milliseconds. 0 if it never was. */
   waitedMs(): number;
   /**
    * Records a new pending reason.
@@ -69,7 +69,7 @@ export function createPendingNotifier(invocation: PendingInvocation): PendingNot
   }
 
   function waitedMs(): number {
-    return pendingSinceMs === undefined ? 0 : Math.round(performance.now() - pendingSinceMs);
+    return pendingSinceMs === undefined ? 0 : Math.ceil(performance.now() - pendingSinceMs);
   }
 
   return {

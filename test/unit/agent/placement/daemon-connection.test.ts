@@ -1,5 +1,6 @@
 /** Tests the agent's connection to dshd and the reservations made through it. */
 import { mkdtempSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createDaemonConnection } from '../../../../src/agent/placement/daemon-connection.ts';
@@ -63,6 +64,18 @@ test('registers a running job again, with its lock, however long the daemon was 
   );
   dshd.close();
   await second.close();
+});
+
+test('a daemon that still accepts a connection while it dies is reported as not running', async () => {
+  const path = join(createPrivateDirectory(), 'dshd');
+  let connections = 0;
+  const server = createServer((socket) => {
+    connections += 1;
+    if (connections === 2) server.close();
+    socket.destroy();
+  }).listen(path);
+  const response = await createDaemonConnection({}, [path]).request((link) => link.about());
+  expect(response).toEqual({ reason: `dshd is not running at ${path}` });
 });
 
 /** The agent trusts a socket only in a directory of mode 0700. */
