@@ -177,8 +177,8 @@ export interface DaemonState {
   readonly pendingJobs: Map<number, PendingJob>;
   /** The nodes in whose queues at least one job of `pendingJobs` is waiting, by node ID. */
   readonly announcements: Map<number, Announcement>;
-  /** While only the best node knows of a pending job, when to announce it to the others. */
-  nextAnnouncementMs: number | undefined;
+  /** The only job that has been announced, to its best node, and when to announce all jobs to all nodes. */
+  headStart: { readonly job: number; readonly untilMs: number } | undefined;
   /**
    * Load that this daemon temporarily adds to a node that it chose, because the node's reports do
    * not include the new job yet. The key is the nonce of the placement, or the negated ID of a
@@ -297,7 +297,7 @@ export function createDaemonState(options: DaemonOptions, nowMs: number): Daemon
     queue: createQueue(),
     pendingJobs: new Map(),
     announcements: new Map(),
-    nextAnnouncementMs: undefined,
+    headStart: undefined,
     virtualLoads: new Map(),
     decisions: [],
     counters: createCounters(),

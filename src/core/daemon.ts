@@ -116,7 +116,7 @@ export function step(
 /** Returns the time, on the monotonic clock, by which `step` must get a `wakeup` event. */
 export function nextWakeup(state: DaemonState): number {
   let wakeupMs = Math.min(state.nextTickMs, state.nextPushMs ?? Infinity);
-  wakeupMs = Math.min(wakeupMs, state.nextAnnouncementMs ?? Infinity);
+  wakeupMs = Math.min(wakeupMs, state.headStart?.untilMs ?? Infinity);
   for (const { deadlineMs } of state.selections.values()) wakeupMs = Math.min(wakeupMs, deadlineMs);
   for (const { untilMs } of state.queue.offers) wakeupMs = Math.min(wakeupMs, untilMs);
   for (const { untilMs, chooseAtMs } of state.pendingJobs.values())

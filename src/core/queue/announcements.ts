@@ -3,7 +3,7 @@ import type { Context, PlacedJob } from '../daemon-state.ts';
 import { sendPacket } from '../gossip/send.ts';
 import { evaluateNodes, findCheapest } from '../placement/candidates.ts';
 import { PROBE_TIMEOUT_MS } from '../placement/deadlines.ts';
-import { createEvaluationContext, evaluateNode, hasFreeCpu } from '../placement/evaluate.ts';
+import { createEvaluationContext, evaluateNode } from '../placement/evaluate.ts';
 import { encodePendingRequests, PENDING_REQUESTS_MAX } from '../wire/queue-packets.ts';
 import { listAccounts } from './accounts.ts';
 import { canServe, getJobClass, type JobClassCache, resolveConstraints } from './capacity.ts';
@@ -23,28 +23,37 @@ const SAMPLED_NODES_MAX = 32;
  */
 const OLDEST_JOBS_FRACTION = 2 / 3;
 
-/**
- * Announces a new pending job. If it is the only one, and the best node has a free CPU, that node
- * gets a head start, which usually saves the offers of all others.
- */
-export function announceJob(context: Context, { job, request, classKey }: PendingJob): void {
-  const { state, nowMs, random } = context;
-  if (state.pendingJobs.size === 1) {
-    const evaluations = evaluateNodes(createEvaluationContext(state, request, nowMs), random);
-    const best = findCheapest(evaluations, random);
-    if (best && request.constraints.wait!.gpus === 0 && hasFreeCpu(best, request.constraints)) {
-      state.nextAnnouncementMs = nowMs + PROBE_TIMEOUT_MS;
-      return sendPendingRequestsTo(context, best.nodeIndex);
-    }
-  }
+/** Announces a new pending job, unless it is in line for a head start. */
+export function announceJob(context: Context, { job, classKey }: PendingJob): void {
+  const { state } = context;
+  if (state.headStart) return;
+  if (state.pendingJobs.size === 1) return giveHeadStart(context);
   // A node gets a fresh list after each of its offers, so only the first job of a class has to be
   // announced immediately. With very many classes, even that would cost too much.
   const classKeys = new Set<string>();
   for (const other of state.pendingJobs.values()) {
-    if (other.job !== job && state.nextAnnouncementMs === undefined) classKeys.add(other.classKey);
+    if (other.job !== job) classKeys.add(other.classKey);
     if (classKeys.has(classKey) || classKeys.size > PENDING_REQUESTS_MAX) return;
   }
   sendPendingRequests(context);
+}
+
+/**
+ * Announces only the first pending job, and only to its best node, which saves the offers of all
+ * others. Jobs take turns like this until one finds no free CPU or has waited for PROBE_TIMEOUT_MS.
+ */
+export function giveHeadStart(context: Context): void {
+  const { state, nowMs, random } = context;
+  const [pending] = state.pendingJobs.values();
+  if (pending?.request.constraints.wait!.gpus !== 0) return sendPendingRequests(context);
+  const { job, request, sinceMs } = pending;
+  const evaluations = evaluateNodes(createEvaluationContext(state, request, nowMs), random);
+  const best = findCheapest(evaluations, random);
+  // Round down, because a node tolerates a little load from outside its queue.
+  if (!best || Math.floor(best.node.load) + request.constraints.cpus > best.node.cpus)
+    return sendPendingRequests(context);
+  state.headStart = { job, untilMs: sinceMs + PROBE_TIMEOUT_MS };
+  sendPendingRequestsTo(context, best.nodeIndex);
 }
 
 /**
@@ -53,7 +62,7 @@ export function announceJob(context: Context, { job, request, classKey }: Pendin
  */
 export function sendPendingRequests(context: Context, classes: JobClassCache = new Map()): void {
   const { state, random } = context;
-  state.nextAnnouncementMs = undefined;
+  state.headStart = undefined;
   if (state.pendingJobs.size === 0 && state.announcements.size === 0) return;
   const targets = new Set<number>();
   for (const pending of state.pendingJobs.values()) getJobClass(context, classes, pending);
@@ -118,6 +127,7 @@ function selectRequests(
   const ordered = jobs.toSorted((a, b) => rank(a) - rank(b));
   for (const { request, classKey, job, account, submittedMs, claimedNode } of ordered) {
     if (requests.length === countMax) break;
+    if (state.headStart && state.headStart.job !== job) continue;
     if (requests.length >= countMax * OLDEST_JOBS_FRACTION && isServableByClass.has(classKey))
       continue;
     const resources = toResourceRequest(resolveConstraints(context, nodeIndex, request));

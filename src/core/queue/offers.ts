@@ -15,7 +15,7 @@ import { recordOfferChoice } from '../placement/explain.ts';
 import type { Evaluation } from '../placement/placement-state.ts';
 import { recordPlacement } from '../placement/responses.ts';
 import { addCpus } from '../wire/constraints.ts';
-import { sendPendingRequestsTo } from './announcements.ts';
+import { giveHeadStart, sendPendingRequests, sendPendingRequestsTo } from './announcements.ts';
 import { resolveConstraints } from './capacity.ts';
 import { applyGrant } from './free-resources.ts';
 import { removeOffer } from './node-queue.ts';
@@ -55,8 +55,8 @@ export function receiveProbeReply(
 }
 
 /**
- * Places the next job that has offers, unless it has to wait for a better one. Returns whether it did.
- * Jobs choose one at a time, because the offers that one declines go to the next.
+ * Places the next job that has offers, unless it has to wait for a better one. Returns whether the
+ * local queue may have changed. Jobs choose one at a time, because declined offers go to the next.
  */
 export function placeNextJob(context: Context): boolean {
   const { state, nowMs, random } = context;
@@ -67,33 +67,30 @@ export function placeNextJob(context: Context): boolean {
   const evaluate = (nodeIndex: number) => evaluateNode(evaluationContext, nodeIndex);
   const best = findCheapest([...pending.offers.keys()].map(evaluate), random);
   if (best) {
-    // The node with the head start has turned out to be busy.
-    if (state.nextAnnouncementMs !== undefined && !hasFreeCpu(best, pending.request.constraints))
-      return false;
-    const awaited = [...state.announcements.keys()]
-      .flatMap((id) => state.roster.indexById.get(id) ?? [])
-      .map(evaluate)
-      .filter((each) => ranksBefore(each, best) && probeForOffers(context, each));
+    const evaluations = evaluateNodes(evaluationContext, random);
+    const better = evaluations.filter((each) => ranksBefore(each, best));
+    if (state.headStart && better.length > 0 && !hasFreeCpu(best, pending.request.constraints)) {
+      // The node with the head start has turned out to be busy.
+      sendPendingRequests(context);
+      return true;
+    }
+    const awaited = better.filter((each) => probeForOffers(context, each));
     if (awaited.length > 0 && nowMs < pending.chooseAtMs) return false;
     for (const { nodeIndex } of awaited) state.unresponsive.add(nodeIndex);
     state.counters.probesMissed += awaited.length;
-    recordOfferChoice(
-      evaluationContext,
-      pending.job,
-      evaluateNodes(evaluationContext, random),
-      best,
-    );
+    recordOfferChoice(evaluationContext, pending.job, evaluations, best);
     acceptOffer(context, pending, best.nodeIndex);
   }
   declineOffers(context, pending);
+  if (best && state.headStart) giveHeadStart(context);
   return best !== undefined;
 }
 
 /** Returns whether offers from a node may still be on their way, and if so, probes it once. */
 function probeForOffers(context: Context, { nodeIndex }: Evaluation): boolean {
   const { id } = context.state.roster.nodes[nodeIndex]!;
-  const announcement = context.state.announcements.get(id)!;
-  if (announcement.isAnswered) return false;
+  const announcement = context.state.announcements.get(id);
+  if (!announcement || announcement.isAnswered) return false;
   if (announcement.probeNonce === undefined) {
     announcement.probeNonce = createNonce(context.random);
     sendPacket(context, id, { type: 'probe', nonce: announcement.probeNonce });

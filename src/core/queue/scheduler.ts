@@ -17,7 +17,7 @@ import { expirePendingJobs } from './pending-jobs.ts';
 /** Makes and accepts offers, and handles timeouts. Call this after every event that the daemon handles. */
 export function runScheduler(context: Context): void {
   expireQueue(context);
-  if (context.nowMs >= (context.state.nextAnnouncementMs ?? Infinity)) sendPendingRequests(context);
+  if (context.nowMs >= (context.state.headStart?.untilMs ?? Infinity)) sendPendingRequests(context);
   lendParentCpus(context);
   // Each placement changes what the local node can offer to the next job.
   while (sendOffers(context) || placeNextJob(context)) continue;

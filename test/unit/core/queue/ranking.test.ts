@@ -106,6 +106,18 @@ test.for([0, 30])(
   },
 );
 
+test('a burst of jobs takes an offer and a reply each, however many nodes have room', () => {
+  const { cluster, replies, submit } = start([laptop, ...Array(12).fill({ cpus: 4 })]);
+  function countPackets(): number {
+    cluster.send('h0', { op: 'counters', id: 0 });
+    return replies.findLast((reply) => reply.op === 'counters')!.counters.packetsReceived;
+  }
+  const before = countPackets();
+  expect(new Set(submit(ways.queued, 12, 15)).size).toBe(12);
+  // The third packet is an allowance for gossip.
+  expect(countPackets() - before).toBeLessThanOrEqual(3 * 12);
+});
+
 test('a queued job finds the one fast node of a large cluster', () => {
   const { submit } = start(
     Array.from({ length: 50 }, (_, at) => ({ cpus: 4, speed: at === 37 ? 2 : 1 })),
