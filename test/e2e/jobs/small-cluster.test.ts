@@ -58,6 +58,13 @@ describe('two idle nodes with two CPUs each', { tags: [...batchTags, 'make'] }, 
     expect(await read(script)).toMatch(/^ran$/m);
   });
 
+  test("a build may use its parent's idle CPUs for recipes that wait for each other", async () => {
+    const script = String.raw`printf 'all: $(shell seq 8)\n$(shell seq 8): ; @sh job.sh' >Makefile
+      echo 'echo + >>log; until [ $(wc -l <log) = 8 ]; do sleep .2; done' >job.sh
+      DSH_EXCLUDE=h2 dsh --cpus 2 dsh-make -j8; wc -l <log`;
+    expect(await read(script)).toBe('8');
+  });
+
   test("a nested sweep stays within its parent's CPUs and the free ones", async () => {
     const log = await read(
       `seq 12 | dsh -H h1 --cpus 2 xargs -P12 -I{} dsh --wait --sh 'echo + >>log; sleep 1; echo - >>log'; cat log`,
