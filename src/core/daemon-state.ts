@@ -178,7 +178,7 @@ export interface DaemonState {
   /** The nodes in whose queues at least one job of `pendingJobs` is waiting, by node ID. */
   readonly announcements: Map<number, Announcement>;
   /** The only job that has been announced, to its best node, and when to announce all jobs to all nodes. */
-  headStart: { readonly job: number; readonly untilMs: number } | undefined;
+  headStart: Readonly<{ job: number; nodeIndex: number; untilMs: number }> | undefined;
   /**
    * Load that this daemon temporarily adds to a node that it chose, because the node's reports do
    * not include the new job yet. The key is the nonce of the placement, or the negated ID of a

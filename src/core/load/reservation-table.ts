@@ -128,7 +128,9 @@ export function reserve(
   reservations.startingCpus += cpus;
   if (entry.memoryBytes > 0) reservations.withMemory.add(entry);
   if (reservation.gpus) reservations.withGpus.add(entry);
-  adoptLock(reservations, entry);
+  // The job's lock no longer counts as foreign.
+  if (entry.lockId !== undefined) reservations.lockIds.add(entry.lockId);
+  setForeignLocks(reservations, reservations.foreignLocks);
   return true;
 }
 
@@ -136,13 +138,6 @@ function updateCpuTotals(reservations: ReservationTable, entry: Allocation, chan
   reservations.liveCpus = addCpus(reservations.liveCpus, change);
   if (entry.lockId !== undefined)
     reservations.dedicatedCpus = addCpus(reservations.dedicatedCpus, change);
-}
-
-/** Links an entry to its job's lock, which then no longer counts as foreign. */
-function adoptLock(reservations: ReservationTable, { lockId }: Allocation): void {
-  if (lockId === undefined) return;
-  reservations.lockIds.add(lockId);
-  setForeignLocks(reservations, reservations.foreignLocks);
 }
 
 /** Records all resource locks that are held on the node now. */

@@ -52,7 +52,7 @@ export function giveHeadStart(context: Context): void {
   // Round down, because a node tolerates a little load from outside its queue.
   if (!best || Math.floor(best.node.load) + request.constraints.cpus > best.node.cpus)
     return sendPendingRequests(context);
-  state.headStart = { job, untilMs: sinceMs + PROBE_TIMEOUT_MS };
+  state.headStart = { job, nodeIndex: best.nodeIndex, untilMs: sinceMs + PROBE_TIMEOUT_MS };
   sendPendingRequestsTo(context, best.nodeIndex);
 }
 
@@ -120,6 +120,7 @@ function selectRequests(
   countMax: number,
 ): PendingRequest[] {
   const { state, nowMs } = context;
+  const { headStart } = state;
   const isServableByClass = new Map<string, boolean>();
   const requests: PendingRequest[] = [];
   // The older jobs may be waiting for a borrower's parent, so they must not crowd the borrower out.
@@ -127,7 +128,7 @@ function selectRequests(
   const ordered = jobs.toSorted((a, b) => rank(a) - rank(b));
   for (const { request, classKey, job, account, submittedMs, claimedNode } of ordered) {
     if (requests.length === countMax) break;
-    if (state.headStart && state.headStart.job !== job) continue;
+    if (headStart && (headStart.job !== job || headStart.nodeIndex !== nodeIndex)) continue;
     if (requests.length >= countMax * OLDEST_JOBS_FRACTION && isServableByClass.has(classKey))
       continue;
     const resources = toResourceRequest(resolveConstraints(context, nodeIndex, request));

@@ -107,7 +107,10 @@ test.for([0, 30])(
 );
 
 test('a burst of jobs takes an offer and a reply each, however many nodes have room', () => {
-  const { cluster, replies, submit } = start([laptop, ...Array(12).fill({ cpus: 4 })]);
+  const { cluster, replies, submit } = start([
+    laptop,
+    ...Array.from({ length: 12 }, () => ({ cpus: 4 })),
+  ]);
   function countPackets(): number {
     cluster.send('h0', { op: 'counters', id: 0 });
     return replies.findLast((reply) => reply.op === 'counters')!.counters.packetsReceived;
@@ -139,6 +142,18 @@ test('the death of the best node delays one job', () => {
   cluster.kill('h1');
   expect(submit(ways['without waiting'], 1, 510)).toEqual(['h2']);
   expect(submit(ways.queued, 3, 10)).toEqual(['h2', 'h2', 'h2']);
+});
+
+test('if the best node has just filled up, the second best wins, even over one that frees a CPU', () => {
+  const { cluster, replies, submit } = start([laptop, { cpus: 8, speed: 2 }, { cpus: 8 }]);
+  const { constraints } = ways.queued;
+  submit({ constraints: { ...constraints, only: ['h0'] } });
+  const { job } = replies.find((reply) => reply.op === 'placed')!;
+  cluster.send('h1', { op: 'place', id: 0, constraints: { ...constraints, cpus: 8 } });
+  cluster.send('h0', { op: 'place', id: 1, constraints });
+  cluster.send('h0', { op: 'finished', job });
+  cluster.run(1000);
+  expect(replies.at(-1)).toMatchObject({ op: 'placed', id: 1, node: 'h2' });
 });
 
 test('a better node that saves its CPUs for a large job delays nobody', () => {
