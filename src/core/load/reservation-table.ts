@@ -128,8 +128,9 @@ export function reserve(
   reservations.startingCpus += cpus;
   if (entry.memoryBytes > 0) reservations.withMemory.add(entry);
   if (reservation.gpus) reservations.withGpus.add(entry);
+  if (entry.lockId === undefined) return true;
   // The job's lock no longer counts as foreign.
-  if (entry.lockId !== undefined) reservations.lockIds.add(entry.lockId);
+  reservations.lockIds.add(entry.lockId);
   setForeignLocks(reservations, reservations.foreignLocks);
   return true;
 }
