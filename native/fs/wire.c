@@ -52,27 +52,11 @@ bool is_query(uint32_t opcode)
 	}
 }
 
-bool is_acknowledged(const struct fuse_in_header *header)
+bool is_write_behind(const struct fuse_in_header *header)
 {
-	size_t length = header->len - sizeof *header;
-	const struct fuse_write_in *write = (const void *)(header + 1);
-	const struct create_in *create = (const void *)(header + 1);
-	const struct fuse_setattr_in *setattr = (const void *)(header + 1);
-	switch (header->opcode) {
-	case FUSE_WRITE:
-		return length >= sizeof *write && write->write_flags & WRITE_BEHIND_FLAG;
-	case FUSE_CREATE:
-		return length >= sizeof *create && create->flags & ACKNOWLEDGED_FLAG;
-	case FUSE_SETATTR:
-		return length >= sizeof *setattr && setattr->valid & ACKNOWLEDGED_FLAG;
-	default:
-		return false;
-	}
-}
-
-uint64_t make_early_nodeid(uint64_t filesystem, uint32_t serial)
-{
-	return filesystem << FILESYSTEM_SHIFT | UINT64_C(1) << (FILESYSTEM_SHIFT - 1) | serial;
+	const struct fuse_write_in *in = (const void *)(header + 1);
+	return header->opcode == FUSE_WRITE && header->len >= sizeof *header + sizeof *in &&
+	       in->write_flags & WRITE_BEHIND_FLAG;
 }
 
 static size_t padded_length(size_t length)

@@ -38,7 +38,7 @@ enum message_type {
 	 * A FUSE request from the remote kernel, or an OPCODE_FETCH. The header's `pid` is replaced by the ID of the
 	 * command that made the request, or 0 if there is none, and may have DAEMON_BIT.
 	 *
-	 * RELEASE gets no response, and neither does a request that is acknowledged (is_acknowledged). A
+	 * RELEASE gets no response, and neither does a WRITE with WRITE_BEHIND_FLAG. A
 	 * write-back from the page cache also says which bytes have changed (block-diff.h).
 	 */
 	MESSAGE_REQUEST,
@@ -120,12 +120,10 @@ enum message_type {
 	MESSAGE_HASHES,
 	/* struct file_blocks, followed by the content of a block whose hash has been sent. */
 	MESSAGE_BLOCK,
-	/* struct own_directory. It holds until the node learns of a local change to the directory. */
-	MESSAGE_OWN_DIRECTORY,
 	/* struct delegated_file. Nothing else can reach the file, so the node may keep its changes to itself. */
 	MESSAGE_DELEGATED,
 	/* struct pipe_message (pipe-protocol.h). Like a lock, it follows all earlier invalidations. */
-	MESSAGE_PIPE,
+	MESSAGE_PIPE = 35,
 };
 
 /* The header of a message. `length` is the size of the body in bytes, without padding. */
@@ -295,23 +293,6 @@ struct inode_hints {
 	uint64_t hints;
 };
 
-/* The body of MESSAGE_OWN_DIRECTORY: a new directory in which its command may create files early. */
-struct own_directory {
-	uint64_t nodeid;
-	uint32_t command;
-	/* The group that new files inherit, or UINT32_MAX if they get that of their creator. */
-	uint32_t group;
-};
-
-/* The start of a CREATE request. The last member replaces one of struct fuse_create_in that dsh does not use. */
-struct create_in {
-	uint32_t flags;
-	uint32_t mode;
-	uint32_t umask;
-	/* With ACKNOWLEDGED_FLAG, the argument of make_early_nodeid. */
-	uint32_t serial;
-};
-
 /* The response to CREATE and TMPFILE. */
 struct create_response {
 	struct fuse_entry_out entry;
@@ -326,7 +307,7 @@ struct changed_program {
 
 /* The protocol's version, size limits and timeouts. */
 enum {
-	FILES_VERSION = 7,
+	FILES_VERSION = 8,
 	/* The largest READ or WRITE, which is the kernel's limit. */
 	DATA_BYTES_MAX = 1024 * 1024,
 	/* The largest message body: the data of a READ or WRITE, plus its headers and diffs (block-diff.h). */
@@ -341,9 +322,6 @@ enum {
 
 /* Set in the `write_flags` of a WRITE that the remote node has already acknowledged to its kernel. */
 #define WRITE_BEHIND_FLAG (UINT32_C(1) << 31)
-
-/* The same for the `flags` of a CREATE, and for the `valid` of a SETATTR, whose `fh` then gets any error. */
-#define ACKNOWLEDGED_FLAG (UINT32_C(1) << 31)
 
 /* Set in the `release_flags` of a RELEASE if the file is closed because its command has been canceled. */
 #define RELEASE_CANCELED_FLAG (UINT32_C(1) << 31)
@@ -401,10 +379,8 @@ size_t get_listed_entry_size(const struct listed_entry *entry);
 
 /* Returns true for the opcodes that only read data or metadata. */
 bool is_query(uint32_t opcode);
-/* Returns true for a WRITE, CREATE or SETATTR that the remote node has already reported as successful. */
-bool is_acknowledged(const struct fuse_in_header *header);
-/* Returns the nodeid of a file that the remote node creates early. The file server never assigns such an ID. */
-uint64_t make_early_nodeid(uint64_t filesystem, uint32_t serial);
+/* Returns true for a WRITE that the remote node has already reported as successful. */
+bool is_write_behind(const struct fuse_in_header *header);
 
 /* A message whose last fragment has not arrived. */
 struct incomplete_message {

@@ -78,11 +78,6 @@ bool is_command_canceled(const struct remote_fs *fs, const struct origin *origin
 	return flags & COMMAND_CANCELED && !(origin->is_daemon && flags & COMMAND_EXITED);
 }
 
-bool can_report_failure(const struct remote_fs *fs, const struct origin *origin)
-{
-	return origin->command != 0 && !origin->is_daemon && read_command_flags(fs, origin) == 0;
-}
-
 static uint64_t parse_signal_set(const char *status, const char *label)
 {
 	const char *field = strstr(status, label);

@@ -199,8 +199,6 @@ void change_name(struct remote_fs *fs, uint64_t directory, const char *name, enu
 	static const enum entry_state states[] = {[NAME_CREATED_LOCALLY] = ENTRY_STALE,
 	                                          [NAME_CREATED_REMOTELY] = ENTRY_PRESENT,
 	                                          [NAME_REMOVED_REMOTELY] = ENTRY_ABSENT};
-	if (change == NAME_CREATED_LOCALLY)
-		drop_own_directory(&fs->early, directory);
 	for (size_t i = 0; i < VIEW_COUNT; i += 1) {
 		struct listing *listing = map_get(&fs->directories.listings, directory | system_bits[i]);
 		if (listing == NULL || !listing->is_complete)

@@ -19,8 +19,7 @@ struct handle *handles_add(struct remote_fs *fs, uint64_t id, const struct fuse_
 {
 	const struct pending_request *pending = map_get(&fs->pending.by_id, request->unique);
 	struct handle *handle = allocate(1, sizeof *handle);
-	*handle = (struct handle){
-		.id = id, .origin = pending->origin, .filesystem = request->nodeid >> FILESYSTEM_SHIFT};
+	*handle = (struct handle){.id = id, .origin = pending->origin, .nodeid = request->nodeid};
 	map_put(&fs->handles.by_id, id, handle);
 	return handle;
 }
@@ -30,7 +29,8 @@ void handles_await_response(struct handles *handles, struct handle *handle,
 {
 	map_remove(&handles->by_request, handle->pending_request);
 	handle->pending_request = request == NULL ? 0 : request->unique;
-	handle->pending_opcode = request == NULL ? 0 : request->opcode;
+	handle->is_flushing =
+		request != NULL && (request->opcode == FUSE_FLUSH || request->opcode == FUSE_SETATTR);
 	if (request != NULL)
 		map_put(&handles->by_request, request->unique, handle);
 }
@@ -46,7 +46,10 @@ void handles_record_response(struct handles *handles, const struct fuse_out_head
 		handles_remove(handles, handle);
 		return;
 	}
-	if (handle->pending_opcode == FUSE_FLUSH && response->error == 0)
+	const struct create_response *created = (const void *)(response + 1);
+	if (response->unique == handle->id && length == sizeof *response + sizeof *created)
+		handle->nodeid = created->entry.nodeid;
+	if (handle->is_flushing && response->error == 0)
 		handle->needs_flush = false;
 	handles->unconfirmed_bytes -= handle->unconfirmed_bytes;
 	handle->unconfirmed_bytes = 0;

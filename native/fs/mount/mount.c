@@ -21,7 +21,6 @@ static void on_invalidate(struct remote_fs *fs, const struct fuse_out_header *he
 		drop_written_file(&fs->written, body->parent);
 		invalidate_manifest(&fs->manifests, (const void *)body);
 		invalidate_listed_inode(fs, body->parent);
-		drop_own_directory(&fs->early, body->parent);
 		drop_pipe_dentries(body->parent);
 	} else {
 		drop_pipe_name(body->parent, (const char *)(body + 1));
@@ -63,7 +62,6 @@ static bool on_name_changed(struct remote_fs *fs, const struct changed_name *mes
 static void on_replaced(struct remote_fs *fs, uint64_t nodeid)
 {
 	map_put(&fs->replaced, nodeid, fs);
-	drop_own_directory(&fs->early, nodeid);
 	release_entries(fs, nodeid, ENTRY_STALE);
 }
 
@@ -104,10 +102,6 @@ static bool on_message(void *receiver, const struct message *message, const void
 	case MESSAGE_REPLACED:
 		if (message->length == sizeof(uint64_t))
 			on_replaced(fs, *(const uint64_t *)body);
-		return true;
-	case MESSAGE_OWN_DIRECTORY:
-		if (message->length == sizeof(struct own_directory))
-			add_own_directory(&fs->early, body);
 		return true;
 	case MESSAGE_ATTRIBUTES:
 		if (message->length == sizeof(struct pushed_attributes))

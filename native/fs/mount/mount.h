@@ -16,7 +16,6 @@
 #include "directory-cache.h"
 #include "map.h"
 #include "disk-cache.h"
-#include "early-creates.h"
 #include "manifests.h"
 #include "path-table.h"
 #include "pending-requests.h"
@@ -34,21 +33,19 @@ struct handle {
 	 * latest user, and `is_daemon` is true if any user was one.
 	 */
 	struct origin origin;
-	/* The number of the file's filesystem (FILESYSTEM_SHIFT). */
-	uint64_t filesystem;
+	/* The file, or its directory until it has been created. */
+	uint64_t nodeid;
 	/* True if the open created or truncated the file. */
 	bool was_empty;
-	/* True from a CREATE in an own directory until the first FLUSH (early-creates.h). */
-	bool is_new;
-	/* True if the handle has written or locked since its last successful FLUSH, so that close(2) must wait. */
+	/* True if the handle has written or locked since it was last flushed, so that close(2) must wait. */
 	bool needs_flush;
 	/* True if a write has failed (MESSAGE_WRITE_FAILED). */
 	bool has_failed;
 	/* The size of the acknowledged writes that no response has confirmed yet (write-behind.c). */
 	size_t unconfirmed_bytes;
-	/* The request whose response will confirm them, or 0. */
+	/* The request whose response will confirm them, or 0, and whether it also flushes the handle. */
 	uint64_t pending_request;
-	uint32_t pending_opcode;
+	bool is_flushing;
 };
 
 /* The open file handles that the file server knows, and the directory handles that use the readdir cache. */
@@ -133,7 +130,6 @@ struct remote_fs {
 	struct recent_responses recent;
 	struct twins twins;
 	struct written_files written;
-	struct early_creates early;
 	struct pipe_link pipes;
 	/*
 	 * The files that may have been replaced by another file at the same path, while the kernel still caches
@@ -181,11 +177,6 @@ void handle_request(struct remote_fs *fs, struct fuse_in_header *header);
 struct handle *find_request_handle(const struct remote_fs *fs, const struct fuse_in_header *header);
 /* Sends a request, or defers it behind those that it must follow. `command` becomes its `pid`. */
 void send_or_defer_request(struct remote_fs *fs, struct fuse_in_header *header, uint32_t command);
-/*
- * Returns the file's entry in `last_writes`. A hash collision is harmless: the file merely appears to have been
- * written, which causes a cache miss.
- */
-uint64_t *last_write_slot(struct remote_fs *fs, uint64_t nodeid);
 /* Updates the caches for a deferred request that is about to be sent, as `on_commit` in struct fair_queue. */
 void commit_deferred_request(void *fs, struct deferred_message *message);
 /*
@@ -271,10 +262,8 @@ void handles_release_directory(struct handles *handles, const struct fuse_in_hea
 
 /* Prepares a WRITE for forwarding, and acknowledges it at once if that is safe. */
 void prepare_write(struct remote_fs *fs, struct fuse_in_header *header, struct handle *handle);
-/* Returns true if the handle's credit and the order of its command's changes allow acknowledging a CREATE or SETATTR. */
-bool may_change_behind(const struct handles *handles, const struct handle *handle);
-/* Records that a request of `size` bytes has been acknowledged, so that closing the handle must wait. */
-void count_unconfirmed(struct handles *handles, struct handle *handle, size_t size);
+/* Prepares a SETATTR for forwarding. Its response confirms the command's writes, so that close(2) need not wait again. */
+void prepare_setattr(struct remote_fs *fs, const struct fuse_in_header *header);
 /* Handles MESSAGE_WRITE_CREDIT. */
 void set_write_credit(struct handles *handles, const struct write_credit *credit);
 /* Handles MESSAGE_WRITE_FAILED for the handle with this ID. */
@@ -300,8 +289,6 @@ struct origin find_request_origin(const struct remote_fs *fs, const struct fuse_
                                   struct handle *handle);
 /* Returns true if the supervisor has given up on the command or is gone, and the origin does not outlive that. */
 bool is_command_canceled(const struct remote_fs *fs, const struct origin *origin);
-/* Returns true if the origin belongs to a running command, whose exit status could still report a failure. */
-bool can_report_failure(const struct remote_fs *fs, const struct origin *origin);
 /* Returns true if the origin's command is canceled, or a signal is terminating its thread. */
 bool is_being_killed(const struct remote_fs *fs, const struct origin *origin);
 

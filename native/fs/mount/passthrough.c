@@ -9,7 +9,8 @@
 #include "memory.h"
 #include "mount.h"
 
-uint64_t *last_write_slot(struct remote_fs *fs, uint64_t nodeid)
+/* A hash collision is harmless: the file merely appears to have been written, which causes a cache miss. */
+static uint64_t *last_write_slot(struct remote_fs *fs, uint64_t nodeid)
 {
 	return &fs->last_writes[nodeid % (sizeof fs->last_writes / sizeof fs->last_writes[0])];
 }
@@ -22,7 +23,6 @@ bool has_changed_since(struct remote_fs *fs, uint64_t nodeid, uint64_t request_c
 void cache_pushed_attributes(struct remote_fs *fs, const struct pushed_attributes *pushed)
 {
 	update_listed_attributes(fs, pushed);
-	expire_own_directory(fs, pushed);
 	if (has_changed_since(fs, pushed->nodeid, pushed->request_count)) {
 		/* The change may have been to another file in the same slot, which has left older attributes valid. */
 		struct fuse_attr_out *older = map_get(&fs->prefetched, pushed->nodeid);
@@ -51,7 +51,6 @@ void forget_cached_inode(struct remote_fs *fs, uint64_t nodeid, bool is_system_m
 		map_remove(&fs->replaced, nodeid);
 		twins_forget(&fs->twins, nodeid);
 		drop_written_file(&fs->written, nodeid);
-		drop_own_directory(&fs->early, nodeid);
 	}
 	drop_pushed_attributes(fs, nodeid);
 	drop_pipe_dentries(nodeid);
@@ -89,7 +88,7 @@ struct handle *find_request_handle(const struct remote_fs *fs, const struct fuse
 	}
 }
 
-static void prepare_open(struct remote_fs *fs, struct fuse_in_header *header)
+static void prepare_open(struct remote_fs *fs, const struct fuse_in_header *header)
 {
 	/* struct fuse_create_in starts with the flags too. */
 	const struct fuse_open_in *in = (const void *)(header + 1);
@@ -100,18 +99,7 @@ static void prepare_open(struct remote_fs *fs, struct fuse_in_header *header)
 		return;
 	struct handle *handle = handles_add(fs, header->unique, header);
 	handle->was_empty = is_new_file || in->flags & O_TRUNC;
-	if (header->opcode != FUSE_CREATE || !try_early_create(fs, header))
-		handles_await_response(&fs->handles, handle, header);
-}
-
-static void prepare_attribute_change(struct remote_fs *fs, struct fuse_in_header *header)
-{
-	check_own_directory(&fs->early, header);
-	if (header->opcode == FUSE_SETATTR && try_early_setattr(fs, header))
-		return;
-	if (header->opcode == FUSE_SETATTR)
-		drop_pushed_attributes(fs, header->nodeid);
-	confirm_with_response(fs, header);
+	handles_await_response(&fs->handles, handle, header);
 }
 
 static void prepare_lock(struct remote_fs *fs, const struct fuse_in_header *header, struct handle *handle)
@@ -123,7 +111,7 @@ static void prepare_lock(struct remote_fs *fs, const struct fuse_in_header *head
 	if (in->lk_flags & FUSE_LK_FLOCK)
 		return;
 	handle->needs_flush = true;
-	if (handle->pending_opcode == FUSE_FLUSH)
+	if (handle->is_flushing)
 		handles_await_response(&fs->handles, handle, NULL);
 	map_put(&fs->locked, header->nodeid, fs);
 }
@@ -173,12 +161,8 @@ static void prepare_to_forward(struct remote_fs *fs, struct fuse_in_header *head
 			handles_remove(&fs->handles, handle);
 		kernel_respond(fs, header, 0, "", 0);
 		break;
-	case FUSE_GETATTR:
-		confirm_with_response(fs, header);
-		break;
 	case FUSE_SETATTR:
-	case FUSE_SETXATTR:
-		prepare_attribute_change(fs, header);
+		prepare_setattr(fs, header);
 		break;
 	case FUSE_FALLOCATE:
 		drop_pushed_attributes(fs, header->nodeid);
@@ -257,8 +241,7 @@ bool handle_kernel_requests(struct remote_fs *fs, struct connection *connection)
 		/* The kernel has the inode already, and its attributes may be newer than those of a listing. */
 		if (!is_query(header->opcode))
 			release_entries(fs, header->nodeid, ENTRY_PRESENT);
-		if (!try_finish_early_open(fs, header))
-			handle_request(fs, header);
+		handle_request(fs, header);
 	}
 	return true;
 }

@@ -104,8 +104,6 @@ bool finish_pending_request(struct remote_fs *fs, const struct fuse_out_header *
 	}
 	bool is_waiting = request->state == REQUEST_WAITING;
 	map_remove(&fs->pending.by_id, response->unique);
-	if (is_waiting && response->error == 0)
-		record_creator_response(fs, request, body, response->len - sizeof *response);
 	if (!is_waiting) {
 		count_abandoned(fs, request->origin.command, -1);
 		publish_changes_in_flight(fs, request->origin.command);

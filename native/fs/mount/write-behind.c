@@ -25,25 +25,20 @@ static bool is_writing_elsewhere(const struct handles *handles, const struct han
 	size_t cursor = 0;
 	for (const struct handle *each; (each = map_next(&handles->by_id, &cursor)) != NULL;)
 		if (each->unconfirmed_bytes > 0 && each->origin.command == handle->origin.command &&
-		    each->filesystem != handle->filesystem)
+		    each->nodeid >> FILESYSTEM_SHIFT != handle->nodeid >> FILESYSTEM_SHIFT)
 			return true;
 	return false;
 }
 
 static bool has_credit(const struct handles *handles, const struct handle *handle, size_t size)
 {
-	uintptr_t window = (uintptr_t)map_get(&handles->write_credits, handle->filesystem);
+	uintptr_t window = (uintptr_t)map_get(&handles->write_credits, handle->nodeid >> FILESYSTEM_SHIFT);
 	if (handles->unconfirmed_bytes > UNCONFIRMED_BYTES_MAX && window > SMALL_WINDOW_BYTES)
 		window = SMALL_WINDOW_BYTES;
 	return !handle->has_failed && handle->unconfirmed_bytes + size <= window;
 }
 
-bool may_change_behind(const struct handles *handles, const struct handle *handle)
-{
-	return has_credit(handles, handle, WRITE_OVERHEAD_BYTES) && !is_writing_elsewhere(handles, handle);
-}
-
-void count_unconfirmed(struct handles *handles, struct handle *handle, size_t size)
+static void count_unconfirmed(struct handles *handles, struct handle *handle, size_t size)
 {
 	/* The response to an earlier request cannot confirm this one. */
 	handles_await_response(handles, handle, NULL);
@@ -89,6 +84,21 @@ void prepare_write(struct remote_fs *fs, struct fuse_in_header *header, struct h
 	in->write_flags |= WRITE_BEHIND_FLAG;
 	kernel_respond(fs, header, 0, &(struct fuse_write_out){.size = in->size},
 	               sizeof(struct fuse_write_out));
+}
+
+void prepare_setattr(struct remote_fs *fs, const struct fuse_in_header *header)
+{
+	drop_pushed_attributes(fs, header->nodeid);
+	/* Closing a locked file must wait in any case, because it releases the locks. */
+	if (map_get(&fs->locked, header->nodeid) != NULL)
+		return;
+	size_t cursor = 0;
+	for (struct handle *each; (each = map_next(&fs->handles.by_id, &cursor)) != NULL;)
+		if (each->nodeid == header->nodeid && each->origin.command == header->pid &&
+		    each->needs_flush) {
+			handles_await_response(&fs->handles, each, header);
+			return;
+		}
 }
 
 void set_write_credit(struct handles *handles, const struct write_credit *credit)

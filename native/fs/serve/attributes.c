@@ -108,6 +108,9 @@ int do_setattr(struct filesystem *fs, struct request *request)
 		error = check_mode_change(fs, inode, in->mode);
 	if (error != 0)
 		return error;
+	/* The remote node relies on this, and may send no FLUSH for the writes so far. */
+	for (struct handle *each = inode->handles; each != NULL; each = each->next)
+		flush_handle(fs, each);
 	if ((in->valid & FATTR_MODE && set_mode(fs, inode, in->mode & 07777) < 0) ||
 	    (errno = set_owner(fs, request)) != 0 || (in->valid & FATTR_SIZE && set_size(fs, request) < 0) ||
 	    (in->valid & time_flags && set_times(fs, inode, in) < 0))
@@ -117,11 +120,6 @@ int do_setattr(struct filesystem *fs, struct request *request)
 	/* The kernel applies a truncation to its own cache, and SQLite truncates after each checkpoint. */
 	if (in->valid & FATTR_SIZE && !inode->is_on_system_mount)
 		refresh_after_write(fs, inode);
-	/* An invalidation would make the node's next change wait, and drop the pages of a file that only it has written. */
-	if (is_acknowledged(request->header) && inode->is_created_remotely) {
-		refresh_after_write(fs, inode);
-		update_access_hints(fs, inode);
-	}
 	/* A new mtime alone must not count as new content (program-changes.c). */
 	struct statx status;
 	if (in->valid & time_flags && stat_file(inode->descriptor, "", &status) == 0)

@@ -39,9 +39,6 @@ struct command {
 	/* The number of the command's failed writes, and of those that are lost writes (failed-writes.c). */
 	atomic_uint failed_write_count;
 	atomic_uint lost_write_count;
-	/* The number of its failed early creates, which also count as lost writes, and the errno value of the last. */
-	atomic_uint failed_create_count;
-	atomic_int create_error;
 	/* True once the user has been told about substitute IDs (owner-changes.c). */
 	atomic_bool has_ownership_notice;
 	struct reported_refusals refusals;

@@ -135,10 +135,6 @@ int do_make_entry(struct filesystem *fs, struct request *request)
 			push_attributes(fs, created);
 		}
 		record_remote_change(fs, created);
-		/* The next create may not wait, and so cannot fetch the credit itself. */
-		update_write_credit(fs, created->descriptor);
-		if (request->header->opcode == FUSE_MKDIR)
-			offer_early_creates(fs, request, created);
 		refresh_and_push_attributes(fs, request->inode);
 		if (request->header->opcode == FUSE_MKDIR && request->inode->is_in_directory_cache)
 			list_new_directory(fs, created, out);

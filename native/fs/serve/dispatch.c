@@ -123,9 +123,6 @@ static int run_handler(struct filesystem *fs, struct request *request)
 		return do_pipe(fs, request);
 	if (fs->server->policy.is_suspended && !is_always_served(fs, request))
 		return EACCES;
-	int error = check_failed_creates(request);
-	if (error != 0)
-		return error;
 	return request->inode != NULL && request->inode->mount_point != NULL
 	               ? handle_mount_point_request(fs, request)
 	               : run_unless_fenced(fs, request, operation.handle);
@@ -160,9 +157,7 @@ void dispatch_request(struct filesystem *fs, struct task *task)
 	/* The kernel may now repeat its lookup, so the node must first learn of the local process's new name. */
 	if (error == EEXIST || error == ESTALE)
 		handle_local_changes(fs);
-	if (is_acknowledged(header))
-		finish_acknowledged_request(fs, &request, error);
-	else if (error != NO_RESPONSE && header->opcode != OPCODE_LIST)
+	if (error != NO_RESPONSE && header->opcode != OPCODE_LIST && !is_write_behind(header))
 		send_response(fs->server, header, error, request.out, request.out_length);
 	finish_request(fs->server, task);
 }

@@ -159,15 +159,6 @@ int check_entry_change(struct filesystem *fs, const struct inode *directory, con
 	return is_protected ? refuse_change(fs, path) : 0;
 }
 
-bool may_create_files(struct filesystem *fs, const struct inode *directory)
-{
-	struct subject subject;
-	examine(fs, directory, &subject);
-	const struct access *access = &subject.access;
-	return access->area != AREA_SYSTEM && !access->is_unchangeable &&
-	       (access->match.kinds_below & (1 << RULE_SECRET | 1 << RULE_READ_ONLY)) == 0;
-}
-
 /*
  * Checks that a symlink, or a directory that already has content, may appear at `path`. It could supply a
  * start-up file. It could also redirect a path of --allow, whose links the agent resolves.

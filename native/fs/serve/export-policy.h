@@ -67,8 +67,6 @@ int check_write(struct filesystem *fs, const struct inode *inode);
 int check_mode_change(struct filesystem *fs, const struct inode *inode, mode_t mode);
 /* Checks that `name` in `directory` may be created, removed or replaced. */
 int check_entry_change(struct filesystem *fs, const struct inode *directory, const char *name);
-/* Returns true unless a rule about this directory or a path in it could refuse a new file. */
-bool may_create_files(struct filesystem *fs, const struct inode *directory);
 /* Checks, after check_entry_change, that the new entry may have this type and mode. */
 int check_creation(struct filesystem *fs, const struct inode *directory, const char *name, mode_t mode);
 /*

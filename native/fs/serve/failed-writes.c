@@ -226,9 +226,6 @@ int check_destruction(struct server *server, const struct command *command, cons
 {
 	if (command->lost_write_count == 0 || !command->is_running)
 		return 0;
-	/* Even an empty file may be the lock that another process holds under that name. */
-	if (command->create_error != 0 && (inode == NULL || !S_ISDIR(inode->cached_attributes.stx_mode)))
-		return command->create_error;
 	if (inode != NULL &&
 	    (S_ISDIR(inode->cached_attributes.stx_mode) || inode->cached_attributes.stx_size == 0))
 		return 0;

@@ -73,8 +73,7 @@ static void open_new_file(struct filesystem *fs, struct request *request, struct
 		update_access_hints(fs, inode);
 	record_remote_change(fs, inode);
 	/* The kernel repeatedly requests the size while the file is being written. */
-	if (!is_acknowledged(request->header))
-		push_attributes(fs, inode);
+	push_attributes(fs, inode);
 }
 
 /*
@@ -109,11 +108,7 @@ int do_create(struct filesystem *fs, struct request *request)
 		return errno == EEXIST && !(in->flags & O_EXCL) ? ESTALE : errno;
 	chown_to_creator(fs, request, descriptor, "");
 	struct create_response *out = init_response(request, sizeof *out);
-	struct statx status;
-	if (!is_acknowledged(request->header))
-		error = lookup_entry(fs, directory, name, &out->entry);
-	else if ((error = stat_file(descriptor, "", &status)) == 0)
-		error = add_early_inode(fs, request, name, &status, &out->entry);
+	error = lookup_entry(fs, directory, name, &out->entry);
 	report_name_change(fs, directory, name, NAME_CREATED_REMOTELY);
 	struct inode *inode = inode_find(&fs->inodes, out->entry.nodeid);
 	if (error != 0 || !is_descriptor_of(inode, descriptor)) {

@@ -15,8 +15,6 @@ enum {
 	CREDIT_BYTES_MAX = 8 * 1024 * 1024,
 	/* Below this, the disk counts as full. */
 	CREDIT_BYTES_MIN = 256 * 1024,
-	/* With fewer free inodes, an early create could fail. */
-	FREE_INODES_MIN = 64,
 	/* One handle gets this fraction of the free space, because others may be writing too. */
 	CREDIT_DIVISOR = 16,
 	/* After a failure that the free space did not predict, such as EDQUOT, writes wait for this long. */
@@ -111,8 +109,6 @@ static uint64_t compute_write_credit(const struct filesystem *fs, int descriptor
 	/* Filesystems without a fixed size report 0 blocks. */
 	if (fstatfs(descriptor, &space) < 0 || space.f_blocks == 0)
 		return CREDIT_BYTES_MAX;
-	if (space.f_files > 0 && space.f_ffree < FREE_INODES_MIN)
-		return 0;
 	uint64_t share = (uint64_t)space.f_bavail * (uint64_t)space.f_frsize / CREDIT_DIVISOR;
 	/* Rounding to a power of two makes changes rare. */
 	uint64_t credit = CREDIT_BYTES_MAX;

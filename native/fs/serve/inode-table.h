@@ -109,8 +109,6 @@ struct inode {
 	/* True once the file has been delegated, and the monotonic time of its CREATE, or 0 (delegation.c). */
 	bool is_delegated;
 	int64_t created_ms;
-	/* If the inode stands for a file whose early create has failed, the errno value (early-creates.c). */
-	int create_error;
 	/* The tags of the rules that make the file readable (struct access in export-policy.h). */
 	uint64_t grant_tags;
 	/*

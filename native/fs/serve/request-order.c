@@ -16,7 +16,7 @@ static bool is_write_back(const struct fuse_in_header *header)
 static bool must_follow_writes(const struct fuse_in_header *header)
 {
 	/* An acknowledged write must not be overtaken by a later read of its own file. */
-	return !is_query(header->opcode) && !is_acknowledged(header) && !is_write_back(header);
+	return !is_query(header->opcode) && !is_write_behind(header) && !is_write_back(header);
 }
 
 static struct pending_writes *get_pending_writes(struct command *command, struct filesystem *fs)
@@ -67,7 +67,7 @@ void post_request(struct filesystem *fs, struct task *task)
 		earlier = earlier->next;
 	if (earlier != NULL) {
 		queue_behind(task, earlier);
-	} else if (is_acknowledged(header)) {
+	} else if (is_write_behind(header)) {
 		task->counted_in = get_pending_writes(command, fs);
 		task->counted_in->count += 1;
 	}

@@ -89,18 +89,6 @@ bool is_closing(uint32_t opcode);
 /* Handles the FUSE request in `task`, whose header route_request has checked, and queues the response. */
 task_function dispatch_request;
 
-/* early-creates.c */
-
-/* Lets the request's command create files early in the directory that it has just made, if that is safe. */
-void offer_early_creates(struct filesystem *fs, const struct request *request, struct inode *directory);
-/* Replaces lookup_entry for an early CREATE, whose file has this status and gets the nodeid that the node has chosen. */
-int add_early_inode(struct filesystem *fs, const struct request *request, const char *name,
-                    const struct statx *status, struct fuse_entry_out *out);
-/* Handles the result of a request that takes no response, because the node has acknowledged it. */
-void finish_acknowledged_request(struct filesystem *fs, const struct request *request, int error);
-/* Returns the errno value with which a request must fail because an early create has, or 0. */
-int check_failed_creates(const struct request *request);
-
 /* offload.c */
 
 /* A system call on `descriptor`, or on `name` in that directory. Returns 0 or an errno value. */

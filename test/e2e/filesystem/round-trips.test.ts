@@ -51,9 +51,9 @@ describe('on hosts that share nothing', { tags }, () => {
     ['pandas', 'after the agent restarts', 120],
     ['eslint', 'after the agent restarts', 120],
     ['tsc', 'after the agent restarts', 120],
-    ['pytest', 'when repeated', 120],
-    ['cargo', 'when repeated', 150],
-    ['tar', 'when repeated', 1900],
+    ['pytest', 'when repeated', 130],
+    ['cargo', 'when repeated', 140],
+    ['tar', 'when repeated', 3600],
     ['read', 'after the agent restarts', 30],
   ];
 
@@ -89,8 +89,8 @@ describe('on hosts that share nothing', { tags }, () => {
   });
 
   test.for([
-    ['tar xpf ../files.tar --same-owner', 1],
-    ['cp -a ../files .', 2],
+    ['tar xpf ../files.tar --same-owner', 4],
+    ['cp -a ../files .', 3],
     ['git clone -q ../files', 2],
   ] as const)('%s takes %i round trips per file', async ([command, perFile]) => {
     await lab.lab.host('h1').setLink('none');

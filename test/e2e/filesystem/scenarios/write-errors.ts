@@ -76,6 +76,18 @@ END`,
     expected: "dd: closing output file 'f': Disk quota exceeded\n1\n",
   },
   ...[
+    ['write', "os.write(f, b'<EDQUOT>'), os.utime(f)"],
+    ['close', "os.write(f, b'<close:EDQUOT>'), os.utime(f)"],
+    ['a later write', "os.write(f, b'good'), os.utime(f), os.write(f, b'<EDQUOT>')"],
+  ].map(([title, steps]) => ({
+    title: `a program that sets the times before closing gets the error of ${title}`,
+    script: `$on python3 - <<'END' 2>/dev/null
+${calls}
+f = os.open('f', os.O_CREAT | os.O_WRONLY); print(attempt(lambda: [${steps}, os.close(f)]))
+END`,
+    expected: 'EDQUOT\n',
+  })),
+  ...[
     ['a shell ignores the error of close', `echo "<EIO>" >lost`],
     ['the writer is killed before it closes', `(exec >lost; echo "<EIO>"; kill -9 $BASHPID)`],
     ['the file is renamed afterwards', `echo "<EIO>" >lost; mv lost lost2`],
