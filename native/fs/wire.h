@@ -114,14 +114,12 @@ enum message_type {
 	MESSAGE_LISTING,
 	/* The nodeid of a directory whose new names will no longer be reported. The node must drop its listing. */
 	MESSAGE_LISTING_REVOKED,
-	/* The nodeid of a listed or delegated inode that the file server has freed. */
+	/* The nodeid of a listed inode that the file server has freed. */
 	MESSAGE_FORGOTTEN,
 	/* struct file_blocks, followed by the hashes of consecutive blocks, and the file's path (blocks.h). */
 	MESSAGE_HASHES,
 	/* struct file_blocks, followed by the content of a block whose hash has been sent. */
 	MESSAGE_BLOCK,
-	/* struct delegated_file. Nothing else can reach the file, so the node may keep its changes to itself. */
-	MESSAGE_DELEGATED,
 	/* struct pipe_message (pipe-protocol.h). Like a lock, it follows all earlier invalidations. */
 	MESSAGE_PIPE = 35,
 };
@@ -232,15 +230,6 @@ struct changed_name {
 	uint64_t directory;
 	/* An `enum name_change`. */
 	uint64_t change;
-};
-
-/* The body of MESSAGE_DELEGATED. */
-struct delegated_file {
-	struct pushed_attributes pushed;
-	/* The command that has the file open. */
-	uint32_t command;
-	/* 1 if linkat(2) may give the file a name, otherwise 0. */
-	uint32_t is_linkable;
 };
 
 /* The body of MESSAGE_READDIR_END: a directory's nodeid and the offset of its end. */

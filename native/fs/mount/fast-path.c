@@ -135,6 +135,24 @@ static bool try_cached_getattr(struct remote_fs *fs, const struct fuse_in_header
 	return true;
 }
 
+/*
+ * Responds to a SETATTR that truncates an empty file without a name. pytest does that six times per test, to the
+ * files that capture output. truncate(2) promises new timestamps only if the size changes.
+ */
+static bool try_noop_truncation(struct remote_fs *fs, const struct fuse_in_header *header)
+{
+	const struct fuse_setattr_in *in = (const void *)(header + 1);
+	const struct fuse_attr_out *cached = map_get(&fs->prefetched, header->nodeid);
+	if (!(in->valid & FATTR_SIZE) || in->size > 0 || cached == NULL || cached->attr_valid == 0)
+		return false;
+	/* The hint may stand for a lost write, which the truncation repairs (serve/failed-writes.c). */
+	if (cached->attr.nlink > 0 || cached->attr.size > 0 || cached->attr.blocks > 0 ||
+	    has_hint(fs, header->nodeid, HINT_FORWARD_OPEN))
+		return false;
+	kernel_respond(fs, header, 0, cached, sizeof *cached);
+	return true;
+}
+
 void record_readdir_end(struct remote_fs *fs, const struct readdir_end *end, size_t length)
 {
 	if (length == sizeof *end && end->request == fs->readdir_end.request)
@@ -196,7 +214,8 @@ static bool try_system_mount_request(struct remote_fs *fs, const struct fuse_in_
 	}
 }
 
-bool is_intercepted_call(const struct fuse_in_header *header)
+/* Returns true if an IOCTL stands for an intercepted system call. */
+static bool is_intercepted_call(const struct fuse_in_header *header)
 {
 	const struct fuse_ioctl_in *in = (const void *)(header + 1);
 	return (in->cmd == DIRECTORY_FLOCK_IOCTL && in->flags & FUSE_IOCTL_DIR) || in->cmd == SYNCFS_IOCTL ||
@@ -215,6 +234,8 @@ bool try_fast_path(struct remote_fs *fs, struct fuse_in_header *header)
 		return try_open(fs, header);
 	case FUSE_GETATTR:
 		return try_cached_getattr(fs, header);
+	case FUSE_SETATTR:
+		return try_noop_truncation(fs, header);
 	case FUSE_LOOKUP:
 	case FUSE_READLINK:
 		return try_directory_cache(fs, header);

@@ -68,7 +68,6 @@ static void on_replaced(struct remote_fs *fs, uint64_t nodeid)
 static void on_forgotten(struct remote_fs *fs, uint64_t nodeid)
 {
 	drop_listing(fs, nodeid);
-	end_delegation(fs, nodeid);
 	forget_cached_inode(fs, nodeid, false);
 }
 
@@ -82,8 +81,7 @@ static bool on_message(void *receiver, const struct message *message, const void
 	struct remote_fs *fs = receiver;
 	switch (message->type) {
 	case MESSAGE_RESPONSE:
-		if (try_finish_fetch(fs, body, message->length) ||
-		    try_upload_response(fs, body, message->length))
+		if (try_finish_fetch(fs, body, message->length))
 			return true;
 		written_files_record_response(fs, body, message->length);
 		handles_record_response(&fs->handles, body, message->length);
@@ -144,10 +142,6 @@ static bool on_message(void *receiver, const struct message *message, const void
 	case MESSAGE_HINTS:
 		if (message->length == sizeof(struct inode_hints))
 			on_hints(fs, body);
-		return true;
-	case MESSAGE_DELEGATED:
-		if (message->length == sizeof(struct delegated_file))
-			accept_delegation(fs, body);
 		return true;
 	case MESSAGE_PROGRAM_CHANGED:
 		stop_changed_program(fs, body, message->length);

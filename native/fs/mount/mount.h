@@ -171,10 +171,6 @@ int run_mount(struct caller_ids caller, bool is_for_recipes);
 bool handle_kernel_requests(struct remote_fs *fs, struct connection *connection);
 /* Drops what the node has cached about an inode that a mount's kernel or the file server has forgotten. */
 void forget_cached_inode(struct remote_fs *fs, uint64_t nodeid, bool is_system_mount);
-/* Completes, holds back or forwards one request from the kernel. */
-void handle_request(struct remote_fs *fs, struct fuse_in_header *header);
-/* Returns the handle that a request uses, or NULL. */
-struct handle *find_request_handle(const struct remote_fs *fs, const struct fuse_in_header *header);
 /* Sends a request, or defers it behind those that it must follow. `command` becomes its `pid`. */
 void send_or_defer_request(struct remote_fs *fs, struct fuse_in_header *header, uint32_t command);
 /* Updates the caches for a deferred request that is about to be sent, as `on_commit` in struct fair_queue. */
@@ -231,8 +227,6 @@ bool is_system_mount(const struct fuse_in_header *header);
 bool try_fast_path(struct remote_fs *fs, struct fuse_in_header *header);
 /* Returns true if the file server has given the inode this hint. */
 bool has_hint(const struct remote_fs *fs, uint64_t nodeid, enum inode_hint hint);
-/* Returns true if an IOCTL stands for an intercepted system call. */
-bool is_intercepted_call(const struct fuse_in_header *header);
 /* Sends MESSAGE_PREFETCH_OPENED. */
 void report_open(struct remote_fs *fs, uint64_t nodeid, uint32_t command);
 /* Records a MESSAGE_READDIR_END, so that the kernel's final READDIR needs no round trip. */

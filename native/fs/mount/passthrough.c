@@ -69,7 +69,8 @@ static void handle_forget(struct remote_fs *fs, const struct fuse_in_header *hea
 			forget_cached_inode(fs, each[i].nodeid, is_system_mount(header));
 }
 
-struct handle *find_request_handle(const struct remote_fs *fs, const struct fuse_in_header *header)
+/* Returns the handle that a request uses, or NULL. */
+static struct handle *find_request_handle(const struct remote_fs *fs, const struct fuse_in_header *header)
 {
 	switch (header->opcode) {
 	case FUSE_WRITE:
@@ -190,10 +191,6 @@ static void commit_request(struct remote_fs *fs, struct fuse_in_header *header, 
 		*last_write_slot(fs, header->nodeid) = fs->request_count;
 		drop_changed_blocks(&fs->manifests, header);
 	}
-	if (is_upload_request(header->unique)) {
-		drop_pushed_attributes(fs, header->nodeid);
-		return;
-	}
 	prepare_to_forward(fs, header, find_request_handle(fs, header));
 	written_files_record_request(fs, header);
 }
@@ -221,12 +218,6 @@ static void forward_request(struct remote_fs *fs, struct fuse_in_header *header)
 		send_or_defer_request(fs, header, command);
 }
 
-void handle_request(struct remote_fs *fs, struct fuse_in_header *header)
-{
-	if (!try_delegated_request(fs, header) && !try_fast_path(fs, header))
-		forward_request(fs, header);
-}
-
 bool handle_kernel_requests(struct remote_fs *fs, struct connection *connection)
 {
 	_Alignas(uint64_t) static uint8_t bytes[MESSAGE_BYTES_LIMIT];
@@ -241,7 +232,8 @@ bool handle_kernel_requests(struct remote_fs *fs, struct connection *connection)
 		/* The kernel has the inode already, and its attributes may be newer than those of a listing. */
 		if (!is_query(header->opcode))
 			release_entries(fs, header->nodeid, ENTRY_PRESENT);
-		handle_request(fs, header);
+		if (!try_fast_path(fs, header))
+			forward_request(fs, header);
 	}
 	return true;
 }

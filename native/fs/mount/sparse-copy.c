@@ -241,18 +241,6 @@ uint64_t copy_find_data(const struct sparse_copy *copy, uint64_t offset)
 	return found;
 }
 
-uint64_t copy_find_hole(const struct sparse_copy *copy, uint64_t offset, uint64_t end)
-{
-	while (offset < end && find_chunk(copy, offset) != NULL)
-		offset += length_within_chunk(offset, end - offset);
-	return offset;
-}
-
-uint64_t count_copy_bytes(const struct sparse_copy *copy)
-{
-	return (uint64_t)copy->chunks.count * CHUNK_BYTES;
-}
-
 bool is_store_over_budget(const struct copy_store *store)
 {
 	return store->memory_bytes >= MEMORY_BUDGET_BYTES;

@@ -50,10 +50,6 @@ void copy_zero(struct copy_store *store, struct sparse_copy *copy, uint64_t star
 void copy_drop_older(struct copy_store *store, struct sparse_copy *copy, uint64_t generation);
 /* Returns the first offset from `offset` on at which the copy stores anything, or UINT64_MAX. */
 uint64_t copy_find_data(const struct sparse_copy *copy, uint64_t offset);
-/* Returns the first offset from `offset` on at which the copy stores nothing, but at most `end`. */
-uint64_t copy_find_hole(const struct sparse_copy *copy, uint64_t offset, uint64_t end);
-/* Returns the size of the copy without its holes. */
-uint64_t count_copy_bytes(const struct sparse_copy *copy);
 /* Returns true if further content would go to the disk. */
 bool is_store_over_budget(const struct copy_store *store);
 /* Returns true if the store has exceeded its memory budget because the disk had no room. */

@@ -31,18 +31,14 @@ bool try_read_written_file(struct remote_fs *fs, const struct fuse_in_header *he
 	static uint8_t bytes[DATA_BYTES_MAX];
 	const struct fuse_read_in *in = (const void *)(header + 1);
 	const struct written_file *file = map_get(&fs->written.by_nodeid, header->nodeid);
-	if (file == NULL ||
-	    (file->delegation == NULL && (is_changing(fs, file) || has_deferred_access(fs, header->nodeid))))
+	if (file == NULL || is_changing(fs, file) || has_deferred_access(fs, header->nodeid))
 		return false;
 	uint64_t rest = in->offset < file->size ? file->size - in->offset : 0;
 	size_t length = in->size < rest ? in->size : rest;
-	if (length <= sizeof bytes &&
-	    copy_read(&fs->written.store, &file->content, in->offset, bytes, length))
-		kernel_respond(fs, header, 0, bytes, length);
-	else if (file->delegation != NULL)
-		kernel_respond(fs, header, EIO, "", 0);
-	else
+	if (length > sizeof bytes ||
+	    !copy_read(&fs->written.store, &file->content, in->offset, bytes, length))
 		return false;
+	kernel_respond(fs, header, 0, bytes, length);
 	return true;
 }
 
@@ -86,63 +82,6 @@ bool changes_content(const struct fuse_in_header *header)
 	       (header->opcode == FUSE_SETATTR && ((const struct fuse_setattr_in *)in)->valid & FATTR_SIZE);
 }
 
-static bool is_worth_keeping(const struct remote_fs *fs, const struct written_file *file)
-{
-	bool is_fast_stream = !file->has_random_writes && file->size > STREAM_BYTES_MAX &&
-	                      fs->wire.quantum.bytes >= FAST_QUANTUM_BYTES;
-	return !is_fast_stream && !is_store_full(&fs->written.store);
-}
-
-/* A WRITE is applied at once, because most get no response. Other changes are applied when they have succeeded. */
-void written_files_record_request(struct remote_fs *fs, const struct fuse_in_header *header)
-{
-	struct written_files *files = &fs->written;
-	struct written_file *file = map_get(&files->by_nodeid, header->nodeid);
-	if (file != NULL && header->opcode == FUSE_RELEASE && file->list == NULL &&
-	    file->delegation == NULL && file->size > 0) {
-		file->closed_ms = now_ms();
-		move_to_list(file, &files->closed);
-	}
-	if (file == NULL || !changes_content(header))
-		return;
-	file->last_change = header->unique;
-	if (header->opcode != FUSE_WRITE)
-		return;
-	apply_change(files, file, header);
-	if (!is_worth_keeping(fs, file))
-		drop_written_file(files, file->nodeid);
-}
-
-/*
- * Returns true if the copy may already include a change that the file server performs after this one. The kernel
- * does not lock a file for O_TRUNC, so writes continue meanwhile.
- */
-static bool is_overtaken(const struct written_file *file, uint64_t id)
-{
-	return file->delegation == NULL && file->last_change != 0 && file->last_change != id;
-}
-
-void written_files_record_response(struct remote_fs *fs, const struct fuse_out_header *response,
-                                   size_t length)
-{
-	const struct pending_request *request =
-		length < sizeof *response ? NULL : map_get(&fs->pending.by_id, response->unique);
-	struct written_file *file =
-		request == NULL ? NULL : map_get(&fs->written.by_nodeid, request->header.nodeid);
-	if (file == NULL || !changes_content(&request->header))
-		return;
-	const struct fuse_write_in *in = (const void *)(&request->header + 1);
-	const struct fuse_write_out *out = (const void *)(response + 1);
-	bool is_write = request->header.opcode == FUSE_WRITE;
-	if (response->error != 0 ||
-	    (is_write && (length != sizeof *response + sizeof *out || out->size != in->size)))
-		drop_written_file(&fs->written, file->nodeid);
-	else if (!is_write && is_overtaken(file, response->unique))
-		drop_written_file(&fs->written, file->nodeid);
-	else if (!is_write)
-		apply_change(&fs->written, file, &request->header);
-}
-
 static void apply_write(struct written_files *files, struct written_file *file,
                         const struct fuse_write_in *in)
 {
@@ -174,12 +113,12 @@ static void apply_fallocate(struct written_files *files, struct written_file *fi
 		file->size = end;
 }
 
-void apply_change(struct written_files *files, struct written_file *file, const struct fuse_in_header *header)
+/* Applies a successful request for which changes_content is true. */
+static void apply_change(struct written_files *files, struct written_file *file,
+                         const struct fuse_in_header *header)
 {
 	const void *in = header + 1;
 	move_to_list(file, NULL);
-	if (file->delegation != NULL)
-		touch_delegated_file(file->delegation);
 	/* Only after an append are the earlier blocks sure to be the same. */
 	if (header->opcode != FUSE_WRITE || ((const struct fuse_write_in *)in)->offset < file->saved_bytes)
 		file->saved_bytes = 0;
@@ -195,10 +134,66 @@ void apply_change(struct written_files *files, struct written_file *file, const 
 	}
 }
 
+static bool is_worth_keeping(const struct remote_fs *fs, const struct written_file *file)
+{
+	bool is_fast_stream = !file->has_random_writes && file->size > STREAM_BYTES_MAX &&
+	                      fs->wire.quantum.bytes >= FAST_QUANTUM_BYTES;
+	return !is_fast_stream && !is_store_full(&fs->written.store);
+}
+
+/* A WRITE is applied at once, because most get no response. Other changes are applied when they have succeeded. */
+void written_files_record_request(struct remote_fs *fs, const struct fuse_in_header *header)
+{
+	struct written_files *files = &fs->written;
+	struct written_file *file = map_get(&files->by_nodeid, header->nodeid);
+	if (file != NULL && header->opcode == FUSE_RELEASE && file->list == NULL && file->size > 0) {
+		file->closed_ms = now_ms();
+		move_to_list(file, &files->closed);
+	}
+	if (file == NULL || !changes_content(header))
+		return;
+	file->last_change = header->unique;
+	if (header->opcode != FUSE_WRITE)
+		return;
+	apply_change(files, file, header);
+	if (!is_worth_keeping(fs, file))
+		drop_written_file(files, file->nodeid);
+}
+
+/*
+ * Returns true if the copy may already include a change that the file server performs after this one. The kernel
+ * does not lock a file for O_TRUNC, so writes continue meanwhile.
+ */
+static bool is_overtaken(const struct written_file *file, uint64_t id)
+{
+	return file->last_change != 0 && file->last_change != id;
+}
+
+void written_files_record_response(struct remote_fs *fs, const struct fuse_out_header *response,
+                                   size_t length)
+{
+	const struct pending_request *request =
+		length < sizeof *response ? NULL : map_get(&fs->pending.by_id, response->unique);
+	struct written_file *file =
+		request == NULL ? NULL : map_get(&fs->written.by_nodeid, request->header.nodeid);
+	if (file == NULL || !changes_content(&request->header))
+		return;
+	const struct fuse_write_in *in = (const void *)(&request->header + 1);
+	const struct fuse_write_out *out = (const void *)(response + 1);
+	bool is_write = request->header.opcode == FUSE_WRITE;
+	if (response->error != 0 ||
+	    (is_write && (length != sizeof *response + sizeof *out || out->size != in->size)))
+		drop_written_file(&fs->written, file->nodeid);
+	else if (!is_write && is_overtaken(file, response->unique))
+		drop_written_file(&fs->written, file->nodeid);
+	else if (!is_write)
+		apply_change(&fs->written, file, &request->header);
+}
+
 void drop_written_file(struct written_files *files, uint64_t nodeid)
 {
 	struct written_file *file = map_get(&files->by_nodeid, nodeid);
-	if (file == NULL || file->delegation != NULL)
+	if (file == NULL)
 		return;
 	move_to_list(file, NULL);
 	copy_drop_older(&files->store, &file->content, UINT64_MAX);

@@ -180,7 +180,6 @@ static void unlink_dentry(struct filesystem *fs, const struct command *command, 
 			record_truncation(fs->server, command, inode, 0);
 	}
 	reconcile_remote_change(fs, inode, 1);
-	delegate_if_unshared(fs, inode);
 }
 
 int do_remove(struct filesystem *fs, struct request *request)

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "handles.h"
+#include "filesystem.h"
 
 enum { RESTRICTING_KINDS = 1 << RULE_SECRET | 1 << RULE_READ_ONLY | 1 << RULE_PRIVATE };
 
@@ -45,8 +45,7 @@ static bool set_access_hints(struct filesystem *fs, struct inode *inode, const s
 		set_inode_hints(fs, inode,
 		                (inode->hints & ~(uint32_t)(HINT_PROTECTED | HINT_PRIVATE)) |
 		                        (is_protected ? HINT_PROTECTED : 0) |
-		                        (is_private ? HINT_PRIVATE : 0) |
-		                        (may_be_delegated_elsewhere(inode) ? HINT_REPORT_OPEN : 0));
+		                        (is_private ? HINT_PRIVATE : 0));
 	return is_protected;
 }
 

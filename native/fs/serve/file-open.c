@@ -6,7 +6,6 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "clock.h"
 #include "request.h"
 
 /* Eviction frees the descriptor of a handle, so only this keeps a node from exhausting memory. */
@@ -62,8 +61,6 @@ static void open_new_file(struct filesystem *fs, struct request *request, struct
 	/* The filesystem may have reused the inode number of a file with a failed write. */
 	record_truncation(fs->server, request->command, inode, 0);
 	inode->is_created_remotely = true;
-	inode->created_ms = now_ms();
-	set_inode_hints(fs, inode, inode->hints & ~(uint32_t)HINT_REPORT_OPEN);
 	start_copy(request, inode, COPY_CREATED);
 	/* The kernel caches what is written, and only the file's own watch reports that others open it. */
 	if (open_inode(fs, inode) == 0)
@@ -151,7 +148,6 @@ int do_tmpfile(struct filesystem *fs, struct request *request)
 	out->entry.nodeid = inode->nodeid;
 	to_fuse_attributes(fs, inode, &status, &out->entry.attr);
 	open_new_file(fs, request, inode, descriptor);
-	delegate_file(fs, inode->handles, !(in->flags & O_EXCL));
 	return 0;
 }
 

@@ -48,18 +48,6 @@ void remove_handle(struct filesystem *fs, struct handle *handle);
 /* Tells the remote node how much it may write without waiting, if that has changed. `descriptor` is a file's, or -1. */
 void update_write_credit(struct filesystem *fs, int descriptor);
 
-/* delegation.c */
-
-/* Delegates a handle's file, which nothing else can reach. `is_linkable` says that it may yet get a name. */
-void delegate_file(struct filesystem *fs, const struct handle *handle, bool is_linkable);
-/* Delegates a file that has just lost a name, if nothing else can reach it now. */
-void delegate_if_unshared(struct filesystem *fs, struct inode *inode);
-/*
- * Returns true if another file server might yet delegate the file. This node's readers of such a file need a
- * descriptor that is open for reading, because that file server cannot detect one with O_PATH.
- */
-bool may_be_delegated_elsewhere(const struct inode *inode);
-
 /* failed-writes.c */
 
 /* The bytes from `start` up to, but not including, `end`. */

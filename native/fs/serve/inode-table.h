@@ -106,9 +106,6 @@ struct inode {
 	bool is_use_reported;
 	/* True if the remote node created the file. */
 	bool is_created_remotely;
-	/* True once the file has been delegated, and the monotonic time of its CREATE, or 0 (delegation.c). */
-	bool is_delegated;
-	int64_t created_ms;
 	/* The tags of the rules that make the file readable (struct access in export-policy.h). */
 	uint64_t grant_tags;
 	/*

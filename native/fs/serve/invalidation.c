@@ -196,7 +196,7 @@ void forget_inode(struct filesystem *fs, struct inode *inode, uint64_t nlookup)
 	remember_creation(fs, inode);
 	set_inode_hints(fs, inode, 0);
 	originals_remove(&inode->identity.originals);
-	if (inode->is_in_directory_cache || inode->is_delegated)
+	if (inode->is_in_directory_cache)
 		send_message(fs->server, MESSAGE_FORGOTTEN, &inode->nodeid, sizeof inode->nodeid, NULL, 0);
 	inode->listed_views = 0;
 	unwatch_inode(fs, inode);

@@ -105,8 +105,6 @@ static void run_prefetch_hit(struct filesystem *fs, struct task *task)
 		record_read(fs, inode, (uint32_t)opened->command);
 	else if (is_open)
 		record_program_use(fs, inode);
-	if (is_open && may_be_delegated_elsewhere(inode))
-		retain_read_access(fs, inode);
 	free_task(fs->server, task);
 }
 

@@ -1,4 +1,4 @@
-/** Tests the files of which the node keeps a copy: those that it has written, and unnamed ones. */
+/** Tests the node's copies of the files that it has written, with and without a name. */
 import { expect, onTestFinished, test } from 'vitest';
 import type { Scenario, ScenarioLab } from '../../../fixtures/scenario-lab.ts';
 
@@ -136,29 +136,41 @@ drop_pages(f); print(count, os.pread(f, 100_000, 0).count(b'x'))`)}`,
 
 const unnamedFiles: readonly Scenario[] = [
   {
-    title: 'using an unnamed file causes no traffic',
+    title: 'an unnamed file can be truncated, mapped and reopened',
     script: python(`data = random.randbytes(50_000)
 for f in (unnamed(), unnamed(flags=os.O_EXCL), unlinked()):
-    before = os.fstat(f); start = traffic()
+    before = os.fstat(f)
     for _ in range(100):
         os.ftruncate(f, 0); os.pwrite(f, data, 1 << 20); os.posix_fallocate(f, 0, 2 << 20)
         with mmap.mmap(f, 0) as mapping: mapping[5:9] = b'four'
         os.close(os.dup(f)); drop_pages(f)
         with open(f'/proc/self/fd/{f}', 'rb') as reopened: content = reopened.read()
         hole = os.lseek(f, 0, os.SEEK_HOLE); after = os.fstat(f)
-    print(traffic() - start < 200_000, content.strip(bytes(1)) == b'four' + bytes((1 << 20) - 9) + data.rstrip(bytes(1)),
+    print(content.strip(bytes(1)) == b'four' + bytes((1 << 20) - 9) + data.rstrip(bytes(1)),
           hole < 1 << 20, after.st_size, after.st_nlink, 0 < after.st_mtime - before.st_mtime < 100)`),
-    expected: 'True True True 2097152 0 True\n'.repeat(3),
+    expected: 'True True 2097152 0 True\n'.repeat(3),
   },
   {
-    title: 'linkat publishes a large sparse file, most of which has been sent before',
+    title: 'truncating an unnamed file discards what either machine has written',
+    script: `${python(
+      `f = create('tmp'); touch('created'); wait_for('opened'); os.unlink('tmp')
+def truncate(): os.ftruncate(f, 0); os.fchmod(f, 0o600); print(os.fstat(f).st_size)
+truncate(); os.write(f, b'remote'); truncate(); touch('empty'); wait_for('written'); truncate()`,
+      '&',
+    )}
+      wait_for test -e created; exec 3>>tmp; touch opened
+      wait_for test -e empty; echo local >&3; touch written; wait; stat -Lc %s /dev/fd/3`,
+    expected: '0\n0\n0\n0\n',
+  },
+  {
+    title: 'linkat publishes a large sparse file',
     script: python(
       `f = unnamed(); data = random.randbytes(11 << 20); open('data', 'wb').write(data)
-os.ftruncate(f, 2 << 30); os.pwrite(f, data, 1 << 30); start = traffic(); link(f, 'named')
-print(traffic() - start < 10 << 20); os.pwrite(f, b'end', 2 << 30)`,
+os.ftruncate(f, 2 << 30); os.pwrite(f, data, 1 << 30); link(f, 'named')
+os.pwrite(f, b'end', 2 << 30)`,
       `; stat -c %s named; tail -c 3 named; cmp -i 1G:0 -n 11M named data; echo $(($(du -m named | cut -f 1) < 20))`,
     ),
-    expected: 'True\n2147483651\nend1\n',
+    expected: '2147483651\nend1\n',
   },
   {
     title: 'an unnamed file keeps its content through locks, fchmod and reopening',
@@ -201,19 +213,16 @@ const sharedFiles: readonly Scenario[] = [
 
 const failures: readonly Scenario[] = [
   ...[
-    ['linkat', "link(f, 'new')"],
-    ['fsync', 'os.fsync(f)'],
-    ['removing the old version', "os.unlink('state')"],
-    ['truncating the old version', "open('state', 'w')"],
-    ['overwriting the old version', "os.write(os.open('state', os.O_WRONLY), b'new')"],
+    ['replace', "link(f, 'new'); os.rename('new', 'state')"],
+    ['remove', "os.unlink('state')"],
+    ['truncate', "open('state', 'w')"],
+    ['overwrite', "os.write(os.open('state', os.O_WRONLY), b'new')"],
   ].map(([title, call]) => ({
-    title: `if an unnamed file cannot be stored, ${title} fails`,
+    title: `if an unnamed file loses a write, the command cannot ${title} the old version`,
     script: `mount_tmpfs disk 1G; cd disk; echo precious >state
-      ${python(`f = unnamed()
-try: os.write(f, b'<EDQUOT>'); ${call}
-except OSError as error: print(error.strerror)`)}
-      echo $?; ls; cat state`,
-    expected: 'Disk quota exceeded\n0\nstate\nprecious\n',
+      ${python(`f = unnamed(); os.write(f, b'<EDQUOT>'); ${call}`, '2>/dev/null')}
+      echo $?; cat state`,
+    expected: '1\nprecious\n',
   })),
   {
     title: 'a write that has failed is not read back',
