@@ -77,6 +77,12 @@ void map_put(struct map *map, uint64_t key, void *value)
 	*slot = (struct map_slot){key, value};
 }
 
+void map_clear(struct map *map)
+{
+	free(map->slots);
+	*map = (struct map){0};
+}
+
 void *map_next(const struct map *map, size_t *cursor)
 {
 	while (*cursor < map->capacity) {

@@ -24,6 +24,8 @@ void *map_get(const struct map *map, uint64_t key);
 void map_put(struct map *map, uint64_t key, void *value);
 /* Removes `key`. Returns its value, or NULL if it was absent. */
 void *map_remove(struct map *map, uint64_t key);
+/* Removes all keys and frees the table's memory, but not its values. */
+void map_clear(struct map *map);
 /*
  * Returns the next value of an iteration, or NULL after the last one. Start with `*cursor` set to 0, and do not
  * modify the table while iterating.

@@ -81,13 +81,8 @@ enum message_type {
 	MESSAGE_ATTRIBUTES,
 	/* struct changed_name, followed by the name. It is sent only for a directory whose listing the node holds. */
 	MESSAGE_NAME_CHANGED = 14,
-	/*
-	 * struct readdir_end. The next response reaches the end of a directory. The kernel will send one more
-	 * READDIR, which the remote node can then complete without a round trip.
-	 */
-	MESSAGE_READDIR_END = 17,
 	/* The 64-bit number of a filesystem that is no longer mounted. No later lookup will lead into it. */
-	MESSAGE_UNMOUNTED,
+	MESSAGE_UNMOUNTED = 18,
 	/* struct write_credit. It is sent before the response to the request that has changed it. */
 	MESSAGE_WRITE_CREDIT,
 	/* A handle through which a write has failed. Its later writes and closes must wait for their result. */
@@ -230,14 +225,6 @@ struct changed_name {
 	uint64_t directory;
 	/* An `enum name_change`. */
 	uint64_t change;
-};
-
-/* The body of MESSAGE_READDIR_END: a directory's nodeid and the offset of its end. */
-struct readdir_end {
-	uint64_t directory;
-	uint64_t offset;
-	/* The ID of the request whose response follows. */
-	uint64_t request;
 };
 
 /* The body of MESSAGE_PREFETCH_OPENED. */

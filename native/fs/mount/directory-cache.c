@@ -129,7 +129,7 @@ static void clear_listing(struct remote_fs *fs, struct listing *listing, bool ke
 				drop_negative_dentry(fs, listing, entry);
 			free(entry);
 		}
-	free(old.slots);
+	map_clear(&old);
 }
 
 static void hold_response(struct remote_fs *fs, const struct listing *listing, struct cached_entry *entry)
@@ -180,9 +180,6 @@ bool add_listing(struct remote_fs *fs, const struct listing_header *header, size
 	                                      header->flags & LISTING_SYSTEM ? SYSTEM_MOUNT_BIT : 0);
 	if (header->flags & LISTING_FIRST)
 		clear_listing(fs, listing, true);
-	/* The directory may have grown, and a reader that starts in this listing would not reset the known end. */
-	if (fs->readdir_end.directory == header->directory)
-		fs->readdir_end = (struct readdir_end){0};
 	const struct listed_entry *each;
 	for (size_t at = sizeof *header; at < length; at += get_listed_entry_size(each)) {
 		each = (const void *)((const uint8_t *)header + at);
@@ -254,7 +251,7 @@ void release_all_entries(struct remote_fs *fs)
 	size_t cursor = 0;
 	for (struct cached_entry *entry; (entry = map_next(&ready, &cursor)) != NULL;)
 		set_state(fs, 0, entry, ENTRY_STALE);
-	free(ready.slots);
+	map_clear(&ready);
 }
 
 void drop_listing(struct remote_fs *fs, uint64_t nodeid)

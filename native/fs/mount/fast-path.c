@@ -153,28 +153,6 @@ static bool try_noop_truncation(struct remote_fs *fs, const struct fuse_in_heade
 	return true;
 }
 
-void record_readdir_end(struct remote_fs *fs, const struct readdir_end *end, size_t length)
-{
-	if (length == sizeof *end && end->request == fs->readdir_end.request)
-		fs->readdir_end = *end;
-}
-
-/*
- * Responds with an empty listing to a READDIR at the known end of a directory. Returns false for any other
- * READDIR, and remembers its request ID for record_readdir_end.
- */
-static bool try_readdir_end(struct remote_fs *fs, const struct fuse_in_header *header)
-{
-	const struct fuse_read_in *in = (const void *)(header + 1);
-	const struct readdir_end *end = &fs->readdir_end;
-	bool is_end = in->offset > 0 && in->offset == end->offset && header->nodeid == end->directory;
-	if (is_end)
-		kernel_respond(fs, header, 0, "", 0);
-	else
-		fs->readdir_end = (struct readdir_end){.request = header->unique};
-	return is_end;
-}
-
 /*
  * Responds to GETXATTR or LISTXATTR if there is nothing to find, as for most files. The kernel sends these for
  * permission checks and writes, and so do `ls -l` and `cp`. Returns false if the file server must look.
@@ -238,11 +216,10 @@ bool try_fast_path(struct remote_fs *fs, struct fuse_in_header *header)
 		return try_noop_truncation(fs, header);
 	case FUSE_LOOKUP:
 	case FUSE_READLINK:
+	case FUSE_READDIRPLUS:
 		return try_directory_cache(fs, header);
 	case FUSE_READ:
 		return try_read_written_file(fs, header);
-	case FUSE_READDIRPLUS:
-		return try_directory_cache(fs, header) || try_readdir_end(fs, header);
 	case FUSE_OPENDIR:
 		respond_to_opendir(fs, header);
 		return true;

@@ -108,9 +108,6 @@ static bool on_message(void *receiver, const struct message *message, const void
 	case MESSAGE_HASHES:
 	case MESSAGE_BLOCK:
 		return receive_blocks(fs, message, body);
-	case MESSAGE_READDIR_END:
-		record_readdir_end(fs, body, message->length);
-		return true;
 	case MESSAGE_LISTING:
 		return add_listing(fs, body, message->length);
 	case MESSAGE_NAME_CHANGED:

@@ -141,11 +141,6 @@ struct remote_fs {
 	struct map prefetched;
 	struct directory_cache directories;
 	/*
-	 * The readdir offset at which the most recently read directory ends. Its `directory` field is 0 until
-	 * the file server has reported that offset.
-	 */
-	struct readdir_end readdir_end;
-	/*
 	 * The number of requests forwarded so far. For each file, `last_writes` holds the value that
 	 * `request_count` had when the file was last written. The array is indexed by a hash of the nodeid.
 	 */
@@ -229,8 +224,6 @@ bool try_fast_path(struct remote_fs *fs, struct fuse_in_header *header);
 bool has_hint(const struct remote_fs *fs, uint64_t nodeid, enum inode_hint hint);
 /* Sends MESSAGE_PREFETCH_OPENED. */
 void report_open(struct remote_fs *fs, uint64_t nodeid, uint32_t command);
-/* Records a MESSAGE_READDIR_END, so that the kernel's final READDIR needs no round trip. */
-void record_readdir_end(struct remote_fs *fs, const struct readdir_end *end, size_t length);
 
 /* file-handles.c */
 

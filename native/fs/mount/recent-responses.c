@@ -53,7 +53,7 @@ static void remove_exited_threads(struct recent_responses *recent)
 			free_response(recent, each);
 		else
 			map_put(&recent->by_thread, each->request.pid, each);
-	free(all.slots);
+	map_clear(&all);
 	recent->sweep_count = 2 * recent->by_thread.count + SWEEP_COUNT_MIN;
 }
 

@@ -111,6 +111,6 @@ void finish_program_search(struct remote_fs *fs, struct program_search *search)
 		kill(search->processes[i], SIGKILL);
 	wire_send(&fs->wire, MESSAGE_PROGRAM_KILLED, NULL, 0, NULL, 0);
 	fs->program_search_count -= 1;
-	free(commands.slots);
+	map_clear(&commands);
 	free(search->processes);
 }

@@ -220,10 +220,8 @@ void copy_drop_older(struct copy_store *store, struct sparse_copy *copy, uint64_
 		if ((*each)->generation < generation)
 			zero_within_chunk(store, copy, (*each)->offset, UINT64_MAX);
 	free(chunks);
-	if (copy->chunks.count == 0) {
-		free(copy->chunks.slots);
-		copy->chunks = (struct map){0};
-	}
+	if (copy->chunks.count == 0)
+		map_clear(&copy->chunks);
 }
 
 uint64_t copy_find_data(const struct sparse_copy *copy, uint64_t offset)

@@ -29,10 +29,12 @@ static void send_hashes(struct filesystem *fs, struct inode *inode, const struct
 {
 	uint8_t rest[TURN_BLOCKS * HASH_BYTES + PATH_MAX];
 	char *path = (char *)rest + blocks->count * HASH_BYTES;
-	for (size_t i = 0; i < blocks->count; i += 1)
+	for (size_t i = 0; i < blocks->count; i += 1) {
 		hash_bytes((const uint8_t *)fs->response + i * BLOCK_BYTES,
 		           get_block_length(blocks->file_bytes, blocks->first_block + i),
 		           rest + i * HASH_BYTES);
+		record_block_hash(fs, inode, blocks->first_block + i, rest + i * HASH_BYTES);
+	}
 	if (open_inode(fs, inode) != 0 || !inode_path(inode, path))
 		path[0] = '\0';
 	send_message(fs->server, MESSAGE_HASHES, blocks, sizeof *blocks, rest,

@@ -397,8 +397,11 @@ void invalidate_if_being_written(struct filesystem *fs, struct inode *inode);
 
 /* Returns true if the file could be a program or a shared library. */
 bool may_be_program(const struct inode *inode);
-/* Prepares for changes to a file that the remote node has read, if it could be running that file. */
+/* Records that the remote node has read or opened a file, which it may be running. */
 void record_program_use(struct filesystem *fs, struct inode *inode);
+/* Remembers the hash that is sent for a block of a program, to tell later whether the content has changed. */
+void record_block_hash(struct filesystem *fs, struct inode *inode, uint64_t index,
+                       const uint8_t hash[HASH_BYTES]);
 /*
  * Calls report_program_change if the file's status or the inotify event `mask`, which may be 0, shows new content.
  * Call it before updating the cached status.

@@ -78,6 +78,7 @@ void inode_free(struct inode_table *table, struct inode *inode)
 	inode_close_descriptor(table, &inode->descriptor);
 	snapshot_free(&inode->listing);
 	map_put(&table->by_nodeid, inode->nodeid, NULL);
+	map_clear(&inode->block_hashes);
 	free(inode);
 }
 

@@ -85,9 +85,8 @@ struct inode {
 	/* True if the file has looked like a program, and true once its change has been reported (program-changes.c). */
 	bool was_program;
 	bool is_change_reported;
-	/* If `is_hashed`, a hash of the program that the node may be running, or 0 if there is none. */
-	bool is_hashed;
-	uint64_t program_hash;
+	/* For a program, the start of each hash that the node has been sent, keyed by block, in place of a pointer. */
+	struct map block_hashes;
 	/* True if the file has been used through a read-only mount of system directories. */
 	bool is_on_system_mount;
 	/*

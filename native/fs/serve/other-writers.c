@@ -7,7 +7,6 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -114,7 +113,7 @@ static void run_check(struct filesystem *fs, struct task *task)
 	size_t cursor = 0;
 	for (struct inode *inode; (inode = map_next(&suspects, &cursor)) != NULL;)
 		invalidate_if_being_written(fs, inode);
-	free(suspects.slots);
+	map_clear(&suspects);
 	fs->writer_check.deadline_ms = now_ms() + CHECK_TIMEOUT_MS;
 	fs->writer_check.completed = *(const uint64_t *)(const void *)task->bytes;
 	free_task(fs->server, task);

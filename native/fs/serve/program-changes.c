@@ -1,10 +1,5 @@
-/*
- * Reports overwritten programs and shared libraries to the remote node, which kills the processes that run them
- * (mount/running-programs.c). Locally, a running program cannot be overwritten (ETXTBSY), but the local kernel
- * does not know that the node runs it. The node would page in parts of the new version.
- */
-#include <elf.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/inotify.h>
 #include <unistd.h>
@@ -12,8 +7,9 @@
 #include "commands.h"
 #include "filesystem.h"
 #include "hash.h"
+#include "memory.h"
 
-/* A larger program is not hashed, because that would delay its first start noticeably. */
+/* A larger program is not compared with its hashes, because other requests wait meanwhile. */
 enum { HASHED_BYTES_MAX = 32 * 1024 * 1024 };
 
 bool may_be_program(const struct inode *inode)
@@ -35,46 +31,45 @@ static int open_unobtrusively(struct filesystem *fs, struct inode *inode)
 	return descriptor;
 }
 
-/* Returns a hash of the first `size` bytes of an ELF file, or 0 if it is none or cannot be read. */
-static uint64_t hash_program(struct filesystem *fs, struct inode *inode, uint64_t size)
-{
-	/* Each block is hashed together with the hash of the blocks before it. */
-	uint8_t bytes[HASH_BYTES + 64 * 1024] = {0}, *block = bytes + HASH_BYTES;
-	int descriptor = open_unobtrusively(fs, inode);
-	if (descriptor < 0)
-		return 0;
-	bool is_valid =
-		pread(descriptor, block, SELFMAG, 0) == SELFMAG && memcmp(block, ELFMAG, SELFMAG) == 0;
-	for (uint64_t offset = 0; is_valid && offset < size;) {
-		ssize_t length = pread(descriptor, block, sizeof bytes - HASH_BYTES, (off_t)offset);
-		if ((is_valid = length > 0))
-			hash_bytes(bytes, HASH_BYTES + (size_t)length, bytes);
-		offset += (uint64_t)length;
-	}
-	close(descriptor);
-	uint64_t hash;
-	memcpy(&hash, bytes, sizeof hash);
-	return is_valid ? hash : 0;
-}
-
 void record_program_use(struct filesystem *fs, struct inode *inode)
 {
-	const struct statx *cached = &inode->cached_attributes;
-	if (!may_be_program(inode))
-		return;
 	/* The node opens a cached library without a request, but the file needs a descriptor in case it is replaced. */
-	if (is_released_when_idle(fs, inode))
+	if (may_be_program(inode) && is_released_when_idle(fs, inode))
 		set_inode_hints(fs, inode, inode->hints | HINT_REPORT_OPEN);
+}
+
+static void *shorten_hash(const uint8_t hash[HASH_BYTES])
+{
+	void *prefix;
+	memcpy(&prefix, hash, sizeof prefix);
+	return prefix;
+}
+
+void record_block_hash(struct filesystem *fs, struct inode *inode, uint64_t index,
+                       const uint8_t hash[HASH_BYTES])
+{
 	/* Only its owner can set a file's mtime alone. */
-	if (inode->is_hashed || inode->handles != NULL || cached->stx_size > HASHED_BYTES_MAX ||
-	    !can_detect_writers(fs, inode))
-		return;
-	struct statx after;
-	uint64_t hash = hash_program(fs, inode, cached->stx_size);
-	bool is_current = hash != 0 && stat_file(inode->descriptor, "", &after) == 0 &&
-	                  is_same_time(&after.stx_ctime, &cached->stx_ctime);
-	inode->program_hash = is_current ? hash : 0;
-	inode->is_hashed = true;
+	if (may_be_program(inode) && can_detect_writers(fs, inode) &&
+	    inode->cached_attributes.stx_size <= HASHED_BYTES_MAX &&
+	    map_get(&inode->block_hashes, index) == NULL)
+		map_put(&inode->block_hashes, index, shorten_hash(hash));
+}
+
+static bool matches_block_hashes(struct filesystem *fs, struct inode *inode)
+{
+	int descriptor = open_unobtrusively(fs, inode);
+	if (descriptor < 0)
+		return false;
+	uint8_t *block = allocate(1, BLOCK_BYTES), hash[HASH_BYTES];
+	bool is_match = true;
+	for (uint64_t i = 0; is_match && i < inode->block_hashes.count; i += 1) {
+		ssize_t length = pread(descriptor, block, BLOCK_BYTES, (off_t)(i * BLOCK_BYTES));
+		hash_bytes(block, length < 0 ? 0 : (size_t)length, hash);
+		is_match = shorten_hash(hash) == map_get(&inode->block_hashes, i);
+	}
+	free(block);
+	close(descriptor);
+	return is_match;
 }
 
 static bool has_new_content(struct filesystem *fs, struct inode *inode, const struct statx *current,
@@ -85,9 +80,8 @@ static bool has_new_content(struct filesystem *fs, struct inode *inode, const st
 	if (cached->stx_size != current->stx_size)
 		return true;
 	/* `touch -m` causes the same events and timestamps as a write. */
-	if (inode->is_hashed && inode->program_hash != 0)
-		return (mask & IN_MODIFY || has_new_mtime) &&
-		       hash_program(fs, inode, current->stx_size) != inode->program_hash;
+	if (current->stx_size > 0 && inode->block_hashes.count == count_file_blocks(current->stx_size))
+		return (mask & IN_MODIFY || has_new_mtime) && !matches_block_hashes(fs, inode);
 	/* touch(1) sets both times alike. Its event may not have been read yet. */
 	bool is_touched = mask & IN_ATTRIB || is_same_time(&current->stx_mtime, &current->stx_atime);
 	return mask & IN_MODIFY || (has_new_mtime && !is_touched);
@@ -104,7 +98,7 @@ void report_if_overwritten(struct filesystem *fs, struct inode *inode, const str
 void report_program_change(struct filesystem *fs, struct inode *inode)
 {
 	char path[PATH_MAX];
-	inode->is_hashed = false;
+	map_clear(&inode->block_hashes);
 	/* After one report, no process can run the file until the node has asked about it again. */
 	if (!may_be_program(inode) || (inode->is_change_reported && !inode->is_cached_remotely))
 		return;

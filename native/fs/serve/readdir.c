@@ -64,8 +64,7 @@ int do_readdir(struct filesystem *fs, struct request *request)
 	bool has_attributes = request->header->opcode == FUSE_READDIRPLUS;
 	size_t attributes_length = has_attributes ? sizeof(struct fuse_entry_out) : 0;
 	size_t capacity = in->size < DATA_BYTES_MAX ? in->size : DATA_BYTES_MAX;
-	size_t index = snapshot_seek(listing, in->offset);
-	for (; index < listing->count; index += 1) {
+	for (size_t index = snapshot_seek(listing, in->offset); index < listing->count; index += 1) {
 		const struct snapshot_entry *listed = &listing->entries[index];
 		const char *name = snapshot_name(listing, listed);
 		struct fuse_dirent header = {.ino = listed->inode_number,
@@ -81,11 +80,6 @@ int do_readdir(struct filesystem *fs, struct request *request)
 		if (has_attributes)
 			write_entry_out(fs, directory, name, (void *)at);
 		request->out_length += length;
-	}
-	if (index > 0 && index == listing->count) {
-		struct readdir_end end = {directory->nodeid, listing->entries[index - 1].cookie,
-		                          request->header->unique};
-		send_message(fs->server, MESSAGE_READDIR_END, &end, sizeof end, NULL, 0);
 	}
 	return 0;
 }

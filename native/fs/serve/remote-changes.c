@@ -33,7 +33,7 @@ void refresh_after_write(struct filesystem *fs, struct inode *inode)
 {
 	struct statx status;
 	record_remote_change(fs, inode);
-	inode->is_hashed = false;
+	map_clear(&inode->block_hashes);
 	inode->write_epoch = fs->epoch;
 	if (inode->descriptor < 0 || stat_file(inode->descriptor, "", &status) != 0)
 		return;
