@@ -13,4 +13,12 @@ static const char *const system_directories[] = {
 	"nix", "opt",  "sbin", "snap", "usr", "var",   NULL,
 };
 
+/*
+ * Those that hold only installed software. Commands reach them through a system mount (mount/connections.h), which
+ * is faster, but gives each file a second identity and keeps its locks on the node.
+ */
+static const char *const program_directories[] = {
+	"bin", "gnu", "lib", "lib32", "lib64", "libx32", "nix", "sbin", "snap", "usr", NULL,
+};
+
 #endif

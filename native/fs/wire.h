@@ -341,7 +341,7 @@ enum { OPCODE_PIPE = 59 };
 /* Marks the ID of an empty MESSAGE_CONTROL as a sync point, which the node publishes (command-registry.h). */
 #define CONTROL_SYNC_POINT_BIT (UINT32_C(1) << 31)
 
-/* Set in the ID of each request from a read-only mount of system directories, such as /usr (mount/connections.h). */
+/* Set in the ID of each request from a read-only mount of program directories, such as /usr (mount/connections.h). */
 #define SYSTEM_MOUNT_BIT (UINT64_C(1) << 62)
 
 /*

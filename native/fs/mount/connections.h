@@ -2,7 +2,7 @@
  * The FUSE connections of `dsh-files mount`, and the threads that serve them.
  *
  * The kernel gives each FUSE connection one device number, so each of the caller's filesystems gets its own
- * connection on first use. Below system directories such as /usr, a filesystem gets a second, read-only
+ * connection on first use. Below program directories such as /usr, a filesystem gets a second, read-only
  * connection: a "system mount". No command modifies or locks a file through a system mount, so the kernel need
  * not report opens and closes there. All connections use the same nodeids (FUSE's inode IDs).
  */

@@ -139,13 +139,13 @@ static int bind_private_directory(void)
 	                      format_private_temporary_path(getuid(), target));
 }
 
-/* Binds all system directories from `tree`. Returns 0 or an errno value. */
-static int bind_system_directories(const char *tree)
+/* Binds a NULL-terminated list of top-level directories from `tree`. Returns 0 or an errno value. */
+static int bind_directories(const char *tree, const char *const *names)
 {
 	char path[64], source[128];
 	struct stat status;
 	int error = 0;
-	for (const char *const *name = system_directories; *name != NULL && error == 0; name += 1) {
+	for (const char *const *name = names; *name != NULL && error == 0; name += 1) {
 		snprintf(path, sizeof path, "/%s", *name);
 		snprintf(source, sizeof source, "%s%s", get_tree_path(tree), path);
 		/*
@@ -155,6 +155,12 @@ static int bind_system_directories(const char *tree)
 		if (lstat(source, &status) == 0 && S_ISDIR(status.st_mode))
 			error = bind_at_same_path(tree, path);
 	}
+	return error;
+}
+
+static int bind_node_system(void)
+{
+	int error = bind_directories("node", system_directories);
 	if (error != 0)
 		return error;
 	/* /var/tmp must stay writable although /var is a system directory. */
@@ -202,7 +208,7 @@ int namespace_pivot_root(void)
 	if (mount("dsh", "/run/nscd", "tmpfs", MS_RDONLY | MS_NOSUID | MS_NODEV, "size=4k") < 0) {
 		/* Most nodes do not run nscd. */
 	}
-	return error != 0 ? error : bind_system_directories("system");
+	return error != 0 ? error : bind_directories("system", program_directories);
 }
 
 int namespace_run_control_command(const struct remote_fs *fs, const char *command)
@@ -211,7 +217,7 @@ int namespace_run_control_command(const struct remote_fs *fs, const char *comman
 	if (strcmp(command, "prune") == 0)
 		return prune_connections(fs);
 	if (strcmp(command, "node-system") == 0)
-		return bind_system_directories("node");
+		return bind_node_system();
 	/*
 	 * The remaining commands have the form `TREE PATH`, and bind PATH from that tree. `node-file PATH` is
 	 * treated as `node PATH`.

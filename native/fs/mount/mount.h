@@ -213,7 +213,7 @@ void kernel_respond_early(struct remote_fs *fs, const struct fuse_in_header *req
 bool returns_entry(uint32_t opcode);
 /* Returns the entry after `previous` in a READDIRPLUS response, or the first for NULL. Returns NULL at the end. */
 struct fuse_direntplus *next_dirent(const void *body, size_t length, const struct fuse_direntplus *previous);
-/* Returns true if the request came from a read-only mount of system directories. */
+/* Returns true if the request came from a read-only mount of program directories. */
 bool is_system_mount(const struct fuse_in_header *header);
 
 /* fast-path.c */

@@ -134,7 +134,7 @@ struct filesystem {
 	void *response;
 	/* The `sequence` of the latest request that the worker has started. */
 	uint64_t request_count;
-	/* True if the current request comes from a read-only mount of system directories (SYSTEM_MOUNT_BIT). */
+	/* True if the current request comes from a read-only mount of program directories (SYSTEM_MOUNT_BIT). */
 	bool is_system_mount;
 	/*
 	 * The current epoch: a counter that is incremented each time the inotify queue has been drained. It

@@ -87,7 +87,7 @@ struct inode {
 	bool is_change_reported;
 	/* For a program, the start of each hash that the node has been sent, keyed by block, in place of a pointer. */
 	struct map block_hashes;
-	/* True if the file has been used through a read-only mount of system directories. */
+	/* True if the file has been used through a read-only mount of program directories. */
 	bool is_on_system_mount;
 	/*
 	 * The epoch in which the remote node last changed the file. An epoch is the time between two reads of

@@ -7,6 +7,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <string.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -25,12 +26,19 @@ enum {
 	LEASE_RETRIES_MAX = 200,
 };
 
+static bool is_in_etc(const struct inode *inode)
+{
+	const struct dentry *parent = inode->dentries == NULL ? NULL : inode->dentries->directory->dentries;
+	return parent != NULL && parent->directory->nodeid == ROOT_NODEID && strcmp(parent->name, "etc") == 0;
+}
+
 bool can_detect_writers(const struct filesystem *fs, const struct inode *inode)
 {
 	uint32_t user = fs->server->identity.ids.own_ids[USER_ID];
-	/* Root could test every file, but each local program opens files in the system directories. */
+	/* Root could test every file, but each local program opens libraries, /etc/ld.so.cache and the like. */
 	return S_ISREG(inode->cached_attributes.stx_mode) &&
-	       (user == 0 ? !fs->is_system_mount : inode->cached_attributes.stx_uid == user);
+	       (user == 0 ? !fs->is_system_mount && !is_in_etc(inode)
+	                  : inode->cached_attributes.stx_uid == user);
 }
 
 static void set_suspect(struct filesystem *fs, struct inode *inode, bool is_suspect)

@@ -96,9 +96,11 @@ static bool must_show_as_own(const struct filesystem *fs, const struct inode *in
 	if (exceeds_mode || state->has_acl)
 		return true;
 	/* ssh and zsh reject configuration files that nobody owns. On a read-only mount, owning them grants nothing. */
-	if (is_mounted_read_only(fs) || (fs->is_system_mount && may_configure_ssh(inode)))
-		return (status->stx_mode >> 6 & (R_OK | X_OK) & ~state->permissions) == 0;
-	return (state->permissions & W_OK && !S_ISLNK(status->stx_mode)) || is_removable(ids, inode, status);
+	bool has_owner_access = (status->stx_mode >> 6 & (R_OK | X_OK) & ~state->permissions) == 0;
+	if (is_mounted_read_only(fs))
+		return has_owner_access;
+	return (has_owner_access && status->stx_uid == 0 && may_configure_ssh(inode)) ||
+	       (state->permissions & W_OK && !S_ISLNK(status->stx_mode)) || is_removable(ids, inode, status);
 }
 
 static void map_owner(struct filesystem *fs, const struct inode *inode, const struct statx *status,

@@ -8,7 +8,7 @@
 void push_attributes(struct filesystem *fs, struct inode *inode)
 {
 	/*
-	 * Push nothing for a request from the read-only mount of system directories. That mount shows other
+	 * Push nothing for a request from the read-only mount of program directories. That mount shows other
 	 * file owners than the main mount does (ownership.c), and no file can be changed through it anyway.
 	 */
 	if (fs->is_system_mount)

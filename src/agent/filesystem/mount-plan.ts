@@ -129,10 +129,14 @@ export function findForwardedMount(
     (each) => each !== '/' && isWithin(path, each),
   );
   if (isWritable || !systemPathPattern.test(path)) return 'caller';
-  return options.usesNodeSystem ? undefined : 'system';
+  if (options.usesNodeSystem) return undefined;
+  return programPathPattern.test(path) ? 'system' : 'caller';
 }
 
-/** Matches the paths in the directories of `native/fs/system-directories.h`. */
+/** Matches the paths in the program directories of `native/fs/system-directories.h`. */
+const programPathPattern = /^\/(?:bin|gnu|lib|lib32|lib64|libx32|nix|sbin|snap|usr)\//;
+
+/** Matches the paths in the system directories of `native/fs/system-directories.h`. */
 const systemPathPattern =
   /^\/(?:bin|boot|etc|gnu|lib|lib32|lib64|libx32|nix|opt|sbin|snap|usr|var(?!\/tmp\/))\//;
 

@@ -28,8 +28,8 @@ const scenarios: readonly Scenario[] = [
   },
   {
     title: 'a program in a system directory is touched, and then patched in place',
-    setup: 'install -d -o $user /opt/running-programs',
-    script: `${functions}; sim=/opt/running-programs/sim; cp /bin/bash $sim; start $sim
+    setup: 'install -d -o $user /usr/local/running-programs',
+    script: `${functions}; sim=/usr/local/running-programs/sim; cp /bin/bash $sim; start $sim
       touch $sim; printf x | dd of=$sim bs=1 seek=9 conv=notrunc 2>/dev/null; resume`,
     expected: '42\nstatus 0\n',
     expectedThroughDsh: stopped,
