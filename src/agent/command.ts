@@ -20,8 +20,7 @@ import {
   type Services,
 } from './invocation.ts';
 import { getWatchablePid } from './filesystem/fence.ts';
-import { findRuntimeFile } from './filesystem/runtime-files.ts';
-import { isInRunOrDevShm } from './filesystem/shared-filesystems.ts';
+import { checkLocalOnly } from './filesystem/local-only.ts';
 import { formatOutcome, noReservation } from './placement/daemon-connection.ts';
 import { createPendingNotifier } from './placement/pending-notice.ts';
 import type { ChosenNode, Placement } from './placement/placement.ts';
@@ -132,7 +131,7 @@ async function placeAndRun(invocation: Invocation): Promise<void> {
   let skippedUnusableNodes =
     unusable?.nodes.filter((node) => !request.exclude.includes(node)) ?? [];
   const excludedNodes = new Set([...request.exclude, ...skippedUnusableNodes]);
-  const usesUnforwardedFile = checkUnforwardedFiles(invocation);
+  const usesUnforwardedFile = checkLocalOnly(invocation);
   let rejections = 0;
   while (!invocation.isAbandoned) {
     const isLocalOnly =
@@ -193,18 +192,6 @@ async function placeOnSubmitOnlyNode(
   if (local.kind === 'refused') return undefined;
   const notice = `no other node can run the command; running locally, although ${local.node} is submit-only (see dshctl status)`;
   return { ...local, notice };
-}
-
-/** Returns whether the command uses a file that no other node can get. With -v, says which. */
-function checkUnforwardedFiles(invocation: Invocation): boolean {
-  const { request } = invocation;
-  const path = isInRunOrDevShm(request.directory)
-    ? request.directory
-    : (findRuntimeFile(request) ?? request.networkPipe);
-  const reason = path === undefined ? request.descriptorObstacle : `${path} cannot be forwarded`;
-  if (reason !== undefined && request.verbosity > 0 && request.only.length === 0)
-    invocation.reply({ type: 'notice', message: `only the local node is eligible: ${reason}` });
-  return reason !== undefined;
 }
 
 function showNotices(invocation: Invocation, { notice, reminder }: ChosenNode): void {

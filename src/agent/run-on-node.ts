@@ -10,10 +10,10 @@ import { SHORT_LEASE_MS } from './transport/leases.ts';
 import type { RunnerPlacement } from './placement/placement.ts';
 import type { CommandFiles } from './relay.ts';
 import { prepareFiles } from './filesystem/prepare-files.ts';
-import { type FilesystemSharing, isShared } from './filesystem/shared-filesystems.ts';
+import type { FilesystemSharing } from './filesystem/shared-filesystems.ts';
 import { getWatchablePid } from './filesystem/fence.ts';
 import { planInputFile } from './filesystem/input-file.ts';
-import { checkRuntimeFiles } from './filesystem/runtime-files.ts';
+import { checkCommandPaths } from './filesystem/local-only.ts';
 import type { AttemptResult, FailedAttempt, Invocation } from './invocation.ts';
 import { relayCommand } from './relay-command.ts';
 
@@ -74,7 +74,7 @@ export async function runOnNode(
       .compare(channel, staleSharing)
       .catch(returnError);
     if (sharing instanceof Error) return toUnreachableAttempt(sharing);
-    const reason = checkRuntimeFiles(invocation, sharing);
+    const reason = checkCommandPaths(invocation, sharing);
     if (reason !== undefined) return { kind: 'files-unavailable', reason };
     const files = await giveUpInOutage(
       channel,
@@ -82,7 +82,6 @@ export async function runOnNode(
     ).catch(returnError);
     if (files instanceof Error && !channel.isConnected()) return toUnreachableAttempt(files);
     if (files instanceof Error) return { kind: 'files-unavailable', reason: files.message };
-    warnOfSharedPipe(invocation, sharing);
     services.warmNodes.record(placement.node, channel, files.stopSignal);
     const result = await relayCommand(invocation, placement, channel, files).finally(() =>
       files.release?.(),
@@ -93,13 +92,6 @@ export async function runOnNode(
     if (result.kind !== 'files-unavailable' || !mayRepeat) return result;
     staleSharing = sharing;
   }
-}
-
-/** Explains why the command may hang. It is not refused, because it may not need another machine at the other end. */
-function warnOfSharedPipe({ request, reply }: Invocation, sharing: FilesystemSharing): void {
-  if (request.networkPipe === undefined || !isShared(sharing, request.networkPipe)) return;
-  const message = `the named pipe ${request.networkPipe} cannot connect to other machines, because it is on a shared filesystem; create it in /tmp`;
-  reply({ type: 'notice', message });
 }
 
 /** Explains the delay to a person. A script's stderr stays as it would be without dsh. */

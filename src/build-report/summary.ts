@@ -22,7 +22,8 @@ const explanations: Record<Exclude<LocalReason, 'recursive'>, string> = {
   background: 'the recipes start background processes',
   requested: 'DSH_LOCAL is set',
   native: 'options such as -march=native depend on the local CPU; name the CPU instead',
-  paths: 'the recipes write to system directories, or use node-local ones such as /run',
+  paths:
+    'the recipes write to system directories, or use named pipes or node-local paths such as /run',
   localhost: 'the recipes refer to localhost',
   privileges: 'the recipes use fakeroot, sudo, ssh or a container',
   input: 'the recipes have unread input or use the jobserver or other inherited descriptors',

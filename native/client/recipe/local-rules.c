@@ -15,6 +15,8 @@
 #include "path-search.h"
 #include "programs.h"
 #include "request/caller.h"
+#include "request/command-paths.h"
+#include "request/runtime-path.h"
 
 /* Returns whether a text has an option of GCC, Clang, rustc, nvcc or icc that tunes code for the running CPU or GPU. */
 static bool has_native_option(const char *text)
@@ -144,6 +146,13 @@ static bool is_inherited_descriptor(const struct command_words *words)
 	       is_word_in(word, "3 4 5 6 7 8 9") && fcntl(word.text[0] - '0', F_GETFD) == 0;
 }
 
+static bool is_named_pipe(struct word word)
+{
+	char text[PATH_MAX];
+	snprintf(text, sizeof text, "%.*s", (int)word.length, word.text);
+	return resolve_named_pipe(physical_directory(), get_argument_path(text)) != NULL;
+}
+
 static bool has_host_name(struct word word, const char *name)
 {
 	const char *found = memmem(word.text, word.length, name, strlen(name));
@@ -159,7 +168,7 @@ static const char *check_word(const struct command_words *words, struct word pre
 		return NULL;
 	if (has_word_prefix(word, "DSH_LOCAL=") && word.text[strlen("DSH_LOCAL=")] != ' ')
 		return "requested";
-	if (is_node_local(path) || writes_system_directory(words, previous, path))
+	if (is_node_local(path) || is_named_pipe(word) || writes_system_directory(words, previous, path))
 		return "paths";
 	if (has_host_name(word, "localhost") || has_host_name(word, "127.0.0.1"))
 		return "localhost";

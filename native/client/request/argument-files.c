@@ -37,8 +37,6 @@ enum {
 
 static const char separators[] = " \t\n;|&<>()'\"`,:@";
 
-static char *network_pipe;
-
 /* Collects file reports in the request's buffer. */
 struct collector {
 	struct buffer *buffer;
@@ -71,15 +69,6 @@ static void put_file_report(struct collector *collector, const char *path, const
 	write_report(collector->buffer, &report);
 	close_field(collector->buffer, field);
 	collector->report_count += 1;
-}
-
-static void check_pipe(const char *path, const struct stat *status)
-{
-	if (network_pipe != NULL || !S_ISFIFO(status->st_mode))
-		return;
-	enum mount_kind kind = mount_kind_of_device(status->st_dev);
-	if (kind == MOUNT_NFS || kind == MOUNT_NETWORK)
-		network_pipe = realpath(path, NULL);
 }
 
 /* Reports the path that a dangling symbolic link points to, because writing to the link creates that file. */
@@ -137,8 +126,6 @@ static void put_path_or_parent(struct collector *collector, const char *path)
 	} else if (S_ISLNK(status.st_mode)) {
 		put_file_report(collector, path, &status);
 		put_symlink_target(collector, path);
-	} else {
-		check_pipe(path, &status);
 	}
 }
 
@@ -183,9 +170,4 @@ void put_argument_files(struct buffer *buffer, char *const argv[], dev_t cwd_dev
 		if (strpbrk(*argument, separators) != NULL)
 			put_paths_in_script(&collector, *argument);
 	}
-}
-
-const char *get_network_pipe(void)
-{
-	return network_pipe;
 }

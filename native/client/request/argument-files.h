@@ -12,7 +12,5 @@
  * only if it is on a network filesystem or on `cwd_device`, the device of the current directory.
  */
 void put_argument_files(struct buffer *buffer, char *const argv[], dev_t cwd_device);
-/* Returns the real path of a named pipe on a network filesystem that put_argument_files has found, or NULL. */
-const char *get_network_pipe(void);
 
 #endif

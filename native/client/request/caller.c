@@ -17,7 +17,7 @@
 #include "fields.h"
 #include "frame.h"
 #include "memory.h"
-#include "runtime-files.h"
+#include "command-paths.h"
 #include "signals.h"
 
 bool is_valid_variable(const char *entry)

@@ -17,7 +17,7 @@
 #include "fields.h"
 #include "frame.h"
 #include "remote/coherence.h"
-#include "runtime-files.h"
+#include "command-paths.h"
 
 /* The field tags of REQUEST. They mirror requestTags in src/core/wire/request.ts. */
 enum {
@@ -59,8 +59,8 @@ enum {
 	TAG_DESCRIPTOR_PATH = 79,
 	TAG_DESCRIPTOR_OBSTACLE = 80,
 	TAG_RUNTIME_FILE = 81,
-	TAG_SHADOWING_PROGRAM = 82,
-	TAG_NETWORK_PIPE = 83,
+	TAG_RUNTIME_SEARCH_DIRECTORY = 82,
+	TAG_NAMED_PIPE = 83,
 	TAG_EXPECTED_CPU_MS = 84,
 	TAG_IS_QUEUE_OPTIONAL = 85,
 	TAG_PARENT = 86,
@@ -209,6 +209,18 @@ static void put_input_sources(struct buffer *buffer, const struct input_file *fi
 	                   (file->status.st_mode & (S_IRGRP | S_IROTH)) == 0);
 }
 
+/* Adds the files and descriptors that may keep the command on the local node. */
+static void put_local_files(struct buffer *buffer, const struct request *request, const char *directory)
+{
+	put_runtime_files(buffer, TAG_RUNTIME_FILE, request->options->command, directory);
+	put_named_pipes(buffer, TAG_NAMED_PIPE, request->options->command, directory);
+	if (get_runtime_search_directory() != NULL)
+		put_text(buffer, TAG_RUNTIME_SEARCH_DIRECTORY, get_runtime_search_directory());
+	put_descriptor_paths(buffer, TAG_DESCRIPTOR_PATH, &request->stdio->inherited);
+	if (request->stdio->inherited.obstacle[0] != '\0')
+		put_text(buffer, TAG_DESCRIPTOR_OBSTACLE, request->stdio->inherited.obstacle);
+}
+
 static void put_client_pid(struct buffer *buffer)
 {
 	struct stat namespace;
@@ -233,10 +245,7 @@ static void put_request(struct request *request, const char *directory)
 	put_command_fields(buffer, request, directory);
 	close_field(buffer, command);
 	put_input_sources(buffer, &request->stdio->input_file);
-	put_descriptor_paths(buffer, TAG_DESCRIPTOR_PATH, &request->stdio->inherited);
-	if (request->stdio->inherited.obstacle[0] != '\0')
-		put_text(buffer, TAG_DESCRIPTOR_OBSTACLE, request->stdio->inherited.obstacle);
-	put_runtime_files(buffer, TAG_RUNTIME_FILE, TAG_SHADOWING_PROGRAM, options, real_directory);
+	put_local_files(buffer, request, real_directory);
 	put_text(buffer, TAG_REAL_DIRECTORY, real_directory);
 	put_paths(buffer, TAG_NODE_DIRECTORY, &options->node_directories, "DSH_NODE_DIRS",
 	          real_directory[0] != '\0' ? real_directory : directory);
@@ -275,8 +284,6 @@ static void put_request(struct request *request, const char *directory)
 		put_history(buffer, request->history);
 	put_nonzero_number(buffer, TAG_STRAGGLER_MS, options->straggler_ms);
 	put_client_pid(buffer);
-	if (get_network_pipe() != NULL)
-		put_text(buffer, TAG_NETWORK_PIPE, get_network_pipe());
 	put_remote_shell_environment(buffer);
 }
 

@@ -110,6 +110,16 @@ const struct runtime_path *resolve_runtime_path(const char *base, const char *pa
 	               : NULL;
 }
 
+const char *resolve_named_pipe(const char *base, const char *path)
+{
+	static struct runtime_path result;
+	struct stat status;
+	if (stat(path, &status) < 0 || !S_ISFIFO(status.st_mode))
+		return NULL;
+	follow_path(base, path, &result);
+	return is_within(result.target, "/proc") ? NULL : result.target;
+}
+
 bool is_socket_address(const char *path)
 {
 	struct stat status;

@@ -22,6 +22,8 @@ bool has_runtime_name(const char *path);
  * directory. The next call overwrites the result.
  */
 const struct runtime_path *resolve_runtime_path(const char *base, const char *path);
+/* Likewise returns the real path of a named pipe, or NULL for any other file and for a descriptor such as /dev/fd/63. */
+const char *resolve_named_pipe(const char *base, const char *path);
 /* Returns whether a resolved path is a Unix socket, or the directory of a database's socket. */
 bool is_socket_address(const char *path);
 

@@ -74,8 +74,8 @@ export const requestTags = {
   descriptorPath: 79,
   descriptorObstacle: 80,
   runtimeFile: 81,
-  shadowingProgram: 82,
-  networkPipe: 83,
+  runtimeSearchDirectory: 82,
+  namedPipe: 83,
   expectedCpuMs: 84,
   isQueueOptional: 85,
   /** DSH_HOLDS_CPUS of the enclosing job. */
@@ -113,8 +113,6 @@ export interface Request {
    * The working directory with symbolic links resolved, or empty if the client does not know it.
    */
   readonly directory: string;
-  /** A named pipe on a network filesystem that the arguments name. */
-  readonly networkPipe?: string | undefined;
   /**
    * Absolute paths for which the command uses the remote node's files instead of forwarded ones.
    */
@@ -169,8 +167,10 @@ export interface Request {
   readonly descriptorObstacle?: string | undefined;
   /** The paths in /run and /dev/shm that the command names, directly or through PATH. */
   readonly runtimeFiles?: readonly string[];
-  /** Programs in those directories that hide others in PATH. */
-  readonly shadowingPrograms?: readonly string[];
+  /** The first entry of PATH that is in one of those directories. */
+  readonly runtimeSearchDirectory?: string | undefined;
+  /** The real paths of the arguments that are named pipes. */
+  readonly namedPipes?: readonly string[];
   /** The command comes from `dsh-make` or a compiler shim, and DSH_NO_HISTORY is not set. */
   readonly isBuild?: true;
   /** The average CPU time of similar build commands, if the runtime history has any. */
@@ -200,7 +200,7 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
   const stragglerMs = number(requestTags.stragglerMs) ?? 0;
   const descriptorPaths = all(requestTags.descriptorPath);
   const runtimeFiles = texts(requestTags.runtimeFile);
-  const shadowingPrograms = texts(requestTags.shadowingProgram);
+  const namedPipes = texts(requestTags.namedPipe);
   const localhostLists = texts(requestTags.localhost);
   return {
     ok: true,
@@ -219,7 +219,6 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       clientPidNamespace: number(requestTags.clientPidNamespace),
       remoteShellEnvironment: texts(requestTags.remoteShellEnvironment),
       clientPid: number(requestTags.clientPid) ?? 0,
-      networkPipe: texts(requestTags.networkPipe)[0],
       directory: texts(requestTags.realDirectory)[0] ?? '',
       nodeDirectories: texts(requestTags.nodeDirectory),
       ...(localhostLists.length > 0 && { localhostLists }),
@@ -241,7 +240,8 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       ...(descriptorPaths.length > 0 && { descriptorPaths }),
       descriptorObstacle: texts(requestTags.descriptorObstacle)[0],
       ...(runtimeFiles.length > 0 && { runtimeFiles }),
-      ...(shadowingPrograms.length > 0 && { shadowingPrograms }),
+      runtimeSearchDirectory: texts(requestTags.runtimeSearchDirectory)[0],
+      ...(namedPipes.length > 0 && { namedPipes }),
       stdinPath: all(requestTags.stdinPath)[0],
       stdinCopy: all(requestTags.stdinCopy)[0],
       ...(number(requestTags.isStdinOwnerOnly) === 1 && { isStdinOwnerOnly: true }),

@@ -158,11 +158,11 @@ const quote = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
  * remote.
  */
 export function testCoherence({ run }: Hosts): void {
-  test('a command that names a named pipe runs locally, or gets a warning', async () => {
+  test('a command that names a named pipe runs locally, or fails under -H', async () => {
     const script = 'mkfifo p; echo hello >p & dsh cat p; dsh -H h2 test -p p';
     const { status, stdout, stderr } = await run(script);
-    expect([status, stdout]).toEqual([0, 'hello\n']);
-    expect(stderr).toMatch(/^dsh: the named pipe \S+ cannot connect to other machines.*\n$/);
+    expect([status, stdout]).toEqual([125, 'hello\n']);
+    expect(stderr).toMatch(/^dsh: h2: \S+ is a named pipe, .*\n$/);
   });
 
   function describeDirection(

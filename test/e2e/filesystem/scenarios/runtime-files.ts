@@ -1,10 +1,10 @@
-/** Tests arguments and PATH entries that lead into /run or /dev/shm, of which each node has its own. */
+/** Tests the arguments and PATH entries that keep a command local: /run, /dev/shm and named pipes. */
 import { expect, test } from 'vitest';
 import type { ScenarioLab } from '../../../fixtures/scenario-lab.ts';
 
 const setup = 'rm -rf /run/mine; install -d -o $user /run/mine';
 const createTools = `mkdir new old; for each in new old; do echo "echo $each" >$each/tool; done
-  echo tool >script; chmod +x */tool script`;
+  chmod +x */tool`;
 
 /** Defines the tests. */
 export default function testRuntimeFiles(lab: ScenarioLab): void {
@@ -13,11 +13,11 @@ export default function testRuntimeFiles(lab: ScenarioLab): void {
   test('a command that names such a path runs locally, or fails under -H', async () => {
     const output =
       await run(`ln -s /dev/shm 'a b'; ln -s /run/mine/new dangling; ln -s $PWD /run/mine/back
-      for each in /dev/shm --out=/dev/shm/a/b -o/run/a -cf/dev/shm/a of=/var/run/a 'echo >"/dev/shm/a"' \\
-        'a b' dangling /run/mine/back/a ../../../dev//shm/a file:///run/a; do
+      for each in /dev/shm --out=/dev/shm/a/b \\
+        'a b' dangling /run/mine/back/a ../../../dev//shm/a /var/run/a; do
         $on true "$each" 2>error; [ $? = 125 ] || echo "$each"
       done
-      cat error; dsh -v sh -c 'echo a >/run/mine/out'; cat /run/mine/out`);
+      cat error; echo a >in; dsh -v cp in /run/mine/out; cat /run/mine/out`);
     expect(output).toMatch(
       /^dsh: h2: \/run\/a is node-local .* --node-dir \/run .*\na\ndsh: .*out cannot be forwarded\ndsh: h1\n$/,
     );
@@ -26,20 +26,32 @@ export default function testRuntimeFiles(lab: ScenarioLab): void {
   test("sockets, similar names and the node's own files do not count", async () => {
     const output =
       await run(`python3 -c 'import socket; socket.socket(socket.AF_UNIX).bind("/run/mine/.s.PGSQL.1")'
-      $on true /var/run/postgresql 'host=/run/mine port=1' 'unix:///run/mine/.s.PGSQL.1?db=0' \\
-        /running -Isrc/run http://host/run/a '"$HOME"/run $(pwd)/run' /dev/stdout >/run/mine/out
-      $on --node-dir /dev/shm sh -c 'touch /dev/shm/own && rm /dev/shm/own && hostname'
+      $on true /var/run/postgresql --host=/run/mine /run/mine/.s.PGSQL.1 \\
+        /running -Isrc/run http://host/run/a /dev/stdout >/run/mine/out
+      $on --node-dir /dev/shm sh -c 'touch $0 && rm $0 && hostname' /dev/shm/own
       $on --node-dir /run test ! -e /run/mine && cd / && $on --no-mount test ! -e /run/mine; echo $?`);
     expect(output).toBe('h2\n0\n');
   });
 
-  test('patterns and macros are not paths', async () => {
-    const output = await run(`echo /run >f; $on sed -n /run/p f; $on awk '/run/ {print}' f
-      $on grep -c /run f; $on true '-DA="/run/a"'
-      for each in 'grep -f /run/a f' 'grep /run/a -ea' 'grep a /run/a' 'awk /run/{print>"/run/a"} f'; do
-        $on $each 2>/dev/null; echo $?
-      done`);
-    expect(output).toBe(`/run\n/run\n1\n${'125\n'.repeat(4)}`);
+  test('the text inside an argument is not searched', async () => {
+    const output = await run(`$on echo 'add the /run endpoint' -DA=/run/a
+      $on sh -c 'test -e /run/mine || hostname'`);
+    expect(output).toBe('add the /run endpoint -DA=/run/a\nh2\n');
+  });
+
+  test('a command that names a named pipe runs locally, or fails under -H', async () => {
+    const output = await run(`mkfifo p; ln -s p link
+      for each in link --in=$PWD/p p; do $on true $each 2>error; echo $?; done; cat error
+      echo a >p & dsh -v cat p; dsh --detach cp error p >/dev/null 2>&1; cmp p error`);
+    expect(output).toMatch(
+      /^(125\n){3}dsh: h2: \S+\/p is a named pipe, .*\na\ndsh: .*p cannot be forwarded\ndsh: h1\n$/,
+    );
+  });
+
+  test('a named pipe on a descriptor is relayed', async () => {
+    const output = await run(`mkfifo p q; ln -s /dev/stdin link
+      echo a >p & echo b >q & $on cat /dev/stdin link /dev/fd/3 <(echo c) <p 3<q`);
+    expect(output).toBe('a\nb\nc\n');
   });
 
   test('a PATH entry that passes through /run is resolved', async () => {
@@ -50,12 +62,9 @@ export default function testRuntimeFiles(lab: ScenarioLab): void {
     expect(output).toBe('new\nh2\nnew\nh2\nnew\n');
   });
 
-  test('a PATH entry in /run matters only if the command may use it', async () => {
-    const output = await run(`${createTools}; mv new /run/mine; PATH=/run/mine/new:/run/none:$PATH
-      $on hostname; dsh tool; PATH=$PATH:$PWD/old
-      for each in tool 'env tool' ./script 'sh script'; do $on $each 2>/dev/null; echo $?; done; $on hostname`);
-    expect(output).toMatch(
-      /^h2\nnew\n(125\n){4}h2\ndsh: \/run\/mine\/new\/tool is node-local, so .*\n$/,
-    );
+  test('a PATH entry in /run keeps its programs local, and gives other commands one notice', async () => {
+    const output = await run(`${createTools}; mv new /run/mine; PATH=/run/none:/run/mine/new:$PATH
+      dsh tool; $on tool 2>/dev/null; echo $?; $on hostname; $on hostname`);
+    expect(output).toMatch(/^new\n125\nh2\nh2\ndsh: \/run\/mine\/new in PATH is node-local, .*\n$/);
   });
 }

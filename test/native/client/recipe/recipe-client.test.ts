@@ -230,6 +230,7 @@ describe('a long recipe command', () => {
     'HEADER="half: export DSH_LOCAL = 1" $M',
     'CFLAGS=-mtune=native $M',
     'FAKEROOTKEY=1 $M',
+    'mkfifo fifo$$; RECIPE="$RECIPE; : fifo$$" $M',
     'RECIPE="$RECIPE; : >&4" $M 4>/dev/null',
     'seq 2 | { read -r first; $M; }',
   ])('stays local in: %s', async (script) => {

@@ -1,0 +1,63 @@
+/**
+ * Keeps a command local if it needs something that no other node can get: a path in /run or /dev/shm,
+ * a named pipe, or an inherited file. The client finds them (`native/client/request/command-paths.h`).
+ */
+import { normalize } from 'node:path';
+import { type Invocation, notify } from '../invocation.ts';
+import type { JobRequest } from '../request.ts';
+import { isWithin, normalizePath } from './mount-table.ts';
+import { type FilesystemSharing, isInRunOrDevShm, isShared } from './shared-filesystems.ts';
+
+/** Returns whether placement should choose the local node. With -v, says why. */
+export function checkLocalOnly(invocation: Invocation): boolean {
+  const { request } = invocation;
+  const { directory, runtimeFiles = [], namedPipes = [] } = request;
+  const path = isInRunOrDevShm(directory)
+    ? directory
+    : findUnreachable([...runtimeFiles, ...namedPipes], request);
+  const reason = path === undefined ? request.descriptorObstacle : `${path} cannot be forwarded`;
+  if (reason !== undefined && request.verbosity > 0 && request.only.length === 0)
+    notify(invocation, `only the local node is eligible: ${reason}`);
+  return reason !== undefined;
+}
+
+/** Returns an error message if a remote node lacks the program or an argument. Warns if it lacks an entry of PATH. */
+export function checkCommandPaths(
+  { request, notifyOnce }: Invocation,
+  sharing: FilesystemSharing,
+): string | undefined {
+  const pipe = findUnreachable(request.namedPipes, request);
+  if (pipe !== undefined)
+    return `${pipe} is a named pipe, which connects only the processes of one machine; redirect it with < or >, or run the command locally`;
+  const file = findUnreachable(request.runtimeFiles, request, sharing);
+  if (file !== undefined) {
+    const directory = file.startsWith('/run') ? '/run' : '/dev/shm';
+    return `${file} is node-local and cannot be forwarded; use another directory, run the command locally, or pass --node-dir ${directory} to use the node's`;
+  }
+  const entry = request.runtimeSearchDirectory;
+  if (entry !== undefined && findUnreachable([entry], request, sharing))
+    notifyOnce(
+      entry,
+      `${entry} in PATH is node-local, so remote commands do not find your programs in it; move them to another directory`,
+    );
+  return undefined;
+}
+
+/** Returns the first path that is not shared, and for which nobody has asked for the node's file. */
+function findUnreachable(
+  paths: readonly string[] | undefined,
+  request: JobRequest,
+  sharing?: FilesystemSharing,
+): string | undefined {
+  if (!paths || request.skipsMount) return undefined;
+  const nodeDirectories = [...request.nodeDirectories, ...(sharing?.nodeDirectories ?? [])]
+    .filter((path) => path !== '/')
+    .map(normalizePath);
+  return paths
+    .map(normalize)
+    .find(
+      (path) =>
+        !(sharing && isShared(sharing, path)) &&
+        !nodeDirectories.some((each) => isWithin(path, each)),
+    );
+}
