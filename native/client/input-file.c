@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/magic.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/vfs.h>
 #include <unistd.h>
@@ -28,42 +27,31 @@ void input_file_inspect(struct input_file *file, int descriptor, const struct st
 	};
 }
 
-void encode_input_file(const struct input_file *file, uint8_t bytes[INPUT_FILE_BYTES])
+void put_input_file(struct buffer *buffer, const struct input_file *file)
 {
+	uint8_t bytes[INPUT_FILE_BYTES];
 	write_u64(bytes, (uint64_t)file->offset);
 	write_u64(bytes + 8, file->status.st_ino);
 	write_u64(bytes + 16, (uint64_t)file->status.st_mtim.tv_sec);
 	write_u32(bytes + 24, (uint32_t)file->status.st_mtim.tv_nsec);
 	write_u16(bytes + 28, file->status.st_mode & 0777);
 	write_u16(bytes + 30, (uint16_t)(file->flags & (O_ACCMODE | O_APPEND)));
-}
-
-void put_input_file(struct buffer *buffer, const struct input_file *file)
-{
-	uint8_t bytes[INPUT_FILE_BYTES];
-	encode_input_file(file, bytes);
 	put_bytes(buffer, TAG_INPUT_FILE, bytes, sizeof bytes);
-}
-
-bool find_input_path(const struct input_file *file, char path[PATH_MAX])
-{
-	char link[32];
-	struct stat status;
-	snprintf(link, sizeof link, "/proc/self/fd/%d", file->descriptor);
-	ssize_t length = readlink(link, path, PATH_MAX - 1);
-	path[length > 0 ? length : 0] = '\0';
-	return path[0] == '/' && lstat(path, &status) == 0 && status.st_dev == file->status.st_dev &&
-	       status.st_ino == file->status.st_ino;
 }
 
 void put_input_path(struct buffer *buffer, uint16_t tag, const struct input_file *file)
 {
 	char path[PATH_MAX];
-	if (find_input_path(file, path))
+	struct stat status;
+	ssize_t length = readlink("/proc/self/fd/0", path, sizeof path - 1);
+	path[length > 0 ? length : 0] = '\0';
+	if (path[0] == '/' && lstat(path, &status) == 0 && status.st_dev == file->status.st_dev &&
+	    status.st_ino == file->status.st_ino)
 		put_text(buffer, tag, path);
 }
 
-bool has_unknown_size(const struct input_file *file)
+/* Returns whether this is a file like /proc/mounts, which has content although its size is 0. */
+static bool has_unknown_size(const struct input_file *file)
 {
 	struct statfs filesystem;
 	return file->status.st_size == 0 && fstatfs(file->descriptor, &filesystem) == 0 &&

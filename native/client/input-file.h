@@ -32,12 +32,6 @@ struct input_result {
 
 /* Fills in `file`, given the result of fstat(2) on `descriptor`. */
 void input_file_inspect(struct input_file *file, int descriptor, const struct stat *status);
-/* Encodes the file's description, as for TAG_INPUT_FILE. */
-void encode_input_file(const struct input_file *file, uint8_t bytes[INPUT_FILE_BYTES]);
-/* Stores the file's absolute path. Returns false if no path leads to the file. */
-bool find_input_path(const struct input_file *file, char path[PATH_MAX]);
-/* Returns whether this is a file like /proc/mounts, which has content although its size is 0. */
-bool has_unknown_size(const struct input_file *file);
 /* Appends the field of START that describes the file. */
 void put_input_file(struct buffer *buffer, const struct input_file *file);
 /* Appends the file's path as the field `tag`, unless no path leads to the file. */

@@ -1,5 +1,6 @@
 /* The dsh client: runs a command on the best node of the cluster as if it ran locally. */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -13,7 +14,7 @@
 #include "diagnostic.h"
 #include "history/history-location.h"
 #include "history/signature.h"
-#include "inherited/descriptor-uses.h"
+#include "inherited/placeholders.h"
 #include "installation.h"
 #include "local/run-local.h"
 #include "options/hints.h"
@@ -127,14 +128,16 @@ static void run(const struct options *options, const struct job_launch *job, str
 
 static void refuse_process_substitution(const struct options *options, struct outcome *outcome)
 {
-	int descriptor = find_substituted_descriptor(options->command);
-	if (descriptor < 0)
-		return;
-	outcome_not_started(
-		outcome,
-		"a detached job cannot inherit descriptor %d; open it inside the command, as with bash -c",
-		descriptor);
-	outcome_exit(outcome);
+	for (char **argument = options->command; *argument != NULL; argument += 1) {
+		int descriptor = get_named_descriptor(*argument);
+		if (descriptor <= STDERR_FILENO || fcntl(descriptor, F_GETFD) != 0)
+			continue;
+		outcome_not_started(
+			outcome,
+			"a detached job cannot inherit descriptor %d; open it inside the command, as with bash -c",
+			descriptor);
+		outcome_exit(outcome);
+	}
 }
 
 int main(int argc, char *argv[])

@@ -88,14 +88,6 @@ bool write_setting(const char *path, const char *text)
 	return is_written;
 }
 
-int get_held_lock(int descriptor)
-{
-	char path[40], text[512];
-	snprintf(path, sizeof path, "/proc/self/fdinfo/%d", descriptor);
-	const char *locks = strstr(read_small_file(AT_FDCWD, path, text, sizeof text), "lock:");
-	return locks == NULL ? F_UNLCK : strstr(locks, "WRITE") != NULL ? F_WRLCK : F_RDLCK;
-}
-
 const char *get_memory_device_path(unsigned minor_number)
 {
 	static const char *const paths[] = {

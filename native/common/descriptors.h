@@ -25,8 +25,6 @@ void set_nonblocking(int descriptor);
 char *read_small_file(int directory, const char *path, char *text, size_t size);
 /* Writes `text` to an existing file, such as one in /proc. Returns false and sets errno on failure. */
 bool write_setting(const char *path, const char *text);
-/* Returns the strongest lock that is held through a descriptor: F_WRLCK, F_RDLCK or F_UNLCK. */
-int get_held_lock(int descriptor);
 /* Returns the path of a stateless device with major number 1, such as /dev/null, or NULL for any other. */
 const char *get_memory_device_path(unsigned minor_number);
 

@@ -87,9 +87,6 @@ enum frame_type {
 	FRAME_CONTINUED = 40,
 	FRAME_NEEDS_LOCAL = 45,
 	FRAME_DESCRIPTOR_CLOSED = 46,
-	FRAME_DESCRIPTOR_PIPED = 47,
-	FRAME_DESCRIPTOR_OFFSET = 48,
-	FRAME_DESCRIPTOR_LOCKED = 49,
 	FRAME_SOCKET_RULES = 50,
 	FRAME_CONNECT = 51,
 	FRAME_LISTEN = 52,
@@ -111,8 +108,8 @@ enum inherited_kind {
 	/* A device that is alike on all nodes, such as /dev/null. */
 	INHERITED_DEVICE = 2,
 	INHERITED_STREAM = 3,
-	/* A regular file or a directory. Its stream is used only if it can be neither reopened nor copied. */
-	INHERITED_FILE = 4,
+	/* Only occupies the number. Reading, writing, locking and reopening it fail. */
+	INHERITED_PLACEHOLDER = 4,
 };
 
 /* The directions of an inherited descriptor's stream, as the command sees them: the bits of the second byte. */
@@ -166,8 +163,6 @@ enum command_tag {
 	TAG_USES_NODE_LOGIN = 37,
 	TAG_FORWARDS_SOCKETS = 38,
 	TAG_INHERITED = 39,
-	TAG_INHERITED_PATH = 40,
-	TAG_INHERITED_COPY = 41,
 	TAG_COUNT,
 };
 
@@ -182,7 +177,7 @@ enum {
 	/* The size of the description of a regular file on stdin (TAG_INPUT_FILE). */
 	INPUT_FILE_BYTES = 32,
 	/* The size of the description of an inherited descriptor (TAG_INHERITED). */
-	INHERITED_BYTES = 10 + INPUT_FILE_BYTES,
+	INHERITED_BYTES = 11,
 	/*
 	 * The maximum number of groups in TAG_GROUPS. Some users belong to hundreds of groups, although NFS
 	 * passes only 16 to its server.

@@ -142,25 +142,8 @@ static void read_inherited(struct command *command, const uint8_t *value)
 		.directions = value[1] & (INHERITED_INPUT | INHERITED_OUTPUT),
 		.number = number,
 		.origin = (int)read_u32(value + 6),
-		.file = decode_input_file(value + 10),
-		.opened = -1,
+		.access_mode = value[10] & O_ACCMODE,
 	};
-}
-
-/* Reads the path or the content of an inherited file, which follows the file's index. */
-static void read_inherited_source(struct command *command, struct string_copier *copier,
-                                  const struct field *field)
-{
-	if (field->length == 0 || field->value[0] >= command->inherited_count)
-		return;
-	struct input_file *file = &command->inherited[field->value[0]].file;
-	struct field source = {field->tag, field->value + 1, field->length - 1};
-	if (field->tag == TAG_INHERITED_PATH)
-		file->path = copy_string_field(copier, &source);
-	else {
-		file->copy = copy_field(copier, &source);
-		file->copy_bytes = source.length;
-	}
 }
 
 /*
@@ -182,8 +165,6 @@ static void read_string_or_repeated_field(struct command *command, struct string
 		read_argument_file(command, copier, field);
 	else if (field->tag == TAG_INHERITED && field->length == INHERITED_BYTES)
 		read_inherited(command, field->value);
-	else if (field->tag == TAG_INHERITED_PATH || field->tag == TAG_INHERITED_COPY)
-		read_inherited_source(command, copier, field);
 	else if (field->tag == TAG_GPU)
 		command->gpus[command->gpu_count++] = copy_string_field(copier, field);
 	else if (field->tag == TAG_RESOURCE_LOCK)

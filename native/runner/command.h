@@ -54,10 +54,8 @@ struct inherited {
 	int number;
 	/* The original of a duplicate, or the minor number of a device. */
 	int origin;
-	struct input_file file;
-	/* Set by the supervisor: how the command gets a file, and a descriptor that shares its offset, or -1. */
-	enum input_method method;
-	int opened;
+	/* O_RDONLY, O_WRONLY or O_RDWR. */
+	int access_mode;
 };
 
 /* A program with its arguments, environment and process attributes. */

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <sys/param.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "bytes.h"
@@ -27,7 +26,6 @@ static bool open_stream(struct inherited_stream *self, const struct inherited *i
 {
 	int pair[2];
 	bool is_input = (inherited->directions & INHERITED_INPUT) != 0;
-	self->is_file = inherited->kind == INHERITED_FILE;
 	self->is_socket = inherited->directions == (INHERITED_INPUT | INHERITED_OUTPUT);
 	if ((self->is_socket ? socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair)
 	                     : pipe2(pair, O_CLOEXEC)) < 0)
@@ -36,15 +34,11 @@ static bool open_stream(struct inherited_stream *self, const struct inherited *i
 	*command_end = pair[!is_input];
 	*(is_input ? &self->input.descriptor : &self->output.descriptor) = own_end;
 	set_nonblocking(own_end);
-	/* Opening /dev/fd/N in the other direction must fail, because it would not reach the file. */
-	if (self->is_file)
-		fchmod(own_end, is_input ? S_IRUSR : S_IWUSR);
 	self->is_open = true;
-	if (!self->is_socket && !self->is_file)
+	if (!self->is_socket)
 		return !is_input || duplicate(own_end, &self->probe);
 	self->check_at_ms = now_ms() + CHECK_INTERVAL_MS;
-	return duplicate(*command_end, &self->probe) &&
-	       (!self->is_socket || duplicate(own_end, &self->output.descriptor));
+	return duplicate(*command_end, &self->probe) && duplicate(own_end, &self->output.descriptor);
 }
 
 bool inherited_streams_open(struct job *job, const struct command *command, int *ends)
@@ -95,8 +89,6 @@ void inherited_streams_report_reads(struct job *job, struct link *link)
 static void finish_stream(struct job *job, struct inherited_stream *self, struct link *link)
 {
 	report_reads(job, self, link);
-	if (self->is_file && self->probe >= 0 && get_held_lock(self->probe) != F_UNLCK)
-		send_event(job, self, FRAME_DESCRIPTOR_LOCKED, link);
 	struct pollfd socket = {.fd = self->output.descriptor, .events = POLLRDHUP};
 	if (self->is_socket && self->probe >= 0)
 		self->has_pending_shutdown = poll(&socket, 1, 0) > 0;
@@ -121,24 +113,18 @@ static void measure_input(struct job *job, struct inherited_stream *self, struct
 		return;
 	shutdown(self->input.descriptor, SHUT_WR);
 	sink_close(&self->input);
-	if (!self->is_socket && !self->is_file)
+	if (!self->is_socket)
 		close_descriptor(&self->probe);
 }
 
-/* Looks for a lock, and for a close that the probe hides. One search can miss a socket that is changing hands. */
-static void check_descriptor(struct job *job, struct inherited_stream *self, struct link *link)
+/* Looks for a close that the probe hides. One search can miss a socket that is changing hands. */
+static void check_socket(struct job *job, struct inherited_stream *self, struct link *link)
 {
 	self->check_at_ms = now_ms() + CHECK_INTERVAL_MS;
-	if (self->is_socket) {
-		self->missing_count = is_open_in_descendants(job->supervisor.pid, self->probe)
-		                              ? 0
-		                              : self->missing_count + 1;
-		if (self->missing_count == 2)
-			finish_stream(job, self, link);
-	} else if (get_held_lock(self->probe) != F_UNLCK) {
-		send_event(job, self, FRAME_DESCRIPTOR_LOCKED, link);
-		self->check_at_ms = NEVER;
-	}
+	self->missing_count =
+		is_open_in_descendants(job->supervisor.pid, self->probe) ? 0 : self->missing_count + 1;
+	if (self->missing_count == 2)
+		finish_stream(job, self, link);
 }
 
 bool inherited_streams_handle_frame(struct job *job, const struct frame *frame, struct link *link)
@@ -171,7 +157,7 @@ void inherited_streams_watch(struct job *job, struct watch_list *list, bool is_p
 			min_timeout_ms(list->wait_ms, ms_until(MIN(self->measure_at_ms, self->check_at_ms)));
 		self->input_watch_index = sink_watch(&self->input, list);
 		/* An idle pipe reports POLLERR when the command has closed it. */
-		if (self->input_watch_index < 0 && self->probe >= 0 && !self->is_socket && !self->is_file)
+		if (self->input_watch_index < 0 && self->probe >= 0 && !self->is_socket)
 			self->input_watch_index = watch_add(list, self->probe, 0);
 		if (!is_paused && source_should_poll(&self->output))
 			self->output_watch_index = watch_add(list, self->output.descriptor, POLLIN);
@@ -214,7 +200,7 @@ void inherited_streams_handle_events(struct job *job, const struct watch_list *l
 		if (self->measure_at_ms <= now_ms())
 			measure_input(job, self, link);
 		if (self->check_at_ms <= now_ms())
-			check_descriptor(job, self, link);
+			check_socket(job, self, link);
 		report_if_closed(job, self, link);
 	}
 }

@@ -14,12 +14,8 @@ struct job;
 struct inherited_stream {
 	struct sink input;
 	struct source output;
-	/*
-	 * A descriptor that shows how much input is unread, and whether the command has locked a pipe that stands for
-	 * a file. It is the command's end of a socket or of such a pipe, the write end of any other input, or -1.
-	 */
+	/* Shows how much input is unread: the command's end of a socket, the write end of a pipe, or -1. */
 	int probe;
-	bool is_file;
 	bool is_socket;
 	/* False once the client has been told that the command is done with the descriptor. */
 	bool is_open;
@@ -29,7 +25,7 @@ struct inherited_stream {
 	/* In how many consecutive checks no process of the job had the socket. */
 	int missing_count;
 	uint64_t credited_bytes;
-	/* When input was last written or read, and when to measure it and to check the descriptor next. */
+	/* When input was last written or read, and when to measure it and to check the socket next. */
 	int64_t active_ms;
 	int64_t measure_at_ms;
 	int64_t check_at_ms;

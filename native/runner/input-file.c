@@ -29,8 +29,7 @@ static bool is_same_file(const struct input_file *file, const struct stat *statu
 	const struct timespec *seen = &status->st_mtim, *wanted = &file->mtime;
 	bool is_older = seen->tv_sec != wanted->tv_sec ? seen->tv_sec < wanted->tv_sec
 	                                               : seen->tv_nsec < wanted->tv_nsec;
-	return (S_ISREG(status->st_mode) || S_ISDIR(status->st_mode)) && status->st_ino == file->inode &&
-	       !is_older;
+	return S_ISREG(status->st_mode) && status->st_ino == file->inode && !is_older;
 }
 
 static int open_by_path(const struct input_file *file)

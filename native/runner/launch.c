@@ -14,7 +14,7 @@
 
 #include "directory-check.h"
 #include "environment.h"
-#include "inherited-files.h"
+#include "inherited-descriptors.h"
 #include "join-namespace.h"
 #include "memory.h"
 #include "priority.h"

@@ -82,10 +82,6 @@ void report_start(struct supervisor *self)
 	send_to_runner(self, MESSAGE_STARTED, self->command_pid);
 	if (self->input_method == INPUT_PIPED)
 		send_to_runner(self, MESSAGE_INPUT_PIPED, 0);
-	for (size_t i = 0; i < self->command->inherited_count; i += 1)
-		if (self->command->inherited[i].method == INPUT_PIPED)
-			send_message(self, MESSAGE_FRAME, FRAME_DESCRIPTOR_PIPED,
-			             &(uint8_t){(uint8_t)(FIRST_INHERITED_STREAM + i)}, 1);
 	uint64_t timeout_ms = self->command->timeout_ms;
 	if (timeout_ms > 0 && timeout_ms < TIMEOUT_MS_MAX && !self->is_terminating)
 		self->deadline_ms = now_ms() + (int64_t)timeout_ms;
@@ -209,29 +205,12 @@ static void report_input_offset(struct supervisor *self)
 	send_message(self, MESSAGE_FRAME, FRAME_INPUT_OFFSET, payload, sizeof payload);
 }
 
-static void report_inherited_files(const struct supervisor *self)
-{
-	for (size_t i = 0; i < self->command->inherited_count; i += 1) {
-		struct inherited *file = &self->command->inherited[i];
-		uint8_t payload[1 + INPUT_OFFSET_BYTES] = {(uint8_t)(FIRST_INHERITED_STREAM + i),
-		                                           (uint8_t)file->method};
-		if (file->opened < 0)
-			continue;
-		if (file->method == INPUT_COPIED && get_held_lock(file->opened) != F_UNLCK)
-			send_message(self, MESSAGE_FRAME, FRAME_DESCRIPTOR_LOCKED, payload, 1);
-		write_u64(payload + 2, (uint64_t)lseek(file->opened, 0, SEEK_CUR));
-		close_descriptor(&file->opened);
-		send_message(self, MESSAGE_FRAME, FRAME_DESCRIPTOR_OFFSET, payload, sizeof payload);
-	}
-}
-
 void report_exit(struct supervisor *self, enum supervisor_message_type type)
 {
 	self->sample_at_ms = NEVER;
 	/* The daemon checks the lock as soon as it hears of the exit. */
 	release_resource_lock();
 	report_input_offset(self);
-	report_inherited_files(self);
 	/* Skip the file changes of an abandoned command, because no client is waiting for them. */
 	bool should_report_changes = self->coherence != NULL && !self->is_abandoned;
 	if (should_report_changes && coherence_check_stop_tracking(self->coherence)) {

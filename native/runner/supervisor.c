@@ -38,7 +38,6 @@
 #include "command-registry.h"
 #include "command.h"
 #include "descriptors.h"
-#include "inherited-files.h"
 #include "input-file.h"
 #include "priority.h"
 #include "launch.h"
@@ -269,8 +268,7 @@ static void run_command(struct supervisor *self, struct endpoints *ends)
 		report_failure(self, &failure);
 		_exit(0);
 	}
-	if (!attach_input_file(self, ends) || !open_inherited_files(command, ends) ||
-	    !spawn_command(self, ends))
+	if (!attach_input_file(self, ends) || !spawn_command(self, ends))
 		fail_to_spawn(self, command);
 	while (!self->is_reusable) {
 		struct pollfd watched[] = {

@@ -128,9 +128,6 @@ const passThroughFrameTypes: ReadonlySet<FrameType> = new Set([
   'usage',
   'input-offset',
   'descriptor-closed',
-  'descriptor-piped',
-  'descriptor-offset',
-  'descriptor-locked',
 ]);
 
 /**

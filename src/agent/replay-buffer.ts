@@ -65,10 +65,13 @@ export function createReplayBuffer(mayRepeatOutput: boolean): ReplayBuffer {
       if (!jobControlSignals.includes(frame.signal)) discard('it has received a signal');
       buffer.frames = buffer.frames.filter((each) => each !== frame);
     },
-    onReceived({ type }: Frame): void {
+    onReceived(frame: Frame): void {
+      const { type } = frame;
       if (type === 'modes') discard('it has changed the terminal modes');
       else if (!outputFrameTypes.includes(type)) discard(INPUT_OBSTACLE);
       else if (!mayRepeatOutput) discard('it has printed output');
+      else if ('stream' in frame && frame.stream >= FIRST_INHERITED_STREAM)
+        discard('it has written to an inherited descriptor');
     },
   };
   return buffer;

@@ -13,7 +13,7 @@ import { prepareFiles } from './filesystem/prepare-files.ts';
 import type { FilesystemSharing } from './filesystem/shared-filesystems.ts';
 import { getWatchablePid } from './filesystem/fence.ts';
 import { planInputFile } from './filesystem/input-file.ts';
-import { checkCommandPaths } from './filesystem/local-only.ts';
+import { checkCommandPaths, checkDescriptors } from './filesystem/local-only.ts';
 import type { AttemptResult, FailedAttempt, Invocation } from './invocation.ts';
 import { relayCommand } from './relay-command.ts';
 
@@ -40,8 +40,8 @@ export async function runOnNode(
   placement: RunnerPlacement,
 ): Promise<AttemptResult> {
   const { request, services } = invocation;
-  if (request.descriptorObstacle !== undefined && !placement.isLocal)
-    return { kind: 'files-unavailable', reason: request.descriptorObstacle };
+  const refusal = checkDescriptors(invocation);
+  if (refusal !== undefined) return { kind: 'files-unavailable', reason: refusal };
   const target = {
     destination: placement.destination,
     rttMs: placement.rttMs,

@@ -19,7 +19,7 @@
 #include "stdio-setup.h"
 
 static const char concurrent_use[] =
-	"another process used it at the same time, so data may be repeated or overwritten; give each command its own descriptor";
+	"another process used it at the same time, so data may be repeated; give each command its own descriptor";
 
 void descriptor_relay_open(struct descriptor_relay *relay, const struct descriptor_table *table,
                            const struct options *options)
@@ -31,9 +31,7 @@ void descriptor_relay_open(struct descriptor_relay *relay, const struct descript
 		relay->list[i] = (struct relayed_descriptor){
 			.entry = entry,
 			.stream = (uint8_t)(FIRST_INHERITED_STREAM + i),
-			.result.offset = entry->file.offset,
-			.is_reading =
-				entry->kind == INHERITED_STREAM && (entry->directions & INHERITED_INPUT),
+			.is_reading = (entry->directions & INHERITED_INPUT) != 0,
 			.input_watch_index = -1,
 			.output_watch_index = -1,
 		};
@@ -64,8 +62,7 @@ static void send_batch(struct relayed_descriptor *self, short events, struct lin
 	static uint8_t batch[1 + STREAM_WINDOW_BYTES];
 	const struct input_file *file = &self->entry->file;
 	size_t wanted = self->is_used ? STREAM_WINDOW_BYTES : DATA_BYTES_MAX;
-	ssize_t length = file->is_present ? pread(file->descriptor, batch + 1, wanted, self->result.offset)
-	                                  : peek_input(file, batch + 1, wanted);
+	ssize_t length = peek_input(file, batch + 1, wanted);
 	if (length < 0 && (errno == EAGAIN || errno == EINTR))
 		return;
 	/* A leaked connection that the command ignores may well be reset. */
@@ -89,9 +86,7 @@ static bool consume(struct relayed_descriptor *self, size_t length)
 	const struct input_file *file = &self->entry->file;
 	if (length == 0 || length > buffer_length(&self->unread))
 		return length == 0;
-	if (file->is_present)
-		self->result.offset += (off_t)length;
-	else if (!consume_input(file, buffer_front(&self->unread), length))
+	if (!consume_input(file, buffer_front(&self->unread), length))
 		fail(self, concurrent_use);
 	buffer_consume(&self->unread, length);
 	self->is_used = true;
@@ -133,19 +128,6 @@ static void settle(struct relayed_descriptor *self)
 	}
 }
 
-static void handle_file_frame(struct relayed_descriptor *self, const struct frame *frame)
-{
-	if (frame->type == FRAME_DESCRIPTOR_LOCKED && !self->entry->is_locked)
-		fail(self,
-		     "the command's lock did not reach the file, so it excluded nobody; open the file inside the command");
-	else if (frame->type == FRAME_DESCRIPTOR_OFFSET)
-		self->result = (struct input_result){frame->payload[1], (off_t)read_u64(frame->payload + 2)};
-	else if (frame->type == FRAME_DESCRIPTOR_PIPED && self->entry->directions == INHERITED_INPUT) {
-		self->result = (struct input_result){INPUT_PIPED, self->entry->file.offset};
-		self->is_reading = true;
-	}
-}
-
 bool descriptor_relay_handle_frame(struct descriptor_relay *relay, const struct frame *frame,
                                    struct link *link)
 {
@@ -158,8 +140,6 @@ bool descriptor_relay_handle_frame(struct descriptor_relay *relay, const struct 
 		is_valid = write_output(self, frame, link);
 	else if (frame->type == FRAME_CREDIT)
 		is_valid = consume(self, read_u32(frame->payload + 1));
-	else if (self->entry->kind == INHERITED_FILE)
-		handle_file_frame(self, frame);
 	else if (frame->type == FRAME_EOF)
 		self->should_shut_down = self->entry->kind == INHERITED_STREAM;
 	/* Until the descriptor has been used, a retry may still need it. */
@@ -202,25 +182,9 @@ void descriptor_relay_handle_events(struct descriptor_relay *relay, const struct
 	}
 }
 
-static void move_offset(struct relayed_descriptor *self, bool is_quiet)
-{
-	const struct input_file *file = &self->entry->file;
-	if (!file->is_present || self->result.offset == file->offset)
-		return;
-	if (lseek(file->descriptor, 0, SEEK_CUR) != file->offset) {
-		if ((file->flags & O_APPEND) == 0)
-			fail(self, concurrent_use);
-		return;
-	}
-	const char *warning = input_file_finish(file, &self->result);
-	if (warning != NULL && !is_quiet)
-		print_diagnostic("descriptor %d: %s; see dsh(1)", file->descriptor, warning);
-}
-
 void descriptor_relay_finish(struct descriptor_relay *relay)
 {
 	for (size_t i = 0; i < relay->count; i += 1) {
-		move_offset(&relay->list[i], relay->options->is_quiet);
 		relay->list[i].should_close = true;
 		settle(&relay->list[i]);
 	}

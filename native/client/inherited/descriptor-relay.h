@@ -11,8 +11,6 @@ struct relayed_descriptor {
 	uint8_t stream;
 	/* Input that was sent, but that the command has not read yet. */
 	struct buffer unread;
-	/* For a regular file, how the command got it, and the offset that it has reached. */
-	struct input_result result;
 	/* Opened when the first output arrives. */
 	struct sink output;
 	bool is_reading;
@@ -46,7 +44,7 @@ void descriptor_relay_watch(struct descriptor_relay *relay, struct watch_list *l
 /* Reads and writes the descriptors that poll(2) reported as ready. */
 void descriptor_relay_handle_events(struct descriptor_relay *relay, const struct watch_list *list,
                                     struct link *link);
-/* Stops reading, and moves the offsets of regular files. Call it when the command has exited. */
+/* Stops reading, and closes each stream once its output is written. Call it when the command has exited. */
 void descriptor_relay_finish(struct descriptor_relay *relay);
 /* Returns whether an error was printed that the command could not see. */
 bool descriptor_relay_has_failed(const struct descriptor_relay *relay);

@@ -17,25 +17,19 @@ struct inherited_descriptor {
 	uint8_t directions;
 	/* The original of a duplicate, or the minor number of a device. */
 	int origin;
-	/* True if the node should try to open the file by its path. */
-	bool should_reopen;
-	/* True if the caller holds an exclusive lock through this descriptor. */
-	bool is_locked;
 };
 
 /* The descriptors in ascending order. Entry N has the stream FIRST_INHERITED_STREAM + N. */
 struct descriptor_table {
 	struct inherited_descriptor *entries;
 	size_t count;
-	/* Why the command cannot run on another node, or empty. */
-	char obstacle[256];
+	/* A descriptor that keeps the command on the local node, or 0. */
+	int local_descriptor;
 };
 
 /* Fills in an empty table. `terminals` is the mask of the standard descriptors that get a remote terminal. */
 void inspect_descriptors(struct descriptor_table *table, const struct options *options, uint8_t terminals);
 /* Appends the fields of START that describe the descriptors. */
 void put_descriptors(struct buffer *buffer, const struct descriptor_table *table);
-/* Appends a field `tag`, with the index and the path, for each file that the node should reopen. */
-void put_descriptor_paths(struct buffer *buffer, uint16_t tag, const struct descriptor_table *table);
 
 #endif

@@ -138,14 +138,6 @@ static bool writes_system_directory(const struct command_words *words, struct wo
 	       !has_word_prefix(path, physical_directory());
 }
 
-/* Returns whether a word is the number in `>&3` or `<&3`, and that descriptor is inherited. */
-static bool is_inherited_descriptor(const struct command_words *words)
-{
-	struct word word = words->word;
-	return word.text != words->argv[words->index - 1] && word.text[-1] == '&' &&
-	       is_word_in(word, "3 4 5 6 7 8 9") && fcntl(word.text[0] - '0', F_GETFD) == 0;
-}
-
 static bool is_named_pipe(struct word word)
 {
 	char text[PATH_MAX];
@@ -174,7 +166,7 @@ static const char *check_word(const struct command_words *words, struct word pre
 		return "localhost";
 	if (words->may_be_program && classify_program_name(word.text, word.length) == PROGRAM_ISOLATOR)
 		return "privileges";
-	return is_inherited_descriptor(words) || is_word_in(word, "-flto=jobserver") ? "input" : NULL;
+	return is_word_in(word, "-flto=jobserver") ? "input" : NULL;
 }
 
 /*

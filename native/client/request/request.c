@@ -16,6 +16,7 @@
 #include "environment.h"
 #include "fields.h"
 #include "frame.h"
+#include "inherited/placeholders.h"
 #include "remote/coherence.h"
 #include "command-paths.h"
 
@@ -56,8 +57,8 @@ enum {
 	TAG_IS_LOCAL_ONLY = 76,
 	TAG_JOB_AGE_MS = 77,
 	TAG_LOCALHOST = 78,
-	TAG_DESCRIPTOR_PATH = 79,
-	TAG_DESCRIPTOR_OBSTACLE = 80,
+	TAG_PLACEHOLDER = 79,
+	TAG_LOCAL_DESCRIPTOR = 80,
 	TAG_RUNTIME_FILE = 81,
 	TAG_RUNTIME_SEARCH_DIRECTORY = 82,
 	TAG_NAMED_PIPE = 83,
@@ -216,9 +217,10 @@ static void put_local_files(struct buffer *buffer, const struct request *request
 	put_named_pipes(buffer, TAG_NAMED_PIPE, request->options->command, directory);
 	if (get_runtime_search_directory() != NULL)
 		put_text(buffer, TAG_RUNTIME_SEARCH_DIRECTORY, get_runtime_search_directory());
-	put_descriptor_paths(buffer, TAG_DESCRIPTOR_PATH, &request->stdio->inherited);
-	if (request->stdio->inherited.obstacle[0] != '\0')
-		put_text(buffer, TAG_DESCRIPTOR_OBSTACLE, request->stdio->inherited.obstacle);
+	const struct descriptor_table *inherited = &request->stdio->inherited;
+	put_placeholder_names(buffer, TAG_PLACEHOLDER, inherited);
+	if (inherited->local_descriptor != 0)
+		put_descriptor_name(buffer, TAG_LOCAL_DESCRIPTOR, inherited->local_descriptor);
 }
 
 static void put_client_pid(struct buffer *buffer)

@@ -9,21 +9,11 @@ import type { JobRequest } from '../request.ts';
 const SMALL_FILE_BYTES_MAX = 32 * 1024;
 
 /**
- * Returns the launch parameters for the request's stdin and inherited files.
+ * Returns the launch parameters for the request's stdin.
  *
  * @param isCallerPath Tells whether a path names the same file on the node as for the caller.
  */
 export function planInputFile(
-  request: JobRequest,
-  isCallerPath: (path: string) => boolean,
-): LaunchParameters {
-  const inheritedPaths = request.descriptorPaths?.filter((field) =>
-    isCallerPath(Buffer.from(field.subarray(1)).toString()),
-  );
-  return { ...planStdin(request, isCallerPath), inheritedPaths };
-}
-
-function planStdin(
   { stdinPath, stdinCopy, isStdinOwnerOnly }: JobRequest,
   isCallerPath: (path: string) => boolean,
 ): LaunchParameters {

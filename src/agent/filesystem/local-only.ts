@@ -1,24 +1,35 @@
 /**
  * Keeps a command local if it needs something that no other node can get: a path in /run or /dev/shm,
- * a named pipe, or an inherited file. The client finds them (`native/client/request/command-paths.h`).
+ * a named pipe, or an inherited file. The client finds them (`command-paths.h` and `placeholders.h`).
  */
 import { normalize } from 'node:path';
-import { type Invocation, notify } from '../invocation.ts';
+import { type Invocation, notify, notifyOncePerBuild } from '../invocation.ts';
 import type { JobRequest } from '../request.ts';
 import { isWithin, normalizePath } from './mount-table.ts';
 import { type FilesystemSharing, isInRunOrDevShm, isShared } from './shared-filesystems.ts';
 
-/** Returns whether placement should choose the local node. With -v, says why. */
+/** Returns whether placement should choose the local node. Names a path only with -v. */
 export function checkLocalOnly(invocation: Invocation): boolean {
   const { request } = invocation;
-  const { directory, runtimeFiles = [], namedPipes = [] } = request;
+  const { directory, localDescriptor, only, runtimeFiles = [], namedPipes = [] } = request;
   const path = isInRunOrDevShm(directory)
     ? directory
     : findUnreachable([...runtimeFiles, ...namedPipes], request);
-  const reason = path === undefined ? request.descriptorObstacle : `${path} cannot be forwarded`;
-  if (reason !== undefined && request.verbosity > 0 && request.only.length === 0)
-    notify(invocation, `only the local node is eligible: ${reason}`);
-  return reason !== undefined;
+  if (path !== undefined && request.verbosity > 0 && only.length === 0)
+    notify(invocation, `only the local node is eligible: ${path} cannot be forwarded`);
+  if (localDescriptor !== undefined && only.length === 0)
+    notifyOncePerBuild(
+      invocation,
+      `only the local node is eligible: ${explainDescriptor(localDescriptor)}`,
+    );
+  return (path ?? localDescriptor) !== undefined;
+}
+
+/** Returns an error message if a runner cannot provide a descriptor that the command needs. Warns of placeholders. */
+export function checkDescriptors({ request, notifyOnce }: Invocation): string | undefined {
+  if (request.localDescriptor !== undefined) return explainDescriptor(request.localDescriptor);
+  for (const name of request.placeholders ?? []) notifyOnce(name, explainDescriptor(name));
+  return undefined;
 }
 
 /** Returns an error message if a remote node lacks the program or an argument. Warns if it lacks an entry of PATH. */
@@ -41,6 +52,10 @@ export function checkCommandPaths(
       `${entry} in PATH is node-local, so remote commands do not find your programs in it; move them to another directory`,
     );
   return undefined;
+}
+
+function explainDescriptor(name: string): string {
+  return `a remote command cannot use descriptor ${name}; open the file inside the command, or close it with ${Number.parseInt(name, 10)}>&-`;
 }
 
 /** Returns the first path that is not shared, and for which nobody has asked for the node's file. */

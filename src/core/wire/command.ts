@@ -107,14 +107,10 @@ export const commandTags = {
   forwardsSockets: 38,
   /**
    * A descriptor above 2, repeated: its kind (1 byte) and directions (1) as in `native/common/frame.h`,
-   * its number (4), the original of a duplicate or a device's minor number (4), and the fields of
-   * `inputFile`.
+   * its number (4), the original of a duplicate or a device's minor number (4), and its access
+   * mode (1).
    */
   inherited: 39,
-  /** The index of such a descriptor (1 byte), followed by a path as in `inputPath`. Repeated. */
-  inheritedPath: 40,
-  /** The index of such a descriptor (1 byte), followed by content as in `inputCopy`. Repeated. */
-  inheritedCopy: 41,
 } as const;
 
 /** The size of encoded termios settings (see `commandTags.modes`). */

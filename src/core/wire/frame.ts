@@ -226,12 +226,6 @@ export const frameTypes = {
   'needs-local': { code: 45, fields: {} },
   /** The command is done with an inherited descriptor, so the client closes its own copy. */
   'descriptor-closed': { code: 46, fields: { stream: 1 } },
-  /** The node could neither reopen nor copy an inherited file, so the command uses its stream. */
-  'descriptor-piped': { code: 47, fields: { stream: 1 } },
-  /** Like INPUT_OFFSET, for an inherited file that was reopened or copied. */
-  'descriptor-offset': { code: 48, fields: { stream: 1, method: 1, offset: 8 } },
-  /** The command has locked the pipe or the copy that stands for an inherited file. */
-  'descriptor-locked': { code: 49, fields: { stream: 1 } },
   /** This type and the next five occur only on a socket stream (`sockets.ts`). */
   'socket-rules': { code: 50, fields: { fields: 'bytes' } },
   connect: { code: 51, fields: { commandId: 4, flags: 1, port: 2, inode: 4, path: 'text' } },

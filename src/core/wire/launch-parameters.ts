@@ -46,8 +46,6 @@ export interface LaunchParameters {
   readonly inputPath?: Uint8Array | undefined;
   /** The content of that file, in case the node cannot open it. */
   readonly inputCopy?: Uint8Array | undefined;
-  /** The values of `commandTags.inheritedPath`. */
-  readonly inheritedPaths?: readonly Uint8Array[] | undefined;
 }
 
 /**
@@ -58,7 +56,7 @@ export function appendLaunchParameters(
   command: Uint8Array,
   parameters: LaunchParameters,
 ): Uint8Array {
-  const { gpus = [], environmentOverrides = [], inheritedPaths = [] } = parameters;
+  const { gpus = [], environmentOverrides = [] } = parameters;
   const fields = encodeFields([
     [commandTags.mountGeneration, parameters.mountGeneration],
     [commandTags.namespacePid, parameters.namespacePid],
@@ -72,7 +70,6 @@ export function appendLaunchParameters(
     [commandTags.minNice, parameters.minNice],
     [commandTags.inputPath, parameters.inputPath],
     [commandTags.inputCopy, parameters.inputCopy],
-    ...inheritedPaths.map((path) => [commandTags.inheritedPath, path] as const),
     [commandTags.usesNodeLogin, parameters.usesNodeLogin ? 1 : undefined],
   ]);
   return concatChunks([command, fields], command.byteLength + fields.byteLength);

@@ -71,8 +71,8 @@ export const requestTags = {
   isLocalOnly: 76,
   jobAgeMs: 77,
   localhost: 78,
-  descriptorPath: 79,
-  descriptorObstacle: 80,
+  placeholder: 79,
+  localDescriptor: 80,
   runtimeFile: 81,
   runtimeSearchDirectory: 82,
   namedPipe: 83,
@@ -161,10 +161,10 @@ export interface Request {
   readonly stdinCopy?: Uint8Array | undefined;
   /** Stdin is a regular file that only its owner may read. */
   readonly isStdinOwnerOnly?: true;
-  /** The paths of inherited files, each encoded like `commandTags.inheritedPath`. */
-  readonly descriptorPaths?: readonly Uint8Array[];
-  /** Why an inherited descriptor ties the command to the local node, and what to do about it. */
-  readonly descriptorObstacle?: string | undefined;
+  /** The inherited descriptors whose placeholders deserve a notice, each like `3 (/tmp/a)`. */
+  readonly placeholders?: readonly string[];
+  /** An inherited descriptor that keeps the command on the local node, in the same form. */
+  readonly localDescriptor?: string | undefined;
   /** The paths in /run and /dev/shm that the command names, directly or through PATH. */
   readonly runtimeFiles?: readonly string[];
   /** The first entry of PATH that is in one of those directories. */
@@ -198,7 +198,7 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
   const wait =
     limitMs !== undefined && toQueueOptions(gpus, gpuMemoryBytes, limitMs, millicpus !== undefined);
   const stragglerMs = number(requestTags.stragglerMs) ?? 0;
-  const descriptorPaths = all(requestTags.descriptorPath);
+  const placeholders = texts(requestTags.placeholder);
   const runtimeFiles = texts(requestTags.runtimeFile);
   const namedPipes = texts(requestTags.namedPipe);
   const localhostLists = texts(requestTags.localhost);
@@ -237,8 +237,8 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       ...(number(requestTags.isBuild) === 1 && { isBuild: true }),
       expectedCpuMs: number(requestTags.expectedCpuMs),
       ...(stragglerMs > 0 && { stragglerMs }),
-      ...(descriptorPaths.length > 0 && { descriptorPaths }),
-      descriptorObstacle: texts(requestTags.descriptorObstacle)[0],
+      ...(placeholders.length > 0 && { placeholders }),
+      localDescriptor: texts(requestTags.localDescriptor)[0],
       ...(runtimeFiles.length > 0 && { runtimeFiles }),
       runtimeSearchDirectory: texts(requestTags.runtimeSearchDirectory)[0],
       ...(namedPipes.length > 0 && { namedPipes }),

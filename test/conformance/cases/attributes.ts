@@ -90,7 +90,7 @@ export const attributeCases: readonly Case[] = [
   },
   {
     name: 'reads an inherited descriptor above 2',
-    run: `echo five >file; exec $dsh cat /dev/fd/5 5<file`,
+    run: `echo five | $dsh cat /dev/fd/5 5<&0 </dev/null`,
     expected: { stdout: 'five\n' },
   },
   {

@@ -68,7 +68,7 @@ export const fileCases: readonly Case[] = [
   },
   {
     name: 'respects a flock held by the caller',
-    run: 'exec 5>lock; flock 5; $dsh flock -n lock true; echo $?; flock -u 5; exec $dsh flock -n lock echo free',
+    run: 'exec 5>lock; flock 5; $dsh flock -n lock true; echo $?; exec 5>&-; exec $dsh flock -n lock echo free',
     expected: { stdout: '1\nfree\n' },
   },
 ];

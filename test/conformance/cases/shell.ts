@@ -56,7 +56,7 @@ export const shellCases: readonly Case[] = [
   },
   {
     name: 'works in a while-read loop that reads another descriptor',
-    run: 'seq 3 >list; while read -r i <&5; do $dsh echo "$i"; done 5<list',
+    run: 'seq 3 >list; while read -r i <&5; do $dsh echo "$i" 5<&-; done 5<list',
     expected: { stdout: '1\n2\n3\n' },
   },
   {

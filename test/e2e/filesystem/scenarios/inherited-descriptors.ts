@@ -18,9 +18,9 @@ const pipes: readonly Scenario[] = [
   {
     title: 'only what the command reads is consumed',
     script: `each() { while read -u 3 x; do $on echo $x; $on sh -c 'read y <&3; echo $y'; done; }
-      seq 4 >list; each 3< <(seq 4); each 3<list
+      each 3< <(seq 4)
       { $on head -c 3000000 /dev/fd/3; cat <&3; } 3< <(seq 900000) | cmp - <(seq 900000)`,
-    expected: '1\n2\n3\n4\n1\n2\n3\n4\n',
+    expected: '1\n2\n3\n4\n',
   },
   {
     title: 'EOF and SIGPIPE arrive while the command runs',
@@ -31,11 +31,11 @@ const pipes: readonly Scenario[] = [
     expected: 'a\ny\n141\n141\n',
   },
   {
-    title: 'duplicates keep their order, and devices and directories are passed',
+    title: 'duplicates keep their order, and devices are passed',
     script: `$on sh -c 'echo 1; echo 2 >&3; echo 3; cat <&4' <<<4 3>&1 4<&0
-      mkdir d; touch d/f; $on sh -c 'head -c 5 <&3 | wc -c; echo >&4; ls /dev/fd/5/' 3</dev/zero 4>/dev/null 5<d
+      $on sh -c 'head -c 5 <&3 | wc -c; echo >&4' 3</dev/zero 4>/dev/null
       mkfifo p; $on sh -c 'echo 6 >&3; read x <&3; echo $x' 3<>p`,
-    expected: '1\n2\n3\n4\n5\nf\n6\n',
+    expected: '1\n2\n3\n4\n5\n6\n',
   },
   {
     title: 'a second reader of the same data fails the command',
@@ -56,34 +56,40 @@ const pipes: readonly Scenario[] = [
 
 const files: readonly Scenario[] = [
   {
-    title: 'a file keeps its offset and its mode',
-    script: `echo abcdef >f; { $on sh -c 'head -c 2 <&3; printf X >&3'; cat <&3; } 3<>f
-      $on sh -c 'echo g >&3' 3>>f; $on sh -c 'cat <&3; head -c 1 <&4' 3<f 4<f`,
-    expected: 'abdef\nabXdef\ng\na',
+    title: 'a writable file keeps the command local',
+    script: `echo abcdef >f; { \${on:+dsh} sh -c 'head -c 2 <&3; printf X >&3'; cat <&3; } 3<>f
+      \${on:+dsh} sh -c 'hostname >&4' 4>g; cat f g`,
+    expected: 'abdef\nabXdef\nh1\n',
+    expectedThroughDsh:
+      /^abdef\nabXdef\nh1\n(dsh: only the local node is eligible: .* descriptor [34] \(\S+\/[fg]\); .*\n){2}$/,
   },
   {
-    title: 'concurrent writers share an offset',
-    script: `exec 3>f 4>>g; for i in 1 2 3; do $on sh -c "echo $i >&3; echo $i >&4" & echo 0 >&3; done
-      wait; sort f g | xargs`,
-    expected: '0 0 0 1 1 2 2 3 3\n',
+    title: 'every use of a placeholder fails, with one notice',
+    script: `uses='exec 2>&-; test -L /dev/fd/3 || echo closed
+        for use in "cat <&3" "echo >&3" "flock 3" "cat /dev/fd/3" "echo >/dev/fd/3"; do
+          if sh -c "$use" >/dev/null; then printf y; else printf n; fi
+        done; echo'
+      try() { $on sh -c "$uses"; }; try 3>f; try 3<f; try 3>>f; try 3<>f`,
+    expected: 'nyyyy\nynyyy\nnyyyy\nyyyyy\n',
+    expectedThroughDsh: /^(nnnnn\n){4}dsh: a remote command cannot use descriptor 3 .*\n$/,
   },
   {
-    title: 'files that the node cannot open are relayed',
-    script: `seq 3 >small; seq 500000 >large; exec 3<small 4<large 5<>new 6>>~/.ssh/log; rm small large new
-      $on sh -c 'head -n 1 <&3; wc -l <&4; echo a >&5; echo b >&6'; cat - /dev/fd/5 ~/.ssh/log <&3; rm ~/.ssh/log
-      echo c >in; exec 3<in 4>>out; (cd /; $on \${on:+--no-mount} sh -c 'cat - $0 <&3 >&4' <(echo d)); cat out`,
-    expected: '1\n500000\n2\n3\na\nb\nc\nd\n',
+    title: 'leaked files neither keep a command local nor cause a notice',
+    script: `exec 20</etc/passwd 21>>log 22<. 23</proc/self/ns/net; \${on:+dsh -x h1} hostname`,
+    expected: 'h1\n',
+    expectedThroughDsh: 'h2\n',
   },
   {
-    title: 'an unreadable file does not fail a command that ignores it',
-    script: `$on cat <(echo a) 3</sys/class/net/lo/speed 4</proc/self/ns/net; echo $?`,
+    title:
+      'a file that an argument names by its descriptor keeps the command local, or fails under -H',
+    script: `echo a >f; \${on:+dsh} cat /dev/fd/3 3<f; $on true --in=/dev/fd/3 3<f; echo $?`,
     expected: 'a\n0\n',
+    expectedThroughDsh: /^a\n125\ndsh: only the local node .*\ndsh: h2: .* descriptor 3 .*\n$/,
   },
   {
-    title: 'a write error fails the command',
-    script: `mount_tmpfs disk 4K; $on sh -c 'head -c 8192 /dev/zero >&3 2>&-' 3>disk/f; echo $?`,
-    expected: '1\n',
-    expectedThroughDsh: '1\ndsh: descriptor 3: No space left on device\n',
+    title: 'a duplicate of a file on a standard descriptor is passed',
+    script: `\${on:+dsh -x h1} sh -c 'echo 1; echo 2 >&3' >f 3>&1; cat f`,
+    expected: '1\n2\n',
   },
 ];
 
@@ -115,19 +121,23 @@ command.communicate()`),
     expected: '1\n',
   },
   {
-    title: 'an unsupported descriptor matters only if the command names it',
-    script: withSocketPair(`print(start('true').wait(), start('echo >&4').wait())`, 'SOCK_DGRAM'),
+    title: 'an unsupported descriptor is a placeholder',
+    script: withSocketPair(
+      `print(start('true').wait(), start('echo >&4 2>&-').wait())`,
+      'SOCK_DGRAM',
+    ),
     expected: '0 0\n',
-    expectedThroughDsh: /^0 125\ndsh: h2: descriptor 4 cannot be passed to another node; .*\n$/,
+    expectedThroughDsh: /^0 1\ndsh: a remote command cannot use descriptor 4 .*\n$/,
   },
 ];
 
 const locks: readonly Scenario[] = [
   {
-    title: 'lock descriptors exclude other processes',
-    script: `echo 'flock -n 9; echo $?; flock -n lock true; echo $?' >script
-      $on sh script 9>lock; exec 9>lock; flock 9; $on sh script; $on sh script 8>&9 9>lock`,
-    expected: '0\n1\n0\n1\n1\n1\n',
+    title: 'a lock that the caller holds stays held while the command runs remotely',
+    script: `on=\${on:+dsh -x h1}; probe='flock -n lock true; echo $?'
+      flock lock $on sh -c "$probe"; (flock 9; $on sh -c "$probe") 9>lock
+      (flock -s 9; exec $on sh -c "$probe") 9<>lock; $on sh -c "$probe"`,
+    expected: '1\n1\n1\n0\n',
   },
   {
     title: 'a detached job with process substitution is refused',
@@ -137,19 +147,13 @@ const locks: readonly Scenario[] = [
   },
   {
     title: 'a command that locks a descriptor for its caller runs locally',
-    script: `exec 9>f; \${on:+dsh} flock -n 9; flock -n f true; echo $?; $on sh -c 'flock -u 9 && :'; echo $?`,
-    expected: '1\n0\n',
-    expectedThroughDsh: /^1\n125\ndsh: h2: a lock on descriptor 9 cannot be shared .*\n$/,
+    script: `exec 9>f; \${on:+dsh} flock -n 9; flock -n f true; echo $?`,
+    expected: '1\n',
+    expectedThroughDsh: /^1\ndsh: only the local node is eligible: .* descriptor 9 .*\n$/,
   },
   {
     title: 'a command can reuse the number of a descriptor for its own lock',
     script: `exec 9>a; flock 9; $on sh -c '(flock 9; echo 1) 9>b'; $on sh -c 'flock b echo 9'`,
     expected: '1\n9\n',
-  },
-  {
-    title: 'a lock that does not reach the file fails the command',
-    script: `echo 'flock 9' >script; $on sh script 9>f; echo $?`,
-    expected: '0\n',
-    expectedThroughDsh: /^1\ndsh: descriptor 9: the command's lock did not reach the file.*\n$/,
   },
 ];

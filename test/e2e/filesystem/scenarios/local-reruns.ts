@@ -93,6 +93,19 @@ export default function testLocalReruns(lab: ScenarioLab): void {
     expect(await run(script)).toMatch(/because another process is using \S+\/lock;/);
   });
 
+  test('gives a recipe the inherited pipes, and a placeholder for a file', async () => {
+    const script = `build 'cat <&5; flock 6 2>&- || echo failed' 5< <(echo a) 6>lock`;
+    expect(await run(script)).toMatch(/^dsh: .* cannot use descriptor 6 .*\na\nfailed\nh2\n$/);
+  });
+
+  test('reruns a recipe only if it has not written to an inherited pipe', async () => {
+    const script = `{ build 'touch $own/a'; build 'echo once >&5; until [ -s log ]; do sleep 0.1; done; touch $own/b'
+      } 5> >(cat >log); cat log`;
+    expect(await run(script)).toMatch(
+      /^h1\n[^]*written to an inherited descriptor.*\nmake: .*\nonce\n$/,
+    );
+  });
+
   test("keeps a file that make's caller has open for writing", async () => {
     const script = `exec 7>>log; build 'echo new >log; touch $own/new'; echo later >&7; cat log`;
     expect(await run(script)).toMatch(/is using \S+log;[^]*\nnew\nlater\n$/);

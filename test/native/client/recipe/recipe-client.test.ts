@@ -199,7 +199,6 @@ describe('a long recipe command', () => {
       'anywhere',
       String.raw`: -I/opt/include /usr/lib/x.a -DRUN=\"/run/x\" -DHOST=localhost >/dev/null`,
     ],
-    ['anywhere', '{ : >&4; } 4>&1'],
     ['local', ': -march=native'],
     ['local', ': -C target-cpu=native'],
     ['local', './tuned-cc'],
@@ -231,7 +230,6 @@ describe('a long recipe command', () => {
     'CFLAGS=-mtune=native $M',
     'FAKEROOTKEY=1 $M',
     'mkfifo fifo$$; RECIPE="$RECIPE; : fifo$$" $M',
-    'RECIPE="$RECIPE; : >&4" $M 4>/dev/null',
     'seq 2 | { read -r first; $M; }',
   ])('stays local in: %s', async (script) => {
     expect(await placeKnown(work, {}, script)).toBe('local');
