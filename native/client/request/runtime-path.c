@@ -22,7 +22,7 @@ static bool is_within(const char *path, const char *directory)
 
 bool is_in_runtime_directory(const char *path)
 {
-	return is_within(path, "/run") || is_within(path, "/dev/shm");
+	return (is_within(path, "/run") && !is_within(path, "/run/media")) || is_within(path, "/dev/shm");
 }
 
 /* Appends `length` bytes to a path. Returns false if they do not fit. */
@@ -70,6 +70,9 @@ static bool follow_path(const char *base, const char *path, struct runtime_path 
 			break;
 		if (result->entry[0] == '\0' && is_in_runtime_directory(target))
 			append(strcpy(result->entry, target), path, strlen(path));
+		/* /run was only the way to the removable disks. */
+		if (strcmp(target, "/run/media") == 0 && is_within(result->entry, target))
+			result->entry[0] = '\0';
 		if (!exists || target[0] == '\0')
 			continue;
 		ssize_t length = readlink(target, link, sizeof link - 1);

@@ -13,7 +13,7 @@ struct runtime_path {
 	char target[PATH_MAX];
 };
 
-/* Returns whether an absolute path begins with a runtime directory. */
+/* Returns whether an absolute path begins with a runtime directory. /run/media is forwarded, so it does not count. */
 bool is_in_runtime_directory(const char *path);
 /* Returns whether a path could reach a runtime directory without a symbolic link. */
 bool has_runtime_name(const char *path);

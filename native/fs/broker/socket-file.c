@@ -80,5 +80,6 @@ union address get_file_address(int descriptor)
 
 bool is_runtime_path(const char *path)
 {
-	return strncmp(path, "/run/", 5) == 0 || strncmp(path, "/dev/", 5) == 0;
+	return (strncmp(path, "/run/", 5) == 0 && strncmp(path, "/run/media/", 11) != 0) ||
+	       strncmp(path, "/dev/", 5) == 0;
 }

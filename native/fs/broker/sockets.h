@@ -124,7 +124,7 @@ bool open_socket_file(const struct call *call, const union address *address, str
                       char path[PATH_MAX]);
 /* Returns an address for a descriptor from open_socket_file. It is valid only on the thread that opened the file. */
 union address get_file_address(int descriptor);
-/* Returns true if a path is in /run or /dev, of which each node has its own. */
+/* Returns true if a path is in /run or /dev, of which each node has its own. /run/media is forwarded. */
 bool is_runtime_path(const char *path);
 
 /* servers.c */

@@ -2,6 +2,7 @@
  * Adds bind mounts to the mount namespace of remote commands. Commands may already be running in the namespace,
  * so a mount that is in use is never removed.
  */
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -113,10 +114,45 @@ int open_in_root(const char *root, const char *path)
 	return found;
 }
 
+/* Recreates an entry of /run in the assembly directory. */
+static bool mirror_run_entry(const struct dirent *entry)
+{
+	char source[PATH_MAX], target[PATH_MAX], link[PATH_MAX] = "";
+	snprintf(source, sizeof source, "/run/%s", entry->d_name);
+	snprintf(target, sizeof target, "%s/%s", assembly_directory, entry->d_name);
+	if (readlink(source, link, sizeof link - 1) > 0)
+		return symlink(link, target) == 0;
+	return (entry->d_type == DT_DIR ? mkdir(target, 0) : mknod(target, S_IFREG, 0)) == 0 &&
+	       bind_as_slave(source, target);
+}
+
+/*
+ * Makes sure that the mount point /run/media exists. Only root can create it in the node's /run, so other users
+ * get a read-only tmpfs with the current entries of /run.
+ */
+static bool create_media_mount_point(void)
+{
+	if (mkdir("/run/media", 0755) == 0 || errno == EEXIST)
+		return true;
+	DIR *run = opendir("/run");
+	if (run == NULL)
+		return false;
+	mkdir(assembly_directory, 0755);
+	bool is_mounted = mount("dsh", assembly_directory, "tmpfs", 0, "mode=555") == 0;
+	/* This fails for `.` and `..`, and for an entry that has just been removed. */
+	for (const struct dirent *entry; is_mounted && (entry = readdir(run)) != NULL;)
+		mirror_run_entry(entry);
+	closedir(run);
+	return is_mounted && mount(assembly_directory, "/run", NULL, MS_MOVE, NULL) == 0 &&
+	       mkdir("/run/media", 0755) == 0;
+}
+
 int bind_from_tree(const char *tree, const char *path, const char *target)
 {
 	char source[64];
 	bool is_node_local = strcmp(tree, "node") == 0;
+	if (strcmp(target, "/run/media") == 0 && !create_media_mount_point())
+		return errno;
 	int found = open_in_root(get_tree_path(tree), path);
 	if (found < 0)
 		return errno;

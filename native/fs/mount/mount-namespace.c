@@ -228,6 +228,7 @@ int namespace_run_control_command(const struct remote_fs *fs, const char *comman
 		return EINVAL;
 	memcpy(tree, command, length);
 	int error = bind_at_same_path(tree, path);
-	/* A directory from --node-dir or /etc/dsh/directories need not exist on the node. */
-	return error == ENOENT && strcmp(tree, "node") == 0 ? 0 : error;
+	/* A directory from --node-dir or /etc/dsh/directories need not exist on the node, and /run/media may be gone. */
+	return error == ENOENT && (strcmp(tree, "node") == 0 || strncmp(path, "/run/media", 10) == 0) ? 0
+	                                                                                              : error;
 }

@@ -174,6 +174,9 @@ int handle_mount_point_request(struct filesystem *fs, struct request *request)
 	case FUSE_LOOKUP:
 		if (memchr(name, '\0', request->payload_length) == NULL)
 			return EINVAL;
+		if (strcmp(request->inode->mount_point->path, "/run") == 0 && strcmp(name, "media") == 0)
+			return lookup_media_directory(fs,
+			                              init_response(request, sizeof(struct fuse_entry_out)));
 		mount_point = find_mount_point(fs, request->inode, name, false);
 		if (mount_point == NULL)
 			return ENOENT;

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "filesystem.h"
+#include "request.h"
 #include "kernel-abi.h"
 #include "memory.h"
 
@@ -56,6 +56,24 @@ int add_root_mount(struct server *server)
 		                                      .device = device_of(&status),
 		                                      .id = mount_id_of(&status)});
 	return error;
+}
+
+int lookup_media_directory(struct filesystem *fs, struct fuse_entry_out *out)
+{
+	struct statx status;
+	/* Without a mount ID, it is identified by its path, and never mistaken for the mount that contains it. */
+	struct mount wanted = {.path = "/run/media", .is_looked_up = true};
+	if (stat_file_with_flags(AT_FDCWD, wanted.path, AT_STATX_DONT_SYNC, &status) != 0 ||
+	    !S_ISDIR(status.stx_mode))
+		return ENOENT;
+	wanted.device = device_of(&status);
+	pthread_mutex_lock(&fs->server->lock);
+	uint64_t nodeid = register_mount(fs->server, wanted)->nodeid;
+	pthread_mutex_unlock(&fs->server->lock);
+	*out = (struct fuse_entry_out){.nodeid = nodeid, .entry_valid = FOREVER_SECONDS};
+	to_fuse_attributes(fs, NULL, &status, &out->attr);
+	out->attr.rdev = MOUNT_ROOT_RDEV;
+	return 0;
 }
 
 static bool has_name(const char *path, const char *name)

@@ -144,6 +144,8 @@ struct mount_point *find_mount_point(const struct filesystem *fs, const struct i
                                      const char *name, bool has_real_directory);
 /* Fills in the LOOKUP response for a mount point, and increments its lookup count. */
 void lookup_mount_point(struct filesystem *fs, struct mount_point *mount_point, struct fuse_entry_out *out);
+/* Looks up /run/media as a mount of its own, because the rest of /run is not exported. Returns 0 or ENOENT. */
+int lookup_media_directory(struct filesystem *fs, struct fuse_entry_out *out);
 /* Handles any request that addresses a synthetic mount point. */
 request_handler handle_mount_point_request;
 

@@ -8,6 +8,7 @@ import {
   isInRunOrDevShm,
   isNodeLocalPath,
   isShared,
+  MEDIA_DIRECTORY,
   type FilesystemSharing,
 } from './shared-filesystems.ts';
 
@@ -148,7 +149,7 @@ export function planMounts(sharing: FilesystemSharing, options: MountOptions): M
   )) {
     if (path === '/' || isNodeLocalPath(path)) continue;
     const source = isSharedMount ? 'node' : 'caller';
-    if (source !== getMountSource(plan, path)) plan.set(path, source);
+    if (source !== getMountSource(plan, path) || path === MEDIA_DIRECTORY) plan.set(path, source);
   }
   for (const path of listNodeDirectories(sharing, options)) plan.set(path, 'node');
   // If the command uses the remote node's system directories, these files are node-local already.

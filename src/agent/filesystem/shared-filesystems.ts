@@ -21,7 +21,16 @@ import {
 } from './remote-stat.ts';
 import { createDeviceMutex, type DeviceMutex, startInactivityTimeout } from './device-mutex.ts';
 import type { SentinelFiles } from './sentinel-files.ts';
-import { findMount, findMountPoint, type MountTable, parseMountTable } from './mount-table.ts';
+import {
+  findMount,
+  findMountPoint,
+  isWithin,
+  type MountTable,
+  parseMountTable,
+} from './mount-table.ts';
+
+/** Where desktops mount removable disks. Unlike the rest of /run, it is forwarded. */
+export const MEDIA_DIRECTORY = '/run/media';
 
 /** The result of comparing the local mounts with those of a remote node. */
 export interface FilesystemSharing {
@@ -63,8 +72,8 @@ export function isShared({ isSharedByMountPoint }: FilesystemSharing, path: stri
  * so is never forwarded.
  */
 export function isNodeLocalPath(path: string): boolean {
-  const nodeLocal = /^\/(?:proc|sys|dev|run|etc\/(?:hosts|hostname|resolv\.conf))(?:\/|$)/;
-  return nodeLocal.test(path) || isInPersistentDirectory(path);
+  const nodeLocal = /^\/(?:proc|sys|dev|etc\/(?:hosts|hostname|resolv\.conf))(?:\/|$)/;
+  return nodeLocal.test(path) || isInRunOrDevShm(path) || isInPersistentDirectory(path);
 }
 
 /**
@@ -72,7 +81,7 @@ export function isNodeLocalPath(path: string): boolean {
  * these paths, so the caller would not see files that a remote command wrote there.
  */
 export function isInRunOrDevShm(path: string): boolean {
-  return /^\/(?:run|dev\/shm)(?:\/|$)/.test(path);
+  return /^\/(?:run|dev\/shm)(?:\/|$)/.test(path) && !isWithin(path, MEDIA_DIRECTORY);
 }
 
 /**
@@ -146,7 +155,14 @@ async function compareMounts(
     withDeviceLock,
   });
   const isSharedByMountPoint = new Map<string, boolean>();
-  const paths = new Set(['/', '/run', '/dev/shm', ...localMounts.keys(), ...remoteMounts.keys()]);
+  const paths = new Set([
+    '/',
+    '/run',
+    '/dev/shm',
+    MEDIA_DIRECTORY,
+    ...localMounts.keys(),
+    ...remoteMounts.keys(),
+  ]);
   await Promise.all(
     [...paths].map(async (path) => {
       if (isNodeLocalPath(path) && path !== '/run' && path !== '/dev/shm') return;

@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { endpointFlags, type SocketRequest } from '../../core/wire/sockets.ts';
 import { probeSocket } from '../../system/socket-probe.ts';
 import { isWithin, normalizePath } from '../filesystem/mount-table.ts';
+import { MEDIA_DIRECTORY } from '../filesystem/shared-filesystems.ts';
 import {
   isSensitiveSocket,
   mayConnectToPath,
@@ -77,7 +78,8 @@ async function connectToPath(request: SocketRequest, context: RequestContext): P
 /** A named link stands for its target only in directories where the node cannot have planted it. */
 async function resolveNamedPaths(policy: SocketPolicy): Promise<SocketPolicy> {
   const targets = policy.paths.map(async (path) => {
-    if (!isWithin(path, '/run') && !isWithin(path, `${policy.home}/.ssh`)) return path;
+    const isInRun = isWithin(path, '/run') && !isWithin(path, MEDIA_DIRECTORY);
+    if (!isInRun && !isWithin(path, `${policy.home}/.ssh`)) return path;
     const target = await realpath(path).catch(() => path);
     return isSensitiveSocket(policy, target) && !isSensitiveSocket(policy, path) ? path : target;
   });

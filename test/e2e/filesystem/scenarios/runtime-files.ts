@@ -54,6 +54,19 @@ export default function testRuntimeFiles(lab: ScenarioLab): void {
     expect(output).toBe('a\nb\nc\n');
   });
 
+  test.for(['anna', 'root'] as const)('disks in /run/media are forwarded for %s', async (user) => {
+    const script = `export DSH_AGENT=$(mktemp -d)/agent DSH_AGENT_IDLE=5
+      list() { $on sh -c 'ls -AF /run | grep -v media'; }; before=$(list)
+      for disk in /run/media/me/{a,b}; do
+        as_root mkdir -p $disk; mount_tmpfs $disk 1m; echo 1 >$disk/in
+        $on cp $disk/in $disk/out; echo 2 >$disk/in
+        (cd $disk; dsh -x h1 sh -c 'cat in >>out; hostname >>out'; xargs <out)
+        wait_for as_root umount $disk 2>/dev/null; $on ls $disk; as_root rm -r /run/media
+      done
+      [ "$(list)" = "$before" ]; echo $?; $on ls /run/media/../mine 2>/dev/null; echo $?`;
+    expect(await lab.runThroughDsh(script, { setup, user })).toBe('1 2 h2\n1 2 h2\n0\n125\n');
+  });
+
   test('a PATH entry that passes through /run is resolved', async () => {
     const output =
       await run(`${createTools}; ln -s $PWD/new /run/mine/bin; ln -s /var/run/mine/bin link
