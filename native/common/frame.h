@@ -13,7 +13,7 @@
 
 /* The protocol's version and limits. */
 enum {
-	PROTOCOL_VERSION = 11,
+	PROTOCOL_VERSION = 12,
 	/*
 	 * The job number (see `struct frame`) that a client and the agent use in their frames. It is constant
 	 * because their connection carries only one command.

@@ -71,15 +71,15 @@ export const requestTags = {
   isLocalOnly: 76,
   jobAgeMs: 77,
   localhost: 78,
-  placeholder: 79,
-  localDescriptor: 80,
   runtimeFile: 81,
-  runtimeSearchDirectory: 82,
-  namedPipe: 83,
   expectedCpuMs: 84,
   isQueueOptional: 85,
   /** DSH_HOLDS_CPUS of the enclosing job. */
   parent: 86,
+  placeholder: 87,
+  localDescriptor: 88,
+  runtimeSearchDirectory: 89,
+  namedPipe: 90,
 } as const;
 
 /** A client's request to run a command. */
