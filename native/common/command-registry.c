@@ -63,32 +63,6 @@ enum changes_in_flight get_changes_in_flight(void)
 	return byte.l_type == F_WRLCK ? CHANGES_IN_FLIGHT : CHANGES_BLOCKED;
 }
 
-static struct flock pipe_byte_of(uint32_t id, short type)
-{
-	return (struct flock){.l_type = type, .l_start = (off_t)COMMAND_ID_MASK + id, .l_len = 1};
-}
-
-void set_pipes_in_use(int registry, uint32_t id, bool is_in_use)
-{
-	struct flock byte = pipe_byte_of(id, is_in_use ? F_RDLCK : F_UNLCK);
-	fcntl(registry, F_SETLK, &byte);
-}
-
-bool request_pipe_flush(void)
-{
-	/* Each side sees only the other's lock. */
-	bool is_in_use = own_entry >= 0 && is_waiting_for_pipes(own_entry, own_value & COMMAND_ID_MASK);
-	if (is_in_use)
-		set_pipes_in_use(own_entry, own_value & COMMAND_ID_MASK, true);
-	return is_in_use;
-}
-
-bool is_waiting_for_pipes(int registry, uint32_t id)
-{
-	struct flock byte = pipe_byte_of(id, F_WRLCK);
-	return fcntl(registry, F_GETLK, &byte) == 0 && byte.l_type != F_UNLCK;
-}
-
 void publish_sync_point(int registry, uint32_t sync_point)
 {
 	struct flock range = {.l_type = F_WRLCK, .l_start = sync_points_start, .l_len = sync_point + 1};

@@ -7,8 +7,7 @@
  * supervisor exits, so a reused PID is never mistaken for it.
  *
  * In the other direction, `dsh-files mount` locks the byte at a command's ID to hold back the report of its exit.
- * A second byte does the same for named pipes, and the supervisor locks it too once it is waiting.
- * `dsh-files mount` also publishes the latest sync point (fs/serve/control.c) as the length of a lock.
+ * It also publishes the latest sync point (fs/serve/control.c) as the length of a lock.
  */
 #ifndef DSH_COMMAND_REGISTRY_H
 #define DSH_COMMAND_REGISTRY_H
@@ -49,12 +48,6 @@ uint32_t find_registered_command(int registry, pid_t pid);
 void set_changes_in_flight(int registry, uint32_t id, enum changes_in_flight state);
 /* Returns that state for the command of this process. */
 enum changes_in_flight get_changes_in_flight(void);
-/* Publishes whether a command's exit must wait for its named pipes. Only `dsh-files mount` calls this function. */
-void set_pipes_in_use(int registry, uint32_t id, bool is_in_use);
-/* Returns true if the exit of this process's command must wait for named pipes, and then asks for them to be flushed. */
-bool request_pipe_flush(void);
-/* Returns true if a command's supervisor has asked for that. */
-bool is_waiting_for_pipes(int registry, uint32_t id);
 /* Publishes that the kernel has processed the invalidations before a sync point. Only `dsh-files mount` calls this. */
 void publish_sync_point(int registry, uint32_t sync_point);
 /* Returns true if this or a later sync point has been published. The process must have registered a command. */

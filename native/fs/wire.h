@@ -115,8 +115,6 @@ enum message_type {
 	MESSAGE_HASHES,
 	/* struct file_blocks, followed by the content of a block whose hash has been sent. */
 	MESSAGE_BLOCK,
-	/* struct pipe_message (pipe-protocol.h). Like a lock, it follows all earlier invalidations. */
-	MESSAGE_PIPE = 35,
 };
 
 /* The header of a message. `length` is the size of the body in bytes, without padding. */
@@ -307,9 +305,6 @@ enum {
 
 /* dsh's own request for a directory's MESSAGE_LISTING, with a struct list_in. It gets no response. */
 enum { OPCODE_LIST = 62 };
-
-/* dsh's own request about a named pipe, with a struct pipe_message. It gets no FUSE response. */
-enum { OPCODE_PIPE = 59 };
 
 /*
  * The bits of a nodeid from this position up identify the local filesystem that contains the inode. The

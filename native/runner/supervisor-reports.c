@@ -9,7 +9,6 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "bytes.h"
@@ -241,25 +240,6 @@ void poll_pending_exit(struct supervisor *self)
 	self->pending_exit_type = 0;
 }
 
-/* A reader may never take the rest of a pipe's data, so a command that was told to stop waits only briefly. */
-static bool must_wait_for_pipes(struct supervisor *self)
-{
-	static const char notice[] = "interrupted before the reader of a named pipe had taken all data";
-	enum { GRACE_MS = 1000 };
-	if (self->is_abandoned || !request_pipe_flush())
-		return false;
-	if (self->pipe_deadline_ms == 0 &&
-	    (self->is_signaled || self->is_timed_out || WIFSIGNALED(self->status)))
-		self->pipe_deadline_ms = now_ms() + GRACE_MS;
-	if (self->pipe_deadline_ms == 0 || now_ms() < self->pipe_deadline_ms)
-		return true;
-	if (self->status == 0) {
-		send_message(self, MESSAGE_FRAME, FRAME_NOTICE, notice, sizeof notice - 1);
-		self->status = W_EXITCODE(1, 0);
-	}
-	return false;
-}
-
 void send_exit(struct supervisor *self, enum supervisor_message_type type)
 {
 	static const char notice[] =
@@ -267,8 +247,7 @@ void send_exit(struct supervisor *self, enum supervisor_message_type type)
 	enum changes_in_flight changes = self->is_abandoned ? CHANGES_NONE : get_changes_in_flight();
 	/* Whoever has asked for the command to stop does not want to wait for a disk that may never respond. */
 	bool gives_up = changes == CHANGES_BLOCKED && (self->is_signaled || self->is_timed_out);
-	self->delayed_exit_type =
-		(changes == CHANGES_NONE && !must_wait_for_pipes(self)) || gives_up ? 0 : type;
+	self->delayed_exit_type = changes == CHANGES_NONE || gives_up ? 0 : type;
 	if (gives_up)
 		send_message(self, MESSAGE_FRAME, FRAME_NOTICE, notice, sizeof notice - 1);
 	if (self->delayed_exit_type == 0)

@@ -64,8 +64,6 @@ struct supervisor {
 	bool is_timed_out;
 	/* True once a signal from the client has been passed on. */
 	bool is_signaled;
-	/* When to stop waiting for the command's named pipes, or 0. */
-	int64_t pipe_deadline_ms;
 	/* The state of the coherence barrier, or NULL if the command needs no barrier. */
 	struct coherence_check *coherence;
 	/*

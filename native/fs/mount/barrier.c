@@ -30,9 +30,7 @@ static void release_if_reached(struct remote_fs *fs, struct barrier *barrier)
 	struct control_result result = {0};
 	if (barrier->pending_count > 0)
 		return;
-	if (barrier->type == MESSAGE_PIPE) {
-		pass_pipe_messages(&fs->pipes, *(const uint64_t *)(const void *)barrier->body);
-	} else if (barrier->type != MESSAGE_CONTROL) {
+	if (barrier->type != MESSAGE_CONTROL) {
 		kernel_send(fs, barrier->body, barrier->length);
 	} else if (barrier->length > sizeof result.id + 1) {
 		notifier_add(&fs->controller, NOTIFICATION_CONTROL, barrier->body, barrier->length);
@@ -46,35 +44,24 @@ static void release_if_reached(struct remote_fs *fs, struct barrier *barrier)
 	free(barrier);
 }
 
-static void queue_barrier(struct remote_fs *fs, enum message_type type, const void *body, size_t length,
-                          bool waits_for_dentries)
-{
-	struct barrier *barrier = allocate(1, sizeof *barrier + length);
-	barrier->type = type;
-	barrier->length = length;
-	memcpy(barrier->body, body, length);
-	for (size_t i = 0; i < fs->connections.count; i += 1) {
-		wait_for_notifier(barrier, &fs->connections.all[i]->content_notifier);
-		if (waits_for_dentries)
-			wait_for_notifier(barrier, &fs->connections.all[i]->dentry_notifier);
-	}
-	release_if_reached(fs, barrier);
-}
-
 void barrier_add(struct remote_fs *fs, enum message_type type, const void *body, size_t length)
 {
 	if (length < sizeof(uint32_t))
 		return;
+	struct barrier *barrier = allocate(1, sizeof *barrier + length);
+	barrier->type = type;
+	barrier->length = length;
+	memcpy(barrier->body, body, length);
 	/* Later invalidations on other connections can overtake the response. */
 	const struct fuse_out_header *response = body;
 	if (type != MESSAGE_CONTROL && length >= sizeof *response && length == response->len)
 		recent_record_response(&fs->recent, response, response + 1);
-	queue_barrier(fs, type, body, length, type != MESSAGE_ORDERED_RESPONSE);
-}
-
-void barrier_add_pipe_message(struct remote_fs *fs, uint64_t number, bool waits_for_dentries)
-{
-	queue_barrier(fs, MESSAGE_PIPE, &number, sizeof number, waits_for_dentries);
+	for (size_t i = 0; i < fs->connections.count; i += 1) {
+		wait_for_notifier(barrier, &fs->connections.all[i]->content_notifier);
+		if (type != MESSAGE_ORDERED_RESPONSE)
+			wait_for_notifier(barrier, &fs->connections.all[i]->dentry_notifier);
+	}
+	release_if_reached(fs, barrier);
 }
 
 bool is_invalidating_content(const struct remote_fs *fs)

@@ -216,8 +216,6 @@ void adapt_foreign_response(const struct connection *connection, const struct fu
  */
 bool defer_until_invalidated(const struct remote_fs *fs, const struct fuse_in_header *request,
                              const struct fuse_out_header *response);
-/* Returns the name that a request adds to its directory or removes from it, or NULL. */
-const char *find_changed_name(const struct fuse_in_header *request);
 /* Returns true if the request changes a file or a directory. */
 bool is_change(const struct fuse_in_header *request);
 
@@ -247,8 +245,6 @@ void complete_notifier_item(struct remote_fs *fs);
  * invalidations that it depends on.
  */
 void barrier_add(struct remote_fs *fs, enum message_type type, const void *body, size_t length);
-/* Calls pass_pipe_messages after the earlier invalidations of content, and optionally of dentries. */
-void barrier_add_pipe_message(struct remote_fs *fs, uint64_t number, bool waits_for_dentries);
 /* Returns true if a MESSAGE_ORDERED_RESPONSE would have to wait. */
 bool is_invalidating_content(const struct remote_fs *fs);
 /* Records that a notifier has reached a barrier. `item` is the body of its NOTIFICATION_BARRIER. */

@@ -23,7 +23,7 @@ static const struct fuse_in_header *get_header(const struct deferred_message *me
 
 static bool is_read_or_write(const struct fuse_in_header *header)
 {
-	return header->opcode == FUSE_READ || header->opcode == FUSE_WRITE || header->opcode == OPCODE_PIPE;
+	return header->opcode == FUSE_READ || header->opcode == FUSE_WRITE;
 }
 
 static bool accesses_file(const struct deferred_message *message, const void *nodeid)
@@ -61,7 +61,7 @@ bool try_defer_request(struct remote_fs *fs, const struct fuse_in_header *header
 {
 	struct flow *flow =
 		find_flow_to_follow(&fs->wire, must_precede, &(struct new_request){header, command});
-	if (flow == NULL && (header->opcode == FUSE_WRITE || header->opcode == OPCODE_PIPE))
+	if (flow == NULL && header->opcode == FUSE_WRITE)
 		flow = choose_flow(&fs->wire, command, header->len);
 	if (flow != NULL)
 		defer_message(&fs->wire, flow,

@@ -1,7 +1,6 @@
 /* Responds to the kernel from the directory cache, and decides when to request a directory's listing. */
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "memory.h"
 #include "mount.h"
@@ -33,10 +32,8 @@ static void respond_in_order(struct remote_fs *fs, const struct fuse_in_header *
                              struct fuse_out_header *response, size_t body_length)
 {
 	*response = (struct fuse_out_header){(uint32_t)(sizeof *response + body_length), 0, request->unique};
-	const struct fuse_entry_out *entry = (const void *)(response + 1);
-	bool is_held = request->opcode == FUSE_LOOKUP && S_ISFIFO(entry->attr.mode);
 	/* An invalidation waits for the reads of its file, and so for the end of an outage. The process must stay killable. */
-	if ((is_held || is_invalidating_content(fs)) &&
+	if (is_invalidating_content(fs) &&
 	    !add_pending_request(fs, request, find_request_origin(fs, request, NULL)))
 		release_late_response(fs, request, (const uint8_t *)(response + 1), body_length);
 	else
@@ -61,8 +58,6 @@ static bool try_lookup(struct remote_fs *fs, const struct fuse_in_header *reques
 	struct lookup_response response = {0};
 	if (entry != NULL && entry->state == ENTRY_READY) {
 		response.entry = take_entry(fs, listing, entry);
-	} else if (take_pipe_dentry(fs, request, &response.entry)) {
-		/* The kernel asks for a FIFO each time. */
 	} else if (!is_absent(listing, name)) {
 		if (!listing->is_complete || (entry != NULL && entry->state == ENTRY_STALE))
 			record_miss(fs, request, listing);

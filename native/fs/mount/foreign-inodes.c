@@ -87,7 +87,8 @@ static void invalidate_dentry(struct notifier *notifier, uint64_t directory, con
 	queue_inode_invalidation(notifier, directory);
 }
 
-const char *find_changed_name(const struct fuse_in_header *request)
+/* Returns the name that a request adds to its directory or removes from it, or NULL. */
+static const char *find_changed_name(const struct fuse_in_header *request)
 {
 	const char *body = (const char *)(request + 1);
 	switch (request->opcode) {

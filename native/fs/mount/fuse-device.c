@@ -60,8 +60,7 @@ bool kernel_receive(struct remote_fs *fs, struct connection *connection, void *b
 		if (read(connection->device, bytes, capacity) < 0)
 			return false;
 		request->unique |= connection->request_bits;
-	} while (try_pipe_thread_request(fs, connection, request) ||
-	         try_staging_request(fs, connection, request));
+	} while (try_staging_request(fs, connection, request));
 	if (request->opcode == FUSE_INTERRUPT)
 		((struct fuse_interrupt_in *)(request + 1))->unique |= connection->request_bits;
 	inspect_request(connection, request);
@@ -131,7 +130,7 @@ static void route_response(struct remote_fs *fs, const struct fuse_out_header *h
 void kernel_send(struct remote_fs *fs, const void *bytes, size_t length)
 {
 	const struct fuse_out_header *header = bytes;
-	if (length >= sizeof *header && length == header->len && !try_hold_pipe_lookup(fs, header) &&
+	if (length >= sizeof *header && length == header->len &&
 	    finish_pending_request(fs, header, header + 1))
 		route_response(fs, header, header + 1);
 }

@@ -18,7 +18,6 @@ static void send_request(struct remote_fs *fs, uint32_t opcode, uint64_t nodeid,
 
 void send_forget(struct remote_fs *fs, uint64_t nodeid)
 {
-	drop_pipe_dentries(nodeid);
 	send_request(fs, FUSE_FORGET, nodeid, &(struct fuse_forget_in){1}, sizeof(struct fuse_forget_in));
 }
 

@@ -21,9 +21,7 @@ static void on_invalidate(struct remote_fs *fs, const struct fuse_out_header *he
 		drop_written_file(&fs->written, body->parent);
 		invalidate_manifest(&fs->manifests, (const void *)body);
 		invalidate_listed_inode(fs, body->parent);
-		drop_pipe_dentries(body->parent);
 	} else {
-		drop_pipe_name(body->parent, (const char *)(body + 1));
 		change_name(fs, body->parent, (const char *)(body + 1), NAME_CREATED_LOCALLY);
 	}
 	kernel_invalidate(fs, header, length);
@@ -85,13 +83,11 @@ static bool on_message(void *receiver, const struct message *message, const void
 			return true;
 		written_files_record_response(fs, body, message->length);
 		handles_record_response(&fs->handles, body, message->length);
-		update_pipe_dentries(fs, body, message->length);
 		kernel_send(fs, body, message->length);
 		return true;
 	case MESSAGE_ORDERED_RESPONSE:
 	case MESSAGE_LOCK_RESPONSE:
 		handles_record_response(&fs->handles, body, message->length);
-		update_pipe_dentries(fs, body, message->length);
 		barrier_add(fs, message->type, body, message->length);
 		return true;
 	case MESSAGE_INVALIDATE:
@@ -143,8 +139,6 @@ static bool on_message(void *receiver, const struct message *message, const void
 	case MESSAGE_PROGRAM_CHANGED:
 		stop_changed_program(fs, body, message->length);
 		return true;
-	case MESSAGE_PIPE:
-		return receive_pipe_message(fs, body, message->length);
 	case MESSAGE_CONTROL:
 		on_control(fs, body, message->length);
 		return true;
@@ -155,7 +149,7 @@ static bool on_message(void *receiver, const struct message *message, const void
 
 static bool poll_once(struct remote_fs *fs)
 {
-	enum { FROM_SERVER, TO_SERVER, NOTIFIERS, BROKER, PIPES, FIRST_CONNECTION };
+	enum { FROM_SERVER, TO_SERVER, NOTIFIERS, BROKER, FIRST_CONNECTION };
 	struct wire *wire = &fs->wire;
 	int wait_ms = min_timeout_ms(abandon_due_requests(fs), expire_buffers(&fs->manifests));
 	wait_ms = min_timeout_ms(wait_ms, save_written_files(fs));
@@ -164,7 +158,6 @@ static bool poll_once(struct remote_fs *fs)
 		[TO_SERVER] = {.fd = buffer_length(&wire->queued) > 0 ? wire->output : -1, .events = POLLOUT},
 		[NOTIFIERS] = {.fd = fs->notifier_pipe[0], .events = POLLIN},
 		[BROKER] = {.fd = fs->broker_lifeline, .events = POLLIN},
-		[PIPES] = flush_pipe_link(&fs->pipes),
 	};
 	size_t count = fs->connections.count;
 	for (size_t i = 0; i < count; i += 1)
@@ -181,8 +174,6 @@ static bool poll_once(struct remote_fs *fs)
 		if (watched[FIRST_CONNECTION + i].revents &&
 		    !handle_kernel_requests(fs, fs->connections.all[i]))
 			return false;
-	if (watched[PIPES].revents && !read_pipe_link(fs))
-		return false;
 	if (watched[NOTIFIERS].revents)
 		complete_notifier_item(fs);
 	return wire_flush(wire);

@@ -19,7 +19,6 @@
 #include "manifests.h"
 #include "path-table.h"
 #include "pending-requests.h"
-#include "pipe-lookups.h"
 #include "recent-responses.h"
 #include "sparse-copy.h"
 #include "wire.h"
@@ -130,7 +129,6 @@ struct remote_fs {
 	struct recent_responses recent;
 	struct twins twins;
 	struct written_files written;
-	struct pipe_link pipes;
 	/*
 	 * The files that may have been replaced by another file at the same path, while the kernel still caches
 	 * the old dentry. The key is the nodeid. The value is the PID of the last process whose open failed

@@ -71,5 +71,5 @@ static bool any_entry_uses_namespace(const struct remote_fs *fs, int parent, con
 
 bool is_namespace_in_use(const struct remote_fs *fs)
 {
-	return fs->pipes.has_relays || any_entry_uses_namespace(fs, fs->proc, ".");
+	return any_entry_uses_namespace(fs, fs->proc, ".");
 }

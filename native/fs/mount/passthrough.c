@@ -53,7 +53,6 @@ void forget_cached_inode(struct remote_fs *fs, uint64_t nodeid, bool is_system_m
 		drop_written_file(&fs->written, nodeid);
 	}
 	drop_pushed_attributes(fs, nodeid);
-	drop_pipe_dentries(nodeid);
 	forget_manifest(&fs->manifests, nodeid);
 	free(map_remove(&fs->paths, nodeid));
 }

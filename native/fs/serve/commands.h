@@ -41,6 +41,8 @@ struct command {
 	atomic_uint lost_write_count;
 	/* True once the user has been told about substitute IDs (owner-changes.c). */
 	atomic_bool has_ownership_notice;
+	/* True once the user has been told about a FIFO that the node has not created (lookup.c). */
+	atomic_bool has_fifo_notice;
 	struct reported_refusals refusals;
 	/* True if a refusal has stopped the command (recipe-refusals.h). */
 	atomic_bool is_refused;

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "fence.h"
-#include "pipes.h"
 #include "recipe-refusals.h"
 
 static int do_ioctl(struct filesystem *fs, struct request *request)
@@ -56,7 +55,6 @@ static const struct operation {
 	[FUSE_RELEASEDIR] = {do_releasedir, sizeof(struct fuse_release_in), CLOSES},
 	[FUSE_RELEASE] = {do_release, sizeof(struct fuse_release_in), CLOSES},
 	[OPCODE_LIST] = {do_list, sizeof(struct list_in), 0},
-	[OPCODE_PIPE] = {do_pipe, sizeof(struct pipe_message), 0},
 	[OPCODE_FETCH] = {do_fetch, sizeof(struct fetch_in), 0},
 	[OPCODE_TMPFILE] = {do_tmpfile, sizeof(struct fuse_create_in), 0},
 };
@@ -111,16 +109,13 @@ static int run_handler(struct filesystem *fs, struct request *request)
 	if (operation.handle == NULL)
 		return ENOSYS;
 	/* FORGET may overtake a RELEASE (request-order.c), whose locks must still end. */
-	if (request->inode == NULL && header->opcode != FUSE_RELEASE && header->opcode != OPCODE_PIPE)
+	if (request->inode == NULL && header->opcode != FUSE_RELEASE)
 		return ESTALE;
 	/* A handle's ID is that of the request that opened it, so no later request may have that ID. */
 	if (length < operation.fixed_length || map_get(&fs->handles, header->unique) != NULL)
 		return EINVAL;
 	request->payload = (const uint8_t *)request->in + operation.fixed_length;
 	request->payload_length = length - operation.fixed_length;
-	/* A relay may serve several commands and outlast them, so it makes its own checks. */
-	if (header->opcode == OPCODE_PIPE)
-		return do_pipe(fs, request);
 	if (fs->server->policy.is_suspended && !is_always_served(fs, request))
 		return EACCES;
 	return request->inode != NULL && request->inode->mount_point != NULL

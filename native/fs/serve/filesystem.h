@@ -114,7 +114,7 @@ struct filesystem {
 	struct mailbox mailbox;
 	/* What the export policy has refused during the current request. */
 	struct refusal refusal;
-	/* The owner-only files that the remote node has created and its kernel has forgotten (path-access.c). */
+	/* The owner-only files and FIFOs that the remote node has created and its kernel has forgotten (path-access.c). */
 	struct map created_files;
 	/* The `st_dev` of the filesystem, once one of its root directories has been opened. */
 	dev_t device;

@@ -48,6 +48,12 @@ static void respond_with_mount(struct filesystem *fs, struct inode *directory, c
 	                               .entry_valid = directory->watch >= 0 ? FOREVER_SECONDS : 0};
 }
 
+/* Each kernel has its own pipe behind a FIFO, so the node cannot reach whoever has created such a one. */
+static bool is_foreign_fifo(const struct filesystem *fs, const struct statx *status)
+{
+	return S_ISFIFO(status->stx_mode) && !is_created_remotely(fs, status);
+}
+
 int lookup_entry(struct filesystem *fs, struct inode *directory, const char *name, struct fuse_entry_out *out)
 {
 	struct statx status;
@@ -95,8 +101,8 @@ int lookup_entry(struct filesystem *fs, struct inode *directory, const char *nam
 	uint64_t cache_seconds = is_watched ? FOREVER_SECONDS : 0;
 	*out = (struct fuse_entry_out){
 		.nodeid = inode->nodeid,
-		/* Only a lookup tells the node that a FIFO is being opened (mount/pipe-lookups.h). */
-		.entry_valid = S_ISFIFO(status.stx_mode) ? 0 : cache_seconds,
+		/* The kernel opens a FIFO without a request, so only a lookup reveals each command that uses it. */
+		.entry_valid = is_foreign_fifo(fs, &status) ? 0 : cache_seconds,
 		.attr_valid = has_setid_bits(&status) ? 0 : cache_seconds,
 	};
 	record_sent_attributes(fs, inode, &status);
@@ -125,6 +131,17 @@ static int wait_for_automounter(struct filesystem *fs, struct request *request, 
 	return directory < 0 ? errno : offload_call(fs, request, trigger_automount, directory, name);
 }
 
+static void notify_about_fifo(struct command *command, const struct inode *inode, const char *name)
+{
+	char path[PATH_MAX];
+	if (!atomic_exchange(&command->has_fifo_notice, true))
+		notify_command(
+			command,
+			"the named pipe %s does not connect this command to other nodes, so opening it "
+			"may block forever; run both ends in one command, or use a pipeline",
+			inode_path(inode, path) ? path : name);
+}
+
 int do_lookup(struct filesystem *fs, struct request *request)
 {
 	const char *name;
@@ -134,5 +151,9 @@ int do_lookup(struct filesystem *fs, struct request *request)
 	if (error != 0)
 		return error;
 	struct fuse_entry_out *out = init_response(request, sizeof *out);
-	return lookup_entry(fs, request->inode, name, out);
+	error = lookup_entry(fs, request->inode, name, out);
+	const struct inode *found = error == 0 ? inode_find(&fs->inodes, out->nodeid) : NULL;
+	if (found != NULL && is_foreign_fifo(fs, &found->cached_attributes))
+		notify_about_fifo(request->command, found, name);
+	return error;
 }

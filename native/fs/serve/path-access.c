@@ -67,8 +67,9 @@ static void *creation_value(const struct statx *status)
 void remember_creation(struct filesystem *fs, const struct inode *inode)
 {
 	const struct statx *status = &inode->cached_attributes;
+	bool is_relevant = is_owner_only(status->stx_mode) || S_ISFIFO(status->stx_mode);
 	/* Without the birth time, a later file with the same inode number would inherit the exemption. */
-	if (inode->is_created_remotely && is_owner_only(status->stx_mode) && status->stx_nlink > 0 &&
+	if (inode->is_created_remotely && is_relevant && status->stx_nlink > 0 &&
 	    status->stx_mask & STATX_BTIME && fs->created_files.count < REMEMBERED_CREATIONS_MAX)
 		map_put(&fs->created_files, creation_key(status), creation_value(status));
 }

@@ -25,7 +25,7 @@ void send_response(struct server *server, const struct fuse_in_header *header, i
 	};
 	uint32_t opcode = header->opcode;
 	if (error == 0 && (opcode == FUSE_SETLK || opcode == FUSE_SETLKW || opcode == FUSE_IOCTL))
-		send_after_local_changes(server, MESSAGE_LOCK_RESPONSE, &out, sizeof out, body, length);
+		send_lock_response(server, &out, body);
 	else if (error == 0 && opcode == FUSE_READ)
 		send_content(server, (struct message_label){MESSAGE_RESPONSE, header->pid, header->nodeid},
 		             &out, sizeof out, body, length);

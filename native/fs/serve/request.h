@@ -227,9 +227,8 @@ void send_gate_notices(struct locks *locks);
 
 /* lock-response.c */
 
-/* Like send_message, for MESSAGE_LOCK_RESPONSE and MESSAGE_PIPE. They are sent in order, but possibly later. */
-void send_after_local_changes(struct server *server, enum message_type type, const void *header,
-                              size_t header_length, const void *rest, size_t rest_length);
+/* Sends a successful response to SETLK, SETLKW or DIRECTORY_FLOCK_IOCTL, possibly later and from another worker. */
+void send_lock_response(struct server *server, const struct fuse_out_header *header, const void *body);
 
 /* locks.c */
 

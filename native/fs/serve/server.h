@@ -98,7 +98,7 @@ struct server {
 	struct watches watches;
 	/* The struct command for each ID (commands.h). */
 	struct map commands;
-	/* The granted locks and the pipe messages that wait for local changes (lock-response.c). */
+	/* The granted locks whose responses wait for local changes (lock-response.c). */
 	struct lock_response *lock_responses;
 	/* The records of failed writes, keyed by inode number (failed-writes.c). */
 	struct map failed_writes;
