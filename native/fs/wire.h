@@ -242,7 +242,7 @@ struct write_credit {
 
 /* What the remote node must know about an inode, beyond its attributes. An inode starts without hints. */
 enum inode_hint {
-	/* Opening the file for reading may fail although its mode allows it, so the file server must decide. */
+	/* Opening the file for reading may need a notice, or fail although its mode allows it, so the file server decides. */
 	HINT_FORWARD_OPEN = 1 << 0,
 	/* The same, because of the export policy. */
 	HINT_PROTECTED = 1 << 1,

@@ -128,8 +128,9 @@ async function placeAndRun(invocation: Invocation): Promise<void> {
   const unusable = unusableNodes.getNodesToSkip(request);
   if (unusable)
     invocation.failure = { type: 'failed', reason: 'no-directory', message: unusable.message };
-  let skippedUnusableNodes =
-    unusable?.nodes.filter((node) => !request.exclude.includes(node)) ?? [];
+  let skippedUnusableNodes = (await unusableNodes.listAll(request)).filter(
+    (node) => !request.exclude.includes(node),
+  );
   const excludedNodes = new Set([...request.exclude, ...skippedUnusableNodes]);
   const usesUnforwardedFile = checkLocalOnly(invocation);
   let rejections = 0;

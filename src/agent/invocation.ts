@@ -158,12 +158,12 @@ function acquireSlot(command: NewCommand): RecipeSlot | undefined {
 }
 
 /** Returns the nodes whose CPUs count for the build throttle. */
-export function listBuildNodes(
+export async function listBuildNodes(
   command: NewCommand,
   lostNodes: readonly string[],
 ): Promise<readonly NodeLoad[]> {
   const { request, services } = command;
-  const unusable = services.unusableNodes.getNodesToSkip(request)?.nodes ?? [];
+  const unusable = await services.unusableNodes.listAll(request);
   return services.placer.listNodes(
     request,
     [...request.exclude, ...unusable, ...lostNodes],

@@ -18,7 +18,12 @@ import {
   CANCELED_TIMEOUT_MS,
   UNLIMITED_TIMEOUT_MS,
 } from './filesystem/fence.ts';
-import type { AttemptResult, FailedAttempt, Invocation } from './invocation.ts';
+import {
+  type AttemptResult,
+  type FailedAttempt,
+  type Invocation,
+  notifyOncePerBuild,
+} from './invocation.ts';
 
 const { SIGILL } = constants.signals;
 
@@ -84,9 +89,10 @@ export async function relayCommand(
  */
 function watchFiles(
   { subscribe, close }: CommandFiles,
-  { request, relay, reply }: Invocation,
+  invocation: Invocation,
 ): ((frame: FinalFrame) => Promise<FinalFrame>) | undefined {
   if (!subscribe || !close) return undefined;
+  const { request, relay, reply } = invocation;
   let hasFailed = false;
   const deferred: Frame[] = [];
   subscribe(({ kind, message }) => {
@@ -95,6 +101,7 @@ function watchFiles(
     const isProbe =
       request.environment['SSH_AUTH_SOCK'] && /may not read [^;]*\/\.ssh\//.test(message);
     if (isProbe) deferred.push({ type: 'notice', message });
+    else if (kind === 'advice') notifyOncePerBuild(invocation, message);
     else reply({ type: kind === 'failure' ? 'error' : 'notice', message });
   });
   return async (frame) => {

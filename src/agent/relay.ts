@@ -25,6 +25,8 @@ export interface CommandFiles {
    * the remote clock does not matter.
    */
   readonly hasLocalTimestamps?: boolean;
+  /** Whether the command can see only the user's UID and primary GID. */
+  readonly hasSingleId?: boolean;
   /** For a recipe command, a directory in which it can change files that its journal misses. */
   readonly unobservedDirectory?: string | undefined;
   /** Aborted, with a one-line reason, if file forwarding stops. The command is then lost. */

@@ -115,7 +115,6 @@ int do_setattr(struct filesystem *fs, struct request *request)
 	    (errno = set_owner(fs, request)) != 0 || (in->valid & FATTR_SIZE && set_size(fs, request) < 0) ||
 	    (in->valid & time_flags && set_times(fs, inode, in) < 0))
 		return errno;
-	restore_copied_ownership(fs, request, in->valid);
 	inode->identity.is_probed = false;
 	/* The kernel applies a truncation to its own cache, and SQLite truncates after each checkpoint. */
 	if (in->valid & FATTR_SIZE && !inode->is_on_system_mount)

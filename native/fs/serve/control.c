@@ -35,10 +35,11 @@
  *
  * A response is the ID, followed by an error message on failure. ID 0 marks unsolicited lines. The first such
  * line is sent when the remote namespaces are ready, and holds the PID of the remote process whose namespaces
- * commands join. Later lines with ID 0 are events:
+ * commands join, and the `mapped_id_count` of struct hello. Later lines with ID 0 are events:
  *
  *   0 notice COMMAND TEXT     show TEXT to the command's user
  *   0 failure COMMAND TEXT    the same, and the command must not appear to have succeeded
+ *   0 advice COMMAND TEXT     a notice that the other commands of a build do not repeat
  *   0 refused COMMAND TEXT    the recipe command has been fenced, and must run on the local node; TEXT says why
  *   0 open-file COMMAND PATH  the command had PATH open for writing when it was fenced, or when this process exited
  *   0 used COMMAND PATH       the command has needed this file, or this directory if PATH ends with a slash
@@ -344,7 +345,7 @@ bool on_control_result(struct control *control, const struct control_result *res
 	if (result->id != 0)
 		send_to_agent(result->id, "%s", text);
 	else if (result->error == 0)
-		send_to_agent(0, "%u", control->remote_pid);
+		send_to_agent(0, "%u %u", control->remote_pid, control->server->identity.ids.mapped_id_count);
 	else
 		print_diagnostic("cannot mount the remote filesystem: %s", text);
 	return result->id != 0 || result->error == 0;

@@ -128,12 +128,10 @@ int do_make_entry(struct filesystem *fs, struct request *request)
 		 */
 		if (created->nlookup > 1)
 			out->attr_valid = 0;
-		if (request->header->opcode != FUSE_LINK) {
+		if (request->header->opcode != FUSE_LINK)
 			created->is_created_remotely = true;
-			start_copy(request, created, COPY_CREATED);
-		} else {
+		else
 			push_attributes(fs, created);
-		}
 		record_remote_change(fs, created);
 		refresh_and_push_attributes(fs, request->inode);
 		if (request->header->opcode == FUSE_MKDIR && request->inode->is_in_directory_cache)
@@ -277,7 +275,10 @@ int do_rename(struct filesystem *fs, struct request *request)
 		return errno;
 	/* Renaming one hard link onto another link to the same file changes nothing. */
 	if (inode != destination_inode || inode == NULL) {
-		restore_replaced_ownership(fs, request, inode, destination_inode);
+		if (inode != NULL) {
+			record_vacated_name(fs, request, inode, name);
+			keep_replaced_group(fs, request, inode, to, new_name, destination_inode);
+		}
 		if (!is_exchange)
 			unlink_dentry(fs, request->command, to, new_name);
 		struct dentry *entry = dentry_find(&fs->inodes, from, name);

@@ -19,6 +19,15 @@ static int to_local_flags(const struct inode *inode, uint32_t flags)
 	return (int)flags & (O_ACCMODE | O_TRUNC | (is_append_only ? O_APPEND : 0));
 }
 
+/* The command may go on to copy or archive the substitute, which the file server would not notice. */
+static void notify_if_substituted(const struct filesystem *fs, const struct request *request,
+                                  const struct inode *inode)
+{
+	if (has_hidden_ownership(&fs->server->identity.ids, &inode->cached_attributes))
+		notify_about_ownership(request, inode,
+		                       "copies and archives get a substitute for the owner or group of");
+}
+
 int do_open(struct filesystem *fs, struct request *request)
 {
 	const struct fuse_open_in *in = request->in;
@@ -38,10 +47,10 @@ int do_open(struct filesystem *fs, struct request *request)
 		report_program_change(fs, inode);
 	if (flags & O_TRUNC) {
 		clear_setid_bits(fs, request);
-		start_copy(request, inode, COPY_TRUNCATED);
 		record_truncation(fs->server, request->command, inode, 0);
 		refresh_and_push_attributes(fs, inode);
 	}
+	notify_if_substituted(fs, request, inode);
 	struct fuse_open_out *out = init_response(request, sizeof *out);
 	*out = make_open_response(request->header->unique, in->flags);
 	if (is_read_only)
@@ -61,7 +70,9 @@ static void open_new_file(struct filesystem *fs, struct request *request, struct
 	/* The filesystem may have reused the inode number of a file with a failed write. */
 	record_truncation(fs->server, request->command, inode, 0);
 	inode->is_created_remotely = true;
-	start_copy(request, inode, COPY_CREATED);
+	inode->identity.is_new = true;
+	inode->identity.creator = request->command->id;
+	notify_if_substituted(fs, request, inode);
 	/* The kernel caches what is written, and only the file's own watch reports that others open it. */
 	if (open_inode(fs, inode) == 0)
 		watch_inode(fs, inode);
@@ -117,6 +128,7 @@ int do_create(struct filesystem *fs, struct request *request)
 		return error != 0 ? error : ESTALE;
 	}
 	open_new_file(fs, request, inode, descriptor);
+	keep_replaced_group(fs, request, inode, directory, name, NULL);
 	refresh_and_push_attributes(fs, directory);
 	return 0;
 }

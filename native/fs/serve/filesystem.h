@@ -116,6 +116,7 @@ struct filesystem {
 	struct refusal refusal;
 	/* The owner-only files and FIFOs that the remote node has created and its kernel has forgotten (path-access.c). */
 	struct map created_files;
+	struct vacated_names vacated_names;
 	/* The `st_dev` of the filesystem, once one of its root directories has been opened. */
 	dev_t device;
 	struct inode_table inodes;

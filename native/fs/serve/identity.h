@@ -6,10 +6,11 @@
 #ifndef DSH_IDENTITY_H
 #define DSH_IDENTITY_H
 
+#include <limits.h>
 #include <stdatomic.h>
+#include <sys/stat.h>
 
 #include "id-map.h"
-#include "originals.h"
 
 struct inode;
 struct request;
@@ -18,20 +19,34 @@ struct filesystem;
 /* The state that all filesystems share. */
 struct identity {
 	struct id_map ids;
-	struct originals originals;
 	/* True once the local user's primary group has been shown in place of a supplementary one. */
 	atomic_bool has_shown_other_group;
 };
 
-/* What a remote command has done to a file that may be a copy of another one (copies.c). */
-struct copy_state {
-	enum copy_start { COPY_NONE, COPY_CREATED, COPY_TRUNCATED } start;
-	/* The ID of that command. */
+/* A file's real owner, group and mode, and the mode that the remote kernel was shown. */
+struct ownership {
+	uint32_t user;
+	uint32_t group;
+	uint16_t mode;
+	uint16_t shown_mode;
+};
+
+/* A name from which a command has renamed a file, and which a replacement may take (replacements.c). */
+struct vacated_name {
 	uint32_t command;
-	bool has_set_owner;
-	bool has_set_mode;
-	bool has_set_mtime;
-	bool has_found_original;
+	/* The directory's nodeid, or 0 once the name has been taken. */
+	uint64_t directory;
+	char name[NAME_MAX + 1];
+	struct ownership ownership;
+};
+
+/* A replacement follows at once, so this only has to exceed the number of concurrent editors. */
+enum { VACATED_NAMES_MAX = 128 };
+
+/* A filesystem's latest vacated names. `count` includes those that have been overwritten. */
+struct vacated_names {
+	struct vacated_name ring[VACATED_NAMES_MAX];
+	size_t count;
 };
 
 /* The state of one inode. It starts out zeroed. */
@@ -46,8 +61,9 @@ struct inode_identity {
 	uint8_t permissions;
 	/* The mode that the remote kernel was last shown. */
 	uint16_t shown_mode;
-	struct original_entries originals;
-	struct copy_state copy;
+	/* True for a regular file that the command with the ID `creator` has created, until it replaces another. */
+	bool is_new;
+	uint32_t creator;
 };
 
 /* ownership.c */
@@ -58,6 +74,8 @@ struct inode_identity {
  */
 void to_fuse_attributes(struct filesystem *fs, struct inode *inode, const struct statx *status,
                         struct fuse_attr *attributes);
+/* Returns true if a single ID hides a group, or for the root user an owner, that a local copy could preserve. */
+bool has_hidden_ownership(const struct id_map *ids, const struct statx *status);
 /* Keeps the known permissions valid although the file server's own write has changed the ctime to that of `status`. */
 void retain_permissions(struct inode *inode, const struct statx *status);
 /* Records that the file's permissions or extended attributes may have changed. */
@@ -91,23 +109,17 @@ bool has_setid_bits(const struct statx *status);
  */
 void clear_setid_bits(struct filesystem *fs, const struct request *request);
 
-/* copies.c */
+/* replacements.c */
 
-/* Records that the request has created or truncated the inode. */
-void start_copy(const struct request *request, struct inode *inode, enum copy_start start);
-/* Returns true if the request's command created or truncated the inode. */
-bool is_creator(const struct request *request, const struct inode *inode);
 /*
- * Records that the request has set attributes of its open inode; `valid` holds their FATTR flags. If that makes
- * it a copy of another file, gives it the real ownership of that file.
+ * If `inode` is a new file, gives it the group of the file whose name in `directory` it has just taken. `replaced`
+ * is the file that it was renamed over, or NULL.
  */
-void restore_copied_ownership(struct filesystem *fs, const struct request *request, uint32_t valid);
-/*
- * If the open `inode` is a new version of the file that it has just been renamed over, gives it the real
- * ownership of that file. Either inode may be NULL.
- */
-void restore_replaced_ownership(struct filesystem *fs, const struct request *request, struct inode *inode,
-                                const struct inode *replaced);
+void keep_replaced_group(struct filesystem *fs, const struct request *request, struct inode *inode,
+                         const struct inode *directory, const char *name, const struct inode *replaced);
+/* Records that a RENAME has moved `inode` away from `name` in the request's directory. */
+void record_vacated_name(struct filesystem *fs, const struct request *request, const struct inode *inode,
+                         const char *name);
 
 /* xattrs.c */
 

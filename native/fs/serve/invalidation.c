@@ -195,7 +195,6 @@ void forget_inode(struct filesystem *fs, struct inode *inode, uint64_t nlookup)
 		return;
 	remember_creation(fs, inode);
 	set_inode_hints(fs, inode, 0);
-	originals_remove(&inode->identity.originals);
 	if (inode->is_in_directory_cache)
 		send_message(fs->server, MESSAGE_FORGOTTEN, &inode->nodeid, sizeof inode->nodeid, NULL, 0);
 	inode->listed_views = 0;

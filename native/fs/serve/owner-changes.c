@@ -39,18 +39,9 @@ void chown_to_creator(struct filesystem *fs, const struct request *request, int 
 	change_owner(descriptor, name, user, group);
 }
 
-/* Returns true if the chown looks like a step in copying a file's attributes to a new file. */
-static bool is_copying(const struct request *request, bool sets_both_ids)
-{
-	const struct inode *inode = request->inode;
-	bool is_finishing = inode->identity.copy.has_set_mtime || S_ISLNK(inode->cached_attributes.stx_mode);
-	return is_creator(request, inode) && (inode->handles != NULL || (sets_both_ids && is_finishing));
-}
-
 /*
  * Handles a chown to the single UID or GID, which may be meant literally or stand for any other ID. So the file
- * keeps its IDs, and the user is told unless the original of a copy will supply them (copies.c). A request for
- * just one ID is probably literal, and fails. Returns 0 or an errno value.
+ * keeps its IDs, and the user is told. A request that would change just one ID fails. Returns 0 or an errno value.
  */
 static int check_ambiguous_chown(struct filesystem *fs, const struct request *request, uint32_t user,
                                  uint32_t group)
@@ -60,7 +51,9 @@ static int check_ambiguous_chown(struct filesystem *fs, const struct request *re
 	bool is_change = (user != UNCHANGED && user != status->stx_uid) ||
 	                 (group != UNCHANGED && group != status->stx_gid);
 	bool may_be_change = group != UNCHANGED && fs->server->identity.has_shown_other_group;
-	if (is_copying(request, sets_both_ids) || (!is_change && !may_be_change))
+	/* If a file that is being written, or its source, has a substitute, then opening it has caused a notice. */
+	bool is_being_written = request->inode->is_created_remotely && request->inode->handles != NULL;
+	if (is_being_written || (!is_change && !may_be_change))
 		return 0;
 	notify_about_ownership(request, request->inode, "kept the owner and group of");
 	return is_change && !sets_both_ids ? EINVAL : 0;
@@ -98,11 +91,12 @@ int set_owner(struct filesystem *fs, const struct request *request)
 void notify_about_ownership(const struct request *request, const struct inode *inode, const char *action)
 {
 	char path[PATH_MAX];
-	if (!atomic_exchange(&request->command->has_ownership_notice, true))
-		notify_command(request->command,
-		               "%s %s, because the node maps only your own UID and GID; "
-		               "set up uidmap there (see NODE REQUIREMENTS in man dsh)",
-		               action, inode_path(inode, path) ? path : "a file");
+	struct command *command = request->command;
+	if (command->is_running && !atomic_exchange(&command->has_ownership_notice, true))
+		send_to_agent(0,
+		              "advice %u %s %s, because the node maps only your own UID and GID; "
+		              "set up uidmap there (see NODE REQUIREMENTS in man dsh)",
+		              command->id, action, inode_path(inode, path) ? path : "a file");
 }
 
 static mode_t get_setid_bits(const struct statx *status)

@@ -124,6 +124,15 @@ static void map_owner(struct filesystem *fs, const struct inode *inode, const st
 		fs->server->identity.has_shown_other_group = true;
 }
 
+bool has_hidden_ownership(const struct id_map *ids, const struct statx *status)
+{
+	if (!is_single_id(ids))
+		return false;
+	bool has_other_group = status->stx_gid != ids->own_ids[GROUP_ID];
+	return ids->own_ids[USER_ID] == 0 ? has_other_group || !is_own(ids, status)
+	                                  : has_other_group && is_in_group(ids, status->stx_gid);
+}
+
 static void update_hints(struct filesystem *fs, struct inode *inode, const struct statx *status)
 {
 	const struct id_map *ids = &fs->server->identity.ids;
@@ -135,6 +144,9 @@ static void update_hints(struct filesystem *fs, struct inode *inode, const struc
 		ids->own_ids[USER_ID] == 0 || (permissions_by_mode(ids, status) & R_OK && !state->has_acl);
 	if (S_ISREG(status->stx_mode) && !is_own(ids, status) && seems_readable &&
 	    !(state->permissions & R_OK))
+		hints |= HINT_FORWARD_OPEN;
+	/* Each command that opens the file gets a notice, even if the content is cached. */
+	if (S_ISREG(status->stx_mode) && has_hidden_ownership(ids, status))
 		hints |= HINT_FORWARD_OPEN;
 	set_inode_hints(fs, inode, hints);
 }
@@ -173,9 +185,6 @@ void to_fuse_attributes(struct filesystem *fs, struct inode *inode, const struct
 	map_owner(fs, inode, status, attributes);
 	update_hints(fs, inode, status);
 	inode->identity.shown_mode = (uint16_t)attributes->mode;
-	if (is_single_id(ids))
-		originals_put(&fs->server->identity.originals, &inode->identity.originals, status,
-		              attributes->mode, inode->dentries == NULL ? "" : inode->dentries->name);
 }
 
 void retain_permissions(struct inode *inode, const struct statx *status)

@@ -189,7 +189,6 @@ int run_server(char *const argv[], bool is_for_recipes)
 #endif
 		.server.can_send = PTHREAD_COND_INITIALIZER,
 		.server.policy.lock = PTHREAD_MUTEX_INITIALIZER,
-		.server.identity.originals.lock = PTHREAD_MUTEX_INITIALIZER,
 		.control.server = &session.server,
 		.barrier_deadline_ms = NEVER,
 	};

@@ -153,10 +153,8 @@ int do_change_xattr(struct filesystem *fs, struct request *request)
 	if (error != 0)
 		return error;
 	/* An access ACL includes the mode. */
-	if (strcmp(name, ACCESS_ACL_NAME) == 0) {
-		restore_copied_ownership(fs, request, FATTR_MODE);
+	if (strcmp(name, ACCESS_ACL_NAME) == 0)
 		update_access_hints(fs, inode);
-	}
 	inode->identity.is_probed = false;
 	refresh_and_push_attributes(fs, inode);
 	return 0;

@@ -15,10 +15,12 @@ export interface FileEvent {
    * A `failure` means that the command must not appear to have succeeded. An `open-file` is one that
    * the command had open for writing when it was lost or killed. `created`, `backup`, `content` and
    * `journal` make up its journal (`journal.ts`). `used` names a path for its prefetch profile. A
-   * `refused` recipe command has been fenced, and must run on the local node.
+   * `refused` recipe command has been fenced, and must run on the local node. `advice` is a notice
+   * that a build shows only once.
    */
   readonly kind:
     | 'notice'
+    | 'advice'
     | 'failure'
     | 'open-file'
     | 'created'
@@ -44,10 +46,12 @@ export interface BoundSocket {
 /** A running file server. */
 export interface FileServer {
   /**
-   * The PID of the remote process that holds the mount namespace. The file server prints it as its
+   * The PID of the remote process that holds the mount namespace. The file server prints it in its
    * first line of output.
    */
   readonly namespacePid: string;
+  /** Whether the node maps only the user's UID and primary GID, as it does without uidmap. */
+  readonly hasSingleId: boolean;
   /**
    * Sends a control command. Resolves with an error message, or with an empty string on success.
    * Rejects if the file server has exited.
@@ -102,7 +106,7 @@ export async function startFileServer(
 
   // A timeout is needed because mounting may hang on the node. The file server's first
   // line has the ID 0.
-  const namespacePid = await new Promise<string>((resolve, reject) => {
+  const greeting = await new Promise<string>((resolve, reject) => {
     const timer = setTimeout(() => {
       child.kill();
       reject(new Error(`no response within ${formatDuration(timeoutMs)}`));
@@ -110,9 +114,11 @@ export async function startFileServer(
     const firstLine = awaitResponse(0).finally(() => clearTimeout(timer));
     firstLine.then(resolve, reject);
   });
+  const [namespacePid = '', mappedIdCount] = greeting.split(' ');
 
   return {
     namespacePid,
+    hasSingleId: mappedIdCount === '0',
     send(command) {
       lastCommandId += 1;
       writer.write(`${lastCommandId} ${command}`);

@@ -65,6 +65,7 @@ export async function joinSession(
   return {
     launchParameters: { ...fileParameters, ...socketParameters },
     hasLocalTimestamps: !isShared(sharing, directory),
+    hasSingleId: session.hasSingleId,
     stopSignal: session.stopSignal,
     ...(options.isRecipe && { refusalSignal: events.refusal.signal }),
     flushInvalidations: () => runControlCommand('sync'),
@@ -146,7 +147,7 @@ function collectEvents({ listeners }: Session, commandId: number): CommandEvents
   listeners.set(commandId, (event) => {
     if (event.kind === 'used') events.usedPaths.push(event.message);
     else if (event.kind === 'refused') events.refusal.abort(event.message);
-    else if (event.kind === 'notice' || event.kind === 'failure') events.onOther?.(event);
+    else if (['notice', 'advice', 'failure'].includes(event.kind)) events.onOther?.(event);
     else events.ofFence.push(event);
   });
   return events;

@@ -9,6 +9,7 @@ import { createSocketCommand } from '../sockets/command-sockets.ts';
 import { isForwardingRequested } from '../sockets/localhost-option.ts';
 import type { Channel } from '../transport/channel.ts';
 import { readCommandContext } from './command-grants.ts';
+import { needsIdMap } from './directory-group.ts';
 import { getWatchablePid } from './fence.ts';
 import { planInputFile } from './input-file.ts';
 import {
@@ -67,19 +68,18 @@ export async function prepareFiles(
     socketCommand,
     hasJournal: isRerunnable && unobservedDirectory === undefined,
   };
-  try {
-    const files = await forwarding.forward(sharing, options, channel);
-    unusableNodes.recordSuccess(node);
-    return {
-      ...files,
-      launchParameters: { ...input, ...files.launchParameters },
-      unobservedDirectory,
-    };
-  } catch (error) {
-    const reason = explainFailure(error as Error, sharing, mountOptions);
+  const files = await forwarding.forward(sharing, options, channel).catch((error: Error) => {
+    const reason = explainFailure(error, sharing, mountOptions);
     if (channel.isConnected()) unusableNodes.recordFailure(node, reason);
     throw new Error(reason, { cause: error });
-  }
+  });
+  unusableNodes.recordSuccess(node, files.hasSingleId);
+  await checkGroup(request, node, files);
+  return {
+    ...files,
+    launchParameters: { ...input, ...files.launchParameters },
+    unobservedDirectory,
+  };
 }
 
 /** Throws the reason if the command's working directory cannot be forwarded. */
@@ -101,6 +101,15 @@ function checkForwardable(
       `${directory} is node-local and cannot be forwarded; change to another directory`,
     );
   }
+}
+
+/** Releases the files and throws the reason if the node would hide the working directory's group. */
+async function checkGroup(request: JobRequest, node: string, files: CommandFiles): Promise<void> {
+  if (!files.hasSingleId || !(await needsIdMap(request))) return;
+  files.release?.();
+  throw new Error(
+    `the node cannot map the group of ${request.directory}; set up uidmap there (see NODE REQUIREMENTS in man dsh), or use -H ${node} to run the command on it anyway`,
+  );
 }
 
 function explainFailure(

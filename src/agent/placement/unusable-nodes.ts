@@ -1,21 +1,24 @@
 /**
  * A negative cache of unusable nodes, so that later commands skip those nodes instead of failing on
  * them again. A node is unusable if it cannot access the caller's files, or has a different
- * architecture.
+ * architecture. One without uidmap is unusable only in another group's directory.
  */
+import { needsIdMap } from '../filesystem/directory-group.ts';
 import type { JobRequest } from '../request.ts';
 
 /** The nodes that were recently found to be unusable. */
 export interface UnusableNodes {
   /** Records that a node is unusable, and why. */
   recordFailure(node: string, reason: string): void;
-  /** Records that a node is usable. */
-  recordSuccess(node: string): void;
+  /** Records that a node is usable, and whether it maps only the user's UID and primary GID. */
+  recordSuccess(node: string, hasSingleId?: boolean): void;
   /**
    * Returns the nodes that placement should skip, or undefined if there are none. No node is
    * skipped if the user requested specific nodes or --no-mount.
    */
   getNodesToSkip(request: JobRequest): SkippedNodes | undefined;
+  /** Returns those nodes, and the ones that cannot map the working directory's group. */
+  listAll(request: JobRequest): Promise<readonly string[]>;
 }
 
 interface SkippedNodes {
@@ -38,12 +41,15 @@ const CLUSTER_WIDE_FAILURES = 3;
 /** Creates an empty cache. */
 export function createUnusableNodes(): UnusableNodes {
   const failures = new Map<string, { readonly atMs: number; readonly reason: string }>();
+  const singleIdSeenAtMs = new Map<string, number>();
   let hasAnySucceeded = false;
   return {
     recordFailure(node, reason) {
       failures.set(node, { atMs: performance.now(), reason });
     },
-    recordSuccess(node) {
+    recordSuccess(node, hasSingleId) {
+      if (hasSingleId) singleIdSeenAtMs.set(node, performance.now());
+      else singleIdSeenAtMs.delete(node);
       failures.delete(node);
       hasAnySucceeded = true;
     },
@@ -59,6 +65,14 @@ export function createUnusableNodes(): UnusableNodes {
         message,
         isClusterWideFailure: !hasAnySucceeded && nodes.length >= CLUSTER_WIDE_FAILURES,
       };
+    },
+    async listAll(request) {
+      const failed = this.getNodesToSkip(request)?.nodes ?? [];
+      const oldestMs = performance.now() - RETRY_AFTER_MS;
+      for (const [node, atMs] of singleIdSeenAtMs)
+        if (atMs < oldestMs) singleIdSeenAtMs.delete(node);
+      if (singleIdSeenAtMs.size === 0 || !(await needsIdMap(request))) return failed;
+      return [...failed, ...singleIdSeenAtMs.keys()];
     },
   };
 }

@@ -23,8 +23,9 @@ export default function testIdentity(lab: ScenarioLab): void {
     describe('without uidmap', () => {
       beforeAll(() => lab.runAsRoot('h2', 'mv /usr/bin/newuidmap /usr/bin/newuidmap.off'));
       afterAll(() => lab.runAsRoot('h2', 'mv /usr/bin/newuidmap.off /usr/bin/newuidmap'));
-      lab.compare(withAgent('single', [...common, ...withoutUidmap]));
-      lab.compare(withAgent('single', otherCallers));
+      lab.compare(withAgent('single', [...common, ...otherCallers].map(ignoreNotices)));
+      lab.compare(withAgent('single', withoutUidmap));
+      lab.compare(withAgent('placement', [placement]));
     });
     describe('as root', () => lab.compare(withAgent('root', asRoot), { user: 'root' }));
   });
@@ -40,6 +41,12 @@ const removeAccounts = `userdel -rf dora
 function withAgent(name: string, scenarios: readonly Scenario[]): Scenario[] {
   const prefix = `export DSH_AGENT=/tmp/${name}-$UID.sock DSH_AGENT_IDLE=10\n`;
   return scenarios.map((scenario) => ({ ...scenario, script: prefix + scenario.script }));
+}
+
+/** Filters the notices about substitutes out of a scenario's standard error. */
+function ignoreNotices(scenario: Scenario): Scenario {
+  const filter = "grep -v '^dsh: .* set up uidmap there' >&2";
+  return { ...scenario, script: `{ { ${scenario.script}\n} 2>&1 >&8 8>&- | ${filter}; } 8>&1` };
 }
 
 const credentials: readonly Scenario[] = [
@@ -59,6 +66,7 @@ const credentials: readonly Scenario[] = [
       as_root setpriv --reuid anna --regid anna --groups $(seq -s, 1000000 2 1000800) \\
         sh -c "$on touch team/f; stat -c %g team/f"`,
     expected: '1000800\n',
+    expectedThroughDsh: /^1000800\ndsh: .* substitute .*\n$/,
   },
 ];
 
@@ -103,27 +111,23 @@ const common: readonly Scenario[] = [
     title: 'tools that rewrite a file keep its group',
     setup: teamFiles,
     script: `for top in team plain; do (cd $top
-        $on sh -ec 'sed -i s/a/b/ f; gzip g; perl -pi -e s/a/b/ h; xz i
+        $on sh -ec 'sed -i s/a/b/ f; sed -i.bak s/a/b/ g; perl -pi -e s/a/b/ h; perl -pi.bak -e s/a/b/ i
           vi -es -c "set nocp backupskip= backupcopy=no" -c s/a/b/ -c wq j
           python3 -c "import os; s = os.stat(\\"k\\"); f = open(\\"n\\", \\"w\\"); os.fchown(f.fileno(), s.st_uid, s.st_gid); os.chmod(\\"n\\", s.st_mode); os.rename(\\"n\\", \\"k\\")"'
         stat -c %G:%a * | uniq -c); done`,
-    expected: '      6 crew:660\n      6 crew:660\n',
+    expected: '      8 crew:660\n      8 crew:660\n',
   },
   {
-    title: 'tools that copy a tree keep the groups of its files',
-    setup: `install -d -o anna -g crew tree tree/sub; cd tree; touch one two sub/three; ln -s one link
-      chown -h anna:crew * sub/*; chgrp big two; chgrp anna sub/three; touch -d 2020-01-01 . sub *[eo] sub/three`,
-    script: `mount_tmpfs disk 1m; list() { (cd $1; find . ! -type l -printf '%p %g %m\\n' | sort); }
-      $on sh -ec 'cp -a tree copied; rsync -a tree/ synced; cp -a tree moved; mv moved disk; cp -p tree/two two.old; cp tree/one one; touch -r tree/one one'
-      for copy in copied synced disk/moved; do diff <(list tree) <(list $copy); done; stat -c %G one two.old`,
-    expected: 'anna\nbig\n',
-  },
-  {
-    title: 'overwriting a file in place gives it the group that it gets locally',
+    title: 'an existing file keeps its own group when it is moved over another',
     setup: teamFiles,
-    script: `cd plain; touch copy; chmod 640 f
-      $on sh -ec 'cp -p f copy; vi -es -c "set nocp backupskip= backupcopy=yes" -c s/a/b/ -c wq g'; stat -c %G copy g`,
+    script: `touch f g; $on sh -ec 'mv plain/f f; sed -i s/a/b/ plain/g; mv plain/g g'; stat -c %G f g`,
     expected: 'crew\ncrew\n',
+  },
+  {
+    title: 'a rewritten file does not get the group of its setgid directory',
+    setup: teamFiles,
+    script: `cd team; chgrp anna f g; $on sh -ec 'sed -i s/a/b/ f; sed -i.bak s/a/b/ g'; stat -c %G f g`,
+    expected: 'anna\nanna\n',
   },
   {
     title: "another user's file can be removed once its directory allows that",
@@ -134,8 +138,8 @@ const common: readonly Scenario[] = [
   {
     title: "rewriting another user's file keeps its mode and group",
     setup: 'echo a >f; chown dora:big f; chmod 644 f',
-    script: `$on sh -ec 'cp -p f g; sed -i s/a/b/ f'; stat -c %U:%G:%a f g`,
-    expected: 'anna:big:644\nanna:big:644\n',
+    script: `$on sed -i s/a/b/ f; stat -c %U:%G:%a f`,
+    expected: 'anna:big:644\n',
   },
   {
     title: 'a default ACL takes the place of the umask',
@@ -188,6 +192,22 @@ END
 
 const withUidmap: readonly Scenario[] = [
   {
+    title: 'tools that copy a tree keep the groups of its files',
+    setup: `install -d -o anna -g crew tree tree/sub; cd tree; touch one two sub/three; ln -s one link
+      chown -h anna:crew * sub/*; chgrp big two; chgrp anna sub/three; touch -d 2020-01-01 . sub *[eo] sub/three`,
+    script: `mount_tmpfs disk 1m; list() { (cd $1; find . ! -type l -printf '%p %g %m\\n' | sort); }
+      $on sh -ec 'cp -a tree copied; rsync -a tree/ synced; cp -a tree moved; mv moved disk; cp -p tree/two two.old; cp tree/one one; touch -r tree/one one'
+      for copy in copied synced disk/moved; do diff <(list tree) <(list $copy); done; stat -c %G one two.old`,
+    expected: 'anna\nbig\n',
+  },
+  {
+    title: 'overwriting a file in place gives it the group that it gets locally',
+    setup: teamFiles,
+    script: `cd plain; touch copy; chmod 640 f
+      $on sh -ec 'cp -p f copy; vi -es -c "set nocp backupskip= backupcopy=yes" -c s/a/b/ -c wq g'; stat -c %G copy g`,
+    expected: 'crew\ncrew\n',
+  },
+  {
     title: 'asking for attributes that a file lacks costs no round trip',
     setup: 'touch f',
     // A request has more than 40 bytes, so forwarding one kind of them would add over 80,000.
@@ -217,11 +237,20 @@ for _ in range(int(sys.argv[1])):
 
 const withoutUidmap: readonly Scenario[] = [
   {
-    title: 'a copy whose group is in doubt gets a notice',
-    setup: 'install -d -m 2770 -g big team',
-    script: `touch f; $on cp -p f team; stat -c %G team/f`,
-    expected: 'anna\n',
-    expectedThroughDsh: /^big\ndsh: .*had to guess the group of .*team\/f, .* uidmap .*\n$/,
+    title: 'each command that opens or creates a file with a substitute group gets one notice',
+    setup: teamFiles,
+    script: `touch own; count() { $on "$@" 2>&1 | grep -c '^dsh: .* substitute .* uidmap '; }
+      count cp -p plain/f plain/g .; count cp -p plain/f copy; count tar cf archive plain; count cp -p own team
+      $on sh -c 'cp -p own other; sed -i s/a/b/ other; gzip other'; chgrp crew own; count cat own`,
+    expected: '0\n0\n0\n0\n0\n',
+    expectedThroughDsh: '1\n1\n1\n1\n1\n',
+  },
+  {
+    title: 'a new file keeps the group of the one that it replaces, whatever its mode',
+    setup: teamFiles,
+    script: `cd plain; $on sh -c 'echo b >new; mv new f; echo c >new'; stat -c %G f new`,
+    expected: 'anna\nanna\n',
+    expectedThroughDsh: 'crew\nanna\n',
   },
   {
     title: 'an explicit change of the group either works or fails visibly',
@@ -243,6 +272,17 @@ const withoutUidmap: readonly Scenario[] = [
   },
 ];
 
+const placement: Scenario = {
+  title: "placement skips the node only in another group's directory",
+  setup: `${teamFiles}; chgrp crew plain`,
+  script: `for directory in team . plain /tmp; do
+      (cd $directory; \${on:+dsh -x h1} hostname 2>&1 | grep -oE '^h.$|cannot map the group')
+    done; cd team; $on hostname
+    for i in $(seq 8); do \${on:+dsh} hostname & done | uniq`,
+  expected: 'h1\n'.repeat(6),
+  expectedThroughDsh: 'cannot map the group\nh2\ncannot map the group\nh2\nh2\nh1\n',
+};
+
 const otherCallers: readonly Scenario[] = [
   {
     title: 'a caller with large IDs logs in to the node as another user',
@@ -257,7 +297,7 @@ const otherCallers: readonly Scenario[] = [
     user: 'root',
     setup:
       'install -d -m 700 -o dora private; echo a >private/f; chown dora:far private/f; chmod 640 private/f',
-    script: `DSH_RSH='ssh -l anna' $on sh -ec 'cd private; echo b >>f; cp -p f g; sed -i s/a/c/ f; touch h'; stat -c %U:%G:%a private/*`,
+    script: `DSH_RSH='ssh -l anna' $on sh -ec 'cd private; echo b >>f; sed -i.bak s/a/c/ f; touch h'; stat -c %U:%G:%a private/*`,
     expected: 'dora:far:640\ndora:far:640\nroot:root:644\n',
   },
 ];
