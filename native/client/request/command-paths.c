@@ -1,4 +1,4 @@
-/* Checks PATH and whole arguments. It never looks inside an argument, which may be any text. */
+/* Checks PATH and whole arguments. An argument may be any text, so only make's jobserver is sought inside one. */
 #include "command-paths.h"
 
 #include <stdio.h>
@@ -85,10 +85,24 @@ void put_runtime_files(struct buffer *buffer, uint16_t tag, char *const argv[], 
 	}
 }
 
+/* Returns the jobserver's pipe if a recipe has expanded $(MFLAGS) in the argument, or NULL. A remote make would hang. */
+static const char *find_jobserver_pipe(const char *argument, const char *directory)
+{
+	const char *option = strstr(argument, "--jobserver-auth=fifo:");
+	if (option == NULL)
+		return NULL;
+	char path[PATH_MAX];
+	const char *value = strchr(option, ':') + 1;
+	snprintf(path, sizeof path, "%.*s", (int)strcspn(value, " \t\n\"';&|)"), value);
+	return resolve_named_pipe(directory, path);
+}
+
 void put_named_pipes(struct buffer *buffer, uint16_t tag, char *const argv[], const char *directory)
 {
 	for (argv += 1; *argv != NULL; argv += 1) {
 		const char *path = resolve_named_pipe(directory, get_argument_path(*argv));
+		if (path == NULL)
+			path = find_jobserver_pipe(*argv, directory);
 		if (path != NULL)
 			put_text(buffer, tag, path);
 	}

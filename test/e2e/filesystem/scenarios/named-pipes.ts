@@ -16,6 +16,7 @@ export default function testNamedPipes(lab: ScenarioLab): void {
     });
     afterAll(() => lab.runAsRoot('h1', 'rm /usr/local/bin/make; dshctl resume h1'));
     lab.compare(builds, { setup: project });
+    lab.compare([explicitFlags]);
   });
 }
 
@@ -67,10 +68,6 @@ END
 const builds: readonly Scenario[] = [
   { title: 'a remote make', build: '$on make' },
   { title: 'a remote sub-make', build: 'make SUB="$on"' },
-  {
-    title: 'a remote sub-make that is told of the local pipe',
-    build: `make SUB="2>/dev/null $on env MAKEFLAGS='\\$(MFLAGS)'"`,
-  },
   { title: 'remote commands in the recipes of a local make', build: 'make RUN="$on"' },
   { title: 'dsh-make', build: `DSH_NO_HISTORY=1 \${on:+dsh-}make` },
 ].map(({ title, build }) => ({
@@ -79,3 +76,13 @@ const builds: readonly Scenario[] = [
   script: `${build} -s -j3 </dev/null 2>&1 | grep -v ^lto-wrapper:; for each in one two three; do ./$each; echo $?; done`,
   expected: 'auth=fifo\n7\n7\n7\n',
 }));
+
+const explicitFlags: Scenario = {
+  title: 'counts as a named pipe in the arguments of a sub-make',
+  script: `for recipe in '$(MAKE) $(MFLAGS) sub' 'sh -c "$(MAKE) sub $(MFLAGS); :"'; do
+      printf 'all: ; %s\\nsub: ; echo built' "$on $recipe" >Makefile
+      make -s -j3 2>&1 | grep -oE 'built|is a named pipe'
+    done`,
+  expected: 'built\n'.repeat(2),
+  expectedThroughDsh: 'is a named pipe\n'.repeat(2),
+};
