@@ -12,8 +12,6 @@
 #include "detach/service-connection.h"
 #include "detach/submit.h"
 #include "diagnostic.h"
-#include "history/history-location.h"
-#include "history/signature.h"
 #include "inherited/placeholders.h"
 #include "installation.h"
 #include "local/run-local.h"
@@ -21,7 +19,6 @@
 #include "options/options.h"
 #include "outcome.h"
 #include "recipe/recipe-client.h"
-#include "recipe/recipe-costs.h"
 #include "remote/coherence.h"
 #include "remote/relay.h"
 #include "request/request.h"
@@ -74,7 +71,7 @@ static enum relay_result run_via_agent(struct relay *relay, const struct request
 	return result;
 }
 
-static void run(const struct options *options, const struct job_launch *job, struct history *history,
+static void run(const struct options *options, const struct job_launch *job, const struct history *history,
                 struct outcome *outcome)
 {
 	static struct request request;
@@ -89,8 +86,6 @@ static void run(const struct options *options, const struct job_launch *job, str
 		return;
 	}
 	terminal_init(&terminal, &stdio, options->terminal);
-	if (options->is_compiler_shim && options->uses_history)
-		history_open(history, recipe_signature(options->command), true);
 	request = (struct request){
 		.options = options,
 		.history = history,
@@ -167,8 +162,6 @@ int main(int argc, char *argv[])
 	run(options, job, &history, outcome);
 	if (options->is_recipe)
 		finish_recipe(options, &history, outcome);
-	if (options->is_compiler_shim)
-		record_run(&history, outcome);
 	add_not_found_hint(options->command, outcome);
 	outcome_exit(outcome);
 }

@@ -204,10 +204,8 @@ function showNotices(invocation: Invocation, { notice, reminder }: ChosenNode): 
 }
 
 function getProfile(invocation: Invocation): BuildProfile | undefined {
-  const { slot, services } = invocation;
   const profile = getBuildProfile(invocation);
-  if (!profile || !slot) return profile;
-  return { ...profile, ...services.buildThrottle.getActivity() };
+  return profile && { ...profile, ...invocation.services.buildThrottle.getActivity() };
 }
 
 /**

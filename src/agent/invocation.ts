@@ -177,8 +177,9 @@ export function getBuildProfile({
   dryCompilation,
   services,
 }: NewCommand): BuildProfile | undefined {
-  const { isBuild, expectedCpuMs } = request;
-  return isBuild && { expectedCpuMs, cachedNodes: services.warmNodes.list(dryCompilation?.[0]) };
+  const { isRecipe, isWarmUp, expectedCpuMs } = request;
+  if (!isRecipe || isWarmUp) return undefined;
+  return { expectedCpuMs, cachedNodes: services.warmNodes.list(dryCompilation?.[0]) };
 }
 
 /** Shows a notice to the command's user. */
@@ -189,7 +190,7 @@ export function notify({ reply }: Invocation, message: string): void {
 /** Shows a notice for each command, but only for the first of a build. */
 export function notifyOncePerBuild(invocation: Invocation, message: string): void {
   const { request } = invocation;
-  if (request.isRecipe || request.isUnderMake || request.isBuild)
+  if (request.isRecipe || request.isUnderMake)
     invocation.notifyOnce(`${findBuildPid(getWatchablePid(request))} ${message}`, message);
   else notify(invocation, message);
 }

@@ -8,7 +8,7 @@ import { commandPath } from './program.ts';
 /** A program or subcommand, with its options, arguments and subcommands. */
 export interface CommandSpec {
   readonly name: string;
-  /** The command's name, preceded by the names of its parent commands: `dshctl shims slurm`. */
+  /** The command's name, preceded by the names of its parent commands: `dshctl jobs`. */
   readonly path: string;
   readonly summary: string;
   readonly options: readonly OptionSpec[];

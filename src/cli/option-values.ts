@@ -4,16 +4,11 @@
  */
 import { resolve } from 'node:path';
 import { InvalidArgumentError } from '@commander-js/extra-typings';
-import { parseDurationMs, parseSizeBytes } from '../core/text/quantity.ts';
+import { parseDurationMs } from '../core/text/quantity.ts';
 
 /** Parses a DURATION such as `30`, `1.5` or `2m` into milliseconds. */
 export function durationMs(text: string): number {
   return parseDurationMs(text) ?? reject('seconds such as 5 or 1.5, or 2m, 1h, up to 24d');
-}
-
-/** Parses a SIZE such as `512M` or `1.5G` into bytes. */
-export function sizeBytes(text: string): number {
-  return parseSizeBytes(text) ?? reject('a size of at least 1M, such as 512M or 1.5G');
 }
 
 /** Returns a parser for decimal integers from `min` to `max`, inclusive. */

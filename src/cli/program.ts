@@ -36,7 +36,7 @@ export function formatExamples(
   return `\nExamples:\n${entries.join('\n\n')}`;
 }
 
-/** Returns the full name of a command, such as `dshctl shims slurm`. */
+/** Returns the full name of a command, such as `dshctl jobs`. */
 export function commandPath(command: CommandUnknownOpts): string {
   return command.parent ? `${commandPath(command.parent)} ${command.name()}` : command.name();
 }

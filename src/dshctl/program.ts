@@ -15,7 +15,6 @@ import {
 import { defineCompletion } from './cli/completion.ts';
 import { defineJobs, defineKill, defineLogs, defineRerun, defineWait } from './cli/jobs.ts';
 import { defineDrain, defineResume, defineStatus, defineTop } from './cli/nodes.ts';
-import { defineShims } from './cli/shims.ts';
 
 /** Returns the root command. Its actions set `process.exitCode`, or throw a one-line error. */
 export function createDshctl(): Command {
@@ -43,7 +42,7 @@ const commandGroups = {
   'Cluster:': [defineUp, defineDown, defineDoctor, defineUninstall, defineRepair],
   'Nodes:': [defineStatus, defineTop, defineDrain, defineResume],
   'Jobs:': [defineJobs, defineLogs, defineWait, defineKill, defineRerun],
-  'Shell integration:': [defineShims, defineCompletion],
+  'Shell integration:': [defineCompletion],
 };
 
 const EXIT_STATUS_HELP = `

@@ -53,7 +53,7 @@ function buildBatchArguments({ job, task }: JobTask): string[] {
     (task.grant ? [task.grant.node] : only).map((node) => `--host=${node}`),
     exclude.map((node) => `--exclude=${node}`),
     [
-      `${installationRoot()}/packaging/shims/dsh-slurm`,
+      `${installationRoot()}/bin/slurm/dsh-slurm`,
       '--run',
       'batch',
       formatAttemptName({ job, task }),

@@ -106,7 +106,7 @@ async function runScript({ job, task }: JobTask, path: string): Promise<number |
     command.slice(1),
   ].flat();
   // The script gets its own session, so that it receives no signal meant for this process.
-  const script = spawn(`${installationRoot()}/packaging/shims/dsh-slurm`, args, {
+  const script = spawn(`${installationRoot()}/bin/slurm/dsh-slurm`, args, {
     env,
     stdio,
     detached: true,

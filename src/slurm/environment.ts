@@ -14,7 +14,7 @@ type Environment = NodeJS.ProcessEnv;
 
 const user = readUser().name;
 
-/** The caller's soft limit on open files, which the shim has saved because Node.js raises it. */
+/** The caller's soft limit on open files, which dsh-slurm has saved because Node.js raises it. */
 export const openFilesLimit = process.env['DSH_OPEN_FILES'] ?? '1024';
 delete process.env['DSH_OPEN_FILES'];
 
@@ -27,7 +27,6 @@ export function submissionEnvironment(resources: Resources): Environment {
   return {
     ...Object.fromEntries(Object.entries(process.env).filter(([each]) => !omitted.includes(each))),
     ...resources.allocationEnvironment,
-    DSH_SLURM: '1',
     SLURM_CLUSTER_NAME: 'dsh',
     SLURM_JOB_USER: user,
     SLURM_SUBMIT_DIR: process.cwd(),

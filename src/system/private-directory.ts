@@ -33,11 +33,6 @@ export const privatePaths = {
   home: () => `${homedir()}/${HOME_STATE_DIRECTORY}/programs/${hostname()}`,
   /** The job service's database, socket and logs. Verify `persistent` first. */
   jobs: () => `/var/tmp/dsh-${uid}/jobs${env['DSH_JOB_STORE'] ? `-${env['DSH_JOB_STORE']}` : ''}`,
-  /**
-   * The default directories for shims, and the manifests that record which shims `dshctl shims`
-   * installed.
-   */
-  shims: () => `${env['XDG_DATA_HOME'] || `${homedir()}/.local/share`}/dsh-shims`,
   /** The state of test clusters. */
   lab: () => (env['XDG_RUNTIME_DIR'] ? `${env['XDG_RUNTIME_DIR']}/dsh-lab` : `/tmp/dsh-lab-${uid}`),
 } as const;

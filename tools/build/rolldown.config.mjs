@@ -13,8 +13,6 @@ const common = {
   external: [/^node:/, 'rolldown', 'react-devtools-core', 'ws'],
   resolve: {
     alias: {
-      // The default entry of jsonc-parser is a UMD module, whose imports a bundler cannot follow.
-      'jsonc-parser': 'jsonc-parser/lib/esm/main.js',
       '@standard-community/standard-json': schemaConverterStub,
       '@standard-community/standard-openapi': schemaConverterStub,
     },

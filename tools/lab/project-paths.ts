@@ -13,6 +13,9 @@ export const projectDirectory = findProjectDirectory(dirname(fileURLToPath(impor
 /** The directory of the native programs for this architecture. */
 export const nativeProgramDirectory = `${projectDirectory}/dist/${machine()}`;
 
+/** The directory of dsh's Slurm commands. */
+export const slurmDirectory = `${projectDirectory}/bin/slurm`;
+
 /**
  * Returns the path of the bundled daemon.
  *

@@ -121,10 +121,6 @@ static void apply_defaults(void)
 	if (!is_given[OPTION_LEASE] && lease != NULL)
 		parsed.lease_ms = parse_lease("DSH_LEASE", lease);
 	parsed.uses_node_system |= getenv_nonempty("DSH_NODE_SYSTEM") != NULL;
-	parsed.uses_history = getenv_nonempty("DSH_NO_HISTORY") == NULL;
-	/* packaging/shims/dsh-compiler sets this variable for dsh alone. */
-	parsed.is_compiler_shim = getenv_nonempty("DSH_COMPILER_SHIM") != NULL;
-	unsetenv("DSH_COMPILER_SHIM");
 	parsed.parent_job_id = getenv_nonempty("DSH_PARENT_JOB");
 	unsetenv("DSH_PARENT_JOB");
 	if (!is_given[OPTION_COHERENCE_TIMEOUT])

@@ -78,10 +78,6 @@ struct options {
 	bool should_measure_locally;
 	/* The expected CPU time if the recipe command is a straggler (see recipe/stragglers.h), or 0. */
 	uint32_t straggler_ms;
-	/* True if a compiler shim has started dsh. */
-	bool is_compiler_shim;
-	/* False if placement must ignore the runtime history (DSH_NO_HISTORY). */
-	bool uses_history;
 	/* Whether --cpus was given, and its value in thousandths. */
 	bool has_cpu_request;
 	uint64_t millicpus;

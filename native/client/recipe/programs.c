@@ -26,7 +26,7 @@ static const char *const names_by_kind[] = {
 			     "setsid prlimit chrt numactl cmake ctest rustup",
 	[PROGRAM_ISOLATOR] = "sudo doas su runuser chroot unshare bwrap fakeroot docker podman ssh",
 	[PROGRAM_SCCACHE] = "sccache",
-	[PROGRAM_DISTRIBUTOR] = "dsh dsh-compiler distcc icecc",
+	[PROGRAM_DISTRIBUTOR] = "dsh distcc icecc",
 	[PROGRAM_MAKE] = "make gmake gnumake remake",
 	[PROGRAM_NINJA] = "ninja ninja-build",
 	[PROGRAM_CARGO] = "cargo",
@@ -132,9 +132,6 @@ static struct executable inspect_at_depth(const char *path, int depth)
 		return executable;
 	if (pread(file, &header, sizeof header - 1, 0) > 0 && memcmp(&header, ELFMAG, SELFMAG) == 0)
 		executable = inspect_elf(file, path, &header.elf);
-	/* A compiler shim must stay the child of ccache, which it looks for. */
-	else if (classify_real_path(file) == PROGRAM_DISTRIBUTOR)
-		executable = (struct executable){PROGRAM_DISTRIBUTOR, .is_valid = true};
 	close(file);
 	if (executable.is_valid || memcmp(&header, "#!", 2) != 0 || depth == INTERPRETER_DEPTH_MAX)
 		return executable;

@@ -105,8 +105,7 @@ static void prepare_submission(struct options *options, const struct history *hi
 		history->entry.state == HISTORY_PINNED ? "pinned" : find_local_reason(options->command);
 	options->is_local_only = reason != NULL;
 	recipe.local_reason = reason != NULL ? reason : "placement";
-	if (options->uses_history)
-		options->straggler_ms = find_straggler_ms(options->command);
+	options->straggler_ms = find_straggler_ms(options->command);
 }
 
 const struct options *prepare_recipe(char *argv[], struct history *history)

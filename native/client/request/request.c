@@ -51,7 +51,6 @@ enum {
 	TAG_ALLOWED_PATH = 66,
 	TAG_REQUESTED_LEASE_MS = 67,
 	TAG_CLIENT_PID_NAMESPACE = 69,
-	TAG_IS_BUILD = 73,
 	TAG_STRAGGLER_MS = 74,
 	TAG_SKIPS_MOUNT = 75,
 	TAG_IS_LOCAL_ONLY = 76,
@@ -231,13 +230,6 @@ static void put_client_pid(struct buffer *buffer)
 		put_number(buffer, TAG_CLIENT_PID_NAMESPACE, namespace.st_ino);
 }
 
-static void put_history(struct buffer *buffer, const struct history *history)
-{
-	put_number(buffer, TAG_IS_BUILD, true);
-	if (history->entry.state == HISTORY_MEASURED)
-		put_number(buffer, TAG_EXPECTED_CPU_MS, history->entry.cpu_ms);
-}
-
 static void put_request(struct request *request, const char *directory)
 {
 	const struct options *options = request->options;
@@ -282,8 +274,8 @@ static void put_request(struct request *request, const char *directory)
 	/* The agent must not retry a detached job, because the job service does that. */
 	put_nonzero_number(buffer, TAG_RETRIES, options->is_detached ? 0 : options->retries);
 	put_nonzero_number(buffer, TAG_REQUESTED_LEASE_MS, options->lease_ms);
-	if (options->uses_history && request->history->path[0] != '\0')
-		put_history(buffer, request->history);
+	if (request->history->entry.state == HISTORY_MEASURED)
+		put_number(buffer, TAG_EXPECTED_CPU_MS, request->history->entry.cpu_ms);
 	put_nonzero_number(buffer, TAG_STRAGGLER_MS, options->straggler_ms);
 	put_client_pid(buffer);
 	put_remote_shell_environment(buffer);

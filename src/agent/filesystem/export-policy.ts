@@ -143,10 +143,9 @@ async function listNamedRestrictions({ variables }: CommandContext): Promise<Rul
     variables[name] ? join(variables[name], rest) : '';
   const tickets = variables['KRB5CCNAME']?.replace(/^(?:FILE|DIR)::?/, '');
   const secrets = await resolvePaths([tickets, below('XDG_RUNTIME_DIR', 'dsh')]);
-  const startupFiles = await resolvePaths([
-    below('XDG_DATA_HOME', 'dsh-shims'),
-    ...shellFiles.filter((name) => name.startsWith('.z')).map((name) => below('ZDOTDIR', name)),
-  ]);
+  const startupFiles = await resolvePaths(
+    shellFiles.filter((name) => name.startsWith('.z')).map((name) => below('ZDOTDIR', name)),
+  );
   return [...toRules('secret', secrets), ...toRules('read-only', startupFiles)];
 }
 

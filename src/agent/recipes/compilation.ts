@@ -7,8 +7,12 @@ import type { JobRequest } from '../request.ts';
 const COMMAND_BYTES_MAX = 16_384;
 
 /** For a build command that compiles, returns the arguments of a compilation without any effect. */
-export function findDryCompilation({ command, isBuild }: JobRequest): string[] | undefined {
-  if (!isBuild) return undefined;
+export function findDryCompilation({
+  command,
+  isRecipe,
+  isWarmUp,
+}: JobRequest): string[] | undefined {
+  if (!isRecipe || isWarmUp) return undefined;
   const argv = peekArguments(command, COMMAND_BYTES_MAX);
   return deriveDryCompilation(argv.map((argument) => Buffer.from(argument).toString()));
 }

@@ -121,7 +121,7 @@ async function createRequest(
     [commandTags.devNull, 0b111],
     [commandTags.timeoutMs, TIMEOUT_MS],
   ]);
-  const { isBuild: _isBuild, stdinPath: _path, stdinCopy: _copy, ...rest } = request;
+  const { stdinPath: _path, stdinCopy: _copy, ...rest } = request;
   // With the other settings of the build's command, the warm-up gets the same mount namespace.
   return {
     ...rest,

@@ -1,4 +1,4 @@
-/** The part of a placement request that only the commands of `dsh-make` and of compiler shims have. */
+/** The part of a placement request that only recipe commands have. */
 import * as v from 'valibot';
 import { type Infer, unsigned } from '../schema.ts';
 import { WARM_NODES_MAX } from './constraints.ts';
@@ -23,7 +23,7 @@ export const buildProfileSchema = v.object({
   cachedNodes: v.pipe(v.array(v.string()), v.maxLength(WARM_NODES_MAX)),
   /** The node on which the longest straggler is running. */
   stragglerNode: v.optional(v.string()),
-  /** For a recipe command, how many others are running or queued in the build throttle. */
+  /** How many other recipe commands are running or queued in the build throttle. */
   otherRecipeCount: v.optional(unsigned),
   /** How many of those run on each node. Nodes may be missing. */
   recipesByNode: v.optional(

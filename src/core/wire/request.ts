@@ -65,7 +65,6 @@ export const requestTags = {
   allowedPath: 66,
   leaseMs: 67,
   clientPidNamespace: 69,
-  isBuild: 73,
   stragglerMs: 74,
   skipsMount: 75,
   isLocalOnly: 76,
@@ -171,8 +170,6 @@ export interface Request {
   readonly runtimeSearchDirectory?: string | undefined;
   /** The real paths of the arguments that are named pipes. */
   readonly namedPipes?: readonly string[];
-  /** The command comes from `dsh-make` or a compiler shim, and DSH_NO_HISTORY is not set. */
-  readonly isBuild?: true;
   /** The average CPU time of similar build commands, if the runtime history has any. */
   readonly expectedCpuMs?: number | undefined;
   /** The CPU time of a recipe command's last run, if that was far above the average of similar ones. */
@@ -234,7 +231,6 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       allowsLocalFallback: number(requestTags.allowsLocalFallback) === 1,
       isUnderMake: number(requestTags.isUnderMake) === 1,
       ...(number(requestTags.isQueueOptional) === 1 && { isQueueOptional: true }),
-      ...(number(requestTags.isBuild) === 1 && { isBuild: true }),
       expectedCpuMs: number(requestTags.expectedCpuMs),
       ...(stragglerMs > 0 && { stragglerMs }),
       ...(placeholders.length > 0 && { placeholders }),

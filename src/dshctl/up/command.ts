@@ -70,8 +70,8 @@ async function setUpHosts(
   return failedNames.length === 0 ? exitStatuses.success : exitStatuses.failure;
 }
 
-const SINGLE_NODE_HINT = `Queue commands on this node with dsh --cpus N COMMAND, and the builds of
-coding agents with dshctl shims agents. To add a node: dshctl up HOST
+const SINGLE_NODE_HINT = `Queue commands on this node with dsh --cpus N COMMAND.
+To add a node: dshctl up HOST
 `;
 
 /** A Slurm job gets a cluster of its own, even if a shared home directory describes another. */

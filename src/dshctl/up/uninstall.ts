@@ -19,8 +19,6 @@ import { exitStatuses } from '../exit-status.ts';
 import { print } from '../output.ts';
 import { failureReason, type Host, runOnHost } from '../remote-command.ts';
 import { type RemoteShell, resolveRemoteShell, type ShellOptions } from '../remote-shell.ts';
-import { shimKinds } from '../shims/kinds.ts';
-import { removeShims } from '../shims/remove.ts';
 import { readClusterConfig } from './cluster-config.ts';
 import { refuseToKillJobs } from './down.ts';
 import { formatResults, type HostResult, type RunStep, withHostSteps } from './host-steps.ts';
@@ -56,9 +54,7 @@ export async function uninstall(options: UninstallOptions): Promise<number> {
   const failed = remote.filter(({ host }) =>
     results.some(({ name, isDone }) => name === host.name && !isDone),
   );
-  const hasRemovedShims =
-    removeShims(shimKinds, undefined, { isQuiet: true }) === exitStatuses.success;
-  const isComplete = failed.length === 0 && hasRemovedShims;
+  const isComplete = failed.length === 0;
   await clearUsedHosts();
   if (!force) for (const target of failed) await recordUsedHost(toUsedHost(target));
   const localResult = await uninstallLocal(local, isComplete || force);

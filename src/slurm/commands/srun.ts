@@ -57,7 +57,7 @@ async function allocate(options: ParsedOptions): Promise<JobTask> {
 
 async function runInAllocation({ job, task }: JobTask, args: readonly string[]): Promise<number> {
   const id = String(job.id);
-  const step = [`${installationRoot()}/packaging/shims/dsh-slurm`, '--run', 'step', ...args];
+  const step = [`${installationRoot()}/bin/slurm/dsh-slurm`, '--run', 'step', ...args];
   const dsh = spawn(findNativeProgram('dsh'), ['-H', task.node!, ...step], {
     env: { ...process.env, DSH_SLURM_JOB: formatAttemptName({ job, task }), DSH_PARENT_JOB: id },
     stdio: 'inherit',

@@ -1,7 +1,7 @@
 /**
  * Runs the documented recipes that submit commands through dsh, verbatim and with the real tools.
  */
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -65,15 +65,14 @@ describe('documented recipes', {
   const logged = (): readonly string[] =>
     readFileSync(`${directory}/log`, 'utf8').trim().split('\n').toSorted();
 
-  test('make builds with dsh-make, with a CC override and with shims in PATH', async () => {
-    const builds = ['make', 'Compiler prefixes and shims']
+  test('make builds with dsh-make and with a CC override', async () => {
+    const builds = ['make', 'Compiler prefixes']
       .flatMap((heading) => readDocSection('docs/guide/builds.md', heading).blocks)
       .map((block) => `${block}./program\nrm program *.o\n`);
     const printed = await run('make', builds.join(''));
-    expect(builds).toHaveLength(3);
-    expect(printed.split(PROGRAM_OUTPUT)).toHaveLength(4);
+    expect(builds).toHaveLength(2);
+    expect(printed.split(PROGRAM_OUTPUT)).toHaveLength(3);
     expect(printed).toContain('dsh gcc -O2 -c');
-    expect(readdirSync(`${directory}/.local/share/dsh-shims/compilers`)).toContain('gcc');
   });
 
   test('a CI runner runs the tests through dsh', async () => {
@@ -245,10 +244,10 @@ rule one:
   for (const [requirement, command, result] of suites) {
     describe(`offloading ${command}`, { tags: [requirement] }, () => {
       test('runs the whole suite as one job', async () => {
-        const { blocks, spans } = readDocSection('docs/guide/builds.md', 'Test suites');
-        expect(spans).toContain(command);
+        const { spans } = readDocSection('docs/guide/builds.md', 'Test suites');
+        expect(spans).toContain(`dsh ${command}`);
         // Go rejects a directory that also contains C files.
-        const script = `rm *.c\n${blocks[1]}${command}\ndshctl jobs --finished\n`;
+        const script = `rm *.c\ndsh ${command}\ndshctl jobs --finished\n`;
         const printed = await run(command.replace(/\W.*/, '-suite'), script, projects);
         expect(printed).toContain(result);
         expect(printed.split(/^started +job /m)[1]).toContain(` ${command}\n`);

@@ -62,8 +62,6 @@ describe('shell completion', { tags: ['tmux', 'bash-completion', 'zsh', 'fish'] 
       ['dsh -v -H node-o', 'dsh -v -H node-one,?'],
       ['dsh -v -H node-one mkfi', 'dsh -v -H node-one mkfifo'],
       ['dsh dshctl dra', 'dsh dshctl drain'],
-      ['dshctl shims slu', 'dshctl shims slurm'],
-      ['dshctl shims agents --me', 'dshctl shims agents --mem=?'],
       ['dshctl completion z', 'dshctl completion zsh'],
       ['dshctl jobs --node node-t', 'dshctl jobs --node node-two'],
       ['dsh --until', 'dsh --until-eof'],

@@ -143,7 +143,7 @@ describe('dshctl up as an ordinary user', { tags: requirements }, () => {
   });
 
   test('cancels all batch jobs together, so that no pending job starts', async () => {
-    const sbatch = '~/.local/lib/dsh/packaging/shims/dsh-slurm --run sbatch -o /dev/null';
+    const sbatch = '~/.local/lib/dsh/bin/slurm/sbatch -o /dev/null';
     const submit = `dshctl up; job=$(${sbatch} --parsable --wrap 'touch first; sleep 1000')
       ${sbatch} -d afterany:$job --wrap 'touch second'
       until [ -e first ]; do sleep 0.1; done; dshctl down --force`;

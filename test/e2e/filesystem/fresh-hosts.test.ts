@@ -77,7 +77,7 @@ describe('file forwarding on fresh hosts', {
     for (let round = 0; round < ROUNDS; round += 1) {
       // Change a header and change it back, keeping the size and the second of the modification
       // time.
-      const output = await run(`cd lua/src; make -s clean; export DSH_NO_HISTORY=1
+      const output = await run(`cd lua/src; make -s clean
           ${make} -j8 CC='dsh gcc -std=gnu99'; md5sum --quiet -c ../sums
           ${make} -j8 CC='dsh -v gcc -std=gnu99' 2>&1
           sed -i 's/LUAI_MAXSTACK.*1000000/LUAI_MAXSTACK 2000000/' luaconf.h

@@ -26,6 +26,7 @@ const { version } = JSON.parse(readFileSync(`${projectDirectory}/package.json`, 
   version: string;
 };
 const programs = ['dsh', 'dsh-build', 'dsh-classic', 'dsh-make', 'dshctl', 'dshd', 'dshexec'];
+const slurmCommands = ['sacct', 'sbatch', 'scancel', 'scontrol', 'sinfo', 'squeue', 'srun'];
 
 // Packages are large, and building one takes minutes on a busy host.
 vi.setConfig({ testTimeout: 600_000 });
@@ -61,7 +62,11 @@ describe('an installation', { tags: ['openssh-server'] }, () => {
     });
   }
 
-  async function expectToWork(bin: string): Promise<void> {
+  async function expectToWork(bin: string, root: string): Promise<void> {
+    for (const name of slurmCommands)
+      expect(await run(`${root}/bin/slurm/${name}`, '--help')).toContain(
+        `This ${name} is part of dsh`,
+      );
     for (const program of ['dsh', 'dshctl', 'dshd']) {
       expect(await run(`${bin}/${program}`, '--version')).toBe(`${program} ${version}\n`);
     }
@@ -73,7 +78,7 @@ describe('an installation', { tags: ['openssh-server'] }, () => {
     const prefix = `${directory}/prefix`;
     await run('make', '-s', 'install', `PREFIX=${prefix}`);
     expect(readdirSync(`${prefix}/bin`).toSorted()).toEqual(programs);
-    await expectToWork(`${prefix}/bin`);
+    await expectToWork(`${prefix}/bin`, `${prefix}/lib/dsh`);
     const unrelated = `${prefix}/lib/dsh-data`;
     writeFileSync(unrelated, '');
     await run('make', '-s', 'uninstall', `PREFIX=${prefix}`);
@@ -92,8 +97,8 @@ describe('an installation', { tags: ['openssh-server'] }, () => {
     const options = ['--ignore-scripts', '--prefer-offline', '--prefix', `${directory}/npm`];
     await run('npm', 'install', '--silent', '--global', ...options, `./${packed}`);
     expect(readdirSync(`${directory}/npm/bin`).toSorted()).toEqual(programs);
-    await expectToWork(`${directory}/npm/bin`);
     const root = `${directory}/npm/lib/node_modules/dsh-cluster`;
+    await expectToWork(`${directory}/npm/bin`, root);
     expectLicenses(`${root}/dist/licenses`);
     await run('node', '-e', '0', '-r', `${root}/dist/${machine()}/sqlite.node`);
     expect(existsSync(`${root}/node_modules`), 'the libraries are bundled').toBe(false);
@@ -117,9 +122,11 @@ describe('on a fresh host', {
 
   /** Lists all files except directories and those that dpkg and ldconfig write. */
   const listFiles = `find /etc /opt /root /usr /var -xdev -not -type d | grep -vE '/var/(lib/dpkg|cache|log)/|ld.so.cache' | sort`;
-  const printVersions = 'for name in dsh dshctl dshd dshexec; do $name --version; done';
+  const printVersions = `for name in dsh dshctl dshd dshexec; do $name --version; done
+    $(dirname $(command -v dsh))/../lib/dsh/bin/slurm/sbatch --version`;
   const versions = ['dsh', 'dshctl', 'dshd', 'dshexec']
     .map((name) => `${name} ${version}\n`)
+    .concat('slurm 22.05.8\n')
     .join('');
 
   test('the archive installs, upgrades and removes itself', async () => {

@@ -114,10 +114,9 @@ test('an upgrade retains the version of the job service, so that a pending job s
   writeProcfs(`${directory}/proc`, { cpus: 2 });
   const dshd = [`${projectDirectory}/bin/dshd`, '-b', '--path.procfs', `${directory}/proc`];
   await lab.runFrom('h1', [...dshd, ...daemonArguments(lab.directory, lab.host('h1'))]);
-  const environment = { DSH_SLURM: '1' };
-  await run('dshctl', ['shims', 'slurm', '--dir', `${prefix}/bin`], { XDG_DATA_HOME: directory });
+  const slurm = '../lib/dsh/bin/slurm';
   const submit = (...args: string[]): Promise<string> =>
-    run('sbatch', ['--parsable', '-o', '/dev/null', ...args], environment);
+    run(`${slurm}/sbatch`, ['--parsable', '-o', '/dev/null', ...args]);
   const first = await submit('--wrap', `until [ -e ${directory}/go ]; do sleep 0.1; done`);
   await submit('-d', `afterok:${first.trim()}`, '--wrap', `touch ${directory}/second`);
   await expectRetainedUntil(async () => {
@@ -126,8 +125,7 @@ test('an upgrade retains the version of the job service, so that a pending job s
     killAgents(lab.environment('h1')['DSH_AGENT']!);
   });
   expect(readdirSync(`${prefix}/lib`)).toHaveLength(2);
-  // The shims must still work after the version that created them was removed.
-  expect(await run('squeue', ['--help'], environment)).toContain('is part of dsh');
+  expect(await run(`${slurm}/squeue`, ['--help'])).toContain('is part of dsh');
 });
 
 test("a running job survives an upgrade, and the new version's job service takes it over", async () => {

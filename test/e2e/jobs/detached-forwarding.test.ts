@@ -90,8 +90,7 @@ describe('detached jobs without a shared filesystem', {
   test('include batch jobs, which can submit further jobs from the remote node', async () => {
     const inner =
       'srun -n2 printenv CUDA_VISIBLE_DEVICES; sbatch -QW -o next --gres=gpumem:8G --wrap hostname; squeue -ho %N';
-    const { stdout, stderr } =
-      await sh(`dshctl shims slurm --dir ~/slurm >/dev/null; PATH=~/slurm:$PATH
+    const { stdout, stderr } = await sh(`PATH=~/.local/lib/dsh/bin/slurm:$PATH
       sbatch -QW -n2 --gres=gpumem:8G -o first --wrap '${inner}'; cat first next`);
     expect({ stdout, stderr }).toEqual({ stdout: '0\n0\nh2\nh2\n', stderr: '' });
   });

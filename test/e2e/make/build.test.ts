@@ -93,11 +93,8 @@ async function build(compiler: string, make = plainMake): Promise<Record<string,
     `CC=${compiler}`,
   ];
   const argv = [...make, ...settings, `${buildDirectory}/dsh`];
-  // The runtime history could keep a repeated build on the local node.
-  const environment = { DSH_NO_HISTORY: '1' };
   const options = {
     directory: `${projectDirectory}/native`,
-    environment,
     timeoutMs: BUILD_TIMEOUT_MS,
   };
   expect(await lab.runFrom('h1', argv, options)).toMatchObject({ status: 0 });

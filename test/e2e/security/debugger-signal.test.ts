@@ -62,7 +62,7 @@ function testOn(node: string): void {
     ['dsh --fallback=local true', 'agent.cjs'],
     ['dshctl --version', 'dshctl.js'],
     ['dsh-classic --help', 'dsh-classic.js'],
-    ['../lib/dsh/packaging/shims/dsh-slurm --run squeue', 'slurm.js'],
+    ['../lib/dsh/bin/slurm/squeue', 'slurm.js'],
     ['dshexec --probe', '-'],
   ])('%s keeps its inspector closed', async (line, script) => {
     expect((await run(line.split(' ')))[0]).toBe(`${script} closed\n`);

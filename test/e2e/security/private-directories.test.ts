@@ -43,7 +43,7 @@ describe('a private directory', { tags: ['root'] }, () => {
     make(home, victim, 0o700);
     const { prefix } = installation;
     const env = {
-      PATH: `${prefix}/bin:${prefix}/lib/dsh/packaging/shims:/usr/bin:/bin`,
+      PATH: `${prefix}/bin:${prefix}/lib/dsh/bin/slurm:/usr/bin:/bin`,
       HOME: home,
       DSH_AGENT_IDLE: '1',
     };
@@ -72,9 +72,7 @@ describe('a private directory', { tags: ['root'] }, () => {
       ['dshctl rerun --failed', persistent],
       ['dshctl logs 1', persistent],
       ['dshctl kill 1', persistent],
-      ['dsh-slurm --run squeue', persistent],
-      ['dshctl shims remove --all', `${home}/.local/share/dsh-shims`],
-      ['dshctl shims slurm', `${home}/.local/share/dsh-shims`],
+      ['squeue', persistent],
     ])('is rejected by %s', (line, path) => {
       attack(path);
       const { status, output } = run(line);

@@ -1,7 +1,4 @@
-/**
- * Runs programs and job scripts that were written for Slurm against the commands of `dshctl shims
- * slurm`.
- */
+/** Runs programs and job scripts that were written for Slurm against dsh's Slurm commands. */
 import { describe, test } from 'vitest';
 import { batchTags, useBatchLab } from '../../fixtures/batch-lab.ts';
 

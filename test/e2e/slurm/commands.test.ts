@@ -1,5 +1,5 @@
 /**
- * Tests the commands of `dshctl shims slurm`, and compares their output with that of a real Slurm
+ * Tests dsh's Slurm commands, and compares their output with that of a real Slurm
  * on the same hosts.
  */
 import { beforeAll, describe, test } from 'vitest';
@@ -35,23 +35,20 @@ const scripts = {
 
 describe('compared with a real Slurm', { tags: [...batchTags, 'slurm-wlm'] }, () => {
   const { lab, sh } = useBatchLab();
-  let real: Record<string, string>;
+  let useReal: string;
   beforeAll(async () => {
-    real = { SLURM_CONF: await startSlurm(lab(), ['h1', 'h2', 'h3']) };
+    useReal = `export PATH=/usr/bin:$PATH SLURM_CONF=${await startSlurm(lab(), ['h1', 'h2', 'h3'])}`;
   });
 
-  test('the shims defer to it and do not overwrite its commands', async ({ expect }) => {
-    expect((await sh('sinfo -ho %P', real)).stdout).toBe('all*\n');
+  test('the order of PATH decides which one runs', async ({ expect }) => {
+    expect((await sh(`${useReal}; sinfo -ho %P`)).stdout).toBe('all*\n');
     expect((await sh('sinfo -ho %P')).stdout).toBe('dsh*\n');
-    expect(await sh('touch srun; dshctl shims slurm --dir .; echo $?; ls')).toMatchObject({
-      stdout: '1\nsrun\n',
-    });
   });
 
   test.concurrent.for(Object.entries(scripts))(
     'the output is the same for %s',
     async ([, script], { expect }) => {
-      const [ours, theirs] = await Promise.all([sh(script), sh(script, real)]);
+      const [ours, theirs] = await Promise.all([sh(script), sh(`${useReal}; ${script}`)]);
       expect(theirs.stdout, theirs.stderr).not.toBe('');
       expect(ours).toMatchObject({ status: theirs.status, stdout: theirs.stdout, stderr: '' });
     },

@@ -1,4 +1,4 @@
-/** Runs Python libraries that submit Slurm jobs against the commands of `dshctl shims slurm`. */
+/** Runs Python libraries that submit Slurm jobs against dsh's Slurm commands. */
 import { describe, test } from 'vitest';
 import { condaPrefix } from '../../../tools/provision/conda-environments.mjs';
 import { batchTags, useBatchLab } from '../../fixtures/batch-lab.ts';

@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 
 const root = join(import.meta.dirname, '../../..');
 const privatePathPattern =
-  /tmp\\?\/dsh-|XDG_RUNTIME_DIR['"\]}]*\/|getenv\("XDG_RUNTIME_DIR|state\/dsh|}\/dsh-shims/;
+  /tmp\\?\/dsh-|XDG_RUNTIME_DIR['"\]}]*\/|getenv\("XDG_RUNTIME_DIR|state\/dsh/;
 
 function readCode(path: string): string {
   return readFileSync(join(root, path), 'utf8')

@@ -2,7 +2,7 @@
 import { readLink } from '../../../src/system/read-files.ts';
 import type { Lab } from '../../lab/cluster.ts';
 import { findByArguments } from '../../lab/process-table.ts';
-import { projectDirectory } from '../../lab/project-paths.ts';
+import { projectDirectory, slurmDirectory } from '../../lab/project-paths.ts';
 import { startSlurm } from '../../lab/slurm.ts';
 import { runOn, startBenchLab, warmUp } from '../bench-lab.ts';
 import type { BenchContext } from '../context.ts';
@@ -12,7 +12,6 @@ import { median } from '../statistics.ts';
 import { timeInterleaved } from '../timing.ts';
 
 const NODES = ['h2', 'h3', 'h4', 'h5'];
-const SHIM = `${projectDirectory}/packaging/shims/dsh-slurm --run`;
 const TIMEOUT_MS = 600_000;
 
 /** Runs the measurements that docs/benchmarks.md describes. */
@@ -31,7 +30,7 @@ async function measureRates(context: BenchContext, lab: Lab): Promise<ResultRow[
   const commands = {
     array: script(`dshctl wait $(dsh -q --detach -x h1 --array 1-${many} true)`),
     loop: script(`dshctl wait $(seq ${many} | xargs -n1 dsh -q --detach -x h1 --wait true)`),
-    shim: script(`${SHIM} ${sbatch} -W -x h1`),
+    dshSbatch: script(`${slurmDirectory}/${sbatch} -W -x h1`),
     // Slurm's own --wait polls with a growing delay.
     ...(slurm && {
       slurm: script(
@@ -54,7 +53,7 @@ async function measureRates(context: BenchContext, lab: Lab): Promise<ResultRow[
   return [
     makeRow(['jobs', 'job rate, `dsh --detach --array`'], rate('array', many)!, 'jobs/s', {
       '`dsh --detach --wait` for each job': rate('loop', many),
-      "dsh's `sbatch --array`": rate('shim', few),
+      "dsh's `sbatch --array`": rate('dshSbatch', few),
       "Slurm's `sbatch --array`": rate('slurm', few),
       'task-spooler, on one host': rate('tsp', many),
     }),
@@ -100,12 +99,12 @@ async function measureQueue(lab: Lab, store: string, submission: string) {
   const times = {
     submitSeconds: await timeSeconds(submission),
     listSeconds: await timeSeconds('dshctl jobs'),
-    expandSeconds: await timeSeconds(`${SHIM} squeue -r`),
+    expandSeconds: await timeSeconds(`${slurmDirectory}/squeue -r`),
   };
   const service = findByArguments(
     (argv) => argv[2] === `${projectDirectory}/dist/job-service.js`,
   ).find(({ pid }) => readLink(`/proc/${pid}/cwd`)?.endsWith(`/jobs-${store}`));
   const residentMebibytes = readResidentMebibytes(service!.pid);
-  await run(`${SHIM} scancel --me`);
+  await run(`${slurmDirectory}/scancel --me`);
   return { ...times, residentMebibytes };
 }

@@ -1,12 +1,23 @@
 /** Writes and removes a cluster's configuration on this host (`src/system/membership.ts`). */
-import { chmodSync, mkdirSync, rmSync } from 'node:fs';
+import { randomUUID } from 'node:crypto';
+import {
+  chmodSync,
+  mkdirSync,
+  realpathSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { hostname } from 'node:os';
 import { dirname } from 'node:path';
+import { getSystemErrorMap } from 'node:util';
 import {
   listLinesExcept,
   mergeClusterFile,
   nameInLine,
 } from '../../../core/cluster/cluster-edits.ts';
+import { orUndefined } from '../../../core/result.ts';
 import {
   type ClusterDirectories,
   type Membership,
@@ -15,7 +26,6 @@ import {
   readMemberships,
 } from '../../../system/membership.ts';
 import { readText } from '../../../system/read-files.ts';
-import { removeIfEmpty, replaceFile, resolveLinks } from '../../shims/files.ts';
 import { type ClusterState, readClusterState, readIfExists } from '../cluster-config.ts';
 import type { StartRequest } from './protocol.ts';
 
@@ -91,7 +101,7 @@ export function removeEntries(directory: string, names: readonly string[]): void
   // A process that is exiting may still create a file.
   for (const name of names)
     rmSync(`${directory}/${name}`, { recursive: true, force: true, maxRetries: 3 });
-  removeIfEmpty(directory);
+  orUndefined(() => rmdirSync(directory));
 }
 
 /**
@@ -101,7 +111,23 @@ export function removeEntries(directory: string, names: readonly string[]): void
  */
 export function updateFile(path: string, text: string, mode: number): boolean {
   const isChanged = readText(path)?.trimEnd() !== text.trimEnd();
-  if (isChanged) replaceFile(resolveLinks(path), `${text.trimEnd()}\n`, mode);
+  if (isChanged)
+    replaceFile(orUndefined(() => realpathSync(path)) ?? path, `${text.trimEnd()}\n`, mode);
   chmodSync(path, mode);
   return isChanged;
+}
+
+function replaceFile(path: string, text: string, mode: number): void {
+  const temporary = `${dirname(path)}/.dsh-${randomUUID()}`;
+  try {
+    writeFileSync(temporary, text, { mode, flag: 'wx', flush: true });
+    chmodSync(temporary, mode);
+    renameSync(temporary, path);
+  } catch (error) {
+    // The file may not exist, and the first error is the one to report.
+    orUndefined(() => rmSync(temporary));
+    const { errno = 0, message } = error as NodeJS.ErrnoException;
+    const reason = getSystemErrorMap().get(errno)?.[1] ?? message;
+    throw new Error(`cannot write ${path}: ${reason}`, { cause: error });
+  }
 }

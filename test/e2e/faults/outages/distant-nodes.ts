@@ -51,14 +51,14 @@ END
     expect(status).toMatch(/^h2 .* [\d.]+ms +no /m);
   });
 
-  test('a compiler shim runs locally while a node warms up', { tags }, async () => {
+  test('a compilation runs locally while a node warms up', { tags }, async () => {
     await lab.check(String.raw`rm -f /var/tmp/dsh-$UID/history; echo 'int x;' >fast.h
-      printf '#ifdef __OPTIMIZE__\n#include "fast.h"\n#endif\n' >shim.c
-      dshctl shims compilers --dir $PWD/shims gcc; PATH=$PWD/shims:$PATH gcc -O -c shim.c
-      dshctl shims remove compilers --dir $PWD/shims`);
+      printf '#ifdef __OPTIMIZE__\n#include "fast.h"\n#endif\n' >main.c
+      seq 200 | sed "s/.*/int f&(int x) { return x * &; }/" >>main.c
+      echo 'all: ; gcc -O -c main.c' >Makefile; dsh-make; dsh-make`);
     const listJobs = () => lab.check('dshctl jobs --finished -n 2');
-    await expect.poll(listJobs, { timeout: 60_000 }).toMatch(/ h[23] .* gcc -pipe -c shim\.c/);
-    expect(await listJobs()).toMatch(/ h1 .* gcc -O -c shim\.c/);
+    await expect.poll(listJobs, { timeout: 60_000 }).toMatch(/ h[23] .* gcc -pipe -c main\.c/);
+    expect(await listJobs()).toMatch(/ h1 .* gcc -O -c main\.c/);
     // The warm-up does not optimize, so only the local preprocessor can have found this header.
     expect(await lab.check('cat /var/tmp/dsh-$UID/profiles/*')).toMatch(/\/fast\.h$/m);
   });

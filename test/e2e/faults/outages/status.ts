@@ -22,14 +22,15 @@ open('done', 'w').close()
 /** Defines the tests. */
 export default function defineTests(lab: OutageLab): void {
   test('jobs are listed as disconnected, and can be canceled meanwhile', async () => {
-    await lab.check(`echo 'touch $1.started; until [ -e go ]; do sleep 0.2; done; echo $1; exit $2' >job
-      dshctl shims slurm --dir shims`);
+    await lab.check(
+      `echo 'touch $1.started; until [ -e go ]; do sleep 0.2; done; echo $1; exit $2' >job`,
+    );
     // Slurm jobs wait for idle CPUs, which a busy machine lacks.
     const editCluster = (edit: string) =>
       lab.check(`sed -i '${edit}' ~/.config/dsh/cluster; dshctl up`);
     await editCluster('/^h2/s/$/ cpus=64/');
     onTestFinished(async () => void (await editCluster('s/ cpus=64//')));
-    const slurm = 'PATH=$PWD/shims:$PATH;';
+    const slurm = 'PATH=~/.local/lib/dsh/bin/slurm:$PATH;';
     const srun = lab.run(`${slurm} srun -w h2 sh job srun 0`);
     const batch = await lab.check(
       `${slurm} sbatch --parsable -w h2 -o out --wrap 'sh job batch 3'`,

@@ -64,7 +64,7 @@ const usable: readonly Scenario[] = [
   },
   {
     title: 'a batch job runs its script, starts a step and submits another job',
-    script: `dshctl shims slurm >/dev/null; PATH=~/.local/share/dsh-shims/slurm:$PATH; cd $(mktemp -d)
+    script: `PATH=/usr/local/lib/dsh/bin/slurm:$PATH; cd $(mktemp -d)
       sbatch -Q -W -o out -w h$((\${#on} ? 2 : 1)) --wrap 'srun echo step; squeue -h -o %T; sbatch -Q -W -o out2 --wrap "echo inner"' >/dev/null
       cat out out2`,
     expected: 'step\nRUNNING\ninner\n',

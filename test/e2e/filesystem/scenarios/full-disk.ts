@@ -57,7 +57,7 @@ const scenarios: readonly Scenario[] = [
   },
   {
     title: 'a batch job completes although another command fills a disk',
-    script: `dshctl shims slurm >/dev/null 2>&1; PATH=~/.local/share/dsh-shims/slurm:$PATH
+    script: `PATH=/usr/local/lib/dsh/bin/slurm:$PATH
       job=$(sbatch --parsable -w h2 --wrap 'touch up; until [ -e down ]; do sleep 0.1; done')
       sbatch -d afterok:$job --wrap 'touch successor' >/dev/null; wait_for test -e up || exit
       $on sh -c 'head -c 3M /dev/zero >small/f' 2>/dev/null; echo $?

@@ -172,7 +172,7 @@ describe('a long recipe command', () => {
     snakemake: work,
     'tuned-cc': `${work}; : -march=native`,
     recurse: `${work}; make -v`,
-    shim: `${work}; ${dsh.path} --version`,
+    wrapper: `${work}; ${dsh.path} --version`,
     sccache: work,
     serve: '[ -z "$SERVES" ] || { sleep 2 >/dev/null 2>&1 & }',
     'custom-shell': 'exec sh "$@"',
@@ -219,7 +219,7 @@ describe('a long recipe command', () => {
     ['not submitted', 'true || if true; then A="b c" nice gmake; fi'],
     ['not submitted', './mk -v'],
     ['not submitted', './recurse'],
-    ['not submitted', './shim'],
+    ['not submitted', './wrapper'],
     ['not submitted', './sccache'],
   ])('is placed "%s" with: %s', async (expected, command) => {
     expect(await placeKnown(`${work}; ${command}`)).toBe(expected);
