@@ -108,7 +108,7 @@ function readInitialLoad(procfs: string): LoadAverage {
     text = readFileSync(path, 'utf8');
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    throw new Error(`cannot read ${path} (${code}): --path.procfs must name a mounted /proc`, {
+    throw new Error(`cannot read ${path} (${code}): dshd needs a mounted /proc`, {
       cause: error,
     });
   }

@@ -28,11 +28,9 @@ const CAP_SYS_ADMIN = 1n << 21n;
 /** Probes now and then periodically, so that a fix takes effect without a restart. */
 export function startMountMonitor({
   listen,
-  skipMountProbe,
   mountProbeFile,
-}: Pick<DshdOptions, 'listen' | 'skipMountProbe' | 'mountProbeFile'>): MountMonitor {
-  if (mountProbeFile && !skipMountProbe)
-    return { read: () => readProbeFile(mountProbeFile), close() {} };
+}: Pick<DshdOptions, 'listen' | 'mountProbeFile'>): MountMonitor {
+  if (mountProbeFile) return { read: () => readProbeFile(mountProbeFile), close() {} };
   let support: MountSupport = 'unknown';
   let timer: NodeJS.Timeout | undefined;
   let isClosed = false;
@@ -45,7 +43,7 @@ export function startMountMonitor({
   }
 
   // Nodes on loopback addresses are all on one host, so they need no mount.
-  if (!skipMountProbe && !isLoopback(listen ?? '')) void update(RETRY_MS_MIN);
+  if (!isLoopback(listen ?? '')) void update(RETRY_MS_MIN);
   return {
     read: () => support,
     close() {

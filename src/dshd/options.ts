@@ -28,7 +28,7 @@ export function readOptions(dshd: ReturnType<typeof createDshd>['dshd']) {
     isHttpPortGiven: dshd.getOptionValueSource('httpPort') !== 'default',
     policy: /[./]/.test(policy) ? resolve(policy) : policy,
     procfs: values['path.procfs'],
-    sysfs: values['path.sysfs'],
+    sysfs: '/sys',
     stateDirectory: stateDir,
   };
 }

@@ -45,7 +45,8 @@ function openService(): Service {
       daemons: new Map(),
       waiters: new Set(),
       credentials: [],
-      retryDelayMs: parseDurationMs(process.env['DSH_RETRY_DELAY'] ?? '') ?? DEFAULT_RETRY_DELAY_MS,
+      retryDelayMs:
+        parseDurationMs(process.env['DSH_TEST_RETRY_DELAY'] ?? '') ?? DEFAULT_RETRY_DELAY_MS,
       wake,
     };
   } catch (error) {

@@ -49,8 +49,7 @@ static bool has_interactive_program(void)
 static bool is_enabled(void)
 {
 	const char *type = getenv_nonempty("TERM");
-	return type != NULL && strcmp(type, "dumb") != 0 && getenv_nonempty("DSH_NO_STATUS") == NULL &&
-	       terminal_size().ws_row >= ROWS_MIN;
+	return type != NULL && strcmp(type, "dumb") != 0 && terminal_size().ws_row >= ROWS_MIN;
 }
 
 static bool is_in_foreground(void)

@@ -24,7 +24,7 @@ enum {
 	GPUS_MAX = 16,
 };
 
-static struct options parsed;
+static struct options parsed = {.coherence_timeout_ms = DEFAULT_COHERENCE_TIMEOUT_MS};
 static bool is_given[OPTION_COUNT];
 
 /* Options that cannot be combined, with advice for the error message. */
@@ -108,25 +108,19 @@ static void set_option(enum option_id id, char *value)
 static void apply_defaults(void)
 {
 	const char *remote_shell = getenv_nonempty("DSH_RSH");
-	const char *coherence = getenv_nonempty("DSH_COHERENCE");
-	const char *timeout = getenv_nonempty("DSH_COHERENCE_TIMEOUT");
 	const char *lease = getenv_nonempty("DSH_LEASE");
+	/* This variable carries --dsh-exclude to the commands of a build. */
 	const char *excluded = getenv_nonempty("DSH_EXCLUDE");
 	if (!is_given[OPTION_HOST] && excluded != NULL)
 		parse_nodes("DSH_EXCLUDE", excluded, &parsed.excluded_nodes);
 	if (parsed.remote_shell == NULL)
 		parsed.remote_shell = remote_shell != NULL ? remote_shell : "ssh";
-	if (!is_given[OPTION_COHERENCE])
-		parsed.coherence = parse_coherence("DSH_COHERENCE", coherence != NULL ? coherence : "auto");
 	if (!is_given[OPTION_LEASE] && lease != NULL)
 		parsed.lease_ms = parse_lease("DSH_LEASE", lease);
 	parsed.uses_node_system |= getenv_nonempty("DSH_NODE_SYSTEM") != NULL;
+	/* srun sets this variable for dsh alone. */
 	parsed.parent_job_id = getenv_nonempty("DSH_PARENT_JOB");
 	unsetenv("DSH_PARENT_JOB");
-	if (!is_given[OPTION_COHERENCE_TIMEOUT])
-		parsed.coherence_timeout_ms = timeout != NULL
-		                                      ? parse_duration("DSH_COHERENCE_TIMEOUT", timeout)
-		                                      : DEFAULT_COHERENCE_TIMEOUT_MS;
 }
 
 static bool needs_gpu(void)

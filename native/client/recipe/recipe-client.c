@@ -33,20 +33,6 @@ static struct {
 	const char *node;
 } recipe;
 
-/*
- * Returns the lease of a recipe command, or 0 for the agent's default. A build waits that long for a node that
- * has disappeared, so DSH_LEASE, which users raise for their long jobs, can only shorten it.
- */
-static uint64_t choose_recipe_lease_ms(uint64_t general_lease_ms)
-{
-	/* Mirrors the agent's default for recipe commands. */
-	enum { DEFAULT_RECIPE_LEASE_MS = 15000 };
-	const char *lease = getenv_nonempty("DSH_RECIPE_LEASE");
-	if (lease != NULL)
-		return parse_lease("DSH_RECIPE_LEASE", lease);
-	return general_lease_ms < DEFAULT_RECIPE_LEASE_MS ? general_lease_ms : 0;
-}
-
 struct options *read_recipe_options(char *argv[])
 {
 	static struct options options;
@@ -56,7 +42,6 @@ struct options *read_recipe_options(char *argv[])
 	options.is_recipe = options.allows_local_fallback = true;
 	/* The agent runs the second rerun locally, so a third would gain nothing. */
 	options.retries = getenv_nonempty("DSH_NO_RERUN") != NULL ? 0 : 2;
-	options.lease_ms = choose_recipe_lease_ms(options.lease_ms);
 	return &options;
 }
 

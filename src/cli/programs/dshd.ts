@@ -36,7 +36,9 @@ export function createDshd() {
       formatExamples(['Create the key for a system-wide cluster', 'dshd keygen /etc/dsh/key']),
     );
   return {
-    dshd: addProcessOptions(addNetworkOptions(addPlacementOptions(addClusterOptions(program)))),
+    dshd: addHiddenOptions(
+      addProcessOptions(addNetworkOptions(addPlacementOptions(addClusterOptions(program)))),
+    ),
     keygen,
   };
 }
@@ -97,28 +99,7 @@ function addPlacementOptions<Options extends OptionValues>(dshd: Command<[], Opt
       'discard the state of a node that has sent no load report for N gossip intervals of 1.5 s',
       integer(2, 10_000),
       5,
-    )
-    .option(
-      '--skip-mount-probe',
-      `do not test whether this node can mount callers' files
-
-Placement then assumes that it can. Use this option if the nodes share all files.`,
-    )
-    .option(
-      '--probe-mount',
-      `print whether this node can mount callers' files, and exit
-
-The result is yes, no, root-only or unknown.`,
-    )
-    .option(
-      '--mount-probe-file <FILE>',
-      `read the output of --probe-mount from FILE
-
-Use this option if dshd runs in a sandbox that users' logins do not have, and update FILE from outside the sandbox.`,
-      absolutePath,
-    )
-    .option('--path.procfs <DIR>', 'read procfs from DIR', absolutePath, '/proc')
-    .option('--path.sysfs <DIR>', 'read sysfs from DIR', absolutePath, '/sys');
+    );
 }
 
 function addNetworkOptions<Options extends OptionValues>(dshd: Command<[], Options>) {
@@ -183,6 +164,19 @@ If the default directory is not writable, dshd uses the directory of its socket.
 
 The command line overrides the file. See dsh.conf(5).`,
       nonEmpty,
+    );
+}
+
+/**
+ * dshd.service runs `--probe-mount` outside the daemon's sandbox, and passes the output through
+ * `--mount-probe-file`. Tests simulate a node's load with `--path.procfs`.
+ */
+function addHiddenOptions<Options extends OptionValues>(dshd: Command<[], Options>) {
+  return dshd
+    .addOption(new Option('--probe-mount').hideHelp())
+    .addOption(new Option('--mount-probe-file <FILE>').argParser(absolutePath).hideHelp())
+    .addOption(
+      new Option('--path.procfs <DIR>').argParser(absolutePath).default('/proc').hideHelp(),
     );
 }
 

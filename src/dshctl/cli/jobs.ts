@@ -21,8 +21,6 @@ export function defineJobs(program: Command): void {
     .argument('[JOB]', 'job ID, such as 41, 41_4, f17 or newton:41', parseJobArgument)
     .optionsGroup('Filters:')
     .option('--finished', 'list finished jobs, with their outcomes, CPU time and peak memory')
-    // The option's former name, for scripts that use it.
-    .addOption(new Option('--ended').implies({ finished: true }).hideHelp())
     .option(
       '--failed',
       'list failed jobs\n\nA detached job that you have killed does not count as failed.',

@@ -167,7 +167,6 @@ describe('dshctl', { tags: ['openssh-server', 'openssh-client'] }, () => {
         /^\d\d:\d\d:\d\d +f\d+ +\S+ +failed +h2 +[\d.]+m?s +\S+ +\S+ +SIGKILL +sh -c kill -9 \$\$$/m,
       );
       expect(stdout.trimEnd().split('\n')).toHaveLength(4);
-      expect((await sh('dshctl jobs --ended -n 3')).stdout, 'the former name').toMatch(/ SIGKILL /);
     });
 
     test.each(['1x', '-1'])('ID of %s is rejected as malformed', async (id) => {

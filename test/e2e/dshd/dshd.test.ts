@@ -70,7 +70,7 @@ describe('dshd with invalid input', () => {
     [['-f', '/nonexistent'], 1, /cannot read cluster file \/nonexistent: no such file/],
     [['--policy', 'best'], 1, /--policy 'best': expected one of fresh, loadavg, or the path/],
     [['--policy', '/dev/null'], 1, /--policy '\/dev\/null': /],
-    [['--path.procfs', '/nonexistent'], 1, /--path.procfs must name a mounted \/proc/],
+    [['--path.procfs', '/nonexistent'], 1, /dshd needs a mounted \/proc/],
     [['--listen', '192.0.2.1'], 1, /192.0.2.1|UDP port 8181: address not available/],
     [['--socket', '/proc/dshd.sock'], 1, /socket \/proc\/dshd.sock/],
     [['--key', '/nonexistent'], 1, /cannot read key file \/nonexistent: no such file/],

@@ -294,7 +294,7 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
   });
 
   test('retries a pending job whose start has failed', async () => {
-    const result = await sh(`export DSH_JOB_STORE=retry DSH_RETRY_DELAY=0.5; mkdir absent
+    const result = await sh(`export DSH_JOB_STORE=retry DSH_TEST_RETRY_DELAY=0.5; mkdir absent
       dsh --detach --sh 'until [ -e moved ]; do sleep 0.1; done'
       (cd absent; dsh --detach --after 1 echo ran); mv absent moved
       until dshctl jobs | grep -q 'will retry: cannot enter'; do sleep 0.1; done

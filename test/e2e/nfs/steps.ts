@@ -18,9 +18,7 @@ export function testSteps({ lab, read }: Hosts): void {
     const step = join(lab().directory, 'step');
     const compiled = await runCommand(['gcc', '-O2', '-static', '-o', step, `${fixtures}/step.c`]);
     expect(compiled).toMatchObject({ status: 0, stderr: '' });
-    const line = await read(`${fixtures}/steps ${steps} ${step} h2 h3`, {
-      DSH_COHERENCE: coherence,
-    });
+    const line = await read(`${fixtures}/steps ${steps} ${step} h2 h3 ${coherence}`);
     console.log(`coherence ${coherence}: ${line}`);
     return line;
   }

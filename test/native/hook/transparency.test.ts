@@ -114,7 +114,7 @@ test.each([
   ['dsh-make --dsh-trace', 125],
   ['dsh-make --dsh-trace=/missing/x', 125],
   ['dsh-make --dsh-exclude=', 125],
-  ['DSH_RECIPE_LEASE=soon dsh-make', 125],
+  ['DSH_LEASE=soon dsh-make', 125],
   ['dsh-build', 125],
   ['dsh-build -j4', 125],
   ['dsh-build missing', 127],

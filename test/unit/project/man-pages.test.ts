@@ -62,7 +62,8 @@ describe('dsh(1)', () => {
     expect(statusHelp!.split('Examples')[0]!.match(/\b\d{3}\b/g)).toEqual(documented);
   });
 
-  it('documents every environment variable that dsh reads, except those for tests', () => {
+  it('documents every environment variable that dsh reads, except internal ones', () => {
+    const internal = ['DSH_EXCLUDE', 'DSH_PARENT_JOB'];
     const sources = ['src/agent', 'native/client'].flatMap((directory) =>
       readdirSync(join(root, directory), { recursive: true, encoding: 'utf8' })
         .filter((path) => /\.(tsx?|c)$/.test(path))
@@ -74,7 +75,7 @@ describe('dsh(1)', () => {
     const documented = readManualList('dsh.1', 'ENVIRONMENT').map(({ tag }) =>
       tag.replace('Ev ', ''),
     );
-    expect(documented).toEqual(expect.arrayContaining(found));
+    expect([...documented, ...internal]).toEqual(expect.arrayContaining(found));
     expect(found.length).toBeGreaterThan(3);
   });
 });

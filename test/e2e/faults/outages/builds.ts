@@ -21,7 +21,7 @@ dsh-make warm.o`;
 
 /** Defines the tests. */
 export default function defineTests(lab: OutageLab): void {
-  const make = 'DSH_RECIPE_LEASE=3 dsh-make -j20 -k';
+  const make = 'DSH_LEASE=3 dsh-make -j20 -k';
 
   /** Creates the scripts, and makes sure that their recipe commands start on h2. */
   async function prepare(scripts: Readonly<Record<string, string>>): Promise<string[]> {

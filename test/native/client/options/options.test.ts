@@ -115,13 +115,12 @@ test('sizes and durations have the same syntax as in the other programs', async 
 });
 
 test('an option overrides its environment variable, and an empty variable is ignored', async () => {
-  const env = { DSH_RSH: 'ssh -p 22', DSH_COHERENCE: 'on', DSH_COHERENCE_TIMEOUT: '5' };
+  const env = { DSH_RSH: 'ssh -p 22' };
   expect(await captureRequest([], env)).toMatchObject({ remoteShell: 'ssh -p 22' });
   expect(await captureRequest(['-e', 'ssh'], env)).toMatchObject({ remoteShell: 'ssh' });
-  const empty = { DSH_RSH: '', DSH_COHERENCE: '', DSH_COHERENCE_TIMEOUT: '' };
+  const empty = { DSH_RSH: '' };
   expect(await captureRequest([], empty)).toMatchObject({ remoteShell: 'ssh' });
-  const wrong = { DSH_COHERENCE: 'yes', DSH_COHERENCE_TIMEOUT: 'long' };
-  await captureRequest(['--coherence=on', '--coherence-timeout=5'], wrong);
+  const wrong = { DSH_LEASE: 'long' };
   expect(await waitForExit(dsh.start(['--version'], { env: wrong }))).toMatchObject({ status: 0 });
 });
 
@@ -200,12 +199,6 @@ describe('a usage error is one line that names the option, the value and the fix
       stdout: '',
       stderr,
     });
-  });
-
-  test('also for an invalid environment variable', async () => {
-    const child = dsh.start(['ls'], { env: { DSH_COHERENCE: 'yes' } });
-    const stderr = 'dsh: DSH_COHERENCE yes: expected auto, on or off\n';
-    expect(await waitForExit(child)).toMatchObject({ status: 125, stderr });
   });
 });
 

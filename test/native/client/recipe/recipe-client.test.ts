@@ -86,12 +86,12 @@ describe('a recipe command', () => {
     }
   });
 
-  test('gets a longer lease only from DSH_RECIPE_LEASE', async () => {
+  test('gets its lease from DSH_LEASE', async () => {
     await run(`${busy('first')}; true`);
     for (const [environment, leaseMs] of [
       [{ DSH_LEASE: '3' }, 3000],
-      [{ DSH_LEASE: '7d' }, undefined],
-      [{ DSH_LEASE: '3', DSH_RECIPE_LEASE: '1h' }, 3_600_000],
+      [{}, undefined],
+      [{ DSH_LEASE: '1h' }, 3_600_000],
     ] as const) {
       const recipe = startCommand(`${busy('first')}; true`, environment);
       const client = await agent.accept();
