@@ -2,6 +2,7 @@
 import { statSync } from 'node:fs';
 import { constants } from 'node:os';
 import { basename, resolve } from 'node:path';
+import { BOOLEAN_SYNTAX, parseBoolean } from '../core/text/boolean.ts';
 import { ARRAY_SYNTAX, parseArray } from '../core/detached/array-indices.ts';
 import { parseDependency } from '../core/detached/dependencies.ts';
 import type { Submission } from '../core/wire/job-service.ts';
@@ -65,7 +66,9 @@ async function parseSubmission(options: ParsedOptions, isAllocation: boolean): P
     remoteShell: process.env['DSH_RSH'] || 'ssh',
     array: options.get('array'),
     dependency: options.get('dependency') ?? '',
-    ifUnsatisfiable: options.get('kill-on-invalid-dep') === 'yes' ? 'canceled' : 'pending',
+    ifUnsatisfiable: options.read('kill-on-invalid-dep', parseBoolean, BOOLEAN_SYNTAX)
+      ? 'canceled'
+      : 'pending',
     retries: isAllocation || options.has('no-requeue') ? 0 : REQUEUES_MAX,
     isHeld: options.has('hold'),
     beginMs: options.read(

@@ -1,4 +1,5 @@
 /** Tells the daemon what the current user's commands need in order to see their files. */
+import { isVariableOn } from '../core/text/boolean.ts';
 import type { JobConstraints } from '../core/wire/constraints.ts';
 
 /** The part of a request that says what kind of mount a command needs. */
@@ -7,7 +8,7 @@ export type MountNeed = Pick<JobConstraints, 'mount'>;
 /** Returns the need of a command with these options. The default is a command without options. */
 export function getMountNeed(
   command: { readonly usesNodeSystem: boolean; readonly skipsMount?: true } = {
-    usesNodeSystem: !!process.env['DSH_NODE_SYSTEM'],
+    usesNodeSystem: isVariableOn(process.env, 'DSH_NODE_SYSTEM'),
   },
 ): MountNeed {
   // With --node-system, only a login can tell whether the node shares the remaining directories.

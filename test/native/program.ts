@@ -4,13 +4,14 @@ import { chmodSync, copyFileSync, mkdirSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { isVariableOn } from '../../src/core/text/boolean.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const buildDirectory = join(root, 'build');
 const builtTargets = new Set<string>();
 
 /** True with DSH_TEST_SANITIZED=1, which makes tests use the programs built with sanitizers. */
-export const isSanitized = process.env.DSH_TEST_SANITIZED !== undefined;
+export const isSanitized = isVariableOn(process.env, 'DSH_TEST_SANITIZED');
 
 /**
  * The path of the runner. DSH_TEST_NATIVE selects another build or a wrapper

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <strings.h>
 
 #include "diagnostic.h"
 #include "memory.h"
@@ -178,4 +179,26 @@ const char *getenv_nonempty(const char *name)
 {
 	const char *value = getenv(name);
 	return value == NULL || value[0] == '\0' ? NULL : value;
+}
+
+int parse_boolean(const char *text, size_t length)
+{
+	/* False and true alternate. */
+	static const char *const words[] = {"0", "1", "false", "true", "no", "yes", "off", "on", "", NULL};
+	while (length > 0 && (text[length - 1] == ' ' || text[length - 1] == '\t'))
+		length -= 1;
+	for (int i = 0; words[i] != NULL; i += 1) {
+		if (strlen(words[i]) == length && strncasecmp(text, words[i], length) == 0)
+			return i % 2;
+	}
+	return -1;
+}
+
+bool getenv_boolean(const char *name)
+{
+	const char *text = getenv(name);
+	int value = text != NULL ? parse_boolean(text, strlen(text)) : 0;
+	if (value < 0)
+		usage_error("%s %s: expected 1, true, yes or on, or 0, false, no or off", name, text);
+	return value == 1;
 }

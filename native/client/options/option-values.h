@@ -5,6 +5,7 @@
 #ifndef DSH_OPTION_VALUES_H
 #define DSH_OPTION_VALUES_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -42,6 +43,13 @@ void parse_nodes(const char *name, const char *text, struct string_list *list);
 void string_list_add(struct string_list *list, const char *value);
 /* Like getenv(3), but also returns NULL for an empty value. */
 const char *getenv_nonempty(const char *name);
+/*
+ * Parses `length` bytes as a boolean, with the syntax of src/core/text/boolean.ts. Returns 1 or 0, or -1
+ * instead of exiting if they are invalid.
+ */
+int parse_boolean(const char *text, size_t length);
+/* Returns whether a boolean environment variable is on. Exits with a usage error if its value is invalid. */
+bool getenv_boolean(const char *name);
 /* Returns the argument vector for `--sh TEXT ARGUMENT...`: /bin/sh -c TEXT sh ARGUMENT... It is never freed. */
 char **build_shell_command(const char *text, char **arguments);
 

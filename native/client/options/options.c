@@ -117,7 +117,7 @@ static void apply_defaults(void)
 		parsed.remote_shell = remote_shell != NULL ? remote_shell : "ssh";
 	if (!is_given[OPTION_LEASE] && lease != NULL)
 		parsed.lease_ms = parse_lease("DSH_LEASE", lease);
-	parsed.uses_node_system |= getenv_nonempty("DSH_NODE_SYSTEM") != NULL;
+	parsed.uses_node_system |= getenv_boolean("DSH_NODE_SYSTEM");
 	/* srun sets this variable for dsh alone. */
 	parsed.parent_job_id = getenv_nonempty("DSH_PARENT_JOB");
 	unsetenv("DSH_PARENT_JOB");

@@ -151,6 +151,17 @@ static bool has_host_name(struct word word, const char *name)
 	return found != NULL && strspn(found + strlen(name), "._-") == 0;
 }
 
+/* Only the shell can evaluate a value such as $X, so any DSH_LOCAL=VALUE counts unless it is literally off. */
+static bool requests_local_node(struct word word)
+{
+	if (!has_word_prefix(word, "DSH_LOCAL="))
+		return false;
+	const char *value = word.text + strlen("DSH_LOCAL=");
+	size_t length = strcspn(value, " \t\n;");
+	bool is_quoted = length >= 2 && strchr("\"'", value[0]) != NULL && value[length - 1] == value[0];
+	return (is_quoted ? parse_boolean(value + 1, length - 2) : parse_boolean(value, length)) != 0;
+}
+
 static const char *check_word(const struct command_words *words, struct word previous)
 {
 	struct word word = words->word, path = find_absolute_path(word);
@@ -158,7 +169,7 @@ static const char *check_word(const struct command_words *words, struct word pre
 	if (has_word_prefix(word, "-D") ||
 	    (has_word_prefix(previous, "-D") && previous.text[previous.length - 1] == '='))
 		return NULL;
-	if (has_word_prefix(word, "DSH_LOCAL=") && word.text[strlen("DSH_LOCAL=")] != ' ')
+	if (requests_local_node(word))
 		return "requested";
 	if (is_node_local(path) || is_named_pipe(word) || writes_system_directory(words, previous, path))
 		return "paths";
@@ -184,7 +195,7 @@ static bool has_unread_stdin(void)
 
 const char *find_local_reason(char *const argv[])
 {
-	if (getenv_nonempty("DSH_LOCAL") != NULL)
+	if (getenv_boolean("DSH_LOCAL"))
 		return "requested";
 	if (getenv_nonempty("FAKEROOTKEY") != NULL)
 		return "privileges";

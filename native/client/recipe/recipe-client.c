@@ -41,7 +41,9 @@ struct options *read_recipe_options(char *argv[])
 	options.command = argv;
 	options.is_recipe = options.allows_local_fallback = true;
 	/* The agent runs the second rerun locally, so a third would gain nothing. */
-	options.retries = getenv_nonempty("DSH_NO_RERUN") != NULL ? 0 : 2;
+	options.retries = getenv_boolean("DSH_NO_RERUN") ? 0 : 2;
+	/* Reject a bad value even if the command stays local for another reason. */
+	getenv_boolean("DSH_LOCAL");
 	return &options;
 }
 

@@ -5,6 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
+import { isVariableOn } from '../../core/text/boolean.ts';
 import { validate } from '../../core/schema.ts';
 import { quoteForShell } from '../../core/text/shell-command.ts';
 import { isWritable } from '../../system/read-files.ts';
@@ -89,7 +90,9 @@ async function probeNode(
     dshexec: dshexecCommand(process.env),
     callerIds: `${process.getuid!()} ${process.getgid!()}`,
     directory: sentinelDirectory,
-    rootDirectoryId: process.env['DSH_NODE_SYSTEM'] ? undefined : readRootDirectoryId(),
+    rootDirectoryId: isVariableOn(process.env, 'DSH_NODE_SYSTEM')
+      ? undefined
+      : readRootDirectoryId(),
   };
   const program = readFileSync(`${installationRoot()}/dist/doctor-probe.js`, 'utf8');
   const input = `globalThis.dshDoctorRequest = ${JSON.stringify(request)};\n${program}`;

@@ -7,6 +7,7 @@ import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { isVariableOn } from '../../../src/core/text/boolean.ts';
 import { connectDaemon } from '../../../src/system/control-client.ts';
 import { renderAnimation } from '../../../tools/bench/recording/svg-animation.ts';
 import type { Lab } from '../../../tools/lab/cluster.ts';
@@ -23,7 +24,7 @@ import { openPage, startBrowser, takeScreenshot } from './fixtures/browser.ts';
 import { publishSampleQueue } from './fixtures/queue.ts';
 
 const BYTES_MAX = 200 * 1024;
-const POINTS = process.env.DSH_SCREENSHOTS ? 8 : 1;
+const POINTS = isVariableOn(process.env, 'DSH_SCREENSHOTS') ? 8 : 1;
 const TIMEOUT_MS = 240_000;
 const GIBIBYTE = 2 ** 30;
 
@@ -143,7 +144,7 @@ describe('screenshots', { tags: ['chromium', 'tmux'] }, () => {
       const { page } = await openPage(browser, url, { height: 1000 });
       await page.locator('.chart canvas').first().waitFor();
       await page.locator('section.gpus').getByText('allocated').first().waitFor();
-      if (process.env.DSH_SCREENSHOTS) {
+      if (isVariableOn(process.env, 'DSH_SCREENSHOTS')) {
         writeFileSync(`${projectDirectory}/docs/screenshots/top.svg`, top);
       }
       const sizes = [top.length, (await takeScreenshot(page, 'page')).length];

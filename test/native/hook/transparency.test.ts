@@ -114,6 +114,8 @@ test.each([
   ['dsh-make --dsh-trace', 125],
   ['dsh-make --dsh-trace=/missing/x', 125],
   ['dsh-make --dsh-exclude=', 125],
+  ['DSH_LOCAL=maybe dsh-make', 125],
+  ['DSH_NO_RERUN=maybe dsh-make', 125],
   ['DSH_LEASE=soon dsh-make', 125],
   ['dsh-build', 125],
   ['dsh-build -j4', 125],

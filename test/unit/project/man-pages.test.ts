@@ -70,7 +70,7 @@ describe('dsh(1)', () => {
         .map((path) => read(`${directory}/${path}`)),
     );
     const found = sources.flatMap(
-      (text) => text.match(/(?<=\['|getenv_nonempty\(")DSH_(?!TEST_)[A-Z_]+(?='\]|"\))/g) ?? [],
+      (text) => text.match(/(?<=\['|getenv_\w+\(")DSH_(?!TEST_)[A-Z_]+(?='\]|"\))/g) ?? [],
     );
     const documented = readManualList('dsh.1', 'ENVIRONMENT').map(({ tag }) =>
       tag.replace('Ev ', ''),

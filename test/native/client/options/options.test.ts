@@ -3,6 +3,7 @@
  */
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { isVariableOn } from '../../../../src/core/text/boolean.ts';
 import { parseDurationMs, parseSizeBytes } from '../../../../src/core/text/quantity.ts';
 import type { Request } from '../../../../src/core/wire/request.ts';
 import { waitForExit, prepareClient } from '../client.ts';
@@ -122,6 +123,27 @@ test('an option overrides its environment variable, and an empty variable is ign
   expect(await captureRequest([], empty)).toMatchObject({ remoteShell: 'ssh' });
   const wrong = { DSH_LEASE: 'long' };
   expect(await waitForExit(dsh.start(['--version'], { env: wrong }))).toMatchObject({ status: 0 });
+});
+
+describe('a boolean variable, in C and in TypeScript', () => {
+  test.each([
+    [true, ['1', 'true', 'Yes', 'ON', '1 \t']],
+    [false, ['0', 'False', 'no', 'off', '', '0 ']],
+  ])('is %s for %j', async (expected, values) => {
+    for (const value of values) {
+      const env = { DSH_NODE_SYSTEM: value };
+      expect((await captureRequest([], env)).usesNodeSystem, value).toBe(expected);
+      expect(isVariableOn(env, 'DSH_NODE_SYSTEM'), value).toBe(expected);
+    }
+  });
+
+  test.each(['2', 'o', 'none', '1 0'])('is an error for %j', async (value) => {
+    const env = { DSH_NODE_SYSTEM: value };
+    const message = `DSH_NODE_SYSTEM ${value}: expected 1, true, yes or on, or 0, false, no or off`;
+    const result = await waitForExit(dsh.start(['ls'], { env }));
+    expect(result).toMatchObject({ status: 125, stderr: `dsh: ${message}\n` });
+    expect(() => isVariableOn(env, 'DSH_NODE_SYSTEM')).toThrow(message);
+  });
 });
 
 test('sends a lease only if --lease or DSH_LEASE sets one', async () => {

@@ -184,6 +184,7 @@ describe('a long recipe command', () => {
   );
 
   test.each([
+    'export DSH_LOCAL = 0 # a comment',
     'SHELL := bash',
     'SHELL := /usr/bin/env bash',
     'SHELL := /bin/bash\n.SHELLFLAGS := -eu -o pipefail -c',
@@ -204,6 +205,8 @@ describe('a long recipe command', () => {
     ['local', './tuned-cc'],
     ['local', 'mkdir -p sub; cd sub && nice sh ../tuned-cc'],
     ['local', 'DSH_LOCAL="yes" true'],
+    ['local', 'DSH_LOCAL=$HOME true'],
+    ['anywhere', 'DSH_LOCAL=0 true; DSH_LOCAL="no" true'],
     ['local', '[ -d . ] || { true & }'],
     ['anywhere', 'true & wait'],
     ['local', ': -flto=jobserver'],
