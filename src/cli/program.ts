@@ -10,7 +10,7 @@ import { helpLayout } from './help.ts';
  * command override this default, so that a usage error is not mistaken for a failure of that
  * command.
  */
-export const USAGE_STATUS = 2;
+const USAGE_STATUS = 2;
 
 /**
  * Creates the root command of a program, with `-h`, `--help` and `--version`. Its subcommands

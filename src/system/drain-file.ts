@@ -21,7 +21,7 @@ const ENTRIES_MAX = 500;
 /**
  * The maximum duration of a drain. The limit guarantees that a node returns to service by itself.
  */
-export const DRAIN_MS_MAX = 86_400_000;
+const DRAIN_MS_MAX = 86_400_000;
 
 /** Returns whether any user has an active drain file on the local node. */
 export function hasActiveDrainFile(): boolean {

@@ -66,7 +66,7 @@ export async function timeInterleaved<Name extends string>(
  * Compiles `tools/bench/NAME.c` unless the current benchmark has already compiled it, and returns
  * the program's path.
  */
-export async function buildHelper({ directory }: BenchContext, name: string): Promise<string> {
+async function buildHelper({ directory }: BenchContext, name: string): Promise<string> {
   const program = `${directory}/${name}`;
   if (existsSync(program)) return program;
   const source = `${projectDirectory}/tools/bench/${name}.c`;

@@ -9,7 +9,7 @@ import { TICK_MS } from './table.ts';
  * own ssh process. Also, in a larger cluster, each peer sends its report to this daemon so rarely
  * that the peer would not stay eligible for jobs.
  */
-export const TUNNEL_PEERS_MAX = USABLE_TICKS * FAN_OUT_MAX;
+const TUNNEL_PEERS_MAX = USABLE_TICKS * FAN_OUT_MAX;
 
 /**
  * How long a command waits for tunnels to open. Commands wait for the first tunnel attempt to each

@@ -43,7 +43,11 @@ function describeBody(description: string, schema: v.GenericSchema, type = 'appl
   return { description, content: { [type]: { schema: resolver(schema) } } };
 }
 
-/** The parts of the OpenAPI document that are common to all routes. */
+/**
+ * The parts of the OpenAPI document that are common to all routes.
+ *
+ * @internal Only `npm run generate` uses it.
+ */
 export const documentation: GenerateSpecOptions['documentation'] = {
   info: {
     title: 'dshd',
