@@ -14,10 +14,10 @@
 #include <unistd.h>
 
 #include "bytes.h"
-#include "local/run-local.h"
-#include "placeholders.h"
 #include "descriptors.h"
+#include "local/run-local.h"
 #include "memory.h"
+#include "placeholders.h"
 #include "request/fields.h"
 
 static bool is_pipe_with_inode(int descriptor, ino_t inode)

@@ -13,11 +13,11 @@
 #include <unistd.h>
 
 #include "bytes.h"
+#include "command-paths.h"
 #include "environment.h"
 #include "fields.h"
 #include "frame.h"
 #include "memory.h"
-#include "command-paths.h"
 #include "signals.h"
 
 bool is_valid_variable(const char *entry)

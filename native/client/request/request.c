@@ -12,13 +12,13 @@
 #include "argument-files.h"
 #include "bytes.h"
 #include "caller.h"
+#include "command-paths.h"
 #include "diagnostic.h"
 #include "environment.h"
 #include "fields.h"
 #include "frame.h"
 #include "inherited/placeholders.h"
 #include "remote/coherence.h"
-#include "command-paths.h"
 
 /* The field tags of REQUEST. They mirror requestTags in src/core/wire/request.ts. */
 enum {

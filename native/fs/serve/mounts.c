@@ -9,9 +9,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "request.h"
 #include "kernel-abi.h"
 #include "memory.h"
+#include "request.h"
 
 static bool is_same_mount(const struct mount *mount, const struct mount *wanted)
 {
