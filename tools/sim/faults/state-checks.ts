@@ -164,12 +164,16 @@ export const checkReservations: Check = ({ world, scenario, reportViolation }) =
       for (const target of world.nodes) {
         for (const dispatcher of world.nodes) {
           if (dispatcher.index === target.index) continue;
-          const reserved =
-            target.daemon.state()!.reservations.jobs.get(dispatcher.node.id)?.size ?? 0;
+          const entries = target.daemon.state()!.reservations.jobs.get(dispatcher.node.id);
+          const reserved = entries?.size ?? 0;
           const live = countLiveJobs(dispatcher.daemon.state()!, target.node.id);
           const lastReported = reported.get(`${dispatcher.node.id}/${target.node.id}`) ?? live;
           const [least, most] = [Math.min(live, lastReported), Math.max(live, lastReported)];
-          if (reserved >= least && reserved <= most) continue;
+          if (
+            reserved >= least &&
+            reserved <= most + countOvertaken([...(entries?.values() ?? [])])
+          )
+            continue;
           const names = `${target.node.name} for ${dispatcher.node.name}`;
           reportViolation(
             'I3',
@@ -180,6 +184,18 @@ export const checkReservations: Check = ({ world, scenario, reportViolation }) =
     },
   };
 };
+
+/** On a healthy network, jitter reorders only packets that are sent within this time. */
+const JITTER_MS_MAX = 1;
+
+/** If a STATE packet overtakes a RESERVE, the job also has a placeholder until the next tick. */
+function countOvertaken(entries: readonly { job: number; reservedMs: number }[]): number {
+  const arrivalsMs = entries.filter(({ job }) => job >= 0).map(({ reservedMs }) => reservedMs);
+  return entries.filter(
+    ({ job, reservedMs }) =>
+      job < 0 && arrivalsMs.some((atMs) => atMs >= reservedMs && atMs - reservedMs < JITTER_MS_MAX),
+  ).length;
+}
 
 /** Decaying loads below this threshold are too small to appear in a report. */
 const NEGLIGIBLE_LOAD = 1 / 128;
