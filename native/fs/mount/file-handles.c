@@ -29,8 +29,7 @@ void handles_await_response(struct handles *handles, struct handle *handle,
 {
 	map_remove(&handles->by_request, handle->pending_request);
 	handle->pending_request = request == NULL ? 0 : request->unique;
-	handle->is_flushing =
-		request != NULL && (request->opcode == FUSE_FLUSH || request->opcode == FUSE_SETATTR);
+	handle->is_flushing = request != NULL && request->opcode == FUSE_FLUSH;
 	if (request != NULL)
 		map_put(&handles->by_request, request->unique, handle);
 }

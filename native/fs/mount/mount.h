@@ -247,8 +247,8 @@ void handles_release_directory(struct handles *handles, const struct fuse_in_hea
 
 /* Prepares a WRITE for forwarding, and acknowledges it at once if that is safe. */
 void prepare_write(struct remote_fs *fs, struct fuse_in_header *header, struct handle *handle);
-/* Prepares a SETATTR for forwarding. Its response confirms the command's writes, so that close(2) need not wait again. */
-void prepare_setattr(struct remote_fs *fs, const struct fuse_in_header *header);
+/* Lets a GETATTR or SETATTR confirm its command's writes to the file, so that close(2) need not wait again. */
+void flush_with_request(struct remote_fs *fs, const struct fuse_in_header *header);
 /* Handles MESSAGE_WRITE_CREDIT. */
 void set_write_credit(struct handles *handles, const struct write_credit *credit);
 /* Handles MESSAGE_WRITE_FAILED for the handle with this ID. */

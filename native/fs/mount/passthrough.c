@@ -162,7 +162,10 @@ static void prepare_to_forward(struct remote_fs *fs, struct fuse_in_header *head
 		kernel_respond(fs, header, 0, "", 0);
 		break;
 	case FUSE_SETATTR:
-		prepare_setattr(fs, header);
+		drop_pushed_attributes(fs, header->nodeid);
+		/* fall through */
+	case FUSE_GETATTR:
+		flush_with_request(fs, header);
 		break;
 	case FUSE_FALLOCATE:
 		drop_pushed_attributes(fs, header->nodeid);

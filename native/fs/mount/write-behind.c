@@ -86,17 +86,17 @@ void prepare_write(struct remote_fs *fs, struct fuse_in_header *header, struct h
 	               sizeof(struct fuse_write_out));
 }
 
-void prepare_setattr(struct remote_fs *fs, const struct fuse_in_header *header)
+void flush_with_request(struct remote_fs *fs, const struct fuse_in_header *header)
 {
-	drop_pushed_attributes(fs, header->nodeid);
 	/* Closing a locked file must wait in any case, because it releases the locks. */
 	if (map_get(&fs->locked, header->nodeid) != NULL)
 		return;
 	size_t cursor = 0;
 	for (struct handle *each; (each = map_next(&fs->handles.by_id, &cursor)) != NULL;)
 		if (each->nodeid == header->nodeid && each->origin.command == header->pid &&
-		    each->needs_flush) {
+		    each->needs_flush && !is_writing_elsewhere(&fs->handles, each)) {
 			handles_await_response(&fs->handles, each, header);
+			each->is_flushing = true;
 			return;
 		}
 }

@@ -27,9 +27,17 @@ static int respond_with_attributes(struct filesystem *fs, struct request *reques
 	return 0;
 }
 
+/* As on NFS, GETATTR and SETATTR flush the file. The remote node may send no FLUSH for the writes so far. */
+static void flush_handles(struct filesystem *fs, const struct inode *inode)
+{
+	for (struct handle *each = inode->handles; each != NULL; each = each->next)
+		flush_handle(fs, each);
+}
+
 int do_getattr(struct filesystem *fs, struct request *request)
 {
 	const struct fuse_getattr_in *in = request->in;
+	flush_handles(fs, request->inode);
 	int lost_error = find_lost_write(fs->server, request->command, request->inode);
 	if (lost_error == 0)
 		return respond_with_attributes(fs, request);
@@ -108,9 +116,7 @@ int do_setattr(struct filesystem *fs, struct request *request)
 		error = check_mode_change(fs, inode, in->mode);
 	if (error != 0)
 		return error;
-	/* The remote node relies on this, and may send no FLUSH for the writes so far. */
-	for (struct handle *each = inode->handles; each != NULL; each = each->next)
-		flush_handle(fs, each);
+	flush_handles(fs, inode);
 	if ((in->valid & FATTR_MODE && set_mode(fs, inode, in->mode & 07777) < 0) ||
 	    (errno = set_owner(fs, request)) != 0 || (in->valid & FATTR_SIZE && set_size(fs, request) < 0) ||
 	    (in->valid & time_flags && set_times(fs, inode, in) < 0))

@@ -158,7 +158,7 @@ const allowedDifferences: readonly (readonly [string, RegExp])[] = [
   ['ssh connection', /^variable (?:SSH_CLIENT|SSH_CONNECTION|_):/],
   [
     'secrets',
-    /^file .*(?:\/\.ssh\b|'\.ssh'|\/tmp.*dsh-|\/etc\/(?:g?shadow-?|ssl\/private), |\/partial, )/,
+    /^file .*(?:\/\.ssh\b|'\.ssh'|\/tmp.*dsh-|\/etc\/(?:g?shadow-?|\.pwd\.lock|ssl\/private), |\/partial, )/,
   ],
   [
     'system directories are read-only',

@@ -76,11 +76,12 @@ END`,
     expected: "dd: closing output file 'f': Disk quota exceeded\n1\n",
   },
   ...[
-    ['write', "os.write(f, b'<EDQUOT>'), os.utime(f)"],
-    ['close', "os.write(f, b'<close:EDQUOT>'), os.utime(f)"],
-    ['a later write', "os.write(f, b'good'), os.utime(f), os.write(f, b'<EDQUOT>')"],
+    ['write, despite futimens', "os.write(f, b'<EDQUOT>'), os.utime(f)"],
+    ['close, despite fstat', "os.write(f, b'<close:EDQUOT>'), os.fstat(f)"],
+    ['close, despite futimens', "os.write(f, b'<close:EDQUOT>'), os.utime(f)"],
+    ['a write after futimens', "os.write(f, b'good'), os.utime(f), os.write(f, b'<EDQUOT>')"],
   ].map(([title, steps]) => ({
-    title: `a program that sets the times before closing gets the error of ${title}`,
+    title: `a program gets the error of ${title}`,
     script: `$on python3 - <<'END' 2>/dev/null
 ${calls}
 f = os.open('f', os.O_CREAT | os.O_WRONLY); print(attempt(lambda: [${steps}, os.close(f)]))
