@@ -35,9 +35,13 @@ static void inherit_ownership(struct filesystem *fs, const struct request *reque
 		return;
 	}
 	uid_t user = fs->server->identity.ids.own_ids[USER_ID] == 0 ? old.user : status.stx_uid;
-	if ((user != status.stx_uid || old.group != status.stx_gid) &&
-	    fchownat(inode->descriptor, "", user, old.group, AT_EMPTY_PATH) < 0)
-		notify_about_ownership(request, inode, "cannot preserve the group of");
+	/* Locally, a plain `mv` would not change the group, so success needs a notice too. */
+	if (user != status.stx_uid || old.group != status.stx_gid) {
+		bool is_kept = fchownat(inode->descriptor, "", user, old.group, AT_EMPTY_PATH) == 0;
+		notify_about_ownership(request, inode,
+		                       is_kept ? "kept the previous group of"
+		                               : "cannot preserve the group of");
+	}
 	/* The owner's permissions that were shown for another user's file are substitutes too (ownership.c). */
 	if (status.stx_mode == old.shown_mode && (old.mode ^ old.shown_mode) & S_IRWXU)
 		chmod(proc_fd_path(inode).text, (status.stx_mode & 077) | (old.mode & S_IRWXU));

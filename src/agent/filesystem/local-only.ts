@@ -26,9 +26,11 @@ export function checkLocalOnly(invocation: Invocation): boolean {
 }
 
 /** Returns an error message if a runner cannot provide a descriptor that the command needs. Warns of placeholders. */
-export function checkDescriptors({ request, notifyOnce }: Invocation): string | undefined {
+export function checkDescriptors(invocation: Invocation): string | undefined {
+  const { request } = invocation;
   if (request.localDescriptor !== undefined) return explainDescriptor(request.localDescriptor);
-  for (const name of request.placeholders ?? []) notifyOnce(name, explainDescriptor(name));
+  for (const name of request.placeholders ?? [])
+    notifyOncePerBuild(invocation, explainDescriptor(name));
   return undefined;
 }
 

@@ -64,14 +64,14 @@ const files: readonly Scenario[] = [
       /^abdef\nabXdef\nh1\n(dsh: only the local node is eligible: .* descriptor [34] \(\S+\/[fg]\); .*\n){2}$/,
   },
   {
-    title: 'every use of a placeholder fails, with one notice',
+    title: 'every use of a placeholder fails, with a notice for each command',
     script: `uses='exec 2>&-; test -L /dev/fd/3 || echo closed
         for use in "cat <&3" "echo >&3" "flock 3" "cat /dev/fd/3" "echo >/dev/fd/3"; do
           if sh -c "$use" >/dev/null; then printf y; else printf n; fi
         done; echo'
       try() { $on sh -c "$uses"; }; try 3>f; try 3<f; try 3>>f; try 3<>f`,
     expected: 'nyyyy\nynyyy\nnyyyy\nyyyyy\n',
-    expectedThroughDsh: /^(nnnnn\n){4}dsh: a remote command cannot use descriptor 3 .*\n$/,
+    expectedThroughDsh: /^(nnnnn\n){4}(dsh: a remote command cannot use descriptor 3 .*\n){4}$/,
   },
   {
     title: 'leaked files neither keep a command local nor cause a notice',
@@ -127,7 +127,7 @@ command.communicate()`),
       'SOCK_DGRAM',
     ),
     expected: '0 0\n',
-    expectedThroughDsh: /^0 1\ndsh: a remote command cannot use descriptor 4 .*\n$/,
+    expectedThroughDsh: /^0 1\n(dsh: a remote command cannot use descriptor 4 .*\n){2}$/,
   },
 ];
 
