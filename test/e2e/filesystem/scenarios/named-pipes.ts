@@ -69,7 +69,7 @@ const builds: readonly Scenario[] = [
   { title: 'a remote make', build: '$on make' },
   { title: 'a remote sub-make', build: 'make SUB="$on"' },
   { title: 'remote commands in the recipes of a local make', build: 'make RUN="$on"' },
-  { title: 'dsh-make', build: `DSH_NO_HISTORY=1 \${on:+dsh-}make` },
+  { title: 'dsh-make', build: '${on:+dsh-}make' },
 ].map(({ title, build }) => ({
   title: `does not block ${title}`,
   // gcc warns if it has no jobserver.
