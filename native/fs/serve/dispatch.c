@@ -101,6 +101,12 @@ static bool is_always_served(const struct filesystem *fs, const struct request *
 	         (entry->inode != NULL && S_ISDIR(entry->inode->cached_attributes.stx_mode))));
 }
 
+static void rewind_payload(struct request *request, struct operation operation)
+{
+	request->payload = (const uint8_t *)request->in + operation.fixed_length;
+	request->payload_length = request->header->len - sizeof *request->header - operation.fixed_length;
+}
+
 static int run_handler(struct filesystem *fs, struct request *request)
 {
 	const struct fuse_in_header *header = request->header;
@@ -114,8 +120,7 @@ static int run_handler(struct filesystem *fs, struct request *request)
 	/* A handle's ID is that of the request that opened it, so no later request may have that ID. */
 	if (length < operation.fixed_length || map_get(&fs->handles, header->unique) != NULL)
 		return EINVAL;
-	request->payload = (const uint8_t *)request->in + operation.fixed_length;
-	request->payload_length = length - operation.fixed_length;
+	rewind_payload(request, operation);
 	if (fs->server->policy.is_suspended && !is_always_served(fs, request))
 		return EACCES;
 	return request->inode != NULL && request->inode->mount_point != NULL
@@ -145,6 +150,9 @@ void dispatch_request(struct filesystem *fs, struct task *task)
 	fs->refusal.action = NULL;
 	int error = run_handler(fs, &request);
 	bool is_denied = error == EACCES || error == EPERM || error == EROFS;
+	/* The handler has consumed the names that identify what it has refused. */
+	if (is_denied)
+		rewind_payload(&request, get_operation(header->opcode));
 	if (is_denied && !stop_refused_recipe(fs, &request, error))
 		report_refusal(fs, task->command);
 	if (error == SUSPENDED)

@@ -25,8 +25,8 @@ const scenarios: readonly Scenario[] = [
     expected: '1\n0\n',
   },
   {
-    title: 'files are on the device of /',
-    script: '$on stat -c %d / system/f | uniq | wc -l',
+    title: 'directories are on the device of /',
+    script: '$on stat -c %d / system/ | uniq | wc -l',
     expected: '1\n',
   },
   {
