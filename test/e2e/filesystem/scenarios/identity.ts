@@ -250,7 +250,7 @@ const withoutUidmap: readonly Scenario[] = [
     setup: teamFiles,
     script: `cd plain; $on sh -c 'echo b >new; mv new f; echo c >new'; stat -c %G f new`,
     expected: 'anna\nanna\n',
-    expectedThroughDsh: 'crew\nanna\n',
+    expectedThroughDsh: /^crew\nanna\ndsh: kept the previous group of \S+\/f, .*\n$/,
   },
   {
     title: 'an explicit change of the group either works or fails visibly',
