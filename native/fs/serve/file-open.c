@@ -19,7 +19,7 @@ static int to_local_flags(const struct inode *inode, uint32_t flags)
 	return (int)flags & (O_ACCMODE | O_TRUNC | (is_append_only ? O_APPEND : 0));
 }
 
-/* The command may go on to copy or archive the substitute, which the file server would not notice. */
+/* The command may later copy or archive the substitute, which the file server would not notice. */
 static void notify_if_substituted(const struct filesystem *fs, const struct request *request,
                                   const struct inode *inode)
 {
