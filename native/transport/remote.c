@@ -215,6 +215,15 @@ bool start_remote_end(const char *id, const char *dshexec)
 	return child > 0;
 }
 
+/* Returns true once the control connection is readable, or false if sshd closes its end of `stream` first. */
+static bool wait_for_response(int connection, int stream)
+{
+	struct pollfd watched[] = {{.fd = connection, .events = POLLIN}, {.fd = stream}};
+	while (poll(watched, 2, -1) < 0 && errno == EINTR)
+		continue;
+	return watched[0].revents != 0;
+}
+
 /* Sends a request, and waits until the remote end is done with it or sshd has gone. Returns an exit status. */
 static int run_request(const char *id, const char *text)
 {
@@ -225,10 +234,10 @@ static int run_request(const char *id, const char *text)
 	}
 	if (connection < 0)
 		return EXIT_LOST;
-	struct pollfd watched[] = {{.fd = connection, .events = POLLIN}, {.fd = STDOUT_FILENO}};
-	while (poll(watched, 2, -1) < 0 && errno == EINTR)
-		continue;
-	return watched[0].revents != 0 && read(connection, &(char){0}, 1) <= 0 ? EXIT_LOST : 0;
+	/* sshd may close the output first, and would discard the last packets of the input if this process exited. */
+	bool has_response =
+		wait_for_response(connection, STDOUT_FILENO) || wait_for_response(connection, STDIN_FILENO);
+	return has_response && read(connection, &(char){0}, 1) <= 0 ? EXIT_LOST : 0;
 }
 
 int attach_login(const char *id)
