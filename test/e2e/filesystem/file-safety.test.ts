@@ -45,11 +45,12 @@ describe('the remote filesystem', { tags: scenarioLabTags }, () => {
         [
           'while it invalidates a name in a locked directory',
           // rmdir(2) only looks the hung directory up. rename(2) locks /srv, and then checks that
-          // directory's permissions. dsh itself would hang on an argument that names it.
-          `HUNG=/srv/hung $on perl -e '-e "/srv/new"; mkdir "/srv/to"; mkdir "up";
+          // directory's permissions. dsh itself would hang on an argument that names it. The loop
+          // changes one cached name at a time, and its commands must not wait for the lock first.
+          `HUNG=/srv/hung $on perl -e '-e "/srv/new$_" for 1..500; mkdir "/srv/to"; mkdir "up";
             rmdir $ENV{HUNG}; rename $ENV{HUNG}, "/srv/to/x"' &
           until [ -e up ]; do sleep 0.1; done
-          while kill -0 $!; do touch /srv/new; $on rm /srv/new; done`,
+          for i in {1..500}; do touch /srv/new$i; $on true; sleep 0.1; done`,
         ],
       ])('%s', async (__, script) => {
         await run(stopAgent);
@@ -68,7 +69,7 @@ describe('the remote filesystem', { tags: scenarioLabTags }, () => {
           const holders = `-$(cat /tmp/script-${user}) $(cat /tmp/holder)`;
           await lab.hosts.run(
             'h1',
-            `umount -lf /srv/hung; kill -KILL -- ${holders}; rm -f /srv/new`,
+            `umount -lf /srv/hung; kill -KILL -- ${holders}; rm -f /srv/new*`,
           );
           await command;
         }
