@@ -60,12 +60,16 @@ add_test(NAME p COMMAND p)`;
   });
 
   describe('stress-ng', { tags: ['stress-ng'] }, () => {
-    test('reports no filesystem failures', async () => {
-      // Stressors that do not test files.
-      const excluded = 'binderfs,dup,eventfd,ioprio,procfs';
-      const output = await run(`mkdir stress; cd stress
-        dsh -H h2 stress-ng --class filesystem -x ${excluded} --sequential 1 -t 1 --verify \\
-          --temp-path . 2>&1; cd ..; rmdir stress`);
+    // Stressors that do not test files.
+    const excluded = 'binderfs,dup,eventfd,ioprio,procfs';
+
+    test.each([
+      ['filesystem', `--class filesystem -x io,${excluded} --sequential 1 -t 1`],
+      // A time limit ends with SIGALRM, which can make an intercepted syncfs fail with EINTR.
+      ['syncfs', '--io 1 --io-ops 3'],
+    ])('reports no %s failures', async (name, options) => {
+      const output = await run(`mkdir ${name}; cd ${name}
+        dsh -H h2 stress-ng ${options} --verify --temp-path . 2>&1; cd ..; rmdir ${name}`);
       expect(output).not.toMatch(/fail:/);
       expect(output).toContain('successful run completed');
     });

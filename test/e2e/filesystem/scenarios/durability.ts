@@ -12,6 +12,7 @@ export default function testDurability(lab: ScenarioLab): void {
       traceSync('syncfs', '-f disk/d/f', 'syncfs disk'),
     ]);
   });
+  lab.compare([restartedSync]);
 }
 
 /**
@@ -28,3 +29,17 @@ function traceSync(title: string, options: string, call: string): Scenario {
     sed -nE "s|.* (\w+)\([0-9]+<$PWD/(disk[^>]*)>.*|\1 \2|p" trace | sed 's|^\(syncfs disk\).*|\1|' | uniq`;
   return { title: `${title} reaches the disk`, script, expected: `0\n${call}\n` };
 }
+
+const restartedSync: Scenario = {
+  title: 'a signal handler with SA_RESTART never makes syncfs fail',
+  // ctypes, unlike Python's own wrappers, does not retry after EINTR.
+  script: `mount_tmpfs disk 1M; $on python3 -c 'import ctypes, os, signal
+libc, disk = ctypes.CDLL(None), os.open("disk", os.O_RDONLY)
+signal.signal(signal.SIGALRM, lambda *_: None)
+signal.siginterrupt(signal.SIGALRM, False)
+signal.setitimer(signal.ITIMER_REAL, 0.001, 0.001)
+results = {libc.syncfs(disk) for _ in range(1000)}
+signal.setitimer(signal.ITIMER_REAL, 0)
+print(results)'`,
+  expected: '{0}\n',
+};

@@ -26,8 +26,9 @@ function verifyWithFio(engine: string): Scenario {
   };
 }
 
+// `io` syncs every mount, including other scenarios' failing disks, so workloads.test.ts runs it.
 const stressors = `access chmod chown copy-file dentry dir dirdeep dirmany fallocate fcntl filename
-  flock fpunch fsize getdent hdd io iomix lease link locka lockf lockofd mknod msync open rename seek
+  flock fpunch fsize getdent hdd iomix lease link locka lockf lockofd mknod msync open rename seek
   symlink sync-file touch utime xattr`.split(/\s+/);
 
 const allStressors: Scenario = {
