@@ -93,8 +93,9 @@ describe('two idle nodes with two CPUs each', { tags: [...batchTags, 'make'] }, 
 });
 
 describe('a build whose commands were short before', { tags: [...batchTags, 'make'] }, () => {
-  // The load never falls below the CPUs, so the throttle admits exactly three commands per node.
-  const node = { cpus: 1, runnable: 1 };
+  // While no CPU is idle, the throttle admits exactly three commands per node. The daemon subtracts
+  // finished commands from the simulated run queue, so that must exceed the six that can run.
+  const node = { cpus: 1, runnable: 7 };
   const { read } = useSimulatedCluster([node, node]);
   // Pinned to one CPU, a build has three local slots.
   const setup = String.raw`taskset -pc $(awk '{ print $39 }' /proc/self/stat) $$ >/dev/null
