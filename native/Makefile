@@ -69,14 +69,14 @@ endif
 COMMON := $(wildcard common/*.c)
 CLIENT := $(filter-out client/musl/%,$(wildcard client/*.c client/*/*.c)) $(COMMON)
 RUNNER := $(wildcard runner/*.c) $(COMMON)
-REMOTE_FS := $(wildcard fs/*.c fs/*/*.c) $(COMMON)
+REMOTE_FS := $(wildcard fs/*.c fs/*/*.c fs/*/*/*.c) $(COMMON)
 TRANSPORT := $(wildcard transport/*.c) $(COMMON)
 LAUNCHER := launcher/main.c common/installation.c common/diagnostic.c common/memory.c
 HOOK := $(wildcard hook/*.c) common/clock.c common/path-search.c $(addprefix client/history/,history-table.c signature.c) \
 	$(addprefix client/recipe/,build-context.c build-log.c command-words.c local-slots.c programs.c recipe-costs.c)
 FUZZ_COMMON := $(if $(LIBFUZZER),,fuzz/replay.c) $(COMMON)
 FUZZ_FRAMES := fuzz/frames.c runner/command.c runner/node-login.c $(FUZZ_COMMON)
-FUZZ_SERVER := $(filter-out fs/main.c,$(wildcard fuzz/server/*.c fs/*.c fs/serve/*.c)) $(FUZZ_COMMON)
+FUZZ_SERVER := $(wildcard fuzz/server/*.c fs/wire/*.c fs/serve/*.c) $(FUZZ_COMMON)
 PROGRAMS := $(OUTPUT)/dsh $(OUTPUT)/dshexec-serve $(OUTPUT)/dsh-files $(OUTPUT)/dsh-transport $(OUTPUT)/dsh-node
 
 all: $(PROGRAMS) $(OUTPUT)/dsh-hook.so

@@ -16,7 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "wire.h"
+#include "wire/wire.h"
 
 enum { CHUNK_BYTES = 256 * 1024 };
 

@@ -20,7 +20,7 @@
 #include "broker.h"
 #include "kernel-abi.h"
 #include "mount-kind.h"
-#include "wire.h"
+#include "wire/wire.h"
 
 /* The pause between attempts doubles up to this limit. */
 enum { RETRY_MS_MAX = 32 };

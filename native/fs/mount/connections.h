@@ -17,7 +17,7 @@
 #include <sys/types.h>
 
 #include "map.h"
-#include "wire.h"
+#include "wire/wire.h"
 
 struct remote_fs;
 

@@ -13,7 +13,7 @@
 #define DSH_DIRECTORY_CACHE_H
 
 #include "map.h"
-#include "wire.h"
+#include "wire/wire.h"
 
 struct remote_fs;
 

@@ -13,7 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "blocks.h"
+#include "wire/blocks.h"
 #include "connections.h"
 
 /* The length of a cache file's name, which is a hash in hexadecimal. */

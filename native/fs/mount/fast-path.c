@@ -7,7 +7,7 @@
 #include <fcntl.h>
 
 #include "mount.h"
-#include "xattr-names.h"
+#include "wire/xattr-names.h"
 
 /* The kernel's __FMODE_EXEC, which is among the flags of an OPEN for execve(2). */
 enum { EXECUTE_FLAG = 0x20 };

@@ -10,9 +10,9 @@
 
 #include <stdbool.h>
 
-#include "blocks.h"
+#include "wire/blocks.h"
 #include "map.h"
-#include "wire.h"
+#include "wire/wire.h"
 
 struct remote_fs;
 

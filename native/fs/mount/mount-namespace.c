@@ -26,7 +26,7 @@
 #include "descriptors.h"
 #include "mount.h"
 #include "private-directory.h"
-#include "system-directories.h"
+#include "wire/system-directories.h"
 
 /* Paths that describe the running kernel and its processes, and so always come from the remote node. */
 static const char *const node_local_paths[] = {"/proc", "/sys", "/dev", "/run"};

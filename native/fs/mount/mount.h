@@ -21,7 +21,7 @@
 #include "pending-requests.h"
 #include "recent-responses.h"
 #include "sparse-copy.h"
-#include "wire.h"
+#include "wire/wire.h"
 #include "written-files.h"
 
 /* A file handle that is open for writing, or that has been used for locking. */

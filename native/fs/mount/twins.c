@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "block-diff.h"
+#include "wire/block-diff.h"
 #include "memory.h"
 #include "mount.h"
 

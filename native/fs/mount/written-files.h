@@ -13,7 +13,7 @@
 
 #include "map.h"
 #include "sparse-copy.h"
-#include "wire.h"
+#include "wire/wire.h"
 
 struct remote_fs;
 

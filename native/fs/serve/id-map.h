@@ -10,7 +10,7 @@
 #include <sys/types.h>
 
 #include "map.h"
-#include "wire.h"
+#include "wire/wire.h"
 
 /* User IDs and group IDs are mapped separately. */
 enum id_kind { USER_ID, GROUP_ID };

@@ -16,7 +16,7 @@
 #include "memory.h"
 #include "private-directory.h"
 #include "request.h"
-#include "system-directories.h"
+#include "wire/system-directories.h"
 
 struct mount_point {
 	struct mount_point *next;

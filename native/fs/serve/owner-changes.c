@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "request.h"
-#include "xattr-names.h"
+#include "wire/xattr-names.h"
 
 /* The argument with which chown(2) leaves an ID as it is. */
 #define UNCHANGED ((uint32_t)-1)

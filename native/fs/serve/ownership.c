@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "request.h"
-#include "xattr-names.h"
+#include "wire/xattr-names.h"
 
 static bool is_own(const struct id_map *ids, const struct statx *status)
 {

@@ -9,7 +9,7 @@
 
 #include "filesystem.h"
 #include "kernel-abi.h"
-#include "system-directories.h"
+#include "wire/system-directories.h"
 
 /* Beyond this many, a file loses its exemption when the remote kernel forgets it. */
 enum { REMEMBERED_CREATIONS_MAX = 256 * 1024 };

@@ -3,7 +3,7 @@
 
 #include "commands.h"
 #include "filesystem.h"
-#include "hash.h"
+#include "wire/hash.h"
 
 bool change_rule_by_name(struct server *server, const char *rule, bool is_added)
 {

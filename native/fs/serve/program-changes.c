@@ -6,7 +6,7 @@
 
 #include "commands.h"
 #include "filesystem.h"
-#include "hash.h"
+#include "wire/hash.h"
 #include "memory.h"
 
 /* A larger program is not compared with its hashes, because other requests wait meanwhile. */

@@ -18,7 +18,7 @@
 #include "identity.h"
 #include "map.h"
 #include "watch-ledger.h"
-#include "wire.h"
+#include "wire/wire.h"
 
 /* This server's part of the user's inotify(7) limits (watch-budget.c). */
 struct watch_budget {

@@ -11,7 +11,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "block-diff.h"
+#include "wire/block-diff.h"
 #include "request.h"
 
 /* The part of a write-back that lies within the file. */

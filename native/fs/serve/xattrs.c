@@ -10,7 +10,7 @@
 
 #include "acl.h"
 #include "request.h"
-#include "xattr-names.h"
+#include "wire/xattr-names.h"
 
 _Static_assert(XATTR_SIZE_MAX <= DATA_BYTES_MAX && XATTR_LIST_MAX <= DATA_BYTES_MAX,
                "a response holds any xattr");

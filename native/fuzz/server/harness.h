@@ -11,7 +11,7 @@
 
 #include <stdbool.h>
 
-#include "wire.h"
+#include "wire/wire.h"
 
 /* The home directory in the scratch tree, and the working directory of the commands. */
 #define HOME_DIRECTORY "/home/user"

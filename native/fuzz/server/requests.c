@@ -5,7 +5,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 
-#include "block-diff.h"
+#include "wire/block-diff.h"
 #include "harness.h"
 
 #define COUNT(array) (sizeof(array) / sizeof(array)[0])

@@ -134,10 +134,10 @@ export function findForwardedMount(
   return programPathPattern.test(path) ? 'system' : 'caller';
 }
 
-/** Matches the paths in the program directories of `native/fs/system-directories.h`. */
+/** Matches the paths in the program directories of `native/fs/wire/system-directories.h`. */
 const programPathPattern = /^\/(?:bin|gnu|lib|lib32|lib64|libx32|nix|sbin|snap|usr)\//;
 
-/** Matches the paths in the system directories of `native/fs/system-directories.h`. */
+/** Matches the paths in the system directories of `native/fs/wire/system-directories.h`. */
 const systemPathPattern =
   /^\/(?:bin|boot|etc|gnu|lib|lib32|lib64|libx32|nix|opt|sbin|snap|usr|var(?!\/tmp\/))\//;
 
