@@ -149,8 +149,13 @@ breakpoints: $(OUTPUT)/dsh-files-breakpoints
 $(OUTPUT)/dsh-files-breakpoints: ../test/native/fs/serve/breakpoints.c $(REMOTE_FS:%.c=$(OUTPUT)/%.o)
 	$(CC) $(OPTIONS) $(CFLAGS) $(LINKING) $(LDFLAGS) -Wl,--wrap=statx -o $@ $^
 
+# Prints one line for each program, for tools/ci/check-layers.mjs.
+list-sources:
+	@printf '%s\n' '$(CLIENT)' '$(HOOK)' '$(LAUNCHER)' '$(TRANSPORT)' '$(RUNNER)' '$(REMOTE_FS)'
+$(OUTPUT)/hook/%.o: OPTIONS += -iquote client -U_FILE_OFFSET_BITS
+
 clean:
 	rm -rf $(BUILD)
 
-.PHONY: all sanitized fuzz-frames fuzz-server simulations sanitized-simulations breakpoints clean
+.PHONY: all sanitized fuzz-frames fuzz-server simulations sanitized-simulations breakpoints list-sources clean
 -include $(wildcard $(OUTPUT)/*/*.d $(OUTPUT)/*/*/*.d $(OUTPUT)/*/*/*/*.d)

@@ -21,6 +21,7 @@ const [mode = 'quick', ...vitestArguments] = process.argv.slice(2);
 const ci = [
   ['check'],
   ['check:c'],
+  ['check:layers'],
   ['check:shell'],
   ['test:sim'],
   ['test:together', '--', ...vitestArguments],
