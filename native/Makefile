@@ -76,7 +76,7 @@ HOOK := $(wildcard hook/*.c) common/clock.c common/path-search.c $(addprefix cli
 	$(addprefix client/recipe/,build-context.c build-log.c command-words.c local-slots.c programs.c recipe-costs.c)
 FUZZ_COMMON := $(if $(LIBFUZZER),,fuzz/replay.c) $(COMMON)
 FUZZ_FRAMES := fuzz/frames.c runner/command.c runner/node-login.c $(FUZZ_COMMON)
-FUZZ_SERVER := $(wildcard fuzz/server/*.c fs/wire/*.c fs/serve/*.c) $(FUZZ_COMMON)
+FUZZ_SERVER := $(wildcard fuzz/server/*.c fs/wire/*.c fs/server/*/*.c) $(FUZZ_COMMON)
 PROGRAMS := $(OUTPUT)/dsh $(OUTPUT)/dshexec-serve $(OUTPUT)/dsh-files $(OUTPUT)/dsh-transport $(OUTPUT)/dsh-node
 
 all: $(PROGRAMS) $(OUTPUT)/dsh-hook.so
@@ -146,7 +146,7 @@ $(SIMULATIONS): $(OUTPUT)/%: ../test/native/transport/%.c $(filter-out %/main.o,
 
 # A file server that its test can stop in the middle of a request.
 breakpoints: $(OUTPUT)/dsh-files-breakpoints
-$(OUTPUT)/dsh-files-breakpoints: ../test/native/fs/serve/breakpoints.c $(REMOTE_FS:%.c=$(OUTPUT)/%.o)
+$(OUTPUT)/dsh-files-breakpoints: ../test/native/fs/server/breakpoints.c $(REMOTE_FS:%.c=$(OUTPUT)/%.o)
 	$(CC) $(OPTIONS) $(CFLAGS) $(LINKING) $(LDFLAGS) -Wl,--wrap=statx -o $@ $^
 
 # Prints one line for each program, for tools/ci/check-layers.mjs.

@@ -7,7 +7,7 @@
  * supervisor exits, so a reused PID is never mistaken for it.
  *
  * In the other direction, `dsh-files mount` locks the byte at a command's ID to hold back the report of its exit.
- * It also publishes the latest sync point (fs/serve/control.c) as the length of a lock.
+ * It also publishes the latest sync point (fs/server/session/control.c) as the length of a lock.
  */
 #ifndef DSH_COMMAND_REGISTRY_H
 #define DSH_COMMAND_REGISTRY_H

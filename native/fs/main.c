@@ -26,7 +26,7 @@
 #include "diagnostic.h"
 #include "installation.h"
 #include "mount/mount.h"
-#include "serve/server.h"
+#include "server/runtime/server.h"
 #include "socket-probe.h"
 
 const char program_name[] = "dsh-files";

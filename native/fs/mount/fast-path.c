@@ -145,7 +145,7 @@ static bool try_noop_truncation(struct remote_fs *fs, const struct fuse_in_heade
 	const struct fuse_attr_out *cached = map_get(&fs->prefetched, header->nodeid);
 	if (!(in->valid & FATTR_SIZE) || in->size > 0 || cached == NULL || cached->attr_valid == 0)
 		return false;
-	/* The hint may stand for a lost write, which the truncation repairs (serve/failed-writes.c). */
+	/* The hint may stand for a lost write, which the truncation repairs (server/state/failed-writes.c). */
 	if (cached->attr.nlink > 0 || cached->attr.size > 0 || cached->attr.blocks > 0 ||
 	    has_hint(fs, header->nodeid, HINT_FORWARD_OPEN))
 		return false;

@@ -91,7 +91,7 @@ struct caller_ids {
 /* The state of the remote filesystem. */
 struct remote_fs {
 	struct connections connections;
-	/* True if the system mounts pass changes on to the file server, which refuses them (serve/recipe-refusals.h). */
+	/* True if the system mounts pass changes on to the file server, which refuses them (server/session/recipe-refusals.h). */
 	bool is_for_recipes;
 	/* The socket to the watchdog. Only the main thread holds it, so it closes when that thread exits. */
 	int watchdog_socket;

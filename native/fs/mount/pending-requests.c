@@ -91,7 +91,7 @@ bool finish_pending_request(struct remote_fs *fs, const struct fuse_out_header *
 	struct pending_request *request = map_get(&fs->pending.by_id, response->unique);
 	if (request == NULL)
 		return true;
-	/* A fetch may have overtaken the request in the file server (serve/request-order.c). */
+	/* A fetch may have overtaken the request in the file server (server/session/request-order.c). */
 	if (changes_content(&request->header))
 		drop_changed_blocks(&fs->manifests, &request->header);
 	if (request->state == REQUEST_ABANDONED && response->error == 0) {

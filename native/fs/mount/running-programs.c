@@ -1,6 +1,6 @@
 /*
  * Kills the processes that run a program or a shared library whose content has changed on the local node
- * (serve/program-changes.c). They are found through their mappings, because system mounts report no opens.
+ * (server/coherence/program-changes.c). They are found through their mappings, because system mounts report no opens.
  */
 #include <dirent.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 /*
  * Write-behind: reports success for a write(2) before the file server has performed it, which saves a round trip.
- * If such a write then fails, the program cannot react as it would locally (serve/failed-writes.c). So a write
+ * If such a write then fails, the program cannot react as it would locally (server/state/failed-writes.c). So a write
  * waits for the file server whenever failure is likely, or would be harmful.
  */
 #include <fcntl.h>

@@ -50,7 +50,7 @@ enum message_type {
 	 * A control command for the remote node: a 32-bit ID and a string. The node responds with
 	 * MESSAGE_CONTROL_RESULT once its kernel has processed all earlier notifications. The strings are:
 	 *
-	 * - `node /data` and the like: the arguments of a `mount` command (serve/control.c).
+	 * - `node /data` and the like: the arguments of a `mount` command (server/session/control.c).
 	 * - The empty string: only waits for the earlier notifications.
 	 * - `prune`: evicts all dentries that no process uses.
 	 * - `unused`: fails with EBUSY while a process uses the mount namespace.

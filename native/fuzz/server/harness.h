@@ -114,7 +114,7 @@ void start_session(struct session *session);
  * Sends a FUSE request of `length` bytes, and waits until the server has handled it. The request may be malformed.
  */
 void send_request(struct session *session, const struct fuse_in_header *header, size_t length);
-/* Sends a control command (serve/control.c), and waits for its response. */
+/* Sends a control command (server/session/control.c), and waits for its response. */
 void send_control_command(struct session *session, const char *command);
 /* Ends the first command, disconnects, and waits until the server has finished. */
 void end_session(struct session *session);

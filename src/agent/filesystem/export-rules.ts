@@ -1,6 +1,6 @@
 /**
  * The default rules of the export policy: which of the user's files a remote node may not read or
- * change. native/fs/serve/path-rules.h defines the kinds of rule and the syntax of their patterns.
+ * change. native/fs/server/access/path-rules.h defines the kinds of rule and the syntax of their patterns.
  *
  * Two properties do most of the work. A file that a login would execute cannot be changed, and an
  * owner-only file under one of the home directory's dot-names cannot be read. The lists below name

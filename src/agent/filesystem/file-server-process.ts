@@ -1,7 +1,7 @@
 /**
  * Starts and controls `dsh-files serve`, the file server that exports the local files to one remote
  * node. The file server reads numbered control commands and responds to each with one line, as
- * native/fs/serve/control.c describes.
+ * native/fs/server/session/control.c describes.
  */
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { formatDuration } from '../../core/text/quantity.ts';

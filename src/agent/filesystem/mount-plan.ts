@@ -91,7 +91,7 @@ export function listUnobservedDirectories(
 
 /**
  * Returns an unobserved directory that the command starts in, or can enter unnoticed. For any other,
- * the file server sees the lookup of its mount point (native/fs/serve/mount-points.c).
+ * the file server sees the lookup of its mount point (native/fs/server/tree/mount-points.c).
  */
 export function findUnobservedDirectory(
   sharing: FilesystemSharing,

@@ -1,6 +1,6 @@
 /**
  * Remembers which files and directories a program needed in a working directory, so that a new mount
- * can prefetch them all at once (native/fs/serve/prefetch.c). A _profile_ is only a hint: if it is
+ * can prefetch them all at once (native/fs/server/operations/prefetch.c). A _profile_ is only a hint: if it is
  * missing, outdated or corrupt, the command requests its files one by one.
  *
  * Profiles stay on the local node, so a run on one node also speeds up the first run on any other.

@@ -2,7 +2,7 @@
  * Starts a file forwarding session: a local file server, and its mount on a remote node.
  *
  * The agent drives the file server with _control commands_, which are listed in
- * native/fs/serve/control.c. `export PATH` grants the remote node access to a directory, and
+ * native/fs/server/session/control.c. `export PATH` grants the remote node access to a directory, and
  * `unexport PATH` revokes that access. `mount SOURCE PATH` mounts a path in the namespace. `sync`
  * waits until the remote node has processed all cache invalidations so far.
  */

@@ -1,7 +1,7 @@
 /**
  * Listens on the Unix sockets that remote commands create, so that local programs reach the remote
  * server instead of taking its socket for stale. The file server has already bound those sockets
- * (`native/fs/serve/bound-sockets.h`), so the export policy has decided where they may be.
+ * (`native/fs/server/runtime/bound-sockets.h`), so the export policy has decided where they may be.
  */
 import { once } from 'node:events';
 import { stat } from 'node:fs/promises';

@@ -1,0 +1,103 @@
+/* Connects the export policy to the agent, which changes its rules and shows its refusals to the user. */
+#include <string.h>
+
+#include "server/runtime/commands.h"
+#include "server/runtime/filesystem.h"
+#include "wire/hash.h"
+
+bool change_rule_by_name(struct server *server, const char *rule, bool is_added)
+{
+	static const char *const prefixes[] = {
+		[RULE_SECRET] = "secret ", [RULE_READ_ONLY] = "read-only ", [RULE_PRIVATE] = "private ",
+		[RULE_USABLE] = "usable ", [RULE_READABLE] = "readable ",   [RULE_ALLOW] = "allow ",
+	};
+	for (enum rule_kind kind = 0; kind < sizeof prefixes / sizeof prefixes[0]; kind += 1) {
+		size_t length = strlen(prefixes[kind]);
+		if (strncmp(rule, prefixes[kind], length) == 0) {
+			change_rule(server, kind, rule + length, is_added);
+			return true;
+		}
+	}
+	return false;
+}
+
+void change_rule(struct server *server, enum rule_kind kind, const char *pattern, bool is_added)
+{
+	pthread_mutex_lock(&server->policy.lock);
+	path_rules_change(&server->policy.rules, kind, pattern, is_added);
+	pthread_mutex_unlock(&server->policy.lock);
+	if (is_added || (kind != RULE_USABLE && kind != RULE_READABLE && kind != RULE_WORKING))
+		return;
+	/* As an event, the revocation reaches the remote node before the next `sync` completes. */
+	uint64_t tag = get_pattern_tag(pattern);
+	pthread_mutex_lock(&server->lock);
+	for (size_t i = 0; i < server->filesystem_count; i += 1) {
+		struct filesystem *fs = server->filesystems[i];
+		if (atomic_fetch_and(&fs->grant_tags, ~tag) & tag) {
+			fs->revoked_tags |= tag;
+			queue_event(fs, -1, GRANT_REVOKED, NULL);
+		}
+	}
+	pthread_mutex_unlock(&server->lock);
+}
+
+/* The next OPEN evaluates the rules again, and clears the hint if the file is still readable. */
+void revoke_granted_files(struct filesystem *fs)
+{
+	uint64_t tags = atomic_exchange(&fs->revoked_tags, 0);
+	size_t cursor = 0;
+	for (struct inode *inode; tags != 0 && (inode = map_next(&fs->inodes.by_nodeid, &cursor)) != NULL;)
+		if (inode->grant_tags & tags)
+			set_inode_hints(fs, inode, inode->hints | HINT_PROTECTED);
+	fs->server->invalidation_count += tags != 0;
+}
+
+int refuse(struct filesystem *fs, int error, const char *action, const char *path, size_t allow_length)
+{
+	fs->refusal.action = path[0] == '/' ? action : NULL;
+	strcpy(fs->refusal.path, path);
+	fs->refusal.allow_length = allow_length;
+	return error;
+}
+
+/* Returns how many paths had been reported before, or -1 if there is nothing more to say. */
+static int add_reported_path(struct reported_refusals *reported, const char *path)
+{
+	const unsigned capacity = sizeof reported->hashes / sizeof reported->hashes[0];
+	uint8_t hash[HASH_BYTES];
+	uint64_t key;
+	hash_bytes(path, strlen(path), hash);
+	memcpy(&key, hash, sizeof key);
+	if (reported->count > capacity)
+		return -1;
+	for (unsigned i = 0; i < reported->count; i += 1)
+		if (reported->hashes[i] == key)
+			return -1;
+	if (reported->count < capacity)
+		reported->hashes[reported->count] = key;
+	return (int)reported->count++;
+}
+
+void report_refusal(struct filesystem *fs, struct command *command)
+{
+	const struct refusal *refusal = &fs->refusal;
+	if (refusal->action == NULL)
+		return;
+	pthread_mutex_lock(&fs->server->policy.lock);
+	int count = add_reported_path(&command->refusals, refusal->path);
+	pthread_mutex_unlock(&fs->server->policy.lock);
+	const char *quote = strpbrk(refusal->path, " \"$&()*;<>?[\\`|") == NULL ? "" : "'";
+	if (count == sizeof command->refusals.hashes / sizeof command->refusals.hashes[0])
+		notify_command(command, "more protected files were refused; see --allow in dsh(1)");
+	else if (count >= 0 && fs->server->is_for_recipes)
+		notify_command(
+			command,
+			"remote commands may not %s %s; set DSH_LOCAL=1 for the recipe, or add %.*s to DSH_ALLOW",
+			refusal->action, refusal->path, (int)refusal->allow_length, refusal->path);
+	else if (count >= 0)
+		notify_command(
+			command,
+			"remote commands may not %s %s; to permit it, pass --allow %s%.*s%s or add it to DSH_ALLOW",
+			refusal->action, refusal->path, quote, (int)refusal->allow_length, refusal->path,
+			quote);
+}

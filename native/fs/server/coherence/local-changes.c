@@ -1,0 +1,380 @@
+/*
+ * Detects local changes to files that the remote kernel has cached, and invalidates the cached data.
+ *
+ * An inotify(7) event gives a directory and a name. The file server then "revalidates" the file: it compares
+ * the file's current status with the cached status. It cannot rely on the event alone, because the remote
+ * node's own changes generate events too. An "epoch" is the time between two reads of the event queue.
+ */
+#include <errno.h>
+#include <limits.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/inotify.h>
+
+#include "server/runtime/filesystem.h"
+#include "kernel-abi.h"
+#include "mount-kind.h"
+
+/*
+ * Invalidates an inode after the inotify event `mask`, unless the remote node caused the event itself:
+ *
+ *   - If the remote node changed the file in this epoch, it may have caused the event. The inode is then
+ *     invalidated only if its status differs from the cached status, or if the event shows a write and the node
+ *     has made none.
+ *   - If the remote node did not change the file, a local process did. The inode is invalidated even if its
+ *     timestamps are the same, because before Linux 6.13, timestamps have only millisecond resolution.
+ *   - A close by a local process always invalidates the inode, because the cached status may already include
+ *     that process's changes. If another process has opened the file, any close may be that process's.
+ */
+static void invalidate_after_event(struct filesystem *fs, struct inode *inode, const struct statx *current,
+                                   uint32_t mask)
+{
+	bool is_closed_by_other =
+		mask & IN_CLOSE_WRITE && (inode->close_epoch != fs->epoch || inode->may_have_writer);
+	if (inode->remote_change_epoch == fs->epoch && !is_closed_by_other) {
+		invalidate_if_changed(fs, inode, current);
+		if (mask & IN_MODIFY && inode->write_epoch != fs->epoch)
+			invalidate_inode(fs, inode);
+		return;
+	}
+	report_if_overwritten(fs, inode, current, mask);
+	inode->cached_attributes = *current;
+	invalidate_inode(fs, inode);
+}
+
+/*
+ * Closes an inode again if it was opened only for revalidation, because an open descriptor would prevent
+ * unmounting its filesystem.
+ */
+static void close_unless_was_open(struct filesystem *fs, struct inode *inode, bool was_open)
+{
+	if (!was_open)
+		inode_close_descriptor(&fs->inodes, &inode->descriptor);
+}
+
+/* What is below an unsearchable directory counts as changed, because it may become reachable again. */
+static void revalidate_inode(struct filesystem *fs, struct inode *inode, uint32_t mask)
+{
+	struct statx current;
+	bool was_open = inode->descriptor >= 0;
+	int error = open_inode(fs, inode);
+	if (error == 0 && stat_file(inode->descriptor, "", &current) == 0)
+		invalidate_after_event(fs, inode, &current, mask);
+	else if (error == EACCES)
+		invalidate_inode(fs, inode);
+	close_unless_was_open(fs, inode, was_open);
+}
+
+bool is_still_linked(const struct inode *inode)
+{
+	struct statx current;
+	return inode->dentries != NULL ||
+	       (inode->descriptor >= 0 && stat_file(inode->descriptor, "", &current) == 0 &&
+	        current.stx_nlink > 0);
+}
+
+/*
+ * Revalidates an inode that has gained or lost a hard link, and gives the inode its own watch. The watch on its
+ * directory does not report changes that are made through a link in another directory.
+ */
+static void revalidate_hard_link(struct filesystem *fs, struct inode *inode)
+{
+	bool was_open = inode->descriptor >= 0;
+	if (open_inode(fs, inode) == 0)
+		watch_inode(fs, inode);
+	revalidate_inode(fs, inode, 0);
+	close_unless_was_open(fs, inode, was_open);
+}
+
+/*
+ * Closes a file that has lost its last known name while no process runs in the mount. A disconnected node sends
+ * no FORGET, so the descriptor would hold the file's disk space for hours.
+ */
+static void close_if_unreachable(struct filesystem *fs, struct inode *inode)
+{
+	/* A stand-in must not close the descriptors that the blocked worker is using. */
+	if (fs->server->policy.is_suspended && fs->blocked_since_ms == 0 && inode->dentries == NULL &&
+	    inode->handles == NULL && S_ISREG(inode->cached_attributes.stx_mode)) {
+		unwatch_inode(fs, inode);
+		inode_close_descriptor(&fs->inodes, &inode->descriptor);
+	}
+}
+
+void drop_stale_dentry(struct filesystem *fs, struct dentry *entry)
+{
+	struct inode *inode = entry->inode;
+	if (inode != NULL && inode->dentries == entry && entry->alias_next == NULL)
+		report_replaced(fs, inode);
+	invalidate_dentry(fs, entry->directory, entry->name);
+	dentry_remove(&fs->inodes, entry);
+	if (inode == NULL)
+		return;
+	close_if_unreachable(fs, inode);
+	if (is_still_linked(inode))
+		revalidate_hard_link(fs, inode);
+	else
+		inode_unhash(&fs->inodes, inode);
+}
+
+/* Revalidates one name in `directory`, which must be open. */
+static void revalidate_dentry(struct filesystem *fs, struct inode *directory, const char *name, uint32_t mask)
+{
+	struct dentry *entry = dentry_find(&fs->inodes, directory, name);
+	struct inode *inode = entry == NULL ? NULL : entry->inode;
+	struct statx current;
+	struct mount *mount;
+	bool exists = stat_entry(fs, directory, name, &current, &mount) == 0;
+	if (mount != NULL || (entry != NULL && entry->mount != NULL)) {
+		if (entry != NULL && entry->mount != mount)
+			drop_stale_dentry(fs, entry);
+		return;
+	}
+	if (inode != NULL && exists && is_same_file(&inode->cached_attributes, &current)) {
+		invalidate_after_event(fs, inode, &current, mask);
+		return;
+	}
+	if (entry != NULL && (inode != NULL || exists))
+		drop_stale_dentry(fs, entry);
+	struct inode *linked = exists ? inode_find_by_status(&fs->inodes, &current) : NULL;
+	if (linked != NULL)
+		revalidate_hard_link(fs, linked);
+}
+
+/* Revalidates all watched inodes and their children. */
+static void revalidate_all(struct filesystem *fs)
+{
+	/* Revalidation may add watches, so iterate over a table that it does not change. */
+	size_t cursor = 0;
+	for (struct inode *inode; (inode = map_next(&fs->inodes.by_nodeid, &cursor)) != NULL;) {
+		if (inode->watch < 0)
+			continue;
+		revoke_listing(fs, inode);
+		/* The event of an open may have been lost too. The next READ tests for a writer. */
+		inode->may_have_writer |= can_detect_writers(fs, inode);
+		bool was_open = inode->descriptor >= 0;
+		/* Each iteration may open another file, which can evict the directory's descriptor. */
+		for (struct dentry *entry = inode->children, *next;
+		     entry != NULL && open_inode(fs, inode) == 0; entry = next) {
+			next = entry->next;
+			revalidate_dentry(fs, inode, entry->name, IN_CLOSE_WRITE);
+		}
+		revalidate_inode(fs, inode, 0);
+		close_unless_was_open(fs, inode, was_open);
+	}
+}
+
+/*
+ * Returns the cached dentry at which the walk along `path` from `inode` ends, or NULL if it is not cached. A name
+ * without a dentry is reported as new, because it may be a synthetic mount point that a listing lacks.
+ */
+static struct dentry *walk_dentries(struct filesystem *fs, struct inode *inode, const char *path)
+{
+	char name[NAME_MAX + 1];
+	struct dentry *entry = NULL;
+	while (inode != NULL && S_ISDIR(inode->cached_attributes.stx_mode) && *path == '/') {
+		size_t length = strcspn(path + 1, "/");
+		snprintf(name, sizeof name, "%.*s", (int)length, path + 1);
+		path += 1 + length;
+		entry = dentry_find(&fs->inodes, inode, name);
+		if (entry == NULL)
+			report_name_change(fs, inode, name, NAME_CREATED_LOCALLY);
+		inode = entry == NULL ? NULL : entry->inode;
+	}
+	/* The rest of the path is another worker's concern. */
+	return entry != NULL && entry->mount != NULL && *path != '\0' ? NULL : entry;
+}
+
+static void handle_path_event(struct filesystem *fs, const struct inotify_event *event)
+{
+	struct inode *root = inode_find(&fs->inodes, fs->number << FILESYSTEM_SHIFT | (uint64_t)event->wd);
+	struct dentry *entry = walk_dentries(fs, root, event->name);
+	if (entry == NULL)
+		return;
+	struct inode *directory = entry->directory;
+	bool was_open = directory->descriptor >= 0;
+	if (event->mask == PATH_COVERED)
+		drop_stale_dentry(fs, entry);
+	else if (open_inode(fs, directory) == 0)
+		revalidate_dentry(fs, directory, entry->name, 0);
+	close_unless_was_open(fs, directory, was_open);
+}
+
+/* Handles an event about a name in a watched directory. */
+static void handle_name_event(struct filesystem *fs, struct inode *directory,
+                              const struct inotify_event *event)
+{
+	struct dentry *entry = dentry_find(&fs->inodes, directory, event->name);
+	bool is_new = (event->mask & (IN_CREATE | IN_MOVED_TO)) != 0;
+	/* A dentry does not prove that the listing has the name, because a lookup can precede the event. */
+	if (is_new && (entry == NULL || !entry->is_created_remotely))
+		report_name_change(fs, directory, event->name, NAME_CREATED_LOCALLY);
+	/* Most events concern files that the remote node has not cached, such as another compiler's output. */
+	if (!is_new && entry == NULL)
+		return;
+	int error = open_inode(fs, directory);
+	if (error == 0)
+		revalidate_dentry(fs, directory, event->name, event->mask);
+	else
+		revoke_listing(fs, directory);
+	if (error == EACCES && entry != NULL)
+		drop_stale_dentry(fs, entry);
+}
+
+static void handle_event(struct filesystem *fs, const struct inotify_event *event)
+{
+	struct inode_table *table = &fs->inodes;
+	if (event->mask & IN_Q_OVERFLOW) {
+		/* The event queue overflowed and events were lost, so revalidate everything. */
+		revalidate_all(fs);
+		return;
+	}
+	if (event->mask & GRANT_REVOKED) {
+		revoke_granted_files(fs);
+		return;
+	}
+	if (event->mask & (PATH_REMOUNTED | PATH_COVERED)) {
+		handle_path_event(fs, event);
+		return;
+	}
+	struct inode *inode = map_get(&table->by_watch, (uint64_t)event->wd);
+	if (inode == NULL)
+		return;
+	if (event->mask & IN_IGNORED) {
+		unwatch_inode(fs, inode);
+		return;
+	}
+	if (event->mask == IN_OPEN) {
+		record_open_event(fs, inode);
+		return;
+	}
+	bool was_open = inode->descriptor >= 0;
+	if (event->len > 0)
+		handle_name_event(fs, inode, event);
+	bool is_directory_write = (event->mask & (IN_CREATE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO)) != 0;
+	/* Directories change often, so skip a directory whose attributes have already been invalidated. */
+	if ((event->len == 0 || is_directory_write) && (inode->is_cached_remotely || may_be_program(inode)))
+		revalidate_inode(fs, inode, is_directory_write ? IN_MODIFY : event->mask);
+	close_unless_was_open(fs, inode, was_open);
+}
+
+/* Returns true if a file's own watch merely repeats the previous event, which came from its directory. */
+static bool is_repetition(const struct filesystem *fs, const struct inotify_event *previous,
+                          const struct inotify_event *event)
+{
+	if (previous == NULL || previous->len == 0 || event->len > 0 || event->mask != previous->mask ||
+	    !(event->mask & (IN_MODIFY | IN_CLOSE_WRITE)))
+		return false;
+	const struct inode *directory = map_get(&fs->inodes.by_watch, (uint64_t)previous->wd);
+	const struct dentry *entry =
+		directory == NULL ? NULL : dentry_find(&fs->inodes, directory, previous->name);
+	return entry != NULL && entry->inode != NULL && entry->inode->watch == event->wd &&
+	       directory->descriptor >= 0;
+}
+
+void handle_local_changes(struct filesystem *fs)
+{
+	/* Later events wait for the next call, because a busy local process would never let this one end. */
+	struct buffer events = take_events(fs);
+	const struct inotify_event *previous = NULL;
+	for (size_t offset = 0; offset < buffer_length(&events);) {
+		const struct inotify_event *event = (const void *)(buffer_front(&events) + offset);
+		if (!is_repetition(fs, previous, event))
+			handle_event(fs, event);
+		previous = event;
+		offset += sizeof *event + event->len;
+	}
+	if (buffer_length(&events) > 0)
+		finish_events(fs);
+	buffer_free(&events);
+	fs->epoch += 1;
+}
+
+bool needs_own_watch(const struct inode *inode, const struct statx *status)
+{
+	return inode->is_read || S_ISDIR(status->stx_mode) || S_ISLNK(status->stx_mode) ||
+	       status->stx_nlink > 1;
+}
+
+bool is_change_detectable(const struct inode *inode, const struct statx *status)
+{
+	return inode->watch >= 0 || (inode->dentries != NULL && !needs_own_watch(inode, status) &&
+	                             inode->dentries->directory->watch >= 0);
+}
+
+/*
+ * Returns true if the inode is on the same filesystem as its parent directory, and that directory is watched.
+ * Only local filesystems are watched, so the inode is then on a local filesystem too. This test is faster than
+ * querying the filesystem type.
+ */
+static bool is_on_watched_filesystem(const struct inode *inode)
+{
+	const struct inode *directory = inode->dentries == NULL ? NULL : inode->dentries->directory;
+	if (directory == NULL || directory->watch < 0)
+		return false;
+	const struct statx *one = &directory->cached_attributes, *other = &inode->cached_attributes;
+	return device_of(one) == device_of(other) ||
+	       (mount_id_of(one) != 0 && mount_id_of(one) == mount_id_of(other));
+}
+
+static bool add_inode_watch(struct filesystem *fs, struct inode *inode, bool reports_opens)
+{
+	struct fd_path link = proc_fd_path(inode);
+	/* inotify does not report changes that other hosts make on a network filesystem. */
+	if (inode->is_autofs ||
+	    (!is_on_watched_filesystem(inode) && mount_kind_of_path(link.text) != MOUNT_LOCAL))
+		return false;
+	bool is_directory = S_ISDIR(inode->cached_attributes.stx_mode);
+	if (!reserve_watch(fs->server, is_directory))
+		return false;
+	inode->may_have_writer = reports_opens;
+	inode->watch = add_watch(fs, link.text, inode->may_have_writer);
+	if (inode->watch < 0) {
+		release_watch(fs->server, is_directory);
+		inode->may_have_writer = false;
+		return false;
+	}
+	map_put(&fs->inodes.by_watch, (uint64_t)inode->watch, inode);
+	if (!is_directory && fs->file_watch_count++ == 0)
+		fs->oldest_file_watch = inode->watch;
+	return true;
+}
+
+bool watch_inode(struct filesystem *fs, struct inode *inode)
+{
+	if (inode->watch < 0)
+		return add_inode_watch(fs, inode, can_detect_writers(fs, inode));
+	if (inode->is_watch_passive) {
+		report_opens(fs, proc_fd_path(inode).text);
+		inode->may_have_writer = true;
+		inode->is_watch_passive = false;
+	}
+	return true;
+}
+
+void watch_passively(struct filesystem *fs, struct inode *inode)
+{
+	if (inode->watch < 0)
+		inode->is_watch_passive = add_inode_watch(fs, inode, false);
+}
+
+void restore_watch(struct filesystem *fs, struct inode *inode)
+{
+	if (needs_own_watch(inode, &inode->cached_attributes) && is_on_watched_filesystem(inode))
+		watch_inode(fs, inode);
+}
+
+void unwatch_inode(struct filesystem *fs, struct inode *inode)
+{
+	if (inode->watch < 0)
+		return;
+	map_put(&fs->inodes.by_watch, (uint64_t)inode->watch, NULL);
+	remove_watch(fs, inode->watch);
+	revoke_listing(fs, inode);
+	map_put(&fs->suspects, inode->nodeid, NULL);
+	inode->may_have_writer = inode->is_watch_passive = false;
+	inode->watch = -1;
+	bool is_directory = S_ISDIR(inode->cached_attributes.stx_mode);
+	release_watch(fs->server, is_directory);
+	fs->file_watch_count -= !is_directory;
+}

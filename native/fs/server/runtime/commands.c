@@ -1,0 +1,119 @@
+/* Keeps the table of running commands, and sends their messages to the agent. */
+#include "commands.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "descriptors.h"
+#include "server/session/journal.h"
+#include "kernel-abi.h"
+#include "memory.h"
+
+/* These stand for all fenced commands that have ended, because their requests may arrive at any later time. */
+static struct command fenced_commands[] = {
+	[FENCE_KEEPING_FILES] = {.reference_count = 1, .fence = FENCE_KEEPING_FILES, .client_pidfd = -1},
+	[FENCE_CLOSING_FILES] = {.reference_count = 1, .fence = FENCE_CLOSING_FILES, .client_pidfd = -1},
+};
+
+void begin_command(struct server *server, uint32_t id, pid_t client, bool has_journal)
+{
+	struct command *command = allocate(1, sizeof *command);
+	*command = (struct command){.id = id, .reference_count = 1, .is_running = id != 0, .client = client};
+	command->client_pidfd = client == 0 ? -1 : (int)syscall(NR_PIDFD_OPEN, client, 0);
+	command->journal = has_journal ? create_journal(server) : NULL;
+	pthread_mutex_lock(&server->lock);
+	struct command *previous = map_get(&server->commands, id);
+	map_put(&server->commands, id, command);
+	pthread_mutex_unlock(&server->lock);
+	release_command(previous);
+}
+
+void end_command(struct server *server, uint32_t id)
+{
+	pthread_mutex_lock(&server->lock);
+	struct command *command = id == 0 ? NULL : map_get(&server->commands, id);
+	bool is_fenced = command != NULL && command->fence != FENCE_NONE;
+	if (is_fenced)
+		fenced_commands[command->fence].reference_count += 1;
+	if (command != NULL)
+		map_put(&server->commands, id, is_fenced ? &fenced_commands[command->fence] : NULL);
+	pthread_mutex_unlock(&server->lock);
+	if (command == NULL)
+		return;
+	report_lost_writes(server, command);
+	command->is_running = false;
+	release_command(command);
+}
+
+struct command *acquire_command(struct server *server, uint32_t id)
+{
+	pthread_mutex_lock(&server->lock);
+	struct command *command = map_get(&server->commands, id);
+	if (command == NULL)
+		command = map_get(&server->commands, 0);
+	command->reference_count += 1;
+	pthread_mutex_unlock(&server->lock);
+	return command;
+}
+
+void release_command(struct command *command)
+{
+	if (command == NULL || --command->reference_count > 0)
+		return;
+	for (struct pending_writes *each = command->pending_writes, *next; each != NULL; each = next) {
+		next = each->next;
+		free(each);
+	}
+	close_descriptor(&command->client_pidfd);
+	free_journal(command->journal);
+	free(command);
+}
+
+void disown_handle(struct server *server, struct command **owner)
+{
+	(*owner)->handle_count -= 1;
+	release_command(*owner);
+	*owner = acquire_command(server, 0);
+	(*owner)->handle_count += 1;
+}
+
+bool has_client_exited(const struct command *command)
+{
+	if (command->client == 0)
+		return false;
+	/* Without a pidfd, as before Linux 5.3, the exit shows only once the process has been reaped. */
+	bool has_exited = command->client_pidfd < 0
+	                          ? getsid(command->client) < 0 && errno == ESRCH
+	                          : poll(&(struct pollfd){command->client_pidfd, POLLIN, 0}, 1, 0) > 0;
+	/* This is tested last, because a client exits normally as soon as its command has ended. */
+	return has_exited && command->is_running;
+}
+
+__attribute__((format(printf, 3, 0))) static void send_event(const struct command *command, const char *kind,
+                                                             const char *format, va_list arguments)
+{
+	char text[PATH_MAX + 512];
+	vsnprintf(text, sizeof text, format, arguments);
+	if (command->is_running)
+		send_to_agent(0, "%s %u %s", kind, command->id, text);
+}
+
+void notify_command(const struct command *command, const char *format, ...)
+{
+	va_list arguments;
+	va_start(arguments, format);
+	send_event(command, "notice", format, arguments);
+	va_end(arguments);
+}
+
+void fail_command(const struct command *command, const char *format, ...)
+{
+	va_list arguments;
+	va_start(arguments, format);
+	send_event(command, "failure", format, arguments);
+	va_end(arguments);
+}

@@ -1,0 +1,352 @@
+/*
+ * Handles the agent's control commands.
+ *
+ * The agent writes control commands to standard input, one per line. Each starts with a numeric ID and gets one
+ * response line, in any order:
+ *
+ *   ID mount caller PATH      mount the local node's PATH at the same path in the mount namespace
+ *   ID mount system PATH      the same, read-only
+ *   ID mount node PATH        mount the remote node's PATH at the same path
+ *   ID mount watched PATH     the same, and let the journals reflect whether it is used (mount-points.c)
+ *   ID watch-mounts           count such uses from now on. Send it after the mounts, which use the paths too
+ *   ID mount node-file PATH   the same for a file
+ *   ID mount node-system      the same for all system directories (/usr, /etc and so on)
+ *   ID check-unused           fail with EBUSY while a remote process uses the namespace
+ *   ID export PATH            add a command's working directory to the export policy
+ *   ID unexport PATH          remove that directory again, because the command has exited
+ *   ID add-rule KIND PATTERN  add a rule to the export policy (path-rules.h); KIND is `secret`, `read-only`...
+ *   ID remove-rule ...        remove such a rule
+ *   ID begin COMMAND [PID]    register the numeric ID of a command that is about to start. It can change files only
+ *                             while its client, PID, exists
+ *   ID begin ... journal      the same, and keep a journal (journal.h), which is reported once the command is fenced
+ *   ID drain COMMAND          wait briefly for the acknowledged writes of the command that have arrived
+ *   ID fence COMMAND          refuse the command's changes from now on, close its files and release its locks. Send it
+ *                             before `end`. The response never waits for the node, but does wait for a blocked disk
+ *   ID fence COMMAND keep     the same, but leave files open and locked, and let its daemons continue
+ *   ID end COMMAND            report what the command has lost, once its files are closed
+ *   ID end COMMAND now        the same, without waiting for files that background processes may keep open
+ *   ID sync                   respond once the remote kernel has processed all invalidations so far
+ *   ID sync-point             the same, but respond without a round trip. A nonempty response is a number that a
+ *                             command must wait for on the node (command-registry.h)
+ *   0 prefetch SOURCE PATH    send the node what it needs to open PATH on the `caller` or `system` mount (prefetch.c).
+ *                             This command gets no response
+ *   ID release                close descriptors, so that filesystems can be unmounted. Sent when no command runs
+ *   ID release all            the same if no process is left either. Refuse requests until the next `begin`
+ *
+ * A response is the ID, followed by an error message on failure. ID 0 marks unsolicited lines. The first such
+ * line is sent when the remote namespaces are ready, and holds the PID of the remote process whose namespaces
+ * commands join, and the `mapped_id_count` of struct hello. Later lines with ID 0 are events:
+ *
+ *   0 notice COMMAND TEXT     show TEXT to the command's user
+ *   0 failure COMMAND TEXT    the same, and the command must not appear to have succeeded
+ *   0 advice COMMAND TEXT     a notice that the other commands of a build do not repeat
+ *   0 refused COMMAND TEXT    the recipe command has been fenced, and must run on the local node; TEXT says why
+ *   0 open-file COMMAND PATH  the command had PATH open for writing when it was fenced, or when this process exited
+ *   0 used COMMAND PATH       the command has needed this file, or this directory if PATH ends with a slash
+ *   0 created COMMAND TYPE DEVICE INODE SIZE CTIME_NS HEX_PATH
+ *                             an entry of a journal; TYPE is `d` for a directory, `r` for a renamed one, or `f`
+ *   0 backup COMMAND DIRECTORY_DEVICE DIRECTORY_INODE OCTAL_MODE GID MTIME_S MTIME_NS HEX_PATH
+ *                             a file that a rollback must restore
+ *   0 content COMMAND HEX     the next part of that file
+ *   0 journal COMMAND TEXT    the end of a journal; TEXT is empty, or says why no rollback is possible
+ */
+#include "control.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "clock.h"
+#include "server/runtime/commands.h"
+#include "diagnostic.h"
+#include "fence.h"
+#include "journal.h"
+#include "memory.h"
+
+enum {
+	LINE_BYTES_MAX = PATH_MAX + 64,
+	/* How long a command's exit may wait for descriptors to be closed, which a blocked worker cannot do. */
+	CLOSE_TIMEOUT_MS = 1000,
+	/* How long responses may wait for those of pending barriers, because each wakeup of the agent is costly. */
+	RESPONSE_BATCH_MS = 2,
+};
+
+/* A control command that waits for workers. */
+struct barrier {
+	struct barrier *next;
+	uint32_t id;
+	enum barrier_kind {
+		/*
+		 * Waits until the first `event_count` local changes have been turned into invalidations, and until
+		 * `writer_check` has covered the changes that cause no events.
+		 */
+		BARRIER_CHANGES,
+		/* Waits until the workers have closed their descriptors, or until the deadline. */
+		BARRIER_RELEASE,
+		/*
+		 * Waits until `command` has closed its files, or until the deadline. A RELEASE may arrive after the
+		 * command's exit, and a program cannot be executed while it is open for writing.
+		 */
+		BARRIER_END,
+		/* Waits until `command` has no pending writes, or until the deadline. */
+		BARRIER_DRAIN,
+		/* Waits until the fence of `command` is complete. */
+		BARRIER_FENCE,
+	} kind;
+	bool is_sync_point;
+	uint64_t event_count;
+	uint64_t writer_check;
+	struct command *command;
+	int64_t deadline_ms;
+	/* For BARRIER_CHANGES, the MESSAGE_CONTROL to send afterward (wire.h). */
+	char text[];
+};
+
+static struct barrier *add_barrier(struct control *control, uint32_t id, enum barrier_kind kind,
+                                   const char *text)
+{
+	struct barrier **link = &control->barriers;
+	while (*link != NULL)
+		link = &(*link)->next;
+	struct barrier *barrier = *link = allocate(1, sizeof *barrier + strlen(text) + 1);
+	barrier->id = id;
+	barrier->kind = kind;
+	barrier->deadline_ms =
+		kind == BARRIER_CHANGES || kind == BARRIER_FENCE ? NEVER : now_ms() + CLOSE_TIMEOUT_MS;
+	strcpy(barrier->text, text);
+	if (kind == BARRIER_CHANGES) {
+		distribute_events(control->server);
+		barrier->writer_check = start_writer_checks(control->server);
+	}
+	pthread_mutex_lock(&control->server->lock);
+	barrier->event_count = control->server->watches.event_count;
+	pthread_mutex_unlock(&control->server->lock);
+	control->server->has_barriers = true;
+	return barrier;
+}
+
+static void send_control(struct server *server, uint32_t id, const char *text)
+{
+	send_message(server, MESSAGE_CONTROL, &id, sizeof id, text, strlen(text) + 1);
+}
+
+/*
+ * Handles `export`. System directories are mounted read-only, so a working directory inside one needs a writable
+ * mount of its own. Any other directory needs no mount.
+ */
+static void export_directory(struct control *control, uint32_t id, const char *path)
+{
+	char text[LINE_BYTES_MAX];
+	change_rule(control->server, RULE_WORKING, path, true);
+	snprintf(text, sizeof text, "caller %s", path);
+	/* The directory may just have been replaced, in which case the remote node must mount the new one. */
+	if (is_system_path(path))
+		add_barrier(control, id, BARRIER_CHANGES, text);
+	else
+		send_to_agent(id, "%s", "");
+}
+
+static void mount_on_node(struct control *control, uint32_t id, const char *arguments)
+{
+	char text[LINE_BYTES_MAX];
+	const char *path = strchr(arguments, '/');
+	if (path != NULL && strncmp(arguments, "watched ", 8) == 0) {
+		add_watched_mount_point(control->server, path);
+		snprintf(text, sizeof text, "node %s", path);
+		add_barrier(control, id, BARRIER_CHANGES, text);
+		return;
+	}
+	if (strcmp(arguments, "node-system") == 0)
+		add_system_mount_points(control->server);
+	else if (path != NULL && strncmp(arguments, "node", 4) == 0)
+		add_mount_point(control->server, path, arguments[4] == ' ');
+	add_barrier(control, id, BARRIER_CHANGES, arguments);
+}
+
+static void await_end(struct control *control, uint32_t id, const char *arguments)
+{
+	char *rest;
+	struct barrier *barrier = add_barrier(control, id, BARRIER_END, "");
+	barrier->command = acquire_command(control->server, (uint32_t)strtoul(arguments, &rest, 10));
+	if (strcmp(rest, " now") == 0)
+		barrier->deadline_ms = 0;
+}
+
+static void await_fence(struct control *control, uint32_t id, const char *arguments)
+{
+	char *rest;
+	struct command *command = acquire_command(control->server, (uint32_t)strtoul(arguments, &rest, 10));
+	if (command->is_running) {
+		add_barrier(control, id, BARRIER_FENCE, "")->command = command;
+		fence_command(control->server, command, strcmp(rest, " keep") == 0);
+	} else {
+		send_to_agent(id, "the command is not running");
+		release_command(command);
+	}
+}
+
+static void on_control_command(struct control *control, char *line)
+{
+	struct server *server = control->server;
+	char *name;
+	uint32_t id = (uint32_t)strtoul(line, &name, 10);
+	name += *name == ' ';
+	char *arguments = name + strcspn(name, " ");
+	if (*arguments != '\0')
+		*arguments++ = '\0';
+	if (strcmp(name, "sync") == 0) {
+		add_barrier(control, id, BARRIER_CHANGES, "");
+	} else if (strcmp(name, "sync-point") == 0) {
+		add_barrier(control, id, BARRIER_CHANGES, "")->is_sync_point = true;
+	} else if (strcmp(name, "begin") == 0) {
+		server->policy.is_suspended = false;
+		uint32_t command = (uint32_t)strtoul(arguments, &arguments, 10);
+		begin_command(server, command, atoi(arguments), strstr(arguments, " journal") != NULL);
+		send_to_agent(id, "%s", "");
+	} else if (strcmp(name, "end") == 0) {
+		await_end(control, id, arguments);
+	} else if (strcmp(name, "drain") == 0) {
+		add_barrier(control, id, BARRIER_DRAIN, "")->command =
+			acquire_command(server, (uint32_t)strtoul(arguments, NULL, 10));
+	} else if (strcmp(name, "fence") == 0) {
+		await_fence(control, id, arguments);
+	} else if (strcmp(name, "release") == 0) {
+		server->policy.is_suspended = strcmp(arguments, "all") == 0;
+		release_descriptors(server, now_ms() + CLOSE_TIMEOUT_MS);
+		add_barrier(control, id, BARRIER_RELEASE, "");
+	} else if (strcmp(name, "export") == 0) {
+		export_directory(control, id, arguments);
+	} else if (strcmp(name, "unexport") == 0) {
+		change_rule(server, RULE_WORKING, arguments, false);
+		send_to_agent(id, "%s", "");
+	} else if (strcmp(name, "add-rule") == 0 || strcmp(name, "remove-rule") == 0) {
+		send_to_agent(id, "%s",
+		              change_rule_by_name(server, arguments, name[0] == 'a') ? "" : "unknown rule");
+	} else if (strcmp(name, "mount") == 0) {
+		mount_on_node(control, id, arguments);
+	} else if (strcmp(name, "prefetch") == 0 && strchr(arguments, '/') != NULL) {
+		queue_prefetch(server, strchr(arguments, '/'), strncmp(arguments, "system ", 7) == 0);
+	} else if (strcmp(name, "watch-mounts") == 0) {
+		server->is_watching_mounts = true;
+		send_to_agent(id, "%s", "");
+	} else if (strcmp(name, "check-unused") == 0) {
+		send_control(server, id, "unused");
+	} else {
+		send_to_agent(id, "unknown control command");
+	}
+}
+
+bool read_control_commands(struct control *control)
+{
+	struct buffer *input = &control->input;
+	ssize_t length = read(STDIN_FILENO, buffer_reserve(input, LINE_BYTES_MAX), LINE_BYTES_MAX);
+	if (length <= 0)
+		return length < 0 && (errno == EAGAIN || errno == EINTR);
+	buffer_commit(input, (size_t)length);
+	char *end;
+	while ((end = memchr(buffer_front(input), '\n', buffer_length(input))) != NULL) {
+		char *line = (char *)buffer_front(input);
+		*end = '\0';
+		on_control_command(control, line);
+		buffer_consume(input, (size_t)(end + 1 - line));
+	}
+	return buffer_length(input) < LINE_BYTES_MAX;
+}
+
+static bool is_ready(struct server *server, const struct barrier *barrier)
+{
+	if (barrier->kind == BARRIER_RELEASE)
+		return are_descriptors_released(server);
+	if (barrier->kind == BARRIER_END)
+		return barrier->command->handle_count == 0 && server->pending_program_changes == 0;
+	if (barrier->kind == BARRIER_DRAIN)
+		return !has_pending_writes(server, barrier->command);
+	if (barrier->kind == BARRIER_FENCE)
+		return is_fence_complete(barrier->command);
+	pthread_mutex_lock(&server->lock);
+	bool result = are_events_handled(server, barrier->event_count);
+	pthread_mutex_unlock(&server->lock);
+	return result && are_writers_checked(server, barrier->writer_check);
+}
+
+static void complete_barrier(struct control *control, const struct barrier *barrier)
+{
+	struct server *server = control->server;
+	uint64_t invalidation_count = server->invalidation_count;
+	/* A refused command may exit before the agent has read the event. */
+	if (barrier->kind == BARRIER_END && barrier->command->is_refused &&
+	    is_fence_complete(barrier->command))
+		report_journal(server, barrier->command);
+	if (barrier->kind == BARRIER_END)
+		end_command(server, barrier->command->id);
+	if (barrier->kind == BARRIER_FENCE)
+		report_journal(server, barrier->command);
+	release_command(barrier->command);
+	/* Usually nothing has changed before a `sync`, and no round trip is needed. */
+	if (barrier->kind != BARRIER_CHANGES ||
+	    (barrier->text[0] == '\0' && control->acknowledged_invalidation_count == invalidation_count)) {
+		send_to_agent(barrier->id, "%s", "");
+		return;
+	}
+	uint32_t id = barrier->id | (barrier->is_sync_point ? CONTROL_SYNC_POINT_BIT : 0);
+	control->pending_sync = (struct sync_point){id, invalidation_count};
+	send_control(server, id, barrier->text);
+	if (barrier->is_sync_point)
+		send_to_agent(barrier->id, "%u", barrier->id);
+}
+
+/* Sends the buffered responses if they are due. Returns when to call again, or NEVER. */
+static int64_t flush_responses(struct control *control)
+{
+	if (control->barriers == NULL)
+		control->flush_deadline_ms = 0;
+	else if (control->flush_deadline_ms == 0)
+		control->flush_deadline_ms = now_ms() + RESPONSE_BATCH_MS;
+	if (now_ms() < control->flush_deadline_ms)
+		return control->flush_deadline_ms;
+	flush_agent_lines();
+	return NEVER;
+}
+
+int64_t complete_barriers(struct control *control)
+{
+	int64_t deadline_ms = NEVER;
+	/* The node must run the commands in order, because one mount may lie below another. */
+	bool is_change_pending = false;
+	for (struct barrier **link = &control->barriers, *each; (each = *link) != NULL;) {
+		bool is_change = each->kind == BARRIER_CHANGES;
+		if (!(is_change && is_change_pending) &&
+		    (is_ready(control->server, each) || now_ms() >= each->deadline_ms)) {
+			complete_barrier(control, each);
+			*link = each->next;
+			free(each);
+			continue;
+		}
+		is_change_pending = is_change_pending || is_change;
+		deadline_ms = each->deadline_ms < deadline_ms ? each->deadline_ms : deadline_ms;
+		link = &each->next;
+	}
+	control->server->has_barriers = control->barriers != NULL;
+	int64_t flush_ms = flush_responses(control);
+	return flush_ms < deadline_ms ? flush_ms : deadline_ms;
+}
+
+bool on_control_result(struct control *control, const struct control_result *result)
+{
+	const char *text = result->error == 0 ? "" : strerror((int)result->error);
+	if (result->id == CONTROL_ID_IGNORED)
+		return true;
+	if (result->id == control->pending_sync.id)
+		control->acknowledged_invalidation_count = control->pending_sync.invalidation_count;
+	if (result->id & CONTROL_SYNC_POINT_BIT)
+		return true;
+	if (result->id != 0)
+		send_to_agent(result->id, "%s", text);
+	else if (result->error == 0)
+		send_to_agent(0, "%u %u", control->remote_pid, control->server->identity.ids.mapped_id_count);
+	else
+		print_diagnostic("cannot mount the remote filesystem: %s", text);
+	return result->id != 0 || result->error == 0;
+}

@@ -1,0 +1,218 @@
+/*
+ * The event loop of `dsh-files serve`, which starts `dsh-files mount` on the remote node, and passes its
+ * requests to the workers. This thread never waits for a disk, so a slow disk delays only its own requests.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "server/runtime/bound-sockets.h"
+#include "clock.h"
+#include "server/runtime/commands.h"
+#include "control.h"
+#include "descriptors.h"
+#include "diagnostic.h"
+#include "server/runtime/sandbox.h"
+#include "fence.h"
+
+enum {
+	/*
+	 * No more requests are read while the workers' queues hold this much. The remote node limits its
+	 * unconfirmed writes to far less (mount/write-behind.c), so only a faulty node gets here.
+	 */
+	BACKLOG_BYTES_MAX = 512 * 1024 * 1024,
+	/*
+	 * inotify events are batched for this long, because local programs change many files at once and each
+	 * change would otherwise wake the file server. Workers read pending events before each request anyway.
+	 */
+	EVENT_BATCH_MS = 2,
+	PERIODIC_WORK_MS = 1000,
+	/* While no process uses the mount, the only work is to leave watches to other servers. */
+	IDLE_PERIODIC_WORK_MS = 5 * 1000,
+};
+
+/* The state of the event loop. */
+struct session {
+	struct server server;
+	struct control control;
+	bool has_hello;
+	/* A descriptor for mountinfo, on which poll(2) reports mounts and unmounts. */
+	int mountinfo;
+	int64_t next_periodic_work_ms;
+	/* False while this server is giving up watches. */
+	bool is_balanced;
+	int64_t next_event_batch_ms;
+	int64_t barrier_deadline_ms;
+};
+
+static bool on_hello(struct session *session, const struct hello *hello, size_t length)
+{
+	if (session->has_hello)
+		return false;
+	if (length != sizeof *hello || hello->version != FILES_VERSION) {
+		print_diagnostic("the remote node runs a different version of dsh; run dshctl up");
+		return false;
+	}
+	session->has_hello = true;
+	id_map_init(&session->server.identity.ids, hello->mapped_id_count);
+	session->control.remote_pid = hello->pid;
+	return true;
+}
+
+static bool on_message(void *receiver, const struct message *message, const void *body)
+{
+	struct session *session = receiver;
+	switch (message->type) {
+	case MESSAGE_HELLO:
+		return on_hello(session, body, message->length);
+	case MESSAGE_REQUEST:
+		return session->has_hello && route_request(&session->server, body, message->length);
+	case MESSAGE_PREFETCH_OPENED:
+		if (message->length != sizeof(struct opened_file))
+			return false;
+		route_prefetch_hit(&session->server, body);
+		return true;
+	case MESSAGE_PROGRAM_KILLED:
+		return on_program_killed(&session->server, body, message->length);
+	case MESSAGE_CONTROL_RESULT:
+		return message->length == sizeof(struct control_result) &&
+		       on_control_result(&session->control, body);
+	default:
+		return false;
+	}
+}
+
+static bool receive_messages(struct session *session)
+{
+	struct wire *wire = &session->server.wire;
+	return wire_fill(wire) && wire_dispatch(wire, on_message, session);
+}
+
+static void run_periodic_work_if_due(struct session *session)
+{
+	if (now_ms() < session->next_periodic_work_ms)
+		return;
+	session->is_balanced = balance_watches(&session->server);
+	retry_worker_starts(&session->server);
+	report_blocked_workers(&session->server);
+	session->next_periodic_work_ms = now_ms() + PERIODIC_WORK_MS;
+}
+
+/* Completes the control commands and the lock grants whose local changes the workers have handled. */
+static void complete_waits(struct session *session)
+{
+	session->barrier_deadline_ms = complete_barriers(&session->control);
+	if (!send_due_lock_responses(&session->server) && !session->server.has_barriers)
+		return;
+	int64_t check_ms = start_stand_ins(&session->server);
+	session->barrier_deadline_ms = MIN(session->barrier_deadline_ms, check_ms);
+}
+
+static bool has_queued_messages(struct server *server)
+{
+	pthread_mutex_lock(&server->lock);
+	bool has_messages = buffer_length(&server->wire.queued) > 0;
+	pthread_mutex_unlock(&server->lock);
+	return has_messages;
+}
+
+static bool poll_once(struct session *session)
+{
+	enum { FROM_AGENT, FROM_NODE, TO_NODE, INOTIFY, MOUNT_TABLE, WAKEUP, COUNT };
+	struct server *server = &session->server;
+	int batch_ms = ms_until(session->next_event_batch_ms);
+	struct pollfd watched[COUNT] = {
+		[FROM_AGENT] = {.fd = STDIN_FILENO, .events = POLLIN},
+		[FROM_NODE] = {.fd = server->backlog_bytes < BACKLOG_BYTES_MAX ? server->wire.input : -1,
+	                       .events = POLLIN},
+		[TO_NODE] = {.fd = has_queued_messages(server) ? server->wire.output : -1, .events = POLLOUT},
+		[INOTIFY] = {.fd = batch_ms == 0 ? server->watches.inotify : -1, .events = POLLIN},
+		[MOUNT_TABLE] = {.fd = session->mountinfo, .events = POLLPRI},
+		[WAKEUP] = {.fd = server->wakeup, .events = POLLIN},
+	};
+	int idle_delay_ms = server->policy.is_suspended && session->is_balanced
+	                            ? IDLE_PERIODIC_WORK_MS - PERIODIC_WORK_MS
+	                            : 0;
+	int wait_ms = min_timeout_ms(ms_until(session->next_periodic_work_ms + idle_delay_ms),
+	                             ms_until(session->barrier_deadline_ms));
+	if (poll(watched, COUNT, min_timeout_ms(wait_ms, batch_ms == 0 ? -1 : batch_ms)) < 0)
+		return errno == EINTR;
+	if (watched[WAKEUP].revents)
+		eventfd_read(server->wakeup, &(eventfd_t){0});
+	if (watched[MOUNT_TABLE].revents)
+		read_mount_table(server);
+	if (watched[INOTIFY].revents)
+		distribute_events(server);
+	/* A request often causes events, which its worker reads at once. */
+	if (watched[INOTIFY].revents || (watched[FROM_NODE].revents && batch_ms == 0))
+		session->next_event_batch_ms = now_ms() + EVENT_BATCH_MS;
+	if ((watched[FROM_NODE].revents && !receive_messages(session)) ||
+	    (watched[FROM_AGENT].revents && !read_control_commands(&session->control)))
+		return false;
+	complete_waits(session);
+	run_periodic_work_if_due(session);
+	return flush_messages(server);
+}
+
+/* Sets up the state that all threads share. Returns 0 or an errno value. */
+static int init_server(struct server *server, int shell_socket, const char *home)
+{
+	set_nonblocking(shell_socket);
+	server->wire = (struct wire){.input = shell_socket, .output = shell_socket};
+	server->descriptors_max = raise_descriptor_limit();
+	server->wakeup = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	if (server->wakeup < 0)
+		return errno;
+	begin_command(server, 0, 0, false);
+	init_watches(server);
+	change_rule(server, RULE_WORKING, home, true);
+	stat_file(AT_FDCWD, home, &server->home_status);
+	read_mount_table(server);
+	add_default_mount_points(server);
+	return add_root_mount(server);
+}
+
+int run_server(char *const argv[], bool is_for_recipes)
+{
+	/* Static, because workers use the server until the process has exited. */
+	static struct session session = {
+#ifdef __GLIBC__
+		/* The lock is held only briefly, so spinning is cheaper than sleeping. */
+		.server.lock = PTHREAD_ADAPTIVE_MUTEX_INITIALIZER_NP,
+#else
+		.server.lock = PTHREAD_MUTEX_INITIALIZER,
+#endif
+		.server.can_send = PTHREAD_COND_INITIALIZER,
+		.server.policy.lock = PTHREAD_MUTEX_INITIALIZER,
+		.control.server = &session.server,
+		.barrier_deadline_ms = NEVER,
+	};
+	signal(SIGPIPE, SIG_IGN);
+	session.server.is_for_recipes = is_for_recipes;
+	session.mountinfo = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC);
+	bound_sockets_init();
+	int shell_socket = start_remote_shell(argv + 1);
+	umask(0);
+	/* Let the kernel reap children. */
+	signal(SIGCHLD, SIG_IGN);
+	/* The kernel signals an open that meets a lease (other-writers.c). */
+	signal(SIGIO, SIG_IGN);
+	/* A write beyond RLIMIT_FSIZE must fail only its own command. */
+	signal(SIGXFSZ, SIG_IGN);
+	int error = shell_socket < 0 ? errno : init_server(&session.server, shell_socket, argv[0]);
+	if (error != 0) {
+		print_diagnostic("cannot serve files: %s", strerror(error));
+		return 1;
+	}
+	enter_sandbox();
+	while (poll_once(&session))
+		continue;
+	fence_all_commands(&session.server);
+	/* Skip cleanup, because the kernel frees everything faster. */
+	_exit(0);
+}

@@ -1,0 +1,28 @@
+/** Tests what a process can do in the file server's sandbox. */
+import { execFileSync } from 'node:child_process';
+import { expect, test } from 'vitest';
+import { projectDirectory } from '../../../../tools/lab/project-paths.ts';
+import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
+
+const cwd = createTemporaryDirectory();
+
+test('leaves only file operations', () => {
+  const serve = `${projectDirectory}/native/fs/server/runtime`;
+  const sources = [`${import.meta.dirname}/sandbox-probe.c`, `${serve}/sandbox.c`];
+  const includes = [`-I${serve}`, `-I${projectDirectory}/native/common`];
+  execFileSync('cc', ['-D_GNU_SOURCE', ...includes, '-o', 'probe', ...sources], { cwd });
+  const [landlock, ...results] = execFileSync('./probe', { cwd }).toString().trim().split('\n');
+  expect(results, landlock).toEqual([
+    'rename: yes',
+    landlock === 'Landlock: yes' ? 'other process: no' : expect.anything(),
+    'network socket: no',
+    'datagram socket: no',
+    'bind: yes',
+    'listen: no',
+    'connect: no',
+    'signal: no',
+    'signal owner: no',
+    'fork: no',
+    'exec: no',
+  ]);
+});
