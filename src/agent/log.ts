@@ -1,0 +1,60 @@
+/**
+ * The agent's log. Users attach it to bug reports, so a message must never contain a command's
+ * arguments, its environment, its streams, or the ID of a transport. Decision 29 explains why no
+ * logging library is used.
+ */
+import { closeSync, constants, fstatSync, openSync, renameSync, writeSync } from 'node:fs';
+import { catchError } from '../core/result.ts';
+
+/** Writes one line at each level. Does nothing before `openLog`, and never throws. */
+export const log = {
+  error: (message: string) => write('error', message),
+  warn: (message: string) => write('warn', message),
+  info: (message: string) => write('info', message),
+  debug: (message: string) => write('debug', message),
+};
+
+const LEVELS = ['error', 'warn', 'info', 'debug'];
+const FILE_BYTES_MAX = 1 << 20;
+const MESSAGE_LENGTH_MAX = 2000;
+
+let file: { readonly path: string; readonly levels: string[]; descriptor: number } | undefined;
+
+/**
+ * Starts appending to the file at `path`. At 1 MiB, the file replaces `path.1` and a new one begins.
+ * If the file cannot be opened, the agent runs without a log.
+ *
+ * @param level The most detailed level to record.
+ * @throws A one-line error if the level is unknown.
+ */
+export function openLog(path: string, level: string): void {
+  const levels = LEVELS.slice(0, LEVELS.indexOf(level) + 1);
+  if (levels.length === 0)
+    throw new Error(`DSH_LOG_LEVEL is '${level}'; set it to one of ${LEVELS.join(', ')}`);
+  catchError(() => (file = { path, levels, descriptor: openFile(path) }));
+}
+
+function openFile(path: string): number {
+  const { O_WRONLY, O_APPEND, O_CREAT, O_NOFOLLOW, O_NONBLOCK } = constants;
+  return openSync(path, O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK, 0o600);
+}
+
+/** Writes synchronously, so that the last lines before a crash are kept. */
+function write(level: string, message: string): void {
+  if (!file?.levels.includes(level)) return;
+  // Some messages quote a remote node, which must not be able to forge a line.
+  const text = message.slice(0, MESSAGE_LENGTH_MAX).replaceAll(/\p{Cc}+/gu, ' ');
+  const { path, descriptor } = file;
+  try {
+    if (fstatSync(descriptor).size >= FILE_BYTES_MAX) {
+      // The user may have removed the file.
+      catchError(() => renameSync(path, `${path}.1`));
+      file.descriptor = openFile(path);
+      closeSync(descriptor);
+      if (fstatSync(file.descriptor).size >= FILE_BYTES_MAX) return;
+    }
+    writeSync(file.descriptor, `${new Date().toISOString()} ${level} ${text}\n`);
+  } catch {
+    // A full disk must not stop the agent, and there is nowhere else to report it.
+  }
+}
