@@ -8,8 +8,8 @@
  */
 import { createChannelPool } from './transport/channel-pool.ts';
 import { type Client, serveClient } from './client-connection.ts';
-import { startCommand } from './command.ts';
-import type { Services } from './invocation.ts';
+import { startCommand } from './command/command.ts';
+import type { Services } from './command/invocation.ts';
 import { createBuildThrottle } from './recipes/build-throttle.ts';
 import { createWarmUps } from './recipes/warm-up.ts';
 import { createSentinelFiles, removeStaleSentinels } from './filesystem/sentinel-files.ts';

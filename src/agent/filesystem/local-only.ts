@@ -3,7 +3,7 @@
  * a named pipe, or an inherited file. The client finds them (`command-paths.h` and `placeholders.h`).
  */
 import { normalize } from 'node:path';
-import { type Invocation, notify, notifyOncePerBuild } from '../invocation.ts';
+import { type Invocation, notify, notifyOncePerBuild } from '../command/invocation.ts';
 import type { JobRequest } from '../request.ts';
 import { isWithin, normalizePath } from './mount-table.ts';
 import { type FilesystemSharing, isInRunOrDevShm, isShared } from './shared-filesystems.ts';

@@ -4,7 +4,7 @@ import { quoteForShell } from '../../core/text/shell-command.ts';
 import { commandTags } from '../../core/wire/command.ts';
 import { readFields } from '../../core/wire/field-list.ts';
 import type { LaunchParameters } from '../../core/wire/launch-parameters.ts';
-import { type Invocation, notifyOncePerBuild } from '../invocation.ts';
+import { type Invocation, notifyOncePerBuild } from '../command/invocation.ts';
 import type { JobRequest } from '../request.ts';
 import { normalizePath } from '../filesystem/mount-table.ts';
 import type { SocketPolicy } from './policy.ts';

@@ -2,23 +2,27 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { machine } from 'node:os';
 import { readUser } from '../../system/user.ts';
-import type { Invocation } from '../invocation.ts';
-import type { CommandFiles } from '../relay.ts';
+import type { Invocation } from './invocation.ts';
+import type { CommandFiles } from './relay.ts';
 import type { JobRequest } from '../request.ts';
 import { createSocketCommand } from '../sockets/command-sockets.ts';
 import { isForwardingRequested } from '../sockets/localhost-option.ts';
 import type { Channel } from '../transport/channel.ts';
-import { readCommandContext } from './command-grants.ts';
-import { needsIdMap } from './directory-group.ts';
-import { getWatchablePid } from './fence.ts';
-import { planInputFile } from './input-file.ts';
+import { readCommandContext } from '../filesystem/command-grants.ts';
+import { needsIdMap } from '../filesystem/directory-group.ts';
+import { getWatchablePid } from '../filesystem/fence.ts';
+import { planInputFile } from '../filesystem/input-file.ts';
 import {
   findUnobservedDirectory,
   isCallerPath,
   type MountOptions,
   needsForwarding,
-} from './mount-plan.ts';
-import { type FilesystemSharing, isInRunOrDevShm, isShared } from './shared-filesystems.ts';
+} from '../filesystem/mount-plan.ts';
+import {
+  type FilesystemSharing,
+  isInRunOrDevShm,
+  isShared,
+} from '../filesystem/shared-filesystems.ts';
 
 const home = findHome();
 

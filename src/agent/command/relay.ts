@@ -1,15 +1,20 @@
 /**
  * Relays frames between a client and its command, across all attempts to run that command.
  */
-import type { LaunchParameters } from '../core/wire/launch-parameters.ts';
-import { readNewestCtimeMs } from '../core/wire/file-report.ts';
-import { type FinalFrame, type Frame, type FrameType, isFinalFrame } from '../core/wire/frame.ts';
-import type { Fence } from './filesystem/fence.ts';
-import type { FileEvent } from './filesystem/file-server-process.ts';
+import type { LaunchParameters } from '../../core/wire/launch-parameters.ts';
+import { readNewestCtimeMs } from '../../core/wire/file-report.ts';
+import {
+  type FinalFrame,
+  type Frame,
+  type FrameType,
+  isFinalFrame,
+} from '../../core/wire/frame.ts';
+import type { Fence } from '../filesystem/fence.ts';
+import type { FileEvent } from '../filesystem/file-server-process.ts';
 import { type Attempt, startRemoteJob } from './remote-job.ts';
 import type { ReplayBuffer } from './replay-buffer.ts';
-import type { RemoteJob } from './transport/channel.ts';
-import type { LeaseHolder } from './transport/leases.ts';
+import type { RemoteJob } from '../transport/channel.ts';
+import type { LeaseHolder } from '../transport/leases.ts';
 
 /**
  * How a command accesses the caller's files on its node. The optional members are present only with

@@ -1,23 +1,23 @@
 /** The state that a command keeps across all attempts to run it, and how an attempt can end. */
-import type { BuildProfile } from '../core/wire/build-profile.ts';
-import type { FinalFrame, Frame } from '../core/wire/frame.ts';
-import { type Fence, getWatchablePid } from './filesystem/fence.ts';
-import type { FileForwarding } from './filesystem/file-forwarding.ts';
-import type { SharingDetector } from './filesystem/shared-filesystems.ts';
-import type { Reservation } from './placement/daemon-connection.ts';
-import type { Placer } from './placement/request-node.ts';
-import type { UnusableNodes } from './placement/unusable-nodes.ts';
-import type { WarmNodes } from './placement/warm-nodes.ts';
-import type { BuildThrottle, NodeLoad, RecipeSlot } from './recipes/build-throttle.ts';
-import { findDryCompilation } from './recipes/compilation.ts';
-import { findBuildPid, isOutputCaptured } from './recipes/local-processes.ts';
-import { createRecipeOutput, type RecipeOutput } from './recipes/recipe-output.ts';
-import type { WarmUps } from './recipes/warm-up.ts';
+import type { BuildProfile } from '../../core/wire/build-profile.ts';
+import type { FinalFrame, Frame } from '../../core/wire/frame.ts';
+import { type Fence, getWatchablePid } from '../filesystem/fence.ts';
+import type { FileForwarding } from '../filesystem/file-forwarding.ts';
+import type { SharingDetector } from '../filesystem/shared-filesystems.ts';
+import type { Reservation } from '../placement/daemon-connection.ts';
+import type { Placer } from '../placement/request-node.ts';
+import type { UnusableNodes } from '../placement/unusable-nodes.ts';
+import type { WarmNodes } from '../placement/warm-nodes.ts';
+import type { BuildThrottle, NodeLoad, RecipeSlot } from '../recipes/build-throttle.ts';
+import { findDryCompilation } from '../recipes/compilation.ts';
+import { findBuildPid, isOutputCaptured } from '../recipes/local-processes.ts';
+import { createRecipeOutput, type RecipeOutput } from '../recipes/recipe-output.ts';
+import type { WarmUps } from '../recipes/warm-up.ts';
 import { createRelay, type Relay } from './relay.ts';
 import { createReplayBuffer, type ReplayBuffer } from './replay-buffer.ts';
-import type { JobRequest } from './request.ts';
-import type { ChannelPool } from './transport/channel-pool.ts';
-import type { TransportRecords } from './transport/orphans.ts';
+import type { JobRequest } from '../request.ts';
+import type { ChannelPool } from '../transport/channel-pool.ts';
+import type { TransportRecords } from '../transport/orphans.ts';
 
 /** The agent-wide services that all commands share. */
 export interface Services {

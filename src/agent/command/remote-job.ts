@@ -10,10 +10,10 @@ import {
   isFinalFrame,
   type Stream,
   STREAM_WINDOW_BYTES,
-} from '../core/wire/frame.ts';
+} from '../../core/wire/frame.ts';
 import { createOutageTimeout } from './outage-timeout.ts';
 import type { CommandFiles } from './relay.ts';
-import type { Channel, RemoteJob, RemoteJobHandlers } from './transport/channel.ts';
+import type { Channel, RemoteJob, RemoteJobHandlers } from '../transport/channel.ts';
 
 /** One attempt to run a command. */
 export interface Attempt {

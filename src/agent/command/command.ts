@@ -8,8 +8,8 @@
  */
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { BuildProfile } from '../core/wire/build-profile.ts';
-import type { FinalFrame, Frame } from '../core/wire/frame.ts';
+import type { BuildProfile } from '../../core/wire/build-profile.ts';
+import type { FinalFrame, Frame } from '../../core/wire/frame.ts';
 import { createLostFrame, runAttempt } from './attempt.ts';
 import {
   type Invocation,
@@ -19,13 +19,13 @@ import {
   notifyOncePerBuild,
   type Services,
 } from './invocation.ts';
-import { getWatchablePid } from './filesystem/fence.ts';
-import { checkLocalOnly } from './filesystem/local-only.ts';
-import { formatOutcome, noReservation } from './placement/daemon-connection.ts';
-import { createPendingNotifier } from './placement/pending-notice.ts';
-import type { ChosenNode, Placement } from './placement/placement.ts';
+import { getWatchablePid } from '../filesystem/fence.ts';
+import { checkLocalOnly } from '../filesystem/local-only.ts';
+import { formatOutcome, noReservation } from '../placement/daemon-connection.ts';
+import { createPendingNotifier } from '../placement/pending-notice.ts';
+import type { ChosenNode, Placement } from '../placement/placement.ts';
 import { isTerminationSignal } from './remote-job.ts';
-import type { JobRequest } from './request.ts';
+import type { JobRequest } from '../request.ts';
 
 /** A command in progress, as its client connection controls it. */
 export interface Command {

@@ -1,23 +1,23 @@
 /** The last step of an attempt: runs the command on a prepared node, and determines its outcome. */
 import { constants } from 'node:os';
-import { formatGpuLock, gpuEnvironment } from '../core/gpus.ts';
-import { appendLaunchParameters } from '../core/wire/launch-parameters.ts';
-import type { FinalFrame, Frame } from '../core/wire/frame.ts';
-import type { Channel } from './transport/channel.ts';
-import { DEFAULT_LEASE_MS, SHORT_LEASE_MS } from './transport/leases.ts';
-import { checkClockSkew } from './filesystem/clock-skew.ts';
+import { formatGpuLock, gpuEnvironment } from '../../core/gpus.ts';
+import { appendLaunchParameters } from '../../core/wire/launch-parameters.ts';
+import type { FinalFrame, Frame } from '../../core/wire/frame.ts';
+import type { Channel } from '../transport/channel.ts';
+import { DEFAULT_LEASE_MS, SHORT_LEASE_MS } from '../transport/leases.ts';
+import { checkClockSkew } from '../filesystem/clock-skew.ts';
 import { createOutageReporter } from './outage-reporter.ts';
-import { formatOutcome } from './placement/daemon-connection.ts';
-import type { RunnerPlacement } from './placement/placement.ts';
+import { formatOutcome } from '../placement/daemon-connection.ts';
+import type { RunnerPlacement } from '../placement/placement.ts';
 import type { CommandFiles, RunResult } from './relay.ts';
 import type { Attempt } from './remote-job.ts';
-import type { JobRequest } from './request.ts';
+import type { JobRequest } from '../request.ts';
 import {
   describeFence,
   fenceIfKilled,
   CANCELED_TIMEOUT_MS,
   UNLIMITED_TIMEOUT_MS,
-} from './filesystem/fence.ts';
+} from '../filesystem/fence.ts';
 import {
   type AttemptResult,
   type FailedAttempt,

@@ -2,8 +2,8 @@
  * Applies --timeout to the wait for an unreachable node. The runner enforces the limit itself, but
  * cannot report that during an outage, and `dsh --timeout 10` must not block for a whole lease.
  */
-import { commandTags } from '../core/wire/command.ts';
-import { readFields } from '../core/wire/field-list.ts';
+import { commandTags } from '../../core/wire/command.ts';
+import { readFields } from '../../core/wire/field-list.ts';
 
 /** Follows one attempt, from the moment that START is sent. */
 export interface OutageTimeout {

@@ -1,6 +1,6 @@
 /** Tests that a command is never retried without a part of its input. */
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { createPrograms, type Programs, startHarness } from './fixtures/harness.ts';
+import { createPrograms, type Programs, startHarness } from '../fixtures/harness.ts';
 
 let programs: Programs;
 beforeAll(async () => {

@@ -3,9 +3,9 @@
  */
 import { readFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { commandDefaults, encodeCommand } from '../../fixtures/wire/command-codec.ts';
-import { createPrograms, type Programs, type Harness, startHarness } from './fixtures/harness.ts';
-import { eventually } from '../../fixtures/eventually.ts';
+import { commandDefaults, encodeCommand } from '../../../fixtures/wire/command-codec.ts';
+import { createPrograms, type Programs, type Harness, startHarness } from '../fixtures/harness.ts';
+import { eventually } from '../../../fixtures/eventually.ts';
 
 let programs: Programs;
 let harness: Harness;

@@ -3,17 +3,17 @@
  * available on the node, and relays the command until it exits.
  */
 import { dirname, join } from 'node:path';
-import { quoteForShell } from '../core/text/shell-command.ts';
-import { readLink } from '../system/read-files.ts';
-import type { Channel } from './transport/channel.ts';
-import { SHORT_LEASE_MS } from './transport/leases.ts';
-import type { RunnerPlacement } from './placement/placement.ts';
+import { quoteForShell } from '../../core/text/shell-command.ts';
+import { readLink } from '../../system/read-files.ts';
+import type { Channel } from '../transport/channel.ts';
+import { SHORT_LEASE_MS } from '../transport/leases.ts';
+import type { RunnerPlacement } from '../placement/placement.ts';
 import type { CommandFiles } from './relay.ts';
-import { prepareFiles } from './filesystem/prepare-files.ts';
-import type { FilesystemSharing } from './filesystem/shared-filesystems.ts';
-import { getWatchablePid } from './filesystem/fence.ts';
-import { planInputFile } from './filesystem/input-file.ts';
-import { checkCommandPaths, checkDescriptors } from './filesystem/local-only.ts';
+import { prepareFiles } from './prepare-files.ts';
+import type { FilesystemSharing } from '../filesystem/shared-filesystems.ts';
+import { getWatchablePid } from '../filesystem/fence.ts';
+import { planInputFile } from '../filesystem/input-file.ts';
+import { checkCommandPaths, checkDescriptors } from '../filesystem/local-only.ts';
 import type { AttemptResult, FailedAttempt, Invocation } from './invocation.ts';
 import { relayCommand } from './relay-command.ts';
 

@@ -1,5 +1,5 @@
 /** Runs a command where it has been placed, and decides whether it may be placed again if that fails. */
-import type { Frame } from '../core/wire/frame.ts';
+import type { Frame } from '../../core/wire/frame.ts';
 import {
   type AttemptResult,
   type FailedAttempt,
@@ -7,11 +7,11 @@ import {
   listBuildNodes,
   notify,
 } from './invocation.ts';
-import { describeFence } from './filesystem/fence.ts';
-import type { ChosenNode, Placement, RunnerPlacement } from './placement/placement.ts';
+import { describeFence } from '../filesystem/fence.ts';
+import type { ChosenNode, Placement, RunnerPlacement } from '../placement/placement.ts';
 import { ILLEGAL_INSTRUCTION } from './relay-command.ts';
-import { findFileUsers } from './recipes/local-processes.ts';
-import { rollBack } from './recipes/rollback.ts';
+import { findFileUsers } from '../recipes/local-processes.ts';
+import { rollBack } from '../recipes/rollback.ts';
 import { runOnNode } from './run-on-node.ts';
 
 /**

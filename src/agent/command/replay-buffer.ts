@@ -9,7 +9,7 @@ import {
   type Frame,
   type FrameType,
   STREAM_WINDOW_BYTES,
-} from '../core/wire/frame.ts';
+} from '../../core/wire/frame.ts';
 
 /** The frames for the next attempt of one command. */
 export interface ReplayBuffer {
