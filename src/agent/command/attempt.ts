@@ -5,7 +5,6 @@ import {
   type FailedAttempt,
   type Invocation,
   listBuildNodes,
-  notify,
 } from './invocation.ts';
 import { describeFence } from '../filesystem/fence.ts';
 import type { ChosenNode, Placement, RunnerPlacement } from '../placement/placement.ts';
@@ -98,7 +97,7 @@ async function handleLostAttempt(
     return false;
   }
   lostNodes.push(node);
-  notify(invocation, `${cause}; retrying the command`);
+  invocation.notifier.notify(`${cause}; retrying the command`);
   await invocation.slot?.requeue(() => listBuildNodes(invocation, lostNodes));
   return true;
 }
@@ -126,7 +125,7 @@ async function prepareLocalRerun(
   }
   // A refused command is stopped before it can complain, but a shell has already reported SIGILL.
   if (request.verbosity > 0 || attempt.reason === ILLEGAL_INSTRUCTION)
-    notify(invocation, `${cause}; rerunning it locally`);
+    invocation.notifier.notify(`${cause}; rerunning it locally`);
   return true;
 }
 

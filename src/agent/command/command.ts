@@ -11,14 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { BuildProfile } from '../../core/wire/build-profile.ts';
 import type { FinalFrame, Frame } from '../../core/wire/frame.ts';
 import { createLostFrame, runAttempt } from './attempt.ts';
-import {
-  type Invocation,
-  createInvocation,
-  getBuildProfile,
-  notify,
-  notifyOncePerBuild,
-  type Services,
-} from './invocation.ts';
+import { type Invocation, createInvocation, getBuildProfile, type Services } from './invocation.ts';
 import { getWatchablePid } from '../filesystem/fence.ts';
 import { checkLocalOnly } from '../filesystem/local-only.ts';
 import { formatOutcome, noReservation } from '../placement/daemon-connection.ts';
@@ -132,7 +125,7 @@ async function placeAndRun(invocation: Invocation): Promise<void> {
     (node) => !request.exclude.includes(node),
   );
   const excludedNodes = new Set([...request.exclude, ...skippedUnusableNodes]);
-  const usesUnforwardedFile = checkLocalOnly(invocation);
+  const usesUnforwardedFile = checkLocalOnly(request, invocation.notifier);
   let rejections = 0;
   while (!invocation.isAbandoned) {
     const isLocalOnly =
@@ -164,7 +157,7 @@ async function placeAndRun(invocation: Invocation): Promise<void> {
     pendingNotifier?.onPlaced(placement);
     if (placement.nodesToWarm?.length)
       services.warmUps.start(placement.nodesToWarm, invocation, services.countClients());
-    for (const line of placement.explanation ?? []) notify(invocation, line);
+    for (const line of placement.explanation ?? []) invocation.notifier.notify(line);
     if (excludedNodes.has(node)) {
       // Give up, because the daemon would keep choosing this node.
       reservation.release();
@@ -197,10 +190,13 @@ async function placeOnSubmitOnlyNode(
 
 function showNotices(invocation: Invocation, { notice, reminder }: ChosenNode): void {
   const { previousFailureNotice, request, services } = invocation;
-  if (previousFailureNotice) notify(invocation, previousFailureNotice);
-  if (notice) notifyOncePerBuild(invocation, notice);
-  invocation.notifyOnce('dshd', reminder);
-  invocation.notifyOnce('directories', services.unusableNodes.getNodesToSkip(request)?.message);
+  if (previousFailureNotice) invocation.notifier.notify(previousFailureNotice);
+  if (notice) invocation.notifier.notifyOncePerBuild(notice);
+  invocation.notifier.notifyOnce('dshd', reminder);
+  invocation.notifier.notifyOnce(
+    'directories',
+    services.unusableNodes.getNodesToSkip(request)?.message,
+  );
 }
 
 function getProfile(invocation: Invocation): BuildProfile | undefined {
@@ -224,8 +220,8 @@ async function failOrRunLocally(invocation: Invocation, message: string): Promis
     return reply({ ...failure, message: `${failure.message}; it was not rerun: ${message}` });
   }
   const notice = `${failure.type === 'failed' ? failure.message : message}; running locally`;
-  if (request.isRecipe) invocation.notifyOnce('recipe', notice);
-  else notify(invocation, notice);
+  if (request.isRecipe) invocation.notifier.notifyOnce('recipe', notice);
+  else invocation.notifier.notify(notice);
   if (!relay.hasStarted) return reply({ type: 'run-local', node: hostname() });
   await rerunLocally(invocation);
 }

@@ -4,6 +4,7 @@ import type { FinalFrame, Frame } from '../../core/wire/frame.ts';
 import { type Fence, getWatchablePid } from '../filesystem/fence.ts';
 import type { FileForwarding } from '../filesystem/file-forwarding.ts';
 import type { SharingDetector } from '../filesystem/shared-filesystems.ts';
+import type { Notifier } from '../notifier.ts';
 import type { Reservation } from '../placement/daemon-connection.ts';
 import type { Placer } from '../placement/request-node.ts';
 import type { UnusableNodes } from '../placement/unusable-nodes.ts';
@@ -51,11 +52,7 @@ export interface Invocation {
   readonly dryCompilation: readonly string[] | undefined;
   /** Sends a frame to the client. */
   reply(frame: Frame): void;
-  /**
-   * Shows `message` to the user, at most once per topic and terminal session. Does nothing if
-   * `message` is undefined.
-   */
-  notifyOnce(topic: string, message: string | undefined): void;
+  readonly notifier: Notifier;
   /** The node that the command was last sent to. */
   node: string;
   /** Whether the client has disconnected, or the agent has given up on the command. */
@@ -130,10 +127,7 @@ export function createInvocation(
     request,
     relay,
     reply,
-    notifyOnce(topic, message) {
-      if (message && services.isFirstTime(`${request.session} ${topic}`))
-        notify(invocation, message);
-    },
+    notifier: createNotifier(request, reply, services),
     services,
     node: '',
     reservation: undefined,
@@ -142,6 +136,25 @@ export function createInvocation(
     isAbandoned: false,
   };
   return invocation;
+}
+
+function createNotifier(
+  request: JobRequest,
+  reply: (frame: Frame) => void,
+  { isFirstTime }: Services,
+): Notifier {
+  const notify = (message: string): void => reply({ type: 'notice', message });
+
+  function notifyOnce(topic: string, message: string | undefined): void {
+    if (message && isFirstTime(`${request.session} ${topic}`)) notify(message);
+  }
+
+  function notifyOncePerBuild(message: string): void {
+    if (!request.isRecipe && !request.isUnderMake) return notify(message);
+    notifyOnce(`${findBuildPid(getWatchablePid(request))} ${message}`, message);
+  }
+
+  return { notify, notifyOnce, notifyOncePerBuild };
 }
 
 type NewCommand = Pick<Invocation, 'request' | 'dryCompilation' | 'services'>;
@@ -180,17 +193,4 @@ export function getBuildProfile({
   const { isRecipe, isWarmUp, expectedCpuMs } = request;
   if (!isRecipe || isWarmUp) return undefined;
   return { expectedCpuMs, cachedNodes: services.warmNodes.list(dryCompilation?.[0]) };
-}
-
-/** Shows a notice to the command's user. */
-export function notify({ reply }: Invocation, message: string): void {
-  reply({ type: 'notice', message });
-}
-
-/** Shows a notice for each command, but only for the first of a build. */
-export function notifyOncePerBuild(invocation: Invocation, message: string): void {
-  const { request } = invocation;
-  if (request.isRecipe || request.isUnderMake)
-    invocation.notifyOnce(`${findBuildPid(getWatchablePid(request))} ${message}`, message);
-  else notify(invocation, message);
 }

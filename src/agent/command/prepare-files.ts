@@ -3,7 +3,7 @@ import { existsSync, realpathSync } from 'node:fs';
 import { machine } from 'node:os';
 import { readUser } from '../../system/user.ts';
 import type { Invocation } from './invocation.ts';
-import type { CommandFiles } from './relay.ts';
+import type { CommandFiles } from '../filesystem/command-files.ts';
 import type { JobRequest } from '../request.ts';
 import { createSocketCommand } from '../sockets/command-sockets.ts';
 import { isForwardingRequested } from '../sockets/localhost-option.ts';
@@ -36,7 +36,7 @@ export async function prepareFiles(
   channel: Channel,
   sharing: FilesystemSharing,
 ): Promise<CommandFiles> {
-  const { request, services } = invocation;
+  const { request, notifier, services } = invocation;
   const { forwarding, unusableNodes } = services;
   const { directory, handsOverDetachedJob, only } = request;
   if (sharing.architecture !== machine() && only.length === 0) {
@@ -50,7 +50,7 @@ export async function prepareFiles(
   const unobservedDirectory = isRerunnable
     ? findUnobservedDirectory(sharing, mountOptions)
     : undefined;
-  const socketCommand = createSocketCommand(invocation, node, home);
+  const socketCommand = createSocketCommand(request, notifier, node, home, services.listClientPids);
   if (!needsForwarding(sharing, mountOptions)) {
     unusableNodes.recordSuccess(node);
     if (!handsOverDetachedJob && !isSameMachine(sharing))

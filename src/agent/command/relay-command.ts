@@ -9,7 +9,8 @@ import { checkClockSkew } from '../filesystem/clock-skew.ts';
 import { createOutageReporter } from './outage-reporter.ts';
 import { formatOutcome } from '../placement/daemon-connection.ts';
 import type { RunnerPlacement } from '../placement/placement.ts';
-import type { CommandFiles, RunResult } from './relay.ts';
+import type { CommandFiles } from '../filesystem/command-files.ts';
+import type { RunResult } from './relay.ts';
 import type { Attempt } from './remote-job.ts';
 import type { JobRequest } from '../request.ts';
 import {
@@ -18,12 +19,7 @@ import {
   CANCELED_TIMEOUT_MS,
   UNLIMITED_TIMEOUT_MS,
 } from '../filesystem/fence.ts';
-import {
-  type AttemptResult,
-  type FailedAttempt,
-  type Invocation,
-  notifyOncePerBuild,
-} from './invocation.ts';
+import { type AttemptResult, type FailedAttempt, type Invocation } from './invocation.ts';
 
 const { SIGILL } = constants.signals;
 
@@ -69,7 +65,10 @@ export async function relayCommand(
     onClock(source, timeMs) {
       if (source === 'node' && files.hasLocalTimestamps) return;
       const owner = source === 'node' ? node : undefined;
-      invocation.notifyOnce('clock', checkClockSkew(request.command, owner, timeMs, startSentMs));
+      invocation.notifier.notifyOnce(
+        'clock',
+        checkClockSkew(request.command, owner, timeMs, startSentMs),
+      );
     },
     onFinalFrame(frame) {
       if (frame.type === 'exited') reservation.markExited();
@@ -101,7 +100,7 @@ function watchFiles(
     const isProbe =
       request.environment['SSH_AUTH_SOCK'] && /may not read [^;]*\/\.ssh\//.test(message);
     if (isProbe) deferred.push({ type: 'notice', message });
-    else if (kind === 'advice') notifyOncePerBuild(invocation, message);
+    else if (kind === 'advice') invocation.notifier.notifyOncePerBuild(message);
     else reply({ type: kind === 'failure' ? 'error' : 'notice', message });
   });
   return async (frame) => {

@@ -12,7 +12,7 @@ import {
   STREAM_WINDOW_BYTES,
 } from '../../core/wire/frame.ts';
 import { createOutageTimeout } from './outage-timeout.ts';
-import type { CommandFiles } from './relay.ts';
+import type { CommandFiles } from '../filesystem/command-files.ts';
 import type { Channel, RemoteJob, RemoteJobHandlers } from '../transport/channel.ts';
 
 /** One attempt to run a command. */

@@ -8,7 +8,7 @@ import { readLink } from '../../system/read-files.ts';
 import type { Channel } from '../transport/channel.ts';
 import { SHORT_LEASE_MS } from '../transport/leases.ts';
 import type { RunnerPlacement } from '../placement/placement.ts';
-import type { CommandFiles } from './relay.ts';
+import type { CommandFiles } from '../filesystem/command-files.ts';
 import { prepareFiles } from './prepare-files.ts';
 import type { FilesystemSharing } from '../filesystem/shared-filesystems.ts';
 import { getWatchablePid } from '../filesystem/fence.ts';
@@ -40,7 +40,7 @@ export async function runOnNode(
   placement: RunnerPlacement,
 ): Promise<AttemptResult> {
   const { request, services } = invocation;
-  const refusal = checkDescriptors(invocation);
+  const refusal = checkDescriptors(request, invocation.notifier);
   if (refusal !== undefined) return { kind: 'files-unavailable', reason: refusal };
   const target = {
     destination: placement.destination,
@@ -74,7 +74,7 @@ export async function runOnNode(
       .compare(channel, staleSharing)
       .catch(returnError);
     if (sharing instanceof Error) return toUnreachableAttempt(sharing);
-    const reason = checkCommandPaths(invocation, sharing);
+    const reason = checkCommandPaths(request, invocation.notifier, sharing);
     if (reason !== undefined) return { kind: 'files-unavailable', reason };
     const files = await giveUpInOutage(
       channel,

@@ -5,7 +5,7 @@ import { awaitFence, createFencer, type Fence, type Fencer } from './fence.ts';
 import type { CommandRules } from './export-policy.ts';
 import { isWithin } from './mount-table.ts';
 import { joinSockets } from '../sockets/command-sockets.ts';
-import type { CommandFiles } from '../command/relay.ts';
+import type { CommandFiles } from './command-files.ts';
 import { isShared, type FilesystemSharing } from './shared-filesystems.ts';
 import { getMountSource } from './mount-plan.ts';
 import type { PrefetchProfile } from './prefetch-profiles.ts';

@@ -3,40 +3,38 @@
  * a named pipe, or an inherited file. The client finds them (`command-paths.h` and `placeholders.h`).
  */
 import { normalize } from 'node:path';
-import { type Invocation, notify, notifyOncePerBuild } from '../command/invocation.ts';
+import type { Notifier } from '../notifier.ts';
 import type { JobRequest } from '../request.ts';
 import { isWithin, normalizePath } from './mount-table.ts';
 import { type FilesystemSharing, isInRunOrDevShm, isShared } from './shared-filesystems.ts';
 
 /** Returns whether placement should choose the local node. Names a path only with -v. */
-export function checkLocalOnly(invocation: Invocation): boolean {
-  const { request } = invocation;
+export function checkLocalOnly(request: JobRequest, notifier: Notifier): boolean {
   const { directory, localDescriptor, only, runtimeFiles = [], namedPipes = [] } = request;
   const path = isInRunOrDevShm(directory)
     ? directory
     : findUnreachable([...runtimeFiles, ...namedPipes], request);
   if (path !== undefined && request.verbosity > 0 && only.length === 0)
-    notify(invocation, `only the local node is eligible: ${path} cannot be forwarded`);
+    notifier.notify(`only the local node is eligible: ${path} cannot be forwarded`);
   if (localDescriptor !== undefined && only.length === 0)
-    notifyOncePerBuild(
-      invocation,
+    notifier.notifyOncePerBuild(
       `only the local node is eligible: ${explainDescriptor(localDescriptor)}`,
     );
   return (path ?? localDescriptor) !== undefined;
 }
 
 /** Returns an error message if a runner cannot provide a descriptor that the command needs. Warns of placeholders. */
-export function checkDescriptors(invocation: Invocation): string | undefined {
-  const { request } = invocation;
+export function checkDescriptors(request: JobRequest, notifier: Notifier): string | undefined {
   if (request.localDescriptor !== undefined) return explainDescriptor(request.localDescriptor);
   for (const name of request.placeholders ?? [])
-    notifyOncePerBuild(invocation, explainDescriptor(name));
+    notifier.notifyOncePerBuild(explainDescriptor(name));
   return undefined;
 }
 
 /** Returns an error message if a remote node lacks the program or an argument. Warns if it lacks an entry of PATH. */
 export function checkCommandPaths(
-  { request, notifyOnce }: Invocation,
+  request: JobRequest,
+  { notifyOnce }: Notifier,
   sharing: FilesystemSharing,
 ): string | undefined {
   const pipe = findUnreachable(request.namedPipes, request);

@@ -4,7 +4,7 @@ import { quoteForShell } from '../../core/text/shell-command.ts';
 import { commandTags } from '../../core/wire/command.ts';
 import { readFields } from '../../core/wire/field-list.ts';
 import type { LaunchParameters } from '../../core/wire/launch-parameters.ts';
-import { type Invocation, notifyOncePerBuild } from '../command/invocation.ts';
+import type { Notifier } from '../notifier.ts';
 import type { JobRequest } from '../request.ts';
 import { normalizePath } from '../filesystem/mount-table.ts';
 import type { SocketPolicy } from './policy.ts';
@@ -17,9 +17,11 @@ const NOTICES_MAX = 20;
 
 /** Describes a command to socket forwarding. Each notice is shown once. */
 export function createSocketCommand(
-  invocation: Invocation,
+  request: JobRequest,
+  notifier: Notifier,
   node: string,
   home: string,
+  listClientPids: () => readonly number[],
 ): SocketCommand {
   let policy: SocketPolicy | undefined;
   const shown = new Set<string>();
@@ -27,13 +29,13 @@ export function createSocketCommand(
   function notify(message: string): void {
     if (shown.has(message) || shown.size >= NOTICES_MAX) return;
     shown.add(message);
-    notifyOncePerBuild(invocation, cleanText(message, MESSAGE_CHARACTERS_MAX));
+    notifier.notifyOncePerBuild(cleanText(message, MESSAGE_CHARACTERS_MAX));
   }
 
   return {
     // Most commands never connect, and should not pay for a policy.
-    getPolicy: () => (policy ??= createPolicy(invocation.request, home)),
-    option: invocation.request.localhost,
+    getPolicy: () => (policy ??= createPolicy(request, home)),
+    option: request.localhost,
     notify,
     async onRefusal(target) {
       const item = String(target);
@@ -41,13 +43,13 @@ export function createSocketCommand(
       notify(`${describeRefusal(target)}; to permit it, pass ${option} or add it to DSH_LOCALHOST`);
     },
     onObstacle(reason) {
-      if (invocation.request.localhost.mode === 'node' || invocation.request.isWarmUp) return;
-      invocation.notifyOnce(
+      if (request.localhost.mode === 'node' || request.isWarmUp) return;
+      notifier.notifyOnce(
         `localhost ${node}`,
         `${node}: localhost is the node's own, because ${reason}; to accept that, set DSH_LOCALHOST=node`,
       );
     },
-    listClientPids: invocation.services.listClientPids,
+    listClientPids,
   };
 }
 

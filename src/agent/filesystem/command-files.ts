@@ -1,0 +1,54 @@
+/** The interface between a command and the files that it uses on its node. */
+import type { LaunchParameters } from '../../core/wire/launch-parameters.ts';
+import type { Fence } from './fence.ts';
+import type { FileEvent } from './file-server-process.ts';
+
+/**
+ * How a command accesses the caller's files on its node. The optional members are present only with
+ * file forwarding (`file-forwarding.ts`).
+ */
+export interface CommandFiles {
+  /** What the runner must know about the files. */
+  readonly launchParameters: LaunchParameters;
+  /** Resolves when the remote node has been notified of all local changes so far. */
+  flushInvalidations?(): Promise<void>;
+  /**
+   * Whether the local node sets the timestamps of files in the working directory. If so, skew of
+   * the remote clock does not matter.
+   */
+  readonly hasLocalTimestamps?: boolean;
+  /** Whether the command can see only the user's UID and primary GID. */
+  readonly hasSingleId?: boolean;
+  /** For a recipe command, a directory in which it can change files that its journal misses. */
+  readonly unobservedDirectory?: string | undefined;
+  /** Aborted, with a one-line reason, if file forwarding stops. The command is then lost. */
+  readonly stopSignal?: AbortSignal;
+  /** Aborted, with a one-line reason, if a recipe command is refused what it could do locally. */
+  readonly refusalSignal?: AbortSignal;
+  /** If the command has forwarded connections, returns a promise that resolves when they have closed. */
+  watchConnections?(): Promise<unknown> | undefined;
+  /** Returns whether `close` is waiting for data that the command has sent to a socket. */
+  isDrainingSockets?(): boolean;
+  /** Records that the command has left processes running, which still need its files. Resolves when
+   * they have exited. */
+  retain?(): Promise<void>;
+  /**
+   * Makes sure that the command changes no more files, closes its files and releases its locks. This
+   * needs no connection to the node. Call it before `release` or `close`. Never rejects.
+   *
+   * @param timeoutMs How long to wait for a local disk that does not respond.
+   */
+  fence?(timeoutMs?: number): Promise<Fence>;
+  /**
+   * Releases the files after the command has exited or was abandoned. Call it at least once. A
+   * command that `isRunning` is fenced first.
+   */
+  release?(isRunning?: boolean): void;
+  /** Passes the file server's events about the command to `listener`, until the files are released. */
+  subscribe?(listener: (event: FileEvent) => void): void;
+  /**
+   * Releases the files after the command has exited. Resolves once they are closed on the local node
+   * and the last event has been delivered. Rejects if file forwarding has failed.
+   */
+  close?(): Promise<void>;
+}
