@@ -1,4 +1,4 @@
-# Builds the native programs: the client (client/), the runner (runner/), the remote filesystem (fs/), the
+# Builds the native programs: the client (client/), the runner (runner/), the remote filesystem (fs/, broker/), the
 # transport (transport/), the Node.js launcher (launcher/) and the build hook (hook/), with their shared
 # code (common/). They need gcc 10 or clang 14, glibc 2.28 or musl, and the headers of Linux 4.18.
 #
@@ -68,14 +68,14 @@ endif
 
 COMMON := $(wildcard common/*.c)
 CLIENT := $(filter-out client/musl/%,$(wildcard client/*.c client/*/*.c)) $(COMMON)
-RUNNER := $(wildcard runner/*.c) $(COMMON)
-REMOTE_FS := $(wildcard fs/*.c fs/*/*.c fs/*/*/*.c) $(COMMON)
+RUNNER := $(wildcard runner/*.c runner/*/*.c) $(COMMON)
+REMOTE_FS := $(wildcard fs/*.c fs/*/*.c fs/*/*/*.c broker/*.c broker/*/*.c) $(COMMON)
 TRANSPORT := $(wildcard transport/*.c) $(COMMON)
 LAUNCHER := launcher/main.c common/installation.c common/diagnostic.c common/memory.c
 HOOK := $(wildcard hook/*.c) common/clock.c common/path-search.c $(addprefix client/history/,history-table.c signature.c) \
 	$(addprefix client/recipe/,build-context.c build-log.c command-words.c local-slots.c programs.c recipe-costs.c)
 FUZZ_COMMON := $(if $(LIBFUZZER),,fuzz/replay.c) $(COMMON)
-FUZZ_FRAMES := fuzz/frames.c runner/command.c runner/node-login.c $(FUZZ_COMMON)
+FUZZ_FRAMES := fuzz/frames.c runner/command/command.c runner/command/node-login.c $(FUZZ_COMMON)
 FUZZ_SERVER := $(wildcard fuzz/server/*.c fs/wire/*.c fs/server/*/*.c) $(FUZZ_COMMON)
 PROGRAMS := $(OUTPUT)/dsh $(OUTPUT)/dshexec-serve $(OUTPUT)/dsh-files $(OUTPUT)/dsh-transport $(OUTPUT)/dsh-node
 
@@ -105,7 +105,8 @@ $(OUTPUT)/dsh-hook.so: $(HOOK) $(wildcard hook/*.h client/history/*.h client/rec
 		-fstack-protector-strong -fPIC -fvisibility=hidden -shared -nostdlib $(RELRO) \
 		-o $@ $(HOOK) -lgcc -Wl,--no-as-needed $(LIBDL)
 
-$(OUTPUT)/fs/%.o: OPTIONS += -iquote fs
+$(OUTPUT)/fs/%.o $(OUTPUT)/broker/%.o: OPTIONS += -iquote fs -iquote .
+$(OUTPUT)/runner/%.o: OPTIONS += -iquote runner
 $(OUTPUT)/client/%.o $(OUTPUT)/musl/client/%.o: OPTIONS += -iquote client
 
 define COMPILE

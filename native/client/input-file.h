@@ -1,6 +1,6 @@
 /*
  * Passes a regular file on stdin to a remote command, and afterward moves the file offset, which dsh shares with
- * its caller, to where the command left it. runner/input-file.h describes what the command gets.
+ * its caller, to where the command left it. runner/launch/input-file.h describes what the command gets.
  */
 #ifndef DSH_CLIENT_INPUT_FILE_H
 #define DSH_CLIENT_INPUT_FILE_H

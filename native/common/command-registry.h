@@ -1,6 +1,6 @@
 /*
  * The command registry, which tells `dsh-files mount` to which command a process belongs. All processes of a
- * command descend from its supervisor (runner/supervisor.c), so it is enough to register supervisors.
+ * command descend from its supervisor (runner/supervisor/supervisor.c), so it is enough to register supervisors.
  *
  * The registry is a file in the mount namespace, and an entry is an fcntl(2) lock on it: the lock's start
  * encodes the supervisor's PID, and its length is the command's ID with flags. The kernel removes the entry when the

@@ -95,7 +95,7 @@ enum frame_type {
 	FRAME_RESET = 55,
 };
 
-/* How a command got the regular file on the caller's stdin (runner/input-file.h): INPUT_OFFSET's first byte. */
+/* How a command got the regular file on the caller's stdin (runner/launch/input-file.h): INPUT_OFFSET's first byte. */
 enum input_method {
 	INPUT_REOPENED = 1,
 	INPUT_COPIED = 2,

@@ -2,8 +2,8 @@
  * What the runner and the syscall broker share in order to intercept system calls: those that the kernel never passes
  * on to a FUSE filesystem, and those that give `localhost` its meaning.
  *
- * Commands run under a seccomp filter (runner/syscall-filter.c) that hands each such call to the broker
- * (fs/broker). See seccomp_unotify(2).
+ * Commands run under a seccomp filter (runner/launch/syscall-filter.c) that hands each such call to the broker
+ * (broker). See seccomp_unotify(2).
  */
 #ifndef DSH_INTERCEPTION_H
 #define DSH_INTERCEPTION_H

@@ -25,7 +25,7 @@
 #include "broker/broker.h"
 #include "diagnostic.h"
 #include "installation.h"
-#include "mount/mount.h"
+#include "node/session/mount.h"
 #include "server/runtime/server.h"
 #include "socket-probe.h"
 

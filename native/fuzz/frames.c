@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "command.h"
+#include "command/command.h"
 #include "diagnostic.h"
 #include "file-report.h"
 #include "fuzz.h"

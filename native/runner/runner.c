@@ -9,13 +9,13 @@
 
 #include "bytes.h"
 #include "clock.h"
-#include "command.h"
+#include "command/command.h"
 #include "descriptors.h"
 #include "diagnostic.h"
-#include "directory-check.h"
-#include "priority.h"
-#include "job.h"
-#include "lease.h"
+#include "launch/directory-check.h"
+#include "launch/priority.h"
+#include "job/job.h"
+#include "job/lease.h"
 #include "link.h"
 #include "memory.h"
 

@@ -173,7 +173,7 @@ export function shareableBytes({ state, totalBytes, reservedBytes, externalBytes
 /**
  * A job's lock on a whole or fractional GPU.
  *
- * The runner acquires the lock (`native/runner/job-locks.c`), and the kernel releases it when the job
+ * The runner acquires the lock (`native/runner/supervisor/job-locks.c`), and the kernel releases it when the job
  * exits. A GPU is therefore never allocated twice or leaked, whatever happens to daemons, agents
  * and connections.
  */

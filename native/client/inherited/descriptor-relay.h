@@ -1,4 +1,4 @@
-/* Relays the streams of inherited descriptors. runner/inherited-streams.h is the other end. */
+/* Relays the streams of inherited descriptors. runner/job/inherited-streams.h is the other end. */
 #ifndef DSH_DESCRIPTOR_RELAY_H
 #define DSH_DESCRIPTOR_RELAY_H
 

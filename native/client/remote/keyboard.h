@@ -3,7 +3,7 @@
  *
  * Typed input belongs to the local shell until a process of the command waits for it, and only the remote node
  * can detect that. So the client and the runner use a handshake, with a KEYS frame in each direction (see also
- * runner/keyboard.h):
+ * runner/job/keyboard.h):
  *
  *   1. The client sends KEYS to mean "input is available", but leaves the input unread.
  *   2. The runner responds with KEYS to mean "a process is waiting to read it".

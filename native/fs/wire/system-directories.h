@@ -14,7 +14,7 @@ static const char *const system_directories[] = {
 };
 
 /*
- * Those that hold only installed software. Commands reach them through a system mount (mount/connections.h), which
+ * Those that hold only installed software. Commands reach them through a system mount (node/kernel/connections.h), which
  * is faster, but gives each file a second identity and keeps its locks on the node.
  */
 static const char *const program_directories[] = {

@@ -12,7 +12,7 @@
  * They are sent in order too, except that file data may be deferred (fair-queue.h) and then overtaken:
  *
  * - The remote node defers a WRITE before it acknowledges or counts it, so nothing depends on its place in the
- *   order yet. mount/deferred-requests.c lists the requests that must follow it all the same.
+ *   order yet. node/requests/deferred-requests.c lists the requests that must follow it all the same.
  * - The file server defers the response to a READ, and MESSAGE_BLOCK. It sends or discards them before it reports
  *   any change to their file, so the content is as valid on arrival as if it had been read later.
  */
@@ -322,7 +322,7 @@ enum { OPCODE_LIST = 62 };
 #define MOUNT_ROOT_RDEV 1
 
 /*
- * The ioctl(2) commands that stand for system calls for which FUSE has no request (broker/file-calls.c). The
+ * The ioctl(2) commands that stand for system calls for which FUSE has no request (broker/calls/file-calls.c). The
  * argument is the ID of the calling thread, shifted left by IOCTL_THREAD_SHIFT. DIRECTORY_FLOCK_IOCTL, a
  * non-blocking flock(2), adds LOCK_SH, LOCK_EX or LOCK_UN. The RELEASEDIR that ends the lock gets no response.
  */
@@ -336,7 +336,7 @@ enum { OPCODE_LIST = 62 };
 /* Marks the ID of an empty MESSAGE_CONTROL as a sync point, which the node publishes (command-registry.h). */
 #define CONTROL_SYNC_POINT_BIT (UINT32_C(1) << 31)
 
-/* Set in the ID of each request from a read-only mount of program directories, such as /usr (mount/connections.h). */
+/* Set in the ID of each request from a read-only mount of program directories, such as /usr (node/kernel/connections.h). */
 #define SYSTEM_MOUNT_BIT (UINT64_C(1) << 62)
 
 /*

@@ -1,6 +1,6 @@
 /**
  * Chooses what a node gets of a regular file on the caller's stdin: its path, its content, or both.
- * `native/runner/input-file.h` describes how the runner uses them.
+ * `native/runner/launch/input-file.h` describes how the runner uses them.
  */
 import type { LaunchParameters } from '../../core/wire/launch-parameters.ts';
 import type { JobRequest } from '../request.ts';

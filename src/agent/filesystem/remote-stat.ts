@@ -1,6 +1,6 @@
 /**
  * Queries a remote node's directories and mounts. Each query is a _directory check_, a special
- * command that the runner executes itself (`native/runner/directory-check.h`).
+ * command that the runner executes itself (`native/runner/launch/directory-check.h`).
  */
 import { commandTags } from '../../core/wire/command.ts';
 import { encodeFields } from '../../core/wire/field-list.ts';

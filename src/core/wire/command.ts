@@ -75,7 +75,7 @@ export const commandTags = {
   memoryLimit: 25,
   /**
    * If set, no program runs. Instead, the runner reports on a directory, so that the agent can tell
-   * whether both nodes share it (`native/runner/directory-check.h`).
+   * whether both nodes share it (`native/runner/launch/directory-check.h`).
    */
   directoryCheck: 26,
   /** The caller's supplementary groups, 4 bytes each. Used only with file forwarding. */
@@ -101,7 +101,7 @@ export const commandTags = {
   resourceLock: 35,
   /** With file forwarding, the sync point that the node must reach first (`launch-parameters.ts`). */
   syncPoint: 36,
-  /** Set for `--no-mount` (`native/runner/node-login.h`). */
+  /** Set for `--no-mount` (`native/runner/command/node-login.h`). */
   usesNodeLogin: 37,
   /** Set if the command's socket calls go to the syscall broker (`sockets.ts`). */
   forwardsSockets: 38,

@@ -33,7 +33,7 @@
  * all leases from the time at which it sent that echo. So no delay in the network can make a lease
  * last longer on the runner than on the agent, which counts from the last frame that it received.
  * When the channel's own lease expires, the runner waits `idleLeaseMs` longer, unless too many of
- * the user's runners already do (`native/runner/lease.h`).
+ * the user's runners already do (`native/runner/job/lease.h`).
  *
  * If a channel closes or a lease expires after START, the outcome is unknown and the client gets
  * LOST, unless the command is rerun on another node (`src/agent/command/attempt.ts`). After a rerun, the
@@ -52,7 +52,7 @@
  * receiver sends BROKEN to the sender when no process reads the stream anymore (a broken pipe).
  *
  * If stdin is a regular file, the runner usually passes it to the command without a stream
- * (`native/runner/input-file.h`). Stream 0 therefore starts without credit in that case, and
+ * (`native/runner/launch/input-file.h`). Stream 0 therefore starts without credit in that case, and
  * INPUT_OFFSET precedes the final frame.
  *
  * The streams from 4 on belong to inherited descriptors, in the order of `commandTags.inherited`, and

@@ -1,6 +1,6 @@
 /**
  * The protocol of socket forwarding, between the agent and the syscall broker of one remote mount
- * namespace (`native/fs/broker`). It runs on a stream of the transport, the _socket stream_, and
+ * namespace (`native/broker`). It runs on a stream of the transport, the _socket stream_, and
  * consists of frames (`frame.ts`). As on a channel, the transport lets the connections take turns.
  *
  * The agent starts with SOCKET_RULES and PING. The node responds with PONG, or with FAILED if it
@@ -28,7 +28,7 @@ import type { Frame } from './frame.ts';
  */
 export type SocketRequest = Extract<Frame, { readonly type: 'connect' | 'listen' }>;
 
-/** The bits of `SocketRequest.flags`, mirrored in `native/fs/broker/sockets.h`. */
+/** The bits of `SocketRequest.flags`, mirrored in `native/broker/sockets/sockets.h`. */
 export const endpointFlags = {
   /** A listener can have both IP versions. */
   ipv4: 1,

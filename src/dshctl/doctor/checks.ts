@@ -236,7 +236,7 @@ function checkFiles(
   const { directoryError, forwardingError, uid } = facts;
   if (isSubmitOnly(facts)) return undefined;
   if (forwardingError !== '') {
-    // The node appends the fix for its system (native/fs/mount/mount-advice.c).
+    // The node appends the fix for its system (native/fs/node/namespace/mount-advice.c).
     const [problem = '', fix = 'see NODE REQUIREMENTS in man dsh'] =
       forwardingError.split(/; (.*)/);
     return { problem, fix };

@@ -118,7 +118,9 @@ describe('the release archive', { tags: ['gcc-aarch64-linux-gnu'] }, () => {
       fakeNode(tarball),
     );
     for (const name of nativePrograms) expectFullRelro(`${dist}/${architecture}/${name}`);
-    expectHardenedObject(`${projectDirectory}/build/${architecture}/fs/mount/mount-namespace.o`);
+    expectHardenedObject(
+      `${projectDirectory}/build/${architecture}/fs/node/namespace/mount-namespace.o`,
+    );
   });
 
   describe('on aarch64', { tags: ['openssh-server', 'qemu-user-static'] }, () => {

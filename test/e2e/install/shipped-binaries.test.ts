@@ -32,9 +32,12 @@ test.each(nativePrograms)('%s has full RELRO', (name) => {
   expectFullRelro(`${nativeProgramDirectory}/${name}`);
 });
 
-test.each(['common/private-directory.o', 'common/node-locks.o', 'fs/mount/mount-namespace.o'])(
-  'the built %s has the stack protector and fortified calls',
-  (name) => expectHardenedObject(`${projectDirectory}/build/native/${name}`),
+test.each([
+  'common/private-directory.o',
+  'common/node-locks.o',
+  'fs/node/namespace/mount-namespace.o',
+])('the built %s has the stack protector and fortified calls', (name) =>
+  expectHardenedObject(`${projectDirectory}/build/native/${name}`),
 );
 
 test("the user's CFLAGS do not disable hardening", async () => {

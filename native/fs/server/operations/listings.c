@@ -1,5 +1,5 @@
 /*
- * Sends whole directories to the remote node, which then resolves their names itself (mount/directory-cache.h),
+ * Sends whole directories to the remote node, which then resolves their names itself (node/cache/directory-cache.h),
  * and keeps those listings current.
  *
  * A listed entry is an ordinary lookup whose response the node holds back, so the usual invalidations cover it. The

@@ -23,7 +23,7 @@
 enum {
 	/*
 	 * No more requests are read while the workers' queues hold this much. The remote node limits its
-	 * unconfirmed writes to far less (mount/write-behind.c), so only a faulty node gets here.
+	 * unconfirmed writes to far less (node/writes/write-behind.c), so only a faulty node gets here.
 	 */
 	BACKLOG_BYTES_MAX = 512 * 1024 * 1024,
 	/*

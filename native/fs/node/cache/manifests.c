@@ -1,0 +1,205 @@
+/* Keeps the manifests current, and holds in memory the blocks that the kernel is about to read. */
+#include <fcntl.h>
+#include <malloc.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "clock.h"
+#include "memory.h"
+#include "node/session/mount.h"
+
+enum {
+	BUFFER_BYTES_MAX = 48 * 1024 * 1024,
+	/* A mount lasts for hours, and the blocks of a program are rarely read entirely. */
+	BUFFER_IDLE_MS = 60 * 1000,
+};
+
+struct manifest *get_manifest(struct manifests *manifests, uint64_t nodeid)
+{
+	struct manifest *manifest = map_get(&manifests->by_nodeid, nodeid);
+	if (manifest == NULL) {
+		manifest = allocate(1, sizeof *manifest);
+		manifest->nodeid = nodeid;
+		map_put(&manifests->by_nodeid, nodeid, manifest);
+	}
+	return manifest;
+}
+
+static void free_buffer(struct manifests *manifests, struct block *block)
+{
+	struct block_buffer *buffer = block->buffer;
+	if (buffer == NULL)
+		return;
+	*(buffer->older == NULL ? &manifests->oldest_buffer : &buffer->older->newer) = buffer->newer;
+	*(buffer->newer == NULL ? &manifests->newest_buffer : &buffer->newer->older) = buffer->older;
+	manifests->buffer_bytes -= sizeof *buffer + buffer->length;
+	block->buffer = NULL;
+	free(buffer);
+}
+
+/* Gives a block an uninitialized buffer, at the expense of the oldest ones. */
+static uint8_t *add_buffer(struct manifests *manifests, struct block *block, size_t length)
+{
+	while (manifests->buffer_bytes > BUFFER_BYTES_MAX)
+		free_buffer(manifests, manifests->oldest_buffer->block);
+	struct block_buffer *buffer = block->buffer = reallocate(NULL, 1, sizeof *buffer + length);
+	*buffer = (struct block_buffer){.older = manifests->newest_buffer, .block = block, .length = length};
+	*(buffer->older == NULL ? &manifests->oldest_buffer : &buffer->older->newer) = buffer;
+	manifests->newest_buffer = buffer;
+	manifests->buffer_bytes += sizeof *buffer + length;
+	manifests->buffer_expiry_ms = now_ms() + BUFFER_IDLE_MS;
+	return buffer->bytes;
+}
+
+static void free_blocks(struct manifests *manifests, struct manifest *manifest)
+{
+	for (size_t i = 0; i < manifest->capacity; i += 1)
+		free_buffer(manifests, &manifest->blocks[i]);
+	free(manifest->blocks);
+	manifest->blocks = NULL;
+	manifest->capacity = 0;
+}
+
+void add_hashes(struct remote_fs *fs, struct manifest *manifest, const struct file_blocks *message)
+{
+	const uint8_t *hash = (const uint8_t *)(message + 1);
+	if (manifest->blocks == NULL || manifest->file_bytes != message->file_bytes) {
+		uint64_t count = count_file_blocks(message->file_bytes);
+		free_blocks(&fs->manifests, manifest);
+		manifest->capacity = count == 0 ? 1 : count < FETCH_BLOCKS_MAX ? count : FETCH_BLOCKS_MAX;
+		manifest->blocks = allocate(manifest->capacity, sizeof *manifest->blocks);
+		manifest->file_bytes = message->file_bytes;
+	}
+	for (uint64_t index = message->first_block; index < message->first_block + message->count;
+	     index += 1, hash += HASH_BYTES) {
+		struct block *block = &manifest->blocks[index % manifest->capacity];
+		if (find_block(manifest, index) != NULL && memcmp(block->hash, hash, HASH_BYTES) == 0)
+			continue;
+		free_buffer(&fs->manifests, block);
+		*block = (struct block){.index = index, .state = BLOCK_HASHED};
+		memcpy(block->hash, hash, HASH_BYTES);
+		/* The block may have been cached while the file's mode was less strict. */
+		if (has_hint(fs, manifest->nodeid, HINT_PRIVATE))
+			disk_cache_remove(&fs->disk_cache, hash);
+	}
+	free(manifest->path);
+	manifest->path = copy_string((const char *)hash);
+}
+
+void add_block(struct remote_fs *fs, struct manifest *manifest, const struct file_blocks *message)
+{
+	struct block *block = find_block(manifest, message->first_block);
+	/* If the content was sent on a guess, looking for it shows whether the guess was right. */
+	if (block == NULL || manifest->file_bytes != message->file_bytes || load_block(fs, manifest, block))
+		return;
+	size_t length = get_block_length(manifest->file_bytes, block->index);
+	memcpy(add_buffer(&fs->manifests, block, length), message + 1, length);
+	block->state = BLOCK_HASHED;
+	if (!has_hint(fs, manifest->nodeid, HINT_PRIVATE))
+		disk_cache_store(&fs->disk_cache, message + 1, length, block->hash);
+}
+
+struct block *find_block(const struct manifest *manifest, uint64_t index)
+{
+	struct block *block = manifest->blocks == NULL ? NULL : &manifest->blocks[index % manifest->capacity];
+	return block != NULL && block->state != BLOCK_UNKNOWN && block->index == index ? block : NULL;
+}
+
+bool load_block(struct remote_fs *fs, struct manifest *manifest, struct block *block)
+{
+	if (block->buffer != NULL || block->state == BLOCK_MISSING)
+		return block->buffer != NULL;
+	size_t length = get_block_length(manifest->file_bytes, block->index);
+	uint8_t *bytes = add_buffer(&fs->manifests, block, length);
+	bool is_hit = disk_cache_load(&fs->disk_cache, block->hash, bytes, length) ||
+	              load_from_node_file(&fs->disk_cache, manifest->path, block->index * BLOCK_BYTES,
+	                                  block->hash, bytes, length);
+	manifest->outcome = is_hit ? OUTCOME_HIT : OUTCOME_MISS;
+	if (!is_hit) {
+		free_buffer(&fs->manifests, block);
+		block->state = BLOCK_MISSING;
+	}
+	return is_hit;
+}
+
+void record_served_bytes(struct manifests *manifests, struct block *block, size_t length)
+{
+	if (block->buffer != NULL && (block->buffer->served_bytes += length) >= block->buffer->length)
+		free_buffer(manifests, block);
+}
+
+int expire_buffers(struct manifests *manifests)
+{
+	int timeout_ms = manifests->oldest_buffer == NULL ? -1 : ms_until(manifests->buffer_expiry_ms);
+	if (timeout_ms != 0)
+		return timeout_ms;
+	while (manifests->oldest_buffer != NULL)
+		free_buffer(manifests, manifests->oldest_buffer->block);
+#ifdef __GLIBC__
+	malloc_trim(0);
+#endif
+	return -1;
+}
+
+static void record_change(struct manifest *manifest)
+{
+	manifest->pattern = (struct access_pattern){0};
+	if (manifest->fetches != NULL)
+		manifest->bypass_count = BYPASS_COUNT;
+}
+
+/* Discards what is known about a file's content, because it has changed. */
+static void drop_manifest(struct manifests *manifests, struct manifest *manifest)
+{
+	free_blocks(manifests, manifest);
+	record_change(manifest);
+	manifest->outcome = OUTCOME_MISS;
+}
+
+void invalidate_manifest(struct manifests *manifests, const struct fuse_notify_inval_inode_out *invalidation)
+{
+	struct manifest *manifest = map_get(&manifests->by_nodeid, invalidation->ino);
+	if (manifest == NULL)
+		return;
+	drop_manifest(manifests, manifest);
+	if (invalidation->len == EXPIRY_LENGTH)
+		manifest->outcome = OUTCOME_HIT;
+}
+
+/* A write within the file leaves its other blocks valid, which matters to databases. */
+void drop_changed_blocks(struct manifests *manifests, const struct fuse_in_header *request)
+{
+	const struct fuse_write_in *in = (const void *)(request + 1);
+	struct manifest *manifest = map_get(&manifests->by_nodeid, request->nodeid);
+	if (manifest == NULL)
+		return;
+	if (request->opcode != FUSE_WRITE || manifest->blocks == NULL || in->flags & O_APPEND ||
+	    in->offset + in->size > manifest->file_bytes) {
+		drop_manifest(manifests, manifest);
+		return;
+	}
+	record_change(manifest);
+	for (uint64_t index = in->offset / BLOCK_BYTES; index * BLOCK_BYTES < in->offset + in->size;
+	     index += 1) {
+		struct block *block = find_block(manifest, index);
+		if (block == NULL)
+			continue;
+		free_buffer(manifests, block);
+		block->state = BLOCK_UNKNOWN;
+	}
+}
+
+void forget_manifest(struct manifests *manifests, uint64_t nodeid)
+{
+	struct manifest *manifest = map_get(&manifests->by_nodeid, nodeid);
+	if (manifest == NULL)
+		return;
+	free_blocks(manifests, manifest);
+	/* A READ waits only while there is a fetch. */
+	manifest->is_forgotten = true;
+	if (manifest->fetches != NULL)
+		return;
+	map_remove(&manifests->by_nodeid, nodeid);
+	free(manifest->path);
+	free(manifest);
+}

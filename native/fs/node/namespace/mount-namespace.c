@@ -1,0 +1,234 @@
+/*
+ * Builds the mount namespace in which remote commands run: the caller's `/`, with node-local paths mounted over
+ * it. The namespace lasts until its last process exits.
+ *
+ * It is assembled in the "hidden root", a tmpfs that the final root directory covers. Commands cannot see the
+ * hidden root, but it remains the working directory of this process. Files come from three trees:
+ *
+ *     caller       everything that the local node exports
+ *     system       the same files read-only, for directories with programs and libraries
+ *     /.dsh/node   the remote node's root directory
+ *
+ * The first two are in the hidden root, as are the other FUSE connections. They mirror the caller's mounts
+ * (staging.c). Commands use slave bind mounts of them, which receive those mounts but pass none back.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "broker/broker.h"
+#include "command-registry.h"
+#include "descriptors.h"
+#include "node/session/mount.h"
+#include "private-directory.h"
+#include "wire/system-directories.h"
+
+/* Paths that describe the running kernel and its processes, and so always come from the remote node. */
+static const char *const node_local_paths[] = {"/proc", "/sys", "/dev", "/run"};
+
+/*
+ * Where the hidden root is mounted. This mount hides the node's own /tmp until pivot_root(2) moves
+ * the mount to `/`.
+ */
+static const char temporary_root[] = "/tmp";
+
+/* The user's ID outside the user namespace. */
+static uid_t outer_uid;
+/*
+ * The private directory is /tmp/dsh-UID, which holds this user's dsh sockets. This flag is false if another
+ * user has already created a directory at that path. The namespace is then built without the private directory,
+ * so that one user cannot lock out another.
+ */
+static bool has_private_directory;
+
+/* Pivots to the hidden root. Later mounts on the node propagate into its `node` directory. */
+static bool enter_hidden_root(void)
+{
+	return mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) == 0 &&
+	       mount("dsh", temporary_root, "tmpfs", MS_NOSUID | MS_NODEV, "mode=755") == 0 &&
+	       chdir(temporary_root) == 0 && mkdir("node", 0755) == 0 &&
+	       syscall(SYS_pivot_root, ".", "node") == 0 && chdir("/") == 0;
+}
+
+static bool create_command_registry(struct remote_fs *fs)
+{
+	fs->command_registry = open(COMMAND_REGISTRY_NAME, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	return fs->command_registry >= 0;
+}
+
+static bool start_threads(struct remote_fs *fs)
+{
+	if (!broker_start(fs->proc, &fs->broker_lifeline) || !watchdog_start(fs) ||
+	    pipe2(fs->notifier_pipe, O_CLOEXEC) < 0)
+		return false;
+	/* This descriptor keeps listing the mounts of the hidden root after the root directory has changed. */
+	int mount_table = openat(fs->proc, "self/mountinfo", O_RDONLY | O_CLOEXEC);
+	bool is_started = mount_table >= 0 && notifier_start(&fs->mounter, fs, mount_table) &&
+	                  notifier_start(&fs->in_place_mounter, fs, -1) &&
+	                  notifier_start(&fs->program_searcher, fs, fs->proc) &&
+	                  notifier_start(&fs->controller, fs, -1);
+	close_descriptor(&mount_table);
+	return is_started;
+}
+
+/* Returns NULL, or the name of the step that failed and set errno. */
+static const char *mount_in_new_namespaces(struct remote_fs *fs, struct caller_ids caller)
+{
+	int device = openat(fs->dev, "fuse", O_RDWR | O_CLOEXEC);
+	if (device < 0)
+		return "/dev/fuse";
+	close(device);
+	if (!enter_namespaces(fs, caller))
+		return "new namespace";
+	bool is_mounted = enter_hidden_root() && create_command_registry(fs) && start_threads(fs) &&
+	                  open_connection(fs, 0, 0) != NULL &&
+	                  open_connection(fs, 0, SYSTEM_MOUNT_BIT) != NULL;
+	return is_mounted ? NULL : "mount";
+}
+
+bool namespace_create(struct remote_fs *fs, struct caller_ids caller)
+{
+	struct private_directory private_directory;
+	outer_uid = getuid();
+	/*
+	 * Verify now that this user owns the private directory, which bind_private_directory mounts later.
+	 * Inside the user namespace, the owner's ID is unreliable.
+	 */
+	int private_descriptor =
+		open_private_directory(&private_directory, PRIVATE_TEMPORARY, NULL, PRIVATE_CREATE);
+	has_private_directory = private_descriptor >= 0;
+	close_descriptor(&private_descriptor);
+	struct mount_obstacle obstacle = predict_mount_obstacle(caller);
+	const char *failed_step = mount_in_new_namespaces(fs, caller);
+	if (failed_step != NULL)
+		report_mount_failure(failed_step, obstacle);
+	return failed_step == NULL;
+}
+
+bool namespace_probe(struct caller_ids caller)
+{
+	static struct remote_fs fs;
+	char options[128];
+	if (!enter_namespaces(&fs, caller))
+		return false;
+	int device = open("/dev/fuse", O_RDWR | O_CLOEXEC);
+	snprintf(options, sizeof options, "fd=%d,rootmode=40000,user_id=%u,group_id=%u,allow_other", device,
+	         geteuid(), getegid());
+	return device >= 0 && enter_hidden_root() && mkdir("probe", 0755) == 0 &&
+	       mount("dsh", "probe", "fuse.dsh", MS_NOSUID | MS_NODEV, options) == 0;
+}
+
+static int bind_at_same_path(const char *tree, const char *path)
+{
+	return bind_from_tree(tree, path, path);
+}
+
+/*
+ * Binds the private directory, which holds dsh's sockets, so that remote commands can run dsh too. The
+ * directory's name contains the user ID, which may be different inside the user namespace.
+ */
+static int bind_private_directory(void)
+{
+	char path[PRIVATE_TEMPORARY_PATH_BYTES], target[PRIVATE_TEMPORARY_PATH_BYTES];
+	return bind_from_tree("node", format_private_temporary_path(outer_uid, path),
+	                      format_private_temporary_path(getuid(), target));
+}
+
+/* Binds a NULL-terminated list of top-level directories from `tree`. Returns 0 or an errno value. */
+static int bind_directories(const char *tree, const char *const *names)
+{
+	char path[64], source[128];
+	struct stat status;
+	int error = 0;
+	for (const char *const *name = names; *name != NULL && error == 0; name += 1) {
+		snprintf(path, sizeof path, "/%s", *name);
+		snprintf(source, sizeof source, "%s%s", get_tree_path(tree), path);
+		/*
+		 * Skip symlinks. Many system directories, such as /bin, are symlinks into another system
+		 * directory.
+		 */
+		if (lstat(source, &status) == 0 && S_ISDIR(status.st_mode))
+			error = bind_at_same_path(tree, path);
+	}
+	return error;
+}
+
+static int bind_node_system(void)
+{
+	int error = bind_directories("node", system_directories);
+	if (error != 0)
+		return error;
+	/* /var/tmp must stay writable although /var is a system directory. */
+	error = bind_at_same_path("caller", "/var/tmp");
+	return error == ENOENT ? 0 : error;
+}
+
+/* Binds the caller's `/` from one of the two connections of its filesystem to the new directory `tree`. */
+static bool create_tree(const char *tree, uint64_t system_bit)
+{
+	char source[2 * ANCHOR_NAME_BYTES], connection[ANCHOR_NAME_BYTES], root[ANCHOR_NAME_BYTES];
+	snprintf(source, sizeof source, "%s/%s", format_anchor_name(system_bit, connection),
+	         format_anchor_name(ROOT_NODEID | system_bit, root));
+	/* The tree passes its mounts on to the commands' bind mounts, but not back to the connection. */
+	return mkdir(tree, 0755) == 0 && mount(source, tree, NULL, MS_BIND, NULL) == 0 &&
+	       mount(NULL, tree, NULL, MS_PRIVATE, NULL) == 0 &&
+	       mount(NULL, tree, NULL, MS_SHARED, NULL) == 0 && create_anchor(tree);
+}
+
+/*
+ * Covers the hidden root with the caller's `/`. Processes that join the namespace get the topmost mount as
+ * their root directory, and `/..` resolves to that mount too.
+ */
+static bool cover_hidden_root(void)
+{
+	return create_tree("caller", 0) && create_tree("system", SYSTEM_MOUNT_BIT) &&
+	       mkdir("root", 0755) == 0 && bind_as_slave("caller", "root") &&
+	       mount("dsh", "root/.dsh", "tmpfs", MS_NOSUID | MS_NODEV, "mode=755") == 0 &&
+	       mknod("root/.dsh/" COMMAND_REGISTRY_NAME, S_IFREG | 0600, 0) == 0 &&
+	       mount(COMMAND_REGISTRY_NAME, "root/.dsh/" COMMAND_REGISTRY_NAME, NULL, MS_BIND, NULL) == 0 &&
+	       mkdir("root/.dsh/node", 0755) == 0 &&
+	       mount("node", "root/.dsh/node", NULL, MS_MOVE, NULL) == 0 &&
+	       mount("root", "/", NULL, MS_MOVE, NULL) == 0 && chroot("/..") == 0;
+}
+
+int namespace_pivot_root(void)
+{
+	int error = cover_hidden_root() ? 0 : errno;
+	for (size_t i = 0; i < sizeof node_local_paths / sizeof node_local_paths[0] && error == 0; i += 1)
+		error = bind_at_same_path("node", node_local_paths[i]);
+	if (error == 0 && has_private_directory)
+		error = bind_private_directory();
+	link_gpu_drivers();
+	/* Hide the name service cache daemon, which would resolve names to this node's users. */
+	if (mount("dsh", "/run/nscd", "tmpfs", MS_RDONLY | MS_NOSUID | MS_NODEV, "size=4k") < 0) {
+		/* Most nodes do not run nscd. */
+	}
+	return error != 0 ? error : bind_directories("system", program_directories);
+}
+
+int namespace_run_control_command(const struct remote_fs *fs, const char *command)
+{
+	char tree[16] = "";
+	if (strcmp(command, "prune") == 0)
+		return prune_connections(fs);
+	if (strcmp(command, "node-system") == 0)
+		return bind_node_system();
+	/*
+	 * The remaining commands have the form `TREE PATH`, and bind PATH from that tree. `node-file PATH` is
+	 * treated as `node PATH`.
+	 */
+	const char *path = strchr(command, '/');
+	size_t length = path == NULL ? 0 : strcspn(command, "- ");
+	if (length == 0 || length >= sizeof tree)
+		return EINVAL;
+	memcpy(tree, command, length);
+	int error = bind_at_same_path(tree, path);
+	/* A directory from --node-dir or /etc/dsh/directories need not exist on the node, and /run/media may be gone. */
+	return error == ENOENT && (strcmp(tree, "node") == 0 || strncmp(path, "/run/media", 10) == 0) ? 0
+	                                                                                              : error;
+}

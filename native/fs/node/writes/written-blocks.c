@@ -1,0 +1,70 @@
+/*
+ * Passes the content of written files on to the disk cache, so that it need not be transferred back after this mount
+ * has ended. The cache is content-addressed, so a block whose write has failed is merely never asked for.
+ */
+#include "clock.h"
+#include "node/session/mount.h"
+
+enum {
+	/* Most temporary files are gone by this time after they were closed. */
+	SAVE_DELAY_MS = 500,
+	/* Bounds the time for which requests wait, and the memory that the disk cache's queue takes. */
+	BLOCKS_PER_TURN = 8,
+	QUEUED_BYTES_MAX = 16 * 1024 * 1024,
+	QUEUE_POLL_MS = 20,
+	/* Bounds the delay of the exit. */
+	EXIT_BYTES_MAX = 48 * 1024 * 1024,
+};
+
+/* Saves the file's next block that is not a hole. Returns its length, or 0 if there is none. */
+static size_t save_block(struct remote_fs *fs, struct written_file *file)
+{
+	static uint8_t bytes[BLOCK_BYTES];
+	uint64_t start = copy_find_data(&file->content, file->saved_bytes);
+	if (start >= file->size)
+		return 0;
+	start -= start % BLOCK_BYTES;
+	size_t length = file->size - start < BLOCK_BYTES ? file->size - start : BLOCK_BYTES;
+	if (!copy_read(&fs->written.store, &file->content, start, bytes, length))
+		return 0;
+	disk_cache_store(&fs->disk_cache, bytes, length, NULL);
+	file->saved_bytes = start + length;
+	return length;
+}
+
+/* Saves a block of the oldest closed file, or finishes that file. Returns the number of bytes saved. */
+static size_t save_next(struct remote_fs *fs)
+{
+	struct written_files *files = &fs->written;
+	struct written_file *file = files->closed.first;
+	bool may_save = file->is_public && !has_hint(fs, file->nodeid, HINT_PRIVATE);
+	size_t length = may_save ? save_block(fs, file) : 0;
+	if (length > 0)
+		return length;
+	/* Do not keep the same content on the disk twice. */
+	if (may_save && files->store.spill_used_bytes > 0)
+		drop_written_file(files, file->nodeid);
+	else
+		move_to_list(file, &files->saved);
+	return 0;
+}
+
+int save_written_files(struct remote_fs *fs)
+{
+	const struct file_list *closed = &fs->written.closed;
+	for (int count = 0; closed->first != NULL; count += 1) {
+		int wait_ms = ms_until(closed->first->closed_ms + SAVE_DELAY_MS);
+		if (wait_ms > 0 || count == BLOCKS_PER_TURN)
+			return wait_ms;
+		if (fs->disk_cache.queued_bytes > QUEUED_BYTES_MAX)
+			return QUEUE_POLL_MS;
+		save_next(fs);
+	}
+	return -1;
+}
+
+void save_before_exit(struct remote_fs *fs)
+{
+	for (size_t saved_bytes = 0; fs->written.closed.first != NULL && saved_bytes < EXIT_BYTES_MAX;)
+		saved_bytes += save_next(fs);
+}

@@ -1,0 +1,177 @@
+/* Starts a job by forking or reusing a supervisor, and notifies the client once the command is running. */
+#include "job.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "bytes.h"
+#include "clock.h"
+#include "command/endpoints.h"
+#include "frame.h"
+#include "command/supervisor-socket.h"
+#include "memory.h"
+#include "supervisor/supervisor.h"
+
+enum { STARTED_DELAY_MS = 10 };
+
+static struct job *create_job(uint32_t number, const struct command *command, const struct endpoints *ends)
+{
+	struct job *job = allocate(1, sizeof *job);
+	job->number = number;
+	job->terminal = ends->terminal;
+	job->started_due_ms = NEVER;
+	job->supervisor.namespace_pid = command->namespace_pid;
+	job->supervisor.min_nice = command->min_nice;
+	job->lease_ms = command->lease_ms;
+	job->waits_for_eof = command->waits_for_eof;
+	sink_init(&job->input, ends->input, number, 0);
+	job->input_offset = command->input_file.offset;
+	job->input_reader = -1;
+	job->input.is_terminal = (command->terminals & 1) != 0;
+	for (uint8_t stream = 0; stream < STREAM_COUNT; stream += 1) {
+		source_init(&job->outputs[stream], ends->outputs[stream], number, stream);
+		job->outputs[stream].is_output = true;
+		/* Output 0 is used only for a terminal; see `outputs` in struct endpoints. */
+		job->outputs[stream].is_terminal = stream == 0 || (command->terminals & (1 << stream)) != 0;
+		job->outputs[stream].is_packet_mode =
+			job->outputs[stream].is_terminal && client_does_line_editing(command);
+	}
+	keyboard_init(job, command);
+	job->socket_watch_index = job->input_watch_index = -1;
+	memset(job->output_watch_indexes, -1, sizeof job->output_watch_indexes);
+	return job;
+}
+
+/* Forks a new supervisor. Returns false and sets errno on failure. */
+static bool fork_supervisor(struct job *job, const struct command *command, struct endpoints *ends)
+{
+	int supervisor_socket[2];
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, supervisor_socket) < 0)
+		return false;
+	fcntl(supervisor_socket[0], F_SETFL, O_NONBLOCK);
+	job->supervisor.pid = fork();
+	if (job->supervisor.pid == 0)
+		supervise(command, ends, supervisor_socket[1]);
+	close(supervisor_socket[1]);
+	if (job->supervisor.pid < 0)
+		close(supervisor_socket[0]);
+	else
+		job->supervisor.socket = supervisor_socket[0];
+	return job->supervisor.pid > 0;
+}
+
+/*
+ * Sends the command to a suitable idle supervisor. Returns false if there is none. A supervisor cannot leave a
+ * namespace that it has joined, so it then suits only commands that use the same namespace. A command with a
+ * terminal or locks always needs a new supervisor.
+ */
+static bool reuse_supervisor(struct job *job, const struct frame *start_frame, const struct command *command,
+                             const struct endpoints *ends, struct supervisor_pool *pool)
+{
+	bool can_reuse = command->terminals == 0 && command->gpu_count == 0 &&
+	                 command->resource_lock == NULL && start_frame->length <= MESSAGE_START_BYTES_MAX;
+	for (size_t i = pool->count; can_reuse && i-- > 0;) {
+		struct supervisor_handle idle = pool->list[i];
+		if ((idle.namespace_pid != 0 && idle.namespace_pid != command->namespace_pid) ||
+		    idle.min_nice != command->min_nice)
+			continue;
+		pool->count -= 1;
+		pool->list[i] = pool->list[pool->count];
+		job->supervisor.socket = idle.socket;
+		job->supervisor.pid = idle.pid;
+		if (supervisor_socket_send_command(idle.socket, start_frame->payload, start_frame->length,
+		                                   ends->command))
+			return true;
+		close(idle.socket);
+	}
+	return false;
+}
+
+void release_supervisor(struct job *job, struct supervisor_pool *pool)
+{
+	struct supervisor_message release = {.type = MESSAGE_RELEASE};
+	if (job->supervisor.socket < 0)
+		return;
+	if (!job->has_reusable_supervisor) {
+		/*
+		 * If the socket closed without MESSAGE_RELEASE, the supervisor would kill all remaining
+		 * processes.
+		 */
+		supervisor_socket_send(job->supervisor.socket, &release);
+		close(job->supervisor.socket);
+		return;
+	}
+	/*
+	 * Drop the oldest idle supervisor, which is the most likely to be in a namespace that is no longer
+	 * used.
+	 */
+	if (pool->count == IDLE_SUPERVISORS_MAX) {
+		close(pool->list[0].socket);
+		pool->count -= 1;
+		memmove(pool->list, pool->list + 1, pool->count * sizeof pool->list[0]);
+	}
+	pool->list[pool->count++] = job->supervisor;
+}
+
+struct job *job_start(const struct frame *start_frame, const struct command *command,
+                      struct supervisor_pool *pool, struct link *link)
+{
+	uint32_t number = start_frame->job;
+	struct failure failure = {0};
+	struct endpoints ends;
+	struct job *job = NULL;
+	bool is_started = endpoints_open(&ends, command);
+	if (is_started) {
+		job = create_job(number, command, &ends);
+		is_started = inherited_streams_open(job, command, ends.command + STREAM_COUNT) &&
+		             (reuse_supervisor(job, start_frame, command, &ends, pool) ||
+		              fork_supervisor(job, command, &ends));
+	}
+	if (is_started) {
+		if (command->input_file.is_present) {
+			job->input_reader = ends.command[STDIN_FILENO];
+			ends.command[STDIN_FILENO] = -1;
+		}
+		endpoints_close_command_side(&ends);
+		return job;
+	}
+	failure_set(&failure, FAILURE_SPAWN_FAILED, "%s: %s", command->arguments[0], strerror(errno));
+	link_send_failure(link, number, (uint8_t)failure.reason, failure.message, strlen(failure.message));
+	if (job != NULL) {
+		endpoints_close(&ends);
+		sink_close(&job->keyboard.keystroke_sink);
+		inherited_streams_close(job);
+		free(job);
+	}
+	return NULL;
+}
+
+/*
+ * If the command has input, the client waits for STARTED before sending that input, so STARTED is sent
+ * immediately. For any other command, STARTED is delayed so that it can be sent together with the first output
+ * or the exit status. For a short command, that saves a packet, and a wakeup in each process between the runner
+ * and the client. The delay is only as long as a trivial command takes, because STARTED tells the client that
+ * the command is no longer safe to retry.
+ */
+void schedule_started_frame(struct job *job)
+{
+	job->started_due_ms =
+		now_ms() + (job->input.descriptor < 0 && job->inherited_count == 0 ? STARTED_DELAY_MS : 0);
+}
+
+void send_started_frame(struct job *job, struct link *link)
+{
+	uint8_t clock[8];
+	uint8_t pid[4];
+	if (job->started_due_ms == NEVER)
+		return;
+	write_u64(clock, (uint64_t)wall_clock_ms());
+	write_u32(pid, (uint32_t)job->command_pid);
+	link_send(link, job->number, FRAME_CLOCK, clock, sizeof clock);
+	link_send(link, job->number, FRAME_STARTED, pid, sizeof pid);
+	job->started_due_ms = NEVER;
+}

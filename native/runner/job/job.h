@@ -1,0 +1,128 @@
+/*
+ * A job in the runner: the socket to its supervisor, its streams and its outcome. In all functions, `link` is
+ * the runner's connection to the agent, which relays frames to and from the client.
+ */
+#ifndef DSH_JOB_H
+#define DSH_JOB_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "command/command.h"
+#include "frame.h"
+#include "inherited-streams.h"
+#include "keyboard.h"
+#include "link.h"
+#include "stream.h"
+
+/*
+ * The maximum number of idle supervisors. More are rarely useful, because new commands usually start before
+ * this many supervisors have become idle.
+ */
+enum { IDLE_SUPERVISORS_MAX = 16 };
+
+/* How the command exited. The outcome is sent to the client after all output has been relayed. */
+struct job_outcome {
+	bool is_known;
+	/* The type of the final frame: FRAME_EXITED, FRAME_SIGNALED, FRAME_TIMED_OUT or FRAME_LOST. */
+	uint8_t type;
+	/* An exit status, a signal number or 0, depending on the frame type. */
+	uint8_t value;
+};
+
+/* What the runner knows about a supervisor, whether busy or idle. */
+struct supervisor_handle {
+	/* The runner's end of the supervisor socket (supervisor-socket.h), or -1 once the supervisor has exited. */
+	int socket;
+	pid_t pid;
+	/* The PID of the process whose namespaces the supervisor has joined (join-namespace.h), or 0. */
+	uint64_t namespace_pid;
+	/* The minimum nice level (priority.h), which applies to the supervisor's whole session. */
+	int min_nice;
+};
+
+/* The runner's state for one command. */
+struct job {
+	/* The number that identifies the job in the channel's frames. */
+	uint32_t number;
+	struct supervisor_handle supervisor;
+	/* True if the supervisor can be reused for another command. */
+	bool has_reusable_supervisor;
+	/* The command's PID, or 0 until it has started. */
+	pid_t command_pid;
+	/*
+	 * When to send the STARTED frame. NEVER if the frame has already been sent, or if the command has not
+	 * started yet.
+	 */
+	int64_t started_due_ms;
+	/* The master of the command's terminal, or -1. */
+	int terminal;
+	/* See `waits_for_eof` in struct command. */
+	bool waits_for_eof;
+	/*
+	 * True once an ABANDON frame has arrived: the client no longer wants the command's output or result.
+	 */
+	bool is_abandoned;
+	/* The job's lease (lease.h), or 0 if it has none or it has expired, which `is_expired` records. */
+	uint64_t lease_ms;
+	bool is_expired;
+	/*
+	 * True once the job's final frame has been sent. That frame reports the outcome or a failure to start,
+	 * and the runner must send no further frames for the job.
+	 */
+	bool is_finished;
+	struct job_outcome outcome;
+	struct sink input;
+	/*
+	 * If the caller's stdin is a regular file: its initial offset, and the read end of the input pipe, which
+	 * shows how much the command has left unread. Otherwise `input_reader` is -1.
+	 */
+	off_t input_offset;
+	int input_reader;
+	/* True if the command reads that file through the pipe. */
+	bool is_input_file_piped;
+	struct source outputs[STREAM_COUNT];
+	struct keyboard keyboard;
+	struct inherited_stream *inherited;
+	size_t inherited_count;
+	/* The index of each descriptor in the current watch list (the array passed to poll(2)), or -1. */
+	int socket_watch_index;
+	int input_watch_index;
+	int output_watch_indexes[STREAM_COUNT];
+};
+
+/*
+ * Idle supervisors. They are reused because creating a process is the most expensive part of starting a
+ * command.
+ */
+struct supervisor_pool {
+	struct supervisor_handle list[IDLE_SUPERVISORS_MAX];
+	size_t count;
+};
+
+/*
+ * Starts the command that was decoded from `start_frame`. Returns a job to free once it has finished, or NULL
+ * after sending FAILED.
+ */
+struct job *job_start(const struct frame *start_frame, const struct command *command,
+                      struct supervisor_pool *pool, struct link *link);
+/*
+ * Returns a finished job's supervisor to the pool if the supervisor is reusable, and otherwise lets it exit.
+ */
+void release_supervisor(struct job *job, struct supervisor_pool *pool);
+/* Schedules the STARTED frame. Call it when the command has started. */
+void schedule_started_frame(struct job *job);
+/* Sends STARTED if it is scheduled. Call it before sending any other frame for the job. */
+void send_started_frame(struct job *job, struct link *link);
+/* Handles a frame from the agent. Returns false on a protocol violation. */
+bool job_handle_frame(struct job *job, const struct frame *frame, struct link *link);
+/* Terminates a job whose lease has expired. Its final frame will be LOST. */
+void job_expire(struct job *job, struct link *link);
+/* Adds the job's descriptors and deadlines to the watch list. */
+void job_watch(struct job *job, struct watch_list *list, const struct link *link);
+/* Handles the events that poll(2) reported for the job's entries in the watch list. */
+void job_handle_events(struct job *job, const struct watch_list *list, struct link *link);
+
+#endif

@@ -1,0 +1,26 @@
+/* Sets up the command's process between fork(2) and execve(2). */
+#ifndef DSH_LAUNCH_H
+#define DSH_LAUNCH_H
+
+#include <sys/types.h>
+
+#include "command/endpoints.h"
+#include "command/command.h"
+
+/*
+ * Returns the command's environment, extended with this node's session variables (environment.h). If
+ * the command sets one of those variables itself, its value wins. Free the result with free_environment.
+ */
+char **make_environment(const struct command *command);
+/* Frees the result of make_environment for the same command. */
+void free_environment(char **environment, const struct command *command);
+
+/*
+ * Applies the command's attributes and execs its program with `environ`. A successful exec closes `exec_pipe`;
+ * on failure, a `struct failure` is written to that pipe and the process exits. May be called after vfork(2),
+ * while sharing the supervisor's memory.
+ */
+_Noreturn void launch(const struct command *command, const struct endpoints *ends, int supervisor_socket,
+                      int exec_pipe, pid_t supervisor);
+
+#endif

@@ -1,0 +1,148 @@
+/*
+ * The supervisor: the parent process of a command. It watches the command, enforces the time limit and reports
+ * the exit status to the runner. This header declares what the supervisor's source files share.
+ */
+#ifndef DSH_SUPERVISOR_H
+#define DSH_SUPERVISOR_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "command/endpoints.h"
+#include "coherence-check.h"
+#include "command/supervisor-socket.h"
+
+/* The supervisor's state for its current command. */
+struct supervisor {
+	const struct command *command;
+	/* The supervisor's end of the socket to the runner (supervisor-socket.h). */
+	int supervisor_socket;
+	/*
+	 * A pipe from the command's process. A successful exec closes it, and a failed one writes a `struct
+	 * failure` to it. -1 once the result is known.
+	 */
+	int exec_pipe;
+	/* A signalfd(2) descriptor for SIGCHLD and SIGHUP. */
+	int signals;
+	/* The command's PID, which is also its process group ID. */
+	pid_t command_pid;
+	/*
+	 * The slave of the command's terminal, or -1. The supervisor holds the slave open while the command
+	 * runs, because the command may close all of its own descriptors for the terminal and later reopen it.
+	 * If no process had the slave open in between, the runner would stop relaying the command's output.
+	 */
+	int terminal;
+	/*
+	 * If the caller's stdin is a regular file: how the command gets it, and unless that is a pipe, a
+	 * descriptor that shares the command's file offset. Otherwise 0 and -1.
+	 */
+	enum input_method input_method;
+	int input_file;
+	/* True once the session has the nice level that its commands should have (priority.h). */
+	bool is_session_priority_set;
+	/* True if the command could not be started. */
+	bool has_failed_to_start;
+	/* True once wait(2) has returned the command's exit status. */
+	bool is_reaped;
+	/*
+	 * True if the command has exited and left no state or descendants behind, so that this supervisor can
+	 * run another command.
+	 */
+	bool is_reusable;
+	/* The command's wait(2) status and resource usage. */
+	int status;
+	struct usage usage;
+	/* When to report the usage next. NEVER unless a detached job is running. */
+	int64_t sample_at_ms;
+	/*
+	 * True while the process tree is being terminated. The next two fields give the reason: the client has
+	 * abandoned the job (MESSAGE_TERMINATE), or the time limit has expired.
+	 */
+	bool is_terminating;
+	bool is_abandoned;
+	bool is_timed_out;
+	/* True once a signal from the client has been passed on. */
+	bool is_signaled;
+	/* The state of the coherence barrier, or NULL if the command needs no barrier. */
+	struct coherence_check *coherence;
+	/*
+	 * The type of the exit message (MESSAGE_EXITED or MESSAGE_TIMED_OUT) to send once the list of changed
+	 * files has been collected, or 0 if no such message is pending.
+	 */
+	enum supervisor_message_type pending_exit_type;
+	/* The same for a message that waits for the changes of killed processes (command-registry.h). */
+	enum supervisor_message_type delayed_exit_type;
+	/* When the time limit or the grace period expires. */
+	int64_t deadline_ms;
+};
+
+/* supervisor.c */
+
+/*
+ * Runs the supervisor in a newly forked process. Starts the command, reports its state over
+ * `supervisor_socket`, and follows the runner's messages (supervisor-socket.h). Afterward the supervisor waits
+ * for another command if it can be reused, and exits otherwise.
+ */
+_Noreturn void supervise(const struct command *command, struct endpoints *ends, int supervisor_socket);
+
+/* supervisor-reports.c */
+
+/*
+ * Sends a message to the runner. Errors are ignored, because the next read of the socket detects a lost runner.
+ */
+void send_to_runner(const struct supervisor *self, enum supervisor_message_type type, int value);
+/* Reports the command's usage so far, and schedules the next report. */
+void report_usage(struct supervisor *self);
+/* Reports that the command could not be started. */
+void report_failure(struct supervisor *self, const struct failure *failure);
+/*
+ * Reports whether the exec succeeded, and starts the timer for the time limit. Call it when `exec_pipe` is
+ * readable or the command has exited.
+ */
+void report_start(struct supervisor *self);
+/*
+ * Runs the coherence barrier before the command starts. Returns false and sets `failure` if this node does not
+ * see the client's file versions in time.
+ */
+bool wait_for_coherence(struct supervisor *self, struct failure *failure);
+/* Reports the command's exit, or defers the report until its file changes have been collected. */
+void report_exit(struct supervisor *self, enum supervisor_message_type type);
+/*
+ * Continues a deferred report_exit. Once the file changes have been collected or the wait has timed out, sends
+ * the changes (or a report that they are unknown) and then the exit. If the wait is merely slow, sends a notice
+ * for the user.
+ */
+void poll_pending_exit(struct supervisor *self);
+/*
+ * Sends the exit message, unless changes of the command's killed processes are still in flight. Then sets
+ * `delayed_exit_type`, and must be called again periodically.
+ */
+void send_exit(struct supervisor *self, enum supervisor_message_type type);
+
+/* job-locks.c */
+
+/*
+ * Acquires the command's resource lock and GPU locks; the command inherits the latter. Returns false and sets
+ * `failure` if another job has locked what the command needs. The supervisor must then exit, to release any
+ * GPU locks that it has already acquired.
+ */
+bool acquire_locks(const struct command *command, struct failure *failure);
+
+/* termination.c */
+
+/*
+ * Handles children that have exited or stopped. If a termination is in progress and no child remains, completes
+ * the termination.
+ */
+void handle_child_events(struct supervisor *self);
+/* Sends SIGTERM to all descendants, and schedules SIGKILL for those that outlast the grace period. */
+void begin_termination(struct supervisor *self, int grace_ms);
+/* Terminates the processes that the command has left in the supervisor's session. */
+void terminate_leftovers(struct supervisor *self);
+/* Begins termination when the time limit expires, or kills all descendants when the grace period expires. */
+void handle_deadline(struct supervisor *self);
+/* Sends SIGKILL to all descendants, repeatedly, until none remains or two seconds have passed. */
+void kill_descendants(struct supervisor *self);
+
+#endif
