@@ -67,13 +67,12 @@ HAS_MUSL := $(if $(MUSL),$(call can_link,$(WITH_MUSL) $(MUSL_START)))
 endif
 
 COMMON := $(wildcard common/*.c)
-CLIENT := $(filter-out client/musl/%,$(wildcard client/*.c client/*/*.c)) $(COMMON)
+CLIENT := $(filter-out client/musl/%,$(wildcard client/*.c client/*/*.c recipe/*.c)) $(COMMON)
 RUNNER := $(wildcard runner/*.c runner/*/*.c) $(COMMON)
 REMOTE_FS := $(wildcard fs/*.c fs/*/*.c fs/*/*/*.c broker/*.c broker/*/*.c) $(COMMON)
 TRANSPORT := $(wildcard transport/*.c) $(COMMON)
 LAUNCHER := launcher/main.c common/installation.c common/diagnostic.c common/memory.c
-HOOK := $(wildcard hook/*.c) common/clock.c common/path-search.c $(addprefix client/history/,history-table.c signature.c) \
-	$(addprefix client/recipe/,build-context.c build-log.c command-words.c local-slots.c programs.c recipe-costs.c)
+HOOK := $(wildcard hook/*.c recipe/*.c) common/clock.c common/path-search.c
 FUZZ_COMMON := $(if $(LIBFUZZER),,fuzz/replay.c) $(COMMON)
 FUZZ_FRAMES := fuzz/frames.c runner/command/command.c runner/command/node-login.c $(FUZZ_COMMON)
 FUZZ_SERVER := $(wildcard fuzz/server/*.c fs/wire/*.c fs/server/*/*.c) $(FUZZ_COMMON)
@@ -99,15 +98,15 @@ $(PROGRAMS) $(OUTPUT)/fuzz-frames $(OUTPUT)/fuzz-server:
 # The hook uses the C library of the program that loads it, whichever that is. So it links none, and does
 # without the fortified and the 64-bit variants of functions. Before glibc 2.34, dlsym is in libdl.
 LIBDL = $(filter /%,$(shell $(CC) -print-file-name=libdl.so.2))
-$(OUTPUT)/dsh-hook.so: $(HOOK) $(wildcard hook/*.h client/history/*.h client/recipe/*.h) Makefile
+$(OUTPUT)/dsh-hook.so: $(HOOK) $(wildcard hook/*.h recipe/*.h) Makefile
 	@mkdir -p $(@D)
-	$(CC) -O2 -g -std=c11 -iquote common -iquote client -D_GNU_SOURCE -U_FORTIFY_SOURCE $(WARNINGS) \
+	$(CC) -O2 -g -std=c11 -iquote common -iquote client -iquote . -D_GNU_SOURCE -U_FORTIFY_SOURCE $(WARNINGS) \
 		-fstack-protector-strong -fPIC -fvisibility=hidden -shared -nostdlib $(RELRO) \
 		-o $@ $(HOOK) -lgcc -Wl,--no-as-needed $(LIBDL)
 
 $(OUTPUT)/fs/%.o $(OUTPUT)/broker/%.o: OPTIONS += -iquote fs -iquote .
 $(OUTPUT)/runner/%.o: OPTIONS += -iquote runner
-$(OUTPUT)/client/%.o $(OUTPUT)/musl/client/%.o: OPTIONS += -iquote client
+$(OUTPUT)/recipe/%.o $(OUTPUT)/musl/recipe/%.o $(OUTPUT)/client/%.o $(OUTPUT)/musl/client/%.o: OPTIONS += -iquote client -iquote .
 
 define COMPILE
 	@mkdir -p $(@D)
@@ -153,7 +152,7 @@ $(OUTPUT)/dsh-files-breakpoints: ../test/native/fs/server/breakpoints.c $(REMOTE
 # Prints one line for each program, for tools/ci/check-layers.mjs.
 list-sources:
 	@printf '%s\n' '$(CLIENT)' '$(HOOK)' '$(LAUNCHER)' '$(TRANSPORT)' '$(RUNNER)' '$(REMOTE_FS)'
-$(OUTPUT)/hook/%.o: OPTIONS += -iquote client -U_FILE_OFFSET_BITS
+$(OUTPUT)/hook/%.o: OPTIONS += -iquote client -iquote . -U_FILE_OFFSET_BITS
 
 clean:
 	rm -rf $(BUILD)

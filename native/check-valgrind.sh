@@ -45,8 +45,8 @@ wrap dsh "$dynamic/dsh"
 # The sanitizers find everything except reads of uninitialized memory, so valgrind runs only the
 # tests that cover the most code.
 files='test/native/runner/job/job test/native/runner/job/terminal test/native/client/remote/relay test/native/client/request/request
-  test/native/runner/launch/launch test/native/runner/channel-close test/native/runner/supervisor/coherence-check test/native/client/remote/coherence
-  test/native/client/request/argument-files test/native/client/local/run-local test/native/client/remote/terminal'
+  test/native/runner/launch/launch test/native/runner/channel-close test/native/runner/supervisor/coherence-check test/native/client/coherence/coherence
+  test/native/client/coherence/argument-files test/native/client/local/run-local test/native/client/streams/terminal'
 set --
 for file in $files; do set -- "$@" "$file.test.ts"; done
 

@@ -3,7 +3,7 @@
  * the C library's functions that start a program, and passes each call to launch.c.
  *
  * One binary must load into programs of any glibc or musl version, and its functions also run after vfork(2). So the
- * hook, including its sources from native/client, allocates nothing and uses only functions that all of them export.
+ * hook, including its sources from native/recipe, allocates nothing and uses only functions that all of them export.
  */
 #include <dlfcn.h>
 #include <errno.h>

@@ -9,7 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "history/signature.h"
+#include "recipe/signature.h"
 #include "path-search.h"
 #include "recipe/build-log.h"
 #include "recipe/local-slots.h"

@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-#include "outcome.h"
+#include "process/outcome.h"
 
 /* Buffer sizes, including the NUL. sockaddr_un holds a path of 108 bytes. */
 enum { SOCKET_PATH_BYTES = 108, SOCKET_SUFFIX_BYTES = 64 };

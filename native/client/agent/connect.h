@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 #include "agent-socket.h"
-#include "outcome.h"
+#include "process/outcome.h"
 
 /* The state of connecting to an agent, which may take several attempts. */
 struct agent_connector {

@@ -5,7 +5,7 @@
 #include <stdbool.h>
 
 #include "agent-socket.h"
-#include "outcome.h"
+#include "process/outcome.h"
 
 /*
  * Formats a suffix for the agent's socket path, so that clients with the same restrictive limits share a

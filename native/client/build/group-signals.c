@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "descriptors.h"
-#include "signals.h"
+#include "process/signals.h"
 
 static int witness_socket = -1;
 static pid_t witness_pid;

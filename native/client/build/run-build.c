@@ -14,14 +14,14 @@
 
 #include "build-options.h"
 #include "diagnostic.h"
-#include "history/history-location.h"
-#include "history/signature.h"
+#include "history-location.h"
+#include "recipe/signature.h"
 #include "installation.h"
 #include "path-search.h"
 #include "program.h"
 #include "recipe/command-words.h"
 #include "recipe/programs.h"
-#include "recipe/recipe-client.h"
+#include "recipe-client.h"
 #include "supervisor.h"
 
 /* LD_PRELOAD cannot quote its separators, so a path that has one is replaced by a link beside the history. */

@@ -14,7 +14,7 @@
 #include "installation.h"
 #include "options/option-values.h"
 #include "reporter.h"
-#include "signals.h"
+#include "process/signals.h"
 #include "status-line.h"
 #include "usage.h"
 

@@ -2,7 +2,7 @@
 #ifndef DSH_JOB_LAUNCH_H
 #define DSH_JOB_LAUNCH_H
 
-#include "outcome.h"
+#include "process/outcome.h"
 
 /* See encodeLaunch in src/core/wire/job-service.ts. */
 struct job_launch {

@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "outcome.h"
+#include "process/outcome.h"
 #include "private-directory.h"
 
 /* Under this name, the client only starts the service, on behalf of a Node.js program. */

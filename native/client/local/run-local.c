@@ -17,7 +17,7 @@
 #include "installation.h"
 #include "options/hints.h"
 #include "program.h"
-#include "recipe/recipe-client.h"
+#include "build/recipe-client.h"
 #include "resource-locks.h"
 #include "usage.h"
 

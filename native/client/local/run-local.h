@@ -2,7 +2,7 @@
 #ifndef DSH_RUN_LOCAL_H
 #define DSH_RUN_LOCAL_H
 
-#include "outcome.h"
+#include "process/outcome.h"
 #include "remote/relay.h"
 
 /*

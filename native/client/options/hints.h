@@ -4,7 +4,7 @@
 
 #include <stddef.h>
 
-#include "outcome.h"
+#include "process/outcome.h"
 
 /*
  * Exits with a usage error for the option in the first `length` bytes of `argument`, and suggests similar

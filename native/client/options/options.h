@@ -68,7 +68,7 @@ struct options {
 	bool waits_for_eof;
 	/* True if the command runs locally when it cannot be placed (--fallback=local). */
 	bool allows_local_fallback;
-	/* True if the client runs a recipe command (see recipe/recipe-client.h). */
+	/* True if the client runs a recipe command (see build/recipe-client.h). */
 	bool is_recipe;
 	/* The build of a recipe command. */
 	const struct build_context *build;
@@ -76,7 +76,7 @@ struct options {
 	bool is_local_only;
 	/* True if the recipe command runs locally so that its cost can be measured. */
 	bool should_measure_locally;
-	/* The expected CPU time if the recipe command is a straggler (see recipe/stragglers.h), or 0. */
+	/* The expected CPU time if the recipe command is a straggler (see build/stragglers.h), or 0. */
 	uint32_t straggler_ms;
 	/* Whether --cpus was given, and its value in thousandths. */
 	bool has_cpu_request;

@@ -9,7 +9,7 @@
 #include "detach/job-supervisor.h"
 #include "diagnostic.h"
 #include "memory.h"
-#include "recipe/recipe-client.h"
+#include "build/recipe-client.h"
 #include "resource-locks.h"
 #include "signal-handlers.h"
 

@@ -11,11 +11,11 @@
 #include "agent/connect.h"
 #include "link.h"
 #include "options/options.h"
-#include "outcome.h"
-#include "signals.h"
-#include "stdio-setup.h"
-#include "streams.h"
-#include "terminal.h"
+#include "process/outcome.h"
+#include "process/signals.h"
+#include "streams/stdio-setup.h"
+#include "streams/streams.h"
+#include "streams/terminal.h"
 
 /* The result of relay_command. */
 enum relay_result {

@@ -18,7 +18,7 @@
 #include "fields.h"
 #include "frame.h"
 #include "memory.h"
-#include "signals.h"
+#include "process/signals.h"
 
 bool is_valid_variable(const char *entry)
 {

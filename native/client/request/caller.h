@@ -5,7 +5,7 @@
 #include <stdbool.h>
 
 #include "buffer.h"
-#include "outcome.h"
+#include "process/outcome.h"
 
 /*
  * Returns the current directory as the user knows it: $PWD if it is valid, which may include symbolic links,

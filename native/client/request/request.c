@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "argument-files.h"
+#include "coherence/argument-files.h"
 #include "bytes.h"
 #include "caller.h"
 #include "command-paths.h"
@@ -17,8 +17,8 @@
 #include "environment.h"
 #include "fields.h"
 #include "frame.h"
-#include "inherited/placeholders.h"
-#include "remote/coherence.h"
+#include "streams/placeholders.h"
+#include "coherence/coherence.h"
 
 /* The field tags of REQUEST. They mirror requestTags in src/core/wire/request.ts. */
 enum {

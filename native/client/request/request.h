@@ -9,12 +9,12 @@
 #include <stdbool.h>
 
 #include "buffer.h"
-#include "history/history-table.h"
+#include "recipe/history-table.h"
 #include "mount-kind.h"
 #include "options/options.h"
-#include "outcome.h"
-#include "remote/terminal.h"
-#include "stdio-setup.h"
+#include "process/outcome.h"
+#include "streams/terminal.h"
+#include "streams/stdio-setup.h"
 
 /* The inputs and results of build_request. */
 struct request {

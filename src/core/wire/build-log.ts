@@ -1,6 +1,6 @@
 /**
  * The build log, to which the build hook and the recipe clients of one build append
- * (`native/client/recipe/build-log.h`). Each line is an event:
+ * (`native/recipe/build-log.h`). Each line is an event:
  *
  *     TIME PID short                         a short command ran locally, without a client
  *     TIME PID submit [COMMAND]              a client has started; COMMAND is present for a trace

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "clock.h"
-#include "history/history-table.h"
+#include "history-table.h"
 
 enum {
 	SLOTS_MIN = 3,

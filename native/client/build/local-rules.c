@@ -9,11 +9,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "build-context.h"
-#include "command-words.h"
+#include "recipe/build-context.h"
+#include "recipe/command-words.h"
 #include "options/option-values.h"
 #include "path-search.h"
-#include "programs.h"
+#include "recipe/programs.h"
 #include "request/caller.h"
 #include "request/command-paths.h"
 #include "request/runtime-path.h"

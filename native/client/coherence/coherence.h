@@ -9,7 +9,7 @@
 
 #include "buffer.h"
 #include "options/options.h"
-#include "outcome.h"
+#include "process/outcome.h"
 
 /*
  * Waits until the local node sees the files that the command changed on `node`. `reports` holds a snapshot of

@@ -5,7 +5,7 @@
 
 #include "clock.h"
 #include "command-words.h"
-#include "history/signature.h"
+#include "signature.h"
 #include "programs.h"
 
 enum {

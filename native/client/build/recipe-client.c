@@ -1,6 +1,6 @@
 /*
  * Decides how to run a recipe command, based on the cost (CPU time) of earlier commands with the same signature
- * (see history/signature.h). A long command is submitted to the agent. Any other runs in a local slot, or is
+ * (see recipe/signature.h). A long command is submitted to the agent. Any other runs in a local slot, or is
  * submitted too if none is free. All of them are measured.
  */
 #include "recipe-client.h"
@@ -11,17 +11,17 @@
 #include <unistd.h>
 
 #include "buffer.h"
-#include "build-log.h"
+#include "recipe/build-log.h"
 #include "clock.h"
 #include "diagnostic.h"
 #include "environment.h"
 #include "local-rules.h"
-#include "local-slots.h"
+#include "recipe/local-slots.h"
 #include "memory.h"
 #include "path-search.h"
-#include "programs.h"
-#include "recipe-costs.h"
-#include "signals.h"
+#include "recipe/programs.h"
+#include "recipe/recipe-costs.h"
+#include "process/signals.h"
 #include "stragglers.h"
 
 static struct {

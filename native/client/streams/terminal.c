@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "frame.h"
-#include "signals.h"
+#include "process/signals.h"
 
 enum { CONTROL_D = 4 };
 

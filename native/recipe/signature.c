@@ -5,7 +5,7 @@
 #include <stddef.h>
 #include <string.h>
 
-#include "recipe/command-words.h"
+#include "command-words.h"
 
 enum {
 	/* How much of a short option is hashed: `-D` of -DNAME, `-W` of -Wall. */

@@ -20,7 +20,7 @@
 #include <unistd.h>
 
 #include "coherence-barrier.h"
-#include "fields.h"
+#include "request/fields.h"
 #include "file-report.h"
 #include "frame.h"
 #include "memory.h"

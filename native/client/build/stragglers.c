@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include "command-words.h"
-#include "history/history-location.h"
-#include "history/signature.h"
+#include "recipe/command-words.h"
+#include "history-location.h"
+#include "recipe/signature.h"
 #include "request/caller.h"
 
 enum {

@@ -1,13 +1,13 @@
 /*
  * Classifies recipe commands by their cost, which is the CPU time that the runtime history has recorded for their
- * signature (see history/signature.h) in the same project.
+ * signature (see recipe/signature.h) in the same project.
  */
 #ifndef DSH_RECIPE_COSTS_H
 #define DSH_RECIPE_COSTS_H
 
 #include "build-context.h"
-#include "history/history-table.h"
-#include "outcome.h"
+#include "history-table.h"
+#include "process/outcome.h"
 
 /* The expected cost of a recipe command. */
 enum recipe_cost {

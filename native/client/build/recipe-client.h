@@ -5,10 +5,10 @@
 #ifndef DSH_RECIPE_CLIENT_H
 #define DSH_RECIPE_CLIENT_H
 
-#include "build-context.h"
-#include "history/history-table.h"
+#include "recipe/build-context.h"
+#include "recipe/history-table.h"
 #include "options/options.h"
-#include "outcome.h"
+#include "process/outcome.h"
 
 /* Returns the options for running the recipe command `argv`, and opens its `history`. */
 const struct options *prepare_recipe(char *argv[], struct history *history);

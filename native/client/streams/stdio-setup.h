@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "inherited/descriptor-table.h"
+#include "descriptor-table.h"
 #include "input-file.h"
 #include "options/options.h"
 #include "stream.h"

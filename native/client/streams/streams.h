@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-#include "inherited/descriptor-relay.h"
+#include "descriptor-relay.h"
 #include "keyboard.h"
 #include "link.h"
 #include "stdio-setup.h"
