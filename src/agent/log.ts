@@ -4,7 +4,8 @@
  * logging library is used.
  */
 import { closeSync, constants, fstatSync, openSync, renameSync, writeSync } from 'node:fs';
-import { catchError } from '../core/result.ts';
+import { orUndefined } from '../core/result.ts';
+import { cleanText } from '../core/text/clean-text.ts';
 
 /** Writes one line at each level. Does nothing before `openLog`, and never throws. */
 export const log = {
@@ -31,7 +32,7 @@ export function openLog(path: string, level: string): void {
   const levels = LEVELS.slice(0, LEVELS.indexOf(level) + 1);
   if (levels.length === 0)
     throw new Error(`DSH_LOG_LEVEL is '${level}'; set it to one of ${LEVELS.join(', ')}`);
-  catchError(() => (file = { path, levels, descriptor: openFile(path) }));
+  orUndefined(() => (file = { path, levels, descriptor: openFile(path) }));
 }
 
 function openFile(path: string): number {
@@ -43,12 +44,12 @@ function openFile(path: string): number {
 function write(level: string, message: string): void {
   if (!file?.levels.includes(level)) return;
   // Some messages quote a remote node, which must not be able to forge a line.
-  const text = message.slice(0, MESSAGE_LENGTH_MAX).replaceAll(/\p{Cc}+/gu, ' ');
+  const text = cleanText(message, MESSAGE_LENGTH_MAX);
   const { path, descriptor } = file;
   try {
     if (fstatSync(descriptor).size >= FILE_BYTES_MAX) {
       // The user may have removed the file.
-      catchError(() => renameSync(path, `${path}.1`));
+      orUndefined(() => renameSync(path, `${path}.1`));
       file.descriptor = openFile(path);
       closeSync(descriptor);
       if (fstatSync(file.descriptor).size >= FILE_BYTES_MAX) return;
