@@ -6,7 +6,7 @@ import type { Socket } from 'node:net';
 import type { Result } from '../core/result.ts';
 import { type Frame, isFinalFrame, PROTOCOL_VERSION } from '../core/wire/frame.ts';
 import { type ClientWaker, createClientWaker } from './client-waker.ts';
-import { getWatchablePid } from './filesystem/fence.ts';
+import { getWatchablePid } from './filesystem/session/fence.ts';
 import { type Command, startCommand } from './command/command.ts';
 import type { Services } from './command/invocation.ts';
 import { createFrameLink } from './transport/frame-link.ts';

@@ -3,7 +3,7 @@
  *
  * The agent must know whether a directory on this node is the caller's directory, or a different one with the
  * same path. So once per channel it compares the two nodes' filesystems
- * (src/agent/filesystem/shared-filesystems.ts). This shared filesystem check consists of several directory
+ * (src/agent/filesystem/mounts/shared-filesystems.ts). This shared filesystem check consists of several directory
  * checks. In one of them, for example, the runner looks for a sentinel file that the agent has created.
  *
  * The agent numbers its shared filesystem checks in increasing order, and that number is called the mount

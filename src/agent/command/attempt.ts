@@ -6,7 +6,7 @@ import {
   type Invocation,
   listBuildNodes,
 } from './invocation.ts';
-import { describeFence } from '../filesystem/fence.ts';
+import { describeFence } from '../filesystem/session/fence.ts';
 import type { ChosenNode, Placement, RunnerPlacement } from '../placement/placement.ts';
 import { ILLEGAL_INSTRUCTION } from './relay-command.ts';
 import { findFileUsers } from '../recipes/local-processes.ts';

@@ -12,7 +12,7 @@ import type { BuildProfile } from '../../core/wire/build-profile.ts';
 import type { FinalFrame, Frame } from '../../core/wire/frame.ts';
 import { createLostFrame, runAttempt } from './attempt.ts';
 import { type Invocation, createInvocation, getBuildProfile, type Services } from './invocation.ts';
-import { getWatchablePid } from '../filesystem/fence.ts';
+import { getWatchablePid } from '../filesystem/session/fence.ts';
 import { checkLocalOnly } from '../filesystem/local-only.ts';
 import { formatOutcome, noReservation } from '../placement/daemon-connection.ts';
 import { createPendingNotifier } from '../placement/pending-notice.ts';

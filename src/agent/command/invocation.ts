@@ -1,9 +1,9 @@
 /** The state that a command keeps across all attempts to run it, and how an attempt can end. */
 import type { BuildProfile } from '../../core/wire/build-profile.ts';
 import type { FinalFrame, Frame } from '../../core/wire/frame.ts';
-import { type Fence, getWatchablePid } from '../filesystem/fence.ts';
-import type { FileForwarding } from '../filesystem/file-forwarding.ts';
-import type { SharingDetector } from '../filesystem/shared-filesystems.ts';
+import { type Fence, getWatchablePid } from '../filesystem/session/fence.ts';
+import type { FileForwarding } from '../filesystem/session/file-forwarding.ts';
+import type { SharingDetector } from '../filesystem/mounts/shared-filesystems.ts';
 import type { Notifier } from '../notifier.ts';
 import type { Reservation } from '../placement/daemon-connection.ts';
 import type { Placer } from '../placement/request-node.ts';

@@ -8,21 +8,21 @@ import type { JobRequest } from '../request.ts';
 import { createSocketCommand } from '../sockets/command-sockets.ts';
 import { isForwardingRequested } from '../sockets/localhost-option.ts';
 import type { Channel } from '../transport/channel.ts';
-import { readCommandContext } from '../filesystem/command-grants.ts';
-import { needsIdMap } from '../filesystem/directory-group.ts';
-import { getWatchablePid } from '../filesystem/fence.ts';
+import { readCommandContext } from '../filesystem/policy/command-grants.ts';
+import { needsIdMap } from '../filesystem/mounts/directory-group.ts';
+import { getWatchablePid } from '../filesystem/session/fence.ts';
 import { planInputFile } from '../filesystem/input-file.ts';
 import {
   findUnobservedDirectory,
   isCallerPath,
   type MountOptions,
   needsForwarding,
-} from '../filesystem/mount-plan.ts';
+} from '../filesystem/mounts/mount-plan.ts';
 import {
   type FilesystemSharing,
   isInRunOrDevShm,
   isShared,
-} from '../filesystem/shared-filesystems.ts';
+} from '../filesystem/mounts/shared-filesystems.ts';
 
 const home = findHome();
 

@@ -5,7 +5,7 @@ import { appendLaunchParameters } from '../../core/wire/launch-parameters.ts';
 import type { FinalFrame, Frame } from '../../core/wire/frame.ts';
 import type { Channel } from '../transport/channel.ts';
 import { DEFAULT_LEASE_MS, SHORT_LEASE_MS } from '../transport/leases.ts';
-import { checkClockSkew } from '../filesystem/clock-skew.ts';
+import { checkClockSkew } from '../filesystem/mounts/clock-skew.ts';
 import { createOutageReporter } from './outage-reporter.ts';
 import { formatOutcome } from '../placement/daemon-connection.ts';
 import type { RunnerPlacement } from '../placement/placement.ts';
@@ -18,7 +18,7 @@ import {
   fenceIfKilled,
   CANCELED_TIMEOUT_MS,
   UNLIMITED_TIMEOUT_MS,
-} from '../filesystem/fence.ts';
+} from '../filesystem/session/fence.ts';
 import { type AttemptResult, type FailedAttempt, type Invocation } from './invocation.ts';
 
 const { SIGILL } = constants.signals;

@@ -1,7 +1,7 @@
 /** The interface between a command and the files that it uses on its node. */
 import type { LaunchParameters } from '../../core/wire/launch-parameters.ts';
-import type { Fence } from './fence.ts';
-import type { FileEvent } from './file-server-process.ts';
+import type { Fence } from './session/fence.ts';
+import type { FileEvent } from './session/file-server-process.ts';
 
 /**
  * How a command accesses the caller's files on its node. The optional members are present only with

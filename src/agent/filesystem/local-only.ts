@@ -5,8 +5,8 @@
 import { normalize } from 'node:path';
 import type { Notifier } from '../notifier.ts';
 import type { JobRequest } from '../request.ts';
-import { isWithin, normalizePath } from './mount-table.ts';
-import { type FilesystemSharing, isInRunOrDevShm, isShared } from './shared-filesystems.ts';
+import { isWithin, normalizePath } from './mounts/mount-table.ts';
+import { type FilesystemSharing, isInRunOrDevShm, isShared } from './mounts/shared-filesystems.ts';
 
 /** Returns whether placement should choose the local node. Names a path only with -v. */
 export function checkLocalOnly(request: JobRequest, notifier: Notifier): boolean {

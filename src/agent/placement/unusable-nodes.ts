@@ -3,7 +3,7 @@
  * them again. A node is unusable if it cannot access the caller's files, or has a different
  * architecture. One without uidmap is unusable only in another group's directory.
  */
-import { needsIdMap } from '../filesystem/directory-group.ts';
+import { needsIdMap } from '../filesystem/mounts/directory-group.ts';
 import type { JobRequest } from '../request.ts';
 
 /** The nodes that were recently found to be unusable. */

@@ -4,8 +4,8 @@
  */
 import { type BigIntStats, constants } from 'node:fs';
 import { access, lstat, readdir, rmdir, unlink } from 'node:fs/promises';
-import type { Backup, Changes, CreatedFile } from '../filesystem/journal.ts';
-import { isWithin } from '../filesystem/mount-table.ts';
+import type { Backup, Changes, CreatedFile } from '../filesystem/session/journal.ts';
+import { isWithin } from '../filesystem/mounts/mount-table.ts';
 import {
   commitBackup,
   expectVacant,

@@ -6,7 +6,7 @@ import { readFields } from '../../core/wire/field-list.ts';
 import type { LaunchParameters } from '../../core/wire/launch-parameters.ts';
 import type { Notifier } from '../notifier.ts';
 import type { JobRequest } from '../request.ts';
-import { normalizePath } from '../filesystem/mount-table.ts';
+import { normalizePath } from '../filesystem/mounts/mount-table.ts';
 import type { SocketPolicy } from './policy.ts';
 import type { SocketCommand } from './request-context.ts';
 import type { SocketForwarding } from './socket-forwarding.ts';

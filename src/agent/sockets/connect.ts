@@ -7,8 +7,8 @@ import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { endpointFlags, type SocketRequest } from '../../core/wire/sockets.ts';
 import { probeSocket } from '../../system/socket-probe.ts';
-import { isWithin, normalizePath } from '../filesystem/mount-table.ts';
-import { MEDIA_DIRECTORY } from '../filesystem/shared-filesystems.ts';
+import { isWithin, normalizePath } from '../filesystem/mounts/mount-table.ts';
+import { MEDIA_DIRECTORY } from '../filesystem/mounts/shared-filesystems.ts';
 import {
   isSensitiveSocket,
   mayConnectToPath,

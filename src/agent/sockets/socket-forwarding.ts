@@ -7,7 +7,7 @@ import type { Socket } from 'node:net';
 import { constants } from 'node:os';
 import type { Frame } from '../../core/wire/frame.ts';
 import { endpointFlags, type SocketRequest } from '../../core/wire/sockets.ts';
-import type { BoundSocket } from '../filesystem/file-server-process.ts';
+import type { BoundSocket } from '../filesystem/session/file-server-process.ts';
 import { connectLocally } from './connect.ts';
 import { type Connection, relayConnection } from './connection.ts';
 import { drainConnection } from './drain.ts';

@@ -9,7 +9,7 @@ import { createServer, type Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import type { SocketRequest } from '../../core/wire/sockets.ts';
 import { probeSocket } from '../../system/socket-probe.ts';
-import type { BoundSocket } from '../filesystem/file-server-process.ts';
+import type { BoundSocket } from '../filesystem/session/file-server-process.ts';
 import { createSystemError, type RequestContext, socketOptions } from './request-context.ts';
 
 /** The Unix sockets of one remote mount namespace. */

@@ -1,0 +1,114 @@
+/**
+ * Queries a remote node's directories and mounts. Each query is a _directory check_, a special
+ * command that the runner executes itself (`native/runner/launch/directory-check.h`).
+ */
+import { commandTags } from '../../../core/wire/command.ts';
+import { encodeFields } from '../../../core/wire/field-list.ts';
+import { encodeFileReport } from '../../../core/wire/file-report.ts';
+import type { Channel } from '../../transport/channel.ts';
+import { SHORT_LEASE_MS } from '../../transport/leases.ts';
+
+/** A directory's device and inode numbers. Device numbers are meaningful only within one kernel. */
+export interface DirectoryId {
+  readonly device: bigint;
+  readonly inode: bigint;
+}
+
+/** What a remote node reports about itself. */
+export interface RemoteNodeInfo {
+  /** The CPU architecture, as `uname -m` prints it. */
+  readonly architecture: string;
+  /** Equal on two nodes that share a kernel, such as containers on one host. */
+  readonly bootId: string;
+  /** The directories that the node's administrator has declared node-local. */
+  readonly nodeDirectories: readonly string[];
+  /** The contents of the node's /proc/self/mountinfo. */
+  readonly mountinfo: string;
+}
+
+const TIMEOUT_MS = 10_000;
+/**
+ * An NFS client may not see a new sentinel file immediately, so the remote node keeps looking for
+ * the file for this long.
+ */
+const VISIBILITY_TIMEOUT_MS = 250;
+
+/**
+ * Returns the device and inode numbers of a directory on the remote node, or undefined if the node
+ * lacks the directory.
+ *
+ * @param sentinelName The name of a sentinel file to look for in that directory. If the node finds
+ *   the file, the node removes it. If the file is missing, the result is undefined.
+ */
+export async function statRemote(
+  channel: Channel,
+  path: string,
+  sentinelName?: string,
+): Promise<DirectoryId | undefined> {
+  const numbers = /^(\d+) (\d+)\n/.exec(await runDirectoryCheck(channel, path, sentinelName));
+  return numbers ? { device: BigInt(numbers[1]!), inode: BigInt(numbers[2]!) } : undefined;
+}
+
+/**
+ * Returns the remote node's architecture, boot ID, node-local directories and mounts.
+ *
+ * @throws If the connection is lost.
+ */
+export async function readRemoteNodeInfo(channel: Channel): Promise<RemoteNodeInfo> {
+  const [, architecture = '', bootId = '', ...lines] = (
+    await runDirectoryCheck(channel, '/', '')
+  ).split('\n');
+  return {
+    architecture,
+    bootId,
+    nodeDirectories: lines.filter((line) => line.startsWith('/')).map((line) => line.trimEnd()),
+    mountinfo: lines.filter((line) => /^\d/.test(line)).join('\n'),
+  };
+}
+
+/**
+ * Runs the runner's directory check and returns its output, which is empty if the directory or the
+ * sentinel file is missing.
+ *
+ * @param sentinelName An empty string requests the node's description (`RemoteNodeInfo`) instead of
+ *   a search for a sentinel file.
+ */
+function runDirectoryCheck(
+  channel: Channel,
+  path: string,
+  sentinelName: string | undefined,
+): Promise<string> {
+  const sentinelPath = Buffer.from(`${path}/${sentinelName}`);
+  const expectedFile = {
+    kind: 'file',
+    bytes: 0n,
+    mtimeNs: 0n,
+    ctimeNs: 0n,
+    path: sentinelPath,
+  } as const;
+  const command = encodeFields([
+    [commandTags.argument, path],
+    [commandTags.argument, sentinelName],
+    [commandTags.directory, '/'],
+    [commandTags.umask, 0o022],
+    [commandTags.devNull, 0b101], // stdin and stderr
+    [commandTags.timeoutMs, TIMEOUT_MS],
+    [commandTags.coherenceMs, sentinelName ? VISIBILITY_TIMEOUT_MS : undefined],
+    [commandTags.argumentFile, sentinelName ? encodeFileReport(expectedFile) : undefined],
+    [commandTags.directoryCheck, 1],
+  ]);
+  return new Promise((resolve, reject) => {
+    let output = '';
+    const onLost = (): void => reject(new Error('the connection was lost'));
+    const job = channel.start(command, SHORT_LEASE_MS, {
+      onFrame(frame) {
+        if (frame.type === 'data') output += Buffer.from(frame.bytes).toString();
+        if (frame.type === 'exited') resolve(frame.status === 0 ? output : '');
+        else if (frame.type === 'failed' || frame.type === 'timed-out') resolve('');
+        else if (frame.type === 'signaled' || frame.type === 'lost') onLost();
+      },
+      onLost,
+    });
+    if (!job) onLost();
+  });
+}

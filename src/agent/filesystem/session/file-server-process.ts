@@ -1,0 +1,154 @@
+/**
+ * Starts and controls `dsh-files serve`, the file server that exports the local files to one remote
+ * node. The file server reads numbered control commands and responds to each with one line, as
+ * native/fs/server/session/control.c describes.
+ */
+import type { ChildProcessWithoutNullStreams } from 'node:child_process';
+import { formatDuration } from '../../../core/text/quantity.ts';
+import { createLineSplitter } from '../../../system/line-splitter.ts';
+import { createLineWriter } from '../../../system/line-writer.ts';
+import { trackLastLine, spawnWithPipes } from '../../transport/ssh.ts';
+
+/** Something that the file server reports about a command. */
+export interface FileEvent {
+  /**
+   * A `failure` means that the command must not appear to have succeeded. An `open-file` is one that
+   * the command had open for writing when it was lost or killed. `created`, `backup`, `content` and
+   * `journal` make up its journal (`journal.ts`). `used` names a path for its prefetch profile. A
+   * `refused` recipe command has been fenced, and must run on the local node. `advice` is a notice
+   * that a build shows only once.
+   */
+  readonly kind:
+    | 'notice'
+    | 'advice'
+    | 'failure'
+    | 'open-file'
+    | 'created'
+    | 'backup'
+    | 'content'
+    | 'journal'
+    | 'refused'
+    | 'used';
+  /** One line for the user, the path of a file, or a line of the journal. */
+  readonly message: string;
+}
+
+/** A Unix socket that the file server has bound for a remote command. It does not listen yet. */
+export interface BoundSocket {
+  /** 0 for a process that has outlived its command. */
+  readonly commandId: number;
+  /** The socket file's `DEVICE:INODE`. */
+  readonly fileId: string;
+  /** A handle for `net.Server.listen`. */
+  readonly handle: { close(): void };
+}
+
+/** A running file server. */
+export interface FileServer {
+  /**
+   * The PID of the remote process that holds the mount namespace. The file server prints it in its
+   * first line of output.
+   */
+  readonly namespacePid: string;
+  /** Whether the node maps only the user's UID and primary GID, as it does without uidmap. */
+  readonly hasSingleId: boolean;
+  /**
+   * Sends a control command. Resolves with an error message, or with an empty string on success.
+   * Rejects if the file server has exited.
+   */
+  send(command: string): Promise<string>;
+  /** Sends control commands that get no response. */
+  post(commands: readonly string[]): void;
+  /** The functions that receive the events of each running command, by command ID. */
+  readonly listeners: Map<number, (event: FileEvent) => void>;
+  /** Sets the function that takes ownership of each bound socket. */
+  onBoundSocket(listener: (socket: BoundSocket) => void): void;
+  stop(): void;
+  /** Rejects when the process exits, with the last line of its standard error as the message. */
+  readonly exited: Promise<never>;
+}
+
+const LINE_BYTES_MAX = 16_384;
+
+/**
+ * Starts the file server and resolves when the remote node has mounted the remote filesystem.
+ *
+ * @throws A one-line error if the process fails or the node does not respond within `timeoutMs`.
+ */
+export async function startFileServer(
+  argv: readonly [string, ...string[]],
+  timeoutMs: number,
+): Promise<FileServer> {
+  const child = await spawnWithPipes(argv, process.env, 'ipc');
+  const exited = rejectOnExit(child);
+  const pending = new Map<number, (response: string | Promise<never>) => void>();
+  const listeners = new Map<number, (event: FileEvent) => void>();
+  const splitter = createLineSplitter(LINE_BYTES_MAX);
+  const writer = createLineWriter(child.stdin);
+  let lastCommandId = 0;
+  let hasExited = false;
+  const awaitResponse = (commandId: number): Promise<string> =>
+    hasExited ? exited : new Promise((resolve) => pending.set(commandId, resolve));
+  exited.catch(() => {
+    hasExited = true;
+    for (const resolve of pending.values()) resolve(exited);
+  });
+
+  child.stdout.on('data', (chunk: Buffer) => {
+    for (const line of splitter.push(chunk)) {
+      const [, commandId, text] = /^(\d+) (.*)$/s.exec(line) ?? [];
+      pending.get(Number(commandId))?.(text!);
+      if (pending.delete(Number(commandId))) continue;
+      const [, kind, id, message = ''] = /^([a-z-]+) (\d+) (.*)$/s.exec(text!) ?? [];
+      listeners.get(Number(id))?.({ kind: kind as FileEvent['kind'], message });
+    }
+  });
+
+  // A timeout is needed because mounting may hang on the node. The file server's first
+  // line has the ID 0.
+  const greeting = await new Promise<string>((resolve, reject) => {
+    const timer = setTimeout(() => {
+      child.kill();
+      reject(new Error(`no response within ${formatDuration(timeoutMs)}`));
+    }, timeoutMs);
+    const firstLine = awaitResponse(0).finally(() => clearTimeout(timer));
+    firstLine.then(resolve, reject);
+  });
+  const [namespacePid = '', mappedIdCount] = greeting.split(' ');
+
+  return {
+    namespacePid,
+    hasSingleId: mappedIdCount === '0',
+    send(command) {
+      lastCommandId += 1;
+      writer.write(`${lastCommandId} ${command}`);
+      return awaitResponse(lastCommandId);
+    },
+    post(commands) {
+      for (const command of commands) writer.write(`0 ${command}`);
+    },
+    listeners,
+    onBoundSocket(listener) {
+      // The handle is missing if the agent is out of descriptors.
+      child.on(
+        'message',
+        (message: Omit<BoundSocket, 'handle'>, handle) =>
+          handle && listener({ ...message, handle } as BoundSocket),
+      );
+    },
+    stop: () => void child.stdin.destroy(),
+    exited,
+  };
+}
+
+function rejectOnExit(child: ChildProcessWithoutNullStreams): Promise<never> {
+  const getLastErrorLine = trackLastLine(child.stderr);
+  return new Promise((_, reject) => {
+    child.on('error', reject);
+    child.on('close', () =>
+      reject(
+        new Error(getLastErrorLine().replace(/^dsh-files: /, '') || 'the connection was lost'),
+      ),
+    );
+  });
+}

@@ -1,0 +1,154 @@
+/** Manages one command's use of a file forwarding session, from its grants to its fence. */
+import type { LaunchParameters } from '../../../core/wire/launch-parameters.ts';
+import type { FileEvent } from './file-server-process.ts';
+import { awaitFence, createFencer, type Fence, type Fencer } from './fence.ts';
+import type { CommandRules } from '../policy/export-policy.ts';
+import { isWithin } from '../mounts/mount-table.ts';
+import { joinSockets } from '../../sockets/command-sockets.ts';
+import type { CommandFiles } from '../command-files.ts';
+import { isShared, type FilesystemSharing } from '../mounts/shared-filesystems.ts';
+import { getMountSource } from '../mounts/mount-plan.ts';
+import type { PrefetchProfile } from './prefetch-profiles.ts';
+import type { ForwardingOptions, Session } from './session.ts';
+
+/**
+ * Registers a command with the session, and grants the remote node access to the command's working
+ * directory.
+ */
+export async function joinSession(
+  session: Session,
+  sharing: FilesystemSharing,
+  options: ForwardingOptions,
+  { rules, profile }: { rules: CommandRules; profile: PrefetchProfile },
+): Promise<CommandFiles> {
+  const { listeners, runControlCommand } = session;
+  const { directory } = options;
+  const commandId = session.nextCommandId();
+  const withdrawRules = session.applyRules(rules);
+  let needsExport = false;
+  const events = collectEvents(session, commandId);
+  const getRefusal = () => (options.hasJournal && !ending ? events.refusal : undefined);
+  const sockets = joinSockets(session.sockets, commandId, options.socketCommand, getRefusal);
+  const namespaceUser = session.users.add(() => {
+    withdrawRules();
+    sockets.close().catch(() => {});
+    // Ignore a failure: the session may have stopped, which also revokes the export.
+    if (needsExport) runControlCommand(`unexport ${directory}`).catch(() => {});
+  });
+  let hasBackgroundProcesses = false;
+  let ending: Promise<void> | undefined;
+  const fencer = createFencer(session, commandId, () => hasBackgroundProcesses);
+
+  function end(): Promise<void> {
+    // Both go out at once, so that the file server responds to them together.
+    ending ??= Promise.all([
+      runControlCommand(`end ${commandId}${hasBackgroundProcesses ? ' now' : ''}`),
+      namespaceUser.release(),
+      hasBackgroundProcesses || sockets.close(),
+    ])
+      .then(() => profile.record(events.usedPaths, options.context.argv))
+      .finally(() => listeners.delete(commandId));
+    return ending;
+  }
+
+  const exportDirectory = (): Promise<void> => {
+    needsExport = true;
+    return runControlCommand(`export ${directory}`);
+  };
+  const [fileParameters, socketParameters] = await Promise.all([
+    beginCommand(session, sharing, options, { commandId, profile, exportDirectory }),
+    sockets.getLaunchParameters(),
+  ]).catch((error: unknown) => {
+    end().catch(() => {});
+    throw error;
+  });
+  return {
+    launchParameters: { ...fileParameters, ...socketParameters },
+    hasLocalTimestamps: !isShared(sharing, directory),
+    hasSingleId: session.hasSingleId,
+    stopSignal: session.stopSignal,
+    ...(options.isRecipe && { refusalSignal: events.refusal.signal }),
+    flushInvalidations: () => runControlCommand('sync'),
+    subscribe: (listener) => void (events.onOther = listener),
+    fence: (timeoutMs) => fenceCommand(fencer, events, ending, timeoutMs),
+    watchConnections: sockets.watch,
+    isDrainingSockets: () => !hasBackgroundProcesses && sockets.isDraining(),
+    async retain() {
+      hasBackgroundProcesses = true;
+      await namespaceUser.retain();
+      await sockets.watch();
+    },
+    release(isRunning) {
+      // The command was canceled or lost, and may be about to run again.
+      if ((!ending || sockets.isDraining()) && !hasBackgroundProcesses) sockets.reset();
+      if (isRunning || fencer.isDraining) fencer.send().catch(() => {});
+      end().catch(() => {});
+    },
+    close: end,
+  };
+}
+
+interface NewCommand {
+  readonly commandId: number;
+  readonly profile: PrefetchProfile;
+  exportDirectory(): Promise<void>;
+}
+
+/** Announces the command to the file server, and prepares its mounts. */
+async function beginCommand(
+  session: Session,
+  sharing: FilesystemSharing,
+  options: ForwardingOptions,
+  { commandId, profile, exportDirectory }: NewCommand,
+): Promise<LaunchParameters> {
+  const { directory, home, clientPid, hasJournal } = options;
+  // `begin` comes first, because until then the file server refuses the lookups of a mount.
+  session
+    .runControlCommand(`begin ${commandId} ${clientPid}${hasJournal ? ' journal' : ''}`)
+    .catch(() => {});
+  session.prefetch(profile, sharing, options);
+  const plan = await session.applyMountPlan(sharing);
+  const needsExport = !isWithin(directory, home) && getMountSource(plan, directory) === 'caller';
+  // The command must see all local changes that were made before it was invoked.
+  const [, syncPoint] = await Promise.all([
+    needsExport && exportDirectory(),
+    session.send('sync-point'),
+  ]);
+  return {
+    namespacePid: Number(session.namespacePid),
+    commandId,
+    syncPoint: Number(syncPoint) || undefined,
+    mountGeneration: sharing.mountGeneration,
+  };
+}
+
+async function fenceCommand(
+  fencer: Fencer,
+  events: CommandEvents,
+  ending: Promise<void> | undefined,
+  timeoutMs: number | undefined,
+): Promise<Fence> {
+  // The file server fences a refused command itself, and reports the journal at its end.
+  const response = events.refusal.signal.aborted ? ending?.then(() => '') : undefined;
+  if (!response) await fencer.drain();
+  return awaitFence(response ?? fencer.send(), events.ofFence, timeoutMs);
+}
+
+/** A command's events, sorted by who needs them. */
+interface CommandEvents {
+  readonly usedPaths: string[];
+  readonly ofFence: FileEvent[];
+  readonly refusal: AbortController;
+  onOther?: (event: FileEvent) => void;
+}
+
+function collectEvents({ listeners }: Session, commandId: number): CommandEvents {
+  const events: CommandEvents = { usedPaths: [], ofFence: [], refusal: new AbortController() };
+  listeners.set(commandId, (event) => {
+    if (event.kind === 'used') events.usedPaths.push(event.message);
+    else if (event.kind === 'refused') events.refusal.abort(event.message);
+    else if (['notice', 'advice', 'failure'].includes(event.kind)) events.onOther?.(event);
+    else events.ofFence.push(event);
+  });
+  return events;
+}

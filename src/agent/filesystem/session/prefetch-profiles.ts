@@ -1,0 +1,179 @@
+/**
+ * Remembers which files and directories a program needed in a working directory, so that a new mount
+ * can prefetch them all at once (native/fs/server/operations/prefetch.c). A _profile_ is only a hint: if it is
+ * missing, outdated or corrupt, the command requests its files one by one.
+ *
+ * Profiles stay on the local node, so a run on one node also speeds up the first run on any other.
+ */
+import { createHash } from 'node:crypto';
+import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { resolve } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import {
+  isInRemoteCommand,
+  privatePaths,
+  verifyPrivateDirectory,
+} from '../../../system/private-directory.ts';
+import { readText } from '../../../system/read-files.ts';
+import type { CommandContext } from '../policy/command-grants.ts';
+import { findForwardedMount, type MountOptions, planMounts } from '../mounts/mount-plan.ts';
+import type { FilesystemSharing } from '../mounts/shared-filesystems.ts';
+
+/** What one program needs in one working directory. */
+export interface PrefetchProfile {
+  /** Returns the paths to prefetch into a new mount, in order. A directory's path ends with a slash. */
+  listPaths(): Promise<string[]>;
+  /**
+   * Adds the paths that a run has needed, except those that its arguments name, which say nothing
+   * about other runs. Never rejects, and waits only briefly for the disk.
+   */
+  record(paths: readonly string[], argv: readonly Uint8Array[]): Promise<void>;
+}
+
+/** Makes a file server send what a profile lists, the first time that it is given this profile. */
+export type Prefetcher = (
+  profile: PrefetchProfile,
+  sharing: FilesystemSharing,
+  options: MountOptions,
+) => void;
+
+/** Maps each path to the number of agents that have prefetched it since a command last used it. */
+type PathAges = Map<string, number>;
+
+/** Longer paths do not fit in a control command. */
+const PATH_BYTES_MAX = 4096;
+const PATHS_MAX = 8192;
+const PROFILES_MAX = 256;
+/** Directories are exempt, because the node does not report that it has used a prefetched listing. */
+const FILE_AGE_MAX = 3;
+const WRITE_TIMEOUT_MS = 500;
+
+/**
+ * Returns a function that finds a command's profile. It returns the same object for the same profile.
+ *
+ * @param parent The private directory below which profiles are stored.
+ */
+export function createPrefetchProfiles(
+  parent = isInRemoteCommand() ? privatePaths.temporary() : privatePaths.persistent(),
+): (context: CommandContext) => PrefetchProfile {
+  const profiles = new Map<string, PrefetchProfile>();
+  return (context) => {
+    const program = Buffer.from(context.argv[0] ?? []).toString();
+    const key = `${program}\0${context.directory}`;
+    const profile = profiles.get(key) ?? createProfile(parent, program, context);
+    profiles.set(key, profile);
+    if (profiles.size > PROFILES_MAX) profiles.delete(profiles.keys().next().value!);
+    return profile;
+  };
+}
+
+function createProfile(parent: string, program: string, context: CommandContext): PrefetchProfile {
+  const name = createHash('sha256').update(`${program}\0${context.directory}`).digest('hex');
+  const loaded = readProfile(parent, name).catch((): PathAges => new Map());
+  let written = Promise.resolve();
+  return {
+    listPaths: async () => [...listStartupPaths(program, context), ...(await loaded).keys()],
+    async record(usedPaths, argv) {
+      if (usedPaths.length === 0) return;
+      // A shell script may be a single argument.
+      const words = argv.flatMap((each) =>
+        Buffer.from(each)
+          .toString()
+          .split(/[\s'"=<>;]+/),
+      );
+      const named = new Set(words.map((word) => resolve(context.directory, word)));
+      const paths = usedPaths.filter((path) => !named.has(path));
+      if (paths.length === 0) return;
+      written = Promise.all([loaded, written])
+        .then(async ([ages]) => {
+          // In a build, each node reports the same headers.
+          if (paths.some((path) => ages.get(path) !== 0))
+            await writeProfile(parent, name, addPaths(ages, paths));
+        })
+        .catch(() => {});
+      await Promise.race([written, delay(WRITE_TIMEOUT_MS, undefined, { ref: false })]);
+    },
+  };
+}
+
+/** Returns what even a first run needs: its working directory, the search for its program, and libc. */
+function listStartupPaths(program: string, { directory, variables }: CommandContext): string[] {
+  const searched = program.includes('/') ? ['.'] : (variables['PATH']?.split(':') ?? []);
+  return [
+    `${directory}/`,
+    ...searched.map((each) => resolve(directory, each, program)),
+    ...(loaderPaths ??= listLoaderPaths()),
+  ];
+}
+
+let loaderPaths: readonly string[] | undefined;
+
+/** Nearly every program uses the same dynamic loader and C library as this process. */
+function listLoaderPaths(): string[] {
+  const mapped = readText('/proc/self/maps')?.match(/\/\S*\/(?:ld-|libc[.-])[^\s/]*$/gm) ?? [];
+  return ['/usr/lib64/', '/etc/ld.so.cache', ...new Set(mapped)];
+}
+
+async function readProfile(parent: string, name: string): Promise<PathAges> {
+  if (verifyPrivateDirectory(parent) === undefined) return new Map();
+  const path = `${parent}/profiles/${name}`;
+  // Reading a FIFO or a device might never end, and the agent could then not even exit.
+  const status = await stat(path);
+  if (!status.isFile() || status.size > PATHS_MAX * PATH_BYTES_MAX) return new Map();
+  const text = await readFile(path, 'utf8');
+  const entries = [...text.matchAll(/^(\d) (\/.*)$/gm)].map(
+    ([, age, used]) => [used!, used!.endsWith('/') ? 0 : Number(age) + 1] as const,
+  );
+  return new Map(entries.filter(([, age]) => age <= FILE_AGE_MAX).slice(0, PATHS_MAX));
+}
+
+/** Adds paths at the end, and drops the earliest ones if there are too many. */
+function addPaths(ages: PathAges, paths: readonly string[]): PathAges {
+  for (const path of paths.slice(0, PATHS_MAX)) ages.set(path, 0);
+  for (const path of ages.keys()) if (ages.size > PATHS_MAX) ages.delete(path);
+  return ages;
+}
+
+async function writeProfile(parent: string, name: string, ages: PathAges): Promise<void> {
+  const directory = `${verifyPrivateDirectory(parent, { create: true })}/profiles`;
+  await mkdir(directory, { recursive: true });
+  const temporary = `${directory}/${name}.${process.pid}`;
+  try {
+    await writeFile(temporary, [...ages].map(([path, age]) => `${age} ${path}\n`).join(''));
+    await rename(temporary, `${directory}/${name}`);
+  } finally {
+    await rm(temporary, { force: true });
+  }
+  await evictProfiles(directory);
+}
+
+/** Once there are too many profiles, removes the quarter that was written least recently. */
+async function evictProfiles(directory: string): Promise<void> {
+  const paths = (await readdir(directory)).map((name) => `${directory}/${name}`);
+  if (paths.length <= PROFILES_MAX) return;
+  const files = await Promise.all(
+    paths.map(async (path) => ({ path, mtimeMs: (await stat(path)).mtimeMs })),
+  );
+  const oldest = files.sort((one, other) => one.mtimeMs - other.mtimeMs).slice(0, PROFILES_MAX / 4);
+  await Promise.all(oldest.map(({ path }) => rm(path, { force: true })));
+}
+
+/**
+ * Creates the prefetcher of one file server.
+ *
+ * @param post Sends control commands to the file server.
+ */
+export function createPrefetcher(post: (commands: readonly string[]) => void): Prefetcher {
+  const prefetched = new WeakSet<PrefetchProfile>();
+  return (profile, sharing, options) => {
+    if (prefetched.has(profile)) return;
+    prefetched.add(profile);
+    const plan = planMounts(sharing, options);
+    const toCommands = (path: string): string[] => {
+      const mount = findForwardedMount(plan, options, path);
+      const isValid = !path.includes('\n') && Buffer.byteLength(path) < PATH_BYTES_MAX;
+      return mount !== undefined && isValid ? [`prefetch ${mount} ${path}`] : [];
+    };
+    void profile.listPaths().then((paths) => post(paths.flatMap(toCommands)));
+  };
+}

@@ -1,0 +1,182 @@
+/**
+ * Starts a file forwarding session: a local file server, and its mount on a remote node.
+ *
+ * The agent drives the file server with _control commands_, which are listed in
+ * native/fs/server/session/control.c. `export PATH` grants the remote node access to a directory, and
+ * `unexport PATH` revokes that access. `mount SOURCE PATH` mounts a path in the namespace. `sync`
+ * waits until the remote node has processed all cache invalidations so far.
+ */
+import { setMaxListeners } from 'node:events';
+import { findNativeProgram } from '../../../system/native-programs.ts';
+import { listNodePatterns } from '../../sockets/policy.ts';
+import type { SocketCommand } from '../../sockets/request-context.ts';
+import { type SocketForwarding, startSocketForwarding } from '../../sockets/socket-forwarding.ts';
+import type { Channel } from '../../transport/channel.ts';
+import { type FileServer, startFileServer } from './file-server-process.ts';
+import type { CommandContext } from '../policy/command-grants.ts';
+import { createSessionRules, type SessionRules } from './session-rules.ts';
+import { isWithin } from '../mounts/mount-table.ts';
+import type { FilesystemSharing } from '../mounts/shared-filesystems.ts';
+import {
+  listUnobservedDirectories,
+  planMounts,
+  type MountPlan,
+  type MountOptions,
+} from '../mounts/mount-plan.ts';
+import { createPrefetcher, type Prefetcher } from './prefetch-profiles.ts';
+import { createNamespaceUsers, type NamespaceUsers } from './namespace-users.ts';
+
+/** The parts of a request that determine its mount namespace and its export policy. */
+export interface ForwardingOptions extends MountOptions {
+  /** The paths given with --allow. */
+  readonly allowedPaths: readonly string[];
+  readonly context: CommandContext;
+  /** The files to add to the command's prefetch profile. */
+  readonly likelyPaths: readonly string[];
+  /** The process without which the command must not change files, or 0. */
+  readonly clientPid: number;
+  /** Whether the file server records what the command changes, for a rollback. */
+  readonly hasJournal: boolean;
+  readonly isRecipe: boolean;
+  readonly socketCommand: SocketCommand;
+}
+
+/** The options of the command that starts a session. */
+export interface SessionOptions extends ForwardingOptions {
+  /** Whether the journals must reflect that a command has entered a directory that is not forwarded. */
+  readonly watchesMounts: boolean;
+  readonly sharing: FilesystemSharing;
+}
+
+/** One file server, and the mount namespace that it serves on a remote node. */
+export interface Session extends FileServer, Pick<Channel, 'getRttMs'> {
+  /** The commands and background processes that use the mount namespace. */
+  readonly users: NamespaceUsers;
+  /** Adds a command's rules to the export policy. */
+  readonly applyRules: SessionRules;
+  /** Aborted when the file server exits. Other sessions on the channel are not affected. */
+  readonly stopSignal: AbortSignal;
+  /** Returns the ID for a new command. */
+  nextCommandId(): number;
+  /** Runs a control command on the file server. Rejects with the reason if it fails. */
+  runControlCommand(command: string): Promise<void>;
+  /**
+   * Updates the namespace's mounts to match `sharing`, so that shared filesystems are used directly
+   * and the rest is forwarded.
+   */
+  applyMountPlan(sharing: FilesystemSharing): Promise<MountPlan>;
+  readonly prefetch: Prefetcher;
+  /** Undefined with `--localhost=node`. */
+  readonly sockets: SocketForwarding | undefined;
+}
+
+/** More than a mount takes. */
+const MOUNT_ROUND_TRIPS = 40;
+
+/** Starts a session. Rejects with the reason if the node has not mounted within about `timeoutMs`. */
+export async function startSession(
+  options: SessionOptions,
+  channel: Channel,
+  timeoutMs: number,
+): Promise<Session> {
+  const server = await mountOnNode(options, channel, timeoutMs);
+  const stopped = new AbortController();
+  // Each running command adds a listener.
+  setMaxListeners(0, stopped.signal);
+  server.exited.catch((error: Error) => stopped.abort(`file forwarding stopped: ${error.message}`));
+
+  async function runControlCommand(command: string): Promise<void> {
+    const reason = await server.send(command);
+    if (reason !== '') throw new Error(`cannot mount the remote filesystem: ${command}: ${reason}`);
+  }
+
+  let applied: { sharing: FilesystemSharing; plan: MountPlan; done: Promise<unknown> } | undefined;
+  let lastCommandId = 0;
+  let sockets: SocketForwarding | undefined;
+  try {
+    sockets = await forwardSockets(server, channel, options);
+    await runControlCommand(`export ${options.home}`);
+    if (options.usesNodeSystem) await runControlCommand('mount node-system');
+  } catch (error) {
+    server.stop();
+    throw error;
+  }
+  return {
+    ...server,
+    sockets,
+    users: createNamespaceUsers({
+      isInUse: async () => /busy/i.test(await server.send('check-unused').catch(() => '')),
+      // Tell the file server to close its file descriptors, because open descriptors prevent the
+      // local node's filesystems from being unmounted.
+      onIdle: (hasBackgroundProcesses) =>
+        runControlCommand(hasBackgroundProcesses ? 'release' : 'release all').catch(() => {}),
+    }),
+    // A failure means that the session has stopped, which the command's other steps report.
+    applyRules: createSessionRules((command) => void server.send(command).catch(() => {})),
+    getRttMs: channel.getRttMs,
+    stopSignal: stopped.signal,
+    nextCommandId: () => (lastCommandId += 1),
+    runControlCommand,
+    prefetch: createPrefetcher(server.post),
+    async applyMountPlan(sharing) {
+      if (applied?.sharing !== sharing) {
+        const plan = planMounts(sharing, options);
+        const removed = [...(applied?.plan.keys() ?? [])].filter((path) => !plan.has(path));
+        const watched = options.watchesMounts ? listUnobservedDirectories(sharing, options) : [];
+        const commands = [
+          ...removed.map((path) => `mount caller ${path}`),
+          ...[...plan].map(([path, source]) => {
+            const isWatched = source === 'node' && watched.some((each) => isWithin(each, path));
+            return `mount ${isWatched ? 'watched' : source} ${path}`;
+          }),
+        ];
+        const mounted = Promise.all(commands.map(runControlCommand));
+        const done = mounted.then(() =>
+          options.watchesMounts ? runControlCommand('watch-mounts') : undefined,
+        );
+        applied = { sharing, plan, done };
+      }
+      const { plan, done } = applied;
+      await done;
+      return plan;
+    },
+  };
+}
+
+function mountOnNode(
+  options: SessionOptions,
+  channel: Channel,
+  timeoutMs: number,
+): Promise<FileServer> {
+  const program = findNativeProgram('dsh-files');
+  const groups = new Set([process.getgid!(), ...process.getgroups!()]);
+  const mode = options.isRecipe ? ['--recipes'] : [];
+  const streamArgv = channel.getStreamArgv(
+    ['--files', process.getuid!(), [...groups].join(','), ...mode].join(' '),
+  );
+  return startFileServer(
+    [program, 'serve', ...mode, options.home, ...streamArgv],
+    timeoutMs + MOUNT_ROUND_TRIPS * Math.floor(channel.getRttMs()),
+  );
+}
+
+/** Starts socket forwarding, which ends with the file server. Does not wait for the node. */
+async function forwardSockets(
+  server: FileServer,
+  channel: Channel,
+  { socketCommand: { option }, sharing, nodeDirectories }: SessionOptions,
+): Promise<SocketForwarding | undefined> {
+  if (option.mode === 'node') {
+    server.onBoundSocket(({ handle }) => handle.close());
+    return undefined;
+  }
+  const sockets = await startSocketForwarding({
+    argv: channel.getStreamArgv(`--sockets ${Number(server.namespacePid)}`),
+    nodePatterns: listNodePatterns(option, [...sharing.nodeDirectories, ...nodeDirectories]),
+    flushInvalidations: () => server.send('sync'),
+  });
+  server.onBoundSocket(sockets.addBoundSocket);
+  server.exited.catch(sockets.destroy);
+  sockets.obstacle.catch(server.stop);
+  return sockets;
+}
