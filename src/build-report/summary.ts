@@ -1,7 +1,7 @@
 /** Formats the lines that end a build: where it ran, and why if that was mostly the local node. */
 import { formatCount, formatDuration } from '../core/text/quantity.ts';
 import { LOCAL_NODE, type LocalReason } from '../core/wire/build-log.ts';
-import type { NodeStatus } from '../core/wire/control.ts';
+import type { NodeStatus } from '../core/wire/node-status.ts';
 import {
   addTo,
   countFinished,

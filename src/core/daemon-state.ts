@@ -16,7 +16,7 @@ import {
   type ReservationTable,
   type Allocation,
 } from './load/reservation-table.ts';
-import type { ForeignJobs } from './load/foreign-jobs.ts';
+import type { Route, ForeignJobs } from './wire/node-status.ts';
 import type { Policy } from './placement/cost.ts';
 import type { NodeSelection, StoredDecision, VirtualLoad } from './placement/placement-state.ts';
 import type { Gpu, LocalGpu } from './gpus.ts';
@@ -34,7 +34,7 @@ import {
   nullAuthenticator,
 } from './wire/packet.ts';
 import type { JobConstraints } from './wire/constraints.ts';
-import type { ControlReply, Placement, Route } from './wire/control.ts';
+import type { ControlReply, Placement } from './wire/control.ts';
 import type { Counters } from './wire/control-report.ts';
 import type { JobLabel } from './wire/control-request.ts';
 import type { MountSupport } from './wire/load-report.ts';

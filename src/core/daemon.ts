@@ -49,7 +49,7 @@ import { removeDispatcherFromQueue } from './queue/node-queue.ts';
 import { enqueueJob, refreshPendingJobs } from './queue/pending-jobs.ts';
 import { runScheduler } from './queue/scheduler.ts';
 import type { Authenticator } from './wire/packet.ts';
-import type { NodeStatus } from './wire/control.ts';
+import type { NodeStatus } from './wire/node-status.ts';
 import type { ControlRequest } from './wire/control-request.ts';
 import { classicConstraints, defaultConstraints } from './wire/constraints.ts';
 

@@ -1,6 +1,6 @@
 /** Connects dshctl to the local daemon. */
 import { explainUnknownNode } from '../core/cluster/cluster.ts';
-import type { NodeStatus } from '../core/wire/control.ts';
+import type { NodeStatus } from '../core/wire/node-status.ts';
 import { connectDaemon, type DaemonLink, daemonSocketPaths } from '../system/control-client.ts';
 import { openTunnels } from '../system/open-tunnels.ts';
 import { verifyPrivateDirectory, privatePaths } from '../system/private-directory.ts';

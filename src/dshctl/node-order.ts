@@ -1,5 +1,5 @@
 /** The sort orders for nodes in `dshctl status` and `dshctl top`. */
-import type { NodeStatus } from '../core/wire/control.ts';
+import type { NodeStatus } from '../core/wire/node-status.ts';
 
 /** The values of `--sort`, in the order in which `top` cycles through them. */
 export const sortFields = ['name', 'load', 'free', 'jobs', 'age', 'cost'] as const;

@@ -2,7 +2,7 @@
 import { type Gpu, shareableBytes } from '../core/gpus.ts';
 import { describeForeignJobs } from '../core/load/foreign-jobs.ts';
 import { type Color, formatTable, type TextColumn } from '../core/text/text-table.ts';
-import type { NodeStatus } from '../core/wire/control.ts';
+import type { NodeStatus } from '../core/wire/node-status.ts';
 import {
   formatCount,
   formatCpus,

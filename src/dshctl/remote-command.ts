@@ -18,7 +18,7 @@ import { findClusterId } from '../system/membership.ts';
 import { findNativeProgram } from '../system/native-programs.ts';
 import { extendTimeoutMs, listLoginMethods } from '../system/ssh-config.ts';
 import { readUser } from '../system/user.ts';
-import type { RemoteShell } from './remote-shell.ts';
+import type { CommandResult, RemoteShell } from './remote-shell.ts';
 import { startSpinner } from './progress.ts';
 
 /** A host on which dshctl can run commands. */
@@ -28,15 +28,6 @@ export interface Host {
   readonly destination: string;
   /** Whether this is the local host, which needs no remote shell. */
   readonly isLocal: boolean;
-}
-
-/** The output and exit status of a command. */
-export interface CommandResult {
-  readonly stdout: string;
-  /** Holds the reason if the command was killed or could not be started. */
-  readonly stderr: string;
-  /** `null` if the command was killed or could not be started. */
-  readonly status: number | null;
 }
 
 /** Runs `sh -c SCRIPT` on a host with `input` as its stdin. Failures are returned, not thrown. */

@@ -2,7 +2,6 @@
 import { splitArguments } from '../core/text/shell-command.ts';
 import type { LoginMethod } from '../system/remote-shell.ts';
 import { exitError, exitStatuses } from './exit-status.ts';
-import type { CommandResult } from './remote-command.ts';
 
 /** The ssh-compatible command with which dshctl reaches other hosts. */
 export interface RemoteShell {
@@ -19,6 +18,15 @@ export interface RemoteShell {
 
 /** The remote shell that goes through a shared connection, or the result of the failed login. */
 export type SharedConnection = Pick<RemoteShell, 'argv'> | CommandResult;
+
+/** The output and exit status of a command. */
+export interface CommandResult {
+  readonly stdout: string;
+  /** Holds the reason if the command was killed or could not be started. */
+  readonly stderr: string;
+  /** `null` if the command was killed or could not be started. */
+  readonly status: number | null;
+}
 
 /** The values of `--rsh` and `--timeout`. */
 export interface ShellOptions {

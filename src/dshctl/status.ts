@@ -1,6 +1,6 @@
 /** Implements `dshctl status`, which lists all nodes of the cluster. */
 import { cleanText } from '../core/text/clean-text.ts';
-import type { NodeStatus } from '../core/wire/control.ts';
+import type { NodeStatus } from '../core/wire/node-status.ts';
 import { encodeVersion } from '../core/wire/packet.ts';
 import { needsRepair, readAttempt } from '../system/repairs.ts';
 import { resumeJobService } from '../system/job-service-startup.ts';

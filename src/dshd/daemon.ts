@@ -2,7 +2,7 @@
 import { randomInt } from 'node:crypto';
 import type { Effect } from '../core/daemon-state.ts';
 import type { HandshakeContext } from '../core/gossip/handshake.ts';
-import type { NodeStatus } from '../core/wire/control.ts';
+import type { NodeStatus } from '../core/wire/node-status.ts';
 import { encodeVersion } from '../core/wire/packet.ts';
 import { formatStatusLine } from '../core/wire/status-line.ts';
 import { classicConstraints } from '../core/wire/constraints.ts';

@@ -12,7 +12,8 @@ import {
 import { type DaemonEvent, knownNodes, needsLocks, nextWakeup, step } from '../core/daemon.ts';
 import { createHistory, type History, sampleHistory, getHistory } from '../core/history.ts';
 import type { ResourceLock } from '../core/load/resource-locks.ts';
-import type { ControlReply, NodeStatus } from '../core/wire/control.ts';
+import type { ControlReply } from '../core/wire/control.ts';
+import type { NodeStatus } from '../core/wire/node-status.ts';
 import type { HistoryResponse } from '../core/wire/web-api.ts';
 import type { JobConstraints } from '../core/wire/constraints.ts';
 import { createClock } from './clock.ts';

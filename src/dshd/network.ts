@@ -18,7 +18,7 @@ import {
   type Routes,
 } from '../core/gossip/routes.ts';
 import { TICK_MS } from '../core/gossip/table.ts';
-import type { Route } from '../core/wire/control.ts';
+import type { Route } from '../core/wire/node-status.ts';
 import { decodeHandshake, type Handshake, LAST_STEP } from '../core/wire/handshake.ts';
 import { acceptTunnels, type TunnelOptions } from './tunnels.ts';
 import { type DatagramPort, openDatagramPort } from './udp.ts';

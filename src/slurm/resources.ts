@@ -1,7 +1,7 @@
 /** Parses the resource requests of sbatch and srun, and translates them into constraints. */
 import { MEBIBYTE } from '../core/gpus.ts';
 import { type JobConstraints, parseParent, toQueueOptions } from '../core/wire/constraints.ts';
-import type { NodeStatus } from '../core/wire/control.ts';
+import type { NodeStatus } from '../core/wire/node-status.ts';
 import { getMountNeed } from '../system/mount-need.ts';
 import { connectOrStartDaemon } from '../system/repairs.ts';
 import type { ParsedOptions, OptionTable } from './options.ts';

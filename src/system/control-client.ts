@@ -10,8 +10,8 @@ import {
   CONTROL_REQUEST_BYTES_MAX,
   type ControlReply,
   decodeControlReply,
-  type NodeStatus,
 } from '../core/wire/control.ts';
+import type { NodeStatus } from '../core/wire/node-status.ts';
 import type { ControlRequest } from '../core/wire/control-request.ts';
 import { type JobConstraints, LABEL_COMMAND_MAX } from '../core/wire/constraints.ts';
 import { createLineSplitter } from './line-splitter.ts';

@@ -11,7 +11,7 @@ import {
   type RepairAttempt,
   repairAttemptSchema,
 } from '../core/cluster/repair-schedule.ts';
-import type { NodeStatus } from '../core/wire/control.ts';
+import type { NodeStatus } from '../core/wire/node-status.ts';
 import { encodeVersion } from '../core/wire/packet.ts';
 import { connectDaemon, type DaemonLink, daemonSocketPaths } from './control-client.ts';
 import { installationRoot } from './installation.ts';

@@ -2,7 +2,7 @@
 import prettyBytes from 'pretty-bytes';
 import { formatDuration } from '../core/text/quantity.ts';
 import type { JobReport } from '../core/wire/control-report.ts';
-import { downStates, type NodeStatus } from '../core/wire/control.ts';
+import { downStates, type NodeStatus } from '../core/wire/node-status.ts';
 import { isUsable } from './model.ts';
 
 /**

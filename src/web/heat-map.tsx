@@ -3,7 +3,7 @@
  * single tab stop, and the arrow keys move within it. The node table shows the same data as text.
  */
 import { useState } from 'preact/hooks';
-import type { NodeStatus } from '../core/wire/control.ts';
+import type { NodeStatus } from '../core/wire/node-status.ts';
 import { describeNode } from './format.ts';
 import { heatLevelOf, HEAT_LEVELS, type HeatMetric, moveInGrid } from './layout.ts';
 import { nodeHref } from './route.ts';

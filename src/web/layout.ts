@@ -4,7 +4,7 @@
  */
 import { elapsedSeconds } from '../core/jobs/job-state.ts';
 import type { JobReport } from '../core/wire/control-report.ts';
-import type { NodeStatus } from '../core/wire/control.ts';
+import type { NodeStatus } from '../core/wire/node-status.ts';
 import { compareNames, isUsable } from './model.ts';
 
 /** The metric by which the heat map is colored. */

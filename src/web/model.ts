@@ -1,7 +1,7 @@
 /** The page's data model: the latest state of each node and job. */
 import { orderJobs } from '../core/jobs/job-order.ts';
 import { ageReport, jobKey } from '../core/jobs/job-state.ts';
-import { downStates, type NodeStatus, type NodeState } from '../core/wire/control.ts';
+import { downStates, type NodeStatus, type NodeState } from '../core/wire/node-status.ts';
 import type { ClusterUpdate } from '../core/wire/web-api.ts';
 
 /** The whole cluster. Nodes are sorted by name, and jobs by `orderJobs`. */

@@ -1,5 +1,5 @@
 /** The page of one node: its metrics, its history, and the jobs placed on it. */
-import type { NodeStatus } from '../core/wire/control.ts';
+import type { NodeStatus } from '../core/wire/node-status.ts';
 import { Badge, Heading, Stats } from './components.tsx';
 import { formatBytes, formatCpus, formatLoad, formatSeconds } from './format.ts';
 import { HistoryCharts } from './history-charts.tsx';

@@ -1,7 +1,7 @@
 /** The node and GPU tables. */
 import type { Gpu } from '../core/gpus.ts';
 import { formatRtt } from '../core/text/quantity.ts';
-import type { NodeStatus } from '../core/wire/control.ts';
+import type { NodeStatus } from '../core/wire/node-status.ts';
 import { NodeLink, Section } from './components.tsx';
 import { formatBytes, formatCpus, formatLoad, formatPercent, formatSeconds } from './format.ts';
 import { compareNames, type Model } from './model.ts';

@@ -5,7 +5,7 @@ import { formatResourceLock } from '../../core/load/resource-locks.ts';
 import { needsWarmUp } from '../../core/placement/build-commands.ts';
 import type { BuildProfile } from '../../core/wire/build-profile.ts';
 import { LABEL_COMMAND_MAX, type QueueOptions } from '../../core/wire/constraints.ts';
-import type { NodeStatus } from '../../core/wire/control.ts';
+import type { NodeStatus } from '../../core/wire/node-status.ts';
 import type { JobLabel } from '../../core/wire/control-request.ts';
 import { peekArguments } from '../../core/wire/command.ts';
 import { createClusterMaintenance } from '../../system/cluster-maintenance.ts';

@@ -3,7 +3,7 @@ import { hostname } from 'node:os';
 import { DEFAULT_POOL } from '../../core/cluster/cluster.ts';
 import { formatResourceLock } from '../../core/load/resource-locks.ts';
 import { findNearest } from '../../core/text/nearest.ts';
-import { downStates, type NodeStatus } from '../../core/wire/control.ts';
+import { downStates, type NodeStatus } from '../../core/wire/node-status.ts';
 import { findMembership } from '../../system/membership.ts';
 import type { JobRequest } from '../request.ts';
 import { noReservation } from './daemon-connection.ts';

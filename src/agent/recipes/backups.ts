@@ -3,7 +3,7 @@ import { constants } from 'node:fs';
 import { type FileHandle, lstat, open, rename, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Backup } from '../filesystem/session/journal.ts';
-import { randomName } from '../filesystem/mounts/sentinel-files.ts';
+import { randomName } from '../../system/random-name.ts';
 import { formatPath, withPinnedParent } from './pinned-paths.ts';
 
 const READ_FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;

@@ -12,7 +12,7 @@ import { chmodSync, lstatSync, renameSync, unlinkSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import { checkSocketPath } from '../../system/socket-path.ts';
-import { randomName } from '../filesystem/mounts/sentinel-files.ts';
+import { randomName } from '../../system/random-name.ts';
 
 interface Listener {
   /** Stops accepting connections, and removes the socket unless another agent has replaced it. */

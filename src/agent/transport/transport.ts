@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import type { Duplex } from 'node:stream';
 import { explainSshError } from '../../core/text/ssh-errors.ts';
 import { findNativeProgram } from '../../system/native-programs.ts';
-import { randomName } from '../filesystem/mounts/sentinel-files.ts';
+import { randomName } from '../../system/random-name.ts';
 import { createCompressionPolicy } from './compression.ts';
 import { OUTAGE_SILENCE_MS } from './heartbeat.ts';
 import { CLOSE_GRACE_MS, createLoginSet, type Reconnector } from './login-set.ts';

@@ -1,6 +1,6 @@
 /** Chooses the route to each peer: UDP if it works in both directions, otherwise an ssh tunnel. */
 import type { ClusterNode } from '../cluster/cluster.ts';
-import type { Route } from '../wire/control.ts';
+import type { Route } from '../wire/node-status.ts';
 import { FAN_OUT_MAX, USABLE_TICKS } from './peers.ts';
 import { TICK_MS } from './table.ts';
 

@@ -2,29 +2,12 @@
  * Summarizes _foreign jobs_ by owner, for display. A job is foreign if it holds a resource lock on
  * a node that has no reservation for it (`resource-locks.ts`).
  */
-import * as v from 'valibot';
 import type { DaemonState } from '../daemon-state.ts';
-import { type Infer, nonNegative, unsigned } from '../schema.ts';
 import { addCpus } from '../wire/constraints.ts';
 import { formatCount, formatSize } from '../text/quantity.ts';
 import { HAS_FOREIGN_JOBS, LOAD_REPORT_BYTES, readFlags } from '../wire/load-report.ts';
+import type { ForeignJobs } from '../wire/node-status.ts';
 import type { ResourceLock } from './resource-locks.ts';
-
-/** The totals of one user's foreign jobs on one node. */
-export type ForeignJobs = Infer<typeof foreignJobsSchema>;
-
-/** The JSON representation of `ForeignJobs`. */
-export const foreignJobsSchema = v.pipe(
-  v.object({
-    uid: v.pipe(unsigned, v.description('User ID on that node.')),
-    user: v.string(),
-    jobs: unsigned,
-    cpus: v.pipe(nonNegative, v.description('Dedicated CPUs.')),
-    memoryBytes: v.pipe(nonNegative, v.description('Reserved memory.')),
-  }),
-  v.description("What one user's jobs from another cluster or an unreachable caller hold."),
-  v.metadata({ ref: 'ForeignJobs' }),
-);
 
 /** Returns a node's foreign jobs, as last reported. The largest holder comes first. */
 export function listForeignJobs(state: DaemonState, nodeIndex: number): readonly ForeignJobs[] {

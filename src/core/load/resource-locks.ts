@@ -13,7 +13,6 @@ import * as v from 'valibot';
 import { MEBIBYTE } from '../gpus.ts';
 import { type Infer, nonNegative, unsigned } from '../schema.ts';
 import { toMillicpus } from '../wire/constraints.ts';
-import type { Allocation } from './reservation-table.ts';
 
 /** A running job's lock, as any user of the node may have advertised it. */
 export interface ResourceLock {
@@ -50,7 +49,10 @@ const MEMORY_MARGIN = 1 + 1 / 256;
  * Formats the lock that a supervisor must take as `POOL/ID/CPUS/MEMORY`. Each resource has the form
  * `WANTED,TOTAL`, in millicpus or MiB. The job starts only if it gets the lower of the two.
  */
-export function formatResourceLock(grant: LockGrant, request: Allocation): string {
+export function formatResourceLock(
+  grant: LockGrant,
+  request: Pick<ResourceLock, 'cpus' | 'memoryBytes'>,
+): string {
   const millicpus = [request.cpus, Math.ceil(grant.totalCpus)].map(toMillicpus);
   const mebibytes = [
     Math.floor(request.memoryBytes / MEBIBYTE),

@@ -12,7 +12,8 @@ import { countReservedCpus } from '../load/reservation-table.ts';
 import { countGpus, getAccountId, isAccounted } from '../queue/accounts.ts';
 import { listReportedGpus } from '../queue/free-resources.ts';
 import { getLender } from '../queue/resource-request.ts';
-import type { NodeStatus, NodeState, Placement } from '../wire/control.ts';
+import type { Placement } from '../wire/control.ts';
+import type { NodeStatus, NodeState } from '../wire/node-status.ts';
 import { decodeVersion } from '../wire/packet.ts';
 import { findCheapest, evaluateNodes } from './candidates.ts';
 import {

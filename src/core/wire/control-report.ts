@@ -4,7 +4,7 @@
  */
 import * as v from 'valibot';
 import { type Infer, nonNegative, unsigned } from '../schema.ts';
-import { costSchema, costTermsSchema } from './control.ts';
+import { costSchema, costTermsSchema } from './node-status.ts';
 import { refusalKinds } from './packet.ts';
 import { constraintsSchema } from './constraints.ts';
 

@@ -8,7 +8,7 @@
  *     memory  2  encoded by `encodeMemory`
  *     user    1  length, followed by the text
  */
-import type { ForeignJobs } from '../load/foreign-jobs.ts';
+import type { ForeignJobs } from './node-status.ts';
 import { createReader, createWriter } from './bytes.ts';
 import { MILLICPUS_PER_CPU, toMillicpus } from './constraints.ts';
 import { readText, writeText } from './gpu-list.ts';

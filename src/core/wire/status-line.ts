@@ -19,7 +19,7 @@
  * New columns are only ever appended, so readers should ignore extra ones.
  */
 import { MEBIBYTE } from '../gpus.ts';
-import type { NodeStatus } from './control.ts';
+import type { NodeStatus } from './node-status.ts';
 
 /** Formats a node's status line, without a trailing newline. */
 export function formatStatusLine(node: NodeStatus): string {

@@ -6,7 +6,7 @@
 import * as v from 'valibot';
 import { type Infer, nonNegative } from '../schema.ts';
 import { countersSchema, decisionSchema, jobReportSchema } from './control-report.ts';
-import { nodeStatusSchema } from './control.ts';
+import { nodeStatusSchema } from './node-status.ts';
 
 /** The ranked list of all nodes. */
 export type NodesResponse = Infer<typeof nodesResponseSchema>;

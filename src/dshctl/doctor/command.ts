@@ -2,7 +2,7 @@
 import { parseNodes } from '../../core/cluster/cluster-edits.ts';
 import { explainUnknownNode } from '../../core/cluster/cluster.ts';
 import { formatCount, formatRtt } from '../../core/text/quantity.ts';
-import type { NodeStatus } from '../../core/wire/control.ts';
+import type { NodeStatus } from '../../core/wire/node-status.ts';
 import { tryQueryDaemon } from '../daemon-client.ts';
 import { exitError, exitStatuses } from '../exit-status.ts';
 import { resolveRemoteShell, type ShellOptions } from '../remote-shell.ts';

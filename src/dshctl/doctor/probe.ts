@@ -11,7 +11,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { daemonSocketPaths, isTrustedSocket } from '../../system/control-client.ts';
 import { readText } from '../../system/read-files.ts';
 import { readUser } from '../../system/user.ts';
-import type { CommandResult } from '../remote-command.ts';
+import type { CommandResult } from '../remote-shell.ts';
 import {
   type DaemonFacts,
   FACTS_PREFIX,

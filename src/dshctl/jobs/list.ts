@@ -10,7 +10,7 @@ import * as v from 'valibot';
 import { type JobTask, listTasks } from '../../core/detached/job.ts';
 import { orderJobs } from '../../core/jobs/job-order.ts';
 import { isForeground } from '../../core/jobs/job-state.ts';
-import { downStates, type NodeStatus } from '../../core/wire/control.ts';
+import { downStates, type NodeStatus } from '../../core/wire/node-status.ts';
 import { type JobReport, jobReportSchema } from '../../core/wire/control-report.ts';
 import type { DaemonLink } from '../../system/control-client.ts';
 import { callJobService } from '../../system/job-client.ts';

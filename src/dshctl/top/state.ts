@@ -1,7 +1,7 @@
 /**
  * The state of `dshctl top` and its key bindings, as pure functions without a terminal or clock.
  */
-import type { NodeStatus } from '../../core/wire/control.ts';
+import type { NodeStatus } from '../../core/wire/node-status.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
 import { isFinished } from '../../core/jobs/job-state.ts';
 import { compareBy, loadPerCpu, type SortField, sortFields } from '../node-order.ts';

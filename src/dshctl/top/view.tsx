@@ -2,7 +2,7 @@
 import { Box, Text } from 'ink';
 import { countJobs } from '../../core/jobs/job-state.ts';
 import { formatTable, type TextColumn } from '../../core/text/text-table.ts';
-import type { NodeStatus } from '../../core/wire/control.ts';
+import type { NodeStatus } from '../../core/wire/node-status.ts';
 import { unfinishedColumns } from '../jobs/columns.ts';
 import { cpuColumns, formatGpus, formatNodes, summarizeNodes } from '../node-table.ts';
 import { formatCount } from '../../core/text/quantity.ts';

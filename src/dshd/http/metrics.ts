@@ -6,7 +6,7 @@
 import { Counter, Gauge, Registry } from 'prom-client';
 import type { Gpu } from '../../core/gpus.ts';
 import type { Counters } from '../../core/wire/control-report.ts';
-import { type NodeStatus, nodeStates } from '../../core/wire/control.ts';
+import { type NodeStatus, nodeStates } from '../../core/wire/node-status.ts';
 
 interface MetricsInput {
   /** The local node's name. */

@@ -1,6 +1,6 @@
 /** Implements sinfo, which lists the cluster's nodes as a single partition. */
 import { MEBIBYTE } from '../../core/gpus.ts';
-import type { NodeStatus } from '../../core/wire/control.ts';
+import type { NodeStatus } from '../../core/wire/node-status.ts';
 import { type Field, createRowFormatter } from '../output-format.ts';
 import { type OptionTable, parseOptions } from '../options.ts';
 import { listNodes } from '../resources.ts';

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { sshOnlyFirewall } from '../../../tools/lab/netns.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
-import type { NodeStatus } from '../../../src/core/wire/control.ts';
+import type { NodeStatus } from '../../../src/core/wire/node-status.ts';
 import { type FreshHosts, startFreshHosts } from '../../fixtures/fresh-hosts.ts';
 import { writeIdleGpus } from '../../fixtures/scripted-gpus.ts';
 

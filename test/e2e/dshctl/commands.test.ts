@@ -12,7 +12,7 @@ import type { Lab } from '../../../tools/lab/cluster.ts';
 import type { CommandResult } from '../../../tools/lab/run-command.ts';
 import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
-import type { NodeStatus } from '../../../src/core/wire/control.ts';
+import type { NodeStatus } from '../../../src/core/wire/node-status.ts';
 import type { JobReport } from '../../../src/core/wire/control-report.ts';
 
 let lab: Lab;

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type NetnsLab, startNetnsLab } from '../../../tools/lab/netns.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
-import type { NodeStatus } from '../../../src/core/wire/control.ts';
+import type { NodeStatus } from '../../../src/core/wire/node-status.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
 describe('a firewall on one node', {

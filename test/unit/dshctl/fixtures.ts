@@ -1,5 +1,5 @@
 /** Builds fake nodes and jobs for the tests of dshctl's output. */
-import type { NodeStatus } from '../../../src/core/wire/control.ts';
+import type { NodeStatus } from '../../../src/core/wire/node-status.ts';
 import type { JobReport } from '../../../src/core/wire/control-report.ts';
 import { fakeJobReport, fakeNodeStatus } from '../../fixtures/fake-reports.ts';
 

@@ -9,7 +9,7 @@ import {
   type TextColumn,
   truncateText,
 } from '../../../src/core/text/text-table.ts';
-import type { NodeStatus } from '../../../src/core/wire/control.ts';
+import type { NodeStatus } from '../../../src/core/wire/node-status.ts';
 import { formatNodes, summarizeNodes } from '../../../src/dshctl/node-table.ts';
 import { compareBy, type SortField, sortFields } from '../../../src/dshctl/node-order.ts';
 import { detectScreen, type Screen } from '../../../src/dshctl/screen.ts';

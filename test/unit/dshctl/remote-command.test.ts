@@ -1,6 +1,7 @@
 /** Tests running commands on hosts that misbehave, and sanitizing their output. */
 import { expect, test } from 'vitest';
-import { type CommandResult, runOnHost } from '../../../src/dshctl/remote-command.ts';
+import { runOnHost } from '../../../src/dshctl/remote-command.ts';
+import type { CommandResult } from '../../../src/dshctl/remote-shell.ts';
 import { parseJobList } from '../../../src/dshctl/jobs/list.ts';
 import { formatResults } from '../../../src/dshctl/up/host-steps.ts';
 

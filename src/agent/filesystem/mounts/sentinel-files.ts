@@ -2,10 +2,10 @@
  * Creates and removes sentinel files, which prove that a remote node shares a local directory
  * (`shared-filesystems.ts`).
  */
-import { closeSync, openSync, readSync } from 'node:fs';
 import { readdir, readlink, rm, symlink, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { sendSignal } from '../../../system/process-tree.ts';
+import { randomName } from '../../../system/random-name.ts';
 
 /**
  * Manages sentinel files, which have random names and exist only briefly.
@@ -66,16 +66,4 @@ function succeeds(work: Promise<unknown>): Promise<boolean> {
     () => true,
     () => false,
   );
-}
-
-/**
- * Returns an unguessable name with two hex digits per byte. Avoids node:crypto, which takes the
- * agent 6 ms to load.
- */
-export function randomName(byteCount: number): string {
-  const bytes = Buffer.alloc(byteCount);
-  const source = openSync('/dev/urandom', 'r');
-  readSync(source, bytes);
-  closeSync(source);
-  return bytes.toString('hex');
 }

@@ -1,6 +1,6 @@
 /** Checks that a node accounts for the CPUs and memory of its jobs, whoever can still be reached. */
 import { expect, onTestFinished, test } from 'vitest';
-import type { NodeStatus } from '../../../../src/core/wire/control.ts';
+import type { NodeStatus } from '../../../../src/core/wire/node-status.ts';
 import { readArguments, signalProcess } from '../../../../tools/lab/process-table.ts';
 import type { OutageLab, RunOptions } from '../../../fixtures/outage-lab.ts';
 

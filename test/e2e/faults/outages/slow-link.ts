@@ -1,6 +1,6 @@
 /** Checks that a command whose streams saturate a slow link does not starve the others, and that ssh compresses there. */
 import { expect, test } from 'vitest';
-import type { NodeStatus } from '../../../../src/core/wire/control.ts';
+import type { NodeStatus } from '../../../../src/core/wire/node-status.ts';
 import type { OutageLab } from '../../../fixtures/outage-lab.ts';
 
 /** Defines the tests. */

@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from 'vitest';
 import { knownNodes } from '../../../../src/core/daemon.ts';
-import type { NodeStatus } from '../../../../src/core/wire/control.ts';
+import type { NodeStatus } from '../../../../src/core/wire/node-status.ts';
 import {
   LATENESS_MAX,
   dropTimeoutMs,

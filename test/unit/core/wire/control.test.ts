@@ -1,11 +1,8 @@
 /** Tests the validation of control protocol requests and responses. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import {
-  type ControlReply,
-  decodeControlReply,
-  type NodeStatus,
-} from '../../../../src/core/wire/control.ts';
+import { type ControlReply, decodeControlReply } from '../../../../src/core/wire/control.ts';
+import type { NodeStatus } from '../../../../src/core/wire/node-status.ts';
 import { decodeControlRequest } from '../../../../src/core/wire/control-request.ts';
 import { defaultConstraints } from '../../../../src/core/wire/constraints.ts';
 

@@ -1,6 +1,6 @@
 /** Tests the line format of the status ports. */
 import { expect, test } from 'vitest';
-import type { NodeStatus } from '../../../../src/core/wire/control.ts';
+import type { NodeStatus } from '../../../../src/core/wire/node-status.ts';
 import { formatStatusLine } from '../../../../src/core/wire/status-line.ts';
 
 const MEBIBYTE = 1024 * 1024;
