@@ -22,7 +22,7 @@
 #include <stdbool.h>
 #include <sys/stat.h>
 
-#include "server/tree/inode-table.h"
+#include "server/inodes/inode-table.h"
 #include "path-rules.h"
 
 struct command;

@@ -10,7 +10,7 @@
 #include <stdatomic.h>
 #include <sys/stat.h>
 
-#include "id-map.h"
+#include "server/protocol/id-map.h"
 
 struct inode;
 struct request;

@@ -1,7 +1,7 @@
 /* Connects the export policy to the agent, which changes its rules and shows its refusals to the user. */
 #include <string.h>
 
-#include "server/runtime/commands.h"
+#include "server/commands/commands.h"
 #include "server/runtime/filesystem.h"
 #include "wire/hash.h"
 

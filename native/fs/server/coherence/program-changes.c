@@ -4,7 +4,7 @@
 #include <sys/inotify.h>
 #include <unistd.h>
 
-#include "server/runtime/commands.h"
+#include "server/commands/commands.h"
 #include "server/runtime/filesystem.h"
 #include "wire/hash.h"
 #include "memory.h"

@@ -6,7 +6,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "server/session/fence.h"
+#include "server/commands/fence.h"
 #include "memory.h"
 #include "mount-kind.h"
 

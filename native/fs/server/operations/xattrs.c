@@ -8,7 +8,7 @@
 #include <string.h>
 #include <sys/xattr.h>
 
-#include "server/access/acl.h"
+#include "server/protocol/acl.h"
 #include "request.h"
 #include "wire/xattr-names.h"
 

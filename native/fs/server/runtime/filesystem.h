@@ -8,7 +8,7 @@
 #ifndef DSH_FILESYSTEM_H
 #define DSH_FILESYSTEM_H
 
-#include "server/tree/inode-table.h"
+#include "server/inodes/inode-table.h"
 #include "server.h"
 
 struct task;

@@ -17,7 +17,7 @@
 #include "server/access/export-policy.h"
 #include "server/access/identity.h"
 #include "map.h"
-#include "server/tree/watch-ledger.h"
+#include "server/cache/watch-ledger.h"
 #include "wire/wire.h"
 
 /* This server's part of the user's inotify(7) limits (watch-budget.c). */

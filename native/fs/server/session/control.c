@@ -59,10 +59,10 @@
 #include <unistd.h>
 
 #include "clock.h"
-#include "server/runtime/commands.h"
+#include "server/commands/commands.h"
 #include "diagnostic.h"
-#include "fence.h"
-#include "journal.h"
+#include "server/commands/fence.h"
+#include "server/commands/journal.h"
 #include "memory.h"
 
 enum {

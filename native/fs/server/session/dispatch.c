@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "fence.h"
+#include "server/commands/fence.h"
 #include "recipe-refusals.h"
 
 static int do_ioctl(struct filesystem *fs, struct request *request)

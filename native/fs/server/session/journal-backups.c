@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "journal.h"
+#include "server/commands/journal.h"
 #include "memory.h"
 
 /* The content of one line for the agent. */

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "journal.h"
+#include "server/commands/journal.h"
 
 /* A file that a request addresses. */
 struct operand {

@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "fence.h"
-#include "journal.h"
+#include "server/commands/fence.h"
+#include "server/commands/journal.h"
 
 /* Caches that programs update in passing, and can do without. Python writes NAME.pyc.NUMBER and renames it. */
 static const char *const optional_caches[] = {"*/__pycache__", "*/__pycache__/*.pyc.[0-9]*",

@@ -13,12 +13,12 @@
 
 #include "server/runtime/bound-sockets.h"
 #include "clock.h"
-#include "server/runtime/commands.h"
+#include "server/commands/commands.h"
 #include "control.h"
 #include "descriptors.h"
 #include "diagnostic.h"
 #include "server/runtime/sandbox.h"
-#include "fence.h"
+#include "server/commands/fence.h"
 
 enum {
 	/*

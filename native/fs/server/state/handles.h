@@ -5,7 +5,7 @@
 #ifndef DSH_HANDLES_H
 #define DSH_HANDLES_H
 
-#include "server/runtime/commands.h"
+#include "server/commands/commands.h"
 #include "server/runtime/filesystem.h"
 
 /* A file that a remote process has opened for writing. It belongs to the worker of the file's filesystem. */

@@ -1,7 +1,7 @@
 /**
  * Fences a command that is lost or killed, so that none of its later writes reaches the caller's
  * disk, and describes the result to the user. The file server enforces the fence
- * (native/fs/server/session/fence.h).
+ * (native/fs/server/commands/fence.h).
  */
 import { statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -8,7 +8,7 @@
 #include <errno.h>
 
 #include "clock.h"
-#include "filesystem.h"
+#include "server/runtime/filesystem.h"
 
 /* How long a call may block before a stand-in starts. */
 enum { STAND_IN_DELAY_MS = 100 };

@@ -5,7 +5,7 @@
 
 #include "clock.h"
 #include "diagnostic.h"
-#include "server/session/fence.h"
+#include "server/commands/fence.h"
 #include "memory.h"
 
 enum {

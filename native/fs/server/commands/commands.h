@@ -5,7 +5,7 @@
 #ifndef DSH_COMMANDS_H
 #define DSH_COMMANDS_H
 
-#include "server.h"
+#include "server/runtime/server.h"
 
 /* The number of a command's acknowledged writes that are waiting in one filesystem's queue (request-order.c). */
 struct pending_writes {

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "descriptors.h"
-#include "server/session/journal.h"
+#include "journal.h"
 #include "kernel-abi.h"
 #include "memory.h"
 
