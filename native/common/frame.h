@@ -102,7 +102,7 @@ enum input_method {
 	INPUT_PIPED = 3,
 };
 
-/* How a command gets an inherited descriptor: the first byte of TAG_INHERITED. */
+/* How a command gets an inherited descriptor: the first byte of COMMAND_TAG_INHERITED. */
 enum inherited_kind {
 	INHERITED_DUPLICATE = 1,
 	/* A device that is alike on all nodes, such as /dev/null. */
@@ -118,75 +118,19 @@ enum inherited_direction {
 	INHERITED_OUTPUT = 2,
 };
 
-/* The field tags of START, which describes a command. src/core/wire/command.ts describes the fields. */
-enum command_tag {
-	TAG_ARGUMENT = 1,
-	TAG_ENVIRONMENT = 2,
-	TAG_DIRECTORY = 3,
-	TAG_UMASK = 4,
-	TAG_NICE = 5,
-	TAG_LIMIT = 6,
-	TAG_TERMINALS = 7,
-	TAG_CLOSED = 8,
-	TAG_WINDOW = 9,
-	TAG_MODES = 10,
-	TAG_TIMEOUT_MS = 11,
-	TAG_WAIT_FOR_EOF = 12,
-	TAG_DEV_NULL = 13,
-	TAG_IGNORED_SIGNALS = 14,
-	/* The timeout of the coherence barrier. */
-	TAG_COHERENCE_MS = 15,
-	/* A file report (file-report.h) for a file that the command's arguments name. */
-	TAG_ARGUMENT_FILE = 16,
-	TAG_DIRECTORY_INODE = 17,
-	TAG_MOUNT_GENERATION = 19,
-	/*
-	 * Like TAG_COHERENCE_MS, but the remote node runs the barrier only if it finds the working directory on
-	 * a network filesystem.
-	 */
-	TAG_COHERENCE_ON_NETWORK_MS = 20,
-	TAG_NAMESPACE_PID = 21,
-	TAG_GPU = 22,
-	TAG_ENVIRONMENT_OVERRIDE = 23,
-	TAG_MEMORY_LIMIT = 25,
-	TAG_DIRECTORY_CHECK = 26,
-	TAG_GROUPS = 27,
-	TAG_MERGED_OUTPUT = 28,
-	TAG_MIN_NICE = 29,
-	TAG_INPUT_FILE = 30,
-	TAG_INPUT_PATH = 31,
-	TAG_INPUT_COPY = 32,
-	TAG_COMMAND_ID = 33,
-	TAG_LEASE_MS = 34,
-	TAG_RESOURCE_LOCK = 35,
-	TAG_SYNC_POINT = 36,
-	TAG_USES_NODE_LOGIN = 37,
-	TAG_FORWARDS_SOCKETS = 38,
-	TAG_INHERITED = 39,
-	TAG_COUNT,
-};
-
 /* Sizes and limits of START's fields. */
 enum {
 	/* Added to a nice value so that it is not negative. */
 	NICE_OFFSET = 20,
-	/* The size of one resource limit (TAG_LIMIT). */
-	LIMIT_BYTES = 18,
-	/* The size of the terminal's window dimensions (TAG_WINDOW). */
-	WINDOW_SIZE_BYTES = 8,
-	/* The size of the description of a regular file on stdin (TAG_INPUT_FILE). */
-	INPUT_FILE_BYTES = 32,
-	/* The size of the description of an inherited descriptor (TAG_INHERITED). */
-	INHERITED_BYTES = 11,
 	/*
-	 * The maximum number of groups in TAG_GROUPS. Some users belong to hundreds of groups, although NFS
+	 * The maximum number of groups in COMMAND_TAG_GROUPS. Some users belong to hundreds of groups, although NFS
 	 * passes only 16 to its server.
 	 */
 	GROUPS_MAX = 1024,
 	GROUP_BYTES = 4,
 	TERMINAL_MODES_BYTES = 49,
 	/*
-	 * The highest signal in TAG_IGNORED_SIGNALS. Real-time signals are omitted, because they have no fixed
+	 * The highest signal in COMMAND_TAG_IGNORED_SIGNALS. Real-time signals are omitted, because they have no fixed
 	 * meaning.
 	 */
 	SIGNAL_NUMBER_MAX = 31,

@@ -33,7 +33,7 @@ export interface JobRequest
 export function parseRequest(fields: Uint8Array): Result<JobRequest> {
   const request = decodeRequest(fields);
   if (!request.ok) return { ok: false, reason: `malformed request: ${request.reason}` };
-  const { remoteShellEnvironment, remoteShell, localhostLists = [], ...others } = request.value;
+  const { remoteShellEnvironment, remoteShell, localhostLists, ...others } = request.value;
   const localhost = parseLocalhost(localhostLists, others.directory);
   if (!localhost.ok) return localhost;
   const argv = splitArguments(remoteShell);

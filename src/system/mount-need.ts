@@ -7,7 +7,7 @@ export type MountNeed = Pick<JobConstraints, 'mount'>;
 
 /** Returns the need of a command with these options. The default is a command without options. */
 export function getMountNeed(
-  command: { readonly usesNodeSystem: boolean; readonly skipsMount?: true } = {
+  command: { readonly usesNodeSystem: boolean; readonly skipsMount?: boolean } = {
     usesNodeSystem: isVariableOn(process.env, 'DSH_NODE_SYSTEM'),
   },
 ): MountNeed {

@@ -1,6 +1,7 @@
 /** Generates the C headers with the definitions that the native programs share with TypeScript. */
 import type { CommandSpec, OptionSpec } from '../../src/cli/command-spec.ts';
-import { GENERATED_NOTICE, renderHelp } from './help-text.ts';
+import { formatHeaderFile, quote } from './c-syntax.ts';
+import { renderHelp } from './help-text.ts';
 
 /** Returns the contents of `native/client/options/option-table.generated.h`. */
 export function formatOptionTable(dsh: CommandSpec, dshctl: CommandSpec): string {
@@ -45,18 +46,6 @@ export function formatSessionVariables(names: readonly string[]): string {
   );
 }
 
-function formatHeaderFile(guard: string, body: string): string {
-  return `/* ${GENERATED_NOTICE} */
-/* clang-format off */
-#ifndef ${guard}
-#define ${guard}
-
-${body}
-
-#endif
-`;
-}
-
 function formatOptionRow(option: OptionSpec): string {
   const { short, long, value } = option;
   const fields = [
@@ -80,9 +69,4 @@ function formatList(items: readonly string[]): string {
 function formatHelpMacro(command: CommandSpec): string {
   const lines = renderHelp(command).split(/(?<=\n)/);
   return ['#define HELP_TEXT', ...lines.map(quote)].join(' \\\n\t');
-}
-
-/** Returns a C string literal. JSON's escapes for ASCII text are also valid in C. */
-function quote(text: string): string {
-  return JSON.stringify(text);
 }

@@ -20,7 +20,7 @@
 #include <unistd.h>
 
 #include "coherence-barrier.h"
-#include "request/fields.h"
+#include "fields.generated.h"
 #include "file-report.h"
 #include "frame.h"
 #include "memory.h"
@@ -65,7 +65,7 @@ static void put_file_report(struct collector *collector, const char *path, const
 	if (collector->report_count == ARGUMENT_FILES_MAX ||
 	    (status->st_dev != collector->cwd_device && mount_kind_of_device(status->st_dev) == MOUNT_LOCAL))
 		return;
-	size_t field = open_field(collector->buffer, TAG_ARGUMENT_FILE);
+	size_t field = open_field(collector->buffer, COMMAND_TAG_ARGUMENT_FILES);
 	write_report(collector->buffer, &report);
 	close_field(collector->buffer, field);
 	collector->report_count += 1;

@@ -7,7 +7,7 @@
 #include "buffer.h"
 
 /*
- * Adds a TAG_ARGUMENT_FILE field for each file that the NULL-terminated `argv` names, up to 1,024 files. Each
+ * Adds a COMMAND_TAG_ARGUMENT_FILES field for each file that the NULL-terminated `argv` names, up to 1,024 files. Each
  * field holds a file report, which is a snapshot of the file's attributes (file-report.h). A file is reported
  * only if it is on a network filesystem or on `cwd_device`, the device of the current directory.
  */

@@ -15,7 +15,7 @@
 #include "bytes.h"
 #include "command-paths.h"
 #include "environment.h"
-#include "fields.h"
+#include "fields.generated.h"
 #include "frame.h"
 #include "memory.h"
 #include "process/signals.h"
@@ -119,7 +119,7 @@ static void put_make_flags(struct buffer *buffer, const char *variable)
 	if (remove_option(options, "--jobserver-auth") || had_jobserver_fds)
 		remove_option(options, "-j");
 	remove_option(options, "--sync-mutex");
-	put_text(buffer, TAG_ENVIRONMENT, copy);
+	put_command_environment(buffer, copy);
 	free(copy);
 }
 
@@ -143,21 +143,19 @@ static void put_environment(struct buffer *buffer)
 		else if (strncmp(*entry, "PATH=", 5) == 0)
 			put_search_path(buffer, *entry);
 		else
-			put_text(buffer, TAG_ENVIRONMENT, *entry);
+			put_command_environment(buffer, *entry);
 	}
 }
 
 static void put_resource_limits(struct buffer *buffer)
 {
 	for (uint8_t resource = 0; resource < RLIM_NLIMITS; resource += 1) {
-		uint8_t bytes[LIMIT_BYTES] = {resource};
 		struct rlimit limit;
 		if (getrlimit(resource, &limit) < 0)
 			continue;
 		/* RLIM_INFINITY has all bits set, which is also the protocol's value for "unlimited". */
-		write_u64(bytes + 2, limit.rlim_cur);
-		write_u64(bytes + 10, limit.rlim_max);
-		put_bytes(buffer, TAG_LIMIT, bytes, sizeof bytes);
+		put_command_limits(buffer,
+		                   (struct resource_limit){resource, 0, limit.rlim_cur, limit.rlim_max});
 	}
 }
 
@@ -169,7 +167,7 @@ static void put_groups(struct buffer *buffer)
 	for (int i = 0; i < count; i += 1)
 		write_u32(bytes + i * GROUP_BYTES, groups[i]);
 	if (count > 0)
-		put_bytes(buffer, TAG_GROUPS, bytes, (size_t)count * GROUP_BYTES);
+		put_command_groups(buffer, bytes, (size_t)count * GROUP_BYTES);
 }
 
 /* Returns the ignored signals as a bit mask, with signal 1 in bit 0. */
@@ -187,9 +185,9 @@ void put_caller_attributes(struct buffer *buffer)
 	mode_t mask = umask(0);
 	umask(mask);
 	put_environment(buffer);
-	put_number(buffer, TAG_UMASK, mask);
-	put_number(buffer, TAG_NICE, (uint64_t)(getpriority(PRIO_PROCESS, 0) + NICE_OFFSET));
+	put_command_umask(buffer, mask);
+	put_command_nice(buffer, (uint64_t)(getpriority(PRIO_PROCESS, 0) + NICE_OFFSET));
 	put_resource_limits(buffer);
 	put_groups(buffer);
-	put_nonzero_number(buffer, TAG_IGNORED_SIGNALS, ignored_signals());
+	put_command_ignored_signals(buffer, ignored_signals());
 }

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "fields.h"
+#include "fields.generated.h"
 #include "frame.h"
 #include "memory.h"
 #include "path-search.h"
@@ -36,7 +36,7 @@ static void resolve_entry(char entry[PATH_MAX])
 void put_search_path(struct buffer *buffer, const char *variable)
 {
 	char entry[PATH_MAX];
-	size_t field = open_field(buffer, TAG_ENVIRONMENT), length;
+	size_t field = open_field(buffer, COMMAND_TAG_ENVIRONMENT), length;
 	/* A search rarely gets past /usr/bin, and later entries may be on slow filesystems. */
 	bool is_late = false;
 	buffer_append(buffer, "PATH", strlen("PATH"));

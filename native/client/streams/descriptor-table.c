@@ -13,12 +13,11 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "bytes.h"
 #include "descriptors.h"
 #include "local/run-local.h"
 #include "memory.h"
 #include "placeholders.h"
-#include "request/fields.h"
+#include "fields.generated.h"
 
 static bool is_pipe_with_inode(int descriptor, ino_t inode)
 {
@@ -178,11 +177,13 @@ void put_descriptors(struct buffer *buffer, const struct descriptor_table *table
 {
 	for (size_t i = 0; i < table->count; i += 1) {
 		const struct inherited_descriptor *entry = &table->entries[i];
-		const struct input_file *file = &entry->file;
-		uint8_t bytes[INHERITED_BYTES] = {(uint8_t)entry->kind, entry->directions};
-		write_u32(bytes + 2, (uint32_t)file->descriptor);
-		write_u32(bytes + 6, (uint32_t)entry->origin);
-		bytes[10] = (uint8_t)(file->flags & O_ACCMODE);
-		put_bytes(buffer, TAG_INHERITED, bytes, sizeof bytes);
+		struct inherited inherited = {
+			.kind = (uint8_t)entry->kind,
+			.directions = entry->directions,
+			.number = (uint32_t)entry->file.descriptor,
+			.origin = (uint32_t)entry->origin,
+			.access_mode = (uint8_t)(entry->file.flags & O_ACCMODE),
+		};
+		put_command_inherited(buffer, inherited);
 	}
 }

@@ -8,9 +8,8 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include "bytes.h"
 #include "memory.h"
-#include "request/fields.h"
+#include "fields.generated.h"
 
 /* A copy costs no more than dsh reads ahead from a pipe. */
 enum { COPY_BYTES_MAX = STREAM_WINDOW_BYTES };
@@ -29,17 +28,18 @@ void input_file_inspect(struct input_file *file, int descriptor, const struct st
 
 void put_input_file(struct buffer *buffer, const struct input_file *file)
 {
-	uint8_t bytes[INPUT_FILE_BYTES];
-	write_u64(bytes, (uint64_t)file->offset);
-	write_u64(bytes + 8, file->status.st_ino);
-	write_u64(bytes + 16, (uint64_t)file->status.st_mtim.tv_sec);
-	write_u32(bytes + 24, (uint32_t)file->status.st_mtim.tv_nsec);
-	write_u16(bytes + 28, file->status.st_mode & 0777);
-	write_u16(bytes + 30, (uint16_t)(file->flags & (O_ACCMODE | O_APPEND)));
-	put_bytes(buffer, TAG_INPUT_FILE, bytes, sizeof bytes);
+	struct input_file_status status = {
+		.offset = (uint64_t)file->offset,
+		.inode = file->status.st_ino,
+		.mtime_seconds = (uint64_t)file->status.st_mtim.tv_sec,
+		.mtime_nanoseconds = (uint32_t)file->status.st_mtim.tv_nsec,
+		.mode = file->status.st_mode & 0777,
+		.flags = (uint16_t)(file->flags & (O_ACCMODE | O_APPEND)),
+	};
+	put_command_input_file(buffer, status);
 }
 
-void put_input_path(struct buffer *buffer, uint16_t tag, const struct input_file *file)
+void put_input_path(struct buffer *buffer, const struct input_file *file)
 {
 	char path[PATH_MAX];
 	struct stat status;
@@ -47,7 +47,7 @@ void put_input_path(struct buffer *buffer, uint16_t tag, const struct input_file
 	path[length > 0 ? length : 0] = '\0';
 	if (path[0] == '/' && lstat(path, &status) == 0 && status.st_dev == file->status.st_dev &&
 	    status.st_ino == file->status.st_ino)
-		put_text(buffer, tag, path);
+		put_request_stdin_path(buffer, path);
 }
 
 /* Returns whether this is a file like /proc/mounts, which has content although its size is 0. */
@@ -58,7 +58,7 @@ static bool has_unknown_size(const struct input_file *file)
 	       filesystem.f_blocks == 0 && filesystem.f_type != TMPFS_MAGIC;
 }
 
-void put_input_copy(struct buffer *buffer, uint16_t tag, const struct input_file *file)
+void put_input_copy(struct buffer *buffer, const struct input_file *file)
 {
 	if (file->status.st_size > COPY_BYTES_MAX || has_unknown_size(file))
 		return;
@@ -69,7 +69,7 @@ void put_input_copy(struct buffer *buffer, uint16_t tag, const struct input_file
 	       (count = pread(file->descriptor, content + length, size - length, (off_t)length)) > 0)
 		length += (size_t)count;
 	if (count >= 0)
-		put_bytes(buffer, tag, content, length);
+		put_request_stdin_copy(buffer, content, length);
 	free(content);
 }
 

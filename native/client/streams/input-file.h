@@ -34,10 +34,10 @@ struct input_result {
 void input_file_inspect(struct input_file *file, int descriptor, const struct stat *status);
 /* Appends the field of START that describes the file. */
 void put_input_file(struct buffer *buffer, const struct input_file *file);
-/* Appends the file's path as the field `tag`, unless no path leads to the file. */
-void put_input_path(struct buffer *buffer, uint16_t tag, const struct input_file *file);
-/* Appends the file's whole content as the field `tag`, unless the file is large or cannot be read. */
-void put_input_copy(struct buffer *buffer, uint16_t tag, const struct input_file *file);
+/* Appends the file's path to REQUEST, unless no path leads to the file. */
+void put_input_path(struct buffer *buffer, const struct input_file *file);
+/* Appends the file's whole content to REQUEST, unless the file is large or cannot be read. */
+void put_input_copy(struct buffer *buffer, const struct input_file *file);
 /*
  * Sets the file offset after the command has exited. Returns a warning if the outcome may differ from that of a
  * local command, and otherwise NULL.

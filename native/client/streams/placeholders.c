@@ -8,7 +8,7 @@
 
 #include "descriptors.h"
 #include "request/command-paths.h"
-#include "request/fields.h"
+#include "fields.generated.h"
 
 /* The highest descriptor that every shell can redirect. Leaked descriptors are usually above it. */
 enum { SHELL_DESCRIPTOR_MAX = 9 };

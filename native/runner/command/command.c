@@ -11,7 +11,6 @@
 #include "node-login.h"
 
 enum {
-	FIELD_HEADER_BYTES = 6,
 	NUMBER_BYTES = 8,
 	UMASK_DEFAULT = 022,
 	STANDARD_STREAMS_MASK = 7,
@@ -56,13 +55,13 @@ static bool read_field(struct field_reader *reader, struct field *field)
  * Counts the fields of each known tag, and records the last field of each tag. Returns false if a field is
  * truncated.
  */
-static bool scan_fields(const uint8_t *bytes, size_t length, size_t counts[TAG_COUNT],
-                        struct field last_fields[TAG_COUNT])
+static bool scan_fields(const uint8_t *bytes, size_t length, size_t counts[COMMAND_TAG_COUNT],
+                        struct field last_fields[COMMAND_TAG_COUNT])
 {
 	struct field_reader reader = {bytes, length};
 	struct field field;
 	while (read_field(&reader, &field)) {
-		if (field.tag >= TAG_COUNT)
+		if (field.tag >= COMMAND_TAG_COUNT)
 			continue;
 		counts[field.tag] += 1;
 		last_fields[field.tag] = field;
@@ -140,8 +139,8 @@ static void read_inherited(struct command *command, const uint8_t *value)
 	command->inherited[command->inherited_count++] = (struct inherited){
 		.kind = value[0],
 		.directions = value[1] & (INHERITED_INPUT | INHERITED_OUTPUT),
-		.number = number,
-		.origin = (int)read_u32(value + 6),
+		.number = (uint32_t)number,
+		.origin = read_u32(value + 6),
 		.access_mode = value[10] & O_ACCMODE,
 	};
 }
@@ -153,23 +152,23 @@ static void read_inherited(struct command *command, const uint8_t *value)
 static void read_string_or_repeated_field(struct command *command, struct string_copier *copier,
                                           const struct field *field)
 {
-	if (field->tag == TAG_ARGUMENT)
+	if (field->tag == COMMAND_TAG_ARGUMENTS)
 		command->arguments[copier->argument_count++] = copy_string_field(copier, field);
-	else if (field->tag == TAG_ENVIRONMENT)
+	else if (field->tag == COMMAND_TAG_ENVIRONMENT)
 		command->environment[command->environment_count++] = copy_string_field(copier, field);
-	else if (field->tag == TAG_DIRECTORY && command->directory == NULL)
+	else if (field->tag == COMMAND_TAG_DIRECTORY && command->directory == NULL)
 		command->directory = copy_string_field(copier, field);
-	else if (field->tag == TAG_LIMIT && field->length == LIMIT_BYTES)
+	else if (field->tag == COMMAND_TAG_LIMITS && field->length == RESOURCE_LIMIT_BYTES)
 		read_limit(command, field->value);
-	else if (field->tag == TAG_ARGUMENT_FILE)
+	else if (field->tag == COMMAND_TAG_ARGUMENT_FILES)
 		read_argument_file(command, copier, field);
-	else if (field->tag == TAG_INHERITED && field->length == INHERITED_BYTES)
+	else if (field->tag == COMMAND_TAG_INHERITED && field->length == INHERITED_BYTES)
 		read_inherited(command, field->value);
-	else if (field->tag == TAG_GPU)
+	else if (field->tag == COMMAND_TAG_GPUS)
 		command->gpus[command->gpu_count++] = copy_string_field(copier, field);
-	else if (field->tag == TAG_RESOURCE_LOCK)
+	else if (field->tag == COMMAND_TAG_RESOURCE_LOCK)
 		command->resource_lock = copy_string_field(copier, field);
-	else if (field->tag == TAG_ENVIRONMENT_OVERRIDE)
+	else if (field->tag == COMMAND_TAG_ENVIRONMENT_OVERRIDES)
 		read_environment_override(command, copier, field);
 }
 
@@ -182,64 +181,66 @@ static uint64_t number_or_default(const struct field *field, uint64_t fallback)
  * Reads the fields that describe the standard streams. If they contradict each other, "closed" takes precedence
  * over /dev/null, and /dev/null takes precedence over a terminal.
  */
-static void read_standard_stream_fields(struct command *command, const struct field last_fields[TAG_COUNT])
+static void read_standard_stream_fields(struct command *command,
+                                        const struct field last_fields[COMMAND_TAG_COUNT])
 {
-	command->closed = number_or_default(&last_fields[TAG_CLOSED], 0) & STANDARD_STREAMS_MASK;
-	command->null_devices =
-		number_or_default(&last_fields[TAG_DEV_NULL], 0) & STANDARD_STREAMS_MASK & ~command->closed;
-	command->terminals = number_or_default(&last_fields[TAG_TERMINALS], 0) & STANDARD_STREAMS_MASK &
-	                     ~(command->closed | command->null_devices);
+	command->closed = number_or_default(&last_fields[COMMAND_TAG_CLOSED], 0) & STANDARD_STREAMS_MASK;
+	command->null_devices = number_or_default(&last_fields[COMMAND_TAG_NULL_DEVICES], 0) &
+	                        STANDARD_STREAMS_MASK & ~command->closed;
+	command->terminals = number_or_default(&last_fields[COMMAND_TAG_TERMINALS], 0) &
+	                     STANDARD_STREAMS_MASK & ~(command->closed | command->null_devices);
 	uint8_t non_pipes = command->closed | command->null_devices | command->terminals;
-	command->has_merged_output =
-		number_or_default(&last_fields[TAG_MERGED_OUTPUT], 0) == 1 && (non_pipes & OUTPUTS_MASK) == 0;
-	command->has_window = last_fields[TAG_WINDOW].length == WINDOW_SIZE_BYTES;
+	command->has_merged_output = number_or_default(&last_fields[COMMAND_TAG_HAS_MERGED_OUTPUT], 0) == 1 &&
+	                             (non_pipes & OUTPUTS_MASK) == 0;
+	command->has_window = last_fields[COMMAND_TAG_WINDOW].length == WINDOW_SIZE_BYTES;
 	if (command->has_window) {
-		const uint8_t *value = last_fields[TAG_WINDOW].value;
+		const uint8_t *value = last_fields[COMMAND_TAG_WINDOW].value;
 		command->window = (struct winsize){read_u16(value), read_u16(value + 2), read_u16(value + 4),
 		                                   read_u16(value + 6)};
 	}
-	command->has_modes = last_fields[TAG_MODES].length == TERMINAL_MODES_BYTES;
+	command->has_modes = last_fields[COMMAND_TAG_MODES].length == TERMINAL_MODES_BYTES;
 	if (command->has_modes)
-		memcpy(command->modes, last_fields[TAG_MODES].value, TERMINAL_MODES_BYTES);
+		memcpy(command->modes, last_fields[COMMAND_TAG_MODES].value, TERMINAL_MODES_BYTES);
 }
 
-static void read_numbers(struct command *command, const struct field last_fields[TAG_COUNT])
+static void read_numbers(struct command *command, const struct field last_fields[COMMAND_TAG_COUNT])
 {
-	uint64_t nice = number_or_default(&last_fields[TAG_NICE], UINT64_MAX);
-	command->umask = number_or_default(&last_fields[TAG_UMASK], UMASK_DEFAULT) & 0777;
+	uint64_t nice = number_or_default(&last_fields[COMMAND_TAG_NICE], UINT64_MAX);
+	command->umask = number_or_default(&last_fields[COMMAND_TAG_UMASK], UMASK_DEFAULT) & 0777;
 	command->has_nice = nice < 2 * NICE_OFFSET;
 	command->nice = command->has_nice ? (int)nice - NICE_OFFSET : 0;
-	uint64_t min_nice = number_or_default(&last_fields[TAG_MIN_NICE], UINT64_MAX);
+	uint64_t min_nice = number_or_default(&last_fields[COMMAND_TAG_MIN_NICE], UINT64_MAX);
 	command->min_nice = min_nice < NICE_OFFSET ? (int)min_nice : -1;
-	command->timeout_ms = number_or_default(&last_fields[TAG_TIMEOUT_MS], 0);
-	command->lease_ms = number_or_default(&last_fields[TAG_LEASE_MS], 0);
-	command->waits_for_eof = number_or_default(&last_fields[TAG_WAIT_FOR_EOF], 0) == 1;
-	command->ignored_signals = number_or_default(&last_fields[TAG_IGNORED_SIGNALS], 0);
-	command->needs_barrier = last_fields[TAG_COHERENCE_MS].length == NUMBER_BYTES;
+	command->timeout_ms = number_or_default(&last_fields[COMMAND_TAG_TIMEOUT_MS], 0);
+	command->lease_ms = number_or_default(&last_fields[COMMAND_TAG_LEASE_MS], 0);
+	command->waits_for_eof = number_or_default(&last_fields[COMMAND_TAG_WAITS_FOR_EOF], 0) == 1;
+	command->ignored_signals = number_or_default(&last_fields[COMMAND_TAG_IGNORED_SIGNALS], 0);
+	command->needs_barrier = last_fields[COMMAND_TAG_COHERENCE_MS].length == NUMBER_BYTES;
 	command->needs_barrier_if_network_mount =
-		last_fields[TAG_COHERENCE_ON_NETWORK_MS].length == NUMBER_BYTES;
+		last_fields[COMMAND_TAG_COHERENCE_ON_NETWORK_MS].length == NUMBER_BYTES;
 	command->coherence_timeout_ms =
-		number_or_default(&last_fields[TAG_COHERENCE_MS],
-	                          number_or_default(&last_fields[TAG_COHERENCE_ON_NETWORK_MS], 0));
-	command->directory_inode = number_or_default(&last_fields[TAG_DIRECTORY_INODE], 0);
+		number_or_default(&last_fields[COMMAND_TAG_COHERENCE_MS],
+	                          number_or_default(&last_fields[COMMAND_TAG_COHERENCE_ON_NETWORK_MS], 0));
+	command->directory_inode = number_or_default(&last_fields[COMMAND_TAG_DIRECTORY_INODE], 0);
 	command->mount_generation =
-		number_or_default(&last_fields[TAG_MOUNT_GENERATION], NO_MOUNT_GENERATION);
-	command->memory_limit = number_or_default(&last_fields[TAG_MEMORY_LIMIT], 0);
-	command->namespace_pid = number_or_default(&last_fields[TAG_NAMESPACE_PID], 0);
-	command->id = (uint32_t)number_or_default(&last_fields[TAG_COMMAND_ID], 0);
-	command->sync_point = (uint32_t)number_or_default(&last_fields[TAG_SYNC_POINT], 0);
-	command->forwards_sockets = number_or_default(&last_fields[TAG_FORWARDS_SOCKETS], 0) == 1;
-	command->uses_node_login = number_or_default(&last_fields[TAG_USES_NODE_LOGIN], 0) == 1;
-	command->is_directory_check = number_or_default(&last_fields[TAG_DIRECTORY_CHECK], 0) == 1;
+		number_or_default(&last_fields[COMMAND_TAG_MOUNT_GENERATION], NO_MOUNT_GENERATION);
+	command->memory_limit = number_or_default(&last_fields[COMMAND_TAG_MEMORY_LIMIT], 0);
+	command->namespace_pid = number_or_default(&last_fields[COMMAND_TAG_NAMESPACE_PID], 0);
+	command->id = (uint32_t)number_or_default(&last_fields[COMMAND_TAG_COMMAND_ID], 0);
+	command->sync_point = (uint32_t)number_or_default(&last_fields[COMMAND_TAG_SYNC_POINT], 0);
+	command->forwards_sockets = number_or_default(&last_fields[COMMAND_TAG_FORWARDS_SOCKETS], 0) == 1;
+	command->uses_node_login = number_or_default(&last_fields[COMMAND_TAG_USES_NODE_LOGIN], 0) == 1;
+	command->is_directory_check = number_or_default(&last_fields[COMMAND_TAG_IS_DIRECTORY_CHECK], 0) == 1;
 }
 
 /* Reads the fields about a regular file on stdin. They are ignored unless stdin would otherwise be a pipe. */
 static void read_input_file(struct command *command, struct string_copier *copier,
-                            const struct field last_fields[TAG_COUNT])
+                            const struct field last_fields[COMMAND_TAG_COUNT])
 {
-	const struct field *path = &last_fields[TAG_INPUT_PATH], *copy = &last_fields[TAG_INPUT_COPY];
-	const uint8_t *value = last_fields[TAG_INPUT_FILE].value;
-	if (last_fields[TAG_INPUT_FILE].length != INPUT_FILE_BYTES ||
+	const struct field *path = &last_fields[COMMAND_TAG_INPUT_PATH],
+			   *copy = &last_fields[COMMAND_TAG_INPUT_COPY];
+	const uint8_t *value = last_fields[COMMAND_TAG_INPUT_FILE].value;
+	if (last_fields[COMMAND_TAG_INPUT_FILE].length != INPUT_FILE_STATUS_BYTES ||
 	    ((command->closed | command->null_devices | command->terminals) & 1) != 0)
 		return;
 	command->input_file = decode_input_file(value);
@@ -258,8 +259,8 @@ static void read_groups(struct command *command, const struct field *field)
 
 const char *command_decode(const uint8_t *bytes, size_t length, struct command *command)
 {
-	size_t counts[TAG_COUNT] = {0};
-	struct field last_fields[TAG_COUNT] = {0};
+	size_t counts[COMMAND_TAG_COUNT] = {0};
+	struct field last_fields[COMMAND_TAG_COUNT] = {0};
 	if (!scan_fields(bytes, length, counts, last_fields))
 		return "a field runs past the end of its frame";
 	*command = (struct command){0};
@@ -270,13 +271,14 @@ const char *command_decode(const uint8_t *bytes, size_t length, struct command *
 	 * less space than the string's field header did.
 	 */
 	command->string_storage = allocate(length, 1);
-	command->arguments = allocate(counts[TAG_ARGUMENT] + 1, sizeof(char *));
+	command->arguments = allocate(counts[COMMAND_TAG_ARGUMENTS] + 1, sizeof(char *));
 	command->environment =
-		allocate(counts[TAG_ENVIRONMENT] + counts[TAG_ENVIRONMENT_OVERRIDE] + 1, sizeof(char *));
-	command->inherited = allocate(counts[TAG_INHERITED], sizeof(struct inherited));
-	command->gpus = allocate(counts[TAG_GPU], sizeof(char *));
-	command->argument_files = allocate(counts[TAG_ARGUMENT_FILE], sizeof(struct file_report));
-	read_groups(command, &last_fields[TAG_GROUPS]);
+		allocate(counts[COMMAND_TAG_ENVIRONMENT] + counts[COMMAND_TAG_ENVIRONMENT_OVERRIDES] + 1,
+	                 sizeof(char *));
+	command->inherited = allocate(counts[COMMAND_TAG_INHERITED], sizeof(struct inherited));
+	command->gpus = allocate(counts[COMMAND_TAG_GPUS], sizeof(char *));
+	command->argument_files = allocate(counts[COMMAND_TAG_ARGUMENT_FILES], sizeof(struct file_report));
+	read_groups(command, &last_fields[COMMAND_TAG_GROUPS]);
 
 	struct string_copier copier = {.next = command->string_storage};
 	struct field_reader reader = {bytes, length};

@@ -13,6 +13,7 @@
 #include <sys/types.h>
 #include <time.h>
 
+#include "fields.generated.h"
 #include "frame.h"
 #include "file-report.h"
 
@@ -44,18 +45,6 @@ struct input_file {
 	/* The whole content, or NULL. */
 	const char *copy;
 	size_t copy_bytes;
-};
-
-/* A descriptor above 2 that the command inherits from the caller. */
-struct inherited {
-	enum inherited_kind kind;
-	/* The `inherited_direction` bits, or 0 if the descriptor has no stream. */
-	uint8_t directions;
-	int number;
-	/* The original of a duplicate, or the minor number of a device. */
-	int origin;
-	/* O_RDONLY, O_WRONLY or O_RDWR. */
-	int access_mode;
 };
 
 /* A program with its arguments, environment and process attributes. */

@@ -9,7 +9,7 @@
 /* Opens a device or a placeholder. Returns -1 on failure. */
 static int open_substitute(const struct inherited *inherited)
 {
-	const char *device = get_memory_device_path((unsigned)inherited->origin);
+	const char *device = get_memory_device_path(inherited->origin);
 	if (inherited->kind == INHERITED_DEVICE && device != NULL)
 		return open(device, inherited->access_mode | O_CLOEXEC);
 	/* O_PATH rules out I/O and locks, and a symbolic link cannot be reopened through /dev/fd. */
@@ -46,12 +46,13 @@ bool place_inherited_descriptors(const struct command *command, const struct end
 	}
 	for (size_t i = 0; i < count; i += 1) {
 		const struct inherited *inherited = &command->inherited[i];
-		if (!vacate(inherited->number, sources, count, needed))
+		int number = (int)inherited->number;
+		if (!vacate(number, sources, count, needed))
 			return false;
-		int source = inherited->kind == INHERITED_DUPLICATE ? inherited->origin : sources[i];
+		int source = inherited->kind == INHERITED_DUPLICATE ? (int)inherited->origin : sources[i];
 		/* Without a source, or above this node's limit, the descriptor stays closed. */
-		if (dup2(source, inherited->number) < 0)
-			close(inherited->number);
+		if (dup2(source, number) < 0)
+			close(number);
 	}
 	return true;
 }

@@ -2,8 +2,7 @@
  * Applies --timeout to the wait for an unreachable node. The runner enforces the limit itself, but
  * cannot report that during an outage, and `dsh --timeout 10` must not block for a whole lease.
  */
-import { commandTags } from '../../core/wire/command.ts';
-import { readFields } from '../../core/wire/field-list.ts';
+import { decodeCommandFields } from '../../core/wire/command.ts';
 
 /** Follows one attempt, from the moment that START is sent. */
 export interface OutageTimeout {
@@ -33,8 +32,8 @@ export function createOutageTimeout(command: Uint8Array, onExpiry: () => void): 
     onConnectionChange(isConnected) {
       clearTimeout(timer);
       if (isConnected || isStopped) return;
-      const fields = readFields(command);
-      const timeoutMs = fields.ok ? fields.value.number(commandTags.timeoutMs) : undefined;
+      const fields = decodeCommandFields(command);
+      const timeoutMs = fields.ok ? fields.value.timeoutMs : undefined;
       if (!timeoutMs) return;
       const remainingMs = Math.max(startMs + timeoutMs - performance.now(), 0);
       timer = setTimeout(onExpiry, Math.min(remainingMs + GRACE_MS, TIMER_MS_MAX));

@@ -1,7 +1,7 @@
 /** The last step of an attempt: runs the command on a prepared node, and determines its outcome. */
 import { constants } from 'node:os';
 import { formatGpuLock, gpuEnvironment } from '../../core/gpus.ts';
-import { appendLaunchParameters } from '../../core/wire/launch-parameters.ts';
+import { appendLaunchParameters } from '../../core/wire/command.ts';
 import type { FinalFrame, Frame } from '../../core/wire/frame.ts';
 import type { Channel } from '../transport/channel.ts';
 import { DEFAULT_LEASE_MS, SHORT_LEASE_MS } from '../transport/leases.ts';

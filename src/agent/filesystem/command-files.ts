@@ -1,5 +1,5 @@
 /** The interface between a command and the files that it uses on its node. */
-import type { LaunchParameters } from '../../core/wire/launch-parameters.ts';
+import type { LaunchParameters } from '../../core/wire/command.ts';
 import type { Fence } from './session/fence.ts';
 import type { FileEvent } from './session/file-server-process.ts';
 

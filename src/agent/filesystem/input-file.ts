@@ -2,7 +2,7 @@
  * Chooses what a node gets of a regular file on the caller's stdin: its path, its content, or both.
  * `native/runner/launch/input-file.h` describes how the runner uses them.
  */
-import type { LaunchParameters } from '../../core/wire/launch-parameters.ts';
+import type { LaunchParameters } from '../../core/wire/command.ts';
 import type { JobRequest } from '../request.ts';
 
 /** Sending this much content along with the path costs next to nothing. */

@@ -10,7 +10,7 @@ import { type FilesystemSharing, isInRunOrDevShm, isShared } from './mounts/shar
 
 /** Returns whether placement should choose the local node. Names a path only with -v. */
 export function checkLocalOnly(request: JobRequest, notifier: Notifier): boolean {
-  const { directory, localDescriptor, only, runtimeFiles = [], namedPipes = [] } = request;
+  const { directory, localDescriptor, only, runtimeFiles, namedPipes } = request;
   const path = isInRunOrDevShm(directory)
     ? directory
     : findUnreachable([...runtimeFiles, ...namedPipes], request);
@@ -26,8 +26,7 @@ export function checkLocalOnly(request: JobRequest, notifier: Notifier): boolean
 /** Returns an error message if a runner cannot provide a descriptor that the command needs. Warns of placeholders. */
 export function checkDescriptors(request: JobRequest, notifier: Notifier): string | undefined {
   if (request.localDescriptor !== undefined) return explainDescriptor(request.localDescriptor);
-  for (const name of request.placeholders ?? [])
-    notifier.notifyOncePerBuild(explainDescriptor(name));
+  for (const name of request.placeholders) notifier.notifyOncePerBuild(explainDescriptor(name));
   return undefined;
 }
 
@@ -60,11 +59,11 @@ function explainDescriptor(name: string): string {
 
 /** Returns the first path that is not shared, and for which nobody has asked for the node's file. */
 function findUnreachable(
-  paths: readonly string[] | undefined,
+  paths: readonly string[],
   request: JobRequest,
   sharing?: FilesystemSharing,
 ): string | undefined {
-  if (!paths || request.skipsMount) return undefined;
+  if (paths.length === 0 || request.skipsMount) return undefined;
   const nodeDirectories = [...request.nodeDirectories, ...(sharing?.nodeDirectories ?? [])]
     .filter((path) => path !== '/')
     .map(normalizePath);

@@ -140,10 +140,7 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
 }
 
 /** A detached job's age counts for its position in the queue, but not against its wait limit. */
-function toQueueOptions(
-  { wait, parent, jobAgeMs = 0 }: JobRequest,
-  waitedMs: number,
-): QueueOptions {
+function toQueueOptions({ wait, parent, jobAgeMs }: JobRequest, waitedMs: number): QueueOptions {
   return {
     ...wait!,
     ...(parent && !wait!.skipsCpuWait && { parent }),

@@ -12,8 +12,8 @@ import {
   parseDependencies,
   toDependencyListing,
 } from '../../core/text/compiler-command.ts';
-import { commandTags } from '../../core/wire/command.ts';
-import { encodeFields, readFields } from '../../core/wire/field-list.ts';
+import { commandFields, decodeCommandFields } from '../../core/wire/command.ts';
+import { encodeFields } from '../../core/wire/field-list.ts';
 import { type Frame, isFinalFrame } from '../../core/wire/frame.ts';
 import { readProgramOutput } from '../../system/program-output.ts';
 import type { WarmNodes } from '../placement/warm-nodes.ts';
@@ -97,16 +97,10 @@ async function createRequest(
   request: JobRequest,
   dryCompilation: readonly string[] | undefined,
 ): Promise<JobRequest> {
-  const fields = readFields(request.command);
+  const fields = decodeCommandFields(request.command);
   if (!fields.ok) throw new Error(fields.reason);
-  const { all } = fields.value;
-  const inheritedTags = [
-    commandTags.directory,
-    commandTags.umask,
-    commandTags.nice,
-    commandTags.limit,
-  ];
-  const environment = all(commandTags.environment).filter(
+  const { directory, umask, nice, limits } = fields.value;
+  const environment = fields.value.environment.filter(
     (each) => !unsafeVariablePattern.test(Buffer.from(each).toString()),
   );
   const canCompile = dryCompilation && (await isRealCompiler(dryCompilation[0]!, request));
@@ -114,17 +108,21 @@ async function createRequest(
   const argv = canCompile
     ? dryCompilation.filter((each) => !each.startsWith('-O'))
     : ['/bin/sh', '-c', ':'];
-  const command = encodeFields([
-    ...argv.map((argument) => [commandTags.argument, argument] as const),
-    ...environment.map((variable) => [commandTags.environment, variable] as const),
-    ...inheritedTags.flatMap((tag) => all(tag).map((value) => [tag, value] as const)),
-    [commandTags.devNull, 0b111],
-    [commandTags.timeoutMs, TIMEOUT_MS],
-  ]);
-  const { stdinPath: _path, stdinCopy: _copy, ...rest } = request;
+  const command = encodeFields(commandFields, {
+    arguments: argv,
+    environment,
+    directory,
+    umask,
+    nice,
+    limits,
+    nullDevices: 0b111,
+    timeoutMs: TIMEOUT_MS,
+  });
   // With the other settings of the build's command, the warm-up gets the same mount namespace.
   return {
-    ...rest,
+    ...request,
+    stdinPath: undefined,
+    stdinCopy: undefined,
     command,
     clientPid: 0,
     // Notices are shown once per session, and must not be wasted on a command that nobody sees.

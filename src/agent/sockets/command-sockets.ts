@@ -1,9 +1,7 @@
 /** One command's use of socket forwarding: its policy, and what its user is told. */
 import { cleanText } from '../../core/text/clean-text.ts';
 import { quoteForShell } from '../../core/text/shell-command.ts';
-import { commandTags } from '../../core/wire/command.ts';
-import { readFields } from '../../core/wire/field-list.ts';
-import type { LaunchParameters } from '../../core/wire/launch-parameters.ts';
+import { decodeCommandFields, type LaunchParameters } from '../../core/wire/command.ts';
 import type { Notifier } from '../notifier.ts';
 import type { JobRequest } from '../request.ts';
 import { normalizePath } from '../filesystem/mounts/mount-table.ts';
@@ -125,13 +123,14 @@ function createPolicy(
   { localhost, directory, command, environment }: JobRequest,
   home: string,
 ): SocketPolicy {
-  const fields = readFields(command);
+  const fields = decodeCommandFields(command);
+  const logicalPath = fields.ok && fields.value.directory;
   const sshAgentPath = environment['SSH_AUTH_SOCK'];
   return {
     ...localhost,
     isRoot: process.getuid!() === 0,
     home,
-    directories: [directory, ...(fields.ok ? fields.value.texts(commandTags.directory) : [])],
+    directories: [directory, ...(logicalPath ? [Buffer.from(logicalPath).toString()] : [])],
     sshAgentPath: sshAgentPath ? normalizePath(sshAgentPath) : undefined,
   };
 }

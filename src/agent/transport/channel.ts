@@ -6,7 +6,7 @@ import {
   isFinalFrame,
   PROTOCOL_VERSION,
 } from '../../core/wire/frame.ts';
-import { appendLaunchParameters } from '../../core/wire/launch-parameters.ts';
+import { appendLaunchParameters } from '../../core/wire/command.ts';
 import { isSsh } from '../../system/remote-shell.ts';
 import { type Connection, monitorConnection } from './connection.ts';
 import { createFrameLink } from './frame-link.ts';

@@ -2,119 +2,155 @@
  * The payload of a START frame, which describes a command to the runner. It is a field list
  * (`field-list.ts`).
  */
-import { FIELD_HEADER_BYTES } from './field-list.ts';
+import {
+  createFieldDecoder,
+  encodeFields,
+  FIELD_HEADER_BYTES,
+  type FieldInputs,
+  type FieldTable,
+  type RecordLayout,
+} from './field-list.ts';
+import { concatChunks } from './frame-codec.ts';
+
+/** An rlimit. 2^64 - 1 means unlimited. */
+const resourceLimit: RecordLayout = {
+  name: 'resourceLimit',
+  members: { resource: 1, reserved: 1, soft: 8, hard: 8 },
+};
+
+const windowSize: RecordLayout = {
+  name: 'windowSize',
+  members: { rows: 2, columns: 2, widthPixels: 2, heightPixels: 2 },
+};
+
+/** `mode` holds the permission bits, and `flags` the access mode and O_APPEND. */
+const inputFileStatus: RecordLayout = {
+  name: 'inputFileStatus',
+  members: { offset: 8, inode: 8, mtimeSeconds: 8, mtimeNanoseconds: 4, mode: 2, flags: 2 },
+};
 
 /**
- * The tags that identify the fields of a START frame, mirrored in `native/common/frame.h`. Append
- * new tags and never reuse old ones. Tag 18 is retired. Strings are raw bytes, because they need not
- * be UTF-8. A set of descriptors has one bit for each of 0, 1 and 2.
+ * `kind` and `directions` are defined in `native/common/frame.h`. `origin` is the original of a
+ * duplicate, or the minor number of a device.
  */
-export const commandTags = {
-  argument: 1,
-  /** `NAME=value`, repeated. */
-  environment: 2,
-  directory: 3,
-  umask: 4,
+const inherited: RecordLayout = {
+  name: 'inherited',
+  members: { kind: 1, directions: 1, number: 4, origin: 4, accessMode: 1 },
+};
+
+/**
+ * The fields of START. Append new tags and never reuse old ones; the gaps are retired. A set of
+ * descriptors has one bit for each of 0, 1 and 2.
+ */
+export const commandFields = {
+  arguments: { tag: 1, type: 'string', isRepeated: true },
+  /** `NAME=value`. */
+  environment: { tag: 2, type: 'string', isRepeated: true },
+  directory: { tag: 3, type: 'string' },
+  umask: { tag: 4, type: 'number', default: 0o022 },
   /** The nice value plus 20, so that it is not negative. If absent, the runner's is inherited. */
-  nice: 5,
-  /**
-   * An rlimit, repeated: resource (1 byte), zero (1), soft limit (8), hard limit (8). A limit of 2^64 - 1
-   * means unlimited.
-   */
-  limit: 6,
+  nice: { tag: 5, type: 'number' },
+  limits: { tag: 6, type: resourceLimit, isRepeated: true },
   /** The client's descriptors that are a terminal. They share one remote pseudoterminal. */
-  terminals: 7,
+  terminals: { tag: 7, type: 'number', default: 0 },
   /** The client's descriptors that are closed. */
-  closed: 8,
-  /** Rows, columns, width and height in pixels: 2 bytes each. */
-  window: 9,
+  closed: { tag: 8, type: 'number', default: 0 },
+  window: { tag: 9, type: windowSize },
   /** termios: c_iflag, c_oflag, c_cflag, c_lflag (4 bytes each), c_line, and 32 bytes of c_cc. */
-  modes: 10,
-  /** If absent, there is no time limit. */
-  timeoutMs: 11,
+  modes: { tag: 10, type: 'bytes' },
+  /** The time limit, or 0 for none. */
+  timeoutMs: { tag: 11, type: 'number', default: 0 },
   /** If set, the command counts as finished only once no process has its stdout or stderr open. */
-  waitForEof: 12,
+  waitsForEof: { tag: 12, type: 'flag' },
   /** The client's descriptors that are /dev/null. No stream is sent for them. */
-  devNull: 13,
+  nullDevices: { tag: 13, type: 'number', default: 0 },
   /** The signals that the caller ignores, one bit each for signals 1 to 31. */
-  ignoredSignals: 14,
+  ignoredSignals: { tag: 14, type: 'number', default: 0 },
   /**
    * The timeout of the coherence barrier, or 0 for no timeout. If both this field and
    * `coherenceOnNetworkMs` are absent, there is no barrier.
    */
-  coherenceMs: 15,
+  coherenceMs: { tag: 15, type: 'number' },
   /**
-   * The client's version of a file that the command's arguments name, encoded as in
-   * `file-report.ts`. Repeated for each such file.
+   * The client's version of each file that the command's arguments name, encoded as in
+   * `file-report.ts`.
    */
-  argumentFile: 16,
+  argumentFiles: { tag: 16, type: 'bytes', isRepeated: true },
   /** The inode number of the local working directory, to detect that it was replaced. */
-  directoryInode: 17,
+  directoryInode: { tag: 17, type: 'number', default: 0 },
   /**
    * A sequence number that identifies the shared filesystem check that this command relies on. It
    * increases whenever the agent rechecks which filesystems the two nodes share. The runner rejects
    * the command if the remote node's mounts have changed since that check.
    */
-  mountGeneration: 19,
+  mountGeneration: { tag: 19, type: 'number' },
   /**
    * The same timeout as `coherenceMs`, sent in its place to make the barrier conditional. The
    * runner then applies the barrier only if the working directory is on a network filesystem on the
    * remote node.
    */
-  coherenceOnNetworkMs: 20,
+  coherenceOnNetworkMs: { tag: 20, type: 'number' },
   /**
    * With file forwarding, the PID of the `dsh-files mount` process. The command joins the mount
    * namespace of that process.
    */
-  namespacePid: 21,
-  /** A GPU lock to acquire (see `formatGpuLock`), repeated. */
-  gpu: 22,
-  /** `NAME=value`, repeated. Replaces the caller's environment variable of the same name. */
-  environmentOverride: 23,
+  namespacePid: { tag: 21, type: 'number', default: 0 },
+  /** The GPU locks to acquire (see `formatGpuLock`). */
+  gpus: { tag: 22, type: 'text', isRepeated: true },
+  /** `NAME=value`. Replaces the caller's environment variable of the same name. */
+  environmentOverrides: { tag: 23, type: 'text', isRepeated: true },
   /** The memory limit in bytes for the command and its children together. */
-  memoryLimit: 25,
+  memoryLimit: { tag: 25, type: 'number', default: 0 },
   /**
    * If set, no program runs. Instead, the runner reports on a directory, so that the agent can tell
    * whether both nodes share it (`native/runner/launch/directory-check.h`).
    */
-  directoryCheck: 26,
+  isDirectoryCheck: { tag: 26, type: 'flag' },
   /** The caller's supplementary groups, 4 bytes each. Used only with file forwarding. */
-  groups: 27,
+  groups: { tag: 27, type: 'bytes' },
   /** Set after `2>&1`. Does not apply if stdout or stderr is a terminal, closed or /dev/null. */
-  mergedOutput: 28,
+  hasMergedOutput: { tag: 28, type: 'flag' },
   /** The minimum nice value, from 0 to 19. If absent, the remote node decides. */
-  minNice: 29,
-  /**
-   * Present if stdin is a regular file: its offset (8 bytes), inode number (8), mtime in seconds (8)
-   * and nanoseconds (4), permission bits (2), and access mode with O_APPEND (2).
-   */
-  inputFile: 30,
+  minNice: { tag: 29, type: 'number' },
+  /** Present if stdin is a regular file. */
+  inputFile: { tag: 30, type: inputFileStatus },
   /** The path of that file, if it means the same on the remote node. */
-  inputPath: 31,
+  inputPath: { tag: 31, type: 'string' },
   /** The whole content of that file, in case the remote node cannot open it. */
-  inputCopy: 32,
+  inputCopy: { tag: 32, type: 'bytes' },
   /** With file forwarding, the nonzero ID under which the file server knows the command. */
-  commandId: 33,
+  commandId: { tag: 33, type: 'number', default: 0 },
   /** How long the command may run without a heartbeat from the agent (`frame.ts`). */
-  leaseMs: 34,
+  leaseMs: { tag: 34, type: 'number', default: 0 },
   /** The resource lock to acquire (see `formatResourceLock`). */
-  resourceLock: 35,
-  /** With file forwarding, the sync point that the node must reach first (`launch-parameters.ts`). */
-  syncPoint: 36,
-  /** Set for `--no-mount` (`native/runner/command/node-login.h`). */
-  usesNodeLogin: 37,
-  /** Set if the command's socket calls go to the syscall broker (`sockets.ts`). */
-  forwardsSockets: 38,
+  resourceLock: { tag: 35, type: 'text' },
   /**
-   * A descriptor above 2, repeated: its kind (1 byte) and directions (1) as in `native/common/frame.h`,
-   * its number (4), the original of a duplicate or a device's minor number (4), and its access
-   * mode (1).
+   * With file forwarding, a position in the file server's stream, after the invalidations that the
+   * command depends on. The command waits on the node until the kernel has processed those.
    */
-  inherited: 39,
-} as const;
+  syncPoint: { tag: 36, type: 'number', default: 0 },
+  /** Set for `--no-mount` (`native/runner/command/node-login.h`). */
+  usesNodeLogin: { tag: 37, type: 'flag' },
+  /** Set if the command's socket calls go to the syscall broker (`sockets.ts`). */
+  forwardsSockets: { tag: 38, type: 'flag' },
+  /** The descriptors above 2. */
+  inherited: { tag: 39, type: inherited, isRepeated: true },
+} as const satisfies FieldTable;
 
-/** The size of encoded termios settings (see `commandTags.modes`). */
-export const MODES_BYTES = 49;
+/** Decodes the payload of START. */
+export const decodeCommandFields = createFieldDecoder(commandFields);
+
+/** The fields that the agent adds to a command once it has chosen a node. */
+export type LaunchParameters = FieldInputs<typeof commandFields>;
+
+/** Returns an encoded command with the launch parameters appended, without decoding the command. */
+export function appendLaunchParameters(
+  command: Uint8Array,
+  parameters: LaunchParameters,
+): Uint8Array {
+  const fields = encodeFields(commandFields, parameters);
+  return concatChunks([command, fields], command.byteLength + fields.byteLength);
+}
 
 /**
  * Returns the leading arguments of an encoded command for display, stopping once their total length
@@ -127,7 +163,7 @@ export function peekArguments(bytes: Uint8Array, bytesMax: number): Uint8Array[]
   for (let at = 0; length < bytesMax && at + FIELD_HEADER_BYTES <= bytes.byteLength; ) {
     const start = at + FIELD_HEADER_BYTES;
     at = start + view.getUint32(at + 2);
-    if (view.getUint16(start - FIELD_HEADER_BYTES) !== commandTags.argument) break;
+    if (view.getUint16(start - FIELD_HEADER_BYTES) !== commandFields.arguments.tag) break;
     argv.push(bytes.subarray(start, at));
     length += at - start;
   }

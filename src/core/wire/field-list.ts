@@ -5,94 +5,143 @@
  *     length  4 bytes
  *     value
  *
- * A tag may repeat, and readers skip unknown tags. Numbers take 8 bytes. Strings are raw bytes,
- * because file names and arguments need not be UTF-8.
+ * A `FieldTable` declares the fields of a payload. The TypeScript types and the codecs of both
+ * languages derive from it. Decoders skip unknown tags and numbers of the wrong size. If a field that
+ * is not repeated occurs twice, the last value counts.
  */
 import type { Result } from '../result.ts';
+import { readU16, readU32 } from './bytes.ts';
 
-const FIELDS_MAX = 2_000_000;
+/** The fields of a payload, by name, in the order in which they are encoded. */
+export type FieldTable = Readonly<Record<string, FieldSpec>>;
+
+/** The declaration of a field. */
+export interface FieldSpec {
+  readonly tag: number;
+  readonly type: keyof ValuesByType | RecordLayout;
+  readonly isRepeated?: true;
+  /** The value of an absent field. Without a default, that is undefined. */
+  readonly default?: number | string;
+}
+
+interface ValuesByType {
+  /** An unsigned integer of 8 bytes. */
+  number: number;
+  /** The number 1 if true, and absent if false. */
+  flag: boolean;
+  /** A C string without its NUL, decoded as UTF-8. */
+  text: string;
+  /** A C string that stays undecoded, because file names and arguments need not be UTF-8. */
+  string: Uint8Array;
+  bytes: Uint8Array;
+}
+
+/** A sequence of unsigned big-endian integers. C gets a struct, and TypeScript the encoded bytes. */
+export interface RecordLayout {
+  readonly name: string;
+  /** The size of each integer in bytes, in wire order. */
+  readonly members: Readonly<Record<string, 1 | 2 | 4 | 8>>;
+}
+
+/** A decoded field list. */
+export type FieldValues<Table extends FieldTable> = {
+  readonly [Name in keyof Table]: Table[Name] extends { isRepeated: true }
+    ? readonly Value<Table[Name]>[]
+    : Table[Name] extends { type: 'flag' } | { default: number | string }
+      ? Value<Table[Name]>
+      : Value<Table[Name]> | undefined;
+};
+
+/** The fields to encode. Any may be omitted, and text may stand in for bytes. */
+export type FieldInputs<Table extends FieldTable> = {
+  readonly [Name in keyof Table]?:
+    | (Table[Name] extends { isRepeated: true }
+        ? readonly Input<Table[Name]>[]
+        : Input<Table[Name]>)
+    | undefined;
+};
+
+type Value<Spec extends FieldSpec> = Spec['type'] extends keyof ValuesByType
+  ? ValuesByType[Spec['type']]
+  : Uint8Array;
+type Input<Spec extends FieldSpec> = Value<Spec> | (Spec['type'] extends 'string' ? string : never);
+type AnyValue = ValuesByType[keyof ValuesByType];
+
 /** The size of a field's tag and length. */
 export const FIELD_HEADER_BYTES = 6;
-const NUMBER_BYTES = 8;
+/** The size of a number or a flag. */
+export const FIELD_NUMBER_BYTES = 8;
+const FIELDS_MAX = 2_000_000;
 
 const utf8Encoder = new TextEncoder();
 const utf8Decoder = new TextDecoder();
 
-/** A field to encode. It is omitted if its value is undefined. */
-export type Field = readonly [tag: number, value: Uint8Array | string | number | undefined];
-
-/**
- * Encodes fields in the given order. Strings become UTF-8, and numbers become unsigned 64-bit
- * integers.
- */
-export function encodeFields(fields: readonly Field[]): Uint8Array {
-  const present: (readonly [tag: number, value: Uint8Array | number, length: number])[] = [];
+/** Encodes the given fields of a table. */
+export function encodeFields<Table extends FieldTable>(
+  table: Table,
+  inputs: FieldInputs<Table>,
+): Uint8Array {
+  const fields: (readonly [tag: number, value: Exclude<AnyValue, string>, length: number])[] = [];
   let totalBytes = 0;
-  for (const [tag, given] of fields) {
-    if (given === undefined) continue;
-    const value = typeof given === 'string' ? utf8Encoder.encode(given) : given;
-    const length = typeof value === 'number' ? NUMBER_BYTES : value.byteLength;
-    present.push([tag, value, length]);
-    totalBytes += FIELD_HEADER_BYTES + length;
+  for (const name in table) {
+    const input = inputs[name] as AnyValue | AnyValue[] | undefined;
+    if (input === undefined || input === false) continue;
+    for (const each of Array.isArray(input) ? input : [input]) {
+      const value = typeof each === 'string' ? utf8Encoder.encode(each) : each;
+      const length = typeof value === 'object' ? value.byteLength : FIELD_NUMBER_BYTES;
+      fields.push([table[name]!.tag, value, length]);
+      totalBytes += FIELD_HEADER_BYTES + length;
+    }
   }
   const list = new Uint8Array(totalBytes);
   const view = new DataView(list.buffer);
   let at = 0;
-  for (const [tag, value, length] of present) {
+  for (const [tag, value, length] of fields) {
     view.setUint16(at, tag);
     view.setUint32(at + 2, length);
-    if (typeof value === 'number') view.setBigUint64(at + FIELD_HEADER_BYTES, BigInt(value));
-    else list.set(value, at + FIELD_HEADER_BYTES);
+    if (typeof value === 'object') list.set(value, at + FIELD_HEADER_BYTES);
+    else view.setBigUint64(at + FIELD_HEADER_BYTES, BigInt(value));
     at += FIELD_HEADER_BYTES + length;
   }
   return list;
 }
 
-/** Looks up the values of a decoded field list by tag. */
-export interface FieldReader {
-  /** Returns all values with the tag, in order. */
-  all(tag: number): readonly Uint8Array[];
-  /** Returns all values with the tag, decoded as UTF-8. */
-  texts(tag: number): readonly string[];
-  /**
-   * Returns the first value with the tag as a number, or undefined if that value is missing,
-   * malformed or not a safe integer.
-   */
-  number(tag: number): number | undefined;
+/**
+ * Returns the decoder for a table. It does not copy bytes, and skips numbers above 2^53 - 1. It fails
+ * if a field is truncated or there are too many fields.
+ */
+export function createFieldDecoder<Table extends FieldTable>(
+  table: Table,
+): (bytes: Uint8Array) => Result<FieldValues<Table>> {
+  const specs = Object.entries(table).map(([name, spec]) => ({ name, ...spec }));
+  const specsByTag = new Map(specs.map((spec) => [spec.tag, spec]));
+  const repeated = specs.filter((spec) => spec.isRepeated);
+  const defaults = Object.fromEntries(
+    specs.map((spec) => [spec.name, spec.type === 'flag' ? false : spec.default]),
+  );
+  return (bytes) => {
+    const values: Record<string, unknown> = { ...defaults };
+    for (const { name } of repeated) values[name] = [];
+    for (let at = 0, count = 0; at < bytes.byteLength; count += 1) {
+      if (count === FIELDS_MAX) return { ok: false, reason: `more than ${FIELDS_MAX} fields` };
+      const spec = specsByTag.get(readU16(bytes, at));
+      const start = at + FIELD_HEADER_BYTES;
+      at = start + readU32(bytes, at + 2);
+      if (at > bytes.byteLength)
+        return { ok: false, reason: 'a field runs past the end of its frame' };
+      const value = spec && decodeValue(spec, bytes.subarray(start, at));
+      if (!spec || value === undefined) continue;
+      if (spec.isRepeated) (values[spec.name] as AnyValue[]).push(value);
+      else values[spec.name] = value;
+    }
+    return { ok: true, value: values as FieldValues<Table> };
+  };
 }
 
-/**
- * Indexes a field list by tag, without copying the values. Fails if a field is truncated or there
- * are too many fields.
- */
-export function readFields(bytes: Uint8Array): Result<FieldReader> {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  const values = new Map<number, Uint8Array[]>();
-  let count = 0;
-  for (let at = 0; at < bytes.byteLength; count += 1) {
-    if (count === FIELDS_MAX) return { ok: false, reason: `more than ${FIELDS_MAX} fields` };
-    const start = at + FIELD_HEADER_BYTES;
-    const end = start > bytes.byteLength ? Infinity : start + view.getUint32(at + 2);
-    if (end > bytes.byteLength) {
-      return { ok: false, reason: 'a field runs past the end of its frame' };
-    }
-    const tag = view.getUint16(at);
-    const list = values.get(tag);
-    if (list) list.push(bytes.subarray(start, end));
-    else values.set(tag, [bytes.subarray(start, end)]);
-    at = end;
-  }
-  return {
-    ok: true,
-    value: {
-      all: (tag) => values.get(tag) ?? [],
-      texts: (tag) => (values.get(tag) ?? []).map((value) => utf8Decoder.decode(value)),
-      number(tag) {
-        const value = values.get(tag)?.[0];
-        if (value?.byteLength !== NUMBER_BYTES) return undefined;
-        const number = Number(new DataView(value.buffer, value.byteOffset).getBigUint64(0));
-        return Number.isSafeInteger(number) ? number : undefined;
-      },
-    },
-  };
+function decodeValue({ type }: FieldSpec, bytes: Uint8Array): AnyValue | undefined {
+  if (type === 'text') return utf8Decoder.decode(bytes);
+  if (type !== 'number' && type !== 'flag') return bytes;
+  const number = readU32(bytes, 0) * 2 ** 32 + readU32(bytes, 4);
+  if (bytes.byteLength !== FIELD_NUMBER_BYTES || !Number.isSafeInteger(number)) return undefined;
+  return type === 'flag' ? number === 1 : number;
 }

@@ -1,5 +1,4 @@
 /** Encodes the frames that `frame.ts` specifies, and splits a byte stream into them. */
-import { MODES_BYTES } from './command.ts';
 import { type FailureReason, failureReasons } from '../outcome.ts';
 import {
   DATA_BYTES_MAX,
@@ -11,6 +10,7 @@ import {
   type FrameLayout,
   type FrameType,
   frameTypes,
+  MODES_BYTES,
   STREAM_MAX,
 } from './frame.ts';
 

@@ -55,7 +55,7 @@
  * (`native/runner/launch/input-file.h`). Stream 0 therefore starts without credit in that case, and
  * INPUT_OFFSET precedes the final frame.
  *
- * The streams from 4 on belong to inherited descriptors, in the order of `commandTags.inherited`, and
+ * The streams from 4 on belong to inherited descriptors, in the order of `commandFields.inherited`, and
  * can flow in both directions. The client only peeks at their input. CREDIT from the runner says how
  * much the command has read; the client then consumes that much, and sends more once all is read. EOF
  * from the runner means shutdown(2).
@@ -86,6 +86,9 @@ export const LEASE_SLACK_MS = 2 * HEARTBEAT_MS;
 export const DATA_BYTES_MAX = 65_536;
 /** The flow control window: how many bytes of a stream may be sent before a CREDIT is needed. */
 export const STREAM_WINDOW_BYTES = 1_048_576;
+
+/** The size of encoded termios settings (see `commandFields.modes`). */
+export const MODES_BYTES = 49;
 
 /** The stream of the first inherited descriptor. */
 export const FIRST_INHERITED_STREAM = 4;
@@ -186,7 +189,7 @@ export const frameTypes = {
   keys: { code: 25, fields: {} },
   /** The remote node's wall clock, in milliseconds since 1970. */
   clock: { code: 26, fields: { timeMs: 8 } },
-  /** Terminal settings, encoded like `commandTags.modes`. */
+  /** Terminal settings, encoded like `commandFields.modes`. */
   modes: { code: 27, fields: { fields: 'bytes' } },
   usage: { code: 28, fields: { cpuMs: 8, peakMemoryBytes: 8 } },
   /**

@@ -10,237 +10,131 @@ import {
   type QueueOptions,
   toQueueOptions,
 } from './constraints.ts';
-import { readFields } from './field-list.ts';
+import { createFieldDecoder, type FieldTable, type FieldValues } from './field-list.ts';
 
-/**
- * The tags of REQUEST. A field that has no comment here is described in `Request`. Append new tags
- * and never reuse old ones. Tags 35, 41, 43, 45, 47, 48, 50, 59 and 70 to 72 are retired.
- */
-export const requestTags = {
-  command: 32,
-  /** `-H`: a node that may be used, repeated. */
-  only: 33,
-  /** `-x`: a node to exclude, repeated. */
-  exclude: 34,
-  /** `--cpus` in thousandths, if it was given. */
-  millicpus: 36,
-  memoryBytes: 37,
-  /** The caller's session ID, so that a notice is printed only once per session. */
-  session: 38,
-  verbosity: 39,
-  requireCluster: 40,
-  /** How many times to rerun a command whose outcome is unknown. */
-  retries: 42,
-  /**
-   * An environment variable, such as DSH_SHOW or SSH_AUTH_SOCK, for the agent or for a remote shell
-   * (normally ssh) that the agent starts. The field may repeat.
-   */
-  remoteShellEnvironment: 44,
-  /** The client's process ID. */
-  clientPid: 46,
-  /** The value of `-e`, as the user typed it. */
-  remoteShell: 49,
-  gpus: 51,
-  /** The value of `--min-gpu-mem` if the `gpus` field is set, or of `--gpu-mem` if it is not. */
-  gpuMemoryBytes: 52,
-  /** Present if the job may be queued: how long it may stay pending, or 0 for no limit. */
-  waitMs: 53,
-  /** Set for the command that implements `--detach=NODE`; see `Request.handsOverDetachedJob`. */
-  handsOverDetachedJob: 54,
-  detached: 62,
-  /** The working directory, with symbolic links resolved. */
-  realDirectory: 55,
-  /** `--node-dir`: a node-local path, repeated. */
-  nodeDirectory: 56,
-  /** `--node-system`. */
-  usesNodeSystem: 57,
-  isRecipe: 58,
-  /** `--fallback=local`. */
-  allowsLocalFallback: 60,
-  isUnderMake: 61,
-  stdinPath: 63,
-  stdinCopy: 64,
-  isStdinOwnerOnly: 65,
-  /** `--allow`: a path, repeated. */
-  allowedPath: 66,
-  leaseMs: 67,
-  clientPidNamespace: 69,
-  stragglerMs: 74,
-  skipsMount: 75,
-  isLocalOnly: 76,
-  jobAgeMs: 77,
-  localhost: 78,
-  runtimeFile: 81,
-  expectedCpuMs: 84,
-  isQueueOptional: 85,
-  /** DSH_HOLDS_CPUS of the enclosing job. */
-  parent: 86,
-  placeholder: 87,
-  localDescriptor: 88,
-  runtimeSearchDirectory: 89,
-  namedPipe: 90,
-} as const;
-
-/** A client's request to run a command. */
-export interface Request {
+/** The fields of REQUEST. Append new tags and never reuse old ones; the gaps are retired. */
+export const requestFields = {
   /** The payload of START (`command.ts`). */
-  readonly command: Uint8Array;
-  readonly only: readonly string[];
-  readonly exclude: readonly string[];
-  readonly cpus: number;
-  readonly memoryBytes: number;
-  /** The caller's session ID, as getsid(2) returns it. */
-  readonly session: number;
-  readonly verbosity: number;
+  command: { tag: 32, type: 'bytes' },
+  /** `-H`: the nodes that may be used. */
+  only: { tag: 33, type: 'text', isRepeated: true },
+  /** `-x`: the nodes to exclude. */
+  exclude: { tag: 34, type: 'text', isRepeated: true },
+  /** `--cpus` in thousandths, if it was given. */
+  millicpus: { tag: 36, type: 'number' },
+  memoryBytes: { tag: 37, type: 'number', default: 0 },
+  /** The caller's session ID, so that a notice is printed only once per session. */
+  session: { tag: 38, type: 'number', default: 0 },
+  verbosity: { tag: 39, type: 'number', default: 0 },
   /** If no daemon is running, the command is refused instead of running locally. */
-  readonly requireCluster: boolean;
-  /** The remote shell command, with its options. */
-  readonly remoteShell: string;
-  readonly retries: number;
-  /** The longest outage that the command survives. Absent unless the user has set it. */
-  readonly leaseMs?: number | undefined;
+  requireCluster: { tag: 40, type: 'flag' },
+  /** How many times to rerun a command whose outcome is unknown. */
+  retries: { tag: 42, type: 'number', default: 0 },
   /**
    * `NAME=value` entries for the agent and for the remote shell that the agent starts. They do not
    * affect the command's environment.
    */
-  readonly remoteShellEnvironment: readonly string[];
+  remoteShellEnvironment: { tag: 44, type: 'text', isRepeated: true },
   /** The client's process ID, or 0 if unknown. */
-  readonly clientPid: number;
-  /** The inode number of the PID namespace in which `clientPid` is valid. */
-  readonly clientPidNamespace?: number | undefined;
-  /**
-   * The working directory with symbolic links resolved, or empty if the client does not know it.
-   */
-  readonly directory: string;
-  /**
-   * Absolute paths for which the command uses the remote node's files instead of forwarded ones.
-   */
-  readonly nodeDirectories: readonly string[];
-  /** The paths that the export policy does not protect. Each starts with `/` or `~`. */
-  readonly allowedPaths: readonly string[];
-  /** The value of DSH_LOCALHOST, followed by those of `--localhost`. */
-  readonly localhostLists?: readonly string[];
-  /**
-   * The command uses the remote node's system directories (programs, libraries and settings)
-   * instead of forwarded ones.
-   */
-  readonly usesNodeSystem: boolean;
-  /** The command runs on the node's own filesystem (`--no-mount`). */
-  readonly skipsMount?: true;
-  /** The recipe command must run locally, and only waits for a local CPU. */
-  readonly isLocalOnly?: true;
-  /** Present if the job may be queued. Also holds its GPU request. */
-  readonly wait?: Omit<QueueOptions, 'waitedMs'>;
+  clientPid: { tag: 46, type: 'number', default: 0 },
+  /** The remote shell command, with its options. */
+  remoteShell: { tag: 49, type: 'text', default: 'ssh' },
+  gpus: { tag: 51, type: 'number', default: 0 },
+  /** The value of `--min-gpu-mem` if the `gpus` field is set, or of `--gpu-mem` if it is not. */
+  gpuMemoryBytes: { tag: 52, type: 'number', default: 0 },
+  /** Present if the job may be queued: how long it may stay pending, or 0 for no limit. */
+  waitMs: { tag: 53, type: 'number' },
   /**
    * True for the command that implements `--detach=NODE` by running `dsh --detach` on NODE. The
    * resulting detached job must keep running without the local node, so the command cannot use file
    * forwarding.
    */
-  readonly handsOverDetachedJob: boolean;
-  /** For a detached job, its ID without the node prefix: `d3` rather than `newton:d3`. */
-  readonly detached?: string;
-  /** For a detached job, the time since its submission. */
-  readonly jobAgeMs?: number;
+  handsOverDetachedJob: { tag: 54, type: 'flag' },
+  /**
+   * The working directory with symbolic links resolved, or empty if the client does not know it.
+   */
+  directory: { tag: 55, type: 'text', default: '' },
+  /**
+   * Absolute paths for which the command uses the remote node's files instead of forwarded ones.
+   */
+  nodeDirectories: { tag: 56, type: 'text', isRepeated: true },
+  /**
+   * The command uses the remote node's system directories (programs, libraries and settings)
+   * instead of forwarded ones.
+   */
+  usesNodeSystem: { tag: 57, type: 'flag' },
   /** The command is a recipe command from `dsh-make`. */
-  readonly isRecipe: boolean;
+  isRecipe: { tag: 58, type: 'flag' },
   /** The command runs locally if it cannot be placed. */
-  readonly allowsLocalFallback: boolean;
+  allowsLocalFallback: { tag: 60, type: 'flag' },
   /**
    * The command runs under `make` (MAKELEVEL is set). By default, dsh then does not print why the
    * command is pending, and reports an outage only once for the whole build.
    */
-  readonly isUnderMake: boolean;
-  /** Where there is no queue, as on a host outside the cluster, the job starts immediately. */
-  readonly isQueueOptional?: true;
-  /** The queued job that has started this command. */
-  readonly parent?: NonNullable<QueueOptions['parent']>;
+  isUnderMake: { tag: 61, type: 'flag' },
+  /** For a detached job, its ID without the node prefix: `d3` rather than `newton:d3`. */
+  detached: { tag: 62, type: 'text' },
   /** If stdin is a regular file that has a name, its absolute path. */
-  readonly stdinPath?: Uint8Array | undefined;
+  stdinPath: { tag: 63, type: 'string' },
   /** If stdin is a regular file of at most STREAM_WINDOW_BYTES, its whole content. */
-  readonly stdinCopy?: Uint8Array | undefined;
+  stdinCopy: { tag: 64, type: 'bytes' },
   /** Stdin is a regular file that only its owner may read. */
-  readonly isStdinOwnerOnly?: true;
-  /** The inherited descriptors whose placeholders deserve a notice, each like `3 (/tmp/a)`. */
-  readonly placeholders?: readonly string[];
-  /** An inherited descriptor that keeps the command on the local node, in the same form. */
-  readonly localDescriptor?: string | undefined;
-  /** The paths in /run and /dev/shm that the command names, directly or through PATH. */
-  readonly runtimeFiles?: readonly string[];
-  /** The first entry of PATH that is in one of those directories. */
-  readonly runtimeSearchDirectory?: string | undefined;
-  /** The real paths of the arguments that are named pipes. */
-  readonly namedPipes?: readonly string[];
-  /** The average CPU time of similar build commands, if the runtime history has any. */
-  readonly expectedCpuMs?: number | undefined;
+  isStdinOwnerOnly: { tag: 65, type: 'flag' },
+  /** The paths that the export policy does not protect. Each starts with `/` or `~`. */
+  allowedPaths: { tag: 66, type: 'text', isRepeated: true },
+  /** The longest outage that the command survives. Absent unless the user has set it. */
+  leaseMs: { tag: 67, type: 'number' },
+  /** The inode number of the PID namespace in which `clientPid` is valid. */
+  clientPidNamespace: { tag: 69, type: 'number' },
   /** The CPU time of a recipe command's last run, if that was far above the average of similar ones. */
-  readonly stragglerMs?: number;
+  stragglerMs: { tag: 74, type: 'number', default: 0 },
+  /** The command runs on the node's own filesystem (`--no-mount`). */
+  skipsMount: { tag: 75, type: 'flag' },
+  /** The recipe command must run locally, and only waits for a local CPU. */
+  isLocalOnly: { tag: 76, type: 'flag' },
+  /** For a detached job, the time since its submission. */
+  jobAgeMs: { tag: 77, type: 'number', default: 0 },
+  /** The value of DSH_LOCALHOST, followed by those of `--localhost`. */
+  localhostLists: { tag: 78, type: 'text', isRepeated: true },
+  /** The paths in /run and /dev/shm that the command names, directly or through PATH. */
+  runtimeFiles: { tag: 81, type: 'text', isRepeated: true },
+  /** The average CPU time of similar build commands, if the runtime history has any. */
+  expectedCpuMs: { tag: 84, type: 'number' },
+  /** Where there is no queue, as on a host outside the cluster, the job starts immediately. */
+  isQueueOptional: { tag: 85, type: 'flag' },
+  /** DSH_HOLDS_CPUS of the enclosing job. */
+  parent: { tag: 86, type: 'text' },
+  /** The inherited descriptors whose placeholders deserve a notice, each like `3 (/tmp/a)`. */
+  placeholders: { tag: 87, type: 'text', isRepeated: true },
+  /** An inherited descriptor that keeps the command on the local node, in the same form. */
+  localDescriptor: { tag: 88, type: 'text' },
+  /** The first entry of PATH that is in one of those directories. */
+  runtimeSearchDirectory: { tag: 89, type: 'text' },
+  /** The real paths of the arguments that are named pipes. */
+  namedPipes: { tag: 90, type: 'text', isRepeated: true },
+} as const satisfies FieldTable;
+
+/** A client's request to run a command: its fields, with the resource request interpreted. */
+export interface Request extends Omit<FieldValues<typeof requestFields>, 'parent'> {
+  readonly command: Uint8Array;
+  readonly cpus: number;
+  /** Present if the job may be queued. Also holds its GPU request. */
+  readonly wait: Omit<QueueOptions, 'waitedMs'> | undefined;
+  /** The queued job that has started this command. */
+  readonly parent: QueueOptions['parent'];
 }
 
-/**
- * Decodes the payload of REQUEST, applying defaults for missing fields. Fails if it is malformed or
- * has no command.
- */
+const decodeRequestFields = createFieldDecoder(requestFields);
+
+/** Decodes the payload of REQUEST. Fails if it is malformed or has no command. */
 export function decodeRequest(bytes: Uint8Array): Result<Request> {
-  const fields = readFields(bytes);
+  const fields = decodeRequestFields(bytes);
   if (!fields.ok) return fields;
-  const { all, texts, number } = fields.value;
-  const command = all(requestTags.command)[0];
+  const { command, millicpus, gpus, gpuMemoryBytes, waitMs, parent } = fields.value;
   if (command === undefined) return { ok: false, reason: 'a request without a command' };
-  const [detached] = texts(requestTags.detached);
-  const limitMs = number(requestTags.waitMs);
-  const gpus = number(requestTags.gpus) ?? 0;
-  const gpuMemoryBytes = number(requestTags.gpuMemoryBytes) ?? 0;
-  const millicpus = number(requestTags.millicpus);
-  const parent = parseParent(texts(requestTags.parent)[0]);
+  const hasCpuRequest = millicpus !== undefined;
+  const cpus = hasCpuRequest ? millicpus / MILLICPUS_PER_CPU : 1;
   const wait =
-    limitMs !== undefined && toQueueOptions(gpus, gpuMemoryBytes, limitMs, millicpus !== undefined);
-  const stragglerMs = number(requestTags.stragglerMs) ?? 0;
-  const placeholders = texts(requestTags.placeholder);
-  const runtimeFiles = texts(requestTags.runtimeFile);
-  const namedPipes = texts(requestTags.namedPipe);
-  const localhostLists = texts(requestTags.localhost);
-  return {
-    ok: true,
-    value: {
-      command,
-      only: texts(requestTags.only),
-      exclude: texts(requestTags.exclude),
-      cpus: millicpus === undefined ? 1 : millicpus / MILLICPUS_PER_CPU,
-      memoryBytes: number(requestTags.memoryBytes) ?? 0,
-      session: number(requestTags.session) ?? 0,
-      verbosity: number(requestTags.verbosity) ?? 0,
-      requireCluster: number(requestTags.requireCluster) === 1,
-      remoteShell: texts(requestTags.remoteShell)[0] ?? 'ssh',
-      retries: number(requestTags.retries) ?? 0,
-      leaseMs: number(requestTags.leaseMs),
-      clientPidNamespace: number(requestTags.clientPidNamespace),
-      remoteShellEnvironment: texts(requestTags.remoteShellEnvironment),
-      clientPid: number(requestTags.clientPid) ?? 0,
-      directory: texts(requestTags.realDirectory)[0] ?? '',
-      nodeDirectories: texts(requestTags.nodeDirectory),
-      ...(localhostLists.length > 0 && { localhostLists }),
-      allowedPaths: texts(requestTags.allowedPath),
-      usesNodeSystem: number(requestTags.usesNodeSystem) === 1,
-      ...(number(requestTags.skipsMount) === 1 && { skipsMount: true }),
-      ...(number(requestTags.isLocalOnly) === 1 && { isLocalOnly: true }),
-      ...(wait && { wait }),
-      ...(parent && { parent }),
-      handsOverDetachedJob: number(requestTags.handsOverDetachedJob) === 1,
-      ...(detached !== undefined && { detached, jobAgeMs: number(requestTags.jobAgeMs) ?? 0 }),
-      isRecipe: number(requestTags.isRecipe) === 1,
-      allowsLocalFallback: number(requestTags.allowsLocalFallback) === 1,
-      isUnderMake: number(requestTags.isUnderMake) === 1,
-      ...(number(requestTags.isQueueOptional) === 1 && { isQueueOptional: true }),
-      expectedCpuMs: number(requestTags.expectedCpuMs),
-      ...(stragglerMs > 0 && { stragglerMs }),
-      ...(placeholders.length > 0 && { placeholders }),
-      localDescriptor: texts(requestTags.localDescriptor)[0],
-      ...(runtimeFiles.length > 0 && { runtimeFiles }),
-      runtimeSearchDirectory: texts(requestTags.runtimeSearchDirectory)[0],
-      ...(namedPipes.length > 0 && { namedPipes }),
-      stdinPath: all(requestTags.stdinPath)[0],
-      stdinCopy: all(requestTags.stdinCopy)[0],
-      ...(number(requestTags.isStdinOwnerOnly) === 1 && { isStdinOwnerOnly: true }),
-    },
-  };
+    waitMs === undefined ? undefined : toQueueOptions(gpus, gpuMemoryBytes, waitMs, hasCpuRequest);
+  return { ok: true, value: { ...fields.value, command, cpus, wait, parent: parseParent(parent) } };
 }

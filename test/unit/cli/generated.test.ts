@@ -1,10 +1,11 @@
 /**
- * Checks that the files generated from the command-line definitions are up to date. `npm run
- * generate` updates them.
+ * Checks that the files generated from the command-line and protocol definitions are up to date.
+ * `npm run generate` updates them.
  */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
+import { formatFieldEncoders } from '../../../tools/generate/c-fields.ts';
 import {
   formatHelpHeader,
   formatOptionTable,
@@ -20,6 +21,7 @@ const generators: Readonly<Record<string, (current: string) => string>> = {
   'native/client/options/option-table.generated.h': () => formatOptionTable(dsh, dshctl),
   'native/runner/help.generated.h': () => formatHelpHeader(dshexec),
   'native/common/session-variables.generated.h': () => formatSessionVariables(sessionVariables),
+  'native/common/fields.generated.h': formatFieldEncoders,
   'man/dsh.1': (page) => updateManual(page, dsh),
   'man/dshctl.1': (page) => updateManual(page, dshctl),
   'man/dshd.8': (page) => updateManual(page, dshd),

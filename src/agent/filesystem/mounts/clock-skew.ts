@@ -10,8 +10,7 @@
  * busy node that reads its clock late causes no warning.
  */
 import { describeSkew } from '../../../core/text/quantity.ts';
-import { commandTags } from '../../../core/wire/command.ts';
-import { readFields } from '../../../core/wire/field-list.ts';
+import { decodeCommandFields } from '../../../core/wire/command.ts';
 
 /**
  * The tolerated skew. A compiler can finish within this time, so a larger skew can make a new
@@ -44,6 +43,6 @@ export function checkClockSkew(
  * number only in that case.
  */
 function isOnNfs(encodedCommand: Uint8Array): boolean {
-  const fields = readFields(encodedCommand);
-  return fields.ok && (fields.value.number(commandTags.directoryInode) ?? 0) !== 0;
+  const fields = decodeCommandFields(encodedCommand);
+  return fields.ok && fields.value.directoryInode !== 0;
 }

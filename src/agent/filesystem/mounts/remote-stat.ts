@@ -2,7 +2,7 @@
  * Queries a remote node's directories and mounts. Each query is a _directory check_, a special
  * command that the runner executes itself (`native/runner/launch/directory-check.h`).
  */
-import { commandTags } from '../../../core/wire/command.ts';
+import { commandFields } from '../../../core/wire/command.ts';
 import { encodeFields } from '../../../core/wire/field-list.ts';
 import { encodeFileReport } from '../../../core/wire/file-report.ts';
 import type { Channel } from '../../transport/channel.ts';
@@ -86,17 +86,15 @@ function runDirectoryCheck(
     ctimeNs: 0n,
     path: sentinelPath,
   } as const;
-  const command = encodeFields([
-    [commandTags.argument, path],
-    [commandTags.argument, sentinelName],
-    [commandTags.directory, '/'],
-    [commandTags.umask, 0o022],
-    [commandTags.devNull, 0b101], // stdin and stderr
-    [commandTags.timeoutMs, TIMEOUT_MS],
-    [commandTags.coherenceMs, sentinelName ? VISIBILITY_TIMEOUT_MS : undefined],
-    [commandTags.argumentFile, sentinelName ? encodeFileReport(expectedFile) : undefined],
-    [commandTags.directoryCheck, 1],
-  ]);
+  const command = encodeFields(commandFields, {
+    arguments: sentinelName === undefined ? [path] : [path, sentinelName],
+    directory: '/',
+    nullDevices: 0b101, // stdin and stderr
+    timeoutMs: TIMEOUT_MS,
+    coherenceMs: sentinelName ? VISIBILITY_TIMEOUT_MS : undefined,
+    argumentFiles: sentinelName ? [encodeFileReport(expectedFile)] : [],
+    isDirectoryCheck: true,
+  });
   return new Promise((resolve, reject) => {
     let output = '';
     const onLost = (): void => reject(new Error('the connection was lost'));

@@ -4,8 +4,7 @@
  * restriction while the command runs.
  */
 import { basename, dirname, normalize, resolve } from 'node:path';
-import { commandTags } from '../../../core/wire/command.ts';
-import { readFields } from '../../../core/wire/field-list.ts';
+import { decodeCommandFields } from '../../../core/wire/command.ts';
 import { relocations, type Rule, toRules } from './export-rules.ts';
 
 /** The properties of a command that its rules depend on. */
@@ -29,15 +28,15 @@ const otherVariable = /^(?:PATH|ZDOTDIR|KRB5CCNAME|XDG_RUNTIME_DIR)$/;
 
 /** Extracts the context from the payload of START. */
 export function readCommandContext(command: Uint8Array, directory: string): CommandContext {
-  const fields = readFields(command);
-  const { all, texts, number } = fields.ok ? fields.value : noFields;
+  const fields = decodeCommandFields(command);
+  const { arguments: argv, environment, umask } = fields.ok ? fields.value : noFields;
   const variables: Record<string, string> = {};
-  for (const entry of texts(commandTags.environment)) {
+  for (const bytes of environment) {
+    const entry = utf8Decoder.decode(bytes);
     const name = entry.slice(0, entry.indexOf('='));
     if (treeVariable.test(name) || otherVariable.test(name) || Object.hasOwn(relocations, name))
       variables[name] = entry.slice(name.length + 1);
   }
-  const argv = all(commandTags.argument);
   const words = argv.slice(0, 4).map((each) => Buffer.from(each).toString());
   return {
     directory,
@@ -45,11 +44,12 @@ export function readCommandContext(command: Uint8Array, directory: string): Comm
     variables,
     programDirectory: words[0]?.includes('/') ? dirname(resolve(directory, words[0])) : undefined,
     isJupyter: words.some((each) => each.includes('jupyter')),
-    hasPrivateUmask: ((number(commandTags.umask) ?? 0) & 0o044) === 0o044,
+    hasPrivateUmask: (umask & 0o044) === 0o044,
   };
 }
 
-const noFields = { all: () => [], texts: () => [], number: () => undefined };
+const noFields = { arguments: [], environment: [], umask: 0 };
+const utf8Decoder = new TextDecoder();
 
 /**
  * Returns a command's grants.

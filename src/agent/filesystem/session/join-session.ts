@@ -1,5 +1,5 @@
 /** Manages one command's use of a file forwarding session, from its grants to its fence. */
-import type { LaunchParameters } from '../../../core/wire/launch-parameters.ts';
+import type { LaunchParameters } from '../../../core/wire/command.ts';
 import type { FileEvent } from './file-server-process.ts';
 import { awaitFence, createFencer, type Fence, type Fencer } from './fence.ts';
 import type { CommandRules } from '../policy/export-policy.ts';

@@ -1,7 +1,7 @@
 /** Tests commands that the runner runs on a pseudoterminal. */
 import { constants } from 'node:os';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { MODES_BYTES } from '../../../../src/core/wire/command.ts';
+import { MODES_BYTES } from '../../../../src/core/wire/frame.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 import { createLivenessPipe } from '../../../fixtures/liveness-pipe.ts';
 import { startRunner, type TestJob, type TestRunner, toBytes } from '../../../fixtures/runner.ts';

@@ -1,7 +1,7 @@
 /** Tests the field lists of START and REQUEST. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { MODES_BYTES } from '../../../../src/core/wire/command.ts';
+import { MODES_BYTES } from '../../../../src/core/wire/frame.ts';
 import { decodeRequest } from '../../../../src/core/wire/request.ts';
 import { encodeRequest } from '../../../fixtures/encode-request.ts';
 import { decodeCommand, encodeCommand } from '../../../fixtures/wire/command-codec.ts';
@@ -80,7 +80,7 @@ describe('field lists', () => {
   it('carry a request', () => {
     fc.assert(
       fc.property(request, (sent) => {
-        expect(decodeRequest(encodeRequest(sent))).toEqual({ ok: true, value: sent });
+        expect(decodeRequest(encodeRequest(sent))).toMatchObject({ ok: true, value: sent });
       }),
     );
   });

@@ -4,8 +4,7 @@
 #include <string.h>
 
 #include "bytes.h"
-
-enum { FIELD_HEADER_BYTES = 6 };
+#include "fields.generated.h"
 
 void put_bytes(struct buffer *buffer, uint16_t tag, const void *value, size_t length)
 {
@@ -18,20 +17,15 @@ void put_bytes(struct buffer *buffer, uint16_t tag, const void *value, size_t le
 
 void put_text(struct buffer *buffer, uint16_t tag, const char *text)
 {
-	put_bytes(buffer, tag, text, strlen(text));
+	if (text != NULL)
+		put_bytes(buffer, tag, text, strlen(text));
 }
 
 void put_number(struct buffer *buffer, uint16_t tag, uint64_t value)
 {
-	uint8_t bytes[8];
+	uint8_t bytes[FIELD_NUMBER_BYTES];
 	write_u64(bytes, value);
 	put_bytes(buffer, tag, bytes, sizeof bytes);
-}
-
-void put_nonzero_number(struct buffer *buffer, uint16_t tag, uint64_t value)
-{
-	if (value != 0)
-		put_number(buffer, tag, value);
 }
 
 size_t open_field(struct buffer *buffer, uint16_t tag)

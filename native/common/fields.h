@@ -9,12 +9,10 @@
 
 /* Appends a field with `length` bytes. */
 void put_bytes(struct buffer *buffer, uint16_t tag, const void *value, size_t length);
-/* Appends a field with a string, without its NUL. */
+/* Appends a field with a string, without its NUL. Appends nothing if `text` is NULL. */
 void put_text(struct buffer *buffer, uint16_t tag, const char *text);
 /* Appends a field with a 64-bit big-endian integer. */
 void put_number(struct buffer *buffer, uint16_t tag, uint64_t value);
-/* Like put_number, but appends nothing if `value` is 0. */
-void put_nonzero_number(struct buffer *buffer, uint16_t tag, uint64_t value);
 /*
  * Starts a field whose value is everything appended until close_field. Returns the offset to pass to
  * close_field.
