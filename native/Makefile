@@ -1,6 +1,6 @@
 # Builds the native programs: the client (client/), the runner (runner/), the remote filesystem (fs/, broker/), the
 # transport (transport/), the Node.js launcher (launcher/) and the build hook (hook/), with their shared
-# code (common/). They need gcc 10 or clang 14, glibc 2.28 or musl, and the headers of Linux 4.18.
+# code (common/, recipe/). They need gcc 10 or clang 14, glibc 2.28 or musl, and the headers of Linux 4.18.
 #
 #   make -C native                  build the programs in build/native
 #   make -C native STATIC=          link dynamically against the system's C library
@@ -100,13 +100,13 @@ $(PROGRAMS) $(OUTPUT)/fuzz-frames $(OUTPUT)/fuzz-server:
 LIBDL = $(filter /%,$(shell $(CC) -print-file-name=libdl.so.2))
 $(OUTPUT)/dsh-hook.so: $(HOOK) $(wildcard hook/*.h recipe/*.h) Makefile
 	@mkdir -p $(@D)
-	$(CC) -O2 -g -std=c11 -iquote common -iquote client -iquote . -D_GNU_SOURCE -U_FORTIFY_SOURCE $(WARNINGS) \
+	$(CC) -O2 -g -std=c11 -iquote common -iquote . -D_GNU_SOURCE -U_FORTIFY_SOURCE $(WARNINGS) \
 		-fstack-protector-strong -fPIC -fvisibility=hidden -shared -nostdlib $(RELRO) \
 		-o $@ $(HOOK) -lgcc -Wl,--no-as-needed $(LIBDL)
 
 $(OUTPUT)/fs/%.o $(OUTPUT)/broker/%.o: OPTIONS += -iquote fs -iquote .
 $(OUTPUT)/runner/%.o: OPTIONS += -iquote runner
-$(OUTPUT)/recipe/%.o $(OUTPUT)/musl/recipe/%.o $(OUTPUT)/client/%.o $(OUTPUT)/musl/client/%.o: OPTIONS += -iquote client -iquote .
+$(OUTPUT)/client/%.o $(OUTPUT)/musl/client/%.o: OPTIONS += -iquote client -iquote .
 
 define COMPILE
 	@mkdir -p $(@D)
@@ -152,7 +152,7 @@ $(OUTPUT)/dsh-files-breakpoints: ../test/native/fs/server/breakpoints.c $(REMOTE
 # Prints one line for each program, for tools/ci/check-layers.mjs.
 list-sources:
 	@printf '%s\n' '$(CLIENT)' '$(HOOK)' '$(LAUNCHER)' '$(TRANSPORT)' '$(RUNNER)' '$(REMOTE_FS)'
-$(OUTPUT)/hook/%.o: OPTIONS += -iquote client -iquote . -U_FILE_OFFSET_BITS
+$(OUTPUT)/hook/%.o: OPTIONS += -iquote . -U_FILE_OFFSET_BITS
 
 clean:
 	rm -rf $(BUILD)

@@ -72,8 +72,9 @@ static enum relay_result run_via_agent(struct relay *relay, const struct request
 }
 
 static void run(const struct options *options, const struct job_launch *job, const struct history *history,
-                struct outcome *outcome)
+                struct progress *progress)
 {
+	struct outcome *outcome = &progress->outcome;
 	static struct request request;
 	static struct relay relay;
 	static struct stdio_setup stdio;
@@ -108,11 +109,16 @@ static void run(const struct options *options, const struct job_launch *job, con
 		.stdio = &stdio,
 		.terminal = &terminal,
 		.signals = &signals,
+		.progress = progress,
 	};
 	enum relay_result result =
 		options->should_measure_locally ? RELAY_RUN_LOCAL : run_via_agent(&relay, &request, outcome);
-	if (result == RELAY_RUN_LOCAL)
-		run_local(&relay, outcome);
+	if (result == RELAY_RUN_LOCAL) {
+		struct local_command command = {options,  stdio.closed, &signals,
+		                                progress, &relay.link,  relay.is_placed_locally};
+		report_start(progress, relay.node, 0);
+		run_local(&command, outcome);
+	}
 	if (result != RELAY_FINISHED)
 		return;
 	/* Close the agent's socket, so that a descriptor is free for the coherence barrier. */
@@ -137,19 +143,20 @@ static void refuse_process_substitution(const struct options *options, struct ou
 
 int main(int argc, char *argv[])
 {
-	static struct outcome foreground_outcome;
+	static struct progress unshared_progress;
 	static struct history history;
-	struct outcome *outcome = &foreground_outcome;
+	struct progress *progress = &unshared_progress;
 	run_build_if_requested(argv);
 	if (strcmp(argv[0], SERVICE_STARTER_NAME) == 0) {
 		open_job_directory(PRIVATE_CREATE);
-		start_job_service(outcome);
-		outcome_exit(outcome);
+		start_job_service(&progress->outcome);
+		outcome_exit(&progress->outcome);
 	}
 	bool is_recipe = strcmp(argv[0], RECIPE_CLIENT_NAME) == 0;
 	bool is_supervisor = argc == 2 && strcmp(argv[0], JOB_SUPERVISOR_NAME) == 0;
-	const struct job_launch *job = is_supervisor ? supervise_job(argv[1], &outcome) : NULL;
-	const struct options *options = is_recipe     ? prepare_recipe(argv + 1, &history)
+	const struct job_launch *job = is_supervisor ? supervise_job(argv[1], &progress) : NULL;
+	struct outcome *outcome = &progress->outcome;
+	const struct options *options = is_recipe     ? prepare_recipe(argv + 1, &history, progress)
 	                                : job != NULL ? read_options(job->argc, job->argv)
 	                                              : read_options(argc, argv);
 	if (job == NULL && (options->is_detached || options->detach_node != NULL))
@@ -159,9 +166,9 @@ int main(int argc, char *argv[])
 	lock_installation();
 	if (options->is_detached && job == NULL)
 		submit_job(options);
-	run(options, job, &history, outcome);
+	run(options, job, &history, progress);
 	if (options->is_recipe)
-		finish_recipe(options, &history, outcome);
+		finish_recipe(options, &history, progress);
 	add_not_found_hint(options->command, outcome);
 	outcome_exit(outcome);
 }

@@ -9,10 +9,10 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "agent/agent-socket.h"
-
 /* The size of the file's header, which holds the local slots (recipe/local-slots.h). */
 enum { HISTORY_HEADER_BYTES = 512 };
+/* Enough for the path of the agent's socket with a suffix. */
+enum { HISTORY_PATH_BYTES = 128 };
 
 /* What an entry says about its commands. */
 enum history_state {
@@ -42,7 +42,7 @@ struct history_entry {
 /* One key's place in the table. */
 struct history {
 	/* Empty if there is no table. */
-	char path[SOCKET_PATH_BYTES + 16];
+	char path[HISTORY_PATH_BYTES];
 	off_t offset;
 	/* The entry as it was last read or written. */
 	struct history_entry entry;

@@ -76,15 +76,15 @@ void await_first_measurement(struct history *history)
 	}
 }
 
-void record_run(struct history *history, const struct outcome *outcome)
+void record_run(struct history *history, bool has_succeeded, uint64_t cpu_ms, uint32_t run_ms)
 {
 	struct history_entry *entry = &history->entry;
 	if (!history_reload(history) || entry->state == HISTORY_PINNED || entry->state == HISTORY_RECURSIVE)
 		return;
-	if (outcome->kind == OUTCOME_EXITED && outcome->value == 0) {
+	if (has_succeeded) {
 		uint64_t weight = entry->state == HISTORY_MEASURED ? HISTORY_WEIGHT : 0;
-		entry->cpu_ms = clamp_ms((weight * entry->cpu_ms + outcome->cpu_ms) / (weight + 1));
-		entry->run_ms = outcome->run_ms > 0 ? outcome->run_ms : entry->run_ms;
+		entry->cpu_ms = clamp_ms((weight * entry->cpu_ms + cpu_ms) / (weight + 1));
+		entry->run_ms = run_ms > 0 ? run_ms : entry->run_ms;
 		history_mark(history, HISTORY_MEASURED);
 	} else if (entry->state == HISTORY_MEASURING) {
 		history_mark(history, HISTORY_EMPTY);

@@ -7,7 +7,6 @@
 
 #include "build-context.h"
 #include "history-table.h"
-#include "process/outcome.h"
 
 /* The expected cost of a recipe command. */
 enum recipe_cost {
@@ -39,7 +38,7 @@ enum recipe_cost recipe_cost(const struct history_entry *entry, struct recipe_tr
  * starts at once would count as long.
  */
 void await_first_measurement(struct history *history);
-/* Adds a run to the history, unless it has failed and so may have ended early. */
-void record_run(struct history *history, const struct outcome *outcome);
+/* Adds a run to the history, unless it has failed and so may have ended early. `run_ms` is 0 if unknown. */
+void record_run(struct history *history, bool has_succeeded, uint64_t cpu_ms, uint32_t run_ms);
 
 #endif

@@ -5,7 +5,7 @@
 import type { CommandUnknownOpts } from '@commander-js/extra-typings';
 import { formatCompletion, type Shell } from '../cli/completion/script.ts';
 import { connectDaemon } from '../system/control-client.ts';
-import { print, printLines } from './output.ts';
+import { print } from './output.ts';
 
 /** A user is waiting at the prompt, so a stalled daemon must not block for long. */
 const CANDIDATES_TIMEOUT_MS = 2000;
@@ -16,16 +16,16 @@ export function printScript(shell: Shell, dshctl: CommandUnknownOpts): void {
   print(formatCompletion(shell, dshctl));
 }
 
-/** Prints all node names or all job IDs, one per line. Prints nothing if no daemon is running. */
-export async function printCandidates(kind: 'nodes' | 'jobs'): Promise<void> {
+/** Returns all node names or all job IDs, or none if no daemon is running. Exits if the daemon stalls. */
+export async function listCandidates(kind: 'nodes' | 'jobs'): Promise<string[]> {
   setTimeout(() => process.exit(1), CANDIDATES_TIMEOUT_MS).unref();
   const daemon = await connectDaemon();
-  if (!daemon) return;
+  if (!daemon) return [];
   try {
-    if (kind === 'nodes') return printLines((await daemon.nodes()).map(({ name }) => name));
+    if (kind === 'nodes') return (await daemon.nodes()).map(({ name }) => name);
     const { listJobs } = await import('./jobs/list.ts');
     const jobs = await listJobs(daemon, { sinceMs: 0, limit: FINISHED_CANDIDATES_MAX });
-    printLines([...new Set(jobs.map(({ id }) => id.replace(/_\[.*/, '')))]);
+    return [...new Set(jobs.map(({ id }) => id.replace(/_\[.*/, '')))];
   } finally {
     daemon.close();
   }

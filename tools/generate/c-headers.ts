@@ -4,7 +4,7 @@ import { formatHeaderFile, quote } from './c-syntax.ts';
 import { renderHelp } from './help-text.ts';
 
 /** Returns the contents of `native/client/options/option-table.generated.h`. */
-export function formatOptionTable(dsh: CommandSpec, dshctl: CommandSpec): string {
+export function formatOptionTable(dsh: CommandSpec): string {
   return formatHeaderFile(
     'DSH_OPTION_TABLE_H',
     `#include <getopt.h>
@@ -25,8 +25,6 @@ static const struct option_spec {
 \tconst char *const *choices;
 } option_table[OPTION_COUNT] = {
 ${dsh.options.map(formatOptionRow).join('')}};
-
-static const char *const dshctl_commands[] = ${formatList(dshctl.commands.map(({ name }) => name))};
 
 ${formatHelpMacro(dsh)}`,
   );

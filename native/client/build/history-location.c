@@ -6,6 +6,7 @@
 
 #include "options/option-values.h"
 #include "private-directory.h"
+#include "agent/agent-socket.h"
 
 static bool open_persistent_table(struct history *history, uint64_t key, bool is_signature)
 {

@@ -14,12 +14,8 @@
 #include "recipe/build-log.h"
 #include "clock.h"
 #include "diagnostic.h"
-#include "environment.h"
 #include "local-rules.h"
 #include "recipe/local-slots.h"
-#include "memory.h"
-#include "path-search.h"
-#include "recipe/programs.h"
 #include "recipe/recipe-costs.h"
 #include "process/signals.h"
 #include "stragglers.h"
@@ -29,8 +25,6 @@ static struct {
 	pid_t tool_pid;
 	/* Why the command runs locally if it does, for the build log. */
 	const char *local_reason;
-	/* The remote node of the last attempt, or NULL. */
-	const char *node;
 } recipe;
 
 struct options *read_recipe_options(char *argv[])
@@ -95,7 +89,7 @@ static void prepare_submission(struct options *options, const struct history *hi
 	options->straggler_ms = find_straggler_ms(options->command);
 }
 
-const struct options *prepare_recipe(char *argv[], struct history *history)
+const struct options *prepare_recipe(char *argv[], struct history *history, struct progress *progress)
 {
 	struct build_context *build = &recipe.build;
 	if (argv[0] == NULL || !take_build_context(build))
@@ -104,7 +98,7 @@ const struct options *prepare_recipe(char *argv[], struct history *history)
 		fcntl(build->ninja_stderr, F_SETFD, FD_CLOEXEC);
 	struct options *options = read_recipe_options(argv);
 	struct recipe_traits traits = find_recipe_traits(argv);
-	options->build = build;
+	progress->build = build;
 	recipe.tool_pid = getppid();
 	log_submission(argv);
 	build->enclosing_recipe = recipe_key(build, argv, environ);
@@ -115,27 +109,12 @@ const struct options *prepare_recipe(char *argv[], struct history *history)
 	return options;
 }
 
-bool pass_build_hook(const struct build_context *build, const char *program)
-{
-	char path[PATH_MAX];
-	if (!find_executable(program, getenv("PATH"), path) || !inspect_executable(path).accepts_hook)
-		return false;
-	char **storage = allocate(measure_build_environment(build, environ), sizeof *storage);
-	environ = add_build_context(build, true, environ, storage);
-	return true;
-}
-
-void report_recipe_start(const char *node)
-{
-	recipe.node = node != NULL && strcmp(node, host_name()) != 0 ? node : NULL;
-	log_build_event(&recipe.build, "start %s", recipe.node != NULL ? node : "");
-}
-
 static void record_cost(const struct options *options, struct history *history, const struct outcome *outcome)
 {
-	if (!options->should_measure_locally && outcome->kind == OUTCOME_EXITED && outcome->value == 0)
+	bool has_succeeded = outcome->kind == OUTCOME_EXITED && outcome->value == 0;
+	if (!options->should_measure_locally && has_succeeded)
 		record_straggler(options->command, clamp_ms(outcome->cpu_ms), history->entry.cpu_ms);
-	record_run(history, outcome);
+	record_run(history, has_succeeded, outcome->cpu_ms, outcome->run_ms);
 	/* On a remote node, the background processes would be killed when the recipe command exits. */
 	if (outcome->has_background_processes || outcome->needs_local_node)
 		history_mark(history, HISTORY_PINNED);
@@ -143,30 +122,32 @@ static void record_cost(const struct options *options, struct history *history, 
 		recipe.local_reason = "pinned";
 }
 
-static void report_outcome(const struct outcome *outcome)
+static void report_outcome(const struct progress *progress)
 {
+	const struct outcome *outcome = &progress->outcome;
 	bool has_failed = outcome->kind != OUTCOME_EXITED || outcome->value != 0;
 	log_build_event(&recipe.build, "finish %d %" PRIu64 " %s", has_failed, outcome->cpu_ms,
 	                recipe.local_reason);
-	if (recipe.node == NULL || !has_failed)
+	if (!is_remote_attempt(progress) || !has_failed)
 		return;
 	if (outcome->kind == OUTCOME_EXITED)
-		print_diagnostic("recipe failed on %s with status %d", recipe.node, outcome->value);
+		print_diagnostic("recipe failed on %s with status %d", progress->node, outcome->value);
 	/* These signals stop a whole build. */
 	else if (outcome->kind == OUTCOME_SIGNALED && outcome->value != SIGINT && outcome->value != SIGTERM &&
 	         outcome->value != SIGHUP && outcome->value != SIGQUIT && outcome->value != SIGPIPE)
-		print_diagnostic("recipe failed on %s: %s", recipe.node, strsignal(outcome->value));
+		print_diagnostic("recipe failed on %s: %s", progress->node, strsignal(outcome->value));
 }
 
 _Noreturn void finish_recipe(const struct options *options, struct history *history,
-                             const struct outcome *outcome)
+                             const struct progress *progress)
 {
+	const struct outcome *outcome = &progress->outcome;
 	history_reload(history);
 	if (history->entry.state == HISTORY_RECURSIVE)
 		recipe.local_reason = "recursive";
 	else
 		record_cost(options, history, outcome);
-	report_outcome(outcome);
+	report_outcome(progress);
 	if (outcome->kind != OUTCOME_LOST)
 		outcome_exit(outcome);
 	/*

@@ -23,6 +23,7 @@
 #include "recipe/programs.h"
 #include "recipe-client.h"
 #include "supervisor.h"
+#include "local/run-local.h"
 
 /* LD_PRELOAD cannot quote its separators, so a path that has one is replaced by a link beside the history. */
 static bool find_hook(const struct history *history, char path[PATH_MAX])

@@ -24,15 +24,8 @@ enum {
 	RECONNECT_DELAY_MS = 1000,
 };
 
-/* Written by the client, which then sends the supervisor SIGUSR1. */
-static struct {
-	char node[MESSAGE_BYTES_MAX + 1];
-	uint32_t pid;
-	bool is_disconnected;
-	uint64_t cpu_ms, peak_memory_bytes;
-	struct outcome outcome;
-} * shared;
-
+/* Written by the client. */
+static struct progress *shared;
 static struct job_launch launch;
 static struct job_log job_log;
 static FILE *service;
@@ -42,32 +35,6 @@ static int output[2], requests[2], responses[2];
 static pid_t supervisor, client;
 static int client_status;
 static bool has_client_exited, is_shutting_down;
-
-void report_job_start(const char *node, uint32_t pid)
-{
-	if (shared == NULL)
-		return;
-	snprintf(shared->node, sizeof shared->node, "%s", node);
-	shared->pid = pid;
-	report_job_connection(true);
-}
-
-void report_job_connection(bool is_connected)
-{
-	if (shared == NULL || getppid() != supervisor)
-		return;
-	shared->is_disconnected = !is_connected;
-	kill(supervisor, SIGUSR1);
-}
-
-void report_job_usage(uint64_t cpu_ms, uint64_t peak_memory_bytes)
-{
-	if (shared == NULL)
-		return;
-	shared->cpu_ms = cpu_ms;
-	shared->peak_memory_bytes = peak_memory_bytes;
-	report_job_connection(!shared->is_disconnected);
-}
 
 static void put_result(const struct outcome *outcome)
 {
@@ -99,7 +66,7 @@ static void send_report(void)
 		fprintf(service, "\"channel\":[%d,%d],", requests[0], responses[1]);
 	if (shared->peak_memory_bytes > 0)
 		fprintf(service, "\"usage\":{\"cpuMs\":%" PRIu64 ",\"peakMemoryBytes\":%" PRIu64 "},",
-		        shared->cpu_ms, shared->peak_memory_bytes);
+		        shared->outcome.cpu_ms, shared->peak_memory_bytes);
 	if (has_client_exited)
 		put_result(&shared->outcome);
 	fprintf(service, "\"pid\":%u,\"isDisconnected\":%d,\"isLogIncomplete\":%d}\n", shared->pid,
@@ -197,6 +164,7 @@ static int set_up_supervisor(const char *task)
 	if (shared == MAP_FAILED || signals < 0 || pipe(output) < 0 || pipe(requests) < 0 ||
 	    pipe(responses) < 0)
 		_exit(1);
+	shared->supervisor = supervisor;
 	set_nonblocking(output[0]);
 	return signals;
 }
@@ -239,7 +207,7 @@ _Noreturn static void finish_supervision(char *next_task)
 	_exit(0);
 }
 
-const struct job_launch *supervise_job(const char *task, struct outcome **outcome)
+const struct job_launch *supervise_job(const char *task, struct progress **progress)
 {
 	int signals = set_up_supervisor(task);
 	char *body = wait_for_response(signals);
@@ -252,7 +220,7 @@ const struct job_launch *supervise_job(const char *task, struct outcome **outcom
 		sleep(1);
 	if (client == 0) {
 		set_up_client();
-		*outcome = &shared->outcome;
+		*progress = shared;
 		return &launch;
 	}
 	send_report();

@@ -7,16 +7,12 @@
 #define DSH_JOB_SUPERVISOR_H
 
 #include "job-launch.h"
+#include "process/progress.h"
 
 /* Under this name, the client is a supervisor. Its argument is the task's number. */
 #define JOB_SUPERVISOR_NAME "dsh-job"
 
-/* Runs the supervisor. Returns only in the client, with `*outcome` pointing to memory that both share. */
-const struct job_launch *supervise_job(const char *task, struct outcome **outcome);
-
-/* In a job's client, these report to the supervisor. `pid` is 0 for a local command. */
-void report_job_start(const char *node, uint32_t pid);
-void report_job_connection(bool is_connected);
-void report_job_usage(uint64_t cpu_ms, uint64_t peak_memory_bytes);
+/* Runs the supervisor. Returns only in the client, with `*progress` pointing to memory that both share. */
+const struct job_launch *supervise_job(const char *task, struct progress **progress);
 
 #endif

@@ -13,13 +13,16 @@
 
 #include "clock.h"
 #include "descendants.h"
-#include "detach/job-supervisor.h"
 #include "installation.h"
 #include "options/hints.h"
 #include "program.h"
-#include "build/recipe-client.h"
 #include "resource-locks.h"
 #include "usage.h"
+#include "agent/agent-socket.h"
+#include "memory.h"
+#include "path-search.h"
+#include "recipe/programs.h"
+#include "streams/stdio-setup.h"
 
 /* Stands in for "no timeout": 35 years. */
 #define TIMEOUT_MS_MAX (UINT64_C(1) << 40)
@@ -35,12 +38,22 @@ enum {
 	KILL_WAIT_MS = 250,
 };
 
-static void exec_command(const struct relay *relay, struct outcome *outcome)
+bool pass_build_hook(const struct build_context *build, const char *program)
+{
+	char path[PATH_MAX];
+	if (!find_executable(program, getenv("PATH"), path) || !inspect_executable(path).accepts_hook)
+		return false;
+	char **storage = allocate(measure_build_environment(build, environ), sizeof *storage);
+	environ = add_build_context(build, true, environ, storage);
+	return true;
+}
+
+static void exec_command(const struct local_command *command, struct outcome *outcome)
 {
 	struct failure failure;
-	const struct options *options = relay->options;
+	const struct options *options = command->options;
 	for (int descriptor = 0; descriptor <= STDERR_FILENO; descriptor += 1)
-		if (descriptor_mask_has(relay->stdio->closed, descriptor))
+		if (descriptor_mask_has(command->closed, descriptor))
 			close(descriptor);
 	/* Close stdin first, so that /dev/null is opened as descriptor 0. */
 	if (options->has_null_stdin)
@@ -50,9 +63,9 @@ static void exec_command(const struct relay *relay, struct outcome *outcome)
 		return;
 	}
 	if (options->is_recipe)
-		pass_build_hook(options->build, options->command[0]);
+		pass_build_hook(command->progress->build, options->command[0]);
 	limit_memory(options->memory_limit);
-	signals_unblock(relay->signals);
+	signals_unblock(command->signals);
 	exec_program(options->command, &failure);
 	outcome_exec_failed(outcome, &failure);
 }
@@ -176,12 +189,13 @@ static bool is_in_callers_group(void)
 }
 
 /* Forks and executes the command. Returns false and sets `outcome` if the fork fails. */
-static bool spawn_command(struct process_tree *tree, const struct relay *relay, struct outcome *outcome)
+static bool spawn_command(struct process_tree *tree, const struct local_command *command,
+                          struct outcome *outcome)
 {
 	struct sigaction old_action, default_action = {.sa_handler = SIG_DFL};
 	/* If the caller ignores SIGCHLD, the kernel would reap the child before dsh could. */
 	sigaction(SIGCHLD, &default_action, &old_action);
-	tree->signals = relay->signals->watched;
+	tree->signals = command->signals->watched;
 	sigaddset(&tree->signals, SIGCHLD);
 	sigprocmask(SIG_BLOCK, &tree->signals, NULL);
 	/*
@@ -196,21 +210,21 @@ static bool spawn_command(struct process_tree *tree, const struct relay *relay, 
 	if (tree->command_pid == 0) {
 		/* dsh cannot forward SIGKILL, so have the kernel kill the command when dsh dies. */
 		prctl(PR_SET_PDEATHSIG, SIGKILL);
-		if (relay->options->is_detached)
+		if (command->options->is_detached)
 			setpgid(0, 0);
 		sigaction(SIGCHLD, &old_action, NULL);
-		exec_command(relay, outcome);
-		if (!relay->options->is_recipe)
-			add_not_found_hint(relay->options->command, outcome);
+		exec_command(command, outcome);
+		if (!command->options->is_recipe)
+			add_not_found_hint(command->options->command, outcome);
 		outcome_exit(outcome);
 	}
 	if (tree->command_pid < 0) {
-		outcome_not_started(outcome, "%s: %s", relay->options->command[0], strerror(errno));
+		outcome_not_started(outcome, "%s: %s", command->options->command[0], strerror(errno));
 		return false;
 	}
 	tree->root_pid = has_no_children ? getpid() : tree->command_pid;
-	tree->signal_target = relay->options->is_detached ? -tree->command_pid : tree->command_pid;
-	if (relay->options->is_detached)
+	tree->signal_target = command->options->is_detached ? -tree->command_pid : tree->command_pid;
+	if (command->options->is_detached)
 		setpgid(tree->command_pid, 0);
 	/*
 	 * Leave the caller's process group. If dsh stayed in it, a signal sent to that group would reach the
@@ -222,12 +236,12 @@ static bool spawn_command(struct process_tree *tree, const struct relay *relay, 
 	 * Close inherited descriptors, so that a pipe's other end notices when the command closes its copy. The
 	 * recipe client saves that time, because make waits for its exit anyway.
 	 */
-	for (int descriptor = 0; !relay->options->is_recipe && descriptor < AGENT_SOCKET_DESCRIPTOR_MIN;
+	for (int descriptor = 0; !command->options->is_recipe && descriptor < AGENT_SOCKET_DESCRIPTOR_MIN;
 	     descriptor += 1)
-		if (descriptor != relay->link.input)
+		if (descriptor != command->link->input)
 			close(descriptor);
 	/* Closing the descriptors also released the lock from lock_installation, so take that lock again. */
-	if (!relay->options->is_recipe)
+	if (!command->options->is_recipe)
 		lock_installation();
 	return true;
 }
@@ -246,31 +260,32 @@ static void kill_on_death(const int pipe_ends[2], pid_t target)
 }
 
 /* Waits for the command, and reports a detached job's usage meanwhile. Returns false at the time limit. */
-static bool wait_for_command(struct process_tree *tree, const struct options *options)
+static bool wait_for_command(struct process_tree *tree, const struct local_command *command)
 {
+	const struct options *options = command->options;
 	int64_t deadline_ms =
 		now_ms() + (int64_t)(options->timeout_ms > 0 ? options->timeout_ms : TIMEOUT_MS_MAX);
 	while (options->is_detached && ms_until(deadline_ms) > USAGE_INTERVAL_MS) {
 		if (wait_for_exit(tree, false, now_ms() + USAGE_INTERVAL_MS))
 			return true;
 		usage_sample(&tree->usage);
-		report_job_usage(usage_cpu_ms(&tree->usage), tree->usage.peak_memory_bytes);
+		report_usage(command->progress, usage_cpu_ms(&tree->usage), tree->usage.peak_memory_bytes);
 	}
 	return wait_for_exit(tree, false, deadline_ms);
 }
 
-static void run_supervised(const struct relay *relay, struct outcome *outcome)
+static void run_supervised(const struct local_command *command, struct outcome *outcome)
 {
 	struct process_tree tree = {0};
 	int64_t start_ms = now_ms();
-	if (!spawn_command(&tree, relay, outcome))
+	if (!spawn_command(&tree, command, outcome))
 		return;
 	/* A detached job's children would otherwise keep running unlisted, and next to its retry. */
 	int lifeline[2];
-	bool has_lifeline = relay->options->is_detached && pipe2(lifeline, O_CLOEXEC) == 0;
+	bool has_lifeline = command->options->is_detached && pipe2(lifeline, O_CLOEXEC) == 0;
 	if (has_lifeline)
 		kill_on_death(lifeline, tree.signal_target);
-	if (wait_for_command(&tree, relay->options)) {
+	if (wait_for_command(&tree, command)) {
 		outcome->has_background_processes = waitpid(-1, NULL, WNOHANG) == 0;
 		bool is_signaled = WIFSIGNALED(tree.status);
 		outcome->kind = is_signaled ? OUTCOME_SIGNALED : OUTCOME_EXITED;
@@ -281,8 +296,7 @@ static void run_supervised(const struct relay *relay, struct outcome *outcome)
 	}
 	if (has_lifeline)
 		kill_on_death(lifeline, 0);
-	outcome->cpu_ms = usage_cpu_ms(&tree.usage);
-	report_job_usage(outcome->cpu_ms, tree.usage.peak_memory_bytes);
+	report_usage(command->progress, usage_cpu_ms(&tree.usage), tree.usage.peak_memory_bytes);
 	outcome->run_ms = clamp_ms((uint64_t)(now_ms() - start_ms));
 }
 
@@ -309,26 +323,24 @@ static void send_outcome(struct link *link, const struct outcome *outcome)
  * an interactive shell must lead its own process group, or programs such as timeout(1) lose the terminal. So
  * dsh replaces itself with such a command, unless an option requires supervision.
  */
-static bool needs_supervision(const struct relay *relay)
+static bool needs_supervision(const struct local_command *command)
 {
-	const struct options *options = relay->options;
+	const struct options *options = command->options;
 	return options->timeout_ms > 0 || options->is_recipe || options->should_queue ||
 	       options->is_detached || options->hands_over_detached_job ||
-	       (relay->is_placed_locally && is_in_callers_group());
+	       (command->is_placed && is_in_callers_group());
 }
 
-void run_local(struct relay *relay, struct outcome *outcome)
+void run_local(const struct local_command *command, struct outcome *outcome)
 {
-	if (relay->options->is_recipe)
-		report_recipe_start(NULL);
-	if (needs_supervision(relay)) {
-		run_supervised(relay, outcome);
+	if (needs_supervision(command)) {
+		run_supervised(command, outcome);
 		/* The daemon checks the lock as soon as it hears of the exit. */
 		release_resource_lock();
-		if (relay->is_placed_locally)
-			send_outcome(&relay->link, outcome);
+		if (command->is_placed)
+			send_outcome(command->link, outcome);
 		return;
 	}
-	pass_agent_socket_to_command(relay->link.input);
-	exec_command(relay, outcome);
+	pass_agent_socket_to_command(command->link->input);
+	exec_command(command, outcome);
 }

@@ -2,20 +2,33 @@
 #ifndef DSH_RUN_LOCAL_H
 #define DSH_RUN_LOCAL_H
 
-#include "process/outcome.h"
-#include "remote/relay.h"
+#include "link.h"
+#include "options/options.h"
+#include "process/progress.h"
+#include "process/signals.h"
+
+/* A command that the client runs itself. */
+struct local_command {
+	const struct options *options;
+	/* The standard descriptors that the caller left closed, as in `struct stdio_setup`. */
+	uint8_t closed;
+	struct signals *signals;
+	struct progress *progress;
+	/* The connection to the agent, whose descriptors are -1 if there is none. */
+	struct link *link;
+	/* True if the agent has placed the command, and so waits for its outcome. */
+	bool is_placed;
+};
 
 /*
- * The lowest descriptor number at which the command inherits the agent's socket. Lower numbers, with
- * one or two digits, are left free because scripts use them.
+ * Runs the command as a child of this process, or replaces this process with the command. The agent considers the
+ * job running for as long as the connection stays open. If the function returns, it has set `outcome`.
  */
-enum { AGENT_SOCKET_DESCRIPTOR_MIN = 100 };
-
+void run_local(const struct local_command *command, struct outcome *outcome);
 /*
- * Runs the command as a child of this process, or replaces this process with the command. Call it after
- * RELAY_RUN_LOCAL. The agent considers the job running for as long as the client's connection stays open. If
- * the function returns, it has set `outcome`.
+ * Adds the build hook to this process's environment, which is about to execute `program`. Returns false, and does
+ * nothing, unless the program may start recipe commands and can load the hook.
  */
-void run_local(struct relay *relay, struct outcome *outcome);
+bool pass_build_hook(const struct build_context *build, const char *program);
 
 #endif

@@ -41,7 +41,8 @@ static void require_full_name(const char *argument)
 		if (strncmp(argument, name, length) == 0 && name[length] == '\0')
 			return;
 	}
-	reject_unknown_option(argument, length);
+	const char *hint = find_hint("unknown-option", (char *[]){(char *)argument, NULL});
+	usage_error("unknown option %.*s%s", (int)length, argument, hint != NULL ? hint : "; see dsh --help");
 }
 
 /* Returns the option ID for a result of getopt_long(3), or -1. */

@@ -90,8 +90,6 @@ static const struct option_spec {
 	[OPTION_VERSION] = {0, "--version", no_argument, NULL, NULL},
 };
 
-static const char *const dshctl_commands[] = {"up", "down", "doctor", "uninstall", "status", "top", "drain", "resume", "jobs", "logs", "wait", "kill", "rerun", "completion", NULL};
-
 #define HELP_TEXT \
 	"Usage: dsh [options] <COMMAND> [ARGUMENT...]\n" \
 	"\n" \

@@ -10,6 +10,7 @@
 #include "clock.h"
 #include "hints.h"
 #include "option-parser.h"
+#include "program.h"
 
 enum {
 	/* An NFS client caches attributes for at most 60 s (acregmax, acdirmax). */
@@ -188,6 +189,16 @@ static void configure_queueing(void)
 	/* A nested command may be on a node whose daemon it cannot reach. */
 	bool must_wait = is_given[OPTION_WAIT] && parsed.parent[0] == '\0';
 	parsed.needs_queue = must_wait || needs_gpu() || is_unlimited_array;
+}
+
+/* Exits with a usage error for `dsh --wait 5m make`, where an optional value lacks its `=`. */
+static void reject_separated_value(char *option, char *program)
+{
+	if ((strcmp(option, "--wait") != 0 && strcmp(option, "--detach") != 0) || program_exists(program))
+		return;
+	const char *hint = find_hint("separated-value", (char *[]){option, program, NULL});
+	if (hint != NULL)
+		usage_error("%s: command not found%s", program, hint);
 }
 
 const struct options *read_options(int argc, char *argv[])

@@ -70,8 +70,6 @@ struct options {
 	bool allows_local_fallback;
 	/* True if the client runs a recipe command (see build/recipe-client.h). */
 	bool is_recipe;
-	/* The build of a recipe command. */
-	const struct build_context *build;
 	/* True if the recipe command needs the agent only to wait for a local CPU (see recipe/local-rules.h). */
 	bool is_local_only;
 	/* True if the recipe command runs locally so that its cost can be measured. */

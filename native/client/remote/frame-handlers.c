@@ -6,10 +6,8 @@
 #include <unistd.h>
 
 #include "bytes.h"
-#include "detach/job-supervisor.h"
 #include "diagnostic.h"
 #include "memory.h"
-#include "build/recipe-client.h"
 #include "resource-locks.h"
 #include "signal-handlers.h"
 
@@ -39,7 +37,7 @@ static void copy_message(struct outcome *outcome, const uint8_t *text, size_t le
 }
 
 /*
- * Stores an exit status, a failure or a measurement in `outcome`. Returns true if the frame is the job's final
+ * Stores an exit status or a failure in `outcome`. Returns true if the frame is the job's final
  * frame, the one that reports how the command finished.
  */
 static bool decode_outcome(const struct frame *frame, struct outcome *outcome)
@@ -65,13 +63,6 @@ static bool decode_outcome(const struct frame *frame, struct outcome *outcome)
 		outcome->value = frame->payload[0];
 		copy_message(outcome, frame->payload + 1, frame->length - 1);
 		return true;
-	case FRAME_NEEDS_LOCAL:
-		outcome->needs_local_node = true;
-		return false;
-	case FRAME_USAGE:
-		outcome->cpu_ms = read_u64(frame->payload);
-		report_job_usage(outcome->cpu_ms, read_u64(frame->payload + 8));
-		return false;
 	default:
 		return false;
 	}
@@ -131,16 +122,14 @@ static void record_node(struct relay *relay, const struct frame *frame)
 	if (relay->options->verbosity > 0)
 		print_diagnostic("%s", relay->node);
 	/* Only the first attempt brings a STARTED frame. */
-	if (relay->options->is_recipe && relay->remote_pid != 0)
-		report_recipe_start(relay->node);
+	if (relay->remote_pid != 0)
+		report_start(relay->progress, relay->node, relay->remote_pid);
 }
 
 static void start_streams(struct relay *relay, uint32_t remote_pid)
 {
 	relay->remote_pid = remote_pid;
-	report_job_start(relay->node, remote_pid);
-	if (relay->options->is_recipe)
-		report_recipe_start(relay->node);
+	report_start(relay->progress, relay->node, remote_pid);
 	if (!relay->streams.is_open)
 		streams_open(&relay->streams, relay->stdio, relay->terminal, relay->options);
 }
@@ -177,10 +166,15 @@ static bool handle_frame(struct relay *relay, const struct frame *frame)
 	case FRAME_RUN_LOCAL:
 		relay->is_placed_locally = true;
 		record_node(relay, frame);
-		report_job_start(relay->node, 0);
 		return true;
 	case FRAME_STARTED:
 		start_streams(relay, read_u32(frame->payload));
+		return true;
+	case FRAME_NEEDS_LOCAL:
+		relay->progress->outcome.needs_local_node = true;
+		return true;
+	case FRAME_USAGE:
+		report_usage(relay->progress, read_u64(frame->payload), read_u64(frame->payload + 8));
 		return true;
 	case FRAME_CHANGED:
 		buffer_append(&relay->changes, frame->payload, frame->length);
@@ -193,7 +187,7 @@ static bool handle_frame(struct relay *relay, const struct frame *frame)
 		relay->pong_deadline_ms = 0;
 		return true;
 	case FRAME_CONNECTION:
-		report_job_connection(frame->payload[0] != 0);
+		report_connection(relay->progress, frame->payload[0] != 0);
 		handle_connection(relay, frame->payload[0] != 0);
 		return true;
 	case FRAME_STOPPED:

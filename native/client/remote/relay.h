@@ -11,7 +11,7 @@
 #include "agent/connect.h"
 #include "link.h"
 #include "options/options.h"
-#include "process/outcome.h"
+#include "process/progress.h"
 #include "process/signals.h"
 #include "streams/stdio-setup.h"
 #include "streams/streams.h"
@@ -46,6 +46,7 @@ struct relay {
 	const struct stdio_setup *stdio;
 	struct terminal *terminal;
 	struct signals *signals;
+	struct progress *progress;
 	struct streams streams;
 	struct watch_list watch_list;
 	/* True once the agent's first frame, which must be HELLO, has arrived. */

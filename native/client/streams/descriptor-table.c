@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "descriptors.h"
-#include "local/run-local.h"
+#include "agent/agent-socket.h"
 #include "memory.h"
 #include "placeholders.h"
 #include "fields.generated.h"

@@ -1,8 +1,9 @@
-/** Defines `dshctl completion`, and the hidden command that its scripts call. */
+/** Defines `dshctl completion`, and the hidden commands that its scripts and dsh call. */
 import { Argument, type Command } from '@commander-js/extra-typings';
 import { formatExamples } from '../../cli/program.ts';
+import { print, printLines } from '../output.ts';
 
-/** Adds `dshctl completion` and `dshctl __complete` to the program. */
+/** Adds `dshctl completion`, `dshctl __complete` and `dshctl __hint` to the program. */
 export function defineCompletion(program: Command): void {
   program
     .command('completion')
@@ -32,7 +33,16 @@ export function defineCompletion(program: Command): void {
     .command('__complete', { hidden: true })
     .addArgument(new Argument('<KIND>').choices(['nodes', 'jobs'] as const))
     .action(async (kind) => {
-      const { printCandidates } = await import('../completion.ts');
-      await printCandidates(kind);
+      const { listCandidates } = await import('../completion.ts');
+      printLines(await listCandidates(kind));
+    });
+  const mistakes = ['unknown-option', 'separated-value', 'not-found'] as const;
+  program
+    .command('__hint', { hidden: true })
+    .addArgument(new Argument('<MISTAKE>').choices(mistakes))
+    .argument('<ARGUMENT...>')
+    .action(async (mistake, args) => {
+      const { findHint } = await import('../hints.ts');
+      print(await findHint(mistake, args, program));
     });
 }

@@ -18,7 +18,7 @@ import { sessionVariables } from '../../../src/core/session-variables.ts';
 import { dsh, dshClassic, dshctl, dshd, dshexec, programs } from './programs.ts';
 
 const generators: Readonly<Record<string, (current: string) => string>> = {
-  'native/client/options/option-table.generated.h': () => formatOptionTable(dsh, dshctl),
+  'native/client/options/option-table.generated.h': () => formatOptionTable(dsh),
   'native/runner/help.generated.h': () => formatHelpHeader(dshexec),
   'native/common/session-variables.generated.h': () => formatSessionVariables(sessionVariables),
   'native/common/fields.generated.h': formatFieldEncoders,

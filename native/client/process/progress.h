@@ -1,0 +1,34 @@
+/* Records a command's progress, and publishes it to the supervisor of its job or to the log of its build. */
+#ifndef DSH_PROGRESS_H
+#define DSH_PROGRESS_H
+
+#include <sys/types.h>
+
+#include "outcome.h"
+#include "recipe/build-context.h"
+
+/* What is known about the command of this client. */
+struct progress {
+	/* The node of the latest attempt, or empty. */
+	char node[MESSAGE_BYTES_MAX + 1];
+	/* The process that a runner has started, or 0. */
+	uint32_t pid;
+	bool is_disconnected;
+	uint64_t peak_memory_bytes;
+	struct outcome outcome;
+	/* If not 0, the parent process, which shares this memory and gets SIGUSR1 after each change. */
+	pid_t supervisor;
+	/* The build of a recipe command, or NULL. */
+	const struct build_context *build;
+};
+
+/* Reports that an attempt has started. `pid` is 0 if the client runs the command itself. */
+void report_start(struct progress *progress, const char *node, uint32_t pid);
+/* Reports the start or end of an outage. */
+void report_connection(struct progress *progress, bool is_connected);
+/* Reports the command's resource usage so far. */
+void report_usage(struct progress *progress, uint64_t cpu_ms, uint64_t peak_memory_bytes);
+/* Returns whether the latest attempt has started on a remote node. */
+bool is_remote_attempt(const struct progress *progress);
+
+#endif

@@ -1,0 +1,56 @@
+/** Suggests corrections for a mistyped dsh command line, on behalf of `native/client/options/hints.h`. */
+import type { CommandUnknownOpts } from '@commander-js/extra-typings';
+import { createDsh } from '../cli/programs/dsh.ts';
+import { findNearest } from '../core/text/nearest.ts';
+import { listCandidates } from './completion.ts';
+
+const classicOptions = ['--best', '--daemon', '--one-shot', '--rank'];
+/** Also matches a malformed duration such as `5min`, but no program name such as `7z` or `2to3`. */
+const durationPattern = /^[\d.]+(?:[smhd]|$)/;
+
+/**
+ * Returns the end of dsh's error message, or an empty string if there is no hint.
+ *
+ * @param args The unknown option; an option and the missing program after it; or the missing
+ *   program and its arguments.
+ */
+export async function findHint(
+  mistake: 'unknown-option' | 'separated-value' | 'not-found',
+  args: readonly string[],
+  dshctl: CommandUnknownOpts,
+): Promise<string> {
+  const [first = '', second = ''] = args;
+  if (mistake === 'unknown-option') return suggestOptions(first.split('=')[0]!);
+  const correction = await (mistake === 'not-found'
+    ? correctCommand(args, dshctl)
+    : joinOptionalValue(first, second));
+  return correction ? `; did you mean ${correction}?` : '';
+}
+
+function suggestOptions(name: string): string {
+  if (classicOptions.includes(name)) return '; only dsh-classic supports it';
+  const names = [...createDsh().options.map(({ long }) => long!), '--help'];
+  const completions = names.filter((each) => name !== '--' && each.startsWith(name));
+  const suggestion = completions.join(' or ') || findNearest(name, names);
+  return suggestion ? ` (did you mean ${suggestion}?); see dsh --help` : '';
+}
+
+async function correctCommand(
+  [program = '', next, ...rest]: readonly string[],
+  dshctl: CommandUnknownOpts,
+): Promise<string | undefined> {
+  if (program === 'help') return 'dsh --help';
+  const subcommands = dshctl.createHelp().visibleCommands(dshctl);
+  if (subcommands.some((each) => each.name() === program)) return `dshctl ${program}`;
+  if (next === undefined || next.startsWith('-') || !(await isNode(program))) return undefined;
+  return `dsh -H ${program} ${next}${rest.length > 0 ? ' ...' : ''}`;
+}
+
+async function joinOptionalValue(option: string, value: string): Promise<string | undefined> {
+  const isValue = option === '--wait' ? durationPattern.test(value) : await isNode(value);
+  return isValue ? `${option}=${value}` : undefined;
+}
+
+async function isNode(name: string): Promise<boolean> {
+  return (await listCandidates('nodes')).includes(name);
+}
