@@ -10,8 +10,10 @@ import { exitStatuses } from '../core/outcome.ts';
 import { resumeJobService } from '../system/job-service-startup.ts';
 import { keepHeapSmall } from '../system/small-heap.ts';
 import { runAgent } from './agent.ts';
+import { log, openLog } from './log.ts';
 
 function fail(message: string): never {
+  log.error(message);
   writeSync(2, `dsh: ${message}\n`);
   return process.exit(exitStatuses.notStarted);
 }
@@ -22,4 +24,14 @@ keepHeapSmall();
 // The agent has no hot loops, so the optimizing compiler takes more CPU time than it saves.
 setFlagsFromString('--no-turbofan');
 void resumeJobService();
-runAgent({ socketPath, environment: process.env }).catch((error: Error) => fail(error.message));
+run(socketPath).catch((error: Error) => fail(error.message));
+
+async function run(path: string): Promise<void> {
+  openLog(`${path}.log`, process.env['DSH_LOG_LEVEL'] || 'info');
+  process.on('uncaughtExceptionMonitor', (error) => {
+    for (const line of (error.stack ?? String(error)).split('\n')) log.error(line);
+  });
+  log.info(`agent ${process.pid} started: dsh ${DSH_VERSION}, Node.js ${process.version}`);
+  await runAgent({ socketPath: path, environment: process.env });
+  log.info(`agent ${process.pid} stopped`);
+}

@@ -1,6 +1,6 @@
 /*
  * The retry loop that connects to an agent. If no agent is running, the client that gets the lock on the
- * agent's log file starts one.
+ * agent's stderr file starts one.
  */
 #include "connect.h"
 
@@ -29,7 +29,7 @@ enum {
 };
 
 /*
- * Opens the agent's log file and tries to lock it. If another process holds the lock, that is no error: returns
+ * Opens the agent's stderr file and tries to lock it. If another process holds the lock, that is no error: returns
  * true and leaves `connector->locked_log` at -1. Returns false and sets errno on any other failure. The lock
  * cannot go stale, because the kernel releases it when its holder dies.
  */
@@ -49,7 +49,7 @@ static bool try_take_startup_lock(struct agent_connector *connector)
 
 static void set_log_path(struct agent_connector *connector)
 {
-	snprintf(connector->log_path, sizeof connector->log_path, "%s.log", connector->socket_path);
+	snprintf(connector->log_path, sizeof connector->log_path, "%s.stderr", connector->socket_path);
 }
 
 bool agent_connector_init(struct agent_connector *connector, struct outcome *outcome)

@@ -24,7 +24,7 @@ void format_limits_suffix(char text[SOCKET_SUFFIX_BYTES]);
  */
 bool start_agent(const char *socket_path, int log_descriptor, long *pid, struct outcome *outcome);
 /*
- * Sets `outcome` to the error in the agent's log. Call this if the agent exited without listening on its
+ * Sets `outcome` to the error in the agent's stderr file. Call this if the agent exited without listening on its
  * socket.
  */
 void outcome_agent_start_failed(int log_descriptor, struct outcome *outcome);

@@ -15,7 +15,9 @@ import type { SshTarget } from './ssh.ts';
 import { startTransport, type Transport, type TransportContext } from './transport.ts';
 
 /** A channel to the runner on one node. It stays open through outages until its leases expire. */
-export interface Channel extends Connection, Pick<Transport, 'getStreamArgv' | 'updateTarget'> {
+export interface Channel
+  extends Connection,
+    Pick<Transport, 'destination' | 'getStreamArgv' | 'updateTarget'> {
   /** Resolves with a one-line reason when the channel has closed. */
   readonly closed: Promise<string>;
   /** Returns true as soon as the channel begins to close. */
@@ -148,6 +150,7 @@ function createChannel(
     wake: async (timeoutMs) => !isClosed && connection.wake(timeoutMs),
     isClosed: () => isClosed,
     closed,
+    destination: transport.destination,
     getStreamArgv: transport.getStreamArgv,
     updateTarget(target) {
       rttMs = target.rttMs ?? rttMs;

@@ -3,6 +3,7 @@
  * informs the leases' holders, and expires their leases. `dormancy.ts` covers the time without leases.
  */
 import type { Frame } from '../../core/wire/frame.ts';
+import { log } from '../log.ts';
 import { createDormancy, DORMANT_LEASE_MS } from './dormancy.ts';
 import { type HeartbeatMonitor, createHeartbeatMonitor, OUTAGE_SILENCE_MS } from './heartbeat.ts';
 import { createLeases, type LeaseHolder, type Leases } from './leases.ts';
@@ -49,7 +50,8 @@ const RTT_MS_MAX = 3000;
  * @param idleLeaseMs How long an outage the transport survives without any other lease.
  */
 export function monitorConnection(
-  transport: Omit<Reconnector, 'updateTarget' | 'startCompression'> & Pick<Transport, 'stop'>,
+  transport: Omit<Reconnector, 'updateTarget' | 'startCompression'> &
+    Pick<Transport, 'stop' | 'destination'>,
   send: (frame: Frame) => void,
   idleLeaseMs: number,
 ): Connection & ConnectionControl {
@@ -60,9 +62,11 @@ export function monitorConnection(
   let lastError = '';
   let isClosed = false;
 
-  function setConnected(value: boolean): void {
+  function setConnected(value: boolean, reason = 'no response'): void {
     if (isConnected === value) return;
     isConnected = value;
+    if (isConnected) log.info(`${transport.destination}: reconnected`);
+    else log.warn(`${transport.destination}: connection lost: ${reason}`);
     if (isConnected) transport.resetBackoff();
     for (const holder of leases.getHolders()) holder.onConnectionChange?.(isConnected);
   }
@@ -87,7 +91,7 @@ export function monitorConnection(
   }
 
   transport.onLoginExit(({ kind, reason }) => {
-    setConnected(false);
+    setConnected(false, reason);
     if (kind === 'rejected' && reason !== lastError)
       for (const holder of leases.getHolders())
         holder.onProblem?.(`cannot log in again: ${reason}`);

@@ -1,6 +1,7 @@
 /** Manages the logins of one transport: the one that carries it, and those that are trying to. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { listLoginMethods } from '../../system/ssh-config.ts';
+import { log } from '../log.ts';
 import type { CompressionPolicy } from './compression.ts';
 import {
   type Login,
@@ -147,6 +148,11 @@ function withEachMethod(
     const methods = await listLoginMethods(remoteShell, destination, environment, prefersMaster);
     for (const method of methods) {
       failure = await attempt(action, { method, mayPrompt });
+      const login = `${destination}: login to ${action} the transport`;
+      if (failure?.kind === 'gone' && action === 'stop')
+        log.info(`${destination}: transport stopped`);
+      else if (failure) log.warn(`${login} failed: ${failure.reason}`);
+      else log.info(`${login} succeeded${method.usesMaster ? ' through a ControlMaster' : ''}`);
       if (!failure || failure.kind === 'gone') break;
       needsMaster ||= failure.kind === 'rejected';
     }

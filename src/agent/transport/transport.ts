@@ -7,6 +7,7 @@ import type { Duplex } from 'node:stream';
 import { explainSshError } from '../../core/text/ssh-errors.ts';
 import { findNativeProgram } from '../../system/native-programs.ts';
 import { randomName } from '../../system/random-name.ts';
+import { log } from '../log.ts';
 import { createCompressionPolicy } from './compression.ts';
 import { OUTAGE_SILENCE_MS } from './heartbeat.ts';
 import { CLOSE_GRACE_MS, createLoginSet, type Reconnector } from './login-set.ts';
@@ -15,6 +16,8 @@ import { type SshTarget, spawnWithPipes, trackLastLine, waitForExit } from './ss
 
 /** A transport whose remote end has responded. */
 export interface Transport extends Reconnector {
+  /** The node's ssh destination. */
+  readonly destination: string;
   /** The stream to and from the runner. */
   readonly socket: Duplex;
   /** Resolves with a one-line reason when the transport has ended and its processes have exited. */
@@ -72,8 +75,10 @@ export async function startTransport(
     throw new Error(await exited);
   }
   closeRecord = records.add(id, target);
+  void exited.then((reason) => log.info(`${target.destination}: connection closed: ${reason}`));
   return {
     ...logins,
+    destination: target.destination,
     socket: localEnd.socket,
     exited,
     getStreamArgv: (text) => [findNativeProgram('dsh-transport'), 'open', id, text],

@@ -11,7 +11,7 @@ const dsh = await prepareClient();
 test.concurrent('starts no agent while another process holds the startup lock, until that process is killed', async () => {
   const socketPath = join(dsh.directory, 'locked.sock');
   const env = { DSH_AGENT: socketPath };
-  const holder = dsh.shell(`exec flock --close '${socketPath}.log' sh -c 'echo up; read x'`);
+  const holder = dsh.shell(`exec flock --close '${socketPath}.stderr' sh -c 'echo up; read x'`);
   await once(holder.stdout!, 'data');
   const { status, stderr } = await waitForExit(dsh.start(['-q', 'true'], { env }));
   expect(status).toBe(125);

@@ -12,6 +12,7 @@ import type { CommandFiles } from '../command-files.ts';
 import type { FilesystemSharing } from '../mounts/shared-filesystems.ts';
 import { listNodeExceptions } from '../../sockets/policy.ts';
 import { listUnobservedDirectories } from '../mounts/mount-plan.ts';
+import { log } from '../../log.ts';
 import { createPrefetchProfiles } from './prefetch-profiles.ts';
 import { joinSession } from './join-session.ts';
 import {
@@ -78,14 +79,20 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
     const startMs = performance.now();
     const getRetryMs = () => Math.min(RETRY_AFTER_MS, RETRY_FACTOR * (performance.now() - startMs));
     session.then(
-      // The next command starts a new session.
-      ({ stopSignal }) => stopSignal.addEventListener('abort', () => channelSessions.delete(key)),
-      // Cache the failure, because otherwise each of many commands would wait for the same error.
-      () =>
-        setTimeout(
-          () => channelSessions.delete(key),
-          channel.isConnected() ? getRetryMs() : 0,
-        ).unref(),
+      ({ stopSignal }) => {
+        log.info(`${channel.destination}: mounted the local files`);
+        stopSignal.addEventListener('abort', () => {
+          log.info(`${channel.destination}: ${stopSignal.reason}`);
+          // The next command starts a new session.
+          channelSessions.delete(key);
+        });
+      },
+      (error: Error) => {
+        log.error(`${channel.destination}: ${error.message}`);
+        // Cache the failure, because otherwise each of many commands would wait for the same error.
+        const retryMs = channel.isConnected() ? getRetryMs() : 0;
+        setTimeout(() => channelSessions.delete(key), retryMs).unref();
+      },
     );
     return session;
   }

@@ -23,7 +23,7 @@ const client = withRuntime(dsh.path, 'false');
 /** A user who has no directory in /tmp or /var/tmp. */
 const uid = 54_321;
 const fallback = `/tmp/dsh-${uid}`;
-const log = `agent-${PROTOCOL_VERSION}.sock${niceSuffix}.log`;
+const log = `agent-${PROTOCOL_VERSION}.sock${niceSuffix}.stderr`;
 let temporary: string;
 let xdgRuntime: string;
 

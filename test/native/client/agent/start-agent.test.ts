@@ -19,7 +19,7 @@ describe('an agent', async () => {
     for (const { pid, path } of findAgents(dsh.agentPath)) {
       process.kill(pid, 'SIGKILL');
       rmSync(path, { force: true });
-      rmSync(`${path}.log`, { force: true });
+      for (const suffix of ['log', 'stderr']) rmSync(`${path}.${suffix}`, { force: true });
     }
   });
 

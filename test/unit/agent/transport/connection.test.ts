@@ -21,6 +21,7 @@ beforeEach(() => {
   resume.mockReset();
   [sent, events, hasLogin] = [[], [], true];
   const transport = {
+    destination: 'h2',
     onLoginExit: (listener: typeof exitLogin) => void (exitLogin = listener),
     hasLogin: () => hasLogin,
     reconnect,
