@@ -7,11 +7,11 @@ import {
   listBuildNodes,
 } from './invocation.ts';
 import { describeFence } from '../filesystem/session/fence.ts';
-import type { ChosenNode, Placement, RunnerPlacement } from '../placement/placement.ts';
+import type { ChosenNode, Placement, RunnerPlacement } from '../../core/command/placement.ts';
 import { ILLEGAL_INSTRUCTION } from './relay-command.ts';
 import { findFileUsers } from '../recipes/local-processes.ts';
 import { rollBack } from '../recipes/rollback.ts';
-import { runOnNode } from './run-on-node.ts';
+import { runOnNode } from './prepare-node.ts';
 
 /**
  * Makes one attempt. Resolves to `done` if the client needs nothing more, and otherwise to the

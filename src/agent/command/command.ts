@@ -16,7 +16,7 @@ import { getWatchablePid } from '../filesystem/session/fence.ts';
 import { checkLocalOnly } from '../filesystem/local-only.ts';
 import { formatOutcome, noReservation } from '../placement/daemon-connection.ts';
 import { createPendingNotifier } from '../placement/pending-notice.ts';
-import type { ChosenNode, Placement } from '../placement/placement.ts';
+import type { ChosenNode, Placement } from '../../core/command/placement.ts';
 import { isTerminationSignal } from './remote-job.ts';
 import type { JobRequest } from '../request.ts';
 

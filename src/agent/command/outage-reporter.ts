@@ -1,6 +1,6 @@
 /** Tells a command's user, client and daemon about an outage while the command runs. */
 import { formatDuration } from '../../core/text/quantity.ts';
-import type { RunnerPlacement } from '../placement/placement.ts';
+import type { RunnerPlacement } from '../../core/command/placement.ts';
 import type { JobRequest } from '../request.ts';
 import type { Invocation } from './invocation.ts';
 import { DEFAULT_LEASE_MS, type LeaseHolder } from '../transport/leases.ts';

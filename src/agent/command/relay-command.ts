@@ -8,7 +8,7 @@ import { DEFAULT_LEASE_MS, SHORT_LEASE_MS } from '../transport/leases.ts';
 import { checkClockSkew } from '../filesystem/mounts/clock-skew.ts';
 import { createOutageReporter } from './outage-reporter.ts';
 import { formatOutcome } from '../placement/daemon-connection.ts';
-import type { RunnerPlacement } from '../placement/placement.ts';
+import type { RunnerPlacement } from '../../core/command/placement.ts';
 import type { CommandFiles } from '../filesystem/command-files.ts';
 import type { RunResult } from './relay.ts';
 import type { Attempt } from './remote-job.ts';

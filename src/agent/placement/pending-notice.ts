@@ -6,7 +6,7 @@ import type { GrantedGpu } from '../../core/gpus.ts';
 import { formatDuration } from '../../core/text/quantity.ts';
 import type { Reservation } from './daemon-connection.ts';
 import type { JobRequest } from '../request.ts';
-import type { RunnerPlacement } from './placement.ts';
+import type { RunnerPlacement } from '../../core/command/placement.ts';
 
 /** Tracks one command's wait in the queue, and sends notices about it to the client. */
 export interface PendingNotifier {

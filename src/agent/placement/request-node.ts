@@ -21,7 +21,7 @@ import {
 import type { NodeLoad } from '../recipes/build-throttle.ts';
 import type { JobRequest } from '../request.ts';
 import type { PendingNotifier } from './pending-notice.ts';
-import type { Placement } from './placement.ts';
+import type { Placement } from '../../core/command/placement.ts';
 import type { WarmNodes } from './warm-nodes.ts';
 import { placeOnNamedHost, placeWithoutDaemon } from './without-daemon.ts';
 

@@ -7,7 +7,7 @@ import { downStates, type NodeStatus } from '../../core/wire/node-status.ts';
 import { findMembership } from '../../system/membership.ts';
 import type { JobRequest } from '../request.ts';
 import { noReservation } from './daemon-connection.ts';
-import type { ChosenNode, Placement } from './placement.ts';
+import type { ChosenNode, Placement } from '../../core/command/placement.ts';
 
 /**
  * Places a command when the local daemon is not running. Without `-H`, the command runs locally,

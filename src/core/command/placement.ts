@@ -1,6 +1,6 @@
 /** Describes where a command is to run. */
-import type { GrantedGpu } from '../../core/gpus.ts';
-import type { Reservation } from './daemon-connection.ts';
+import type { GrantedGpu } from '../gpus.ts';
+import type { Reservation } from '../../agent/placement/daemon-connection.ts';
 
 /** The result of a placement request. */
 export type Placement =
