@@ -3,8 +3,7 @@
  * `dsh` clients on a Unix socket, requests a node for each command from dshd, and keeps one ssh
  * connection open to each node in use.
  *
- * A command passes through `client-connection.ts`, `command.ts`, `run-on-node.ts`, `relay-command.ts`
- * and `relay.ts`.
+ * A command enters through `client-connection.ts`, and `command/command.ts` drives its life cycle.
  */
 import { createChannelPool } from './transport/channel-pool.ts';
 import { type Client, serveClient } from './client-connection.ts';
@@ -159,9 +158,7 @@ function createServices(
     ),
     countClients: () => clients.size,
     listClientPids: () =>
-      [...clients]
-        .map((client) => client.getCommand()?.getClientPid() ?? 0)
-        .filter((pid) => pid !== 0),
+      [...clients].map((client) => client.getCommand()?.clientPid ?? 0).filter((pid) => pid !== 0),
     isFirstTime: createFirstTimeCheck(),
     environment: withoutRequestVariables(environment),
   };

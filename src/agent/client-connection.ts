@@ -78,7 +78,7 @@ export function serveClient(socket: Socket, services: Services, onDisconnect: ()
       if (frame.type === 'abandon') link.destroy();
       else if (frame.type === 'ping') link.send(job, { type: 'pong' });
       else command?.onFrame(frame);
-    } else if (isFinalFrame(frame)) command?.onLocalExit(frame);
+    } else if (isFinalFrame(frame)) command?.dispatch({ type: 'ended', frame });
   }
 
   function onHello(frame: Frame): void {
@@ -110,7 +110,7 @@ export function serveClient(socket: Socket, services: Services, onDisconnect: ()
     phase = 'done';
     clearTimeout(timer);
     waker?.cancel();
-    command?.abandon();
+    command?.dispatch({ type: 'client-closed' });
     onDisconnect();
   }
 
@@ -120,7 +120,7 @@ export function serveClient(socket: Socket, services: Services, onDisconnect: ()
       // If the client has not received HELLO, its command has not run. Just disconnect, and the
       // client retries with the next agent.
       if (!isHelloSent) return link.destroy();
-      command?.stop('the dsh agent was stopped');
+      command?.dispatch({ type: 'agent-stopped', reason: 'the dsh agent was stopped' });
       close();
       socket.destroySoon();
     },

@@ -1,6 +1,5 @@
-/** Tells a command's user, client and daemon about an outage while the command runs. */
+/** Tells a command's user and client about an outage while the command runs. */
 import { formatDuration } from '../../core/text/quantity.ts';
-import type { RunnerPlacement } from '../../core/command/placement.ts';
 import type { JobRequest } from '../request.ts';
 import type { Invocation } from './invocation.ts';
 import { DEFAULT_LEASE_MS, type LeaseHolder } from '../transport/leases.ts';
@@ -8,8 +7,8 @@ import { DEFAULT_LEASE_MS, type LeaseHolder } from '../transport/leases.ts';
 /** Returns the handlers that report the outages of one attempt. */
 export function createOutageReporter(
   { request, reply }: Invocation,
-  { node, reservation }: RunnerPlacement,
-): Omit<LeaseHolder, 'onLost'> {
+  node: string,
+): Required<Omit<LeaseHolder, 'onLost'>> {
   function notify(text: string): void {
     const message = `${node}: ${text}`;
     const isInBuild = request.isRecipe || request.isUnderMake;
@@ -26,7 +25,6 @@ export function createOutageReporter(
           ? 'connection restored'
           : `connection lost; the command continues, reconnecting${getRetryHint(request)}`,
       );
-      reservation.reportConnection(isConnected);
     },
     onProblem: notify,
   };

@@ -1,8 +1,6 @@
-/**
- * Makes one attempt to run a command on a chosen node: opens the channel, makes the caller's files
- * available on the node, and relays the command until it exits.
- */
+/** Prepares a chosen node for a command: opens the channel, and makes the caller's files available. */
 import { dirname, join } from 'node:path';
+import type { StartFailure } from '../../core/command/command-state.ts';
 import { quoteForShell } from '../../core/text/shell-command.ts';
 import { readLink } from '../../system/read-files.ts';
 import type { Channel } from '../transport/channel.ts';
@@ -14,8 +12,16 @@ import type { FilesystemSharing } from '../filesystem/mounts/shared-filesystems.
 import { getWatchablePid } from '../filesystem/session/fence.ts';
 import { planInputFile } from '../filesystem/input-file.ts';
 import { checkCommandPaths, checkDescriptors } from '../filesystem/local-only.ts';
-import type { AttemptResult, FailedAttempt, Invocation } from './invocation.ts';
-import { relayCommand } from './relay-command.ts';
+import type { Invocation } from './invocation.ts';
+
+/** A node that is ready to receive START. */
+export interface PreparedNode {
+  readonly placement: RunnerPlacement;
+  readonly channel: Channel;
+  readonly files: CommandFiles;
+  /** Absent for the local node, and with --no-mount. */
+  readonly sharing?: FilesystemSharing;
+}
 
 /**
  * A replacement for ssh that ignores the destination and runs the command locally. The destination
@@ -31,14 +37,11 @@ function getInstalledDshexec(): string {
   return quoteForShell(join(dirname(process.argv[1]!), '..', 'bin', 'dshexec'));
 }
 
-/**
- * Tries to run the command through the runner on the chosen node, and resolves when the command has
- * exited or the attempt has failed.
- */
-export async function runOnNode(
+/** Resolves when the node's runner could start the command, or with the reason why it cannot. */
+export async function prepareNode(
   invocation: Invocation,
   placement: RunnerPlacement,
-): Promise<AttemptResult> {
+): Promise<PreparedNode | StartFailure> {
   const { request, services } = invocation;
   const refusal = checkDescriptors(request, invocation.notifier);
   if (refusal !== undefined) return { kind: 'files-unavailable', reason: refusal };
@@ -62,41 +65,37 @@ export async function runOnNode(
   }
   if (placement.isLocal) {
     const launchParameters = planInputFile(request, () => true);
-    return relayCommand(invocation, placement, channel, { launchParameters });
+    return { placement, channel, files: { launchParameters } };
   }
   if (request.skipsMount) {
     const launchParameters = { ...planInputFile(request, () => false), usesNodeLogin: true };
-    return relayCommand(invocation, placement, channel, { launchParameters });
+    return { placement, channel, files: { launchParameters } };
   }
-  let staleSharing: FilesystemSharing | undefined;
-  for (;;) {
-    const sharing = await services.sharingDetector
-      .compare(channel, staleSharing)
-      .catch(returnError);
-    if (sharing instanceof Error) return toUnreachableAttempt(sharing);
-    const reason = checkCommandPaths(request, invocation.notifier, sharing);
-    if (reason !== undefined) return { kind: 'files-unavailable', reason };
-    const files = await giveUpInOutage(
-      channel,
-      prepareFiles(invocation, placement.node, channel, sharing),
-    ).catch(returnError);
-    if (files instanceof Error && !channel.isConnected()) return toUnreachableAttempt(files);
-    if (files instanceof Error) return { kind: 'files-unavailable', reason: files.message };
-    services.warmNodes.record(placement.node, channel, files.stopSignal);
-    const result = await relayCommand(invocation, placement, channel, files).finally(() =>
-      files.release?.(),
-    );
-    // The node's mounts may have changed since `sharingDetector` compared them with the local
-    // mounts. So compare them again and retry, but only once.
-    const mayRepeat = !staleSharing && invocation.replay.obstacle === undefined;
-    if (result.kind !== 'files-unavailable' || !mayRepeat) return result;
-    staleSharing = sharing;
+  return prepareRemoteNode(invocation, { placement, channel });
+}
+
+/** Like `prepareNode`, on an open channel. A `sharing` that is passed in has proved to be stale. */
+export async function prepareRemoteNode(
+  invocation: Invocation,
+  { placement, channel, sharing: stale }: Omit<PreparedNode, 'files'>,
+): Promise<PreparedNode | StartFailure> {
+  const { request, notifier, services } = invocation;
+  const sharing = await services.sharingDetector.compare(channel, stale).catch(returnError);
+  if (sharing instanceof Error) return { kind: 'unreachable', reason: sharing.message };
+  const reason = checkCommandPaths(request, notifier, sharing);
+  if (reason !== undefined) return { kind: 'files-unavailable', reason };
+  const preparation = prepareFiles(invocation, placement.node, channel, sharing);
+  const files = await giveUpInOutage(channel, preparation).catch(returnError);
+  if (files instanceof Error) {
+    const kind = channel.isConnected() ? 'files-unavailable' : 'unreachable';
+    return { kind, reason: files.message };
   }
+  services.warmNodes.record(placement.node, channel, files.stopSignal);
+  return { placement, channel, files, sharing };
 }
 
 /** Explains the delay to a person. A script's stderr stays as it would be without dsh. */
-function reportInstall({ request, reply, isAbandoned }: Invocation, node: string): void {
-  if (isAbandoned) return;
+function reportInstall({ request, reply }: Invocation, node: string): void {
   const stderrPath = readLink(`/proc/${getWatchablePid(request)}/fd/2`) ?? '';
   if (request.verbosity > 0 || /^\/dev\/(?:pts\/|tty)/.test(stderrPath))
     reply({ type: 'notice', message: `${node}: installing dsh on first use` });
@@ -123,8 +122,4 @@ function giveUpInOutage(
 
 function returnError(error: Error): Error {
   return error;
-}
-
-function toUnreachableAttempt({ message }: Error): FailedAttempt {
-  return { kind: 'unreachable', reason: message };
 }

@@ -1,11 +1,9 @@
 /**
- * Starts a command on a channel, and ties it to its forwarded files and to its user's patience: it
- * is lost with its files, and a signal or --timeout cancels it even if the node is unreachable.
+ * Starts a command on a channel, and ties it to its forwarded files: it is lost with them, and its
+ * frames stay in order with their invalidations and refusals.
  */
-import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
-  type FinalFrame,
   type Frame,
   isFinalFrame,
   type Stream,
@@ -15,43 +13,27 @@ import { createOutageTimeout } from './outage-timeout.ts';
 import type { CommandFiles } from '../filesystem/command-files.ts';
 import type { Channel, RemoteJob, RemoteJobHandlers } from '../transport/channel.ts';
 
-/** One attempt to run a command. */
-export interface Attempt {
+interface Launch {
   readonly channel: Channel;
   /** The payload of START. */
   readonly command: Uint8Array;
   readonly files: CommandFiles;
   readonly leaseMs: number;
-  /** Nobody is waiting for a detached job, so its real outcome matters more than its --timeout. */
-  readonly isDetached: boolean;
 }
 
-/** The handlers of an attempt. A final frame, `onLost` or `onCanceled` ends it. */
-export interface AttemptHandlers extends RemoteJobHandlers {
-  /** Called if the job was abandoned during an outage, with the outcome to report instead of its own. */
-  onCanceled(outcome: FinalFrame): void;
+/** The handlers of a job. A final frame or `onLost` ends it. */
+interface Handlers extends RemoteJobHandlers {
+  /** Called if an outage outlasts the command's --timeout. */
+  onTimeout(): void;
 }
-
-/**
- * How long each signal that asks for termination waits for the node to show that it is reachable.
- * The first two come from the keyboard, and must return the prompt within 2 s. The others wait
- * longer, so that a brief stall does not cost a job its chance to checkpoint.
- */
-const signalTimeoutsMs = new Map([
-  [constants.signals.SIGINT, 1300],
-  [constants.signals.SIGQUIT, 1300],
-  [constants.signals.SIGTERM, 5000],
-  [constants.signals.SIGHUP, 5000],
-]);
 
 /** Starts the job like `Channel.start`. Returns undefined if its channel or its files are gone. */
-export function startRemoteJob(attempt: Attempt, handlers: AttemptHandlers): RemoteJob | undefined {
-  const { channel, command, files, leaseMs } = attempt;
+export function startRemoteJob(launch: Launch, handlers: Handlers): RemoteJob | undefined {
+  const { channel, command, files, leaseMs } = launch;
   const fileSignals = [files.stopSignal, files.refusalSignal];
   let hasEnded = false;
   if (files.stopSignal?.aborted) return undefined;
-  const timeout = createOutageTimeout(command, () => cancel({ type: 'timed-out' }));
-  if (attempt.isDetached) timeout.stop();
+  const timeout = createOutageTimeout(command, handlers.onTimeout);
 
   /** Returns true the first time that it is called. */
   function end(): boolean {
@@ -65,27 +47,14 @@ export function startRemoteJob(attempt: Attempt, handlers: AttemptHandlers): Rem
     void job?.abandon().then((reason) => end() && handlers.onLost(reason ?? String(this.reason)));
   }
 
-  async function cancelIfUnreachable(signal: number): Promise<void> {
-    const timeoutMs = signalTimeoutsMs.get(signal);
-    if (timeoutMs === undefined) return;
-    const isReachable = channel.isConnected() && (await channel.probe(timeoutMs));
-    if (!isReachable) cancel({ type: 'signaled', signal });
-  }
-
-  function cancel(outcome: FinalFrame): void {
-    if (!end()) return;
-    void job?.abandon();
-    handlers.onCanceled(outcome);
-  }
-
   const job = channel.start(command, leaseMs, {
     ...handlers,
     onFrame: orderAfterRefusal(files, (frame) => {
       if (hasEnded) return;
-      if (frame.type === 'background') return retainFiles(attempt);
+      if (frame.type === 'background') return retainFiles(launch);
       if (frame.type === 'started') timeout.onStarted();
       if (frame.type === 'exit-pending') timeout.stop();
-      if (isFinalFrame(frame) && end()) retainConnections(attempt, handlers);
+      if (isFinalFrame(frame) && end()) retainConnections(launch, handlers);
       handlers.onFrame(frame);
     }),
     onConnectionChange(isConnected) {
@@ -101,21 +70,12 @@ export function startRemoteJob(attempt: Attempt, handlers: AttemptHandlers): Rem
     : job.send;
   const addCredit = batchCredit(job);
   return {
-    send(frame) {
-      if (frame.type === 'credit') return addCredit(frame.stream, frame.bytes);
-      send(frame);
-      if (frame.type === 'signal') void cancelIfUnreachable(frame.signal);
-    },
+    send: (frame) => (frame.type === 'credit' ? addCredit(frame.stream, frame.bytes) : send(frame)),
     abandon() {
       end();
       return job.abandon();
     },
   };
-}
-
-/** Returns true for a signal that cancels a command which it cannot reach. */
-export function isTerminationSignal(signal: number): boolean {
-  return signalTimeoutsMs.has(signal);
 }
 
 /**
@@ -140,12 +100,12 @@ function orderAfterRefusal(
 }
 
 /** Passes the command's lease on to the processes that it has left running. */
-function retainFiles({ channel, files, leaseMs }: Attempt): void {
+function retainFiles({ channel, files, leaseMs }: Launch): void {
   void files.retain?.().finally(channel.acquireLease(leaseMs, { onLost() {} }));
 }
 
 /** Passes the command's lease on to its connections, whose last data may still be on the node. */
-function retainConnections({ channel, files, leaseMs }: Attempt, handlers: AttemptHandlers): void {
+function retainConnections({ channel, files, leaseMs }: Launch, handlers: Handlers): void {
   void files
     .watchConnections?.()
     ?.finally(channel.acquireLease(leaseMs, { ...handlers, onLost() {} }));

@@ -1,6 +1,7 @@
 /** The interface between a command and the files that it uses on its node. */
+import type { Fence } from '../../core/command/fence.ts';
 import type { LaunchParameters } from '../../core/wire/command.ts';
-import type { Fence } from './session/fence.ts';
+import type { Changes } from './session/journal.ts';
 import type { FileEvent } from './session/file-server-process.ts';
 
 /**
@@ -38,7 +39,7 @@ export interface CommandFiles {
    *
    * @param timeoutMs How long to wait for a local disk that does not respond.
    */
-  fence?(timeoutMs?: number): Promise<Fence>;
+  fence?(timeoutMs: number): Promise<Fence<Changes>>;
   /**
    * Releases the files after the command has exited or was abandoned. Call it at least once. A
    * command that `isRunning` is fenced first.

@@ -2,6 +2,7 @@
  * The agent's connection to dshd, and the reservations made through it. Both survive a restart of
  * the daemon: the agent reconnects and registers its running jobs again.
  */
+import type { JobOutcome } from '../../core/command/transition.ts';
 import type { FinalFrame } from '../../core/wire/frame.ts';
 import {
   type DaemonLink,
@@ -20,10 +21,7 @@ export interface DaemonConnection extends ReconnectingLink {
   trackReservation(link: DaemonLink, job: number, details: JobDetails): Reservation;
 }
 
-/**
- * The resources reserved for a command on its node. They are freed by whichever of `release` and
- * `reportUnreachable` is called first.
- */
+/** The resources reserved for a command on its node. */
 export interface Reservation {
   /**
    * Reports that the command has started. `pid` is the command's process ID, which is given only if
@@ -34,10 +32,8 @@ export interface Reservation {
   markExited(): void;
   /** Reports that the connection to the command's node was lost or restored, for `dshctl jobs`. */
   reportConnection(isConnected: boolean): void;
-  /** Releases the reservation. `outcome` is what `dshctl jobs` shows for the job. */
-  release(outcome?: string): void;
-  /** Releases the reservation and reports that the node was unreachable. */
-  reportUnreachable(): void;
+  /** Releases the reservation. The daemon shows `outcome`, and avoids a node that is unreachable. */
+  release(outcome?: JobOutcome): void;
 }
 
 /** The reservation of a command that the daemon has not placed. */
@@ -46,7 +42,6 @@ export const noReservation: Reservation = {
   markExited() {},
   reportConnection() {},
   release() {},
-  reportUnreachable() {},
 };
 
 /** What a restarted daemon must know about a job, apart from its process ID and run time. */
@@ -118,14 +113,10 @@ export function createDaemonConnection(
         },
         release(outcome) {
           if (!trackedJobs.delete(tracked)) return;
-          tracked.link.reportFinished(
-            tracked.jobId,
-            outcome,
-            isStartReported ? undefined : tracked.pid,
-          );
-        },
-        reportUnreachable() {
-          if (trackedJobs.delete(tracked)) tracked.link.reportUnreachable(tracked.jobId);
+          if (outcome === 'unreachable') return tracked.link.reportUnreachable(tracked.jobId);
+          const text = typeof outcome === 'object' ? formatOutcome(outcome) : outcome;
+          const unreportedPid = isStartReported ? undefined : tracked.pid;
+          tracked.link.reportFinished(tracked.jobId, text, unreportedPid);
         },
       };
     },
@@ -137,7 +128,7 @@ function sendConnectionState({ link, jobId, disconnectedAtMs }: TrackedJob): voi
 }
 
 /** Returns a command's outcome in one or two words, as dshd displays it. */
-export function formatOutcome(frame: FinalFrame): string {
+function formatOutcome(frame: FinalFrame): string {
   switch (frame.type) {
     case 'exited':
       return String(frame.status);

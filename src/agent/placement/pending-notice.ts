@@ -21,7 +21,7 @@ export interface PendingNotifier {
   onPending(reservation: Reservation, reason: string): void;
   /**
    * Returns true if the command no longer needs a node, because the client has disconnected or the
-   * agent has given up on the command (`Invocation.isAbandoned`).
+   * agent has given up on the command.
    */
   isCanceled(): boolean;
   /** Records that the command has been placed. */
@@ -36,17 +36,18 @@ const NOTICE_DELAY_MS = 1000;
  */
 const UPDATE_INTERVAL_MS = 30_000;
 
-/** The parts of an `Invocation` (`invocation.ts`) that the notifier uses. */
-interface PendingInvocation {
-  readonly request: Pick<JobRequest, 'wait' | 'verbosity' | 'isUnderMake'>;
-  reply(frame: { readonly type: 'notice'; readonly message: string }): void;
-  reservation: Reservation | undefined;
-  readonly isAbandoned: boolean;
+interface PendingCommand {
+  isFinished(): boolean;
+  /** Takes over the command's position in the queue. */
+  onQueued(reservation: Reservation): void;
 }
 
 /** Creates the notifier for a command that may have to queue. */
-export function createPendingNotifier(invocation: PendingInvocation): PendingNotifier {
-  const { wait, verbosity, isUnderMake } = invocation.request;
+export function createPendingNotifier(
+  { wait, verbosity, isUnderMake }: Pick<JobRequest, 'wait' | 'verbosity' | 'isUnderMake'>,
+  showNotice: (message: string) => void,
+  { isFinished, onQueued }: PendingCommand,
+): PendingNotifier {
   // Only GPU jobs and commands run with -v get repeated notices. Other commands get a single
   // notice, which says that they are pending.
   const isDetailed = (wait?.gpus ?? 0) > 0 || verbosity > 0;
@@ -58,13 +59,13 @@ export function createPendingNotifier(invocation: PendingInvocation): PendingNot
   let reportedReason: string | undefined;
 
   function notify(message: string): void {
-    if (isEnabled) invocation.reply({ type: 'notice', message });
+    if (isEnabled) showNotice(message);
     isEnabled = isDetailed;
   }
 
   function reportReason(): void {
     noticeTimer = undefined;
-    if (!invocation.isAbandoned && reason !== reportedReason) notify(`waiting for ${reason}`);
+    if (!isFinished() && reason !== reportedReason) notify(`waiting for ${reason}`);
     reportedReason = reason;
   }
 
@@ -74,12 +75,12 @@ export function createPendingNotifier(invocation: PendingInvocation): PendingNot
 
   return {
     waitedMs,
-    isCanceled: () => invocation.isAbandoned,
+    isCanceled: isFinished,
     onPending(reservation, newReason) {
       pendingSinceMs ??= performance.now();
       reason = newReason;
-      if (invocation.isAbandoned) reservation.release();
-      else invocation.reservation = reservation;
+      if (isFinished()) reservation.release();
+      else onQueued(reservation);
       noticeTimer ??= setTimeout(
         reportReason,
         reportedReason === undefined ? NOTICE_DELAY_MS : UPDATE_INTERVAL_MS,

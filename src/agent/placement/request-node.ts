@@ -25,6 +25,9 @@ import type { Placement } from '../../core/command/placement.ts';
 import type { WarmNodes } from './warm-nodes.ts';
 import { placeOnNamedHost, placeWithoutDaemon } from './without-daemon.ts';
 
+/** A placement, with its reservation if the daemon has made one. */
+type ReservedPlacement = Placement & { readonly reservation?: Reservation };
+
 /** The agent's interface to the daemon's placement service. */
 export interface Placer {
   /**
@@ -42,7 +45,7 @@ export interface Placer {
     isLocalOnly: boolean,
     pendingNotifier: PendingNotifier | undefined,
     profile?: BuildProfile,
-  ): Promise<Placement>;
+  ): Promise<ReservedPlacement>;
   /** Returns the local node and the remote nodes that accept commands with this profile. */
   listNodes(
     request: JobRequest,
@@ -204,7 +207,7 @@ async function toPlacement(
   link: DaemonLink,
   reply: Extract<PlaceReply, { op: 'placed' }>,
   reservation: Reservation,
-): Promise<Placement> {
+): Promise<ReservedPlacement> {
   const { node, destination, gpus, isLocal, rttMs, nice, lock, nodesToWarm, isolation } = reply;
   const chosen = {
     node,

@@ -6,7 +6,6 @@ import { findNearest } from '../../core/text/nearest.ts';
 import { downStates, type NodeStatus } from '../../core/wire/node-status.ts';
 import { findMembership } from '../../system/membership.ts';
 import type { JobRequest } from '../request.ts';
-import { noReservation } from './daemon-connection.ts';
 import type { ChosenNode, Placement } from '../../core/command/placement.ts';
 
 /**
@@ -65,9 +64,9 @@ function needsQueue({ wait, isQueueOptional }: JobRequest): boolean {
   return wait !== undefined && !isQueueOptional;
 }
 
-function choose(request: JobRequest, node: string): ChosenNode {
+function choose(request: JobRequest, node: string): Pick<ChosenNode, 'node' | 'resourceLock'> {
   // Without a capacity, the lock always succeeds. It only informs the daemons on that host.
   const grant = { id: 0, pool: DEFAULT_POOL, totalCpus: 0, totalBytes: 0 };
   const resourceLock = request.wait ? formatResourceLock(grant, request) : undefined;
-  return { node, reservation: noReservation, resourceLock };
+  return { node, resourceLock };
 }

@@ -1,17 +1,22 @@
 /** Describes where a command is to run. */
 import type { GrantedGpu } from '../gpus.ts';
-import type { Reservation } from '../../agent/placement/daemon-connection.ts';
 
 /** The result of a placement request. */
-export type Placement =
-  | RunnerPlacement
-  | ClientPlacement
-  | { readonly kind: 'refused'; readonly reason: string; readonly isSubmitOnly?: true };
+export type Placement = ChosenNode | Refusal;
 
-/** What every successful placement has. */
-export interface ChosenNode {
+/** A successful placement. */
+export type ChosenNode = RunnerPlacement | ClientPlacement;
+
+/** Why no node was chosen. */
+export interface Refusal {
+  readonly kind: 'refused';
+  readonly reason: string;
+  /** Set if the local node is submit-only, and the request does not exclude it. */
+  readonly isSubmitOnly?: true;
+}
+
+interface NodeChoice {
   readonly node: string;
-  readonly reservation: Reservation;
   /** The resource lock that the command must hold, as `formatResourceLock` returns it. */
   readonly resourceLock?: string | undefined;
   /** The lines that `dsh -vv` prints to explain why this node was chosen. */
@@ -25,7 +30,7 @@ export interface ChosenNode {
 }
 
 /** A placement in which a runner starts the command. */
-export interface RunnerPlacement extends ChosenNode {
+export interface RunnerPlacement extends NodeChoice {
   readonly kind: 'runner';
   /** The node's name or address, as the remote shell expects it. */
   readonly destination: string;
@@ -43,6 +48,11 @@ export interface RunnerPlacement extends ChosenNode {
 }
 
 /** A placement on the local node, in which the client runs the command itself. */
-interface ClientPlacement extends ChosenNode {
+interface ClientPlacement extends NodeChoice {
   readonly kind: 'client';
+}
+
+/** Returns whether the command is to run on another node. */
+export function isRemote(placement: ChosenNode): placement is RunnerPlacement & { isLocal: false } {
+  return placement.kind === 'runner' && !placement.isLocal;
 }

@@ -36,7 +36,7 @@
  * the user's runners already do (`native/runner/job/lease.h`).
  *
  * If a channel closes or a lease expires after START, the outcome is unknown and the client gets
- * LOST, unless the command is rerun on another node (`src/agent/command/attempt.ts`). After a rerun, the
+ * LOST, unless the command is rerun on another node (`src/core/command/retry.ts`). After a rerun, the
  * client sees NOTICE and PLACED again, but STARTED at most once.
  *
  * Streams are numbered like file descriptors: 0 flows to the command, and 1 and 2 from it. Stream 3

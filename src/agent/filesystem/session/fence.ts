@@ -1,38 +1,15 @@
 /**
  * Fences a command that is lost or killed, so that none of its later writes reaches the caller's
- * disk, and describes the result to the user. The file server enforces the fence
- * (native/fs/server/commands/fence.h).
+ * disk. The file server enforces the fence (native/fs/server/commands/fence.h).
  */
 import { statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { FinalFrame, Frame } from '../../../core/wire/frame.ts';
+import type { Fence } from '../../../core/command/fence.ts';
 import type { Request } from '../../../core/wire/request.ts';
 import type { FileEvent } from './file-server-process.ts';
-import { type Journal, parseJournal } from './journal.ts';
-
-/** The result of fencing a command. */
-export interface Fence {
-  /**
-   * False if a local disk did not respond in time. One change per filesystem may then still take
-   * effect, and files may stay open and locked, so the command must not be run again.
-   */
-  readonly isComplete: boolean;
-  /** The absolute paths of up to 100 files that the command had open for writing. */
-  readonly openFiles: readonly string[];
-  /** What the command has changed. A failure unless it had a journal. */
-  readonly journal: Journal;
-}
+import { type Changes, parseJournal } from './journal.ts';
 
 const DRAIN_TIMEOUT_MS = 1000;
-const LOST_TIMEOUT_MS = 10_000;
-const KILLED_TIMEOUT_MS = 1000;
-/** How long to wait for a fence after ^C during an outage, which must return the prompt within 2 s. */
-export const CANCELED_TIMEOUT_MS = 400;
-/** The longest delay that a timer accepts, about 25 days. */
-export const UNLIMITED_TIMEOUT_MS = 2 ** 31 - 1;
-/** These limits keep the message within a frame, and readable. */
-const NAMED_FILES_MAX = 5;
-const NAMED_BYTES_MAX = 1500;
 
 const pidNamespace = statSync('/proc/self/ns/pid', { throwIfNoEntry: false })?.ino ?? 0;
 
@@ -89,8 +66,8 @@ export function createFencer(
 export async function awaitFence(
   response: Promise<string>,
   events: readonly FileEvent[],
-  timeoutMs = LOST_TIMEOUT_MS,
-): Promise<Fence> {
+  timeoutMs: number,
+): Promise<Fence<Changes>> {
   const isComplete = await new Promise<boolean>((resolve) => {
     // If this process has been stopped, the response may be waiting to be read.
     const timer = setTimeout(() => setImmediate(resolve, false), timeoutMs);
@@ -106,34 +83,4 @@ export async function awaitFence(
     openFiles: [...new Set(openFiles)].toSorted(),
     journal: parseJournal(events),
   };
-}
-
-/** Fences the command if a signal or its time limit has killed it. Resolves to the final frame to report. */
-export async function fenceIfKilled(
-  frame: FinalFrame,
-  files: { fence?(timeoutMs?: number): Promise<Fence> },
-  reply: (frame: Frame) => void,
-): Promise<FinalFrame> {
-  if (frame.type !== 'signaled' && frame.type !== 'timed-out') return frame;
-  const fence = await files.fence?.(KILLED_TIMEOUT_MS);
-  if (fence?.isComplete === false)
-    reply({ type: 'error', message: `the command was killed${describeFence(fence)}` });
-  return frame;
-}
-
-/** Returns the clauses to append to a message about a lost command. Each starts with a semicolon. */
-export function describeFence(fence: Fence | undefined): string {
-  if (!fence) return '';
-  const warning = fence.isComplete
-    ? ''
-    : '; a local disk is not responding, so its last change may still take effect';
-  return `${describeOpenFiles(fence.openFiles)}${warning}`;
-}
-
-function describeOpenFiles(paths: readonly string[]): string {
-  if (paths.length === 0) return '';
-  const named = paths.slice(0, NAMED_FILES_MAX);
-  while (Buffer.byteLength(named.join(', ')) > NAMED_BYTES_MAX) named.pop();
-  if (named.length < paths.length) named.push('...');
-  return `; these files were open for writing and may be incomplete: ${named.join(', ')}`;
 }

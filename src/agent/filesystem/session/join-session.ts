@@ -1,13 +1,15 @@
 /** Manages one command's use of a file forwarding session, from its grants to its fence. */
+import type { Fence } from '../../../core/command/fence.ts';
 import type { LaunchParameters } from '../../../core/wire/command.ts';
 import type { FileEvent } from './file-server-process.ts';
-import { awaitFence, createFencer, type Fence, type Fencer } from './fence.ts';
+import { awaitFence, createFencer, type Fencer } from './fence.ts';
 import type { CommandRules } from '../policy/export-policy.ts';
 import { isWithin } from '../mounts/mount-table.ts';
 import { joinSockets } from '../../sockets/command-sockets.ts';
 import type { CommandFiles } from '../command-files.ts';
 import { isShared, type FilesystemSharing } from '../mounts/shared-filesystems.ts';
 import { getMountSource } from '../mounts/mount-plan.ts';
+import type { Changes } from './journal.ts';
 import type { PrefetchProfile } from './prefetch-profiles.ts';
 import type { ForwardingOptions, Session } from './session.ts';
 
@@ -126,8 +128,8 @@ async function fenceCommand(
   fencer: Fencer,
   events: CommandEvents,
   ending: Promise<void> | undefined,
-  timeoutMs: number | undefined,
-): Promise<Fence> {
+  timeoutMs: number,
+): Promise<Fence<Changes>> {
   // The file server fences a refused command itself, and reports the journal at its end.
   const response = events.refusal.signal.aborted ? ending?.then(() => '') : undefined;
   if (!response) await fencer.drain();

@@ -37,7 +37,7 @@ test('reports the start and exit of a short command in one message', async () =>
     memoryBytes: 0,
   });
   reservation.reportStarted(4711);
-  reservation.release('0');
+  reservation.release({ type: 'exited', status: 0 });
   await daemon.notifications.take(({ op }) => op === 'finished', 'finished');
   expect(daemon.notifications.all).toEqual([]);
   dshd.close();

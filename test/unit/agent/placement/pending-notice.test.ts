@@ -7,18 +7,17 @@ const reservation = {
   markExited() {},
   reportConnection() {},
   release() {},
-  reportUnreachable() {},
 };
+const command = { isFinished: () => false, onQueued() {} };
 
 afterEach(() => void vi.useRealTimers());
 
 test('the time waited is an integer, as the daemon requires when a request is resent', async () => {
-  const notice = createPendingNotifier({
-    request: { wait: { gpus: 1, gpuMemoryBytes: 0 }, verbosity: 0, isUnderMake: false },
-    reply() {},
-    reservation: undefined,
-    isAbandoned: false,
-  });
+  const notice = createPendingNotifier(
+    { wait: { gpus: 1, gpuMemoryBytes: 0 }, verbosity: 0, isUnderMake: false },
+    () => {},
+    command,
+  );
   notice.onPending(reservation, '1 GPU');
   await new Promise((resolve) => setImmediate(resolve));
   expect(notice.waitedMs()).toSatisfy(Number.isInteger);
@@ -28,12 +27,11 @@ test('the time waited is an integer, as the daemon requires when a request is re
 test('a command that queues again prints its pending reason again', () => {
   vi.useFakeTimers();
   const messages: string[] = [];
-  const notice = createPendingNotifier({
-    request: { wait: { gpus: 1, gpuMemoryBytes: 0 }, verbosity: 0, isUnderMake: false },
-    reply: ({ message }) => messages.push(message),
-    reservation: undefined,
-    isAbandoned: false,
-  });
+  const notice = createPendingNotifier(
+    { wait: { gpus: 1, gpuMemoryBytes: 0 }, verbosity: 0, isUnderMake: false },
+    (message) => messages.push(message),
+    command,
+  );
   for (const node of ['h1', 'h2']) {
     notice.onPending(reservation, '1 GPU');
     vi.advanceTimersByTime(2000);
@@ -56,12 +54,11 @@ test.each([
   (ms, isUnderMake, lines) => {
     vi.useFakeTimers();
     const messages: string[] = [];
-    const notice = createPendingNotifier({
-      request: { wait: { gpus: 0, gpuMemoryBytes: 0 }, verbosity: 0, isUnderMake },
-      reply: ({ message }) => messages.push(message),
-      reservation: undefined,
-      isAbandoned: false,
-    });
+    const notice = createPendingNotifier(
+      { wait: { gpus: 0, gpuMemoryBytes: 0 }, verbosity: 0, isUnderMake },
+      (message) => messages.push(message),
+      command,
+    );
     for (const node of ['h1', 'h2']) {
       notice.onPending(reservation, '2 CPUs');
       vi.advanceTimersByTime(ms);

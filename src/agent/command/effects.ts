@@ -1,0 +1,137 @@
+/** Performs the effects of one command's state machine, on the resources that the command holds. */
+import { hostname } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { RunnerPlacement } from '../../core/command/placement.ts';
+import type { CommandEffect, CommandEvent, Observations } from '../../core/command/transition.ts';
+import type { Frame } from '../../core/wire/frame.ts';
+import { type Attempt, createAttempt } from './attempt.ts';
+import type { Invocation } from './invocation.ts';
+import { createNodeClaim, type NodeClaim } from './node-claim.ts';
+import { prepareNode, type PreparedNode, prepareRemoteNode } from './prepare-node.ts';
+
+/** The impure half of a command. */
+export interface Performer extends Pick<NodeClaim, 'admit'> {
+  observe(): Observations;
+  perform(effect: Effect): EffectResult;
+  /**
+   * Passes a client's frame to the running attempt, and keeps it for the next one. Returns false if
+   * neither is possible.
+   */
+  relay(frame: Frame): boolean;
+}
+
+/** The event with which an effect completes, if it has one. */
+export type EffectResult = Promise<CommandEvent> | void;
+
+type Effect = Exclude<CommandEffect, { type: 'log' }>;
+
+interface Resources {
+  readonly invocation: Invocation;
+  readonly dispatch: (event: CommandEvent) => void;
+  readonly claim: NodeClaim;
+  /** The latest attempt whose node has been prepared. */
+  attempt?: Attempt;
+}
+
+const REJECTION_PAUSE_MS_MAX = 200;
+
+/** Creates the performer for one command. `dispatch` receives the events of its attempts. */
+export function createPerformer(
+  invocation: Invocation,
+  dispatch: Resources['dispatch'],
+  isFinished: () => boolean,
+): Performer {
+  const { replay, output } = invocation;
+  const claim = createNodeClaim(invocation, isFinished);
+  const resources: Resources = { invocation, dispatch, claim };
+  const localNode = hostname();
+  return {
+    admit: claim.admit,
+    perform: (effect) => perform(resources, effect),
+    observe() {
+      const files = resources.attempt?.prepared.files;
+      return {
+        localNode,
+        replayObstacle: replay.obstacle,
+        outputObstacle: output?.obstacle,
+        refusal: files?.refusalSignal?.reason as string | undefined,
+        isDrainingSockets: files?.isDrainingSockets?.(),
+      };
+    },
+    relay(frame) {
+      // Buffer the frame first, because sending it may discard the buffer.
+      const isBuffered = replay.add(frame);
+      return resources.attempt?.send(frame) || isBuffered;
+    },
+  };
+}
+
+function perform(resources: Resources, effect: Effect): EffectResult {
+  const { invocation, claim, attempt } = resources;
+  switch (effect.type) {
+    case 'reply':
+      return invocation.reply(effect.frame);
+    case 'notify-once':
+      return invocation.notifier.notifyOnce(effect.topic, effect.message);
+    case 'request-node':
+      return claim.requestNode(effect);
+    case 'pause':
+      return sleep(Math.random() * REJECTION_PAUSE_MS_MAX, { type: 'resumed' });
+    case 'requeue':
+      return claim.requeue(effect.lostNodes);
+    case 'announce':
+      return claim.announce(effect.placement);
+    case 'run-in-client':
+      claim.getReservation().reportStarted();
+      return invocation.reply({ type: 'run-local', node: effect.node });
+    case 'prepare':
+      return prepare(resources, effect.placement);
+    case 'prepare-again':
+      attempt!.release();
+      return prepare(resources, effect.placement, attempt!.prepared);
+    case 'launch':
+      return attempt!.launch();
+    case 'probe':
+      return attempt!.probe(effect.signal, effect.timeoutMs);
+    case 'kill':
+      return attempt!.kill();
+    case 'fence':
+      return attempt!.fence(effect.timeoutMs);
+    case 'close-files':
+      return attempt!.closeFiles();
+    case 'roll-back':
+      return attempt!.rollBack();
+    case 'record-success':
+      return invocation.services.warmNodes.recordCached(
+        effect.node,
+        invocation.dryCompilation?.[0],
+      );
+    case 'release':
+      attempt?.release();
+      return claim.releaseNode(effect.outcome);
+    case 'release-slot':
+      return claim.releaseSlot();
+  }
+}
+
+async function prepare(
+  resources: Resources,
+  placement: RunnerPlacement,
+  stale?: PreparedNode,
+): Promise<CommandEvent> {
+  const { invocation, dispatch, claim, attempt: previous } = resources;
+  const prepared = await (stale
+    ? prepareRemoteNode(invocation, stale)
+    : prepareNode(invocation, placement));
+  if ('reason' in prepared) return { type: 'start-failed', ...prepared };
+  resources.attempt = createAttempt(invocation, prepared, claim.getReservation(), dispatch);
+  if (placement.node !== previous?.prepared.placement.node) {
+    invocation.reply({ type: 'placed', node: placement.node });
+    // Queued frames are flushed by process.nextTick, so yielding here sends PLACED to the client
+    // before START goes to the runner. So if the agent is killed and the client has not received
+    // PLACED, the client can be sure that nothing was started.
+    await new Promise(process.nextTick);
+  }
+  const { close, unobservedDirectory } = prepared.files;
+  return { type: 'prepared', forwardsFiles: close !== undefined, unobservedDirectory };
+}

@@ -1,0 +1,120 @@
+/** The state of one command, from its request to its outcome. `life-cycle.ts` has the overview. */
+import type { FinalFrame } from '../wire/frame.ts';
+import type { Request } from '../wire/request.ts';
+import type { Fence } from './fence.ts';
+import type { ChosenNode } from './placement.ts';
+
+/** All that the state machine knows about a command. */
+export interface CommandState {
+  readonly options: CommandOptions;
+  readonly phase: Phase;
+  readonly history: Readonly<History>;
+}
+
+/** The parts of a request that affect its life cycle. */
+export interface CommandOptions
+  extends Pick<Request, 'only' | 'exclude' | 'wait' | 'requireCluster' | 'allowsLocalFallback'>,
+    Pick<Request, 'retries' | 'isRecipe' | 'detached' | 'skipsMount' | 'directory' | 'verbosity'> {
+  /** The agent itself has made this request, so nobody needs its result. */
+  readonly isWarmUp?: true;
+}
+
+/** Where a command is in its life cycle, with the data that exists only there. */
+export type Phase = Placing | Starting | Running | Stopping | { readonly name: 'finished' };
+
+/** The command is waiting for a slot or a node. */
+export interface Placing {
+  readonly name: 'placing';
+  /** Why the daemon has refused the command, while it is asked for a submit-only local node. */
+  readonly refusal?: string;
+}
+
+/** The node is being prepared, or the client is taking a lock. START has not been sent. */
+export interface Starting {
+  readonly name: 'starting';
+  readonly attempt: Attempt;
+}
+
+/** START has been sent. A command is `disconnected` during an outage, which it outlasts. */
+export interface Running {
+  readonly name: 'running' | 'disconnected';
+  readonly run: Run;
+}
+
+/** The run has ended, and what follows must wait until its files are closed, fenced or restored. */
+export type Stopping = { readonly name: 'stopping'; readonly run: Run } & (
+  | { readonly awaits: 'close'; readonly frame: FinalFrame }
+  | { readonly awaits: 'fence'; readonly cause: Termination | Loss }
+  | { readonly awaits: 'rollback'; readonly cause: Loss; readonly fence: Fence }
+);
+
+/** One attempt to start the command on a node. */
+export interface Attempt {
+  readonly placement: ChosenNode;
+  /** Set for a fallback or a local rerun, after which no other node is tried. */
+  readonly isLast?: true;
+  /** Set once the node's mounts have been compared with the local ones a second time. */
+  readonly hasFreshMounts?: true;
+}
+
+/** An attempt whose command has been sent to a runner, and so may have had effects. */
+export interface Run extends Attempt {
+  /** The process ID on the node, or 0 until STARTED arrives. */
+  readonly pid: number;
+  readonly forwardsFiles: boolean;
+  /** Where a recipe command can change files that no journal records. */
+  readonly unobservedDirectory?: string | undefined;
+  /** Set if the file server has reported a failure, such as a lost write. */
+  readonly hasFileFailure?: true;
+}
+
+/**
+ * A run that a signal or --timeout has ended. The node has confirmed that it was `killed`, but
+ * could not be reached if it was `canceled`.
+ */
+export interface Termination {
+  readonly kind: 'killed' | 'canceled';
+  readonly frame: FinalFrame;
+}
+
+/** A run that has ended without a usable outcome. */
+export interface Loss {
+  /**
+   * - `connection-lost`: its lease, channel or file forwarding ended before its final frame arrived.
+   * - `lost`: the runner has reported it as lost, or its files could not be closed.
+   * - `needs-local`: it is a recipe command that can get make's result only on the local node.
+   */
+  readonly kind: 'connection-lost' | 'lost' | 'needs-local';
+  readonly reason: string;
+}
+
+/** Why an attempt did not start the command. */
+export interface StartFailure {
+  /**
+   * - `unreachable`: no channel to the node could be opened.
+   * - `files-unavailable`: the node cannot access the caller's files.
+   * - `rejected`: another job has locked the CPUs, memory or GPUs without the daemon's knowledge, or
+   *   the command arrived too late.
+   */
+  readonly kind: 'unreachable' | 'files-unavailable' | 'rejected';
+  readonly reason: string;
+}
+
+/** What earlier attempts mean for later ones. */
+export interface History {
+  /** The nodes that have been tried, and are no longer eligible. */
+  triedNodes: readonly string[];
+  /** The nodes that other commands have found unusable. They are tried only as a last resort. */
+  skippedNodes: readonly string[];
+  /** The runs that have ended without an outcome, and after which the command may run again. */
+  lostRuns: readonly Run[];
+  /** How many attempts did not start the command, and how many of those were rejected. */
+  failedStarts: number;
+  rejections: number;
+  /** Whether the client has received STARTED, and so has begun to relay its streams. */
+  hasStarted: boolean;
+  /** The outcome if no further attempt starts. */
+  failure?: Extract<FinalFrame, { type: 'failed' | 'lost' }>;
+  /** With -v, why the previous node failed. It is shown only if another node is tried. */
+  failureNotice?: string;
+}
