@@ -9,7 +9,7 @@ import { type ClientWaker, createClientWaker } from './client-waker.ts';
 import { getWatchablePid } from './filesystem/session/fence.ts';
 import { type Command, startCommand } from './command/command.ts';
 import type { Services } from './command/invocation.ts';
-import { createFrameLink } from './transport/frame-link.ts';
+import { createFrameLink } from '../system/frame-link.ts';
 import { type JobRequest, parseRequest } from './request.ts';
 
 /** A connected `dsh` client. */

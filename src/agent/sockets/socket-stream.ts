@@ -4,7 +4,7 @@ import { cleanText } from '../../core/text/clean-text.ts';
 import type { Frame } from '../../core/wire/frame.ts';
 import { encodeSocketRules } from '../../core/wire/sockets.ts';
 import { readLink, readText } from '../../system/read-files.ts';
-import { createFrameLink, type FrameLink } from '../transport/frame-link.ts';
+import { createFrameLink, type FrameLink } from '../../system/frame-link.ts';
 import { spawnWithPipes, trackLastLine } from '../transport/ssh.ts';
 import { createOrderedSender } from './ordered-sender.ts';
 

@@ -9,7 +9,7 @@ import {
 import { appendLaunchParameters } from '../../core/wire/command.ts';
 import { isSsh } from '../../system/remote-shell.ts';
 import { type Connection, monitorConnection } from './connection.ts';
-import { createFrameLink } from './frame-link.ts';
+import { createFrameLink } from '../../system/frame-link.ts';
 import type { LeaseHolder } from './leases.ts';
 import type { SshTarget } from './ssh.ts';
 import { startTransport, type Transport, type TransportContext } from './transport.ts';

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import { decodeRequest, type Request } from '../../../src/core/wire/request.ts';
 import { type Frame, PROTOCOL_VERSION } from '../../../src/core/wire/frame.ts';
-import { createFrameLink, type FrameLink } from '../../../src/agent/transport/frame-link.ts';
+import { createFrameLink, type FrameLink } from '../../../src/system/frame-link.ts';
 import { type Command, decodeCommand } from '../../fixtures/wire/command-codec.ts';
 
 /** The agent's side of the connection to one client. */

@@ -1,7 +1,7 @@
 /** Sends and receives frames over a socket, or over the two pipes of a process. */
 import type { Readable, Writable } from 'node:stream';
-import type { Frame } from '../../core/wire/frame.ts';
-import { createFrameSplitter, encodeFrameParts } from '../../core/wire/frame-codec.ts';
+import type { Frame } from '../core/wire/frame.ts';
+import { createFrameSplitter, encodeFrameParts } from '../core/wire/frame-codec.ts';
 
 /** The sending side of a framed connection. */
 export interface FrameLink {
