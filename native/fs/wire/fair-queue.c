@@ -1,8 +1,10 @@
-/* Keeps deferred messages in flows, and moves them to the send queue in turns. */
+/* Keeps deferred messages in flows, and moves them to the send queue in turns, as that queue is written out. */
 #include "fair-queue.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "memory.h"
 #include "wire.h"
@@ -119,7 +121,8 @@ void cancel_deferred_message(struct wire *wire, struct deferred_message *message
 			}
 }
 
-void take_turn_if_due(struct wire *wire)
+/* Gives the next flow its turn, if the data of the previous turn has left the send queue. */
+static void take_turn_if_due(struct wire *wire)
 {
 	struct fair_queue *queue = &wire->deferred;
 	if (queue->bytes == 0 || queue->bytes_until_turn > 0)
@@ -132,4 +135,25 @@ void take_turn_if_due(struct wire *wire)
 	for (size_t sent_bytes = 0; flow->first != NULL && sent_bytes < quantum_bytes;)
 		sent_bytes += send_fragment(wire, flow, quantum_bytes - sent_bytes);
 	queue->bytes_until_turn = buffer_length(&wire->queued);
+}
+
+bool wire_flush(struct wire *wire)
+{
+	size_t *bytes_until_turn = &wire->deferred.bytes_until_turn;
+	for (;;) {
+		take_turn_if_due(wire);
+		size_t length = buffer_length(&wire->queued);
+		if (length == 0)
+			return true;
+		quantum_update(&wire->quantum, wire->output);
+		ssize_t result = write(wire->output, buffer_front(&wire->queued), length);
+		size_t written = result < 0 ? 0 : (size_t)result;
+		quantum_record_write(&wire->quantum, written, length);
+		if (result < 0)
+			return errno == EAGAIN || errno == EINTR;
+		buffer_consume(&wire->queued, written);
+		*bytes_until_turn -= written < *bytes_until_turn ? written : *bytes_until_turn;
+		if (written < length)
+			return true;
+	}
 }

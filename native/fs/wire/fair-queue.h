@@ -80,7 +80,10 @@ struct deferred_message *find_deferred_message(const struct wire *wire, message_
                                                const void *context);
 /* Frees a deferred message. It never takes effect, even if some fragments have been sent. */
 void cancel_deferred_message(struct wire *wire, struct deferred_message *message);
-/* Gives the next flow its turn, if the data of the previous turn has left the send queue. */
-void take_turn_if_due(struct wire *wire);
+/*
+ * Writes as much of the send queue and of the deferred messages as possible without blocking. Returns false if the
+ * peer has disconnected.
+ */
+bool wire_flush(struct wire *wire);
 
 #endif

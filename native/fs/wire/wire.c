@@ -1,4 +1,4 @@
-/* Frames, buffers and transfers the messages of the file forwarding protocol. */
+/* Frames the messages of the file forwarding protocol, and receives them. fair-queue.c writes them out. */
 #include "wire.h"
 
 #include <errno.h>
@@ -77,27 +77,6 @@ void wire_send(struct wire *wire, enum message_type type, const void *header, si
 bool wire_is_congested(const struct wire *wire)
 {
 	return buffer_length(&wire->queued) + wire->deferred.bytes > UNSENT_BYTES_MAX;
-}
-
-bool wire_flush(struct wire *wire)
-{
-	size_t *bytes_until_turn = &wire->deferred.bytes_until_turn;
-	for (;;) {
-		take_turn_if_due(wire);
-		size_t length = buffer_length(&wire->queued);
-		if (length == 0)
-			return true;
-		quantum_update(&wire->quantum, wire->output);
-		ssize_t result = write(wire->output, buffer_front(&wire->queued), length);
-		size_t written = result < 0 ? 0 : (size_t)result;
-		quantum_record_write(&wire->quantum, written, length);
-		if (result < 0)
-			return errno == EAGAIN || errno == EINTR;
-		buffer_consume(&wire->queued, written);
-		*bytes_until_turn -= written < *bytes_until_turn ? written : *bytes_until_turn;
-		if (written < length)
-			return true;
-	}
 }
 
 bool wire_fill(struct wire *wire)

@@ -387,11 +387,6 @@ void wire_send(struct wire *wire, enum message_type type, const void *header, si
  * add to them without limit.
  */
 bool wire_is_congested(const struct wire *wire);
-/*
- * Writes as much of the send queue and of the deferred messages as possible without blocking. Returns false if the
- * peer has disconnected.
- */
-bool wire_flush(struct wire *wire);
 /* Reads available input into the receive buffer. Returns false if the peer has disconnected. */
 bool wire_fill(struct wire *wire);
 /* Passes each complete received message to `handle`. Returns false on a protocol violation. */
