@@ -14,7 +14,7 @@
 #include "diagnostic.h"
 #include "launch/directory-check.h"
 #include "launch/priority.h"
-#include "job/job.h"
+#include "job/job-start.h"
 #include "job/lease.h"
 #include "link.h"
 #include "memory.h"

@@ -2,7 +2,7 @@
  * The local end, and the two helpers that hand it logins and streams. It has no policy: the agent decides when to
  * log in (src/agent/transport/reconnect-schedule.ts), and this end switches to whichever login responds.
  */
-#include "transport.h"
+#include "local.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -15,6 +15,7 @@
 #include "control-socket.h"
 #include "descriptors.h"
 #include "diagnostic.h"
+#include "streams.h"
 
 /* The agent's socket: the channel for the local end, and `report` for a login. */
 enum { AGENT_DESCRIPTOR = 3 };

@@ -22,7 +22,8 @@
 
 #include "control-socket.h"
 #include "diagnostic.h"
-#include "transport.h"
+#include "local.h"
+#include "remote.h"
 
 const char program_name[] = "dsh-transport";
 

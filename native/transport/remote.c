@@ -4,7 +4,7 @@
  *
  * This end has no timeout of its own. It exits with the runner, which enforces the lease.
  */
-#include "transport.h"
+#include "remote.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -20,6 +20,7 @@
 #include "descriptors.h"
 #include "diagnostic.h"
 #include "installation.h"
+#include "streams.h"
 
 enum { ARGUMENTS_MAX = 8, FIRST_LOGIN_TIMEOUT_MS = 60 * 1000 };
 

@@ -3,7 +3,7 @@
  * waited longest goes first, so a small request never waits behind another stream's backlog. Each stream has its
  * own flow control, so a program that stops reading blocks no other.
  */
-#include "transport.h"
+#include "streams.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -8,6 +8,7 @@
 #include "clock.h"
 #include "descriptors.h"
 #include "diagnostic.h"
+#include "streams.h"
 
 enum {
 	READ_BYTES = 256 * 1024,

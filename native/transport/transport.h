@@ -1,7 +1,6 @@
 /*
  * One end of the transport. It connects local sockets, its _streams_, to the other end through the current
- * _connection_, which is the standard input and output of an ssh login. This header declares what the files that
- * perform I/O share.
+ * _connection_, which is the standard input and output of an ssh login.
  */
 #ifndef DSH_TRANSPORT_H
 #define DSH_TRANSPORT_H
@@ -58,8 +57,6 @@ struct transport {
 	struct watch_list list;
 };
 
-/* transport.c */
-
 /* Initializes an end that has no connection and no streams yet. */
 void transport_init(struct transport *self);
 /* Replaces the connection. Takes ownership of both descriptors, which are distinct, or both -1 for none. */
@@ -71,39 +68,5 @@ void transport_reconnect(struct transport *self, int input, int output);
 bool transport_poll(struct transport *self);
 /* Writes the remaining packets, unless that takes too long. Call it before exiting. */
 void transport_finish(struct transport *self);
-
-/* streams.c */
-
-/* Adds the stream that a PACKET_OPEN describes, which takes ownership of `socket`. */
-struct stream *add_stream(struct transport *self, const struct packet *open, int socket);
-/* Returns the open stream with this number, or NULL. */
-struct stream *find_stream(const struct transport *self, uint32_t number);
-/* Adds the streams' descriptors to the watch list. */
-void watch_streams(struct transport *self);
-/* Handles a DATA, CREDIT or CLOSE packet. Returns false on a protocol violation. */
-bool deliver_packet(struct transport *self, const struct packet *packet);
-/* Handles the events in the watch list, and turns as much input into packets as the window allows. */
-void serve_streams(struct transport *self);
-
-/* local.c */
-
-/* Runs the local end, whose channel is the socket on descriptor 3. Prints a line once it is ready. Returns an exit status. */
-int run_local_end(const char *id);
-/* Executes a remote shell, whose input and output become the connection once the remote end responds. */
-int exec_login(const char *id, char *const argv[]);
-/* Connects the socket on standard input to a new `dshexec ARGUMENTS` on the node. Returns an exit status. */
-int request_stream(const char *id, const char *arguments);
-
-/* remote.c */
-
-/* Forks the remote end, whose streams run the program `dshexec`. Returns false after printing an error. */
-bool start_remote_end(const char *id, const char *dshexec);
-/*
- * Makes standard input and output the remote end's connection, and waits until it is replaced or lost. Returns
- * EXIT_LOST if the remote end has exited, and otherwise another exit status.
- */
-int attach_login(const char *id);
-/* Makes the remote end exit, if it still runs. Returns EXIT_LOST once it is gone. */
-int stop_remote_end(const char *id);
 
 #endif

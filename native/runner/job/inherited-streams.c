@@ -11,8 +11,8 @@
 #include "clock.h"
 #include "descendants.h"
 #include "descriptors.h"
-#include "job.h"
 #include "memory.h"
+#include "started-frame.h"
 
 /* No event reports that a pipe was read, so it is measured after an eighth of its idle time, up to this limit. */
 enum { CHECK_INTERVAL_MS = 200 };

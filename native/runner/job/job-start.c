@@ -1,5 +1,5 @@
-/* Starts a job by forking or reusing a supervisor, and notifies the client once the command is running. */
-#include "job.h"
+/* Starts a job by forking or reusing a supervisor. */
+#include "job-start.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -8,15 +8,12 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "bytes.h"
 #include "clock.h"
 #include "command/endpoints.h"
 #include "frame.h"
 #include "command/supervisor-socket.h"
 #include "memory.h"
 #include "supervisor/supervisor.h"
-
-enum { STARTED_DELAY_MS = 10 };
 
 static struct job *create_job(uint32_t number, const struct command *command, const struct endpoints *ends)
 {
@@ -148,30 +145,4 @@ struct job *job_start(const struct frame *start_frame, const struct command *com
 		free(job);
 	}
 	return NULL;
-}
-
-/*
- * If the command has input, the client waits for STARTED before sending that input, so STARTED is sent
- * immediately. For any other command, STARTED is delayed so that it can be sent together with the first output
- * or the exit status. For a short command, that saves a packet, and a wakeup in each process between the runner
- * and the client. The delay is only as long as a trivial command takes, because STARTED tells the client that
- * the command is no longer safe to retry.
- */
-void schedule_started_frame(struct job *job)
-{
-	job->started_due_ms =
-		now_ms() + (job->input.descriptor < 0 && job->inherited_count == 0 ? STARTED_DELAY_MS : 0);
-}
-
-void send_started_frame(struct job *job, struct link *link)
-{
-	uint8_t clock[8];
-	uint8_t pid[4];
-	if (job->started_due_ms == NEVER)
-		return;
-	write_u64(clock, (uint64_t)wall_clock_ms());
-	write_u32(pid, (uint32_t)job->command_pid);
-	link_send(link, job->number, FRAME_CLOCK, clock, sizeof clock);
-	link_send(link, job->number, FRAME_STARTED, pid, sizeof pid);
-	job->started_due_ms = NEVER;
 }

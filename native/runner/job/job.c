@@ -15,6 +15,7 @@
 #include "command/supervisor-socket.h"
 #include "command/endpoints.h"
 #include "lease.h"
+#include "started-frame.h"
 
 enum { ABANDON_GRACE_MS = 1000 };
 

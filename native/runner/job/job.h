@@ -17,12 +17,6 @@
 #include "link.h"
 #include "stream.h"
 
-/*
- * The maximum number of idle supervisors. More are rarely useful, because new commands usually start before
- * this many supervisors have become idle.
- */
-enum { IDLE_SUPERVISORS_MAX = 16 };
-
 /* How the command exited. The outcome is sent to the client after all output has been relayed. */
 struct job_outcome {
 	bool is_known;
@@ -93,29 +87,6 @@ struct job {
 	int output_watch_indexes[STREAM_COUNT];
 };
 
-/*
- * Idle supervisors. They are reused because creating a process is the most expensive part of starting a
- * command.
- */
-struct supervisor_pool {
-	struct supervisor_handle list[IDLE_SUPERVISORS_MAX];
-	size_t count;
-};
-
-/*
- * Starts the command that was decoded from `start_frame`. Returns a job to free once it has finished, or NULL
- * after sending FAILED.
- */
-struct job *job_start(const struct frame *start_frame, const struct command *command,
-                      struct supervisor_pool *pool, struct link *link);
-/*
- * Returns a finished job's supervisor to the pool if the supervisor is reusable, and otherwise lets it exit.
- */
-void release_supervisor(struct job *job, struct supervisor_pool *pool);
-/* Schedules the STARTED frame. Call it when the command has started. */
-void schedule_started_frame(struct job *job);
-/* Sends STARTED if it is scheduled. Call it before sending any other frame for the job. */
-void send_started_frame(struct job *job, struct link *link);
 /* Handles a frame from the agent. Returns false on a protocol violation. */
 bool job_handle_frame(struct job *job, const struct frame *frame, struct link *link);
 /* Terminates a job whose lease has expired. Its final frame will be LOST. */

@@ -5,7 +5,7 @@
  * GPU's whole range, or one unit for each MiB of its share. The command inherits the descriptors of these locks,
  * so they last until the command's last process exits. src/core/gpus.ts reads their advertisements.
  */
-#include "supervisor.h"
+#include "job-locks.h"
 
 #include <errno.h>
 #include <fcntl.h>

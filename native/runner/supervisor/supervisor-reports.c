@@ -2,7 +2,7 @@
  * Sends the supervisor's reports to the runner: first that the command has started, then which files the
  * command has changed, and finally that the command has exited.
  */
-#include "supervisor.h"
+#include "supervisor-reports.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -43,6 +43,9 @@
 #include "launch/launch.h"
 #include "mount-kind.h"
 #include "launch/join-namespace.h"
+#include "job-locks.h"
+#include "supervisor-reports.h"
+#include "termination.h"
 
 /* How often to retry a delayed exit message. */
 enum { EXIT_RETRY_MS = 10 };

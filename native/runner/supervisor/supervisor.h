@@ -1,6 +1,6 @@
 /*
  * The supervisor: the parent process of a command. It watches the command, enforces the time limit and reports
- * the exit status to the runner. This header declares what the supervisor's source files share.
+ * the exit status to the runner.
  */
 #ifndef DSH_SUPERVISOR_H
 #define DSH_SUPERVISOR_H
@@ -77,72 +77,11 @@ struct supervisor {
 	int64_t deadline_ms;
 };
 
-/* supervisor.c */
-
 /*
  * Runs the supervisor in a newly forked process. Starts the command, reports its state over
  * `supervisor_socket`, and follows the runner's messages (supervisor-socket.h). Afterward the supervisor waits
  * for another command if it can be reused, and exits otherwise.
  */
 _Noreturn void supervise(const struct command *command, struct endpoints *ends, int supervisor_socket);
-
-/* supervisor-reports.c */
-
-/*
- * Sends a message to the runner. Errors are ignored, because the next read of the socket detects a lost runner.
- */
-void send_to_runner(const struct supervisor *self, enum supervisor_message_type type, int value);
-/* Reports the command's usage so far, and schedules the next report. */
-void report_usage(struct supervisor *self);
-/* Reports that the command could not be started. */
-void report_failure(struct supervisor *self, const struct failure *failure);
-/*
- * Reports whether the exec succeeded, and starts the timer for the time limit. Call it when `exec_pipe` is
- * readable or the command has exited.
- */
-void report_start(struct supervisor *self);
-/*
- * Runs the coherence barrier before the command starts. Returns false and sets `failure` if this node does not
- * see the client's file versions in time.
- */
-bool wait_for_coherence(struct supervisor *self, struct failure *failure);
-/* Reports the command's exit, or defers the report until its file changes have been collected. */
-void report_exit(struct supervisor *self, enum supervisor_message_type type);
-/*
- * Continues a deferred report_exit. Once the file changes have been collected or the wait has timed out, sends
- * the changes (or a report that they are unknown) and then the exit. If the wait is merely slow, sends a notice
- * for the user.
- */
-void poll_pending_exit(struct supervisor *self);
-/*
- * Sends the exit message, unless changes of the command's killed processes are still in flight. Then sets
- * `delayed_exit_type`, and must be called again periodically.
- */
-void send_exit(struct supervisor *self, enum supervisor_message_type type);
-
-/* job-locks.c */
-
-/*
- * Acquires the command's resource lock and GPU locks; the command inherits the latter. Returns false and sets
- * `failure` if another job has locked what the command needs. The supervisor must then exit, to release any
- * GPU locks that it has already acquired.
- */
-bool acquire_locks(const struct command *command, struct failure *failure);
-
-/* termination.c */
-
-/*
- * Handles children that have exited or stopped. If a termination is in progress and no child remains, completes
- * the termination.
- */
-void handle_child_events(struct supervisor *self);
-/* Sends SIGTERM to all descendants, and schedules SIGKILL for those that outlast the grace period. */
-void begin_termination(struct supervisor *self, int grace_ms);
-/* Terminates the processes that the command has left in the supervisor's session. */
-void terminate_leftovers(struct supervisor *self);
-/* Begins termination when the time limit expires, or kills all descendants when the grace period expires. */
-void handle_deadline(struct supervisor *self);
-/* Sends SIGKILL to all descendants, repeatedly, until none remains or two seconds have passed. */
-void kill_descendants(struct supervisor *self);
 
 #endif

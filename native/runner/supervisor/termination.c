@@ -1,5 +1,5 @@
 /* Terminates a job: reaps the command, sends SIGTERM to its process tree, and SIGKILL after a grace period. */
-#include "supervisor.h"
+#include "termination.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -15,6 +15,7 @@
 #include "descendants.h"
 #include "descriptors.h"
 #include "launch/join-namespace.h"
+#include "supervisor-reports.h"
 
 enum {
 	TIMEOUT_GRACE_MS = 2000,

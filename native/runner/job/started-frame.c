@@ -1,0 +1,33 @@
+/* Decides when to send the STARTED frame, and sends it. */
+#include "started-frame.h"
+
+#include "bytes.h"
+#include "clock.h"
+
+enum { STARTED_DELAY_MS = 10 };
+
+/*
+ * If the command has input, the client waits for STARTED before sending that input, so STARTED is sent
+ * immediately. For any other command, STARTED is delayed so that it can be sent together with the first output
+ * or the exit status. For a short command, that saves a packet, and a wakeup in each process between the runner
+ * and the client. The delay is only as long as a trivial command takes, because STARTED tells the client that
+ * the command is no longer safe to retry.
+ */
+void schedule_started_frame(struct job *job)
+{
+	job->started_due_ms =
+		now_ms() + (job->input.descriptor < 0 && job->inherited_count == 0 ? STARTED_DELAY_MS : 0);
+}
+
+void send_started_frame(struct job *job, struct link *link)
+{
+	uint8_t clock[8];
+	uint8_t pid[4];
+	if (job->started_due_ms == NEVER)
+		return;
+	write_u64(clock, (uint64_t)wall_clock_ms());
+	write_u32(pid, (uint32_t)job->command_pid);
+	link_send(link, job->number, FRAME_CLOCK, clock, sizeof clock);
+	link_send(link, job->number, FRAME_STARTED, pid, sizeof pid);
+	job->started_due_ms = NEVER;
+}

@@ -1,0 +1,14 @@
+/* The locks on the resources that are reserved for a command. */
+#ifndef DSH_JOB_LOCKS_H
+#define DSH_JOB_LOCKS_H
+
+#include "command/supervisor-socket.h"
+
+/*
+ * Acquires the command's resource lock and GPU locks; the command inherits the latter. Returns false and sets
+ * `failure` if another job has locked what the command needs. The supervisor must then exit, to release any
+ * GPU locks that it has already acquired.
+ */
+bool acquire_locks(const struct command *command, struct failure *failure);
+
+#endif
