@@ -5,15 +5,22 @@
 #include "broker.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "broker/calls/file-calls.h"
+#include "broker/calls/landlock.h"
+#include "broker/sockets/endpoint.h"
+#include "broker/sockets/relay-thread.h"
+#include "broker/sockets/socket-calls.h"
 #include "descriptors.h"
+#include "link.h"
 #include "memory.h"
-#include "broker/sockets/sockets.h"
+#include "support.h"
 
 /* The seccomp filter of one supervisor, which runs one command at a time. */
 struct filter {
@@ -43,7 +50,7 @@ static void receive_message(int proc, int socket)
 	if (descriptors[1] >= 0)
 		add_filter(descriptors[0], descriptors[1]);
 	else if (get_socket_option(descriptors[0], SOL_SOCKET, SO_TYPE) == SOCK_STREAM)
-		start_agent_link(proc, descriptors[0]);
+		start_relay_thread(proc, descriptors[0]);
 	else
 		close_descriptor(&descriptors[0]);
 }

@@ -1,5 +1,5 @@
 /* Checks whether this node can forward sockets, by trying what the broker will do. */
-#include "broker.h"
+#include "support.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "broker/calls/call.h"
 #include "descriptors.h"
 #include "diagnostic.h"
 #include "link.h"

@@ -52,6 +52,21 @@ void read_process_stat(pid_t pid, uint64_t fields[STAT_FIELD_COUNT])
 		fields[number] = strtoull(next, &next, 10);
 }
 
+const char *read_status_field(int proc, pid_t pid, const char *label, char text[STATUS_BYTES])
+{
+	char path[32];
+	snprintf(path, sizeof path, "%d/status", pid);
+	read_small_file(proc, path, text, STATUS_BYTES);
+	const char *field = strstr(text, label);
+	return field == NULL ? "" : field + strlen(label);
+}
+
+pid_t read_status_pid(int proc, pid_t pid, const char *label)
+{
+	char text[STATUS_BYTES];
+	return atoi(read_status_field(proc, pid, label, text));
+}
+
 static void add_pid(struct descendants *list, pid_t pid, bool sends_sigstop)
 {
 	char text[CHUNK_BYTES];

@@ -1,5 +1,5 @@
 /*
- * Finds the descendants of a process, and the processes of a session.
+ * Reads the state of processes from /proc, and finds their descendants and the members of a session.
  *
  * If the kernel has CONFIG_PROC_CHILDREN, /proc lists each process's children. Without that option,
  * list_descendants must read the parent PID of every process on the node, which takes milliseconds for a
@@ -18,6 +18,9 @@
 /* Fields of /proc/PID/stat, numbered as in proc(5). */
 enum { STAT_PARENT = 4, STAT_UTIME = 14, STAT_CSTIME = 17, STAT_RSS = 24, STAT_FIELD_COUNT };
 
+/* How much of a thread's `status` file is read. */
+enum { STATUS_BYTES = 4096 };
+
 /* A growable list of process IDs. */
 struct descendants {
 	pid_t *pids;
@@ -33,6 +36,13 @@ struct descendants {
 void list_descendants(struct descendants *list, pid_t root, bool sends_sigstop);
 /* Reads the fields of /proc/PID/stat from STAT_PARENT on. They are 0 if the process has exited. */
 void read_process_stat(pid_t pid, uint64_t fields[STAT_FIELD_COUNT]);
+/*
+ * Reads a thread's `status` file into `text`, and returns what follows `label`, or "". `proc` is the node's /proc.
+ * Reading `stat` instead would wait for a process in execve(2), which may itself be waiting for the caller.
+ */
+const char *read_status_field(int proc, pid_t pid, const char *label, char text[STATUS_BYTES]);
+/* Like read_status_field, but returns the field as a process ID, or 0. */
+pid_t read_status_pid(int proc, pid_t pid, const char *label);
 /* Returns whether a descendant of `root` may have the same socket open as `socket`. */
 bool is_open_in_descendants(pid_t root, int socket);
 /* Sends a signal to every process of a session except `excluded`, which may be 0. */

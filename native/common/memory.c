@@ -30,6 +30,11 @@ void *reallocate(void *memory, size_t count, size_t bytes)
 	return check_allocation(realloc(memory, count > 0 ? count * bytes : bytes));
 }
 
+void *copy_bytes(const void *bytes, size_t length)
+{
+	return memcpy(reallocate(NULL, length, 1), bytes, length);
+}
+
 char *copy_string(const char *text)
 {
 	return check_allocation(strdup(text));

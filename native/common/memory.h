@@ -18,6 +18,8 @@ extern int out_of_memory_status;
 void *allocate(size_t count, size_t bytes);
 /* Resizes `memory` to `count` elements of `bytes` each, like reallocarray(3). New space is not zeroed. */
 void *reallocate(void *memory, size_t count, size_t bytes);
+/* Returns a copy of `length` bytes. The caller frees it. */
+void *copy_bytes(const void *bytes, size_t length);
 /* Returns a copy of `text`. The caller frees it. */
 char *copy_string(const char *text);
 /* Returns a new argument vector: `first`, followed by the NULL-terminated `rest`. The strings are not copied. */

@@ -22,9 +22,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/broker.h"
+#include "broker/support.h"
 #include "diagnostic.h"
 #include "installation.h"
+#include "node/namespace/mount-namespace.h"
 #include "node/session/mount.h"
 #include "server/runtime/server.h"
 #include "socket-probe.h"

@@ -1,14 +1,18 @@
 /* Access to the process that has made an intercepted call, and the thread that performs the call for it. */
-#include "broker/broker.h"
+#include "call.h"
 
 #include <fcntl.h>
+#include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
-#include "kernel-abi.h"
+#include "descendants.h"
+#include "map.h"
 #include "memory.h"
 #include "mount-kind.h"
-#include "node/session/mount.h"
 
 void respond(const struct call *call, int result)
 {
@@ -73,6 +77,16 @@ int read_mount_kind(const struct call *call, dev_t device)
 	enum mount_kind kind = mount_kind_in_table(mounts, device);
 	fclose(mounts);
 	return (int)kind;
+}
+
+bool shares_namespace(const struct call *call, const char *kind)
+{
+	char path[64], own_path[64];
+	struct stat status, own;
+	snprintf(path, sizeof path, "%d/ns/%s", call->thread_id, kind);
+	snprintf(own_path, sizeof own_path, "self/ns/%s", kind);
+	return fstatat(call->proc, path, &status, 0) < 0 || fstatat(call->proc, own_path, &own, 0) < 0 ||
+	       status.st_ino == own.st_ino;
 }
 
 bool is_call_pending(const struct call *call)

@@ -9,16 +9,17 @@
  * a series of non-blocking attempts, each made only if the process is still waiting. No request is ever left
  * queued, where it could take the lock long after the process has given up.
  */
+#include "file-calls.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "broker/broker.h"
-#include "kernel-abi.h"
 #include "mount-kind.h"
 #include "wire/wire.h"
 

@@ -3,10 +3,9 @@
  * itself, so the kernel does not apply the process's rules, and there is no way to query them. So once a command has
  * a ruleset for connections, every process that could be subject to it gets no forwarded connections.
  */
-#include "broker/broker.h"
+#include "landlock.h"
 
-#include "kernel-abi.h"
-#include "node/session/mount.h"
+#include "descendants.h"
 #include "process-memory.h"
 
 static bool has_no_new_privs(const struct call *call)

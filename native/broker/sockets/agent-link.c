@@ -1,12 +1,12 @@
-/* The socket stream to the agent: the thread that serves it, and the requests that calls make over it. */
-#include "sockets.h"
+/* Sends frames to the agent from any thread, and matches results with their requests. */
+#include "agent-link.h"
 
 #include <errno.h>
+#include <limits.h>
+#include <poll.h>
 #include <stdatomic.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/eventfd.h>
-#include <unistd.h>
 
 #include "bytes.h"
 #include "clock.h"
@@ -23,93 +23,38 @@ enum {
 pthread_mutex_t sockets_lock = PTHREAD_MUTEX_INITIALIZER;
 
 static struct link agent;
-static int node_proc, wakeup;
+static int wakeup;
 /* The pending requests by ID. */
 static struct map requests;
 
-static void handle_result(const struct frame *frame)
+struct link *open_agent_link(int stream)
+{
+	agent.input = agent.output = stream;
+	set_nonblocking(stream);
+	wakeup = eventfd(0, EFD_NONBLOCK);
+	return stream < 0 || wakeup < 0 ? NULL : &agent;
+}
+
+bool poll_agent_link(struct watch_list *list)
+{
+	int wakeup_index = watch_add(list, wakeup, POLLIN);
+	int agent_index =
+		watch_add(list, agent.input, buffer_length(&agent.queued) > 0 ? POLLIN | POLLOUT : POLLIN);
+	pthread_mutex_unlock(&sockets_lock);
+	poll(list->entries, list->count, -1);
+	pthread_mutex_lock(&sockets_lock);
+	if (watch_is_ready(list, wakeup_index))
+		eventfd_read(wakeup, &(eventfd_t){0});
+	return watch_is_ready(list, agent_index);
+}
+
+void handle_socket_result(const struct frame *frame)
 {
 	struct socket_request *request = map_remove(&requests, frame->job);
 	if (request == NULL)
 		return;
 	request->result = read_u16(frame->payload);
 	pthread_cond_signal(&request->answered);
-}
-
-static void handle_frame(const struct frame *frame)
-{
-	switch (frame->type) {
-	case FRAME_SOCKET_RULES:
-		set_socket_rules(node_proc, frame->payload, frame->length);
-		break;
-	case FRAME_PING:
-		link_send(&agent, frame->job, FRAME_PONG, NULL, 0);
-		break;
-	case FRAME_SOCKET_RESULT:
-		handle_result(frame);
-		break;
-	case FRAME_ACCEPT:
-		handle_accept(read_u32(frame->payload), frame->job);
-		break;
-	case FRAME_RESET:
-		handle_server_reset(frame->job);
-		/* fallthrough */
-	default:
-		handle_connection_frame(frame);
-	}
-}
-
-static bool receive_frames(void)
-{
-	struct frame frame;
-	char reason[FRAME_REASON_BYTES];
-	if (link_receive(&agent) != LINK_OPEN)
-		return false;
-	for (;;) {
-		enum frame_read_result result = link_peek_frame(&agent, &frame, reason);
-		if (result == FRAME_PARTIAL || result == FRAME_INVALID)
-			return result == FRAME_PARTIAL;
-		handle_frame(&frame);
-		link_consume_frame(&agent, &frame);
-	}
-}
-
-static bool poll_once(struct watch_list *list)
-{
-	list->count = 0;
-	int wakeup_index = watch_add(list, wakeup, POLLIN);
-	int agent_index =
-		watch_add(list, agent.input, buffer_length(&agent.queued) > 0 ? POLLIN | POLLOUT : POLLIN);
-	watch_connections(list, &agent);
-	pthread_mutex_unlock(&sockets_lock);
-	poll(list->entries, list->count, -1);
-	pthread_mutex_lock(&sockets_lock);
-	if (watch_is_ready(list, wakeup_index))
-		eventfd_read(wakeup, &(eventfd_t){0});
-	if (watch_is_ready(list, agent_index) && !receive_frames())
-		return false;
-	serve_connections(list, &agent);
-	return link_flush(&agent) == LINK_OPEN;
-}
-
-static void *serve_link(void *list)
-{
-	pthread_mutex_lock(&sockets_lock);
-	while (poll_once(list))
-		continue;
-	_exit(0);
-}
-
-void start_agent_link(int proc, int stream)
-{
-	static struct watch_list list;
-	pthread_t thread;
-	node_proc = proc;
-	agent.input = agent.output = stream;
-	set_nonblocking(stream);
-	wakeup = eventfd(0, EFD_NONBLOCK);
-	if (stream < 0 || wakeup < 0 || pthread_create(&thread, NULL, serve_link, &list) != 0)
-		_exit(1);
 }
 
 uint32_t next_socket_id(void)
@@ -157,6 +102,15 @@ int await_result_interruptibly(struct socket_request *request, const struct call
 	map_remove(&requests, request->id);
 	pthread_mutex_unlock(&sockets_lock);
 	return ERESTARTSYS;
+}
+
+int fail_inspection(const struct call *call)
+{
+	/* Never leave such a call to the kernel, because it might reach the node's own service. */
+	return errno == EPERM || errno == EACCES
+	               ? refuse_call(call,
+	                             "cannot forward the sockets of a process that forbids ptrace access")
+	               : errno;
 }
 
 int refuse_call(const struct call *call, const char *reason)

@@ -6,15 +6,20 @@
  * SYN, so that the command waits in the kernel, where its timeouts and signals work. On success, the relay socket
  * completes the handshake as a simultaneous open (RFC 9293, section 3.5).
  */
-#include "sockets.h"
+#include "connect-tcp.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "connections.h"
 #include "descriptors.h"
+#include "servers.h"
 
 enum {
 	/* Deferring is a last resort, because a refusal then takes effect only when the SYN is retransmitted. */

@@ -1,13 +1,17 @@
 /* Connects a command to a Unix socket of the caller, unless the socket's server is on this node. */
-#include "sockets.h"
+#include "connect-unix.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "connections.h"
 #include "descriptors.h"
 #include "mount-kind.h"
+#include "node-sockets.h"
+#include "servers.h"
 #include "socket-probe.h"
 
 /*

@@ -2,14 +2,18 @@
  * Relays the data of forwarded connections. Each direction ends by itself, and a TCP connection that ends in any other
  * way is reset, so that truncated data never looks complete.
  */
-#include "sockets.h"
+#include "connections.h"
 
 #include <errno.h>
 #include <netinet/tcp.h>
+#include <poll.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <sys/param.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
+#include "broker/calls/landlock.h"
 #include "bytes.h"
 #include "descriptors.h"
 #include "map.h"

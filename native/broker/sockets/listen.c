@@ -1,10 +1,13 @@
 /* Performs listen(2), after the agent has begun to listen at the same port or path on the local node. */
-#include "sockets.h"
+#include "listen.h"
 
 #include <errno.h>
 #include <stdio.h>
 
+#include "agent-link.h"
 #include "descriptors.h"
+#include "node-sockets.h"
+#include "servers.h"
 
 static bool is_ephemeral_port(int proc, unsigned port)
 {

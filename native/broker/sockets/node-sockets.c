@@ -1,7 +1,6 @@
 /* Decides which ports and Unix sockets stay the node's own, by the rules that the agent has sent. */
-#include "sockets.h"
+#include "node-sockets.h"
 
-#include <fcntl.h>
 #include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -57,14 +56,4 @@ bool is_node_path(const char *path)
 {
 	return path[0] == '/' && strstr(path, "/../") == NULL &&
 	       matches_patterns(strncmp(path, "/var/run/", 9) == 0 ? path + 4 : path);
-}
-
-bool shares_namespace(const struct call *call, const char *kind)
-{
-	char path[64], own_path[64];
-	struct stat status, own;
-	snprintf(path, sizeof path, "%d/ns/%s", call->thread_id, kind);
-	snprintf(own_path, sizeof own_path, "self/ns/%s", kind);
-	return fstatat(call->proc, path, &status, 0) < 0 || fstatat(call->proc, own_path, &own, 0) < 0 ||
-	       status.st_ino == own.st_ino;
 }

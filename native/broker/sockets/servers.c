@@ -4,7 +4,7 @@
  * Nothing reports that a socket has been closed. So each server's thread polls for that, and every decision checks
  * again: a stale entry could lead a connection to whichever service of the node has the port by now.
  */
-#include "sockets.h"
+#include "servers.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "bytes.h"
+#include "connections.h"
 #include "descriptors.h"
 #include "map.h"
 

@@ -1,10 +1,14 @@
 /* Decides on the broker's main thread whether a socket call may concern the caller. Most do not. */
-#include "sockets.h"
+#include "socket-calls.h"
 
 #include <errno.h>
 #include <linux/net.h>
-#include <netinet/tcp.h>
 
+#include "agent-link.h"
+#include "connect-tcp.h"
+#include "connect-unix.h"
+#include "listen.h"
+#include "node-sockets.h"
 #include "process-memory.h"
 
 /* The size of an IPv6 address without `sin6_scope_id`, which the kernel accepts too. */
@@ -58,48 +62,4 @@ void handle_socket_call(struct call *call)
 		result = start_call(call, listen_and_serve) ? 0 : ENOBUFS;
 	if (result != 0)
 		respond(call, result);
-}
-
-uint8_t classify_address(const union address *address)
-{
-	const struct in6_addr *ipv6 = &address->ipv6.sin6_addr;
-	sa_family_t family = address->any.sa_family;
-	if (family == AF_INET6 && !IN6_IS_ADDR_V4MAPPED(ipv6))
-		return IN6_IS_ADDR_LOOPBACK(ipv6) || IN6_IS_ADDR_UNSPECIFIED(ipv6) ? ENDPOINT_IPV6 : 0;
-	if (family != AF_INET && family != AF_INET6)
-		return 0;
-	uint32_t ipv4 = ntohl(family == AF_INET ? address->ipv4.sin_addr.s_addr : ipv6->s6_addr32[3]);
-	return ipv4 == INADDR_LOOPBACK || ipv4 == INADDR_ANY ? ENDPOINT_IPV4 : 0;
-}
-
-int get_socket_option(int socket, int level, int name)
-{
-	int value;
-	return getsockopt(socket, level, name, &value, &(socklen_t){sizeof value}) < 0 ? -1 : value;
-}
-
-void set_socket_option(int socket, int level, int name, int value)
-{
-	setsockopt(socket, level, name, &value, sizeof value);
-}
-
-bool is_unused_tcp_socket(int socket)
-{
-	/* Multipath TCP, which Go's servers use by default. */
-	enum { PROTOCOL_MPTCP = 262 };
-	int protocol = get_socket_option(socket, SOL_SOCKET, SO_PROTOCOL);
-	/* The first byte of struct tcp_info. */
-	uint8_t state = TCP_CLOSE;
-	getsockopt(socket, IPPROTO_TCP, TCP_INFO, &state, &(socklen_t){sizeof state});
-	return (protocol == IPPROTO_TCP || protocol == PROTOCOL_MPTCP) && state == TCP_CLOSE &&
-	       get_socket_option(socket, SOL_SOCKET, SO_TYPE) == SOCK_STREAM;
-}
-
-int fail_inspection(const struct call *call)
-{
-	/* Never leave such a call to the kernel, because it might reach the node's own service. */
-	return errno == EPERM || errno == EACCES
-	               ? refuse_call(call,
-	                             "cannot forward the sockets of a process that forbids ptrace access")
-	               : errno;
 }

@@ -1,5 +1,5 @@
 /* Resolves the path of a Unix socket with the root and working directory of the thread that has named it. */
-#include "sockets.h"
+#include "socket-file.h"
 
 #include <errno.h>
 #include <fcntl.h>

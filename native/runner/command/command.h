@@ -130,7 +130,7 @@ struct command {
 	uint64_t namespace_pid;
 	/* With file forwarding, the ID under which the file server knows the command (command-registry.h). */
 	uint32_t id;
-	/* True if `localhost` and Unix sockets are the caller's (broker/sockets/sockets.h). */
+	/* True if `localhost` and Unix sockets are the caller's (broker/sockets/socket-calls.h). */
 	bool forwards_sockets;
 	/* The sync point that the remote filesystem must have reached before the command starts, or 0. */
 	uint32_t sync_point;

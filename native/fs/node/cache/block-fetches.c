@@ -2,10 +2,12 @@
  * Decides which hashes and blocks to request. Asking for the hashes first costs a round trip if the node then lacks
  * the blocks, and asking for both costs the transfer if it has them. So the latest outcome decides.
  */
+#include "block-fetches.h"
+
+#include <stdlib.h>
 #include <sys/param.h>
 
 #include "memory.h"
-#include "node/session/mount.h"
 
 enum {
 	/* The hashes that a READ asks for. They cover most libraries, and take the file server 2 ms. */
@@ -47,20 +49,20 @@ bool is_being_fetched(const struct manifest *manifest, uint64_t index)
 	return false;
 }
 
-static void start_fetch(struct remote_fs *fs, struct manifest *manifest, struct reader reader,
+static void start_fetch(struct manifests *manifests, struct manifest *manifest, struct reader reader,
                         struct fetch_in in)
 {
 	struct fetch *fetch = allocate(1, sizeof *fetch);
-	uint64_t id = FETCH_REQUEST_BIT | reader.system_bit | ++fs->manifests.fetch_count;
+	uint64_t id = FETCH_REQUEST_BIT | reader.system_bit | ++manifests->fetch_count;
 	*fetch = (struct fetch){manifest->fetches, id, in};
 	manifest->fetches = fetch;
-	map_put(&fs->manifests.by_fetch, id, manifest);
+	map_put(&manifests->by_fetch, id, manifest);
 	struct fuse_in_header header = {.len = sizeof header + sizeof in,
 	                                .opcode = OPCODE_FETCH,
 	                                .unique = id,
 	                                .nodeid = manifest->nodeid,
 	                                .pid = reader.command};
-	send_own_request(fs, &header, &in);
+	send_own_request(manifests->server, &header, &in);
 }
 
 static bool is_unrequested(const struct manifest *manifest, uint64_t index)
@@ -69,30 +71,31 @@ static bool is_unrequested(const struct manifest *manifest, uint64_t index)
 }
 
 /* Requests the hashes that are still unknown, from `first` up to `end`. */
-static void fetch_hashes(struct remote_fs *fs, struct manifest *manifest, struct reader reader,
+static void fetch_hashes(struct manifests *manifests, struct manifest *manifest, struct reader reader,
                          uint64_t first, uint64_t end)
 {
 	for (uint64_t index = first; index <= end; index += 1) {
 		if (index < end && is_unrequested(manifest, index))
 			continue;
 		if (first < index)
-			start_fetch(fs, manifest, reader,
+			start_fetch(manifests, manifest, reader,
 			            (struct fetch_in){first, (uint32_t)(index - first), 0, 0, FETCH_AHEAD});
 		first = index + 1;
 	}
 }
 
 /* Requests the blocks that the node lacks, from `first` up to `end` or an unknown hash. Returns where it stopped. */
-static uint64_t fetch_content(struct remote_fs *fs, struct manifest *manifest, struct reader reader,
+static uint64_t fetch_content(struct manifests *manifests, struct manifest *manifest, struct reader reader,
                               uint64_t first, uint64_t end, uint64_t flags)
 {
 	for (uint64_t index = first;; index += 1) {
 		struct block *block = index < end ? find_block(manifest, index) : NULL;
-		if (block != NULL && !is_being_fetched(manifest, index) && !load_block(fs, manifest, block))
+		if (block != NULL && !is_being_fetched(manifest, index) &&
+		    !load_block(manifests, manifest, block))
 			continue;
 		if (first < index)
 			start_fetch(
-				fs, manifest, reader,
+				manifests, manifest, reader,
 				(struct fetch_in){first, 0, (uint32_t)(index - first), UINT64_MAX, flags});
 		if (block == NULL)
 			return index;
@@ -101,11 +104,11 @@ static uint64_t fetch_content(struct remote_fs *fs, struct manifest *manifest, s
 }
 
 /* Returns the size up to which the file's content is requested with its hashes. */
-static uint64_t guess_file_bytes_max(struct remote_fs *fs, const struct manifest *manifest,
+static uint64_t guess_file_bytes_max(struct manifests *manifests, const struct manifest *manifest,
                                      struct reader reader)
 {
 	enum outcome outcome =
-		manifest->outcome != OUTCOME_NONE ? manifest->outcome : *find_outcome(&fs->manifests, reader);
+		manifest->outcome != OUTCOME_NONE ? manifest->outcome : *find_outcome(manifests, reader);
 	/* Most nodes have the same system software. */
 	if (outcome == OUTCOME_NONE && reader.system_bit == 0)
 		return GUESSED_BYTES_MAX;
@@ -113,10 +116,10 @@ static uint64_t guess_file_bytes_max(struct remote_fs *fs, const struct manifest
 }
 
 /* Requests unknown hashes, and the content up to `end` too if the node probably lacks it. */
-static void fetch_window(struct remote_fs *fs, struct manifest *manifest, struct reader reader,
+static void fetch_window(struct manifests *manifests, struct manifest *manifest, struct reader reader,
                          uint64_t first, uint64_t end)
 {
-	uint64_t file_bytes_max = guess_file_bytes_max(fs, manifest, reader);
+	uint64_t file_bytes_max = guess_file_bytes_max(manifests, manifest, reader);
 	uint64_t block_count = count_file_blocks(manifest->file_bytes);
 	bool is_first = manifest->blocks == NULL, expects_hits = file_bytes_max != UINT64_MAX;
 	bool is_whole = !is_first && expects_hits &&
@@ -129,26 +132,26 @@ static void fetch_window(struct remote_fs *fs, struct manifest *manifest, struct
 	/* A file that is small enough for a guess is requested entirely. */
 	if (is_first && file_bytes_max == GUESSED_BYTES_MAX)
 		end = MAX(end, GUESSED_BYTES_MAX / BLOCK_BYTES);
-	start_fetch(fs, manifest, reader,
+	start_fetch(manifests, manifest, reader,
 	            (struct fetch_in){first, (uint32_t)(hashed_end - first), (uint32_t)(end - first),
 	                              file_bytes_max, 0});
 	if (is_whole)
-		fetch_hashes(fs, manifest, reader, 0, block_count);
+		fetch_hashes(manifests, manifest, reader, 0, block_count);
 }
 
-void fetch_on_demand(struct remote_fs *fs, struct manifest *manifest, struct reader reader, uint64_t first,
-                     uint64_t end)
+void fetch_on_demand(struct manifests *manifests, struct manifest *manifest, struct reader reader,
+                     uint64_t first, uint64_t end)
 {
 	struct access_pattern *pattern = &manifest->pattern;
 	pattern->has_lost_block |=
 		pattern->run_bytes > CONTENT_AHEAD_REDUCED * BLOCK_BYTES && first < pattern->streamed_end;
 	if (find_block(manifest, first) == NULL)
-		fetch_window(fs, manifest, reader, first, end);
+		fetch_window(manifests, manifest, reader, first, end);
 	else
-		fetch_content(fs, manifest, reader, first, end, 0);
+		fetch_content(manifests, manifest, reader, first, end, 0);
 }
 
-void fetch_ahead(struct remote_fs *fs, struct manifest *manifest, struct reader reader)
+void fetch_ahead(struct manifests *manifests, struct manifest *manifest, struct reader reader)
 {
 	struct access_pattern *pattern = &manifest->pattern;
 	if (manifest->blocks == NULL || manifest->bypass_count > 0 || pattern->run_bytes < BLOCK_BYTES)
@@ -160,18 +163,35 @@ void fetch_ahead(struct remote_fs *fs, struct manifest *manifest, struct reader 
 	while (pattern->hashed_end < position + ahead / 3 && !is_unrequested(manifest, pattern->hashed_end))
 		pattern->hashed_end += 1;
 	if (pattern->hashed_end < position + ahead / 3)
-		fetch_hashes(fs, manifest, reader, pattern->hashed_end,
+		fetch_hashes(manifests, manifest, reader, pattern->hashed_end,
 		             MIN(position + ahead, count_file_blocks(manifest->file_bytes)));
 	ahead = MIN(CONTENT_AHEAD_FACTOR * pattern->run_bytes / BLOCK_BYTES,
 	            pattern->has_lost_block ? CONTENT_AHEAD_REDUCED : CONTENT_AHEAD_MAX);
 	if (pattern->streamed_end <= position + ahead - ahead / 4)
 		pattern->streamed_end =
-			fetch_content(fs, manifest, reader, MAX(pattern->streamed_end, position),
+			fetch_content(manifests, manifest, reader, MAX(pattern->streamed_end, position),
 		                      position + ahead, FETCH_AHEAD);
 }
 
-void fetch_pushed_file(struct remote_fs *fs, struct manifest *manifest, struct reader reader)
+void fetch_pushed_file(struct manifests *manifests, struct manifest *manifest, struct reader reader)
 {
 	if (count_file_blocks(manifest->file_bytes) <= PUSHED_BLOCKS_MAX && manifest->is_unreported)
-		fetch_content(fs, manifest, reader, 0, PUSHED_BLOCKS_MAX, FETCH_AHEAD | FETCH_SPECULATIVE);
+		fetch_content(manifests, manifest, reader, 0, PUSHED_BLOCKS_MAX,
+		              FETCH_AHEAD | FETCH_SPECULATIVE);
+}
+
+struct manifest *finish_fetch(struct manifests *manifests, const struct fuse_out_header *response)
+{
+	struct manifest *manifest = map_remove(&manifests->by_fetch, response->unique);
+	if (manifest == NULL)
+		return NULL;
+	struct fetch **link = &manifest->fetches;
+	while ((*link)->id != response->unique)
+		link = &(*link)->next;
+	struct fetch *fetch = *link;
+	*link = fetch->next;
+	if (response->error != 0 && !(fetch->in.flags & FETCH_SPECULATIVE))
+		manifest->bypass_count = BYPASS_COUNT;
+	free(fetch);
+	return manifest;
 }

@@ -4,6 +4,8 @@
  *
  * Small files are charged a minimum size, so that the same budget also bounds the number of files.
  */
+#include "cache-eviction.h"
+
 #include <dirent.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -16,7 +18,6 @@
 #include <unistd.h>
 
 #include "memory.h"
-#include "disk-cache.h"
 
 /*
  * The size limit of the cache is this many bytes, or a tenth of the disk space that would be free without the
@@ -35,22 +36,22 @@ struct cache_file {
 };
 
 /* Returns the size limit and updates the minimum charge, given what the cache currently holds. */
-static int64_t update_limits(struct disk_cache *cache, int64_t used_bytes, size_t file_count)
+static int64_t update_limits(struct cache_space *space, int64_t used_bytes, size_t file_count)
 {
 	struct statvfs disk;
-	if (cache->directory < 0 || fstatvfs(cache->directory, &disk) < 0)
+	if (space->directory < 0 || fstatvfs(space->directory, &disk) < 0)
 		return 0;
 	int64_t limit = MIN(((int64_t)(disk.f_bavail * disk.f_frsize) + used_bytes) / 10, bytes_max);
 	/* Some filesystems, such as Btrfs, have no inode limit and report 0. */
 	int64_t files_limit =
 		disk.f_files == 0 ? FILES_MAX : MIN((int64_t)((disk.f_favail + file_count) / 10), FILES_MAX);
-	cache->charge_min_bytes = limit / (files_limit + 1) + 1;
+	space->charge_min_bytes = limit / (files_limit + 1) + 1;
 	return limit;
 }
 
-static int64_t charge_for(const struct disk_cache *cache, int64_t bytes)
+static int64_t charge_for(const struct cache_space *space, int64_t bytes)
 {
-	int64_t min_bytes = cache->charge_min_bytes;
+	int64_t min_bytes = space->charge_min_bytes;
 	return bytes > min_bytes ? bytes : min_bytes;
 }
 
@@ -93,46 +94,46 @@ static int compare_last_use(const void *one, const void *other)
  */
 static void *evict_files(void *argument)
 {
-	struct disk_cache *cache = argument;
+	struct cache_space *space = argument;
 	size_t count = 0;
 	int64_t used_bytes = 0;
-	struct cache_file *entries = list_cache_files(cache->directory, &count, &used_bytes);
-	int64_t limit = update_limits(cache, used_bytes, count), charged_bytes = 0;
+	struct cache_file *entries = list_cache_files(space->directory, &count, &used_bytes);
+	int64_t limit = update_limits(space, used_bytes, count), charged_bytes = 0;
 	for (size_t i = 0; i < count; i += 1)
-		charged_bytes += charge_for(cache, entries[i].bytes);
+		charged_bytes += charge_for(space, entries[i].bytes);
 	time_t expiry_cutoff = time(NULL) - UNUSED_SECONDS_MAX;
 	if (count > 0)
 		qsort(entries, count, sizeof *entries, compare_last_use);
 	for (size_t i = 0;
 	     i < count && (charged_bytes > limit - limit / 4 || entries[i].last_used < expiry_cutoff); i += 1)
-		if (unlinkat(cache->directory, entries[i].name, 0) == 0)
-			charged_bytes -= charge_for(cache, entries[i].bytes);
+		if (unlinkat(space->directory, entries[i].name, 0) == 0)
+			charged_bytes -= charge_for(space, entries[i].bytes);
 	free(entries);
-	cache->budget_bytes = limit / 4;
-	cache->budget_low_bytes = limit / 8;
-	cache->is_evicting = false;
+	space->budget_bytes = limit / 4;
+	space->budget_low_bytes = limit / 8;
+	space->is_evicting = false;
 	return NULL;
 }
 
-void disk_cache_init_budget(struct disk_cache *cache)
+void disk_cache_init_budget(struct cache_space *space)
 {
 	/* Start at the low-water mark, so that the first write triggers an eviction pass. */
-	cache->budget_low_bytes = update_limits(cache, 0, 0) / 8;
-	cache->budget_bytes = cache->budget_low_bytes;
+	space->budget_low_bytes = update_limits(space, 0, 0) / 8;
+	space->budget_bytes = space->budget_low_bytes;
 }
 
-bool disk_cache_reserve(struct disk_cache *cache, size_t length)
+bool disk_cache_reserve(struct cache_space *space, size_t length)
 {
 	pthread_t thread;
-	int64_t charge = charge_for(cache, (int64_t)length);
-	while (cache->budget_bytes <= charge && cache->is_evicting)
+	int64_t charge = charge_for(space, (int64_t)length);
+	while (space->budget_bytes <= charge && space->is_evicting)
 		nanosleep(&(struct timespec){.tv_nsec = 1000 * 1000}, NULL);
-	bool has_budget = atomic_fetch_sub(&cache->budget_bytes, charge) > charge;
-	if (cache->budget_bytes >= cache->budget_low_bytes || atomic_exchange(&cache->is_evicting, true))
+	bool has_budget = atomic_fetch_sub(&space->budget_bytes, charge) > charge;
+	if (space->budget_bytes >= space->budget_low_bytes || atomic_exchange(&space->is_evicting, true))
 		return has_budget;
-	if (pthread_create(&thread, NULL, evict_files, cache) == 0)
+	if (pthread_create(&thread, NULL, evict_files, space) == 0)
 		pthread_detach(thread);
 	else
-		evict_files(cache);
+		evict_files(space);
 	return has_budget;
 }

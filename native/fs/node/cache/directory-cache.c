@@ -1,10 +1,13 @@
 /* Stores the listings of the directory cache, and applies changes to them. */
+#include "directory-cache.h"
+
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "memory.h"
-#include "node/session/mount.h"
+#include "node/kernel/fuse-messages.h"
+#include "node/kernel/invalidations.h"
 
 /* The shortest limit on names among common filesystems, that of eCryptfs. Longer names may give ENAMETOOLONG. */
 enum { PORTABLE_NAME_MAX = 143 };
@@ -81,39 +84,39 @@ bool is_absent(const struct listing *listing, const char *name)
 	return each == NULL;
 }
 
-static void set_state(struct remote_fs *fs, uint64_t system_bit, struct cached_entry *entry,
+static void set_state(struct directory_cache *cache, uint64_t system_bit, struct cached_entry *entry,
                       enum entry_state state)
 {
 	if (entry->state == ENTRY_READY) {
-		map_remove(&fs->directories.ready_entries, entry->listed->lookup.nodeid | system_bit);
+		map_remove(&cache->ready_entries, entry->listed->lookup.nodeid | system_bit);
 		/* The root of a mount has no lookup count. */
 		if (!is_mount_point(&entry->listed->lookup))
-			send_forget(fs, entry->listed->lookup.nodeid);
+			send_forget(cache->server, entry->listed->lookup.nodeid);
 	}
 	entry->state = state;
 }
 
-struct fuse_entry_out take_entry(struct remote_fs *fs, const struct listing *listing,
+struct fuse_entry_out take_entry(struct directory_cache *cache, const struct listing *listing,
                                  struct cached_entry *entry)
 {
-	map_remove(&fs->directories.ready_entries, entry->listed->lookup.nodeid | listing->system_bit);
+	map_remove(&cache->ready_entries, entry->listed->lookup.nodeid | listing->system_bit);
 	entry->state = ENTRY_PRESENT;
 	return entry->listed->lookup;
 }
 
-static void drop_negative_dentry(struct remote_fs *fs, const struct listing *listing,
+static void drop_negative_dentry(struct directory_cache *cache, const struct listing *listing,
                                  struct cached_entry *entry)
 {
 	if (!entry->has_negative_dentry)
 		return;
 	struct dentry_invalidation message =
 		make_dentry_invalidation(listing->directory, entry->listed->text);
-	kernel_invalidate(fs, &message.header, message.header.len);
+	broadcast_invalidation(cache->connections, &message.header);
 	entry->has_negative_dentry = false;
 }
 
 /* Removes the entries of a listing. With `keeps_negatives`, those that the kernel has cached as absent remain. */
-static void clear_listing(struct remote_fs *fs, struct listing *listing, bool keeps_negatives)
+static void clear_listing(struct directory_cache *cache, struct listing *listing, bool keeps_negatives)
 {
 	struct map old = listing->entries;
 	free(listing->ordered);
@@ -122,25 +125,25 @@ static void clear_listing(struct remote_fs *fs, struct listing *listing, bool ke
 	for (struct cached_entry *entry, *next; (entry = map_next(&old, &cursor)) != NULL;)
 		for (; entry != NULL; entry = next) {
 			next = entry->next;
-			set_state(fs, listing->system_bit, entry, ENTRY_ABSENT);
+			set_state(cache, listing->system_bit, entry, ENTRY_ABSENT);
 			if (keeps_negatives && entry->has_negative_dentry)
 				get_entry(listing, entry->listed->text)->has_negative_dentry = true;
 			else
-				drop_negative_dentry(fs, listing, entry);
+				drop_negative_dentry(cache, listing, entry);
 			free(entry);
 		}
 	map_clear(&old);
 }
 
-static void hold_response(struct remote_fs *fs, const struct listing *listing, struct cached_entry *entry)
+static void hold_response(struct directory_cache *cache, const struct listing *listing,
+                          struct cached_entry *entry)
 {
-	struct directory_cache *cache = &fs->directories;
 	const struct listed_entry *listed = entry->listed;
 	uint64_t nodeid = listed->lookup.nodeid;
 	/* Only one name of a file is ready, so that a change to the file has one entry to update. */
 	struct cached_entry *other = map_get(&cache->ready_entries, nodeid | listing->system_bit);
 	if (other != NULL)
-		set_state(fs, listing->system_bit, other, ENTRY_PRESENT);
+		set_state(cache, listing->system_bit, other, ENTRY_PRESENT);
 	entry->state = ENTRY_READY;
 	map_put(&cache->ready_entries, nodeid | listing->system_bit, entry);
 	if (listed->target_length > 0 && map_get(&cache->link_targets, nodeid) == NULL)
@@ -148,21 +151,22 @@ static void hold_response(struct remote_fs *fs, const struct listing *listing, s
 	/* The file server would not report a change to what it has declared uncacheable. */
 	if (listed->lookup.entry_valid == 0 ||
 	    (listed->lookup.attr_valid == 0 && !is_mount_point(&listed->lookup)))
-		set_state(fs, listing->system_bit, entry, ENTRY_PRESENT);
+		set_state(cache, listing->system_bit, entry, ENTRY_PRESENT);
 }
 
-static void add_entry(struct remote_fs *fs, struct listing *listing, const struct listed_entry *listed)
+static void add_entry(struct directory_cache *cache, struct listing *listing,
+                      const struct listed_entry *listed)
 {
 	struct cached_entry *previous = find_entry(listing, listed->text);
 	if (previous != NULL) {
-		drop_negative_dentry(fs, listing, previous);
-		set_state(fs, listing->system_bit, previous, ENTRY_ABSENT);
+		drop_negative_dentry(cache, listing, previous);
+		set_state(cache, listing->system_bit, previous, ENTRY_ABSENT);
 	}
 	struct cached_entry *entry = insert_entry(listing, listed->text, get_listed_entry_size(listed));
 	memcpy(entry->listed, listed, get_listed_entry_size(listed));
 	entry->state = ENTRY_PRESENT;
 	if (listed->lookup.nodeid != 0)
-		hold_response(fs, listing, entry);
+		hold_response(cache, listing, entry);
 	if (listed->cookie == 0)
 		return;
 	/* Double the capacity when the count is 0, 1, 3, 7 and so on. */
@@ -172,96 +176,93 @@ static void add_entry(struct remote_fs *fs, struct listing *listing, const struc
 	listing->ordered[count] = entry;
 }
 
-bool add_listing(struct remote_fs *fs, const struct listing_header *header, size_t length)
+bool add_listing(struct directory_cache *cache, const struct listing_header *header, size_t length)
 {
-	if (length < sizeof *header)
-		return false;
-	struct listing *listing = get_listing(&fs->directories, header->directory,
-	                                      header->flags & LISTING_SYSTEM ? SYSTEM_MOUNT_BIT : 0);
+	struct listing *listing =
+		get_listing(cache, header->directory, header->flags & LISTING_SYSTEM ? SYSTEM_MOUNT_BIT : 0);
 	if (header->flags & LISTING_FIRST)
-		clear_listing(fs, listing, true);
+		clear_listing(cache, listing, true);
 	const struct listed_entry *each;
 	for (size_t at = sizeof *header; at < length; at += get_listed_entry_size(each)) {
 		each = (const void *)((const uint8_t *)header + at);
 		if (length - at < sizeof *each || length - at < get_listed_entry_size(each))
 			return false;
-		add_entry(fs, listing, each);
+		add_entry(cache, listing, each);
 	}
 	listing->is_complete = listing->is_unchanged = (header->flags & LISTING_LAST) != 0;
 	return true;
 }
 
-void change_name(struct remote_fs *fs, uint64_t directory, const char *name, enum name_change change)
+void change_name(struct directory_cache *cache, uint64_t directory, const char *name, enum name_change change)
 {
 	static const enum entry_state states[] = {[NAME_CREATED_LOCALLY] = ENTRY_STALE,
 	                                          [NAME_CREATED_REMOTELY] = ENTRY_PRESENT,
 	                                          [NAME_REMOVED_REMOTELY] = ENTRY_ABSENT};
 	for (size_t i = 0; i < VIEW_COUNT; i += 1) {
-		struct listing *listing = map_get(&fs->directories.listings, directory | system_bits[i]);
+		struct listing *listing = map_get(&cache->listings, directory | system_bits[i]);
 		if (listing == NULL || !listing->is_complete)
 			continue;
 		struct cached_entry *entry = get_entry(listing, name);
-		set_state(fs, listing->system_bit, entry, states[change]);
+		set_state(cache, listing->system_bit, entry, states[change]);
 		listing->is_unchanged = false;
 		/* The kernel updates the dentry of a name that it has created itself, which is never on a system mount. */
 		if (change == NAME_CREATED_REMOTELY && listing->system_bit == 0)
 			entry->has_negative_dentry = false;
-		drop_negative_dentry(fs, listing, entry);
+		drop_negative_dentry(cache, listing, entry);
 	}
 }
 
-void release_entries(struct remote_fs *fs, uint64_t nodeid, enum entry_state state)
+void release_entries(struct directory_cache *cache, uint64_t nodeid, enum entry_state state)
 {
 	for (size_t i = 0; i < VIEW_COUNT; i += 1) {
-		struct cached_entry *entry = map_get(&fs->directories.ready_entries, nodeid | system_bits[i]);
+		struct cached_entry *entry = map_get(&cache->ready_entries, nodeid | system_bits[i]);
 		if (entry != NULL)
-			set_state(fs, system_bits[i], entry, state);
+			set_state(cache, system_bits[i], entry, state);
 	}
 }
 
-void invalidate_listed_inode(struct remote_fs *fs, uint64_t nodeid)
+void invalidate_listed_inode(struct directory_cache *cache, uint64_t nodeid)
 {
-	release_entries(fs, nodeid, ENTRY_STALE);
+	release_entries(cache, nodeid, ENTRY_STALE);
 	/* The file server reports the removal of a name that it has no dentry for only in this way. */
 	for (size_t i = 0; i < VIEW_COUNT; i += 1) {
-		struct listing *listing = map_get(&fs->directories.listings, nodeid | system_bits[i]);
+		struct listing *listing = map_get(&cache->listings, nodeid | system_bits[i]);
 		if (listing != NULL)
 			listing->is_unchanged = false;
 	}
 }
 
-void update_listed_attributes(struct remote_fs *fs, const struct pushed_attributes *pushed)
+void update_listed_attributes(struct directory_cache *cache, const struct pushed_attributes *pushed)
 {
-	struct map *ready = &fs->directories.ready_entries;
+	struct map *ready = &cache->ready_entries;
 	struct cached_entry *entry = map_get(ready, pushed->nodeid | SYSTEM_MOUNT_BIT);
 	if (entry != NULL)
-		set_state(fs, SYSTEM_MOUNT_BIT, entry, ENTRY_PRESENT);
+		set_state(cache, SYSTEM_MOUNT_BIT, entry, ENTRY_PRESENT);
 	entry = map_get(ready, pushed->nodeid);
 	if (entry == NULL || is_mount_point(&entry->listed->lookup))
 		return;
 	entry->listed->lookup.attr = pushed->attributes.attr;
 	if (pushed->attributes.attr_valid == 0)
-		set_state(fs, 0, entry, ENTRY_PRESENT);
+		set_state(cache, 0, entry, ENTRY_PRESENT);
 }
 
-void release_all_entries(struct remote_fs *fs)
+void release_all_entries(struct directory_cache *cache)
 {
-	struct map ready = fs->directories.ready_entries;
-	fs->directories.ready_entries = (struct map){0};
+	struct map ready = cache->ready_entries;
+	cache->ready_entries = (struct map){0};
 	size_t cursor = 0;
 	for (struct cached_entry *entry; (entry = map_next(&ready, &cursor)) != NULL;)
-		set_state(fs, 0, entry, ENTRY_STALE);
+		set_state(cache, 0, entry, ENTRY_STALE);
 	map_clear(&ready);
 }
 
-void drop_listing(struct remote_fs *fs, uint64_t nodeid)
+void drop_listing(struct directory_cache *cache, uint64_t nodeid)
 {
-	struct directory_cache *cache = &fs->directories;
 	free(map_remove(&cache->link_targets, nodeid));
 	for (size_t i = 0; i < VIEW_COUNT; i += 1) {
 		struct listing *listing = map_remove(&cache->listings, nodeid | system_bits[i]);
 		if (listing != NULL)
-			clear_listing(fs, listing, false);
+			clear_listing(cache, listing, false);
 		free(listing);
 	}
 }

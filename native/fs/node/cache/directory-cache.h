@@ -12,10 +12,9 @@
 #ifndef DSH_DIRECTORY_CACHE_H
 #define DSH_DIRECTORY_CACHE_H
 
-#include "map.h"
-#include "wire/wire.h"
-
-struct remote_fs;
+#include "node/kernel/connections.h"
+#include "node/requests/command-lookup.h"
+#include "node/requests/server-link.h"
 
 /* A name in a listing. */
 struct cached_entry {
@@ -56,6 +55,9 @@ struct listing {
 
 /* The state of the cache. */
 struct directory_cache {
+	const struct connections *connections;
+	struct server_link *server;
+	const struct command_lookup *commands;
 	/* The struct listing for each directory's nodeid and `system_bit`. */
 	struct map listings;
 	/* The entry in the state ENTRY_READY for each nodeid and `system_bit`. */
@@ -64,10 +66,6 @@ struct directory_cache {
 	struct map link_targets;
 };
 
-/* directory-cache.c */
-
-/* Handles MESSAGE_LISTING. Returns false if it is malformed. */
-bool add_listing(struct remote_fs *fs, const struct listing_header *header, size_t length);
 /* Returns a directory's listing, which is incomplete if it is new. */
 struct listing *get_listing(struct directory_cache *cache, uint64_t directory, uint64_t system_bit);
 /* Returns the entry with exactly this name, or NULL. */
@@ -77,27 +75,22 @@ struct cached_entry *get_entry(struct listing *listing, const char *name);
 /* Returns true if the listing proves that a lookup of the name would fail with ENOENT. */
 bool is_absent(const struct listing *listing, const char *name);
 /* Returns the lookup response of a ready entry. The caller must deliver it to the kernel. */
-struct fuse_entry_out take_entry(struct remote_fs *fs, const struct listing *listing,
+struct fuse_entry_out take_entry(struct directory_cache *cache, const struct listing *listing,
                                  struct cached_entry *entry);
+/* Handles MESSAGE_LISTING. Returns false if it is malformed. */
+bool add_listing(struct directory_cache *cache, const struct listing_header *header, size_t length);
 /* Applies a MESSAGE_NAME_CHANGED, or the invalidation of a dentry, which is like NAME_CREATED_LOCALLY. */
-void change_name(struct remote_fs *fs, uint64_t directory, const char *name, enum name_change change);
+void change_name(struct directory_cache *cache, uint64_t directory, const char *name,
+                 enum name_change change);
 /* Drops the undelivered entries for an inode, and gives them `state`. */
-void release_entries(struct remote_fs *fs, uint64_t nodeid, enum entry_state state);
+void release_entries(struct directory_cache *cache, uint64_t nodeid, enum entry_state state);
 /* Applies the invalidation of an inode, which may be a listed directory or an entry. */
-void invalidate_listed_inode(struct remote_fs *fs, uint64_t nodeid);
+void invalidate_listed_inode(struct directory_cache *cache, uint64_t nodeid);
 /* Applies MESSAGE_ATTRIBUTES to the undelivered entries for the inode. */
-void update_listed_attributes(struct remote_fs *fs, const struct pushed_attributes *pushed);
+void update_listed_attributes(struct directory_cache *cache, const struct pushed_attributes *pushed);
 /* Drops all undelivered entries, so that the file server can free their inodes and watches. */
-void release_all_entries(struct remote_fs *fs);
+void release_all_entries(struct directory_cache *cache);
 /* Drops a directory's listings and the negative dentries that they have caused, or a symlink's target. */
-void drop_listing(struct remote_fs *fs, uint64_t nodeid);
-
-/* directory-requests.c */
-
-/*
- * Responds to a LOOKUP, READDIRPLUS or READLINK from the cache. Returns false if the request must be forwarded, after
- * requesting the directory's listing if that is worthwhile. May then reduce the size of a READDIRPLUS.
- */
-bool try_directory_cache(struct remote_fs *fs, struct fuse_in_header *header);
+void drop_listing(struct directory_cache *cache, uint64_t nodeid);
 
 #endif

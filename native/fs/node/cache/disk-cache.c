@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "kernel-abi.h"
+#include "memory.h"
 #include "private-directory.h"
 
 enum {
@@ -19,21 +20,25 @@ enum {
 	FLUSH_TIMEOUT_MS = 2000,
 };
 
-/* An item in the writer's queue is a hash and a block. This hash stands for an unknown one. */
-static const uint8_t unknown_hash[HASH_BYTES];
+/* A block in the writer's queue. */
+struct queued_block {
+	bool has_hash;
+	uint8_t hash[HASH_BYTES];
+	size_t length;
+	uint8_t bytes[];
+};
 
-void disk_cache_open(struct disk_cache *cache, struct remote_fs *fs)
+void disk_cache_open(struct disk_cache *cache)
 {
 	struct private_directory private_directory;
-	cache->writer.fs = fs;
 	cache->root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
 	/*
 	 * Opening the cache directory fails if the disk is full, or if another user has already created a
 	 * directory at its path. The node then runs without a disk cache.
 	 */
-	cache->directory =
+	cache->space.directory =
 		open_private_directory(&private_directory, PRIVATE_PERSISTENT, "files", PRIVATE_CREATE);
-	disk_cache_init_budget(cache);
+	disk_cache_init_budget(&cache->space);
 }
 
 static const char *format_name(const uint8_t hash[HASH_BYTES], char name[CACHE_NAME_LENGTH + 1])
@@ -59,7 +64,7 @@ bool disk_cache_load(const struct disk_cache *cache, const uint8_t hash[HASH_BYT
 {
 	char name[CACHE_NAME_LENGTH + 1];
 	struct stat status;
-	int file = openat(cache->directory, format_name(hash, name),
+	int file = openat(cache->space.directory, format_name(hash, name),
 	                  O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
 	if (file < 0)
 		return false;
@@ -92,56 +97,60 @@ bool load_from_node_file(const struct disk_cache *cache, const char *path, uint6
 	return is_equal;
 }
 
-void disk_cache_store(struct disk_cache *cache, const void *bytes, size_t length, const uint8_t *hash)
-{
-	if (cache->directory < 0 || length == 0 || cache->queued_bytes > QUEUED_BYTES_MAX)
-		return;
-	if (cache->writer_state == WRITER_NOT_STARTED)
-		cache->writer_state = notifier_start(&cache->writer, cache->writer.fs, cache->directory)
-		                              ? WRITER_RUNNING
-		                              : WRITER_FAILED;
-	if (cache->writer_state == WRITER_FAILED)
-		return;
-	cache->queued_bytes += HASH_BYTES + length;
-	notifier_add_parts(&cache->writer, NOTIFICATION_BLOCK, hash == NULL ? unknown_hash : hash, HASH_BYTES,
-	                   bytes, length);
-}
-
 /* A failed write only causes a later cache miss, so it is not reported. */
 static void write_cache_file(const struct disk_cache *cache, const uint8_t hash[HASH_BYTES],
                              const void *bytes, size_t length)
 {
 	char name[CACHE_NAME_LENGTH + 1];
 	/* Whatever has this name may be damaged. */
-	unlinkat(cache->directory, format_name(hash, name), 0);
-	int file = openat(cache->directory, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	unlinkat(cache->space.directory, format_name(hash, name), 0);
+	int file = openat(cache->space.directory, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (file < 0)
 		return;
 	if (write(file, bytes, length) != (ssize_t)length)
-		unlinkat(cache->directory, name, 0);
+		unlinkat(cache->space.directory, name, 0);
 	close(file);
 }
 
-void disk_cache_write(struct disk_cache *cache, uint8_t *item, size_t item_length)
+static void write_block(void *context, void *data)
 {
-	const uint8_t *bytes = item + HASH_BYTES;
-	size_t length = item_length - HASH_BYTES;
-	if (disk_cache_reserve(cache, length)) {
-		if (memcmp(item, unknown_hash, HASH_BYTES) == 0)
-			hash_bytes(bytes, length, item);
-		write_cache_file(cache, item, bytes, length);
+	struct disk_cache *cache = context;
+	struct queued_block *block = data;
+	if (disk_cache_reserve(&cache->space, block->length)) {
+		if (!block->has_hash)
+			hash_bytes(block->bytes, block->length, block->hash);
+		write_cache_file(cache, block->hash, block->bytes, block->length);
 	}
-	cache->queued_bytes -= item_length;
+	cache->queued_bytes -= sizeof *block + block->length;
+}
+
+void disk_cache_store(struct disk_cache *cache, const void *bytes, size_t length, const uint8_t *hash)
+{
+	if (cache->space.directory < 0 || length == 0 || cache->queued_bytes > QUEUED_BYTES_MAX)
+		return;
+	if (cache->writer_state == WRITER_NOT_STARTED)
+		cache->writer_state = task_queue_start(&cache->writer, cache->space.directory)
+		                              ? WRITER_RUNNING
+		                              : WRITER_FAILED;
+	if (cache->writer_state == WRITER_FAILED)
+		return;
+	struct queued_block *block = reallocate(NULL, 1, sizeof *block + length);
+	*block = (struct queued_block){.has_hash = hash != NULL, .length = length};
+	if (hash != NULL)
+		memcpy(block->hash, hash, HASH_BYTES);
+	memcpy(block->bytes, bytes, length);
+	cache->queued_bytes += sizeof *block + length;
+	task_queue_add(&cache->writer, (struct task){.run = write_block, .context = cache, .data = block});
 }
 
 void disk_cache_remove(const struct disk_cache *cache, const uint8_t hash[HASH_BYTES])
 {
 	char name[CACHE_NAME_LENGTH + 1];
-	unlinkat(cache->directory, format_name(hash, name), 0);
+	unlinkat(cache->space.directory, format_name(hash, name), 0);
 }
 
 void disk_cache_flush(struct disk_cache *cache)
 {
 	if (cache->writer_state == WRITER_RUNNING)
-		notifier_wait_until_idle(&cache->writer, FLUSH_TIMEOUT_MS);
+		task_queue_wait_until_idle(&cache->writer, FLUSH_TIMEOUT_MS);
 }

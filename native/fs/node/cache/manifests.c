@@ -1,4 +1,6 @@
 /* Keeps the manifests current, and holds in memory the blocks that the kernel is about to read. */
+#include "manifests.h"
+
 #include <fcntl.h>
 #include <malloc.h>
 #include <stdlib.h>
@@ -6,7 +8,6 @@
 
 #include "clock.h"
 #include "memory.h"
-#include "node/session/mount.h"
 
 enum {
 	BUFFER_BYTES_MAX = 48 * 1024 * 1024,
@@ -60,12 +61,12 @@ static void free_blocks(struct manifests *manifests, struct manifest *manifest)
 	manifest->capacity = 0;
 }
 
-void add_hashes(struct remote_fs *fs, struct manifest *manifest, const struct file_blocks *message)
+void add_hashes(struct manifests *manifests, struct manifest *manifest, const struct file_blocks *message)
 {
 	const uint8_t *hash = (const uint8_t *)(message + 1);
 	if (manifest->blocks == NULL || manifest->file_bytes != message->file_bytes) {
 		uint64_t count = count_file_blocks(message->file_bytes);
-		free_blocks(&fs->manifests, manifest);
+		free_blocks(manifests, manifest);
 		manifest->capacity = count == 0 ? 1 : count < FETCH_BLOCKS_MAX ? count : FETCH_BLOCKS_MAX;
 		manifest->blocks = allocate(manifest->capacity, sizeof *manifest->blocks);
 		manifest->file_bytes = message->file_bytes;
@@ -75,28 +76,29 @@ void add_hashes(struct remote_fs *fs, struct manifest *manifest, const struct fi
 		struct block *block = &manifest->blocks[index % manifest->capacity];
 		if (find_block(manifest, index) != NULL && memcmp(block->hash, hash, HASH_BYTES) == 0)
 			continue;
-		free_buffer(&fs->manifests, block);
+		free_buffer(manifests, block);
 		*block = (struct block){.index = index, .state = BLOCK_HASHED};
 		memcpy(block->hash, hash, HASH_BYTES);
 		/* The block may have been cached while the file's mode was less strict. */
-		if (has_hint(fs, manifest->nodeid, HINT_PRIVATE))
-			disk_cache_remove(&fs->disk_cache, hash);
+		if (has_hint(manifests->inodes, manifest->nodeid, HINT_PRIVATE))
+			disk_cache_remove(manifests->disk_cache, hash);
 	}
 	free(manifest->path);
 	manifest->path = copy_string((const char *)hash);
 }
 
-void add_block(struct remote_fs *fs, struct manifest *manifest, const struct file_blocks *message)
+void add_block(struct manifests *manifests, struct manifest *manifest, const struct file_blocks *message)
 {
 	struct block *block = find_block(manifest, message->first_block);
 	/* If the content was sent on a guess, looking for it shows whether the guess was right. */
-	if (block == NULL || manifest->file_bytes != message->file_bytes || load_block(fs, manifest, block))
+	if (block == NULL || manifest->file_bytes != message->file_bytes ||
+	    load_block(manifests, manifest, block))
 		return;
 	size_t length = get_block_length(manifest->file_bytes, block->index);
-	memcpy(add_buffer(&fs->manifests, block, length), message + 1, length);
+	memcpy(add_buffer(manifests, block, length), message + 1, length);
 	block->state = BLOCK_HASHED;
-	if (!has_hint(fs, manifest->nodeid, HINT_PRIVATE))
-		disk_cache_store(&fs->disk_cache, message + 1, length, block->hash);
+	if (!has_hint(manifests->inodes, manifest->nodeid, HINT_PRIVATE))
+		disk_cache_store(manifests->disk_cache, message + 1, length, block->hash);
 }
 
 struct block *find_block(const struct manifest *manifest, uint64_t index)
@@ -105,18 +107,18 @@ struct block *find_block(const struct manifest *manifest, uint64_t index)
 	return block != NULL && block->state != BLOCK_UNKNOWN && block->index == index ? block : NULL;
 }
 
-bool load_block(struct remote_fs *fs, struct manifest *manifest, struct block *block)
+bool load_block(struct manifests *manifests, struct manifest *manifest, struct block *block)
 {
 	if (block->buffer != NULL || block->state == BLOCK_MISSING)
 		return block->buffer != NULL;
 	size_t length = get_block_length(manifest->file_bytes, block->index);
-	uint8_t *bytes = add_buffer(&fs->manifests, block, length);
-	bool is_hit = disk_cache_load(&fs->disk_cache, block->hash, bytes, length) ||
-	              load_from_node_file(&fs->disk_cache, manifest->path, block->index * BLOCK_BYTES,
+	uint8_t *bytes = add_buffer(manifests, block, length);
+	bool is_hit = disk_cache_load(manifests->disk_cache, block->hash, bytes, length) ||
+	              load_from_node_file(manifests->disk_cache, manifest->path, block->index * BLOCK_BYTES,
 	                                  block->hash, bytes, length);
 	manifest->outcome = is_hit ? OUTCOME_HIT : OUTCOME_MISS;
 	if (!is_hit) {
-		free_buffer(&fs->manifests, block);
+		free_buffer(manifests, block);
 		block->state = BLOCK_MISSING;
 	}
 	return is_hit;

@@ -8,13 +8,9 @@
 #ifndef DSH_MANIFESTS_H
 #define DSH_MANIFESTS_H
 
-#include <stdbool.h>
-
-#include "wire/blocks.h"
-#include "map.h"
-#include "wire/wire.h"
-
-struct remote_fs;
+#include "disk-cache.h"
+#include "inode-cache.h"
+#include "node/requests/server-link.h"
 
 enum {
 	/* How many READs are forwarded as they are after a fetch has failed, or the file has changed during one. */
@@ -107,6 +103,9 @@ struct manifest {
 
 /* All manifests. */
 struct manifests {
+	struct server_link *server;
+	const struct inode_cache *inodes;
+	struct disk_cache *disk_cache;
 	struct map by_nodeid;
 	/* The manifest for the ID of each fetch, and the number of fetches so far. */
 	struct map by_fetch;
@@ -124,18 +123,16 @@ struct manifests {
 	} command_outcomes[64];
 };
 
-/* manifests.c */
-
 /* Returns a file's manifest, which is created if necessary. */
 struct manifest *get_manifest(struct manifests *manifests, uint64_t nodeid);
 /* Records the hashes of a MESSAGE_HASHES, and its path. */
-void add_hashes(struct remote_fs *fs, struct manifest *manifest, const struct file_blocks *message);
+void add_hashes(struct manifests *manifests, struct manifest *manifest, const struct file_blocks *message);
 /* Keeps the content of a MESSAGE_BLOCK in memory, and stores it in the disk cache. */
-void add_block(struct remote_fs *fs, struct manifest *manifest, const struct file_blocks *message);
+void add_block(struct manifests *manifests, struct manifest *manifest, const struct file_blocks *message);
 /* Returns the entry for a block, or NULL if its hash is unknown. */
 struct block *find_block(const struct manifest *manifest, uint64_t index);
 /* Brings a block into memory, if the node has it. This may free any other buffer. Returns false on a miss. */
-bool load_block(struct remote_fs *fs, struct manifest *manifest, struct block *block);
+bool load_block(struct manifests *manifests, struct manifest *manifest, struct block *block);
 /* Records that the kernel has read `length` bytes of a block. */
 void record_served_bytes(struct manifests *manifests, struct block *block, size_t length);
 /* Frees the buffers if none has been added for a while. Returns the poll(2) timeout until the next call. */
@@ -146,36 +143,5 @@ void invalidate_manifest(struct manifests *manifests, const struct fuse_notify_i
 void drop_changed_blocks(struct manifests *manifests, const struct fuse_in_header *request);
 /* Frees a file's manifest, because the kernel has evicted its inode. */
 void forget_manifest(struct manifests *manifests, uint64_t nodeid);
-
-/* block-reads.c */
-
-/* Takes over a pending READ from `command`, and responds to it now or later. Returns false if it must be forwarded. */
-bool try_block_read(struct remote_fs *fs, const struct fuse_in_header *header, uint32_t command);
-/* Handles MESSAGE_HASHES or MESSAGE_BLOCK. Returns false if it is malformed. */
-bool receive_blocks(struct remote_fs *fs, const struct message *message, const struct file_blocks *body);
-/* Handles the response to a fetch. Returns false for any other response. */
-bool try_finish_fetch(struct remote_fs *fs, const struct fuse_out_header *response, size_t length);
-
-/* block-fetches.c */
-
-/* On whose behalf a fetch is made. */
-struct reader {
-	/* As in MESSAGE_REQUEST. */
-	uint32_t command;
-	/* SYSTEM_MOUNT_BIT or 0. */
-	uint64_t system_bit;
-};
-
-/* Returns where the latest outcome of the reader's files is kept. */
-enum outcome *find_outcome(struct manifests *manifests, struct reader reader);
-/* Returns true if a fetch asks for the block's content, or for its hash if that is unknown. */
-bool is_being_fetched(const struct manifest *manifest, uint64_t index);
-/* Starts a fetch for a READ that needs the blocks from `first` up to `end`, and lacks the first. */
-void fetch_on_demand(struct remote_fs *fs, struct manifest *manifest, struct reader reader, uint64_t first,
-                     uint64_t end);
-/* Requests the hashes and the missing blocks that are ahead of a sequential reader. */
-void fetch_ahead(struct remote_fs *fs, struct manifest *manifest, struct reader reader);
-/* Requests the missing blocks of a file that the file server has pushed, if it is small. */
-void fetch_pushed_file(struct remote_fs *fs, struct manifest *manifest, struct reader reader);
 
 #endif

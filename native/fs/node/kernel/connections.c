@@ -1,6 +1,9 @@
 /* Creates and finds FUSE connections (connections.h). They are mounted in the hidden root (mount-namespace.c). */
+#include "connections.h"
+
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
@@ -11,7 +14,7 @@
 
 #include "descriptors.h"
 #include "memory.h"
-#include "node/session/mount.h"
+#include "wire/wire.h"
 
 static unsigned long get_mount_flags(const struct connection *connection)
 {
@@ -38,33 +41,34 @@ static bool mount_connection(struct connection *connection, const char *path)
 	return true;
 }
 
-static int open_fuse_device(const struct remote_fs *fs)
+static int open_fuse_device(const struct connections *connections)
 {
-	return openat(fs->dev, "fuse", O_RDWR | O_CLOEXEC | O_NONBLOCK);
+	return openat(connections->dev, "fuse", O_RDWR | O_CLOEXEC | O_NONBLOCK);
 }
 
 /* Gives the watchdog and the notifiers a further descriptor for the connection (watchdog.c). */
-static bool start_notifiers(struct remote_fs *fs, struct connection *connection)
+static bool start_notifiers(struct connections *connections, struct connection *connection)
 {
-	int clone = open_fuse_device(fs);
+	int clone = open_fuse_device(connections);
 	bool is_started = clone >= 0 &&
 	                  ioctl(clone, FUSE_DEV_IOC_CLONE, &(uint32_t){(uint32_t)connection->device}) == 0 &&
-	                  watchdog_add_device(fs, clone) &&
-	                  notifier_start(&connection->dentry_notifier, fs, clone) &&
-	                  notifier_start(&connection->content_notifier, fs, clone);
+	                  watchdog_add_device(clone) &&
+	                  task_queue_start(&connection->dentry_notifier, clone) &&
+	                  task_queue_start(&connection->content_notifier, clone);
 	close_descriptor(&clone);
 	return is_started;
 }
 
-static struct connection *add_connection(struct remote_fs *fs, uint64_t filesystem, uint64_t system_bit)
+static struct connection *add_connection(struct connections *connections, uint64_t filesystem,
+                                         uint64_t system_bit)
 {
 	char name[ANCHOR_NAME_BYTES];
-	size_t index = fs->connections.count;
+	size_t index = connections->count;
 	struct connection *connection = allocate(1, sizeof *connection);
 	*connection = (struct connection){
-		.device = open_fuse_device(fs),
+		.device = open_fuse_device(connections),
 		.filesystem = filesystem,
-		.is_read_only = system_bit != 0 && !fs->is_for_recipes,
+		.is_read_only = system_bit != 0 && !connections->is_for_recipes,
 		.system_bit = system_bit,
 		.request_bits = (uint64_t)index << CONNECTION_SHIFT | system_bit,
 		.anchor = filesystem << FILESYSTEM_SHIFT | system_bit,
@@ -72,9 +76,9 @@ static struct connection *add_connection(struct remote_fs *fs, uint64_t filesyst
 	};
 	if (connection->device >= 0 &&
 	    mount_connection(connection, format_anchor_name(connection->anchor, name)) &&
-	    start_notifiers(fs, connection)) {
-		fs->connections.all[index] = connection;
-		fs->connections.count += 1;
+	    start_notifiers(connections, connection)) {
+		connections->all[index] = connection;
+		connections->count += 1;
 		return connection;
 	}
 	close_descriptor(&connection->device);
@@ -85,13 +89,14 @@ static struct connection *add_connection(struct remote_fs *fs, uint64_t filesyst
 }
 
 /* Any inodes of the old filesystem that are still in use become foreign inodes. */
-static struct connection *reuse_connection(const struct remote_fs *fs, uint64_t filesystem,
+static struct connection *reuse_connection(const struct connections *connections, uint64_t filesystem,
                                            uint64_t system_bit)
 {
-	for (size_t i = 0; i < fs->connections.count; i += 1) {
-		struct connection *each = fs->connections.all[i];
+	for (size_t i = 0; i < connections->count; i += 1) {
+		struct connection *each = connections->all[i];
 		if (each->is_retired && each->system_bit == system_bit &&
-		    notifier_is_idle(&each->dentry_notifier) && notifier_is_idle(&each->content_notifier)) {
+		    task_queue_is_idle(&each->dentry_notifier) &&
+		    task_queue_is_idle(&each->content_notifier)) {
 			each->is_retired = false;
 			each->filesystem = filesystem;
 			return each;
@@ -100,47 +105,54 @@ static struct connection *reuse_connection(const struct remote_fs *fs, uint64_t 
 	return NULL;
 }
 
-struct connection *open_connection(struct remote_fs *fs, uint64_t filesystem, uint64_t system_bit)
+struct connection *open_connection(struct connections *connections, uint64_t filesystem, uint64_t system_bit)
 {
-	struct connection *connection = find_connection(fs, filesystem, system_bit);
+	struct connection *connection = find_connection(connections, filesystem, system_bit);
 	if (connection != NULL)
 		return connection;
-	return fs->connections.count < CONNECTIONS_MAX ? add_connection(fs, filesystem, system_bit)
-	                                               : reuse_connection(fs, filesystem, system_bit);
+	return connections->count < CONNECTIONS_MAX ? add_connection(connections, filesystem, system_bit)
+	                                            : reuse_connection(connections, filesystem, system_bit);
 }
 
-struct connection *find_connection(const struct remote_fs *fs, uint64_t filesystem, uint64_t system_bit)
+struct connection *find_connection(const struct connections *connections, uint64_t filesystem,
+                                   uint64_t system_bit)
 {
-	for (size_t i = 0; i < fs->connections.count; i += 1) {
-		struct connection *each = fs->connections.all[i];
+	for (size_t i = 0; i < connections->count; i += 1) {
+		struct connection *each = connections->all[i];
 		if (each->filesystem == filesystem && each->system_bit == system_bit)
 			return each;
 	}
 	return NULL;
 }
 
-struct connection *find_request_connection(const struct remote_fs *fs, uint64_t request_id)
+struct connection *find_request_connection(const struct connections *connections, uint64_t request_id)
 {
-	return fs->connections.all[(request_id >> CONNECTION_SHIFT) % CONNECTIONS_MAX];
+	return connections->all[(request_id >> CONNECTION_SHIFT) % CONNECTIONS_MAX];
 }
 
-void retire_connections(const struct remote_fs *fs, uint64_t filesystem)
+void retire_connections(const struct connections *connections, uint64_t filesystem)
 {
-	for (size_t i = 0; i < fs->connections.count; i += 1)
-		if (fs->connections.all[i]->filesystem == filesystem)
-			fs->connections.all[i]->is_retired = true;
+	for (size_t i = 0; i < connections->count; i += 1)
+		if (connections->all[i]->filesystem == filesystem)
+			connections->all[i]->is_retired = true;
 }
 
 /* A remount makes the kernel drop the unused dentries and send FORGET for their inodes. */
-int prune_connections(const struct remote_fs *fs)
+int prune_connections(const struct connections *connections)
 {
 	char name[ANCHOR_NAME_BYTES];
 	int error = 0;
-	for (size_t i = 0; i < fs->connections.count; i += 1) {
-		const struct connection *each = fs->connections.all[i];
+	for (size_t i = 0; i < connections->count; i += 1) {
+		const struct connection *each = connections->all[i];
 		if (mount(NULL, format_anchor_name(each->anchor, name), NULL,
 		          MS_REMOUNT | get_mount_flags(each), NULL) < 0)
 			error = errno;
 	}
 	return error;
+}
+
+const char *format_anchor_name(uint64_t id, char name[ANCHOR_NAME_BYTES])
+{
+	snprintf(name, ANCHOR_NAME_BYTES, "%016" PRIx64 STAGED_SUFFIX, id);
+	return name;
 }

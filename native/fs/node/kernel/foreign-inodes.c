@@ -6,9 +6,19 @@
  * The kernel may then have two inodes for one file. To keep them coherent, a writable connection caches nothing
  * about a foreign inode, and a change through it invalidates the inode on the filesystem's own connection.
  */
+#include "foreign-inodes.h"
+
 #include <string.h>
 
-#include "node/session/mount.h"
+#include "fuse-messages.h"
+#include "invalidations.h"
+#include "wire/wire.h"
+
+bool is_foreign(const struct connection *connection, const struct fuse_in_header *request)
+{
+	return request->nodeid != 0 && request->opcode != FUSE_FORGET &&
+	       request->nodeid >> FILESYSTEM_SHIFT != connection->filesystem;
+}
 
 /* Keeps the files of different filesystems distinct, although they share a device number here. */
 static uint64_t make_distinct(uint64_t inode_number, uint64_t nodeid)
@@ -60,75 +70,22 @@ void adapt_foreign_response(const struct connection *connection, const struct fu
 	}
 }
 
-void queue_inode_invalidation(struct notifier *notifier, uint64_t nodeid)
-{
-	struct {
-		struct fuse_out_header header;
-		struct fuse_notify_inval_inode_out body;
-	} message = {{sizeof message, FUSE_NOTIFY_INVAL_INODE, 0}, {.ino = nodeid}};
-	notifier_add(notifier, NOTIFICATION_FOR_KERNEL, &message, sizeof message);
-}
-
-struct dentry_invalidation make_dentry_invalidation(uint64_t directory, const char *name)
-{
-	struct dentry_invalidation message = {.header.error = FUSE_NOTIFY_INVAL_ENTRY,
-	                                      .body.parent = directory};
-	message.body.namelen = (uint32_t)strnlen(name, NAME_MAX);
-	memcpy(message.name, name, message.body.namelen);
-	message.header.len =
-		(uint32_t)(sizeof message.header + sizeof message.body) + message.body.namelen + 1;
-	return message;
-}
-
-static void invalidate_dentry(struct notifier *notifier, uint64_t directory, const char *name)
+static void invalidate_dentry(struct task_queue *notifier, uint64_t directory, const char *name)
 {
 	struct dentry_invalidation message = make_dentry_invalidation(directory, name);
-	notifier_add(notifier, NOTIFICATION_FOR_KERNEL, &message, message.header.len);
+	queue_notification(notifier, &message.header);
 	queue_inode_invalidation(notifier, directory);
 }
 
-/* Returns the name that a request adds to its directory or removes from it, or NULL. */
-static const char *find_changed_name(const struct fuse_in_header *request)
+struct task_queue *invalidate_change(const struct connections *connections,
+                                     const struct fuse_in_header *request)
 {
-	const char *body = (const char *)(request + 1);
-	switch (request->opcode) {
-	case FUSE_UNLINK:
-	case FUSE_RMDIR:
-	case FUSE_SYMLINK:
-		return body;
-	case FUSE_CREATE:
-		return body + sizeof(struct fuse_create_in);
-	case FUSE_MKNOD:
-		return body + sizeof(struct fuse_mknod_in);
-	case FUSE_MKDIR:
-		return body + sizeof(struct fuse_mkdir_in);
-	case FUSE_LINK:
-		return body + sizeof(struct fuse_link_in);
-	case FUSE_RENAME:
-		return body + sizeof(struct fuse_rename_in);
-	case FUSE_RENAME2:
-		return body + sizeof(struct fuse_rename2_in);
-	default:
-		return NULL;
-	}
-}
-
-bool is_change(const struct fuse_in_header *request)
-{
-	uint32_t opcode = request->opcode;
-	return changes_content(request) || opcode == FUSE_SETATTR || opcode == FUSE_SETXATTR ||
-	       opcode == FUSE_REMOVEXATTR || find_changed_name(request) != NULL;
-}
-
-bool defer_until_invalidated(const struct remote_fs *fs, const struct fuse_in_header *request,
-                             const struct fuse_out_header *response)
-{
-	struct connection *owner = find_connection(fs, request->nodeid >> FILESYSTEM_SHIFT, 0);
+	struct connection *owner = find_connection(connections, request->nodeid >> FILESYSTEM_SHIFT, 0);
 	const char *name = find_changed_name(request);
 	uint32_t opcode = request->opcode;
 	if (owner == NULL || !is_change(request))
-		return false;
-	struct notifier *notifier = &owner->dentry_notifier;
+		return NULL;
+	struct task_queue *notifier = &owner->dentry_notifier;
 	if (name == NULL)
 		queue_inode_invalidation(notifier, request->nodeid);
 	else
@@ -138,6 +95,5 @@ bool defer_until_invalidated(const struct remote_fs *fs, const struct fuse_in_he
 		                  name + strlen(name) + 1);
 	if (opcode == FUSE_LINK)
 		queue_inode_invalidation(notifier, ((const struct fuse_link_in *)(request + 1))->oldnodeid);
-	notifier_add(notifier, NOTIFICATION_RESPONSE, response, response->len);
-	return true;
+	return notifier;
 }

@@ -5,8 +5,9 @@
 #include <signal.h>
 #include <stdlib.h>
 
+#include "fuse-messages.h"
+#include "invalidations.h"
 #include "memory.h"
-#include "node/session/mount.h"
 
 enum { SWEEP_COUNT_MIN = 64 };
 
@@ -102,22 +103,22 @@ static bool take_nodeid(struct recent_response *response, uint64_t nodeid)
 	return false;
 }
 
-void repeat_overtaking_invalidation(const struct remote_fs *fs, const struct fuse_out_header *notification,
-                                    size_t length)
+void repeat_overtaking_invalidation(struct recent_responses *recent, const struct connections *connections,
+                                    const struct fuse_out_header *notification)
 {
 	uint64_t nodeid = ((const struct fuse_notify_inval_inode_out *)(notification + 1))->ino;
 	size_t cursor = 0;
-	for (struct recent_response *each; (each = map_next(&fs->recent.by_thread, &cursor)) != NULL;) {
+	for (struct recent_response *each; (each = map_next(&recent->by_thread, &cursor)) != NULL;) {
 		if (!take_nodeid(each, nodeid) || has_exited(each->request.pid))
 			continue;
-		struct notifier *notifier =
-			&find_request_connection(fs, each->request.unique)->dentry_notifier;
+		struct task_queue *notifier =
+			&find_request_connection(connections, each->request.unique)->dentry_notifier;
 		/*
 		 * Invalidating a name that cannot exist only takes the lock, even that of a file. The content notifier
 		 * must not wait for it, because the lock's holder may be waiting for an ordered response.
 		 */
 		struct dentry_invalidation lock = make_dentry_invalidation(each->request.nodeid, "/");
-		notifier_add(notifier, NOTIFICATION_FOR_KERNEL, &lock, lock.header.len);
-		notifier_add(notifier, NOTIFICATION_FOR_KERNEL, notification, length);
+		queue_notification(notifier, &lock.header);
+		queue_notification(notifier, notification);
 	}
 }

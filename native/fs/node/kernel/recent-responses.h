@@ -11,6 +11,7 @@
 #define DSH_RECENT_RESPONSES_H
 
 #include "connections.h"
+#include "kernel-abi.h"
 
 /* The latest request of each thread, if its response gets cached. A zeroed struct is empty. */
 struct recent_responses {
@@ -27,7 +28,7 @@ void recent_record_request(struct recent_responses *recent, const struct fuse_in
 void recent_record_response(struct recent_responses *recent, const struct fuse_out_header *response,
                             const void *body);
 /* Queues a FUSE_NOTIFY_INVAL_INODE again if the kernel may still be applying a response about the inode. */
-void repeat_overtaking_invalidation(const struct remote_fs *fs, const struct fuse_out_header *notification,
-                                    size_t length);
+void repeat_overtaking_invalidation(struct recent_responses *recent, const struct connections *connections,
+                                    const struct fuse_out_header *notification);
 
 #endif

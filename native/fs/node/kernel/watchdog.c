@@ -10,15 +10,23 @@
  *   fails all requests that the main thread had read.
  * - The watchdog, a child process, then reads and fails all other requests until the notifiers have exited.
  */
+#include "watchdog.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <sched.h>
 #include <sys/socket.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include "descriptors.h"
-#include "node/session/mount.h"
+#include "wire/wire.h"
+
+/* The socket to the watchdog. Only the main thread holds it, so it closes when that thread exits. */
+static int watchdog_socket;
+/* The write end of a pipe that every thread holds open. */
+static int thread_lifeline;
 
 static void fail_request(int device)
 {
@@ -59,7 +67,7 @@ _Noreturn static void run_watchdog(int socket, int all_threads_lifeline)
 	_exit(0);
 }
 
-bool watchdog_start(struct remote_fs *fs)
+bool watchdog_start(void)
 {
 	int sockets[2], all_threads_lifeline[2];
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, sockets) < 0 ||
@@ -70,19 +78,19 @@ bool watchdog_start(struct remote_fs *fs)
 		run_watchdog(sockets[0], all_threads_lifeline[0]);
 	close(sockets[0]);
 	close(all_threads_lifeline[0]);
-	fs->watchdog_socket = sockets[1];
-	fs->all_threads_lifeline = all_threads_lifeline[1];
+	watchdog_socket = sockets[1];
+	thread_lifeline = all_threads_lifeline[1];
 	return child > 0;
 }
 
-bool watchdog_add_device(const struct remote_fs *fs, int clone)
+bool watchdog_add_device(int clone)
 {
-	return send_descriptors(fs->watchdog_socket, &(struct iovec){"", 1}, 1, &clone, 1);
+	return send_descriptors(watchdog_socket, &(struct iovec){"", 1}, 1, &clone, 1);
 }
 
-bool unshare_notifier_descriptors(const struct remote_fs *fs, int descriptor)
+bool watchdog_add_thread(int descriptor, int other)
 {
-	int retained[] = {descriptor, fs->all_threads_lifeline, fs->notifier_pipe[1]};
+	int retained[] = {descriptor, other, thread_lifeline};
 	if (unshare(CLONE_FILES) < 0)
 		return false;
 	close_descriptors_except(retained, sizeof retained / sizeof retained[0]);

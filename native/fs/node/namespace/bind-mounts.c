@@ -2,9 +2,12 @@
  * Adds bind mounts to the mount namespace of remote commands. Commands may already be running in the namespace,
  * so a mount that is in use is never removed.
  */
+#include "bind-mounts.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,9 +16,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "kernel-abi.h"
 #include "memory.h"
-#include "node/session/mount.h"
+#include "staging.h"
 
 /* A mount and its submounts are assembled in this directory, and then moved to their target atomically. */
 static const char assembly_directory[] = "assembly";

@@ -4,13 +4,15 @@
  * symlink to each driver library and to nvidia-smi. The runner appends that directory to PATH and
  * LD_LIBRARY_PATH (native/runner/launch/join-namespace.c).
  */
+#include "gpu-drivers.h"
+
 #include <dirent.h>
 #include <fnmatch.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "node/session/mount.h"
+#include "bind-mounts.h"
 
 static const char link_directory[] = "/.dsh/gpu";
 

@@ -1,4 +1,6 @@
 /* Explains why this node cannot mount the remote filesystem, and names the command that fixes it. */
+#include "mount-advice.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -7,7 +9,6 @@
 
 #include "descriptors.h"
 #include "diagnostic.h"
-#include "node/session/mount.h"
 
 #define AS_ROOT "run as root on that node: "
 #define SET_SYSCTL(setting) \

@@ -12,6 +12,8 @@
  * The first two are in the hidden root, as are the other FUSE connections. They mirror the caller's mounts
  * (staging.c). Commands use slave bind mounts of them, which receive those mounts but pass none back.
  */
+#include "mount-namespace.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -21,12 +23,14 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "broker/broker.h"
+#include "bind-mounts.h"
 #include "command-registry.h"
 #include "descriptors.h"
-#include "node/session/mount.h"
+#include "gpu-drivers.h"
 #include "private-directory.h"
+#include "staging.h"
 #include "wire/system-directories.h"
+#include "wire/wire.h"
 
 /* Paths that describe the running kernel and its processes, and so always come from the remote node. */
 static const char *const node_local_paths[] = {"/proc", "/sys", "/dev", "/run"};
@@ -55,43 +59,7 @@ static bool enter_hidden_root(void)
 	       syscall(SYS_pivot_root, ".", "node") == 0 && chdir("/") == 0;
 }
 
-static bool create_command_registry(struct remote_fs *fs)
-{
-	fs->command_registry = open(COMMAND_REGISTRY_NAME, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-	return fs->command_registry >= 0;
-}
-
-static bool start_threads(struct remote_fs *fs)
-{
-	if (!broker_start(fs->proc, &fs->broker_lifeline) || !watchdog_start(fs) ||
-	    pipe2(fs->notifier_pipe, O_CLOEXEC) < 0)
-		return false;
-	/* This descriptor keeps listing the mounts of the hidden root after the root directory has changed. */
-	int mount_table = openat(fs->proc, "self/mountinfo", O_RDONLY | O_CLOEXEC);
-	bool is_started = mount_table >= 0 && notifier_start(&fs->mounter, fs, mount_table) &&
-	                  notifier_start(&fs->in_place_mounter, fs, -1) &&
-	                  notifier_start(&fs->program_searcher, fs, fs->proc) &&
-	                  notifier_start(&fs->controller, fs, -1);
-	close_descriptor(&mount_table);
-	return is_started;
-}
-
-/* Returns NULL, or the name of the step that failed and set errno. */
-static const char *mount_in_new_namespaces(struct remote_fs *fs, struct caller_ids caller)
-{
-	int device = openat(fs->dev, "fuse", O_RDWR | O_CLOEXEC);
-	if (device < 0)
-		return "/dev/fuse";
-	close(device);
-	if (!enter_namespaces(fs, caller))
-		return "new namespace";
-	bool is_mounted = enter_hidden_root() && create_command_registry(fs) && start_threads(fs) &&
-	                  open_connection(fs, 0, 0) != NULL &&
-	                  open_connection(fs, 0, SYSTEM_MOUNT_BIT) != NULL;
-	return is_mounted ? NULL : "mount";
-}
-
-bool namespace_create(struct remote_fs *fs, struct caller_ids caller)
+const char *namespace_create(struct caller_ids caller, uint32_t *mapped_id_count)
 {
 	struct private_directory private_directory;
 	outer_uid = getuid();
@@ -103,18 +71,19 @@ bool namespace_create(struct remote_fs *fs, struct caller_ids caller)
 		open_private_directory(&private_directory, PRIVATE_TEMPORARY, NULL, PRIVATE_CREATE);
 	has_private_directory = private_descriptor >= 0;
 	close_descriptor(&private_descriptor);
-	struct mount_obstacle obstacle = predict_mount_obstacle(caller);
-	const char *failed_step = mount_in_new_namespaces(fs, caller);
-	if (failed_step != NULL)
-		report_mount_failure(failed_step, obstacle);
-	return failed_step == NULL;
+	int device = open("/dev/fuse", O_RDWR | O_CLOEXEC);
+	if (device < 0)
+		return "/dev/fuse";
+	close(device);
+	if (!enter_namespaces(caller, mapped_id_count))
+		return "new namespace";
+	return enter_hidden_root() ? NULL : "mount";
 }
 
 bool namespace_probe(struct caller_ids caller)
 {
-	static struct remote_fs fs;
 	char options[128];
-	if (!enter_namespaces(&fs, caller))
+	if (!enter_namespaces(caller, &(uint32_t){0}))
 		return false;
 	int device = open("/dev/fuse", O_RDWR | O_CLOEXEC);
 	snprintf(options, sizeof options, "fd=%d,rootmode=40000,user_id=%u,group_id=%u,allow_other", device,
@@ -211,11 +180,11 @@ int namespace_pivot_root(void)
 	return error != 0 ? error : bind_directories("system", program_directories);
 }
 
-int namespace_run_control_command(const struct remote_fs *fs, const char *command)
+int namespace_run_control_command(const struct connections *connections, const char *command)
 {
 	char tree[16] = "";
 	if (strcmp(command, "prune") == 0)
-		return prune_connections(fs);
+		return prune_connections(connections);
 	if (strcmp(command, "node-system") == 0)
 		return bind_node_system();
 	/*

@@ -1,4 +1,6 @@
-/* Detects whether any process, such as a daemon that a command started, still uses the mount namespace. */
+/* Searches /proc for the users of the mount namespace. */
+#include "namespace-usage.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -8,7 +10,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "node/session/mount.h"
+#include "kernel-abi.h"
 
 /*
  * Returns 1 if a thread has this process's mount namespace or a forwarded root directory, 0 if not, and -1 with
@@ -16,15 +18,15 @@
  * in a chroot may have a node-local root. Uses only cached attributes, because the main thread must not wait
  * for the filesystem that it serves.
  */
-static int shares_mounts(const struct remote_fs *fs, int task_directory)
+static int shares_mounts(const struct connections *connections, int proc, int task_directory)
 {
 	struct statx own_namespace, namespace, root;
 	if (statx(task_directory, "ns/mnt", AT_STATX_DONT_SYNC, 0, &namespace) < 0 ||
 	    statx(task_directory, "root", AT_STATX_DONT_SYNC, 0, &root) < 0 ||
-	    statx(fs->proc, "self/ns/mnt", AT_STATX_DONT_SYNC, 0, &own_namespace) < 0)
+	    statx(proc, "self/ns/mnt", AT_STATX_DONT_SYNC, 0, &own_namespace) < 0)
 		return -1;
-	for (size_t i = 0; i < fs->connections.count; i += 1)
-		if (fs->connections.all[i]->device_number == makedev(root.stx_dev_major, root.stx_dev_minor))
+	for (size_t i = 0; i < connections->count; i += 1)
+		if (connections->all[i]->device_number == makedev(root.stx_dev_major, root.stx_dev_minor))
 			return 1;
 	return namespace.stx_ino == own_namespace.stx_ino;
 }
@@ -46,7 +48,8 @@ static bool is_dsh_process(int task_directory)
 }
 
 /* Searches the processes in /proc, or the threads in /proc/PID/task, for one that uses the namespace. */
-static bool any_entry_uses_namespace(const struct remote_fs *fs, int parent, const char *name)
+static bool any_entry_uses_namespace(const struct connections *connections, int proc, int parent,
+                                     const char *name)
 {
 	DIR *entries = fdopendir(openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
 	bool is_found = false;
@@ -56,12 +59,12 @@ static bool any_entry_uses_namespace(const struct remote_fs *fs, int parent, con
 		int task_directory = openat(dirfd(entries), each->d_name, O_PATH | O_DIRECTORY | O_CLOEXEC);
 		if (task_directory < 0)
 			continue;
-		int result = shares_mounts(fs, task_directory);
+		int result = shares_mounts(connections, proc, task_directory);
 		if (result >= 0)
 			is_found = result == 1 && !is_dsh_process(task_directory);
 		else if (errno == ENOENT)
 			/* The process's main thread has exited, but its other threads may still be running. */
-			is_found = any_entry_uses_namespace(fs, task_directory, "task");
+			is_found = any_entry_uses_namespace(connections, proc, task_directory, "task");
 		close(task_directory);
 	}
 	if (entries != NULL)
@@ -69,7 +72,7 @@ static bool any_entry_uses_namespace(const struct remote_fs *fs, int parent, con
 	return is_found;
 }
 
-bool is_namespace_in_use(const struct remote_fs *fs)
+bool is_namespace_in_use(const struct connections *connections, int proc)
 {
-	return any_entry_uses_namespace(fs, fs->proc, ".");
+	return any_entry_uses_namespace(connections, proc, proc, ".");
 }

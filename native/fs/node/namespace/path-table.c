@@ -6,7 +6,8 @@
 #include <sys/stat.h>
 
 #include "memory.h"
-#include "node/session/mount.h"
+#include "node/kernel/fuse-messages.h"
+#include "wire/wire.h"
 
 bool path_table_resolve(const struct map *paths, uint64_t nodeid, const char *name, char path[PATH_MAX])
 {

@@ -7,8 +7,6 @@
 
 #include <limits.h>
 #include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
 
 #include "kernel-abi.h"
 #include "map.h"

@@ -15,9 +15,10 @@
  * or a move has failed, the mount is staged "in place": under a temporary name next to the mount point. That
  * needs the directory's lock, for which the pending lookup may have to give way.
  */
+#include "staging.h"
+
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -25,8 +26,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "buffer.h"
 #include "clock.h"
-#include "node/session/mount.h"
+#include "descriptors.h"
+#include "memory.h"
+#include "node/kernel/fuse-device.h"
 
 enum {
 	STAGED_PATH_BYTES = 2 * ANCHOR_NAME_BYTES,
@@ -34,6 +38,17 @@ enum {
 	/* How long a lookup waits for staging in place before it gives way. */
 	IN_PLACE_TIMEOUT_MS = 500,
 };
+
+bool start_mounters(struct mounters *mounters, int proc)
+{
+	/* This descriptor keeps listing the mounts of the hidden root after the root directory has changed. */
+	int mount_table = openat(proc, "self/mountinfo", O_RDONLY | O_CLOEXEC);
+	bool is_started = mount_table >= 0 && task_queue_start(&mounters->mounter, mount_table) &&
+	                  task_queue_start(&mounters->in_place_mounter, -1) &&
+	                  task_queue_start(&mounters->controller, -1);
+	close_descriptor(&mount_table);
+	return is_started;
+}
 
 /* Returns the text of mountinfo, which is read again only if it has changed. */
 static const char *read_mounts(int mount_table)
@@ -102,29 +117,11 @@ static void stage_at_anchor(const struct submount *submount)
 	stage_at(format_staged_path(submount->target_anchor, submount->root, target), submount);
 }
 
-void attach_submount(struct remote_fs *fs, int mount_table, struct submount *submount)
+/* Stages a mount in its mount point's directory, or moves it there. This may wait for that directory's lock. */
+static void stage_in_place(void *context, void *data)
 {
-	bool is_pending = !notifier_is_idle(&fs->in_place_mounter);
-	const char *mount_point = find_mount_point(read_mounts(mount_table), submount->root);
-	submount->is_staged = mount_point != NULL;
-	if (submount->is_staged && !is_in_staging_directory(mount_point))
-		return;
-	if (submount->sibling_path[0] != '\0' && (submount->is_staged || submount->expects_renames)) {
-		struct fuse_out_header *header = &submount->response.header;
-		if (!is_pending)
-			notifier_add(&fs->in_place_mounter, NOTIFICATION_SUBMOUNT_IN_PLACE, submount,
-			             sizeof *submount);
-		if (!notifier_wait_until_idle(&fs->in_place_mounter, IN_PLACE_TIMEOUT_MS))
-			*header = (struct fuse_out_header){sizeof *header, -ESTALE, header->unique};
-		else if (is_pending)
-			attach_submount(fs, mount_table, submount);
-	} else if (!submount->is_staged) {
-		stage_at_anchor(submount);
-	}
-}
-
-void stage_in_place(const struct submount *submount)
-{
+	const struct submount *submount = data;
+	(void)context;
 	struct statx status;
 	int64_t deadline_ms = now_ms() + IN_PLACE_TIMEOUT_MS;
 	if (!submount->is_staged && !stage_at(submount->sibling_path, submount))
@@ -132,6 +129,45 @@ void stage_in_place(const struct submount *submount)
 	while (statx(AT_FDCWD, submount->sibling_path, AT_STATX_DONT_SYNC, 0, &status) < 0 &&
 	       errno == ESTALE && now_ms() < deadline_ms)
 		continue;
+}
+
+/* Stages a mount, unless it exists. May change the response to an error that makes the kernel repeat the lookup. */
+static void attach_submount(void *context, void *data)
+{
+	struct mounters *mounters = context;
+	struct submount *submount = data;
+	bool is_pending = !task_queue_is_idle(&mounters->in_place_mounter);
+	const char *mount_point = find_mount_point(read_mounts(mounters->mounter.descriptor), submount->root);
+	submount->is_staged = mount_point != NULL;
+	if (submount->is_staged && !is_in_staging_directory(mount_point))
+		return;
+	if (submount->sibling_path[0] != '\0' && (submount->is_staged || submount->expects_renames)) {
+		struct fuse_out_header *header = &submount->response.header;
+		if (!is_pending)
+			task_queue_add(&mounters->in_place_mounter,
+			               (struct task){.run = stage_in_place,
+			                             .data = copy_bytes(submount, sizeof *submount)});
+		if (!task_queue_wait_until_idle(&mounters->in_place_mounter, IN_PLACE_TIMEOUT_MS))
+			*header = (struct fuse_out_header){sizeof *header, -ESTALE, header->unique};
+		else if (is_pending)
+			attach_submount(mounters, submount);
+	} else if (!submount->is_staged) {
+		stage_at_anchor(submount);
+	}
+}
+
+static void finish_lookup(void *context, void *data)
+{
+	const struct submount *submount = data;
+	(void)context;
+	kernel_send(submount->connection, submount->response.header, &submount->response.entry);
+}
+
+void queue_submount(struct mounters *mounters, const struct submount *submount)
+{
+	struct task task = {.run = attach_submount, .complete = finish_lookup, .context = mounters};
+	task.data = copy_bytes(submount, sizeof *submount);
+	task_queue_add(&mounters->mounter, task);
 }
 
 bool create_anchor(const char *path)
@@ -153,10 +189,4 @@ bool has_anchor(uint64_t id)
 	struct statx status;
 	return statx(AT_FDCWD, format_anchor_name(id, name), AT_STATX_DONT_SYNC, STATX_INO, &status) == 0 &&
 	       status.stx_ino == (id | STAGING_BIT);
-}
-
-const char *format_anchor_name(uint64_t id, char name[ANCHOR_NAME_BYTES])
-{
-	snprintf(name, ANCHOR_NAME_BYTES, "%016" PRIx64 STAGED_SUFFIX, id);
-	return name;
 }

@@ -6,6 +6,8 @@
  * If the remote node has newuidmap(1) and a subuid(5) range for the user, more IDs are mapped: as many
  * low ones as fit, the caller's groups, and a pool of substitutes for the rest (struct hello in wire.h).
  */
+#include "user-namespace.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
@@ -16,7 +18,7 @@
 #include <unistd.h>
 
 #include "descriptors.h"
-#include "node/session/mount.h"
+#include "wire/wire.h"
 
 enum {
 	/* The kernel's limits on an ID map. */
@@ -181,20 +183,20 @@ static bool map_only_caller(struct caller_ids caller, uid_t own_user, gid_t own_
 	       write_setting("/proc/self/gid_map", groups.text);
 }
 
-bool enter_namespaces(struct remote_fs *fs, struct caller_ids caller)
+bool enter_namespaces(struct caller_ids caller, uint32_t *mapped_id_count)
 {
 	pid_t child = -1;
 	uid_t own_user = geteuid();
 	gid_t own_group = getegid();
 	struct id_map users = {0}, groups = {0};
-	fs->mapped_id_count = ALL_IDS;
+	*mapped_id_count = ALL_IDS;
 	if (caller.user == 0 && own_user == 0)
 		return unshare(CLONE_NEWNS) == 0;
 	unsigned count = build_subordinate_maps(caller, &users, &groups);
 	int wake_pipe = count == 0 ? -1 : start_map_helper(&users, &groups, &child);
 	bool has_namespaces = unshare(CLONE_NEWUSER | CLONE_NEWNS) == 0;
 	int error = errno;
-	fs->mapped_id_count = finish_map_helper(wake_pipe, child, has_namespaces) ? count : 0;
+	*mapped_id_count = finish_map_helper(wake_pipe, child, has_namespaces) ? count : 0;
 	errno = error;
-	return has_namespaces && (fs->mapped_id_count > 0 || map_only_caller(caller, own_user, own_group));
+	return has_namespaces && (*mapped_id_count > 0 || map_only_caller(caller, own_user, own_group));
 }

@@ -6,9 +6,9 @@
  *   so it may read the page again or write it back meanwhile.
  * - A command's changes follow its write-backs. Before Linux 6.16, munmap(2) does not wait for those.
  */
-#include <errno.h>
+#include "deferred-requests.h"
 
-#include "node/session/mount.h"
+#include "node/kernel/fuse-messages.h"
 
 /* A request that is about to be forwarded or deferred. */
 struct new_request {
@@ -57,33 +57,23 @@ static bool must_precede(const struct deferred_message *earlier, const void *con
 	        holds_back_changes(get_header(earlier)) && !is_query(header->opcode));
 }
 
-bool try_defer_request(struct remote_fs *fs, const struct fuse_in_header *header, uint32_t command)
+bool try_defer_request(struct wire *wire, const struct fuse_in_header *header, uint32_t command)
 {
-	struct flow *flow =
-		find_flow_to_follow(&fs->wire, must_precede, &(struct new_request){header, command});
+	struct flow *flow = find_flow_to_follow(wire, must_precede, &(struct new_request){header, command});
 	if (flow == NULL && header->opcode == FUSE_WRITE)
-		flow = choose_flow(&fs->wire, command, header->len);
+		flow = choose_flow(wire, command, header->len);
 	if (flow != NULL)
-		defer_message(&fs->wire, flow,
-		              (struct message_label){MESSAGE_REQUEST, command, header->nodeid}, header,
-		              header->len, "", 0);
+		defer_message(wire, flow, (struct message_label){MESSAGE_REQUEST, command, header->nodeid},
+		              header, header->len, "", 0);
 	return flow != NULL;
 }
 
-bool has_deferred_access(const struct remote_fs *fs, uint64_t nodeid)
+bool has_deferred_access(const struct wire *wire, uint64_t nodeid)
 {
-	return find_deferred_message(&fs->wire, accesses_file, &nodeid) != NULL;
+	return find_deferred_message(wire, accesses_file, &nodeid) != NULL;
 }
 
-bool try_cancel_write(struct remote_fs *fs, uint64_t id)
+struct deferred_message *find_deferred_request(const struct wire *wire, uint64_t id)
 {
-	const struct pending_request *request = map_get(&fs->pending.by_id, id);
-	if (request == NULL || request->header.opcode != FUSE_WRITE || is_made_by_kernel(&request->header))
-		return false;
-	struct deferred_message *message = find_deferred_message(&fs->wire, has_id, &id);
-	if (message == NULL || !is_being_killed(fs, &request->origin))
-		return false;
-	kernel_respond(fs, get_header(message), EIO, "", 0);
-	cancel_deferred_message(&fs->wire, message);
-	return true;
+	return find_deferred_message(wire, has_id, &id);
 }

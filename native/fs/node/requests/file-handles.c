@@ -2,10 +2,12 @@
  * Tracks open handles on the remote node. Their state determines whether writing or closing a file must wait for
  * the file server, and which directory handle may use the kernel's readdir cache.
  */
+#include "file-handles.h"
+
 #include <stdlib.h>
 
 #include "memory.h"
-#include "node/session/mount.h"
+#include "wire/wire.h"
 
 /* Set in the ID of the directory handle that uses the readdir cache. */
 #define CACHING_HANDLE_BIT (UINT64_C(1) << 63)
@@ -15,12 +17,30 @@ struct handle *handles_find(const struct handles *handles, uint64_t id)
 	return map_get(&handles->by_id, id);
 }
 
-struct handle *handles_add(struct remote_fs *fs, uint64_t id, const struct fuse_in_header *request)
+struct handle *handles_find_for_request(const struct handles *handles, const struct fuse_in_header *header)
 {
-	const struct pending_request *pending = map_get(&fs->pending.by_id, request->unique);
+	switch (header->opcode) {
+	case FUSE_WRITE:
+	case FUSE_FLUSH:
+	case FUSE_FSYNC:
+	case FUSE_RELEASE:
+	case FUSE_RELEASEDIR:
+	case FUSE_IOCTL:
+	case FUSE_GETLK:
+	case FUSE_SETLK:
+	case FUSE_SETLKW:
+		/* The structure of each of these requests starts with the handle. */
+		return handles_find(handles, *(const uint64_t *)(header + 1));
+	default:
+		return NULL;
+	}
+}
+
+struct handle *handles_add(struct handles *handles, uint64_t id, const struct pending_request *request)
+{
 	struct handle *handle = allocate(1, sizeof *handle);
-	*handle = (struct handle){.id = id, .origin = pending->origin, .nodeid = request->nodeid};
-	map_put(&fs->handles.by_id, id, handle);
+	*handle = (struct handle){.id = id, .origin = request->origin, .nodeid = request->header.nodeid};
+	map_put(&handles->by_id, id, handle);
 	return handle;
 }
 
@@ -34,10 +54,9 @@ void handles_await_response(struct handles *handles, struct handle *handle,
 		map_put(&handles->by_request, request->unique, handle);
 }
 
-void handles_record_response(struct handles *handles, const struct fuse_out_header *response, size_t length)
+void handles_record_response(struct handles *handles, const struct fuse_out_header *response)
 {
-	struct handle *handle =
-		length < sizeof *response ? NULL : map_get(&handles->by_request, response->unique);
+	struct handle *handle = map_get(&handles->by_request, response->unique);
 	if (handle == NULL)
 		return;
 	if (response->unique == handle->id && response->error != 0) {
@@ -46,7 +65,7 @@ void handles_record_response(struct handles *handles, const struct fuse_out_head
 		return;
 	}
 	const struct create_response *created = (const void *)(response + 1);
-	if (response->unique == handle->id && length == sizeof *response + sizeof *created)
+	if (response->unique == handle->id && response->len == sizeof *response + sizeof *created)
 		handle->nodeid = created->entry.nodeid;
 	if (handle->is_flushing && response->error == 0)
 		handle->needs_flush = false;

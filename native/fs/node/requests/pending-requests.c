@@ -1,12 +1,14 @@
 /* Tracks pending requests, and abandons those whose processes are being killed. */
-#include <errno.h>
+#include "pending-requests.h"
+
 #include <stdlib.h>
 #include <string.h>
 
 #include "clock.h"
 #include "command-registry.h"
 #include "memory.h"
-#include "node/session/mount.h"
+#include "node/kernel/fuse-messages.h"
+#include "wire/wire.h"
 
 enum {
 	/*
@@ -27,30 +29,16 @@ static bool must_be_forwarded(const struct fuse_in_header *header)
 	return header->opcode == FUSE_FLUSH || is_made_by_kernel(header);
 }
 
-static void respond_early(struct remote_fs *fs, const struct fuse_in_header *header)
+bool add_pending_request(struct pending_requests *pending, const struct fuse_in_header *header,
+                         struct origin origin)
 {
-	const struct fuse_write_in *in = (const void *)(header + 1);
-	/* The kernel would report a failed write-back to whichever command closes the file next. */
-	if (header->opcode == FUSE_WRITE && is_made_by_kernel(header))
-		kernel_respond_early(fs, header, 0, &(struct fuse_write_out){.size = in->size},
-		                     sizeof(struct fuse_write_out));
-	else
-		/* With any other error, a LOOKUP that revalidates a directory would detach the mounts below it. */
-		kernel_respond_early(fs, header, header->opcode == FUSE_LOOKUP ? ENOMEM : EIO, "", 0);
-}
-
-bool add_pending_request(struct remote_fs *fs, const struct fuse_in_header *header, struct origin origin)
-{
-	struct pending_requests *pending = &fs->pending;
 	if (!takes_response(header->opcode))
 		return true;
 	/* Once the file server has left such a request unanswered, there is no point in waiting for it again. */
-	bool is_hopeless =
-		map_get(&pending->abandoned_counts, origin.command) != NULL && is_being_killed(fs, &origin);
-	if (is_hopeless && !must_be_forwarded(header)) {
-		respond_early(fs, header);
+	bool is_hopeless = map_get(&pending->abandoned_counts, origin.command) != NULL &&
+	                   is_being_killed(pending->commands, &origin);
+	if (is_hopeless && !must_be_forwarded(header))
 		return false;
-	}
 	size_t length =
 		header->opcode == FUSE_WRITE ? sizeof(struct fuse_write_in) : header->len - sizeof *header;
 	struct pending_request *request = allocate(1, sizeof *request + length);
@@ -63,10 +51,10 @@ bool add_pending_request(struct remote_fs *fs, const struct fuse_in_header *head
 	return true;
 }
 
-static void count_abandoned(struct remote_fs *fs, uint32_t command, int change)
+static void count_abandoned(struct pending_requests *pending, uint32_t command, int change)
 {
-	uintptr_t count = (uintptr_t)map_get(&fs->pending.abandoned_counts, command) + (uintptr_t)change;
-	map_put(&fs->pending.abandoned_counts, command, (void *)count);
+	uintptr_t count = (uintptr_t)map_get(&pending->abandoned_counts, command) + (uintptr_t)change;
+	map_put(&pending->abandoned_counts, command, (void *)count);
 }
 
 /* Returns true if the request is abandoned, and changes a file or confirms acknowledged writes. */
@@ -76,80 +64,58 @@ static bool delays_exit(const struct pending_request *request)
 	       (request->header.opcode == FUSE_FLUSH || is_change(&request->header));
 }
 
-static void publish_changes_in_flight(const struct remote_fs *fs, uint32_t command)
+static void publish_changes_in_flight(const struct pending_requests *pending, uint32_t command)
 {
 	const struct pending_request *each;
 	size_t cursor = 0;
-	while ((each = map_next(&fs->pending.by_id, &cursor)) != NULL &&
+	while ((each = map_next(&pending->by_id, &cursor)) != NULL &&
 	       !(each->origin.command == command && delays_exit(each)))
 		continue;
-	set_changes_in_flight(fs->command_registry, command, each != NULL ? CHANGES_IN_FLIGHT : CHANGES_NONE);
+	set_changes_in_flight(pending->commands->registry, command,
+	                      each != NULL ? CHANGES_IN_FLIGHT : CHANGES_NONE);
 }
 
-bool finish_pending_request(struct remote_fs *fs, const struct fuse_out_header *response, const void *body)
+void remove_pending_request(struct pending_requests *pending, struct pending_request *request)
 {
-	struct pending_request *request = map_get(&fs->pending.by_id, response->unique);
-	if (request == NULL)
-		return true;
-	/* A fetch may have overtaken the request in the file server (server/session/request-order.c). */
-	if (changes_content(&request->header))
-		drop_changed_blocks(&fs->manifests, &request->header);
-	if (request->state == REQUEST_ABANDONED && response->error == 0) {
-		request->state = REQUEST_UNDONE;
-		release_late_response(fs, &request->header, body, response->len - sizeof *response);
-		/* The kernel does not know of the change. This function gets the header again after the invalidation. */
-		if (defer_until_invalidated(fs, &request->header,
-		                            &(struct fuse_out_header){sizeof *response, 0, response->unique}))
-			return false;
-	}
-	bool is_waiting = request->state == REQUEST_WAITING;
-	map_remove(&fs->pending.by_id, response->unique);
-	if (!is_waiting) {
-		count_abandoned(fs, request->origin.command, -1);
-		publish_changes_in_flight(fs, request->origin.command);
+	map_remove(&pending->by_id, request->header.unique);
+	if (request->state != REQUEST_WAITING) {
+		count_abandoned(pending, request->origin.command, -1);
+		publish_changes_in_flight(pending, request->origin.command);
 	}
 	free(request);
-	return is_waiting;
 }
 
-static void abandon(struct remote_fs *fs, struct pending_request *request)
+struct pending_request *find_killed_request(struct pending_requests *pending)
 {
-	request->state = REQUEST_ABANDONED;
-	count_abandoned(fs, request->origin.command, 1);
-	/* This comes first, because the response lets the process exit. */
-	if (delays_exit(request))
-		set_changes_in_flight(fs->command_registry, request->origin.command, CHANGES_IN_FLIGHT);
-	cancel_lock_request(fs, &request->header);
-	respond_early(fs, &request->header);
-}
-
-int abandon_due_requests(struct remote_fs *fs)
-{
-	struct pending_requests *pending = &fs->pending;
 	int64_t now = now_ms();
 	if (pending->by_id.count == 0 || now < pending->check_ms)
-		return pending->by_id.count == 0 ? -1 : ms_until(pending->check_ms);
-	pending->check_ms = now + CHECK_INTERVAL_MS;
+		return NULL;
 	size_t cursor = 0;
 	for (struct pending_request *each; (each = map_next(&pending->by_id, &cursor)) != NULL;) {
 		if (each->state != REQUEST_WAITING || now < each->check_ms)
 			continue;
-		each->check_ms = pending->check_ms;
-		if (!is_being_killed(fs, &each->origin))
-			continue;
-		/* Canceling removes the request from the table, so the iteration must start again. */
-		if (try_cancel_write(fs, each->header.unique))
-			cursor = 0;
-		else
-			abandon(fs, each);
+		each->check_ms = now + CHECK_INTERVAL_MS;
+		if (is_being_killed(pending->commands, &each->origin))
+			return each;
 	}
-	return CHECK_INTERVAL_MS;
+	pending->check_ms = now + CHECK_INTERVAL_MS;
+	return NULL;
 }
 
-void record_blocked_filesystem(struct remote_fs *fs, uint64_t filesystem)
+void mark_abandoned(struct pending_requests *pending, struct pending_request *request)
+{
+	request->state = REQUEST_ABANDONED;
+	count_abandoned(pending, request->origin.command, 1);
+	if (delays_exit(request))
+		set_changes_in_flight(pending->commands->registry, request->origin.command,
+		                      CHANGES_IN_FLIGHT);
+}
+
+void record_blocked_filesystem(struct pending_requests *pending, uint64_t filesystem)
 {
 	size_t cursor = 0;
-	for (const struct pending_request *each; (each = map_next(&fs->pending.by_id, &cursor)) != NULL;)
+	for (const struct pending_request *each; (each = map_next(&pending->by_id, &cursor)) != NULL;)
 		if (delays_exit(each) && each->header.nodeid >> FILESYSTEM_SHIFT == filesystem)
-			set_changes_in_flight(fs->command_registry, each->origin.command, CHANGES_BLOCKED);
+			set_changes_in_flight(pending->commands->registry, each->origin.command,
+			                      CHANGES_BLOCKED);
 }

@@ -2,31 +2,14 @@
  * The forwarded requests that the kernel is waiting for. Not even SIGKILL ends that wait, and an outage can last for
  * hours. So a slow request is "abandoned" if its process is being killed: the kernel gets an error at once.
  *
- * The file server may still perform an abandoned request. Its late response is then undone (late-responses.c), and
+ * The file server may still perform an abandoned request. Its late response is then undone (session/responses.c), and
  * until then the supervisor does not report the command's exit, so that acknowledged writes arrive first.
  */
 #ifndef DSH_PENDING_REQUESTS_H
 #define DSH_PENDING_REQUESTS_H
 
-#include <stdbool.h>
-#include <stdint.h>
-#include <sys/types.h>
-
-#include "command-registry.h"
-#include "kernel-abi.h"
+#include "command-lookup.h"
 #include "map.h"
-
-struct remote_fs;
-
-/* Who has made a request. */
-struct origin {
-	/* The command's ID and its supervisor. Both are 0 for a daemon that has outlived its command. */
-	uint32_t command;
-	pid_t supervisor;
-	pid_t thread;
-	/* True if the thread has left the supervisor's session. */
-	bool is_daemon;
-};
 
 /* A request that has been forwarded, or is waiting to be. */
 struct pending_request {
@@ -41,34 +24,24 @@ struct pending_request {
 
 /* All pending requests. */
 struct pending_requests {
+	const struct command_lookup *commands;
 	struct map by_id;
 	/* The number of abandoned requests for each command ID, in place of a pointer. */
 	struct map abandoned_counts;
-	/* No request has an earlier `check_ms`. */
+	/* When find_killed_request is due, if there are any requests. */
 	int64_t check_ms;
 };
 
-/* pending-requests.c */
-
-/* Records a request that is about to be forwarded. Returns false if it has been failed instead. */
-bool add_pending_request(struct remote_fs *fs, const struct fuse_in_header *header, struct origin origin);
-/* Inspects a response. Returns false if the kernel must not get it, because the request has been abandoned. */
-bool finish_pending_request(struct remote_fs *fs, const struct fuse_out_header *response, const void *body);
-/* Abandons the requests for which that is due. Returns the poll(2) timeout until the next call. */
-int abandon_due_requests(struct remote_fs *fs);
+/* Records a request that is about to be forwarded. Returns false if it must fail at once instead. */
+bool add_pending_request(struct pending_requests *pending, const struct fuse_in_header *header,
+                         struct origin origin);
+/* Frees a request that has got its response. */
+void remove_pending_request(struct pending_requests *pending, struct pending_request *request);
+/* Returns the next request that is due for a check and whose process is being killed, or NULL. */
+struct pending_request *find_killed_request(struct pending_requests *pending);
+/* Marks a request as abandoned. Call it before responding, because the response lets the process exit. */
+void mark_abandoned(struct pending_requests *pending, struct pending_request *request);
 /* Handles MESSAGE_FILESYSTEM_BLOCKED. */
-void record_blocked_filesystem(struct remote_fs *fs, uint64_t filesystem);
-
-/* late-responses.c */
-
-/* Sends a request that the kernel has not made. */
-void send_own_request(struct remote_fs *fs, const struct fuse_in_header *header, const void *body);
-/* Returns one count of an inode's `nlookup` that the kernel has never received. */
-void send_forget(struct remote_fs *fs, uint64_t nodeid);
-/* Makes the file server give up an abandoned request if that waits for a lock. */
-void cancel_lock_request(struct remote_fs *fs, const struct fuse_in_header *request);
-/* Releases the lookup counts and the handle that the successful response to an abandoned request has created. */
-void release_late_response(struct remote_fs *fs, const struct fuse_in_header *request, const uint8_t *body,
-                           size_t length);
+void record_blocked_filesystem(struct pending_requests *pending, uint64_t filesystem);
 
 #endif

@@ -3,10 +3,17 @@
  * cached or the file server does not need to see them. Requests come from read-write mounts and from
  * read-only `system` mounts (see connections.h).
  */
+#include "fast-path.h"
+
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/uio.h>
 
-#include "mount.h"
+#include "killed-requests.h"
+#include "node/cache/directory-requests.h"
+#include "responses.h"
 #include "wire/xattr-names.h"
 
 /* The kernel's __FMODE_EXEC, which is among the flags of an OPEN for execve(2). */
@@ -46,7 +53,7 @@ static bool is_noop_flush(const struct remote_fs *fs, const struct fuse_in_heade
 {
 	const struct fuse_flush_in *in = (const void *)(header + 1);
 	const struct handle *handle = handles_find(&fs->handles, in->fh);
-	return map_get(&fs->locked, header->nodeid) == NULL &&
+	return map_get(&fs->handles.locked, header->nodeid) == NULL &&
 	       (handle == NULL || !(handle->needs_flush || handle->has_failed));
 }
 
@@ -55,17 +62,6 @@ static bool is_noop_release(const struct remote_fs *fs, const struct fuse_in_hea
 {
 	const struct fuse_release_in *in = (const void *)(header + 1);
 	return handles_find(&fs->handles, in->fh) == NULL && !(in->release_flags & FUSE_RELEASE_FLOCK_UNLOCK);
-}
-
-bool has_hint(const struct remote_fs *fs, uint64_t nodeid, enum inode_hint hint)
-{
-	return ((uintptr_t)map_get(&fs->hints, nodeid) & hint) != 0;
-}
-
-void report_open(struct remote_fs *fs, uint64_t nodeid, uint32_t command)
-{
-	struct opened_file opened = {nodeid, command & ~DAEMON_BIT};
-	wire_send(&fs->wire, MESSAGE_PREFETCH_OPENED, &opened, sizeof opened, NULL, 0);
 }
 
 /*
@@ -87,24 +83,59 @@ static bool try_open(struct remote_fs *fs, const struct fuse_in_header *header)
 	 * is 0 is never refused.
 	 */
 	void *pid = (void *)(uintptr_t)header->pid;
-	const void *refused_pid = map_get(&fs->replaced, header->nodeid);
+	const void *refused_pid = map_get(&fs->inodes.replaced, header->nodeid);
 	if (refused_pid != NULL && refused_pid != pid && pid != NULL) {
-		map_put(&fs->replaced, header->nodeid, pid);
+		map_put(&fs->inodes.replaced, header->nodeid, pid);
 		kernel_respond(fs, header, ESTALE, "", 0);
 		return true;
 	}
 	const struct fuse_open_in *in = (const void *)(header + 1);
 	if (in->flags & O_TRUNC)
 		return false;
-	if (in->flags & EXECUTE_FLAG || has_hint(fs, header->nodeid, HINT_REPORT_OPEN) ||
+	if (in->flags & EXECUTE_FLAG || has_hint(&fs->inodes, header->nodeid, HINT_REPORT_OPEN) ||
 	    is_unread(fs, header->nodeid))
-		report_open(fs, header->nodeid, find_origin(fs, (pid_t)header->pid).command);
+		report_open(&fs->server, header->nodeid,
+		            find_origin(&fs->commands, (pid_t)header->pid).command);
 	/* During a long outage an open eventually waits, or a process could fill the send queue with those reports. */
-	if ((in->flags & O_ACCMODE) != O_RDONLY || wire_is_congested(&fs->wire) ||
-	    has_hint(fs, header->nodeid, HINT_FORWARD_OPEN | HINT_PROTECTED))
+	if ((in->flags & O_ACCMODE) != O_RDONLY || wire_is_congested(&fs->server.wire) ||
+	    has_hint(&fs->inodes, header->nodeid, HINT_FORWARD_OPEN | HINT_PROTECTED))
 		return false;
 	struct fuse_open_out opened = make_open_response(header->unique, in->flags);
 	kernel_respond(fs, header, 0, &opened, sizeof opened);
+	return true;
+}
+
+/* A response that reveals a file must not overtake content invalidations, wherever it comes from. */
+static bool try_directory_cache(struct remote_fs *fs, struct fuse_in_header *header)
+{
+	struct fuse_out_header *response = query_directory_cache(&fs->directories, header);
+	if (response == NULL)
+		return false;
+	/* An invalidation waits for the reads of its file, and so for the end of an outage. The process must stay killable. */
+	if (is_invalidating_content(&fs->connections) &&
+	    !make_pending(fs, header, find_request_origin(&fs->commands, header, NULL)))
+		release_late_response(fs, header, (const uint8_t *)(response + 1),
+		                      response->len - sizeof *response);
+	else
+		deliver_in_order(fs, BARRIER_CONTENT, response);
+	free(response);
+	return true;
+}
+
+static bool try_readlink(struct remote_fs *fs, const struct fuse_in_header *header)
+{
+	const char *target = map_get(&fs->directories.link_targets, header->nodeid);
+	if (target != NULL)
+		kernel_respond(fs, header, 0, target, strlen(target));
+	return target != NULL;
+}
+
+static bool try_read(struct remote_fs *fs, const struct fuse_in_header *header)
+{
+	struct iovec data;
+	if (!try_read_written_file(&fs->written, header, &data))
+		return false;
+	kernel_respond(fs, header, 0, data.iov_base, data.iov_len);
 	return true;
 }
 
@@ -128,7 +159,7 @@ static bool try_cached_getattr(struct remote_fs *fs, const struct fuse_in_header
 	const struct fuse_getattr_in *in = (const void *)(header + 1);
 	/* Only size queries carry a file handle. */
 	bool is_size_query = (in->getattr_flags & FUSE_GETATTR_FH) != 0;
-	const struct fuse_attr_out *cached = map_get(&fs->prefetched, header->nodeid);
+	const struct fuse_attr_out *cached = map_get(&fs->inodes.attributes, header->nodeid);
 	if (is_system_mount(header) || cached == NULL || (cached->attr_valid == 0 && !is_size_query))
 		return false;
 	kernel_respond(fs, header, 0, cached, sizeof *cached);
@@ -142,12 +173,12 @@ static bool try_cached_getattr(struct remote_fs *fs, const struct fuse_in_header
 static bool try_noop_truncation(struct remote_fs *fs, const struct fuse_in_header *header)
 {
 	const struct fuse_setattr_in *in = (const void *)(header + 1);
-	const struct fuse_attr_out *cached = map_get(&fs->prefetched, header->nodeid);
+	const struct fuse_attr_out *cached = map_get(&fs->inodes.attributes, header->nodeid);
 	if (!(in->valid & FATTR_SIZE) || in->size > 0 || cached == NULL || cached->attr_valid == 0)
 		return false;
 	/* The hint may stand for a lost write, which the truncation repairs (server/state/failed-writes.c). */
 	if (cached->attr.nlink > 0 || cached->attr.size > 0 || cached->attr.blocks > 0 ||
-	    has_hint(fs, header->nodeid, HINT_FORWARD_OPEN))
+	    has_hint(&fs->inodes, header->nodeid, HINT_FORWARD_OPEN))
 		return false;
 	kernel_respond(fs, header, 0, cached, sizeof *cached);
 	return true;
@@ -164,7 +195,7 @@ static bool try_absent_xattr(struct remote_fs *fs, const struct fuse_in_header *
 	bool is_list = header->opcode == FUSE_LISTXATTR;
 	if (!is_list && !is_exported_xattr((const char *)(in + 1)))
 		kernel_respond(fs, header, EOPNOTSUPP, "", 0);
-	else if (has_hint(fs, header->nodeid, HINT_HAS_XATTRS))
+	else if (has_hint(&fs->inodes, header->nodeid, HINT_HAS_XATTRS))
 		return false;
 	else
 		kernel_respond(fs, header, is_list ? 0 : ENODATA, &empty_list,
@@ -214,12 +245,13 @@ bool try_fast_path(struct remote_fs *fs, struct fuse_in_header *header)
 		return try_cached_getattr(fs, header);
 	case FUSE_SETATTR:
 		return try_noop_truncation(fs, header);
-	case FUSE_LOOKUP:
 	case FUSE_READLINK:
+		return try_readlink(fs, header);
+	case FUSE_LOOKUP:
 	case FUSE_READDIRPLUS:
 		return try_directory_cache(fs, header);
 	case FUSE_READ:
-		return try_read_written_file(fs, header);
+		return try_read(fs, header);
 	case FUSE_OPENDIR:
 		respond_to_opendir(fs, header);
 		return true;

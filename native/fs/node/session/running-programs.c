@@ -2,20 +2,20 @@
  * Kills the processes that run a program or a shared library whose content has changed on the local node
  * (server/coherence/program-changes.c). They are found through their mappings, because system mounts report no opens.
  */
+#include "running-programs.h"
+
 #include <dirent.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <poll.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/sysmacros.h>
-#include <unistd.h>
 
 #include "clock.h"
 #include "memory.h"
-#include "mount.h"
 
 /* How long the main thread waits for a search. Reading a process's mappings can wait for that very thread. */
 enum { SEARCH_TIMEOUT_MS = 250 };
@@ -29,29 +29,6 @@ struct program_search {
 	size_t process_count;
 	char path[PATH_MAX];
 };
-
-void stop_changed_program(struct remote_fs *fs, const struct changed_program *program, size_t length)
-{
-	if (length < sizeof *program)
-		return;
-	struct program_search search = {.inode_number = program->inode_number};
-	for (size_t i = 0; i < 2; i += 1) {
-		const struct connection *connection = find_connection(fs, program->nodeid >> FILESYSTEM_SHIFT,
-		                                                      i == 0 ? 0 : SYSTEM_MOUNT_BIT);
-		search.devices[i] = connection == NULL ? 0 : connection->device_number;
-	}
-	snprintf(search.path, sizeof search.path, "%.*s", (int)(length - sizeof *program),
-	         (const char *)(program + 1));
-	notifier_add(&fs->program_searcher, NOTIFICATION_PROGRAM_SEARCH, &search, sizeof search);
-	fs->program_search_count += 1;
-	/* The next messages may carry the new content, which must not reach the processes. */
-	int64_t deadline_ms = now_ms() + SEARCH_TIMEOUT_MS;
-	struct pollfd items = {.fd = fs->notifier_pipe[0], .events = POLLIN};
-	bool is_searcher_stuck = fs->program_search_count > 1;
-	while (!is_searcher_stuck && fs->program_search_count > 0 &&
-	       poll(&items, 1, ms_until(deadline_ms)) > 0)
-		complete_notifier_item(fs);
-}
 
 static bool is_executable_mapping(const char *line, const struct program_search *search)
 {
@@ -81,8 +58,11 @@ static bool runs_program(int proc, pid_t pid, const struct program_search *searc
 	return is_found;
 }
 
-void search_for_program(int proc, struct program_search *search)
+/* Finds the processes that run the program. This may block. */
+static void search_for_program(void *context, void *data)
 {
+	int proc = ((const struct program_searcher *)context)->queue.descriptor;
+	struct program_search *search = data;
 	DIR *entries = fdopendir(openat(proc, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
 	if (entries == NULL)
 		return;
@@ -96,21 +76,48 @@ void search_for_program(int proc, struct program_search *search)
 	closedir(entries);
 }
 
-void finish_program_search(struct remote_fs *fs, struct program_search *search)
+/* Kills the processes that a search has found, and reports them to the file server. */
+static void finish_program_search(void *context, void *data)
 {
+	struct program_searcher *searcher = context;
+	struct program_search *search = data;
 	struct map commands = {0};
 	/* Find all commands first, because killing a process changes the parent of its children. */
 	for (size_t i = 0; i < search->process_count; i += 1) {
-		uint32_t command = find_origin(fs, search->processes[i]).command;
+		uint32_t command = find_origin(searcher->commands, search->processes[i]).command;
 		if (map_get(&commands, command) == NULL)
-			wire_send(&fs->wire, MESSAGE_PROGRAM_KILLED, &command, sizeof command, search->path,
-			          strlen(search->path));
+			wire_send(searcher->wire, MESSAGE_PROGRAM_KILLED, &command, sizeof command,
+			          search->path, strlen(search->path));
 		map_put(&commands, command, search);
 	}
 	for (size_t i = 0; i < search->process_count; i += 1)
 		kill(search->processes[i], SIGKILL);
-	wire_send(&fs->wire, MESSAGE_PROGRAM_KILLED, NULL, 0, NULL, 0);
-	fs->program_search_count -= 1;
+	wire_send(searcher->wire, MESSAGE_PROGRAM_KILLED, NULL, 0, NULL, 0);
+	searcher->search_count -= 1;
 	map_clear(&commands);
 	free(search->processes);
+}
+
+void stop_changed_program(struct program_searcher *searcher, const struct changed_program *program,
+                          size_t length)
+{
+	struct program_search search = {.inode_number = program->inode_number};
+	for (size_t i = 0; i < 2; i += 1) {
+		const struct connection *connection =
+			find_connection(searcher->connections, program->nodeid >> FILESYSTEM_SHIFT,
+		                        i == 0 ? 0 : SYSTEM_MOUNT_BIT);
+		search.devices[i] = connection == NULL ? 0 : connection->device_number;
+	}
+	snprintf(search.path, sizeof search.path, "%.*s", (int)(length - sizeof *program),
+	         (const char *)(program + 1));
+	struct task task = {
+		.run = search_for_program, .complete = finish_program_search, .context = searcher};
+	task.data = copy_bytes(&search, sizeof search);
+	task_queue_add(&searcher->queue, task);
+	searcher->search_count += 1;
+	/* The next messages may carry the new content, which must not reach the processes. */
+	int64_t deadline_ms = now_ms() + SEARCH_TIMEOUT_MS;
+	bool is_searcher_stuck = searcher->search_count > 1;
+	while (!is_searcher_stuck && searcher->search_count > 0 && complete_task(ms_until(deadline_ms)))
+		continue;
 }

@@ -125,7 +125,7 @@ static struct chunk *create_chunk(struct copy_store *store, struct sparse_copy *
 		return chunk;
 	chunk = allocate(1, sizeof *chunk);
 	chunk->capacity = length <= CAPACITY_BYTES_MIN ? CAPACITY_BYTES_MIN : CHUNK_BYTES;
-	chunk->bytes = memcpy(reallocate(NULL, chunk->capacity, 1), content, chunk->capacity);
+	chunk->bytes = copy_bytes(content, chunk->capacity);
 	store->memory_bytes += chunk->capacity;
 	copy->excess_bytes += is_over_budget ? chunk->capacity : 0;
 	return chunk;

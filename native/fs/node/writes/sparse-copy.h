@@ -7,8 +7,6 @@
 #define DSH_SPARSE_COPY_H
 
 #include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
 
 #include "map.h"
 

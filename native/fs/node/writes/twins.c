@@ -6,13 +6,15 @@
  * The twin must cover every cached page. It follows each request that fills or changes the page cache, and the
  * kernel drops the pages that it cached before the twin existed.
  */
+#include "twins.h"
+
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "wire/block-diff.h"
 #include "memory.h"
-#include "node/session/mount.h"
+#include "node/kernel/invalidations.h"
+#include "wire/block-diff.h"
 
 /* A twin that has put this much into memory for lack of disk space is evicted, along with the cached pages. */
 enum { EXCESS_BYTES_MAX = 32 * 1024 * 1024 };
@@ -81,30 +83,41 @@ static void release_handle(struct twins *twins, struct twin *twin, uint64_t node
 	twins->retained[0] = nodeid;
 }
 
-/*
- * Stores content in a twin. If the twin has outgrown both the memory and the disk, makes the kernel drop the
- * file's pages, after which twins_finish_eviction frees their copies.
- */
-static void store_content(struct remote_fs *fs, struct twin *twin, uint64_t nodeid, uint64_t offset,
-                          const void *bytes, size_t length)
-{
-	copy_write(&fs->twins.store, &twin->content, offset, bytes, length);
-	if (twin->content.excess_bytes < EXCESS_BYTES_MAX)
-		return;
-	twin->content.excess_bytes = 0;
-	struct connection *connection = find_connection(fs, nodeid >> FILESYSTEM_SHIFT, 0);
-	if (connection == NULL)
-		return;
-	struct twin_eviction eviction = {nodeid, ++fs->twins.store.generation};
-	queue_inode_invalidation(&connection->content_notifier, nodeid);
-	notifier_add(&connection->content_notifier, NOTIFICATION_TWIN_EVICTION, &eviction, sizeof eviction);
-}
+/* Reports that the kernel has dropped the pages that it had before `generation`. */
+struct twin_eviction {
+	uint64_t nodeid;
+	uint64_t generation;
+};
 
-void twins_finish_eviction(struct twins *twins, const struct twin_eviction *eviction)
+/* Frees the copies of the pages that the kernel has dropped. */
+static void finish_eviction(void *context, void *data)
 {
+	struct twins *twins = context;
+	const struct twin_eviction *eviction = data;
 	struct twin *twin = map_get(&twins->by_nodeid, eviction->nodeid);
 	if (twin != NULL)
 		copy_drop_older(&twins->store, &twin->content, eviction->generation);
+}
+
+/*
+ * Stores content in a twin. If the twin has outgrown both the memory and the disk, makes the kernel drop the
+ * file's pages, after which finish_eviction frees their copies.
+ */
+static void store_content(struct twins *twins, struct twin *twin, uint64_t nodeid, uint64_t offset,
+                          const void *bytes, size_t length)
+{
+	copy_write(&twins->store, &twin->content, offset, bytes, length);
+	if (twin->content.excess_bytes < EXCESS_BYTES_MAX)
+		return;
+	twin->content.excess_bytes = 0;
+	struct connection *connection = find_connection(twins->connections, nodeid >> FILESYSTEM_SHIFT, 0);
+	if (connection == NULL)
+		return;
+	struct twin_eviction eviction = {nodeid, ++twins->store.generation};
+	queue_inode_invalidation(&connection->content_notifier, nodeid);
+	void *data = copy_bytes(&eviction, sizeof eviction);
+	task_queue_add(&connection->content_notifier,
+	               (struct task){.complete = finish_eviction, .context = twins, .data = data});
 }
 
 /* Appends the differences from the twin to a write-back. Returns false if the twin is unreadable. */
@@ -124,18 +137,18 @@ static bool append_diffs(const struct twins *twins, const struct twin *twin, str
 	return true;
 }
 
-static void record_write(struct remote_fs *fs, struct twin *twin, struct fuse_in_header *header)
+static void record_write(struct twins *twins, struct twin *twin, struct fuse_in_header *header)
 {
 	const struct fuse_write_in *in = (const void *)(header + 1);
 	/* The file server rejects a write-back that comes without differences, and reports the error. */
-	if (in->write_flags & FUSE_WRITE_CACHE && !append_diffs(&fs->twins, twin, header))
+	if (in->write_flags & FUSE_WRITE_CACHE && !append_diffs(twins, twin, header))
 		return;
 	/* Only O_DIRECT requests carry a lock owner. They bypass the page cache. */
 	if ((in->write_flags & FUSE_WRITE_LOCKOWNER) == 0)
-		store_content(fs, twin, header->nodeid, in->offset, in + 1, in->size);
+		store_content(twins, twin, header->nodeid, in->offset, in + 1, in->size);
 }
 
-static void record_file_request(struct remote_fs *fs, struct twin *twin, struct fuse_in_header *header)
+static void record_file_request(struct twins *twins, struct twin *twin, struct fuse_in_header *header)
 {
 	const void *in = header + 1;
 	uint32_t opcode = header->opcode;
@@ -143,25 +156,25 @@ static void record_file_request(struct remote_fs *fs, struct twin *twin, struct 
 	if (opcode == FUSE_READ || opcode == FUSE_WRITE || opcode == FUSE_FLUSH)
 		twin->is_complete = twin->is_complete || *(const uint64_t *)in == twin->clearing_handle;
 	if (opcode == FUSE_WRITE)
-		record_write(fs, twin, header);
+		record_write(twins, twin, header);
 	else if (opcode == FUSE_RELEASE && is_read_write(((const struct fuse_release_in *)in)->flags))
-		release_handle(&fs->twins, twin, header->nodeid);
+		release_handle(twins, twin, header->nodeid);
 	else if (opcode == FUSE_OPEN || opcode == FUSE_SETATTR || opcode == FUSE_FALLOCATE ||
 	         (opcode == FUSE_READ &&
 	          !(((const struct fuse_read_in *)in)->read_flags & FUSE_READ_LOCKOWNER)))
-		await_response(&fs->twins, header);
+		await_response(twins, header);
 }
 
-void twins_record_request(struct remote_fs *fs, struct fuse_in_header *header)
+void twins_record_request(struct twins *twins, struct fuse_in_header *header)
 {
 	uint32_t opcode = header->opcode;
-	struct twin *twin = map_get(&fs->twins.by_nodeid, header->nodeid);
+	struct twin *twin = map_get(&twins->by_nodeid, header->nodeid);
 	bool is_open = opcode == FUSE_OPEN || opcode == FUSE_CREATE || opcode == OPCODE_TMPFILE;
 	/* The request to create a file starts with the same flags as the request to open one. */
 	if (is_open && is_read_write(((const struct fuse_open_in *)(header + 1))->flags))
-		await_response(&fs->twins, header);
+		await_response(twins, header);
 	else if (twin != NULL)
-		record_file_request(fs, twin, header);
+		record_file_request(twins, twin, header);
 }
 
 static void add_handle(struct twins *twins, uint64_t nodeid, struct fuse_open_out *opened, bool is_created)
@@ -180,15 +193,15 @@ static void add_handle(struct twins *twins, uint64_t nodeid, struct fuse_open_ou
 }
 
 /* Applies to a twin what the kernel does to its page cache when a request succeeds. */
-static void apply_response(struct remote_fs *fs, struct twin *twin, const struct twin_request *request,
+static void apply_response(struct twins *twins, struct twin *twin, const struct twin_request *request,
                            const void *body, size_t length)
 {
 	const uint32_t zeroing_modes = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE;
-	struct copy_store *store = &fs->twins.store;
+	struct copy_store *store = &twins->store;
 	uint32_t opcode = request->header.opcode;
 	if (opcode == FUSE_READ && length <= request->read.size) {
 		uint64_t offset = request->read.offset;
-		store_content(fs, twin, request->header.nodeid, offset, body, length);
+		store_content(twins, twin, request->header.nodeid, offset, body, length);
 		copy_zero(store, &twin->content, offset + length, offset + request->read.size);
 	} else if (opcode == FUSE_OPEN && request->open.flags & O_TRUNC) {
 		copy_zero(store, &twin->content, 0, UINT64_MAX);
@@ -200,33 +213,33 @@ static void apply_response(struct remote_fs *fs, struct twin *twin, const struct
 	}
 }
 
-static const void *record_success(struct remote_fs *fs, const struct twin_request *request, const void *body,
+static const void *record_success(struct twins *twins, const struct twin_request *request, const void *body,
                                   size_t length, struct create_response *changed)
 {
 	uint32_t opcode = request->header.opcode;
-	struct twin *twin = map_get(&fs->twins.by_nodeid, request->header.nodeid);
+	struct twin *twin = map_get(&twins->by_nodeid, request->header.nodeid);
 	if (twin != NULL)
-		apply_response(fs, twin, request, body, length);
+		apply_response(twins, twin, request, body, length);
 	if (opcode == FUSE_OPEN && is_read_write(request->open.flags) && length == sizeof changed->open) {
-		add_handle(&fs->twins, request->header.nodeid, memcpy(&changed->open, body, length), false);
+		add_handle(twins, request->header.nodeid, memcpy(&changed->open, body, length), false);
 		return &changed->open;
 	}
 	if ((opcode == FUSE_CREATE || opcode == OPCODE_TMPFILE) && length == sizeof *changed) {
 		memcpy(changed, body, length);
-		add_handle(&fs->twins, changed->entry.nodeid, &changed->open, true);
+		add_handle(twins, changed->entry.nodeid, &changed->open, true);
 		return changed;
 	}
 	return body;
 }
 
-const void *twins_record_response(struct remote_fs *fs, const struct fuse_out_header *header,
-                                  const void *body, struct create_response *changed)
+const void *twins_record_response(struct twins *twins, const struct fuse_out_header *header, const void *body,
+                                  struct create_response *changed)
 {
-	struct twin_request *request = map_remove(&fs->twins.requests, header->unique);
+	struct twin_request *request = map_remove(&twins->requests, header->unique);
 	if (request == NULL)
 		return body;
 	if (header->error == 0)
-		body = record_success(fs, request, body, header->len - sizeof *header, changed);
+		body = record_success(twins, request, body, header->len - sizeof *header, changed);
 	free(request);
 	return body;
 }

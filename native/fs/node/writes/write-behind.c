@@ -3,10 +3,10 @@
  * If such a write then fails, the program cannot react as it would locally (server/state/failed-writes.c). So a write
  * waits for the file server whenever failure is likely, or would be harmful.
  */
+#include "write-behind.h"
+
 #include <fcntl.h>
 #include <sys/param.h>
-
-#include "node/session/mount.h"
 
 enum {
 	/* The cost of a write in the file server's queue, in addition to its data. */
@@ -61,41 +61,40 @@ static bool may_write_behind(const struct handles *handles, const struct handle 
 	return !may_overwrite || !is_writing_elsewhere(handles, handle);
 }
 
-void prepare_write(struct remote_fs *fs, struct fuse_in_header *header, struct handle *handle)
+bool prepare_write(struct handles *handles, struct inode_cache *inodes, struct fuse_in_header *header,
+                   struct handle *handle)
 {
 	struct fuse_write_in *in = (void *)(header + 1);
 	handle->needs_flush = true;
-	if (!may_write_behind(&fs->handles, handle, in)) {
+	if (!may_write_behind(handles, handle, in)) {
 		/* The write may fail or be short, so its effect is unknown. */
-		drop_pushed_attributes(fs, header->nodeid);
-		handles_await_response(&fs->handles, handle,
-		                       in->write_flags & FUSE_WRITE_CACHE ? NULL : header);
-		return;
+		drop_pushed_attributes(inodes, header->nodeid);
+		handles_await_response(handles, handle, in->write_flags & FUSE_WRITE_CACHE ? NULL : header);
+		return false;
 	}
-	count_unconfirmed(&fs->handles, handle, in->size);
-	struct fuse_attr_out *cached = map_get(&fs->prefetched, header->nodeid);
+	count_unconfirmed(handles, handle, in->size);
+	struct fuse_attr_out *cached = map_get(&inodes->attributes, header->nodeid);
 	if (!handle->was_empty) {
-		drop_pushed_attributes(fs, header->nodeid);
+		drop_pushed_attributes(inodes, header->nodeid);
 	} else if (cached != NULL) {
 		/* The new timestamps are unknown, so from now on these attributes serve only size queries. */
 		cached->attr_valid = 0;
 		cached->attr.size = MAX(cached->attr.size, in->offset + in->size);
 	}
 	in->write_flags |= WRITE_BEHIND_FLAG;
-	kernel_respond(fs, header, 0, &(struct fuse_write_out){.size = in->size},
-	               sizeof(struct fuse_write_out));
+	return true;
 }
 
-void flush_with_request(struct remote_fs *fs, const struct fuse_in_header *header)
+void flush_with_request(struct handles *handles, const struct fuse_in_header *header)
 {
 	/* Closing a locked file must wait in any case, because it releases the locks. */
-	if (map_get(&fs->locked, header->nodeid) != NULL)
+	if (map_get(&handles->locked, header->nodeid) != NULL)
 		return;
 	size_t cursor = 0;
-	for (struct handle *each; (each = map_next(&fs->handles.by_id, &cursor)) != NULL;)
+	for (struct handle *each; (each = map_next(&handles->by_id, &cursor)) != NULL;)
 		if (each->nodeid == header->nodeid && each->origin.command == header->pid &&
-		    each->needs_flush && !is_writing_elsewhere(&fs->handles, each)) {
-			handles_await_response(&fs->handles, each, header);
+		    each->needs_flush && !is_writing_elsewhere(handles, each)) {
+			handles_await_response(handles, each, header);
 			each->is_flushing = true;
 			return;
 		}

@@ -2,8 +2,9 @@
  * Passes the content of written files on to the disk cache, so that it need not be transferred back after this mount
  * has ended. The cache is content-addressed, so a block whose write has failed is merely never asked for.
  */
+#include "written-blocks.h"
+
 #include "clock.h"
-#include "node/session/mount.h"
 
 enum {
 	/* Most temporary files are gone by this time after they were closed. */
@@ -17,7 +18,7 @@ enum {
 };
 
 /* Saves the file's next block that is not a hole. Returns its length, or 0 if there is none. */
-static size_t save_block(struct remote_fs *fs, struct written_file *file)
+static size_t save_block(struct written_files *files, struct written_file *file)
 {
 	static uint8_t bytes[BLOCK_BYTES];
 	uint64_t start = copy_find_data(&file->content, file->saved_bytes);
@@ -25,20 +26,19 @@ static size_t save_block(struct remote_fs *fs, struct written_file *file)
 		return 0;
 	start -= start % BLOCK_BYTES;
 	size_t length = file->size - start < BLOCK_BYTES ? file->size - start : BLOCK_BYTES;
-	if (!copy_read(&fs->written.store, &file->content, start, bytes, length))
+	if (!copy_read(&files->store, &file->content, start, bytes, length))
 		return 0;
-	disk_cache_store(&fs->disk_cache, bytes, length, NULL);
+	disk_cache_store(files->disk_cache, bytes, length, NULL);
 	file->saved_bytes = start + length;
 	return length;
 }
 
 /* Saves a block of the oldest closed file, or finishes that file. Returns the number of bytes saved. */
-static size_t save_next(struct remote_fs *fs)
+static size_t save_next(struct written_files *files)
 {
-	struct written_files *files = &fs->written;
 	struct written_file *file = files->closed.first;
-	bool may_save = file->is_public && !has_hint(fs, file->nodeid, HINT_PRIVATE);
-	size_t length = may_save ? save_block(fs, file) : 0;
+	bool may_save = file->is_public && !has_hint(files->inodes, file->nodeid, HINT_PRIVATE);
+	size_t length = may_save ? save_block(files, file) : 0;
 	if (length > 0)
 		return length;
 	/* Do not keep the same content on the disk twice. */
@@ -49,22 +49,22 @@ static size_t save_next(struct remote_fs *fs)
 	return 0;
 }
 
-int save_written_files(struct remote_fs *fs)
+int save_written_files(struct written_files *files)
 {
-	const struct file_list *closed = &fs->written.closed;
+	const struct file_list *closed = &files->closed;
 	for (int count = 0; closed->first != NULL; count += 1) {
 		int wait_ms = ms_until(closed->first->closed_ms + SAVE_DELAY_MS);
 		if (wait_ms > 0 || count == BLOCKS_PER_TURN)
 			return wait_ms;
-		if (fs->disk_cache.queued_bytes > QUEUED_BYTES_MAX)
+		if (files->disk_cache->queued_bytes > QUEUED_BYTES_MAX)
 			return QUEUE_POLL_MS;
-		save_next(fs);
+		save_next(files);
 	}
 	return -1;
 }
 
-void save_before_exit(struct remote_fs *fs)
+void save_before_exit(struct written_files *files)
 {
-	for (size_t saved_bytes = 0; fs->written.closed.first != NULL && saved_bytes < EXIT_BYTES_MAX;)
-		saved_bytes += save_next(fs);
+	for (size_t saved_bytes = 0; files->closed.first != NULL && saved_bytes < EXIT_BYTES_MAX;)
+		saved_bytes += save_next(files);
 }

@@ -2,14 +2,16 @@
  * Keeps the copies of written files current, and reads from them. A copy is valid as long as the kernel's cached
  * pages are: the file server invalidates both after a local change and after a failed write.
  */
-#include <errno.h>
+#include "written-files.h"
+
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 
 #include "clock.h"
 #include "memory.h"
-#include "node/session/mount.h"
+#include "node/kernel/fuse-messages.h"
+#include "node/requests/deferred-requests.h"
 
 enum {
 	/*
@@ -21,39 +23,39 @@ enum {
 };
 
 /* Returns true while a process is waiting for the outcome of the file's latest forwarded change. */
-static bool is_changing(const struct remote_fs *fs, const struct written_file *file)
+static bool is_changing(const struct written_files *files, const struct written_file *file)
 {
-	return map_get(&fs->pending.by_id, file->last_change) != NULL;
+	return map_get(&files->pending->by_id, file->last_change) != NULL;
 }
 
-bool try_read_written_file(struct remote_fs *fs, const struct fuse_in_header *header)
+bool try_read_written_file(const struct written_files *files, const struct fuse_in_header *header,
+                           struct iovec *data)
 {
 	static uint8_t bytes[DATA_BYTES_MAX];
 	const struct fuse_read_in *in = (const void *)(header + 1);
-	const struct written_file *file = map_get(&fs->written.by_nodeid, header->nodeid);
-	if (file == NULL || is_changing(fs, file) || has_deferred_access(fs, header->nodeid))
+	const struct written_file *file = map_get(&files->by_nodeid, header->nodeid);
+	if (file == NULL || is_changing(files, file) || has_deferred_access(files->wire, header->nodeid))
 		return false;
 	uint64_t rest = in->offset < file->size ? file->size - in->offset : 0;
 	size_t length = in->size < rest ? in->size : rest;
-	if (length > sizeof bytes ||
-	    !copy_read(&fs->written.store, &file->content, in->offset, bytes, length))
+	if (length > sizeof bytes || !copy_read(&files->store, &file->content, in->offset, bytes, length))
 		return false;
-	kernel_respond(fs, header, 0, bytes, length);
+	*data = (struct iovec){bytes, length};
 	return true;
 }
 
-void written_files_record_attributes(struct remote_fs *fs, const struct pushed_attributes *pushed)
+void written_files_record_attributes(struct written_files *files, const struct pushed_attributes *pushed)
 {
 	const struct fuse_attr *attributes = &pushed->attributes.attr;
 	bool is_watched = pushed->attributes.attr_valid != 0;
-	struct written_file *file = map_get(&fs->written.by_nodeid, pushed->nodeid);
-	if (file != NULL && (!is_watched || (file->size != attributes->size && !is_changing(fs, file))))
-		drop_written_file(&fs->written, pushed->nodeid);
-	file = map_get(&fs->written.by_nodeid, pushed->nodeid);
+	struct written_file *file = map_get(&files->by_nodeid, pushed->nodeid);
+	if (file != NULL && (!is_watched || (file->size != attributes->size && !is_changing(files, file))))
+		drop_written_file(files, pushed->nodeid);
+	file = map_get(&files->by_nodeid, pushed->nodeid);
 	if (file == NULL && is_watched && S_ISREG(attributes->mode) && attributes->size == 0) {
 		file = allocate(1, sizeof *file);
 		file->nodeid = pushed->nodeid;
-		map_put(&fs->written.by_nodeid, file->nodeid, file);
+		map_put(&files->by_nodeid, file->nodeid, file);
 	}
 	if (file != NULL)
 		file->is_public = attributes->nlink > 0 && attributes->mode & (S_IRGRP | S_IROTH);
@@ -72,14 +74,6 @@ void move_to_list(struct written_file *file, struct file_list *list)
 	file->next = NULL;
 	*(list->last != NULL ? &list->last->next : &list->first) = file;
 	list->last = file;
-}
-
-bool changes_content(const struct fuse_in_header *header)
-{
-	const void *in = header + 1;
-	return header->opcode == FUSE_WRITE || header->opcode == FUSE_FALLOCATE ||
-	       (header->opcode == FUSE_OPEN && ((const struct fuse_open_in *)in)->flags & O_TRUNC) ||
-	       (header->opcode == FUSE_SETATTR && ((const struct fuse_setattr_in *)in)->valid & FATTR_SIZE);
 }
 
 static void apply_write(struct written_files *files, struct written_file *file,
@@ -134,17 +128,16 @@ static void apply_change(struct written_files *files, struct written_file *file,
 	}
 }
 
-static bool is_worth_keeping(const struct remote_fs *fs, const struct written_file *file)
+static bool is_worth_keeping(const struct written_files *files, const struct written_file *file)
 {
 	bool is_fast_stream = !file->has_random_writes && file->size > STREAM_BYTES_MAX &&
-	                      fs->wire.quantum.bytes >= FAST_QUANTUM_BYTES;
-	return !is_fast_stream && !is_store_full(&fs->written.store);
+	                      files->wire->quantum.bytes >= FAST_QUANTUM_BYTES;
+	return !is_fast_stream && !is_store_full(&files->store);
 }
 
 /* A WRITE is applied at once, because most get no response. Other changes are applied when they have succeeded. */
-void written_files_record_request(struct remote_fs *fs, const struct fuse_in_header *header)
+void written_files_record_request(struct written_files *files, const struct fuse_in_header *header)
 {
-	struct written_files *files = &fs->written;
 	struct written_file *file = map_get(&files->by_nodeid, header->nodeid);
 	if (file != NULL && header->opcode == FUSE_RELEASE && file->list == NULL && file->size > 0) {
 		file->closed_ms = now_ms();
@@ -156,7 +149,7 @@ void written_files_record_request(struct remote_fs *fs, const struct fuse_in_hea
 	if (header->opcode != FUSE_WRITE)
 		return;
 	apply_change(files, file, header);
-	if (!is_worth_keeping(fs, file))
+	if (!is_worth_keeping(files, file))
 		drop_written_file(files, file->nodeid);
 }
 
@@ -169,25 +162,23 @@ static bool is_overtaken(const struct written_file *file, uint64_t id)
 	return file->last_change != 0 && file->last_change != id;
 }
 
-void written_files_record_response(struct remote_fs *fs, const struct fuse_out_header *response,
-                                   size_t length)
+void written_files_record_response(struct written_files *files, const struct fuse_out_header *response)
 {
-	const struct pending_request *request =
-		length < sizeof *response ? NULL : map_get(&fs->pending.by_id, response->unique);
+	const struct pending_request *request = map_get(&files->pending->by_id, response->unique);
 	struct written_file *file =
-		request == NULL ? NULL : map_get(&fs->written.by_nodeid, request->header.nodeid);
+		request == NULL ? NULL : map_get(&files->by_nodeid, request->header.nodeid);
 	if (file == NULL || !changes_content(&request->header))
 		return;
 	const struct fuse_write_in *in = (const void *)(&request->header + 1);
 	const struct fuse_write_out *out = (const void *)(response + 1);
 	bool is_write = request->header.opcode == FUSE_WRITE;
 	if (response->error != 0 ||
-	    (is_write && (length != sizeof *response + sizeof *out || out->size != in->size)))
-		drop_written_file(&fs->written, file->nodeid);
+	    (is_write && (response->len != sizeof *response + sizeof *out || out->size != in->size)))
+		drop_written_file(files, file->nodeid);
 	else if (!is_write && is_overtaken(file, response->unique))
-		drop_written_file(&fs->written, file->nodeid);
+		drop_written_file(files, file->nodeid);
 	else if (!is_write)
-		apply_change(&fs->written, file, &request->header);
+		apply_change(files, file, &request->header);
 }
 
 void drop_written_file(struct written_files *files, uint64_t nodeid)

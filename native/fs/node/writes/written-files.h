@@ -7,15 +7,12 @@
 #ifndef DSH_WRITTEN_FILES_H
 #define DSH_WRITTEN_FILES_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include <sys/uio.h>
 
-#include "map.h"
+#include "node/cache/disk-cache.h"
+#include "node/cache/inode-cache.h"
+#include "node/requests/pending-requests.h"
 #include "sparse-copy.h"
-#include "wire/wire.h"
-
-struct remote_fs;
 
 /* A list of files, oldest first. */
 struct file_list {
@@ -46,6 +43,10 @@ struct written_file {
 
 /* All copies. */
 struct written_files {
+	const struct wire *wire;
+	const struct pending_requests *pending;
+	const struct inode_cache *inodes;
+	struct disk_cache *disk_cache;
 	struct map by_nodeid;
 	/* The files that have been closed since their last change, before and after their turn for the disk cache. */
 	struct file_list closed;
@@ -53,29 +54,18 @@ struct written_files {
 	struct copy_store store;
 };
 
-/* written-files.c */
-
-/* Responds to a READ from the file's copy. Returns false if there is none, or it is not current. */
-bool try_read_written_file(struct remote_fs *fs, const struct fuse_in_header *header);
+/* Serves a READ from the file's copy. `data` is valid until the next call. Returns false without a current copy. */
+bool try_read_written_file(const struct written_files *files, const struct fuse_in_header *header,
+                           struct iovec *data);
 /* Starts a copy if these current attributes show an empty file, and drops a copy that contradicts them. */
-void written_files_record_attributes(struct remote_fs *fs, const struct pushed_attributes *pushed);
-/* Inspects a request that has just been given its place in the order of messages. */
-void written_files_record_request(struct remote_fs *fs, const struct fuse_in_header *header);
-/* Inspects a MESSAGE_RESPONSE as it arrives. */
-void written_files_record_response(struct remote_fs *fs, const struct fuse_out_header *response,
-                                   size_t length);
+void written_files_record_attributes(struct written_files *files, const struct pushed_attributes *pushed);
 /* Moves a file to the end of `list`. If that is NULL, only removes the file from its current list. */
 void move_to_list(struct written_file *file, struct file_list *list);
-/* Returns true for a WRITE, a FALLOCATE, and an OPEN or SETATTR that truncates. */
-bool changes_content(const struct fuse_in_header *header);
+/* Inspects a request that has just been given its place in the order of messages. */
+void written_files_record_request(struct written_files *files, const struct fuse_in_header *header);
+/* Inspects a MESSAGE_RESPONSE as it arrives. */
+void written_files_record_response(struct written_files *files, const struct fuse_out_header *response);
 /* Drops a file's copy, if it has one. */
 void drop_written_file(struct written_files *files, uint64_t nodeid);
-
-/* written-blocks.c */
-
-/* Passes some blocks of closed files to the disk cache. Returns the poll(2) timeout until the next call. */
-int save_written_files(struct remote_fs *fs);
-/* Passes the remaining blocks at once, up to a limit. */
-void save_before_exit(struct remote_fs *fs);
 
 #endif

@@ -1,0 +1,36 @@
+/* Endpoints on the local node, and the properties of a command's socket that determine whether it stands for one. */
+#ifndef DSH_ENDPOINT_H
+#define DSH_ENDPOINT_H
+
+#include <limits.h>
+
+#include "broker/calls/call.h"
+
+/* The flags of an endpoint. They mirror `endpointFlags` in src/core/wire/sockets.ts. */
+enum endpoint_flag {
+	ENDPOINT_IPV4 = 1,
+	ENDPOINT_IPV6 = 2,
+	ENDPOINT_UNIX = 4,
+	ENDPOINT_EPHEMERAL = 8,
+	ENDPOINT_NOT_STREAM = 16,
+};
+
+/* A loopback port or a Unix socket on the local node. */
+struct endpoint {
+	uint8_t flags;
+	uint16_t port;
+	/* If not 0, the lower half of the inode number that `path` must have. */
+	uint32_t inode;
+	char path[PATH_MAX];
+};
+
+/* Returns ENDPOINT_IPV4 or ENDPOINT_IPV6 for 127.0.0.1, ::1 and the wildcards, and 0 for any other address. */
+uint8_t classify_address(const union address *address);
+/* Returns true for a TCP socket that is neither connecting, connected nor listening. */
+bool is_unused_tcp_socket(int socket);
+/* Returns an integer option of a socket, or -1. */
+int get_socket_option(int socket, int level, int name);
+/* Sets an integer option of a socket, if it has that option. */
+void set_socket_option(int socket, int level, int name, int value);
+
+#endif

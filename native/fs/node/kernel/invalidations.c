@@ -1,0 +1,57 @@
+/* Builds the notifications that invalidate the kernel's caches, and queues them for a connection's notifiers. */
+#include "invalidations.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#include "memory.h"
+#include "wire/wire.h"
+
+static void write_notification(void *context, void *data)
+{
+	const struct task_queue *notifier = context;
+	const struct fuse_out_header *notification = data;
+	if (write(notifier->descriptor, notification, notification->len) < 0) {
+		/* The kernel has already evicted the inode. */
+	}
+}
+
+void queue_notification(struct task_queue *notifier, const struct fuse_out_header *notification)
+{
+	void *copy = copy_bytes(notification, notification->len);
+	task_queue_add(notifier, (struct task){.run = write_notification, .context = notifier, .data = copy});
+}
+
+void broadcast_invalidation(const struct connections *connections, const struct fuse_out_header *notification)
+{
+	/* Both kinds of invalidation start with a nodeid. */
+	uint64_t filesystem = *(const uint64_t *)(notification + 1) >> FILESYSTEM_SHIFT;
+	bool is_content = notification->error == FUSE_NOTIFY_INVAL_INODE;
+	for (size_t i = 0; i < connections->count; i += 1) {
+		struct connection *each = connections->all[i];
+		/* Only system mounts cache foreign inodes. */
+		if (each->filesystem == filesystem || (each->has_foreign_inodes && each->system_bit != 0))
+			queue_notification(is_content ? &each->content_notifier : &each->dentry_notifier,
+			                   notification);
+	}
+}
+
+void queue_inode_invalidation(struct task_queue *notifier, uint64_t nodeid)
+{
+	struct {
+		struct fuse_out_header header;
+		struct fuse_notify_inval_inode_out body;
+	} message = {{sizeof message, FUSE_NOTIFY_INVAL_INODE, 0}, {.ino = nodeid}};
+	queue_notification(notifier, &message.header);
+}
+
+struct dentry_invalidation make_dentry_invalidation(uint64_t directory, const char *name)
+{
+	struct dentry_invalidation message = {.header.error = FUSE_NOTIFY_INVAL_ENTRY,
+	                                      .body.parent = directory};
+	message.body.namelen = (uint32_t)strnlen(name, NAME_MAX);
+	memcpy(message.name, name, message.body.namelen);
+	message.header.len =
+		(uint32_t)(sizeof message.header + sizeof message.body) + message.body.namelen + 1;
+	return message;
+}

@@ -1,0 +1,86 @@
+/* Dispatches each request from the kernel: to the fast path, to the block cache, or else to the file server. */
+#include "kernel-requests.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/uio.h>
+
+#include "fast-path.h"
+#include "killed-requests.h"
+#include "node/cache/block-reads.h"
+#include "node/kernel/foreign-inodes.h"
+#include "node/kernel/fuse-device.h"
+#include "passthrough.h"
+#include "responses.h"
+
+static void serve_read(struct remote_fs *fs, struct manifest *manifest, struct waiting_read read)
+{
+	struct iovec data;
+	bool is_volatile = has_twin(&fs->twins, manifest->nodeid);
+	enum read_result result = read_from_blocks(&fs->manifests, manifest, read, is_volatile, &data);
+	if (result == READ_READY)
+		kernel_respond(fs, &read.header, 0, data.iov_base, data.iov_len);
+	if (result == READ_UNCACHED)
+		send_or_defer_request(fs, &read.header, read.command);
+	else
+		fetch_ahead(&fs->manifests, manifest, get_reader(&read));
+}
+
+static void forward_request(struct remote_fs *fs, struct fuse_in_header *header)
+{
+	struct handle *handle = handles_find_for_request(&fs->handles, header);
+	struct origin origin =
+		find_request_origin(&fs->commands, header, handle == NULL ? NULL : &handle->origin);
+	if (!make_pending(fs, header, origin))
+		return;
+	uint32_t command = origin.command | (origin.is_daemon ? DAEMON_BIT : 0);
+	struct manifest *manifest = begin_block_read(&fs->manifests, header);
+	const struct fuse_read_in *in = (const void *)(header + 1);
+	if (manifest != NULL)
+		serve_read(fs, manifest,
+		           (struct waiting_read){.command = command, .header = *header, .in = *in});
+	else
+		send_or_defer_request(fs, header, command);
+}
+
+static void handle_request(struct remote_fs *fs, struct connection *connection, struct fuse_in_header *header)
+{
+	if (try_staging_request(&fs->submounts.mounters, connection, header))
+		return;
+	inspect_request(connection, header);
+	recent_record_request(&fs->recent, header);
+	/* The kernel caches no pages of a foreign inode. */
+	if (connection->system_bit == 0 && !is_foreign(connection, header))
+		twins_record_request(&fs->twins, header);
+	/* The kernel has the inode already, and its attributes may be newer than those of a listing. */
+	if (!is_query(header->opcode))
+		release_entries(&fs->directories, header->nodeid, ENTRY_PRESENT);
+	if (!try_fast_path(fs, header))
+		forward_request(fs, header);
+}
+
+bool handle_kernel_requests(struct remote_fs *fs, struct connection *connection)
+{
+	_Alignas(uint64_t) static uint8_t bytes[MESSAGE_BYTES_LIMIT];
+	/*
+	 * Read in batches, since most programs soon send another request. Limit the batch, so that messages
+	 * from the file server are not starved.
+	 */
+	for (int count = 0; count < 16; count += 1) {
+		if (!kernel_receive(connection, bytes, sizeof bytes))
+			return errno == EAGAIN || errno == EINTR || errno == ENOENT;
+		handle_request(fs, connection, (void *)bytes);
+	}
+	return true;
+}
+
+void retry_waiting_reads(struct remote_fs *fs, struct manifest *manifest)
+{
+	struct waiting_read *read = manifest->waiting_reads;
+	manifest->waiting_reads = NULL;
+	for (struct waiting_read *next; read != NULL; read = next) {
+		next = read->next;
+		serve_read(fs, manifest, *read);
+		free(read);
+	}
+}

@@ -1,0 +1,41 @@
+/* The parts of the remote filesystem, which mount.c connects. Only this folder sees all of them. */
+#ifndef DSH_REMOTE_FS_H
+#define DSH_REMOTE_FS_H
+
+#include "node/cache/directory-cache.h"
+#include "node/cache/manifests.h"
+#include "node/kernel/recent-responses.h"
+#include "node/namespace/submounts.h"
+#include "node/requests/file-handles.h"
+#include "node/writes/twins.h"
+#include "node/writes/written-files.h"
+#include "running-programs.h"
+
+/* The state of each layer, from the lowest up. */
+struct remote_fs {
+	struct connections connections;
+	struct recent_responses recent;
+
+	struct submounts submounts;
+
+	struct server_link server;
+	struct command_lookup commands;
+	struct pending_requests pending;
+	struct handles handles;
+
+	struct inode_cache inodes;
+	struct directory_cache directories;
+	struct disk_cache disk_cache;
+	struct manifests manifests;
+
+	struct twins twins;
+	struct written_files written;
+
+	struct program_searcher program_searcher;
+	/* The result of open_task_completions. */
+	int task_completions;
+	/* A pipe that reaches end of file if the syscall broker dies, or -1. */
+	int broker_lifeline;
+};
+
+#endif

@@ -1,0 +1,177 @@
+/* Validates each message from the file server, and passes it to the layers that it concerns. */
+#include "server-messages.h"
+
+#include "control-commands.h"
+#include "kernel-requests.h"
+#include "node/cache/block-reads.h"
+#include "node/kernel/invalidations.h"
+#include "node/writes/write-behind.h"
+#include "passthrough.h"
+#include "responses.h"
+
+static bool ends_with_string(const struct message *message, const char *body, size_t offset)
+{
+	return message->length > offset && body[message->length - 1] == '\0';
+}
+
+static bool is_well_formed(const struct message *message, const void *body)
+{
+	const struct fuse_out_header *header = body;
+	switch (message->type) {
+	case MESSAGE_RESPONSE:
+	case MESSAGE_ORDERED_RESPONSE:
+	case MESSAGE_LOCK_RESPONSE:
+	case MESSAGE_INVALIDATE:
+		return message->length >= sizeof *header && message->length == header->len;
+	case MESSAGE_HASHES:
+	case MESSAGE_BLOCK:
+		return has_valid_blocks(message, body);
+	case MESSAGE_ATTRIBUTES:
+		return message->length == sizeof(struct pushed_attributes);
+	case MESSAGE_WRITE_CREDIT:
+		return message->length == sizeof(struct write_credit);
+	case MESSAGE_HINTS:
+		return message->length == sizeof(struct inode_hints);
+	case MESSAGE_LISTING:
+		return message->length >= sizeof(struct listing_header);
+	case MESSAGE_PROGRAM_CHANGED:
+		return message->length >= sizeof(struct changed_program);
+	case MESSAGE_NAME_CHANGED:
+		return ends_with_string(message, body, sizeof(struct changed_name));
+	case MESSAGE_CONTROL:
+		return ends_with_string(message, body, sizeof(uint32_t));
+	default:
+		return message->length == sizeof(uint64_t);
+	}
+}
+
+static void on_response(struct remote_fs *fs, const struct fuse_out_header *response)
+{
+	if (!(response->unique & FETCH_REQUEST_BIT)) {
+		written_files_record_response(&fs->written, response);
+		handles_record_response(&fs->handles, response);
+		deliver_response(fs, response, response + 1);
+		return;
+	}
+	struct manifest *manifest = finish_fetch(&fs->manifests, response);
+	if (manifest == NULL)
+		return;
+	retry_waiting_reads(fs, manifest);
+	if (manifest->is_forgotten)
+		forget_manifest(&fs->manifests, manifest->nodeid);
+}
+
+static void on_invalidate(struct remote_fs *fs, const struct fuse_out_header *header)
+{
+	/* Both kinds of invalidation start with a nodeid. */
+	const struct fuse_notify_inval_entry_out *body = (const void *)(header + 1);
+	if (header->error == FUSE_NOTIFY_INVAL_INODE) {
+		drop_pushed_attributes(&fs->inodes, body->parent);
+		drop_written_file(&fs->written, body->parent);
+		invalidate_manifest(&fs->manifests, (const void *)body);
+		invalidate_listed_inode(&fs->directories, body->parent);
+	} else {
+		change_name(&fs->directories, body->parent, (const char *)(body + 1), NAME_CREATED_LOCALLY);
+	}
+	broadcast_invalidation(&fs->connections, header);
+	if (header->error == FUSE_NOTIFY_INVAL_INODE)
+		repeat_overtaking_invalidation(&fs->recent, &fs->connections, header);
+}
+
+static void on_blocks(struct remote_fs *fs, const struct message *message, const struct file_blocks *blocks)
+{
+	struct manifest *manifest = receive_blocks(&fs->manifests, message, blocks);
+	if (manifest != NULL)
+		retry_waiting_reads(fs, manifest);
+}
+
+static bool on_name_changed(struct remote_fs *fs, const struct changed_name *message)
+{
+	if (message->change > NAME_REMOVED_REMOTELY)
+		return false;
+	change_name(&fs->directories, message->directory, (const char *)(message + 1),
+	            (enum name_change)message->change);
+	return true;
+}
+
+static void on_hints(struct remote_fs *fs, const struct inode_hints *message)
+{
+	map_put(&fs->inodes.hints, message->nodeid, (void *)(uintptr_t)message->hints);
+}
+
+/* Handles the messages that consist of the ID of an inode, a filesystem or a handle. */
+static bool on_id(struct remote_fs *fs, uint32_t type, uint64_t id)
+{
+	switch (type) {
+	case MESSAGE_REPLACED:
+		map_put(&fs->inodes.replaced, id, fs);
+		release_entries(&fs->directories, id, ENTRY_STALE);
+		return true;
+	case MESSAGE_LISTING_REVOKED:
+		drop_listing(&fs->directories, id);
+		return true;
+	case MESSAGE_FORGOTTEN:
+		drop_listing(&fs->directories, id);
+		forget_cached_inode(fs, id, false);
+		return true;
+	case MESSAGE_UNMOUNTED:
+		retire_connections(&fs->connections, id);
+		return true;
+	case MESSAGE_FILESYSTEM_BLOCKED:
+		record_blocked_filesystem(&fs->pending, id);
+		return true;
+	case MESSAGE_WRITE_FAILED:
+		record_write_failure(&fs->handles, id);
+		return true;
+	default:
+		return false;
+	}
+}
+
+bool handle_server_message(void *receiver, const struct message *message, const void *body)
+{
+	struct remote_fs *fs = receiver;
+	if (!is_well_formed(message, body))
+		return false;
+	switch (message->type) {
+	case MESSAGE_RESPONSE:
+		on_response(fs, body);
+		return true;
+	case MESSAGE_ORDERED_RESPONSE:
+	case MESSAGE_LOCK_RESPONSE:
+		handles_record_response(&fs->handles, body);
+		deliver_in_order(fs, message->type == MESSAGE_LOCK_RESPONSE ? BARRIER_ALL : BARRIER_CONTENT,
+		                 body);
+		return true;
+	case MESSAGE_INVALIDATE:
+		on_invalidate(fs, body);
+		return true;
+	case MESSAGE_ATTRIBUTES:
+		update_listed_attributes(&fs->directories, body);
+		if (cache_pushed_attributes(&fs->inodes, body))
+			written_files_record_attributes(&fs->written, body);
+		return true;
+	case MESSAGE_HASHES:
+	case MESSAGE_BLOCK:
+		on_blocks(fs, message, body);
+		return true;
+	case MESSAGE_LISTING:
+		return add_listing(&fs->directories, body, message->length);
+	case MESSAGE_NAME_CHANGED:
+		return on_name_changed(fs, body);
+	case MESSAGE_WRITE_CREDIT:
+		set_write_credit(&fs->handles, body);
+		return true;
+	case MESSAGE_HINTS:
+		on_hints(fs, body);
+		return true;
+	case MESSAGE_PROGRAM_CHANGED:
+		stop_changed_program(&fs->program_searcher, body, message->length);
+		return true;
+	case MESSAGE_CONTROL:
+		queue_control_command(fs, *(const uint32_t *)body, (const char *)body + sizeof(uint32_t));
+		return true;
+	default:
+		return on_id(fs, message->type, *(const uint64_t *)body);
+	}
+}
