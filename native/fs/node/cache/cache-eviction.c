@@ -70,9 +70,7 @@ static struct cache_file *list_cache_files(int directory, size_t *count, int64_t
 		if ((*count & (*count + 1)) == 0)
 			entries = reallocate(entries, 2 * *count + 2, sizeof *entries);
 		struct cache_file *entry = &entries[(*count)++];
-		/* Earlier versions used shorter names. Their files count as expired. */
-		time_t last_used = strlen(each->d_name) == CACHE_NAME_LENGTH ? status.st_mtime : 0;
-		*entry = (struct cache_file){last_used, status.st_blocks * 512, ""};
+		*entry = (struct cache_file){status.st_mtime, status.st_blocks * 512, ""};
 		strcpy(entry->name, each->d_name);
 		*used_bytes += entry->bytes;
 	}
