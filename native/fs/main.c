@@ -27,7 +27,7 @@
 #include "installation.h"
 #include "node/namespace/mount-namespace.h"
 #include "node/session/mount.h"
-#include "server/runtime/server.h"
+#include "server/session/serve.h"
 #include "socket-probe.h"
 
 const char program_name[] = "dsh-files";

@@ -52,13 +52,6 @@ bool is_query(uint32_t opcode)
 	}
 }
 
-bool is_write_behind(const struct fuse_in_header *header)
-{
-	const struct fuse_write_in *in = (const void *)(header + 1);
-	return header->opcode == FUSE_WRITE && header->len >= sizeof *header + sizeof *in &&
-	       in->write_flags & WRITE_BEHIND_FLAG;
-}
-
 static size_t padded_length(size_t length)
 {
 	return (length + 7) & ~(size_t)7;

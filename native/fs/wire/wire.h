@@ -350,8 +350,6 @@ size_t get_listed_entry_size(const struct listed_entry *entry);
 
 /* Returns true for the opcodes that only read data or metadata. */
 bool is_query(uint32_t opcode);
-/* Returns true for a WRITE that the remote node has already reported as successful. */
-bool is_write_behind(const struct fuse_in_header *header);
 
 /* A message whose last fragment has not arrived. */
 struct incomplete_message {

@@ -12,7 +12,7 @@
 #include "descriptors.h"
 #include "diagnostic.h"
 #include "fuzz.h"
-#include "server/runtime/server.h"
+#include "server/session/serve.h"
 #include "harness.h"
 
 const char program_name[] = "fuzz-server";

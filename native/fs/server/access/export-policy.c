@@ -1,10 +1,15 @@
 /* Checks each kind of access against the export policy. */
+#include "export-policy.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "server/runtime/filesystem.h"
+#include "path-access.h"
+#include "policy-control.h"
+#include "server/cache/invalidation.h"
+#include "server/inodes/file-status.h"
 
 enum { RESTRICTING_KINDS = 1 << RULE_SECRET | 1 << RULE_READ_ONLY | 1 << RULE_PRIVATE };
 
@@ -20,7 +25,7 @@ static void examine(struct filesystem *fs, const struct inode *inode, struct sub
 {
 	inode_path(inode, subject->path);
 	if (stat_file_with_flags(inode->descriptor, "", AT_STATX_DONT_SYNC, &subject->status) != 0)
-		subject->status = inode->cached_attributes;
+		subject->status = inode->status;
 	subject->access = find_access(fs, subject->path, &subject->status);
 }
 
@@ -39,11 +44,11 @@ static bool set_access_hints(struct filesystem *fs, struct inode *inode, const s
 	const struct access *access = &subject->access;
 	bool is_protected = access->is_unreadable || is_denied_to_root(fs, access, &subject->status, S_IROTH);
 	bool is_private = is_protected || is_owner_only(subject->status.stx_mode);
-	inode->grant_tags = access->grant_tags;
-	fs->grant_tags |= access->grant_tags;
+	inode->access.grant_tags = access->grant_tags;
+	fs->grants->tags |= access->grant_tags;
 	if (S_ISREG(subject->status.stx_mode))
 		set_inode_hints(fs, inode,
-		                (inode->hints & ~(uint32_t)(HINT_PROTECTED | HINT_PRIVATE)) |
+		                (inode->remote.hints & ~(uint32_t)(HINT_PROTECTED | HINT_PRIVATE)) |
 		                        (is_protected ? HINT_PROTECTED : 0) |
 		                        (is_private ? HINT_PRIVATE : 0));
 	return is_protected;
@@ -52,7 +57,7 @@ static bool set_access_hints(struct filesystem *fs, struct inode *inode, const s
 void update_access_hints(struct filesystem *fs, struct inode *inode)
 {
 	struct subject subject;
-	if (!S_ISREG(inode->cached_attributes.stx_mode) || inode->descriptor < 0)
+	if (!S_ISREG(inode->status.stx_mode) || inode->descriptor < 0)
 		return;
 	examine(fs, inode, &subject);
 	set_access_hints(fs, inode, &subject);
@@ -61,7 +66,7 @@ void update_access_hints(struct filesystem *fs, struct inode *inode)
 bool may_prefetch(struct filesystem *fs, struct inode *inode)
 {
 	update_access_hints(fs, inode);
-	return inode->descriptor >= 0 && (inode->hints & HINT_PRIVATE) == 0;
+	return inode->descriptor >= 0 && (inode->remote.hints & HINT_PRIVATE) == 0;
 }
 
 int check_read(struct filesystem *fs, struct inode *inode)
@@ -70,13 +75,13 @@ int check_read(struct filesystem *fs, struct inode *inode)
 	examine(fs, inode, &subject);
 	if (!set_access_hints(fs, inode, &subject) || subject.access.is_allowed)
 		return 0;
-	return refuse(fs, EACCES, "read", subject.path, strlen(subject.path));
+	return refuse(fs->refusal, EACCES, "read", subject.path, strlen(subject.path));
 }
 
 int check_directory_access(struct filesystem *fs, const struct inode *directory, mode_t permission)
 {
 	struct subject subject;
-	if ((directory->cached_attributes.stx_mode & permission) != 0 || getuid() != 0)
+	if ((directory->status.stx_mode & permission) != 0 || getuid() != 0)
 		return 0;
 	examine(fs, directory, &subject);
 	const struct access *access = &subject.access;
@@ -85,9 +90,9 @@ int check_directory_access(struct filesystem *fs, const struct inode *directory,
 	return !is_allowed && is_denied_to_root(fs, access, &subject.status, permission) ? EACCES : 0;
 }
 
-static int refuse_change(struct filesystem *fs, const char *path)
+static int refuse_change(struct refusal *refusal, const char *path)
 {
-	return refuse(fs, EACCES, "change", path, strlen(path));
+	return refuse(refusal, EACCES, "change", path, strlen(path));
 }
 
 int check_write(struct filesystem *fs, const struct inode *inode)
@@ -101,7 +106,7 @@ int check_write(struct filesystem *fs, const struct inode *inode)
 	bool is_protected = access->is_unchangeable ||
 	                    (access->is_private && !S_ISDIR(subject.status.stx_mode)) ||
 	                    is_denied_to_root(fs, access, &subject.status, S_IROTH);
-	return is_protected && !access->is_allowed ? refuse_change(fs, subject.path) : 0;
+	return is_protected && !access->is_allowed ? refuse_change(fs->refusal, subject.path) : 0;
 }
 
 static bool has_set_id_bit(mode_t mode)
@@ -109,9 +114,9 @@ static bool has_set_id_bit(mode_t mode)
 	return !S_ISDIR(mode) && (mode & (S_ISUID | S_ISGID)) != 0;
 }
 
-static int refuse_set_id(struct filesystem *fs, const char *path)
+static int refuse_set_id(struct refusal *refusal, const char *path)
 {
-	return refuse(fs, EPERM, "set the setuid or setgid bit of", path, strlen(path));
+	return refuse(refusal, EPERM, "set the setuid or setgid bit of", path, strlen(path));
 }
 
 int check_mode_change(struct filesystem *fs, const struct inode *inode, mode_t mode)
@@ -122,9 +127,10 @@ int check_mode_change(struct filesystem *fs, const struct inode *inode, mode_t m
 	if ((mode & ~old_mode & 06077) == 0 || subject.access.is_allowed)
 		return 0;
 	if (has_set_id_bit((old_mode & S_IFMT) | (mode & 07777)))
-		return refuse_set_id(fs, subject.path);
-	return subject.access.is_private && (mode & ~old_mode & 077) != 0 ? refuse_change(fs, subject.path)
-	                                                                  : 0;
+		return refuse_set_id(fs->refusal, subject.path);
+	return subject.access.is_private && (mode & ~old_mode & 077) != 0
+	               ? refuse_change(fs->refusal, subject.path)
+	               : 0;
 }
 
 /* Returns true if protected paths lead through this one, so that moving or replacing it would affect them. */
@@ -145,7 +151,7 @@ int check_entry_change(struct filesystem *fs, const struct inode *directory, con
 	if (access.is_allowed)
 		return 0;
 	if (access.is_unchangeable)
-		return refuse_change(fs, path);
+		return refuse_change(fs->refusal, path);
 	int error = getuid() == 0 ? check_write(fs, directory) : 0;
 	if (error != 0 || !(access.is_guarded || is_protected_ancestor(&access) || getuid() == 0) ||
 	    stat_file_with_flags(directory->descriptor, name, AT_STATX_DONT_SYNC, &status) != 0)
@@ -155,14 +161,14 @@ int check_entry_change(struct filesystem *fs, const struct inode *directory, con
 	bool is_protected = (access.is_private && !is_directory) ||
 	                    (S_ISLNK(status.stx_mode) && is_protected_ancestor(&access)) ||
 	                    is_denied_to_root(fs, &access, &status, is_directory ? S_IXOTH : S_IROTH);
-	return is_protected ? refuse_change(fs, path) : 0;
+	return is_protected ? refuse_change(fs->refusal, path) : 0;
 }
 
 /*
  * Checks that a symlink, or a directory that already has content, may appear at `path`. It could supply a
  * start-up file. It could also redirect a path of --allow, whose links the agent resolves.
  */
-static int check_redirection(struct filesystem *fs, const char *path, const struct access *access)
+static int check_redirection(struct refusal *refusal, const char *path, const struct access *access)
 {
 	const struct rule_match *match = &access->match;
 	bool leads_to_allowed = access->is_allowed ? match->outermost_allow_depth == match->path_depth
@@ -170,7 +176,7 @@ static int check_redirection(struct filesystem *fs, const char *path, const stru
 	if (!leads_to_allowed && !is_protected_ancestor(access))
 		return 0;
 	size_t parent_length = (size_t)(strrchr(path, '/') - path);
-	return refuse(fs, EACCES, "replace", path, parent_length > 0 ? parent_length : 1);
+	return refuse(refusal, EACCES, "replace", path, parent_length > 0 ? parent_length : 1);
 }
 
 int check_creation(struct filesystem *fs, const struct inode *directory, const char *name, mode_t mode)
@@ -181,8 +187,8 @@ int check_creation(struct filesystem *fs, const struct inode *directory, const c
 	entry_path(directory, name, path);
 	struct access access = find_access(fs, path, NULL);
 	if (S_ISLNK(mode))
-		return check_redirection(fs, path, &access);
-	return access.is_allowed ? 0 : refuse_set_id(fs, path);
+		return check_redirection(fs->refusal, path, &access);
+	return access.is_allowed ? 0 : refuse_set_id(fs->refusal, path);
 }
 
 int check_move(struct filesystem *fs, const char *from, const struct statx *status, const char *to)
@@ -193,8 +199,10 @@ int check_move(struct filesystem *fs, const char *from, const struct statx *stat
 	bool is_protected =
 		source.is_unchangeable || (is_directory ? is_protected_ancestor(&source) : source.is_private);
 	if (is_protected && !source.is_allowed)
-		return refuse_change(fs, from);
-	int error = is_directory || S_ISLNK(status->stx_mode) ? check_redirection(fs, to, &destination) : 0;
+		return refuse_change(fs->refusal, from);
+	int error = is_directory || S_ISLNK(status->stx_mode)
+	                    ? check_redirection(fs->refusal, to, &destination)
+	                    : 0;
 	if (error != 0)
 		return error;
 	/* The owner-only files in a directory would lose their protection. */

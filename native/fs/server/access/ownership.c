@@ -5,11 +5,15 @@
  * If the remote user namespace has a single UID and GID, these are the only possible substitutes. Another user's
  * file is then shown as the local user's where necessary, and as nobody's otherwise.
  */
-#include <string.h>
+#include "ownership.h"
+
+#include <errno.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "server/operations/request.h"
+#include "server/cache/invalidation.h"
+#include "server/inodes/file-status.h"
+#include "server/inodes/paths.h"
 #include "wire/xattr-names.h"
 
 static bool is_own(const struct id_map *ids, const struct statx *status)
@@ -34,7 +38,7 @@ static uint8_t probe_permissions(const char *path)
 
 static void probe(const struct id_map *ids, struct inode *inode, const struct statx *status)
 {
-	struct inode_identity *state = &inode->identity;
+	struct inode_access *state = &inode->access;
 	if (state->is_probed && is_same_time(&state->probed_ctime, &status->stx_ctime))
 		return;
 	state->is_probed = inode->descriptor >= 0 || S_ISLNK(status->stx_mode);
@@ -59,11 +63,10 @@ static void probe(const struct id_map *ids, struct inode *inode, const struct st
 static bool is_removable(const struct id_map *ids, const struct inode *inode, const struct statx *status)
 {
 	for (const struct dentry *entry = inode->dentries; entry != NULL; entry = entry->alias_next) {
-		const struct statx *directory = &entry->directory->cached_attributes;
+		const struct statx *directory = &entry->directory->status;
 		bool is_protected = (directory->stx_mode & S_ISVTX) != 0 &&
 		                    !(S_ISLNK(status->stx_mode) && status->stx_uid == directory->stx_uid);
-		if (is_own(ids, directory) ||
-		    (entry->directory->identity.permissions & W_OK && !is_protected))
+		if (is_own(ids, directory) || (entry->directory->access.permissions & W_OK && !is_protected))
 			return true;
 	}
 	return false;
@@ -87,8 +90,8 @@ static bool is_mounted_read_only(const struct filesystem *fs)
 static bool must_show_as_own(const struct filesystem *fs, const struct inode *inode,
                              const struct statx *status)
 {
-	const struct id_map *ids = &fs->server->identity.ids;
-	const struct inode_identity *state = &inode->identity;
+	const struct id_map *ids = fs->server->ids;
+	const struct inode_access *state = &inode->access;
 	bool exceeds_mode = (state->permissions & ~permissions_by_mode(ids, status)) != 0;
 	/* The remote kernel knows about ACLs and the root user, but not about the rules of an NFS server. */
 	if (!is_single_id(ids))
@@ -106,14 +109,14 @@ static bool must_show_as_own(const struct filesystem *fs, const struct inode *in
 static void map_owner(struct filesystem *fs, const struct inode *inode, const struct statx *status,
                       struct fuse_attr *attributes)
 {
-	struct id_map *ids = &fs->server->identity.ids;
+	struct id_map *ids = fs->server->ids;
 	attributes->uid = to_remote_id(ids, USER_ID, status->stx_uid);
 	attributes->gid = to_remote_id(ids, GROUP_ID, status->stx_gid);
 	if (!is_own(ids, status) && must_show_as_own(fs, inode, status)) {
 		attributes->uid = ids->own_ids[USER_ID];
 		/* The owner's bits now decide. Keep those that make no difference. */
 		uint32_t kept = ids->own_ids[USER_ID] == 0 ? 7 : is_mounted_read_only(fs) ? W_OK : 0;
-		uint32_t bits = (status->stx_mode >> 6 & kept) | (inode->identity.permissions & ~kept);
+		uint32_t bits = (status->stx_mode >> 6 & kept) | (inode->access.permissions & ~kept);
 		attributes->mode = (status->stx_mode & ~0700u) | bits << 6;
 	}
 	bool is_member = is_in_group(ids, status->stx_gid);
@@ -121,7 +124,7 @@ static void map_owner(struct filesystem *fs, const struct inode *inode, const st
 		return;
 	attributes->gid = ids->own_ids[GROUP_ID];
 	if (is_member && attributes->gid != status->stx_gid)
-		fs->server->identity.has_shown_other_group = true;
+		fs->server->ids->has_shown_other_group = true;
 }
 
 bool has_hidden_ownership(const struct id_map *ids, const struct statx *status)
@@ -135,10 +138,10 @@ bool has_hidden_ownership(const struct id_map *ids, const struct statx *status)
 
 static void update_hints(struct filesystem *fs, struct inode *inode, const struct statx *status)
 {
-	const struct id_map *ids = &fs->server->identity.ids;
-	const struct inode_identity *state = &inode->identity;
-	uint32_t hints = state->has_xattrs ? inode->hints | HINT_HAS_XATTRS
-	                                   : inode->hints & ~(uint32_t)HINT_HAS_XATTRS;
+	const struct id_map *ids = fs->server->ids;
+	const struct inode_access *state = &inode->access;
+	uint32_t hints = state->has_xattrs ? inode->remote.hints | HINT_HAS_XATTRS
+	                                   : inode->remote.hints & ~(uint32_t)HINT_HAS_XATTRS;
 	/* An NFS server may refuse what the mode allows, especially to the root user. */
 	bool seems_readable =
 		ids->own_ids[USER_ID] == 0 || (permissions_by_mode(ids, status) & R_OK && !state->has_acl);
@@ -154,7 +157,7 @@ static void update_hints(struct filesystem *fs, struct inode *inode, const struc
 void to_fuse_attributes(struct filesystem *fs, struct inode *inode, const struct statx *status,
                         struct fuse_attr *attributes)
 {
-	struct id_map *ids = &fs->server->identity.ids;
+	struct id_map *ids = fs->server->ids;
 	*attributes = (struct fuse_attr){
 		.ino = status->stx_ino,
 		.size = status->stx_size,
@@ -184,29 +187,33 @@ void to_fuse_attributes(struct filesystem *fs, struct inode *inode, const struct
 	probe(ids, inode, status);
 	map_owner(fs, inode, status, attributes);
 	update_hints(fs, inode, status);
-	inode->identity.shown_mode = (uint16_t)attributes->mode;
+	inode->access.shown_mode = (uint16_t)attributes->mode;
 }
 
 void retain_permissions(struct inode *inode, const struct statx *status)
 {
-	const struct statx *old = &inode->cached_attributes;
-	if (is_same_time(&inode->identity.probed_ctime, &old->stx_ctime) &&
-	    old->stx_mode == status->stx_mode && old->stx_uid == status->stx_uid &&
-	    old->stx_gid == status->stx_gid)
-		inode->identity.probed_ctime = status->stx_ctime;
+	const struct statx *old = &inode->status;
+	if (is_same_time(&inode->access.probed_ctime, &old->stx_ctime) && old->stx_mode == status->stx_mode &&
+	    old->stx_uid == status->stx_uid && old->stx_gid == status->stx_gid)
+		inode->access.probed_ctime = status->stx_ctime;
 }
 
-void expire_permissions(struct filesystem *fs, struct inode *inode)
+bool has_exported_xattrs(const char *path)
 {
-	inode->identity.is_probed = false;
-	/* The remote kernel may ask for an extended attribute without requesting the attributes first. */
-	set_inode_hints(fs, inode, inode->hints | HINT_HAS_XATTRS);
-	const struct id_map *ids = &fs->server->identity.ids;
-	uint32_t changed_bits = inode->identity.shown_mode ^ inode->cached_attributes.stx_mode;
-	if (!is_single_id(ids) || (changed_bits & (S_ISVTX | S_IWGRP | S_IWOTH)) == 0)
-		return;
-	/* The owner that is shown for another user's file depends on its directory (is_removable). */
-	for (const struct dentry *entry = inode->children; entry != NULL; entry = entry->next)
-		if (entry->inode != NULL && !is_own(ids, &entry->inode->cached_attributes))
-			invalidate_inode(fs, entry->inode);
+	char names[512];
+	ssize_t length = listxattr(path, names, sizeof names);
+	return length < 0 ? errno != EOPNOTSUPP : filter_xattr_names(names, (size_t)length) > 0;
+}
+
+size_t filter_xattr_names(char *names, size_t length)
+{
+	size_t retained = 0;
+	for (size_t at = 0, size; at < length; at += size) {
+		size = strlen(names + at) + 1;
+		if (is_exported_xattr(names + at)) {
+			memmove(names + retained, names + at, size);
+			retained += size;
+		}
+	}
+	return retained;
 }

@@ -1,34 +1,25 @@
-/* Finds the path of an inode, and evaluates the rules of the export policy for it. */
-#include <errno.h>
+/* Evaluates the rules of the export policy for a file. */
+#include "path-access.h"
+
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
-#include "server/runtime/filesystem.h"
-#include "kernel-abi.h"
+#include "server/inodes/file-status.h"
+#include "server/inodes/inode-table.h"
+#include "server/inodes/paths.h"
 #include "wire/system-directories.h"
 
 /* Beyond this many, a file loses its exemption when the remote kernel forgets it. */
 enum { REMEMBERED_CREATIONS_MAX = 256 * 1024 };
 
-static struct rule_match match_rules(struct filesystem *fs, const char *path)
+static struct rule_match match_rules(struct export_policy *policy, const char *path)
 {
-	struct export_policy *policy = &fs->server->policy;
 	pthread_mutex_lock(&policy->lock);
 	struct rule_match match = path_rules_match(&policy->rules, path);
 	pthread_mutex_unlock(&policy->lock);
 	return match;
-}
-
-const char *path_below(const char *path, const char *directory)
-{
-	size_t length = strcmp(directory, "/") == 0 ? 0 : strlen(directory);
-	bool is_below =
-		strncmp(path, directory, length) == 0 && (path[length] == '/' || path[length] == '\0');
-	return is_below ? path + length : NULL;
 }
 
 /*
@@ -49,11 +40,6 @@ bool is_system_path(const char *path)
 	return *name != NULL && !is_in_tmp(path);
 }
 
-bool is_owner_only(mode_t mode)
-{
-	return (mode & (S_ISDIR(mode) ? S_IXGRP | S_IXOTH : S_IRGRP | S_IROTH)) == 0;
-}
-
 static uint64_t creation_key(const struct statx *status)
 {
 	return status->stx_ino ^ (uint64_t)status->stx_btime.tv_sec << 32;
@@ -64,21 +50,21 @@ static void *creation_value(const struct statx *status)
 	return (void *)(uintptr_t)(status->stx_btime.tv_nsec + 1);
 }
 
-void remember_creation(struct filesystem *fs, const struct inode *inode)
+void remember_creation(struct grants *grants, const struct inode *inode)
 {
-	const struct statx *status = &inode->cached_attributes;
+	const struct statx *status = &inode->status;
 	bool is_relevant = is_owner_only(status->stx_mode) || S_ISFIFO(status->stx_mode);
 	/* Without the birth time, a later file with the same inode number would inherit the exemption. */
-	if (inode->is_created_remotely && is_relevant && status->stx_nlink > 0 &&
-	    status->stx_mask & STATX_BTIME && fs->created_files.count < REMEMBERED_CREATIONS_MAX)
-		map_put(&fs->created_files, creation_key(status), creation_value(status));
+	if (inode->origin.is_remote && is_relevant && status->stx_nlink > 0 &&
+	    status->stx_mask & STATX_BTIME && grants->created_files.count < REMEMBERED_CREATIONS_MAX)
+		map_put(&grants->created_files, creation_key(status), creation_value(status));
 }
 
 bool is_created_remotely(const struct filesystem *fs, const struct statx *status)
 {
-	const struct inode *inode = inode_find_by_status(&fs->inodes, status);
-	return (inode != NULL && inode->is_created_remotely) ||
-	       map_get(&fs->created_files, creation_key(status)) == creation_value(status);
+	const struct inode *inode = inode_find_by_status(fs->inodes, status);
+	return (inode != NULL && inode->origin.is_remote) ||
+	       map_get(&fs->grants->created_files, creation_key(status)) == creation_value(status);
 }
 
 /*
@@ -108,12 +94,13 @@ static bool is_private_file(const struct filesystem *fs, const char *path, const
 }
 
 /* Adds the rules for a file's other names, which the agent gives in the form /proc/inode/DEVICE/NUMBER. */
-static void add_hard_link_rules(struct filesystem *fs, const struct statx *status, struct access *access)
+static void add_hard_link_rules(struct export_policy *policy, const struct statx *status,
+                                struct access *access)
 {
 	char path[64];
 	snprintf(path, sizeof path, "/proc/inode/%llu/%llu", (unsigned long long)device_of(status),
 	         (unsigned long long)status->stx_ino);
-	struct rule_match match = match_rules(fs, path);
+	struct rule_match match = match_rules(policy, path);
 	access->is_unreadable = access->is_unreadable || match.depths[RULE_SECRET] > 0;
 	access->is_unchangeable =
 		access->is_unchangeable || match.depths[RULE_SECRET] > 0 || match.depths[RULE_READ_ONLY] > 0;
@@ -127,7 +114,7 @@ struct access find_access(struct filesystem *fs, const char *path, const struct 
 		return (struct access){
 			.is_private = is_private, .is_unreadable = is_private, .area = AREA_SYSTEM};
 	}
-	struct access access = {.match = match_rules(fs, path)};
+	struct access access = {.match = match_rules(fs->server->policy, path)};
 	const unsigned *depths = access.match.depths;
 	bool is_working = depths[RULE_WORKING] > 0 || is_in_tmp(path);
 	access.area = is_working ? AREA_WORKING : is_system_path(path) ? AREA_SYSTEM : AREA_OTHER;
@@ -141,67 +128,10 @@ struct access find_access(struct filesystem *fs, const char *path, const struct 
 	if (status == NULL)
 		return access;
 	if (S_ISREG(status->stx_mode) && status->stx_nlink > 1)
-		add_hard_link_rules(fs, status, &access);
+		add_hard_link_rules(fs->server->policy, status, &access);
 	bool needs_working_directory = depths[RULE_WORKING] > 0 && !(status->stx_mode & S_IROTH) &&
 	                               (status->stx_uid != 0 || is_system_path(path)) && getuid() == 0;
 	access.grant_tags = access.match.tags[RULE_USABLE] | access.match.tags[RULE_READABLE] |
 	                    (needs_working_directory ? access.match.tags[RULE_WORKING] : 0);
 	return access;
-}
-
-bool inode_path(const struct inode *inode, char *path)
-{
-	static const char suffix[] = " (deleted)";
-	struct stat status;
-	ssize_t length = readlink(proc_fd_path(inode).text, path, PATH_MAX - 1);
-	path[length > 0 ? length : 0] = '\0';
-	char *end = length < (ssize_t)sizeof suffix ? NULL : path + length - (sizeof suffix - 1);
-	if (end == NULL || strcmp(end, suffix) != 0)
-		return length > 0;
-	/* The suffix may also be part of the name. */
-	struct statx named;
-	if (stat_file(AT_FDCWD, path, &named) == 0 && is_same_file(&named, &inode->cached_attributes))
-		return true;
-	*end = '\0';
-	return fstat(inode->descriptor, &status) == 0 && status.st_nlink > 0;
-}
-
-bool entry_path(const struct inode *directory, const char *name, char *path)
-{
-	bool has_path = inode_path(directory, path);
-	if (path[0] == '\0')
-		return false;
-	size_t length = strcmp(path, "/") == 0 ? 0 : strlen(path);
-	path[length] = '/';
-	strcpy(path + length + 1, name);
-	return has_path;
-}
-
-/*
- * Returns true for pseudo-filesystems such as procfs, which are recognized by their size of 0 blocks. The
- * filesystem types listed below may report that size too, but they hold ordinary files.
- */
-static bool is_pseudo_filesystem(const struct statfs *status)
-{
-	switch (status->f_type) {
-	case TMPFS_MAGIC:
-	case RAMFS_MAGIC:
-	case AUTOFS_SUPER_MAGIC:
-	case FUSE_SUPER_MAGIC:
-		return false;
-	default:
-		return status->f_blocks == 0;
-	}
-}
-
-int reject_pseudo_filesystem(const struct inode *directory, const char *name, const struct statx *status)
-{
-	struct statfs filesystem;
-	if (device_of(status) == device_of(&directory->cached_attributes))
-		return 0;
-	int descriptor = openat(directory->descriptor, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-	int error = descriptor < 0 || fstatfs(descriptor, &filesystem) < 0 ? errno : 0;
-	if (descriptor >= 0)
-		close(descriptor);
-	return error == 0 && is_pseudo_filesystem(&filesystem) ? EACCES : error;
 }

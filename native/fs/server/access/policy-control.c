@@ -1,9 +1,12 @@
 /* Connects the export policy to the agent, which changes its rules and shows its refusals to the user. */
+#include "policy-control.h"
+
 #include <string.h>
 
-#include "server/commands/commands.h"
-#include "server/runtime/filesystem.h"
-#include "wire/hash.h"
+#include "path-access.h"
+#include "server/cache/event-queue.h"
+#include "server/cache/invalidation.h"
+#include "server/inodes/inode-table.h"
 
 bool change_rule_by_name(struct server *server, const char *rule, bool is_added)
 {
@@ -23,18 +26,17 @@ bool change_rule_by_name(struct server *server, const char *rule, bool is_added)
 
 void change_rule(struct server *server, enum rule_kind kind, const char *pattern, bool is_added)
 {
-	pthread_mutex_lock(&server->policy.lock);
-	path_rules_change(&server->policy.rules, kind, pattern, is_added);
-	pthread_mutex_unlock(&server->policy.lock);
+	pthread_mutex_lock(&server->policy->lock);
+	path_rules_change(&server->policy->rules, kind, pattern, is_added);
+	pthread_mutex_unlock(&server->policy->lock);
 	if (is_added || (kind != RULE_USABLE && kind != RULE_READABLE && kind != RULE_WORKING))
 		return;
 	/* As an event, the revocation reaches the remote node before the next `sync` completes. */
 	uint64_t tag = get_pattern_tag(pattern);
 	pthread_mutex_lock(&server->lock);
-	for (size_t i = 0; i < server->filesystem_count; i += 1) {
-		struct filesystem *fs = server->filesystems[i];
-		if (atomic_fetch_and(&fs->grant_tags, ~tag) & tag) {
-			fs->revoked_tags |= tag;
+	for (struct filesystem *fs = server->filesystems; fs != NULL; fs = fs->next) {
+		if (atomic_fetch_and(&fs->grants->tags, ~tag) & tag) {
+			fs->grants->revoked_tags |= tag;
 			queue_event(fs, -1, GRANT_REVOKED, NULL);
 		}
 	}
@@ -44,19 +46,19 @@ void change_rule(struct server *server, enum rule_kind kind, const char *pattern
 /* The next OPEN evaluates the rules again, and clears the hint if the file is still readable. */
 void revoke_granted_files(struct filesystem *fs)
 {
-	uint64_t tags = atomic_exchange(&fs->revoked_tags, 0);
+	uint64_t tags = atomic_exchange(&fs->grants->revoked_tags, 0);
 	size_t cursor = 0;
-	for (struct inode *inode; tags != 0 && (inode = map_next(&fs->inodes.by_nodeid, &cursor)) != NULL;)
-		if (inode->grant_tags & tags)
-			set_inode_hints(fs, inode, inode->hints | HINT_PROTECTED);
-	fs->server->invalidation_count += tags != 0;
+	for (struct inode *inode; tags != 0 && (inode = map_next(&fs->inodes->by_nodeid, &cursor)) != NULL;)
+		if (inode->access.grant_tags & tags)
+			set_inode_hints(fs, inode, inode->remote.hints | HINT_PROTECTED);
+	fs->server->output->invalidation_count += tags != 0;
 }
 
-int refuse(struct filesystem *fs, int error, const char *action, const char *path, size_t allow_length)
+int refuse(struct refusal *refusal, int error, const char *action, const char *path, size_t allow_length)
 {
-	fs->refusal.action = path[0] == '/' ? action : NULL;
-	strcpy(fs->refusal.path, path);
-	fs->refusal.allow_length = allow_length;
+	refusal->action = path[0] == '/' ? action : NULL;
+	strcpy(refusal->path, path);
+	refusal->allow_length = allow_length;
 	return error;
 }
 
@@ -80,12 +82,12 @@ static int add_reported_path(struct reported_refusals *reported, const char *pat
 
 void report_refusal(struct filesystem *fs, struct command *command)
 {
-	const struct refusal *refusal = &fs->refusal;
+	const struct refusal *refusal = fs->refusal;
 	if (refusal->action == NULL)
 		return;
-	pthread_mutex_lock(&fs->server->policy.lock);
+	pthread_mutex_lock(&fs->server->policy->lock);
 	int count = add_reported_path(&command->refusals, refusal->path);
-	pthread_mutex_unlock(&fs->server->policy.lock);
+	pthread_mutex_unlock(&fs->server->policy->lock);
 	const char *quote = strpbrk(refusal->path, " \"$&()*;<>?[\\`|") == NULL ? "" : "'";
 	if (count == sizeof command->refusals.hashes / sizeof command->refusals.hashes[0])
 		notify_command(command, "more protected files were refused; see --allow in dsh(1)");

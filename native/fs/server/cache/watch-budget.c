@@ -10,14 +10,14 @@
  * evicts the dentries that no process uses, and the watches go with the inodes. Whatever gets no watch is served
  * without caching.
  */
+#include "watch-budget.h"
+
 #include <fcntl.h>
 #include <stdio.h>
-#include <sys/inotify.h>
 #include <sys/param.h>
 
 #include "clock.h"
 #include "descriptors.h"
-#include "server/runtime/filesystem.h"
 
 enum {
 	/* A claim exceeds the watches in use by a quarter plus this many, so that it rarely needs to change. */
@@ -54,14 +54,17 @@ static size_t read_share(const char *resource, unsigned fallback)
 	return MIN(system_limit, namespace_limit) / 2;
 }
 
-void init_watches(struct server *server)
+void init_watch_budget(struct watch_budget *budget)
 {
-	struct watch_budget *budget = &server->watches.budget;
-	server->watches.inotify = -1;
 	budget->instance_share = read_share("instances", 128);
 	budget->watch_share = read_share("watches", 8192);
 	ledger_open(&budget->ledger);
-	balance_watches(server);
+}
+
+bool reserve_instance(struct watch_budget *budget)
+{
+	return budget->has_joined =
+	               budget->has_joined || ledger_join(&budget->ledger, budget->instance_share);
 }
 
 /* Recomputes the limit and the claim from what the other servers have claimed. */
@@ -110,88 +113,46 @@ static bool take_prune_turn(struct watch_budget *budget)
 	return true;
 }
 
-void evict_file_watch(struct filesystem *fs, struct inode *inode)
+bool update_watch_budget(struct watch_budget *budget, struct watch_pressure *pressure)
 {
-	expire_inode(fs, inode);
-	unwatch_inode(fs, inode);
-	inode->is_read = false;
-}
-
-/* Drops the oldest quarter of a filesystem's file watches. The kernel numbers watches in order of creation. */
-static void run_eviction(struct filesystem *fs, struct task *task)
-{
-	size_t retained_count = fs->file_watch_count - fs->file_watch_count / 4;
-	while (fs->file_watch_count > retained_count) {
-		struct inode *inode = map_get(&fs->inodes.by_watch, (uint64_t)fs->oldest_file_watch);
-		if (inode != NULL && !S_ISDIR(inode->cached_attributes.stx_mode))
-			evict_file_watch(fs, inode);
-		fs->oldest_file_watch = (fs->oldest_file_watch + 1) & INT32_MAX;
-	}
-	fs->is_evicting_watches = false;
-	free_task(fs->server, task);
-}
-
-/* Eviction is a task of its own, because a request in progress relies on the watches that it has seen. */
-static void free_watches(struct server *server, bool should_evict, bool should_prune)
-{
-	struct filesystem *fs;
-	for (uint64_t number = 0; should_evict && (fs = find_filesystem(server, number)) != NULL; number += 1)
-		if (fs->is_used && !atomic_exchange(&fs->is_evicting_watches, true))
-			post_task(fs, create_task(server, run_eviction, "", 0));
-	if (should_prune)
-		prune_remote_dentries(server);
-}
-
-bool balance_watches(struct server *server)
-{
-	struct watches *watches = &server->watches;
-	struct watch_budget *budget = &watches->budget;
-	pthread_mutex_lock(&server->lock);
-	budget->has_joined = budget->has_joined || ledger_join(&budget->ledger, budget->instance_share);
-	if (budget->has_joined && watches->inotify < 0)
-		watches->inotify = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-	if (watches->inotify >= 0)
-		update_claim(budget);
-	bool should_evict = is_nearly_full(budget);
+	pthread_mutex_lock(&budget->lock);
+	update_claim(budget);
+	pressure->should_evict = is_nearly_full(budget);
 	bool has_excess_directories = budget->directory_count > directory_limit(budget);
-	bool should_prune = has_excess_directories && take_prune_turn(budget);
-	pthread_mutex_unlock(&server->lock);
-	free_watches(server, should_evict, should_prune);
-	return !should_evict && !has_excess_directories;
+	pressure->should_prune = has_excess_directories && take_prune_turn(budget);
+	pthread_mutex_unlock(&budget->lock);
+	return !pressure->should_evict && !has_excess_directories;
 }
 
-bool reserve_watch(struct server *server, bool is_directory)
+bool reserve_watch(struct watch_budget *budget, bool is_directory, struct watch_pressure *pressure)
 {
-	struct watch_budget *budget = &server->watches.budget;
-	pthread_mutex_lock(&server->lock);
+	pthread_mutex_lock(&budget->lock);
 	if (budget->count == budget->claim && budget->claim < budget->limit)
 		update_claim(budget);
 	bool is_granted = budget->count < budget->claim &&
 	                  (!is_directory || budget->directory_count < directory_limit(budget));
 	budget->count += is_granted;
 	budget->directory_count += is_granted && is_directory;
-	bool should_evict = is_nearly_full(budget);
-	bool should_prune = is_directory && budget->directory_count > 0 &&
-	                    budget->directory_count >= directory_limit(budget) && !is_granted &&
-	                    take_prune_turn(budget);
-	pthread_mutex_unlock(&server->lock);
-	free_watches(server, should_evict, should_prune);
+	pressure->should_evict = is_nearly_full(budget);
+	pressure->should_prune = is_directory && budget->directory_count > 0 &&
+	                         budget->directory_count >= directory_limit(budget) && !is_granted &&
+	                         take_prune_turn(budget);
+	pthread_mutex_unlock(&budget->lock);
 	return is_granted;
 }
 
-bool has_spare_watches(struct server *server)
+bool has_spare_watches(struct watch_budget *budget)
 {
-	pthread_mutex_lock(&server->lock);
-	const struct watch_budget *budget = &server->watches.budget;
+	pthread_mutex_lock(&budget->lock);
 	bool has_spare = budget->count + MAX(budget->limit / 2, DEMAND_WATCHES_MIN) < budget->limit;
-	pthread_mutex_unlock(&server->lock);
+	pthread_mutex_unlock(&budget->lock);
 	return has_spare;
 }
 
-void release_watch(struct server *server, bool is_directory)
+void release_watch(struct watch_budget *budget, bool is_directory)
 {
-	pthread_mutex_lock(&server->lock);
-	server->watches.budget.count -= 1;
-	server->watches.budget.directory_count -= is_directory;
-	pthread_mutex_unlock(&server->lock);
+	pthread_mutex_lock(&budget->lock);
+	budget->count -= 1;
+	budget->directory_count -= is_directory;
+	pthread_mutex_unlock(&budget->lock);
 }

@@ -1,21 +1,21 @@
-/*
- * Manages the inotify(7) watches of all filesystems, and passes each event to the worker that owns the watch.
- * Events are numbered, so that a control command can wait until all earlier ones have been handled.
- */
+/* Adds and removes the watches of inodes, and gives watches up when the budget requires it. */
+#include "watches.h"
+
 #include <string.h>
 #include <sys/inotify.h>
-#include <unistd.h>
 
-#include "server/runtime/filesystem.h"
+#include "event-queue.h"
+#include "invalidation.h"
+#include "mount-kind.h"
+#include "server/inodes/file-status.h"
+#include "server/inodes/paths.h"
+#include "server/protocol/id-map.h"
+#include "server/runtime/mailbox.h"
+#include "watch-budget.h"
 
 enum {
 	WATCH_MASK = IN_ATTRIB | IN_CLOSE_WRITE | IN_CREATE | IN_DELETE | IN_MODIFY | IN_MOVED_FROM |
 	             IN_MOVED_TO | IN_MASK_ADD,
-	READ_BYTES = 64 * 1024,
-	/* An event with the longest name and its padding. FUSE allows names beyond NAME_MAX. */
-	EVENT_BYTES_MAX = 2 * sizeof(struct inotify_event) + PATH_MAX,
-	/* If a blocked worker accumulates this many bytes of events, they are replaced by IN_Q_OVERFLOW. */
-	QUEUED_BYTES_MAX = 4 * 1024 * 1024,
 };
 
 /*
@@ -24,24 +24,20 @@ enum {
  */
 static bool take_over_watch(struct filesystem *fs, int watch)
 {
-	struct inode *other = map_get(&fs->inodes.by_watch, (uint64_t)watch);
-	if (other == NULL || !other->is_in_directory_cache || other->mount != NULL ||
-	    other->children != NULL || other->listed_views != 0 ||
-	    !(other->is_watch_passive || S_ISDIR(other->cached_attributes.stx_mode)))
+	struct inode *other = map_get(&fs->watches->inodes, (uint64_t)watch);
+	if (other == NULL || !other->remote.is_in_directory_cache || other->mount != NULL ||
+	    other->children != NULL || other->remote.listed_views != 0 ||
+	    !(other->watch.is_passive || S_ISDIR(other->status.stx_mode)))
 		return false;
 	evict_file_watch(fs, other);
 	return true;
 }
 
-void report_opens(struct filesystem *fs, const char *path)
+/* Adds an inotify watch for `path`, after reserve_watch. Returns its descriptor, or -1 if no new watch is available. */
+static int add_watch(struct filesystem *fs, const char *path, bool reports_opens)
 {
-	inotify_add_watch(fs->server->watches.inotify, path, WATCH_MASK | IN_OPEN);
-}
-
-int add_watch(struct filesystem *fs, const char *path, bool reports_opens)
-{
-	struct watches *watches = &fs->server->watches;
-	int watch = inotify_add_watch(watches->inotify, path, WATCH_MASK | (reports_opens ? IN_OPEN : 0));
+	struct inotify_instance *inotify = fs->server->inotify;
+	int watch = inotify_add_watch(inotify->descriptor, path, WATCH_MASK | (reports_opens ? IN_OPEN : 0));
 	if (watch < 0)
 		return -1;
 	if (take_over_watch(fs, watch))
@@ -51,125 +47,172 @@ int add_watch(struct filesystem *fs, const char *path, bool reports_opens)
 	 * If a directory is mounted twice, it has two inodes, and inotify returns the same watch descriptor for
 	 * both. Only the first inode can use that descriptor.
 	 */
-	bool is_new = map_get(&watches->owners, (uint64_t)watch) == NULL;
+	bool is_new = map_get(&inotify->owners, (uint64_t)watch) == NULL;
 	if (is_new) {
-		map_put(&watches->owners, (uint64_t)watch, fs);
-		fs->mailbox.watch_count += 1;
+		map_put(&inotify->owners, (uint64_t)watch, fs);
+		fs->events->watch_count += 1;
 	}
 	pthread_mutex_unlock(&fs->server->lock);
 	return is_new ? watch : -1;
 }
 
-void remove_watch(struct filesystem *fs, int watch)
+/* Drops the oldest quarter of a filesystem's file watches. The kernel numbers watches in order of creation. */
+static void run_eviction(struct filesystem *fs, void *unused)
 {
-	inotify_rm_watch(fs->server->watches.inotify, watch);
-	pthread_mutex_lock(&fs->server->lock);
-	map_put(&fs->server->watches.owners, (uint64_t)watch, NULL);
-	fs->mailbox.watch_count -= 1;
-	pthread_mutex_unlock(&fs->server->lock);
-}
-
-static void append_event(struct buffer *events, int watch, uint32_t mask, const char *name)
-{
-	size_t name_bytes = name == NULL ? 0 : strlen(name) + 1;
-	struct inotify_event event = {.wd = watch, .mask = mask, .len = (uint32_t)(name_bytes + 3) & ~3u};
-	buffer_append(events, &event, sizeof event);
-	buffer_append(events, name, name_bytes);
-	buffer_append(events, "\0\0\0", event.len - name_bytes);
-}
-
-void queue_event(struct filesystem *fs, int watch, uint32_t mask, const char *name)
-{
-	struct mailbox *mailbox = &fs->mailbox;
-	/* An open changes nothing, and happens even on a frozen disk, so no command waits for it. */
-	uint64_t number = mask == IN_OPEN ? 0 : ++fs->server->watches.event_count;
-	if (mask == IN_OPEN)
-		fs->writer_check.is_needed = true;
-	if (buffer_length(&mailbox->events) == 0)
-		wake_worker(fs);
-	if (mailbox->first_queued_event == 0)
-		mailbox->first_queued_event = number;
-	if (mailbox->oldest_event == 0)
-		mailbox->oldest_event = number;
-	bool is_dispensable = !(mask & (IN_IGNORED | PATH_REMOUNTED | PATH_COVERED | GRANT_REVOKED));
-	if (is_dispensable && buffer_length(&mailbox->events) > QUEUED_BYTES_MAX)
-		mailbox->has_dropped_events = true;
-	else
-		append_event(&mailbox->events, watch, mask, name);
-}
-
-static void distribute_event(struct server *server, const struct inotify_event *event)
-{
-	struct filesystem *owner = map_get(&server->watches.owners, (uint64_t)event->wd);
-	if (event->mask & IN_Q_OVERFLOW) {
-		for (size_t i = 0; i < server->filesystem_count; i += 1)
-			if (server->filesystems[i]->mailbox.watch_count > 0)
-				queue_event(server->filesystems[i], -1, IN_Q_OVERFLOW, NULL);
-	} else if (owner != NULL && event->mask & IN_UNMOUNT) {
-		retire_filesystem(owner);
-	} else if (owner != NULL) {
-		queue_event(owner, event->wd, event->mask, event->len > 0 ? event->name : NULL);
+	(void)unused;
+	size_t retained_count = fs->watches->file_count - fs->watches->file_count / 4;
+	while (fs->watches->file_count > retained_count) {
+		struct inode *inode = map_get(&fs->watches->inodes, (uint64_t)fs->watches->oldest_file);
+		if (inode != NULL && !S_ISDIR(inode->status.stx_mode))
+			evict_file_watch(fs, inode);
+		fs->watches->oldest_file = (fs->watches->oldest_file + 1) & INT32_MAX;
 	}
+	fs->watches->is_evicting = false;
 }
 
-/* Reading and queuing happen under one lock, so that an empty inotify queue means that no event is in transit. */
-static void distribute_events_locked(struct server *server)
+/* Eviction is a task of its own, because a request in progress relies on the watches that it has seen. */
+static void free_watches(struct server *server, struct watch_pressure pressure)
 {
-	_Alignas(struct inotify_event) char bytes[READ_BYTES];
-	ssize_t length;
-	/* A read that leaves room for another event has emptied the queue. */
-	do {
-		length = read(server->watches.inotify, bytes, sizeof bytes);
-		for (ssize_t offset = 0; offset < length;) {
-			const struct inotify_event *event = (const void *)(bytes + offset);
-			distribute_event(server, event);
-			offset += (ssize_t)(sizeof *event + event->len);
-		}
-	} while (length > READ_BYTES - EVENT_BYTES_MAX);
+	for (struct filesystem *fs = server->filesystems; pressure.should_evict && fs != NULL; fs = fs->next)
+		if (fs->mailbox->is_used && !atomic_exchange(&fs->watches->is_evicting, true))
+			post_call(fs, run_eviction, "", 0);
+	if (pressure.should_prune)
+		prune_remote_dentries(server->output);
 }
 
-void distribute_events(struct server *server)
+/*
+ * Returns true if the inode is on the same filesystem as its parent directory, and that directory is watched.
+ * Only local filesystems are watched, so the inode is then on a local filesystem too. This test is faster than
+ * querying the filesystem type.
+ */
+static bool is_on_watched_filesystem(const struct inode *inode)
 {
-	pthread_mutex_lock(&server->lock);
-	distribute_events_locked(server);
-	pthread_mutex_unlock(&server->lock);
+	const struct inode *directory = inode->dentries == NULL ? NULL : inode->dentries->directory;
+	if (directory == NULL || directory->watch.id < 0)
+		return false;
+	const struct statx *one = &directory->status, *other = &inode->status;
+	return device_of(one) == device_of(other) ||
+	       (mount_id_of(one) != 0 && mount_id_of(one) == mount_id_of(other));
 }
 
-struct buffer take_events(struct filesystem *fs)
+static bool add_inode_watch(struct filesystem *fs, struct inode *inode, bool reports_opens)
 {
-	struct mailbox *mailbox = &fs->mailbox;
-	pthread_mutex_lock(&fs->server->lock);
-	if (mailbox->watch_count > 0)
-		distribute_events_locked(fs->server);
-	if (mailbox->has_dropped_events)
-		append_event(&mailbox->events, -1, IN_Q_OVERFLOW, NULL);
-	mailbox->has_dropped_events = false;
-	struct buffer events = mailbox->events;
-	mailbox->events = (struct buffer){0};
-	mailbox->first_queued_event = 0;
-	pthread_mutex_unlock(&fs->server->lock);
-	return events;
+	struct fd_path link = proc_fd_path(inode);
+	/* inotify does not report changes that other hosts make on a network filesystem. */
+	if (inode->is_autofs ||
+	    (!is_on_watched_filesystem(inode) && mount_kind_of_path(link.text) != MOUNT_LOCAL))
+		return false;
+	bool is_directory = S_ISDIR(inode->status.stx_mode);
+	struct watch_pressure pressure;
+	bool is_reserved = reserve_watch(fs->server->watch_budget, is_directory, &pressure);
+	free_watches(fs->server, pressure);
+	if (!is_reserved)
+		return false;
+	inode->watch.may_have_writer = reports_opens;
+	inode->watch.id = add_watch(fs, link.text, inode->watch.may_have_writer);
+	if (inode->watch.id < 0) {
+		release_watch(fs->server->watch_budget, is_directory);
+		inode->watch.may_have_writer = false;
+		return false;
+	}
+	map_put(&fs->watches->inodes, (uint64_t)inode->watch.id, inode);
+	if (!is_directory && fs->watches->file_count++ == 0)
+		fs->watches->oldest_file = inode->watch.id;
+	return true;
 }
 
-void finish_events(struct filesystem *fs)
+bool watch_inode(struct filesystem *fs, struct inode *inode)
 {
-	struct mailbox *mailbox = &fs->mailbox;
-	pthread_mutex_lock(&fs->server->lock);
-	if (mailbox->oldest_event != 0 && (fs->server->has_barriers || fs->server->lock_responses != NULL))
-		wake_main_thread(fs->server);
-	mailbox->oldest_event = mailbox->first_queued_event;
-	/* Most opens turn out to be the file server's own. */
-	if (buffer_length(&mailbox->events) == 0 && fs->suspects.count == 0)
-		fs->writer_check.is_needed = false;
-	pthread_mutex_unlock(&fs->server->lock);
-}
-
-bool are_events_handled(const struct server *server, uint64_t count)
-{
-	for (size_t i = 0; i < server->filesystem_count; i += 1) {
-		uint64_t oldest = server->filesystems[i]->mailbox.oldest_event;
-		if (oldest != 0 && oldest <= count)
-			return false;
+	if (inode->watch.id < 0)
+		return add_inode_watch(fs, inode, can_detect_writers(fs, inode));
+	if (inode->watch.is_passive) {
+		inotify_add_watch(fs->server->inotify->descriptor, proc_fd_path(inode).text,
+		                  WATCH_MASK | IN_OPEN);
+		inode->watch.may_have_writer = true;
+		inode->watch.is_passive = false;
 	}
 	return true;
+}
+
+void watch_passively(struct filesystem *fs, struct inode *inode)
+{
+	if (inode->watch.id < 0)
+		inode->watch.is_passive = add_inode_watch(fs, inode, false);
+}
+
+void restore_watch(struct filesystem *fs, struct inode *inode)
+{
+	if (needs_own_watch(inode, &inode->status) && is_on_watched_filesystem(inode))
+		watch_inode(fs, inode);
+}
+
+/* Removes a watch that add_watch has returned, if the kernel has not removed it already. */
+static void remove_watch(struct filesystem *fs, int watch)
+{
+	inotify_rm_watch(fs->server->inotify->descriptor, watch);
+	pthread_mutex_lock(&fs->server->lock);
+	map_put(&fs->server->inotify->owners, (uint64_t)watch, NULL);
+	fs->events->watch_count -= 1;
+	pthread_mutex_unlock(&fs->server->lock);
+}
+
+void unwatch_inode(struct filesystem *fs, struct inode *inode)
+{
+	if (inode->watch.id < 0)
+		return;
+	map_put(&fs->watches->inodes, (uint64_t)inode->watch.id, NULL);
+	remove_watch(fs, inode->watch.id);
+	revoke_listing(fs, inode);
+	map_put(&fs->watches->suspects, inode->nodeid, NULL);
+	inode->watch.may_have_writer = inode->watch.is_passive = false;
+	inode->watch.id = -1;
+	bool is_directory = S_ISDIR(inode->status.stx_mode);
+	release_watch(fs->server->watch_budget, is_directory);
+	fs->watches->file_count -= !is_directory;
+}
+
+void evict_file_watch(struct filesystem *fs, struct inode *inode)
+{
+	expire_inode(fs, inode);
+	unwatch_inode(fs, inode);
+	inode->remote.is_read = false;
+}
+
+bool needs_own_watch(const struct inode *inode, const struct statx *status)
+{
+	return inode->remote.is_read || S_ISDIR(status->stx_mode) || S_ISLNK(status->stx_mode) ||
+	       status->stx_nlink > 1;
+}
+
+bool is_change_detectable(const struct inode *inode, const struct statx *status)
+{
+	return inode->watch.id >= 0 || (inode->dentries != NULL && !needs_own_watch(inode, status) &&
+	                                inode->dentries->directory->watch.id >= 0);
+}
+
+static bool is_in_etc(const struct inode *inode)
+{
+	const struct dentry *parent = inode->dentries == NULL ? NULL : inode->dentries->directory->dentries;
+	return parent != NULL && parent->directory->nodeid == ROOT_NODEID && strcmp(parent->name, "etc") == 0;
+}
+
+bool can_detect_writers(const struct filesystem *fs, const struct inode *inode)
+{
+	uint32_t user = fs->server->ids->own_ids[USER_ID];
+	/* Root could test every file, but each local program opens libraries, /etc/ld.so.cache and the like. */
+	return S_ISREG(inode->status.stx_mode) &&
+	       (user == 0 ? !fs->is_system_mount && !is_in_etc(inode) : inode->status.stx_uid == user);
+}
+
+bool balance_watches(struct server *server)
+{
+	struct inotify_instance *inotify = server->inotify;
+	struct watch_pressure pressure = {0};
+	pthread_mutex_lock(&server->lock);
+	if (inotify->descriptor < 0 && reserve_instance(server->watch_budget))
+		inotify->descriptor = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+	pthread_mutex_unlock(&server->lock);
+	bool is_balanced = inotify->descriptor < 0 || update_watch_budget(server->watch_budget, &pressure);
+	free_watches(server, pressure);
+	return is_balanced;
 }

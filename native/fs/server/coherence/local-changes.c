@@ -5,16 +5,27 @@
  * the file's current status with the cached status. It cannot rely on the event alone, because the remote
  * node's own changes generate events too. An "epoch" is the time between two reads of the event queue.
  */
+#include "local-changes.h"
+
 #include <errno.h>
-#include <limits.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/inotify.h>
 
-#include "server/runtime/filesystem.h"
-#include "kernel-abi.h"
-#include "mount-kind.h"
+#include "inotify-reader.h"
+#include "other-writers.h"
+#include "program-changes.h"
+#include "remote-changes.h"
+#include "revalidation.h"
+#include "server/access/policy-control.h"
+#include "server/cache/event-queue.h"
+#include "server/cache/invalidation.h"
+#include "server/cache/watches.h"
+#include "server/inodes/file-status.h"
+#include "server/inodes/inode-table.h"
+#include "server/runtime/blocking-call.h"
+#include "server/tree/mount-crossing.h"
+#include "server/tree/open-inode.h"
 
 /*
  * Invalidates an inode after the inotify event `mask`, unless the remote node caused the event itself:
@@ -30,16 +41,16 @@
 static void invalidate_after_event(struct filesystem *fs, struct inode *inode, const struct statx *current,
                                    uint32_t mask)
 {
-	bool is_closed_by_other =
-		mask & IN_CLOSE_WRITE && (inode->close_epoch != fs->epoch || inode->may_have_writer);
-	if (inode->remote_change_epoch == fs->epoch && !is_closed_by_other) {
+	bool is_closed_by_other = mask & IN_CLOSE_WRITE && (inode->epochs.close != fs->epochs->current ||
+	                                                    inode->watch.may_have_writer);
+	if (inode->epochs.remote_change == fs->epochs->current && !is_closed_by_other) {
 		invalidate_if_changed(fs, inode, current);
-		if (mask & IN_MODIFY && inode->write_epoch != fs->epoch)
+		if (mask & IN_MODIFY && inode->epochs.write != fs->epochs->current)
 			invalidate_inode(fs, inode);
 		return;
 	}
 	report_if_overwritten(fs, inode, current, mask);
-	inode->cached_attributes = *current;
+	inode->status = *current;
 	invalidate_inode(fs, inode);
 }
 
@@ -47,10 +58,10 @@ static void invalidate_after_event(struct filesystem *fs, struct inode *inode, c
  * Closes an inode again if it was opened only for revalidation, because an open descriptor would prevent
  * unmounting its filesystem.
  */
-static void close_unless_was_open(struct filesystem *fs, struct inode *inode, bool was_open)
+static void close_unless_was_open(struct inode_table *inodes, struct inode *inode, bool was_open)
 {
 	if (!was_open)
-		inode_close_descriptor(&fs->inodes, &inode->descriptor);
+		inode_close_descriptor(inodes, &inode->descriptor);
 }
 
 /* What is below an unsearchable directory counts as changed, because it may become reachable again. */
@@ -63,15 +74,7 @@ static void revalidate_inode(struct filesystem *fs, struct inode *inode, uint32_
 		invalidate_after_event(fs, inode, &current, mask);
 	else if (error == EACCES)
 		invalidate_inode(fs, inode);
-	close_unless_was_open(fs, inode, was_open);
-}
-
-bool is_still_linked(const struct inode *inode)
-{
-	struct statx current;
-	return inode->dentries != NULL ||
-	       (inode->descriptor >= 0 && stat_file(inode->descriptor, "", &current) == 0 &&
-	        current.stx_nlink > 0);
+	close_unless_was_open(fs->inodes, inode, was_open);
 }
 
 /*
@@ -84,7 +87,7 @@ static void revalidate_hard_link(struct filesystem *fs, struct inode *inode)
 	if (open_inode(fs, inode) == 0)
 		watch_inode(fs, inode);
 	revalidate_inode(fs, inode, 0);
-	close_unless_was_open(fs, inode, was_open);
+	close_unless_was_open(fs->inodes, inode, was_open);
 }
 
 /*
@@ -94,10 +97,10 @@ static void revalidate_hard_link(struct filesystem *fs, struct inode *inode)
 static void close_if_unreachable(struct filesystem *fs, struct inode *inode)
 {
 	/* A stand-in must not close the descriptors that the blocked worker is using. */
-	if (fs->server->policy.is_suspended && fs->blocked_since_ms == 0 && inode->dentries == NULL &&
-	    inode->handles == NULL && S_ISREG(inode->cached_attributes.stx_mode)) {
+	if (fs->server->is_suspended && fs->blocking_call->start_ms == 0 && inode->dentries == NULL &&
+	    inode->handles == NULL && S_ISREG(inode->status.stx_mode)) {
 		unwatch_inode(fs, inode);
-		inode_close_descriptor(&fs->inodes, &inode->descriptor);
+		inode_close_descriptor(fs->inodes, &inode->descriptor);
 	}
 }
 
@@ -107,20 +110,20 @@ void drop_stale_dentry(struct filesystem *fs, struct dentry *entry)
 	if (inode != NULL && inode->dentries == entry && entry->alias_next == NULL)
 		report_replaced(fs, inode);
 	invalidate_dentry(fs, entry->directory, entry->name);
-	dentry_remove(&fs->inodes, entry);
+	dentry_remove(fs->inodes, entry);
 	if (inode == NULL)
 		return;
 	close_if_unreachable(fs, inode);
 	if (is_still_linked(inode))
 		revalidate_hard_link(fs, inode);
 	else
-		inode_unhash(&fs->inodes, inode);
+		inode_unhash(fs->inodes, inode);
 }
 
 /* Revalidates one name in `directory`, which must be open. */
 static void revalidate_dentry(struct filesystem *fs, struct inode *directory, const char *name, uint32_t mask)
 {
-	struct dentry *entry = dentry_find(&fs->inodes, directory, name);
+	struct dentry *entry = dentry_find(fs->inodes, directory, name);
 	struct inode *inode = entry == NULL ? NULL : entry->inode;
 	struct statx current;
 	struct mount *mount;
@@ -130,13 +133,13 @@ static void revalidate_dentry(struct filesystem *fs, struct inode *directory, co
 			drop_stale_dentry(fs, entry);
 		return;
 	}
-	if (inode != NULL && exists && is_same_file(&inode->cached_attributes, &current)) {
+	if (inode != NULL && exists && is_same_file(&inode->status, &current)) {
 		invalidate_after_event(fs, inode, &current, mask);
 		return;
 	}
 	if (entry != NULL && (inode != NULL || exists))
 		drop_stale_dentry(fs, entry);
-	struct inode *linked = exists ? inode_find_by_status(&fs->inodes, &current) : NULL;
+	struct inode *linked = exists ? inode_find_by_status(fs->inodes, &current) : NULL;
 	if (linked != NULL)
 		revalidate_hard_link(fs, linked);
 }
@@ -146,12 +149,12 @@ static void revalidate_all(struct filesystem *fs)
 {
 	/* Revalidation may add watches, so iterate over a table that it does not change. */
 	size_t cursor = 0;
-	for (struct inode *inode; (inode = map_next(&fs->inodes.by_nodeid, &cursor)) != NULL;) {
-		if (inode->watch < 0)
+	for (struct inode *inode; (inode = map_next(&fs->inodes->by_nodeid, &cursor)) != NULL;) {
+		if (inode->watch.id < 0)
 			continue;
 		revoke_listing(fs, inode);
 		/* The event of an open may have been lost too. The next READ tests for a writer. */
-		inode->may_have_writer |= can_detect_writers(fs, inode);
+		inode->watch.may_have_writer |= can_detect_writers(fs, inode);
 		bool was_open = inode->descriptor >= 0;
 		/* Each iteration may open another file, which can evict the directory's descriptor. */
 		for (struct dentry *entry = inode->children, *next;
@@ -160,7 +163,7 @@ static void revalidate_all(struct filesystem *fs)
 			revalidate_dentry(fs, inode, entry->name, IN_CLOSE_WRITE);
 		}
 		revalidate_inode(fs, inode, 0);
-		close_unless_was_open(fs, inode, was_open);
+		close_unless_was_open(fs->inodes, inode, was_open);
 	}
 }
 
@@ -172,11 +175,11 @@ static struct dentry *walk_dentries(struct filesystem *fs, struct inode *inode, 
 {
 	char name[NAME_MAX + 1];
 	struct dentry *entry = NULL;
-	while (inode != NULL && S_ISDIR(inode->cached_attributes.stx_mode) && *path == '/') {
+	while (inode != NULL && S_ISDIR(inode->status.stx_mode) && *path == '/') {
 		size_t length = strcspn(path + 1, "/");
 		snprintf(name, sizeof name, "%.*s", (int)length, path + 1);
 		path += 1 + length;
-		entry = dentry_find(&fs->inodes, inode, name);
+		entry = dentry_find(fs->inodes, inode, name);
 		if (entry == NULL)
 			report_name_change(fs, inode, name, NAME_CREATED_LOCALLY);
 		inode = entry == NULL ? NULL : entry->inode;
@@ -187,7 +190,7 @@ static struct dentry *walk_dentries(struct filesystem *fs, struct inode *inode, 
 
 static void handle_path_event(struct filesystem *fs, const struct inotify_event *event)
 {
-	struct inode *root = inode_find(&fs->inodes, fs->number << FILESYSTEM_SHIFT | (uint64_t)event->wd);
+	struct inode *root = inode_find(fs->inodes, fs->number << FILESYSTEM_SHIFT | (uint64_t)event->wd);
 	struct dentry *entry = walk_dentries(fs, root, event->name);
 	if (entry == NULL)
 		return;
@@ -197,14 +200,14 @@ static void handle_path_event(struct filesystem *fs, const struct inotify_event 
 		drop_stale_dentry(fs, entry);
 	else if (open_inode(fs, directory) == 0)
 		revalidate_dentry(fs, directory, entry->name, 0);
-	close_unless_was_open(fs, directory, was_open);
+	close_unless_was_open(fs->inodes, directory, was_open);
 }
 
 /* Handles an event about a name in a watched directory. */
 static void handle_name_event(struct filesystem *fs, struct inode *directory,
                               const struct inotify_event *event)
 {
-	struct dentry *entry = dentry_find(&fs->inodes, directory, event->name);
+	struct dentry *entry = dentry_find(fs->inodes, directory, event->name);
 	bool is_new = (event->mask & (IN_CREATE | IN_MOVED_TO)) != 0;
 	/* A dentry does not prove that the listing has the name, because a lookup can precede the event. */
 	if (is_new && (entry == NULL || !entry->is_created_remotely))
@@ -223,7 +226,6 @@ static void handle_name_event(struct filesystem *fs, struct inode *directory,
 
 static void handle_event(struct filesystem *fs, const struct inotify_event *event)
 {
-	struct inode_table *table = &fs->inodes;
 	if (event->mask & IN_Q_OVERFLOW) {
 		/* The event queue overflowed and events were lost, so revalidate everything. */
 		revalidate_all(fs);
@@ -237,7 +239,7 @@ static void handle_event(struct filesystem *fs, const struct inotify_event *even
 		handle_path_event(fs, event);
 		return;
 	}
-	struct inode *inode = map_get(&table->by_watch, (uint64_t)event->wd);
+	struct inode *inode = map_get(&fs->watches->inodes, (uint64_t)event->wd);
 	if (inode == NULL)
 		return;
 	if (event->mask & IN_IGNORED) {
@@ -253,9 +255,9 @@ static void handle_event(struct filesystem *fs, const struct inotify_event *even
 		handle_name_event(fs, inode, event);
 	bool is_directory_write = (event->mask & (IN_CREATE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO)) != 0;
 	/* Directories change often, so skip a directory whose attributes have already been invalidated. */
-	if ((event->len == 0 || is_directory_write) && (inode->is_cached_remotely || may_be_program(inode)))
+	if ((event->len == 0 || is_directory_write) && (inode->remote.is_cached || may_be_program(inode)))
 		revalidate_inode(fs, inode, is_directory_write ? IN_MODIFY : event->mask);
-	close_unless_was_open(fs, inode, was_open);
+	close_unless_was_open(fs->inodes, inode, was_open);
 }
 
 /* Returns true if a file's own watch merely repeats the previous event, which came from its directory. */
@@ -265,10 +267,10 @@ static bool is_repetition(const struct filesystem *fs, const struct inotify_even
 	if (previous == NULL || previous->len == 0 || event->len > 0 || event->mask != previous->mask ||
 	    !(event->mask & (IN_MODIFY | IN_CLOSE_WRITE)))
 		return false;
-	const struct inode *directory = map_get(&fs->inodes.by_watch, (uint64_t)previous->wd);
+	const struct inode *directory = map_get(&fs->watches->inodes, (uint64_t)previous->wd);
 	const struct dentry *entry =
-		directory == NULL ? NULL : dentry_find(&fs->inodes, directory, previous->name);
-	return entry != NULL && entry->inode != NULL && entry->inode->watch == event->wd &&
+		directory == NULL ? NULL : dentry_find(fs->inodes, directory, previous->name);
+	return entry != NULL && entry->inode != NULL && entry->inode->watch.id == event->wd &&
 	       directory->descriptor >= 0;
 }
 
@@ -285,96 +287,7 @@ void handle_local_changes(struct filesystem *fs)
 		offset += sizeof *event + event->len;
 	}
 	if (buffer_length(&events) > 0)
-		finish_events(fs);
+		finish_events(fs, fs->watches->suspects.count > 0);
 	buffer_free(&events);
-	fs->epoch += 1;
-}
-
-bool needs_own_watch(const struct inode *inode, const struct statx *status)
-{
-	return inode->is_read || S_ISDIR(status->stx_mode) || S_ISLNK(status->stx_mode) ||
-	       status->stx_nlink > 1;
-}
-
-bool is_change_detectable(const struct inode *inode, const struct statx *status)
-{
-	return inode->watch >= 0 || (inode->dentries != NULL && !needs_own_watch(inode, status) &&
-	                             inode->dentries->directory->watch >= 0);
-}
-
-/*
- * Returns true if the inode is on the same filesystem as its parent directory, and that directory is watched.
- * Only local filesystems are watched, so the inode is then on a local filesystem too. This test is faster than
- * querying the filesystem type.
- */
-static bool is_on_watched_filesystem(const struct inode *inode)
-{
-	const struct inode *directory = inode->dentries == NULL ? NULL : inode->dentries->directory;
-	if (directory == NULL || directory->watch < 0)
-		return false;
-	const struct statx *one = &directory->cached_attributes, *other = &inode->cached_attributes;
-	return device_of(one) == device_of(other) ||
-	       (mount_id_of(one) != 0 && mount_id_of(one) == mount_id_of(other));
-}
-
-static bool add_inode_watch(struct filesystem *fs, struct inode *inode, bool reports_opens)
-{
-	struct fd_path link = proc_fd_path(inode);
-	/* inotify does not report changes that other hosts make on a network filesystem. */
-	if (inode->is_autofs ||
-	    (!is_on_watched_filesystem(inode) && mount_kind_of_path(link.text) != MOUNT_LOCAL))
-		return false;
-	bool is_directory = S_ISDIR(inode->cached_attributes.stx_mode);
-	if (!reserve_watch(fs->server, is_directory))
-		return false;
-	inode->may_have_writer = reports_opens;
-	inode->watch = add_watch(fs, link.text, inode->may_have_writer);
-	if (inode->watch < 0) {
-		release_watch(fs->server, is_directory);
-		inode->may_have_writer = false;
-		return false;
-	}
-	map_put(&fs->inodes.by_watch, (uint64_t)inode->watch, inode);
-	if (!is_directory && fs->file_watch_count++ == 0)
-		fs->oldest_file_watch = inode->watch;
-	return true;
-}
-
-bool watch_inode(struct filesystem *fs, struct inode *inode)
-{
-	if (inode->watch < 0)
-		return add_inode_watch(fs, inode, can_detect_writers(fs, inode));
-	if (inode->is_watch_passive) {
-		report_opens(fs, proc_fd_path(inode).text);
-		inode->may_have_writer = true;
-		inode->is_watch_passive = false;
-	}
-	return true;
-}
-
-void watch_passively(struct filesystem *fs, struct inode *inode)
-{
-	if (inode->watch < 0)
-		inode->is_watch_passive = add_inode_watch(fs, inode, false);
-}
-
-void restore_watch(struct filesystem *fs, struct inode *inode)
-{
-	if (needs_own_watch(inode, &inode->cached_attributes) && is_on_watched_filesystem(inode))
-		watch_inode(fs, inode);
-}
-
-void unwatch_inode(struct filesystem *fs, struct inode *inode)
-{
-	if (inode->watch < 0)
-		return;
-	map_put(&fs->inodes.by_watch, (uint64_t)inode->watch, NULL);
-	remove_watch(fs, inode->watch);
-	revoke_listing(fs, inode);
-	map_put(&fs->suspects, inode->nodeid, NULL);
-	inode->may_have_writer = inode->is_watch_passive = false;
-	inode->watch = -1;
-	bool is_directory = S_ISDIR(inode->cached_attributes.stx_mode);
-	release_watch(fs->server, is_directory);
-	fs->file_watch_count -= !is_directory;
+	fs->epochs->current += 1;
 }

@@ -2,11 +2,15 @@
  * Delays the response that grants a lock until all earlier local changes have been turned into invalidations.
  * The new holder must see what the previous one wrote, which may be on another filesystem than the lock.
  */
+#include "lock-response.h"
+
 #include <stdlib.h>
 #include <string.h>
 
+#include "inotify-reader.h"
 #include "memory.h"
-#include "server/operations/request.h"
+#include "server/cache/event-queue.h"
+#include "server/runtime/output.h"
 
 struct lock_response {
 	struct lock_response *next;
@@ -22,9 +26,8 @@ void send_lock_response(struct server *server, const struct fuse_out_header *hea
 	response->header = *header;
 	if (header->len == sizeof *header + sizeof response->body)
 		memcpy(&response->body, body, sizeof response->body);
-	distribute_events(server);
+	response->event_count = distribute_events(server);
 	pthread_mutex_lock(&server->lock);
-	response->event_count = server->watches.event_count;
 	response->next = server->lock_responses;
 	server->lock_responses = response;
 	pthread_mutex_unlock(&server->lock);
@@ -40,8 +43,8 @@ bool send_due_lock_responses(struct server *server)
 			link = &each->next;
 			continue;
 		}
-		wire_send(&server->wire, MESSAGE_LOCK_RESPONSE, &each->header, sizeof each->header,
-		          &each->body, each->header.len - sizeof each->header);
+		send_message(server->output, MESSAGE_LOCK_RESPONSE, &each->header, sizeof each->header,
+		             &each->body, each->header.len - sizeof each->header);
 		*link = each->next;
 		free(each);
 	}

@@ -3,7 +3,15 @@
  * attributes and soon requests them again. To save that round trip, the file server "pushes" the attributes: it
  * sends them unrequested, ahead of the response.
  */
-#include "server/operations/request.h"
+#include "remote-changes.h"
+
+#include "revalidation.h"
+#include "server/access/export-policy.h"
+#include "server/access/ownership.h"
+#include "server/cache/invalidation.h"
+#include "server/cache/watches.h"
+#include "server/inodes/file-status.h"
+#include "server/inodes/inode-table.h"
 
 void push_attributes(struct filesystem *fs, struct inode *inode)
 {
@@ -13,32 +21,38 @@ void push_attributes(struct filesystem *fs, struct inode *inode)
 	 */
 	if (fs->is_system_mount)
 		return;
-	inode->is_cached_remotely = true;
+	inode->remote.is_cached = true;
 	struct pushed_attributes pushed = {.nodeid = inode->nodeid, .request_count = fs->request_count};
-	const struct statx *status = &inode->cached_attributes;
+	const struct statx *status = &inode->status;
 	pushed.attributes.attr_valid =
 		is_change_detectable(inode, status) && !has_setid_bits(status) ? FOREVER_SECONDS : 0;
 	to_fuse_attributes(fs, inode, status, &pushed.attributes.attr);
-	send_message(fs->server, MESSAGE_ATTRIBUTES, &pushed, sizeof pushed, NULL, 0);
+	send_message(fs->server->output, MESSAGE_ATTRIBUTES, &pushed, sizeof pushed, NULL, 0);
 }
 
 void record_remote_change(struct filesystem *fs, struct inode *inode)
 {
-	inode->remote_change_epoch = fs->remote_change_epoch = fs->epoch;
-	inode->is_cached_remotely = true;
-	expedite_content(fs->server, inode->nodeid);
+	inode->epochs.remote_change = fs->epochs->last_remote_change = fs->epochs->current;
+	inode->remote.is_cached = true;
+	expedite_content(fs->server->output, inode->nodeid);
+}
+
+void record_own_close(struct filesystem *fs, struct inode *inode)
+{
+	inode->epochs.close = fs->epochs->current;
+	record_remote_change(fs, inode);
 }
 
 void refresh_after_write(struct filesystem *fs, struct inode *inode)
 {
 	struct statx status;
 	record_remote_change(fs, inode);
-	map_clear(&inode->block_hashes);
-	inode->write_epoch = fs->epoch;
+	map_clear(&inode->program.block_hashes);
+	inode->epochs.write = fs->epochs->current;
 	if (inode->descriptor < 0 || stat_file(inode->descriptor, "", &status) != 0)
 		return;
 	retain_permissions(inode, &status);
-	inode->cached_attributes = status;
+	inode->status = status;
 	if (S_ISREG(status.stx_mode))
 		record_cached_content(inode);
 }
@@ -58,23 +72,22 @@ void reconcile_remote_change(struct filesystem *fs, struct inode *inode, uint32_
 		return;
 	}
 	/* A removed directory loses both of its links. */
-	inode->cached_attributes.stx_nlink =
-		status.stx_nlink == 0 ? 0 : inode->cached_attributes.stx_nlink - removed_links;
-	inode->cached_attributes.stx_ctime = status.stx_ctime;
+	inode->status.stx_nlink = status.stx_nlink == 0 ? 0 : inode->status.stx_nlink - removed_links;
+	inode->status.stx_ctime = status.stx_ctime;
 	invalidate_if_changed(fs, inode, &status);
 	push_attributes(fs, inode);
 }
 
 void adopt_metadata_change(struct filesystem *fs, struct inode *inode)
 {
-	struct statx status, *cached = &inode->cached_attributes;
+	struct statx status, *cached = &inode->status;
 	/* The response does not reach the second inode that the kernel has on a system mount. */
-	if (!S_ISREG(cached->stx_mode) || inode->is_on_system_mount || inode->descriptor < 0 ||
+	if (!S_ISREG(cached->stx_mode) || inode->remote.is_on_system_mount || inode->descriptor < 0 ||
 	    stat_file(inode->descriptor, "", &status) != 0 || status.stx_size != cached->stx_size ||
 	    !is_same_time(&status.stx_mtime, &cached->stx_mtime))
 		return;
 	bool has_new_mode = status.stx_mode != cached->stx_mode;
-	inode->was_program = may_be_program(inode);
+	inode->program.was_program = may_be_program(inode);
 	*cached = status;
 	if (has_new_mode)
 		update_access_hints(fs, inode);

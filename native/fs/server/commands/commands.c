@@ -9,9 +9,8 @@
 #include <unistd.h>
 
 #include "descriptors.h"
-#include "journal.h"
-#include "kernel-abi.h"
 #include "memory.h"
+#include "server/runtime/output.h"
 
 /* These stand for all fenced commands that have ended, because their requests may arrive at any later time. */
 static struct command fenced_commands[] = {
@@ -19,44 +18,40 @@ static struct command fenced_commands[] = {
 	[FENCE_CLOSING_FILES] = {.reference_count = 1, .fence = FENCE_CLOSING_FILES, .client_pidfd = -1},
 };
 
-void begin_command(struct server *server, uint32_t id, pid_t client, bool has_journal)
+void begin_command(struct command_table *commands, uint32_t id, pid_t client, bool has_journal)
 {
 	struct command *command = allocate(1, sizeof *command);
 	*command = (struct command){.id = id, .reference_count = 1, .is_running = id != 0, .client = client};
 	command->client_pidfd = client == 0 ? -1 : (int)syscall(NR_PIDFD_OPEN, client, 0);
-	command->journal = has_journal ? create_journal(server) : NULL;
-	pthread_mutex_lock(&server->lock);
-	struct command *previous = map_get(&server->commands, id);
-	map_put(&server->commands, id, command);
-	pthread_mutex_unlock(&server->lock);
+	command->journal = has_journal ? create_journal(commands->unattributed_change_count) : NULL;
+	pthread_mutex_lock(&commands->lock);
+	struct command *previous = map_get(&commands->by_id, id);
+	map_put(&commands->by_id, id, command);
+	pthread_mutex_unlock(&commands->lock);
 	release_command(previous);
 }
 
-void end_command(struct server *server, uint32_t id)
+struct command *remove_command(struct command_table *commands, uint32_t id)
 {
-	pthread_mutex_lock(&server->lock);
-	struct command *command = id == 0 ? NULL : map_get(&server->commands, id);
+	pthread_mutex_lock(&commands->lock);
+	struct command *command = id == 0 ? NULL : map_get(&commands->by_id, id);
 	bool is_fenced = command != NULL && command->fence != FENCE_NONE;
 	if (is_fenced)
 		fenced_commands[command->fence].reference_count += 1;
 	if (command != NULL)
-		map_put(&server->commands, id, is_fenced ? &fenced_commands[command->fence] : NULL);
-	pthread_mutex_unlock(&server->lock);
-	if (command == NULL)
-		return;
-	report_lost_writes(server, command);
-	command->is_running = false;
-	release_command(command);
+		map_put(&commands->by_id, id, is_fenced ? &fenced_commands[command->fence] : NULL);
+	pthread_mutex_unlock(&commands->lock);
+	return command;
 }
 
-struct command *acquire_command(struct server *server, uint32_t id)
+struct command *acquire_command(struct command_table *commands, uint32_t id)
 {
-	pthread_mutex_lock(&server->lock);
-	struct command *command = map_get(&server->commands, id);
+	pthread_mutex_lock(&commands->lock);
+	struct command *command = map_get(&commands->by_id, id);
 	if (command == NULL)
-		command = map_get(&server->commands, 0);
+		command = map_get(&commands->by_id, 0);
 	command->reference_count += 1;
-	pthread_mutex_unlock(&server->lock);
+	pthread_mutex_unlock(&commands->lock);
 	return command;
 }
 
@@ -73,11 +68,25 @@ void release_command(struct command *command)
 	free(command);
 }
 
-void disown_handle(struct server *server, struct command **owner)
+struct command *attach_handle(struct command *command)
+{
+	command->reference_count += 1;
+	command->handle_count += 1;
+	return command;
+}
+
+void detach_handle(struct server *server, struct command *command)
+{
+	if (--command->handle_count == 0 && server->has_barriers)
+		wake_main_thread(server);
+	release_command(command);
+}
+
+void disown_handle(struct command_table *commands, struct command **owner)
 {
 	(*owner)->handle_count -= 1;
 	release_command(*owner);
-	*owner = acquire_command(server, 0);
+	*owner = acquire_command(commands, 0);
 	(*owner)->handle_count += 1;
 }
 

@@ -2,16 +2,25 @@
  * The commands that run on the remote node. Each request names its command, so that an error or a delay reaches
  * only the command that caused it. A hostile node can forge that ID, so it must never grant access.
  */
-#ifndef DSH_COMMANDS_H
-#define DSH_COMMANDS_H
+#ifndef DSH_SERVER_COMMANDS_H
+#define DSH_SERVER_COMMANDS_H
 
-#include "server/runtime/server.h"
+#include <sys/types.h>
+
+#include "journal.h"
+#include "server/runtime/filesystem.h"
 
 /* The number of a command's acknowledged writes that are waiting in one filesystem's queue (request-order.c). */
 struct pending_writes {
 	struct pending_writes *next;
 	struct filesystem *fs;
 	size_t count;
+};
+
+/* The refused paths that a command's user has been told about, as hashes. The policy's lock guards them. */
+struct reported_refusals {
+	uint64_t hashes[10];
+	unsigned count;
 };
 
 /*
@@ -52,16 +61,28 @@ struct command {
 	struct pending_writes *pending_writes;
 };
 
+/* The commands that the agent has begun. Only the main thread adds and removes them. */
+struct command_table {
+	pthread_mutex_t lock;
+	struct map by_id;
+	/* The number of changes that were made by processes that belong to no command (journal.h). */
+	_Atomic uint64_t unattributed_change_count;
+};
+
 /* Registers a command that is about to start. `client` is the PID of its dsh process, or 0 if that is unknown. */
-void begin_command(struct server *server, uint32_t id, pid_t client, bool has_journal);
-/* Reports the writes that the command has lost, and unregisters it. A fenced ID stays fenced. */
-void end_command(struct server *server, uint32_t id);
+void begin_command(struct command_table *commands, uint32_t id, pid_t client, bool has_journal);
+/* Unregisters a command. Returns the table's reference to it, or NULL. A fenced ID stays fenced. */
+struct command *remove_command(struct command_table *commands, uint32_t id);
 /* Returns the command with this ID, or else the one with ID 0. Pass the result to release_command. */
-struct command *acquire_command(struct server *server, uint32_t id);
+struct command *acquire_command(struct command_table *commands, uint32_t id);
 /* Drops a reference to a command. Accepts NULL. */
 void release_command(struct command *command);
+/* Counts a new handle of the command, and returns a reference for that handle. */
+struct command *attach_handle(struct command *command);
+/* Undoes attach_handle. */
+void detach_handle(struct server *server, struct command *command);
 /* Passes a handle, whose reference to its command is `*owner`, to the command with ID 0. */
-void disown_handle(struct server *server, struct command **owner);
+void disown_handle(struct command_table *commands, struct command **owner);
 /* Returns true if the command is running although its dsh process has exited, which the agent may not know yet. */
 bool has_client_exited(const struct command *command);
 /* Prints a line on the user's terminal, if the command is still running. */

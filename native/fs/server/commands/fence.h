@@ -2,10 +2,10 @@
  * Fencing: once dsh has reported a command as lost or killed, the user may write to its files or run it again. Its
  * requests may still be queued here or in the network, so they must no longer change anything.
  */
-#ifndef DSH_FENCE_H
-#define DSH_FENCE_H
+#ifndef DSH_SERVER_FENCE_H
+#define DSH_SERVER_FENCE_H
 
-#include "server/operations/request.h"
+#include "commands.h"
 
 /*
  * Fences a command, and asks the workers to release its files. With `keeps_files`, they stay open and locked, and
@@ -14,15 +14,9 @@
 void fence_command(struct server *server, struct command *command, bool keeps_files);
 /* Returns true once a fenced command has no change in progress, and its files have been released. */
 bool is_fence_complete(const struct command *command);
-/* Fences all running commands and waits briefly, so that the agent learns their open files and journals before this process exits. */
-void fence_all_commands(struct server *server);
-/* Runs `handler`, unless the request would change something and its command is fenced. */
-int run_unless_fenced(struct filesystem *fs, struct request *request, request_handler *handler);
 /* Returns false if a fence applies to the request. Otherwise no fence is complete until end_change is called. */
 bool begin_change(struct server *server, struct command *command, const struct fuse_in_header *header);
 /* Ends what a successful begin_change has begun. */
 void end_change(struct server *server, struct command *command);
-/* Releases the files of fenced commands, if fence_command has asked this worker to. */
-void release_fenced_files(struct filesystem *fs);
 
 #endif

@@ -1,4 +1,4 @@
-/* Stores the entries of a journal, and reports them to the agent. */
+/* Stores the entries of a journal. */
 #include "journal.h"
 
 #include <stdarg.h>
@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "memory.h"
+#include "server/inodes/file-status.h"
 
 enum {
 	/* Enough for about 10,000 names. */
@@ -15,11 +16,11 @@ enum {
 	ENTRY_PATH_BYTES_MAX = PATH_MAX - 128,
 };
 
-struct journal *create_journal(const struct server *server)
+struct journal *create_journal(uint64_t unattributed_change_count)
 {
 	struct journal *journal = allocate(1, sizeof *journal);
 	pthread_mutex_init(&journal->lock, NULL);
-	journal->unattributed_change_count = server->unattributed_change_count;
+	journal->unattributed_change_count = unattributed_change_count;
 	return journal;
 }
 
@@ -55,56 +56,6 @@ bool is_journal_recording(struct journal *journal)
 	bool has_obstacle = journal->obstacle != NULL;
 	pthread_mutex_unlock(&journal->lock);
 	return !has_obstacle;
-}
-
-const char *encode_hex(const void *bytes, size_t length, char *hex)
-{
-	static const char digits[] = "0123456789abcdef";
-	const uint8_t *input = bytes;
-	for (size_t i = 0; i < length; i += 1) {
-		hex[2 * i] = digits[input[i] >> 4];
-		hex[2 * i + 1] = digits[input[i] & 15];
-	}
-	hex[2 * length] = '\0';
-	return hex;
-}
-
-static void report_entry(uint32_t command, const struct journal_entry *entry)
-{
-	char path[2 * ENTRY_PATH_BYTES_MAX + 1] = "";
-	const struct statx *status = &entry->status;
-	encode_hex(entry->path, strlen(entry->path), path);
-	send_to_agent(0, "created %u %c %llu %llu %llu %lld%09u %s", command,
-	              !S_ISDIR(status->stx_mode) ? 'f'
-	              : entry->is_renamed        ? 'r'
-	                                         : 'd',
-	              (unsigned long long)device_of(status), (unsigned long long)status->stx_ino,
-	              (unsigned long long)status->stx_size, (long long)status->stx_ctime.tv_sec,
-	              status->stx_ctime.tv_nsec, path);
-}
-
-void report_journal(const struct server *server, const struct command *command)
-{
-	struct journal *journal = command->journal;
-	if (journal == NULL || journal->is_reported)
-		return;
-	pthread_mutex_lock(&journal->lock);
-	journal->is_reported = true;
-	if (command->fence == FENCE_KEEPING_FILES)
-		set_obstacle(journal, "it has left processes running");
-	if (server->entered_mount != NULL)
-		set_obstacle(journal, "dsh cannot tell what it has changed in %s, which is not forwarded",
-		             server->entered_mount);
-	/* A server such as sccache may have worked for the command, or the command's supervisor may have died. */
-	if (journal->unattributed_change_count != server->unattributed_change_count)
-		set_obstacle(journal, "a background process on the node has changed files");
-	for (const struct journal_entry *each = journal->entries; each != NULL; each = each->next)
-		report_entry(command->id, each);
-	for (const struct backup *each = journal->backups; each != NULL && journal->obstacle == NULL;
-	     each = each->next)
-		report_backup(command->id, each);
-	send_to_agent(0, "journal %u %s", command->id, journal->obstacle == NULL ? "" : journal->obstacle);
-	pthread_mutex_unlock(&journal->lock);
 }
 
 void set_obstacle(struct journal *journal, const char *format, ...)

@@ -2,10 +2,12 @@
  * The journal of a recipe command: the files that it has created or replaced, and whether it has changed any other.
  * If the command is lost or refused, the agent uses the journal to roll it back (src/agent/recipes/rollback.ts).
  */
-#ifndef DSH_JOURNAL_H
-#define DSH_JOURNAL_H
+#ifndef DSH_SERVER_JOURNAL_H
+#define DSH_SERVER_JOURNAL_H
 
-#include "server/operations/request.h"
+#include <pthread.h>
+
+#include "server/inodes/paths.h"
 
 /* A name that the command has created. A file with several hard links has several entries. */
 struct journal_entry {
@@ -29,7 +31,10 @@ struct backup {
 	uint8_t content[];
 };
 
-/* A journal. Requests on different filesystems run concurrently, so `lock` guards all members. */
+/*
+ * A journal. Requests on different filesystems run concurrently, so `lock` guards all members. The caller of
+ * set_obstacle, and of the functions that follow it, must hold the lock.
+ */
 struct journal {
 	pthread_mutex_t lock;
 	/* The entries, newest first, and the memory that they take. */
@@ -41,28 +46,16 @@ struct journal {
 	/* Why the command cannot be rolled back, or NULL. Once this is set, the journal has no entries. */
 	char *obstacle;
 	bool is_reported;
-	/* The server's `unattributed_change_count` when the command began. */
+	/* The command table's `unattributed_change_count` when the command began. */
 	uint64_t unattributed_change_count;
 };
 
-/* journal.c */
-
 /* Returns an empty journal for a command that is about to start. */
-struct journal *create_journal(const struct server *server);
+struct journal *create_journal(uint64_t unattributed_change_count);
 /* Frees a journal. Accepts NULL. */
 void free_journal(struct journal *journal);
-/*
- * Sends the journal of a command whose fence is complete to the agent, as control.c describes. Does nothing if it has
- * none, or has sent it before.
- */
-void report_journal(const struct server *server, const struct command *command);
 /* Returns true if there is a journal, and it has no obstacle. */
 bool is_journal_recording(struct journal *journal);
-/* Writes bytes as a string of hexadecimal digits to `hex`, and returns it. */
-const char *encode_hex(const void *bytes, size_t length, char *hex);
-
-/* The caller of the remaining functions in journal.c must hold the journal's lock. */
-
 /* Records why the command cannot be rolled back, unless a reason is known already. */
 __attribute__((format(printf, 2, 3))) void set_obstacle(struct journal *journal, const char *format, ...);
 /* Returns an entry for the file with this status, or NULL. */
@@ -77,20 +70,5 @@ void add_entry(struct journal *journal, const char *path, const struct statx *st
 void remove_entry(struct journal *journal, const char *path);
 /* Follows a rename, in the entries at and below `from`. With `is_exchange`, also in the opposite direction. */
 void rename_entries(struct journal *journal, const char *from, const char *to, bool is_exchange);
-
-/* journal-backups.c */
-
-/* Copies a file that is about to change. Returns NULL if it needs no backup, or cannot have one. */
-struct backup *read_backup(struct filesystem *fs, struct journal *journal, const struct statx *status,
-                           const char *path);
-/* Sends a backup to the agent. */
-void report_backup(uint32_t command, const struct backup *backup);
-
-/* journal-requests.c */
-
-/* Writes the path that a request would change to a buffer of PATH_BYTES. The request's inode must be open. */
-void find_changed_path(struct filesystem *fs, const struct request *request, char *path);
-/* Runs `handler`, and records what it changes in the journal of the request's command, if that has one. */
-int run_with_journal(struct filesystem *fs, struct request *request, request_handler *handler);
 
 #endif

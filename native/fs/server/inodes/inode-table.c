@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "kernel-abi.h"
+#include "file-status.h"
 #include "memory.h"
 
 struct inode *inode_find(const struct inode_table *table, uint64_t nodeid)
@@ -13,31 +13,17 @@ struct inode *inode_find(const struct inode_table *table, uint64_t nodeid)
 	return map_get(&table->by_nodeid, nodeid);
 }
 
-/*
- * The birth time is compared because a filesystem may reuse the inode number of a deleted file. The mount ID is
- * compared so that a directory that is mounted twice counts as two inodes: the remote kernel requires each
- * directory to have a single path.
- */
-bool is_same_file(const struct statx *one, const struct statx *other)
-{
-	return one->stx_ino == other->stx_ino && one->stx_dev_major == other->stx_dev_major &&
-	       one->stx_dev_minor == other->stx_dev_minor && mount_id_of(one) == mount_id_of(other) &&
-	       ((one->stx_mode ^ other->stx_mode) & S_IFMT) == 0 &&
-	       one->stx_btime.tv_sec == other->stx_btime.tv_sec &&
-	       one->stx_btime.tv_nsec == other->stx_btime.tv_nsec;
-}
-
 struct inode *inode_find_by_status(const struct inode_table *table, const struct statx *status)
 {
 	struct inode *inode = map_get(&table->by_ino, status->stx_ino);
-	while (inode != NULL && !is_same_file(&inode->cached_attributes, status))
+	while (inode != NULL && !is_same_file(&inode->status, status))
 		inode = inode->next_same_ino;
 	return inode;
 }
 
 void inode_rehash(struct inode_table *table, struct inode *inode, const struct statx *status)
 {
-	inode->cached_attributes = *status;
+	inode->status = *status;
 	inode->hashed_ino = status->stx_ino;
 	inode->next_same_ino = map_get(&table->by_ino, status->stx_ino);
 	map_put(&table->by_ino, status->stx_ino, inode);
@@ -49,7 +35,7 @@ struct inode *inode_add(struct inode_table *table, uint64_t nodeid, const struct
 	*inode = (struct inode){
 		.nodeid = nodeid != 0 ? nodeid : ++table->last_nodeid,
 		.descriptor = -1,
-		.watch = -1,
+		.watch.id = -1,
 	};
 	map_put(&table->by_nodeid, inode->nodeid, inode);
 	inode_rehash(table, inode, status);
@@ -78,7 +64,7 @@ void inode_free(struct inode_table *table, struct inode *inode)
 	inode_close_descriptor(table, &inode->descriptor);
 	snapshot_free(&inode->listing);
 	map_put(&table->by_nodeid, inode->nodeid, NULL);
-	map_clear(&inode->block_hashes);
+	map_clear(&inode->program.block_hashes);
 	free(inode);
 }
 
@@ -100,20 +86,22 @@ int inode_close_descriptor(struct inode_table *table, int *field)
 
 void lru_move(struct inode *inode, struct lru_list *list)
 {
-	struct lru_list *old = inode->list;
+	struct lru_list *old = inode->lru.list;
 	if (old != NULL) {
-		*(inode->less_recent == NULL ? &old->least_recent : &inode->less_recent->more_recent) =
-			inode->more_recent;
-		*(inode->more_recent == NULL ? &old->most_recent : &inode->more_recent->less_recent) =
-			inode->less_recent;
+		*(inode->lru.less_recent == NULL ? &old->least_recent
+		                                 : &inode->lru.less_recent->lru.more_recent) =
+			inode->lru.more_recent;
+		*(inode->lru.more_recent == NULL ? &old->most_recent
+		                                 : &inode->lru.more_recent->lru.less_recent) =
+			inode->lru.less_recent;
 		old->count -= 1;
 	}
-	inode->list = list;
+	inode->lru.list = list;
 	if (list == NULL)
 		return;
-	inode->less_recent = list->most_recent;
-	inode->more_recent = NULL;
-	*(list->most_recent == NULL ? &list->least_recent : &list->most_recent->more_recent) = inode;
+	inode->lru.less_recent = list->most_recent;
+	inode->lru.more_recent = NULL;
+	*(list->most_recent == NULL ? &list->least_recent : &list->most_recent->lru.more_recent) = inode;
 	list->most_recent = inode;
 	list->count += 1;
 }
@@ -182,4 +170,19 @@ void dentry_remove(struct inode_table *table, struct dentry *entry)
 		entry->alias_next->alias_pprev = entry->alias_pprev;
 	table->dentry_count -= 1;
 	free(entry);
+}
+
+bool is_still_linked(const struct inode *inode)
+{
+	struct statx current;
+	return inode->dentries != NULL ||
+	       (inode->descriptor >= 0 && stat_file(inode->descriptor, "", &current) == 0 &&
+	        current.stx_nlink > 0);
+}
+
+bool may_be_program(const struct inode *inode)
+{
+	return S_ISREG(inode->status.stx_mode) &&
+	       (inode->program.was_program || inode->status.stx_mode & 0111 ||
+	        (inode->dentries != NULL && strstr(inode->dentries->name, ".so") != NULL));
 }

@@ -1,12 +1,24 @@
 /* Handles GETATTR, SETATTR and STATFS. */
+#include "attributes.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <sys/stat.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include "request.h"
+#include "owner-changes.h"
+#include "server/access/export-policy.h"
+#include "server/access/ownership.h"
+#include "server/cache/watches.h"
+#include "server/coherence/other-writers.h"
+#include "server/coherence/remote-changes.h"
+#include "server/coherence/revalidation.h"
+#include "server/inodes/file-status.h"
+#include "server/runtime/blocking-call.h"
+#include "server/state/failed-writes.h"
+#include "server/state/handles.h"
+#include "server/tree/open-inode.h"
 
 static int respond_with_attributes(struct filesystem *fs, struct request *request)
 {
@@ -34,18 +46,17 @@ static void flush_handles(struct filesystem *fs, const struct inode *inode)
 		flush_handle(fs, each);
 }
 
-int do_getattr(struct filesystem *fs, struct request *request)
+int do_getattr(struct filesystem *fs, struct request *request, const struct fuse_getattr_in *in)
 {
-	const struct fuse_getattr_in *in = request->in;
 	flush_handles(fs, request->inode);
-	int lost_error = find_lost_write(fs->server, request->command, request->inode);
+	int lost_error = find_lost_write(fs->server->failed_writes, request->command, request->inode);
 	if (lost_error == 0)
 		return respond_with_attributes(fs, request);
 	/*
 	 * Before a read beyond the end of the file, the kernel requests expired attributes with the handle. Fail, so
 	 * that the lost data does not look like the end of the file.
 	 */
-	if (request->payload_length >= sizeof *in && in->getattr_flags & FUSE_GETATTR_FH)
+	if (in->getattr_flags & FUSE_GETATTR_FH)
 		return lost_error;
 	int error = respond_with_attributes(fs, request);
 	((struct fuse_attr_out *)request->out)->attr_valid = 0;
@@ -59,21 +70,19 @@ static int set_mode(struct filesystem *fs, struct inode *inode, mode_t mode)
 	return BLOCKING_CALL(fs, chmod(proc_fd_path(inode).text, mode));
 }
 
-static int set_size(struct filesystem *fs, const struct request *request)
+static int set_size(struct filesystem *fs, const struct request *request, const struct fuse_setattr_in *in)
 {
-	const struct fuse_setattr_in *in = request->in;
 	struct inode *inode = request->inode;
-	struct handle *handle = in->valid & FATTR_FH ? find_handle(fs, inode, in->fh) : NULL;
-	bool is_destructive =
-		in->size < inode->cached_attributes.stx_size && (handle == NULL || !handle->was_empty);
-	errno = is_destructive ? check_destruction(fs->server, request->command, inode) : 0;
+	struct handle *handle = in->valid & FATTR_FH ? find_handle(fs->handles, inode, in->fh) : NULL;
+	bool is_destructive = in->size < inode->status.stx_size && (handle == NULL || !handle->was_empty);
+	errno = is_destructive ? check_destruction(fs->server->failed_writes, request->command, inode) : 0;
 	if (errno != 0 || (handle != NULL && get_handle_descriptor(fs, handle) < 0))
 		return -1;
 	clear_setid_bits(fs, request);
 	if ((handle != NULL ? BLOCKING_CALL(fs, ftruncate(handle->descriptor, (off_t)in->size))
 	                    : BLOCKING_CALL(fs, truncate(proc_fd_path(inode).text, (off_t)in->size))) < 0)
 		return -1;
-	record_truncation(fs->server, request->command, inode, in->size);
+	record_truncation(fs->server->failed_writes, request->command, inode, in->size);
 	return 0;
 }
 
@@ -94,8 +103,7 @@ static int set_times(struct filesystem *fs, const struct inode *inode, const str
 		to_timespec(in->valid, FATTR_MTIME, FATTR_MTIME_NOW, in->mtime, in->mtimensec),
 	};
 	struct inode *directory = inode->dentries == NULL ? NULL : inode->dentries->directory;
-	if (!S_ISLNK(inode->cached_attributes.stx_mode) || directory == NULL ||
-	    open_inode(fs, directory) != 0)
+	if (!S_ISLNK(inode->status.stx_mode) || directory == NULL || open_inode(fs, directory) != 0)
 		return BLOCKING_CALL(fs, utimensat(AT_FDCWD, proc_fd_path(inode).text, times, 0));
 	/* A stand-in may free the dentry. */
 	char name[NAME_MAX + 1];
@@ -103,10 +111,9 @@ static int set_times(struct filesystem *fs, const struct inode *inode, const str
 	return BLOCKING_CALL(fs, utimensat(directory->descriptor, name, times, AT_SYMLINK_NOFOLLOW));
 }
 
-int do_setattr(struct filesystem *fs, struct request *request)
+int do_setattr(struct filesystem *fs, struct request *request, const struct fuse_setattr_in *in)
 {
 	const uint32_t time_flags = FATTR_ATIME | FATTR_MTIME | FATTR_ATIME_NOW | FATTR_MTIME_NOW;
-	const struct fuse_setattr_in *in = request->in;
 	struct inode *inode = request->inode;
 	int error = open_inode(fs, inode);
 	if (error != 0)
@@ -118,17 +125,18 @@ int do_setattr(struct filesystem *fs, struct request *request)
 		return error;
 	flush_handles(fs, inode);
 	if ((in->valid & FATTR_MODE && set_mode(fs, inode, in->mode & 07777) < 0) ||
-	    (errno = set_owner(fs, request)) != 0 || (in->valid & FATTR_SIZE && set_size(fs, request) < 0) ||
+	    (errno = set_owner(fs, request, in)) != 0 ||
+	    (in->valid & FATTR_SIZE && set_size(fs, request, in) < 0) ||
 	    (in->valid & time_flags && set_times(fs, inode, in) < 0))
 		return errno;
-	inode->identity.is_probed = false;
+	inode->access.is_probed = false;
 	/* The kernel applies a truncation to its own cache, and SQLite truncates after each checkpoint. */
-	if (in->valid & FATTR_SIZE && !inode->is_on_system_mount)
+	if (in->valid & FATTR_SIZE && !inode->remote.is_on_system_mount)
 		refresh_after_write(fs, inode);
 	/* A new mtime alone must not count as new content (program-changes.c). */
 	struct statx status;
 	if (in->valid & time_flags && stat_file(inode->descriptor, "", &status) == 0)
-		inode->cached_attributes.stx_mtime = status.stx_mtime;
+		inode->status.stx_mtime = status.stx_mtime;
 	if (!(in->valid & FATTR_SIZE))
 		adopt_metadata_change(fs, inode);
 	error = respond_with_attributes(fs, request);

@@ -2,13 +2,18 @@
  * Handles flock(2) on directories, which arrives as DIRECTORY_FLOCK_IOCTL (wire.h). Each remote directory handle
  * that has been used for locking gets a local descriptor, which holds the lock until RELEASEDIR.
  */
+#include "directory-flock.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/file.h>
 
+#include "locks.h"
 #include "memory.h"
-#include "request.h"
+#include "server/access/export-policy.h"
+#include "server/coherence/eviction.h"
+#include "server/tree/open-inode.h"
 
 /* The local counterpart of a remote directory handle. It holds references to the inode and the command. */
 struct directory_handle {
@@ -29,21 +34,19 @@ static struct directory_handle *add_directory_handle(struct filesystem *fs, stru
 	if (descriptor < 0)
 		return NULL;
 	struct directory_handle *handle = allocate(1, sizeof *handle);
-	*handle = (struct directory_handle){.nodeid = inode->nodeid, .command = request->command};
-	inode_set_descriptor(&fs->inodes, &handle->descriptor, descriptor);
+	*handle = (struct directory_handle){.nodeid = inode->nodeid};
+	inode_set_descriptor(fs->inodes, &handle->descriptor, descriptor);
 	inode->nlookup += 1;
-	handle->command->reference_count += 1;
 	/* This makes dsh exit only after the lock has been released. */
-	handle->command->handle_count += 1;
-	map_put(&fs->directory_handles, id, handle);
+	handle->command = attach_handle(request->command);
+	map_put(&fs->locks->directories, id, handle);
 	return handle;
 }
 
-int do_directory_flock(struct filesystem *fs, struct request *request)
+int do_directory_flock(struct filesystem *fs, struct request *request, const struct fuse_ioctl_in *in)
 {
-	const struct fuse_ioctl_in *in = request->in;
 	int operation = (int)(in->arg & (LOCK_SH | LOCK_EX | LOCK_UN));
-	struct directory_handle *handle = map_get(&fs->directory_handles, in->fh);
+	struct directory_handle *handle = map_get(&fs->locks->directories, in->fh);
 	if (handle == NULL && (handle = add_directory_handle(fs, request, in->fh)) == NULL)
 		return errno;
 	if (flock(handle->descriptor, operation | LOCK_NB) < 0)
@@ -52,18 +55,15 @@ int do_directory_flock(struct filesystem *fs, struct request *request)
 	return 0;
 }
 
-int do_releasedir(struct filesystem *fs, struct request *request)
+int do_releasedir(struct filesystem *fs, struct request *request, const struct fuse_release_in *in)
 {
-	const struct fuse_release_in *in = request->in;
-	struct directory_handle *handle = map_get(&fs->directory_handles, in->fh);
+	struct directory_handle *handle = map_get(&fs->locks->directories, in->fh);
 	if (handle == NULL || handle->nodeid != request->inode->nodeid)
 		return NO_RESPONSE;
-	map_put(&fs->directory_handles, in->fh, NULL);
-	inode_close_descriptor(&fs->inodes, &handle->descriptor);
+	map_put(&fs->locks->directories, in->fh, NULL);
+	inode_close_descriptor(fs->inodes, &handle->descriptor);
 	forget_inode(fs, request->inode, 1);
-	if (--handle->command->handle_count == 0 && fs->server->has_barriers)
-		wake_main_thread(fs->server);
-	release_command(handle->command);
+	detach_handle(fs->server, handle->command);
 	free(handle);
 	return NO_RESPONSE;
 }
@@ -71,11 +71,11 @@ int do_releasedir(struct filesystem *fs, struct request *request)
 void release_fenced_directories(struct filesystem *fs)
 {
 	size_t cursor = 0;
-	for (struct directory_handle *each; (each = map_next(&fs->directory_handles, &cursor)) != NULL;) {
+	for (struct directory_handle *each; (each = map_next(&fs->locks->directories, &cursor)) != NULL;) {
 		if (each->command->fence == FENCE_NONE)
 			continue;
 		if (each->command->fence == FENCE_CLOSING_FILES)
 			flock(each->descriptor, LOCK_UN);
-		disown_handle(fs->server, &each->command);
+		disown_handle(fs->server->commands, &each->command);
 	}
 }

@@ -1,13 +1,25 @@
 /* Handles READLINK and the requests that create, link, rename and remove directory entries. */
+#include "directory-operations.h"
+
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
+#include "listings.h"
+#include "lookup.h"
+#include "owner-changes.h"
+#include "replacements.h"
+#include "server/access/export-policy.h"
+#include "server/access/ownership.h"
+#include "server/cache/invalidation.h"
+#include "server/coherence/remote-changes.h"
+#include "server/inodes/file-status.h"
+#include "server/inodes/inode-table.h"
+#include "server/runtime/blocking-call.h"
 #include "server/runtime/bound-sockets.h"
-#include "request.h"
+#include "server/state/failed-writes.h"
+#include "server/tree/open-inode.h"
 
 int do_readlink(struct filesystem *fs, struct request *request)
 {
@@ -21,82 +33,14 @@ int do_readlink(struct filesystem *fs, struct request *request)
 	return 0;
 }
 
-static int check_link(struct filesystem *fs, const struct inode *inode, const char *from, const char *to)
+/* Checks that the export policy permits a new entry of this type and mode. */
+static int check_new_entry(struct filesystem *fs, struct inode *directory, const char *name, mode_t mode)
 {
-	struct statx status;
-	int error = stat_file(inode->descriptor, "", &status);
-	return error != 0 ? error : check_move(fs, from, &status, to);
-}
-
-/* Creates a hard link. Returns 0, or -1 with errno set. */
-static int make_link(struct filesystem *fs, const struct request *request, const char *name)
-{
-	char from[PATH_MAX], to[PATH_BYTES];
-	const struct fuse_link_in *in = request->in;
-	struct inode *inode = inode_find(&fs->inodes, in->oldnodeid);
-	errno = inode == NULL ? EXDEV : open_inode(fs, inode);
-	/* A file from O_TMPFILE has no name yet, but its path shows the directory in which it was created. */
-	if (errno == 0)
-		errno = (inode_path(inode, from) || inode->is_created_remotely) &&
-		                        entry_path(request->inode, name, to)
-		                ? check_link(fs, inode, from, to)
-		                : ENOENT;
-	if (errno != 0)
-		return -1;
-	if (BLOCKING_CALL(fs, linkat(AT_FDCWD, proc_fd_path(inode).text, request->inode->descriptor, name,
-	                             AT_SYMLINK_FOLLOW)) < 0)
-		return -1;
-	adopt_metadata_change(fs, inode);
-	return 0;
-}
-
-static int make_node(struct filesystem *fs, const struct request *request, const char *name)
-{
-	const struct fuse_mknod_in *in = request->in;
-	int directory = request->inode->descriptor;
-	mode_t mode = apply_umask(request->inode, in->mode, in->umask);
-	if (S_ISSOCK(mode))
-		return BLOCKING_CALL(fs, make_socket_file(directory, name, mode, request->command->id));
-	/* A remote node must never reach the local node's devices, even if the caller is the root user. */
-	errno = EPERM;
-	return S_ISCHR(mode) || S_ISBLK(mode) ? -1 : BLOCKING_CALL(fs, mknodat(directory, name, mode, 0));
-}
-
-/* Performs MKNOD, MKDIR, SYMLINK or LINK. Returns 0, or -1 with errno set. */
-static int create_entry(struct filesystem *fs, const struct request *request, const char *name)
-{
-	int directory = request->inode->descriptor;
-	const struct fuse_mkdir_in *new_directory = request->in;
-	const char *target = (const char *)request->payload;
-	switch (request->header->opcode) {
-	case FUSE_MKNOD:
-		return make_node(fs, request, name);
-	case FUSE_MKDIR:
-		return BLOCKING_CALL(fs, mkdirat(directory, name,
-		                                 apply_umask(request->inode, new_directory->mode & 07777,
-		                                             new_directory->umask)));
-	case FUSE_SYMLINK:
-		errno = EINVAL;
-		return memchr(target, '\0', request->payload_length) == NULL
-		               ? -1
-		               : BLOCKING_CALL(fs, symlinkat(target, directory, name));
-	default:
-		return make_link(fs, request, name);
-	}
-}
-
-/* Reads the name of a new entry, and checks that the export policy permits the entry. */
-static int check_new_entry(struct filesystem *fs, struct request *request, const char **name)
-{
-	uint32_t opcode = request->header->opcode;
-	mode_t mode = opcode == FUSE_MKNOD     ? ((const struct fuse_mknod_in *)request->in)->mode
-	              : opcode == FUSE_SYMLINK ? S_IFLNK
-	                                       : 0;
-	int error = read_and_check_name(fs, request, request->inode, true, name);
+	int error = check_entry(fs, directory, name, true);
 	/* ssh continues without its control socket in ~/.ssh only after this error. */
 	if (error == EACCES && S_ISSOCK(mode))
 		return EINVAL;
-	return error != 0 ? error : check_creation(fs, request->inode, *name, mode);
+	return error != 0 ? error : check_creation(fs, directory, name, mode);
 }
 
 /* Sends a new directory's listing, so that the lookups that precede the creation of its files cost nothing. */
@@ -104,23 +48,17 @@ static void list_new_directory(struct filesystem *fs, struct inode *directory, s
 {
 	/* Listing reads the status again. The response follows any invalidation from that, so it must not be older. */
 	if (send_listing(fs, directory, LISTING_NAMES_MAX))
-		to_fuse_attributes(fs, directory, &directory->cached_attributes, &out->attr);
+		to_fuse_attributes(fs, directory, &directory->status, &out->attr);
 }
 
-int do_make_entry(struct filesystem *fs, struct request *request)
+static int respond_with_new_entry(struct filesystem *fs, struct request *request, const char *name)
 {
-	const char *name;
-	int error = check_new_entry(fs, request, &name);
-	if (error != 0)
-		return error;
-	if (create_entry(fs, request, name) < 0)
-		return errno;
 	if (request->header->opcode != FUSE_LINK)
 		chown_to_creator(fs, request, request->inode->descriptor, name);
 	struct fuse_entry_out *out = init_response(request, sizeof *out);
-	error = lookup_entry(fs, request->inode, name, out);
+	int error = lookup_entry(fs, request->inode, name, out);
 	report_name_change(fs, request->inode, name, NAME_CREATED_REMOTELY);
-	struct inode *created = error == 0 ? inode_find(&fs->inodes, out->nodeid) : NULL;
+	struct inode *created = error == 0 ? inode_find(fs->inodes, out->nodeid) : NULL;
 	if (created != NULL) {
 		/*
 		 * Do not let the kernel cache the attributes of a new hard link. The kernel may have written to
@@ -129,15 +67,74 @@ int do_make_entry(struct filesystem *fs, struct request *request)
 		if (created->nlookup > 1)
 			out->attr_valid = 0;
 		if (request->header->opcode != FUSE_LINK)
-			created->is_created_remotely = true;
+			created->origin.is_remote = true;
 		else
 			push_attributes(fs, created);
 		record_remote_change(fs, created);
 		refresh_and_push_attributes(fs, request->inode);
-		if (request->header->opcode == FUSE_MKDIR && request->inode->is_in_directory_cache)
+		if (request->header->opcode == FUSE_MKDIR && request->inode->remote.is_in_directory_cache)
 			list_new_directory(fs, created, out);
 	}
 	return error;
+}
+
+int do_make_node(struct filesystem *fs, struct request *request, const char *name,
+                 const struct create_args *in)
+{
+	int error = check_new_entry(fs, request->inode, name, in->mode);
+	if (error != 0)
+		return error;
+	/* A remote node must never reach the local node's devices, even if the caller is the root user. */
+	if (S_ISCHR(in->mode) || S_ISBLK(in->mode))
+		return EPERM;
+	int result, directory = request->inode->descriptor;
+	mode_t mode = apply_umask(request->inode, in->mode, in->umask);
+	if (request->header->opcode == FUSE_MKDIR)
+		result = BLOCKING_CALL(fs, mkdirat(directory, name, mode & 07777));
+	else if (S_ISSOCK(mode))
+		result = BLOCKING_CALL(fs, make_socket_file(directory, name, mode, request->command->id));
+	else
+		result = BLOCKING_CALL(fs, mknodat(directory, name, mode, 0));
+	return result < 0 ? errno : respond_with_new_entry(fs, request, name);
+}
+
+int do_symlink(struct filesystem *fs, struct request *request, const char *name, const char *target)
+{
+	int error = check_new_entry(fs, request->inode, name, S_IFLNK);
+	if (error != 0)
+		return error;
+	if (BLOCKING_CALL(fs, symlinkat(target, request->inode->descriptor, name)) < 0)
+		return errno;
+	return respond_with_new_entry(fs, request, name);
+}
+
+static int check_link(struct filesystem *fs, const struct inode *inode, const struct inode *directory,
+                      const char *name)
+{
+	char from[PATH_MAX], to[PATH_BYTES];
+	struct statx status;
+	/* A file from O_TMPFILE has no name yet, but its path shows the directory in which it was created. */
+	if (!(inode_path(inode, from) || inode->origin.is_remote) || !entry_path(directory, name, to))
+		return ENOENT;
+	int error = stat_file(inode->descriptor, "", &status);
+	return error != 0 ? error : check_move(fs, from, &status, to);
+}
+
+int do_link(struct filesystem *fs, struct request *request, const char *name, uint64_t nodeid)
+{
+	struct inode *inode = inode_find(fs->inodes, nodeid);
+	int error = check_entry(fs, request->inode, name, true);
+	if (error == 0)
+		error = inode == NULL ? EXDEV : open_inode(fs, inode);
+	if (error == 0)
+		error = check_link(fs, inode, request->inode, name);
+	if (error != 0)
+		return error;
+	if (BLOCKING_CALL(fs, linkat(AT_FDCWD, proc_fd_path(inode).text, request->inode->descriptor, name,
+	                             AT_SYMLINK_FOLLOW)) < 0)
+		return errno;
+	adopt_metadata_change(fs, inode);
+	return respond_with_new_entry(fs, request, name);
 }
 
 /*
@@ -147,7 +144,7 @@ int do_make_entry(struct filesystem *fs, struct request *request)
  */
 static struct inode *open_before_name_change(struct filesystem *fs, struct inode *directory, const char *name)
 {
-	struct dentry *entry = dentry_find(&fs->inodes, directory, name);
+	struct dentry *entry = dentry_find(fs->inodes, directory, name);
 	struct inode *inode = entry == NULL ? NULL : entry->inode;
 	if (inode != NULL)
 		open_inode(fs, inode);
@@ -166,28 +163,28 @@ static bool is_open_for_reading(const struct inode *inode)
 static void unlink_dentry(struct filesystem *fs, const struct command *command, struct inode *directory,
                           const char *name)
 {
-	struct dentry *entry = dentry_find(&fs->inodes, directory, name);
+	struct dentry *entry = dentry_find(fs->inodes, directory, name);
 	struct inode *inode = entry == NULL ? NULL : entry->inode;
 	if (entry != NULL)
-		dentry_remove(&fs->inodes, entry);
+		dentry_remove(fs->inodes, entry);
 	if (inode == NULL)
 		return;
 	if (!is_still_linked(inode)) {
-		inode_unhash(&fs->inodes, inode);
+		inode_unhash(fs->inodes, inode);
 		if (!is_open_for_reading(inode))
-			record_truncation(fs->server, command, inode, 0);
+			record_truncation(fs->server->failed_writes, command, inode, 0);
 	}
 	reconcile_remote_change(fs, inode, 1);
 }
 
-int do_remove(struct filesystem *fs, struct request *request)
+int do_remove(struct filesystem *fs, struct request *request, const char *name)
 {
 	struct inode *directory = request->inode;
-	const char *name;
-	int error = read_and_check_name(fs, request, directory, true, &name);
+	int error = check_entry(fs, directory, name, true);
 	if (error != 0)
 		return error;
-	error = check_destruction(fs->server, request->command, open_before_name_change(fs, directory, name));
+	error = check_destruction(fs->server->failed_writes, request->command,
+	                          open_before_name_change(fs, directory, name));
 	if (error != 0)
 		return error;
 	int flags = request->header->opcode == FUSE_RMDIR ? AT_REMOVEDIR : 0;
@@ -209,7 +206,7 @@ static void move_dentry(struct filesystem *fs, struct inode *directory, const ch
 	if (inode == NULL)
 		invalidate_dentry(fs, directory, name);
 	else
-		dentry_set(&fs->inodes, directory, name, inode);
+		dentry_set(fs->inodes, directory, name, inode);
 }
 
 static int check_rename(struct filesystem *fs, const struct inode *from, const char *name,
@@ -233,29 +230,27 @@ static int check_replacement(struct filesystem *fs, const struct request *reques
                              struct inode *directory, const char *name)
 {
 	struct statx status;
-	int error = inode == NULL ? 0 : find_failed_write(fs->server, inode);
+	int error = inode == NULL ? 0 : find_failed_write(fs->server->failed_writes, inode);
 	if ((error == 0 && request->command->lost_write_count == 0) ||
 	    stat_file(directory->descriptor, name, &status) == ENOENT)
 		return 0;
 	return error != 0 ? error
-	                  : check_destruction(fs->server, request->command,
+	                  : check_destruction(fs->server->failed_writes, request->command,
 	                                      open_before_name_change(fs, directory, name));
 }
 
-int do_rename(struct filesystem *fs, struct request *request)
+int do_rename(struct filesystem *fs, struct request *request, const char *name, const struct rename_args *in)
 {
-	/* FUSE_RENAME has only the first field of this structure. */
-	const struct fuse_rename2_in *in = request->in;
-	unsigned flags = request->header->opcode == FUSE_RENAME2 ? in->flags : 0;
+	unsigned flags = in->flags;
 	struct inode *from = request->inode;
-	struct inode *to = inode_find(&fs->inodes, in->newdir);
-	const char *name, *new_name;
-	int error = read_and_check_name(fs, request, from, true, &name);
+	struct inode *to = inode_find(fs->inodes, in->new_directory);
+	const char *new_name = in->new_name;
+	int error = check_entry(fs, from, name, true);
 	if (error != 0)
 		return error;
 	if (to == NULL)
 		return EXDEV;
-	error = read_and_check_name(fs, request, to, true, &new_name);
+	error = check_entry(fs, to, new_name, true);
 	if (error == 0)
 		error = check_rename(fs, from, name, to, new_name);
 	bool is_exchange = (flags & RENAME_EXCHANGE) != 0;
@@ -281,9 +276,9 @@ int do_rename(struct filesystem *fs, struct request *request)
 		}
 		if (!is_exchange)
 			unlink_dentry(fs, request->command, to, new_name);
-		struct dentry *entry = dentry_find(&fs->inodes, from, name);
+		struct dentry *entry = dentry_find(fs->inodes, from, name);
 		if (entry != NULL)
-			dentry_remove(&fs->inodes, entry);
+			dentry_remove(fs->inodes, entry);
 		move_dentry(fs, to, new_name, inode);
 		if (is_exchange)
 			move_dentry(fs, from, name, destination_inode);

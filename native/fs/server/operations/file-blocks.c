@@ -1,14 +1,20 @@
 /*
- * Handles OPCODE_FETCH: sends the hashes and the content of a file's blocks (blocks.h).
- *
- * Hashes are computed each time. Remembering them by timestamp would be wrong after a write through a mapping,
- * or within one tick of the clock.
+ * Reads, hashes and sends a file's blocks (blocks.h). Hashes are computed each time. Remembering them by timestamp
+ * would be wrong after a write through a mapping, or within one tick of the clock.
  */
+#include "file-blocks.h"
+
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "request.h"
+#include "file-read.h"
+#include "server/coherence/local-changes.h"
+#include "server/coherence/program-changes.h"
+#include "server/inodes/inode-table.h"
+#include "server/runtime/output.h"
+#include "server/tree/descriptor-cache.h"
+#include "server/tree/open-inode.h"
 
 /* A request handles this many blocks per turn, and then lets the worker's other tasks run. */
 enum { TURN_BLOCKS = DATA_BYTES_MAX / BLOCK_BYTES };
@@ -18,9 +24,8 @@ static uint32_t limit_count(uint32_t count, uint64_t limit)
 	return count < limit ? count : (uint32_t)limit;
 }
 
-/* Returns the label of a request's content. Content that is ahead of the reader gets a flow of its own. */
-static struct message_label make_label(enum message_type type, uint32_t command, uint64_t nodeid,
-                                       const struct fetch_in *in)
+struct message_label label_content(enum message_type type, uint32_t command, uint64_t nodeid,
+                                   const struct fetch_in *in)
 {
 	return (struct message_label){type, in->flags & FETCH_AHEAD ? ~command : command, nodeid};
 }
@@ -37,20 +42,16 @@ static void send_hashes(struct filesystem *fs, struct inode *inode, const struct
 	}
 	if (open_inode(fs, inode) != 0 || !inode_path(inode, path))
 		path[0] = '\0';
-	send_message(fs->server, MESSAGE_HASHES, blocks, sizeof *blocks, rest,
+	send_message(fs->server->output, MESSAGE_HASHES, blocks, sizeof *blocks, rest,
 	             blocks->count * HASH_BYTES + strlen(path) + 1);
 }
 
-/*
- * Sends the first turn's worth of what `in` asks for, completing `blocks`. Returns 0 or an errno value, which is
- * EAGAIN if the file has just shrunk.
- */
-static int send_blocks(struct filesystem *fs, struct inode *inode, int descriptor, const struct fetch_in *in,
-                       struct file_blocks blocks)
+int send_blocks(struct filesystem *fs, struct inode *inode, int descriptor, const struct fetch_in *in,
+                struct file_blocks blocks)
 {
 	blocks.nodeid = inode->nodeid;
 	blocks.request_count = fs->request_count;
-	blocks.file_bytes = inode->cached_attributes.stx_size;
+	blocks.file_bytes = inode->status.stx_size;
 	blocks.first_block = in->first_block;
 	blocks.flags |= fs->is_system_mount ? BLOCKS_ON_SYSTEM_MOUNT : 0;
 	uint32_t count = limit_count(in->hash_count > in->content_count ? in->hash_count : in->content_count,
@@ -67,13 +68,14 @@ static int send_blocks(struct filesystem *fs, struct inode *inode, int descripto
 		send_hashes(fs, inode, &blocks);
 	blocks.count = 1;
 	for (size_t i = 0; i < limit_count(in->content_count, count); i += 1, blocks.first_block += 1)
-		send_content(fs->server, make_label(MESSAGE_BLOCK, blocks.command, inode->nodeid, in),
-		             &blocks, sizeof blocks, (const uint8_t *)fs->response + i * BLOCK_BYTES,
+		send_content(fs->server->output,
+		             label_content(MESSAGE_BLOCK, blocks.command, inode->nodeid, in), &blocks,
+		             sizeof blocks, (const uint8_t *)fs->response + i * BLOCK_BYTES,
 		             get_block_length(blocks.file_bytes, blocks.first_block));
 	return 0;
 }
 
-static void limit_to_file(struct fetch_in *in, uint64_t file_bytes)
+void limit_to_file(struct fetch_in *in, uint64_t file_bytes)
 {
 	uint64_t count = count_file_blocks(file_bytes);
 	uint64_t remaining_count = in->first_block < count ? count - in->first_block : 0;
@@ -82,8 +84,7 @@ static void limit_to_file(struct fetch_in *in, uint64_t file_bytes)
 		file_bytes > in->file_bytes_max ? 0 : limit_count(in->content_count, remaining_count);
 }
 
-/* Changes a request to what remains after a turn. Returns false if nothing does. */
-static bool advance(struct fetch_in *in)
+bool advance_fetch(struct fetch_in *in)
 {
 	in->first_block += TURN_BLOCKS;
 	in->hash_count -= limit_count(in->hash_count, TURN_BLOCKS);
@@ -91,75 +92,50 @@ static bool advance(struct fetch_in *in)
 	return in->hash_count > 0 || in->content_count > 0;
 }
 
-/* Returns true for the requests that push_file makes. They get no response. */
-static bool is_push(const struct fuse_in_header *header)
-{
-	return (header->unique & ~SYSTEM_MOUNT_BIT) == FETCH_REQUEST_BIT;
-}
-
-/* The response follows the content in its flow, but a change to the file need not wait for it. */
-static void respond_after_blocks(struct filesystem *fs, const struct fuse_in_header *header,
-                                 const struct fetch_in *in)
-{
-	struct fuse_out_header out = {sizeof out, 0, header->unique};
-	send_content(fs->server, make_label(MESSAGE_RESPONSE, header->pid, 0, in), &out, sizeof out, "", 0);
-}
-
-int do_fetch(struct filesystem *fs, struct request *request)
-{
-	const struct fuse_in_header *header = request->header;
-	struct fetch_in *in = (void *)(request->task->bytes + sizeof *header);
-	struct inode *inode = request->inode;
-	if (in->hash_count > FETCH_BLOCKS_MAX || in->content_count > FETCH_BLOCKS_MAX)
-		return EINVAL;
-	int descriptor = in->flags & FETCH_SPECULATIVE ? begin_speculative_read(fs, inode)
-	                                               : begin_read(fs, request, 0);
-	if (descriptor < 0)
-		return is_push(header) ? NO_RESPONSE : errno;
-	limit_to_file(in, inode->cached_attributes.stx_size);
-	/* The next files go first, or the reader would ask for them while they are on their way. */
-	if (in->first_block == 0 && in->hash_count > 0 && in->flags == 0)
-		push_readahead(fs, inode, header->pid, in->content_count > 0);
-	struct file_blocks blocks = {.command = header->pid,
-	                             .flags = is_push(header) ? BLOCKS_PUSHED | BLOCKS_LIKELY : 0};
-	int error = send_blocks(fs, inode, descriptor, in, blocks);
-	close(descriptor);
-	if (error == 0 && advance(in)) {
-		post_task(fs, request->task);
-		return SUSPENDED;
-	}
-	if (error == 0 && !is_push(header))
-		respond_after_blocks(fs, header, in);
-	return error == 0 || is_push(header) ? NO_RESPONSE : error;
-}
-
-bool push_small_file(struct filesystem *fs, struct inode *inode, uint32_t command, enum push_kind kind)
+/* Pushes one turn's worth of what `in` asks for. Returns false on failure. */
+static bool push_blocks(struct filesystem *fs, struct inode *inode, struct fetch_in *in,
+                        struct file_blocks blocks)
 {
 	int descriptor = begin_speculative_read(fs, inode);
 	if (descriptor < 0)
 		return false;
-	struct fetch_in in = {0, TURN_BLOCKS, TURN_BLOCKS, kind == PUSH_CONTENT ? DATA_BYTES_MAX : 0, 0};
-	limit_to_file(&in, inode->cached_attributes.stx_size);
-	struct file_blocks blocks = {.command = command,
-	                             .flags = BLOCKS_PUSHED |
-	                                      (kind == PUSH_LIKELY_HASHES ? BLOCKS_LIKELY : 0)};
-	int error = send_blocks(fs, inode, descriptor, &in, blocks);
+	limit_to_file(in, inode->status.stx_size);
+	blocks.flags |= BLOCKS_PUSHED;
+	int error = send_blocks(fs, inode, descriptor, in, blocks);
 	close(descriptor);
 	return error == 0;
 }
 
-void push_file(struct filesystem *fs, const struct inode *inode, uint32_t command)
+bool push_small_file(struct filesystem *fs, struct inode *inode, uint32_t command, enum push_kind kind)
 {
-	struct {
-		struct fuse_in_header header;
-		struct fetch_in in;
-	} request = {
-		{.len = sizeof request,
-	         .opcode = OPCODE_FETCH,
-	         .unique = FETCH_REQUEST_BIT | (fs->is_system_mount ? SYSTEM_MOUNT_BIT : 0),
-	         .nodeid = inode->nodeid,
-	         .pid = command},
-		{.hash_count = FETCH_BLOCKS_MAX, .flags = FETCH_AHEAD | FETCH_SPECULATIVE},
-	};
-	post_request(fs, create_task(fs->server, dispatch_request, &request, sizeof request));
+	struct fetch_in in = {0, TURN_BLOCKS, TURN_BLOCKS, kind == PUSH_CONTENT ? DATA_BYTES_MAX : 0, 0};
+	struct file_blocks blocks = {.command = command,
+	                             .flags = kind == PUSH_LIKELY_HASHES ? BLOCKS_LIKELY : 0};
+	return push_blocks(fs, inode, &in, blocks);
+}
+
+/* What remains to be done of a push_file. */
+struct push {
+	uint64_t nodeid;
+	bool is_system_mount;
+	struct fetch_in rest;
+};
+
+static void run_push(struct filesystem *fs, void *argument)
+{
+	struct push *push = argument;
+	fs->descriptors->needs_release = true;
+	handle_local_changes(fs);
+	fs->is_system_mount = push->is_system_mount;
+	struct inode *inode = inode_find(fs->inodes, push->nodeid);
+	if (inode != NULL && !fs->server->is_suspended &&
+	    push_blocks(fs, inode, &push->rest, (struct file_blocks){.flags = BLOCKS_LIKELY}) &&
+	    advance_fetch(&push->rest))
+		post_call(fs, run_push, push, sizeof *push);
+}
+
+void push_file(struct filesystem *fs, const struct inode *inode)
+{
+	struct push push = {inode->nodeid, fs->is_system_mount, {.hash_count = FETCH_BLOCKS_MAX}};
+	post_call(fs, run_push, &push, sizeof push);
 }

@@ -2,11 +2,29 @@
  * Handles OPEN, CREATE, TMPFILE and RELEASE. The remote node forwards an OPEN only if it is for writing, or if the
  * inode has HINT_FORWARD_OPEN or HINT_PROTECTED.
  */
+#include "file-open.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "request.h"
+#include "locks.h"
+#include "lookup.h"
+#include "owner-changes.h"
+#include "replacements.h"
+#include "server/access/export-policy.h"
+#include "server/access/ownership.h"
+#include "server/cache/invalidation.h"
+#include "server/cache/watches.h"
+#include "server/coherence/eviction.h"
+#include "server/coherence/other-writers.h"
+#include "server/coherence/program-changes.h"
+#include "server/coherence/remote-changes.h"
+#include "server/inodes/file-status.h"
+#include "server/runtime/blocking-call.h"
+#include "server/state/failed-writes.h"
+#include "server/state/handles.h"
+#include "server/tree/open-inode.h"
 
 /* Eviction frees the descriptor of a handle, so only this keeps a node from exhausting memory. */
 enum { HANDLES_MAX = 1000 * 1000 };
@@ -15,7 +33,7 @@ enum { HANDLES_MAX = 1000 * 1000 };
 static int to_local_flags(const struct inode *inode, uint32_t flags)
 {
 	/* Each WRITE says whether it appends, but an append-only file (chattr(1)) cannot be opened otherwise. */
-	bool is_append_only = (inode->cached_attributes.stx_attributes & STATX_ATTR_APPEND) != 0;
+	bool is_append_only = (inode->status.stx_attributes & STATX_ATTR_APPEND) != 0;
 	return (int)flags & (O_ACCMODE | O_TRUNC | (is_append_only ? O_APPEND : 0));
 }
 
@@ -23,31 +41,30 @@ static int to_local_flags(const struct inode *inode, uint32_t flags)
 static void notify_if_substituted(const struct filesystem *fs, const struct request *request,
                                   const struct inode *inode)
 {
-	if (has_hidden_ownership(&fs->server->identity.ids, &inode->cached_attributes))
+	if (has_hidden_ownership(fs->server->ids, &inode->status))
 		notify_about_ownership(request, inode,
 		                       "copies and archives get a substitute for the owner or group of");
 }
 
-int do_open(struct filesystem *fs, struct request *request)
+int do_open(struct filesystem *fs, struct request *request, const struct fuse_open_in *in)
 {
-	const struct fuse_open_in *in = request->in;
 	struct inode *inode = request->inode;
 	int flags = to_local_flags(inode, in->flags);
 	bool is_read_only = (flags & O_ACCMODE) == O_RDONLY;
-	if (!is_read_only && fs->handles.count >= HANDLES_MAX)
+	if (!is_read_only && fs->handles->by_id.count >= HANDLES_MAX)
 		return ENFILE;
-	int error = flags & O_TRUNC ? check_destruction(fs->server, request->command, inode)
-	            : is_read_only  ? find_lost_write(fs->server, request->command, inode)
+	int error = flags & O_TRUNC ? check_destruction(fs->server->failed_writes, request->command, inode)
+	            : is_read_only  ? find_lost_write(fs->server->failed_writes, request->command, inode)
 	                            : 0;
 	int descriptor = error == 0 ? open_contents(fs, inode, flags) : -1;
 	if (descriptor < 0)
 		return error != 0 ? error : errno;
 	/* The remote kernel protects a running program itself, but only from writes through the same mount. */
-	if (flags & O_TRUNC && inode->is_on_system_mount)
+	if (flags & O_TRUNC && inode->remote.is_on_system_mount)
 		report_program_change(fs, inode);
 	if (flags & O_TRUNC) {
 		clear_setid_bits(fs, request);
-		record_truncation(fs->server, request->command, inode, 0);
+		record_truncation(fs->server->failed_writes, request->command, inode, 0);
 		refresh_and_push_attributes(fs, inode);
 	}
 	notify_if_substituted(fs, request, inode);
@@ -68,16 +85,16 @@ static void open_new_file(struct filesystem *fs, struct request *request, struct
 	out->open = make_open_response(request->header->unique, O_RDWR);
 	add_handle(fs, out->open.fh, inode, request->command, descriptor, O_RDWR)->was_empty = true;
 	/* The filesystem may have reused the inode number of a file with a failed write. */
-	record_truncation(fs->server, request->command, inode, 0);
-	inode->is_created_remotely = true;
-	inode->identity.is_new = true;
-	inode->identity.creator = request->command->id;
+	record_truncation(fs->server->failed_writes, request->command, inode, 0);
+	inode->origin.is_remote = true;
+	inode->origin.is_new = true;
+	inode->origin.creator = request->command->id;
 	notify_if_substituted(fs, request, inode);
 	/* The kernel caches what is written, and only the file's own watch reports that others open it. */
 	if (open_inode(fs, inode) == 0)
 		watch_inode(fs, inode);
-	inode->may_have_writer = false;
-	if (inode->hints & HINT_PROTECTED)
+	inode->watch.may_have_writer = false;
+	if (inode->remote.hints & HINT_PROTECTED)
 		update_access_hints(fs, inode);
 	record_remote_change(fs, inode);
 	/* The kernel repeatedly requests the size while the file is being written. */
@@ -91,18 +108,16 @@ static void open_new_file(struct filesystem *fs, struct request *request, struct
 static bool is_descriptor_of(const struct inode *inode, int descriptor)
 {
 	struct statx opened;
-	return inode != NULL && S_ISREG(inode->cached_attributes.stx_mode) &&
-	       stat_file(descriptor, "", &opened) == 0 && is_same_file(&inode->cached_attributes, &opened);
+	return inode != NULL && S_ISREG(inode->status.stx_mode) && stat_file(descriptor, "", &opened) == 0 &&
+	       is_same_file(&inode->status, &opened);
 }
 
-int do_create(struct filesystem *fs, struct request *request)
+int do_create(struct filesystem *fs, struct request *request, const char *name, const struct create_args *in)
 {
-	const struct fuse_create_in *in = request->in;
 	struct inode *directory = request->inode;
-	const char *name;
-	int error = read_and_check_name(fs, request, directory, true, &name);
+	int error = check_entry(fs, directory, name, true);
 	if (error == 0)
-		error = check_creation(fs, directory, name, S_IFREG | (in->mode & 07777));
+		error = check_creation(fs, directory, name, in->mode);
 	if (error != 0)
 		return error;
 	mode_t mode = apply_umask(directory, in->mode & 07777, in->umask);
@@ -118,7 +133,7 @@ int do_create(struct filesystem *fs, struct request *request)
 	struct create_response *out = init_response(request, sizeof *out);
 	error = lookup_entry(fs, directory, name, &out->entry);
 	report_name_change(fs, directory, name, NAME_CREATED_REMOTELY);
-	struct inode *inode = inode_find(&fs->inodes, out->entry.nodeid);
+	struct inode *inode = inode_find(fs->inodes, out->entry.nodeid);
 	if (error != 0 || !is_descriptor_of(inode, descriptor)) {
 		if (inode != NULL)
 			forget_inode(fs, inode, 1);
@@ -133,15 +148,14 @@ int do_create(struct filesystem *fs, struct request *request)
 	return 0;
 }
 
-int do_tmpfile(struct filesystem *fs, struct request *request)
+int do_tmpfile(struct filesystem *fs, struct request *request, const struct create_args *in)
 {
-	const struct fuse_create_in *in = request->in;
 	struct statx status;
 	int error = enter_directory(fs, request->inode);
 	if (error == 0)
 		error = check_write(fs, request->inode);
 	if (error == 0)
-		error = check_creation(fs, request->inode, "(unnamed)", S_IFREG | (in->mode & 07777));
+		error = check_creation(fs, request->inode, "(unnamed)", in->mode);
 	if (error != 0)
 		return error;
 	int flags = O_TMPFILE | O_RDWR | O_CLOEXEC | (int)(in->flags & O_EXCL);
@@ -154,7 +168,7 @@ int do_tmpfile(struct filesystem *fs, struct request *request)
 		close(descriptor);
 		return error;
 	}
-	struct inode *inode = inode_add(&fs->inodes, 0, &status);
+	struct inode *inode = inode_add(fs->inodes, 0, &status);
 	inode->nlookup = 1;
 	struct create_response *out = init_response(request, sizeof *out);
 	out->entry.nodeid = inode->nodeid;
@@ -163,10 +177,9 @@ int do_tmpfile(struct filesystem *fs, struct request *request)
 	return 0;
 }
 
-int do_release(struct filesystem *fs, struct request *request)
+int do_release(struct filesystem *fs, struct request *request, const struct fuse_release_in *in)
 {
-	const struct fuse_release_in *in = request->in;
-	struct handle *handle = find_handle(fs, request->inode, in->fh);
+	struct handle *handle = find_handle(fs->handles, request->inode, in->fh);
 	drop_locks(fs, request->header->nodeid, in->lock_owner);
 	drop_handle_locks(fs, in->fh);
 	if (handle != NULL && in->release_flags & RELEASE_CANCELED_FLAG)

@@ -1,25 +1,35 @@
 /* Handles READ and LSEEK, and prepares a file for having its content cached on the remote node. */
+#include "file-read.h"
+
 #include <errno.h>
 #include <fcntl.h>
+#include <string.h>
 #include <unistd.h>
 
-#include "request.h"
+#include "server/access/export-policy.h"
+#include "server/cache/invalidation.h"
+#include "server/cache/watches.h"
+#include "server/coherence/other-writers.h"
+#include "server/coherence/program-changes.h"
+#include "server/coherence/remote-changes.h"
+#include "server/coherence/revalidation.h"
+#include "server/inodes/file-status.h"
+#include "server/state/failed-writes.h"
+#include "server/state/handles.h"
+#include "server/tree/open-inode.h"
 
 /* Returns a new descriptor for reading, or -1 with errno set. A handle stays readable whatever the file's mode. */
 static int open_for_reading(struct filesystem *fs, struct inode *inode, uint64_t handle_id)
 {
-	const struct handle *handle = find_handle(fs, inode, handle_id);
+	const struct handle *handle = find_handle(fs->handles, inode, handle_id);
 	if (handle == NULL || (handle->flags & O_ACCMODE) != O_RDWR || open_inode(fs, inode) != 0 ||
 	    handle->descriptor < 0)
 		return open_contents(fs, inode, O_RDONLY);
 	return fcntl(handle->descriptor, F_DUPFD_CLOEXEC, 0);
 }
 
-int do_read(struct filesystem *fs, struct request *request)
+int do_read(struct filesystem *fs, struct request *request, const struct fuse_read_in *in)
 {
-	const struct fuse_read_in *in = request->in;
-	if (in->size > DATA_BYTES_MAX)
-		return EINVAL;
 	int descriptor = begin_read(fs, request, in->fh);
 	if (descriptor < 0)
 		return errno;
@@ -37,14 +47,14 @@ static void record_status_before_read(struct filesystem *fs, struct inode *inode
 	struct statx status;
 	if (stat_file(descriptor, "", &status) == 0)
 		invalidate_if_changed(fs, inode, &status);
-	inode->is_on_system_mount |= fs->is_system_mount;
+	inode->remote.is_on_system_mount |= fs->is_system_mount;
 	record_cached_content(inode);
 }
 
 int begin_read(struct filesystem *fs, const struct request *request, uint64_t handle_id)
 {
 	struct inode *inode = request->inode;
-	errno = find_lost_write(fs->server, request->command, inode);
+	errno = find_lost_write(fs->server->failed_writes, request->command, inode);
 	int descriptor = errno != 0 ? -1 : open_for_reading(fs, inode, handle_id);
 	/* The file was replaced while its descriptor was closed. */
 	if (descriptor < 0 && errno == ESTALE) {
@@ -58,7 +68,7 @@ int begin_read(struct filesystem *fs, const struct request *request, uint64_t ha
 	 * a write through that link would go unnoticed. Without a watch, the kernel must stop trusting the cached
 	 * attributes, so that it revalidates the file on each open.
 	 */
-	if (!watch_inode(fs, inode) && is_change_detectable(inode, &inode->cached_attributes))
+	if (!watch_inode(fs, inode) && is_change_detectable(inode, &inode->status))
 		expire_inode(fs, inode);
 	record_status_before_read(fs, inode, descriptor);
 	record_read(fs, inode, request->header->pid & ~DAEMON_BIT);
@@ -67,8 +77,8 @@ int begin_read(struct filesystem *fs, const struct request *request, uint64_t ha
 
 int begin_speculative_read(struct filesystem *fs, struct inode *inode)
 {
-	if (!S_ISREG(inode->cached_attributes.stx_mode) || inode->handles != NULL ||
-	    find_failed_write(fs->server, inode) != 0 || open_inode(fs, inode) != 0 ||
+	if (!S_ISREG(inode->status.stx_mode) || inode->handles != NULL ||
+	    find_failed_write(fs->server->failed_writes, inode) != 0 || open_inode(fs, inode) != 0 ||
 	    !may_prefetch(fs, inode) || !watch_inode(fs, inode)) {
 		errno = ECANCELED;
 		return -1;
@@ -81,7 +91,7 @@ int begin_speculative_read(struct filesystem *fs, struct inode *inode)
 
 void record_read(struct filesystem *fs, struct inode *inode, uint32_t command)
 {
-	inode->is_read = true;
+	inode->remote.is_read = true;
 	report_use(fs, inode, command);
 	record_program_use(fs, inode);
 }
@@ -101,16 +111,12 @@ void push_attributes_after_read(struct filesystem *fs, struct inode *inode, int 
 	struct statx status;
 	if (fs->is_system_mount || stat_file(descriptor, "", &status) != 0)
 		return;
-	inode->cached_attributes.stx_atime = status.stx_atime;
+	inode->status.stx_atime = status.stx_atime;
 	push_attributes(fs, inode);
 }
 
-/*
- * Handles LSEEK, which the kernel sends for SEEK_DATA and SEEK_HOLE. Programs use those to copy sparse files.
- */
-int do_lseek(struct filesystem *fs, struct request *request)
+int do_lseek(struct filesystem *fs, struct request *request, const struct fuse_lseek_in *in)
 {
-	const struct fuse_lseek_in *in = request->in;
 	int descriptor = open_for_reading(fs, request->inode, in->fh);
 	if (descriptor < 0)
 		return errno;
@@ -120,4 +126,16 @@ int do_lseek(struct filesystem *fs, struct request *request)
 	struct fuse_lseek_out *out = init_response(request, sizeof *out);
 	out->offset = (uint64_t)offset;
 	return error;
+}
+
+void report_use(struct filesystem *fs, struct inode *inode, uint32_t command)
+{
+	char path[PATH_MAX + 1];
+	if (inode->prefetch.is_use_reported || command == 0 || inode->origin.is_remote ||
+	    open_inode(fs, inode) != 0 || !inode_path(inode, path))
+		return;
+	inode->prefetch.is_use_reported = true;
+	if (S_ISDIR(inode->status.stx_mode) && inode->nodeid != ROOT_NODEID)
+		strcat(path, "/");
+	queue_agent_event("used", command, path);
 }

@@ -1,19 +1,28 @@
 /* Handles WRITE, FLUSH and FALLOCATE. This is where a remote command's data is written to the local disk. */
+#include "file-write.h"
+
 #include <errno.h>
-#include <fcntl.h>
 #include <sys/uio.h>
 
-#include "request.h"
+#include "locks.h"
+#include "owner-changes.h"
+#include "server/cache/invalidation.h"
+#include "server/coherence/program-changes.h"
+#include "server/coherence/remote-changes.h"
+#include "server/runtime/blocking-call.h"
+#include "server/state/failed-writes.h"
+#include "server/state/handles.h"
+#include "server/state/write-back.h"
+#include "server/state/write-credit.h"
+#include "server/tree/open-inode.h"
 
 /* Writes the request's data, and counts the bytes in `*written`. Returns 0 or an errno value. */
-static int write_all(int descriptor, const struct request *request, size_t *written)
+static int write_all(int descriptor, const struct write_args *in, size_t *written)
 {
-	const struct fuse_write_in *in = request->in;
 	while (*written < in->size) {
-		struct iovec unwritten = {(void *)(request->payload + *written), in->size - *written};
+		struct iovec unwritten = {(void *)(in->data + *written), in->size - *written};
 		off_t at = (off_t)(in->offset + *written);
-		ssize_t count =
-			pwritev2(descriptor, &unwritten, 1, at, in->flags & O_APPEND ? RWF_APPEND : 0);
+		ssize_t count = pwritev2(descriptor, &unwritten, 1, at, in->is_append ? RWF_APPEND : 0);
 		if (count <= 0)
 			return count < 0 ? errno : EIO;
 		*written += (size_t)count;
@@ -22,14 +31,11 @@ static int write_all(int descriptor, const struct request *request, size_t *writ
 }
 
 static int write_through_handle(struct filesystem *fs, const struct request *request, struct handle *handle,
-                                size_t *written)
+                                const struct write_args *in, size_t *written)
 {
-	const struct fuse_write_in *in = request->in;
 	struct inode *inode = handle->inode;
-	bool is_append = (in->flags & O_APPEND) != 0;
-	bool is_overwrite =
-		!handle->was_empty && !is_append && in->offset < inode->cached_attributes.stx_size;
-	int error = is_overwrite ? check_destruction(fs->server, handle->command, inode) : 0;
+	bool is_overwrite = !handle->was_empty && !in->is_append && in->offset < inode->status.stx_size;
+	int error = is_overwrite ? check_destruction(fs->server->failed_writes, handle->command, inode) : 0;
 	if (error != 0)
 		return error;
 	open_inode(fs, inode);
@@ -37,21 +43,21 @@ static int write_through_handle(struct filesystem *fs, const struct request *req
 	if (descriptor < 0)
 		return errno;
 	/* As for O_TRUNC in do_open. */
-	if (!handle->is_dirty && inode->is_on_system_mount)
+	if (!handle->is_dirty && inode->remote.is_on_system_mount)
 		report_program_change(fs, inode);
 	handle->is_dirty = true;
 	clear_setid_bits(fs, request);
-	if (!(in->write_flags & FUSE_WRITE_CACHE))
-		error = BLOCKING_CALL(fs, write_all(descriptor, request, written));
-	else if ((error = store_write_back(fs, request, handle)) == 0)
+	if (!in->is_write_back)
+		error = BLOCKING_CALL(fs, write_all(descriptor, in, written));
+	else if ((error = store_write_back(fs, handle, in)) == 0)
 		*written = in->size;
 	refresh_after_write(fs, inode);
 	/* A write-back stores only the changed bytes, so it may have left a gap as it was. */
-	if (!(in->write_flags & FUSE_WRITE_CACHE))
-		record_rewrite(fs->server, handle, (struct byte_range){in->offset, in->offset + *written},
-		               is_append);
+	if (!in->is_write_back)
+		record_rewrite(fs->server->failed_writes, handle,
+		               (struct byte_range){in->offset, in->offset + *written}, in->is_append);
 	/* If another process has appended too, the remote kernel has cached the data at the wrong offset. */
-	if (is_append && inode->cached_attributes.stx_size != in->offset + *written)
+	if (in->is_append && inode->status.stx_size != in->offset + *written)
 		invalidate_inode(fs, inode);
 	return error;
 }
@@ -61,15 +67,15 @@ static int write_through_handle(struct filesystem *fs, const struct request *req
  * response. A write-back from the page cache (FUSE_WRITE_CACHE) gets one, but no program is waiting for it. Only
  * the result of any other write reaches the program.
  */
-int do_write(struct filesystem *fs, struct request *request)
+int do_write(struct filesystem *fs, struct request *request, const struct write_args *in)
 {
-	const struct fuse_write_in *in = request->in;
-	struct handle *handle = find_handle(fs, request->inode, in->fh);
-	if (handle == NULL || in->size > request->payload_length)
+	struct handle *handle = find_handle(fs->handles, request->inode, in->handle);
+	if (handle == NULL)
 		return EBADF;
-	bool is_awaited = !(in->write_flags & (WRITE_BEHIND_FLAG | FUSE_WRITE_CACHE));
+	bool is_awaited = !in->is_acknowledged && !in->is_write_back;
 	size_t written = 0;
-	int error = handle->error != 0 ? handle->error : write_through_handle(fs, request, handle, &written);
+	int error =
+		handle->error != 0 ? handle->error : write_through_handle(fs, request, handle, in, &written);
 	/* As locally, a short write is not an error. The program gets the error if it writes the rest. */
 	if (is_awaited && written > 0)
 		error = 0;
@@ -77,10 +83,10 @@ int do_write(struct filesystem *fs, struct request *request)
 		record_failed_write(fs, handle,
 		                    (struct byte_range){in->offset + written, in->offset + in->size}, error,
 		                    is_awaited);
-	if (in->write_flags & WRITE_BEHIND_FLAG)
+	if (in->is_acknowledged)
 		return NO_RESPONSE;
 	if (is_awaited) {
-		report_to_program(fs->server, handle->command, handle->inode, handle);
+		report_to_program(fs->server->failed_writes, handle->command, handle->inode, handle);
 		update_write_credit(fs, handle->descriptor);
 	}
 	push_attributes(fs, handle->inode);
@@ -89,11 +95,10 @@ int do_write(struct filesystem *fs, struct request *request)
 	return error;
 }
 
-int do_flush(struct filesystem *fs, struct request *request)
+int do_flush(struct filesystem *fs, struct request *request, const struct fuse_flush_in *in)
 {
-	const struct fuse_flush_in *in = request->in;
 	struct inode *inode = request->inode;
-	struct handle *handle = find_handle(fs, inode, in->fh);
+	struct handle *handle = find_handle(fs->handles, inode, in->fh);
 	/* Flush before unlocking, so that on a network filesystem the next owner of the lock sees the data. */
 	if (handle != NULL && handle->is_dirty) {
 		flush_handle(fs, handle);
@@ -104,15 +109,16 @@ int do_flush(struct filesystem *fs, struct request *request)
 	return handle == NULL ? 0 : handle->error;
 }
 
-int do_fallocate(struct filesystem *fs, struct request *request)
+int do_fallocate(struct filesystem *fs, struct request *request, const struct fuse_fallocate_in *in)
 {
-	const struct fuse_fallocate_in *in = request->in;
-	struct handle *handle = find_handle(fs, request->inode, in->fh);
+	struct handle *handle = find_handle(fs->handles, request->inode, in->fh);
 	if (handle == NULL)
 		return EBADF;
 	/* All other modes remove, zero or shift data. */
 	bool is_destructive = (in->mode & ~(uint32_t)FALLOC_FL_KEEP_SIZE) != 0 && !handle->was_empty;
-	int error = is_destructive ? check_destruction(fs->server, handle->command, handle->inode) : 0;
+	int error = is_destructive
+	                    ? check_destruction(fs->server->failed_writes, handle->command, handle->inode)
+	                    : 0;
 	if (error != 0)
 		return error;
 	open_inode(fs, handle->inode);

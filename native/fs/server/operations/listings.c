@@ -5,11 +5,25 @@
  * A listed entry is an ordinary lookup whose response the node holds back, so the usual invalidations cover it. The
  * only new duty is to report each name that appears, because the node takes an unlisted name to be absent.
  */
-#include <dirent.h>
+#include "listings.h"
+
 #include <string.h>
 #include <unistd.h>
 
-#include "request.h"
+#include "file-read.h"
+#include "lookup.h"
+#include "readdir.h"
+#include "server/access/export-policy.h"
+#include "server/cache/watch-budget.h"
+#include "server/cache/watches.h"
+#include "server/coherence/eviction.h"
+#include "server/coherence/remote-changes.h"
+#include "server/coherence/revalidation.h"
+#include "server/inodes/file-status.h"
+#include "server/runtime/output.h"
+#include "server/tree/descriptor-cache.h"
+#include "server/tree/mount-points.h"
+#include "server/tree/open-inode.h"
 
 enum {
 	/* A listing is sent in parts of about this size. */
@@ -37,7 +51,7 @@ static uint8_t current_view(const struct filesystem *fs)
 
 bool is_listed(const struct filesystem *fs, const struct inode *directory)
 {
-	return (directory->listed_views & current_view(fs)) != 0;
+	return (directory->remote.listed_views & current_view(fs)) != 0;
 }
 
 static size_t count_path_components(const struct inode *inode)
@@ -59,10 +73,9 @@ static void send_subtree(struct filesystem *fs, uint32_t command, struct inode *
 		const struct snapshot *names = &queue[i]->listing;
 		for (size_t j = 0; j < names->count && names_left > 0; j += 1) {
 			const struct dentry *entry =
-				dentry_find(&fs->inodes, queue[i], snapshot_name(names, &names->entries[j]));
+				dentry_find(fs->inodes, queue[i], snapshot_name(names, &names->entries[j]));
 			struct inode *child = entry == NULL ? NULL : entry->inode;
-			if (child == NULL || !S_ISDIR(child->cached_attributes.stx_mode) ||
-			    is_listed(fs, child))
+			if (child == NULL || !S_ISDIR(child->status.stx_mode) || is_listed(fs, child))
 				continue;
 			if (!send_listing(fs, child, names_left)) {
 				/* Finding that a directory is too large has a cost too. */
@@ -76,12 +89,11 @@ static void send_subtree(struct filesystem *fs, uint32_t command, struct inode *
 	}
 }
 
-int do_list(struct filesystem *fs, struct request *request)
+int do_list(struct filesystem *fs, struct request *request, const struct list_in *in)
 {
-	const struct list_in *in = request->in;
 	struct inode *directory = request->inode;
 	bool is_new = !is_listed(fs, directory);
-	directory->is_in_directory_cache = true;
+	directory->remote.is_in_directory_cache = true;
 	if (!send_listing(fs, directory, in->names_max) || !is_new)
 		return NO_RESPONSE;
 	report_use(fs, directory, request->command->id);
@@ -93,7 +105,7 @@ int do_list(struct filesystem *fs, struct request *request)
 static void send_part(struct listing_writer *writer, uint32_t flags)
 {
 	writer->header.flags |= flags;
-	send_message(writer->fs->server, MESSAGE_LISTING, &writer->header, sizeof writer->header,
+	send_message(writer->fs->server->output, MESSAGE_LISTING, &writer->header, sizeof writer->header,
 	             buffer_front(&writer->entries), buffer_length(&writer->entries));
 	writer->header.flags &= ~(uint32_t)LISTING_FIRST;
 	buffer_free(&writer->entries);
@@ -106,14 +118,14 @@ static void send_part(struct listing_writer *writer, uint32_t flags)
 static struct inode *lookup_ahead(struct filesystem *fs, struct inode *directory, const char *name,
                                   uint32_t type, struct fuse_entry_out *out)
 {
-	if ((type != DT_REG && !has_spare_watches(fs->server)) ||
-	    is_watched_mount_point(fs, directory, name) || open_inode(fs, directory) != 0 ||
-	    lookup_entry(fs, directory, name, out) != 0)
+	if ((type != DT_REG && !has_spare_watches(fs->server->watch_budget)) ||
+	    is_watched_mount_point(fs->server->mount_points, directory, name) ||
+	    open_inode(fs, directory) != 0 || lookup_entry(fs, directory, name, out) != 0)
 		*out = (struct fuse_entry_out){0};
-	struct inode *inode = inode_find(&fs->inodes, out->nodeid);
+	struct inode *inode = inode_find(fs->inodes, out->nodeid);
 	if (inode == NULL)
 		return NULL;
-	inode->is_in_directory_cache = true;
+	inode->remote.is_in_directory_cache = true;
 	/* Writes that the node has acknowledged may still be on their way. */
 	if (inode->handles != NULL)
 		out->attr_valid = 0;
@@ -131,12 +143,12 @@ static void write_entry(struct listing_writer *writer, const char *name, const s
 	bool is_dot = strcmp(name, ".") == 0 || strcmp(name, "..") == 0;
 	struct inode *inode =
 		is_dot ? NULL : lookup_ahead(fs, writer->directory, name, found->type, &entry.lookup);
-	if (inode != NULL && S_ISLNK(inode->cached_attributes.stx_mode)) {
+	if (inode != NULL && S_ISLNK(inode->status.stx_mode)) {
 		ssize_t length = readlinkat(inode->descriptor, "", target, sizeof target);
 		entry.target_length = length > 0 ? (uint16_t)length : 0;
 	}
 	if (inode != NULL && inode->nlookup == 1 && inode->dentries != NULL && !has_spare_descriptors(fs))
-		inode_close_descriptor(&fs->inodes, &inode->descriptor);
+		inode_close_descriptor(fs->inodes, &inode->descriptor);
 	size_t size = get_listed_entry_size(&entry);
 	struct listed_entry *written = memset(buffer_reserve(&writer->entries, size), 0, size);
 	*written = entry;
@@ -154,7 +166,8 @@ static void write_mount_points(struct listing_writer *writer)
 	const struct mount_point *cursor = NULL;
 	if (open_inode(writer->fs, writer->directory) != 0 || !inode_path(writer->directory, path))
 		return;
-	for (const char *name; (name = next_mount_point_name(writer->fs->server, path, &cursor)) != NULL;)
+	for (const char *name;
+	     (name = next_mount_point_name(writer->fs->server->mount_points, path, &cursor)) != NULL;)
 		if (!snapshot_contains(&writer->directory->listing, name))
 			write_entry(writer, name, &(struct snapshot_entry){0});
 }
@@ -162,7 +175,7 @@ static void write_mount_points(struct listing_writer *writer)
 static bool read_directory(struct filesystem *fs, struct inode *directory, size_t names_max)
 {
 	struct statx status;
-	if (!S_ISDIR(directory->cached_attributes.stx_mode) || directory->mount_point != NULL ||
+	if (!S_ISDIR(directory->status.stx_mode) || directory->mount_point != NULL ||
 	    enter_directory(fs, directory) != 0 || !watch_inode(fs, directory) ||
 	    check_directory_access(fs, directory, S_IROTH) != 0 ||
 	    check_directory_access(fs, directory, S_IXOTH) != 0)
@@ -170,10 +183,10 @@ static bool read_directory(struct filesystem *fs, struct inode *directory, size_
 	/* Without search permission, a missing name gives EACCES, not ENOENT. */
 	if (stat_file(directory->descriptor, ".", &status) != 0 ||
 	    refresh_snapshot(fs, directory, names_max) != 0 ||
-	    !has_room_for_dentries(fs, directory->listing.count))
+	    !has_room_for_dentries(fs->inodes, directory->listing.count))
 		return false;
 	invalidate_if_changed(fs, directory, &status);
-	directory->is_cached_remotely = true;
+	directory->remote.is_cached = true;
 	return true;
 }
 
@@ -191,36 +204,10 @@ bool send_listing(struct filesystem *fs, struct inode *directory, size_t names_m
 		write_entry(&writer, snapshot_name(names, &names->entries[i]), &names->entries[i]);
 	write_mount_points(&writer);
 	send_part(&writer, LISTING_LAST);
-	directory->is_in_directory_cache = true;
-	directory->listed_views |= current_view(fs);
-	directory->listing_changes_left = (uint32_t)names->count + EXTRA_CHANGES_MAX;
+	directory->remote.is_in_directory_cache = true;
+	directory->remote.listed_views |= current_view(fs);
+	directory->remote.listing_changes_left = (uint32_t)names->count + EXTRA_CHANGES_MAX;
 	/* After reading a directory, the kernel requests its atime. */
 	push_attributes(fs, directory);
 	return true;
-}
-
-void report_name_change(struct filesystem *fs, struct inode *directory, const char *name,
-                        enum name_change change)
-{
-	struct dentry *entry = dentry_find(&fs->inodes, directory, name);
-	if (entry != NULL && change == NAME_CREATED_REMOTELY)
-		entry->is_created_remotely = true;
-	if (directory->listed_views == 0)
-		return;
-	struct changed_name message = {directory->nodeid, change};
-	send_message(fs->server, MESSAGE_NAME_CHANGED, &message, sizeof message, name, strlen(name) + 1);
-	fs->server->invalidation_count += change == NAME_CREATED_LOCALLY;
-	/* This bounds the node's memory, and the messages that a busy directory causes while nobody uses it. */
-	if (--directory->listing_changes_left == 0)
-		revoke_listing(fs, directory);
-}
-
-void revoke_listing(struct filesystem *fs, struct inode *directory)
-{
-	if (directory->listed_views == 0)
-		return;
-	directory->listed_views = 0;
-	send_message(fs->server, MESSAGE_LISTING_REVOKED, &directory->nodeid, sizeof directory->nodeid, NULL,
-	             0);
-	fs->server->invalidation_count += 1;
 }

@@ -1,14 +1,26 @@
 /* Handles flock(2) and fcntl(2) locks. Locks are taken on the local node, so they apply across nodes. */
+#include "locks.h"
+
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "server/commands/fence.h"
 #include "memory.h"
 #include "mount-kind.h"
+#include "server/access/export-policy.h"
+#include "server/cache/invalidation.h"
+#include "server/cache/watches.h"
+#include "server/coherence/local-changes.h"
+#include "server/coherence/other-writers.h"
+#include "server/coherence/remote-changes.h"
+#include "server/coherence/writer-checks.h"
+#include "server/commands/fence.h"
+#include "server/inodes/inode-table.h"
+#include "server/state/database-locks.h"
+#include "server/tree/descriptor-cache.h"
+#include "server/tree/open-inode.h"
 
 enum { RETRY_MS = 10 };
 
@@ -45,7 +57,7 @@ struct lock_waiter {
  */
 static int open_for_locks(struct filesystem *fs, struct inode *inode, bool is_flock)
 {
-	bool may_write = S_ISREG(inode->cached_attributes.stx_mode) && open_inode(fs, inode) == 0 &&
+	bool may_write = S_ISREG(inode->status.stx_mode) && open_inode(fs, inode) == 0 &&
 	                 check_write(fs, inode) == 0 &&
 	                 (!is_flock || mount_kind_of_path(proc_fd_path(inode).text) != MOUNT_LOCAL);
 	int descriptor = may_write ? open_file(fs, inode, O_RDWR) : -1;
@@ -65,7 +77,7 @@ static struct lock_owner **find_owner(struct locks *locks, uint64_t nodeid, uint
 static int get_owner_descriptor(struct filesystem *fs, struct inode *inode, const struct lock_waiter *lock)
 {
 	const struct fuse_lk_in *in = &lock->request_body;
-	struct lock_owner **pprev = find_owner(&fs->locks, inode->nodeid, in->owner);
+	struct lock_owner **pprev = find_owner(fs->locks, inode->nodeid, in->owner);
 	if (*pprev != NULL)
 		return (*pprev)->descriptor;
 	int descriptor = open_for_locks(fs, inode, (in->lk_flags & FUSE_LK_FLOCK) != 0);
@@ -81,7 +93,7 @@ static int get_owner_descriptor(struct filesystem *fs, struct inode *inode, cons
 	};
 	lock->command->reference_count += 1;
 	lock->command->lock_count += 1;
-	fs->locks.owner_count += 1;
+	fs->descriptors->lock_count += 1;
 	return descriptor;
 }
 
@@ -126,7 +138,7 @@ static int set_lock(struct filesystem *fs, struct inode *inode, int descriptor,
 	if (error == 0 && fcntl(descriptor, F_OFD_SETLK, &range) < 0)
 		error = errno;
 	if ((uint64_t)range.l_start != in->lk.start || range.l_len == 0)
-		release_unused_gates(&fs->locks);
+		release_unused_gates(fs);
 	return error;
 }
 
@@ -136,7 +148,7 @@ static void invalidate_after_lock(struct filesystem *fs, struct inode *inode)
 	if (!watch_inode(fs, inode))
 		invalidate_inode(fs, inode);
 	handle_local_changes(fs);
-	if (!has_database_gate(&fs->locks, inode))
+	if (!has_database_gate(fs->gates, inode))
 		invalidate_if_being_written(fs, inode);
 }
 
@@ -144,10 +156,10 @@ static void invalidate_after_lock(struct filesystem *fs, struct inode *inode)
 static bool try_lock(struct filesystem *fs, struct lock_waiter *lock)
 {
 	const struct fuse_lk_in *in = &lock->request_body;
-	struct inode *inode = inode_find(&fs->inodes, lock->header.nodeid);
+	struct inode *inode = inode_find(fs->inodes, lock->header.nodeid);
 	bool is_test = lock->header.opcode == FUSE_GETLK;
 	struct fuse_lk_out out = {0};
-	int descriptor = -1, error = inode == NULL ? ESTALE : in->lk.type > F_UNLCK ? EINVAL : 0;
+	int descriptor = -1, error = inode == NULL ? ESTALE : 0;
 	/* After an eviction, a database could not be recognized by its path. */
 	if (error == 0)
 		open_inode(fs, inode);
@@ -167,16 +179,15 @@ static bool try_lock(struct filesystem *fs, struct lock_waiter *lock)
 	return true;
 }
 
-int do_lock(struct filesystem *fs, struct request *request)
+int do_lock(struct filesystem *fs, struct request *request, const struct fuse_lk_in *in)
 {
-	struct lock_waiter lock = {.header = *request->header,
-	                           .request_body = *(const struct fuse_lk_in *)request->in,
-	                           .command = request->command};
+	struct lock_waiter lock = {
+		.header = *request->header, .request_body = *in, .command = request->command};
 	if (try_lock(fs, &lock))
 		return NO_RESPONSE;
-	if (fs->locks.early_interrupt == request->header->unique)
+	if (fs->locks->early_interrupt == request->header->unique)
 		return EINTR;
-	struct lock_waiter **pprev = &fs->locks.waiters;
+	struct lock_waiter **pprev = &fs->locks->waiters;
 	while (*pprev != NULL)
 		pprev = &(*pprev)->next;
 	*pprev = memcpy(allocate(1, sizeof lock), &lock, sizeof lock);
@@ -194,30 +205,28 @@ static void detach_from_command(struct command *command)
 static void remove_owner(struct filesystem *fs, struct lock_owner **pprev)
 {
 	struct lock_owner *owner = *pprev;
-	struct inode *inode = inode_find(&fs->inodes, owner->nodeid);
+	struct inode *inode = inode_find(fs->inodes, owner->nodeid);
 	/* The event of this close must not cost a database its cached pages. */
-	if (inode != NULL && (fcntl(owner->descriptor, F_GETFL) & O_ACCMODE) == O_RDWR) {
-		inode->close_epoch = fs->epoch;
-		record_remote_change(fs, inode);
-	}
+	if (inode != NULL && (fcntl(owner->descriptor, F_GETFL) & O_ACCMODE) == O_RDWR)
+		record_own_close(fs, inode);
 	*pprev = owner->next;
 	close(owner->descriptor);
-	fs->locks.owner_count -= 1;
-	release_unused_gates(&fs->locks);
+	fs->descriptors->lock_count -= 1;
+	release_unused_gates(fs);
 	detach_from_command(owner->command);
 	free(owner);
 }
 
 void drop_locks(struct filesystem *fs, uint64_t nodeid, uint64_t owner)
 {
-	struct lock_owner **pprev = find_owner(&fs->locks, nodeid, owner);
+	struct lock_owner **pprev = find_owner(fs->locks, nodeid, owner);
 	if (*pprev != NULL)
 		remove_owner(fs, pprev);
 }
 
 void drop_handle_locks(struct filesystem *fs, uint64_t handle)
 {
-	struct lock_owner **pprev = &fs->locks.owners;
+	struct lock_owner **pprev = &fs->locks->owners;
 	while (*pprev != NULL)
 		if ((*pprev)->handle == handle)
 			remove_owner(fs, pprev);
@@ -227,7 +236,7 @@ void drop_handle_locks(struct filesystem *fs, uint64_t handle)
 
 void release_fenced_locks(struct filesystem *fs)
 {
-	for (struct lock_owner **pprev = &fs->locks.owners, *owner; (owner = *pprev) != NULL;) {
+	for (struct lock_owner **pprev = &fs->locks->owners, *owner; (owner = *pprev) != NULL;) {
 		enum fence fence = owner->command == NULL ? FENCE_NONE : owner->command->fence;
 		if (fence == FENCE_CLOSING_FILES) {
 			remove_owner(fs, pprev);
@@ -263,27 +272,27 @@ static bool retry_lock(struct filesystem *fs, struct lock_waiter *waiter)
 
 void retry_locks(struct filesystem *fs)
 {
-	struct lock_waiter **pprev = &fs->locks.waiters;
+	struct lock_waiter **pprev = &fs->locks->waiters;
 	while (*pprev != NULL)
 		if (retry_lock(fs, *pprev))
 			remove_waiter(pprev);
 		else
 			pprev = &(*pprev)->next;
-	send_gate_notices(&fs->locks);
+	send_gate_notices(fs);
 }
 
-int lock_retry_timeout_ms(const struct locks *locks)
+int lock_retry_timeout_ms(const struct filesystem *fs)
 {
-	return locks->waiters == NULL ? gate_notice_timeout_ms(locks) : RETRY_MS;
+	return fs->locks->waiters == NULL ? gate_notice_timeout_ms(fs->gates) : RETRY_MS;
 }
 
 void interrupt_lock_request(struct filesystem *fs, uint64_t unique)
 {
-	struct lock_waiter **pprev = &fs->locks.waiters;
+	struct lock_waiter **pprev = &fs->locks->waiters;
 	while (*pprev != NULL && (*pprev)->header.unique != unique)
 		pprev = &(*pprev)->next;
 	if (*pprev == NULL) {
-		fs->locks.early_interrupt = unique;
+		fs->locks->early_interrupt = unique;
 		return;
 	}
 	send_response(fs->server, &(*pprev)->header, EINTR, NULL, 0);

@@ -1,8 +1,22 @@
 /* Handles LOOKUP. Each lookup resolves one name in a directory that the kernel already knows, never a path. */
+#include "lookup.h"
+
 #include <errno.h>
 #include <fcntl.h>
 
-#include "request.h"
+#include "mount-point-requests.h"
+#include "offload.h"
+#include "server/access/export-policy.h"
+#include "server/access/ownership.h"
+#include "server/access/path-access.h"
+#include "server/cache/watch-budget.h"
+#include "server/cache/watches.h"
+#include "server/coherence/eviction.h"
+#include "server/coherence/local-changes.h"
+#include "server/coherence/revalidation.h"
+#include "server/inodes/file-status.h"
+#include "server/tree/mount-crossing.h"
+#include "server/tree/open-inode.h"
 
 /*
  * Points a dentry at `inode`. If the dentry pointed to another inode, also sends an invalidation. The response
@@ -13,18 +27,18 @@
 static void update_dentry(struct filesystem *fs, struct inode *directory, const char *name,
                           struct inode *inode)
 {
-	struct dentry *previous = dentry_find(&fs->inodes, directory, name);
+	struct dentry *previous = dentry_find(fs->inodes, directory, name);
 	if (previous != NULL &&
 	    (previous->mount != NULL || (previous->inode != NULL && previous->inode != inode)))
 		drop_stale_dentry(fs, previous);
-	dentry_set(&fs->inodes, directory, name, inode);
+	dentry_set(fs->inodes, directory, name, inode);
 }
 
 /* Responds with a cacheable negative dentry, because compilers search many directories for each header. */
 static int respond_negative(struct filesystem *fs, struct inode *directory, const char *name,
                             struct fuse_entry_out *out)
 {
-	if (directory->watch < 0)
+	if (directory->watch.id < 0)
 		return ENOENT;
 	update_dentry(fs, directory, name, NULL);
 	*out = (struct fuse_entry_out){.entry_valid = FOREVER_SECONDS};
@@ -39,13 +53,13 @@ static void respond_with_mount(struct filesystem *fs, struct inode *directory, c
                                struct mount *mount, struct fuse_entry_out *out)
 {
 	mount->is_looked_up = true;
-	struct dentry *previous = dentry_find(&fs->inodes, directory, name);
+	struct dentry *previous = dentry_find(fs->inodes, directory, name);
 	if (previous == NULL || previous->mount != mount) {
 		update_dentry(fs, directory, name, NULL);
-		dentry_find(&fs->inodes, directory, name)->mount = mount;
+		dentry_find(fs->inodes, directory, name)->mount = mount;
 	}
 	*out = (struct fuse_entry_out){.nodeid = mount->nodeid,
-	                               .entry_valid = directory->watch >= 0 ? FOREVER_SECONDS : 0};
+	                               .entry_valid = directory->watch.id >= 0 ? FOREVER_SECONDS : 0};
 }
 
 /* Each kernel has its own pipe behind a FIFO, so the node cannot reach whoever has created such a one. */
@@ -58,14 +72,14 @@ int lookup_entry(struct filesystem *fs, struct inode *directory, const char *nam
 {
 	struct statx status;
 	struct mount *mount = NULL;
-	if (!can_add_dentry(fs) && dentry_find(&fs->inodes, directory, name) == NULL)
+	if (!can_add_dentry(fs->inodes) && dentry_find(fs->inodes, directory, name) == NULL)
 		return ENOMEM;
 	/* Watch before reading the status, so that no later change is missed. */
 	bool is_watched = watch_inode(fs, directory);
-	struct mount_point *mount_point = find_mount_point(fs, directory, name, true);
+	struct mount_point *mount_point = find_mount_point(fs->server->mount_points, directory, name, true);
 	int error = mount_point != NULL ? 0 : stat_entry(fs, directory, name, &status, &mount);
 	if (mount_point == NULL && (error != 0 || !S_ISDIR(status.stx_mode)))
-		mount_point = find_mount_point(fs, directory, name, false);
+		mount_point = find_mount_point(fs->server->mount_points, directory, name, false);
 	if (mount_point != NULL) {
 		lookup_mount_point(fs, mount_point, out);
 		return 0;
@@ -80,9 +94,9 @@ int lookup_entry(struct filesystem *fs, struct inode *directory, const char *nam
 		out->attr.rdev = MOUNT_ROOT_RDEV;
 		return 0;
 	}
-	struct inode *inode = inode_find_by_status(&fs->inodes, &status);
+	struct inode *inode = inode_find_by_status(fs->inodes, &status);
 	if (inode == NULL)
-		inode = inode_add(&fs->inodes, 0, &status);
+		inode = inode_add(fs->inodes, 0, &status);
 	inode->nlookup += 1;
 	update_dentry(fs, directory, name, inode);
 	/*
@@ -90,13 +104,13 @@ int lookup_entry(struct filesystem *fs, struct inode *directory, const char *nam
 	 * replaced it.
 	 */
 	bool is_open = open_inode(fs, inode) == 0;
-	if (is_watched && needs_own_watch(inode, &status) && inode->watch < 0)
+	if (is_watched && needs_own_watch(inode, &status) && inode->watch.id < 0)
 		/* Read the status again, because the file may have changed before the watch was added. */
 		is_watched =
 			is_open && watch_inode(fs, inode) && stat_file(inode->descriptor, "", &status) == 0;
 	/* The directory's watch would miss a new hard link elsewhere, and the changes made through it. */
-	if (is_watched && is_open && inode->watch < 0 && can_detect_writers(fs, inode) &&
-	    has_spare_watches(fs->server))
+	if (is_watched && is_open && inode->watch.id < 0 && can_detect_writers(fs, inode) &&
+	    has_spare_watches(fs->server->watch_budget))
 		watch_passively(fs, inode);
 	uint64_t cache_seconds = is_watched ? FOREVER_SECONDS : 0;
 	*out = (struct fuse_entry_out){
@@ -123,8 +137,8 @@ static int trigger_automount(int directory, const char *name)
  */
 static int wait_for_automounter(struct filesystem *fs, struct request *request, const char *name)
 {
-	if (request->task->is_resumed)
-		return request->task->offload_error;
+	if (request->is_resumed)
+		return request->offload_error;
 	if (find_hanging_mount(fs, request->inode, name) != NULL)
 		return 0;
 	int directory = fcntl(request->inode->descriptor, F_DUPFD_CLOEXEC, 0);
@@ -142,18 +156,17 @@ static void notify_about_fifo(struct command *command, const struct inode *inode
 			inode_path(inode, path) ? path : name);
 }
 
-int do_lookup(struct filesystem *fs, struct request *request)
+int do_lookup(struct filesystem *fs, struct request *request, const char *name)
 {
-	const char *name;
-	int error = read_and_check_name(fs, request, request->inode, false, &name);
+	int error = check_entry(fs, request->inode, name, false);
 	if (error == 0 && request->inode->is_autofs)
 		error = wait_for_automounter(fs, request, name);
 	if (error != 0)
 		return error;
 	struct fuse_entry_out *out = init_response(request, sizeof *out);
 	error = lookup_entry(fs, request->inode, name, out);
-	const struct inode *found = error == 0 ? inode_find(&fs->inodes, out->nodeid) : NULL;
-	if (found != NULL && is_foreign_fifo(fs, &found->cached_attributes))
+	const struct inode *found = error == 0 ? inode_find(fs->inodes, out->nodeid) : NULL;
+	if (found != NULL && is_foreign_fifo(fs, &found->status))
 		notify_about_fifo(request->command, found, name);
 	return error;
 }

@@ -2,18 +2,20 @@
  * Runs a slow system call, such as fsync(2), in a thread of its own, so that the worker can serve other requests
  * for the same filesystem meanwhile.
  */
+#include "offload.h"
+
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "memory.h"
-#include "request.h"
+#include "server/tree/descriptor-cache.h"
 
 /* The limit on these threads per filesystem. Further calls run in the worker itself. */
 enum { OFFLOADS_MAX = 64 };
 
 struct offload {
 	struct filesystem *fs;
-	struct task *task;
+	struct request *request;
 	offload_function *call;
 	int descriptor;
 	const char *name;
@@ -22,10 +24,10 @@ struct offload {
 static void *run_offload(void *argument)
 {
 	struct offload *offload = argument;
-	offload->task->offload_error = offload->call(offload->descriptor, offload->name);
-	offload->task->is_resumed = true;
+	offload->request->offload_error = offload->call(offload->descriptor, offload->name);
+	offload->request->is_resumed = true;
 	close(offload->descriptor);
-	post_task(offload->fs, offload->task);
+	post_task(offload->fs, &offload->request->task);
 	free(offload);
 	return NULL;
 }
@@ -34,9 +36,9 @@ int offload_call(struct filesystem *fs, struct request *request, offload_functio
                  const char *name)
 {
 	struct offload *offload = allocate(1, sizeof *offload);
-	*offload = (struct offload){fs, request->task, call, descriptor, name};
-	fs->offload_count += 1;
-	if (fs->offload_count > OFFLOADS_MAX || !start_thread(run_offload, offload))
+	*offload = (struct offload){fs, request, call, descriptor, name};
+	fs->descriptors->offload_count += 1;
+	if (fs->descriptors->offload_count > OFFLOADS_MAX || !start_thread(run_offload, offload))
 		run_offload(offload);
 	return SUSPENDED;
 }

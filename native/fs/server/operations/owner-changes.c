@@ -1,10 +1,15 @@
 /* Sets the owner and mode of new files, handles chown(2), and clears setuid and setgid bits. */
+#include "owner-changes.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "request.h"
+#include "server/inodes/file-status.h"
+#include "server/protocol/id-map.h"
+#include "server/runtime/blocking-call.h"
+#include "server/runtime/output.h"
 #include "wire/xattr-names.h"
 
 /* The argument with which chown(2) leaves an ID as it is. */
@@ -24,13 +29,13 @@ static int change_owner(int descriptor, const char *name, uid_t user, gid_t grou
 
 void chown_to_creator(struct filesystem *fs, const struct request *request, int descriptor, const char *name)
 {
-	struct id_map *ids = &fs->server->identity.ids;
+	struct id_map *ids = fs->server->ids;
 	uint32_t user = request->header->uid, group = request->header->gid;
 	if (ids->own_ids[USER_ID] != 0 || (user == 0 && group == ids->own_ids[GROUP_ID]) ||
 	    !to_local_id(ids, USER_ID, &user) || !to_local_id(ids, GROUP_ID, &group))
 		return;
 	/* In a setgid directory, the file inherits the directory's group. */
-	if (request->inode->cached_attributes.stx_mode & S_ISGID)
+	if (request->inode->status.stx_mode & S_ISGID)
 		group = UNCHANGED;
 	/*
 	 * Ignore a failure, because the file has been created anyway. The filesystem does not store owners, or is
@@ -43,26 +48,25 @@ void chown_to_creator(struct filesystem *fs, const struct request *request, int 
  * Handles a chown to the single UID or GID, which may be meant literally or stand for any other ID. So the file
  * keeps its IDs, and the user is told. A request that would change just one ID fails. Returns 0 or an errno value.
  */
-static int check_ambiguous_chown(struct filesystem *fs, const struct request *request, uint32_t user,
+static int check_ambiguous_chown(struct id_map *ids, const struct request *request, uint32_t user,
                                  uint32_t group)
 {
-	const struct statx *status = &request->inode->cached_attributes;
+	const struct statx *status = &request->inode->status;
 	bool sets_both_ids = user != UNCHANGED && group != UNCHANGED;
 	bool is_change = (user != UNCHANGED && user != status->stx_uid) ||
 	                 (group != UNCHANGED && group != status->stx_gid);
-	bool may_be_change = group != UNCHANGED && fs->server->identity.has_shown_other_group;
+	bool may_be_change = group != UNCHANGED && ids->has_shown_other_group;
 	/* If a file that is being written, or its source, has a substitute, then opening it has caused a notice. */
-	bool is_being_written = request->inode->is_created_remotely && request->inode->handles != NULL;
+	bool is_being_written = request->inode->origin.is_remote && request->inode->handles != NULL;
 	if (is_being_written || (!is_change && !may_be_change))
 		return 0;
 	notify_about_ownership(request, request->inode, "kept the owner and group of");
 	return is_change && !sets_both_ids ? EINVAL : 0;
 }
 
-int set_owner(struct filesystem *fs, const struct request *request)
+int set_owner(struct filesystem *fs, const struct request *request, const struct fuse_setattr_in *in)
 {
-	const struct fuse_setattr_in *in = request->in;
-	struct id_map *ids = &fs->server->identity.ids;
+	struct id_map *ids = fs->server->ids;
 	int descriptor = request->inode->descriptor;
 	uint32_t user = in->valid & FATTR_UID ? in->uid : UNCHANGED;
 	uint32_t group = in->valid & FATTR_GID ? in->gid : UNCHANGED;
@@ -78,8 +82,8 @@ int set_owner(struct filesystem *fs, const struct request *request)
 	    (group != UNCHANGED && !to_local_id(ids, GROUP_ID, &group)))
 		return EINVAL;
 	uint32_t own_user = ids->own_ids[USER_ID];
-	if (is_single_id(ids) && (own_user == 0 || own_user == request->inode->cached_attributes.stx_uid)) {
-		int error = check_ambiguous_chown(fs, request, user, group);
+	if (is_single_id(ids) && (own_user == 0 || own_user == request->inode->status.stx_uid)) {
+		int error = check_ambiguous_chown(fs->server->ids, request, user, group);
 		if (error != 0)
 			return error;
 		/* The call still updates the ctime, and clears the setuid and setgid bits. */
@@ -99,25 +103,13 @@ void notify_about_ownership(const struct request *request, const struct inode *i
 		              command->id, action, inode_path(inode, path) ? path : "a file");
 }
 
-static mode_t get_setid_bits(const struct statx *status)
-{
-	/* Without execute permission for the group, the setgid bit grants nothing. */
-	mode_t bits = status->stx_mode & S_IXGRP ? S_ISUID | S_ISGID : S_ISUID;
-	return S_ISREG(status->stx_mode) ? status->stx_mode & bits : 0;
-}
-
-bool has_setid_bits(const struct statx *status)
-{
-	return get_setid_bits(status) != 0;
-}
-
 void clear_setid_bits(struct filesystem *fs, const struct request *request)
 {
 	char path[PATH_MAX];
 	const struct inode *inode = request->inode;
 	struct statx status;
-	if (fs->server->identity.ids.own_ids[USER_ID] != 0 ||
-	    stat_file(inode->descriptor, "", &status) != 0 || !has_setid_bits(&status))
+	if (fs->server->ids->own_ids[USER_ID] != 0 || stat_file(inode->descriptor, "", &status) != 0 ||
+	    !has_setid_bits(&status))
 		return;
 	/* Locally, a write by root keeps the bits. But a node that could do that could plant a setuid program. */
 	mode_t mode = status.stx_mode & 07777 & ~get_setid_bits(&status);

@@ -3,10 +3,18 @@
  * next run (src/agent/filesystem/session/prefetch-profiles.ts). The node gets only what it could have requested: the
  * listings of a path's directories, and the hashes of a file.
  */
+#include "prefetch.h"
+
 #include <stdio.h>
 #include <string.h>
 
-#include "request.h"
+#include "file-blocks.h"
+#include "listings.h"
+#include "server/coherence/local-changes.h"
+#include "server/inodes/inode-table.h"
+#include "server/tree/descriptor-cache.h"
+#include "server/tree/mounts.h"
+#include "server/tree/open-inode.h"
 
 enum {
 	/* The worker serves requests between slices of this many paths. */
@@ -25,7 +33,7 @@ struct prefetch_item {
 	char path[PATH_MAX];
 };
 
-static task_function run_slice;
+static worker_function run_slice;
 
 static void enqueue(struct filesystem *fs, uint64_t root, const char *path, bool is_system_mount)
 {
@@ -33,24 +41,24 @@ static void enqueue(struct filesystem *fs, uint64_t root, const char *path, bool
 	snprintf(item.path, sizeof item.path, "%s", path);
 	item.size = (uint32_t)(offsetof(struct prefetch_item, path) + strlen(item.path) + 1);
 	pthread_mutex_lock(&fs->server->lock);
-	bool was_idle = !fs->mailbox.is_prefetching;
-	fs->mailbox.is_prefetching = true;
-	buffer_append(&fs->mailbox.prefetch_queue, &item, item.size);
+	bool was_idle = !fs->prefetch->is_running;
+	fs->prefetch->is_running = true;
+	buffer_append(&fs->prefetch->items, &item, item.size);
 	pthread_mutex_unlock(&fs->server->lock);
 	if (was_idle)
-		post_task(fs, create_task(fs->server, run_slice, "", 0));
+		post_call(fs, run_slice, "", 0);
 }
 
 void queue_prefetch(struct server *server, const char *path, bool is_system_mount)
 {
-	enqueue(find_filesystem(server, 0), ROOT_NODEID, path, is_system_mount);
+	enqueue(find_filesystem(server, ROOT_NODEID), ROOT_NODEID, path, is_system_mount);
 }
 
 static bool dequeue(struct filesystem *fs, struct prefetch_item *item)
 {
-	struct buffer *queue = &fs->mailbox.prefetch_queue;
+	struct buffer *queue = &fs->prefetch->items;
 	pthread_mutex_lock(&fs->server->lock);
-	bool has_item = fs->mailbox.is_prefetching = buffer_length(queue) > 0;
+	bool has_item = fs->prefetch->is_running = buffer_length(queue) > 0;
 	if (has_item) {
 		memcpy(item, buffer_front(queue), offsetof(struct prefetch_item, path));
 		memcpy(item, buffer_front(queue), item->size);
@@ -62,12 +70,13 @@ static bool dequeue(struct filesystem *fs, struct prefetch_item *item)
 
 static void prefetch_file(struct filesystem *fs, struct inode *inode)
 {
-	uint64_t size = inode->cached_attributes.stx_size;
-	if (inode->is_read || inode->is_prefetched || size > BUDGET_BYTES - fs->prefetched_bytes)
+	uint64_t size = inode->status.stx_size;
+	if (inode->remote.is_read || inode->prefetch.is_prefetched ||
+	    size > BUDGET_BYTES - fs->prefetch->bytes)
 		return;
-	inode->is_prefetched = true;
-	fs->prefetched_bytes += size;
-	push_file(fs, inode, 0);
+	inode->prefetch.is_prefetched = true;
+	fs->prefetch->bytes += size;
+	push_file(fs, inode);
 }
 
 /* Walks along a path, and lists each directory on the way. The worker of a mounted filesystem walks the rest. */
@@ -76,7 +85,7 @@ static void prefetch_path(struct filesystem *fs, const struct prefetch_item *ite
 	char name[NAME_MAX + 1];
 	const char *rest = item->path;
 	struct inode *inode = get_inode(fs, item->root);
-	while (inode != NULL && S_ISDIR(inode->cached_attributes.stx_mode)) {
+	while (inode != NULL && S_ISDIR(inode->status.stx_mode)) {
 		/* Commands reach even the system directories through the main mount's `/`. */
 		fs->is_system_mount = item->is_system_mount && inode->nodeid != ROOT_NODEID;
 		if (!is_listed(fs, inode) && !send_listing(fs, inode, SMALL_LISTING_NAMES_MAX) &&
@@ -84,7 +93,7 @@ static void prefetch_path(struct filesystem *fs, const struct prefetch_item *ite
 			return;
 		size_t length = *rest == '/' ? strcspn(rest + 1, "/") : 0;
 		snprintf(name, sizeof name, "%.*s", (int)length, length == 0 ? "" : rest + 1);
-		const struct dentry *entry = dentry_find(&fs->inodes, inode, name);
+		const struct dentry *entry = dentry_find(fs->inodes, inode, name);
 		if (entry == NULL)
 			return;
 		rest += 1 + length;
@@ -96,31 +105,19 @@ static void prefetch_path(struct filesystem *fs, const struct prefetch_item *ite
 		prefetch_file(fs, inode);
 }
 
-static void run_slice(struct filesystem *fs, struct task *task)
+static void run_slice(struct filesystem *fs, void *unused)
 {
+	(void)unused;
 	struct prefetch_item item;
-	fs->needs_release = true;
+	fs->descriptors->needs_release = true;
 	handle_local_changes(fs);
 	for (int count = 0; count < SLICE_PATHS; count += 1) {
 		if (!dequeue(fs, &item)) {
-			fs->prefetched_bytes = 0;
-			free_task(fs->server, task);
+			fs->prefetch->bytes = 0;
 			return;
 		}
-		if (!fs->server->policy.is_suspended)
+		if (!fs->server->is_suspended)
 			prefetch_path(fs, &item);
 	}
-	post_task(fs, task);
-}
-
-void report_use(struct filesystem *fs, struct inode *inode, uint32_t command)
-{
-	char path[PATH_MAX + 1];
-	if (inode->is_use_reported || command == 0 || inode->is_created_remotely ||
-	    open_inode(fs, inode) != 0 || !inode_path(inode, path))
-		return;
-	inode->is_use_reported = true;
-	if (S_ISDIR(inode->cached_attributes.stx_mode) && inode->nodeid != ROOT_NODEID)
-		strcat(path, "/");
-	queue_agent_event("used", command, path);
+	post_call(fs, run_slice, "", 0);
 }

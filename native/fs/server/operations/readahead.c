@@ -7,7 +7,9 @@
  * Compilers, git and shell patterns go through a directory in another order. Content would then often be wasted,
  * but hashes are small. So if the node expects to have the content, it gets the hashes of a file's neighbors.
  */
-#include "request.h"
+#include "readahead.h"
+
+#include "file-blocks.h"
 
 enum {
 	WINDOW_FILES_MAX = 256,
@@ -34,9 +36,8 @@ static struct dentry *next_listed(const struct dentry *entry)
 
 static bool is_worth_pushing(const struct inode *inode)
 {
-	return inode != NULL && S_ISREG(inode->cached_attributes.stx_mode) &&
-	       inode->cached_attributes.stx_size > 0 && !(inode->hints & HINT_PRIVATE) &&
-	       !inode->has_cached_content && inode->handles == NULL;
+	return inode != NULL && S_ISREG(inode->status.stx_mode) && inode->status.stx_size > 0 &&
+	       !(inode->remote.hints & HINT_PRIVATE) && !inode->remote.has_content && inode->handles == NULL;
 }
 
 /* Returns true if no unread file comes shortly before this one in listing order. */
@@ -52,24 +53,24 @@ static void push_window(struct filesystem *fs, const struct dentry *entry, uint3
                         enum push_kind kind)
 {
 	struct inode *directory = entry->directory;
-	uint64_t bytes_left = (uint64_t)directory->readahead_window * BYTES_PER_FILE;
+	uint64_t bytes_left = (uint64_t)directory->readahead.window * BYTES_PER_FILE;
 	if (bytes_left > WINDOW_BYTES_MAX)
 		bytes_left = WINDOW_BYTES_MAX;
 	for (unsigned pushed_count = 0; (entry = next_listed(entry)) != NULL;) {
 		struct inode *next = entry->inode;
 		if (!is_worth_pushing(next))
 			continue;
-		uint64_t size = next->cached_attributes.stx_size;
-		if (pushed_count == directory->readahead_window || size > bytes_left ||
+		uint64_t size = next->status.stx_size;
+		if (pushed_count == directory->readahead.window || size > bytes_left ||
 		    !push_small_file(fs, next, command, kind)) {
-			directory->readahead_next = next->nodeid;
+			directory->readahead.next = next->nodeid;
 			return;
 		}
 		bytes_left -= size;
 		pushed_count += 1;
 	}
-	fs->readahead_window = directory->readahead_window > 1 ? directory->readahead_window : 0;
-	fs->readahead_command = command;
+	fs->readahead->window = directory->readahead.window > 1 ? directory->readahead.window : 0;
+	fs->readahead->command = command;
 }
 
 static void push_neighbors(struct filesystem *fs, const struct dentry *entry, uint32_t command)
@@ -81,7 +82,7 @@ static void push_neighbors(struct filesystem *fs, const struct dentry *entry, ui
 		if (*side != NULL)
 			*side = i % 2 == 0 ? next_listed(*side) : (*side)->next;
 		struct inode *inode = *side == NULL ? NULL : (*side)->inode;
-		if (!is_worth_pushing(inode) || inode->cached_attributes.stx_size > NEIGHBOR_BYTES_MAX)
+		if (!is_worth_pushing(inode) || inode->status.stx_size > NEIGHBOR_BYTES_MAX)
 			continue;
 		push_small_file(fs, inode, command, PUSH_HASHES);
 		pushed_count += 1;
@@ -91,19 +92,20 @@ static void push_neighbors(struct filesystem *fs, const struct dentry *entry, ui
 void push_readahead(struct filesystem *fs, const struct inode *inode, uint32_t command, bool has_content)
 {
 	/* Only a file with a watch is pushed. */
-	if (inode->dentries == NULL || inode->watch < 0)
+	if (inode->dentries == NULL || inode->watch.id < 0)
 		return;
 	struct inode *directory = inode->dentries->directory;
-	unsigned window = directory->readahead_next == inode->nodeid ? 4 * directory->readahead_window : 1;
-	if (window == 1 && fs->readahead_window > 0 && fs->readahead_command == command &&
+	unsigned window = directory->readahead.next == inode->nodeid ? 4 * directory->readahead.window : 1;
+	if (window == 1 && fs->readahead->window > 0 && fs->readahead->command == command &&
 	    is_first_unread(inode->dentries))
-		window = fs->readahead_window;
+		window = fs->readahead->window;
 	bool is_sequential = window > 1;
 	if (!is_sequential)
-		fs->readahead_window = 0;
-	directory->readahead_window = window < WINDOW_FILES_MAX ? window : WINDOW_FILES_MAX;
-	directory->readahead_next = 0;
-	if (!is_sequential && !has_content && ++directory->scattered_hit_count >= SCATTERED_HITS_MIN)
+		fs->readahead->window = 0;
+	directory->readahead.window = window < WINDOW_FILES_MAX ? window : WINDOW_FILES_MAX;
+	directory->readahead.next = 0;
+	if (!is_sequential && !has_content &&
+	    ++directory->readahead.scattered_hit_count >= SCATTERED_HITS_MIN)
 		push_neighbors(fs, inode->dentries, command);
 	else
 		push_window(fs, inode->dentries, command, has_content ? PUSH_CONTENT : PUSH_LIKELY_HASHES);

@@ -2,11 +2,16 @@
  * Handles READDIR and READDIRPLUS. Both are served from a snapshot of the directory's listing
  * (directory-snapshot.h). A request for offset 0 refreshes the snapshot.
  */
-#include <dirent.h>
+#include "readdir.h"
+
 #include <errno.h>
 #include <string.h>
 
-#include "request.h"
+#include "lookup.h"
+#include "server/access/export-policy.h"
+#include "server/cache/invalidation.h"
+#include "server/cache/watches.h"
+#include "server/tree/open-inode.h"
 
 int refresh_snapshot(struct filesystem *fs, struct inode *directory, size_t names_max)
 {
@@ -44,26 +49,24 @@ static void write_entry_out(struct filesystem *fs, struct inode *directory, cons
 		*out = (struct fuse_entry_out){0};
 }
 
-int do_readdir(struct filesystem *fs, struct request *request)
+int do_readdir(struct filesystem *fs, struct request *request, const struct fuse_read_in *in)
 {
-	const struct fuse_read_in *in = request->in;
 	struct inode *directory = request->inode;
 	const struct snapshot *listing = &directory->listing;
 	int error = enter_directory(fs, directory);
 	if (error == 0)
 		error = check_directory_access(fs, directory, S_IROTH);
 	/* The kernel caches the listing too. */
-	directory->is_cached_remotely = true;
+	directory->remote.is_cached = true;
 	if (error == 0 && (in->offset == 0 || listing->count == 0))
 		error = refresh_snapshot(fs, directory, SIZE_MAX);
 	if (error != 0)
 		return error;
 	/* The kernel would keep the listing until the mtime differs, but tar and rsync restore that. */
-	if (directory->watch < 0)
+	if (directory->watch.id < 0)
 		record_cached_content(directory);
 	bool has_attributes = request->header->opcode == FUSE_READDIRPLUS;
 	size_t attributes_length = has_attributes ? sizeof(struct fuse_entry_out) : 0;
-	size_t capacity = in->size < DATA_BYTES_MAX ? in->size : DATA_BYTES_MAX;
 	for (size_t index = snapshot_seek(listing, in->offset); index < listing->count; index += 1) {
 		const struct snapshot_entry *listed = &listing->entries[index];
 		const char *name = snapshot_name(listing, listed);
@@ -72,7 +75,7 @@ int do_readdir(struct filesystem *fs, struct request *request)
 		                             .namelen = (uint32_t)strlen(name),
 		                             .type = listed->type};
 		size_t length = attributes_length + FUSE_DIRENT_SIZE(&header);
-		if (length > capacity - request->out_length)
+		if (length > in->size - request->out_length)
 			break;
 		uint8_t *at = memset((uint8_t *)request->out + request->out_length, 0, length);
 		memcpy(at + attributes_length, &header, FUSE_NAME_OFFSET);

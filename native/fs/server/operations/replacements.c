@@ -5,23 +5,28 @@
  * A file replaces another by taking its name: either in one rename, or after the command has renamed the other
  * file to a backup (`sed -i.bak`, vim).
  */
+#include "replacements.h"
+
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "request.h"
+#include "owner-changes.h"
+#include "server/inodes/file-status.h"
+#include "server/protocol/id-map.h"
+#include "server/tree/open-inode.h"
 
 static bool is_new_file(const struct request *request, const struct inode *inode)
 {
-	return inode->identity.is_new && inode->identity.creator == request->command->id;
+	return inode->origin.is_new && inode->origin.creator == request->command->id;
 }
 
 static struct ownership get_ownership(const struct inode *inode)
 {
-	const struct statx *status = &inode->cached_attributes;
+	const struct statx *status = &inode->status;
 	return (struct ownership){status->stx_uid, status->stx_gid, status->stx_mode,
-	                          inode->identity.shown_mode};
+	                          inode->access.shown_mode};
 }
 
 /* Only the root user can keep the owner as well. */
@@ -29,12 +34,12 @@ static void inherit_ownership(struct filesystem *fs, const struct request *reque
                               struct ownership old)
 {
 	struct statx status;
-	inode->identity.is_new = false;
+	inode->origin.is_new = false;
 	if (open_inode(fs, inode) != 0 || stat_file(inode->descriptor, "", &status) != 0) {
 		notify_about_ownership(request, inode, "cannot preserve the group of");
 		return;
 	}
-	uid_t user = fs->server->identity.ids.own_ids[USER_ID] == 0 ? old.user : status.stx_uid;
+	uid_t user = fs->server->ids->own_ids[USER_ID] == 0 ? old.user : status.stx_uid;
 	/* Locally, a plain `mv` would not change the group, so success needs a notice too. */
 	if (user != status.stx_uid || old.group != status.stx_gid) {
 		bool is_kept = fchownat(inode->descriptor, "", user, old.group, AT_EMPTY_PATH) == 0;
@@ -50,7 +55,7 @@ static void inherit_ownership(struct filesystem *fs, const struct request *reque
 static void inherit_from_backup(struct filesystem *fs, const struct request *request, struct inode *inode,
                                 const struct inode *directory, const char *name)
 {
-	struct vacated_names *names = &fs->vacated_names;
+	struct vacated_names *names = fs->vacated_names;
 	for (size_t age = 1; age <= VACATED_NAMES_MAX && age <= names->count; age += 1) {
 		struct vacated_name *each = &names->ring[(names->count - age) % VACATED_NAMES_MAX];
 		if (each->command == request->command->id && each->directory == directory->nodeid &&
@@ -65,21 +70,20 @@ static void inherit_from_backup(struct filesystem *fs, const struct request *req
 void keep_replaced_group(struct filesystem *fs, const struct request *request, struct inode *inode,
                          const struct inode *directory, const char *name, const struct inode *replaced)
 {
-	if (!is_single_id(&fs->server->identity.ids) || !is_new_file(request, inode))
+	if (!is_single_id(fs->server->ids) || !is_new_file(request, inode))
 		return;
 	if (replaced == NULL)
 		inherit_from_backup(fs, request, inode, directory, name);
-	else if (S_ISREG(replaced->cached_attributes.stx_mode))
+	else if (S_ISREG(replaced->status.stx_mode))
 		inherit_ownership(fs, request, inode, get_ownership(replaced));
 }
 
 void record_vacated_name(struct filesystem *fs, const struct request *request, const struct inode *inode,
                          const char *name)
 {
-	if (!is_single_id(&fs->server->identity.ids) || is_new_file(request, inode) ||
-	    !S_ISREG(inode->cached_attributes.stx_mode))
+	if (!is_single_id(fs->server->ids) || is_new_file(request, inode) || !S_ISREG(inode->status.stx_mode))
 		return;
-	struct vacated_name *added = &fs->vacated_names.ring[fs->vacated_names.count++ % VACATED_NAMES_MAX];
+	struct vacated_name *added = &fs->vacated_names->ring[fs->vacated_names->count++ % VACATED_NAMES_MAX];
 	*added = (struct vacated_name){.command = request->command->id,
 	                               .directory = request->inode->nodeid,
 	                               .ownership = get_ownership(inode)};

@@ -2,56 +2,35 @@
  * Handles GETXATTR, LISTXATTR, SETXATTR and REMOVEXATTR. Only `user.*` attributes and POSIX ACLs are exported,
  * because the others hold privileges or security labels of the local node.
  */
+#include "xattrs.h"
+
 #include <errno.h>
 #include <linux/limits.h>
 #include <linux/posix_acl.h>
-#include <string.h>
 #include <sys/xattr.h>
 
+#include "owner-changes.h"
+#include "server/access/export-policy.h"
+#include "server/access/ownership.h"
+#include "server/coherence/remote-changes.h"
+#include "server/inodes/file-status.h"
 #include "server/protocol/acl.h"
-#include "request.h"
+#include "server/runtime/blocking-call.h"
+#include "server/tree/open-inode.h"
 #include "wire/xattr-names.h"
 
 _Static_assert(XATTR_SIZE_MAX <= DATA_BYTES_MAX && XATTR_LIST_MAX <= DATA_BYTES_MAX,
                "a response holds any xattr");
 
-/* Removes the names that the node must not see from a result of listxattr(2). Returns the new length. */
-static size_t filter_names(char *names, size_t length)
+/* Opens the inode, if the attribute is exported. Returns 0 or an errno value. */
+static int open_for_xattr(struct filesystem *fs, struct inode *inode, const char *name)
 {
-	size_t retained = 0;
-	for (size_t at = 0, size; at < length; at += size) {
-		size = strlen(names + at) + 1;
-		if (is_exported_xattr(names + at)) {
-			memmove(names + retained, names + at, size);
-			retained += size;
-		}
-	}
-	return retained;
-}
-
-bool has_exported_xattrs(const char *path)
-{
-	char names[512];
-	ssize_t length = listxattr(path, names, sizeof names);
-	return length < 0 ? errno != EOPNOTSUPP : filter_names(names, (size_t)length) > 0;
-}
-
-/* Reads the attribute's name from the request, and opens the inode. Returns 0 or an errno value. */
-static int read_xattr_name(struct filesystem *fs, struct request *request, const char **name)
-{
-	const uint8_t *end = memchr(request->payload, '\0', request->payload_length);
-	if (end == NULL)
-		return EINVAL;
-	*name = (const char *)request->payload;
-	request->payload_length -= (size_t)(end + 1 - request->payload);
-	request->payload = end + 1;
-	return is_exported_xattr(*name) ? open_inode(fs, request->inode) : EOPNOTSUPP;
+	return is_exported_xattr(name) ? open_inode(fs, inode) : EOPNOTSUPP;
 }
 
 /* Completes a response whose `length` bytes are in the buffer. A request of size 0 asks only for the length. */
-static int respond_with_value(struct request *request, size_t length)
+static int respond_with_value(struct request *request, const struct xattr_args *in, size_t length)
 {
-	const struct fuse_getxattr_in *in = request->in;
 	request->out_length = length;
 	if (in->size != 0)
 		return length > in->size ? ERANGE : 0;
@@ -60,10 +39,10 @@ static int respond_with_value(struct request *request, size_t length)
 	return 0;
 }
 
-int do_getxattr(struct filesystem *fs, struct request *request)
+int do_getxattr(struct filesystem *fs, struct request *request, const struct xattr_args *in)
 {
-	const char *name;
-	int error = read_xattr_name(fs, request, &name);
+	const char *name = in->name;
+	int error = open_for_xattr(fs, request->inode, name);
 	/* An ACL is as public as the mode. Other attributes count as content. */
 	if (error == 0 && !is_acl_xattr(name))
 		error = check_read(fs, request->inode);
@@ -75,11 +54,11 @@ int do_getxattr(struct filesystem *fs, struct request *request)
 		return errno == EOPNOTSUPP && is_acl_xattr(name) ? ENODATA : errno;
 	size_t length = (size_t)result;
 	if (is_acl_xattr(name))
-		error = to_remote_acl(&fs->server->identity.ids, request->out, &length);
-	return error != 0 ? error : respond_with_value(request, length);
+		error = to_remote_acl(fs->server->ids, request->out, &length);
+	return error != 0 ? error : respond_with_value(request, in, length);
 }
 
-int do_listxattr(struct filesystem *fs, struct request *request)
+int do_listxattr(struct filesystem *fs, struct request *request, const struct xattr_args *in)
 {
 	int error = open_inode(fs, request->inode);
 	if (error != 0)
@@ -87,20 +66,18 @@ int do_listxattr(struct filesystem *fs, struct request *request)
 	ssize_t length = listxattr(proc_fd_path(request->inode).text, request->out, XATTR_LIST_MAX);
 	if (length < 0)
 		return errno;
-	return respond_with_value(request, filter_names(request->out, (size_t)length));
+	return respond_with_value(request, in, filter_xattr_names(request->out, (size_t)length));
 }
 
-/* Sets an attribute to the request's payload. Returns 0 or an errno value. */
-static int write_value(struct filesystem *fs, struct request *request, const char *name)
+/* Sets an attribute. Returns 0 or an errno value. */
+static int write_value(struct filesystem *fs, struct request *request, const struct xattr_args *in)
 {
-	const struct setxattr_in *in = request->in;
+	const char *name = in->name;
 	size_t length = in->size;
-	if (length > request->payload_length || length > XATTR_SIZE_MAX)
-		return EINVAL;
 	/* The response has no body, so its buffer is free. */
-	void *value = memcpy(request->out, request->payload, length);
-	int error = is_acl_xattr(name) ? to_local_acl(&fs->server->identity.ids, value, &length) : 0;
-	if (error != 0 && is_single_id(&fs->server->identity.ids))
+	void *value = memcpy(request->out, in->value, length);
+	int error = is_acl_xattr(name) ? to_local_acl(fs->server->ids, value, &length) : 0;
+	if (error != 0 && is_single_id(fs->server->ids))
 		notify_about_ownership(request, request->inode, "cannot set the ACL of");
 	if (error != 0)
 		return error;
@@ -114,7 +91,7 @@ static int write_value(struct filesystem *fs, struct request *request, const cha
  * Checks a new access ACL like the mode that it implies. Programs such as cp set plain modes this way too. An
  * entry for a named user or group counts as access for everyone.
  */
-static int check_acl_change(struct filesystem *fs, const struct request *request)
+static int check_acl_change(struct filesystem *fs, const struct request *request, const struct xattr_args *in)
 {
 	enum { HEADER_BYTES = 4, ENTRY_BYTES = 8 };
 	struct statx status;
@@ -122,9 +99,9 @@ static int check_acl_change(struct filesystem *fs, const struct request *request
 	if (error != 0)
 		return error;
 	mode_t mode = status.stx_mode & 07000;
-	for (size_t at = HEADER_BYTES; at + ENTRY_BYTES <= request->payload_length; at += ENTRY_BYTES) {
-		uint8_t tag = request->payload[at];
-		mode_t permissions = request->payload[at + 2] & 07;
+	for (size_t at = HEADER_BYTES; at + ENTRY_BYTES <= in->size; at += ENTRY_BYTES) {
+		uint8_t tag = in->value[at];
+		mode_t permissions = in->value[at + 2] & 07;
 		if (tag == ACL_GROUP_OBJ || tag == ACL_MASK)
 			mode |= permissions << 3;
 		else if (tag == ACL_OTHER)
@@ -135,19 +112,19 @@ static int check_acl_change(struct filesystem *fs, const struct request *request
 	return check_mode_change(fs, request->inode, mode);
 }
 
-int do_change_xattr(struct filesystem *fs, struct request *request)
+int do_change_xattr(struct filesystem *fs, struct request *request, const struct xattr_args *in)
 {
-	const char *name;
+	const char *name = in->name;
 	struct inode *inode = request->inode;
-	int error = read_xattr_name(fs, request, &name);
+	int error = open_for_xattr(fs, request->inode, name);
 	if (error == 0)
 		error = check_write(fs, inode);
-	if (error == 0 && strcmp(name, ACCESS_ACL_NAME) == 0 && request->header->opcode == FUSE_SETXATTR)
-		error = check_acl_change(fs, request);
+	if (error == 0 && strcmp(name, ACCESS_ACL_NAME) == 0 && in->value != NULL)
+		error = check_acl_change(fs, request, in);
 	if (error != 0)
 		return error;
-	if (request->header->opcode == FUSE_SETXATTR)
-		error = write_value(fs, request, name);
+	if (in->value != NULL)
+		error = write_value(fs, request, in);
 	else
 		error = BLOCKING_CALL(fs, removexattr(proc_fd_path(inode).text, name)) < 0 ? errno : 0;
 	if (error != 0)
@@ -155,7 +132,7 @@ int do_change_xattr(struct filesystem *fs, struct request *request)
 	/* An access ACL includes the mode. */
 	if (strcmp(name, ACCESS_ACL_NAME) == 0)
 		update_access_hints(fs, inode);
-	inode->identity.is_probed = false;
+	inode->access.is_probed = false;
 	refresh_and_push_attributes(fs, inode);
 	return 0;
 }

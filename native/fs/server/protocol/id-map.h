@@ -3,11 +3,11 @@
  * them (struct hello in wire.h). The "local user" is the user who invoked dsh, and as whom the file server runs.
  * After id_map_init, all functions are thread-safe.
  */
-#ifndef DSH_ID_MAP_H
-#define DSH_ID_MAP_H
+#ifndef DSH_SERVER_ID_MAP_H
+#define DSH_SERVER_ID_MAP_H
 
 #include <pthread.h>
-#include <sys/types.h>
+#include <stdatomic.h>
 
 #include "map.h"
 #include "wire/wire.h"
@@ -31,6 +31,8 @@ struct id_map {
 	uint32_t own_ids[2];
 	gid_t *groups;
 	size_t group_count;
+	/* True once the local user's primary group has been shown in place of a supplementary one. */
+	atomic_bool has_shown_other_group;
 	pthread_mutex_t lock;
 	struct substitutes substitutes[2];
 	/* The ACLs that were shown with substitutes, if there is a single ID (acl.c). */

@@ -1,12 +1,14 @@
-/* Runs one worker thread per filesystem, and manages its queue of tasks. */
+/* Queues tasks for workers, and starts their threads on demand. */
+#include "mailbox.h"
+
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
 #include "clock.h"
 #include "diagnostic.h"
-#include "server/commands/fence.h"
 #include "memory.h"
+#include "output.h"
 
 enum {
 	/* A worker that has been idle for this long exits, because a node may see hundreds of mounts. */
@@ -19,38 +21,23 @@ enum {
 	STACK_BYTES = 4 * 1024 * 1024,
 };
 
-struct filesystem *add_filesystem(struct server *server)
+/* The task of post_call. It counts against the server's backlog. */
+struct call {
+	struct task task;
+	worker_function *function;
+	size_t total_bytes;
+	_Alignas(uint64_t) uint8_t argument[];
+};
+
+void init_mailbox(struct mailbox *mailbox, void *(*run_worker)(void *fs))
 {
-	struct filesystem *fs = allocate(1, sizeof *fs);
-	fs->server = server;
-	fs->number = server->filesystem_count;
-	fs->epoch = 1;
-	fs->inodes.last_nodeid = (fs->number << FILESYSTEM_SHIFT) + ROOT_NODEID - 1;
-	fs->mailbox.last = &fs->mailbox.first;
-	pthread_mutex_init(&fs->stand_in_lock, NULL);
+	mailbox->last = &mailbox->first;
+	mailbox->run_worker = run_worker;
 	pthread_condattr_t attributes;
 	pthread_condattr_init(&attributes);
 	pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
-	pthread_cond_init(&fs->mailbox.has_work, &attributes);
+	pthread_cond_init(&mailbox->has_work, &attributes);
 	pthread_condattr_destroy(&attributes);
-	server->filesystems = reallocate(server->filesystems, server->filesystem_count + 1, sizeof fs);
-	server->filesystems[server->filesystem_count++] = fs;
-	return fs;
-}
-
-struct task *create_task(struct server *server, task_function *run, const void *bytes, size_t length)
-{
-	struct task *task = reallocate(NULL, 1, sizeof *task + length);
-	*task = (struct task){.run = run, .length = length};
-	memcpy(task->bytes, bytes, length);
-	server->backlog_bytes += sizeof *task + length;
-	return task;
-}
-
-void free_task(struct server *server, struct task *task)
-{
-	server->backlog_bytes -= sizeof *task + task->length;
-	free(task);
 }
 
 static void link_task(struct mailbox *mailbox, struct task *task)
@@ -62,94 +49,92 @@ static void link_task(struct mailbox *mailbox, struct task *task)
 
 void append_task(struct filesystem *fs, struct task *task)
 {
-	link_task(&fs->mailbox, task);
+	link_task(fs->mailbox, task);
 	wake_worker(fs);
 }
 
 void post_task(struct filesystem *fs, struct task *task)
 {
 	pthread_mutex_lock(&fs->server->lock);
-	link_task(&fs->mailbox, task);
-	bool is_running = fs->mailbox.is_running;
+	link_task(fs->mailbox, task);
+	bool is_running = fs->mailbox->is_running;
 	if (!is_running)
 		wake_worker(fs);
 	pthread_mutex_unlock(&fs->server->lock);
 	/* Signal after unlocking, or the worker would wake up only to wait for the lock. */
 	if (is_running)
-		pthread_cond_signal(&fs->mailbox.has_work);
+		pthread_cond_signal(&fs->mailbox->has_work);
 }
 
-static bool has_work(const struct filesystem *fs)
+static void run_call(struct filesystem *fs, struct task *task)
 {
-	return fs->mailbox.first != NULL || buffer_length(&fs->mailbox.events) > 0 || fs->has_new_fence;
+	struct call *call = (struct call *)task;
+	call->function(fs, call->argument);
+	fs->server->backlog_bytes -= call->total_bytes;
+	free(call);
 }
 
-/*
- * Waits for the next task. Sets `*task` to NULL if there are only events to handle or locks to retry. Returns
- * false if the worker is to exit.
- */
-static bool wait_for_work(struct filesystem *fs, struct task **task)
+void post_call(struct filesystem *fs, worker_function *function, const void *argument, size_t length)
 {
-	struct mailbox *mailbox = &fs->mailbox;
-	int retry_ms = lock_retry_timeout_ms(&fs->locks);
-	int64_t due_ms = now_ms() + (retry_ms < 0 ? IDLE_MS : retry_ms);
+	struct call *call = allocate(1, sizeof *call + length);
+	*call = (struct call){{.run = run_call}, function, sizeof *call + length};
+	memcpy(call->argument, argument, length);
+	fs->server->backlog_bytes += call->total_bytes;
+	post_task(fs, &call->task);
+}
+
+void post_call_to_all(struct server *server, worker_function *function, const void *argument, size_t length)
+{
+	for (struct filesystem *fs = server->filesystems; fs != NULL; fs = fs->next)
+		if (fs->mailbox->is_used)
+			post_call(fs, function, argument, length);
+}
+
+void interrupt_workers(struct server *server)
+{
+	pthread_mutex_lock(&server->lock);
+	for (struct filesystem *fs = server->filesystems; fs != NULL; fs = fs->next) {
+		fs->mailbox->is_interrupted = fs->mailbox->is_used;
+		if (fs->mailbox->is_used)
+			wake_worker(fs);
+	}
+	pthread_mutex_unlock(&server->lock);
+	interrupt_flushes(server->output);
+}
+
+static bool has_work(const struct mailbox *mailbox)
+{
+	return mailbox->first != NULL || mailbox->has_events || mailbox->is_interrupted;
+}
+
+bool wait_for_work(struct filesystem *fs, int timeout_ms, struct task **task)
+{
+	struct mailbox *mailbox = fs->mailbox;
+	int64_t due_ms = now_ms() + (timeout_ms < 0 ? IDLE_MS : timeout_ms);
 	const struct timespec due = {due_ms / 1000, due_ms % 1000 * 1000 * 1000};
 	pthread_mutex_lock(&fs->server->lock);
-	while (!has_work(fs) && pthread_cond_timedwait(&mailbox->has_work, &fs->server->lock, &due) == 0)
+	while (!has_work(fs->mailbox) &&
+	       pthread_cond_timedwait(&mailbox->has_work, &fs->server->lock, &due) == 0)
 		continue;
 	*task = mailbox->first;
-	bool is_running = mailbox->is_running = has_work(fs) || retry_ms >= 0;
+	bool is_running = mailbox->is_running = has_work(fs->mailbox) || timeout_ms >= 0;
 	if (*task != NULL && (mailbox->first = (*task)->next) == NULL)
 		mailbox->last = &mailbox->first;
 	pthread_mutex_unlock(&fs->server->lock);
 	return is_running;
 }
 
-/* During an outage, the send queue may stay congested for hours. A fence cannot wait for that. */
-static void flush_and_fence(struct filesystem *fs)
-{
-	do
-		release_fenced_files(fs);
-	while (!flush_worker_messages(fs->server, &fs->has_new_fence));
-}
-
-static void *run_worker(void *argument)
-{
-	struct filesystem *fs = argument;
-	shrink_descriptor_caches(fs->server);
-	void *response = fs->response = reallocate(NULL, DATA_BYTES_MAX, 1);
-	for (struct task *task; wait_for_work(fs, &task);) {
-		if (task != NULL) {
-			fs->task_start_ms = now_ms();
-			task->run(fs, task);
-			fs->task_start_ms = 0;
-			flush_and_fence(fs);
-		}
-		/*
-		 * Read the events of a remote change at once. That minimizes the window in which a local change
-		 * to the same file could be mistaken for the remote one.
-		 */
-		if (task == NULL || fs->remote_change_epoch == fs->epoch)
-			handle_local_changes(fs);
-		retry_locks(fs);
-		evict_descriptors(fs);
-		flush_and_fence(fs);
-	}
-	free(response);
-	return NULL;
-}
-
 void wake_worker(struct filesystem *fs)
 {
-	if (!atomic_exchange(&fs->is_used, true))
+	if (!atomic_exchange(&fs->mailbox->is_used, true))
 		fs->server->worker_count += 1;
-	if (fs->mailbox.is_running) {
-		pthread_cond_signal(&fs->mailbox.has_work);
-	} else if ((fs->mailbox.is_running = start_thread(run_worker, fs))) {
-		fs->mailbox.start_deadline_ms = 0;
-	} else if (fs->mailbox.start_deadline_ms == 0) {
-		fs->mailbox.start_deadline_ms = now_ms() + START_TIMEOUT_MS;
-	} else if (fs->mailbox.start_deadline_ms <= now_ms()) {
+	if (fs->mailbox->is_running) {
+		pthread_cond_signal(&fs->mailbox->has_work);
+	} else if ((fs->mailbox->is_running = start_thread(fs->mailbox->run_worker, fs))) {
+		fs->mailbox->start_deadline_ms = 0;
+	} else if (fs->mailbox->start_deadline_ms == 0) {
+		fs->mailbox->start_deadline_ms = now_ms() + START_TIMEOUT_MS;
+	} else if (fs->mailbox->start_deadline_ms <= now_ms()) {
 		print_diagnostic(
 			"cannot start a thread on the local node; raise the limit on processes (ulimit -u)");
 		_Exit(1);
@@ -159,22 +144,20 @@ void wake_worker(struct filesystem *fs)
 void retry_worker_starts(struct server *server)
 {
 	pthread_mutex_lock(&server->lock);
-	for (size_t i = 0; i < server->filesystem_count; i += 1)
-		if (server->filesystems[i]->mailbox.start_deadline_ms != 0)
-			wake_worker(server->filesystems[i]);
+	for (struct filesystem *fs = server->filesystems; fs != NULL; fs = fs->next)
+		if (fs->mailbox->start_deadline_ms != 0)
+			wake_worker(fs);
 	pthread_mutex_unlock(&server->lock);
 }
 
 void report_blocked_workers(struct server *server)
 {
-	pthread_mutex_lock(&server->lock);
-	for (uint64_t number = 0; number < server->filesystem_count && !wire_is_congested(&server->wire);
-	     number += 1) {
-		int64_t start_ms = server->filesystems[number]->task_start_ms;
+	for (struct filesystem *fs = server->filesystems; fs != NULL; fs = fs->next) {
+		int64_t start_ms = fs->mailbox->task_start_ms;
 		if (start_ms != 0 && now_ms() - start_ms >= BLOCKED_MS)
-			wire_send(&server->wire, MESSAGE_FILESYSTEM_BLOCKED, &number, sizeof number, NULL, 0);
+			send_unless_congested(server->output, MESSAGE_FILESYSTEM_BLOCKED, &fs->number,
+			                      sizeof fs->number);
 	}
-	pthread_mutex_unlock(&server->lock);
 }
 
 bool start_thread(void *(*run)(void *argument), void *argument)

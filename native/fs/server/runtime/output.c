@@ -1,21 +1,29 @@
 /* Sends messages to the remote node and lines to the agent, from any thread. */
+#include "output.h"
+
 #include <ctype.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <sys/eventfd.h>
-
-#include "server.h"
 
 /* Whether stdout holds more than queued events, which are not worth a wakeup of the agent. */
 static atomic_bool has_unsent_lines;
 
-void send_message(struct server *server, enum message_type type, const void *header, size_t header_length,
+void send_message(struct output *output, enum message_type type, const void *header, size_t header_length,
                   const void *rest, size_t rest_length)
 {
-	pthread_mutex_lock(&server->lock);
-	wire_send(&server->wire, type, header, header_length, rest, rest_length);
-	server->invalidation_count += type == MESSAGE_INVALIDATE;
-	pthread_mutex_unlock(&server->lock);
+	pthread_mutex_lock(&output->lock);
+	wire_send(&output->wire, type, header, header_length, rest, rest_length);
+	output->invalidation_count += type == MESSAGE_INVALIDATE;
+	pthread_mutex_unlock(&output->lock);
+}
+
+void send_unless_congested(struct output *output, enum message_type type, const void *body, size_t length)
+{
+	pthread_mutex_lock(&output->lock);
+	if (!wire_is_congested(&output->wire))
+		wire_send(&output->wire, type, body, length, NULL, 0);
+	pthread_mutex_unlock(&output->lock);
 }
 
 static bool concerns_file(const struct deferred_message *message, const void *nodeid)
@@ -28,61 +36,71 @@ static bool is_block_of_file(const struct deferred_message *message, const void 
 	return message->label.type == MESSAGE_BLOCK && concerns_file(message, nodeid);
 }
 
-void send_content(struct server *server, struct message_label label, const void *header, size_t header_length,
+void send_content(struct output *output, struct message_label label, const void *header, size_t header_length,
                   const void *content, size_t length)
 {
-	struct wire *wire = &server->wire;
-	pthread_mutex_lock(&server->lock);
+	struct wire *wire = &output->wire;
+	pthread_mutex_lock(&output->lock);
 	struct flow *flow = choose_flow(wire, label.command, header_length + length);
 	if (flow != NULL)
 		defer_message(wire, flow, label, header, header_length, content, length);
 	else
 		wire_send(wire, label.type, header, header_length, content, length);
-	pthread_mutex_unlock(&server->lock);
+	pthread_mutex_unlock(&output->lock);
 }
 
-void expedite_content(struct server *server, uint64_t nodeid)
+void expedite_content(struct output *output, uint64_t nodeid)
 {
-	pthread_mutex_lock(&server->lock);
+	pthread_mutex_lock(&output->lock);
 	/* The node would discard the blocks anyway, and there may be many. */
 	for (struct deferred_message *block;
-	     (block = find_deferred_message(&server->wire, is_block_of_file, &nodeid)) != NULL;)
-		cancel_deferred_message(&server->wire, block);
-	struct flow *flow = find_flow_to_follow(&server->wire, concerns_file, &nodeid);
+	     (block = find_deferred_message(&output->wire, is_block_of_file, &nodeid)) != NULL;)
+		cancel_deferred_message(&output->wire, block);
+	struct flow *flow = find_flow_to_follow(&output->wire, concerns_file, &nodeid);
 	if (flow != NULL)
-		expedite_flow(&server->wire, flow);
-	pthread_mutex_unlock(&server->lock);
+		expedite_flow(&output->wire, flow);
+	pthread_mutex_unlock(&output->lock);
 }
 
-bool flush_messages(struct server *server)
+bool flush_messages(struct output *output)
 {
-	pthread_mutex_lock(&server->lock);
-	bool is_connected = wire_flush(&server->wire);
-	if (!wire_is_congested(&server->wire))
-		pthread_cond_broadcast(&server->can_send);
-	pthread_mutex_unlock(&server->lock);
+	pthread_mutex_lock(&output->lock);
+	bool is_connected = wire_flush(&output->wire);
+	if (!wire_is_congested(&output->wire))
+		pthread_cond_broadcast(&output->can_send);
+	pthread_mutex_unlock(&output->lock);
 	return is_connected;
 }
 
 bool flush_worker_messages(struct server *server, const atomic_bool *is_interrupted)
 {
-	pthread_mutex_lock(&server->lock);
-	wire_flush(&server->wire);
+	pthread_mutex_lock(&server->output->lock);
+	wire_flush(&server->output->wire);
 	/* The main thread sends the rest, or finds that the node has disconnected. */
-	if (buffer_length(&server->wire.queued) > 0)
+	if (buffer_length(&server->output->wire.queued) > 0)
 		wake_main_thread(server);
-	while (wire_is_congested(&server->wire) && !*is_interrupted)
-		pthread_cond_wait(&server->can_send, &server->lock);
-	bool can_send = !wire_is_congested(&server->wire);
+	while (wire_is_congested(&server->output->wire) && !*is_interrupted)
+		pthread_cond_wait(&server->output->can_send, &server->output->lock);
+	bool can_send = !wire_is_congested(&server->output->wire);
 	if (can_send)
-		pthread_cond_broadcast(&server->can_send);
-	pthread_mutex_unlock(&server->lock);
+		pthread_cond_broadcast(&server->output->can_send);
+	pthread_mutex_unlock(&server->output->lock);
 	return can_send;
 }
 
-void wake_main_thread(const struct server *server)
+void interrupt_flushes(struct output *output)
 {
-	eventfd_write(server->wakeup, 1);
+	pthread_mutex_lock(&output->lock);
+	pthread_cond_broadcast(&output->can_send);
+	pthread_mutex_unlock(&output->lock);
+}
+
+bool has_queued_messages(struct output *output)
+{
+	pthread_mutex_lock(&output->lock);
+	bool has_messages = buffer_length(&output->wire.queued) > 0;
+	pthread_mutex_unlock(&output->lock);
+	return has_messages;
 }
 
 static void mask_control_characters(char *text)

@@ -1,11 +1,12 @@
 /* Starts the command that connects to `dsh-files mount`, normally `dsh-transport open`. */
+#include "remote-shell.h"
+
 #include <errno.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "diagnostic.h"
-#include "server.h"
 
 int start_remote_shell(char *const argv[])
 {

@@ -59,11 +59,22 @@
 #include <unistd.h>
 
 #include "clock.h"
-#include "server/commands/commands.h"
 #include "diagnostic.h"
-#include "server/commands/fence.h"
-#include "server/commands/journal.h"
+#include "journal-report.h"
 #include "memory.h"
+#include "request-order.h"
+#include "server/access/path-access.h"
+#include "server/access/policy-control.h"
+#include "server/cache/event-queue.h"
+#include "server/coherence/inotify-reader.h"
+#include "server/coherence/writer-checks.h"
+#include "server/commands/fence.h"
+#include "server/operations/prefetch.h"
+#include "server/protocol/id-map.h"
+#include "server/runtime/output.h"
+#include "server/state/failed-writes.h"
+#include "server/tree/descriptor-cache.h"
+#include "server/tree/mount-points.h"
 
 enum {
 	LINE_BYTES_MAX = PATH_MAX + 64,
@@ -117,19 +128,17 @@ static struct barrier *add_barrier(struct control *control, uint32_t id, enum ba
 		kind == BARRIER_CHANGES || kind == BARRIER_FENCE ? NEVER : now_ms() + CLOSE_TIMEOUT_MS;
 	strcpy(barrier->text, text);
 	if (kind == BARRIER_CHANGES) {
-		distribute_events(control->server);
-		barrier->writer_check = start_writer_checks(control->server);
+		barrier->event_count = distribute_events(control->server);
+		barrier->writer_check = ++control->writer_check_count;
+		start_writer_checks(control->server, barrier->writer_check);
 	}
-	pthread_mutex_lock(&control->server->lock);
-	barrier->event_count = control->server->watches.event_count;
-	pthread_mutex_unlock(&control->server->lock);
 	control->server->has_barriers = true;
 	return barrier;
 }
 
-static void send_control(struct server *server, uint32_t id, const char *text)
+static void send_control(struct output *output, uint32_t id, const char *text)
 {
-	send_message(server, MESSAGE_CONTROL, &id, sizeof id, text, strlen(text) + 1);
+	send_message(output, MESSAGE_CONTROL, &id, sizeof id, text, strlen(text) + 1);
 }
 
 /*
@@ -169,7 +178,8 @@ static void await_end(struct control *control, uint32_t id, const char *argument
 {
 	char *rest;
 	struct barrier *barrier = add_barrier(control, id, BARRIER_END, "");
-	barrier->command = acquire_command(control->server, (uint32_t)strtoul(arguments, &rest, 10));
+	barrier->command =
+		acquire_command(control->server->commands, (uint32_t)strtoul(arguments, &rest, 10));
 	if (strcmp(rest, " now") == 0)
 		barrier->deadline_ms = 0;
 }
@@ -177,7 +187,8 @@ static void await_end(struct control *control, uint32_t id, const char *argument
 static void await_fence(struct control *control, uint32_t id, const char *arguments)
 {
 	char *rest;
-	struct command *command = acquire_command(control->server, (uint32_t)strtoul(arguments, &rest, 10));
+	struct command *command =
+		acquire_command(control->server->commands, (uint32_t)strtoul(arguments, &rest, 10));
 	if (command->is_running) {
 		add_barrier(control, id, BARRIER_FENCE, "")->command = command;
 		fence_command(control->server, command, strcmp(rest, " keep") == 0);
@@ -201,19 +212,20 @@ static void on_control_command(struct control *control, char *line)
 	} else if (strcmp(name, "sync-point") == 0) {
 		add_barrier(control, id, BARRIER_CHANGES, "")->is_sync_point = true;
 	} else if (strcmp(name, "begin") == 0) {
-		server->policy.is_suspended = false;
+		server->is_suspended = false;
 		uint32_t command = (uint32_t)strtoul(arguments, &arguments, 10);
-		begin_command(server, command, atoi(arguments), strstr(arguments, " journal") != NULL);
+		begin_command(server->commands, command, atoi(arguments),
+		              strstr(arguments, " journal") != NULL);
 		send_to_agent(id, "%s", "");
 	} else if (strcmp(name, "end") == 0) {
 		await_end(control, id, arguments);
 	} else if (strcmp(name, "drain") == 0) {
 		add_barrier(control, id, BARRIER_DRAIN, "")->command =
-			acquire_command(server, (uint32_t)strtoul(arguments, NULL, 10));
+			acquire_command(server->commands, (uint32_t)strtoul(arguments, NULL, 10));
 	} else if (strcmp(name, "fence") == 0) {
 		await_fence(control, id, arguments);
 	} else if (strcmp(name, "release") == 0) {
-		server->policy.is_suspended = strcmp(arguments, "all") == 0;
+		server->is_suspended = strcmp(arguments, "all") == 0;
 		release_descriptors(server, now_ms() + CLOSE_TIMEOUT_MS);
 		add_barrier(control, id, BARRIER_RELEASE, "");
 	} else if (strcmp(name, "export") == 0) {
@@ -229,10 +241,10 @@ static void on_control_command(struct control *control, char *line)
 	} else if (strcmp(name, "prefetch") == 0 && strchr(arguments, '/') != NULL) {
 		queue_prefetch(server, strchr(arguments, '/'), strncmp(arguments, "system ", 7) == 0);
 	} else if (strcmp(name, "watch-mounts") == 0) {
-		server->is_watching_mounts = true;
+		server->mount_points->is_watching = true;
 		send_to_agent(id, "%s", "");
 	} else if (strcmp(name, "check-unused") == 0) {
-		send_control(server, id, "unused");
+		send_control(server->output, id, "unused");
 	} else {
 		send_to_agent(id, "unknown control command");
 	}
@@ -271,10 +283,20 @@ static bool is_ready(struct server *server, const struct barrier *barrier)
 	return result && are_writers_checked(server, barrier->writer_check);
 }
 
+static void end_command(struct server *server, uint32_t id)
+{
+	struct command *command = remove_command(server->commands, id);
+	if (command == NULL)
+		return;
+	report_lost_writes(server->failed_writes, command);
+	command->is_running = false;
+	release_command(command);
+}
+
 static void complete_barrier(struct control *control, const struct barrier *barrier)
 {
 	struct server *server = control->server;
-	uint64_t invalidation_count = server->invalidation_count;
+	uint64_t invalidation_count = server->output->invalidation_count;
 	/* A refused command may exit before the agent has read the event. */
 	if (barrier->kind == BARRIER_END && barrier->command->is_refused &&
 	    is_fence_complete(barrier->command))
@@ -292,7 +314,7 @@ static void complete_barrier(struct control *control, const struct barrier *barr
 	}
 	uint32_t id = barrier->id | (barrier->is_sync_point ? CONTROL_SYNC_POINT_BIT : 0);
 	control->pending_sync = (struct sync_point){id, invalidation_count};
-	send_control(server, id, barrier->text);
+	send_control(server->output, id, barrier->text);
 	if (barrier->is_sync_point)
 		send_to_agent(barrier->id, "%u", barrier->id);
 }
@@ -345,7 +367,7 @@ bool on_control_result(struct control *control, const struct control_result *res
 	if (result->id != 0)
 		send_to_agent(result->id, "%s", text);
 	else if (result->error == 0)
-		send_to_agent(0, "%u %u", control->remote_pid, control->server->identity.ids.mapped_id_count);
+		send_to_agent(0, "%u %u", control->remote_pid, control->server->ids->mapped_id_count);
 	else
 		print_diagnostic("cannot mount the remote filesystem: %s", text);
 	return result->id != 0 || result->error == 0;

@@ -1,8 +1,9 @@
 /* The file server's side of the control protocol, through which the agent drives it (see control.c). */
-#ifndef DSH_CONTROL_H
-#define DSH_CONTROL_H
+#ifndef DSH_SERVER_CONTROL_H
+#define DSH_SERVER_CONTROL_H
 
 #include "server/runtime/server.h"
+#include "wire/wire.h"
 
 /* The state of the control protocol. It belongs to the main thread. */
 struct control {
@@ -11,6 +12,8 @@ struct control {
 	struct buffer input;
 	/* The control commands that wait for workers, in order of arrival. */
 	struct barrier *barriers;
+	/* The number of the latest check for other writers (writer-checks.h). */
+	uint64_t writer_check_count;
 	/* When the buffered responses must be sent although barriers remain, or 0 if no barrier does. */
 	int64_t flush_deadline_ms;
 	/* The PID of the remote process whose namespaces commands join. */

@@ -1,14 +1,17 @@
 /* Keeps copies of the files that a recipe command replaces, so that an incremental build can be rolled back too. */
+#include "journal-backups.h"
+
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "server/commands/journal.h"
 #include "memory.h"
-
-/* The content of one line for the agent. */
-enum { CHUNK_BYTES = 4000 };
+#include "server/access/ownership.h"
+#include "server/inodes/file-status.h"
+#include "server/inodes/inode-table.h"
+#include "server/runtime/blocking-call.h"
+#include "server/tree/open-inode.h"
 
 /* A new file with the same content, mode, group and mtime must be able to stand for the original. */
 static bool is_restorable(const struct statx *status)
@@ -47,13 +50,13 @@ struct backup *read_backup(struct filesystem *fs, struct journal *journal, const
 {
 	if (!is_restorable(status) || path[0] != '/' || !reserve_backup(journal, status))
 		return NULL;
-	struct inode *inode = inode_find_by_status(&fs->inodes, status);
+	struct inode *inode = inode_find_by_status(fs->inodes, status);
 	if (inode == NULL || open_inode(fs, inode) != 0 || inode->dentries == NULL ||
 	    has_exported_xattrs(proc_fd_path(inode).text))
 		return NULL;
 	struct backup *backup = allocate(1, sizeof *backup + (size_t)status->stx_size);
 	backup->status = *status;
-	backup->directory = inode->dentries->directory->cached_attributes;
+	backup->directory = inode->dentries->directory->status;
 	strcpy(backup->path, path);
 	/* A stand-in may free the inode. */
 	struct fd_path source = proc_fd_path(inode);
@@ -61,20 +64,4 @@ struct backup *read_backup(struct filesystem *fs, struct journal *journal, const
 		return backup;
 	free(backup);
 	return NULL;
-}
-
-void report_backup(uint32_t command, const struct backup *backup)
-{
-	char hex[2 * PATH_BYTES];
-	const struct statx *status = &backup->status;
-	size_t size = (size_t)status->stx_size;
-	send_to_agent(0, "backup %u %llu %llu %o %u %lld %u %s", command,
-	              (unsigned long long)device_of(&backup->directory),
-	              (unsigned long long)backup->directory.stx_ino, status->stx_mode & 0777u,
-	              status->stx_gid, (long long)status->stx_mtime.tv_sec, status->stx_mtime.tv_nsec,
-	              encode_hex(backup->path, strlen(backup->path), hex));
-	for (size_t at = 0; at < size; at += CHUNK_BYTES)
-		send_to_agent(0, "content %u %s", command,
-		              encode_hex(backup->content + at,
-		                         size - at < CHUNK_BYTES ? size - at : CHUNK_BYTES, hex));
 }

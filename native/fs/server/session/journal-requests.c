@@ -2,16 +2,23 @@
  * Records requests in their command's journal. It compares the files that a request addresses before and after the
  * handler has run, so the handlers know nothing about journals.
  */
+#include "journal-requests.h"
+
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
-#include "server/commands/journal.h"
+#include "journal-backups.h"
+#include "server/access/policy-control.h"
+#include "server/inodes/file-status.h"
+#include "server/inodes/inode-table.h"
+#include "server/operations/handlers.h"
+#include "server/tree/open-inode.h"
 
 /* A file that a request addresses. */
 struct operand {
-	/* The file itself if `name` is empty, and otherwise its directory. NULL if the request is malformed. */
+	/* The file itself if `name` is empty, and otherwise its directory. NULL if there is no such file. */
 	struct inode *inode;
 	const char *name;
 	char path[PATH_BYTES];
@@ -31,58 +38,37 @@ struct change {
 	bool is_uncertain;
 };
 
-/* Returns the request's name with this index, or NULL if the handler is going to reject it. */
-static const char *peek_name(const struct request *request, int index)
-{
-	const char *name = (const char *)request->payload, *limit = name + request->payload_length;
-	for (const char *end; (end = memchr(name, '\0', (size_t)(limit - name))) != NULL; name = end + 1)
-		if (index-- == 0)
-			return end > name && end - name <= NAME_MAX && !strchr(name, '/') ? name : NULL;
-	return NULL;
-}
-
 static void set_operand(struct operand *operand, struct inode *inode, const char *name)
 {
-	operand->inode = name == NULL ? NULL : inode;
+	operand->inode = inode;
 	operand->name = name;
 }
 
-static void find_operands(struct filesystem *fs, const struct request *request, struct change *change)
+static void find_operands(struct inode_table *inodes, const struct request *request,
+                          const struct decoded_request *in, struct change *change)
 {
-	const struct fuse_link_in *link = request->in;
-	const struct fuse_rename_in *move = request->in;
-	switch (request->header->opcode) {
+	switch (in->header.opcode) {
 	case FUSE_LINK:
-		set_operand(&change->source, inode_find(&fs->inodes, link->oldnodeid), "");
+		set_operand(&change->source, inode_find(inodes, in->link.oldnodeid), "");
 		/* fall through */
 	case FUSE_CREATE:
 	case FUSE_MKNOD:
 	case FUSE_MKDIR:
 	case FUSE_SYMLINK:
-		set_operand(&change->target, request->inode, peek_name(request, 0));
+		set_operand(&change->target, request->inode, in->name);
 		break;
 	case FUSE_RENAME:
 	case FUSE_RENAME2:
-		set_operand(&change->target, inode_find(&fs->inodes, move->newdir), peek_name(request, 1));
+		set_operand(&change->target, inode_find(inodes, in->rename.new_directory),
+		            in->rename.new_name);
 		/* fall through */
 	case FUSE_UNLINK:
 	case FUSE_RMDIR:
-		set_operand(&change->source, request->inode, peek_name(request, 0));
+		set_operand(&change->source, request->inode, in->name);
 		break;
 	default:
 		set_operand(&change->source, request->inode, "");
 	}
-}
-
-void find_changed_path(struct filesystem *fs, const struct request *request, char *path)
-{
-	struct change change = {0};
-	find_operands(fs, request, &change);
-	const char *name = change.source.inode == request->inode ? change.source.name : change.target.name;
-	if (name != NULL && name[0] != '\0')
-		entry_path(request->inode, name, path);
-	else
-		inode_path(request->inode, path);
 }
 
 /* Reads an operand's status. Returns false if it is unknown whether the file exists. */
@@ -126,20 +112,19 @@ static void expect_size(struct journal *journal, const struct operand *operand, 
 		set_obstacle(journal, "another process has changed %s", operand->path);
 }
 
-static void record_file_change(struct journal *journal, const struct request *request,
+static void record_file_change(struct journal *journal, const struct decoded_request *in,
                                const struct operand *file)
 {
-	const struct fuse_write_in *in = request->in;
 	uint64_t size = file->before.stx_size;
 	expect_own_operand(journal, file);
 	/* A file that is restored in place would keep the attribute. */
-	if (request->header->opcode == FUSE_SETXATTR)
+	if (in->header.opcode == FUSE_SETXATTR)
 		for (const struct backup *each = journal->backups; each != NULL; each = each->next)
 			if (is_same_file(&each->status, &file->before))
 				set_obstacle(journal, "it has changed %s, which it did not create",
 				             file->path);
-	if (request->header->opcode == FUSE_WRITE) {
-		uint64_t end = (in->flags & O_APPEND ? size : in->offset) + in->size;
+	if (in->header.opcode == FUSE_WRITE) {
+		uint64_t end = (in->write.is_append ? size : in->write.offset) + in->write.size;
 		expect_size(journal, file, end > size ? end : size);
 	}
 	update_entries(journal, &file->after);
@@ -164,11 +149,11 @@ static void record_removal(struct journal *journal, const struct operand *operan
 	remove_entry(journal, operand->path);
 }
 
-static void record_rename(struct journal *journal, const struct request *request, const struct change *change)
+static void record_rename(struct journal *journal, const struct decoded_request *in,
+                          const struct change *change)
 {
-	const struct fuse_rename2_in *in = request->in;
 	const struct operand *source = &change->source, *target = &change->target;
-	bool is_exchange = request->header->opcode == FUSE_RENAME2 && (in->flags & RENAME_EXCHANGE) != 0;
+	bool is_exchange = (in->rename.flags & RENAME_EXCHANGE) != 0;
 	/* Renaming one hard link onto another link to the same file changes nothing. */
 	if (target->before.stx_nlink > 0 && is_same_file(&source->before, &target->before))
 		return;
@@ -184,8 +169,8 @@ static void record_rename(struct journal *journal, const struct request *request
 	update_entries(journal, &target->after);
 }
 
-static void record_change(struct journal *journal, const struct request *request, const struct change *change,
-                          int error)
+static void record_change(struct journal *journal, const struct decoded_request *in,
+                          const struct change *change, int error)
 {
 	const struct operand *source = &change->source, *target = &change->target;
 	bool has_source_name = source->inode != NULL && source->name[0] != '\0';
@@ -198,13 +183,13 @@ static void record_change(struct journal *journal, const struct request *request
 	if (change->is_uncertain)
 		set_obstacle(journal, "dsh could not follow one of its changes");
 	else if (is_file_change)
-		record_file_change(journal, request, source);
+		record_file_change(journal, in, source);
 	else if (!has_source_name)
 		record_creation(journal, change);
 	else if (target->inode == NULL)
 		record_removal(journal, source);
 	else
-		record_rename(journal, request, change);
+		record_rename(journal, in, change);
 }
 
 /*
@@ -214,15 +199,14 @@ static void record_change(struct journal *journal, const struct request *request
 static struct inode *open_linked_file(struct filesystem *fs, const struct operand *operand)
 {
 	bool has_other_names = operand->before.stx_nlink > 1 && !S_ISDIR(operand->before.stx_mode);
-	struct inode *inode = has_other_names ? inode_find_by_status(&fs->inodes, &operand->before) : NULL;
+	struct inode *inode = has_other_names ? inode_find_by_status(fs->inodes, &operand->before) : NULL;
 	return inode != NULL && open_inode(fs, inode) == 0 ? inode : NULL;
 }
 
 /* A file that is only written to gets no backup, because it is often a log that other commands append to. */
-static void back_up_operand(struct filesystem *fs, const struct request *request, struct journal *journal,
+static void back_up_operand(struct filesystem *fs, uint32_t opcode, struct journal *journal,
                             struct operand *operand)
 {
-	uint32_t opcode = request->header->opcode;
 	if (opcode == FUSE_OPEN || opcode == FUSE_SETATTR || opcode == FUSE_UNLINK || opcode == FUSE_RENAME ||
 	    opcode == FUSE_RENAME2)
 		operand->backup = read_backup(fs, journal, &operand->before, operand->path);
@@ -240,19 +224,19 @@ static void settle_backup(struct journal *journal, struct backup *backup, int er
 	add_entry(journal, backup->path, &backup->status);
 }
 
-static int observe_change(struct filesystem *fs, struct request *request, request_handler *handler,
+static int observe_change(struct filesystem *fs, struct request *request, struct decoded_request *in,
                           struct journal *journal)
 {
 	struct change change = {0};
 	struct statx linked_status = {0};
-	find_operands(fs, request, &change);
+	find_operands(fs->inodes, request, in, &change);
 	change.is_uncertain = !inspect_operand(fs, &change.source) || !inspect_operand(fs, &change.target);
-	back_up_operand(fs, request, journal, &change.source);
+	back_up_operand(fs, in->header.opcode, journal, &change.source);
 	if (!is_same_file(&change.source.before, &change.target.before))
-		back_up_operand(fs, request, journal, &change.target);
+		back_up_operand(fs, in->header.opcode, journal, &change.target);
 	struct inode *linked =
 		open_linked_file(fs, change.target.inode != NULL ? &change.target : &change.source);
-	int error = handler(fs, request);
+	int error = run_handler(fs, request, in);
 	if (!read_status(fs, &change.source, &change.source.after) ||
 	    !read_status(fs, &change.target, &change.target.after))
 		change.is_uncertain = true;
@@ -262,9 +246,9 @@ static int observe_change(struct filesystem *fs, struct request *request, reques
 	settle_backup(journal, change.source.backup, error);
 	settle_backup(journal, change.target.backup, error);
 	bool is_refused =
-		error == EROFS || ((error == EACCES || error == EPERM) && fs->refusal.action != NULL);
+		error == EROFS || ((error == EACCES || error == EPERM) && fs->refusal->action != NULL);
 	if (!is_refused)
-		record_change(journal, request, &change, error);
+		record_change(journal, in, &change, error);
 	update_entries(journal, &linked_status);
 	pthread_mutex_unlock(&journal->lock);
 	return error;
@@ -273,9 +257,6 @@ static int observe_change(struct filesystem *fs, struct request *request, reques
 /* The kernel writes mapped pages back through any handle of the file, so they may be another command's. */
 static void blame_other_mappers(const struct request *request)
 {
-	const struct fuse_write_in *in = request->in;
-	if (request->header->opcode != FUSE_WRITE || !(in->write_flags & FUSE_WRITE_CACHE))
-		return;
 	for (const struct handle *each = request->inode->handles; each != NULL; each = each->next) {
 		struct journal *journal = each->command->journal;
 		if (each->command == request->command || journal == NULL ||
@@ -287,14 +268,15 @@ static void blame_other_mappers(const struct request *request)
 	}
 }
 
-int run_with_journal(struct filesystem *fs, struct request *request, request_handler *handler)
+int run_with_journal(struct filesystem *fs, struct request *request, struct decoded_request *in)
 {
 	struct journal *journal = request->command->journal;
-	if (!is_change_request(request))
-		return handler(fs, request);
+	if (!(in->traits & REQUEST_CHANGES))
+		return run_handler(fs, request, in);
 	if (request->command->id == 0)
-		fs->server->unattributed_change_count += 1;
-	blame_other_mappers(request);
-	return is_journal_recording(journal) ? observe_change(fs, request, handler, journal)
-	                                     : handler(fs, request);
+		fs->server->commands->unattributed_change_count += 1;
+	if (in->traits & REQUEST_WRITE_BACK)
+		blame_other_mappers(request);
+	return is_journal_recording(journal) ? observe_change(fs, request, in, journal)
+	                                     : run_handler(fs, request, in);
 }

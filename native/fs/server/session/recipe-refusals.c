@@ -9,8 +9,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "server/access/policy-control.h"
 #include "server/commands/fence.h"
-#include "server/commands/journal.h"
+#include "server/runtime/output.h"
+#include "server/tree/open-inode.h"
 
 /* Caches that programs update in passing, and can do without. Python writes NAME.pyc.NUMBER and renames it. */
 static const char *const optional_caches[] = {"*/__pycache__", "*/__pycache__/*.pyc.[0-9]*",
@@ -32,7 +34,7 @@ static bool is_permitted_locally(const struct request *request, bool is_read)
 		return true;
 	/* The owner needs no write permission to change the mode, the times or an ACL. */
 	return errno == EACCES && (opcode == FUSE_SETATTR || opcode == FUSE_SETXATTR) &&
-	       request->inode->cached_attributes.stx_uid == geteuid();
+	       request->inode->status.stx_uid == geteuid();
 }
 
 static void stop_command(struct server *server, struct command *command, const char *action, const char *path)
@@ -50,39 +52,41 @@ static void stop_all_commands(struct server *server, const char *path)
 {
 	struct buffer ids = {0};
 	struct command *each;
-	pthread_mutex_lock(&server->lock);
-	for (size_t cursor = 0; (each = map_next(&server->commands, &cursor)) != NULL;)
+	pthread_mutex_lock(&server->commands->lock);
+	for (size_t cursor = 0; (each = map_next(&server->commands->by_id, &cursor)) != NULL;)
 		buffer_append(&ids, &each->id, sizeof each->id);
-	pthread_mutex_unlock(&server->lock);
+	pthread_mutex_unlock(&server->commands->lock);
 	for (uint32_t id; buffer_length(&ids) > 0; buffer_consume(&ids, sizeof id)) {
 		memcpy(&id, buffer_front(&ids), sizeof id);
-		each = acquire_command(server, id);
+		each = acquire_command(server->commands, id);
 		stop_command(server, each, "change", path);
 		release_command(each);
 	}
 	buffer_free(&ids);
 }
 
-bool stop_refused_recipe(struct filesystem *fs, const struct request *request, int error)
+bool stop_refused_recipe(struct filesystem *fs, const struct request *request,
+                         const struct decoded_request *in, int error)
 {
 	char path[PATH_BYTES];
 	struct command *command = request->command;
-	const struct fuse_write_in *write_in = request->in;
-	const char *action = error == EROFS ? "change" : fs->refusal.action;
+	const char *action = error == EROFS ? "change" : fs->refusal->action;
 	if (!fs->server->is_for_recipes || action == NULL || request->inode == NULL ||
 	    request->inode->mount_point != NULL || open_inode(fs, request->inode) != 0)
 		return false;
-	if (error == EROFS)
-		find_changed_path(fs, request, path);
+	if (error != EROFS)
+		strcpy(path, fs->refusal->path);
+	else if (in->name != NULL && in->header.opcode != FUSE_LOOKUP)
+		entry_path(request->inode, in->name, path);
 	else
-		strcpy(path, fs->refusal.path);
+		inode_path(request->inode, path);
 	bool is_read = strcmp(action, "read") == 0;
 	if (is_optional_cache(request, path) || !is_permitted_locally(request, is_read))
 		return false;
 	/* Many programs merely look for credentials, so a refused read alone is no reason to fail a build. */
 	if (is_read && !is_journal_recording(command->journal))
 		return false;
-	if (request->header->opcode == FUSE_WRITE && write_in->write_flags & FUSE_WRITE_CACHE)
+	if (in->traits & REQUEST_WRITE_BACK)
 		stop_all_commands(fs->server, path);
 	else
 		stop_command(fs->server, command, action, path);

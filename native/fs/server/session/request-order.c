@@ -3,20 +3,17 @@
  * may proceed to unlock, rename or remove a file on one filesystem while its data still waits for another. Such a
  * request first passes through the queue of each filesystem on which its command has acknowledged writes.
  */
+#include "request-order.h"
+
+#include <stdlib.h>
+
+#include "dispatch.h"
 #include "memory.h"
-#include "server/operations/request.h"
 
-static bool is_write_back(const struct fuse_in_header *header)
-{
-	const struct fuse_write_in *in = (const void *)(header + 1);
-	return header->opcode == FUSE_WRITE && header->len >= sizeof *header + sizeof *in &&
-	       in->write_flags & FUSE_WRITE_CACHE;
-}
-
-static bool must_follow_writes(const struct fuse_in_header *header)
+static bool must_follow_writes(const struct decoded_request *in)
 {
 	/* An acknowledged write must not be overtaken by a later read of its own file. */
-	return !is_query(header->opcode) && !is_write_behind(header) && !is_write_back(header);
+	return !is_query(in->header.opcode) && !(in->traits & (REQUEST_WRITE_BEHIND | REQUEST_WRITE_BACK));
 }
 
 static struct pending_writes *get_pending_writes(struct command *command, struct filesystem *fs)
@@ -31,49 +28,76 @@ static struct pending_writes *get_pending_writes(struct command *command, struct
 	return *link;
 }
 
-static task_function pass_on;
+static void finish_request(struct server *server, struct queued_request *request)
+{
+	if (request->counted_in != NULL) {
+		pthread_mutex_lock(&server->lock);
+		bool is_drained = --request->counted_in->count == 0;
+		pthread_mutex_unlock(&server->lock);
+		if (is_drained && server->has_barriers)
+			wake_main_thread(server);
+	}
+	release_command(request->context.command);
+	server->backlog_bytes -= sizeof *request + request->decoded.header.len;
+	free(request);
+}
+
+static void run_request(struct filesystem *fs, struct task *task)
+{
+	struct queued_request *request = (struct queued_request *)task;
+	if (fs->request_count < request->sequence)
+		fs->request_count = request->sequence;
+	if (dispatch_request(fs, &request->context, &request->decoded))
+		finish_request(fs->server, request);
+}
+
+static void pass_on(struct filesystem *fs, struct task *task);
 
 /*
- * Queues the task behind the first of the remaining writes, starting at `each`, or else for its destination. A
- * task that passes through a queue counts as a pending write, so that later requests cannot overtake it.
+ * Queues the request behind the first of the remaining writes, starting at `each`, or else for its destination. A
+ * request that passes through a queue counts as a pending write, so that later requests cannot overtake it.
  */
-static void queue_behind(struct task *task, struct pending_writes *each)
+static void queue_behind(struct queued_request *request, struct pending_writes *each)
 {
-	while (each != NULL && (each->count == 0 || each->fs == task->destination))
+	while (each != NULL && (each->count == 0 || each->fs == request->destination))
 		each = each->next;
-	task->counted_in = each;
-	task->run = each != NULL ? pass_on : dispatch_request;
+	request->counted_in = each;
+	request->context.task.run = each != NULL ? pass_on : run_request;
 	if (each != NULL)
 		each->count += 1;
-	append_task(each != NULL ? each->fs : task->destination, task);
+	append_task(each != NULL ? each->fs : request->destination, &request->context.task);
 }
 
 static void pass_on(struct filesystem *fs, struct task *task)
 {
+	struct queued_request *request = (struct queued_request *)task;
 	pthread_mutex_lock(&fs->server->lock);
-	task->counted_in->count -= 1;
-	queue_behind(task, task->counted_in->next);
+	request->counted_in->count -= 1;
+	queue_behind(request, request->counted_in->next);
 	pthread_mutex_unlock(&fs->server->lock);
 }
 
-void post_request(struct filesystem *fs, struct task *task)
+void post_request(struct filesystem *fs, struct queued_request *request)
 {
-	const struct fuse_in_header *header = (const void *)task->bytes;
-	struct command *command = task->command = acquire_command(fs->server, header->pid & ~DAEMON_BIT);
-	task->destination = fs;
+	const struct fuse_in_header *header = &request->decoded.header;
+	struct command *command = acquire_command(fs->server->commands, header->pid & ~DAEMON_BIT);
+	request->context = (struct request){.task.run = run_request, .command = command, .header = header};
+	fs->server->backlog_bytes += sizeof *request + header->len;
+	request->destination = fs;
 	pthread_mutex_lock(&fs->server->lock);
-	struct pending_writes *earlier = must_follow_writes(header) ? command->pending_writes : NULL;
+	struct pending_writes *earlier =
+		must_follow_writes(&request->decoded) ? command->pending_writes : NULL;
 	while (earlier != NULL && (earlier->count == 0 || earlier->fs == fs))
 		earlier = earlier->next;
 	if (earlier != NULL) {
-		queue_behind(task, earlier);
-	} else if (is_write_behind(header)) {
-		task->counted_in = get_pending_writes(command, fs);
-		task->counted_in->count += 1;
+		queue_behind(request, earlier);
+	} else if (request->decoded.traits & REQUEST_WRITE_BEHIND) {
+		request->counted_in = get_pending_writes(command, fs);
+		request->counted_in->count += 1;
 	}
 	pthread_mutex_unlock(&fs->server->lock);
 	if (earlier == NULL)
-		post_task(fs, task);
+		post_task(fs, &request->context.task);
 }
 
 bool has_pending_writes(struct server *server, const struct command *command)
@@ -84,17 +108,4 @@ bool has_pending_writes(struct server *server, const struct command *command)
 		each = each->next;
 	pthread_mutex_unlock(&server->lock);
 	return each != NULL;
-}
-
-void finish_request(struct server *server, struct task *task)
-{
-	if (task->counted_in != NULL) {
-		pthread_mutex_lock(&server->lock);
-		bool is_drained = --task->counted_in->count == 0;
-		pthread_mutex_unlock(&server->lock);
-		if (is_drained && server->has_barriers)
-			wake_main_thread(server);
-	}
-	release_command(task->command);
-	free_task(server, task);
 }

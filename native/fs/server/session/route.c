@@ -1,116 +1,113 @@
 /* Routes each request to the worker whose filesystem contains the request's inode. Runs in the main thread. */
+#include "route.h"
 
-#include "server/operations/request.h"
+#include <stdlib.h>
+#include <string.h>
 
-struct filesystem *find_filesystem(struct server *server, uint64_t number)
+#include "memory.h"
+#include "request-order.h"
+#include "server/coherence/eviction.h"
+#include "server/coherence/program-changes.h"
+#include "server/operations/file-read.h"
+#include "server/operations/locks.h"
+#include "server/tree/descriptor-cache.h"
+#include "server/tree/open-inode.h"
+
+enum { FORGET_BATCH_MAX = 256 };
+
+/* Forgotten inodes of one filesystem. Only the used part of `entries` is stored. */
+struct forget_batch {
+	size_t count;
+	struct fuse_forget_one entries[FORGET_BATCH_MAX];
+};
+
+static void run_forget(struct filesystem *fs, void *argument)
 {
-	pthread_mutex_lock(&server->lock);
-	struct filesystem *fs = number < server->filesystem_count ? server->filesystems[number] : NULL;
-	pthread_mutex_unlock(&server->lock);
-	return fs;
-}
-
-void post_to_all_filesystems(struct server *server, task_function *run, const void *bytes, size_t length)
-{
-	struct filesystem *fs;
-	for (uint64_t number = 0; (fs = find_filesystem(server, number)) != NULL; number += 1)
-		if (fs->is_used)
-			post_task(fs, create_task(server, run, bytes, length));
-}
-
-static void run_forget(struct filesystem *fs, struct task *task)
-{
-	const struct fuse_forget_one *each = (const void *)task->bytes;
-	for (size_t i = 0; i < task->length / sizeof *each; i += 1) {
-		struct inode *inode = inode_find(&fs->inodes, each[i].nodeid);
+	const struct forget_batch *batch = argument;
+	for (size_t i = 0; i < batch->count; i += 1) {
+		struct inode *inode = inode_find(fs->inodes, batch->entries[i].nodeid);
 		if (inode != NULL)
-			forget_inode(fs, inode, each[i].nlookup);
+			forget_inode(fs, inode, batch->entries[i].nlookup);
 	}
-	free_task(fs->server, task);
 }
 
 /* Posts one task for each run of inodes that are on the same filesystem. */
 static void route_forgets(struct server *server, const struct fuse_forget_one *each, size_t count)
 {
-	for (size_t start = 0, end = 0; start < count; start = end) {
-		uint64_t number = each[start].nodeid >> FILESYSTEM_SHIFT;
-		while (end < count && each[end].nodeid >> FILESYSTEM_SHIFT == number)
-			end += 1;
-		struct filesystem *fs = find_filesystem(server, number);
+	struct forget_batch batch;
+	for (const struct fuse_forget_one *end = each + count; each < end;) {
+		struct filesystem *fs = find_filesystem(server, each->nodeid);
+		batch.count = 0;
+		while (each < end && batch.count < FORGET_BATCH_MAX &&
+		       find_filesystem(server, each->nodeid) == fs)
+			batch.entries[batch.count++] = *each++;
 		if (fs != NULL)
-			post_task(fs, create_task(server, run_forget, each + start,
-			                          (end - start) * sizeof *each));
+			post_call(fs, run_forget, &batch,
+			          offsetof(struct forget_batch, entries) + batch.count * sizeof *each);
 	}
 }
 
-static void run_interrupt(struct filesystem *fs, struct task *task)
+static void run_interrupt(struct filesystem *fs, void *argument)
 {
-	interrupt_lock_request(fs, ((const struct fuse_interrupt_in *)(const void *)task->bytes)->unique);
-	free_task(fs->server, task);
+	const struct fuse_interrupt_in *in = argument;
+	interrupt_lock_request(fs, in->unique);
 }
 
 /* Routes the requests that address no single inode and take no response. Returns false for all others. */
-static bool route_one_way_request(struct server *server, const struct fuse_in_header *header)
+static bool route_one_way_request(struct server *server, const struct decoded_request *in)
 {
-	size_t length = header->len - sizeof *header;
-	const struct fuse_forget_in *single = (const void *)(header + 1);
-	const struct fuse_batch_forget_in *batch = (const void *)(header + 1);
-	const struct fuse_forget_one *each = (const void *)(batch + 1);
-	switch (header->opcode) {
+	switch (in->header.opcode) {
 	case FUSE_FORGET:
-		if (length >= sizeof *single)
-			route_forgets(server, &(struct fuse_forget_one){header->nodeid, single->nlookup}, 1);
+		if (in->error == 0)
+			route_forgets(server,
+			              &(struct fuse_forget_one){in->header.nodeid, in->forget.nlookup}, 1);
 		return true;
 	case FUSE_BATCH_FORGET:
-		if (length >= sizeof *batch && batch->count <= (length - sizeof *batch) / sizeof *each)
-			route_forgets(server, each, batch->count);
+		if (in->error == 0)
+			route_forgets(server, in->batch_forget.entries, in->batch_forget.count);
 		return true;
 	case FUSE_INTERRUPT:
-		if (length >= sizeof(struct fuse_interrupt_in))
-			post_to_all_filesystems(server, run_interrupt, header + 1,
-			                        sizeof(struct fuse_interrupt_in));
+		if (in->error == 0)
+			post_call_to_all(server, run_interrupt, &in->interrupt, sizeof in->interrupt);
 		return true;
 	default:
 		return false;
 	}
 }
 
-bool route_request(struct server *server, const uint8_t *bytes, size_t length)
+bool route_request(struct server *server, uint64_t sequence, const void *bytes, size_t length)
 {
-	const struct fuse_in_header *header = (const void *)bytes;
-	if (length < sizeof *header || header->len != length)
-		return false;
-	server->request_count += 1;
-	if (route_one_way_request(server, header))
-		return true;
-	struct filesystem *fs = find_filesystem(server, header->nodeid >> FILESYSTEM_SHIFT);
+	struct queued_request *request = reallocate(NULL, 1, sizeof *request + length);
+	*request = (struct queued_request){.sequence = sequence};
+	memcpy(request->message, bytes, length);
+	bool is_valid = decode_request(request->message, length, &request->decoded);
+	if (!is_valid || route_one_way_request(server, &request->decoded)) {
+		free(request);
+		return is_valid;
+	}
+	struct filesystem *fs = find_filesystem(server, request->decoded.header.nodeid);
 	/* A worker responds even to a forged nodeid, because workers wait while the send queue is congested. */
-	if (fs == NULL)
-		fs = find_filesystem(server, 0);
-	struct task *task = create_task(server, dispatch_request, bytes, length);
-	task->sequence = server->request_count;
-	post_request(fs, task);
+	post_request(fs != NULL ? fs : find_filesystem(server, ROOT_NODEID), request);
 	return true;
 }
 
-static void run_prefetch_hit(struct filesystem *fs, struct task *task)
+static void run_prefetch_hit(struct filesystem *fs, void *argument)
 {
-	const struct opened_file *opened = (const void *)task->bytes;
-	struct inode *inode = inode_find(&fs->inodes, opened->nodeid);
+	const struct opened_file *opened = argument;
+	struct inode *inode = inode_find(fs->inodes, opened->nodeid);
 	/* With a descriptor, a running program keeps its content when its file is replaced. */
-	fs->needs_release = true;
-	bool is_open = inode != NULL && !fs->server->policy.is_suspended && open_inode(fs, inode) == 0;
+	fs->descriptors->needs_release = true;
+	bool is_open = inode != NULL && !fs->server->is_suspended && open_inode(fs, inode) == 0;
 	/* Otherwise the node either has no content and is about to ask for it, or has asked already. */
-	if (is_open && inode->watch >= 0 && inode->has_cached_content)
+	if (is_open && inode->watch.id >= 0 && inode->remote.has_content)
 		record_read(fs, inode, (uint32_t)opened->command);
 	else if (is_open)
 		record_program_use(fs, inode);
-	free_task(fs->server, task);
 }
 
 void route_prefetch_hit(struct server *server, const struct opened_file *opened)
 {
-	struct filesystem *fs = find_filesystem(server, opened->nodeid >> FILESYSTEM_SHIFT);
+	struct filesystem *fs = find_filesystem(server, opened->nodeid);
 	if (fs != NULL)
-		post_task(fs, create_task(server, run_prefetch_hit, opened, sizeof *opened));
+		post_call(fs, run_prefetch_hit, opened, sizeof *opened);
 }

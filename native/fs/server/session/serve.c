@@ -2,6 +2,8 @@
  * The event loop of `dsh-files serve`, which starts `dsh-files mount` on the remote node, and passes its
  * requests to the workers. This thread never waits for a disk, so a slow disk delays only its own requests.
  */
+#include "serve.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -11,14 +13,35 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#include "server/runtime/bound-sockets.h"
 #include "clock.h"
-#include "server/commands/commands.h"
 #include "control.h"
 #include "descriptors.h"
 #include "diagnostic.h"
-#include "server/runtime/sandbox.h"
+#include "journal-report.h"
+#include "route.h"
+#include "server/access/path-access.h"
+#include "server/access/policy-control.h"
+#include "server/cache/event-queue.h"
+#include "server/cache/watch-budget.h"
+#include "server/cache/watches.h"
+#include "server/coherence/inotify-reader.h"
+#include "server/coherence/lock-response.h"
+#include "server/coherence/program-changes.h"
+#include "server/coherence/stand-in.h"
 #include "server/commands/fence.h"
+#include "server/inodes/file-status.h"
+#include "server/protocol/id-map.h"
+#include "server/runtime/bound-sockets.h"
+#include "server/runtime/mailbox.h"
+#include "server/runtime/output.h"
+#include "server/runtime/remote-shell.h"
+#include "server/runtime/sandbox.h"
+#include "server/state/failed-writes.h"
+#include "server/tree/descriptor-cache.h"
+#include "server/tree/mount-points.h"
+#include "server/tree/mount-table.h"
+#include "server/tree/mounts.h"
+#include "worker.h"
 
 enum {
 	/*
@@ -34,13 +57,40 @@ enum {
 	PERIODIC_WORK_MS = 1000,
 	/* While no process uses the mount, the only work is to leave watches to other servers. */
 	IDLE_PERIODIC_WORK_MS = 5 * 1000,
+	/* How long the exit may wait for fences. */
+	EXIT_TIMEOUT_MS = 1000,
+};
+
+/* For locks that are held only briefly, so that spinning is cheaper than sleeping. */
+#ifdef __GLIBC__
+#define BRIEF_LOCK PTHREAD_ADAPTIVE_MUTEX_INITIALIZER_NP
+#else
+#define BRIEF_LOCK PTHREAD_MUTEX_INITIALIZER
+#endif
+
+/* Static, because workers use it until the process has exited. */
+static struct server shared_state = {
+	.lock = BRIEF_LOCK,
+	.create_filesystem = create_filesystem,
+	.ids = &(struct id_map){0},
+	.output = &(struct output){.lock = BRIEF_LOCK, .can_send = PTHREAD_COND_INITIALIZER},
+	.commands = &(struct command_table){.lock = BRIEF_LOCK},
+	.inotify = &(struct inotify_instance){.descriptor = -1},
+	.watch_budget = &(struct watch_budget){.lock = BRIEF_LOCK},
+	.mounts = &(struct mounts){0},
+	.mount_points = &(struct mount_points){0},
+	.descriptor_limits = &(struct descriptor_limits){0},
+	.policy = &(struct export_policy){.lock = PTHREAD_MUTEX_INITIALIZER},
+	.failed_writes = &(struct failed_writes){.lock = BRIEF_LOCK},
 };
 
 /* The state of the event loop. */
 struct session {
-	struct server server;
+	struct server *server;
 	struct control control;
 	bool has_hello;
+	/* The number of requests received from the remote node. */
+	uint64_t request_count;
 	/* A descriptor for mountinfo, on which poll(2) reports mounts and unmounts. */
 	int mountinfo;
 	int64_t next_periodic_work_ms;
@@ -59,7 +109,7 @@ static bool on_hello(struct session *session, const struct hello *hello, size_t 
 		return false;
 	}
 	session->has_hello = true;
-	id_map_init(&session->server.identity.ids, hello->mapped_id_count);
+	id_map_init(session->server->ids, hello->mapped_id_count);
 	session->control.remote_pid = hello->pid;
 	return true;
 }
@@ -71,14 +121,15 @@ static bool on_message(void *receiver, const struct message *message, const void
 	case MESSAGE_HELLO:
 		return on_hello(session, body, message->length);
 	case MESSAGE_REQUEST:
-		return session->has_hello && route_request(&session->server, body, message->length);
+		return session->has_hello &&
+		       route_request(session->server, ++session->request_count, body, message->length);
 	case MESSAGE_PREFETCH_OPENED:
 		if (message->length != sizeof(struct opened_file))
 			return false;
-		route_prefetch_hit(&session->server, body);
+		route_prefetch_hit(session->server, body);
 		return true;
 	case MESSAGE_PROGRAM_KILLED:
-		return on_program_killed(&session->server, body, message->length);
+		return on_program_killed(session->server, body, message->length);
 	case MESSAGE_CONTROL_RESULT:
 		return message->length == sizeof(struct control_result) &&
 		       on_control_result(&session->control, body);
@@ -89,7 +140,7 @@ static bool on_message(void *receiver, const struct message *message, const void
 
 static bool receive_messages(struct session *session)
 {
-	struct wire *wire = &session->server.wire;
+	struct wire *wire = &session->server->output->wire;
 	return wire_fill(wire) && wire_dispatch(wire, on_message, session);
 }
 
@@ -97,9 +148,9 @@ static void run_periodic_work_if_due(struct session *session)
 {
 	if (now_ms() < session->next_periodic_work_ms)
 		return;
-	session->is_balanced = balance_watches(&session->server);
-	retry_worker_starts(&session->server);
-	report_blocked_workers(&session->server);
+	session->is_balanced = balance_watches(session->server);
+	retry_worker_starts(session->server);
+	report_blocked_workers(session->server);
 	session->next_periodic_work_ms = now_ms() + PERIODIC_WORK_MS;
 }
 
@@ -107,37 +158,30 @@ static void run_periodic_work_if_due(struct session *session)
 static void complete_waits(struct session *session)
 {
 	session->barrier_deadline_ms = complete_barriers(&session->control);
-	if (!send_due_lock_responses(&session->server) && !session->server.has_barriers)
+	if (!send_due_lock_responses(session->server) && !session->server->has_barriers)
 		return;
-	int64_t check_ms = start_stand_ins(&session->server);
+	int64_t check_ms = start_stand_ins(session->server);
 	session->barrier_deadline_ms = MIN(session->barrier_deadline_ms, check_ms);
-}
-
-static bool has_queued_messages(struct server *server)
-{
-	pthread_mutex_lock(&server->lock);
-	bool has_messages = buffer_length(&server->wire.queued) > 0;
-	pthread_mutex_unlock(&server->lock);
-	return has_messages;
 }
 
 static bool poll_once(struct session *session)
 {
 	enum { FROM_AGENT, FROM_NODE, TO_NODE, INOTIFY, MOUNT_TABLE, WAKEUP, COUNT };
-	struct server *server = &session->server;
+	struct server *server = session->server;
 	int batch_ms = ms_until(session->next_event_batch_ms);
 	struct pollfd watched[COUNT] = {
 		[FROM_AGENT] = {.fd = STDIN_FILENO, .events = POLLIN},
-		[FROM_NODE] = {.fd = server->backlog_bytes < BACKLOG_BYTES_MAX ? server->wire.input : -1,
+		[FROM_NODE] = {.fd = server->backlog_bytes < BACKLOG_BYTES_MAX ? server->output->wire.input
+	                                                                       : -1,
 	                       .events = POLLIN},
-		[TO_NODE] = {.fd = has_queued_messages(server) ? server->wire.output : -1, .events = POLLOUT},
-		[INOTIFY] = {.fd = batch_ms == 0 ? server->watches.inotify : -1, .events = POLLIN},
+		[TO_NODE] = {.fd = has_queued_messages(server->output) ? server->output->wire.output : -1,
+	                     .events = POLLOUT},
+		[INOTIFY] = {.fd = batch_ms == 0 ? server->inotify->descriptor : -1, .events = POLLIN},
 		[MOUNT_TABLE] = {.fd = session->mountinfo, .events = POLLPRI},
 		[WAKEUP] = {.fd = server->wakeup, .events = POLLIN},
 	};
-	int idle_delay_ms = server->policy.is_suspended && session->is_balanced
-	                            ? IDLE_PERIODIC_WORK_MS - PERIODIC_WORK_MS
-	                            : 0;
+	int idle_delay_ms =
+		server->is_suspended && session->is_balanced ? IDLE_PERIODIC_WORK_MS - PERIODIC_WORK_MS : 0;
 	int wait_ms = min_timeout_ms(ms_until(session->next_periodic_work_ms + idle_delay_ms),
 	                             ms_until(session->barrier_deadline_ms));
 	if (poll(watched, COUNT, min_timeout_ms(wait_ms, batch_ms == 0 ? -1 : batch_ms)) < 0)
@@ -156,44 +200,53 @@ static bool poll_once(struct session *session)
 		return false;
 	complete_waits(session);
 	run_periodic_work_if_due(session);
-	return flush_messages(server);
+	return flush_messages(server->output);
 }
 
 /* Sets up the state that all threads share. Returns 0 or an errno value. */
 static int init_server(struct server *server, int shell_socket, const char *home)
 {
 	set_nonblocking(shell_socket);
-	server->wire = (struct wire){.input = shell_socket, .output = shell_socket};
-	server->descriptors_max = raise_descriptor_limit();
+	server->output->wire = (struct wire){.input = shell_socket, .output = shell_socket};
+	server->descriptor_limits->count_max = raise_descriptor_limit();
 	server->wakeup = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	if (server->wakeup < 0)
 		return errno;
-	begin_command(server, 0, 0, false);
-	init_watches(server);
+	begin_command(server->commands, 0, 0, false);
+	init_watch_budget(server->watch_budget);
+	balance_watches(server);
 	change_rule(server, RULE_WORKING, home, true);
-	stat_file(AT_FDCWD, home, &server->home_status);
+	stat_file(AT_FDCWD, home, &server->descriptor_limits->home_status);
 	read_mount_table(server);
 	add_default_mount_points(server);
 	return add_root_mount(server);
 }
 
+/* Fences all running commands and waits briefly, so that the agent learns their open files and journals before this process exits. */
+static void fence_all_commands(struct server *server)
+{
+	int64_t deadline_ms = now_ms() + EXIT_TIMEOUT_MS;
+	struct pollfd wakeup = {.fd = server->wakeup, .events = POLLIN};
+	struct command *each;
+	/* Only the main thread changes the table of commands. */
+	for (size_t cursor = 0; (each = map_next(&server->commands->by_id, &cursor)) != NULL;)
+		if (each->is_running)
+			fence_command(server, each, false);
+	for (size_t cursor = 0; (each = map_next(&server->commands->by_id, &cursor)) != NULL;)
+		while (each->is_running && !is_fence_complete(each) &&
+		       poll(&wakeup, 1, ms_until(deadline_ms)) > 0)
+			eventfd_read(server->wakeup, &(eventfd_t){0});
+	for (size_t cursor = 0; (each = map_next(&server->commands->by_id, &cursor)) != NULL;)
+		if (is_fence_complete(each))
+			report_journal(server, each);
+}
+
 int run_server(char *const argv[], bool is_for_recipes)
 {
-	/* Static, because workers use the server until the process has exited. */
-	static struct session session = {
-#ifdef __GLIBC__
-		/* The lock is held only briefly, so spinning is cheaper than sleeping. */
-		.server.lock = PTHREAD_ADAPTIVE_MUTEX_INITIALIZER_NP,
-#else
-		.server.lock = PTHREAD_MUTEX_INITIALIZER,
-#endif
-		.server.can_send = PTHREAD_COND_INITIALIZER,
-		.server.policy.lock = PTHREAD_MUTEX_INITIALIZER,
-		.control.server = &session.server,
-		.barrier_deadline_ms = NEVER,
-	};
+	struct session session = {
+		.server = &shared_state, .control.server = &shared_state, .barrier_deadline_ms = NEVER};
 	signal(SIGPIPE, SIG_IGN);
-	session.server.is_for_recipes = is_for_recipes;
+	session.server->is_for_recipes = is_for_recipes;
 	session.mountinfo = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC);
 	bound_sockets_init();
 	int shell_socket = start_remote_shell(argv + 1);
@@ -204,7 +257,7 @@ int run_server(char *const argv[], bool is_for_recipes)
 	signal(SIGIO, SIG_IGN);
 	/* A write beyond RLIMIT_FSIZE must fail only its own command. */
 	signal(SIGXFSZ, SIG_IGN);
-	int error = shell_socket < 0 ? errno : init_server(&session.server, shell_socket, argv[0]);
+	int error = shell_socket < 0 ? errno : init_server(session.server, shell_socket, argv[0]);
 	if (error != 0) {
 		print_diagnostic("cannot serve files: %s", strerror(error));
 		return 1;
@@ -212,7 +265,7 @@ int run_server(char *const argv[], bool is_for_recipes)
 	enter_sandbox();
 	while (poll_once(&session))
 		continue;
-	fence_all_commands(&session.server);
+	fence_all_commands(session.server);
 	/* Skip cleanup, because the kernel frees everything faster. */
 	_exit(0);
 }

@@ -6,15 +6,19 @@
  * For its node, the file server holds that byte exclusively, as a "gate". That keeps out other nodes and local
  * processes alike. The node's own locks on the byte are moved to another offset, where they meet only each other.
  */
+#include "database-locks.h"
+
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "clock.h"
 #include "memory.h"
-#include "server/operations/request.h"
+#include "server/cache/invalidation.h"
+#include "server/coherence/other-writers.h"
+#include "server/inodes/inode-table.h"
+#include "server/tree/descriptor-cache.h"
 
 enum {
 	/* Shorter waits get no message. */
@@ -50,9 +54,9 @@ struct gate {
 	char database[];
 };
 
-static struct gate *find_gate(const struct locks *locks, const struct inode *inode)
+static struct gate *find_gate(const struct gates *gates, const struct inode *inode)
 {
-	struct gate *gate = locks->gates;
+	struct gate *gate = gates->first;
 	while (gate != NULL && gate->nodeid != inode->nodeid)
 		gate = gate->next;
 	return gate;
@@ -88,8 +92,7 @@ static void invalidate_database(struct filesystem *fs, struct inode *inode)
 	invalidate_inode(fs, inode);
 	const struct dentry *first = inode->dentries == NULL ? NULL : inode->dentries->directory->children;
 	for (const struct dentry *each = first; each != NULL; each = each->next)
-		if (each->inode != NULL && each->inode->watch < 0 &&
-		    S_ISREG(each->inode->cached_attributes.stx_mode))
+		if (each->inode != NULL && each->inode->watch.id < 0 && S_ISREG(each->inode->status.stx_mode))
 			invalidate_inode(fs, each->inode);
 }
 
@@ -105,10 +108,11 @@ static int add_gate(struct filesystem *fs, struct inode *inode, off_t byte, cons
 		return error;
 	}
 	struct gate *gate = allocate(1, sizeof *gate + strlen(database) + 1);
-	*gate = (struct gate){fs->locks.gates, inode->nodeid, byte, descriptor, NULL, 0};
+	*gate = (struct gate){fs->gates->first, inode->nodeid, byte, descriptor, NULL, 0};
 	strcpy(gate->database, database);
-	fs->locks.gates = gate;
-	fs->locks.owner_count += 1;
+	fs->gates->first = gate;
+	fs->descriptors->lock_count += 1;
+	inode->watch.is_opened_by_other = false;
 	invalidate_database(fs, inode);
 	return 0;
 }
@@ -117,7 +121,7 @@ int pass_database_gate(struct filesystem *fs, struct inode *inode, int descripto
                        struct command *command)
 {
 	char database[PATH_MAX];
-	struct gate *gate = find_gate(&fs->locks, inode);
+	struct gate *gate = find_gate(fs->gates, inode);
 	if (range->l_len != 1 || (gate != NULL && range->l_start != gate->attach_byte))
 		return 0;
 	if (gate == NULL) {
@@ -127,7 +131,7 @@ int pass_database_gate(struct filesystem *fs, struct inode *inode, int descripto
 		if (error != 0 || command == NULL ||
 		    (error = add_gate(fs, inode, range->l_start, database)) != 0)
 			return error;
-		gate = fs->locks.gates;
+		gate = fs->gates->first;
 	}
 	range->l_start = moved_byte;
 	if (command != NULL) {
@@ -138,24 +142,24 @@ int pass_database_gate(struct filesystem *fs, struct inode *inode, int descripto
 	return 0;
 }
 
-void release_unused_gates(struct locks *locks)
+void release_unused_gates(struct filesystem *fs)
 {
-	for (struct gate **link = &locks->gates, *gate; (gate = *link) != NULL;) {
+	for (struct gate **link = &fs->gates->first, *gate; (gate = *link) != NULL;) {
 		if (test_byte(gate->descriptor, moved_byte) != 0) {
 			link = &gate->next;
 			continue;
 		}
 		*link = gate->next;
 		close(gate->descriptor);
-		locks->owner_count -= 1;
+		fs->descriptors->lock_count -= 1;
 		release_command(gate->command);
 		free(gate);
 	}
 }
 
-bool has_database_gate(const struct locks *locks, const struct inode *inode)
+bool has_database_gate(const struct gates *gates, const struct inode *inode)
 {
-	return find_gate(locks, inode) != NULL;
+	return find_gate(gates, inode) != NULL;
 }
 
 bool keep_waiting_for_gate(struct gate_wait *wait, const struct inode *inode, off_t byte,
@@ -184,25 +188,21 @@ bool keep_waiting_for_gate(struct gate_wait *wait, const struct inode *inode, of
 	return !is_over;
 }
 
-void record_database_contention(struct locks *locks, const struct inode *inode)
-{
-	struct gate *gate = find_gate(locks, inode);
-	if (gate != NULL && gate->notice_ms == 0)
-		gate->notice_ms = now_ms() + NOTICE_DELAY_MS;
-}
-
-int gate_notice_timeout_ms(const struct locks *locks)
+int gate_notice_timeout_ms(const struct gates *gates)
 {
 	int timeout_ms = -1;
-	for (const struct gate *gate = locks->gates; gate != NULL; gate = gate->next)
+	for (const struct gate *gate = gates->first; gate != NULL; gate = gate->next)
 		if (gate->notice_ms != 0)
 			timeout_ms = min_timeout_ms(timeout_ms, ms_until(gate->notice_ms));
 	return timeout_ms;
 }
 
-void send_gate_notices(struct locks *locks)
+void send_gate_notices(struct filesystem *fs)
 {
-	for (struct gate *gate = locks->gates; gate != NULL; gate = gate->next) {
+	for (struct gate *gate = fs->gates->first; gate != NULL; gate = gate->next) {
+		const struct inode *inode = inode_find(fs->inodes, gate->nodeid);
+		if (gate->notice_ms == 0 && inode != NULL && inode->watch.is_opened_by_other)
+			gate->notice_ms = now_ms() + NOTICE_DELAY_MS;
 		if (gate->notice_ms == 0 || gate->notice_ms > now_ms())
 			continue;
 		gate->notice_ms = NEVER;

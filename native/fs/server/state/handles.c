@@ -1,45 +1,42 @@
-/* Manages the handles of files that are open for writing, and the remote node's credit for write-behind. */
+/* Adds, flushes, evicts and removes handles. */
 #include "handles.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
-#include "clock.h"
+#include "failed-writes.h"
 #include "memory.h"
+#include "server/cache/invalidation.h"
+#include "server/coherence/eviction.h"
+#include "server/coherence/other-writers.h"
+#include "server/coherence/remote-changes.h"
+#include "server/tree/descriptor-cache.h"
+#include "server/tree/open-inode.h"
+#include "write-credit.h"
 
-enum {
-	/* Enough to fill a fast link with a long round trip. */
-	CREDIT_BYTES_MAX = 8 * 1024 * 1024,
-	/* Below this, the disk counts as full. */
-	CREDIT_BYTES_MIN = 256 * 1024,
-	/* One handle gets this fraction of the free space, because others may be writing too. */
-	CREDIT_DIVISOR = 16,
-	/* After a failure that the free space did not predict, such as EDQUOT, writes wait for this long. */
-	CREDIT_SUSPENSION_MS = 10 * 1000,
-	REPORTED_FILES_MAX = 100,
-};
+enum { REPORTED_FILES_MAX = 100 };
 
 struct handle *add_handle(struct filesystem *fs, uint64_t id, struct inode *inode, struct command *command,
                           int descriptor, int flags)
 {
 	struct handle *handle = allocate(1, sizeof *handle);
-	*handle = (struct handle){
-		.id = id, .inode = inode, .next = inode->handles, .command = command, .flags = flags};
-	inode_set_descriptor(&fs->inodes, &handle->descriptor, descriptor);
+	*handle = (struct handle){.id = id,
+	                          .inode = inode,
+	                          .next = inode->handles,
+	                          .command = attach_handle(command),
+	                          .flags = flags};
+	inode_set_descriptor(fs->inodes, &handle->descriptor, descriptor);
 	inode->handles = handle;
-	command->reference_count += 1;
-	command->handle_count += 1;
-	map_put(&fs->handles, id, handle);
+	map_put(&fs->handles->by_id, id, handle);
 	update_write_credit(fs, handle->descriptor);
 	return handle;
 }
 
-struct handle *find_handle(const struct filesystem *fs, const struct inode *inode, uint64_t id)
+struct handle *find_handle(const struct handle_table *handles, const struct inode *inode, uint64_t id)
 {
-	struct handle *handle = map_get(&fs->handles, id);
+	struct handle *handle = map_get(&handles->by_id, id);
 	return handle != NULL && handle->inode == inode ? handle : NULL;
 }
 
@@ -47,7 +44,7 @@ int get_handle_descriptor(struct filesystem *fs, struct handle *handle)
 {
 	int descriptor = handle->descriptor;
 	if (descriptor < 0 && (descriptor = open_contents(fs, handle->inode, handle->flags)) >= 0)
-		inode_set_descriptor(&fs->inodes, &handle->descriptor, descriptor);
+		inode_set_descriptor(fs->inodes, &handle->descriptor, descriptor);
 	return descriptor;
 }
 
@@ -67,9 +64,8 @@ void close_handle_descriptor(struct filesystem *fs, struct handle *handle)
 {
 	if (handle->descriptor < 0)
 		return;
-	handle->inode->close_epoch = fs->epoch;
-	record_remote_change(fs, handle->inode);
-	if (inode_close_descriptor(&fs->inodes, &handle->descriptor) < 0 && handle->is_dirty)
+	record_own_close(fs, handle->inode);
+	if (inode_close_descriptor(fs->inodes, &handle->descriptor) < 0 && handle->is_dirty)
 		record_failed_write(fs, handle, WHOLE_FILE, errno, false);
 	handle->is_dirty = false;
 }
@@ -90,37 +86,54 @@ void remove_handle(struct filesystem *fs, struct handle *handle)
 	while (*link != handle)
 		link = &(*link)->next;
 	*link = handle->next;
-	map_put(&fs->handles, handle->id, NULL);
+	map_put(&fs->handles->by_id, handle->id, NULL);
 	/* The kernel's FORGET may have overtaken the RELEASE. */
 	forget_inode(fs, handle->inode, 0);
-	if (--handle->command->handle_count == 0 && fs->server->has_barriers)
-		wake_main_thread(fs->server);
-	release_command(handle->command);
+	detach_handle(fs->server, handle->command);
 	free(handle);
 }
 
-static uint64_t compute_write_credit(const struct filesystem *fs, int descriptor)
+/* Closes the descriptor of the next handle in turn. Returns false if all are closed. */
+static bool evict_handle(struct filesystem *fs)
 {
-	struct statfs space;
-	if (fs->last_write_error_ms != 0 && now_ms() < fs->last_write_error_ms + CREDIT_SUSPENSION_MS)
-		return 0;
-	if (descriptor < 0)
-		return fs->write_credit_bytes;
-	/* Filesystems without a fixed size report 0 blocks. */
-	if (fstatfs(descriptor, &space) < 0 || space.f_blocks == 0)
-		return CREDIT_BYTES_MAX;
-	uint64_t share = (uint64_t)space.f_bavail * (uint64_t)space.f_frsize / CREDIT_DIVISOR;
-	/* Rounding to a power of two makes changes rare. */
-	uint64_t credit = CREDIT_BYTES_MAX;
-	while (credit > share)
-		credit /= 2;
-	return credit < CREDIT_BYTES_MIN ? 0 : credit;
+	for (size_t i = 0; i <= fs->handles->by_id.count; i += 1) {
+		struct handle *handle = map_next(&fs->handles->by_id, &fs->handles->eviction_cursor);
+		if (handle == NULL)
+			fs->handles->eviction_cursor = 0;
+		/* The inodes that are still open were used last, and a file without a name cannot be reopened. */
+		if (handle == NULL || handle->descriptor < 0 || handle->inode->lru.list != NULL ||
+		    handle->inode->dentries == NULL)
+			continue;
+		close_handle_descriptor(fs, handle);
+		return true;
+	}
+	return false;
 }
 
-void update_write_credit(struct filesystem *fs, int descriptor)
+void evict_handles(struct filesystem *fs)
 {
-	struct write_credit credit = {fs->number, compute_write_credit(fs, descriptor)};
-	if (credit.bytes != fs->write_credit_bytes)
-		send_message(fs->server, MESSAGE_WRITE_CREDIT, &credit, sizeof credit, NULL, 0);
-	fs->write_credit_bytes = credit.bytes;
+	while (is_short_of_descriptors(fs) && evict_handle(fs))
+		continue;
+}
+
+/* The handle itself remains, because a process that has daemonized may use it, which reopens the file. */
+static void release_handle(struct filesystem *fs, struct handle *handle)
+{
+	report_open_file(fs, handle);
+	/* This comes first, so that the node acknowledges no write after it has dropped the file's data. */
+	send_message(fs->server->output, MESSAGE_WRITE_FAILED, &handle->id, sizeof handle->id, NULL, 0);
+	if (handle->command->fence == FENCE_CLOSING_FILES) {
+		open_inode(fs, handle->inode);
+		close_handle_descriptor(fs, handle);
+	}
+	drop_refused_data(fs, handle->inode);
+	disown_handle(fs->server->commands, &handle->command);
+}
+
+void release_fenced_handles(struct filesystem *fs)
+{
+	size_t cursor = 0;
+	for (struct handle *each; (each = map_next(&fs->handles->by_id, &cursor)) != NULL;)
+		if (each->command->fence != FENCE_NONE)
+			release_handle(fs, each);
 }

@@ -3,16 +3,18 @@
  * changed are stored (block-diff.h), and they are stored through a local mapping. That leaves the bytes between
  * them untouched without a system call for each run of changes, and it cannot extend the file.
  */
+#include "write-back.h"
+
 #include <errno.h>
-#include <pthread.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "wire/block-diff.h"
-#include "server/operations/request.h"
+#include "server/cache/invalidation.h"
+#include "server/commands/commands.h"
+#include "server/runtime/blocking-call.h"
 
 /* The part of a write-back that lies within the file. */
 struct write_back {
@@ -148,16 +150,13 @@ static int report_conflict(const struct handle *handle)
 	return EIO;
 }
 
-int store_write_back(struct filesystem *fs, const struct request *request, const struct handle *handle)
+int store_write_back(struct filesystem *fs, const struct handle *handle, const struct write_args *in)
 {
-	const struct fuse_write_in *in = request->in;
-	if (in->size > DATA_BYTES_MAX || in->offset > INT64_MAX - DATA_BYTES_MAX ||
-	    request->payload_length != in->size + count_blocks(in->size) * sizeof(struct block_diff))
+	if (in->diffs == NULL)
 		return EIO;
-	struct write_back back = {handle->descriptor, in->offset, in->size, request->payload,
-	                          (const void *)(request->payload + in->size)};
+	struct write_back back = {handle->descriptor, in->offset, in->size, in->data, in->diffs};
 	bool is_stale = false;
-	int error = compare_with_file(&back, request->out, &is_stale);
+	int error = compare_with_file(&back, fs->response, &is_stale);
 	if (error != 0)
 		return error == EDEADLK ? report_conflict(handle) : error;
 	if (is_stale)
@@ -165,6 +164,6 @@ int store_write_back(struct filesystem *fs, const struct request *request, const
 	if (find_run(&back, &(size_t){0}) == 0)
 		return 0;
 	/* Unlike a write, a store to a mapping would leave these bits set. */
-	bool may_map = (handle->inode->cached_attributes.stx_mode & (S_ISUID | S_ISGID)) == 0;
+	bool may_map = (handle->inode->status.stx_mode & (S_ISUID | S_ISGID)) == 0;
 	return BLOCKING_CALL(fs, may_map && store_through_mapping(&back) ? 0 : store_through_writes(&back));
 }

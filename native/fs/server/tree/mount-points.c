@@ -6,49 +6,40 @@
  * The file server sees nothing of what happens below a mount point. But as long as the kernel may not cache the mount
  * point's name, no process can get there without a lookup. So a "watched" mount point is uncached until its first use.
  */
+#include "mount-points.h"
+
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "memory.h"
+#include "mounts.h"
 #include "private-directory.h"
-#include "server/operations/request.h"
+#include "server/cache/event-queue.h"
+#include "server/inodes/file-status.h"
+#include "server/inodes/paths.h"
 #include "wire/system-directories.h"
-
-struct mount_point {
-	struct mount_point *next;
-	char *path;
-	_Atomic mode_t mode;
-	/*
-	 * True if the path is only an ancestor of a mount point. An ancestor is synthesized only if the local
-	 * node lacks that directory.
-	 */
-	atomic_bool is_ancestor;
-	atomic_bool is_watched;
-	/* The nodeid that the latest lookup returned. */
-	_Atomic uint64_t nodeid;
-};
 
 static const char *last_component(const char *path)
 {
 	return strrchr(path, '/') + 1;
 }
 
-static void insert_mount_point(struct server *server, const char *path, mode_t mode, bool is_ancestor)
+static void insert_mount_point(struct mount_points *mount_points, const char *path, mode_t mode,
+                               bool is_ancestor)
 {
-	struct mount_point *mount_point = server->mount_points;
+	struct mount_point *mount_point = mount_points->first;
 	while (mount_point != NULL && strcmp(mount_point->path, path) != 0)
 		mount_point = mount_point->next;
 	if (mount_point == NULL) {
 		mount_point = allocate(1, sizeof *mount_point);
-		*mount_point = (struct mount_point){.next = server->mount_points,
+		*mount_point = (struct mount_point){.next = mount_points->first,
 		                                    .path = copy_string(path),
 		                                    .mode = mode,
 		                                    .is_ancestor = is_ancestor};
-		server->mount_points = mount_point;
+		mount_points->first = mount_point;
 	} else if (mount_point->is_ancestor) {
 		mount_point->mode = mode;
 		mount_point->is_ancestor = is_ancestor;
@@ -63,18 +54,18 @@ void add_mount_point(struct server *server, const char *path, bool is_directory)
 		at += 1 + strcspn(at + 1, "/");
 		bool is_ancestor = *at == '/';
 		snprintf(prefix, sizeof prefix, "%.*s", (int)(at - path), path);
-		insert_mount_point(server, prefix,
+		insert_mount_point(server->mount_points, prefix,
 		                   is_ancestor || is_directory ? S_IFDIR | 0755 : S_IFREG | 0644,
 		                   is_ancestor);
 	}
-	queue_path_event(server, path, PATH_COVERED);
+	queue_path_event(server->mounts, path, PATH_COVERED);
 	pthread_mutex_unlock(&server->lock);
 }
 
 void add_watched_mount_point(struct server *server, const char *path)
 {
 	add_mount_point(server, path, true);
-	for (struct mount_point *each = server->mount_points; each != NULL; each = each->next)
+	for (struct mount_point *each = server->mount_points->first; each != NULL; each = each->next)
 		if (strcmp(each->path, path) == 0)
 			each->is_watched = true;
 }
@@ -101,12 +92,12 @@ void add_system_mount_points(struct server *server)
 	}
 }
 
-struct mount_point *find_mount_point(const struct filesystem *fs, const struct inode *directory,
+struct mount_point *find_mount_point(const struct mount_points *mount_points, const struct inode *directory,
                                      const char *name, bool has_real_directory)
 {
 	char path[PATH_MAX] = "";
 	/* Entries are only ever added at the front, so the rest of the list can be read without the lock. */
-	for (struct mount_point *mount_point = fs->server->mount_points; mount_point != NULL;
+	for (struct mount_point *mount_point = mount_points->first; mount_point != NULL;
 	     mount_point = mount_point->next) {
 		const char *last = last_component(mount_point->path);
 		if (strcmp(last, name) != 0 || (mount_point->is_ancestor && has_real_directory))
@@ -122,77 +113,20 @@ struct mount_point *find_mount_point(const struct filesystem *fs, const struct i
 	return NULL;
 }
 
-bool is_watched_mount_point(const struct filesystem *fs, const struct inode *directory, const char *name)
+bool is_watched_mount_point(const struct mount_points *mount_points, const struct inode *directory,
+                            const char *name)
 {
-	const struct mount_point *mount_point = find_mount_point(fs, directory, name, false);
+	const struct mount_point *mount_point = find_mount_point(mount_points, directory, name, false);
 	return mount_point != NULL && mount_point->is_watched;
 }
 
-const char *next_mount_point_name(const struct server *server, const char *path,
+const char *next_mount_point_name(const struct mount_points *mount_points, const char *path,
                                   const struct mount_point **cursor)
 {
-	while ((*cursor = *cursor == NULL ? server->mount_points : (*cursor)->next) != NULL) {
+	while ((*cursor = *cursor == NULL ? mount_points->first : (*cursor)->next) != NULL) {
 		const char *rest = path_below((*cursor)->path, path);
 		if (rest != NULL && rest + 1 == last_component((*cursor)->path))
 			return rest + 1;
 	}
 	return NULL;
-}
-
-void lookup_mount_point(struct filesystem *fs, struct mount_point *mount_point, struct fuse_entry_out *out)
-{
-	struct inode *inode = inode_find(&fs->inodes, mount_point->nodeid);
-	if (inode == NULL) {
-		/* No real file has an inode number this large. */
-		struct statx status = {
-			.stx_ino = UINT64_MAX - fs->inodes.last_nodeid,
-			.stx_mode = (uint16_t)mount_point->mode,
-			.stx_nlink = S_ISDIR(mount_point->mode) ? 2 : 1,
-		};
-		inode = inode_add(&fs->inodes, 0, &status);
-		inode->mount_point = mount_point;
-		mount_point->nodeid = inode->nodeid;
-	}
-	struct server *server = fs->server;
-	if (mount_point->is_watched && server->is_watching_mounts && server->entered_mount == NULL)
-		server->entered_mount = mount_point->path;
-	inode->nlookup += 1;
-	*out = (struct fuse_entry_out){
-		.nodeid = inode->nodeid,
-		.entry_valid = mount_point->is_watched && server->entered_mount == NULL ? 0 : FOREVER_SECONDS,
-		.attr_valid = FOREVER_SECONDS,
-	};
-	to_fuse_attributes(fs, NULL, &inode->cached_attributes, &out->attr);
-}
-
-int handle_mount_point_request(struct filesystem *fs, struct request *request)
-{
-	const char *name = (const char *)request->payload;
-	struct fuse_attr_out *attributes = request->out;
-	struct mount_point *mount_point;
-	switch (request->header->opcode) {
-	case FUSE_LOOKUP:
-		if (memchr(name, '\0', request->payload_length) == NULL)
-			return EINVAL;
-		if (strcmp(request->inode->mount_point->path, "/run") == 0 && strcmp(name, "media") == 0)
-			return lookup_media_directory(fs,
-			                              init_response(request, sizeof(struct fuse_entry_out)));
-		mount_point = find_mount_point(fs, request->inode, name, false);
-		if (mount_point == NULL)
-			return ENOENT;
-		lookup_mount_point(fs, mount_point, init_response(request, sizeof(struct fuse_entry_out)));
-		return 0;
-	case FUSE_GETATTR:
-		*attributes = (struct fuse_attr_out){.attr_valid = FOREVER_SECONDS};
-		to_fuse_attributes(fs, NULL, &request->inode->cached_attributes, &attributes->attr);
-		request->out_length = sizeof *attributes;
-		return 0;
-	case FUSE_READ:
-	case FUSE_READDIR:
-	case FUSE_READDIRPLUS:
-		/* A mount point is empty. */
-		return 0;
-	default:
-		return EROFS;
-	}
 }

@@ -1,12 +1,15 @@
 /* Reads the local node's mount table, and detects what has been mounted or unmounted since the last read. */
-#include <stdio.h>
+#include "mount-table.h"
+
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/sysmacros.h>
 
-#include "server/runtime/filesystem.h"
 #include "memory.h"
 #include "mount-kind.h"
+#include "mounts.h"
+#include "server/cache/event-queue.h"
 
 /* Decodes the octal escapes that mountinfo uses for spaces and other special characters. */
 static void unescape(char *text)
@@ -65,16 +68,16 @@ void read_mount_table(struct server *server)
 	pthread_mutex_lock(&server->lock);
 	struct mount_table_entry *current = read_entries(mountinfo);
 	fclose(mountinfo);
-	struct mount_table_entry *old = server->mount_table;
-	server->mount_table = current;
+	struct mount_table_entry *old = server->mounts->table;
+	server->mounts->table = current;
 	for (const struct mount_table_entry *each = current; each != NULL; each = each->next)
 		if (!contains(old, each))
-			queue_path_event(server, each->path, PATH_REMOUNTED);
+			queue_path_event(server->mounts, each->path, PATH_REMOUNTED);
 	for (struct mount_table_entry *next; old != NULL; old = next) {
 		next = old->next;
 		if (!contains(current, old)) {
 			retire_mounts(server, old);
-			queue_path_event(server, old->path, PATH_REMOUNTED);
+			queue_path_event(server->mounts, old->path, PATH_REMOUNTED);
 		}
 		free(old);
 	}

@@ -1,40 +1,20 @@
-/* Opens the inodes in the inode table, as O_PATH descriptors or for reading and writing. */
+/* Opens inodes as O_PATH descriptors: through a handle, by name, or as the root of a mount. */
+#include "open-inode.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/magic.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/sysmacros.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include "server/state/handles.h"
-
-struct fd_path proc_fd_path(const struct inode *inode)
-{
-	struct fd_path path;
-	snprintf(path.text, sizeof path.text, "/proc/self/fd/%d", inode->descriptor);
-	return path;
-}
-
-int stat_file_with_flags(int directory, const char *name, int flags, struct statx *status)
-{
-	flags |= AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | (name[0] == '\0' ? AT_EMPTY_PATH : 0);
-	return statx(directory, name, flags, STATX_BASIC_STATS | STATX_BTIME | STATX_MNT_ID, status) < 0
-	               ? errno
-	               : 0;
-}
-
-int stat_file(int directory, const char *name, struct statx *status)
-{
-	return stat_file_with_flags(directory, name, 0, status);
-}
-
-dev_t device_of(const struct statx *status)
-{
-	return makedev(status->stx_dev_major, status->stx_dev_minor);
-}
+#include "descriptor-cache.h"
+#include "mounts.h"
+#include "server/cache/watches.h"
+#include "server/inodes/file-status.h"
+#include "server/inodes/inode-table.h"
 
 /* Makes the root inode of a mount refer to what is mounted now. Returns 0 or an errno value. */
 static int open_root(struct filesystem *fs, struct inode *root, int flags)
@@ -49,29 +29,29 @@ static int open_root(struct filesystem *fs, struct inode *root, int flags)
 		close(descriptor);
 		return error;
 	}
-	inode_close_descriptor(&fs->inodes, &root->descriptor);
-	inode_set_descriptor(&fs->inodes, &root->descriptor, descriptor);
-	if (is_same_file(&root->cached_attributes, &status))
+	inode_close_descriptor(fs->inodes, &root->descriptor);
+	inode_set_descriptor(fs->inodes, &root->descriptor, descriptor);
+	if (is_same_file(&root->status, &status))
 		return 0;
 	fs->device = device_of(&status);
 	root->is_autofs = root->mount->is_automount && fstatfs(descriptor, &filesystem) == 0 &&
 	                  filesystem.f_type == AUTOFS_SUPER_MAGIC;
 	if (is_released_when_idle(fs, root))
-		fs->has_releasable_inodes = true;
+		fs->descriptors->has_releasable_inodes = true;
 	unwatch_inode(fs, root);
-	inode_unhash(&fs->inodes, root);
-	inode_rehash(&fs->inodes, root, &status);
+	inode_unhash(fs->inodes, root);
+	inode_rehash(fs->inodes, root, &status);
 	watch_inode(fs, root);
 	return 0;
 }
 
 struct inode *get_inode(struct filesystem *fs, uint64_t nodeid)
 {
-	struct inode *inode = inode_find(&fs->inodes, nodeid);
+	struct inode *inode = inode_find(fs->inodes, nodeid);
 	const struct mount *mount = inode == NULL ? find_mount(fs->server, nodeid) : NULL;
 	if (mount == NULL || mount->fs != fs)
 		return inode;
-	inode = inode_add(&fs->inodes, nodeid, &(struct statx){.stx_mode = S_IFDIR});
+	inode = inode_add(fs->inodes, nodeid, &(struct statx){.stx_mode = S_IFDIR});
 	inode->mount = mount;
 	return inode;
 }
@@ -100,14 +80,14 @@ static int open_by_path(struct filesystem *fs, const struct dentry *entry)
 		entry = inode->dentries;
 	} while (inode->descriptor < 0 && inode->mount == NULL);
 	bool was_open = inode->descriptor >= 0;
-	lru_move(inode, &fs->inodes.open_inodes);
+	lru_move(inode, &fs->inodes->open_inodes);
 	/* O_DIRECTORY triggers an automount, which a plain O_PATH open does not. */
 	if (!was_open && (errno = open_root(fs, inode, O_DIRECTORY)) != 0)
 		return -1;
 	int descriptor = openat(inode->descriptor, path + at + 1, O_PATH | O_NOFOLLOW | O_CLOEXEC);
 	/* Handling a local change must not leave an unused filesystem busy, even after a late request. */
-	if (!was_open && (!fs->needs_release || fs->server->policy.is_suspended))
-		inode_close_descriptor(&fs->inodes, &inode->descriptor);
+	if (!was_open && (!fs->descriptors->needs_release || fs->server->is_suspended))
+		inode_close_descriptor(fs->inodes, &inode->descriptor);
 	return descriptor;
 }
 
@@ -138,7 +118,7 @@ static int reopen(struct filesystem *fs, struct inode *inode)
 int open_inode(struct filesystem *fs, struct inode *inode)
 {
 	struct statx status;
-	lru_move(inode, &fs->inodes.open_inodes);
+	lru_move(inode, &fs->inodes->open_inodes);
 	if (inode->descriptor >= 0)
 		return 0;
 	evict_descriptors(fs);
@@ -148,51 +128,22 @@ int open_inode(struct filesystem *fs, struct inode *inode)
 	if (descriptor < 0)
 		return errno == ENOENT || errno == ENOTDIR ? ESTALE : errno;
 	int error = stat_file(descriptor, "", &status);
-	if (error == 0 && !is_same_file(&inode->cached_attributes, &status))
+	if (error == 0 && !is_same_file(&inode->status, &status))
 		error = ESTALE;
 	if (error != 0) {
 		close(descriptor);
 		return error;
 	}
-	inode_set_descriptor(&fs->inodes, &inode->descriptor, descriptor);
+	inode_set_descriptor(fs->inodes, &inode->descriptor, descriptor);
 	if (is_released_when_idle(fs, inode))
-		fs->has_releasable_inodes = true;
+		fs->descriptors->has_releasable_inodes = true;
 	return 0;
 }
 
 int enter_directory(struct filesystem *fs, struct inode *directory)
 {
 	int error = open_inode(fs, directory);
-	bool is_unmounted =
-		directory->is_autofs || directory->cached_attributes.stx_attributes & STATX_ATTR_AUTOMOUNT;
+	bool is_unmounted = directory->is_autofs || directory->status.stx_attributes & STATX_ATTR_AUTOMOUNT;
 	return error == 0 && directory->mount != NULL && is_unmounted ? open_root(fs, directory, O_DIRECTORY)
 	                                                              : error;
-}
-
-int open_contents(struct filesystem *fs, struct inode *inode, int flags)
-{
-	/* The remote kernel handles FIFOs and devices itself, so only an attacker would request them. */
-	int error = S_ISREG(inode->cached_attributes.stx_mode) ? open_inode(fs, inode) : EINVAL;
-	if (error == 0 && (flags & O_ACCMODE) != O_WRONLY)
-		error = check_read(fs, inode);
-	if (error == 0 && flags != O_RDONLY)
-		error = check_write(fs, inode);
-	if (error != 0) {
-		errno = error;
-		return -1;
-	}
-	int descriptor = open_file(fs, inode, flags);
-	bool is_denied = descriptor < 0 && errno == EACCES && flags == O_RDONLY;
-	if (is_denied && !(fcntl(inode->descriptor, F_GETFL) & O_PATH))
-		return fcntl(inode->descriptor, F_DUPFD_CLOEXEC, 0);
-	return descriptor;
-}
-
-void retain_read_access(struct filesystem *fs, struct inode *inode)
-{
-	int descriptor = open_contents(fs, inode, O_RDONLY);
-	if (descriptor < 0)
-		return;
-	inode_close_descriptor(&fs->inodes, &inode->descriptor);
-	inode_set_descriptor(&fs->inodes, &inode->descriptor, descriptor);
 }

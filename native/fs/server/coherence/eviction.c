@@ -1,0 +1,80 @@
+/* Evicts dentries, and frees the inodes that the remote kernel has forgotten. */
+#include "eviction.h"
+
+#include "server/access/path-access.h"
+#include "server/cache/invalidation.h"
+#include "server/cache/watches.h"
+
+enum {
+	/* Above this count, unused dentries are evicted. Each costs half a kilobyte, including its inode. */
+	DENTRIES_SOFT_LIMIT = 250 * 1000,
+	/*
+	 * A hard limit, so that a remote node that never evicts dentries cannot exhaust the local node's
+	 * memory.
+	 */
+	DENTRIES_HARD_LIMIT = 4 * DENTRIES_SOFT_LIMIT,
+};
+
+/*
+ * Evicts all negative dentries. The kernel never sends FORGET for them, so the file server must drop them
+ * itself.
+ */
+static void evict_negative_dentries(struct filesystem *fs)
+{
+	size_t cursor = 0;
+	struct inode *directory;
+	while ((directory = map_next(&fs->inodes->by_nodeid, &cursor)) != NULL)
+		for (struct dentry *entry = directory->children, *next; entry != NULL; entry = next) {
+			next = entry->next;
+			if (entry->inode != NULL || entry->mount != NULL)
+				continue;
+			invalidate_dentry(fs, directory, entry->name);
+			dentry_remove(fs->inodes, entry);
+		}
+}
+
+/*
+ * The file server does not choose the positive dentries to evict, because only the remote kernel knows which
+ * are unused. Invalidating a dentry that is in use would detach the mounts on it and break getcwd(3) below it.
+ * So the file server sends the `prune` control command, and the remote node evicts them itself.
+ */
+void limit_dentries(struct filesystem *fs)
+{
+	size_t count = fs->inodes->dentry_count;
+	if (count < DENTRIES_SOFT_LIMIT)
+		fs->inodes->dentry_threshold = DENTRIES_SOFT_LIMIT;
+	if (count < fs->inodes->dentry_threshold)
+		return;
+	/*
+	 * Raise the threshold, because the count will not fall at once: FORGETs take a while to arrive, and
+	 * dentries that are in use are never evicted.
+	 */
+	fs->inodes->dentry_threshold = count + DENTRIES_SOFT_LIMIT / 4;
+	evict_negative_dentries(fs);
+	prune_remote_dentries(fs->server->output);
+}
+
+void forget_inode(struct filesystem *fs, struct inode *inode, uint64_t nlookup)
+{
+	inode->nlookup -= nlookup < inode->nlookup ? nlookup : inode->nlookup;
+	if (inode->nlookup > 0 || inode->handles != NULL || inode->mount != NULL)
+		return;
+	remember_creation(fs->grants, inode);
+	set_inode_hints(fs, inode, 0);
+	if (inode->remote.is_in_directory_cache)
+		send_message(fs->server->output, MESSAGE_FORGOTTEN, &inode->nodeid, sizeof inode->nodeid,
+		             NULL, 0);
+	inode->remote.listed_views = 0;
+	unwatch_inode(fs, inode);
+	inode_free(fs->inodes, inode);
+}
+
+bool has_room_for_dentries(const struct inode_table *inodes, size_t count)
+{
+	return inodes->dentry_count + count < DENTRIES_SOFT_LIMIT;
+}
+
+bool can_add_dentry(const struct inode_table *inodes)
+{
+	return inodes->dentry_count < DENTRIES_HARD_LIMIT;
+}

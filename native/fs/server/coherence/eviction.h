@@ -1,0 +1,20 @@
+/* Bounds the size of the inode table, in step with the remote kernel's caches. */
+#ifndef DSH_SERVER_EVICTION_H
+#define DSH_SERVER_EVICTION_H
+
+#include "server/inodes/inode-table.h"
+#include "server/runtime/filesystem.h"
+
+/* Makes the remote kernel evict its unused dentries if it has cached too many. */
+void limit_dentries(struct filesystem *fs);
+/* Handles FORGET: subtracts `nlookup` from the lookup count, and frees the inode when the count reaches 0. */
+void forget_inode(struct filesystem *fs, struct inode *inode, uint64_t nlookup);
+/* Returns true if `count` more dentries would not cause an eviction. */
+bool has_room_for_dentries(const struct inode_table *inodes, size_t count);
+/*
+ * Returns false if the dentry count has reached its hard limit, which means that the remote node ignores
+ * requests to evict. Lookups of new names must then fail.
+ */
+bool can_add_dentry(const struct inode_table *inodes);
+
+#endif

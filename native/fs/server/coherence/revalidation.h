@@ -1,0 +1,13 @@
+/* Invalidates a file whenever a fresh status shows that it has changed. */
+#ifndef DSH_SERVER_REVALIDATION_H
+#define DSH_SERVER_REVALIDATION_H
+
+#include "server/inodes/inode.h"
+#include "server/runtime/filesystem.h"
+
+/* Invalidates the inode if its current status differs from the cached one. */
+void invalidate_if_changed(struct filesystem *fs, struct inode *inode, const struct statx *current);
+/* Records the status that a response is about to send to the kernel, invalidating stale content first. */
+void record_sent_attributes(struct filesystem *fs, struct inode *inode, const struct statx *status);
+
+#endif

@@ -1,0 +1,18 @@
+/* Fills the remote node's directory cache. */
+#ifndef DSH_SERVER_LISTINGS_H
+#define DSH_SERVER_LISTINGS_H
+
+#include "request.h"
+#include "wire/wire.h"
+
+/* Returns true if the node holds the directory's listing for the mount of the current request. */
+bool is_listed(const struct filesystem *fs, const struct inode *directory);
+/* Handles OPCODE_LIST. */
+int do_list(struct filesystem *fs, struct request *request, const struct list_in *in);
+/*
+ * Sends a directory's listing for the mount of the current request. Returns false if the directory has more than
+ * `names_max` names, cannot be read, or cannot be watched.
+ */
+bool send_listing(struct filesystem *fs, struct inode *directory, size_t names_max);
+
+#endif

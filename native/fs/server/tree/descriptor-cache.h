@@ -1,0 +1,51 @@
+/* Keeps each worker within its share of the descriptor limit, and lets idle filesystems be unmounted. */
+#ifndef DSH_SERVER_DESCRIPTOR_CACHE_H
+#define DSH_SERVER_DESCRIPTOR_CACHE_H
+
+#include "server/inodes/inode.h"
+#include "server/runtime/filesystem.h"
+
+/* What the caches of all workers go by. It is constant once requests arrive. */
+struct descriptor_limits {
+	/* The process's limit on open descriptors. */
+	int count_max;
+	/* The status of the local user's home directory, whose mount may stay busy. */
+	struct statx home_status;
+};
+
+/* The descriptors of one filesystem, apart from what its inode table records. */
+struct descriptor_cache {
+	/* The descriptors that cannot be evicted: those of locks, and of system calls in threads of their own. */
+	size_t lock_count;
+	unsigned offload_count;
+	/* True if a request may have opened descriptors since the last `release` command. */
+	atomic_bool needs_release;
+	/* True once an inode has been opened that such a command would close. */
+	atomic_bool has_releasable_inodes;
+	/* While the worker has yet to run a `release` command: the time after which the agent stops waiting. */
+	_Atomic int64_t release_deadline_ms;
+};
+
+/* Raises the soft RLIMIT_NOFILE to the hard limit, and returns it. */
+int raise_descriptor_limit(void);
+/* Returns true if the worker uses more than its share of the descriptor limit. */
+bool is_short_of_descriptors(const struct filesystem *fs);
+/* Returns true if less than half of the worker's descriptors are in use. */
+bool has_spare_descriptors(const struct filesystem *fs);
+/*
+ * Closes the descriptors of the least recently used inodes, until enough descriptors are free for a request.
+ */
+void evict_descriptors(struct filesystem *fs);
+/* Makes all workers evict descriptors, because a new worker has reduced their share of the limit. */
+void shrink_descriptor_caches(struct server *server);
+/* Returns true if the inode's descriptor is closed while no command runs, so that its filesystem can be unmounted. */
+bool is_released_when_idle(const struct filesystem *fs, const struct inode *inode);
+/*
+ * Asks the workers to close the inodes that are not being written, so that their filesystems can be unmounted.
+ * Inodes on the mounts of `/` and of the home directory stay open.
+ */
+void release_descriptors(struct server *server, int64_t deadline_ms);
+/* Returns true if every worker has done so, except those that have missed a deadline. */
+bool are_descriptors_released(struct server *server);
+
+#endif
