@@ -60,7 +60,6 @@ enum command_tag {
 	COMMAND_TAG_ENVIRONMENT_OVERRIDES = 23,
 	COMMAND_TAG_MEMORY_LIMIT = 25,
 	COMMAND_TAG_IS_DIRECTORY_CHECK = 26,
-	COMMAND_TAG_GROUPS = 27,
 	COMMAND_TAG_HAS_MERGED_OUTPUT = 28,
 	COMMAND_TAG_MIN_NICE = 29,
 	COMMAND_TAG_INPUT_FILE = 30,
@@ -73,7 +72,8 @@ enum command_tag {
 	COMMAND_TAG_USES_NODE_LOGIN = 37,
 	COMMAND_TAG_FORWARDS_SOCKETS = 38,
 	COMMAND_TAG_INHERITED = 39,
-	COMMAND_TAG_COUNT = 40,
+	COMMAND_TAG_GROUPS = 40,
+	COMMAND_TAG_COUNT = 41,
 };
 
 static inline void put_command_arguments(struct buffer *to, const char *value) { put_text(to, 1, value); }
@@ -100,7 +100,6 @@ static inline void put_command_gpus(struct buffer *to, const char *value) { put_
 static inline void put_command_environment_overrides(struct buffer *to, const char *value) { put_text(to, 23, value); }
 static inline void put_command_memory_limit(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 25, value); }
 static inline void put_command_is_directory_check(struct buffer *to, bool value) { if (value) put_number(to, 26, 1); }
-static inline void put_command_groups(struct buffer *to, const void *value, size_t length) { put_bytes(to, 27, value, length); }
 static inline void put_command_has_merged_output(struct buffer *to, bool value) { if (value) put_number(to, 28, 1); }
 static inline void put_command_min_nice(struct buffer *to, uint64_t value) { put_number(to, 29, value); }
 static inline void put_command_input_file(struct buffer *to, struct input_file_status value) { uint8_t at[INPUT_FILE_STATUS_BYTES]; encode_input_file_status(at, value); put_bytes(to, 30, at, sizeof at); }
@@ -113,6 +112,7 @@ static inline void put_command_sync_point(struct buffer *to, uint64_t value) { i
 static inline void put_command_uses_node_login(struct buffer *to, bool value) { if (value) put_number(to, 37, 1); }
 static inline void put_command_forwards_sockets(struct buffer *to, bool value) { if (value) put_number(to, 38, 1); }
 static inline void put_command_inherited(struct buffer *to, struct inherited value) { uint8_t at[INHERITED_BYTES]; encode_inherited(at, value); put_bytes(to, 39, at, sizeof at); }
+static inline void put_command_groups(struct buffer *to, uint64_t value) { put_number(to, 40, value); }
 
 /* The fields of `requestFields` in src/core/wire, where they are described. */
 

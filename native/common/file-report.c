@@ -5,16 +5,12 @@
 #include <string.h>
 #include <time.h>
 
-#include "bytes.h"
-
 void write_report(struct buffer *buffer, const struct file_report *report)
 {
 	uint8_t *at = buffer_reserve(buffer, REPORT_HEADER_BYTES + report->path_length);
-	at[0] = (uint8_t)report->kind;
-	write_u64(at + 1, report->bytes);
-	write_u64(at + 9, report->mtime_ns);
-	write_u64(at + 17, report->ctime_ns);
-	write_u16(at + 25, (uint16_t)report->path_length);
+	encode_report_header(at,
+	                     (struct report_header){(uint8_t)report->kind, report->bytes, report->mtime_ns,
+	                                            report->ctime_ns, (uint16_t)report->path_length});
 	memcpy(at + REPORT_HEADER_BYTES, report->path, report->path_length);
 	buffer_commit(buffer, REPORT_HEADER_BYTES + report->path_length);
 }
@@ -23,15 +19,16 @@ size_t read_report(const uint8_t *bytes, size_t length, struct file_report *repo
 {
 	if (length < REPORT_HEADER_BYTES)
 		return 0;
+	struct report_header header = decode_report_header(bytes);
 	*report = (struct file_report){
-		.kind = (enum report_kind)bytes[0],
-		.bytes = read_u64(bytes + 1),
-		.mtime_ns = read_u64(bytes + 9),
-		.ctime_ns = read_u64(bytes + 17),
-		.path_length = read_u16(bytes + 25),
+		.kind = (enum report_kind)header.kind,
+		.bytes = header.bytes,
+		.mtime_ns = header.mtime_ns,
+		.ctime_ns = header.ctime_ns,
+		.path_length = header.path_length,
 		.path = (const char *)bytes + REPORT_HEADER_BYTES,
 	};
-	bool is_valid = bytes[0] < REPORT_KIND_COUNT && report->path_length > 0 &&
+	bool is_valid = header.kind < REPORT_KIND_COUNT && report->path_length > 0 &&
 	                report->path_length <= REPORT_PATH_BYTES_MAX &&
 	                report->path_length <= length - REPORT_HEADER_BYTES &&
 	                memchr(report->path, '\0', report->path_length) == NULL;

@@ -10,41 +10,10 @@
 #include <stdint.h>
 
 #include "buffer.h"
+#include "frames.generated.h"
 
-/* Sizes of an encoded report. */
-enum {
-	REPORT_HEADER_BYTES = 27,
-	/*
-	 * Chosen so that a whole report fits into one message on the socket between the runner and a command's
-	 * supervisor.
-	 */
-	REPORT_PATH_BYTES_MAX = 4000,
-	/* The buffer size for describe_report. */
-	REPORT_DESCRIPTION_BYTES = 96,
-};
-
-/* What a report says about its path. */
-enum report_kind {
-	/* The file does not exist. `ctime_ns` is the ctime of its parent directory. */
-	REPORT_ABSENT = 0,
-	/* The file exists, with the given size and times. */
-	REPORT_FILE = 1,
-	/* The directory exists. Its entries are reported separately. */
-	REPORT_DIRECTORY = 2,
-	/*
-	 * Too many files in this directory have changed to be reported one by one. The receiver must assume
-	 * that any entry may have changed.
-	 */
-	REPORT_SUBTREE_CHANGED = 3,
-	/* The state of the path, or the changes below it, could not be determined. */
-	REPORT_UNKNOWN = 4,
-	/*
-	 * A reading of the NFS server's clock, from which the agent detects clock skew. It describes no
-	 * particular file: `ctime_ns` is the newest ctime that the command is known to have caused.
-	 */
-	REPORT_NEWEST_CTIME = 5,
-	REPORT_KIND_COUNT,
-};
+/* The buffer size for describe_report. */
+enum { REPORT_DESCRIPTION_BYTES = 96 };
 
 /* A decoded report. It does not own `path`. */
 struct file_report {

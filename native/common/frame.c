@@ -15,53 +15,7 @@ struct payload_rule {
 	bool has_stream;
 };
 
-static const struct payload_rule rules[] = {
-	[FRAME_HELLO] = {"hello", 8, 8, false},
-	[FRAME_REQUEST] = {"request", 0, FRAME_PAYLOAD_BYTES_MAX, false},
-	[FRAME_START] = {"start", 0, FRAME_PAYLOAD_BYTES_MAX, false},
-	[FRAME_PLACED] = {"placed", 0, MESSAGE_BYTES_MAX, false},
-	[FRAME_RUN_LOCAL] = {"run-local", 0, MESSAGE_BYTES_MAX, false},
-	[FRAME_STARTED] = {"started", 4, 4, false},
-	[FRAME_FAILED] = {"failed", 1, 1 + MESSAGE_BYTES_MAX, false},
-	[FRAME_EXITED] = {"exited", 1, 1, false},
-	[FRAME_SIGNALED] = {"signaled", 1, 1, false},
-	[FRAME_LOST] = {"lost", 4, 4 + MESSAGE_BYTES_MAX, false},
-	[FRAME_DATA] = {"data", 1, 1 + DATA_BYTES_MAX, true},
-	[FRAME_EOF] = {"eof", 1, 1, true},
-	[FRAME_BROKEN] = {"broken", 1, 1, true},
-	[FRAME_CREDIT] = {"credit", 5, 5, true},
-	[FRAME_SIGNAL] = {"signal", 1, 1, false},
-	[FRAME_RESIZE] = {"resize", 4, 4, false},
-	[FRAME_ABANDON] = {"abandon", 0, 0, false},
-	[FRAME_NOTICE] = {"notice", 0, MESSAGE_BYTES_MAX, false},
-	[FRAME_PING] = {"ping", 0, 0, false},
-	[FRAME_PONG] = {"pong", 0, 0, false},
-	[FRAME_STOPPED] = {"stopped", 1, 1, false},
-	[FRAME_TIMED_OUT] = {"timed-out", 0, 0, false},
-	[FRAME_EXIT_PENDING] = {"exit-pending", 1, 2, false},
-	[FRAME_CHANGED] = {"changed", 0, FRAME_PAYLOAD_BYTES_MAX, false},
-	[FRAME_KEYS] = {"keys", 0, 0, false},
-	[FRAME_CLOCK] = {"clock", 8, 8, false},
-	[FRAME_MODES] = {"modes", TERMINAL_MODES_BYTES, TERMINAL_MODES_BYTES, false},
-	[FRAME_USAGE] = {"usage", 16, 16, false},
-	[FRAME_BACKGROUND] = {"background", 0, 0, false},
-	[FRAME_INPUT_OFFSET] = {"input-offset", INPUT_OFFSET_BYTES, INPUT_OFFSET_BYTES, false},
-	[FRAME_ERROR] = {"error", 0, MESSAGE_BYTES_MAX, false},
-	[FRAME_CONNECTION] = {"connection", 1, 1, false},
-	[FRAME_HEARTBEAT] = {"heartbeat", 16, 16, false},
-	[FRAME_LOCK] = {"lock", 0, MESSAGE_BYTES_MAX, false},
-	[FRAME_LOCK_RESULT] = {"lock-result", 1, 1, false},
-	[FRAME_CONTINUED] = {"continued", 0, 0, false},
-	[FRAME_NEEDS_LOCAL] = {"needs-local", 0, 0, false},
-	[FRAME_DESCRIPTOR_CLOSED] = {"descriptor-closed", 1, 1, true},
-	[FRAME_FRAGMENT] = {"fragment", 1, 1 + DATA_BYTES_MAX, true},
-	[FRAME_SOCKET_RULES] = {"socket-rules", 0, FRAME_PAYLOAD_BYTES_MAX, false},
-	[FRAME_CONNECT] = {"connect", 11, 11 + MESSAGE_BYTES_MAX, false},
-	[FRAME_LISTEN] = {"listen", 11, 11 + MESSAGE_BYTES_MAX, false},
-	[FRAME_SOCKET_RESULT] = {"socket-result", 2, 2, false},
-	[FRAME_ACCEPT] = {"accept", 4, 4, false},
-	[FRAME_RESET] = {"reset", 0, 0, false},
-};
+static const struct payload_rule rules[] = {FRAME_PAYLOAD_RULES};
 
 static bool is_known_type(uint8_t type)
 {
@@ -74,8 +28,8 @@ static bool is_well_formed(const struct frame *frame)
 	if (frame->length < rule->bytes_min || frame->length > rule->bytes_max)
 		return false;
 	if (frame->type == FRAME_FAILED)
-		return frame->payload[0] >= FAILURE_NO_NODE && frame->payload[0] <= FAILURE_INCOHERENT;
-	return !rule->has_stream || frame->payload[0] < FIRST_INHERITED_STREAM + INHERITED_MAX;
+		return frame->payload[0] >= FAILURE_NO_NODE && frame->payload[0] <= FAILURE_REASON_MAX;
+	return !rule->has_stream || frame->payload[0] <= STREAM_MAX;
 }
 
 enum frame_read_result frame_read(const uint8_t *bytes, size_t length, struct frame *frame,

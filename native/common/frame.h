@@ -1,7 +1,6 @@
 /*
  * The framed protocol between client, agent and runner. src/core/wire/frame.ts specifies it, and
- * src/core/wire/command.ts specifies START, the frame that tells the runner to start a command. Numbers, limits
- * and error messages must match those files.
+ * src/core/wire/command.ts specifies START, the frame that tells the runner to start a command.
  */
 #ifndef DSH_FRAME_H
 #define DSH_FRAME_H
@@ -11,88 +10,17 @@
 #include <stdint.h>
 #include <termios.h>
 
-/* The protocol's version and limits. */
+#include "frames.generated.h"
+
 enum {
-	PROTOCOL_VERSION = 12,
-	/*
-	 * The job number (see `struct frame`) that a client and the agent use in their frames. It is constant
-	 * because their connection carries only one command.
-	 */
-	CLIENT_JOB = 1,
-	FRAME_HEADER_BYTES = 9,
-	FRAME_PAYLOAD_BYTES_MAX = 8 * 1024 * 1024,
 	/* The buffer size for frame_read's explanation of an invalid frame. */
 	FRAME_REASON_BYTES = 128,
-	DATA_BYTES_MAX = 65536,
-	/* The flow control window: how many bytes of a stream may be sent before a CREDIT is needed. */
-	STREAM_WINDOW_BYTES = 1048576,
-	/* The longest text in a frame, such as an error message or a node name. */
-	MESSAGE_BYTES_MAX = 4096,
 	/* stdin, stdout and stderr, which are streams 0 to 2. */
 	STREAM_COUNT = 3,
 	/* The stream for input typed at the client's terminal. */
 	KEYBOARD_STREAM = 3,
-	/* The streams of inherited descriptors follow. One SCM_RIGHTS message can carry them with stdio. */
-	FIRST_INHERITED_STREAM = 4,
-	INHERITED_MAX = 250,
-	/* The payload of INPUT_OFFSET: an input_method and a file offset. */
-	INPUT_OFFSET_BYTES = 9,
-	/* Added to every lease, because the time from which it is counted may precede an outage by this much. */
-	LEASE_SLACK_MS = 2000,
-};
-
-/* The type byte of a frame header. `frameTypes` in src/core/wire/frame.ts describes the types. */
-enum frame_type {
-	FRAME_HELLO = 1,
-	FRAME_REQUEST = 2,
-	FRAME_START = 3,
-	FRAME_PLACED = 4,
-	FRAME_RUN_LOCAL = 5,
-	FRAME_STARTED = 6,
-	FRAME_FAILED = 7,
-	FRAME_EXITED = 8,
-	FRAME_SIGNALED = 9,
-	FRAME_LOST = 10,
-	FRAME_DATA = 11,
-	FRAME_EOF = 12,
-	FRAME_BROKEN = 13,
-	FRAME_CREDIT = 14,
-	FRAME_SIGNAL = 15,
-	FRAME_RESIZE = 16,
-	FRAME_ABANDON = 17,
-	FRAME_NOTICE = 18,
-	FRAME_PING = 19,
-	FRAME_PONG = 20,
-	FRAME_STOPPED = 21,
-	FRAME_TIMED_OUT = 22,
-	FRAME_EXIT_PENDING = 23,
-	FRAME_CHANGED = 24,
-	/*
-	 * A two-step handshake about typed input, without a payload. First the client sends KEYS to mean "input
-	 * is available". The runner then responds with KEYS to mean "a process is waiting to read it", and the
-	 * client sends the input as DATA on KEYBOARD_STREAM.
-	 */
-	FRAME_KEYS = 25,
-	FRAME_CLOCK = 26,
-	FRAME_MODES = 27,
-	FRAME_USAGE = 28,
-	FRAME_BACKGROUND = 30,
-	FRAME_INPUT_OFFSET = 31,
-	FRAME_ERROR = 32,
-	FRAME_CONNECTION = 33,
-	FRAME_HEARTBEAT = 36,
-	FRAME_LOCK = 37,
-	FRAME_LOCK_RESULT = 38,
-	FRAME_FRAGMENT = 39,
-	FRAME_CONTINUED = 40,
-	FRAME_NEEDS_LOCAL = 45,
-	FRAME_DESCRIPTOR_CLOSED = 46,
-	FRAME_SOCKET_RULES = 50,
-	FRAME_CONNECT = 51,
-	FRAME_LISTEN = 52,
-	FRAME_SOCKET_RESULT = 53,
-	FRAME_ACCEPT = 54,
-	FRAME_RESET = 55,
+	/* The most inherited descriptors. One SCM_RIGHTS message can carry them with stdio. */
+	INHERITED_MAX = STREAM_MAX + 1 - FIRST_INHERITED_STREAM,
 };
 
 /* How a command got the regular file on the caller's stdin (runner/launch/input-file.h): INPUT_OFFSET's first byte. */
@@ -102,7 +30,7 @@ enum input_method {
 	INPUT_PIPED = 3,
 };
 
-/* How a command gets an inherited descriptor: the first byte of COMMAND_TAG_INHERITED. */
+/* How a command gets an inherited descriptor: `kind` in struct inherited. */
 enum inherited_kind {
 	INHERITED_DUPLICATE = 1,
 	/* A device that is alike on all nodes, such as /dev/null. */
@@ -112,39 +40,24 @@ enum inherited_kind {
 	INHERITED_PLACEHOLDER = 4,
 };
 
-/* The directions of an inherited descriptor's stream, as the command sees them: the bits of the second byte. */
+/* The directions of an inherited descriptor's stream, as the command sees them: the bits of `directions`. */
 enum inherited_direction {
 	INHERITED_INPUT = 1,
 	INHERITED_OUTPUT = 2,
 };
 
-/* Sizes and limits of START's fields. */
+/* Limits of START's fields. */
 enum {
-	/* Added to a nice value so that it is not negative. */
-	NICE_OFFSET = 20,
 	/*
 	 * The maximum number of groups in COMMAND_TAG_GROUPS. Some users belong to hundreds of groups, although NFS
 	 * passes only 16 to its server.
 	 */
 	GROUPS_MAX = 1024,
-	GROUP_BYTES = 4,
-	TERMINAL_MODES_BYTES = 49,
 	/*
 	 * The highest signal in COMMAND_TAG_IGNORED_SIGNALS. Real-time signals are omitted, because they have no fixed
 	 * meaning.
 	 */
 	SIGNAL_NUMBER_MAX = 31,
-};
-
-/* The reason why a command did not start: the first byte of FAILED. */
-enum failure_reason {
-	FAILURE_NO_NODE = 1,
-	FAILURE_NO_DIRECTORY = 2,
-	FAILURE_NOT_FOUND = 3,
-	FAILURE_NOT_EXECUTABLE = 4,
-	FAILURE_BAD_REQUEST = 5,
-	FAILURE_SPAWN_FAILED = 6,
-	FAILURE_INCOHERENT = 7,
 };
 
 /* A failure to start a command, with a message for the user. */

@@ -5,7 +5,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "bytes.h"
 #include "memory.h"
 
 enum {
@@ -35,15 +34,15 @@ void link_send_byte(struct link *link, uint32_t job, uint8_t type, uint8_t value
 
 void link_send_hello(struct link *link)
 {
-	uint8_t payload[8] = {0};
-	write_u32(payload, PROTOCOL_VERSION);
+	uint8_t payload[HELLO_FRAME_BYTES];
+	encode_hello_frame(payload, (struct hello_frame){.version = PROTOCOL_VERSION});
 	link_send(link, 0, FRAME_HELLO, payload, sizeof payload);
 }
 
 void link_send_credit(struct link *link, uint32_t job, uint8_t stream, size_t bytes)
 {
-	uint8_t payload[5] = {stream};
-	write_u32(payload + 1, (uint32_t)bytes);
+	uint8_t payload[CREDIT_FRAME_BYTES];
+	encode_credit_frame(payload, (struct credit_frame){stream, (uint32_t)bytes});
 	link_send(link, job, FRAME_CREDIT, payload, sizeof payload);
 }
 

@@ -50,3 +50,16 @@ char **prepend_arguments(char *const first[], size_t first_count, char *const re
 	memcpy(all + first_count, rest, count * sizeof *all);
 	return all;
 }
+
+void *arena_allocate(struct arena *arena, size_t count, size_t bytes)
+{
+	arena->blocks = reallocate(arena->blocks, arena->count + 1, sizeof *arena->blocks);
+	return arena->blocks[arena->count++] = allocate(count, bytes);
+}
+
+void arena_free(struct arena *arena)
+{
+	for (size_t i = 0; i < arena->count; i += 1)
+		free(arena->blocks[i]);
+	free(arena->blocks);
+}

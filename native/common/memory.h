@@ -25,4 +25,15 @@ char *copy_string(const char *text);
 /* Returns a new argument vector: `first`, followed by the NULL-terminated `rest`. The strings are not copied. */
 char **prepend_arguments(char *const first[], size_t first_count, char *const rest[]);
 
+/* Allocations that are freed together. A zeroed struct is empty. */
+struct arena {
+	void **blocks;
+	size_t count;
+};
+
+/* Like allocate, but arena_free frees the memory. */
+void *arena_allocate(struct arena *arena, size_t count, size_t bytes);
+/* Frees all of an arena's memory. The arena must not be used again. */
+void arena_free(struct arena *arena);
+
 #endif

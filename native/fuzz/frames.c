@@ -24,9 +24,9 @@ static void decode_command(const uint8_t *bytes, size_t length)
 		return;
 	touch_strings(command.arguments);
 	touch_strings(command.environment);
-	touch(command.input_file.copy, command.input_file.copy_bytes);
+	touch(command.input_copy.bytes, command.input_copy.length);
 	for (size_t i = 0; i < command.argument_file_count; i += 1)
-		touch(command.argument_files[i].path, command.argument_files[i].path_length + 1);
+		touch(command.argument_files[i].bytes, command.argument_files[i].length + 1);
 	command_free(&command);
 }
 

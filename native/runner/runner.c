@@ -7,7 +7,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "bytes.h"
 #include "clock.h"
 #include "command/command.h"
 #include "descriptors.h"
@@ -72,7 +71,7 @@ static void on_start(struct runner *runner, const struct frame *frame)
 		reject_job(runner, frame->job, FAILURE_BAD_REQUEST, error);
 		return;
 	}
-	if (command.min_nice < 0)
+	if (!command.has_min_nice)
 		command.min_nice = command.is_directory_check ? 0 : default_min_nice();
 	/* The channel is no longer idle, even if an outage delays the heartbeat that says so. */
 	if (runner->idle_lease_ms != 0)
@@ -84,7 +83,7 @@ static void on_start(struct runner *runner, const struct frame *frame)
 	if (lease_deadline_ms(&runner->heartbeats, command.lease_ms) <= boot_time_ms())
 		reject_job(runner, frame->job, FAILURE_NO_NODE,
 		           "the lease expired before the command arrived");
-	else if (command.mount_generation != NO_MOUNT_GENERATION &&
+	else if (command.has_mount_generation &&
 	         !record_and_check_generation(&runner->mount_tracker, command.mount_generation))
 		reject_job(runner, frame->job, FAILURE_NO_DIRECTORY,
 		           "the mounts on the remote node have just changed; try again");
@@ -102,7 +101,7 @@ static bool on_frame(struct runner *runner, const struct frame *frame)
 	uint32_t version;
 	switch (frame->type) {
 	case FRAME_HELLO:
-		version = read_u32(frame->payload);
+		version = decode_hello_frame(frame->payload).version;
 		if (version == PROTOCOL_VERSION)
 			return true;
 		print_diagnostic("protocol error: the agent speaks version %u, expected %d", version,
@@ -113,8 +112,8 @@ static bool on_frame(struct runner *runner, const struct frame *frame)
 		return true;
 	case FRAME_HEARTBEAT:
 		record_heartbeat(&runner->heartbeats);
-		runner->lease_ms = read_u64(frame->payload);
-		runner->idle_lease_ms = read_u64(frame->payload + 8);
+		runner->lease_ms = decode_heartbeat_frame(frame->payload).lease_ms;
+		runner->idle_lease_ms = decode_heartbeat_frame(frame->payload).idle_lease_ms;
 		close_descriptor(&runner->idle_slot);
 		link_send(&runner->link, 0, FRAME_HEARTBEAT, frame->payload, frame->length);
 		return true;

@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import type { Result } from '../core/result.ts';
-import { type Frame, isFinalFrame, PROTOCOL_VERSION } from '../core/wire/frame.ts';
+import { CLIENT_JOB, type Frame, isFinalFrame, PROTOCOL_VERSION } from '../core/wire/frame.ts';
 import { type ClientWaker, createClientWaker } from './client-waker.ts';
 import { getWatchablePid } from './filesystem/session/fence.ts';
 import { type Command, startCommand } from './command/command.ts';
@@ -20,8 +20,6 @@ export interface Client {
   getCommand(): Command | undefined;
 }
 
-/** The job number in a client's frames. Each client runs exactly one command. */
-const CLIENT_JOB = 1;
 /** A client that has sent no request within this time is disconnected. */
 const REQUEST_TIMEOUT_MS = 10_000;
 /**

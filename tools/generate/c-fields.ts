@@ -27,6 +27,27 @@ export function formatFieldEncoders(): string {
   );
 }
 
+/** Returns the contents of `native/runner/command/command.generated.h`: `struct command` and its decoder. */
+export function formatCommandDecoder(): string {
+  const members = Object.entries<FieldSpec>(commandFields).map(([name, spec]) =>
+    formatMember(toSnakeCase(name), spec),
+  );
+  return formatHeaderFile(
+    'DSH_COMMAND_GENERATED_H',
+    '#include "field-reader.h"',
+    `/* \`commandFields\` in src/core/wire/command.ts describes the members. Each array ends with a zeroed element. */
+struct command {
+${members.map((each) => `\t${each.declaration}\n`).join('')}\t/* Owns the strings and arrays. */
+\tstruct arena arena;
+};`,
+    `static inline void read_command_fields(struct field_reader *from, struct command *to)
+{
+${members.map((each) => (each.setup ? `\t${each.setup}\n` : '')).join('')}\twhile (read_field(from)) switch (from->tag) {
+${members.map((each) => `\t${each.switchCase}\n`).join('')}\t}
+}`,
+  );
+}
+
 /** Returns a table's records, its tags, and a function `put_LIST_FIELD` that appends one value of a field. */
 function formatTable(list: string, table: FieldTable): string[] {
   const fields = Object.entries(table);
@@ -71,4 +92,50 @@ function formatEncoder({
     `struct ${record} value`,
     `uint8_t at[${toConstantCase(record)}_BYTES]; encode_${record}(at, value); put_bytes(to, ${tag}, at, sizeof at);`,
   ];
+}
+
+function formatMember(
+  name: string,
+  spec: FieldSpec,
+): { declaration: string; setup?: string; switchCase: string } {
+  const { cType, value, condition } = describeValue(spec);
+  const toCase = (body: string): string =>
+    `case ${spec.tag}: ${condition ? `if (${condition}) { ${body} }` : body} break;`;
+  if (spec.isRepeated) {
+    const count = `${name.replace(/s$/, '')}_count`;
+    return {
+      declaration: `${cType}*${name}; size_t ${count};`,
+      setup: `to->${name} = arena_allocate(&to->arena, from->counts[${spec.tag}] + 1, sizeof *to->${name});`,
+      switchCase: toCase(`to->${name}[to->${count}++] = ${value};`),
+    };
+  }
+  // An absent flag is false, and an absent string is NULL.
+  const needsPresence = spec.default === undefined && spec.type !== 'flag' && cType !== 'char *';
+  return {
+    declaration: `${cType}${name};${needsPresence ? ` bool has_${name};` : ''}`,
+    ...(spec.default ? { setup: `to->${name} = ${JSON.stringify(spec.default)};` } : {}),
+    switchCase: toCase(`to->${name} = ${value};${needsPresence ? ` to->has_${name} = true;` : ''}`),
+  };
+}
+
+/** Returns a value's C type, the expression that reads it, and the condition under which it is valid. */
+function describeValue({ type, max }: FieldSpec): {
+  cType: string;
+  value: string;
+  condition?: string;
+} {
+  if (type === 'text' || type === 'string')
+    return { cType: 'char *', value: 'get_field_string(from)' };
+  if (type === 'bytes') return { cType: 'struct field_value ', value: 'from->value' };
+  if (typeof type === 'object') {
+    const record = toSnakeCase(type.name);
+    const condition = `from->value.length == ${toConstantCase(record)}_BYTES`;
+    return { cType: `struct ${record} `, value: `decode_${record}(from->value.bytes)`, condition };
+  }
+  const value = 'read_u64(from->value.bytes)';
+  const condition = `is_number_field(from, ${max ?? 'UINT64_MAX'})`;
+  if (type === 'flag') return { cType: 'bool ', value: `${value} == 1`, condition };
+  if (max === undefined || max >= 2 ** 32) return { cType: 'uint64_t ', value, condition };
+  const cType = max < 2 ** 31 ? 'int' : 'uint32_t';
+  return { cType: `${cType} `, value: `(${cType})${value}`, condition };
 }

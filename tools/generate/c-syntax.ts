@@ -44,6 +44,9 @@ export function formatRecord(layout: RecordLayout): string {
   ].join('\n');
 }
 
+// The C library defines `errno` as a macro.
+const memberAliases: Readonly<Record<string, string>> = { errno: 'error' };
+
 interface Integer {
   readonly name: string;
   readonly declaration: string;
@@ -54,13 +57,13 @@ interface Integer {
 }
 
 /** Assigns consecutive offsets to big-endian integers, given their sizes in bytes. */
-export function layOut(members: RecordLayout['members']): {
+function layOut(members: RecordLayout['members']): {
   integers: Integer[];
   totalBytes: number;
 } {
   let totalBytes = 0;
   const integers = Object.entries(members).map(([key, bytes]): Integer => {
-    const [name, at, bits] = [toSnakeCase(key), totalBytes, 8 * bytes];
+    const [name, at, bits] = [memberAliases[key] ?? toSnakeCase(key), totalBytes, 8 * bytes];
     totalBytes += bytes;
     return {
       name,

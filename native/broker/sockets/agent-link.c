@@ -8,14 +8,12 @@
 #include <string.h>
 #include <sys/eventfd.h>
 
-#include "bytes.h"
 #include "clock.h"
 #include "descriptors.h"
 #include "map.h"
 
 enum {
 	/* The fields of CONNECT and LISTEN that precede the path. */
-	REQUEST_HEADER_BYTES = 11,
 	/* Locally these calls do not wait, and programs expect no EINTR from them. So only an outage justifies one. */
 	SIGNAL_DELAY_MS = 2000,
 };
@@ -53,7 +51,7 @@ void handle_socket_result(const struct frame *frame)
 	struct socket_request *request = map_remove(&requests, frame->job);
 	if (request == NULL)
 		return;
-	request->result = read_u16(frame->payload);
+	request->result = decode_socket_result_frame(frame->payload).error;
 	pthread_cond_signal(&request->answered);
 }
 
@@ -66,18 +64,17 @@ uint32_t next_socket_id(void)
 void send_request(struct socket_request *request, uint32_t id, const struct call *call,
                   const struct endpoint *endpoint)
 {
-	uint8_t payload[REQUEST_HEADER_BYTES + PATH_MAX];
+	uint8_t payload[CONNECT_FRAME_BYTES + PATH_MAX];
 	size_t path_bytes = strlen(endpoint->path);
-	write_u32(payload, call->command);
-	payload[4] = endpoint->flags;
-	write_u16(payload + 5, endpoint->port);
-	write_u32(payload + 7, endpoint->inode);
-	memcpy(payload + REQUEST_HEADER_BYTES, endpoint->path, path_bytes);
+	/* LISTEN has the same layout. */
+	encode_connect_frame(payload, (struct connect_frame){call->command, endpoint->flags, endpoint->port,
+	                                                     endpoint->inode});
+	memcpy(payload + CONNECT_FRAME_BYTES, endpoint->path, path_bytes);
 	*request = (struct socket_request){id, RESULT_PENDING, PTHREAD_COND_INITIALIZER};
 	pthread_mutex_lock(&sockets_lock);
 	map_put(&requests, id, request);
 	send_frame(id, call->kind == CALL_CONNECT ? FRAME_CONNECT : FRAME_LISTEN, payload,
-	           REQUEST_HEADER_BYTES + path_bytes);
+	           CONNECT_FRAME_BYTES + path_bytes);
 	pthread_mutex_unlock(&sockets_lock);
 }
 

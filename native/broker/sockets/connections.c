@@ -14,7 +14,6 @@
 #include <unistd.h>
 
 #include "broker/calls/landlock.h"
-#include "bytes.h"
 #include "descriptors.h"
 #include "map.h"
 #include "memory.h"
@@ -126,7 +125,7 @@ void handle_connection_frame(const struct frame *frame)
 	if (frame->type == FRAME_DATA || frame->type == FRAME_FRAGMENT)
 		handle_data(self, frame->payload + 1, frame->length - 1);
 	else if (frame->type == FRAME_CREDIT)
-		self->credit_bytes += read_u32(frame->payload + 1);
+		self->credit_bytes += decode_credit_frame(frame->payload).bytes;
 	self->has_received_eof |= frame->type == FRAME_EOF;
 	self->is_reset |= frame->type == FRAME_RESET;
 }

@@ -5,15 +5,7 @@
 #include <limits.h>
 
 #include "broker/calls/call.h"
-
-/* The flags of an endpoint. They mirror `endpointFlags` in src/core/wire/sockets.ts. */
-enum endpoint_flag {
-	ENDPOINT_IPV4 = 1,
-	ENDPOINT_IPV6 = 2,
-	ENDPOINT_UNIX = 4,
-	ENDPOINT_EPHEMERAL = 8,
-	ENDPOINT_NOT_STREAM = 16,
-};
+#include "frames.generated.h"
 
 /* A loopback port or a Unix socket on the local node. */
 struct endpoint {

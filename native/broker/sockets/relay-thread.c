@@ -4,7 +4,6 @@
 #include <pthread.h>
 #include <unistd.h>
 
-#include "bytes.h"
 #include "connections.h"
 #include "node-sockets.h"
 #include "servers.h"
@@ -25,7 +24,7 @@ static void handle_frame(const struct frame *frame)
 		handle_socket_result(frame);
 		break;
 	case FRAME_ACCEPT:
-		handle_accept(read_u32(frame->payload), frame->job);
+		handle_accept(decode_accept_frame(frame->payload).listener_id, frame->job);
 		break;
 	case FRAME_RESET:
 		handle_server_reset(frame->job);

@@ -5,7 +5,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "bytes.h"
 #include "diagnostic.h"
 #include "memory.h"
 #include "resource-locks.h"
@@ -56,7 +55,7 @@ static bool decode_outcome(const struct frame *frame, struct outcome *outcome)
 		return true;
 	case FRAME_LOST:
 		outcome->kind = OUTCOME_LOST;
-		copy_message(outcome, frame->payload + 4, frame->length - 4);
+		copy_message(outcome, frame->payload + LOST_FRAME_BYTES, frame->length - LOST_FRAME_BYTES);
 		return true;
 	case FRAME_FAILED:
 		outcome->kind = OUTCOME_NOT_STARTED;
@@ -168,20 +167,21 @@ static bool handle_frame(struct relay *relay, const struct frame *frame)
 		record_node(relay, frame);
 		return true;
 	case FRAME_STARTED:
-		start_streams(relay, read_u32(frame->payload));
+		start_streams(relay, decode_started_frame(frame->payload).pid);
 		return true;
 	case FRAME_NEEDS_LOCAL:
 		relay->progress->outcome.needs_local_node = true;
 		return true;
 	case FRAME_USAGE:
-		report_usage(relay->progress, read_u64(frame->payload), read_u64(frame->payload + 8));
+		report_usage(relay->progress, decode_usage_frame(frame->payload).cpu_ms,
+		             decode_usage_frame(frame->payload).peak_memory_bytes);
 		return true;
 	case FRAME_CHANGED:
 		buffer_append(&relay->changes, frame->payload, frame->length);
 		return true;
 	case FRAME_INPUT_OFFSET:
-		relay->input_result =
-			(struct input_result){frame->payload[0], (off_t)read_u64(frame->payload + 1)};
+		relay->input_result = (struct input_result){
+			frame->payload[0], (off_t)decode_input_offset_frame(frame->payload).offset};
 		return true;
 	case FRAME_PONG:
 		relay->pong_deadline_ms = 0;
@@ -207,7 +207,8 @@ static void report_peer_is_not_agent(const struct relay *relay, struct outcome *
 
 static void handle_hello(struct relay *relay, const struct frame *frame, struct outcome *outcome)
 {
-	bool is_agent = frame->type == FRAME_HELLO && read_u32(frame->payload) == PROTOCOL_VERSION;
+	bool is_agent =
+		frame->type == FRAME_HELLO && decode_hello_frame(frame->payload).version == PROTOCOL_VERSION;
 	relay->has_hello = true;
 	relay->is_finished = !is_agent;
 	agent_release_startup_lock(relay->connector);

@@ -12,7 +12,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "bytes.h"
 #include "command-paths.h"
 #include "environment.h"
 #include "fields.generated.h"
@@ -162,12 +161,9 @@ static void put_resource_limits(struct buffer *buffer)
 static void put_groups(struct buffer *buffer)
 {
 	gid_t groups[GROUPS_MAX];
-	uint8_t bytes[GROUPS_MAX * GROUP_BYTES];
 	int count = getgroups(GROUPS_MAX, groups);
 	for (int i = 0; i < count; i += 1)
-		write_u32(bytes + i * GROUP_BYTES, groups[i]);
-	if (count > 0)
-		put_command_groups(buffer, bytes, (size_t)count * GROUP_BYTES);
+		put_command_groups(buffer, groups[i]);
 }
 
 /* Returns the ignored signals as a bit mask, with signal 1 in bit 0. */

@@ -12,7 +12,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "bytes.h"
 #include "diagnostic.h"
 #include "memory.h"
 #include "peek.h"
@@ -139,7 +138,7 @@ bool descriptor_relay_handle_frame(struct descriptor_relay *relay, const struct 
 	if (frame->type == FRAME_DATA)
 		is_valid = write_output(self, frame, link);
 	else if (frame->type == FRAME_CREDIT)
-		is_valid = consume(self, read_u32(frame->payload + 1));
+		is_valid = consume(self, decode_credit_frame(frame->payload).bytes);
 	else if (frame->type == FRAME_EOF)
 		self->should_shut_down = self->entry->kind == INHERITED_STREAM;
 	/* Until the descriptor has been used, a retry may still need it. */

@@ -6,7 +6,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "bytes.h"
 #include "diagnostic.h"
 
 /*
@@ -154,7 +153,7 @@ bool streams_handle_frame(struct streams *streams, const struct frame *frame, st
 		return handle_data(streams, link, payload[0], payload + 1, frame->length - 1);
 	case FRAME_CREDIT:
 		if (payload[0] == STDIN_FILENO)
-			streams->input.credit_bytes += read_u32(payload + 1);
+			streams->input.credit_bytes += decode_credit_frame(payload).bytes;
 		break;
 	case FRAME_BROKEN:
 		if (payload[0] == STDIN_FILENO)
@@ -176,11 +175,11 @@ bool streams_handle_frame(struct streams *streams, const struct frame *frame, st
 void streams_send_window_size(const struct streams *streams, struct link *link)
 {
 	struct winsize window;
-	uint8_t payload[4];
+	uint8_t payload[RESIZE_FRAME_BYTES];
 	if (!streams->is_open || streams->terminal->descriptor < 0 ||
 	    ioctl(streams->terminal->descriptor, TIOCGWINSZ, &window) < 0)
 		return;
-	write_u32(payload, (uint32_t)window.ws_row << 16 | window.ws_col);
+	encode_resize_frame(payload, (struct resize_frame){window.ws_row, window.ws_col});
 	link_send(link, CLIENT_JOB, FRAME_RESIZE, payload, sizeof payload);
 }
 

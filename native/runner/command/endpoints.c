@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "descriptors.h"
@@ -61,9 +62,11 @@ static bool open_pty(struct endpoints *ends, const struct command *command)
 	    (ends->slave = terminal_open_slave(master)) < 0)
 		return false;
 	if (command->has_modes)
-		apply_modes(ends->slave, command->modes);
+		apply_modes(ends->slave, command->modes.bytes);
+	const struct window_size *size = &command->window;
 	if (command->has_window)
-		ioctl(master, TIOCSWINSZ, &command->window);
+		ioctl(master, TIOCSWINSZ,
+		      &(struct winsize){size->rows, size->columns, size->width_pixels, size->height_pixels});
 	if (client_does_line_editing(command))
 		ioctl(master, TIOCPKT, &(int){1});
 	return true;
@@ -73,12 +76,12 @@ bool client_does_line_editing(const struct command *command)
 {
 	struct termios modes = {0};
 	if (command->has_modes)
-		terminal_modes_read(command->modes, &modes);
+		terminal_modes_read(command->modes.bytes, &modes);
 	return (modes.c_lflag & EXTPROC) != 0;
 }
 
 /* Returns the number of the stream that carries the terminal's output; see `outputs` in struct endpoints. */
-static int terminal_output_stream(uint8_t terminals)
+static int terminal_output_stream(int terminals)
 {
 	for (int stream = STDOUT_FILENO; stream <= STDERR_FILENO; stream += 1)
 		if (terminals & (1 << stream))

@@ -31,20 +31,23 @@ static size_t measure_home_prefix(const struct command *command)
 	return is_inside ? length : 0;
 }
 
-static void translate_directory(struct command *command)
+/* Returns the new PWD entry. */
+static char *translate_directory(struct command *command)
 {
 	const char *node_home = getenv("HOME");
 	size_t prefix_length = node_home != NULL && node_home[0] == '/' ? measure_home_prefix(command) : 0;
 	const char *start = prefix_length > 0 ? node_home : "", *rest = command->directory + prefix_length;
-	command->pwd_variable = allocate(1, sizeof "PWD=" + strlen(start) + strlen(rest));
-	sprintf(command->pwd_variable, "PWD=%s%s", start, rest);
-	command->directory = command->pwd_variable + strlen("PWD=");
+	char *pwd_variable = arena_allocate(&command->arena, 1, sizeof "PWD=" + strlen(start) + strlen(rest));
+	sprintf(pwd_variable, "PWD=%s%s", start, rest);
+	command->directory = pwd_variable + strlen("PWD=");
+	return pwd_variable;
 }
 
 void adopt_node_login(struct command *command)
 {
-	translate_directory(command);
-	char **environment = allocate(command->environment_count + LOGIN_VARIABLE_COUNT + 2, sizeof(char *));
+	char *pwd_variable = translate_directory(command);
+	char **environment = arena_allocate(
+		&command->arena, command->environment_count + LOGIN_VARIABLE_COUNT + 2, sizeof(char *));
 	size_t count = 0;
 	for (char **each = command->environment; *each != NULL; each += 1)
 		if (find_same_variable(login_variables, *each) == NULL &&
@@ -55,8 +58,7 @@ void adopt_node_login(struct command *command)
 		if (variable != NULL)
 			environment[count++] = variable;
 	}
-	environment[count++] = command->pwd_variable;
-	free(command->environment);
+	environment[count++] = pwd_variable;
 	command->environment = environment;
 	command->environment_count = count;
 }

@@ -3,11 +3,11 @@
 
 #include <fcntl.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 #include <sys/param.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "bytes.h"
 #include "clock.h"
 #include "descendants.h"
 #include "descriptors.h"
@@ -134,7 +134,7 @@ bool inherited_streams_handle_frame(struct job *job, const struct frame *frame, 
 		return true;
 	struct inherited_stream *self = &job->inherited[index];
 	if (frame->type == FRAME_CREDIT)
-		self->output.credit_bytes += read_u32(frame->payload + 1);
+		self->output.credit_bytes += decode_credit_frame(frame->payload).bytes;
 	else if (frame->type == FRAME_BROKEN) {
 		shutdown(self->output.descriptor, SHUT_RD);
 		source_close(&self->output);

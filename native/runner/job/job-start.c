@@ -26,7 +26,7 @@ static struct job *create_job(uint32_t number, const struct command *command, co
 	job->lease_ms = command->lease_ms;
 	job->waits_for_eof = command->waits_for_eof;
 	sink_init(&job->input, ends->input, number, 0);
-	job->input_offset = command->input_file.offset;
+	job->input_offset = (off_t)command->input_file.offset;
 	job->input_reader = -1;
 	job->input.is_terminal = (command->terminals & 1) != 0;
 	for (uint8_t stream = 0; stream < STREAM_COUNT; stream += 1) {
@@ -129,7 +129,7 @@ struct job *job_start(const struct frame *start_frame, const struct command *com
 		              fork_supervisor(job, command, &ends));
 	}
 	if (is_started) {
-		if (command->input_file.is_present) {
+		if (command->has_input_file) {
 			job->input_reader = ends.command[STDIN_FILENO];
 			ends.command[STDIN_FILENO] = -1;
 		}

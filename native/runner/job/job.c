@@ -8,7 +8,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "bytes.h"
 #include "clock.h"
 #include "descendants.h"
 #include "descriptors.h"
@@ -54,16 +53,16 @@ static void close_job(struct job *job)
 
 static void send_lost(const struct job *job, struct link *link)
 {
-	uint8_t payload[4 + MESSAGE_BYTES_MAX];
-	write_u32(payload, (uint32_t)job->command_pid);
-	char *text = (char *)payload + 4;
+	uint8_t payload[LOST_FRAME_BYTES + MESSAGE_BYTES_MAX];
+	encode_lost_frame(payload, (struct lost_frame){(uint32_t)job->command_pid});
+	char *text = (char *)payload + LOST_FRAME_BYTES;
 	const char *cause = job->is_expired ? "the lease expired during an outage"
 	                                    : "the command's supervisor was killed";
 	int length = job->command_pid > 0
 	                     ? snprintf(text, MESSAGE_BYTES_MAX, "%s, so process %d was terminated", cause,
 	                                job->command_pid)
 	                     : snprintf(text, MESSAGE_BYTES_MAX, "%s; the command may have run", cause);
-	link_send(link, job->number, FRAME_LOST, payload, 4 + (size_t)length);
+	link_send(link, job->number, FRAME_LOST, payload, LOST_FRAME_BYTES + (size_t)length);
 }
 
 static void send_final_frame(struct job *job, struct link *link)
@@ -126,12 +125,12 @@ static bool is_waiting_for_credit(const struct job *job)
 /* Tells the client how far the command has read a regular file that it got through a pipe. */
 static void send_piped_input_offset(struct job *job, struct link *link)
 {
-	uint8_t payload[INPUT_OFFSET_BYTES] = {INPUT_PIPED};
+	uint8_t payload[INPUT_OFFSET_FRAME_BYTES];
 	int unread_bytes;
 	if (!job->is_input_file_piped || ioctl(job->input_reader, FIONREAD, &unread_bytes) < 0)
 		return;
-	write_u64(payload + 1,
-	          (uint64_t)job->input_offset + job->input.written_bytes - (uint64_t)unread_bytes);
+	uint64_t offset = (uint64_t)job->input_offset + job->input.written_bytes - (uint64_t)unread_bytes;
+	encode_input_offset_frame(payload, (struct input_offset_frame){INPUT_PIPED, offset});
 	link_send(link, job->number, FRAME_INPUT_OFFSET, payload, sizeof payload);
 }
 
@@ -176,9 +175,9 @@ static void on_supervisor_lost(struct job *job, struct link *link)
 
 static void send_usage(const struct job *job, const struct supervisor_message *message, struct link *link)
 {
-	uint8_t usage[16];
-	write_u64(usage, usage_cpu_ms(&message->usage));
-	write_u64(usage + 8, message->usage.peak_memory_bytes);
+	uint8_t usage[USAGE_FRAME_BYTES];
+	encode_usage_frame(
+		usage, (struct usage_frame){usage_cpu_ms(&message->usage), message->usage.peak_memory_bytes});
 	link_send(link, job->number, FRAME_USAGE, usage, sizeof usage);
 }
 
@@ -281,7 +280,7 @@ bool job_handle_frame(struct job *job, const struct frame *frame, struct link *l
 		break;
 	case FRAME_CREDIT:
 		if (payload[0] < STREAM_COUNT)
-			job->outputs[payload[0]].credit_bytes += read_u32(payload + 1);
+			job->outputs[payload[0]].credit_bytes += decode_credit_frame(payload).bytes;
 		break;
 	case FRAME_BROKEN:
 		if (payload[0] < STREAM_COUNT)
@@ -293,7 +292,8 @@ bool job_handle_frame(struct job *job, const struct frame *frame, struct link *l
 		                   signal_target_group(job->terminal, payload[0]));
 		break;
 	case FRAME_RESIZE:
-		terminal_resize(job->terminal, read_u16(payload), read_u16(payload + 2));
+		terminal_resize(job->terminal, decode_resize_frame(payload).rows,
+		                decode_resize_frame(payload).columns);
 		break;
 	case FRAME_ABANDON:
 		job->is_abandoned = true;

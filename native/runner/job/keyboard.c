@@ -36,7 +36,8 @@ void keyboard_init(struct job *job, const struct command *command)
 	keyboard->sink_watch_index = -1;
 	keyboard->next_poll_ms = keyboard->restore_extproc_at_ms = NEVER;
 	keyboard->reader_wait_ms = POLL_INTERVAL_MAX_MS;
-	memcpy(keyboard->modes, command->modes, sizeof keyboard->modes);
+	if (command->has_modes)
+		memcpy(keyboard->modes, command->modes.bytes, sizeof keyboard->modes);
 }
 
 /* Schedules the next poll for a terminal reader after `delay_ms`, and resets the backoff. */

@@ -11,7 +11,7 @@
 #include "descriptors.h"
 #include "frame.h"
 
-enum { GRACE_MS_MIN = 1000, GRACE_MS_MAX = 30000, LEASE_PER_GRACE = 8, IDLE_SLOT_COUNT = 4 };
+enum { IDLE_SLOT_COUNT = 4 };
 
 void record_heartbeat(struct heartbeats *heartbeats)
 {
@@ -28,7 +28,7 @@ int64_t lease_deadline_ms(const struct heartbeats *heartbeats, uint64_t lease_ms
 
 int lease_grace_ms(uint64_t lease_ms)
 {
-	return (int)MIN(MAX(lease_ms / LEASE_PER_GRACE, GRACE_MS_MIN), GRACE_MS_MAX);
+	return (int)MIN(MAX(lease_ms / LEASE_GRACE_DIVISOR, LEASE_GRACE_MS_MIN), LEASE_GRACE_MS_MAX);
 }
 
 /* A slot is the name of an abstract socket, which needs no directory and disappears with its process. */

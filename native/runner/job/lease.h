@@ -7,9 +7,6 @@
 
 #include <stdint.h>
 
-/* What the agent's heartbeats ask for at least while it has commands. It matches src/agent/transport/leases.ts. */
-enum { SHORT_LEASE_MS = 15 * 1000 };
-
 /* The runner's record of the agent's heartbeats. Times are those of boot_time_ms. */
 struct heartbeats {
 	/* When the runner last sent an echo, or its HELLO. */

@@ -1,7 +1,6 @@
 /* Decides when to send the STARTED frame, and sends it. */
 #include "started-frame.h"
 
-#include "bytes.h"
 #include "clock.h"
 
 enum { STARTED_DELAY_MS = 10 };
@@ -21,12 +20,12 @@ void schedule_started_frame(struct job *job)
 
 void send_started_frame(struct job *job, struct link *link)
 {
-	uint8_t clock[8];
-	uint8_t pid[4];
+	uint8_t clock[CLOCK_FRAME_BYTES];
+	uint8_t pid[STARTED_FRAME_BYTES];
 	if (job->started_due_ms == NEVER)
 		return;
-	write_u64(clock, (uint64_t)wall_clock_ms());
-	write_u32(pid, (uint32_t)job->command_pid);
+	encode_clock_frame(clock, (struct clock_frame){(uint64_t)wall_clock_ms()});
+	encode_started_frame(pid, (struct started_frame){(uint32_t)job->command_pid});
 	link_send(link, job->number, FRAME_CLOCK, clock, sizeof clock);
 	link_send(link, job->number, FRAME_STARTED, pid, sizeof pid);
 	job->started_due_ms = NEVER;

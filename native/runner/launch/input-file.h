@@ -15,6 +15,6 @@
  * Returns a close-on-exec descriptor that is positioned at the caller's file offset, or -1 if the command must
  * read a pipe. Sets `*method` in both cases. Call it in the command's mount namespace.
  */
-int open_input_file(const struct input_file *file, enum input_method *method);
+int open_input_file(const struct command *command, enum input_method *method);
 
 #endif

@@ -101,7 +101,7 @@ bool join_namespace(const struct command *command, struct failure *failure)
 	if (pid == 0)
 		return true;
 	if (is_dsh_files_process(pid) && join_user_and_mount_namespaces(pid) && intercept_syscalls(command) &&
-	    register_command(command->id)) {
+	    register_command(command->command_id)) {
 		/* This fails harmlessly if the user namespace maps only the caller's IDs. */
 		if (setgroups(command->group_count, command->groups) < 0)
 			errno = 0;

@@ -62,15 +62,15 @@ static void set_signals(const struct command *command)
 /* Applies the caller's resource limits, capped at this node's hard limits. Other limits remain unchanged. */
 static void apply_limits(const struct command *command)
 {
-	for (uint8_t resource = 0; resource < RLIM_NLIMITS; resource += 1) {
-		const struct limit *limit = &command->limits[resource];
+	for (size_t i = 0; i < command->limit_count; i += 1) {
+		const struct resource_limit *limit = &command->limits[i];
 		struct rlimit current;
-		if (!limit->is_given || getrlimit(resource, &current) < 0)
+		if (getrlimit(limit->resource, &current) < 0)
 			continue;
 		/* Both RLIM_INFINITY and the protocol's "unlimited" are UINT64_MAX, so they need no special case. */
 		rlim_t hard = MIN(limit->hard, current.rlim_max);
 		current = (struct rlimit){.rlim_cur = MIN(limit->soft, hard), .rlim_max = hard};
-		setrlimit(resource, &current);
+		setrlimit(limit->resource, &current);
 	}
 }
 
@@ -129,10 +129,10 @@ static void set_up_and_exec(const struct command *command, const struct endpoint
 	limit_memory(command->memory_limit);
 	if (!enter_directory(command, failure))
 		return;
-	umask(command->umask);
+	umask((mode_t)command->umask);
 	/* This fails harmlessly if the user may not have that priority on this node. */
 	if (command->has_nice)
-		setpriority(PRIO_PROCESS, 0, command->nice);
+		setpriority(PRIO_PROCESS, 0, command->nice - NICE_OFFSET);
 	lower_process_priority(command->min_nice);
 	apply_limits(command);
 	set_signals(command);

@@ -111,6 +111,6 @@ bool intercept_syscalls(const struct command *command)
 	static int command_file = -1;
 	if (command_file < 0)
 		command_file = register_filter(command);
-	return !command->forwards_sockets ||
-	       (command_file >= 0 && pwrite(command_file, &command->id, sizeof command->id, 0) > 0);
+	return !command->forwards_sockets || (command_file >= 0 && pwrite(command_file, &command->command_id,
+	                                                                  sizeof command->command_id, 0) > 0);
 }

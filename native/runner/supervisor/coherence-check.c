@@ -28,8 +28,7 @@ static void set_mismatch_failure(struct coherence_check *check, const struct fil
 	failure_set(&check->failure, FAILURE_INCOHERENT,
 	            "%s differs between the local and the remote node: expected %s, found %s, after %.1f s "
 	            "(--coherence-timeout)",
-	            expected->path, expected_text, seen_text,
-	            (double)check->command->coherence_timeout_ms / 1000);
+	            expected->path, expected_text, seen_text, (double)check->command->coherence_ms / 1000);
 }
 
 static bool is_expected_directory(const struct command *command, const struct file_report *seen)
@@ -101,17 +100,21 @@ static void run_barrier(void *argument)
 		return;
 	watch_directory(check, ".");
 	for (size_t i = 0; i < command->argument_file_count; i += 1) {
-		const struct file_report *file = &command->argument_files[i];
-		if (file->kind != REPORT_FILE)
-			watch_directory(check, file->path);
-		else if (!wait_for_file(check, file, last_watched))
+		const struct field_value *field = &command->argument_files[i];
+		struct file_report file;
+		/* The report must fill its field, so that its path is NUL-terminated. */
+		if (field->length == 0 || read_report(field->bytes, field->length, &file) != field->length)
+			continue;
+		if (file.kind != REPORT_FILE)
+			watch_directory(check, file.path);
+		else if (!wait_for_file(check, &file, last_watched))
 			return;
 	}
 }
 
 static void restart_barrier_deadline(struct coherence_check *check)
 {
-	uint64_t limit_ms = check->command->coherence_timeout_ms;
+	uint64_t limit_ms = check->command->coherence_ms;
 	check->barrier.deadline_ms = limit_ms == 0 ? NEVER : now_ms() + (int64_t)limit_ms;
 	check->barrier.current_path = check->command->directory;
 }
@@ -122,7 +125,7 @@ bool coherence_check_start(struct coherence_check *check, const struct command *
 	restart_barrier_deadline(check);
 	if (!change_tracker_open(&check->tracker) || !worker_start(&check->worker, run_barrier, check))
 		return false;
-	worker_set_timeout(&check->worker, command->coherence_timeout_ms);
+	worker_set_timeout(&check->worker, command->coherence_ms);
 	return true;
 }
 
@@ -143,7 +146,7 @@ bool coherence_check_stop_tracking(struct coherence_check *check)
 	if (check->worker.done_eventfd < 0)
 		return false;
 	restart_barrier_deadline(check);
-	worker_set_timeout(&check->worker, check->command->coherence_timeout_ms);
+	worker_set_timeout(&check->worker, check->command->coherence_ms);
 	eventfd_write(check->tracker.stop_eventfd, 1);
 	return true;
 }

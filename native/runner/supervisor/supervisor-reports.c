@@ -11,7 +11,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "bytes.h"
 #include "clock.h"
 #include "command-registry.h"
 #include "descriptors.h"
@@ -137,7 +136,7 @@ bool wait_for_coherence(struct supervisor *self, struct failure *failure)
 	}
 	failure_set(failure, FAILURE_INCOHERENT,
 	            "the filesystem of %s did not respond within %.1f s (--coherence-timeout)",
-	            awaited_path(&coherence), (double)self->command->coherence_timeout_ms / 1000);
+	            awaited_path(&coherence), (double)self->command->coherence_ms / 1000);
 	return false;
 }
 
@@ -196,10 +195,11 @@ static void send_changes(const struct supervisor *self)
 
 static void report_input_offset(struct supervisor *self)
 {
-	uint8_t payload[INPUT_OFFSET_BYTES] = {(uint8_t)self->input_method};
+	uint8_t payload[INPUT_OFFSET_FRAME_BYTES];
 	if (self->input_file < 0)
 		return;
-	write_u64(payload + 1, (uint64_t)lseek(self->input_file, 0, SEEK_CUR));
+	uint64_t offset = (uint64_t)lseek(self->input_file, 0, SEEK_CUR);
+	encode_input_offset_frame(payload, (struct input_offset_frame){(uint8_t)self->input_method, offset});
 	close_descriptor(&self->input_file);
 	send_message(self, MESSAGE_FRAME, FRAME_INPUT_OFFSET, payload, sizeof payload);
 }

@@ -155,7 +155,7 @@ static bool become_supervisor(struct supervisor *self, const struct endpoints *e
 static bool attach_input_file(struct supervisor *self, const struct endpoints *ends)
 {
 	const struct command *command = self->command;
-	if (!command->input_file.is_present)
+	if (!command->has_input_file)
 		return true;
 	/*
 	 * If the export policy refuses the file, the user need not be told, because the command still gets the
@@ -165,8 +165,8 @@ static bool attach_input_file(struct supervisor *self, const struct endpoints *e
 		command->namespace_pid != 0 && (command->input_file.flags & O_ACCMODE) == O_RDONLY;
 	if (is_anonymous)
 		unregister_command();
-	self->input_file = open_input_file(&command->input_file, &self->input_method);
-	if (is_anonymous && !register_command(command->id))
+	self->input_file = open_input_file(command, &self->input_method);
+	if (is_anonymous && !register_command(command->command_id))
 		return false;
 	return self->input_file < 0 || dup3(self->input_file, ends->command[STDIN_FILENO], O_CLOEXEC) >= 0;
 }
@@ -233,10 +233,10 @@ static int64_t next_deadline_ms(const struct supervisor *self)
  */
 static bool should_run_coherence_barrier(const struct command *command)
 {
-	if (!command->needs_barrier && !command->needs_barrier_if_network_mount)
+	if (!command->has_coherence_ms && !command->has_coherence_on_network_ms)
 		return false;
 	enum mount_kind mount = mount_kind_of_path(command->directory);
-	return mount != MOUNT_FORWARDED && (command->needs_barrier || mount != MOUNT_LOCAL);
+	return mount != MOUNT_FORWARDED && (command->has_coherence_ms || mount != MOUNT_LOCAL);
 }
 
 /*

@@ -12,6 +12,10 @@ import {
 } from './field-list.ts';
 import { concatChunks } from './frame-codec.ts';
 
+/** Added to a nice value, so that it is not negative. */
+export const NICE_OFFSET = 20;
+const UINT32_MAX = 2 ** 32 - 1;
+
 /** An rlimit. 2^64 - 1 means unlimited. */
 const resourceLimit: RecordLayout = {
   name: 'resourceLimit',
@@ -47,14 +51,14 @@ export const commandFields = {
   /** `NAME=value`. */
   environment: { tag: 2, type: 'string', isRepeated: true },
   directory: { tag: 3, type: 'string' },
-  umask: { tag: 4, type: 'number', default: 0o022 },
-  /** The nice value plus 20, so that it is not negative. If absent, the runner's is inherited. */
-  nice: { tag: 5, type: 'number' },
+  umask: { tag: 4, type: 'number', max: 0o777, default: 0o022 },
+  /** The nice value plus NICE_OFFSET. If absent, the runner's is inherited. */
+  nice: { tag: 5, type: 'number', max: NICE_OFFSET + 19 },
   limits: { tag: 6, type: resourceLimit, isRepeated: true },
   /** The client's descriptors that are a terminal. They share one remote pseudoterminal. */
-  terminals: { tag: 7, type: 'number', default: 0 },
+  terminals: { tag: 7, type: 'number', max: 0b111, default: 0 },
   /** The client's descriptors that are closed. */
-  closed: { tag: 8, type: 'number', default: 0 },
+  closed: { tag: 8, type: 'number', max: 0b111, default: 0 },
   window: { tag: 9, type: windowSize },
   /** termios: c_iflag, c_oflag, c_cflag, c_lflag (4 bytes each), c_line, and 32 bytes of c_cc. */
   modes: { tag: 10, type: 'bytes' },
@@ -63,7 +67,7 @@ export const commandFields = {
   /** If set, the command counts as finished only once no process has its stdout or stderr open. */
   waitsForEof: { tag: 12, type: 'flag' },
   /** The client's descriptors that are /dev/null. No stream is sent for them. */
-  nullDevices: { tag: 13, type: 'number', default: 0 },
+  nullDevices: { tag: 13, type: 'number', max: 0b111, default: 0 },
   /** The signals that the caller ignores, one bit each for signals 1 to 31. */
   ignoredSignals: { tag: 14, type: 'number', default: 0 },
   /**
@@ -106,12 +110,10 @@ export const commandFields = {
    * whether both nodes share it (`native/runner/launch/directory-check.h`).
    */
   isDirectoryCheck: { tag: 26, type: 'flag' },
-  /** The caller's supplementary groups, 4 bytes each. Used only with file forwarding. */
-  groups: { tag: 27, type: 'bytes' },
   /** Set after `2>&1`. Does not apply if stdout or stderr is a terminal, closed or /dev/null. */
   hasMergedOutput: { tag: 28, type: 'flag' },
   /** The minimum nice value, from 0 to 19. If absent, the remote node decides. */
-  minNice: { tag: 29, type: 'number' },
+  minNice: { tag: 29, type: 'number', max: 19 },
   /** Present if stdin is a regular file. */
   inputFile: { tag: 30, type: inputFileStatus },
   /** The path of that file, if it means the same on the remote node. */
@@ -119,7 +121,7 @@ export const commandFields = {
   /** The whole content of that file, in case the remote node cannot open it. */
   inputCopy: { tag: 32, type: 'bytes' },
   /** With file forwarding, the nonzero ID under which the file server knows the command. */
-  commandId: { tag: 33, type: 'number', default: 0 },
+  commandId: { tag: 33, type: 'number', max: UINT32_MAX, default: 0 },
   /** How long the command may run without a heartbeat from the agent (`frame.ts`). */
   leaseMs: { tag: 34, type: 'number', default: 0 },
   /** The resource lock to acquire (see `formatResourceLock`). */
@@ -128,13 +130,15 @@ export const commandFields = {
    * With file forwarding, a position in the file server's stream, after the invalidations that the
    * command depends on. The command waits on the node until the kernel has processed those.
    */
-  syncPoint: { tag: 36, type: 'number', default: 0 },
+  syncPoint: { tag: 36, type: 'number', max: UINT32_MAX, default: 0 },
   /** Set for `--no-mount` (`native/runner/command/node-login.h`). */
   usesNodeLogin: { tag: 37, type: 'flag' },
   /** Set if the command's socket calls go to the syscall broker (`sockets.ts`). */
   forwardsSockets: { tag: 38, type: 'flag' },
   /** The descriptors above 2. */
   inherited: { tag: 39, type: inherited, isRepeated: true },
+  /** The caller's supplementary groups. Used only with file forwarding. */
+  groups: { tag: 40, type: 'number', max: UINT32_MAX, isRepeated: true },
 } as const satisfies FieldTable;
 
 /** Decodes the payload of START. */

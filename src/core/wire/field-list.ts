@@ -6,7 +6,7 @@
  *     value
  *
  * A `FieldTable` declares the fields of a payload. The TypeScript types and the codecs of both
- * languages derive from it. Decoders skip unknown tags and numbers of the wrong size. If a field that
+ * languages derive from it. Decoders skip unknown tags and invalid numbers. If a field that
  * is not repeated occurs twice, the last value counts.
  */
 import type { Result } from '../result.ts';
@@ -20,6 +20,8 @@ export interface FieldSpec {
   readonly tag: number;
   readonly type: keyof ValuesByType | RecordLayout;
   readonly isRepeated?: true;
+  /** The largest valid number. It also selects the C type: `int`, `uint32_t` or `uint64_t`. */
+  readonly max?: number;
   /** The value of an absent field. Without a default, that is undefined. */
   readonly default?: number | string;
 }
@@ -138,10 +140,13 @@ export function createFieldDecoder<Table extends FieldTable>(
   };
 }
 
-function decodeValue({ type }: FieldSpec, bytes: Uint8Array): AnyValue | undefined {
+function decodeValue(
+  { type, max = Number.MAX_SAFE_INTEGER }: FieldSpec,
+  bytes: Uint8Array,
+): AnyValue | undefined {
   if (type === 'text') return utf8Decoder.decode(bytes);
   if (type !== 'number' && type !== 'flag') return bytes;
   const number = readU32(bytes, 0) * 2 ** 32 + readU32(bytes, 4);
-  if (bytes.byteLength !== FIELD_NUMBER_BYTES || !Number.isSafeInteger(number)) return undefined;
+  if (bytes.byteLength !== FIELD_NUMBER_BYTES || number > max) return undefined;
   return type === 'flag' ? number === 1 : number;
 }

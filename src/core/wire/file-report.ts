@@ -22,10 +22,18 @@
  * the ctime of the last file that the command created or wrote. The runner sends this report only
  * on NFS, in a separate frame. The agent uses the reading to detect clock skew.
  */
-import { createWriter } from './bytes.ts';
+import { createReader, createWriter } from './bytes.ts';
+import type { RecordLayout } from './field-list.ts';
 
-const REPORT_HEADER_BYTES = 27;
-const REPORT_PATH_BYTES_MAX = 4000;
+/** The part of a report before its path. */
+export const reportHeader = {
+  name: 'reportHeader',
+  members: { kind: 1, bytes: 8, mtimeNs: 8, ctimeNs: 8, pathLength: 2 },
+} as const satisfies RecordLayout;
+type HeaderMember = keyof typeof reportHeader.members;
+const headerMembers = Object.entries(reportHeader.members) as [HeaderMember, number][];
+/** A whole report must fit into one message from a command's supervisor to the runner. */
+export const REPORT_PATH_BYTES_MAX = 4000;
 
 /** The kinds of file report, with their numbers on the wire. */
 export const fileKinds = {
@@ -50,32 +58,30 @@ export interface FileReport {
 
 /** Encodes one report. Reports can be concatenated. */
 export function encodeFileReport(report: FileReport): Uint8Array {
+  const { path } = report;
+  const header = { ...report, kind: fileKinds[report.kind], pathLength: path.byteLength };
   const writer = createWriter();
-  writer.u8(fileKinds[report.kind]);
-  for (const value of [report.bytes, report.mtimeNs, report.ctimeNs]) {
-    writer.u32(Number((value >> 32n) & LOW_32));
-    writer.u32(Number(value & LOW_32));
-  }
-  writer.u16(report.path.byteLength);
-  writer.bytes(report.path);
+  for (const [name, size] of headerMembers)
+    for (let bits = 8 * (size - 1); bits >= 0; bits -= 8)
+      writer.u8(Number(BigInt.asUintN(8, BigInt(header[name]) >> BigInt(bits))));
+  writer.bytes(path);
   return writer.finish();
 }
 
 /** Decodes concatenated reports, stopping at the first invalid one. */
 export function decodeFileReports(bytes: Uint8Array): FileReport[] {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const reports: FileReport[] = [];
-  let at = 0;
-  while (at + REPORT_HEADER_BYTES <= bytes.byteLength) {
-    const kind = kindNames.get(view.getUint8(at));
-    const length = view.getUint16(at + 25);
-    const end = at + REPORT_HEADER_BYTES + length;
-    const path = bytes.subarray(at + REPORT_HEADER_BYTES, end);
-    if (kind === undefined || length === 0 || length > REPORT_PATH_BYTES_MAX) break;
-    if (end > bytes.byteLength || path.includes(0)) break;
-    const readU64 = (offset: number): bigint => view.getBigUint64(at + offset);
-    reports.push({ kind, bytes: readU64(1), mtimeNs: readU64(9), ctimeNs: readU64(17), path });
-    at = end;
+  for (const reader = createReader(bytes); reader.hasMore(); ) {
+    const header = {} as Record<HeaderMember, bigint>;
+    for (const [name, size] of headerMembers)
+      header[name] = reader.bytes(size).reduce((value, byte) => (value << 8n) | BigInt(byte), 0n);
+    const { pathLength, ...attributes } = header;
+    const kind = kindNames.get(Number(header.kind));
+    // The path of a truncated report is empty.
+    const path = reader.bytes(Number(pathLength));
+    if (!kind || path.length === 0 || path.length > REPORT_PATH_BYTES_MAX || path.includes(0))
+      break;
+    reports.push({ ...attributes, kind, path });
   }
   return reports;
 }
@@ -90,7 +96,6 @@ export function readNewestCtimeMs(bytes: Uint8Array): number | undefined {
   return report && Number(report.ctimeNs / 1_000_000n);
 }
 
-const LOW_32 = 0xffffffffn;
 const kindNames = new Map<number, FileKind>(
   Object.entries(fileKinds).map(([name, number]) => [number, name as FileKind]),
 );

@@ -1,7 +1,6 @@
 /** Encodes the frames that `frame.ts` specifies, and splits a byte stream into them. */
 import { type FailureReason, failureReasons } from '../outcome.ts';
 import {
-  DATA_BYTES_MAX,
   type FinalFrame,
   finalFrameTypes,
   type Frame,
@@ -10,20 +9,19 @@ import {
   type FrameLayout,
   type FrameType,
   frameTypes,
-  MODES_BYTES,
+  MESSAGE_BYTES_MAX,
   STREAM_MAX,
 } from './frame.ts';
 
 /** The layouts by frame type number. */
 const layoutsByNumber = new Map(
-  Object.entries<FrameLayout>(frameTypes).map(([type, { code, fields }]) => [
+  Object.entries<FrameLayout>(frameTypes).map(([type, { code, fields, restBytes }]) => [
     code,
-    { type: type as FrameType, fields: Object.entries(fields) },
+    { type: type as FrameType, fields: Object.entries(fields), restBytes },
   ]),
 );
 
 const TYPE_OFFSET = 8;
-const TEXT_BYTES_MAX = 4096;
 const utf8Encoder = new TextEncoder();
 const utf8Decoder = new TextDecoder();
 
@@ -45,7 +43,7 @@ export function encodeFrameParts(job: number, frame: Frame): [Uint8Array, Uint8A
   for (const [field, kind] of layoutsByNumber.get(frameTypes[frame.type].code)!.fields) {
     const value =
       field === 'reason' ? failureReasons[values[field] as FailureReason] : values[field];
-    if (kind === 'text') rest = utf8Encoder.encode(value as string).subarray(0, TEXT_BYTES_MAX);
+    if (kind === 'text') rest = utf8Encoder.encode(value as string).subarray(0, MESSAGE_BYTES_MAX);
     else if (kind === 'bytes') rest = value as Uint8Array;
     else if (kind === 'frame') rest = encodeFrame(0, value as FinalFrame).subarray(TYPE_OFFSET);
     else {
@@ -162,15 +160,21 @@ function decodeFrame(bytes: Uint8Array): Frame | string | undefined {
       values[field] = value;
     } else {
       const rest = bytes.subarray(at);
+      const [min, max] = layout.restBytes ?? [0, Infinity];
+      if (rest.byteLength < min || rest.byteLength > max)
+        return describeMalformed(layout.type, bytes);
       at = bytes.byteLength;
-      if (kind === 'text') values[field] = utf8Decoder.decode(rest.subarray(0, TEXT_BYTES_MAX));
+      if (kind === 'text') values[field] = utf8Decoder.decode(rest.subarray(0, MESSAGE_BYTES_MAX));
       else values[field] = kind === 'bytes' ? rest : decodeFinalFrame(rest);
     }
   }
   if (layout.type === 'failed') values['reason'] = reasonNames.get(values['reason'] as number);
   const frame = values as unknown as Frame;
-  if (at === bytes.byteLength && isValid(frame)) return frame;
-  return `malformed ${layout.type} frame of ${bytes.byteLength - 1} bytes`;
+  return at === bytes.byteLength && isValid(frame) ? frame : describeMalformed(layout.type, bytes);
+}
+
+function describeMalformed(type: FrameType, bytes: Uint8Array): string {
+  return `malformed ${type} frame of ${bytes.byteLength - 1} bytes`;
 }
 
 /**
@@ -184,9 +188,6 @@ function decodeFinalFrame(bytes: Uint8Array): Frame | string | undefined {
 
 function isValid(frame: Frame): boolean {
   if ('stream' in frame && frame.stream > STREAM_MAX) return false;
-  if (frame.type === 'data' || frame.type === 'fragment')
-    return frame.bytes.byteLength <= DATA_BYTES_MAX;
-  if (frame.type === 'modes') return frame.fields.byteLength === MODES_BYTES;
   if (frame.type === 'heartbeat') return Number.isSafeInteger(frame.leaseMs + frame.idleLeaseMs);
   if (frame.type === 'clock') return Number.isSafeInteger(frame.timeMs);
   if (frame.type === 'failed') return frame.reason !== undefined;

@@ -78,6 +78,10 @@ export const FRAME_HEADER_BYTES = 9;
  * Linux accepts (6 MiB).
  */
 export const FRAME_PAYLOAD_BYTES_MAX = 8 * 1024 * 1024;
+/** The longest text in a frame, such as an error message or a node name. */
+export const MESSAGE_BYTES_MAX = 4096;
+/** The job number of the only command on a connection between a client and the agent. */
+export const CLIENT_JOB = 1;
 /** The interval between heartbeats. */
 export const HEARTBEAT_MS = 1000;
 /** Added to every lease, because the runner's starting point may precede an outage by this much. */
@@ -88,7 +92,7 @@ export const DATA_BYTES_MAX = 65_536;
 export const STREAM_WINDOW_BYTES = 1_048_576;
 
 /** The size of encoded termios settings (see `commandFields.modes`). */
-export const MODES_BYTES = 49;
+export const TERMINAL_MODES_BYTES = 49;
 
 /** The stream of the first inherited descriptor. */
 export const FIRST_INHERITED_STREAM = 4;
@@ -138,13 +142,15 @@ interface ValuesByKind extends Record<1 | 2 | 4 | 8, number> {
 
 /** The encoding of one frame type. */
 export interface FrameLayout {
-  /** The type number, mirrored in `native/common/frame.h`. */
+  /** The type number. */
   readonly code: number;
   /** The fields of the payload, in wire order. */
   readonly fields: { readonly [field: string]: keyof ValuesByKind };
+  /** The valid sizes of the last field, if it is not an integer and has limits of its own. */
+  readonly restBytes?: readonly [min: number, max: number];
 }
 
-/** The encoding of each frame type. */
+/** The encoding of each frame type. `npm run generate` derives the C definitions from this table. */
 export const frameTypes = {
   hello: { code: 1, fields: { version: 4, capabilities: 4 } },
   request: { code: 2, fields: { fields: 'bytes' } },
@@ -156,7 +162,7 @@ export const frameTypes = {
   exited: { code: 8, fields: { status: 1 } },
   signaled: { code: 9, fields: { signal: 1 } },
   lost: { code: 10, fields: { pid: 4, message: 'text' } },
-  data: { code: 11, fields: { stream: 1, bytes: 'bytes' } },
+  data: { code: 11, fields: { stream: 1, bytes: 'bytes' }, restBytes: [0, DATA_BYTES_MAX] },
   eof: { code: 12, fields: { stream: 1 } },
   broken: { code: 13, fields: { stream: 1 } },
   credit: { code: 14, fields: { stream: 1, bytes: 4 } },
@@ -182,7 +188,7 @@ export const frameTypes = {
    * The command has exited, but some of its output cannot be sent until more CREDIT arrives. This
    * frame carries the type and payload of the final frame that will follow the output.
    */
-  'exit-pending': { code: 23, fields: { final: 'frame' } },
+  'exit-pending': { code: 23, fields: { final: 'frame' }, restBytes: [1, 2] },
   /** The files that the command changed (`file-report.ts`). */
   changed: { code: 24, fields: { fields: 'bytes' } },
   /** To the runner: keyboard input is available. To the client: a process is waiting to read it. */
@@ -190,7 +196,11 @@ export const frameTypes = {
   /** The remote node's wall clock, in milliseconds since 1970. */
   clock: { code: 26, fields: { timeMs: 8 } },
   /** Terminal settings, encoded like `commandFields.modes`. */
-  modes: { code: 27, fields: { fields: 'bytes' } },
+  modes: {
+    code: 27,
+    fields: { fields: 'bytes' },
+    restBytes: [TERMINAL_MODES_BYTES, TERMINAL_MODES_BYTES],
+  },
   usage: { code: 28, fields: { cpuMs: 8, peakMemoryBytes: 8 } },
   /**
    * To the agent, before the final frame: the command left processes running in its mount
@@ -219,7 +229,7 @@ export const frameTypes = {
    * A leading part of a DATA frame that the transport has split. The agent rejoins the parts, so that
    * the lines of commands that share an output file do not get mixed.
    */
-  fragment: { code: 39, fields: { stream: 1, bytes: 'bytes' } },
+  fragment: { code: 39, fields: { stream: 1, bytes: 'bytes' }, restBytes: [0, DATA_BYTES_MAX] },
   /** The command runs again after STOPPED. */
   continued: { code: 40, fields: {} },
   /** From dshctl, in place of REQUEST. The agent sends WARM for each warm node, and then closes. */
@@ -238,9 +248,13 @@ export const frameTypes = {
   reset: { code: 55, fields: {} },
 } as const satisfies Record<string, FrameLayout>;
 
+/** The grace period is a fraction of the lease, within these bounds. */
+export const leaseGrace = { divisor: 8, msMin: 1000, msMax: 30_000 } as const;
+
 /** Returns the time between SIGTERM and SIGKILL for a command whose lease has expired. */
 export function getLeaseGraceMs(leaseMs: number): number {
-  return Math.min(Math.max(Math.floor(leaseMs / 8), 1000), 30_000);
+  const { divisor, msMin, msMax } = leaseGrace;
+  return Math.min(Math.max(Math.floor(leaseMs / divisor), msMin), msMax);
 }
 
 /** Returns whether a frame is the last one of its command. */

@@ -28,7 +28,7 @@ import type { Frame } from './frame.ts';
  */
 export type SocketRequest = Extract<Frame, { readonly type: 'connect' | 'listen' }>;
 
-/** The bits of `SocketRequest.flags`, mirrored in `native/broker/sockets/endpoint.h`. */
+/** The bits of `SocketRequest.flags`. */
 export const endpointFlags = {
   /** A listener can have both IP versions. */
   ipv4: 1,

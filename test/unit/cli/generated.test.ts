@@ -5,7 +5,8 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
-import { formatFieldEncoders } from '../../../tools/generate/c-fields.ts';
+import { formatCommandDecoder, formatFieldEncoders } from '../../../tools/generate/c-fields.ts';
+import { formatFrames } from '../../../tools/generate/c-frames.ts';
 import {
   formatHelpHeader,
   formatOptionTable,
@@ -22,6 +23,8 @@ const generators: Readonly<Record<string, (current: string) => string>> = {
   'native/runner/help.generated.h': () => formatHelpHeader(dshexec),
   'native/common/session-variables.generated.h': () => formatSessionVariables(sessionVariables),
   'native/common/fields.generated.h': formatFieldEncoders,
+  'native/common/frames.generated.h': formatFrames,
+  'native/runner/command/command.generated.h': formatCommandDecoder,
   'man/dsh.1': (page) => updateManual(page, dsh),
   'man/dshctl.1': (page) => updateManual(page, dshctl),
   'man/dshd.8': (page) => updateManual(page, dshd),

@@ -3,7 +3,7 @@ import { chmodSync, copyFileSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { type Frame, MODES_BYTES } from '../../../../src/core/wire/frame.ts';
+import { type Frame, TERMINAL_MODES_BYTES } from '../../../../src/core/wire/frame.ts';
 import { startRunner, type TestJob, type TestRunner, toBytes } from '../../../fixtures/runner.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 import type { Command } from '../../../fixtures/wire/command-codec.ts';
@@ -31,7 +31,7 @@ let runner: TestRunner;
 
 /** Returns canonical modes with echo and EXTPROC, which leaves line editing to the client. */
 function createClientModes(): Uint8Array {
-  const modes = Buffer.alloc(MODES_BYTES);
+  const modes = Buffer.alloc(TERMINAL_MODES_BYTES);
   const [ICRNL, ONLCR_OPOST, B38400_CS8_CREAD, ISIG] = [0o400, 0o5, 0o277, 0o1];
   [ICRNL, ONLCR_OPOST, B38400_CS8_CREAD, ISIG | ICANON | ECHO | EXTPROC].forEach((flags, index) => {
     modes.writeUInt32BE(flags, index * 4);

@@ -1,7 +1,7 @@
 /** Tests commands that the runner runs on a pseudoterminal. */
 import { constants } from 'node:os';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { MODES_BYTES } from '../../../../src/core/wire/frame.ts';
+import { TERMINAL_MODES_BYTES } from '../../../../src/core/wire/frame.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 import { createLivenessPipe } from '../../../fixtures/liveness-pipe.ts';
 import { startRunner, type TestJob, type TestRunner, toBytes } from '../../../fixtures/runner.ts';
@@ -40,7 +40,7 @@ describe('a terminal', () => {
   });
 
   it('has the modes of the client', async () => {
-    const modes = Buffer.alloc(MODES_BYTES);
+    const modes = Buffer.alloc(TERMINAL_MODES_BYTES);
     const [ICRNL, ONLCR_OPOST, B38400_CS8_CREAD, ISIG_ICANON] = [0o400, 0o5, 0o277, 0o3];
     [ICRNL, ONLCR_OPOST, B38400_CS8_CREAD, ISIG_ICANON].forEach((flags, index) => {
       modes.writeUInt32BE(flags, index * 4);

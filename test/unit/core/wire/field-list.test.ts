@@ -1,7 +1,7 @@
 /** Tests the field lists of START and REQUEST. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { MODES_BYTES } from '../../../../src/core/wire/frame.ts';
+import { TERMINAL_MODES_BYTES } from '../../../../src/core/wire/frame.ts';
 import { decodeRequest } from '../../../../src/core/wire/request.ts';
 import { encodeRequest } from '../../../fixtures/encode-request.ts';
 import { decodeCommand, encodeCommand } from '../../../fixtures/wire/command-codec.ts';
@@ -29,9 +29,12 @@ const command = fc.record({
   window: fc.option(fc.record({ rows: u16, columns: u16, widthPixels: u16, heightPixels: u16 }), {
     nil: undefined,
   }),
-  modes: fc.option(fc.uint8Array({ minLength: MODES_BYTES, maxLength: MODES_BYTES }), {
-    nil: undefined,
-  }),
+  modes: fc.option(
+    fc.uint8Array({ minLength: TERMINAL_MODES_BYTES, maxLength: TERMINAL_MODES_BYTES }),
+    {
+      nil: undefined,
+    },
+  ),
   timeoutMs: count,
   waitForEof: fc.boolean(),
   ignoredSignals: fc.nat(),
