@@ -51,12 +51,17 @@ function takeJournal({ node }: MaliciousNode): Journal {
 }
 
 /** Fences the command and rolls it back. Returns the obstacle, if any. */
-async function undo({ written = [''], mentioned = [''] } = {}): Promise<string | undefined> {
+async function undo({
+  written = [''],
+  read = [''],
+  mentioned = [''],
+} = {}): Promise<string | undefined> {
   const journal = await fence();
   if (!journal.ok) return journal.reason;
   const writtenPaths = new Set(written.map((path) => join(root, path)));
+  const readPaths = new Set(read.map((path) => join(root, path)));
   const recipePaths = mentioned.map((path) => join(root, path));
-  return rollBack(journal.value, { writtenPaths, readPaths: new Set(), recipePaths }).then(
+  return rollBack(journal.value, { writtenPaths, readPaths, recipePaths }).then(
     () => undefined,
     (error: Error) => error.message,
   );
@@ -287,9 +292,9 @@ test("the command's later write does not hide that of another process", async ()
   expect(await undo()).toBe(`another process has changed ${root}/log`);
 });
 
-test('a file that another process has open for writing is an obstacle', async () => {
+test.each(['written', 'read'])('a file %s by another process is an obstacle', async (use) => {
   await creations.create('log');
-  expect(await undo({ written: ['log'] })).toBe(`another process is using ${root}/log`);
+  expect(await undo({ [use]: ['log'] })).toBe(`another process is using ${root}/log`);
 });
 
 test('a directory stays if other commands use it', async () => {

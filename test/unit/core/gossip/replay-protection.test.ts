@@ -1,8 +1,9 @@
-/** Tests which replayed packets a daemon accepts when it has just started and has no history. */
+/** Tests which replayed packets a daemon accepts, above all when it has just started. */
 import { describe, expect, it } from 'vitest';
 import { knownNodes } from '../../../../src/core/daemon.ts';
 import { nodeId } from '../../../../src/core/cluster/cluster.ts';
 import {
+  acceptStateCounter,
   adoptEpoch,
   createReplayState,
   type EpochVerdict,
@@ -64,3 +65,10 @@ describe('a sender whose clock was set back', () => {
 function headerOf(epoch: number): PacketHeader {
   return { sender: 7, epoch, counter: 0 };
 }
+
+it('accepts each STATE only once, including the latest', () => {
+  const replayState = createReplayState(1);
+  adoptEpoch(replayState, 0, 9000);
+  const verdicts = [5, 5, 4, 6].map((counter) => acceptStateCounter(replayState, 0, counter));
+  expect(verdicts).toEqual([undefined, 'replayed', 'replayed', undefined]);
+});

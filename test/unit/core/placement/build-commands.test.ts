@@ -5,6 +5,7 @@ import { builtinPolicies, type Candidate } from '../../../../src/core/placement/
 import type { Evaluation } from '../../../../src/core/placement/placement-state.ts';
 import { applyBuildRules } from '../../../../src/core/placement/build-commands.ts';
 import type { BuildProfile } from '../../../../src/core/wire/build-profile.ts';
+import { createVirtualCluster, unconstrained } from '../../../fixtures/virtual-cluster.ts';
 
 const [LAN, WIFI, VPN] = [0.3, 5, 30];
 const resources = { cpus: 1, memoryBytes: 0 };
@@ -112,4 +113,29 @@ test("a build's only command takes a free local CPU, unless another node is fast
   expect(judge({ ...link, otherRecipeCount: 1 })).toBe('usable');
   expect(judge({ ...link, local: { load: 4 } })).toBe('usable');
   expect(judge({ ...link, remote: { speed: 2 } })).toBe('usable');
+});
+
+test('only a command of up to a minute stays local to save the overhead', () => {
+  const judgeTime = (expectedCpuMs: number) =>
+    judge({ expectedCpuMs, otherRecipeCount: 0, local: { load: 2 } });
+  expect([60_000, 60_001].map(judgeTime)).toEqual(['slower', 'usable']);
+});
+
+test('a build is told to warm up the usable distant nodes, best first, unless it names nodes', () => {
+  const speeds = { h1: 1, slow: 2, fast: 4, medium: 3, drained: 5, excluded: 6 };
+  const nodes = Object.entries(speeds).map(([name, speed]) => ({ name, speed }));
+  const cluster = createVirtualCluster({ nodes, linkRttsMs: { h1: VPN } });
+  cluster.measure('drained', { isDrained: true });
+  cluster.run(6000);
+  const replies: unknown[] = [];
+  cluster.onReply = (reply) => void replies.push(reply);
+  for (const only of [[], ['h1', 'fast']]) {
+    const constraints = { ...unconstrained, only, exclude: ['excluded'] };
+    cluster.send('h1', { op: 'place', id: 1, constraints, profile: { cachedNodes: [] } });
+    cluster.run(200);
+  }
+  expect(replies).toMatchObject([
+    { node: 'h1', nodesToWarm: ['fast', 'medium', 'slow'] },
+    { node: 'fast', nodesToWarm: [] },
+  ]);
 });

@@ -1,6 +1,10 @@
 /** Tests the shortlist of nodes that a placement probes. */
 import { describe, expect, it } from 'vitest';
-import { drawShortlist, drawWeighted } from '../../../../src/core/placement/candidates.ts';
+import {
+  drawShortlist,
+  drawWeighted,
+  ranksBefore,
+} from '../../../../src/core/placement/candidates.ts';
 import type { Evaluation } from '../../../../src/core/placement/placement-state.ts';
 import { createRandom } from '../../../../tools/sim/random.ts';
 
@@ -80,4 +84,21 @@ describe('drawWeighted', () => {
   ])('draws index $drawn for the random value $at', ({ at, drawn }) => {
     expect(drawWeighted([0, 1, 0, 3], () => at)).toBe(drawn);
   });
+});
+
+it('fills half of the shortlist with the cheapest nodes, and half by capacity', () => {
+  const nodes = createNodes(20, (nodeIndex) => nodeIndex);
+  for (const [index, large] of [{ cpus: 4e6 }, { speed: 1e6 }, { loadWeight: 1e-6 }].entries())
+    Object.assign(nodes[17 + index]!.node, large);
+  expect(new Set(draw(nodes, createRandom(5, 'test')))).toEqual(new Set([0, 1, 2, 17, 18, 19]));
+});
+
+it.each<[Partial<Evaluation>, Partial<Evaluation>, boolean]>([
+  [{ cost: 1 }, { cost: 2 }, true],
+  [{ cost: 1 }, { cost: 1 }, false],
+  [{ cost: 1, lastResort: 'draining' }, { cost: 2 }, false],
+  [{ cost: 2 }, { cost: 1, lastResort: 'draining' }, true],
+])('%j ranks before %j: %s', (one, other, expected) => {
+  const node = createNodes(1)[0]!;
+  expect(ranksBefore({ ...node, ...one }, { ...node, ...other })).toBe(expected);
 });

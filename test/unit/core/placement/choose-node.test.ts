@@ -108,6 +108,15 @@ describe('a selection that reserves the apparent best node first', () => {
     expect(cluster.states.get('h1')!.virtualLoads.size).toBe(0);
   });
 
+  it('releases the reservation if the client disconnects meanwhile', () => {
+    const cluster = createUnevenCluster();
+    cluster.send('h1', { op: 'place', id: 1, constraints: unconstrained });
+    cluster.feed('h1', { type: 'client-closed', client: 1 });
+    cluster.run(200);
+    expect(cluster.states.get('h1')!.jobs.size).toBe(0);
+    expect(countLiveJobs(cluster.states.get('h2')!.reservations)).toBe(0);
+  });
+
   it('neither probes nor waits if only one node is usable', () => {
     const cluster = createVirtualCluster({ nodes: four });
     const { sent } = placeOne(cluster, { only: ['h2'] });
@@ -142,6 +151,13 @@ describe('a node that replies late', () => {
     const { node, elapsedMs } = placeUnderLoad(8);
     expect(node).toBe('h2');
     expect(elapsedMs).toBeLessThan(200);
+  });
+
+  it('is awaited if it is better than a node with a free CPU', () => {
+    const cluster = createVirtualCluster({ nodes: [...four, { name: 'fast', speed: 2 }] });
+    cluster.run(3 * TICK_MS);
+    cluster.stall('fast', 60);
+    expect(cluster.request('h1', 'place')).toMatchObject({ node: 'fast' });
   });
 
   it('is skipped if another node has a free CPU', () => {

@@ -84,3 +84,29 @@ it('prefers any cold and distant node to a warm and near one with more than half
   });
   fc.assert(property);
 });
+
+it('counts all CPUs and memory of a job, and packs GPU jobs', () => {
+  const node = {
+    ...fc.sample(candidate, 1)[0]!,
+    cpus: 4,
+    load: 6,
+    speed: 1,
+    loadWeight: 1,
+    freeBytes: 2 ** 33,
+  };
+  const policy = builtinPolicies['fresh']!;
+  // Six processes are delayed by a half each, and eight by one: five more, shared by two.
+  expect(policy.terms!(node, { ...job, cpus: 2 })['time']).toBe(3.5);
+  expect(policy.cost(node, { ...job, memoryBytes: 2 ** 32 })).toBeGreaterThan(cost(node));
+  expect(cost({ ...node, freeGpus: 4 })).toBeGreaterThan(cost({ ...node, freeGpus: 1 }));
+});
+
+it('prefers a cold idle node to sharing a CPU, and explains its whole cost', () => {
+  const property = fc.property(candidate, fc.nat(2), (any, freeGpus) => {
+    const node = { ...any, freeGpus, cpus: 1, load: 0, isWarm: false };
+    expect(cost(node)).toBeLessThan(cost({ ...node, load: 1, isWarm: true, rttMs: 0 }));
+    const terms = Object.values(builtinPolicies['fresh']!.terms!(node, job));
+    expect(terms.reduce((sum, term) => sum + term)).toBeCloseTo(cost(node), 6);
+  });
+  fc.assert(property);
+});

@@ -1,7 +1,4 @@
-/**
- * Tests `best` requests, which choose a node for a client that will not report the job's progress,
- * such as a client of TCP port 8282.
- */
+/** Tests the responses to `place`, and to `best`, whose client will not report the job's progress. */
 import { expect, test } from 'vitest';
 import { knownNodes } from '../../../../src/core/daemon.ts';
 import { countChoices, createVirtualCluster } from '../../../fixtures/virtual-cluster.ts';
@@ -28,4 +25,28 @@ test.each([0, 7, 30])('the TCP ports rank by memory weight at an RTT of %d ms', 
   const table = knownNodes(cluster.states.get('h1')!, cluster.nowMs());
   expect.soft(table.map(({ name }) => name)).toEqual(['h2', 'h1']);
   expect(countChoices(cluster, 'h1', 'best', 1)).toEqual({ h2: 1 });
+});
+
+test('a placement says how to reach the node and run the job', () => {
+  const cluster = createVirtualCluster({
+    nodes: [{ name: 'h1' }, { name: 'h2', nice: 5 }],
+    linkRttsMs: { h2: 30 },
+  });
+  cluster.run(5000);
+  const remote = cluster.request('h1', 'place', { only: ['h2'] });
+  expect(remote).toMatchObject({ isLocal: false, nice: 5, rttMs: expect.closeTo(30, -1) });
+  const local = cluster.request('h1', 'place', { only: ['h1'] });
+  expect(local).toStrictEqual({
+    op: 'placed',
+    id: 2,
+    job: expect.any(Number),
+    node: 'h1',
+    destination: 'h1',
+    isLocal: true,
+  });
+  const wait = { gpus: 0, gpuMemoryBytes: 0, waitedMs: 0 };
+  expect(cluster.request('h1', 'place', { only: ['h1'], wait })).toHaveProperty(
+    'lock.totalCpus',
+    4,
+  );
 });
