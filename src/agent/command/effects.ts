@@ -9,7 +9,7 @@ import type { Invocation } from './invocation.ts';
 import { createNodeClaim, type NodeClaim } from './node-claim.ts';
 import { prepareNode, type PreparedNode, prepareRemoteNode } from './prepare-node.ts';
 
-/** The impure half of a command. */
+/** Holds one command's resources, and acts on them for its state machine. */
 export interface Performer extends Pick<NodeClaim, 'admit'> {
   observe(): Observations;
   perform(effect: Effect): EffectResult;

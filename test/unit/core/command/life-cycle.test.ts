@@ -62,7 +62,12 @@ testScripts([
     [running, exited(0), { isDrainingSockets: true }, signal(2)],
     `${CANCELED} | reply signaled 2`,
   ],
-  ['but not the wait for written files', [running, exited(0), signal(2)], 'stopping'],
+  ['a late probe does not', [running, lost, { type: 'probe-failed', signal: 2 }], 'stopping'],
+  [
+    'a signal never cancels the wait for written files',
+    [running, exited(0), signal(2)],
+    'stopping',
+  ],
   [
     'or for the fence of a killed command',
     [running, ended({ type: 'timed-out' }), signal(2)],

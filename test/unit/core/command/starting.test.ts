@@ -23,6 +23,11 @@ testScripts([
     'finished | run-in-client home',
   ],
   ['without the lock, it is rejected', [admitted, placedWithLock, lockResult(0)], PAUSE],
+  [
+    'the user learns why',
+    [admitted, placedWithLock, lockResult(0), resumed, refused],
+    /home: other jobs hold/,
+  ],
   ['other events are no lock result', [admitted, placedWithLock, events.signal(10)], 'starting'],
   ['an unrequested lock result is ignored', [starting, lockResult(1)], 'starting'],
   ['an unreachable node is reported and excluded', [starting, failed('unreachable')], UNREACHABLE],

@@ -58,7 +58,8 @@ test.for<[Partial<Measurement>, object, string, string]>([
 
 test('a node whose report is stale is down', () => {
   const cluster = createCluster();
-  cluster.states.get('h1')!.dropAfterTicks = 10;
+  // In a small cluster, a report would otherwise be dropped as soon as it is stale.
+  Object.assign(cluster.states.get('h1')!, { dropAfterTicks: 10 });
   cluster.kill('h2');
   cluster.run(7000);
   expect(evaluateH2(cluster).exclusion).toBe('stale');
