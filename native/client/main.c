@@ -1,6 +1,5 @@
 /* The dsh client: runs a command on the best node of the cluster as if it ran locally. */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -12,7 +11,6 @@
 #include "detach/service-connection.h"
 #include "detach/submit.h"
 #include "diagnostic.h"
-#include "streams/placeholders.h"
 #include "installation.h"
 #include "local/run-local.h"
 #include "options/hints.h"
@@ -33,9 +31,7 @@ const char program_name[] = "dsh";
 static enum relay_result handle_missing_agent(const struct options *options, struct outcome *outcome)
 {
 	bool is_forbidden = errno == EPERM || errno == EACCES || errno == EROFS;
-	bool needs_cluster = options->requires_cluster || options->needs_queue || options->is_detached ||
-	                     options->allowed_nodes.count > 0;
-	if (!options->allows_local_fallback && (!is_forbidden || needs_cluster)) {
+	if (!options->allows_local_fallback && (!is_forbidden || options->needs_cluster)) {
 		size_t length = strlen(outcome->message);
 		if (is_forbidden)
 			snprintf(outcome->message + length, sizeof outcome->message - length,
@@ -71,8 +67,7 @@ static enum relay_result run_via_agent(struct relay *relay, const struct request
 	return result;
 }
 
-static void run(const struct options *options, const struct job_launch *job, const struct history *history,
-                struct progress *progress)
+static void run(const struct options *options, struct progress *progress)
 {
 	struct outcome *outcome = &progress->outcome;
 	static struct request request;
@@ -89,9 +84,6 @@ static void run(const struct options *options, const struct job_launch *job, con
 	terminal_init(&terminal, &stdio, options->terminal);
 	request = (struct request){
 		.options = options,
-		.history = history,
-		.job_id = job != NULL ? job->id : options->parent_job_id,
-		.job_age_ms = job != NULL ? job->age_ms : 0,
 		.stdio = &stdio,
 		.terminal = &terminal,
 		.outcome = outcome,
@@ -127,48 +119,36 @@ static void run(const struct options *options, const struct job_launch *job, con
 		wait_for_coherence(options, relay.node, &relay.changes, outcome);
 }
 
-static void refuse_process_substitution(const struct options *options, struct outcome *outcome)
+static _Noreturn void run_and_exit(const struct options *options, struct progress *progress)
 {
-	for (char **argument = options->command; *argument != NULL; argument += 1) {
-		int descriptor = get_named_descriptor(*argument);
-		if (descriptor <= STDERR_FILENO || fcntl(descriptor, F_GETFD) != 0)
-			continue;
-		outcome_not_started(
-			outcome,
-			"a detached job cannot inherit descriptor %d; open it inside the command, as with bash -c",
-			descriptor);
-		outcome_exit(outcome);
-	}
+	lock_installation();
+	run(options, progress);
+	if (options->is_recipe)
+		finish_recipe(options, progress);
+	add_not_found_hint(options->command, &progress->outcome);
+	outcome_exit(&progress->outcome);
 }
 
 int main(int argc, char *argv[])
 {
-	static struct progress unshared_progress;
-	static struct history history;
-	struct progress *progress = &unshared_progress;
+	static struct progress progress;
 	run_build_if_requested(argv);
+	if (strcmp(argv[0], RECIPE_CLIENT_NAME) == 0)
+		run_and_exit(prepare_recipe(argv + 1, &progress), &progress);
 	if (strcmp(argv[0], SERVICE_STARTER_NAME) == 0) {
 		open_job_directory(PRIVATE_CREATE);
-		start_job_service(&progress->outcome);
-		outcome_exit(&progress->outcome);
+		start_job_service(&progress.outcome);
+		outcome_exit(&progress.outcome);
 	}
-	bool is_recipe = strcmp(argv[0], RECIPE_CLIENT_NAME) == 0;
-	bool is_supervisor = argc == 2 && strcmp(argv[0], JOB_SUPERVISOR_NAME) == 0;
-	const struct job_launch *job = is_supervisor ? supervise_job(argv[1], &progress) : NULL;
-	struct outcome *outcome = &progress->outcome;
-	const struct options *options = is_recipe     ? prepare_recipe(argv + 1, &history, progress)
-	                                : job != NULL ? read_options(job->argc, job->argv)
-	                                              : read_options(argc, argv);
-	if (job == NULL && (options->is_detached || options->detach_node != NULL))
-		refuse_process_substitution(options, outcome);
+	if (argc == 2 && strcmp(argv[0], JOB_SUPERVISOR_NAME) == 0) {
+		struct progress *shared;
+		const struct options *options = supervise_job(argv[1], &shared);
+		run_and_exit(options, shared);
+	}
+	const struct options *options = read_options(argc, argv);
 	if (options->detach_node != NULL)
 		options = build_remote_detach_options(options, argv);
-	lock_installation();
-	if (options->is_detached && job == NULL)
+	if (options->is_detached)
 		submit_job(options);
-	run(options, job, &history, progress);
-	if (options->is_recipe)
-		finish_recipe(options, &history, progress);
-	add_not_found_hint(options->command, outcome);
-	outcome_exit(outcome);
+	run_and_exit(options, &progress);
 }

@@ -76,11 +76,6 @@ bool is_word_in(struct word word, const char *list)
 	return false;
 }
 
-bool has_word_prefix(struct word word, const char *prefix)
-{
-	return word.length >= strlen(prefix) && memcmp(word.text, prefix, strlen(prefix)) == 0;
-}
-
 static struct word suffix_from(struct word word, const char *start)
 {
 	return (struct word){start, word.length - (size_t)(start - word.text)};

@@ -34,8 +34,6 @@ struct command_words {
 bool next_word(struct command_words *words);
 /* Returns whether a word is in a list that is separated by spaces. */
 bool is_word_in(struct word word, const char *list);
-/* Returns whether a word starts with `prefix`. */
-bool has_word_prefix(struct word word, const char *prefix);
 /* Returns the part after the last slash. */
 struct word word_basename(struct word word);
 /* Returns a file name's extension, including the dot, or an empty word. */

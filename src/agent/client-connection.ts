@@ -39,6 +39,7 @@ export function serveClient(socket: Socket, services: Services, onDisconnect: ()
   let phase: 'hello' | 'request' | 'command' | 'done' = 'hello';
   let isHelloSent = false;
   let command: Command | undefined;
+  let recipeReason: string | undefined;
   let waker: ClientWaker | undefined;
   const link = createFrameLink(socket, socket, { onFrame, onClose });
   let timer = setTimeout(link.destroy, REQUEST_TIMEOUT_MS);
@@ -51,6 +52,8 @@ export function serveClient(socket: Socket, services: Services, onDisconnect: ()
   function reply(frame: Frame): void {
     if (phase === 'done') return;
     sendHello();
+    if (frame.type === 'run-local' && recipeReason)
+      link.send(CLIENT_JOB, { type: 'local-reason', name: recipeReason });
     link.send(CLIENT_JOB, frame);
     waker?.onFrameToClient(frame);
     if (isFinalFrame(frame)) close();
@@ -101,6 +104,7 @@ export function serveClient(socket: Socket, services: Services, onDisconnect: ()
     timer = setTimeout(sendHello, HELLO_DELAY_MS_MAX);
     phase = 'command';
     waker = createClientWaker(getWatchablePid(request.value));
+    recipeReason = request.value.locality.recipeReason;
     command = startCommand(request.value, reply, services);
   }
 

@@ -1,13 +1,22 @@
 /** Parses a client's REQUEST frame, including the fields that only the agent interprets. */
 import { basename, resolve } from 'node:path';
+import { checkDetachable } from '../core/locality/descriptors.ts';
+import { applyLocalRules, type Locality } from '../core/locality/local-rules.ts';
 import type { Result } from '../core/result.ts';
+import { withoutJobserver } from '../core/text/make-flags.ts';
 import { splitArguments } from '../core/text/shell-command.ts';
+import { appendLaunchParameters, decodeCommandFields, readCommandText } from '../core/wire/command.ts';
 import { decodeRequest, type Request } from '../core/wire/request.ts';
 import { type LocalhostOption, parseLocalhost } from './sockets/localhost-option.ts';
 
 /** A client's request to run a command. */
 export interface JobRequest
   extends Omit<Request, 'remoteShell' | 'remoteShellEnvironment' | 'localhostLists'> {
+  readonly locality: Locality;
+  /** The absolute paths from `--node-dir` and DSH_NODE_DIRS. */
+  readonly nodeDirectories: readonly string[];
+  /** The paths from `--allow` and DSH_ALLOW. Each starts with `/` or `~`. */
+  readonly allowedPaths: readonly string[];
   readonly localhost: LocalhostOption;
   /** The remote shell program and its arguments. */
   readonly remoteShell: readonly string[];
@@ -34,7 +43,10 @@ export function parseRequest(fields: Uint8Array): Result<JobRequest> {
   const request = decodeRequest(fields);
   if (!request.ok) return { ok: false, reason: `malformed request: ${request.reason}` };
   const { remoteShellEnvironment, remoteShell, localhostLists, ...others } = request.value;
-  const localhost = parseLocalhost(localhostLists, others.directory);
+  const refusal = others.handsOverDetachedJob && checkDetachable(request.value);
+  if (refusal) return { ok: false, reason: refusal };
+  const inheritedLists = others.localhostVariable ? [others.localhostVariable] : [];
+  const localhost = parseLocalhost([...inheritedLists, ...localhostLists], others.directory);
   if (!localhost.ok) return localhost;
   const argv = splitArguments(remoteShell);
   if (!argv.ok) return { ok: false, reason: `-e ${remoteShell}: ${argv.reason}` };
@@ -46,18 +58,48 @@ export function parseRequest(fields: Uint8Array): Result<JobRequest> {
     const separator = entry.indexOf('=');
     environment[entry.slice(0, separator)] = entry.slice(separator + 1);
   }
-  // The client only prefixes relative paths, so they may still contain `.`, `..` or a final slash.
-  const nodeDirectories = others.nodeDirectories.map((path) => resolve('/', path));
+  const locality = applyLocalRules(request.value);
   return {
     ok: true,
     value: {
       ...others,
-      nodeDirectories,
+      command: overrideMakeFlags(others.command),
+      locality,
+      isLocalOnly: others.isLocalOnly || locality.recipeReason !== undefined,
+      nodeDirectories: listNodeDirectories(request.value),
+      allowedPaths: listAllowedPaths(request.value),
       remoteShell: argv.value,
       environment,
       localhost: localhost.value,
     },
   };
+}
+
+/** Hides make's jobserver from a remote command. Most commands have none, and stay undecoded. */
+function overrideMakeFlags(command: Uint8Array): Uint8Array {
+  const bytes = Buffer.from(command.buffer, command.byteOffset, command.byteLength);
+  if (!bytes.includes('--jobserver-') && !bytes.includes('--sync-mutex')) return command;
+  const fields = decodeCommandFields(bytes);
+  // The entries are views of `bytes`, and Latin-1 preserves those that are not UTF-8.
+  const environmentOverrides = (fields.ok ? fields.value.environment : [])
+    .flatMap((entry) => withoutJobserver((entry as Buffer).toString('latin1')) ?? [])
+    .map((entry) => Buffer.from(entry, 'latin1'));
+  return appendLaunchParameters(command, { environmentOverrides });
+}
+
+function listNodeDirectories(request: Request): string[] {
+  const inherited = request.nodeDirectoriesVariable.split(':').filter((path) => path[0] === '/');
+  return [...request.nodeDirectories, ...inherited].map((path) =>
+    resolve('/', request.directory || readCommandText(request.command).directory, path),
+  );
+}
+
+/** A relative path starts at the working directory as the user knows it, with its symbolic links. */
+function listAllowedPaths({ allowedPaths, allowVariable, command }: Request): string[] {
+  const isRooted = (path: string): boolean => /^[/~]/.test(path);
+  return [...allowedPaths, ...allowVariable.split(':').filter(isRooted)].map((path) =>
+    isRooted(path) ? path : `${readCommandText(command).directory}/${path}`,
+  );
 }
 
 const requestVariablePattern =

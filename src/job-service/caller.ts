@@ -2,26 +2,16 @@
 import { readFileSync, readlinkSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { isSessionVariable } from '../core/session-variables.ts';
-import {
-  type JobConstraints,
-  MILLICPUS_PER_CPU,
-  toQueueOptions,
-} from '../core/wire/constraints.ts';
 import type { JobRequest, Launch } from '../core/wire/job-service.ts';
-import { getMountNeed } from '../system/mount-need.ts';
 import {
   describeCaller,
   fromBytes,
-  fromEnvironmentEntries,
   readAttributes,
   readStatusField,
 } from '../system/process-attributes.ts';
-import { connectOrStartDaemon } from '../system/repairs.ts';
 import { readProcess } from '../system/process-tree.ts';
 import { readLink } from '../system/read-files.ts';
-import { getVariable } from './launch.ts';
 import type { Service } from './service-state.ts';
-import type { NewJob } from './submit.ts';
 
 const SCHED_IDLE = 5;
 const installedMs = readInstallationTime(process.pid);
@@ -83,71 +73,13 @@ function readStrings(pid: number, file: 'cmdline' | 'environ'): string[] {
   return readFileSync(`/proc/${pid}/${file}`, 'latin1').split('\0').slice(0, -1);
 }
 
-/** Builds the job that a `dsh --detach` process describes. */
-export async function readDetachRequest(request: JobRequest<'detach'>): Promise<NewJob> {
-  const {
-    caller,
-    name,
-    array,
-    after = '',
-    shellScript,
-    commandLength,
-    remoteShell,
-    retries,
-  } = request;
-  // A script passes an empty ID if an earlier submission has failed.
-  if (request.after?.split(',').includes('')) throw new Error('--after: a job ID is empty');
-  const args = readStrings(caller.pid, 'cmdline').slice(1);
-  const directory = readlinkSync(`/proc/${caller.pid}/cwd`, 'latin1');
-  const environment = readStrings(caller.pid, 'environ');
-  // With --sh, the command is `/bin/sh -c SCRIPT sh ARGUMENT...`.
-  const operandCount = commandLength - (shellScript === undefined ? 0 : 4);
-  const command = [shellScript ?? [], args.slice(args.length - operandCount).map(fromBytes)];
-  const launch = { ...readAttributes(caller.pid), arguments: args, environment, directory };
-  // With --detach=NODE, the IDs of earlier jobs were printed as NODE:ID.
-  const node = getVariable(launch, 'DSH_SUBMITTING_NODE');
-  const conditions = after
-    .split(/(?<=[,?:])/)
-    .filter((part) => !node || part !== `${node}:`)
-    .join('');
-  const skipsQueue = request.isQueueOptional && !(await hasQueue(request, launch));
+/** Reads what a supervisor needs in order to repeat the command line of a `dsh --detach` process. */
+export function readCallerLaunch(pid: number): Launch {
   return {
-    launch,
-    submission: {
-      name,
-      command: command.flat().join(' '),
-      directory: fromBytes(directory),
-      constraints: toConstraints(skipsQueue ? { ...request, waitMs: undefined } : request),
-      remoteShell,
-      array,
-      dependency: conditions.replaceAll(/(?<=^|[,?])(?=\d)/g, 'afterok:'),
-      ifUnsatisfiable: 'failed',
-      retries,
-    },
-  };
-}
-
-/** Returns false without a daemon, and if `-H` names only hosts outside the cluster. */
-async function hasQueue({ only }: JobRequest<'detach'>, { environment }: Launch): Promise<boolean> {
-  const daemon = await connectOrStartDaemon(fromEnvironmentEntries(environment));
-  const nodes = (await daemon?.nodes().finally(daemon.close)) ?? [];
-  return nodes.some(({ name }) => only?.split(',').includes(name) ?? true);
-}
-
-function toConstraints(request: JobRequest<'detach'>): JobConstraints {
-  const { only, exclude, millicpus, memoryBytes, gpus, gpuMemoryBytes, waitMs } = request;
-  return {
-    only: only?.split(',') ?? [],
-    exclude: exclude?.split(',') ?? [],
-    cpus: millicpus === undefined ? 1 : millicpus / MILLICPUS_PER_CPU,
-    memoryBytes,
-    ...getMountNeed({ usesNodeSystem: request.isMountOptional }),
-    ...(waitMs !== undefined && {
-      wait: {
-        ...toQueueOptions(gpus, gpuMemoryBytes, waitMs, millicpus !== undefined),
-        waitedMs: 0,
-      },
-    }),
+    ...readAttributes(pid),
+    arguments: readStrings(pid, 'cmdline').slice(1),
+    environment: readStrings(pid, 'environ'),
+    directory: readlinkSync(`/proc/${pid}/cwd`, 'latin1'),
   };
 }
 

@@ -1,4 +1,4 @@
-/** Serves the requests of a client, a supervisor or a batch job's channel. */
+/** Serves the JSON requests of a Node.js program or of a batch job's channel. */
 import { constants, openSync } from 'node:fs';
 import { Socket } from 'node:net';
 import * as v from 'valibot';
@@ -6,6 +6,7 @@ import { findTasks } from '../core/detached/job.ts';
 import { exitStatuses } from '../core/outcome.ts';
 import { parseJson, validate } from '../core/schema.ts';
 import { cleanText } from '../core/text/clean-text.ts';
+import type { SupervisorReport } from '../core/wire/job-frames.ts';
 import {
   encodeResponse,
   envelopeSchema,
@@ -15,11 +16,11 @@ import {
   requestSchema,
 } from '../core/wire/job-service.ts';
 import { createLineSplitter } from '../system/line-splitter.ts';
-import { checkCaller, inheritSessionVariables, readDetachRequest } from './caller.ts';
+import { checkCaller, inheritSessionVariables } from './caller.ts';
 import { listJobs, waitForJobs } from './queries.ts';
 import { type Service, waitForCycle } from './service-state.ts';
 import { submitJob } from './submit.ts';
-import { changeTasks, handleReport } from './supervision.ts';
+import { changeTasks } from './supervision.ts';
 
 const MESSAGE_CHARACTERS_MAX = 2000;
 
@@ -46,10 +47,10 @@ export function serveConnection(
       const body = await (channelTask
         ? handleChannelRequest(service, output, key, request.value, channelTask)
         : handleRequest(service, output, key, request.value));
-      if (body !== undefined) output.write(encodeResponse(key, body));
+      output.write(encodeResponse(key, body));
     } catch (error) {
-      const { message, status = exitStatuses.notStarted } = error as Error & { status?: number };
-      output.write(`${key} ${status} ${cleanText(message, MESSAGE_CHARACTERS_MAX)}\n`);
+      const { status, message } = describeRejection(error);
+      output.write(`${key} ${status} ${message}\n`);
     }
   }
   const splitter = createLineSplitter(JOB_REQUEST_BYTES_MAX);
@@ -68,18 +69,9 @@ async function handleRequest(
   request: JobRequest,
 ): Promise<unknown> {
   switch (request.op) {
-    case 'report':
-      if (request.channel && !request.result) openChannel(service, request);
-      return handleReport(service, client, request);
     case 'submit':
-    case 'detach':
       checkCaller(service, request.caller);
-      return submitJob(
-        service,
-        client,
-        key,
-        request.op === 'submit' ? request : await readDetachRequest(request),
-      );
+      return submitJob(service, client, key, request);
     case 'list':
       await waitForCycle(service, client);
       return listJobs(service, request);
@@ -118,15 +110,21 @@ function handleChannelRequest(
   });
 }
 
-function openChannel(
-  service: Service,
-  { task, supervisorPid, channel }: JobRequest<'report'>,
-): void {
+/** Returns the exit status and the one-line message for an error that a request has caused. */
+export function describeRejection(error: unknown): { status: number; message: string } {
+  const { message, status = exitStatuses.notStarted } = error as Error & { status?: number };
+  return { status, message: cleanText(message, MESSAGE_CHARACTERS_MAX) };
+}
+
+/** Starts serving the channel that a supervisor reports, unless it is open already. */
+export function openChannel(service: Service, report: SupervisorReport): void {
+  const { supervisorPid, channel } = report;
+  const task = Number(report.task);
   if (service.channels.has(task)) return;
   const open = (descriptor: number, mode: number): number =>
     openSync(`/proc/${supervisorPid}/fd/${descriptor}`, mode | constants.O_NONBLOCK);
-  const input = new Socket({ fd: open(channel![0], constants.O_RDONLY), writable: false });
-  const output = new Socket({ fd: open(channel![1], constants.O_WRONLY), readable: false });
+  const input = new Socket({ fd: open(channel[0]!, constants.O_RDONLY), writable: false });
+  const output = new Socket({ fd: open(channel[1]!, constants.O_WRONLY), readable: false });
   service.channels.set(task, output);
   serveConnection(service, input, output, task);
   if (service.dispatches.get(task)?.supervisorPid !== supervisorPid)

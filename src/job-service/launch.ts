@@ -2,7 +2,9 @@
 import { existsSync } from 'node:fs';
 import { formatAttemptName, formatTaskId, type Job, type JobTask } from '../core/detached/job.ts';
 import { parseSizeBytes } from '../core/text/quantity.ts';
-import { encodeLaunch, type Launch } from '../core/wire/job-service.ts';
+import { NICE_OFFSET } from '../core/wire/command.ts';
+import type { JobResponse } from '../core/wire/job-frames.ts';
+import type { Launch } from '../core/wire/job-service.ts';
 import { installationRoot } from '../system/installation.ts';
 import { listLogSegments } from '../system/job-log.ts';
 import {
@@ -14,7 +16,7 @@ import {
 import type { Service } from './service-state.ts';
 
 /** Returns the response to a new supervisor. */
-export function buildLaunch(service: Service, { job, task }: JobTask): string {
+export function buildLaunch(service: Service, { job, task }: JobTask): JobResponse {
   const launch = readLaunch(service, job);
   const id = formatTaskId({ job, task });
   const environment = [
@@ -29,16 +31,20 @@ export function buildLaunch(service: Service, { job, task }: JobTask): string {
       : ['PYTHONUNBUFFERED=1']),
   ];
   const args = job.batch ? buildBatchArguments({ job, task }).map(toBytes) : launch.arguments;
-  const encoded = encodeLaunch(
-    { ...launch, environment, arguments: args },
-    {
-      id,
-      ageMs: Math.max(0, Date.now() - job.submittedMs),
-      logSegment: listLogSegments(task.number).at(-1) ?? 0,
-      logLimitBytes: getLogLimit(launch)!,
-    },
-  );
-  return Buffer.from(encoded, 'latin1').toString('hex');
+  const toBuffer = (bytes: string): Buffer => Buffer.from(bytes, 'latin1');
+  return {
+    id,
+    ageMs: Math.max(0, Date.now() - job.submittedMs),
+    logSegment: listLogSegments(task.number).at(-1),
+    logLimitBytes: getLogLimit(launch),
+    hasChannel: launch.script !== undefined,
+    umask: launch.umask,
+    nice: launch.nice + NICE_OFFSET,
+    limits: launch.limits.flat().join(' '),
+    directory: toBuffer(launch.directory),
+    argv: ['dsh', ...args].map(toBuffer),
+    environment: environment.map(toBuffer),
+  };
 }
 
 /** These are not stored, because the installation that has submitted the job may be gone by now. */

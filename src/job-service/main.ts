@@ -3,17 +3,20 @@
  * (docs/internals/jobs.md). `native/client/detach/service-connection.c` starts it in the job
  * directory, and has locked that directory.
  */
+import { once } from 'node:events';
 import { appendFileSync, existsSync, rmSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { resolve } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { planSchedule } from '../core/detached/schedule.ts';
 import { parseDurationMs } from '../core/text/quantity.ts';
+import { JOB_FRAME_SOCKET } from '../core/wire/job-frames.ts';
 import { jobFiles } from '../system/job-service-startup.ts';
 import { writeAll } from '../system/print.ts';
 import { keepHeapSmall } from '../system/small-heap.ts';
 import { serveConnection } from './connection.ts';
 import { retryRefusedDispatches, updateDispatches } from './dispatch.ts';
+import { serveFrames } from './frame-connection.ts';
 import { publishJobs } from './publish.ts';
 import { removeExpired } from './retention.ts';
 import type { Service } from './service-state.ts';
@@ -88,6 +91,7 @@ function tick(): void {
   if (isIdle || ticks % CLEANUP_TICKS === 0)
     catchError(() => removeExpired(service.store, Date.now()));
   if (isIdle) {
+    rmSync(JOB_FRAME_SOCKET);
     rmSync(jobFiles.socket);
     process.exit(0);
   }
@@ -98,7 +102,7 @@ function tick(): void {
 
 /** A job that was stored in a deleted database would be lost. */
 function exitIfDeleted(): void {
-  if (!existsSync(jobFiles.socket) || !existsSync(jobFiles.database)) process.exit(1);
+  if (![jobFiles.socket, JOB_FRAME_SOCKET, jobFiles.database].every(existsSync)) process.exit(1);
 }
 
 function catchError(action: () => void): string | undefined {
@@ -110,10 +114,14 @@ function catchError(action: () => void): string | undefined {
   }
 }
 
-function accept(socket: Socket): void {
-  exitIfDeleted();
-  clients.add(socket.on('close', () => clients.delete(socket)));
-  serveConnection(service, socket, socket);
+async function listen(path: string, serve: (socket: Socket) => void): Promise<void> {
+  rmSync(path, { force: true });
+  const server = createServer((socket) => {
+    exitIfDeleted();
+    clients.add(socket.on('close', () => clients.delete(socket)));
+    serve(socket);
+  });
+  await once(server.listen({ path, backlog: 4096 }), 'listening');
 }
 
 process.on('uncaughtException', ({ message, stack }) => {
@@ -130,9 +138,10 @@ keepHeapSmall();
 setFlagsFromString('--heap-growing-percent=50');
 const service = openService();
 checkProcesses(service);
-rmSync(jobFiles.socket, { force: true });
-createServer(accept).listen({ path: jobFiles.socket, backlog: 4096 }, () => {
-  writeAll(2, Buffer.of(0));
-  setInterval(tick, TICK_MS);
-  wake();
-});
+await Promise.all([
+  listen(JOB_FRAME_SOCKET, (socket) => serveFrames(service, socket)),
+  listen(jobFiles.socket, (socket) => serveConnection(service, socket, socket)),
+]);
+writeAll(2, Buffer.of(0));
+setInterval(tick, TICK_MS);
+wake();

@@ -16,6 +16,7 @@ import {
   terminate,
 } from '../core/detached/transitions.ts';
 import { exitStatuses } from '../core/outcome.ts';
+import type { JobResponse, SupervisorReport } from '../core/wire/job-frames.ts';
 import {
   type AttemptResult,
   encodeResponse,
@@ -40,7 +41,8 @@ import { type Service, waitForCycle } from './service-state.ts';
 import { waitForNextTask } from './supervisor-pool.ts';
 
 const SIGKILL = 9;
-const bootId = readText('/proc/sys/kernel/random/boot_id')?.trim() ?? '';
+/** Tells this boot's process IDs from those of earlier ones. */
+export const bootId = readText('/proc/sys/kernel/random/boot_id')?.trim() ?? '';
 
 /**
  * Records a supervisor's report, and returns the response if one is due. A response follows the
@@ -51,12 +53,13 @@ const bootId = readText('/proc/sys/kernel/random/boot_id')?.trim() ?? '';
 export async function handleReport(
   service: Service,
   client: Writable,
-  report: JobRequest<'report'>,
-): Promise<string | number | undefined> {
-  const [found] = findTasks(String(report.task), service.store.find);
+  report: SupervisorReport,
+): Promise<JobResponse | undefined> {
+  const [found] = findTasks(report.task, service.store.find);
   const adopted = found && adoptSupervisor(service, found.task, report.supervisorPid);
   if (!adopted) throw new Error('unknown supervisor');
-  adopted.usage = report.usage;
+  const { cpuMs, peakMemoryBytes } = report;
+  adopted.usage = peakMemoryBytes > 0 ? { cpuMs, peakMemoryBytes } : undefined;
   const current = { job: found.job, task: applyReport(adopted, report) };
   if (report.result) finish(service, current, report.result);
   else if (JSON.stringify(current.task) !== JSON.stringify(found.task))
@@ -65,7 +68,9 @@ export async function handleReport(
   if (report.node || adopted.termination) service.wake();
   if (report.clientPid !== 0 && !report.result) return undefined;
   await waitForCycle(service, client, () => service.commitError === undefined);
-  return report.result ? waitForNextTask(report.supervisorPid) : buildLaunch(service, current);
+  if (!report.result) return buildLaunch(service, current);
+  const nextTask = await waitForNextTask(report.supervisorPid);
+  return nextTask === 0 ? {} : { nextTask: String(nextTask) };
 }
 
 function adoptSupervisor({ dispatches }: Service, task: Task, pid: number): Task | undefined {
@@ -78,7 +83,7 @@ function adoptSupervisor({ dispatches }: Service, task: Task, pid: number): Task
 
 function applyReport(
   task: Task,
-  { clientPid, node, pid, isDisconnected, isLogIncomplete }: JobRequest<'report'>,
+  { clientPid, node, pid, isDisconnected, isLogIncomplete }: SupervisorReport,
 ): Task {
   return {
     ...task,

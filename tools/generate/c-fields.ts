@@ -1,11 +1,13 @@
 /** Generates the C codecs of the field lists (`src/core/wire/field-list.ts`). */
 import { commandFields } from '../../src/core/wire/command.ts';
+import { descriptorFields, pathFields, pathSources, wordRoles } from '../../src/core/wire/command-facts.ts';
 import {
   FIELD_HEADER_BYTES,
   FIELD_NUMBER_BYTES,
   type FieldSpec,
   type FieldTable,
 } from '../../src/core/wire/field-list.ts';
+import { JOB_FRAME_SOCKET, jobReportFields, jobResponseFields, outcomeKinds } from '../../src/core/wire/job-frames.ts';
 import { requestFields } from '../../src/core/wire/request.ts';
 import {
   formatEnum,
@@ -24,6 +26,14 @@ export function formatFieldEncoders(): string {
     formatEnum({ FIELD_HEADER_BYTES, FIELD_NUMBER_BYTES }),
     ...formatTable('command', commandFields),
     ...formatTable('request', requestFields),
+    ...formatTable('path', pathFields),
+    ...formatTable('descriptor', descriptorFields),
+    ...formatTable('jobReport', jobReportFields),
+    ...formatTable('jobResponse', jobResponseFields),
+    `#define JOB_FRAME_SOCKET "${JOB_FRAME_SOCKET}"`,
+    formatEnum(outcomeKinds, 'outcome_kind', 'OUTCOME_'),
+    formatEnum(pathSources, 'path_source', 'PATH_SOURCE_'),
+    formatEnum(wordRoles, 'word_role', 'WORD_ROLE_'),
   );
 }
 
@@ -57,7 +67,7 @@ function formatTable(list: string, table: FieldTable): string[] {
   const encoders = fields.map(([name, spec]) => {
     const [parameters, body] = formatEncoder(spec);
     return formatInline(
-      `void put_${list}_${toSnakeCase(name)}(struct buffer *to, ${parameters})`,
+      `void put_${toSnakeCase(list)}_${toSnakeCase(name)}(struct buffer *to, ${parameters})`,
       body,
     );
   });
@@ -66,7 +76,7 @@ function formatTable(list: string, table: FieldTable): string[] {
     ...fields.flatMap(([, { type }]) => (typeof type === 'object' ? [formatRecord(type)] : [])),
     formatEnum(
       { ...tagsByName, count: Math.max(...tags) + 1 },
-      `${list}_tag`,
+      `${toSnakeCase(list)}_tag`,
       `${toConstantCase(list)}_TAG_`,
     ),
     encoders.join('\n'),

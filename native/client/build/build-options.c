@@ -45,9 +45,8 @@ static const char *skip_prefix(const char *text, const char *prefix)
 
 static void exclude_nodes(const char *nodes)
 {
-	static struct string_list validated;
 	const char *others = getenv_nonempty("DSH_EXCLUDE");
-	parse_nodes("--dsh-exclude", nodes, &validated);
+	check_nodes("--dsh-exclude", nodes);
 	char all[strlen(nodes) + (others != NULL ? strlen(others) : 0) + 2];
 	snprintf(all, sizeof all, "%s%s%s", nodes, others != NULL ? "," : "", others != NULL ? others : "");
 	setenv("DSH_EXCLUDE", all, true);

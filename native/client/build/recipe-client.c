@@ -6,7 +6,6 @@
 #include "recipe-client.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -14,31 +13,29 @@
 #include "recipe/build-log.h"
 #include "clock.h"
 #include "diagnostic.h"
-#include "local-rules.h"
 #include "recipe/local-slots.h"
 #include "recipe/recipe-costs.h"
 #include "process/signals.h"
 #include "stragglers.h"
+#include "fields.generated.h"
 
 static struct {
 	struct build_context build;
 	pid_t tool_pid;
-	/* Why the command runs locally if it does, for the build log. */
-	const char *local_reason;
+	struct history history;
 } recipe;
 
 struct options *read_recipe_options(char *argv[])
 {
-	static struct options options;
 	static char *placeholder[] = {"dsh", "recipe", NULL};
-	options = *read_options(2, placeholder);
-	options.command = argv;
-	options.is_recipe = options.allows_local_fallback = true;
+	struct options *options = read_options(2, placeholder);
+	options->command = argv;
+	options->is_recipe = options->allows_local_fallback = true;
 	/* The agent runs the second rerun locally, so a third would gain nothing. */
-	options.retries = getenv_boolean("DSH_NO_RERUN") ? 0 : 2;
-	/* Reject a bad value even if the command stays local for another reason. */
+	options->retries = getenv_boolean("DSH_NO_RERUN") ? 0 : 2;
+	/* The agent reads this variable, but a bad value is an error for short commands too. */
 	getenv_boolean("DSH_LOCAL");
-	return &options;
+	return options;
 }
 
 static void log_submission(char *argv[])
@@ -53,59 +50,56 @@ static void log_submission(char *argv[])
 	buffer_free(&text);
 }
 
-/* Returns why a command that is not known to be long must run locally, or NULL if it may overflow to other nodes. */
-static const char *find_measurement_reason(const struct history *history, struct recipe_traits traits)
+/* Returns the `historyState` of the request, or NULL. */
+static const char *describe_history(const struct history_entry *entry, struct recipe_traits traits)
 {
 	if (traits.uses_sccache)
 		return "sccache";
-	return history->entry.state == HISTORY_EMPTY    ? "new"
-	       : history->entry.state == HISTORY_PINNED ? "pinned"
-	                                                : NULL;
+	return entry->state == HISTORY_EMPTY ? "new" : entry->state == HISTORY_PINNED ? "pinned" : NULL;
 }
 
-/* Returns false if the command is to be submitted like a long one. A slot stays locked until this process exits. */
-static bool prepare_measurement(struct options *options, struct history *history, struct recipe_traits traits)
+/* Returns whether the command may run without the agent. A slot stays locked until this process exits. */
+static bool try_fast_path(const struct history *history, enum recipe_cost cost)
 {
+	if (cost == COST_LONG || cost == COST_RECURSIVE)
+		return cost == COST_RECURSIVE;
+	return lock_local_slot(history->path, cost == COST_SHORT ? SLOT_SHORT : SLOT_UNKNOWN) >= 0;
+}
+
+/* Takes the fast path, or else adds the history's facts to the request. Returns the default reason for the build log. */
+static const char *consult_history(struct options *options, struct history *history)
+{
+	struct recipe_traits traits = find_recipe_traits(options->command);
 	enum recipe_cost cost = recipe_cost(&history->entry, traits);
-	if (cost == COST_LONG)
-		return false;
-	const char *reason = find_measurement_reason(history, traits);
+	const char *state = describe_history(&history->entry, traits);
 	if (history->entry.state == HISTORY_EMPTY)
 		history_mark(history, HISTORY_MEASURING);
-	recipe.local_reason = reason != NULL ? reason : "short";
-	options->is_local_only = reason != NULL;
-	options->should_measure_locally =
-		cost == COST_RECURSIVE ||
-		lock_local_slot(history->path, cost == COST_SHORT ? SLOT_SHORT : SLOT_UNKNOWN) >= 0;
-	return options->should_measure_locally || options->is_local_only;
+	options->should_measure_locally = try_fast_path(history, cost);
+	if (options->should_measure_locally)
+		return state != NULL ? state : "short";
+	put_request_history_state(&options->fields, state);
+	put_request_straggler_ms(&options->fields, find_straggler_ms(options->command));
+	if (history->entry.state == HISTORY_MEASURED)
+		put_request_expected_cpu_ms(&options->fields, history->entry.cpu_ms);
+	return "placement";
 }
 
-static void prepare_submission(struct options *options, const struct history *history)
+const struct options *prepare_recipe(char *argv[], struct progress *progress)
 {
-	const char *reason =
-		history->entry.state == HISTORY_PINNED ? "pinned" : find_local_reason(options->command);
-	options->is_local_only = reason != NULL;
-	recipe.local_reason = reason != NULL ? reason : "placement";
-	options->straggler_ms = find_straggler_ms(options->command);
-}
-
-const struct options *prepare_recipe(char *argv[], struct history *history, struct progress *progress)
-{
+	struct history *history = &recipe.history;
 	struct build_context *build = &recipe.build;
 	if (argv[0] == NULL || !take_build_context(build))
 		usage_error(RECIPE_CLIENT_NAME " is internal; use dsh-make or dsh-build");
 	if (build->ninja_stderr > 0)
 		fcntl(build->ninja_stderr, F_SETFD, FD_CLOEXEC);
 	struct options *options = read_recipe_options(argv);
-	struct recipe_traits traits = find_recipe_traits(argv);
 	progress->build = build;
 	recipe.tool_pid = getppid();
 	log_submission(argv);
 	build->enclosing_recipe = recipe_key(build, argv, environ);
 	history_open_at(history, build->history_path, build->enclosing_recipe, true);
 	await_first_measurement(history);
-	if (!prepare_measurement(options, history, traits))
-		prepare_submission(options, history);
+	strcpy(progress->local_reason, consult_history(options, history));
 	return options;
 }
 
@@ -118,16 +112,14 @@ static void record_cost(const struct options *options, struct history *history, 
 	/* On a remote node, the background processes would be killed when the recipe command exits. */
 	if (outcome->has_background_processes || outcome->needs_local_node)
 		history_mark(history, HISTORY_PINNED);
-	if (outcome->needs_local_node)
-		recipe.local_reason = "pinned";
 }
 
-static void report_outcome(const struct progress *progress)
+static void report_outcome(const struct progress *progress, const char *local_reason)
 {
 	const struct outcome *outcome = &progress->outcome;
 	bool has_failed = outcome->kind != OUTCOME_EXITED || outcome->value != 0;
 	log_build_event(&recipe.build, "finish %d %" PRIu64 " %s", has_failed, outcome->cpu_ms,
-	                recipe.local_reason);
+	                local_reason);
 	if (!is_remote_attempt(progress) || !has_failed)
 		return;
 	if (outcome->kind == OUTCOME_EXITED)
@@ -138,16 +130,16 @@ static void report_outcome(const struct progress *progress)
 		print_diagnostic("recipe failed on %s: %s", progress->node, strsignal(outcome->value));
 }
 
-_Noreturn void finish_recipe(const struct options *options, struct history *history,
-                             const struct progress *progress)
+_Noreturn void finish_recipe(const struct options *options, const struct progress *progress)
 {
 	const struct outcome *outcome = &progress->outcome;
-	history_reload(history);
-	if (history->entry.state == HISTORY_RECURSIVE)
-		recipe.local_reason = "recursive";
+	const char *local_reason = outcome->needs_local_node ? "pinned" : progress->local_reason;
+	history_reload(&recipe.history);
+	if (recipe.history.entry.state == HISTORY_RECURSIVE)
+		local_reason = "recursive";
 	else
-		record_cost(options, history, outcome);
-	report_outcome(progress);
+		record_cost(options, &recipe.history, outcome);
+	report_outcome(progress, local_reason);
 	if (outcome->kind != OUTCOME_LOST)
 		outcome_exit(outcome);
 	/*

@@ -5,16 +5,15 @@
 #ifndef DSH_RECIPE_CLIENT_H
 #define DSH_RECIPE_CLIENT_H
 
-#include "recipe/history-table.h"
 #include "options/options.h"
 #include "process/progress.h"
 
-/* Returns the options for running the recipe command `argv`, and opens its `history`. */
-const struct options *prepare_recipe(char *argv[], struct history *history, struct progress *progress);
+/* Returns the options for running the recipe command `argv`. */
+const struct options *prepare_recipe(char *argv[], struct progress *progress);
 /* Returns the options of `dsh ARGV...`, as a recipe command. Exits if an environment variable is invalid. */
 struct options *read_recipe_options(char *argv[]);
 /* Records the cost of the recipe command, and exits with its outcome. */
-_Noreturn void finish_recipe(const struct options *options, struct history *history,
+_Noreturn void finish_recipe(const struct options *options,
                              const struct progress *progress);
 
 #endif

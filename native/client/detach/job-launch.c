@@ -9,42 +9,6 @@
 #include <unistd.h>
 
 #include "diagnostic.h"
-#include "memory.h"
-
-static char *take_string(char **next)
-{
-	char *text = *next;
-	*next += strlen(text) + 1;
-	return text;
-}
-
-static char **take_list(char **next, int *count)
-{
-	*count = atoi(take_string(next));
-	char **list = allocate((size_t)*count + 1, sizeof *list);
-	for (int i = 0; i < *count; i += 1)
-		list[i] = take_string(next);
-	return list;
-}
-
-void job_launch_decode(struct job_launch *launch, char *body)
-{
-	int variable_count;
-	char *next = body;
-	for (const char *hex = body + 1; *hex != '"'; hex += 2)
-		*body++ = (char)strtol((char[]){hex[0], hex[1], '\0'}, NULL, 16);
-	launch->id = take_string(&next);
-	launch->age_ms = strtoull(take_string(&next), NULL, 10);
-	launch->log_segment = strtoull(take_string(&next), NULL, 10);
-	launch->log_limit_bytes = strtoull(take_string(&next), NULL, 10);
-	launch->has_channel = atoi(take_string(&next)) != 0;
-	launch->umask = (unsigned)atoi(take_string(&next));
-	launch->nice = atoi(take_string(&next));
-	launch->limits = take_string(&next);
-	launch->directory = take_string(&next);
-	launch->argv = take_list(&next, &launch->argc);
-	launch->environment = take_list(&next, &variable_count);
-}
 
 /* Returns false if the hard limit of this process is below one of the soft limits. */
 static bool apply_limits(char *next)
@@ -62,16 +26,22 @@ static bool apply_limits(char *next)
 	return is_complete;
 }
 
-void job_launch_apply(const struct job_launch *launch, struct outcome *outcome)
+const struct options *job_launch_apply(const struct job_response *launch, struct outcome *outcome)
 {
-	environ = launch->environment;
-	umask(launch->umask);
-	if (setpriority(PRIO_PROCESS, 0, launch->nice) < 0)
-		print_diagnostic("cannot restore the nice value %d: %s", launch->nice, strerror(errno));
-	if (!apply_limits(launch->limits))
+	const char *directory = *launch->strings[JOB_RESPONSE_TAG_DIRECTORY];
+	int nice_value = (int)launch->numbers[JOB_RESPONSE_TAG_NICE] - NICE_OFFSET;
+	environ = launch->strings[JOB_RESPONSE_TAG_ENVIRONMENT];
+	umask((mode_t)launch->numbers[JOB_RESPONSE_TAG_UMASK]);
+	if (setpriority(PRIO_PROCESS, 0, nice_value) < 0)
+		print_diagnostic("cannot restore the nice value %d: %s", nice_value, strerror(errno));
+	if (!apply_limits(*launch->strings[JOB_RESPONSE_TAG_LIMITS]))
 		print_diagnostic("the job runs with lower resource limits than it was submitted with");
-	if (chdir(launch->directory) == 0)
-		return;
-	outcome_not_started(outcome, "cannot enter %s: %s", launch->directory, strerror(errno));
-	outcome_exit(outcome);
+	if (chdir(directory) < 0) {
+		outcome_not_started(outcome, "cannot enter %s: %s", directory, strerror(errno));
+		outcome_exit(outcome);
+	}
+	struct options *options = read_options((int)launch->counts[JOB_RESPONSE_TAG_ARGV], launch->strings[JOB_RESPONSE_TAG_ARGV]);
+	put_request_detached(&options->fields, *launch->strings[JOB_RESPONSE_TAG_ID]);
+	put_request_job_age_ms(&options->fields, launch->numbers[JOB_RESPONSE_TAG_AGE_MS]);
+	return options;
 }

@@ -1,7 +1,6 @@
 /* Supervises one attempt of a detached job, and restarts the job service if it dies meanwhile. */
 #include "job-supervisor.h"
 
-#include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/mman.h>
@@ -10,12 +9,14 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include <fcntl.h>
 
 #include "clock.h"
 #include "descriptors.h"
 #include "installation.h"
 #include "job-log.h"
 #include "service-connection.h"
+#include "job-launch.h"
 
 enum {
 	/* The largest capacity that a pipe can be given, so that one read drains it. */
@@ -26,52 +27,41 @@ enum {
 
 /* Written by the client. */
 static struct progress *shared;
-static struct job_launch launch;
 static struct job_log job_log;
-static FILE *service;
+static struct link service = {.input = -1};
 static int64_t reconnect_at_ms;
 /* The service opens the other ends of the last two pipes through /proc. */
 static int output[2], requests[2], responses[2];
 static pid_t supervisor, client;
 static int client_status;
-static bool has_client_exited, is_shutting_down;
-
-static void put_result(const struct outcome *outcome)
-{
-	static const char *const kinds[] = {
-		[OUTCOME_EXITED] = "exited",
-		[OUTCOME_SIGNALED] = "exited",
-		[OUTCOME_NOT_STARTED] = "not-started",
-		[OUTCOME_TIMED_OUT] = "timed-out",
-		[OUTCOME_LOST] = "lost",
-	};
-	int signal = WIFSIGNALED(client_status) ? WTERMSIG(client_status) : 0;
-	fputs("\"result\":{", service);
-	put_json_field(service, "kind", signal != 0 ? "killed" : kinds[outcome->kind]);
-	if (outcome->kind == OUTCOME_NOT_STARTED || outcome->kind == OUTCOME_LOST)
-		put_json_field(service, "message", outcome->message);
-	fprintf(service, "\"status\":%d},", signal != 0 ? 128 + signal : WEXITSTATUS(client_status));
-}
+static bool has_channel, has_client_exited, is_shutting_down;
 
 /* Sends the whole state, so that a restarted service needs no earlier report. */
 static void send_report(void)
 {
-	if (service == NULL)
+	if (service.input < 0)
 		return;
-	fprintf(service,
-	        "{\"op\":\"report\",\"key\":\"-\",\"task\":%s,\"supervisorPid\":%d,\"clientPid\":%d,",
-	        job_log.task, supervisor, client);
-	put_json_field(service, "node", shared->node);
-	if (launch.has_channel)
-		fprintf(service, "\"channel\":[%d,%d],", requests[0], responses[1]);
-	if (shared->peak_memory_bytes > 0)
-		fprintf(service, "\"usage\":{\"cpuMs\":%" PRIu64 ",\"peakMemoryBytes\":%" PRIu64 "},",
-		        shared->outcome.cpu_ms, shared->peak_memory_bytes);
-	if (has_client_exited)
-		put_result(&shared->outcome);
-	fprintf(service, "\"pid\":%u,\"isDisconnected\":%d,\"isLogIncomplete\":%d}\n", shared->pid,
-	        shared->is_disconnected, job_log.is_incomplete);
-	fflush(service);
+	struct buffer report = {0};
+	put_job_report_task(&report, job_log.task);
+	put_job_report_supervisor_pid(&report, (uint64_t)supervisor);
+	put_job_report_client_pid(&report, (uint64_t)client);
+	put_job_report_node(&report, shared->node);
+	put_job_report_pid(&report, shared->pid);
+	put_job_report_is_disconnected(&report, shared->is_disconnected);
+	put_job_report_is_log_incomplete(&report, job_log.is_incomplete);
+	put_job_report_cpu_ms(&report, shared->outcome.cpu_ms);
+	put_job_report_peak_memory_bytes(&report, shared->peak_memory_bytes);
+	if (has_channel) {
+		put_job_report_channel(&report, (uint64_t)requests[0]);
+		put_job_report_channel(&report, (uint64_t)responses[1]);
+	}
+	if (has_client_exited) {
+		put_job_report_wait_status(&report, (uint64_t)client_status);
+		put_job_report_outcome_kind(&report, shared->outcome.kind);
+		put_job_report_message(&report, shared->outcome.message);
+	}
+	send_to_job_service(&service, FRAME_JOB_REPORT, &report);
+	buffer_free(&report);
 }
 
 static void reconnect(void)
@@ -80,10 +70,9 @@ static void reconnect(void)
 	/* A service that started during a shutdown would start pending jobs, only to lose them. */
 	bool may_start =
 		!is_shutting_down && fstat(job_log.directory, &directory) == 0 && directory.st_nlink > 0;
-	service = connect_to_job_service();
-	if (service == NULL && may_start && start_job_service(&(struct outcome){0}))
-		service = connect_to_job_service();
-	if (service == NULL && !may_start && (client == 0 || has_client_exited))
+	if (!connect_to_job_service(&service) && may_start && start_job_service(&(struct outcome){0}))
+		connect_to_job_service(&service);
+	if (service.input < 0 && !may_start && (client == 0 || has_client_exited))
 		_exit(1);
 	reconnect_at_ms = now_ms() + RECONNECT_DELAY_MS;
 	send_report();
@@ -119,30 +108,27 @@ static void handle_signals(int signals)
 	send_report();
 }
 
-/* Reports to the service until it responds. Returns the body, or NULL if the service rejects the report. */
-static char *wait_for_response(int signals)
+/* Reports to the service until it responds. */
+static void wait_for_response(int signals, struct job_response *response)
 {
 	for (;;) {
-		if (service == NULL && ms_until(reconnect_at_ms) == 0)
+		if (service.input < 0 && ms_until(reconnect_at_ms) == 0)
 			reconnect();
 		struct pollfd watched[] = {
 			{output[0], POLLIN, 0},
 			{signals, POLLIN, 0},
-			{service != NULL ? fileno(service) : -1, POLLIN, 0},
+			{service.input, POLLIN, 0},
 		};
-		poll(watched, 3, service != NULL ? -1 : ms_until(reconnect_at_ms));
+		poll(watched, 3, service.input >= 0 ? -1 : ms_until(reconnect_at_ms));
 		if (watched[0].revents != 0)
 			copy_output();
 		if (watched[1].revents != 0)
 			handle_signals(signals);
 		if (watched[2].revents == 0)
 			continue;
-		int status;
-		char *body = read_response(service, &status);
-		if (body != NULL)
-			return status == 0 ? body : NULL;
-		fclose(service);
-		service = NULL;
+		if (read_response(&service, response))
+			return;
+		disconnect_from_job_service(&service);
 		reconnect_at_ms = now_ms() + RECONNECT_DELAY_MS;
 	}
 }
@@ -177,24 +163,21 @@ static void set_up_client(void)
 	prctl(PR_SET_PDEATHSIG, SIGTERM);
 	if (getppid() != supervisor)
 		_exit(1);
-	if (launch.has_channel)
+	if (has_channel)
 		dup2(responses[0], STDIN_FILENO);
-	dup2(launch.has_channel ? requests[1] : output[1], STDOUT_FILENO);
+	dup2(has_channel ? requests[1] : output[1], STDOUT_FILENO);
 	dup2(output[1], STDERR_FILENO);
-	fclose(service);
 	close_descriptors_except((int[]){STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}, 3);
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
-	job_launch_apply(&launch, &shared->outcome);
 }
 
 /* Starts over for `next_task`, if there is one. */
 _Noreturn static void finish_supervision(char *next_task)
 {
-	fclose(service);
-	service = NULL;
+	disconnect_from_job_service(&service);
 	close(output[1]);
-	bool has_next_task = next_task != NULL && next_task[0] != '0' && !is_shutting_down;
+	bool has_next_task = next_task != NULL && !is_shutting_down;
 	char program[PATH_MAX];
 	if (has_next_task && (copy_output() == 0 || fork() != 0)) {
 		if (build_installed_path(1, "dsh", program))
@@ -207,22 +190,24 @@ _Noreturn static void finish_supervision(char *next_task)
 	_exit(0);
 }
 
-const struct job_launch *supervise_job(const char *task, struct progress **progress)
+const struct options *supervise_job(const char *task, struct progress **progress)
 {
+	static struct job_response launch, confirmation;
 	int signals = set_up_supervisor(task);
-	char *body = wait_for_response(signals);
-	if (body == NULL)
+	wait_for_response(signals, &launch);
+	if (launch.numbers[JOB_RESPONSE_TAG_STATUS] != 0)
 		_exit(0);
-	job_launch_decode(&launch, body);
-	job_log.segment = launch.log_segment;
-	job_log.limit_bytes = launch.log_limit_bytes;
+	has_channel = launch.numbers[JOB_RESPONSE_TAG_HAS_CHANNEL] != 0;
+	job_log.segment = launch.numbers[JOB_RESPONSE_TAG_LOG_SEGMENT];
+	job_log.limit_bytes = launch.numbers[JOB_RESPONSE_TAG_LOG_LIMIT_BYTES];
 	while ((client = fork()) < 0)
 		sleep(1);
 	if (client == 0) {
 		set_up_client();
 		*progress = shared;
-		return &launch;
+		return job_launch_apply(&launch, &shared->outcome);
 	}
 	send_report();
-	finish_supervision(wait_for_response(signals));
+	wait_for_response(signals, &confirmation);
+	finish_supervision(*confirmation.strings[JOB_RESPONSE_TAG_NEXT_TASK]);
 }

@@ -11,14 +11,15 @@
 #include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include <stdio.h>
 
 #include "agent/start-agent.h"
-#include "buffer.h"
 #include "descriptors.h"
 #include "installation.h"
 #include "options/option-values.h"
+#include "memory.h"
 
-enum { STORE_NAME_BYTES_MAX = 32, READ_BYTES = 65536, SERVICE_FILES_MIN = 128 };
+enum { STORE_NAME_BYTES_MAX = 32, SERVICE_FILES_MIN = 128 };
 
 static int job_directory;
 
@@ -85,40 +86,57 @@ bool start_job_service(struct outcome *outcome)
 	return !has_failed;
 }
 
-FILE *connect_to_job_service(void)
+bool connect_to_job_service(struct link *service)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/service.sock", job_directory);
-	int descriptor = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	if (connect(descriptor, (struct sockaddr *)&address, sizeof address) == 0)
-		return fdopen(descriptor, "w");
-	close_descriptor(&descriptor);
-	return NULL;
+	snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/" JOB_FRAME_SOCKET, job_directory);
+	service->input = service->output = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	if (connect(service->input, (struct sockaddr *)&address, sizeof address) < 0)
+		disconnect_from_job_service(service);
+	return service->input >= 0;
 }
 
-void put_json_field(FILE *service, const char *name, const char *text)
+void disconnect_from_job_service(struct link *service)
 {
-	if (text == NULL)
-		return;
-	fprintf(service, "\"%s\":\"", name);
-	for (const unsigned char *at = (const unsigned char *)text; *at != '\0'; at += 1)
-		fprintf(service, *at < ' ' || *at == '"' || *at == '\\' ? "\\u%04x" : "%c", *at);
-	fputs("\",", service);
+	close_descriptor(&service->input);
+	buffer_free(&service->received);
+	buffer_free(&service->queued);
+	service->output = -1;
 }
 
-char *read_response(FILE *service, int *status)
+void send_to_job_service(struct link *service, uint8_t type, const struct buffer *fields)
 {
-	struct buffer line = {0};
-	int body_offset = 0;
-	do {
-		ssize_t length = read(fileno(service), buffer_reserve(&line, READ_BYTES), READ_BYTES);
-		if (length <= 0) {
-			buffer_free(&line);
-			return NULL;
-		}
-		buffer_commit(&line, (size_t)length);
-	} while (line.bytes[line.end - 1] != '\n');
-	char *text = (char *)line.bytes;
-	text[line.end - 1] = '\0';
-	return sscanf(text, "%*s %d %n", status, &body_offset) == 1 ? text + body_offset : NULL;
+	link_send(service, CLIENT_JOB, type, buffer_front(fields), buffer_length(fields));
+	link_flush(service);
+}
+
+static void decode_response(struct field_reader reader, struct job_response *response)
+{
+	*response = (struct job_response){0};
+	for (size_t tag = 0; tag < JOB_RESPONSE_TAG_COUNT; tag += 1)
+		response->strings[tag] = allocate(1, sizeof(char *));
+	for (struct field field; read_field(&reader, &field);) {
+		if (field.tag >= JOB_RESPONSE_TAG_COUNT)
+			continue;
+		size_t index = response->counts[field.tag]++;
+		char **strings = reallocate(response->strings[field.tag], index + 2, sizeof *strings);
+		strings[index] = memcpy(allocate(field.length + 1, 1), field.value, field.length);
+		strings[index + 1] = NULL;
+		response->strings[field.tag] = strings;
+		if (field.length == FIELD_NUMBER_BYTES)
+			response->numbers[field.tag] = read_u64(field.value);
+	}
+}
+
+bool read_response(struct link *service, struct job_response *response)
+{
+	struct frame frame;
+	char reason[FRAME_REASON_BYTES];
+	enum frame_read_result result;
+	while ((result = link_peek_frame(service, &frame, reason)) != FRAME_COMPLETE)
+		if (result == FRAME_INVALID || link_receive(service) != LINK_OPEN)
+			return false;
+	decode_response((struct field_reader){frame.payload, frame.length}, response);
+	link_consume_frame(service, &frame);
+	return frame.type == FRAME_JOB_RESPONSE;
 }

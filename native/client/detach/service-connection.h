@@ -1,11 +1,11 @@
-/* Starts the job service and talks to it. src/core/wire/job-service.ts specifies the protocol. */
+/* Starts the job service and talks to it. src/core/wire/job-frames.ts specifies the protocol. */
 #ifndef DSH_SERVICE_CONNECTION_H
 #define DSH_SERVICE_CONNECTION_H
 
-#include <stdio.h>
-
+#include "link.h"
 #include "process/outcome.h"
 #include "private-directory.h"
+#include "fields.generated.h"
 
 /* Under this name, the client only starts the service, on behalf of a Node.js program. */
 #define SERVICE_STARTER_NAME "dsh-start-job-service"
@@ -14,11 +14,22 @@
 int open_job_directory(enum missing_directory_action if_missing);
 /* Starts the service unless it is running. Returns false and sets `outcome` on failure. */
 bool start_job_service(struct outcome *outcome);
-/* Returns a stream for requests, or NULL if the service is not listening. */
-FILE *connect_to_job_service(void);
-/* Writes `"name":"text",`, or nothing if `text` is NULL. */
-void put_json_field(FILE *service, const char *name, const char *text);
-/* Reads a response and returns its body, which is never freed. Returns NULL if the service is gone. */
-char *read_response(FILE *service, int *status);
+/* Opens a blocking connection. Returns false if the service is not listening. */
+bool connect_to_job_service(struct link *service);
+/* Closes the connection, and sets its descriptors to -1. */
+void disconnect_from_job_service(struct link *service);
+/* Sends a frame with these fields. An error shows only when the response is read. */
+void send_to_job_service(struct link *service, uint8_t type, const struct buffer *fields);
+
+/* A JOB_RESPONSE frame, whose fields are indexed by their tags. Its memory is never freed. */
+struct job_response {
+	uint64_t numbers[JOB_RESPONSE_TAG_COUNT];
+	/* The `counts[tag]` values of each field as strings, followed by NULL. */
+	char **strings[JOB_RESPONSE_TAG_COUNT];
+	size_t counts[JOB_RESPONSE_TAG_COUNT];
+};
+
+/* Waits for a response. Returns false if the service is gone. */
+bool read_response(struct link *service, struct job_response *response);
 
 #endif

@@ -11,7 +11,6 @@
 #include <strings.h>
 
 #include "diagnostic.h"
-#include "memory.h"
 
 /* The longest duration, in ms, that fits a 32-bit timer. */
 static const uint64_t duration_ms_max = 0x7fffffff;
@@ -154,24 +153,13 @@ size_t parse_choice(const char *name, const char *text, const char *const choice
 	usage_error("%s %s: expected %s", name, text, expected);
 }
 
-void string_list_add(struct string_list *list, const char *value)
-{
-	list->values = reallocate(list->values, list->count + 1, sizeof value);
-	list->values[list->count++] = value;
-}
-
-void parse_nodes(const char *name, const char *text, struct string_list *list)
+const char *check_nodes(const char *name, const char *text)
 {
 	size_t length = strlen(text);
 	/* An empty name usually comes from an unset variable in a script, and must not mean "any node". */
 	if (length == 0 || text[0] == ',' || text[length - 1] == ',' || strstr(text, ",,") != NULL)
 		usage_error("%s '%s': expected node names", name, text);
-	string_list_add(list, text);
-}
-
-char **build_shell_command(const char *text, char **arguments)
-{
-	return prepend_arguments((char *[]){"/bin/sh", "-c", (char *)text, "sh"}, 4, arguments);
+	return text;
 }
 
 const char *getenv_nonempty(const char *name)
@@ -180,24 +168,16 @@ const char *getenv_nonempty(const char *name)
 	return value == NULL || value[0] == '\0' ? NULL : value;
 }
 
-int parse_boolean(const char *text, size_t length)
-{
-	/* False and true alternate. */
-	static const char *const words[] = {"0", "1", "false", "true", "no", "yes", "off", "on", "", NULL};
-	while (length > 0 && (text[length - 1] == ' ' || text[length - 1] == '\t'))
-		length -= 1;
-	for (int i = 0; words[i] != NULL; i += 1) {
-		if (strlen(words[i]) == length && strncasecmp(text, words[i], length) == 0)
-			return i % 2;
-	}
-	return -1;
-}
-
 bool getenv_boolean(const char *name)
 {
-	const char *text = getenv(name);
-	int value = text != NULL ? parse_boolean(text, strlen(text)) : 0;
-	if (value < 0)
-		usage_error("%s %s: expected 1, true, yes or on, or 0, false, no or off", name, text);
-	return value == 1;
+	/* False and true alternate. src/core/text/boolean.ts accepts the same syntax. */
+	static const char *const words[] = {"0", "1", "false", "true", "no", "yes", "off", "on", "", NULL};
+	const char *text = getenv(name) != NULL ? getenv(name) : "";
+	size_t length = strlen(text);
+	while (length > 0 && isblank((unsigned char)text[length - 1]))
+		length -= 1;
+	for (int i = 0; words[i] != NULL; i += 1)
+		if (strlen(words[i]) == length && strncasecmp(text, words[i], length) == 0)
+			return i % 2 == 1;
+	usage_error("%s %s: expected 1, true, yes or on, or 0, false, no or off", name, text);
 }

@@ -9,12 +9,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The values of an option that may be repeated. The list does not own the strings. */
-struct string_list {
-	const char **values;
-	size_t count;
-};
-
 /*
  * Prints a one-line message and exits with EXIT_NOT_STARTED. The message should say what was expected or what
  * to do.
@@ -37,20 +31,11 @@ uint64_t parse_duration(const char *name, const char *text);
 uint64_t parse_lease(const char *name, const char *text);
 /* Returns the index of `text` in the NULL-terminated `choices`. */
 size_t parse_choice(const char *name, const char *text, const char *const choices[]);
-/* Validates a comma-separated list of node names, and adds it to `list` as one value. */
-void parse_nodes(const char *name, const char *text, struct string_list *list);
-/* Appends `value` without copying it. */
-void string_list_add(struct string_list *list, const char *value);
+/* Validates a comma-separated list of node names, and returns it. */
+const char *check_nodes(const char *name, const char *text);
 /* Like getenv(3), but also returns NULL for an empty value. */
 const char *getenv_nonempty(const char *name);
-/*
- * Parses `length` bytes as a boolean, with the syntax of src/core/text/boolean.ts. Returns 1 or 0, or -1
- * instead of exiting if they are invalid.
- */
-int parse_boolean(const char *text, size_t length);
 /* Returns whether a boolean environment variable is on. Exits with a usage error if its value is invalid. */
 bool getenv_boolean(const char *name);
-/* Returns the argument vector for `--sh TEXT ARGUMENT...`: /bin/sh -c TEXT sh ARGUMENT... It is never freed. */
-char **build_shell_command(const char *text, char **arguments);
 
 #endif

@@ -11,6 +11,8 @@
 #include "hints.h"
 #include "option-parser.h"
 #include "program.h"
+#include "fields.generated.h"
+#include "memory.h"
 
 enum {
 	/* An NFS client caches attributes for at most 60 s (acregmax, acdirmax). */
@@ -27,6 +29,11 @@ enum {
 
 static struct options parsed = {.coherence_timeout_ms = DEFAULT_COHERENCE_TIMEOUT_MS};
 static bool is_given[OPTION_COUNT];
+/* The values from which other settings are derived. */
+static struct {
+	uint64_t millicpus, memory_bytes, gpus, gpu_memory_bytes, wait_ms;
+	char *shell_script, *array;
+} given = {.millicpus = MILLICPUS_PER_CPU};
 
 /* Options that cannot be combined, with advice for the error message. */
 static const struct conflict {
@@ -60,26 +67,27 @@ static uint64_t parse_wait_ms(const char *name, const char *text)
 static void set_option(enum option_id id, char *value)
 {
 	const char *name = option_table[id].name;
+	struct buffer *fields = &parsed.fields, *connection = &parsed.connection_fields;
 	is_given[id] = true;
 	/* clang-format off */
 	switch (id) {
-	case OPTION_HOST:              parse_nodes(name, value, &parsed.allowed_nodes); break;
-	case OPTION_EXCLUDE:           parse_nodes(name, value, &parsed.excluded_nodes); break;
-	case OPTION_WAIT:              parsed.wait_ms = parse_wait_ms(name, value); break;
-	case OPTION_RSH:               parsed.remote_shell = value; break;
-	case OPTION_CPUS:              parsed.millicpus = parse_millicpus(name, value); break;
-	case OPTION_MEM:               parsed.memory_bytes = parse_size(name, value); break;
+	case OPTION_HOST:              put_request_only(fields, check_nodes(name, value)); break;
+	case OPTION_EXCLUDE:           put_request_exclude(fields, check_nodes(name, value)); break;
+	case OPTION_WAIT:              given.wait_ms = parse_wait_ms(name, value); break;
+	case OPTION_RSH:               put_request_remote_shell(connection, value); break;
+	case OPTION_CPUS:              given.millicpus = parse_millicpus(name, value); break;
+	case OPTION_MEM:               given.memory_bytes = parse_size(name, value); break;
 	case OPTION_MEM_LIMIT:         parsed.memory_limit = parse_size(name, value); break;
-	case OPTION_GPUS:              parsed.gpus = parse_count(name, value, 1, GPUS_MAX); break;
+	case OPTION_GPUS:              given.gpus = parse_count(name, value, 1, GPUS_MAX); break;
 	case OPTION_MIN_GPU_MEM:
-	case OPTION_GPU_MEM:           parsed.gpu_memory_bytes = parse_size(name, value); break;
-	case OPTION_SH:                parsed.shell_script = value; break;
+	case OPTION_GPU_MEM:           given.gpu_memory_bytes = parse_size(name, value); break;
+	case OPTION_SH:                given.shell_script = value; break;
 	case OPTION_DETACH:            parsed.detach_node = value; parsed.is_detached = true; break;
-	case OPTION_NAME:              parsed.job_name = value; break;
-	case OPTION_ARRAY:             parsed.array = value; break;
-	case OPTION_AFTER:             string_list_add(&parsed.dependencies, value); break;
+	case OPTION_NAME:              put_request_job_name(fields, value); break;
+	case OPTION_ARRAY:             given.array = value; break;
+	case OPTION_AFTER:             put_request_after(fields, value); break;
 	case OPTION_TIMEOUT:           parsed.timeout_ms = parse_duration(name, value); break;
-	case OPTION_LEASE:             parsed.lease_ms = parse_lease(name, value); break;
+	case OPTION_LEASE:             put_request_lease_ms(connection, parse_lease(name, value)); break;
 	case OPTION_RETRY:             parsed.retries = parse_count(name, value, 0, COUNT_MAX); break;
 	case OPTION_NO_STDIN:          parsed.has_null_stdin = true; break;
 	case OPTION_TERMINAL:          parsed.terminal = TERMINAL_ALWAYS; break;
@@ -87,11 +95,11 @@ static void set_option(enum option_id id, char *value)
 	case OPTION_UNTIL_EOF:         parsed.waits_for_eof = true; break;
 	case OPTION_VERBOSE:           parsed.verbosity += parsed.verbosity < 2 ? 1 : 0; break;
 	case OPTION_QUIET:             parsed.is_quiet = true; break;
-	case OPTION_LOCALHOST:         string_list_add(&parsed.localhost_lists, value); break;
-	case OPTION_ALLOW:             string_list_add(&parsed.allowed_paths, value); break;
-	case OPTION_NODE_DIR:          string_list_add(&parsed.node_directories, value); break;
-	case OPTION_NODE_SYSTEM:       parsed.uses_node_system = true; break;
-	case OPTION_NO_MOUNT:          parsed.skips_mount = true; break;
+	case OPTION_LOCALHOST:         put_request_localhost_lists(fields, value); break;
+	case OPTION_ALLOW:             put_request_allowed_paths(fields, value); break;
+	case OPTION_NODE_DIR:          put_request_node_directories(connection, value); break;
+	case OPTION_NODE_SYSTEM:       put_request_uses_node_system(fields, true); break;
+	case OPTION_NO_MOUNT:          put_request_skips_mount(connection, true); break;
 	case OPTION_COHERENCE:         parsed.coherence = parse_coherence(name, value); break;
 	case OPTION_COHERENCE_TIMEOUT: parsed.coherence_timeout_ms = parse_duration(name, value); break;
 	case OPTION_HELP:              print_and_exit(HELP_TEXT, "");
@@ -99,7 +107,6 @@ static void set_option(enum option_id id, char *value)
 	case OPTION_FALLBACK:
 		parse_choice(name, value, option_table[id].choices);
 		parsed.allows_local_fallback = strcmp(value, "local") == 0;
-		parsed.requires_cluster = !parsed.allows_local_fallback;
 		break;
 	}
 	/* clang-format on */
@@ -108,25 +115,28 @@ static void set_option(enum option_id id, char *value)
 /* Fills in options that were not given, from environment variables and defaults. */
 static void apply_defaults(void)
 {
-	const char *remote_shell = getenv_nonempty("DSH_RSH");
+	struct buffer *fields = &parsed.fields, *connection = &parsed.connection_fields;
 	const char *lease = getenv_nonempty("DSH_LEASE");
 	/* This variable carries --dsh-exclude to the commands of a build. */
 	const char *excluded = getenv_nonempty("DSH_EXCLUDE");
 	if (!is_given[OPTION_HOST] && excluded != NULL)
-		parse_nodes("DSH_EXCLUDE", excluded, &parsed.excluded_nodes);
-	if (parsed.remote_shell == NULL)
-		parsed.remote_shell = remote_shell != NULL ? remote_shell : "ssh";
+		put_request_exclude(fields, check_nodes("DSH_EXCLUDE", excluded));
+	if (!is_given[OPTION_RSH])
+		put_request_remote_shell(connection, getenv_nonempty("DSH_RSH"));
 	if (!is_given[OPTION_LEASE] && lease != NULL)
-		parsed.lease_ms = parse_lease("DSH_LEASE", lease);
-	parsed.uses_node_system |= getenv_boolean("DSH_NODE_SYSTEM");
+		put_request_lease_ms(connection, parse_lease("DSH_LEASE", lease));
+	put_request_uses_node_system(fields, getenv_boolean("DSH_NODE_SYSTEM"));
+	put_request_node_directories_variable(connection, getenv("DSH_NODE_DIRS"));
+	put_request_allow_variable(connection, getenv("DSH_ALLOW"));
+	put_request_localhost_variable(connection, getenv("DSH_LOCALHOST"));
 	/* srun sets this variable for dsh alone. */
-	parsed.parent_job_id = getenv_nonempty("DSH_PARENT_JOB");
+	put_request_detached(fields, getenv_nonempty("DSH_PARENT_JOB"));
 	unsetenv("DSH_PARENT_JOB");
 }
 
 static bool needs_gpu(void)
 {
-	return parsed.gpus > 0 || parsed.gpu_memory_bytes > 0;
+	return given.gpus > 0 || given.gpu_memory_bytes > 0;
 }
 
 /* Exits with a usage error if options conflict, and sets the options that other options imply. */
@@ -140,55 +150,68 @@ static void validate_and_complete_options(void)
 			usage_error("%s cannot be used with %s; %s", option_table[conflict->first].name,
 			            option_table[conflict->second].name, conflict->advice);
 	}
-	if (is_given[OPTION_GPU_MEM] && parsed.gpu_memory_bytes == 0)
+	if (is_given[OPTION_GPU_MEM] && given.gpu_memory_bytes == 0)
 		usage_error("--gpu-mem 0: expected the size of the share, such as 8G");
-	if (is_given[OPTION_MIN_GPU_MEM] && parsed.gpus == 0)
-		parsed.gpus = 1;
+	if (is_given[OPTION_MIN_GPU_MEM] && given.gpus == 0)
+		given.gpus = 1;
 	if (parsed.allows_local_fallback && (needs_gpu() || parsed.is_detached))
 		usage_error("--fallback=local cannot be used with GPUs or --detach; remove it");
 	if (!parsed.is_detached &&
 	    (is_given[OPTION_NAME] || is_given[OPTION_ARRAY] || is_given[OPTION_AFTER]))
 		usage_error("--name, --array and --after apply only to detached jobs; add --detach");
-	if (parsed.memory_bytes < parsed.memory_limit)
-		parsed.memory_bytes = parsed.memory_limit;
+	if (given.memory_bytes < parsed.memory_limit)
+		given.memory_bytes = parsed.memory_limit;
 	/* The node's files are not the caller's, so their versions are not comparable. */
-	if (parsed.skips_mount)
+	if (is_given[OPTION_NO_MOUNT])
 		parsed.coherence = COHERENCE_OFF;
 }
 
 /*
  * Tells the nested dsh commands of a queued job about the CPUs that they may borrow (src/core/queue/nested-jobs.ts).
- * A detached job borrows none, because it may outlive its parent.
+ * A detached job borrows none, because it may outlive its parent. Returns whether this command may borrow any.
  */
-static void exchange_parent_variable(void)
+static bool exchange_parent_variable(void)
 {
 	static const char name[] = "DSH_HOLDS_CPUS";
-	char value[sizeof parsed.parent];
-	uint64_t millicpus = parsed.has_cpu_request ? parsed.millicpus : MILLICPUS_PER_CPU;
-	const char *inherited = getenv(name) != NULL ? getenv(name) : "";
-	unsigned long depth = strtoul(inherited, NULL, 10) + 1;
+	char value[64];
+	const char *parent = getenv_nonempty(name);
+	unsigned long depth = (parent != NULL ? strtoul(parent, NULL, 10) : 0) + 1;
 	if (parsed.is_detached)
 		unsetenv(name);
 	else
-		snprintf(parsed.parent, sizeof parsed.parent, "%s", inherited);
-	if (!parsed.should_queue || millicpus == 0)
-		return;
-	snprintf(value, sizeof value, "%lu:%" PRIu64 ":%d.%" PRId64, depth, millicpus, getpid(), now_ms());
-	setenv(name, value, true);
+		put_request_parent(&parsed.fields, parent);
+	if (parsed.should_queue && given.millicpus > 0) {
+		snprintf(value, sizeof value, "%lu:%" PRIu64 ":%d.%" PRId64, depth, given.millicpus, getpid(), now_ms());
+		setenv(name, value, true);
+	}
+	return parent != NULL && !parsed.is_detached;
+}
+
+static void put_resource_request(struct buffer *fields)
+{
+	if (is_given[OPTION_CPUS])
+		put_request_millicpus(fields, given.millicpus);
+	put_request_memory_bytes(fields, given.memory_bytes);
+	put_request_gpus(fields, given.gpus);
+	put_request_gpu_memory_bytes(fields, given.gpu_memory_bytes);
+	put_request_wait_ms(fields, given.wait_ms);
+	put_request_array(fields, given.array);
 }
 
 static void configure_queueing(void)
 {
-	parsed.has_cpu_request = is_given[OPTION_CPUS];
-	parsed.should_queue = is_given[OPTION_WAIT] || parsed.has_cpu_request || parsed.memory_bytes > 0 ||
-	                      needs_gpu() || parsed.array != NULL;
-	exchange_parent_variable();
+	parsed.should_queue = is_given[OPTION_WAIT] || is_given[OPTION_CPUS] || given.memory_bytes > 0 || needs_gpu() || given.array != NULL;
+	if (parsed.should_queue)
+		put_resource_request(&parsed.fields);
+	bool is_nested = exchange_parent_variable();
 	/* Without a queue, only %N can keep all tasks from starting at once. */
-	bool is_unlimited_array =
-		parsed.array != NULL && !(is_given[OPTION_HOST] && strchr(parsed.array, '%') != NULL);
+	bool is_unlimited_array = given.array != NULL && !(is_given[OPTION_HOST] && strchr(given.array, '%') != NULL);
 	/* A nested command may be on a node whose daemon it cannot reach. */
-	bool must_wait = is_given[OPTION_WAIT] && parsed.parent[0] == '\0';
-	parsed.needs_queue = must_wait || needs_gpu() || is_unlimited_array;
+	bool needs_queue = (is_given[OPTION_WAIT] && !is_nested) || needs_gpu() || is_unlimited_array;
+	bool forbids_fallback = is_given[OPTION_FALLBACK] && !parsed.allows_local_fallback;
+	put_request_is_queue_optional(&parsed.fields, parsed.should_queue && !needs_queue);
+	put_request_require_cluster(&parsed.fields, forbids_fallback);
+	parsed.needs_cluster = forbids_fallback || needs_queue || parsed.is_detached || is_given[OPTION_HOST];
 }
 
 /* Exits with a usage error for `dsh --wait 5m make`, where an optional value lacks its `=`. */
@@ -201,14 +224,16 @@ static void reject_separated_value(char *option, char *program)
 		usage_error("%s: command not found%s", program, hint);
 }
 
-const struct options *read_options(int argc, char *argv[])
+struct options *read_options(int argc, char *argv[])
 {
 	char **rest = parse_options(argc, argv, set_option);
-	if (parsed.shell_script == NULL && rest[0] != NULL && rest > argv + 1)
+	if (given.shell_script == NULL && rest[0] != NULL && rest > argv + 1)
 		reject_separated_value(rest[-1], rest[0]);
-	parsed.command = parsed.shell_script == NULL ? rest : build_shell_command(parsed.shell_script, rest);
+	char *shell[] = {"/bin/sh", "-c", given.shell_script, "sh"};
+	parsed.command = given.shell_script == NULL ? rest : prepend_arguments(shell, 4, rest);
 	/* See src/job-service/orphans.ts. */
-	parsed.is_local_only = strcmp(argv[0], "dsh-stop-orphans") == 0;
+	put_request_is_local_only(&parsed.fields, strcmp(argv[0], "dsh-stop-orphans") == 0);
+	put_request_is_shell_script(&parsed.fields, is_given[OPTION_SH]);
 	apply_defaults();
 	validate_and_complete_options();
 	if (parsed.detach_node == NULL)

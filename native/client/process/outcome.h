@@ -9,15 +9,7 @@
 #include <stdint.h>
 
 #include "frame.h"
-
-/* The ways in which a command can finish. */
-enum outcome_kind {
-	OUTCOME_EXITED,
-	OUTCOME_SIGNALED,
-	OUTCOME_NOT_STARTED,
-	OUTCOME_TIMED_OUT,
-	OUTCOME_LOST,
-};
+#include "fields.generated.h"
 
 /* The result of running a command. A zeroed struct means that it exited with status 0. */
 struct outcome {

@@ -20,6 +20,8 @@ struct progress {
 	pid_t supervisor;
 	/* The build of a recipe command, or NULL. */
 	const struct build_context *build;
+	/* Why a recipe command runs locally if it does, as in src/core/wire/build-log.ts. */
+	char local_reason[16];
 };
 
 /* Reports that an attempt has started. `pid` is 0 if the client runs the command itself. */

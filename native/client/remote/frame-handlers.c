@@ -172,6 +172,9 @@ static bool handle_frame(struct relay *relay, const struct frame *frame)
 	case FRAME_NEEDS_LOCAL:
 		relay->progress->outcome.needs_local_node = true;
 		return true;
+	case FRAME_LOCAL_REASON:
+		snprintf(relay->progress->local_reason, sizeof relay->progress->local_reason, "%.*s", (int)frame->length, (const char *)frame->payload);
+		return true;
 	case FRAME_USAGE:
 		report_usage(relay->progress, decode_usage_frame(frame->payload).cpu_ms,
 		             decode_usage_frame(frame->payload).peak_memory_bytes);

@@ -16,7 +16,6 @@
 #include "environment.h"
 #include "fields.generated.h"
 #include "frame.h"
-#include "memory.h"
 #include "process/signals.h"
 
 bool is_valid_variable(const char *entry)
@@ -81,65 +80,12 @@ const char *caller_directory(struct outcome *outcome)
 	return NULL;
 }
 
-/*
- * Removes an option and its value from make's flags, and returns whether it was present. Stops at `-- `,
- * because the variable definitions that follow may contain anything.
- */
-static bool remove_option(char *options, const char *name)
-{
-	size_t length = strlen(name);
-	for (char *at = options; *at != '\0'; at += strcspn(at, " ")) {
-		char *word = at + strspn(at, " ");
-		if (strncmp(word, "-- ", 3) == 0)
-			return false;
-		if (strncmp(word, name, length) == 0 && strchr("= ", word[length]) != NULL) {
-			const char *end = word + strcspn(word, " ");
-			memmove(at, end, strlen(end) + 1);
-			return true;
-		}
-		at = word;
-	}
-	return false;
-}
-
-/*
- * Adds an environment variable that holds the flags of `make`, without the options for the jobserver and the
- * output synchronization lock. Those options refer to pipes and files of the local node.
- *
- * `-j8` stays, so a remote `make` starts its own jobserver of the same size. Cargo, and GNU make before 4.2,
- * pass a bare `-j` with their jobserver. Without the jobserver, a bare `-j` would mean no limit, so it is
- * removed too.
- */
-static void put_make_flags(struct buffer *buffer, const char *variable)
-{
-	char *copy = copy_string(variable);
-	char *options = strchr(copy, '=') + 1;
-	bool had_jobserver_fds = remove_option(options, "--jobserver-fds");
-	if (remove_option(options, "--jobserver-auth") || had_jobserver_fds)
-		remove_option(options, "-j");
-	remove_option(options, "--sync-mutex");
-	put_command_environment(buffer, copy);
-	free(copy);
-}
-
-/*
- * Returns whether an environment variable holds the flags of `make`. CARGO_MAKEFLAGS counts too: cargo uses it
- * to describe its jobserver to rustc and to build scripts, and those scripts pass the flags on to `make`.
- */
-static bool is_make_flags_variable(const char *variable)
-{
-	return has_same_variable_name(variable, "MAKEFLAGS") || has_same_variable_name(variable, "MFLAGS") ||
-	       has_same_variable_name(variable, "CARGO_MAKEFLAGS");
-}
-
 static void put_environment(struct buffer *buffer)
 {
 	for (char **entry = environ; *entry != NULL; entry += 1) {
 		if (!is_valid_variable(*entry) || is_session_variable(*entry))
 			continue;
-		if (is_make_flags_variable(*entry))
-			put_make_flags(buffer, *entry);
-		else if (strncmp(*entry, "PATH=", 5) == 0)
+		if (strncmp(*entry, "PATH=", 5) == 0)
 			put_search_path(buffer, *entry);
 		else
 			put_command_environment(buffer, *entry);

@@ -5,32 +5,26 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include <dirent.h>
+#include <sys/stat.h>
 
-#include "fields.generated.h"
-#include "frame.h"
 #include "memory.h"
 #include "path-search.h"
 #include "runtime-path.h"
 
 static const char *runtime_search_directory;
-
-const char *get_argument_path(const char *argument)
-{
-	const char *value = strncmp(argument, "--", 2) == 0 ? strchr(argument, '=') : NULL;
-	return value != NULL ? value + 1 : argument;
-}
+static struct runtime_path resolved;
 
 /* Replaces an entry that only passes through /run or /dev/shm with its target, and records one that ends there. */
 static void resolve_entry(char entry[PATH_MAX])
 {
-	const struct runtime_path *path = resolve_runtime_path("/", entry);
-	if (path == NULL)
+	if (!may_be_runtime_path(entry) || !follow_path("/", entry, &resolved))
 		return;
-	if (!is_in_runtime_directory(path->target) && path->target[0] == '/' &&
-	    strchr(path->target, ':') == NULL)
-		strcpy(entry, path->target);
+	if (!is_in_runtime_directory(resolved.target) && resolved.target[0] == '/' &&
+	    strchr(resolved.target, ':') == NULL)
+		strcpy(entry, resolved.target);
 	else if (runtime_search_directory == NULL && access(entry, F_OK) == 0)
-		runtime_search_directory = copy_string(path->entry);
+		runtime_search_directory = copy_string(resolved.entry);
 }
 
 void put_search_path(struct buffer *buffer, const char *variable)
@@ -54,56 +48,55 @@ void put_search_path(struct buffer *buffer, const char *variable)
 	close_field(buffer, field);
 }
 
-const char *get_runtime_search_directory(void)
+static bool has_database_socket(const char *path)
 {
-	return runtime_search_directory;
+	DIR *directory = opendir(path);
+	if (directory == NULL)
+		return false;
+	bool is_found = false;
+	for (struct dirent *entry; !is_found && (entry = readdir(directory)) != NULL;)
+		is_found = strncmp(entry->d_name, ".s.PGSQL.", strlen(".s.PGSQL.")) == 0;
+	closedir(directory);
+	return is_found;
 }
 
-/* Only the program's target matters, because put_search_path resolves the way to it. */
-static void put_runtime_program(struct buffer *buffer, uint16_t tag, const char *name, const char *directory)
+void put_path_facts(struct buffer *buffer, enum path_source source, const char *text, const char *directory)
 {
-	char program[PATH_MAX];
-	if (!find_executable(name, getenv("PATH"), program))
+	struct stat status;
+	if (strncmp(text, "--", 2) == 0 && strchr(text, '=') != NULL)
+		text = strchr(text, '=') + 1;
+	mode_t mode = stat(text, &status) == 0 ? status.st_mode : 0;
+	bool is_whole_argument = source == PATH_SOURCE_ARGUMENT || source == PATH_SOURCE_PROGRAM;
+	if (S_ISFIFO(mode))
+		follow_path(directory, text, &resolved);
+	else if (!is_whole_argument || !may_be_runtime_path(text) || !follow_path(directory, text, &resolved))
 		return;
-	const struct runtime_path *path = resolve_runtime_path(directory, program);
-	if (path != NULL && is_in_runtime_directory(path->target))
-		put_text(buffer, tag, path->target);
+	size_t field = open_field(buffer, REQUEST_TAG_PATHS);
+	put_path_source(buffer, source);
+	put_path_text(buffer, text);
+	put_path_entry(buffer, resolved.entry);
+	put_path_target(buffer, resolved.target);
+	put_path_is_pipe(buffer, S_ISFIFO(mode));
+	put_path_is_socket(buffer, S_ISSOCK(mode));
+	put_path_has_database_socket(buffer, S_ISDIR(mode) && has_database_socket(text));
+	close_field(buffer, field);
 }
 
-void put_runtime_files(struct buffer *buffer, uint16_t tag, char *const argv[], const char *directory)
+void put_command_paths(struct buffer *buffer, char *const argv[], const char *directory)
 {
-	put_runtime_program(buffer, tag, argv[0], directory);
-	for (; *argv != NULL; argv += 1) {
-		const char *text = get_argument_path(*argv);
-		/* The agent checks the working directory. A bare "run" is a subcommand, even in `/`. */
-		if (text[0] != '/' && (is_in_runtime_directory(directory) || strcmp(text, "run") == 0))
-			continue;
-		const struct runtime_path *path = resolve_runtime_path(directory, text);
-		/* Connections to sockets are forwarded. */
-		if (path != NULL && !is_socket_address(path->target))
-			put_text(buffer, tag, path->entry);
-	}
-}
-
-/* Returns the jobserver's pipe if a recipe has expanded $(MFLAGS) in the argument, or NULL. A remote make would hang. */
-static const char *find_jobserver_pipe(const char *argument, const char *directory)
-{
-	const char *option = strstr(argument, "--jobserver-auth=fifo:");
-	if (option == NULL)
-		return NULL;
 	char path[PATH_MAX];
-	const char *value = strchr(option, ':') + 1;
-	snprintf(path, sizeof path, "%.*s", (int)strcspn(value, " \t\n\"';&|)"), value);
-	return resolve_named_pipe(directory, path);
-}
-
-void put_named_pipes(struct buffer *buffer, uint16_t tag, char *const argv[], const char *directory)
-{
-	for (argv += 1; *argv != NULL; argv += 1) {
-		const char *path = resolve_named_pipe(directory, get_argument_path(*argv));
-		if (path == NULL)
-			path = find_jobserver_pipe(*argv, directory);
-		if (path != NULL)
-			put_text(buffer, tag, path);
+	put_request_runtime_search_directory(buffer, runtime_search_directory);
+	if (find_executable(argv[0], getenv("PATH"), path))
+		put_path_facts(buffer, PATH_SOURCE_PROGRAM, path, directory);
+	/* A program name without a slash does not name a file in the working directory. */
+	for (argv += strchr(argv[0], '/') == NULL; *argv != NULL; argv += 1) {
+		put_path_facts(buffer, PATH_SOURCE_ARGUMENT, *argv, directory);
+		/* A recipe may have expanded $(MFLAGS) in the argument, and a remote make would hang on that pipe. */
+		const char *option = strstr(*argv, "--jobserver-auth=fifo:");
+		if (option == NULL)
+			continue;
+		const char *value = strchr(option, ':') + 1;
+		snprintf(path, sizeof path, "%.*s", (int)strcspn(value, " \t\n\"';&|)"), value);
+		put_path_facts(buffer, PATH_SOURCE_JOBSERVER, path, directory);
 	}
 }

@@ -1,24 +1,17 @@
 /*
- * Finds the files among a command's arguments and in its PATH that another node cannot get: named pipes, and
- * anything in /run or /dev/shm. src/agent/filesystem/local-only.ts decides whether they keep the command local.
+ * Reports the named pipes among a command's paths, and those paths that lead through /run or /dev/shm.
+ * src/core/locality decides whether they keep the command local. `directory` is the physical working directory.
  */
 #ifndef DSH_COMMAND_PATHS_H
 #define DSH_COMMAND_PATHS_H
 
-#include "buffer.h"
+#include "fields.generated.h"
 
-/* Returns the value of `--option=PATH`, and any other argument as it is. */
-const char *get_argument_path(const char *argument);
 /* Appends the environment variable `PATH=...`, with those entries resolved that only pass through /run or /dev/shm. */
 void put_search_path(struct buffer *buffer, const char *variable);
-/* Returns the first directory that put_search_path has found in /run or /dev/shm, or NULL. */
-const char *get_runtime_search_directory(void);
-/*
- * Appends a field `tag` for the program and for each argument that leads through /run or /dev/shm. `directory` is
- * the physical working directory.
- */
-void put_runtime_files(struct buffer *buffer, uint16_t tag, char *const argv[], const char *directory);
-/* Likewise appends the real path of each argument that is a named pipe. */
-void put_named_pipes(struct buffer *buffer, uint16_t tag, char *const argv[], const char *directory);
+/* Appends the fields of REQUEST about the program, its arguments and PATH. Call put_search_path first. */
+void put_command_paths(struct buffer *buffer, char *const argv[], const char *directory);
+/* Appends the facts about one path, or about the value of `--option=PATH`, if it is of either kind. */
+void put_path_facts(struct buffer *buffer, enum path_source source, const char *text, const char *directory);
 
 #endif

@@ -1,11 +1,7 @@
-/*
- * Encodes the options and the caller's process attributes as the fields of the REQUEST frame. If the agent or
- * the runner needs a new option, add its field in this file.
- */
+/* Encodes the command, and the facts about its caller, as the fields of the REQUEST frame. */
 #include "request.h"
 
 #include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -16,8 +12,9 @@
 #include "environment.h"
 #include "fields.generated.h"
 #include "frame.h"
-#include "streams/placeholders.h"
 #include "coherence/coherence.h"
+#include "recipe-facts.h"
+#include "program.h"
 
 static void put_terminal(struct buffer *buffer, const struct terminal *terminal)
 {
@@ -82,53 +79,6 @@ static void put_command_fields(struct buffer *buffer, struct request *request, c
 	request->needs_barrier_after_command = put_coherence_fields(buffer, options, request->cwd_mount_kind);
 }
 
-/* Adds one field for each node name. Each value in `nodes` may be a comma-separated list. */
-static void put_nodes(struct buffer *buffer, uint16_t tag, const struct string_list *nodes)
-{
-	for (size_t i = 0; i < nodes->count; i += 1) {
-		const char *name = nodes->values[i];
-		for (;;) {
-			size_t length = strcspn(name, ",");
-			put_bytes(buffer, tag, name, length);
-			if (name[length] == '\0')
-				break;
-			name += length + 1;
-		}
-	}
-}
-
-/* Adds the paths from an option, which may be relative, and from a colon-separated environment variable. */
-static void put_paths(struct buffer *buffer, uint16_t tag, const struct string_list *option_paths,
-                      const char *variable, const char *current_directory)
-{
-	const char *next = getenv(variable);
-	for (size_t i = 0; i < option_paths->count; i += 1) {
-		const char *path = option_paths->values[i];
-		size_t field = open_field(buffer, tag);
-		if (path[0] != '/' && !(tag == REQUEST_TAG_ALLOWED_PATHS && path[0] == '~')) {
-			buffer_append(buffer, current_directory, strlen(current_directory));
-			buffer_append(buffer, "/", 1);
-		}
-		buffer_append(buffer, path, strlen(path));
-		close_field(buffer, field);
-	}
-	while (next != NULL && *next != '\0') {
-		size_t length = strcspn(next, ":");
-		if (next[0] == '/' || (tag == REQUEST_TAG_ALLOWED_PATHS && next[0] == '~'))
-			put_bytes(buffer, tag, next, length);
-		next += next[length] == ':' ? length + 1 : length;
-	}
-}
-
-static void put_localhost_lists(struct buffer *buffer, const struct string_list *option_values)
-{
-	const char *variable = getenv("DSH_LOCALHOST");
-	if (variable != NULL && *variable != '\0')
-		put_request_localhost_lists(buffer, variable);
-	for (size_t i = 0; i < option_values->count; i += 1)
-		put_request_localhost_lists(buffer, option_values->values[i]);
-}
-
 /*
  * Adds the environment variables with which the agent starts the remote shell (usually ssh). They let the
  * remote shell find credentials and programs, and show a password prompt. DSH_SOCKET and DSH_SHOW (see dsh(1))
@@ -159,21 +109,13 @@ static void put_input_sources(struct buffer *buffer, const struct input_file *fi
 	put_request_is_stdin_owner_only(buffer, (file->status.st_mode & (S_IRGRP | S_IROTH)) == 0);
 }
 
-/* Adds the files and descriptors that may keep the command on the local node. */
-static void put_local_files(struct buffer *buffer, const struct request *request, const char *directory)
-{
-	put_runtime_files(buffer, REQUEST_TAG_RUNTIME_FILES, request->options->command, directory);
-	put_named_pipes(buffer, REQUEST_TAG_NAMED_PIPES, request->options->command, directory);
-	put_request_runtime_search_directory(buffer, get_runtime_search_directory());
-	const struct descriptor_table *inherited = &request->stdio->inherited;
-	put_placeholder_names(buffer, REQUEST_TAG_PLACEHOLDERS, inherited);
-	if (inherited->local_descriptor != 0)
-		put_descriptor_name(buffer, REQUEST_TAG_LOCAL_DESCRIPTOR, inherited->local_descriptor);
-}
-
-static void put_client_pid(struct buffer *buffer)
+/* Adds what both the agent and the job service get. */
+static void put_common_fields(struct buffer *buffer, const struct options *options, const struct descriptor_table *inherited)
 {
 	struct stat namespace;
+	buffer_append(buffer, options->fields.bytes, buffer_length(&options->fields));
+	buffer_append(buffer, options->connection_fields.bytes, buffer_length(&options->connection_fields));
+	put_descriptor_facts(buffer, inherited);
 	put_request_client_pid(buffer, (uint64_t)getpid());
 	if (stat("/proc/self/ns/pid", &namespace) == 0)
 		put_request_client_pid_namespace(buffer, namespace.st_ino);
@@ -187,46 +129,20 @@ static void put_request(struct request *request, const char *directory)
 	size_t command = open_field(buffer, REQUEST_TAG_COMMAND);
 	put_command_fields(buffer, request, directory);
 	close_field(buffer, command);
+	put_common_fields(buffer, options, &request->stdio->inherited);
 	put_input_sources(buffer, &request->stdio->input_file);
-	put_local_files(buffer, request, real_directory);
+	put_command_paths(buffer, options->command, real_directory);
+	if (options->is_recipe)
+		put_recipe_facts(buffer, options->command, real_directory);
 	put_request_directory(buffer, real_directory);
-	put_paths(buffer, REQUEST_TAG_NODE_DIRECTORIES, &options->node_directories, "DSH_NODE_DIRS",
-	          real_directory[0] != '\0' ? real_directory : directory);
-	put_paths(buffer, REQUEST_TAG_ALLOWED_PATHS, &options->allowed_paths, "DSH_ALLOW", directory);
-	put_localhost_lists(buffer, &options->localhost_lists);
-	put_request_uses_node_system(buffer, options->uses_node_system);
-	put_request_skips_mount(buffer, options->skips_mount);
-	put_nodes(buffer, REQUEST_TAG_ONLY, &options->allowed_nodes);
-	put_nodes(buffer, REQUEST_TAG_EXCLUDE, &options->excluded_nodes);
-	if (options->has_cpu_request)
-		put_request_millicpus(buffer, options->millicpus);
-	put_request_memory_bytes(buffer, options->memory_bytes);
-	put_request_gpus(buffer, options->gpus);
-	put_request_gpu_memory_bytes(buffer, options->gpu_memory_bytes);
-	if (options->should_queue)
-		put_request_wait_ms(buffer, options->wait_ms);
 	put_request_hands_over_detached_job(buffer, options->hands_over_detached_job);
-	put_request_detached(buffer, request->job_id);
-	put_request_job_age_ms(buffer, request->job_age_ms);
 	put_request_is_recipe(buffer, options->is_recipe);
-	put_request_is_local_only(buffer, options->is_local_only);
-	put_request_is_queue_optional(buffer, options->should_queue && !options->needs_queue);
-	if (options->parent[0] != '\0')
-		put_request_parent(buffer, options->parent);
 	put_request_allows_local_fallback(buffer, options->allows_local_fallback);
 	put_request_is_under_make(buffer, getenv("MAKELEVEL") != NULL);
 	put_request_session(buffer, (uint64_t)getsid(0));
 	put_request_verbosity(buffer, options->verbosity);
-	put_request_require_cluster(buffer, options->requires_cluster);
-	put_request_remote_shell(buffer, options->remote_shell);
 	/* The agent must not retry a detached job, because the job service does that. */
 	put_request_retries(buffer, options->is_detached ? 0 : options->retries);
-	if (options->lease_ms != 0)
-		put_request_lease_ms(buffer, options->lease_ms);
-	if (request->history->entry.state == HISTORY_MEASURED)
-		put_request_expected_cpu_ms(buffer, request->history->entry.cpu_ms);
-	put_request_straggler_ms(buffer, options->straggler_ms);
-	put_client_pid(buffer);
 	put_remote_shell_environment(buffer);
 }
 
@@ -263,4 +179,21 @@ bool build_request(struct request *request)
 		_exit(EXIT_INCOHERENT);
 	}
 	return request->is_complete;
+}
+
+void build_submission(struct buffer *buffer, const struct options *options)
+{
+	static struct descriptor_table inherited;
+	struct failure failure;
+	size_t command = open_field(buffer, REQUEST_TAG_COMMAND);
+	for (char **argument = options->command; *argument != NULL; argument += 1)
+		put_command_arguments(buffer, *argument);
+	close_field(buffer, command);
+	inspect_descriptors(&inherited, options, 0);
+	put_common_fields(buffer, options, &inherited);
+	put_request_retries(buffer, options->retries);
+	if (getenv("PATH") != NULL && !program_exists(options->command[0])) {
+		describe_missing_program(options->command[0], &failure);
+		put_request_missing_program(buffer, failure.message);
+	}
 }

@@ -9,7 +9,6 @@
 #include <stdbool.h>
 
 #include "buffer.h"
-#include "recipe/history-table.h"
 #include "mount-kind.h"
 #include "options/options.h"
 #include "process/outcome.h"
@@ -19,11 +18,6 @@
 /* The inputs and results of build_request. */
 struct request {
 	const struct options *options;
-	const struct history *history;
-	/* The job ID of a detached job, or NULL if the job is not detached. */
-	const char *job_id;
-	/* For a detached job, the time since its submission. */
-	uint64_t job_age_ms;
 	const struct stdio_setup *stdio;
 	struct terminal *terminal;
 	/* Receives the error if the request cannot be built. */
@@ -44,5 +38,7 @@ struct request {
  * cannot be built.
  */
 bool build_request(struct request *request);
+/* Encodes a REQUEST for the job service, which reads the environment and the process attributes from /proc. */
+void build_submission(struct buffer *buffer, const struct options *options);
 
 #endif

@@ -1,12 +1,10 @@
 /* Follows a path one component at a time, because realpath(3) neither shows the way nor accepts a new file. */
 #include "runtime-path.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdint.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -56,7 +54,7 @@ static bool take_component(char path[PATH_MAX], const char **rest)
 	return true;
 }
 
-static bool follow_path(const char *base, const char *path, struct runtime_path *result)
+bool follow_path(const char *base, const char *path, struct runtime_path *result)
 {
 	static char pending[PATH_MAX], link[PATH_MAX];
 	char *target = result->target;
@@ -105,37 +103,7 @@ static bool may_have_symlink(const char *path)
 	return opened < 0 && errno != ENOENT;
 }
 
-const struct runtime_path *resolve_runtime_path(const char *base, const char *path)
+bool may_be_runtime_path(const char *path)
 {
-	static struct runtime_path result;
-	return (has_runtime_name(path) || may_have_symlink(path)) && follow_path(base, path, &result)
-	               ? &result
-	               : NULL;
-}
-
-const char *resolve_named_pipe(const char *base, const char *path)
-{
-	static struct runtime_path result;
-	struct stat status;
-	if (stat(path, &status) < 0 || !S_ISFIFO(status.st_mode))
-		return NULL;
-	follow_path(base, path, &result);
-	return is_within(result.target, "/proc") ? NULL : result.target;
-}
-
-bool is_socket_address(const char *path)
-{
-	struct stat status;
-	if (strcmp(path, "/run/postgresql") == 0 || strcmp(path, "/run/mysqld") == 0 ||
-	    (stat(path, &status) == 0 && S_ISSOCK(status.st_mode)))
-		return true;
-	/* PostgreSQL's clients take a directory. But /dev/shm itself is more likely a destination for files. */
-	DIR *directory = strcmp(path, "/dev/shm") != 0 ? opendir(path) : NULL;
-	if (directory == NULL)
-		return false;
-	bool is_found = false;
-	for (struct dirent *entry; !is_found && (entry = readdir(directory)) != NULL;)
-		is_found = strncmp(entry->d_name, ".s.PGSQL.", strlen(".s.PGSQL.")) == 0;
-	closedir(directory);
-	return is_found;
+	return has_runtime_name(path) || may_have_symlink(path);
 }

@@ -5,9 +5,9 @@
 #include <limits.h>
 #include <stdbool.h>
 
-/* A path that leads through a runtime directory. */
+/* A resolved path. */
 struct runtime_path {
-	/* The absolute path, resolved up to where it enters that directory. */
+	/* The absolute path, resolved up to where it enters a runtime directory, or empty. */
 	char entry[PATH_MAX];
 	/* The path with all symbolic links resolved. It need not exist. */
 	char target[PATH_MAX];
@@ -17,14 +17,9 @@ struct runtime_path {
 bool is_in_runtime_directory(const char *path);
 /* Returns whether a path could reach a runtime directory without a symbolic link. */
 bool has_runtime_name(const char *path);
-/*
- * Resolves `path`, given the physical working directory `base`. Returns NULL unless it leads through a runtime
- * directory. The next call overwrites the result.
- */
-const struct runtime_path *resolve_runtime_path(const char *base, const char *path);
-/* Likewise returns the real path of a named pipe, or NULL for any other file and for a descriptor such as /dev/fd/63. */
-const char *resolve_named_pipe(const char *base, const char *path);
-/* Returns whether a resolved path is a Unix socket, or the directory of a database's socket. */
-bool is_socket_address(const char *path);
+/* Returns false if a quick check shows that a path does not lead through a runtime directory. */
+bool may_be_runtime_path(const char *path);
+/* Resolves `path`, given the physical working directory `base`. Returns whether it leads through a runtime directory. */
+bool follow_path(const char *base, const char *path, struct runtime_path *result);
 
 #endif

@@ -16,7 +16,6 @@
 #include "descriptors.h"
 #include "agent/agent-socket.h"
 #include "memory.h"
-#include "placeholders.h"
 #include "fields.generated.h"
 
 static bool is_pipe_with_inode(int descriptor, ino_t inode)
@@ -144,19 +143,15 @@ static void add_descriptor(struct descriptor_table *table, int number, const str
 		entry.kind = INHERITED_DUPLICATE;
 	else if ((entry.directions = find_directions(&entry.file)) != 0)
 		entry.kind = INHERITED_STREAM;
-	if (table->count == INHERITED_MAX || needs_local_node(&entry, options))
-		table->local_descriptor = number;
-	if (table->count == INHERITED_MAX)
-		return;
-	table->entries = reallocate(table->entries, table->count + 1, sizeof entry);
-	table->entries[table->count++] = entry;
+	table->entries = reallocate(table->entries, table->total_count + 1, sizeof entry);
+	table->entries[table->total_count++] = entry;
+	/* A detached job outlives its caller's descriptors. */
+	if (table->count < INHERITED_MAX && !options->is_detached && !options->hands_over_detached_job)
+		table->count += 1;
 }
 
 void inspect_descriptors(struct descriptor_table *table, const struct options *options, uint8_t terminals)
 {
-	/* A detached job outlives its caller's descriptors. */
-	if (options->is_detached || options->hands_over_detached_job)
-		return;
 	/* opendir(3) would map and unmap memory, which is a measurable part of a short command. */
 	struct dirent entries[2];
 	int directory = open("/proc/self/fd", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -185,5 +180,35 @@ void put_descriptors(struct buffer *buffer, const struct descriptor_table *table
 			.access_mode = (uint8_t)(entry->file.flags & O_ACCMODE),
 		};
 		put_command_inherited(buffer, inherited);
+	}
+}
+
+static void put_proc_facts(struct buffer *buffer, int descriptor)
+{
+	char path[40], target[256] = "", info[512];
+	snprintf(path, sizeof path, "/proc/self/fd/%d", descriptor);
+	if (readlink(path, target, sizeof target - 1) > 0)
+		put_descriptor_target(buffer, target);
+	snprintf(path, sizeof path, "/proc/self/fdinfo/%d", descriptor);
+	read_small_file(AT_FDCWD, path, info, sizeof info);
+	put_descriptor_holds_lock(buffer, strstr(info, "\nlock:") != NULL);
+}
+
+void put_descriptor_facts(struct buffer *buffer, const struct descriptor_table *table)
+{
+	for (size_t i = 0; i < table->total_count; i += 1) {
+		const struct inherited_descriptor *entry = &table->entries[i];
+		const struct input_file *file = &entry->file;
+		bool is_two_way = entry->directions == (INHERITED_INPUT | INHERITED_OUTPUT);
+		bool is_writable = (file->flags & O_ACCMODE) != O_RDONLY && (file->flags & O_APPEND) == 0;
+		size_t field = open_field(buffer, REQUEST_TAG_DESCRIPTORS);
+		put_descriptor_number(buffer, (uint64_t)file->descriptor);
+		put_descriptor_is_placeholder(buffer, entry->kind == INHERITED_PLACEHOLDER);
+		put_descriptor_is_omitted(buffer, i >= table->count);
+		put_descriptor_is_two_way_pipe(buffer, is_two_way && S_ISFIFO(file->status.st_mode));
+		put_descriptor_is_writable_file(buffer, file->is_present && is_writable);
+		put_descriptor_is_path_only(buffer, (file->flags & O_PATH) != 0);
+		put_proc_facts(buffer, file->descriptor);
+		close_field(buffer, field);
 	}
 }

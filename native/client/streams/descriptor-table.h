@@ -22,14 +22,15 @@ struct inherited_descriptor {
 /* The descriptors in ascending order. Entry N has the stream FIRST_INHERITED_STREAM + N. */
 struct descriptor_table {
 	struct inherited_descriptor *entries;
-	size_t count;
-	/* A descriptor that keeps the command on the local node, or 0. */
-	int local_descriptor;
+	/* Only the first `count` entries are passed to a remote command. */
+	size_t count, total_count;
 };
 
 /* Fills in an empty table. `terminals` is the mask of the standard descriptors that get a remote terminal. */
 void inspect_descriptors(struct descriptor_table *table, const struct options *options, uint8_t terminals);
 /* Appends the fields of START that describe the descriptors. */
 void put_descriptors(struct buffer *buffer, const struct descriptor_table *table);
+/* Appends the fields of REQUEST from which src/core/locality decides whether the command needs a descriptor. */
+void put_descriptor_facts(struct buffer *buffer, const struct descriptor_table *table);
 
 #endif

@@ -1,6 +1,7 @@
 /** Decides how a command reaches the caller's files on its node, and sets that up. */
 import { existsSync, realpathSync } from 'node:fs';
 import { machine } from 'node:os';
+import { isInRunOrDevShm } from '../../core/locality/paths.ts';
 import { readUser } from '../../system/user.ts';
 import type { Invocation } from './invocation.ts';
 import type { CommandFiles } from '../filesystem/command-files.ts';
@@ -20,7 +21,6 @@ import {
 } from '../filesystem/mounts/mount-plan.ts';
 import {
   type FilesystemSharing,
-  isInRunOrDevShm,
   isShared,
 } from '../filesystem/mounts/shared-filesystems.ts';
 

@@ -102,7 +102,7 @@ export const commandFields = {
   /** The GPU locks to acquire (see `formatGpuLock`). */
   gpus: { tag: 22, type: 'text', isRepeated: true },
   /** `NAME=value`. Replaces the caller's environment variable of the same name. */
-  environmentOverrides: { tag: 23, type: 'text', isRepeated: true },
+  environmentOverrides: { tag: 23, type: 'string', isRepeated: true },
   /** The memory limit in bytes for the command and its children together. */
   memoryLimit: { tag: 25, type: 'number', default: 0 },
   /**
@@ -143,6 +143,18 @@ export const commandFields = {
 
 /** Decodes the payload of START. */
 export const decodeCommandFields = createFieldDecoder(commandFields);
+
+const decodeTextFields = createFieldDecoder({
+  argv: { ...commandFields.arguments, type: 'text' },
+  environment: { ...commandFields.environment, type: 'text' },
+  directory: { ...commandFields.directory, type: 'text', default: '' },
+} as const);
+
+/** Returns an encoded command's arguments, environment and directory as UTF-8. They are empty if it is malformed. */
+export function readCommandText(command: Uint8Array) {
+  const fields = decodeTextFields(command);
+  return fields.ok ? fields.value : { argv: [], environment: [], directory: '' };
+}
 
 /** The fields that the agent adds to a command once it has chosen a node. */
 export type LaunchParameters = FieldInputs<typeof commandFields>;

@@ -239,6 +239,11 @@ export const frameTypes = {
   'needs-local': { code: 45, fields: {} },
   /** The command is done with an inherited descriptor, so the client closes its own copy. */
   'descriptor-closed': { code: 46, fields: { stream: 1 } },
+  /** From the agent to the client: why this recipe command runs locally (`build-log.ts`). */
+  'local-reason': { code: 47, fields: { name: 'text' } },
+  /** This type and the next occur only at the job service (`job-frames.ts`). */
+  'job-report': { code: 48, fields: { fields: 'bytes' } },
+  'job-response': { code: 49, fields: { fields: 'bytes' } },
   /** This type and the next five occur only on a socket stream (`sockets.ts`). */
   'socket-rules': { code: 50, fields: { fields: 'bytes' } },
   connect: { code: 51, fields: { commandId: 4, flags: 1, port: 2, inode: 4, path: 'text' } },

@@ -1,13 +1,14 @@
 /**
  * The protocol of the job service's Unix socket, and of a batch job's channel to the service.
+ * The C client uses `job-frames.ts` instead.
  *
  * A request is one line of JSON, with an `op` and a unique `key`. A client that loses its connection
  * repeats the request with the same key, and the service applies it only once.
  *
- * A response is the line `KEY STATUS BODY`, which C can parse. If STATUS is 0, BODY is JSON.
+ * A response is the line `KEY STATUS BODY`. If STATUS is 0, BODY is JSON.
  * Otherwise STATUS is an exit status of dsh, and BODY is an error message.
  *
- * Supervisors outlive upgrades, and submissions are stored, so new fields must be optional.
+ * Batch jobs outlive upgrades, and submissions are stored, so new fields must be optional.
  */
 import * as v from 'valibot';
 import { type Infer, unsigned } from '../schema.ts';
@@ -24,15 +25,17 @@ export type JobSignal = Infer<typeof signalSchema>;
 /** What to do with a task. */
 export type Change = JobRequest<'change'>['change'];
 /** How an attempt has ended. */
-export type AttemptResult = Infer<typeof resultSchema>;
+export interface AttemptResult {
+  /** `unknown` means that the supervisor has died, as in a reboot. */
+  readonly kind: 'exited' | 'killed' | 'lost' | 'timed-out' | 'not-started' | 'unknown';
+  /** The exit status as a shell reports it. */
+  readonly status: number;
+  readonly message?: string | undefined;
+}
 
 /** The maximum length of a request line, which may contain a batch script. */
 export const JOB_REQUEST_BYTES_MAX = 32 * 1024 * 1024;
 
-const flag = v.pipe(
-  unsigned,
-  v.transform((value) => value > 0),
-);
 const bytes = v.pipe(v.string(), v.excludes('\0'));
 const ids = v.array(v.string());
 const caller = v.object({ pid: unsigned, pidNamespace: unsigned });
@@ -83,18 +86,10 @@ const launchSchema = v.object({
   environment: v.array(bytes),
   directory: bytes,
   umask: unsigned,
-  nice: v.number(),
+  nice: v.pipe(v.number(), v.integer()),
   /** The soft and hard value of each resource limit, in the kernel's order; -1 means unlimited. */
   limits: v.array(v.tuple([v.number(), v.number()])),
   script: v.optional(v.string()),
-});
-
-const resultSchema = v.object({
-  /** `unknown` means that the supervisor has died, as in a reboot. */
-  kind: v.picklist(['exited', 'killed', 'lost', 'timed-out', 'not-started', 'unknown']),
-  /** The exit status as a shell reports it. */
-  status: unsigned,
-  message: v.optional(v.string()),
 });
 
 /** Validates the fields that all requests have. */
@@ -106,46 +101,8 @@ export const envelopeSchema = v.object({
 
 /** Validates a `JobRequest`. */
 export const requestSchema = v.variant('op', [
-  /**
-   * A supervisor's state. Only two reports get a response: the first, whose `clientPid` is 0, gets
-   * the launch (`encodeLaunch`), and the one with a `result` is confirmed once that is stored,
-   * with the number of the supervisor's next task, or 0.
-   */
-  v.object({
-    op: v.literal('report'),
-    task: unsigned,
-    supervisorPid: unsigned,
-    clientPid: unsigned,
-    /** Empty until the command has started. */
-    node: v.string(),
-    pid: unsigned,
-    isDisconnected: flag,
-    isLogIncomplete: flag,
-    /** The supervisor's descriptors for a batch job's requests, and for the responses. */
-    channel: v.optional(v.tuple([unsigned, unsigned])),
-    usage: v.optional(v.object({ cpuMs: unsigned, peakMemoryBytes: unsigned })),
-    result: v.optional(resultSchema),
-  }),
   /** Adds a job, and responds with its ID. */
   v.object({ op: v.literal('submit'), caller, submission: submissionSchema, launch: launchSchema }),
-  /** The same for `dsh --detach`, which sends its parsed options. Lists are comma-separated. */
-  v.object({
-    op: v.literal('detach'),
-    caller,
-    ...v.entriesFromList(
-      ['shellScript', 'name', 'array', 'after', 'only', 'exclude'],
-      v.optional(v.string()),
-    ),
-    ...v.entriesFromList(
-      ['commandLength', 'memoryBytes', 'gpus', 'gpuMemoryBytes', 'retries'],
-      unsigned,
-    ),
-    remoteShell: v.string(),
-    millicpus: v.optional(unsigned),
-    isQueueOptional: flag,
-    isMountOptional: flag,
-    waitMs: v.optional(unsigned),
-  }),
   /**
    * Responds with jobs, each with only its selected tasks. Without `ids`, these are the unfinished
    * tasks, and the last `limit` that have finished since `sinceMs`.
@@ -188,25 +145,4 @@ export function encodeResponse(key: string, body: unknown): string {
 export function decodeResponse(line: string): { key: string; isOk: boolean; body: string } {
   const [prefix = '', key = '', status] = /^(\S+) (\d+) /.exec(line) ?? [];
   return { key, isOk: status === '0', body: line.slice(prefix.length) };
-}
-
-/** What a supervisor needs besides the `Launch`. */
-interface AttemptSettings {
-  readonly id: string;
-  readonly ageMs: number;
-  readonly logSegment: number;
-  readonly logLimitBytes: number;
-}
-
-/** Encodes a launch as NUL-terminated strings. The response holds them in hexadecimal. */
-export function encodeLaunch(launch: Launch, attempt: AttemptSettings): string {
-  const { id, ageMs, logSegment, logLimitBytes } = attempt;
-  const hasChannel = launch.script === undefined ? 0 : 1;
-  const fields = [
-    [id, ageMs, logSegment, logLimitBytes, hasChannel],
-    [launch.umask, launch.nice, launch.limits.flat().join(' '), launch.directory],
-    [launch.arguments.length + 1, 'dsh', launch.arguments],
-    [launch.environment.length, launch.environment],
-  ];
-  return `${fields.flat(2).join('\0')}\0`;
 }

@@ -4,6 +4,7 @@
  * agent can forward a command without decoding it.
  */
 import type { Result } from '../result.ts';
+import { type DescriptorFacts, descriptorFields, type PathFacts, pathFields } from './command-facts.ts';
 import {
   MILLICPUS_PER_CPU,
   parseParent,
@@ -16,9 +17,9 @@ import { createFieldDecoder, type FieldTable, type FieldValues } from './field-l
 export const requestFields = {
   /** The payload of START (`command.ts`). */
   command: { tag: 32, type: 'bytes' },
-  /** `-H`: the nodes that may be used. */
+  /** `-H`: comma-separated lists of the nodes that may be used. */
   only: { tag: 33, type: 'text', isRepeated: true },
-  /** `-x`: the nodes to exclude. */
+  /** `-x`: likewise, the nodes to exclude. */
   exclude: { tag: 34, type: 'text', isRepeated: true },
   /** `--cpus` in thousandths, if it was given. */
   millicpus: { tag: 36, type: 'number' },
@@ -55,7 +56,7 @@ export const requestFields = {
    */
   directory: { tag: 55, type: 'text', default: '' },
   /**
-   * Absolute paths for which the command uses the remote node's files instead of forwarded ones.
+   * `--node-dir`: paths for which the command uses the remote node's files instead of forwarded ones.
    */
   nodeDirectories: { tag: 56, type: 'text', isRepeated: true },
   /**
@@ -80,7 +81,7 @@ export const requestFields = {
   stdinCopy: { tag: 64, type: 'bytes' },
   /** Stdin is a regular file that only its owner may read. */
   isStdinOwnerOnly: { tag: 65, type: 'flag' },
-  /** The paths that the export policy does not protect. Each starts with `/` or `~`. */
+  /** `--allow`: the paths that the export policy does not protect. */
   allowedPaths: { tag: 66, type: 'text', isRepeated: true },
   /** The longest outage that the command survives. Absent unless the user has set it. */
   leaseMs: { tag: 67, type: 'number' },
@@ -90,33 +91,53 @@ export const requestFields = {
   stragglerMs: { tag: 74, type: 'number', default: 0 },
   /** The command runs on the node's own filesystem (`--no-mount`). */
   skipsMount: { tag: 75, type: 'flag' },
-  /** The recipe command must run locally, and only waits for a local CPU. */
+  /** The command runs locally without being placed. A recipe command waits for a local CPU. */
   isLocalOnly: { tag: 76, type: 'flag' },
   /** For a detached job, the time since its submission. */
   jobAgeMs: { tag: 77, type: 'number', default: 0 },
-  /** The value of DSH_LOCALHOST, followed by those of `--localhost`. */
+  /** The values of `--localhost`. */
   localhostLists: { tag: 78, type: 'text', isRepeated: true },
-  /** The paths in /run and /dev/shm that the command names, directly or through PATH. */
-  runtimeFiles: { tag: 81, type: 'text', isRepeated: true },
   /** The average CPU time of similar build commands, if the runtime history has any. */
   expectedCpuMs: { tag: 84, type: 'number' },
   /** Where there is no queue, as on a host outside the cluster, the job starts immediately. */
   isQueueOptional: { tag: 85, type: 'flag' },
   /** DSH_HOLDS_CPUS of the enclosing job. */
   parent: { tag: 86, type: 'text' },
-  /** The inherited descriptors whose placeholders deserve a notice, each like `3 (/tmp/a)`. */
-  placeholders: { tag: 87, type: 'text', isRepeated: true },
-  /** An inherited descriptor that keeps the command on the local node, in the same form. */
-  localDescriptor: { tag: 88, type: 'text' },
-  /** The first entry of PATH that is in one of those directories. */
+  /** The first entry of PATH that is in /run or /dev/shm. */
   runtimeSearchDirectory: { tag: 89, type: 'text' },
-  /** The real paths of the arguments that are named pipes. */
-  namedPipes: { tag: 90, type: 'text', isRepeated: true },
+  /** This field and the next two are specified in `command-facts.ts`. */
+  paths: { tag: 91, type: 'bytes', isRepeated: true },
+  descriptors: { tag: 92, type: 'bytes', isRepeated: true },
+  words: { tag: 93, type: 'text', default: '' },
+  /** The start of each script and response file of a recipe command. */
+  scripts: { tag: 94, type: 'text', isRepeated: true },
+  /** The stdin of a recipe command is a pipe or the like that has unread data. */
+  hasUnreadStdin: { tag: 95, type: 'flag' },
+  /** What the runtime history says of a recipe command, if that is `new`, `pinned` or `sccache`. */
+  historyState: { tag: 96, type: 'text' },
+  /** The values of DSH_NODE_DIRS, DSH_ALLOW and DSH_LOCALHOST. */
+  nodeDirectoriesVariable: { tag: 97, type: 'text', default: '' },
+  allowVariable: { tag: 98, type: 'text', default: '' },
+  localhostVariable: { tag: 99, type: 'text', default: '' },
+  /** `--name`. This field and the next four are for the job service. */
+  jobName: { tag: 100, type: 'text' },
+  /** `--array`. */
+  array: { tag: 101, type: 'text' },
+  /** `--after`. */
+  after: { tag: 102, type: 'text', isRepeated: true },
+  /** The command is `/bin/sh -c SCRIPT sh ARGUMENT...`, from `--sh`. */
+  isShellScript: { tag: 103, type: 'flag' },
+  /** If the program does not exist on the local node, the error message. */
+  missingProgram: { tag: 104, type: 'text' },
+  /** `scripts` is incomplete, because the request would have become too large. */
+  hasOmittedScripts: { tag: 105, type: 'flag' },
 } as const satisfies FieldTable;
 
-/** A client's request to run a command: its fields, with the resource request interpreted. */
-export interface Request extends Omit<FieldValues<typeof requestFields>, 'parent'> {
+/** A client's request to run a command: its fields, with the lists and the resource request interpreted. */
+export interface Request extends Omit<FieldValues<typeof requestFields>, 'parent' | 'paths' | 'descriptors'> {
   readonly command: Uint8Array;
+  readonly paths: readonly PathFacts[];
+  readonly descriptors: readonly DescriptorFacts[];
   readonly cpus: number;
   /** Present if the job may be queued. Also holds its GPU request. */
   readonly wait: Omit<QueueOptions, 'waitedMs'> | undefined;
@@ -125,6 +146,8 @@ export interface Request extends Omit<FieldValues<typeof requestFields>, 'parent
 }
 
 const decodeRequestFields = createFieldDecoder(requestFields);
+const decodePath = createFieldDecoder(pathFields);
+const decodeDescriptor = createFieldDecoder(descriptorFields);
 
 /** Decodes the payload of REQUEST. Fails if it is malformed or has no command. */
 export function decodeRequest(bytes: Uint8Array): Result<Request> {
@@ -136,5 +159,22 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
   const cpus = hasCpuRequest ? millicpus / MILLICPUS_PER_CPU : 1;
   const wait =
     waitMs === undefined ? undefined : toQueueOptions(gpus, gpuMemoryBytes, waitMs, hasCpuRequest);
-  return { ok: true, value: { ...fields.value, command, cpus, wait, parent: parseParent(parent) } };
+  const paths = fields.value.paths.map(decodePath);
+  const descriptors = fields.value.descriptors.map(decodeDescriptor);
+  if (!paths.every((each) => each.ok) || !descriptors.every((each) => each.ok))
+    return { ok: false, reason: 'a truncated path or descriptor' };
+  return {
+    ok: true,
+    value: {
+      ...fields.value,
+      command,
+      cpus,
+      wait,
+      parent: parseParent(parent),
+      only: fields.value.only.flatMap((list) => list.split(',')),
+      exclude: fields.value.exclude.flatMap((list) => list.split(',')),
+      paths: paths.map(({ value }) => value),
+      descriptors: descriptors.map(({ value }) => value),
+    },
+  };
 }

@@ -3,9 +3,9 @@
  * node-local paths. These are fixed paths such as /proc, plus any directories that the user or the
  * node's administrator has declared node-local.
  */
+import { isInRunOrDevShm } from '../../../core/locality/paths.ts';
 import { findMountPoint, isWithin } from './mount-table.ts';
 import {
-  isInRunOrDevShm,
   isNodeLocalPath,
   isShared,
   MEDIA_DIRECTORY,

@@ -10,6 +10,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
+import { isInRunOrDevShm } from '../../../core/locality/paths.ts';
 import { isInPersistentDirectory } from '../../../system/private-directory.ts';
 import { readUser } from '../../../system/user.ts';
 import type { Channel } from '../../transport/channel.ts';
@@ -74,14 +75,6 @@ export function isShared({ isSharedByMountPoint }: FilesystemSharing, path: stri
 export function isNodeLocalPath(path: string): boolean {
   const nodeLocal = /^\/(?:proc|sys|dev|etc\/(?:hosts|hostname|resolv\.conf))(?:\/|$)/;
   return nodeLocal.test(path) || isInRunOrDevShm(path) || isInPersistentDirectory(path);
-}
-
-/**
- * Returns whether `path` is in /run or /dev/shm. Each node has its own in-memory filesystems at
- * these paths, so the caller would not see files that a remote command wrote there.
- */
-export function isInRunOrDevShm(path: string): boolean {
-  return /^\/(?:run|dev\/shm)(?:\/|$)/.test(path) && !isWithin(path, MEDIA_DIRECTORY);
 }
 
 /**
