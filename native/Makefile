@@ -120,7 +120,7 @@ $(OUTPUT)/musl/%.o: %.c Makefile
 	$(COMPILE)
 
 # These objects embed the version.
-$(OUTPUT)/client/options/options.o $(OUTPUT)/musl/client/options/options.o $(OUTPUT)/runner/main.o: ../package.json
+$(OUTPUT)/client/options/option-values.o $(OUTPUT)/musl/client/options/option-values.o $(OUTPUT)/runner/main.o: ../package.json
 
 # Builds the sanitized programs in $(BUILD)/san, so that tests need only one build directory.
 sanitized:

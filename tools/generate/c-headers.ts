@@ -24,9 +24,7 @@ static const struct option_spec {
 \t/* The NULL-terminated list of valid values, or NULL if the value is not an enumeration. */
 \tconst char *const *choices;
 } option_table[OPTION_COUNT] = {
-${dsh.options.map(formatOptionRow).join('')}};
-
-${formatHelpMacro(dsh)}`,
+${dsh.options.map(formatOptionRow).join('')}};`,
   );
 }
 

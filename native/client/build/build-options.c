@@ -1,36 +1,13 @@
 /* Parses the options that start with --dsh-, a prefix that no build tool uses. */
 #include "build-options.h"
 
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include "environment.h"
 #include "options/option-values.h"
-
-static const char build_usage[] =
-	"Usage: dsh-build [OPTION...] COMMAND [ARGUMENT...]\n\n"
-	"Distribute the build of COMMAND across the cluster. COMMAND is make, ninja or\n"
-	"cargo, or a program that runs one of them, such as cmake --build.\n";
-static const char make_usage[] = "\ndsh-make runs make, and distributes its recipes across the cluster.\n";
-static const char shared_help[] =
-	"A large -j, such as -j100, is safe: recipes queue until a CPU is free.\n\n"
-	"dsh options:\n"
-	"  --dsh-exclude=NODES         Do not use these nodes (comma-separated).\n"
-	"  --dsh-trace=FILE            Write a Chrome trace of the build, for Perfetto.\n\n"
-	"A recipe with DSH_LOCAL=1 in its command or environment runs locally.\n"
-	"See dsh-make(1).\n";
-
-static _Noreturn void print_make_help(void)
-{
-	pid_t pid;
-	if (posix_spawnp(&pid, "make", NULL, NULL, (char *[]){"make", "--help", NULL}, environ) == 0)
-		waitpid(pid, NULL, 0);
-	print_and_exit(make_usage, shared_help);
-}
+#include "options/hints.h"
 
 static bool is_help(const char *argument)
 {
@@ -77,9 +54,9 @@ static bool makes_hint_pointless(const char *argument)
 static void check_command(const char *program)
 {
 	if (program != NULL && is_help(program))
-		print_and_exit(build_usage, shared_help);
+		print_help("dsh-build");
 	if (program != NULL && strcmp(program, "--version") == 0)
-		print_and_exit("dsh-build ", DSH_VERSION "\n");
+		print_version("dsh-build");
 	if (program == NULL || program[0] == '-')
 		usage_error("expected a build command, as in dsh-build ninja -j100; see dsh-build --help");
 }
@@ -97,7 +74,7 @@ struct build_options read_build_options(const char *name, char *argv[])
 		has_options_ended |= strcmp(*next, "--") == 0;
 		options.has_job_count |= makes_hint_pointless(*next);
 		if (!has_options_ended && is_make && is_help(*next))
-			print_make_help();
+			print_help(name);
 		if (!has_options_ended && skip_prefix(*next, "--dsh-") != NULL)
 			set_option(&options, *next);
 		else if (end != argv || strcmp(*next, "--") != 0)

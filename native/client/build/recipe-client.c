@@ -22,7 +22,8 @@
 static struct {
 	struct build_context build;
 	pid_t tool_pid;
-	struct history history;
+	/* The entries of the signature, and of this very command. */
+	struct history history, straggler;
 } recipe;
 
 struct options *read_recipe_options(char *argv[])
@@ -78,7 +79,7 @@ static const char *consult_history(struct options *options, struct history *hist
 	if (options->should_measure_locally)
 		return state != NULL ? state : "short";
 	put_request_history_state(&options->fields, state);
-	put_request_straggler_ms(&options->fields, find_straggler_ms(options->command));
+	put_request_straggler_ms(&options->fields, find_straggler_ms(&recipe.straggler, history->path, options->command));
 	if (history->entry.state == HISTORY_MEASURED)
 		put_request_expected_cpu_ms(&options->fields, history->entry.cpu_ms);
 	return "placement";
@@ -107,7 +108,7 @@ static void record_cost(const struct options *options, struct history *history, 
 {
 	bool has_succeeded = outcome->kind == OUTCOME_EXITED && outcome->value == 0;
 	if (!options->should_measure_locally && has_succeeded)
-		record_straggler(options->command, clamp_ms(outcome->cpu_ms), history->entry.cpu_ms);
+		record_straggler(&recipe.straggler, clamp_ms(outcome->cpu_ms), history->entry.cpu_ms);
 	record_run(history, has_succeeded, outcome->cpu_ms, outcome->run_ms);
 	/* On a remote node, the background processes would be killed when the recipe command exits. */
 	if (outcome->has_background_processes || outcome->needs_local_node)

@@ -14,7 +14,6 @@
 
 #include "build-options.h"
 #include "diagnostic.h"
-#include "history-location.h"
 #include "recipe/signature.h"
 #include "installation.h"
 #include "path-search.h"
@@ -24,6 +23,9 @@
 #include "recipe-client.h"
 #include "supervisor.h"
 #include "local/run-local.h"
+#include "agent/agent-socket.h"
+#include "private-directory.h"
+#include "recipe/history-table.h"
 
 /* LD_PRELOAD cannot quote its separators, so a path that has one is replaced by a link beside the history. */
 static bool find_hook(const struct history *history, char path[PATH_MAX])
@@ -40,6 +42,31 @@ static bool find_hook(const struct history *history, char path[PATH_MAX])
 	return strpbrk(path, " :$\n") == NULL && access(path, R_OK) == 0;
 }
 
+static bool open_persistent_history(struct history *history, uint64_t key)
+{
+	struct private_directory directory;
+	char path[HISTORY_PATH_BYTES];
+	/*
+	 * A separate agent has a separate history. Inside a remote command, the directory is the caller's, and the
+	 * export policy protects it.
+	 */
+	if (getenv_nonempty("DSH_AGENT") != NULL || access("/.dsh/node", F_OK) == 0)
+		return false;
+	int descriptor = open_private_directory(&directory, PRIVATE_PERSISTENT, NULL, PRIVATE_CREATE);
+	if (descriptor < 0)
+		return false;
+	close(descriptor);
+	snprintf(path, sizeof path, "%.64s/history", directory.path);
+	return history_open_at(history, path, key, true);
+}
+
+static bool open_history_beside_socket(struct history *history, uint64_t key)
+{
+	struct outcome ignored;
+	char path[HISTORY_PATH_BYTES];
+	return find_agent_socket(path, &ignored) && history_open_at(history, strcat(path, ".history"), key, true);
+}
+
 /* Returns NULL on success, and otherwise why the build cannot be distributed. */
 static const char *create_context(struct build_context *build, struct history *session)
 {
@@ -47,7 +74,7 @@ static const char *create_context(struct build_context *build, struct history *s
 	char key[32];
 	snprintf(key, sizeof key, "%d session", getsid(0));
 	*build = (struct build_context){.client_path = client_path, hook_path, session->path, .log_path = ""};
-	if (!history_open(session, hash_text(key), true))
+	if (!open_persistent_history(session, hash_text(key)) && !open_history_beside_socket(session, hash_text(key)))
 		return "cannot create the runtime history; check ownership and free space in /var/tmp, and ulimit -f";
 	if (!build_installed_path(1, "dsh", client_path) || !find_hook(session, hook_path))
 		return "cannot load dsh-hook.so; reinstall dsh";

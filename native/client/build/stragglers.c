@@ -6,7 +6,6 @@
 #include <sys/stat.h>
 
 #include "recipe/command-words.h"
-#include "history-location.h"
 #include "recipe/signature.h"
 #include "request/caller.h"
 
@@ -17,11 +16,6 @@ enum {
 	/* Compilers are far slower, so measured stragglers come before guessed ones. */
 	SOURCE_BYTES_PER_MS = 1024,
 };
-
-static bool open_entry(struct history *history, char *const argv[])
-{
-	return history_open(history, hash_command(argv, physical_directory()), false);
-}
 
 /* Guesses from the size of the first C or C++ source file that the command names. */
 static uint32_t guess_straggler_ms(char *const argv[])
@@ -40,20 +34,16 @@ static uint32_t guess_straggler_ms(char *const argv[])
 	return 0;
 }
 
-uint32_t find_straggler_ms(char *const argv[])
+uint32_t find_straggler_ms(struct history *history, const char *history_path, char *const argv[])
 {
-	struct history history;
-	bool is_measured = open_entry(&history, argv) && history.entry.cpu_ms > 0;
-	return is_measured ? history.entry.cpu_ms : guess_straggler_ms(argv);
+	history_open_at(history, history_path, hash_command(argv, physical_directory()), false);
+	return history->entry.cpu_ms > 0 ? history->entry.cpu_ms : guess_straggler_ms(argv);
 }
 
-void record_straggler(char *const argv[], uint32_t cpu_ms, uint32_t average_cpu_ms)
+void record_straggler(struct history *history, uint32_t cpu_ms, uint32_t average_cpu_ms)
 {
-	struct history history;
 	bool is_straggler = average_cpu_ms > 0 && cpu_ms / STRAGGLER_FACTOR >= average_cpu_ms;
-	if (!open_entry(&history, argv) || (!is_straggler && history.entry.state == HISTORY_EMPTY))
-		return;
-	history.entry.state = is_straggler ? HISTORY_MEASURED : HISTORY_EMPTY;
-	history.entry.cpu_ms = cpu_ms;
-	history_write(&history);
+	history->entry.cpu_ms = cpu_ms;
+	if (is_straggler || history->entry.state != HISTORY_EMPTY)
+		history_mark(history, is_straggler ? HISTORY_MEASURED : HISTORY_EMPTY);
 }

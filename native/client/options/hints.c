@@ -1,4 +1,4 @@
-/* Runs `dshctl __hint`. If that fails, the error is reported without a hint. */
+/* Runs the hidden commands of dshctl. If that fails, an error is reported without a hint. */
 #include "hints.h"
 
 #include <stdlib.h>
@@ -9,16 +9,18 @@
 #include "descriptors.h"
 #include "installation.h"
 #include "memory.h"
+#include "diagnostic.h"
 
-static _Noreturn void exec_dshctl(const char *mistake, char *const arguments[], int output)
+static _Noreturn void exec_dshctl(char *const arguments[])
 {
-	dup2(output, STDOUT_FILENO);
-	close_descriptors_except((int[]){STDOUT_FILENO}, 1);
-	open_missing_standard_descriptors();
 	unsetenv("NODE_OPTIONS");
-	exec_script("dshctl.js",
-	            prepend_arguments((char *[]){"__hint", "--", (char *)mistake}, 3, arguments));
-	_exit(1);
+	exec_script("dshctl.js", arguments);
+	_exit(EXIT_NOT_STARTED);
+}
+
+void print_help(const char *program)
+{
+	exec_dshctl((char *[]){"__help", (char *)program, NULL});
 }
 
 const char *find_hint(const char *mistake, char *const arguments[])
@@ -28,8 +30,12 @@ const char *find_hint(const char *mistake, char *const arguments[])
 	if (pipe(ends) < 0)
 		return NULL;
 	pid_t child = fork();
-	if (child == 0)
-		exec_dshctl(mistake, arguments, ends[1]);
+	if (child == 0) {
+		dup2(ends[1], STDOUT_FILENO);
+		close_descriptors_except((int[]){STDOUT_FILENO}, 1);
+		open_missing_standard_descriptors();
+		exec_dshctl(prepend_arguments((char *[]){"__hint", "--", (char *)mistake}, 3, arguments));
+	}
 	close(ends[1]);
 	ssize_t length = read(ends[0], hint, sizeof hint - 1);
 	close(ends[0]);

@@ -32,9 +32,9 @@ void usage_error(const char *format, ...)
 	exit(EXIT_NOT_STARTED);
 }
 
-void print_and_exit(const char *first, const char *second)
+void print_version(const char *program)
 {
-	exit(printf("%s%s", first, second) < 0 || fflush(stdout) != 0 ? EXIT_NOT_STARTED : 0);
+	exit(printf("%s " DSH_VERSION "\n", program) < 0 || fflush(stdout) != 0 ? EXIT_NOT_STARTED : 0);
 }
 
 uint64_t parse_count(const char *name, const char *text, uint64_t minimum, uint64_t maximum)

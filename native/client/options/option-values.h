@@ -14,8 +14,8 @@
  * to do.
  */
 __attribute__((format(printf, 1, 2))) _Noreturn void usage_error(const char *format, ...);
-/* Prints two texts to stdout and exits, as for --help. */
-_Noreturn void print_and_exit(const char *first, const char *second);
+/* Prints the program's name and version, and exits. */
+_Noreturn void print_version(const char *program);
 
 /* Parses a decimal integer from `minimum` to `maximum`, inclusive. */
 uint64_t parse_count(const char *name, const char *text, uint64_t minimum, uint64_t maximum);

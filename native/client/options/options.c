@@ -102,8 +102,8 @@ static void set_option(enum option_id id, char *value)
 	case OPTION_NO_MOUNT:          put_request_skips_mount(connection, true); break;
 	case OPTION_COHERENCE:         parsed.coherence = parse_coherence(name, value); break;
 	case OPTION_COHERENCE_TIMEOUT: parsed.coherence_timeout_ms = parse_duration(name, value); break;
-	case OPTION_HELP:              print_and_exit(HELP_TEXT, "");
-	case OPTION_VERSION:           print_and_exit("dsh ", DSH_VERSION "\n");
+	case OPTION_HELP:              print_help("dsh");
+	case OPTION_VERSION:           print_version("dsh");
 	case OPTION_FALLBACK:
 		parse_choice(name, value, option_table[id].choices);
 		parsed.allows_local_fallback = strcmp(value, "local") == 0;

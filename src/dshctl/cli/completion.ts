@@ -3,7 +3,7 @@ import { Argument, type Command } from '@commander-js/extra-typings';
 import { formatExamples } from '../../cli/program.ts';
 import { print, printLines } from '../output.ts';
 
-/** Adds `dshctl completion`, `dshctl __complete` and `dshctl __hint` to the program. */
+/** Adds `dshctl completion` and the hidden commands to the program. */
 export function defineCompletion(program: Command): void {
   program
     .command('completion')
@@ -36,6 +36,10 @@ export function defineCompletion(program: Command): void {
       const { listCandidates } = await import('../completion.ts');
       printLines(await listCandidates(kind));
     });
+  program
+    .command('__help', { hidden: true })
+    .argument('<PROGRAM>')
+    .action(async (name) => (await import('../hints.ts')).printHelp(name));
   const mistakes = ['unknown-option', 'separated-value', 'not-found'] as const;
   program
     .command('__hint', { hidden: true })

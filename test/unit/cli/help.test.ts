@@ -1,15 +1,15 @@
 /** Tests the command-line conventions of all built programs, and snapshots every help text. */
+import { machine } from 'node:os';
 import { execa } from 'execa';
 import { describe, expect, test } from 'vitest';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import packageJson from '../../../package.json' with { type: 'json' };
 import { renderHelp } from '../../../tools/generate/help-text.ts';
 import { flattenCommands } from '../../../src/cli/command-spec.ts';
-import { nativeClient } from '../../native/program.ts';
 import { programs } from './programs.ts';
 
 function pathOf(name: string): string {
-  return name === 'dsh' ? nativeClient : `${projectDirectory}/bin/${name}`;
+  return `${projectDirectory}/${name === 'dsh' ? `dist/${machine()}` : 'bin'}/${name}`;
 }
 
 function run(name: string, ...args: string[]) {

@@ -2,18 +2,16 @@
  * Checks the manual pages against the code: node attributes, environment variables and exit
  * statuses.
  */
-import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { attributeKeys } from '../../../src/core/cluster/cluster-file.ts';
-import { nativeClient } from '../../native/program.ts';
 
 const root = join(import.meta.dirname, '../../..');
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 const pages = readdirSync(join(root, 'man'));
 
-const dshHelp = execFileSync(nativeClient, ['--help'], { encoding: 'utf8' });
+const dshHelp = read('test/unit/cli/help/dsh.txt');
 
 /**
  * Returns the items of the first list in a section: the arguments of each `.It`, and the text below

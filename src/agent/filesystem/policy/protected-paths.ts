@@ -35,6 +35,8 @@ export interface Findings {
   readonly harmlessSettings: string[];
 }
 
+const pendingLinks = new Map<string, Promise<string>>();
+
 const LINKS_MAX = 40;
 const DEPTH_MAX = 6;
 const FILE_BYTES_MAX = 256 * 1024;
@@ -177,7 +179,7 @@ export async function resolveLinks(path: string): Promise<{ target: string; link
   let target = '/';
   while (names.length > 0) {
     const next = join(target, names.shift()!);
-    const text = links.length < LINKS_MAX && (await readlink(next).catch(() => ''));
+    const text = links.length < LINKS_MAX && (await readLinkShared(next));
     if (text) {
       links.push(next);
       names.unshift(...text.split('/'));
@@ -185,6 +187,16 @@ export async function resolveLinks(path: string): Promise<{ target: string; link
     target = text ? (text.startsWith('/') ? '/' : dirname(next)) : next;
   }
   return { target, links };
+}
+
+/**
+ * Returns a link's target, or an empty string. Concurrent calls share one operation, because each
+ * command with the same path on a dead mount would otherwise block another of Node.js's four threads.
+ */
+function readLinkShared(path: string): Promise<string> {
+  const pending = pendingLinks.get(path) ?? readlink(path).catch(() => '').finally(() => pendingLinks.delete(path));
+  pendingLinks.set(path, pending);
+  return pending;
 }
 
 /** Protects the files in the home directory that a shell's start-up file runs with `source`. */

@@ -91,6 +91,21 @@ const scenarios: readonly Scenario[] = [
     expected: 'works\n1\n0\n',
   },
   {
+    title: 'commands and recipes that name a dead mount do not block the agent',
+    // Node.js has four threads for file operations, and the last commands need one for --allow.
+    script: `${startNeighbor}
+      echo '%.o: ; @for i in $$(seq 50000); do :; done; : @hung/$@' >Makefile; dsh-make 0.o
+      ${mountHung}
+      for i in 1 2 3 4 5; do $on true hung/$i & dsh-make $i.o & done 2>/dev/null
+      count_blocked() { grep -lsE 'fuse_get_req|request_wait_answer|fuse_lock_inode' $(pgrep -x dsh | sed 's,.*,/proc/&/wchan,') | wc -l; }
+      are_blocked() { [ $(count_blocked) -ge 10 ]; }; [ -z "$on" ] || wait_for are_blocked
+      seq 5 | DSH_ALLOW=$PWD/hung/f xargs -n 1 -P 5 $on true
+      ln -s ~/.config/dead-mount link; mkdir -p ~/.config/dead-mount; (umask 77; echo allowed >link/f)
+      DSH_ALLOW=$PWD/link $on cat link/f; rm -r ~/.config/dead-mount
+      ${checkOthers.replace('ls >', 'echo * >')}; kill $server; wait`,
+    expected: 'allowed\nworks\n',
+  },
+  {
     title: 'the end of one mount namespace does not affect the commands in another',
     script: `list_servers() { grep -lszx 'serv[e]' /proc/[0-9]*/cmdline | cut -d/ -f3; }
       others=$(list_servers)

@@ -3,6 +3,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, copyFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { applyLocalRules } from '../../../../src/core/locality/local-rules.ts';
 import { type ClientResult, waitForExit, prepareClient } from '../client.ts';
 import { startFakeAgent, type FakeAgent } from '../fake-agent.ts';
 
@@ -158,7 +159,7 @@ async function place(RECIPE: string, environment = {}, script = '$M'): Promise<s
   await agent.close();
   agent = await startFakeAgent(dsh.agentPath);
   if (!client) return 'not submitted';
-  return client.request.isLocalOnly ? 'local' : 'anywhere';
+  return applyLocalRules(client.request).recipeReason ? 'local' : 'anywhere';
 }
 
 /** Like `place`, for the second run. */

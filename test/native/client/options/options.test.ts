@@ -1,20 +1,16 @@
 /**
  * Tests how the client turns options into a request to the agent, or into a one-line usage error.
  */
-import { symlinkSync } from 'node:fs';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { isVariableOn } from '../../../../src/core/text/boolean.ts';
 import { parseDurationMs, parseSizeBytes } from '../../../../src/core/text/quantity.ts';
 import type { Request } from '../../../../src/core/wire/request.ts';
-import { projectDirectory } from '../../../../tools/lab/project-paths.ts';
 import { waitForExit, prepareClient } from '../client.ts';
 import { killAgents } from '../running-agents.ts';
 import { startFakeAgent, type FakeAgent } from '../fake-agent.ts';
 
 const dsh = await prepareClient();
-// The client gets its hints from dshctl.
-symlinkSync(`${projectDirectory}/dist/dshctl.js`, `${dsh.directory}/dist/dshctl.js`);
 
 let agent: FakeAgent;
 beforeEach(async () => {

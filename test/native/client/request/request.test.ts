@@ -43,11 +43,10 @@ test('sends the script of --sh byte for byte', async () => {
 test('sends the environment byte for byte, without host-specific variables', async () => {
   const { command, request } = await captureRequest(
     `STRANGE=$(printf '\\377=\\n'); export STRANGE; $DSH env`,
-    { SSH_AUTH_SOCK: '/keys', MAKEFLAGS: 'k -j4 --jobserver-auth=3,4', PATHS: '1', DSH_EXEC: '/x' },
+    { SSH_AUTH_SOCK: '/keys', PATHS: '1', DSH_EXEC: '/x' },
   );
   const variables = latin1(command.environment);
   expect(variables).toContain('STRANGE=\xff=');
-  expect(variables).toContain('MAKEFLAGS=k -j4');
   expect(variables.filter((entry) => /^(SSH_AUTH_SOCK|DSH_SOCKET)=/.test(entry))).toEqual([]);
   // Separately, the agent gets the environment variables that ssh needs to log in, and DSH_SOCKET.
   expect(request.remoteShellEnvironment.toSorted()).toEqual([
