@@ -74,7 +74,7 @@ TRANSPORT := $(wildcard transport/*.c) $(COMMON)
 LAUNCHER := launcher/main.c common/installation.c common/diagnostic.c common/memory.c
 HOOK := $(wildcard hook/*.c recipe/*.c) common/clock.c common/path-search.c
 FUZZ_COMMON := $(if $(LIBFUZZER),,fuzz/replay.c) $(COMMON)
-FUZZ_FRAMES := fuzz/frames.c runner/command/command.c runner/command/field-reader.c runner/command/node-login.c $(FUZZ_COMMON)
+FUZZ_FRAMES := fuzz/frames.c runner/command/command.c runner/command/node-login.c $(FUZZ_COMMON)
 FUZZ_SERVER := $(wildcard fuzz/server/*.c fs/wire/*.c fs/server/*/*.c) $(FUZZ_COMMON)
 PROGRAMS := $(OUTPUT)/dsh $(OUTPUT)/dshexec-serve $(OUTPUT)/dsh-files $(OUTPUT)/dsh-transport $(OUTPUT)/dsh-node
 
