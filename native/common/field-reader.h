@@ -1,4 +1,4 @@
-/* Iterates over the fields of START, for the generated decoder. src/core/wire/field-list.ts specifies the format. */
+/* Iterates over a field list, for the generated decoders. src/core/wire/field-list.ts specifies the format. */
 #ifndef DSH_FIELD_READER_H
 #define DSH_FIELD_READER_H
 
@@ -18,7 +18,7 @@ struct field_reader {
 	size_t offset;
 	/* A copy of `bytes`, in which the NUL after each value overwrites the next field's header. */
 	uint8_t *copy;
-	/* The number of fields with each known tag. */
+	/* The number of fields with each known tag. START has the most tags. */
 	size_t counts[COMMAND_TAG_COUNT];
 	/* The current field. Its value points into `copy`. */
 	uint16_t tag;

@@ -151,15 +151,26 @@ enum request_tag {
 	REQUEST_TAG_IS_LOCAL_ONLY = 76,
 	REQUEST_TAG_JOB_AGE_MS = 77,
 	REQUEST_TAG_LOCALHOST_LISTS = 78,
-	REQUEST_TAG_RUNTIME_FILES = 81,
 	REQUEST_TAG_EXPECTED_CPU_MS = 84,
 	REQUEST_TAG_IS_QUEUE_OPTIONAL = 85,
 	REQUEST_TAG_PARENT = 86,
-	REQUEST_TAG_PLACEHOLDERS = 87,
-	REQUEST_TAG_LOCAL_DESCRIPTOR = 88,
 	REQUEST_TAG_RUNTIME_SEARCH_DIRECTORY = 89,
-	REQUEST_TAG_NAMED_PIPES = 90,
-	REQUEST_TAG_COUNT = 91,
+	REQUEST_TAG_PATHS = 91,
+	REQUEST_TAG_DESCRIPTORS = 92,
+	REQUEST_TAG_WORDS = 93,
+	REQUEST_TAG_SCRIPTS = 94,
+	REQUEST_TAG_HAS_UNREAD_STDIN = 95,
+	REQUEST_TAG_HISTORY_STATE = 96,
+	REQUEST_TAG_NODE_DIRECTORIES_VARIABLE = 97,
+	REQUEST_TAG_ALLOW_VARIABLE = 98,
+	REQUEST_TAG_LOCALHOST_VARIABLE = 99,
+	REQUEST_TAG_JOB_NAME = 100,
+	REQUEST_TAG_ARRAY = 101,
+	REQUEST_TAG_AFTER = 102,
+	REQUEST_TAG_IS_SHELL_SCRIPT = 103,
+	REQUEST_TAG_MISSING_PROGRAM = 104,
+	REQUEST_TAG_HAS_OMITTED_SCRIPTS = 105,
+	REQUEST_TAG_COUNT = 106,
 };
 
 static inline void put_request_command(struct buffer *to, const void *value, size_t length) { put_bytes(to, 32, value, length); }
@@ -196,13 +207,126 @@ static inline void put_request_skips_mount(struct buffer *to, bool value) { if (
 static inline void put_request_is_local_only(struct buffer *to, bool value) { if (value) put_number(to, 76, 1); }
 static inline void put_request_job_age_ms(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 77, value); }
 static inline void put_request_localhost_lists(struct buffer *to, const char *value) { put_text(to, 78, value); }
-static inline void put_request_runtime_files(struct buffer *to, const char *value) { put_text(to, 81, value); }
 static inline void put_request_expected_cpu_ms(struct buffer *to, uint64_t value) { put_number(to, 84, value); }
 static inline void put_request_is_queue_optional(struct buffer *to, bool value) { if (value) put_number(to, 85, 1); }
 static inline void put_request_parent(struct buffer *to, const char *value) { put_text(to, 86, value); }
-static inline void put_request_placeholders(struct buffer *to, const char *value) { put_text(to, 87, value); }
-static inline void put_request_local_descriptor(struct buffer *to, const char *value) { put_text(to, 88, value); }
 static inline void put_request_runtime_search_directory(struct buffer *to, const char *value) { put_text(to, 89, value); }
-static inline void put_request_named_pipes(struct buffer *to, const char *value) { put_text(to, 90, value); }
+static inline void put_request_paths(struct buffer *to, const void *value, size_t length) { put_bytes(to, 91, value, length); }
+static inline void put_request_descriptors(struct buffer *to, const void *value, size_t length) { put_bytes(to, 92, value, length); }
+static inline void put_request_words(struct buffer *to, const char *value) { put_text(to, 93, value); }
+static inline void put_request_scripts(struct buffer *to, const char *value) { put_text(to, 94, value); }
+static inline void put_request_has_unread_stdin(struct buffer *to, bool value) { if (value) put_number(to, 95, 1); }
+static inline void put_request_history_state(struct buffer *to, const char *value) { put_text(to, 96, value); }
+static inline void put_request_node_directories_variable(struct buffer *to, const char *value) { put_text(to, 97, value); }
+static inline void put_request_allow_variable(struct buffer *to, const char *value) { put_text(to, 98, value); }
+static inline void put_request_localhost_variable(struct buffer *to, const char *value) { put_text(to, 99, value); }
+static inline void put_request_job_name(struct buffer *to, const char *value) { put_text(to, 100, value); }
+static inline void put_request_array(struct buffer *to, const char *value) { put_text(to, 101, value); }
+static inline void put_request_after(struct buffer *to, const char *value) { put_text(to, 102, value); }
+static inline void put_request_is_shell_script(struct buffer *to, bool value) { if (value) put_number(to, 103, 1); }
+static inline void put_request_missing_program(struct buffer *to, const char *value) { put_text(to, 104, value); }
+static inline void put_request_has_omitted_scripts(struct buffer *to, bool value) { if (value) put_number(to, 105, 1); }
+
+/* The fields of `pathFields` in src/core/wire, where they are described. */
+
+enum path_tag {
+	PATH_TAG_SOURCE = 1,
+	PATH_TAG_TEXT = 2,
+	PATH_TAG_ENTRY = 3,
+	PATH_TAG_TARGET = 4,
+	PATH_TAG_IS_PIPE = 5,
+	PATH_TAG_IS_SOCKET = 6,
+	PATH_TAG_HAS_DATABASE_SOCKET = 7,
+	PATH_TAG_COUNT = 8,
+};
+
+static inline void put_path_source(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 1, value); }
+static inline void put_path_text(struct buffer *to, const char *value) { put_text(to, 2, value); }
+static inline void put_path_entry(struct buffer *to, const char *value) { put_text(to, 3, value); }
+static inline void put_path_target(struct buffer *to, const char *value) { put_text(to, 4, value); }
+static inline void put_path_is_pipe(struct buffer *to, bool value) { if (value) put_number(to, 5, 1); }
+static inline void put_path_is_socket(struct buffer *to, bool value) { if (value) put_number(to, 6, 1); }
+static inline void put_path_has_database_socket(struct buffer *to, bool value) { if (value) put_number(to, 7, 1); }
+
+/* The fields of `descriptorFields` in src/core/wire, where they are described. */
+
+enum descriptor_tag {
+	DESCRIPTOR_TAG_NUMBER = 1,
+	DESCRIPTOR_TAG_TARGET = 2,
+	DESCRIPTOR_TAG_IS_PLACEHOLDER = 3,
+	DESCRIPTOR_TAG_IS_OMITTED = 4,
+	DESCRIPTOR_TAG_IS_TWO_WAY_PIPE = 5,
+	DESCRIPTOR_TAG_IS_WRITABLE_FILE = 6,
+	DESCRIPTOR_TAG_IS_PATH_ONLY = 7,
+	DESCRIPTOR_TAG_HOLDS_LOCK = 8,
+	DESCRIPTOR_TAG_COUNT = 9,
+};
+
+static inline void put_descriptor_number(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 1, value); }
+static inline void put_descriptor_target(struct buffer *to, const char *value) { put_text(to, 2, value); }
+static inline void put_descriptor_is_placeholder(struct buffer *to, bool value) { if (value) put_number(to, 3, 1); }
+static inline void put_descriptor_is_omitted(struct buffer *to, bool value) { if (value) put_number(to, 4, 1); }
+static inline void put_descriptor_is_two_way_pipe(struct buffer *to, bool value) { if (value) put_number(to, 5, 1); }
+static inline void put_descriptor_is_writable_file(struct buffer *to, bool value) { if (value) put_number(to, 6, 1); }
+static inline void put_descriptor_is_path_only(struct buffer *to, bool value) { if (value) put_number(to, 7, 1); }
+static inline void put_descriptor_holds_lock(struct buffer *to, bool value) { if (value) put_number(to, 8, 1); }
+
+/* The fields of `jobReportFields` in src/core/wire, where they are described. */
+
+enum job_report_tag {
+	JOB_REPORT_TAG_TASK = 1,
+	JOB_REPORT_TAG_SUPERVISOR_PID = 2,
+	JOB_REPORT_TAG_CLIENT_PID = 3,
+	JOB_REPORT_TAG_NODE = 4,
+	JOB_REPORT_TAG_PID = 5,
+	JOB_REPORT_TAG_IS_DISCONNECTED = 6,
+	JOB_REPORT_TAG_IS_LOG_INCOMPLETE = 7,
+	JOB_REPORT_TAG_CHANNEL = 8,
+	JOB_REPORT_TAG_CPU_MS = 9,
+	JOB_REPORT_TAG_PEAK_MEMORY_BYTES = 10,
+	JOB_REPORT_TAG_WAIT_STATUS = 11,
+	JOB_REPORT_TAG_OUTCOME_KIND = 12,
+	JOB_REPORT_TAG_MESSAGE = 13,
+	JOB_REPORT_TAG_COUNT = 14,
+};
+
+static inline void put_job_report_task(struct buffer *to, const char *value) { put_text(to, 1, value); }
+static inline void put_job_report_supervisor_pid(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 2, value); }
+static inline void put_job_report_client_pid(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 3, value); }
+static inline void put_job_report_node(struct buffer *to, const char *value) { put_text(to, 4, value); }
+static inline void put_job_report_pid(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 5, value); }
+static inline void put_job_report_is_disconnected(struct buffer *to, bool value) { if (value) put_number(to, 6, 1); }
+static inline void put_job_report_is_log_incomplete(struct buffer *to, bool value) { if (value) put_number(to, 7, 1); }
+static inline void put_job_report_channel(struct buffer *to, uint64_t value) { put_number(to, 8, value); }
+static inline void put_job_report_cpu_ms(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 9, value); }
+static inline void put_job_report_peak_memory_bytes(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 10, value); }
+static inline void put_job_report_wait_status(struct buffer *to, uint64_t value) { put_number(to, 11, value); }
+static inline void put_job_report_outcome_kind(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 12, value); }
+static inline void put_job_report_message(struct buffer *to, const char *value) { put_text(to, 13, value); }
+
+#define JOB_FRAME_SOCKET "frames.sock"
+
+enum outcome_kind {
+	OUTCOME_EXITED = 0,
+	OUTCOME_SIGNALED = 1,
+	OUTCOME_NOT_STARTED = 2,
+	OUTCOME_TIMED_OUT = 3,
+	OUTCOME_LOST = 4,
+};
+
+enum path_source {
+	PATH_SOURCE_ARGUMENT = 0,
+	PATH_SOURCE_PROGRAM = 1,
+	PATH_SOURCE_WORD = 2,
+	PATH_SOURCE_JOBSERVER = 3,
+};
+
+enum word_role {
+	WORD_ROLE_PREFIX = 1,
+	WORD_ROLE_PROGRAM = 2,
+	WORD_ROLE_ARGUMENT = 3,
+	WORD_ROLE_REDIRECTED = 4,
+	WORD_ROLE_ISOLATOR = 5,
+};
 
 #endif

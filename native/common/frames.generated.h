@@ -74,6 +74,9 @@ enum frame_type {
 	FRAME_WARM = 42,
 	FRAME_NEEDS_LOCAL = 45,
 	FRAME_DESCRIPTOR_CLOSED = 46,
+	FRAME_LOCAL_REASON = 47,
+	FRAME_JOB_REPORT = 48,
+	FRAME_JOB_RESPONSE = 49,
 	FRAME_SOCKET_RULES = 50,
 	FRAME_CONNECT = 51,
 	FRAME_LISTEN = 52,
@@ -223,6 +226,9 @@ static inline void encode_accept_frame(uint8_t *at, struct accept_frame value) {
 	[FRAME_WARM] = {"warm", 0, 4096, false}, \
 	[FRAME_NEEDS_LOCAL] = {"needs-local", 0, 0, false}, \
 	[FRAME_DESCRIPTOR_CLOSED] = {"descriptor-closed", 1, 1, true}, \
+	[FRAME_LOCAL_REASON] = {"local-reason", 0, 4096, false}, \
+	[FRAME_JOB_REPORT] = {"job-report", 0, 8388608, false}, \
+	[FRAME_JOB_RESPONSE] = {"job-response", 0, 8388608, false}, \
 	[FRAME_SOCKET_RULES] = {"socket-rules", 0, 8388608, false}, \
 	[FRAME_CONNECT] = {"connect", 11, 4107, false}, \
 	[FRAME_LISTEN] = {"listen", 11, 4107, false}, \

@@ -5,7 +5,11 @@ import { applyLocalRules, type Locality } from '../core/locality/local-rules.ts'
 import type { Result } from '../core/result.ts';
 import { withoutJobserver } from '../core/text/make-flags.ts';
 import { splitArguments } from '../core/text/shell-command.ts';
-import { appendLaunchParameters, decodeCommandFields, readCommandText } from '../core/wire/command.ts';
+import {
+  appendLaunchParameters,
+  decodeCommandFields,
+  readCommandText,
+} from '../core/wire/command.ts';
 import { decodeRequest, type Request } from '../core/wire/request.ts';
 import { type LocalhostOption, parseLocalhost } from './sockets/localhost-option.ts';
 

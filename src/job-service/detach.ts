@@ -22,7 +22,11 @@ import { bootId } from './supervision.ts';
  *
  * @throws As `submitJob` does.
  */
-export async function submitDetachedJob(service: Service, client: Writable, request: Request): Promise<JobResponse> {
+export async function submitDetachedJob(
+  service: Service,
+  client: Writable,
+  request: Request,
+): Promise<JobResponse> {
   const { clientPid: pid, clientPidNamespace: pidNamespace = 0 } = request;
   validateRequest(request);
   checkCaller(service, { pid, pidNamespace });

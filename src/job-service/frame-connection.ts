@@ -24,7 +24,11 @@ export function serveFrames(service: Service, client: Socket): void {
   });
 }
 
-async function handleFrame(service: Service, client: Socket, frame: Frame): Promise<JobResponse | undefined> {
+async function handleFrame(
+  service: Service,
+  client: Socket,
+  frame: Frame,
+): Promise<JobResponse | undefined> {
   if (frame.type === 'request')
     return submitDetachedJob(service, client, unwrap(decodeRequest(frame.fields)));
   if (frame.type !== 'job-report') return undefined;

@@ -1,13 +1,18 @@
 /** Generates the C codecs of the field lists (`src/core/wire/field-list.ts`). */
 import { commandFields } from '../../src/core/wire/command.ts';
-import { descriptorFields, pathFields, pathSources, wordRoles } from '../../src/core/wire/command-facts.ts';
+import {
+  descriptorFields,
+  pathFields,
+  pathSources,
+  wordRoles,
+} from '../../src/core/wire/command-facts.ts';
 import {
   FIELD_HEADER_BYTES,
   FIELD_NUMBER_BYTES,
   type FieldSpec,
   type FieldTable,
 } from '../../src/core/wire/field-list.ts';
-import { JOB_FRAME_SOCKET, jobReportFields, jobResponseFields, outcomeKinds } from '../../src/core/wire/job-frames.ts';
+import { JOB_FRAME_SOCKET, jobReportFields, outcomeKinds } from '../../src/core/wire/job-frames.ts';
 import { requestFields } from '../../src/core/wire/request.ts';
 import {
   formatEnum,
@@ -29,7 +34,6 @@ export function formatFieldEncoders(): string {
     ...formatTable('path', pathFields),
     ...formatTable('descriptor', descriptorFields),
     ...formatTable('jobReport', jobReportFields),
-    ...formatTable('jobResponse', jobResponseFields),
     `#define JOB_FRAME_SOCKET "${JOB_FRAME_SOCKET}"`,
     formatEnum(outcomeKinds, 'outcome_kind', 'OUTCOME_'),
     formatEnum(pathSources, 'path_source', 'PATH_SOURCE_'),
@@ -37,20 +41,21 @@ export function formatFieldEncoders(): string {
   );
 }
 
-/** Returns the contents of `native/runner/command/command.generated.h`: `struct command` and its decoder. */
-export function formatCommandDecoder(): string {
-  const members = Object.entries<FieldSpec>(commandFields).map(([name, spec]) =>
+/** Returns a header with a struct for the table `LISTFields`, and its decoder. */
+export function formatFieldDecoder(list: string, table: FieldTable): string {
+  const struct = toSnakeCase(list);
+  const members = Object.entries(table).map(([name, spec]) =>
     formatMember(toSnakeCase(name), spec),
   );
   return formatHeaderFile(
-    'DSH_COMMAND_GENERATED_H',
+    `DSH_${toConstantCase(list)}_GENERATED_H`,
     '#include "field-reader.h"',
-    `/* \`commandFields\` in src/core/wire/command.ts describes the members. Each array ends with a zeroed element. */
-struct command {
+    `/* \`${list}Fields\` in src/core/wire describes the members. Each array ends with a zeroed element. */
+struct ${struct} {
 ${members.map((each) => `\t${each.declaration}\n`).join('')}\t/* Owns the strings and arrays. */
 \tstruct arena arena;
 };`,
-    `static inline void read_command_fields(struct field_reader *from, struct command *to)
+    `static inline void read_${struct}_fields(struct field_reader *from, struct ${struct} *to)
 {
 ${members.map((each) => (each.setup ? `\t${each.setup}\n` : '')).join('')}\twhile (read_field(from)) switch (from->tag) {
 ${members.map((each) => `\t${each.switchCase}\n`).join('')}\t}

@@ -79,7 +79,8 @@ static const char *consult_history(struct options *options, struct history *hist
 	if (options->should_measure_locally)
 		return state != NULL ? state : "short";
 	put_request_history_state(&options->fields, state);
-	put_request_straggler_ms(&options->fields, find_straggler_ms(&recipe.straggler, history->path, options->command));
+	put_request_straggler_ms(&options->fields,
+	                         find_straggler_ms(&recipe.straggler, history->path, options->command));
 	if (history->entry.state == HISTORY_MEASURED)
 		put_request_expected_cpu_ms(&options->fields, history->entry.cpu_ms);
 	return "placement";
@@ -119,8 +120,7 @@ static void report_outcome(const struct progress *progress, const char *local_re
 {
 	const struct outcome *outcome = &progress->outcome;
 	bool has_failed = outcome->kind != OUTCOME_EXITED || outcome->value != 0;
-	log_build_event(&recipe.build, "finish %d %" PRIu64 " %s", has_failed, outcome->cpu_ms,
-	                local_reason);
+	log_build_event(&recipe.build, "finish %d %" PRIu64 " %s", has_failed, outcome->cpu_ms, local_reason);
 	if (!is_remote_attempt(progress) || !has_failed)
 		return;
 	if (outcome->kind == OUTCOME_EXITED)

@@ -13,7 +13,6 @@ const struct options *prepare_recipe(char *argv[], struct progress *progress);
 /* Returns the options of `dsh ARGV...`, as a recipe command. Exits if an environment variable is invalid. */
 struct options *read_recipe_options(char *argv[]);
 /* Records the cost of the recipe command, and exits with its outcome. */
-_Noreturn void finish_recipe(const struct options *options,
-                             const struct progress *progress);
+_Noreturn void finish_recipe(const struct options *options, const struct progress *progress);
 
 #endif

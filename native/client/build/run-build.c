@@ -64,7 +64,8 @@ static bool open_history_beside_socket(struct history *history, uint64_t key)
 {
 	struct outcome ignored;
 	char path[HISTORY_PATH_BYTES];
-	return find_agent_socket(path, &ignored) && history_open_at(history, strcat(path, ".history"), key, true);
+	return find_agent_socket(path, &ignored) &&
+	       history_open_at(history, strcat(path, ".history"), key, true);
 }
 
 /* Returns NULL on success, and otherwise why the build cannot be distributed. */
@@ -74,7 +75,8 @@ static const char *create_context(struct build_context *build, struct history *s
 	char key[32];
 	snprintf(key, sizeof key, "%d session", getsid(0));
 	*build = (struct build_context){.client_path = client_path, hook_path, session->path, .log_path = ""};
-	if (!open_persistent_history(session, hash_text(key)) && !open_history_beside_socket(session, hash_text(key)))
+	if (!open_persistent_history(session, hash_text(key)) &&
+	    !open_history_beside_socket(session, hash_text(key)))
 		return "cannot create the runtime history; check ownership and free space in /var/tmp, and ulimit -f";
 	if (!build_installed_path(1, "dsh", client_path) || !find_hook(session, hook_path))
 		return "cannot load dsh-hook.so; reinstall dsh";

@@ -28,20 +28,19 @@ static bool apply_limits(char *next)
 
 const struct options *job_launch_apply(const struct job_response *launch, struct outcome *outcome)
 {
-	const char *directory = *launch->strings[JOB_RESPONSE_TAG_DIRECTORY];
-	int nice_value = (int)launch->numbers[JOB_RESPONSE_TAG_NICE] - NICE_OFFSET;
-	environ = launch->strings[JOB_RESPONSE_TAG_ENVIRONMENT];
-	umask((mode_t)launch->numbers[JOB_RESPONSE_TAG_UMASK]);
+	int nice_value = (int)launch->nice - NICE_OFFSET;
+	environ = launch->environment;
+	umask((mode_t)launch->umask);
 	if (setpriority(PRIO_PROCESS, 0, nice_value) < 0)
 		print_diagnostic("cannot restore the nice value %d: %s", nice_value, strerror(errno));
-	if (!apply_limits(*launch->strings[JOB_RESPONSE_TAG_LIMITS]))
+	if (!apply_limits(launch->limits))
 		print_diagnostic("the job runs with lower resource limits than it was submitted with");
-	if (chdir(directory) < 0) {
-		outcome_not_started(outcome, "cannot enter %s: %s", directory, strerror(errno));
+	if (chdir(launch->directory) < 0) {
+		outcome_not_started(outcome, "cannot enter %s: %s", launch->directory, strerror(errno));
 		outcome_exit(outcome);
 	}
-	struct options *options = read_options((int)launch->counts[JOB_RESPONSE_TAG_ARGV], launch->strings[JOB_RESPONSE_TAG_ARGV]);
-	put_request_detached(&options->fields, *launch->strings[JOB_RESPONSE_TAG_ID]);
-	put_request_job_age_ms(&options->fields, launch->numbers[JOB_RESPONSE_TAG_AGE_MS]);
+	struct options *options = read_options((int)launch->argv_count, launch->argv);
+	put_request_detached(&options->fields, launch->id);
+	put_request_job_age_ms(&options->fields, launch->age_ms);
 	return options;
 }

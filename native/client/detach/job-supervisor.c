@@ -27,6 +27,7 @@ enum {
 
 /* Written by the client. */
 static struct progress *shared;
+static struct job_response launch;
 static struct job_log job_log;
 static struct link service = {.input = -1};
 static int64_t reconnect_at_ms;
@@ -34,7 +35,7 @@ static int64_t reconnect_at_ms;
 static int output[2], requests[2], responses[2];
 static pid_t supervisor, client;
 static int client_status;
-static bool has_channel, has_client_exited, is_shutting_down;
+static bool has_client_exited, is_shutting_down;
 
 /* Sends the whole state, so that a restarted service needs no earlier report. */
 static void send_report(void)
@@ -51,7 +52,7 @@ static void send_report(void)
 	put_job_report_is_log_incomplete(&report, job_log.is_incomplete);
 	put_job_report_cpu_ms(&report, shared->outcome.cpu_ms);
 	put_job_report_peak_memory_bytes(&report, shared->peak_memory_bytes);
-	if (has_channel) {
+	if (launch.has_channel) {
 		put_job_report_channel(&report, (uint64_t)requests[0]);
 		put_job_report_channel(&report, (uint64_t)responses[1]);
 	}
@@ -163,9 +164,9 @@ static void set_up_client(void)
 	prctl(PR_SET_PDEATHSIG, SIGTERM);
 	if (getppid() != supervisor)
 		_exit(1);
-	if (has_channel)
+	if (launch.has_channel)
 		dup2(responses[0], STDIN_FILENO);
-	dup2(has_channel ? requests[1] : output[1], STDOUT_FILENO);
+	dup2(launch.has_channel ? requests[1] : output[1], STDOUT_FILENO);
 	dup2(output[1], STDERR_FILENO);
 	close_descriptors_except((int[]){STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}, 3);
 	sigemptyset(&none);
@@ -192,14 +193,13 @@ _Noreturn static void finish_supervision(char *next_task)
 
 const struct options *supervise_job(const char *task, struct progress **progress)
 {
-	static struct job_response launch, confirmation;
+	static struct job_response confirmation;
 	int signals = set_up_supervisor(task);
 	wait_for_response(signals, &launch);
-	if (launch.numbers[JOB_RESPONSE_TAG_STATUS] != 0)
+	if (launch.status != 0)
 		_exit(0);
-	has_channel = launch.numbers[JOB_RESPONSE_TAG_HAS_CHANNEL] != 0;
-	job_log.segment = launch.numbers[JOB_RESPONSE_TAG_LOG_SEGMENT];
-	job_log.limit_bytes = launch.numbers[JOB_RESPONSE_TAG_LOG_LIMIT_BYTES];
+	job_log.segment = launch.log_segment;
+	job_log.limit_bytes = launch.log_limit_bytes;
 	while ((client = fork()) < 0)
 		sleep(1);
 	if (client == 0) {
@@ -209,5 +209,5 @@ const struct options *supervise_job(const char *task, struct progress **progress
 	}
 	send_report();
 	wait_for_response(signals, &confirmation);
-	finish_supervision(*confirmation.strings[JOB_RESPONSE_TAG_NEXT_TASK]);
+	finish_supervision(confirmation.next_task);
 }

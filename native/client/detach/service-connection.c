@@ -17,7 +17,6 @@
 #include "descriptors.h"
 #include "installation.h"
 #include "options/option-values.h"
-#include "memory.h"
 
 enum { STORE_NAME_BYTES_MAX = 32, SERVICE_FILES_MIN = 128 };
 
@@ -89,7 +88,8 @@ bool start_job_service(struct outcome *outcome)
 bool connect_to_job_service(struct link *service)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/" JOB_FRAME_SOCKET, job_directory);
+	snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/" JOB_FRAME_SOCKET,
+	         job_directory);
 	service->input = service->output = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	if (connect(service->input, (struct sockaddr *)&address, sizeof address) < 0)
 		disconnect_from_job_service(service);
@@ -110,24 +110,6 @@ void send_to_job_service(struct link *service, uint8_t type, const struct buffer
 	link_flush(service);
 }
 
-static void decode_response(struct field_reader reader, struct job_response *response)
-{
-	*response = (struct job_response){0};
-	for (size_t tag = 0; tag < JOB_RESPONSE_TAG_COUNT; tag += 1)
-		response->strings[tag] = allocate(1, sizeof(char *));
-	for (struct field field; read_field(&reader, &field);) {
-		if (field.tag >= JOB_RESPONSE_TAG_COUNT)
-			continue;
-		size_t index = response->counts[field.tag]++;
-		char **strings = reallocate(response->strings[field.tag], index + 2, sizeof *strings);
-		strings[index] = memcpy(allocate(field.length + 1, 1), field.value, field.length);
-		strings[index + 1] = NULL;
-		response->strings[field.tag] = strings;
-		if (field.length == FIELD_NUMBER_BYTES)
-			response->numbers[field.tag] = read_u64(field.value);
-	}
-}
-
 bool read_response(struct link *service, struct job_response *response)
 {
 	struct frame frame;
@@ -136,7 +118,12 @@ bool read_response(struct link *service, struct job_response *response)
 	while ((result = link_peek_frame(service, &frame, reason)) != FRAME_COMPLETE)
 		if (result == FRAME_INVALID || link_receive(service) != LINK_OPEN)
 			return false;
-	decode_response((struct field_reader){frame.payload, frame.length}, response);
+	struct field_reader reader;
+	*response = (struct job_response){0};
+	if (frame.type != FRAME_JOB_RESPONSE ||
+	    !field_reader_init(&reader, frame.payload, frame.length, &response->arena))
+		return false;
+	read_job_response_fields(&reader, response);
 	link_consume_frame(service, &frame);
-	return frame.type == FRAME_JOB_RESPONSE;
+	return true;
 }

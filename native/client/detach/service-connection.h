@@ -5,7 +5,7 @@
 #include "link.h"
 #include "process/outcome.h"
 #include "private-directory.h"
-#include "fields.generated.h"
+#include "job-response.generated.h"
 
 /* Under this name, the client only starts the service, on behalf of a Node.js program. */
 #define SERVICE_STARTER_NAME "dsh-start-job-service"
@@ -20,16 +20,7 @@ bool connect_to_job_service(struct link *service);
 void disconnect_from_job_service(struct link *service);
 /* Sends a frame with these fields. An error shows only when the response is read. */
 void send_to_job_service(struct link *service, uint8_t type, const struct buffer *fields);
-
-/* A JOB_RESPONSE frame, whose fields are indexed by their tags. Its memory is never freed. */
-struct job_response {
-	uint64_t numbers[JOB_RESPONSE_TAG_COUNT];
-	/* The `counts[tag]` values of each field as strings, followed by NULL. */
-	char **strings[JOB_RESPONSE_TAG_COUNT];
-	size_t counts[JOB_RESPONSE_TAG_COUNT];
-};
-
-/* Waits for a response. Returns false if the service is gone. */
+/* Waits for a response, whose memory is never freed. Returns false if the service is gone. */
 bool read_response(struct link *service, struct job_response *response);
 
 #endif

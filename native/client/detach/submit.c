@@ -22,14 +22,15 @@ enum { CONNECT_ATTEMPTS_MAX = 1000, REQUESTS_MAX = 20, CONNECT_PAUSE_US = 20000 
 
 _Noreturn static void exit_with_response(const struct options *options, const struct job_response *response)
 {
-	const char *id = *response->strings[JOB_RESPONSE_TAG_ID];
+	const char *id = response->id;
 	if (id != NULL && (puts(id) < 0 || fflush(stdout) != 0)) {
-		print_diagnostic("job %s was submitted, but its ID could not be printed: %s", id, strerror(errno));
+		print_diagnostic("job %s was submitted, but its ID could not be printed: %s", id,
+		                 strerror(errno));
 		_exit(1);
 	}
 	if (id == NULL || !options->is_quiet)
-		print_diagnostic("%s", *response->strings[JOB_RESPONSE_TAG_MESSAGE]);
-	_exit((int)response->numbers[JOB_RESPONSE_TAG_STATUS]);
+		print_diagnostic("%s", response->message);
+	_exit((int)response->status);
 }
 
 _Noreturn void submit_job(const struct options *options)
@@ -40,14 +41,16 @@ _Noreturn void submit_job(const struct options *options)
 	struct job_response response;
 	lock_installation();
 	if (mount_kind_of_path("/var/tmp") == MOUNT_FORWARDED)
-		usage_error("--detach: the filesystem is forwarded from another node; start the job on that node");
+		usage_error(
+			"--detach: the filesystem is forwarded from another node; start the job on that node");
 	if (caller_directory(&outcome) == NULL)
 		outcome_exit(&outcome);
 	open_missing_standard_descriptors();
 	build_submission(&request, options);
 	open_job_directory(PRIVATE_CREATE);
 	signal(SIGPIPE, SIG_IGN);
-	for (int attempt = 0, requests = 0; attempt < CONNECT_ATTEMPTS_MAX && requests < REQUESTS_MAX; attempt += 1) {
+	for (int attempt = 0, requests = 0; attempt < CONNECT_ATTEMPTS_MAX && requests < REQUESTS_MAX;
+	     attempt += 1) {
 		if (!connect_to_job_service(&service)) {
 			usleep(attempt == 0 ? 0 : CONNECT_PAUSE_US);
 			if (!start_job_service(&outcome))

@@ -181,7 +181,8 @@ static bool exchange_parent_variable(void)
 	else
 		put_request_parent(&parsed.fields, parent);
 	if (parsed.should_queue && given.millicpus > 0) {
-		snprintf(value, sizeof value, "%lu:%" PRIu64 ":%d.%" PRId64, depth, given.millicpus, getpid(), now_ms());
+		snprintf(value, sizeof value, "%lu:%" PRIu64 ":%d.%" PRId64, depth, given.millicpus, getpid(),
+		         now_ms());
 		setenv(name, value, true);
 	}
 	return parent != NULL && !parsed.is_detached;
@@ -200,12 +201,14 @@ static void put_resource_request(struct buffer *fields)
 
 static void configure_queueing(void)
 {
-	parsed.should_queue = is_given[OPTION_WAIT] || is_given[OPTION_CPUS] || given.memory_bytes > 0 || needs_gpu() || given.array != NULL;
+	parsed.should_queue = is_given[OPTION_WAIT] || is_given[OPTION_CPUS] || given.memory_bytes > 0 ||
+	                      needs_gpu() || given.array != NULL;
 	if (parsed.should_queue)
 		put_resource_request(&parsed.fields);
 	bool is_nested = exchange_parent_variable();
 	/* Without a queue, only %N can keep all tasks from starting at once. */
-	bool is_unlimited_array = given.array != NULL && !(is_given[OPTION_HOST] && strchr(given.array, '%') != NULL);
+	bool is_unlimited_array =
+		given.array != NULL && !(is_given[OPTION_HOST] && strchr(given.array, '%') != NULL);
 	/* A nested command may be on a node whose daemon it cannot reach. */
 	bool needs_queue = (is_given[OPTION_WAIT] && !is_nested) || needs_gpu() || is_unlimited_array;
 	bool forbids_fallback = is_given[OPTION_FALLBACK] && !parsed.allows_local_fallback;

@@ -173,7 +173,8 @@ static bool handle_frame(struct relay *relay, const struct frame *frame)
 		relay->progress->outcome.needs_local_node = true;
 		return true;
 	case FRAME_LOCAL_REASON:
-		snprintf(relay->progress->local_reason, sizeof relay->progress->local_reason, "%.*s", (int)frame->length, (const char *)frame->payload);
+		snprintf(relay->progress->local_reason, sizeof relay->progress->local_reason, "%.*s",
+		         (int)frame->length, (const char *)frame->payload);
 		return true;
 	case FRAME_USAGE:
 		report_usage(relay->progress, decode_usage_frame(frame->payload).cpu_ms,

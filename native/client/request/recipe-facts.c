@@ -86,7 +86,8 @@ static void put_files(struct buffer *buffer, char *const argv[], const char *dir
 			put_path_facts(buffer, PATH_SOURCE_WORD, name, directory);
 		if (!is_program && is_word_in(words.program, "cd")) {
 			size_t length = name[0] == '/' ? 0 : strlen(entered);
-			snprintf(entered + length, sizeof entered - length, "%.*s/", (int)word.length, word.text);
+			snprintf(entered + length, sizeof entered - length, "%.*s/", (int)word.length,
+			         word.text);
 		}
 		candidate_count = is_program ? 1 : candidate_count + words.may_be_program;
 		bool is_candidate = words.may_be_program && candidate_count <= CANDIDATES_MAX &&
@@ -103,5 +104,6 @@ void put_recipe_facts(struct buffer *buffer, char *const argv[], const char *dir
 	put_words(buffer, argv);
 	put_files(buffer, argv, directory);
 	if (ioctl(STDIN_FILENO, FIONREAD, &bytes) == 0 && bytes != 0)
-		put_request_has_unread_stdin(buffer, fstat(STDIN_FILENO, &status) < 0 || !S_ISREG(status.st_mode));
+		put_request_has_unread_stdin(buffer,
+		                             fstat(STDIN_FILENO, &status) < 0 || !S_ISREG(status.st_mode));
 }

@@ -110,7 +110,8 @@ static void put_input_sources(struct buffer *buffer, const struct input_file *fi
 }
 
 /* Adds what both the agent and the job service get. */
-static void put_common_fields(struct buffer *buffer, const struct options *options, const struct descriptor_table *inherited)
+static void put_common_fields(struct buffer *buffer, const struct options *options,
+                              const struct descriptor_table *inherited)
 {
 	struct stat namespace;
 	buffer_append(buffer, options->fields.bytes, buffer_length(&options->fields));

@@ -5,7 +5,7 @@
 
 #include "field-reader.h"
 
-/* `commandFields` in src/core/wire/command.ts describes the members. Each array ends with a zeroed element. */
+/* `commandFields` in src/core/wire describes the members. Each array ends with a zeroed element. */
 struct command {
 	char **arguments; size_t argument_count;
 	char **environment; size_t environment_count;

@@ -19,10 +19,7 @@ import {
   type MountOptions,
   needsForwarding,
 } from '../filesystem/mounts/mount-plan.ts';
-import {
-  type FilesystemSharing,
-  isShared,
-} from '../filesystem/mounts/shared-filesystems.ts';
+import { type FilesystemSharing, isShared } from '../filesystem/mounts/shared-filesystems.ts';
 
 const home = findHome();
 

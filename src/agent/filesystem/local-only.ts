@@ -10,7 +10,10 @@ import { type FilesystemSharing, isShared } from './mounts/shared-filesystems.ts
 /** Returns whether placement should choose the local node. Names a path only with -v. */
 export function checkLocalOnly(request: JobRequest, notifier: Notifier): boolean {
   const { only } = request;
-  const files = [...listResources(request, 'runtime-file'), ...listResources(request, 'named-pipe')];
+  const files = [
+    ...listResources(request, 'runtime-file'),
+    ...listResources(request, 'named-pipe'),
+  ];
   const path = listResources(request, 'directory')[0] ?? findUnreachable(files, request);
   const localDescriptor = listResources(request, 'descriptor').at(-1);
   if (path !== undefined && request.verbosity > 0 && only.length === 0)
@@ -26,7 +29,8 @@ export function checkLocalOnly(request: JobRequest, notifier: Notifier): boolean
 export function checkDescriptors(request: JobRequest, notifier: Notifier): string | undefined {
   const localDescriptor = listResources(request, 'descriptor').at(-1);
   if (localDescriptor !== undefined) return explainDescriptor(localDescriptor);
-  for (const name of findNotablePlaceholders(request.descriptors)) notifier.notifyOncePerBuild(explainDescriptor(name));
+  for (const name of findNotablePlaceholders(request.descriptors))
+    notifier.notifyOncePerBuild(explainDescriptor(name));
   return undefined;
 }
 

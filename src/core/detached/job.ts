@@ -5,7 +5,7 @@
  * The job service stores these records, so an incompatible change needs a migration
  * (`src/job-service/database.ts`). Times are in milliseconds since 1970.
  */
-import type { AttemptResult, JobRequest, Submission } from '../wire/job-service.ts';
+import type { AttemptResult, Submission } from '../wire/job-service.ts';
 import { parseIndices } from './array-indices.ts';
 
 /** A submitted job. */
@@ -55,7 +55,7 @@ interface Attempt {
   readonly finishedMs?: number | undefined;
   readonly result?: AttemptResult | undefined;
   /** While the attempt runs, this is stored only along with other changes. */
-  usage?: JobRequest<'report'>['usage'];
+  usage?: { readonly cpuMs: number; readonly peakMemoryBytes: number } | undefined;
   /** Whether the signal before the time limit has been sent. */
   readonly isWarned?: boolean;
   readonly termination?: Termination | undefined;

@@ -10,14 +10,25 @@
  * is no HELLO, and new fields must be optional.
  */
 import type { Result } from '../result.ts';
-import { createFieldDecoder, type FieldInputs, type FieldTable, type FieldValues } from './field-list.ts';
+import {
+  createFieldDecoder,
+  type FieldInputs,
+  type FieldTable,
+  type FieldValues,
+} from './field-list.ts';
 import type { AttemptResult } from './job-service.ts';
 
 /** The name of the socket in the job directory. */
 export const JOB_FRAME_SOCKET = 'frames.sock';
 
 /** The ways in which a client's command can finish. */
-export const outcomeKinds = { exited: 0, signaled: 1, notStarted: 2, timedOut: 3, lost: 4 } as const;
+export const outcomeKinds = {
+  exited: 0,
+  signaled: 1,
+  notStarted: 2,
+  timedOut: 3,
+  lost: 4,
+} as const;
 
 /** The fields of JOB_REPORT: a supervisor's whole state. */
 export const jobReportFields = {

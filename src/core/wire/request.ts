@@ -4,7 +4,12 @@
  * agent can forward a command without decoding it.
  */
 import type { Result } from '../result.ts';
-import { type DescriptorFacts, descriptorFields, type PathFacts, pathFields } from './command-facts.ts';
+import {
+  type DescriptorFacts,
+  descriptorFields,
+  type PathFacts,
+  pathFields,
+} from './command-facts.ts';
 import {
   MILLICPUS_PER_CPU,
   parseParent,
@@ -134,7 +139,8 @@ export const requestFields = {
 } as const satisfies FieldTable;
 
 /** A client's request to run a command: its fields, with the lists and the resource request interpreted. */
-export interface Request extends Omit<FieldValues<typeof requestFields>, 'parent' | 'paths' | 'descriptors'> {
+export interface Request
+  extends Omit<FieldValues<typeof requestFields>, 'parent' | 'paths' | 'descriptors'> {
   readonly command: Uint8Array;
   readonly paths: readonly PathFacts[];
   readonly descriptors: readonly DescriptorFacts[];

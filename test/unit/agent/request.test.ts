@@ -8,7 +8,11 @@ import { encodeRequest } from '../../fixtures/encode-request.ts';
 
 function parse(fields: Partial<Request>, entries: readonly string[] = []): JobRequest {
   const environment = entries.map((entry) => Buffer.from(entry, 'latin1'));
-  const command = encodeFields(commandFields, { arguments: ['ls'], directory: '/link', environment });
+  const command = encodeFields(commandFields, {
+    arguments: ['ls'],
+    directory: '/link',
+    environment,
+  });
   const request = parseRequest(encodeRequest({ command, directory: '/real', ...fields }));
   if (!request.ok) throw new Error(request.reason);
   return request.value;
@@ -47,10 +51,19 @@ describe('the jobserver of make is not forwarded', () => {
     ['--jobserver-auth=3,4 -- X=\xff\n', ' -- X=\xff\n'],
     ['', ''],
   ])('%j', (before, after) => {
-    const entries = ['MAKEFLAGS', 'MFLAGS', 'CARGO_MAKEFLAGS', 'OTHER'].map((name) => `${name}=${before}`);
+    const entries = ['MAKEFLAGS', 'MFLAGS', 'CARGO_MAKEFLAGS', 'OTHER'].map(
+      (name) => `${name}=${before}`,
+    );
     const command = decodeCommandFields(parse({}, entries).command);
-    const sent = command.ok ? [...command.value.environment, ...command.value.environmentOverrides] : [];
+    const sent = command.ok
+      ? [...command.value.environment, ...command.value.environmentOverrides]
+      : [];
     const pairs = sent.map((entry) => Buffer.from(entry).toString('latin1').split(/=(.*)/s, 2));
-    expect(Object.fromEntries(pairs)).toEqual({ MAKEFLAGS: after, MFLAGS: after, CARGO_MAKEFLAGS: after, OTHER: before });
+    expect(Object.fromEntries(pairs)).toEqual({
+      MAKEFLAGS: after,
+      MFLAGS: after,
+      CARGO_MAKEFLAGS: after,
+      OTHER: before,
+    });
   });
 });

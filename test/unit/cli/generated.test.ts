@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
-import { formatCommandDecoder, formatFieldEncoders } from '../../../tools/generate/c-fields.ts';
+import { formatFieldDecoder, formatFieldEncoders } from '../../../tools/generate/c-fields.ts';
 import { formatFrames } from '../../../tools/generate/c-frames.ts';
 import {
   formatHelpHeader,
@@ -16,6 +16,8 @@ import { updateManual } from '../../../tools/generate/manual.ts';
 import { formatReference } from '../../../tools/generate/reference.ts';
 import { formatCompletion } from '../../../src/cli/completion/script.ts';
 import { sessionVariables } from '../../../src/core/session-variables.ts';
+import { commandFields } from '../../../src/core/wire/command.ts';
+import { jobResponseFields } from '../../../src/core/wire/job-frames.ts';
 import { dsh, dshClassic, dshctl, dshd, dshexec, programs } from './programs.ts';
 
 const generators: Readonly<Record<string, (current: string) => string>> = {
@@ -24,7 +26,9 @@ const generators: Readonly<Record<string, (current: string) => string>> = {
   'native/common/session-variables.generated.h': () => formatSessionVariables(sessionVariables),
   'native/common/fields.generated.h': formatFieldEncoders,
   'native/common/frames.generated.h': formatFrames,
-  'native/runner/command/command.generated.h': formatCommandDecoder,
+  'native/runner/command/command.generated.h': () => formatFieldDecoder('command', commandFields),
+  'native/common/job-response.generated.h': () =>
+    formatFieldDecoder('jobResponse', jobResponseFields),
   'man/dsh.1': (page) => updateManual(page, dsh),
   'man/dshctl.1': (page) => updateManual(page, dshctl),
   'man/dshd.8': (page) => updateManual(page, dshd),

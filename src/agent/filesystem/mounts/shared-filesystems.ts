@@ -25,7 +25,6 @@ import type { SentinelFiles } from './sentinel-files.ts';
 import {
   findMount,
   findMountPoint,
-  isWithin,
   type MountTable,
   parseMountTable,
 } from './mount-table.ts';

@@ -194,7 +194,11 @@ export async function resolveLinks(path: string): Promise<{ target: string; link
  * command with the same path on a dead mount would otherwise block another of Node.js's four threads.
  */
 function readLinkShared(path: string): Promise<string> {
-  const pending = pendingLinks.get(path) ?? readlink(path).catch(() => '').finally(() => pendingLinks.delete(path));
+  const pending =
+    pendingLinks.get(path) ??
+    readlink(path)
+      .catch(() => '')
+      .finally(() => pendingLinks.delete(path));
   pendingLinks.set(path, pending);
   return pending;
 }

@@ -1,7 +1,12 @@
 /** Tests the rules that keep a command local. `recipe-client.test.ts` feeds them from real Makefiles. */
 import { expect, test } from 'vitest';
 import { applyLocalRules, type Locality } from '../../../../src/core/locality/local-rules.ts';
-import { descriptorFields, pathFields, pathSources, wordRoles } from '../../../../src/core/wire/command-facts.ts';
+import {
+  descriptorFields,
+  pathFields,
+  pathSources,
+  wordRoles,
+} from '../../../../src/core/wire/command-facts.ts';
 import { commandFields } from '../../../../src/core/wire/command.ts';
 import { encodeFields, type FieldInputs } from '../../../../src/core/wire/field-list.ts';
 import { decodeRequest, requestFields } from '../../../../src/core/wire/request.ts';
@@ -11,9 +16,13 @@ type Facts = FieldInputs<typeof requestFields>;
 function apply(text: string, facts: Facts): Locality {
   const argv = text.split(' ');
   const getRole = (index: number) => (index === 0 ? wordRoles.program : wordRoles.argument);
-  const words = argv.map((word, index) => `${String.fromCharCode(getRole(index))}${word} `).join('');
+  const words = argv
+    .map((word, index) => `${String.fromCharCode(getRole(index))}${word} `)
+    .join('');
   const command = encodeFields(commandFields, { arguments: argv });
-  const request = decodeRequest(encodeFields(requestFields, { command, words, directory: '/src', ...facts }));
+  const request = decodeRequest(
+    encodeFields(requestFields, { command, words, directory: '/src', ...facts }),
+  );
   if (!request.ok) throw new Error(request.reason);
   return applyLocalRules(request.value);
 }
@@ -44,10 +53,13 @@ test.each<[string | undefined, string, Facts]>([
   ['paths', 'cat p', path({ source: pathSources.word, isPipe: true })],
   ['localhost', 'curl 127.0.0.1:80', {}],
   ['input', 'cc', { hasUnreadStdin: true }],
-])('%#: the reason is %s for the recipe %s, and none for an explicit command', (reason, text, facts) => {
-  expect(apply(text, { ...facts, isRecipe: true }).recipeReason).toBe(reason);
-  expect(apply(text, facts)).toEqual({ recipeReason: undefined, resources: [] });
-});
+])(
+  '%#: the reason is %s for the recipe %s, and none for an explicit command',
+  (reason, text, facts) => {
+    expect(apply(text, { ...facts, isRecipe: true }).recipeReason).toBe(reason);
+    expect(apply(text, facts)).toEqual({ recipeReason: undefined, resources: [] });
+  },
+);
 
 const writable = descriptor({ isPlaceholder: true, isWritableFile: true });
 
