@@ -53,12 +53,12 @@ describe('a recipe command', () => {
   test('is a straggler if its last successful run took far longer than similar ones', async () => {
     await run(`${busy('first')}; true`);
     for (const [name, stragglerMs, cpuMs, status] of [
-      ['large', undefined, 90_000, 0],
-      ['small', undefined, 50, 0],
-      ['small', undefined, 50, 0],
+      ['large', 0, 90_000, 0],
+      ['small', 0, 50, 0],
+      ['small', 0, 50, 0],
       ['large', 90_000, 50, 1],
       ['large', 90_000, 50, 0],
-      ['large', undefined, 50, 0],
+      ['large', 0, 50, 0],
     ] as const) {
       const recipe = startCommand(`${busy(name)}; true`);
       const client = await agent.accept();
@@ -73,7 +73,7 @@ describe('a recipe command', () => {
   test('is presumed to be a straggler if its source file is large', async () => {
     await run(`${busy('first')}; true`);
     for (const [kibibytes, stragglerMs] of [
-      [31, undefined],
+      [31, 0],
       [80, 80],
     ] as const) {
       writeFileSync(`${dsh.directory}/sized.c`, Buffer.alloc(kibibytes * 1024));
