@@ -7,7 +7,7 @@
 #   make -C native MUSL=            link the client against the same C library as the other programs
 #   make -C native SAN=1            build with AddressSanitizer and UBSan, in build/native/san
 #   make -C native DSH_WERROR=1     treat warnings as errors, as CI does
-#   make -C native fuzz-frames      build a fuzz target (or fuzz-server), in build/native/san; `npm run fuzz`
+#   make -C native fuzz-frames      build one of the FUZZ_TARGETS, in build/native/san; `npm run fuzz`
 #                                   adds LIBFUZZER=1 CC=clang, and builds it in build/native/libfuzzer
 #
 # `npm run test:native` tests the programs with sanitizers and under valgrind.
@@ -73,8 +73,10 @@ REMOTE_FS := $(wildcard fs/*.c fs/*/*.c fs/*/*/*.c broker/*.c broker/*/*.c) $(CO
 TRANSPORT := $(wildcard transport/*.c) $(COMMON)
 LAUNCHER := launcher/main.c common/installation.c common/diagnostic.c common/memory.c
 HOOK := $(wildcard hook/*.c recipe/*.c) common/clock.c common/path-search.c
+FUZZ_TARGETS := fuzz-frames fuzz-requests fuzz-server
 FUZZ_COMMON := $(if $(LIBFUZZER),,fuzz/replay.c) $(COMMON)
 FUZZ_FRAMES := fuzz/frames.c runner/command/command.c runner/command/node-login.c $(FUZZ_COMMON)
+FUZZ_REQUESTS := fuzz/requests.c fs/server/protocol/decoder.c $(wildcard fs/wire/*.c) $(FUZZ_COMMON)
 FUZZ_SERVER := $(wildcard fuzz/server/*.c fs/wire/*.c fs/server/*/*.c) $(FUZZ_COMMON)
 PROGRAMS := $(OUTPUT)/dsh $(OUTPUT)/dshexec-serve $(OUTPUT)/dsh-files $(OUTPUT)/dsh-transport $(OUTPUT)/dsh-node
 
@@ -92,7 +94,7 @@ $(OUTPUT)/dsh-files: $(REMOTE_FS:%.c=$(OUTPUT)/%.o)
 $(OUTPUT)/dsh-transport: $(TRANSPORT:%.c=$(OUTPUT)/%.o)
 $(OUTPUT)/dsh-node: $(LAUNCHER:%.c=$(OUTPUT)/%.o)
 
-$(PROGRAMS) $(OUTPUT)/fuzz-frames $(OUTPUT)/fuzz-server:
+$(PROGRAMS) $(FUZZ_TARGETS:%=$(OUTPUT)/%):
 	$(CC) -pthread $(LINKING) $(RELRO) $(LDFLAGS) -o $@ $^
 
 # The hook uses the C library of the program that loads it, whichever that is. So it links none, and does
@@ -127,10 +129,11 @@ sanitized:
 	@$(MAKE) --no-print-directory SAN=1 all
 
 # The fuzz targets. Without libFuzzer, they only replay inputs (fuzz/replay.c).
-fuzz-frames fuzz-server:
+$(FUZZ_TARGETS):
 	@$(MAKE) --no-print-directory SAN=1 $(BUILD)/$(if $(LIBFUZZER),libfuzzer,san)/$@
 
 $(OUTPUT)/fuzz-frames: $(FUZZ_FRAMES:%.c=$(OUTPUT)/%.o)
+$(OUTPUT)/fuzz-requests: $(FUZZ_REQUESTS:%.c=$(OUTPUT)/%.o)
 $(OUTPUT)/fuzz-server: $(FUZZ_SERVER:%.c=$(OUTPUT)/%.o)
 $(OUTPUT)/fuzz-server: LINKING := -Wl,--wrap=start_remote_shell,--wrap=_exit,--wrap=pwritev64v2,--wrap=setxattr
 $(OUTPUT)/fuzz/%.o: OPTIONS += -iquote fuzz -iquote fs -iquote runner
@@ -157,5 +160,5 @@ $(OUTPUT)/hook/%.o: OPTIONS += -iquote . -U_FILE_OFFSET_BITS
 clean:
 	rm -rf $(BUILD)
 
-.PHONY: all sanitized fuzz-frames fuzz-server simulations sanitized-simulations breakpoints list-sources clean
+.PHONY: all sanitized $(FUZZ_TARGETS) simulations sanitized-simulations breakpoints list-sources clean
 -include $(wildcard $(OUTPUT)/*/*.d $(OUTPUT)/*/*/*.d $(OUTPUT)/*/*/*/*.d)

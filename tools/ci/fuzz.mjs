@@ -1,7 +1,7 @@
 /**
  * Fuzzes the C parsers with libFuzzer, under AddressSanitizer and UBSan.
  *
- *     npm run fuzz -- [frames|server]... [--seconds 600] [--save]
+ *     npm run fuzz -- [frames|requests|server]... [--seconds 600] [--save]
  *
  * Each target starts from its committed corpus, and from what earlier runs left in `build/fuzz`.
  * `--save` replaces the committed corpus with a minimal set of inputs that has the same coverage.
@@ -19,6 +19,7 @@ import {
 /** The options of each target. The server's steps take 16 bytes each, and it forks for each input. */
 const targets = new Map([
   ['frames', ['-max_len=8192']],
+  ['requests', ['-max_len=8192']],
   ['server', ['-max_len=1024', '-len_control=0', '-detect_leaks=0']],
 ]);
 
@@ -32,7 +33,8 @@ for (const name of positionals.length > 0 ? positionals : targets.keys()) await 
 
 /** @param {string} name */
 async function fuzz(name) {
-  const options = targets.get(name) ?? fail(`unknown target ${name}; expected frames or server`);
+  const options =
+    targets.get(name) ?? fail(`unknown target ${name}; expected frames, requests or server`);
   const make = ['-s', `-j${availableParallelism()}`, '-C', 'native', 'LIBFUZZER=1', 'CC=clang'];
   await execa('make', [...make, `fuzz-${name}`], { stdio: 'inherit' });
   const directory = `build/fuzz/${name}`;

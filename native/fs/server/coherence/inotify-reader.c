@@ -7,7 +7,6 @@
 
 #include "server/cache/event-queue.h"
 #include "server/tree/mounts.h"
-#include "wire/fair-queue.h"
 
 enum {
 	READ_BYTES = 64 * 1024,

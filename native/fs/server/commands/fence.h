@@ -9,7 +9,7 @@
 
 /*
  * Fences a command, and asks the workers to release its files. With `keeps_files`, they stay open and locked, and
- * the daemons that it has left behind are exempt. Only the main thread may call this function.
+ * the daemons that it has left behind are exempt.
  */
 void fence_command(struct server *server, struct command *command, bool keeps_files);
 /* Returns true once a fenced command has no change in progress, and its files have been released. */

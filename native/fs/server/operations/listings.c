@@ -1,6 +1,6 @@
 /*
- * Sends whole directories to the remote node, which then resolves their names itself (node/cache/directory-cache.h),
- * and keeps those listings current.
+ * Sends whole directories to the remote node, which then resolves their names itself (node/cache/directory-cache.h).
+ * report_name_change (cache/invalidation.h) keeps those listings current.
  *
  * A listed entry is an ordinary lookup whose response the node holds back, so the usual invalidations cover it. The
  * only new duty is to report each name that appears, because the node takes an unlisted name to be absent.

@@ -1,6 +1,6 @@
 /*
- * Prefetches what a command is expected to need, and reports what it has needed, from which the agent predicts its
- * next run (src/agent/filesystem/session/prefetch-profiles.ts). The node gets only what it could have requested: the
+ * Prefetches what a command is expected to need. The agent predicts that from what report_use has said about its
+ * earlier runs (src/agent/filesystem/session/prefetch-profiles.ts). The node gets only what it could have requested: the
  * listings of a path's directories, and the hashes of a file.
  */
 #include "prefetch.h"

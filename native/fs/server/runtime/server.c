@@ -12,7 +12,9 @@ struct filesystem *add_filesystem(struct server *server)
 	uint64_t number = 0;
 	for (; *link != NULL; link = &(*link)->next)
 		number += 1;
-	return *link = server->create_filesystem(server, number);
+	struct filesystem *fs = server->create_filesystem(server, number);
+	*link = fs;
+	return fs;
 }
 
 struct filesystem *find_filesystem(const struct server *server, uint64_t nodeid)

@@ -78,7 +78,7 @@ static struct server shared_state = {
 	.inotify = &(struct inotify_instance){.descriptor = -1},
 	.watch_budget = &(struct watch_budget){.lock = BRIEF_LOCK},
 	.mounts = &(struct mounts){0},
-	.mount_points = &(struct mount_points){0},
+	.mount_points = &(struct mount_points){.is_watching = false},
 	.descriptor_limits = &(struct descriptor_limits){0},
 	.policy = &(struct export_policy){.lock = PTHREAD_MUTEX_INITIALIZER},
 	.failed_writes = &(struct failed_writes){.lock = BRIEF_LOCK},

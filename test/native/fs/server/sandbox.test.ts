@@ -7,9 +7,9 @@ import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.
 const cwd = createTemporaryDirectory();
 
 test('leaves only file operations', () => {
-  const serve = `${projectDirectory}/native/fs/server/runtime`;
-  const sources = [`${import.meta.dirname}/sandbox-probe.c`, `${serve}/sandbox.c`];
-  const includes = [`-I${serve}`, `-I${projectDirectory}/native/common`];
+  const runtime = `${projectDirectory}/native/fs/server/runtime`;
+  const sources = [`${import.meta.dirname}/sandbox-probe.c`, `${runtime}/sandbox.c`];
+  const includes = [`-I${runtime}`, `-I${projectDirectory}/native/common`];
   execFileSync('cc', ['-D_GNU_SOURCE', ...includes, '-o', 'probe', ...sources], { cwd });
   const [landlock, ...results] = execFileSync('./probe', { cwd }).toString().trim().split('\n');
   expect(results, landlock).toEqual([
