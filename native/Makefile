@@ -1,6 +1,6 @@
 # Builds the native programs: the client (client/), the runner (runner/), the remote filesystem (fs/, broker/), the
 # transport (transport/), the Node.js launcher (launcher/) and the build hook (hook/), with their shared
-# code (common/, recipe/). They need gcc 10 or clang 14, glibc 2.28 or musl, and the headers of Linux 4.18.
+# code (common/, recipe/, musl/). They need gcc 10 or clang 14, glibc 2.28 or musl, and the headers of Linux 4.18.
 #
 #   make -C native                  build the programs in build/native
 #   make -C native STATIC=          link dynamically against the system's C library
@@ -67,7 +67,7 @@ HAS_MUSL := $(if $(MUSL),$(call can_link,$(WITH_MUSL) $(MUSL_START)))
 endif
 
 COMMON := $(wildcard common/*.c)
-CLIENT := $(filter-out client/musl/%,$(wildcard client/*.c client/*/*.c recipe/*.c)) $(COMMON)
+CLIENT := $(wildcard client/*.c client/*/*.c recipe/*.c) $(COMMON)
 RUNNER := $(wildcard runner/*.c runner/*/*.c) $(COMMON)
 REMOTE_FS := $(wildcard fs/*.c fs/*/*.c fs/*/*/*.c broker/*.c broker/*/*.c) $(COMMON)
 TRANSPORT := $(wildcard transport/*.c) $(COMMON)
@@ -83,9 +83,9 @@ PROGRAMS := $(OUTPUT)/dsh $(OUTPUT)/dshexec-serve $(OUTPUT)/dsh-files $(OUTPUT)/
 all: $(PROGRAMS) $(OUTPUT)/dsh-hook.so
 
 ifeq ($(HAS_MUSL),yes)
-$(OUTPUT)/dsh: $(CLIENT:%.c=$(OUTPUT)/musl/%.o) $(OUTPUT)/musl/client/musl/hardening.o
+$(OUTPUT)/dsh: $(CLIENT:%.c=$(OUTPUT)/musl/%.o) $(OUTPUT)/musl/musl/hardening.o
 $(OUTPUT)/dsh: LINKING := $(WITH_MUSL) $(MUSL_START)
-$(OUTPUT)/musl/%.o: OPTIONS += $(WITH_MUSL) -include client/musl/fortify.h
+$(OUTPUT)/musl/%.o: OPTIONS += $(WITH_MUSL) -include musl/fortify.h
 else
 $(OUTPUT)/dsh: $(CLIENT:%.c=$(OUTPUT)/%.o)
 endif
