@@ -5,7 +5,9 @@
 #include <unistd.h>
 
 #include "agent/connect.h"
+#include "build/recipe-client.h"
 #include "build/run-build.h"
+#include "coherence/coherence.h"
 #include "descriptors.h"
 #include "detach/job-supervisor.h"
 #include "detach/service-connection.h"
@@ -16,8 +18,6 @@
 #include "options/hints.h"
 #include "options/options.h"
 #include "process/outcome.h"
-#include "build/recipe-client.h"
-#include "coherence/coherence.h"
 #include "remote/relay.h"
 #include "request/request.h"
 
@@ -60,8 +60,10 @@ static enum relay_result run_via_agent(struct relay *relay, const struct request
 		link_send(&relay->link, CLIENT_JOB, FRAME_REQUEST, buffer_front(&request->payload),
 		          buffer_length(&request->payload));
 		result = relay_command(relay, outcome);
-		if (result == RELAY_NO_HELLO)
-			agent_disconnect_and_back_off(&connector, socket);
+		if (result == RELAY_NO_HELLO) {
+			close(socket);
+			agent_back_off(&connector);
+		}
 	}
 	agent_release_startup_lock(&connector);
 	return result;

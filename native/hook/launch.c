@@ -9,12 +9,12 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "recipe/signature.h"
 #include "path-search.h"
 #include "recipe/build-log.h"
 #include "recipe/local-slots.h"
 #include "recipe/programs.h"
 #include "recipe/recipe-costs.h"
+#include "recipe/signature.h"
 
 /* One in this many short commands is measured again. */
 enum { REMEASURE_ONE_IN = 32 };

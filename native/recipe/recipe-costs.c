@@ -5,8 +5,8 @@
 
 #include "clock.h"
 #include "command-words.h"
-#include "signature.h"
 #include "programs.h"
+#include "signature.h"
 
 enum {
 	/*

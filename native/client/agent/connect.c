@@ -6,8 +6,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -120,7 +118,7 @@ void outcome_agent_timed_out(const struct agent_connector *connector, struct out
  * Sleeps between attempts. The pause grows with the time already waited, so that hundreds of polling clients do
  * not starve the starting agent of CPU time.
  */
-static void back_off(const struct agent_connector *connector)
+void agent_back_off(const struct agent_connector *connector)
 {
 	int64_t waited_ms = now_ms() + CONNECT_TIMEOUT_MS - connector->deadline_ms;
 	int64_t pause_ms = POLL_INTERVAL_MS + waited_ms / 32;
@@ -167,14 +165,8 @@ int agent_connect(struct agent_connector *connector, struct outcome *outcome)
 		}
 		/* Skip the pause if this process has just taken the startup lock. */
 		if (had_lock || connector->locked_log < 0)
-			back_off(connector);
+			agent_back_off(connector);
 	}
-}
-
-void agent_disconnect_and_back_off(const struct agent_connector *connector, int socket)
-{
-	close(socket);
-	back_off(connector);
 }
 
 void agent_release_startup_lock(struct agent_connector *connector)

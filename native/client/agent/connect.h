@@ -39,10 +39,10 @@ bool agent_connector_init(struct agent_connector *connector, struct outcome *out
  */
 int agent_connect(struct agent_connector *connector, struct outcome *outcome);
 /*
- * Closes the socket and pauses before the next attempt. Call it if the agent closed the connection before
+ * Pauses before the next attempt. Call it if the agent closed the connection before
  * HELLO, because it exited or ran out of descriptors.
  */
-void agent_disconnect_and_back_off(const struct agent_connector *connector, int socket);
+void agent_back_off(const struct agent_connector *connector);
 /* Sets `outcome` to the error for an agent that has not sent HELLO by `deadline_ms`. */
 void outcome_agent_timed_out(const struct agent_connector *connector, struct outcome *outcome);
 /* Releases the startup lock. Call it once the agent has sent HELLO, or when giving up on the agent. */

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "environment.h"
-#include "options/option-values.h"
 #include "options/hints.h"
+#include "options/option-values.h"
 
 static bool is_help(const char *argument)
 {

@@ -10,14 +10,14 @@
 #include <unistd.h>
 
 #include "buffer.h"
-#include "recipe/build-log.h"
 #include "clock.h"
 #include "diagnostic.h"
+#include "fields.generated.h"
+#include "process/signals.h"
+#include "recipe/build-log.h"
 #include "recipe/local-slots.h"
 #include "recipe/recipe-costs.h"
-#include "process/signals.h"
 #include "stragglers.h"
-#include "fields.generated.h"
 
 static struct {
 	struct build_context build;

@@ -12,20 +12,20 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/agent-socket.h"
 #include "build-options.h"
 #include "diagnostic.h"
-#include "recipe/signature.h"
 #include "installation.h"
-#include "path-search.h"
-#include "program.h"
-#include "recipe/command-words.h"
-#include "recipe/programs.h"
-#include "recipe-client.h"
-#include "supervisor.h"
 #include "local/run-local.h"
-#include "agent/agent-socket.h"
+#include "path-search.h"
 #include "private-directory.h"
+#include "program.h"
+#include "recipe-client.h"
+#include "recipe/command-words.h"
 #include "recipe/history-table.h"
+#include "recipe/programs.h"
+#include "recipe/signature.h"
+#include "supervisor.h"
 
 /* LD_PRELOAD cannot quote its separators, so a path that has one is replaced by a link beside the history. */
 static bool find_hook(const struct history *history, char path[PATH_MAX])

@@ -13,8 +13,8 @@
 #include "group-signals.h"
 #include "installation.h"
 #include "options/option-values.h"
-#include "reporter.h"
 #include "process/signals.h"
+#include "reporter.h"
 #include "status-line.h"
 #include "usage.h"
 

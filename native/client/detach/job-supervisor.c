@@ -1,6 +1,7 @@
 /* Supervises one attempt of a detached job, and restarts the job service if it dies meanwhile. */
 #include "job-supervisor.h"
 
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/mman.h>
@@ -9,14 +10,13 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
-#include <fcntl.h>
 
 #include "clock.h"
 #include "descriptors.h"
 #include "installation.h"
+#include "job-launch.h"
 #include "job-log.h"
 #include "service-connection.h"
-#include "job-launch.h"
 
 enum {
 	/* The largest capacity that a pipe can be given, so that one read drains it. */

@@ -2,10 +2,10 @@
 #ifndef DSH_SERVICE_CONNECTION_H
 #define DSH_SERVICE_CONNECTION_H
 
-#include "link.h"
-#include "process/outcome.h"
-#include "private-directory.h"
 #include "job-response.generated.h"
+#include "link.h"
+#include "private-directory.h"
+#include "process/outcome.h"
 
 /* Under this name, the client only starts the service, on behalf of a Node.js program. */
 #define SERVICE_STARTER_NAME "dsh-start-job-service"

@@ -3,20 +3,20 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include <stdio.h>
 
 #include "descriptors.h"
 #include "diagnostic.h"
+#include "installation.h"
 #include "memory.h"
 #include "mount-kind.h"
 #include "program.h"
 #include "request/caller.h"
-#include "service-connection.h"
 #include "request/request.h"
-#include "installation.h"
+#include "service-connection.h"
 
 enum { CONNECT_ATTEMPTS_MAX = 1000, REQUESTS_MAX = 20, CONNECT_PAUSE_US = 20000 };
 

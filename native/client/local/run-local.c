@@ -11,18 +11,18 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "agent/agent-socket.h"
 #include "clock.h"
 #include "descendants.h"
 #include "installation.h"
-#include "options/hints.h"
-#include "program.h"
-#include "resource-locks.h"
-#include "usage.h"
-#include "agent/agent-socket.h"
 #include "memory.h"
+#include "options/hints.h"
 #include "path-search.h"
+#include "program.h"
 #include "recipe/programs.h"
+#include "resource-locks.h"
 #include "streams/stdio-setup.h"
+#include "usage.h"
 
 /* Stands in for "no timeout": 35 years. */
 #define TIMEOUT_MS_MAX (UINT64_C(1) << 40)

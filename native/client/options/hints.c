@@ -7,9 +7,9 @@
 #include <unistd.h>
 
 #include "descriptors.h"
+#include "diagnostic.h"
 #include "installation.h"
 #include "memory.h"
-#include "diagnostic.h"
 
 static _Noreturn void exec_dshctl(char *const arguments[])
 {

@@ -3,8 +3,6 @@
 
 #include <ctype.h>
 #include <stdarg.h>
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -140,10 +138,10 @@ uint64_t parse_lease(const char *name, const char *text)
 	return ms;
 }
 
-size_t parse_choice(const char *name, const char *text, const char *const choices[])
+unsigned parse_choice(const char *name, const char *text, const char *const choices[])
 {
 	char expected[DIAGNOSTIC_BYTES_MAX] = "";
-	for (size_t i = 0; choices[i] != NULL; i += 1) {
+	for (unsigned i = 0; choices[i] != NULL; i += 1) {
 		if (strcmp(text, choices[i]) == 0)
 			return i;
 		size_t length = strlen(expected);

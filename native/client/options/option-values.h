@@ -6,7 +6,6 @@
 #define DSH_OPTION_VALUES_H
 
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 /*
@@ -30,7 +29,7 @@ uint64_t parse_duration(const char *name, const char *text);
 /* Like parse_duration, but requires at least one second, the interval between heartbeats. */
 uint64_t parse_lease(const char *name, const char *text);
 /* Returns the index of `text` in the NULL-terminated `choices`. */
-size_t parse_choice(const char *name, const char *text, const char *const choices[]);
+unsigned parse_choice(const char *name, const char *text, const char *const choices[]);
 /* Validates a comma-separated list of node names, and returns it. */
 const char *check_nodes(const char *name, const char *text);
 /* Like getenv(3), but also returns NULL for an empty value. */

@@ -8,11 +8,11 @@
 #include <unistd.h>
 
 #include "clock.h"
+#include "fields.generated.h"
 #include "hints.h"
+#include "memory.h"
 #include "option-parser.h"
 #include "program.h"
-#include "fields.generated.h"
-#include "memory.h"
 
 enum {
 	/* An NFS client caches attributes for at most 60 s (acregmax, acdirmax). */
@@ -46,13 +46,6 @@ static const struct conflict {
 	{OPTION_GPUS, OPTION_GPU_MEM, "to choose whole GPUs by size, use --min-gpu-mem"},
 	{OPTION_MIN_GPU_MEM, OPTION_GPU_MEM, "either request whole GPUs or share one"},
 };
-
-static enum coherence_mode parse_coherence(const char *name, const char *text)
-{
-	/* In the same order as the option's choices. */
-	static const enum coherence_mode modes[] = {COHERENCE_AUTO, COHERENCE_ON, COHERENCE_OFF};
-	return modes[parse_choice(name, text, option_table[OPTION_COHERENCE].choices)];
-}
 
 /* Parses the optional value of --wait. Returns 0 for no limit. */
 static uint64_t parse_wait_ms(const char *name, const char *text)
@@ -100,7 +93,7 @@ static void set_option(enum option_id id, char *value)
 	case OPTION_NODE_DIR:          put_request_node_directories(connection, value); break;
 	case OPTION_NODE_SYSTEM:       put_request_uses_node_system(fields, true); break;
 	case OPTION_NO_MOUNT:          put_request_skips_mount(connection, true); break;
-	case OPTION_COHERENCE:         parsed.coherence = parse_coherence(name, value); break;
+	case OPTION_COHERENCE:         parsed.coherence = parse_choice(name, value, option_table[id].choices); break;
 	case OPTION_COHERENCE_TIMEOUT: parsed.coherence_timeout_ms = parse_duration(name, value); break;
 	case OPTION_HELP:              print_help("dsh");
 	case OPTION_VERSION:           print_version("dsh");

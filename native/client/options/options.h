@@ -6,11 +6,10 @@
 #define DSH_OPTIONS_H
 
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
-#include "option-values.h"
 #include "buffer.h"
+#include "option-values.h"
 
 /*
  * Whether the command gets a pseudoterminal. TERMINAL_AUTO, the default, gives it one only if dsh has a
@@ -24,7 +23,7 @@ enum terminal_mode {
 
 /*
  * Whether to use the coherence barrier, which waits until the local and the remote node see the same versions
- * of the command's files.
+ * of the command's files. The order is that of the choices of --coherence.
  */
 enum coherence_mode {
 	/* Only if the command's directory is on a network filesystem. */

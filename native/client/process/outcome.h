@@ -8,8 +8,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "frame.h"
 #include "fields.generated.h"
+#include "frame.h"
 
 /* The result of running a command. A zeroed struct means that it exited with status 0. */
 struct outcome {

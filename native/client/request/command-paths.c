@@ -1,12 +1,12 @@
 /* Checks PATH and whole arguments. An argument may be any text, so only make's jobserver is sought inside one. */
 #include "command-paths.h"
 
+#include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
-#include <dirent.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "memory.h"
 #include "path-search.h"

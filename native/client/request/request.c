@@ -5,16 +5,16 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "coherence/argument-files.h"
 #include "caller.h"
+#include "coherence/argument-files.h"
+#include "coherence/coherence.h"
 #include "command-paths.h"
 #include "diagnostic.h"
 #include "environment.h"
 #include "fields.generated.h"
 #include "frame.h"
-#include "coherence/coherence.h"
-#include "recipe-facts.h"
 #include "program.h"
+#include "recipe-facts.h"
 
 static void put_terminal(struct buffer *buffer, const struct terminal *terminal)
 {

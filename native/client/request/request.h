@@ -12,8 +12,8 @@
 #include "mount-kind.h"
 #include "options/options.h"
 #include "process/outcome.h"
-#include "streams/terminal.h"
 #include "streams/stdio-setup.h"
+#include "streams/terminal.h"
 
 /* The inputs and results of build_request. */
 struct request {

@@ -13,10 +13,10 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "descriptors.h"
 #include "agent/agent-socket.h"
-#include "memory.h"
+#include "descriptors.h"
 #include "fields.generated.h"
+#include "memory.h"
 
 static bool is_pipe_with_inode(int descriptor, ino_t inode)
 {

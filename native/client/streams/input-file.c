@@ -8,8 +8,8 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include "memory.h"
 #include "fields.generated.h"
+#include "memory.h"
 
 /* A copy costs no more than dsh reads ahead from a pipe. */
 enum { COPY_BYTES_MAX = STREAM_WINDOW_BYTES };

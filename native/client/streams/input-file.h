@@ -5,7 +5,6 @@
 #ifndef DSH_CLIENT_INPUT_FILE_H
 #define DSH_CLIENT_INPUT_FILE_H
 
-#include <limits.h>
 #include <stdbool.h>
 #include <sys/stat.h>
 #include <sys/types.h>
