@@ -19,14 +19,19 @@ test('a result is acknowledged only after a successful commit', async () => {
   const launch = { arguments: [], environment: [], directory: '/', umask: 0, nice: 0, limits: [] };
   service.store.add({ ...job, tasks: [task] }, launch);
   const response = handleReport(service, new PassThrough(), {
-    op: 'report',
-    task: task.number,
+    task: String(task.number),
     supervisorPid: process.pid,
     clientPid: 0,
     node: 'h1',
     pid: 1,
     isDisconnected: false,
     isLogIncomplete: false,
+    channel: [],
+    cpuMs: 0,
+    peakMemoryBytes: 0,
+    waitStatus: 0,
+    outcomeKind: 0,
+    message: '',
     result: { kind: 'exited', status: 0, message: '' },
   });
 
@@ -37,7 +42,7 @@ test('a result is acknowledged only after a successful commit', async () => {
   }
 
   expect(await endCycle('the disk is full')).toBe('no response');
-  expect(await endCycle()).toBe(0);
+  expect(await endCycle()).toEqual({});
   expect(service.store.find(1)!.tasks[0]!.state).toBe('succeeded');
 });
 
