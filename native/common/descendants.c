@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "constants.generated.h"
 #include "descriptors.h"
 #include "memory.h"
 
@@ -70,7 +71,7 @@ pid_t read_status_pid(int proc, pid_t pid, const char *label)
 static void add_pid(struct descendants *list, pid_t pid, bool sends_sigstop)
 {
 	char text[CHUNK_BYTES];
-	if (strstr(read_process_file(pid, "comm", text), "dsh-job-service") != NULL)
+	if (strstr(read_process_file(pid, "comm", text), JOB_SERVICE_NAME) != NULL)
 		return;
 	if (list->count == list->capacity) {
 		list->capacity = list->capacity > 0 ? list->capacity * 2 : INITIAL_CAPACITY;

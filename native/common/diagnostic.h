@@ -2,15 +2,7 @@
 #ifndef DSH_DIAGNOSTIC_H
 #define DSH_DIAGNOSTIC_H
 
-/* The exit statuses that dsh itself produces. src/core/outcome.ts defines their meanings. */
-enum {
-	EXIT_INCOHERENT = 122,
-	EXIT_LOST = 123,
-	EXIT_TIMEOUT = 124,
-	EXIT_NOT_STARTED = 125,
-	EXIT_NOT_EXECUTABLE = 126,
-	EXIT_NOT_FOUND = 127,
-};
+#include "constants.generated.h"
 
 /* The maximum length of a message, including the prefix and the newline. */
 enum { DIAGNOSTIC_BYTES_MAX = 8192 };

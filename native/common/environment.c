@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "session-variables.generated.h"
+#include "constants.generated.h"
 
 enum { HOST_NAME_BYTES = 256 };
 

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/sysmacros.h>
 
+#include "constants.generated.h"
 #include "diagnostic.h"
 #include "kernel-abi.h"
 
@@ -17,7 +18,7 @@ enum { LINE_BYTES = 4096 };
 static const char mount_table[] = "/proc/self/mountinfo";
 
 /*
- * Returns whether `type` names a network filesystem other than NFS. Type names are used rather than statfs(2)
+ * Returns whether `type` names a network filesystem. Type names are used rather than statfs(2)
  * magic numbers, because statfs contacts the filesystem's server, and returns the same number for all FUSE
  * filesystems.
  *
@@ -26,13 +27,8 @@ static const char mount_table[] = "/proc/self/mountinfo";
  */
 static bool is_network_type(const char *type)
 {
-	static const char *const types[] = {
-		"cifs",   "smb3",     "smbfs",    "ceph",      "lustre", "gpfs",  "afs",
-		"coda",   "9p",       "beegfs",   "pvfs2",     "gfs2",   "ocfs2", "panfs",
-		"wekafs", "orangefs", "virtiofs", "glusterfs", "fuse",
-	};
-	for (size_t i = 0; i < sizeof types / sizeof types[0]; i += 1)
-		if (strcmp(type, types[i]) == 0)
+	for (const char *const *each = network_filesystem_types; *each != NULL; each += 1)
+		if (strcmp(type, *each) == 0)
 			return true;
 	return strncmp(type, "fuse.", 5) == 0;
 }

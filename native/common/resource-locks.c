@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
+#include "constants.generated.h"
 #include "descriptors.h"
 #include "node-locks.h"
 
@@ -47,7 +48,8 @@ bool acquire_resource_lock(const char *lock)
 		release_resource_lock();
 		return false;
 	}
-	snprintf(name, sizeof name, "dsh-job/%s/%u/%.7g/%u", pool, id, cpus.wanted / 1e3, memory.wanted);
+	snprintf(name, sizeof name, RESOURCE_LOCK_PREFIX "%s/%u/%.7g/%u", pool, id, cpus.wanted / 1e3,
+	         memory.wanted);
 	advertisement = advertise_lock(name);
 	return true;
 }

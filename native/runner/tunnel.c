@@ -10,6 +10,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "constants.generated.h"
 #include "diagnostic.h"
 #include "installation.h"
 #include "private-directory.h"
@@ -28,11 +29,11 @@ static void find_socket(bool prefers_user_daemon, char *path, size_t size)
 	                                                             NULL, PRIVATE_MUST_EXIST)
 	                                    : -1;
 	if (configured != NULL && configured[0] != '\0')
-		snprintf(path, size, "%s.ssh", configured);
-	else if (directory >= 0 && faccessat(directory, "dshd.sock", F_OK, 0) == 0)
-		snprintf(path, size, "%s/dshd.sock.ssh", private_directory.path);
+		snprintf(path, size, "%s" TUNNEL_SUFFIX, configured);
+	else if (directory >= 0 && faccessat(directory, DAEMON_SOCKET_NAME, F_OK, 0) == 0)
+		snprintf(path, size, "%s/" DAEMON_SOCKET_NAME TUNNEL_SUFFIX, private_directory.path);
 	else
-		snprintf(path, size, "/run/dsh/dshd.sock.ssh");
+		snprintf(path, size, SYSTEM_SOCKET TUNNEL_SUFFIX);
 	if (directory >= 0)
 		close(directory);
 }

@@ -9,6 +9,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "constants.generated.h"
 #include "descriptors.h"
 
 enum { BACKLOG = 16, TIMEOUT_SECONDS = 5 };
@@ -16,8 +17,8 @@ enum { BACKLOG = 16, TIMEOUT_SECONDS = 5 };
 static socklen_t make_address(struct sockaddr_un *address, enum transport_end end, const char *id)
 {
 	*address = (struct sockaddr_un){.sun_family = AF_UNIX};
-	int length = snprintf(address->sun_path + 1, sizeof address->sun_path - 1, "dsh-transport/%c%.*s",
-	                      end, TRANSPORT_ID_LENGTH / 2, id);
+	int length = snprintf(address->sun_path + 1, sizeof address->sun_path - 1,
+	                      TRANSPORT_SOCKET_PREFIX "%c%.*s", end, TRANSPORT_ID_LENGTH / 2, id);
 	return (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + (size_t)length);
 }
 

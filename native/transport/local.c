@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "constants.generated.h"
 #include "control-socket.h"
 #include "descriptors.h"
 #include "diagnostic.h"
@@ -144,7 +145,7 @@ static bool poll_once(struct local_end *self, int listener, const char *id)
  */
 static void ignore_sigterm_if_nested(void)
 {
-	if (access("/.dsh/node", F_OK) == 0)
+	if (access(NODE_ROOT, F_OK) == 0)
 		signal(SIGTERM, SIG_IGN);
 }
 

@@ -24,8 +24,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Separates a login shell's output from the first packet. Mirrored in src/agent/transport/login.ts. */
-#define TRANSPORT_PREAMBLE "\0dsh-transport-1\n"
+#include "constants.generated.h"
 
 /* The protocol's sizes and limits. */
 enum {

@@ -3,6 +3,7 @@
  * on them (`GpuLock`), and builds a job's GPU environment variables.
  */
 import * as v from 'valibot';
+import { GPU_LOCK_PREFIX } from './names.ts';
 import { exactOptionalField, type Infer, nonNegative, unsigned } from './schema.ts';
 
 /** The state of a GPU on any node. */
@@ -195,7 +196,8 @@ export function formatGpuLock({ id, share = { bytes: 0, capacityBytes: 0 } }: Gr
 
 /** Parses the GPU locks in /proc/net/unix, where each appears as an abstract socket name. */
 export function parseGpuLocks(text: string): GpuLock[] {
-  const names = text.match(/@dsh-gpu\/[^/\n]+(\/\d{1,10}){4}$/gm) ?? [];
+  const names =
+    text.match(new RegExp(String.raw`@${GPU_LOCK_PREFIX}[^/\n]+(/\d{1,10}){4}$`, 'gm')) ?? [];
   // The file may change while it is read, in which case a line can appear twice.
   return [...new Set(names)].map((name) => {
     const [, gpu = '', ...numbers] = name.split('/');

@@ -1,6 +1,7 @@
 /** Asks the user's agent which nodes are warm, without starting an agent. */
 import { connect } from 'node:net';
 import { resolve as resolvePath } from 'node:path';
+import { AGENT_SOCKET_NAME } from '../core/names.ts';
 import { PROTOCOL_VERSION } from '../core/wire/frame.ts';
 import { createFrameSplitter, encodeFrame } from '../core/wire/frame-codec.ts';
 import { privatePaths, findPrivateDirectory } from '../system/private-directory.ts';
@@ -42,7 +43,5 @@ function findAgentSocket(): string | undefined {
   const hasRuntimeDirectory =
     XDG_RUNTIME_DIR.startsWith('/') && findPrivateDirectory(XDG_RUNTIME_DIR);
   const directory = hasRuntimeDirectory ? privatePaths.runtime() : privatePaths.temporary();
-  return findPrivateDirectory(directory)
-    ? `${directory}/agent-${PROTOCOL_VERSION}.sock`
-    : undefined;
+  return findPrivateDirectory(directory) ? `${directory}/${AGENT_SOCKET_NAME}` : undefined;
 }

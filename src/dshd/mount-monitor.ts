@@ -5,6 +5,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { statSync } from 'node:fs';
+import { NODE_DIRECTORIES_FILE } from '../core/names.ts';
 import { type MountSupport, mountSupports } from '../core/wire/load-report.ts';
 import { findNativeProgram } from '../system/native-programs.ts';
 import { readText } from '../system/read-files.ts';
@@ -65,7 +66,7 @@ export function probeMountSupport(): Promise<MountSupport> {
 
 async function runProbes(): Promise<MountSupport> {
   // This line makes --node-system the default, with which shared directories need no mount.
-  if (/^\/$/m.test(readText('/etc/dsh/directories') ?? '')) return 'unknown';
+  if (/^\/$/m.test(readText(NODE_DIRECTORIES_FILE) ?? '')) return 'unknown';
   if (await canMountFor(NOBODY_UID)) return 'yes';
   const uid = process.getuid!();
   if (uid === 0) return (await canMountFor(0)) ? 'root-only' : 'no';

@@ -6,6 +6,7 @@
  */
 import { createServer, type Server, type Socket } from 'node:net';
 import { once } from 'node:events';
+import { PORT_OPTION_VARIABLE } from '../system/daemonize.ts';
 import { bindError } from './log.ts';
 
 const CONNECTIONS_MAX = 4096;
@@ -70,7 +71,11 @@ export async function listenOn(
   try {
     await once(server, 'listening');
   } catch (error) {
-    throw bindError(`TCP port ${port} of ${host}`, optionName, error);
+    throw bindError(
+      `TCP port ${port} of ${host}`,
+      process.env[PORT_OPTION_VARIABLE] ?? optionName,
+      error,
+    );
   }
   // Accepting fails if file descriptors run out; a later client may succeed.
   server.on('error', () => {});

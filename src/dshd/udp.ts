@@ -4,6 +4,7 @@
 import { createSocket, type RemoteInfo, type Socket, type SocketOptions } from 'node:dgram';
 import { once } from 'node:events';
 import { isIPv6 } from 'node:net';
+import { PORT_OPTION_VARIABLE } from '../system/daemonize.ts';
 import { readU32 } from '../core/wire/bytes.ts';
 import { packetOffsets } from '../core/wire/packet.ts';
 import { bindError } from './log.ts';
@@ -147,7 +148,11 @@ async function bind(listen: string | undefined, port: number): Promise<Socket> {
   }
   const portDescription =
     listen === undefined ? `UDP port ${port}` : `UDP port ${port} of ${listen}`;
-  throw bindError(portDescription, '--udp-port or --listen', failure);
+  throw bindError(
+    portDescription,
+    process.env[PORT_OPTION_VARIABLE] ?? '--udp-port or --listen',
+    failure,
+  );
 }
 
 /** Converts an IPv4-mapped IPv6 address to plain IPv4. Other addresses are returned unchanged. */

@@ -8,6 +8,7 @@ import { appendFileSync, existsSync, rmSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { resolve } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
+import { JOB_SERVICE_NAME } from '../core/names.ts';
 import { planSchedule } from '../core/detached/schedule.ts';
 import { parseDurationMs } from '../core/text/quantity.ts';
 import { JOB_FRAME_SOCKET } from '../core/wire/job-frames.ts';
@@ -132,7 +133,7 @@ process.on('uncaughtException', ({ message, stack }) => {
 // Nobody reads stderr after the start.
 process.removeAllListeners('warning');
 // When dsh kills a command's descendants, it spares the process with this name.
-catchError(() => appendFileSync('/proc/self/comm', 'dsh-job-service'));
+catchError(() => appendFileSync('/proc/self/comm', JOB_SERVICE_NAME));
 keepHeapSmall();
 // By default, a long queue may be followed by three times as much garbage.
 setFlagsFromString('--heap-growing-percent=50');

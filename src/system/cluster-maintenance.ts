@@ -2,6 +2,7 @@
  * Does what a daemon cannot do without ssh credentials, for as long as a client is connected to it:
  * keeps its tunnels open, and repairs its peers.
  */
+import { DAEMON_SOCKET_NAME } from '../core/names.ts';
 import type { DaemonLink } from './control-client.ts';
 import { openTunnels } from './open-tunnels.ts';
 import { findRepairableCluster, repairNodes } from './repairs.ts';
@@ -53,7 +54,7 @@ export function createClusterMaintenance(baseEnvironment: NodeJS.ProcessEnv): Cl
     const state = {
       latestRequest,
       latestRequestMs: 0,
-      isRepairable: link.path === `${runtime}/dshd.sock`,
+      isRepairable: link.path === `${runtime}/${DAEMON_SOCKET_NAME}`,
     };
     const timer = setInterval(() => void check(link, state), POLL_INTERVAL_MS).unref();
     links.set(link, state);

@@ -1,6 +1,7 @@
 /** The client of the daemon's control socket. `core/wire/control.ts` defines the protocol. */
 import { connect, type Socket } from 'node:net';
 import { dirname } from 'node:path';
+import { DAEMON_SOCKET_NAME, SYSTEM_SOCKET } from '../core/names.ts';
 import { completeReport } from '../core/jobs/job-state.ts';
 import { formatDuration } from '../core/text/quantity.ts';
 import type { DaemonInfo, Counters, JobReport } from '../core/wire/control-report.ts';
@@ -96,16 +97,13 @@ export interface DaemonLink {
   close(): void;
 }
 
-/** The control socket of the system-wide daemon. */
-export const SYSTEM_SOCKET = '/run/dsh/dshd.sock';
-
 /**
  * Returns the candidate paths of the control socket, in order of precedence. The user's own daemon
  * (in a single-user cluster) precedes the system-wide one, and DSH_SOCKET overrides both.
  */
 export function daemonSocketPaths(environment: NodeJS.ProcessEnv): string[] {
   if (environment['DSH_SOCKET']) return [environment['DSH_SOCKET']];
-  return [`${privatePaths.temporary()}/dshd.sock`, SYSTEM_SOCKET];
+  return [`${privatePaths.temporary()}/${DAEMON_SOCKET_NAME}`, SYSTEM_SOCKET];
 }
 
 /**

@@ -13,6 +13,8 @@ import { stdioWithoutInheritedDescriptors } from './inherited-descriptors.ts';
 
 /** The environment variable that tells the child on which file descriptor to report readiness. */
 const REPORT_FD_VARIABLE = 'DSHD_REPORT_FD';
+/** Tells the child with which option its user chooses ports, if that is not one of dshd's. */
+export const PORT_OPTION_VARIABLE = 'DSHD_PORT_OPTION';
 const REPORT_FD = 3;
 const READY = 'ready';
 
@@ -24,11 +26,16 @@ type StartResult =
 export async function startInBackground(
   program: string,
   args: readonly string[],
+  portOption?: string,
 ): Promise<StartResult> {
   const devNull = openSync('/dev/null', 'r');
   const child = spawn(program, args, {
     detached: true,
-    env: { ...process.env, [REPORT_FD_VARIABLE]: String(REPORT_FD) },
+    env: {
+      ...process.env,
+      [REPORT_FD_VARIABLE]: String(REPORT_FD),
+      [PORT_OPTION_VARIABLE]: portOption,
+    },
     stdio: [
       'ignore',
       'ignore',

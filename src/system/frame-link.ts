@@ -22,10 +22,8 @@ export interface FrameLink {
 interface FrameLinkHandlers {
   /** Called for each received frame. */
   onFrame(job: number, frame: Frame): void;
-  /**
-   * Called once, when the connection closes or the peer violates the protocol. `reason` says which.
-   */
-  onClose(reason: string): void;
+  /** Called once, when the connection closes or the peer violates the protocol. */
+  onClose(protocolError?: string): void;
 }
 
 /** Queued frames are concatenated into one buffer if their total size is below this. */
@@ -57,16 +55,16 @@ export function createFrameLink(
     output.uncork();
   }
 
-  function close(reason: string): void {
+  function close(protocolError?: string): void {
     if (isClosed) return;
     isClosed = true;
     input.destroy();
     output.destroy();
-    handlers.onClose(reason);
+    handlers.onClose(protocolError);
   }
 
   function onEnd(): void {
-    close('closed by the peer');
+    close();
   }
 
   input.on('data', (chunk: Buffer) => {
@@ -78,10 +76,10 @@ export function createFrameLink(
   });
   input.on('end', onEnd);
   input.on('close', onEnd);
-  input.on('error', (error) => close(error.message));
-  output.on('error', (error) => {
+  input.on('error', onEnd);
+  output.on('error', () => {
     // With separate pipes, read on until EOF, because the peer may have sent more data.
-    if ((output as unknown) === input) close(error.message);
+    if ((output as unknown) === input) close();
     else isWriteClosed = true;
   });
 
@@ -99,6 +97,6 @@ export function createFrameLink(
       flush();
       output.end();
     },
-    destroy: () => close('closed locally'),
+    destroy: onEnd,
   };
 }

@@ -14,6 +14,7 @@ import { existsSync, statSync } from 'node:fs';
 import { homedir, hostname } from 'node:os';
 import { dirname } from 'node:path';
 import * as v from 'valibot';
+import { DAEMON_SOCKET_NAME } from '../core/names.ts';
 import { orUndefined } from '../core/result.ts';
 import { type Infer, unsigned } from '../core/schema.ts';
 import { findPrivateDirectory, HOME_CONFIG_DIRECTORY, privatePaths } from './private-directory.ts';
@@ -59,7 +60,7 @@ const startSchema = v.object({ clusterId: clusterIdSchema, port: unsigned, bootI
 /** Returns the membership of the cluster that `dsh` uses: the default, or that of DSH_SOCKET. */
 export function findMembership({ DSH_SOCKET }: NodeJS.ProcessEnv): Membership | undefined {
   return listMemberships().find(({ runtime, isDefault }) =>
-    DSH_SOCKET ? DSH_SOCKET === `${runtime}/dshd.sock` : isDefault,
+    DSH_SOCKET ? DSH_SOCKET === `${runtime}/${DAEMON_SOCKET_NAME}` : isDefault,
   );
 }
 

@@ -5,13 +5,14 @@
  */
 import { spawn } from 'node:child_process';
 import { connect } from 'node:net';
+import { SYSTEM_SOCKET } from '../core/names.ts';
 import {
   decodeTunnelLine,
   encodeTunnelLine,
   TUNNEL_LINE_BYTES_MAX,
   TUNNEL_SUFFIX,
 } from '../core/wire/tunnel.ts';
-import { SYSTEM_SOCKET } from './control-client.ts';
+import {} from './control-client.ts';
 import { createLineSplitter } from './line-splitter.ts';
 import { dshexecCommand, remoteArgv } from './remote-shell.ts';
 import { listLoginMethods } from './ssh-config.ts';

@@ -7,6 +7,7 @@
  */
 import { chmodSync, existsSync, lstatSync, mkdirSync, type Stats } from 'node:fs';
 import { homedir, hostname } from 'node:os';
+import { NODE_ROOT } from '../core/names.ts';
 import { orUndefined } from '../core/result.ts';
 
 const uid = process.getuid!();
@@ -77,7 +78,7 @@ function readStats(path: string): Stats | undefined {
  * `privatePaths.persistent` is the caller's directory, which the export policy protects.
  */
 export function isInRemoteCommand(): boolean {
-  return existsSync('/.dsh/node');
+  return existsSync(NODE_ROOT);
 }
 
 /** Returns whether `path` is, or is below, any user's `privatePaths.persistent` directory. */

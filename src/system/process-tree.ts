@@ -2,6 +2,7 @@
  * Finds and signals a process and all its descendants, including those in other process groups and
  * sessions.
  */
+import { JOB_SERVICE_NAME } from '../core/names.ts';
 import { findNamedNumber } from '../core/proc/proc-files.ts';
 import { orUndefined } from '../core/result.ts';
 import { listNumericNames, readText } from './read-files.ts';
@@ -21,7 +22,7 @@ export function listProcessTree(pid: number): ProcessIdentity[] {
   // Unlike `stat`, the `status` of an unrelated process never blocks on a hung filesystem.
   const parents = listNumericNames('/proc').map((each) => {
     const status = readText(`/proc/${each}/status`) ?? '';
-    const isService = status.startsWith('Name:\tdsh-job-service');
+    const isService = status.startsWith(`Name:\t${JOB_SERVICE_NAME}`);
     return [Number(each), isService ? undefined : findNamedNumber(status, 'PPid:')] as const;
   });
   const tree = new Set([pid]);

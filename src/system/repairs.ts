@@ -6,6 +6,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { DAEMON_SOCKET_NAME } from '../core/names.ts';
 import {
   isRepairDue,
   type RepairAttempt,
@@ -42,7 +43,7 @@ export async function connectOrStartDaemon(
   const membership = link?.path === paths[0] ? undefined : findRepairableCluster(environment);
   if (
     !membership ||
-    link?.path === `${membership.runtime}/dshd.sock` ||
+    link?.path === `${membership.runtime}/${DAEMON_SOCKET_NAME}` ||
     !mayRestartDaemon(membership)
   )
     return link;

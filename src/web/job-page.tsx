@@ -39,15 +39,13 @@ export function JobPage({ jobs, name }: Model & { name: string }) {
 
 function Placement({ id, job, state }: JobReport) {
   const response = useApi('explain', `/${job}`, state);
-  // Explanations name the placement's number, which is not the job's ID.
-  const withId = (text = '') => text.replace(/\bjob f?\d+/, `job ${id}`);
-  if ('error' in response) return <p class="muted">{withId(response.error)}</p>;
+  if ('error' in response) return <p class="muted">{response.error}</p>;
   const { shortlist, node: chosen } = response.decision;
-  const [verdict, ...details] = summarizeDecision(response.decision);
+  const [verdict, ...details] = summarizeDecision(response.decision, id);
   const maxCost = Math.max(...shortlist.map(({ cost }) => cost ?? 0), Number.MIN_VALUE);
   return (
     <Section name="placement" title="Placement">
-      <p class="verdict">{withId(verdict)}</p>
+      <p class="verdict">{verdict}</p>
       <Table
         caption="Candidate nodes, best first"
         columns={columns}

@@ -1,6 +1,6 @@
 /** Generates the C headers with the definitions that the native programs share with TypeScript. */
 import type { CommandSpec, OptionSpec } from '../../src/cli/command-spec.ts';
-import { formatHeaderFile, quote } from './c-syntax.ts';
+import { formatHeaderFile, formatList, quote } from './c-syntax.ts';
 import { renderHelp } from './help-text.ts';
 
 /** Returns the contents of `native/client/options/option-table.generated.h`. */
@@ -33,15 +33,6 @@ export function formatHelpHeader(dshexec: CommandSpec): string {
   return formatHeaderFile('DSH_HELP_H', formatHelpMacro(dshexec));
 }
 
-/** Returns the contents of `native/common/session-variables.generated.h`. */
-export function formatSessionVariables(names: readonly string[]): string {
-  const rows = [...names.map(quote), 'NULL'].map((row) => `\t${row},\n`).join('');
-  return formatHeaderFile(
-    'DSH_SESSION_VARIABLES_H',
-    `#include <stddef.h>\n\nstatic char *const session_variables[] = {\n${rows}};`,
-  );
-}
-
 function formatOptionRow(option: OptionSpec): string {
   const { short, long, value } = option;
   const fields = [
@@ -56,10 +47,6 @@ function formatOptionRow(option: OptionSpec): string {
 
 function optionEnumName({ long }: OptionSpec): string {
   return `OPTION_${long.slice(2).replaceAll('-', '_').toUpperCase()}`;
-}
-
-function formatList(items: readonly string[]): string {
-  return `{${[...items.map(quote), 'NULL'].join(', ')}}`;
 }
 
 function formatHelpMacro(command: CommandSpec): string {

@@ -76,6 +76,18 @@ function layOut(members: RecordLayout['members']): {
   return { integers, totalBytes };
 }
 
+/** Returns a macro for each string. */
+export function formatStrings(values: Readonly<Record<string, string>>, prefix = ''): string {
+  return Object.entries(values)
+    .map(([key, value]) => `#define ${prefix}${toConstantCase(key)} ${quote(value)}`)
+    .join('\n');
+}
+
+/** Returns the initializer of a NULL-terminated array of strings. */
+export function formatList(items: readonly string[]): string {
+  return `{${[...items.map(quote), 'NULL'].join(', ')}}`;
+}
+
 /** Returns an inline function on one line. */
 export function formatInline(signature: string, ...statements: readonly string[]): string {
   return `static inline ${signature} { ${statements.join(' ')} }`;
@@ -91,7 +103,7 @@ export function toConstantCase(name: string): string {
   return toSnakeCase(name).toUpperCase();
 }
 
-/** Returns a C string literal. JSON's escapes for ASCII text are also valid in C. */
+/** Returns a C string literal. JSON's escapes for ASCII text are also valid in C, except for that of NUL. */
 export function quote(text: string): string {
-  return JSON.stringify(text);
+  return JSON.stringify(text).replaceAll('\\u0000', '\\000');
 }

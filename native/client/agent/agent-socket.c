@@ -11,6 +11,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "constants.generated.h"
 #include "credentials.h"
 #include "descriptors.h"
 #include "frame.h"
@@ -54,7 +55,7 @@ bool find_agent_socket(char path[SOCKET_PATH_BYTES], struct outcome *outcome)
 		return false;
 	}
 	close(descriptor);
-	snprintf(full_path, sizeof full_path, "%s/agent-%d.sock", runtime_directory.path, PROTOCOL_VERSION);
+	snprintf(full_path, sizeof full_path, "%s/" AGENT_SOCKET_NAME, runtime_directory.path);
 	return copy_socket_path(path, full_path, outcome);
 }
 

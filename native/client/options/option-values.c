@@ -8,10 +8,9 @@
 #include <string.h>
 #include <strings.h>
 
+#include "constants.generated.h"
 #include "diagnostic.h"
 
-/* The longest duration, in ms, that fits a 32-bit timer. */
-static const uint64_t duration_ms_max = 0x7fffffff;
 /* The largest size in bytes, which is the largest integer that JavaScript represents exactly. */
 static const uint64_t size_max = 0x1fffffffffffff;
 
@@ -85,15 +84,13 @@ uint64_t parse_size(const char *name, const char *text)
 	bool is_size =
 		rest != NULL && (*rest == '\0' || strcasecmp(rest, "B") == 0 || strcasecmp(rest, "iB") == 0);
 	/* No program needs less than 1 MiB, so a value such as `50` must be missing its unit. */
-	if (!is_size || (bytes > 0 && bytes < 1 << 20))
+	if (!is_size || (bytes > 0 && bytes < SIZE_BYTES_MIN))
 		usage_error("%s %s: expected a size of at least 1M, such as 512M or 1.5G", name, text);
 	return bytes;
 }
 
 uint64_t parse_millicpus(const char *name, const char *text)
 {
-	/* Mirrors src/core/wire/constraints.ts. */
-	enum { CPUS_MAX = 4096 };
 	char *rest;
 	double cpus = strtod(text, &rest);
 	bool is_decimal = rest != text && *rest == '\0' && text[strspn(text, "0123456789.")] == '\0';
@@ -111,7 +108,7 @@ static bool try_parse_duration(const char *text, uint64_t *ms)
 	do {
 		uint64_t part;
 		bool is_first = rest == text;
-		rest = parse_quantity(rest, units, duration_ms_max, &part);
+		rest = parse_quantity(rest, units, DURATION_MS_MAX, &part);
 		/*
 		 * Only a lone number may omit its unit, because in `1h30` the 30 could be minutes or seconds.
 		 */
@@ -119,7 +116,7 @@ static bool try_parse_duration(const char *text, uint64_t *ms)
 			return false;
 		*ms += part;
 	} while (*rest != '\0');
-	return *ms <= duration_ms_max;
+	return *ms <= DURATION_MS_MAX;
 }
 
 uint64_t parse_duration(const char *name, const char *text)

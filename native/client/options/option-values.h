@@ -8,6 +8,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "constants.generated.h"
+
 /*
  * Prints a one-line message and exits with EXIT_NOT_STARTED. The message should say what was expected or what
  * to do.
@@ -20,8 +22,6 @@ _Noreturn void print_version(const char *program);
 uint64_t parse_count(const char *name, const char *text, uint64_t minimum, uint64_t maximum);
 /* Parses a size such as 512M or 1.5G, and returns it in bytes. The size must be 0 or at least 1 MiB. */
 uint64_t parse_size(const char *name, const char *text);
-/* The unit of CPU requests. */
-enum { MILLICPUS_PER_CPU = 1000 };
 /* Parses a number of CPUs such as 4, 0.25 or 0, and returns it in thousandths. */
 uint64_t parse_millicpus(const char *name, const char *text);
 /* Parses a duration such as 1.5 (seconds), 2m or 1h30m, and returns milliseconds. */

@@ -23,8 +23,6 @@ enum {
 	 */
 	WAIT_MS_MIN = 500,
 	COUNT_MAX = 999999,
-	/* The most GPUs that dsh supports on one node (src/core/wire/gpu-list.ts). */
-	GPUS_MAX = 16,
 };
 
 static struct options parsed = {.coherence_timeout_ms = DEFAULT_COHERENCE_TIMEOUT_MS};

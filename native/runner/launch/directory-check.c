@@ -12,6 +12,8 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include "constants.generated.h"
+
 static bool print_file_contents(const char *path)
 {
 	char bytes[65536];
@@ -40,7 +42,7 @@ static bool print_node_info(void)
 	 * Each line of /etc/dsh/directories names a node-local path, such as a scratch directory. Most nodes do
 	 * not have that file.
 	 */
-	if (print_file_contents("/etc/dsh/directories"))
+	if (print_file_contents(NODE_DIRECTORIES_FILE))
 		puts("");
 	return has_boot_id && print_file_contents("/proc/self/mountinfo");
 }

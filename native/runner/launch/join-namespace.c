@@ -15,12 +15,13 @@
 #include <unistd.h>
 
 #include "command-registry.h"
+#include "constants.generated.h"
 #include "environment.h"
 #include "memory.h"
 #include "syscall-filter.h"
 
 /* The paths at which this node's own root directory and its GPU drivers appear inside the mount namespace. */
-static const char node_root[] = "/.dsh/node";
+static const char node_root[] = NODE_ROOT;
 static const char gpu_driver_directory[] = "/.dsh/gpu";
 
 /* Returns true if `pid` still belongs to dsh-files. The kernel may have given the PID to another process. */

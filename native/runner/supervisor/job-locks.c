@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "constants.generated.h"
 #include "node-locks.h"
 #include "resource-locks.h"
 
@@ -33,7 +34,7 @@ static bool lock_gpu(const char *gpu)
 	if (sscanf(gpu, "%64[^/]/%7u/%7u", id, &share_mib, &total_mib) != 3 || share_mib > total_mib ||
 	    total_mib > LOCK_RANGE_BYTES)
 		return false;
-	snprintf(name, sizeof name, "dsh-gpu/%s/%u", id, share_mib);
+	snprintf(name, sizeof name, GPU_LOCK_PREFIX "%s/%u", id, share_mib);
 	int file = open_lock_file();
 	off_t wanted = share_mib > 0 ? share_mib : LOCK_RANGE_BYTES;
 	return pass_to_command(file) &&

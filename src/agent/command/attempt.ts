@@ -107,11 +107,10 @@ function watchFiles(
   emit: (event: CommandEvent) => void,
 ): readonly string[] {
   const hints: string[] = [];
-  files.subscribe?.(({ kind, message }) => {
+  files.subscribe?.(({ kind, message, unreadablePath }) => {
     if (kind === 'failure') emit({ type: 'file-failed' });
     // ssh tries to read its keys even if ssh-agent has them.
-    const isProbe =
-      request.environment['SSH_AUTH_SOCK'] && /may not read [^;]*\/\.ssh\//.test(message);
+    const isProbe = request.environment['SSH_AUTH_SOCK'] && unreadablePath?.includes('/.ssh/');
     if (isProbe) hints.push(message);
     else if (kind === 'advice') notifier.notifyOncePerBuild(message);
     else reply({ type: kind === 'failure' ? 'error' : 'notice', message });

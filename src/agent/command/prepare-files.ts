@@ -2,6 +2,7 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { machine } from 'node:os';
 import { isInRunOrDevShm } from '../../core/locality/paths.ts';
+import { ForwardingError } from '../../core/wire/forwarding-error.ts';
 import { readUser } from '../../system/user.ts';
 import type { Invocation } from './invocation.ts';
 import type { CommandFiles } from '../filesystem/command-files.ts';
@@ -126,7 +127,9 @@ function explainFailure(
     ? ''
     : '; the node shares your directories, so --node-system would work';
   // The hint precedes the node's own advice, which ends with a command to copy.
-  return error.message.replace(/(?=; )|$/, hint);
+  return error instanceof ForwardingError && error.fix
+    ? `${error.problem}${hint}; ${error.fix}`
+    : error.message + hint;
 }
 
 function chooseMountOptions(request: JobRequest, sharing: FilesystemSharing): MountOptions {

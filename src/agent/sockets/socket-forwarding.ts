@@ -7,7 +7,7 @@ import type { Socket } from 'node:net';
 import { constants } from 'node:os';
 import type { Frame } from '../../core/wire/frame.ts';
 import { endpointFlags, type SocketRequest } from '../../core/wire/sockets.ts';
-import type { BoundSocket } from '../filesystem/session/file-server-process.ts';
+import type { BoundSocket } from './bound-socket.ts';
 import { connectLocally } from './connect.ts';
 import { type Connection, relayConnection } from './connection.ts';
 import { drainConnection } from './drain.ts';
@@ -81,7 +81,7 @@ export async function startSocketForwarding(
       for (const [, connection] of listConnections(state, commandId)) connection.reset();
     },
     addBoundSocket: (socket) =>
-      state.commands.size > 0 ? state.unixListeners.add(socket) : socket.handle.close(),
+      state.commands.size > 0 ? state.unixListeners.add(socket) : socket.close(),
   };
 }
 

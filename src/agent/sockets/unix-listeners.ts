@@ -3,13 +3,13 @@
  * server instead of taking its socket for stale. The file server has already bound those sockets
  * (`native/fs/server/runtime/bound-sockets.h`), so the export policy has decided where they may be.
  */
-import { once } from 'node:events';
 import { stat } from 'node:fs/promises';
 import { createServer, type Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
+import { BOUND_SOCKETS_MAX } from '../../core/wire/file-server.ts';
 import type { SocketRequest } from '../../core/wire/sockets.ts';
 import { probeSocket } from '../../system/socket-probe.ts';
-import type { BoundSocket } from '../filesystem/session/file-server-process.ts';
+import type { BoundSocket } from './bound-socket.ts';
 import { createSystemError, type RequestContext, socketOptions } from './request-context.ts';
 
 /** The Unix sockets of one remote mount namespace. */
@@ -22,27 +22,28 @@ export interface UnixListeners {
   release(commandId?: number): void;
 }
 
-/** Datagram sockets never listen, and nothing reports that they have closed. */
-const UNUSED_SOCKETS_MAX = 256;
+/** More turns of the event loop than it takes to read what the file server has written. */
+const EVENT_TURNS_MAX = 256;
 
 /** Creates an empty set of listeners. */
 export function createUnixListeners(): UnixListeners {
   const unused = new Map<string, BoundSocket>();
 
-  function close({ fileId, handle }: BoundSocket): void {
-    unused.delete(fileId);
-    handle.close();
+  function close(socket: BoundSocket): void {
+    unused.delete(socket.fileId);
+    socket.close();
   }
 
   return {
     add(socket) {
       unused.set(socket.fileId, socket);
-      if (unused.size > UNUSED_SOCKETS_MAX) close(unused.values().next().value!);
+      // Datagram sockets never listen, and nothing reports that they have closed.
+      if (unused.size > BOUND_SOCKETS_MAX) close(unused.values().next().value!);
     },
     async listen({ path, inode }, context) {
       const { dev, ino } = await stat(path, { bigint: true });
-      // The socket was sent before this request, but the event loop reads one socket per turn.
-      for (let turn = 0; turn < UNUSED_SOCKETS_MAX && !unused.has(`${dev}:${ino}`); turn += 1)
+      // The socket was announced before this request, but on another connection.
+      for (let turn = 0; turn < EVENT_TURNS_MAX && !unused.has(`${dev}:${ino}`); turn += 1)
         await setImmediate();
       const socket = unused.get(`${dev}:${ino}`);
       if (socket && unused.delete(socket.fileId)) return listenOn(socket, context);
@@ -59,10 +60,13 @@ export function createUnixListeners(): UnixListeners {
   };
 }
 
-async function listenOn({ handle }: BoundSocket, context: RequestContext): Promise<void> {
+async function listenOn(bound: BoundSocket, context: RequestContext): Promise<void> {
   const options = { ...socketOptions, pauseOnConnect: true };
   const server = createServer(options, (socket) => void acceptIfOwner(socket, context));
-  await once(server.on('error', () => {}).listen(handle), 'listening');
+  await bound.moveTo(
+    server.on('error', () => {}),
+    context.signal,
+  );
   if (context.signal.aborted) server.close();
   else context.signal.addEventListener('abort', () => server.close());
 }

@@ -1,4 +1,5 @@
 /** A channel: the stream of frames between the agent and one runner, which multiplexes many jobs. */
+import { IncompatibleRunnerError } from './login.ts';
 import { formatDuration } from '../../core/text/quantity.ts';
 import {
   DATA_BYTES_MAX,
@@ -57,8 +58,6 @@ export interface RemoteJob {
 /** More than a login takes, even through a jump host. */
 const LOGIN_ROUND_TRIPS = 30;
 
-const versionSkewPattern = /^dshexec: expected --serve|^its dshexec uses protocol version/;
-
 /**
  * Opens a channel, and installs the runner on the host if it has no compatible one. Rejects with the
  * reason why the host is unreachable.
@@ -69,7 +68,7 @@ export function openChannel(
   idleLeaseMs: number,
 ): Promise<Channel> {
   return connect(target, context, idleLeaseMs).catch((error: Error) => {
-    if (!versionSkewPattern.test(error.message) || target.environment['DSH_EXEC']) throw error;
+    if (!(error instanceof IncompatibleRunnerError) || target.environment['DSH_EXEC']) throw error;
     return connect({ ...target, hasIncompatibleDsh: true }, context, idleLeaseMs);
   });
 }
@@ -102,6 +101,7 @@ async function connect(
       `its dshexec uses protocol version ${result}, but the local dsh uses ${PROTOCOL_VERSION}; ` +
         'install the same dsh version on both nodes',
     );
+    throw new IncompatibleRunnerError(await channel.closed);
   }
   throw new Error(await channel.closed);
 }
@@ -135,7 +135,7 @@ function createChannel(
   const link = createFrameLink(transport.socket, transport.socket, {
     onFrame,
     // Unless the runner has violated the protocol, the transport knows the reason best.
-    onClose: (reason) => close(reason.startsWith('protocol error') ? reason : undefined),
+    onClose: close,
   });
   link.send(0, { type: 'hello', version: PROTOCOL_VERSION, capabilities: 0 });
   const connection = monitorConnection(transport, (frame) => link.send(0, frame), idleLeaseMs);

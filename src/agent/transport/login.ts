@@ -1,5 +1,6 @@
 /** One ssh login that carries a transport, or tries to. */
 import type { Duplex } from 'node:stream';
+import { TRANSPORT_PREAMBLE, TRANSPORT_SOCKET_PREFIX } from '../../core/names.ts';
 import { exitStatuses } from '../../core/outcome.ts';
 import { formatDuration } from '../../core/text/quantity.ts';
 import {
@@ -49,7 +50,12 @@ export interface LoginExit {
   readonly hasTimedOut?: boolean;
   /** Whether ssh has exited with status 0, as it does when either end closes the transport. */
   readonly isClean?: boolean;
+  /** Whether dshexec has refused to start the transport, as one of another version may. */
+  readonly mayBeIncompatible?: boolean;
 }
+
+/** The failure to use a host's dshexec, which installing this version of dsh may fix. */
+export class IncompatibleRunnerError extends Error {}
 
 /** What a login does with the remote end (`native/transport/main.c`). */
 export type LoginAction = 'start' | 'resume' | 'stop';
@@ -63,8 +69,6 @@ export interface LoginOptions {
   readonly mayPrompt?: boolean;
 }
 
-/** Separates the login shell's output from the first packet (`native/transport/packet.h`). */
-const PREAMBLE = '\0dsh-transport-1\n';
 /** How much output may precede the preamble. */
 const NOISE_BYTES_MAX = 65_536;
 const rejectionPattern =
@@ -125,8 +129,9 @@ export async function startLogin(
     const output = getLastErrorLine().replace(/^dsh-transport: /, '') || lastLineOf(noise);
     const kind = classifyExit(child.exitCode, output);
     const isClean = child.exitCode === 0;
+    const mayBeIncompatible = child.exitCode === exitStatuses.notStarted;
     if (killReason === undefined)
-      return { kind, reason: output || `${argv[0]} ${description}`, isClean };
+      return { kind, reason: output || `${argv[0]} ${description}`, isClean, mayBeIncompatible };
     return { kind, reason: output ? `${killReason} (${output})` : killReason, hasTimedOut };
   });
   const responded = new Promise<boolean>((resolve) => {
@@ -134,7 +139,7 @@ export async function startLogin(
     shell.on('error', () => {});
     shell.on('data', (chunk: Buffer) => {
       noise = Buffer.concat([noise, chunk]);
-      if (noise.includes(PREAMBLE)) {
+      if (noise.includes(TRANSPORT_PREAMBLE)) {
         noise = Buffer.alloc(0);
         isInstalling = false;
         clearTimeout(timer);
@@ -173,7 +178,7 @@ function buildCommand(
  * (`native/transport/control-socket.c`) shows whether the commands are still running.
  */
 function exitWithoutDshexec(id: string): string {
-  const isRunning = `grep -qs @dsh-transport/r${id.slice(0, id.length / 2)} /proc/net/unix`;
+  const isRunning = `grep -qs @${TRANSPORT_SOCKET_PREFIX}r${id.slice(0, id.length / 2)} /proc/net/unix`;
   const complain = 'echo dshexec is not installed on that node >&2';
   return `${complain}; ${isRunning} && exit ${exitStatuses.notExecutable}; exit ${exitStatuses.notFound}`;
 }

@@ -4,6 +4,7 @@
  */
 import { once } from 'node:events';
 import type { Duplex } from 'node:stream';
+import { IncompatibleRunnerError } from './login.ts';
 import { explainSshError } from '../../core/text/ssh-errors.ts';
 import { findNativeProgram } from '../../system/native-programs.ts';
 import { randomName } from '../../system/random-name.ts';
@@ -72,7 +73,8 @@ export async function startTransport(
   const failure = await logins.logIn('start', true);
   if (failure) {
     stop(appendFix(target.destination, failure.reason));
-    throw new Error(await exited);
+    const reason = await exited;
+    throw failure.mayBeIncompatible ? new IncompatibleRunnerError(reason) : new Error(reason);
   }
   closeRecord = records.add(id, target);
   void exited.then((reason) => log.info(`${target.destination}: connection closed: ${reason}`));

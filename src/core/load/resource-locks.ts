@@ -10,6 +10,7 @@
  * @see docs/internals/decisions/0035-resource-locks.md
  */
 import * as v from 'valibot';
+import { RESOURCE_LOCK_PREFIX } from '../names.ts';
 import { MEBIBYTE } from '../gpus.ts';
 import { type Infer, nonNegative, unsigned } from '../schema.ts';
 import { toMillicpus } from '../wire/constraints.ts';
@@ -65,8 +66,10 @@ export function formatResourceLock(
 export const LOCKS_MAX = 4096;
 
 /** `@dsh-job/POOL/ID/CPUS/MIB/UID/PID/SINCE`, where SINCE is in seconds since boot. */
-const lockPattern =
-  / @dsh-job\/([\w.-]{1,32})\/(\d{1,10})\/(\d{1,4}(?:\.\d{1,3})?)\/(\d{1,9})\/(\d{1,10})\/\d{1,7}\/(\d{1,10})$/gm;
+const lockPattern = new RegExp(
+  String.raw` @${RESOURCE_LOCK_PREFIX}([\w.-]{1,32})/(\d{1,10})/(\d{1,4}(?:\.\d{1,3})?)/(\d{1,9})/(\d{1,10})/\d{1,7}/(\d{1,10})$`,
+  'gm',
+);
 
 /**
  * Parses the resource locks of one pool in /proc/net/unix, where each appears as an abstract socket

@@ -10,6 +10,13 @@ import { shortlistColumns, summarizeDecision } from './explain.ts';
  * Returns the lines that `dsh -vv` and `dshctl jobs JOB` print: a summary, then a table of the
  * shortlisted nodes.
  */
-export function formatDecision(report: DecisionReport, output?: OutputTarget): string[] {
-  return [...summarizeDecision(report), ...formatTable(shortlistColumns, report.shortlist, output)];
+export function formatDecision(
+  report: DecisionReport,
+  output?: OutputTarget,
+  jobId?: string,
+): string[] {
+  return [
+    ...summarizeDecision(report, jobId),
+    ...formatTable(shortlistColumns, report.shortlist, output),
+  ];
 }

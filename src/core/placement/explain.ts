@@ -3,6 +3,7 @@
  * particular node or why it is still pending.
  */
 import prettyMilliseconds from 'pretty-ms';
+import { listPlacements } from '../jobs/job-registry.ts';
 import { computeJobClass } from '../queue/capacity.ts';
 import { listHolders } from '../queue/pending-reasons.ts';
 import { toResourceRequest } from '../queue/resource-request.ts';
@@ -29,10 +30,10 @@ const DECISIONS_MAX = 256;
 const LISTED_NAMES_MAX = 8;
 
 /** Returns the summary lines that precede the table of shortlisted nodes. */
-export function summarizeDecision(report: DecisionReport): string[] {
-  const { job, node, reason, policy, usable, evaluated } = report;
+export function summarizeDecision(report: DecisionReport, jobId = `f${report.job}`): string[] {
+  const { node, reason, policy, usable, evaluated } = report;
   return [
-    `job f${job} placed on ${node}: ${reason}`,
+    `job ${jobId} placed on ${node}: ${reason}`,
     ...describeConstraints(report),
     `${usable} of ${evaluated} nodes usable, compared by policy ${policy}${describeExcluded(report)}`,
   ];
@@ -169,16 +170,18 @@ export function explainJob(
     return { op: 'explained', id, decision: { ...report, secondsAgo } };
   }
   const pending = state.pendingJobs.get(job);
+  const jobId =
+    listPlacements(state.registry, nowMs).find((each) => each.job === job)?.id ?? `f${job}`;
   const reason = pending
-    ? explainPending(context, pending)
-    : `job f${job} is not among the last ${DECISIONS_MAX} jobs that this daemon placed`;
+    ? explainPending(context, pending, jobId)
+    : `job ${jobId} is not among the last ${DECISIONS_MAX} jobs that this daemon placed`;
   return { op: 'refused', id, reason };
 }
 
-function explainPending(context: Context, { job, reason, request }: PendingJob): string {
+function explainPending(context: Context, { reason, request }: PendingJob, jobId: string): string {
   const { nodeIndexes } = computeJobClass(context, request);
   const holders = listHolders(context, nodeIndexes, toResourceRequest(request.constraints));
-  return [`job f${job} is waiting for ${reason}`, ...holders].join('\n');
+  return [`job ${jobId} is waiting for ${reason}`, ...holders].join('\n');
 }
 
 function describeChoiceReason(

@@ -37,7 +37,7 @@ export function describeSkew(skewMs: number): string {
 
 const unitMs = { '': 1000, ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 /** The longest time that a 32-bit timer can wait: 24.8 days. */
-const DURATION_MS_MAX = 2 ** 31 - 1;
+export const DURATION_MS_MAX = 2 ** 31 - 1;
 
 /**
  * Parses a duration into milliseconds: `5`, `1.5`, `2m` or `1h` as for timeout(1), and `500ms` or
@@ -59,7 +59,7 @@ export function parseDurationMs(text: string): number | undefined {
  * The smallest nonzero size that is accepted. No program needs less memory than this, so a smaller
  * size such as `50` means that the user forgot the unit.
  */
-const SIZE_BYTES_MIN = 2 ** 20;
+export const SIZE_BYTES_MIN = 2 ** 20;
 
 /**
  * Parses a size such as `512M`, `1.5G` or `8GiB` into bytes, rounding up. Units are powers of 1024

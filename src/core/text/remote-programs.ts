@@ -5,6 +5,7 @@
  * programs. The search is therefore explicit. It runs in sh, because the login shell may be csh or
  * fish, and is one line without single quotes, backslashes or exclamation marks for the same reason.
  */
+import { DAEMON_SOCKET_NAME } from '../names.ts';
 import { PRIVATE_DIRECTORY_FUNCTION } from './private-directory-shell.ts';
 
 /**
@@ -73,7 +74,7 @@ function selectCluster(clusterId: string | undefined): readonly string[] {
   if (clusterId === undefined) return [];
   const directory = `$private/clusters/${clusterId}`;
   return [
-    `find_private_directory temporary 2>/dev/null && [ -d ${directory} ] && export DSH_SOCKET=${directory}/dshd.sock`,
+    `find_private_directory temporary 2>/dev/null && [ -d ${directory} ] && export DSH_SOCKET=${directory}/${DAEMON_SOCKET_NAME}`,
   ];
 }
 

@@ -2,6 +2,7 @@
  * The checks of `dshctl doctor`. They turn the facts that the probe program (`probe.ts`) has
  * collected on each node into findings with fixes.
  */
+import { ForwardingError } from '../../core/wire/forwarding-error.ts';
 import { describeSkew } from '../../core/text/quantity.ts';
 import type { DaemonInfo } from '../../core/wire/control-report.ts';
 import { encodeVersion } from '../../core/wire/packet.ts';
@@ -236,9 +237,9 @@ function checkFiles(
   const { directoryError, forwardingError, uid } = facts;
   if (isSubmitOnly(facts)) return undefined;
   if (forwardingError !== '') {
-    // The node appends the fix for its system (native/fs/node/namespace/mount-advice.c).
-    const [problem = '', fix = 'see NODE REQUIREMENTS in man dsh'] =
-      forwardingError.split(/; (.*)/);
+    const { problem, fix = 'see NODE REQUIREMENTS in man dsh' } = new ForwardingError(
+      forwardingError,
+    );
     return { problem, fix };
   }
   // ENOENT only means that the node does not share the directory, which is not a problem. A write

@@ -8,6 +8,7 @@ import { writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { hostname } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
+import { NODE_DIRECTORIES_FILE } from '../../core/names.ts';
 import { daemonSocketPaths, isTrustedSocket } from '../../system/control-client.ts';
 import { readText } from '../../system/read-files.ts';
 import { readUser } from '../../system/user.ts';
@@ -136,7 +137,7 @@ function runTool([file, ...rest]: readonly string[]): CommandResult {
  * (programs, libraries and settings), by listing `/` in /etc/dsh/directories.
  */
 function areSystemFilesDeclaredIdentical(): boolean {
-  return runTool(['grep', '-qx', '/', '/etc/dsh/directories']).status === 0;
+  return runTool(['grep', '-qx', '/', NODE_DIRECTORIES_FILE]).status === 0;
 }
 
 /** Returns why the node cannot mount forwarded files, or '' if it can. */

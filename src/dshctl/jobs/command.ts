@@ -122,16 +122,12 @@ export function explainJob(jobId: JobId, { json = false }): Promise<number> {
       const reply = placement ? await daemon!.explain(placement) : undefined;
       const decision = reply?.op === 'explained' ? reply.decision : undefined;
       const screen = detectScreen();
-      const explanation = decision ? formatDecision(decision, screen) : [];
+      const explanation = decision ? formatDecision(decision, screen, id) : [];
       // The daemon has no decision if the job is still pending, or was placed too long ago.
       if (reply?.op === 'refused') explanation.push(reply.reason);
       else if (job.reason && jobs.length === 1) explanation.push(`job ${id}: ${job.reason}`);
       if (json) printJson({ job, decision, ...(job.id !== id && { tasks: jobs }) });
-      else
-        printLines([
-          ...formatTable(finishedColumns, jobs, screen),
-          ...explanation.map((line) => line.replace(/^job f\d+/, `job ${id}`)),
-        ]);
+      else printLines([...formatTable(finishedColumns, jobs, screen), ...explanation]);
       return exitStatuses.success;
     }),
   );

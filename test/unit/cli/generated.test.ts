@@ -4,18 +4,14 @@
  */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { formatConstants, formatControlProtocol } from '../../../tools/generate/c-constants.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { formatFieldDecoder, formatFieldEncoders } from '../../../tools/generate/c-fields.ts';
 import { formatFrames } from '../../../tools/generate/c-frames.ts';
-import {
-  formatHelpHeader,
-  formatOptionTable,
-  formatSessionVariables,
-} from '../../../tools/generate/c-headers.ts';
+import { formatHelpHeader, formatOptionTable } from '../../../tools/generate/c-headers.ts';
 import { updateManual } from '../../../tools/generate/manual.ts';
 import { formatReference } from '../../../tools/generate/reference.ts';
 import { formatCompletion } from '../../../src/cli/completion/script.ts';
-import { sessionVariables } from '../../../src/core/session-variables.ts';
 import { commandFields } from '../../../src/core/wire/command.ts';
 import { jobResponseFields } from '../../../src/core/wire/job-frames.ts';
 import { dsh, dshClassic, dshctl, dshd, dshexec, programs } from './programs.ts';
@@ -23,7 +19,8 @@ import { dsh, dshClassic, dshctl, dshd, dshexec, programs } from './programs.ts'
 const generators: Readonly<Record<string, (current: string) => string>> = {
   'native/client/options/option-table.generated.h': () => formatOptionTable(dsh),
   'native/runner/help.generated.h': () => formatHelpHeader(dshexec),
-  'native/common/session-variables.generated.h': () => formatSessionVariables(sessionVariables),
+  'native/common/constants.generated.h': formatConstants,
+  'native/fs/server/protocol/control.generated.h': formatControlProtocol,
   'native/common/fields.generated.h': formatFieldEncoders,
   'native/common/frames.generated.h': formatFrames,
   'native/runner/command/command.generated.h': () => formatFieldDecoder('command', commandFields),

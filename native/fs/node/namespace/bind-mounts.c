@@ -16,6 +16,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "constants.generated.h"
 #include "memory.h"
 #include "staging.h"
 
@@ -93,7 +94,7 @@ static void set_node_local(const char *path, bool is_node_local)
 
 const char *get_tree_path(const char *tree)
 {
-	return strcmp(tree, "node") == 0 ? "/.dsh/node" : tree;
+	return strcmp(tree, "node") == 0 ? NODE_ROOT : tree;
 }
 
 /*
@@ -158,7 +159,7 @@ int bind_from_tree(const char *tree, const char *path, const char *target)
 	int found = open_in_root(get_tree_path(tree), path);
 	if (found < 0)
 		return errno;
-	snprintf(source, sizeof source, "/.dsh/node/proc/thread-self/fd/%d", found);
+	snprintf(source, sizeof source, NODE_ROOT "/proc/thread-self/fd/%d", found);
 	bool is_bound = is_same_inode(found, target);
 	if (!is_bound) {
 		/* This fails for a file, which has no mount points below it. */

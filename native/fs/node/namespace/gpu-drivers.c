@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "bind-mounts.h"
+#include "constants.generated.h"
 
 static const char link_directory[] = "/.dsh/gpu";
 
@@ -48,7 +49,7 @@ static void link_driver(const char *directory, const char *name)
 {
 	char path[512], proc_fd_path[64], target[512], link[512];
 	snprintf(path, sizeof path, "%s/%s", directory, name);
-	int file = open_in_root("/.dsh/node", path);
+	int file = open_in_root(NODE_ROOT, path);
 	snprintf(proc_fd_path, sizeof proc_fd_path, "/proc/thread-self/fd/%d", file);
 	ssize_t length = file < 0 ? -1 : readlink(proc_fd_path, target, sizeof target - 1);
 	if (file >= 0)
@@ -67,7 +68,7 @@ void link_gpu_drivers(void)
 {
 	char path[512];
 	for (size_t i = 0; i < sizeof search_directories / sizeof search_directories[0]; i += 1) {
-		snprintf(path, sizeof path, "/.dsh/node%s", search_directories[i]);
+		snprintf(path, sizeof path, NODE_ROOT "%s", search_directories[i]);
 		DIR *directory = opendir(path);
 		for (const struct dirent *found; directory != NULL && (found = readdir(directory)) != NULL;)
 			if (is_driver(found->d_name))

@@ -68,7 +68,8 @@ struct mount_obstacle predict_mount_obstacle(struct caller_ids caller)
 
 void report_mount_failure(const char *step, struct mount_obstacle obstacle)
 {
-	/* dshctl doctor splits the line at the first semicolon. The command comes last, so that it is easy to copy. */
-	print_diagnostic("cannot mount the remote filesystem: %s: %s (%s); use dsh --no-mount, or %s", step,
-	                 strerror(errno), obstacle.cause, obstacle.fix);
+	/* See src/core/wire/forwarding-error.ts. The command comes last, so that it is easy to copy. */
+	print_diagnostic("cannot mount the remote filesystem: %s: %s (%s)" FIX_SEPARATOR
+	                 "use dsh --no-mount, or %s",
+	                 step, strerror(errno), obstacle.cause, obstacle.fix);
 }

@@ -25,11 +25,11 @@
 
 #include "bind-mounts.h"
 #include "command-registry.h"
+#include "constants.generated.h"
 #include "descriptors.h"
 #include "gpu-drivers.h"
 #include "private-directory.h"
 #include "staging.h"
-#include "wire/system-directories.h"
 #include "wire/wire.h"
 
 /* Paths that describe the running kernel and its processes, and so always come from the remote node. */

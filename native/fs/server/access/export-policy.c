@@ -10,6 +10,7 @@
 #include "policy-control.h"
 #include "server/cache/invalidation.h"
 #include "server/inodes/file-status.h"
+#include "server/protocol/control.generated.h"
 
 enum { RESTRICTING_KINDS = 1 << RULE_SECRET | 1 << RULE_READ_ONLY | 1 << RULE_PRIVATE };
 
@@ -75,7 +76,7 @@ int check_read(struct filesystem *fs, struct inode *inode)
 	examine(fs, inode, &subject);
 	if (!set_access_hints(fs, inode, &subject) || subject.access.is_allowed)
 		return 0;
-	return refuse(fs->refusal, EACCES, "read", subject.path, strlen(subject.path));
+	return refuse(fs->refusal, EACCES, ACTION_READ, subject.path);
 }
 
 int check_directory_access(struct filesystem *fs, const struct inode *directory, mode_t permission)
@@ -92,7 +93,7 @@ int check_directory_access(struct filesystem *fs, const struct inode *directory,
 
 static int refuse_change(struct refusal *refusal, const char *path)
 {
-	return refuse(refusal, EACCES, "change", path, strlen(path));
+	return refuse(refusal, EACCES, ACTION_CHANGE, path);
 }
 
 int check_write(struct filesystem *fs, const struct inode *inode)
@@ -116,7 +117,7 @@ static bool has_set_id_bit(mode_t mode)
 
 static int refuse_set_id(struct refusal *refusal, const char *path)
 {
-	return refuse(refusal, EPERM, "set the setuid or setgid bit of", path, strlen(path));
+	return refuse(refusal, EPERM, ACTION_SET_ID, path);
 }
 
 int check_mode_change(struct filesystem *fs, const struct inode *inode, mode_t mode)
@@ -175,8 +176,7 @@ static int check_redirection(struct refusal *refusal, const char *path, const st
 	                                           : (match->kinds_below & 1 << RULE_ALLOW) != 0;
 	if (!leads_to_allowed && !is_protected_ancestor(access))
 		return 0;
-	size_t parent_length = (size_t)(strrchr(path, '/') - path);
-	return refuse(refusal, EACCES, "replace", path, parent_length > 0 ? parent_length : 1);
+	return refuse(refusal, EACCES, ACTION_REPLACE, path);
 }
 
 int check_creation(struct filesystem *fs, const struct inode *directory, const char *name, mode_t mode)

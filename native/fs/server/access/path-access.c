@@ -6,10 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "constants.generated.h"
 #include "server/inodes/file-status.h"
 #include "server/inodes/inode-table.h"
 #include "server/inodes/paths.h"
-#include "wire/system-directories.h"
 
 /* Beyond this many, a file loses its exemption when the remote kernel forgets it. */
 enum { REMEMBERED_CREATIONS_MAX = 256 * 1024 };

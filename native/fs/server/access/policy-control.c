@@ -7,12 +7,15 @@
 #include "server/cache/event-queue.h"
 #include "server/cache/invalidation.h"
 #include "server/inodes/inode-table.h"
+#include "server/protocol/control.generated.h"
+#include "server/runtime/output.h"
 
 bool change_rule_by_name(struct server *server, const char *rule, bool is_added)
 {
 	static const char *const prefixes[] = {
-		[RULE_SECRET] = "secret ", [RULE_READ_ONLY] = "read-only ", [RULE_PRIVATE] = "private ",
-		[RULE_USABLE] = "usable ", [RULE_READABLE] = "readable ",   [RULE_ALLOW] = "allow ",
+		[RULE_SECRET] = RULE_NAME_SECRET " ",     [RULE_READ_ONLY] = RULE_NAME_READ_ONLY " ",
+		[RULE_PRIVATE] = RULE_NAME_PRIVATE " ",   [RULE_USABLE] = RULE_NAME_USABLE " ",
+		[RULE_READABLE] = RULE_NAME_READABLE " ", [RULE_ALLOW] = RULE_NAME_ALLOW " ",
 	};
 	for (enum rule_kind kind = 0; kind < sizeof prefixes / sizeof prefixes[0]; kind += 1) {
 		size_t length = strlen(prefixes[kind]);
@@ -54,11 +57,10 @@ void revoke_granted_files(struct filesystem *fs)
 	fs->server->output->invalidation_count += tags != 0;
 }
 
-int refuse(struct refusal *refusal, int error, const char *action, const char *path, size_t allow_length)
+int refuse(struct refusal *refusal, int error, const char *action, const char *path)
 {
 	refusal->action = path[0] == '/' ? action : NULL;
 	strcpy(refusal->path, path);
-	refusal->allow_length = allow_length;
 	return error;
 }
 
@@ -88,18 +90,8 @@ void report_refusal(struct filesystem *fs, struct command *command)
 	pthread_mutex_lock(&fs->server->policy->lock);
 	int count = add_reported_path(&command->refusals, refusal->path);
 	pthread_mutex_unlock(&fs->server->policy->lock);
-	const char *quote = strpbrk(refusal->path, " \"$&()*;<>?[\\`|") == NULL ? "" : "'";
 	if (count == sizeof command->refusals.hashes / sizeof command->refusals.hashes[0])
 		notify_command(command, "more protected files were refused; see --allow in dsh(1)");
-	else if (count >= 0 && fs->server->is_for_recipes)
-		notify_command(
-			command,
-			"remote commands may not %s %s; set DSH_LOCAL=1 for the recipe, or add %.*s to DSH_ALLOW",
-			refusal->action, refusal->path, (int)refusal->allow_length, refusal->path);
-	else if (count >= 0)
-		notify_command(
-			command,
-			"remote commands may not %s %s; to permit it, pass --allow %s%.*s%s or add it to DSH_ALLOW",
-			refusal->action, refusal->path, quote, (int)refusal->allow_length, refusal->path,
-			quote);
+	else if (count >= 0 && command->is_running)
+		send_to_agent(0, EVENT_DENIED " %u %s %s", command->id, refusal->action, refusal->path);
 }

@@ -7,11 +7,9 @@
 
 /* The last thing that the policy has refused during a request. */
 struct refusal {
-	/* A verb such as "read", or NULL if nothing was refused. */
+	/* One of the ACTION_ names in control.generated.h, or NULL. */
 	const char *action;
 	char path[PATH_BYTES];
-	/* The length of the prefix of `path` that --allow would have to name. */
-	size_t allow_length;
 };
 
 /* Like change_rule, for a rule in the form `KIND PATTERN`. Returns false if it is malformed. */
@@ -21,7 +19,7 @@ void change_rule(struct server *server, enum rule_kind kind, const char *pattern
 /* Makes the remote node ask again before it opens a file that a removed rule may have made readable. */
 void revoke_granted_files(struct filesystem *fs);
 /* Records why the current request may fail, and returns `error`. */
-int refuse(struct refusal *refusal, int error, const char *action, const char *path, size_t allow_length);
+int refuse(struct refusal *refusal, int error, const char *action, const char *path);
 /* Names the path that the failed request was refused, unless the command's user has been told already. */
 void report_refusal(struct filesystem *fs, struct command *command);
 

@@ -10,6 +10,7 @@
 
 #include "descriptors.h"
 #include "memory.h"
+#include "server/protocol/control.generated.h"
 #include "server/runtime/output.h"
 
 /* These stand for all fenced commands that have ended, because their requests may arrive at any later time. */
@@ -115,7 +116,7 @@ void notify_command(const struct command *command, const char *format, ...)
 {
 	va_list arguments;
 	va_start(arguments, format);
-	send_event(command, "notice", format, arguments);
+	send_event(command, EVENT_NOTICE, format, arguments);
 	va_end(arguments);
 }
 
@@ -123,6 +124,6 @@ void fail_command(const struct command *command, const char *format, ...)
 {
 	va_list arguments;
 	va_start(arguments, format);
-	send_event(command, "failure", format, arguments);
+	send_event(command, EVENT_FAILURE, format, arguments);
 	va_end(arguments);
 }

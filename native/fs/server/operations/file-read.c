@@ -14,6 +14,7 @@
 #include "server/coherence/remote-changes.h"
 #include "server/coherence/revalidation.h"
 #include "server/inodes/file-status.h"
+#include "server/protocol/control.generated.h"
 #include "server/state/failed-writes.h"
 #include "server/state/handles.h"
 #include "server/tree/open-inode.h"
@@ -137,5 +138,5 @@ void report_use(struct filesystem *fs, struct inode *inode, uint32_t command)
 	inode->prefetch.is_use_reported = true;
 	if (S_ISDIR(inode->status.stx_mode) && inode->nodeid != ROOT_NODEID)
 		strcat(path, "/");
-	queue_agent_event("used", command, path);
+	queue_agent_event(EVENT_USED, command, path);
 }

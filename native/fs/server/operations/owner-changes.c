@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "server/inodes/file-status.h"
+#include "server/protocol/control.generated.h"
 #include "server/protocol/id-map.h"
 #include "server/runtime/blocking-call.h"
 #include "server/runtime/output.h"
@@ -98,8 +99,8 @@ void notify_about_ownership(const struct request *request, const struct inode *i
 	struct command *command = request->command;
 	if (command->is_running && !atomic_exchange(&command->has_ownership_notice, true))
 		send_to_agent(0,
-		              "advice %u %s %s, because the node maps only your own UID and GID; "
-		              "set up uidmap there (see NODE REQUIREMENTS in man dsh)",
+		              EVENT_ADVICE " %u %s %s, because the node maps only your own UID and GID; "
+		                           "set up uidmap there (see NODE REQUIREMENTS in man dsh)",
 		              command->id, action, inode_path(inode, path) ? path : "a file");
 }
 

@@ -1,55 +1,4 @@
-/*
- * Handles the agent's control commands.
- *
- * The agent writes control commands to standard input, one per line. Each starts with a numeric ID and gets one
- * response line, in any order:
- *
- *   ID mount caller PATH      mount the local node's PATH at the same path in the mount namespace
- *   ID mount system PATH      the same, read-only
- *   ID mount node PATH        mount the remote node's PATH at the same path
- *   ID mount watched PATH     the same, and let the journals reflect whether it is used (mount-points.c)
- *   ID watch-mounts           count such uses from now on. Send it after the mounts, which use the paths too
- *   ID mount node-file PATH   the same for a file
- *   ID mount node-system      the same for all system directories (/usr, /etc and so on)
- *   ID check-unused           fail with EBUSY while a remote process uses the namespace
- *   ID export PATH            add a command's working directory to the export policy
- *   ID unexport PATH          remove that directory again, because the command has exited
- *   ID add-rule KIND PATTERN  add a rule to the export policy (path-rules.h); KIND is `secret`, `read-only`...
- *   ID remove-rule ...        remove such a rule
- *   ID begin COMMAND [PID]    register the numeric ID of a command that is about to start. It can change files only
- *                             while its client, PID, exists
- *   ID begin ... journal      the same, and keep a journal (journal.h), which is reported once the command is fenced
- *   ID drain COMMAND          wait briefly for the acknowledged writes of the command that have arrived
- *   ID fence COMMAND          refuse the command's changes from now on, close its files and release its locks. Send it
- *                             before `end`. The response never waits for the node, but does wait for a blocked disk
- *   ID fence COMMAND keep     the same, but leave files open and locked, and let its daemons continue
- *   ID end COMMAND            report what the command has lost, once its files are closed
- *   ID end COMMAND now        the same, without waiting for files that background processes may keep open
- *   ID sync                   respond once the remote kernel has processed all invalidations so far
- *   ID sync-point             the same, but respond without a round trip. A nonempty response is a number that a
- *                             command must wait for on the node (command-registry.h)
- *   0 prefetch SOURCE PATH    send the node what it needs to open PATH on the `caller` or `system` mount (prefetch.c).
- *                             This command gets no response
- *   ID release                close descriptors, so that filesystems can be unmounted. Sent when no command runs
- *   ID release all            the same if no process is left either. Refuse requests until the next `begin`
- *
- * A response is the ID, followed by an error message on failure. ID 0 marks unsolicited lines. The first such
- * line is sent when the remote namespaces are ready, and holds the PID of the remote process whose namespaces
- * commands join, and the `mapped_id_count` of struct hello. Later lines with ID 0 are events:
- *
- *   0 notice COMMAND TEXT     show TEXT to the command's user
- *   0 failure COMMAND TEXT    the same, and the command must not appear to have succeeded
- *   0 advice COMMAND TEXT     a notice that the other commands of a build do not repeat
- *   0 refused COMMAND TEXT    the recipe command has been fenced, and must run on the local node; TEXT says why
- *   0 open-file COMMAND PATH  the command had PATH open for writing when it was fenced, or when this process exited
- *   0 used COMMAND PATH       the command has needed this file, or this directory if PATH ends with a slash
- *   0 created COMMAND TYPE DEVICE INODE SIZE CTIME_NS HEX_PATH
- *                             an entry of a journal; TYPE is `d` for a directory, `r` for a renamed one, or `f`
- *   0 backup COMMAND DIRECTORY_DEVICE DIRECTORY_INODE OCTAL_MODE GID MTIME_S MTIME_NS HEX_PATH
- *                             a file that a rollback must restore
- *   0 content COMMAND HEX     the next part of that file
- *   0 journal COMMAND TEXT    the end of a journal; TEXT is empty, or says why no rollback is possible
- */
+/* Handles the agent's control commands, which src/core/wire/file-server.ts specifies. */
 #include "control.h"
 
 #include <errno.h>
@@ -70,7 +19,9 @@
 #include "server/coherence/writer-checks.h"
 #include "server/commands/fence.h"
 #include "server/operations/prefetch.h"
+#include "server/protocol/control.generated.h"
 #include "server/protocol/id-map.h"
+#include "server/runtime/bound-sockets.h"
 #include "server/runtime/output.h"
 #include "server/state/failed-writes.h"
 #include "server/tree/descriptor-cache.h"
@@ -207,44 +158,48 @@ static void on_control_command(struct control *control, char *line)
 	char *arguments = name + strcspn(name, " ");
 	if (*arguments != '\0')
 		*arguments++ = '\0';
-	if (strcmp(name, "sync") == 0) {
+	if (strcmp(name, CONTROL_SYNC) == 0) {
 		add_barrier(control, id, BARRIER_CHANGES, "");
-	} else if (strcmp(name, "sync-point") == 0) {
+	} else if (strcmp(name, CONTROL_SYNC_POINT) == 0) {
 		add_barrier(control, id, BARRIER_CHANGES, "")->is_sync_point = true;
-	} else if (strcmp(name, "begin") == 0) {
+	} else if (strcmp(name, CONTROL_BEGIN) == 0) {
 		server->is_suspended = false;
 		uint32_t command = (uint32_t)strtoul(arguments, &arguments, 10);
 		begin_command(server->commands, command, atoi(arguments),
 		              strstr(arguments, " journal") != NULL);
 		send_to_agent(id, "%s", "");
-	} else if (strcmp(name, "end") == 0) {
+	} else if (strcmp(name, CONTROL_END) == 0) {
 		await_end(control, id, arguments);
-	} else if (strcmp(name, "drain") == 0) {
+	} else if (strcmp(name, CONTROL_DRAIN) == 0) {
 		add_barrier(control, id, BARRIER_DRAIN, "")->command =
 			acquire_command(server->commands, (uint32_t)strtoul(arguments, NULL, 10));
-	} else if (strcmp(name, "fence") == 0) {
+	} else if (strcmp(name, CONTROL_FENCE) == 0) {
 		await_fence(control, id, arguments);
-	} else if (strcmp(name, "release") == 0) {
+	} else if (strcmp(name, CONTROL_RELEASE) == 0) {
 		server->is_suspended = strcmp(arguments, "all") == 0;
 		release_descriptors(server, now_ms() + CLOSE_TIMEOUT_MS);
 		add_barrier(control, id, BARRIER_RELEASE, "");
-	} else if (strcmp(name, "export") == 0) {
+	} else if (strcmp(name, CONTROL_EXPORT) == 0) {
 		export_directory(control, id, arguments);
-	} else if (strcmp(name, "unexport") == 0) {
+	} else if (strcmp(name, CONTROL_UNEXPORT) == 0) {
 		change_rule(server, RULE_WORKING, arguments, false);
 		send_to_agent(id, "%s", "");
-	} else if (strcmp(name, "add-rule") == 0 || strcmp(name, "remove-rule") == 0) {
+	} else if (strcmp(name, CONTROL_ADD_RULE) == 0 || strcmp(name, CONTROL_REMOVE_RULE) == 0) {
 		send_to_agent(id, "%s",
-		              change_rule_by_name(server, arguments, name[0] == 'a') ? "" : "unknown rule");
-	} else if (strcmp(name, "mount") == 0) {
+		              change_rule_by_name(server, arguments, strcmp(name, CONTROL_ADD_RULE) == 0)
+		                      ? ""
+		                      : "unknown rule");
+	} else if (strcmp(name, CONTROL_MOUNT) == 0) {
 		mount_on_node(control, id, arguments);
-	} else if (strcmp(name, "prefetch") == 0 && strchr(arguments, '/') != NULL) {
+	} else if (strcmp(name, CONTROL_PREFETCH) == 0 && strchr(arguments, '/') != NULL) {
 		queue_prefetch(server, strchr(arguments, '/'), strncmp(arguments, "system ", 7) == 0);
-	} else if (strcmp(name, "watch-mounts") == 0) {
+	} else if (strcmp(name, CONTROL_WATCH_MOUNTS) == 0) {
 		server->mount_points->is_watching = true;
 		send_to_agent(id, "%s", "");
-	} else if (strcmp(name, "check-unused") == 0) {
+	} else if (strcmp(name, CONTROL_CHECK_UNUSED) == 0) {
 		send_control(server->output, id, "unused");
+	} else if (strcmp(name, CONTROL_PASS_SOCKET) == 0 || strcmp(name, CONTROL_CLOSE_SOCKET) == 0) {
+		release_bound_socket(strtoull(arguments, NULL, 10), strcmp(name, CONTROL_PASS_SOCKET) == 0);
 	} else {
 		send_to_agent(id, "unknown control command");
 	}

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "server/inodes/file-status.h"
+#include "server/protocol/control.generated.h"
 #include "server/runtime/output.h"
 #include "server/tree/mount-points.h"
 
@@ -28,7 +29,7 @@ static void report_entry(uint32_t command, const struct journal_entry *entry)
 	char path[2 * PATH_MAX] = "";
 	const struct statx *status = &entry->status;
 	encode_hex(entry->path, strlen(entry->path), path);
-	send_to_agent(0, "created %u %c %llu %llu %llu %lld%09u %s", command,
+	send_to_agent(0, EVENT_CREATED " %u %c %llu %llu %llu %lld%09u %s", command,
 	              !S_ISDIR(status->stx_mode) ? 'f'
 	              : entry->is_renamed        ? 'r'
 	                                         : 'd',
@@ -43,13 +44,13 @@ static void report_backup(uint32_t command, const struct backup *backup)
 	char hex[2 * PATH_BYTES];
 	const struct statx *status = &backup->status;
 	size_t size = (size_t)status->stx_size;
-	send_to_agent(0, "backup %u %llu %llu %o %u %lld %u %s", command,
+	send_to_agent(0, EVENT_BACKUP " %u %llu %llu %o %u %lld %u %s", command,
 	              (unsigned long long)device_of(&backup->directory),
 	              (unsigned long long)backup->directory.stx_ino, status->stx_mode & 0777u,
 	              status->stx_gid, (long long)status->stx_mtime.tv_sec, status->stx_mtime.tv_nsec,
 	              encode_hex(backup->path, strlen(backup->path), hex));
 	for (size_t at = 0; at < size; at += CHUNK_BYTES)
-		send_to_agent(0, "content %u %s", command,
+		send_to_agent(0, EVENT_CONTENT " %u %s", command,
 		              encode_hex(backup->content + at,
 		                         size - at < CHUNK_BYTES ? size - at : CHUNK_BYTES, hex));
 }
@@ -74,6 +75,7 @@ void report_journal(const struct server *server, const struct command *command)
 	for (const struct backup *each = journal->backups; each != NULL && journal->obstacle == NULL;
 	     each = each->next)
 		report_backup(command->id, each);
-	send_to_agent(0, "journal %u %s", command->id, journal->obstacle == NULL ? "" : journal->obstacle);
+	send_to_agent(0, EVENT_JOURNAL " %u %s", command->id,
+	              journal->obstacle == NULL ? "" : journal->obstacle);
 	pthread_mutex_unlock(&journal->lock);
 }

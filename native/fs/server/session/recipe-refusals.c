@@ -11,6 +11,7 @@
 
 #include "server/access/policy-control.h"
 #include "server/commands/fence.h"
+#include "server/protocol/control.generated.h"
 #include "server/runtime/output.h"
 #include "server/tree/open-inode.h"
 
@@ -42,7 +43,7 @@ static void stop_command(struct server *server, struct command *command, const c
 	if (!command->is_running || command->fence != FENCE_NONE ||
 	    atomic_exchange(&command->is_refused, true))
 		return;
-	send_to_agent(0, "refused %u remote commands may not %s %s", command->id, action, path);
+	send_to_agent(0, EVENT_REFUSED " %u %s %s", command->id, action, path);
 	/* What the recipe does about the error could rule out a rollback. */
 	fence_command(server, command, false);
 }
@@ -59,7 +60,7 @@ static void stop_all_commands(struct server *server, const char *path)
 	for (uint32_t id; buffer_length(&ids) > 0; buffer_consume(&ids, sizeof id)) {
 		memcpy(&id, buffer_front(&ids), sizeof id);
 		each = acquire_command(server->commands, id);
-		stop_command(server, each, "change", path);
+		stop_command(server, each, ACTION_CHANGE, path);
 		release_command(each);
 	}
 	buffer_free(&ids);
@@ -70,7 +71,7 @@ bool stop_refused_recipe(struct filesystem *fs, const struct request *request,
 {
 	char path[PATH_BYTES];
 	struct command *command = request->command;
-	const char *action = error == EROFS ? "change" : fs->refusal->action;
+	const char *action = error == EROFS ? ACTION_CHANGE : fs->refusal->action;
 	if (!fs->server->is_for_recipes || action == NULL || request->inode == NULL ||
 	    request->inode->mount_point != NULL || open_inode(fs, request->inode) != 0)
 		return false;

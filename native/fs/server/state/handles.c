@@ -12,6 +12,7 @@
 #include "server/coherence/eviction.h"
 #include "server/coherence/other-writers.h"
 #include "server/coherence/remote-changes.h"
+#include "server/protocol/control.generated.h"
 #include "server/tree/descriptor-cache.h"
 #include "server/tree/open-inode.h"
 #include "write-credit.h"
@@ -76,7 +77,7 @@ void report_open_file(struct filesystem *fs, const struct handle *handle)
 	struct command *command = handle->command;
 	if (command->is_running && open_inode(fs, handle->inode) == 0 && inode_path(handle->inode, path) &&
 	    command->reported_file_count++ < REPORTED_FILES_MAX)
-		send_to_agent(0, "open-file %u %s", command->id, path);
+		send_to_agent(0, EVENT_OPEN_FILE " %u %s", command->id, path);
 }
 
 void remove_handle(struct filesystem *fs, struct handle *handle)

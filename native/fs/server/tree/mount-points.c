@@ -14,13 +14,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "constants.generated.h"
 #include "memory.h"
 #include "mounts.h"
 #include "private-directory.h"
 #include "server/cache/event-queue.h"
 #include "server/inodes/file-status.h"
 #include "server/inodes/paths.h"
-#include "wire/system-directories.h"
 
 static const char *last_component(const char *path)
 {

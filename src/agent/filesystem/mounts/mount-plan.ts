@@ -4,6 +4,7 @@
  * node's administrator has declared node-local.
  */
 import { isInRunOrDevShm } from '../../../core/locality/paths.ts';
+import { programDirectories, systemDirectories } from '../../../core/system-directories.ts';
 import { findMountPoint, isWithin } from './mount-table.ts';
 import {
   isNodeLocalPath,
@@ -134,12 +135,8 @@ export function findForwardedMount(
   return programPathPattern.test(path) ? 'system' : 'caller';
 }
 
-/** Matches the paths in the program directories of `native/fs/wire/system-directories.h`. */
-const programPathPattern = /^\/(?:bin|gnu|lib|lib32|lib64|libx32|nix|sbin|snap|usr)\//;
-
-/** Matches the paths in the system directories of `native/fs/wire/system-directories.h`. */
-const systemPathPattern =
-  /^\/(?:bin|boot|etc|gnu|lib|lib32|lib64|libx32|nix|opt|sbin|snap|usr|var(?!\/tmp\/))\//;
+const programPathPattern = new RegExp(`^/(?:${programDirectories.join('|')})/`);
+const systemPathPattern = new RegExp(`^(?!/var/tmp/)/(?:${systemDirectories.join('|')})/`);
 
 /** Returns the mounts that make up the command's namespace. */
 export function planMounts(sharing: FilesystemSharing, options: MountOptions): MountPlan {

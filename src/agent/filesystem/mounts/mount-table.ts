@@ -42,7 +42,7 @@ export function parseMountTable(text: string): MountTable {
       device: makeDevice(major!, minor!),
       root: unescapePath(escapedRoot!),
       source: source ?? '',
-      isNetwork: networkTypePattern.test(type),
+      isNetwork: networkFilesystemTypes.includes(type) || type.startsWith('fuse.'),
       isReadOnly: options?.split(',')[0] === 'ro',
     });
   }
@@ -68,12 +68,33 @@ export function findMountPoint(paths: Iterable<string>, path: string): string {
 }
 
 /**
- * Matches the type names of network filesystems. `fuse.*` is included because most FUSE filesystems
+ * The type names of network filesystems. `fuse.*` counts too, because most FUSE filesystems
  * are network filesystems. Names are used instead of the magic numbers from statfs(2), because
  * statfs contacts the NFS server, and reports the same number for all FUSE filesystems.
  */
-const networkTypePattern =
-  /^(?:nfs4?|cifs|smb3|smbfs|ceph|lustre|gpfs|afs|coda|9p|beegfs|pvfs2|gfs2|orangefs|ocfs2|glusterfs|panfs|wekafs|virtiofs|fuse(?:\..*)?)$/;
+export const networkFilesystemTypes = [
+  'nfs',
+  'nfs4',
+  'cifs',
+  'smb3',
+  'smbfs',
+  'ceph',
+  'lustre',
+  'gpfs',
+  'afs',
+  'coda',
+  '9p',
+  'beegfs',
+  'pvfs2',
+  'gfs2',
+  'orangefs',
+  'ocfs2',
+  'glusterfs',
+  'panfs',
+  'wekafs',
+  'virtiofs',
+  'fuse',
+];
 
 /** Combines major and minor numbers as makedev(3) does. */
 function makeDevice(major: bigint, minor: bigint): bigint {

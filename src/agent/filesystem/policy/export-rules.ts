@@ -6,6 +6,7 @@
  * owner-only file under one of the home directory's dot-names cannot be read. The lists below name
  * the files that have the first property, and the exceptions to the second.
  */
+import type { ruleKinds } from '../../../core/wire/file-server.ts';
 import {
   HOME_CONFIG_DIRECTORY,
   HOME_STATE_DIRECTORY,
@@ -14,7 +15,7 @@ import {
 
 /** A rule, which covers the paths that match `path` and everything below them. */
 export interface Rule {
-  readonly kind: 'secret' | 'read-only' | 'private' | 'usable' | 'readable' | 'allow';
+  readonly kind: (typeof ruleKinds)[number];
   readonly path: string;
 }
 

@@ -1,9 +1,17 @@
 /**
  * Starts and controls `dsh-files serve`, the file server that exports the local files to one remote
  * node. The file server reads numbered control commands and responds to each with one line, as
- * native/fs/server/session/control.c describes.
+ * src/core/wire/file-server.ts describes.
  */
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
+import type { Socket } from 'node:net';
+import { ForwardingError } from '../../../core/wire/forwarding-error.ts';
+import {
+  type ControlCommand,
+  type eventKinds,
+  SOCKET_CHANNEL_DESCRIPTOR,
+} from '../../../core/wire/file-server.ts';
+import { type BoundSocket, createBoundSocketFactory } from '../../sockets/bound-socket.ts';
 import { formatDuration } from '../../../core/text/quantity.ts';
 import { createLineSplitter } from '../../../system/line-splitter.ts';
 import { createLineWriter } from '../../../system/line-writer.ts';
@@ -11,36 +19,11 @@ import { trackLastLine, spawnWithPipes } from '../../transport/ssh.ts';
 
 /** Something that the file server reports about a command. */
 export interface FileEvent {
-  /**
-   * A `failure` means that the command must not appear to have succeeded. An `open-file` is one that
-   * the command had open for writing when it was lost or killed. `created`, `backup`, `content` and
-   * `journal` make up its journal (`journal.ts`). `used` names a path for its prefetch profile. A
-   * `refused` recipe command has been fenced, and must run on the local node. `advice` is a notice
-   * that a build shows only once.
-   */
-  readonly kind:
-    | 'notice'
-    | 'advice'
-    | 'failure'
-    | 'open-file'
-    | 'created'
-    | 'backup'
-    | 'content'
-    | 'journal'
-    | 'refused'
-    | 'used';
+  readonly kind: (typeof eventKinds)[number];
   /** One line for the user, the path of a file, or a line of the journal. */
   readonly message: string;
-}
-
-/** A Unix socket that the file server has bound for a remote command. It does not listen yet. */
-export interface BoundSocket {
-  /** 0 for a process that has outlived its command. */
-  readonly commandId: number;
-  /** The socket file's `DEVICE:INODE`. */
-  readonly fileId: string;
-  /** A handle for `net.Server.listen`. */
-  readonly handle: { close(): void };
+  /** For the notice about a denied read, the file. */
+  readonly unreadablePath?: string;
 }
 
 /** A running file server. */
@@ -56,12 +39,12 @@ export interface FileServer {
    * Sends a control command. Resolves with an error message, or with an empty string on success.
    * Rejects if the file server has exited.
    */
-  send(command: string): Promise<string>;
+  send(command: ControlCommand): Promise<string>;
   /** Sends control commands that get no response. */
-  post(commands: readonly string[]): void;
+  post(commands: readonly ControlCommand[]): void;
   /** The functions that receive the events of each running command, by command ID. */
   readonly listeners: Map<number, (event: FileEvent) => void>;
-  /** Sets the function that takes ownership of each bound socket. */
+  /** Sets the function that takes ownership of each bound socket. Without one, they are closed. */
   onBoundSocket(listener: (socket: BoundSocket) => void): void;
   stop(): void;
   /** Rejects when the process exits, with the last line of its standard error as the message. */
@@ -79,12 +62,23 @@ export async function startFileServer(
   argv: readonly [string, ...string[]],
   timeoutMs: number,
 ): Promise<FileServer> {
-  const child = await spawnWithPipes(argv, process.env, 'ipc');
+  const child = await spawnWithPipes(argv, process.env, 'pipe');
   const exited = rejectOnExit(child);
   const pending = new Map<number, (response: string | Promise<never>) => void>();
   const listeners = new Map<number, (event: FileEvent) => void>();
   const splitter = createLineSplitter(LINE_BYTES_MAX);
   const writer = createLineWriter(child.stdin);
+  const post: FileServer['post'] = (commands) => {
+    for (const command of commands) writer.write(`0 ${command}`);
+  };
+  const socketChannel = child.stdio[SOCKET_CHANNEL_DESCRIPTOR] as Socket;
+  // A paused channel would keep the child's `close` event from firing.
+  child.once('exit', () => socketChannel.destroy());
+  const createBoundSocket = createBoundSocketFactory(
+    socketChannel.on('error', () => {}),
+    post,
+  );
+  let onBoundSocket: ((socket: BoundSocket) => void) | undefined;
   let lastCommandId = 0;
   let hasExited = false;
   const awaitResponse = (commandId: number): Promise<string> =>
@@ -100,7 +94,10 @@ export async function startFileServer(
       pending.get(Number(commandId))?.(text!);
       if (pending.delete(Number(commandId))) continue;
       const [, kind, id, message = ''] = /^([a-z-]+) (\d+) (.*)$/s.exec(text!) ?? [];
-      listeners.get(Number(id))?.({ kind: kind as FileEvent['kind'], message });
+      const event = { kind: kind as FileEvent['kind'], message };
+      if (event.kind !== 'bound-socket') listeners.get(Number(id))?.(event);
+      else if (onBoundSocket) onBoundSocket(createBoundSocket(Number(id), message));
+      else createBoundSocket(Number(id), message).close();
     }
   });
 
@@ -124,18 +121,9 @@ export async function startFileServer(
       writer.write(`${lastCommandId} ${command}`);
       return awaitResponse(lastCommandId);
     },
-    post(commands) {
-      for (const command of commands) writer.write(`0 ${command}`);
-    },
+    post,
     listeners,
-    onBoundSocket(listener) {
-      // The handle is missing if the agent is out of descriptors.
-      child.on(
-        'message',
-        (message: Omit<BoundSocket, 'handle'>, handle) =>
-          handle && listener({ ...message, handle } as BoundSocket),
-      );
-    },
+    onBoundSocket: (listener) => void (onBoundSocket = listener),
     stop: () => void child.stdin.destroy(),
     exited,
   };
@@ -145,10 +133,9 @@ function rejectOnExit(child: ChildProcessWithoutNullStreams): Promise<never> {
   const getLastErrorLine = trackLastLine(child.stderr);
   return new Promise((_, reject) => {
     child.on('error', reject);
-    child.on('close', () =>
-      reject(
-        new Error(getLastErrorLine().replace(/^dsh-files: /, '') || 'the connection was lost'),
-      ),
-    );
+    child.on('close', () => {
+      const line = getLastErrorLine().replace(/^dsh-files: /, '') || 'the connection was lost';
+      reject(new ForwardingError(line));
+    });
   });
 }

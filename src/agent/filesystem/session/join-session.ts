@@ -1,4 +1,5 @@
 /** Manages one command's use of a file forwarding session, from its grants to its fence. */
+import { describeDenial, describeDenialFix, parseDenial } from '../policy/denials.ts';
 import type { Fence } from '../../../core/command/fence.ts';
 import type { LaunchParameters } from '../../../core/wire/command.ts';
 import type { FileEvent } from './file-server-process.ts';
@@ -28,7 +29,7 @@ export async function joinSession(
   const commandId = session.nextCommandId();
   const withdrawRules = session.applyRules(rules);
   let needsExport = false;
-  const events = collectEvents(session, commandId);
+  const events = collectEvents(session, commandId, options.isRecipe);
   const getRefusal = () => (options.hasJournal && !ending ? events.refusal : undefined);
   const sockets = joinSockets(session.sockets, commandId, options.socketCommand, getRefusal);
   const namespaceUser = session.users.add(() => {
@@ -144,13 +145,28 @@ interface CommandEvents {
   onOther?: (event: FileEvent) => void;
 }
 
-function collectEvents({ listeners }: Session, commandId: number): CommandEvents {
+function collectEvents(
+  { listeners }: Session,
+  commandId: number,
+  isRecipe: boolean,
+): CommandEvents {
   const events: CommandEvents = { usedPaths: [], ofFence: [], refusal: new AbortController() };
   listeners.set(commandId, (event) => {
     if (event.kind === 'used') events.usedPaths.push(event.message);
-    else if (event.kind === 'refused') events.refusal.abort(event.message);
+    else if (event.kind === 'refused')
+      events.refusal.abort(describeDenial(parseDenial(event.message)));
+    else if (event.kind === 'denied') events.onOther?.(toDenialNotice(event, isRecipe));
     else if (['notice', 'advice', 'failure'].includes(event.kind)) events.onOther?.(event);
     else events.ofFence.push(event);
   });
   return events;
+}
+
+function toDenialNotice({ message }: FileEvent, isRecipe: boolean): FileEvent {
+  const denial = parseDenial(message);
+  return {
+    kind: 'notice',
+    message: `${describeDenial(denial)}; ${describeDenialFix(denial, isRecipe)}`,
+    ...(denial.action === 'read' && { unreadablePath: denial.path }),
+  };
 }

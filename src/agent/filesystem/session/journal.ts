@@ -1,6 +1,6 @@
 /**
  * Parses a command's _journal_: the file server's record of the files that the command has created
- * or replaced, and of whether it has changed any others. native/fs/server/session/control.c describes the format.
+ * or replaced, and of whether it has changed any others. src/core/wire/file-server.ts describes the format.
  */
 import type { Result } from '../../../core/result.ts';
 import type { FileEvent } from './file-server-process.ts';

@@ -9,6 +9,7 @@ import { createHash } from 'node:crypto';
 import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import type { ControlCommand } from '../../../core/wire/file-server.ts';
 import {
   isInRemoteCommand,
   privatePaths,
@@ -163,13 +164,13 @@ async function evictProfiles(directory: string): Promise<void> {
  *
  * @param post Sends control commands to the file server.
  */
-export function createPrefetcher(post: (commands: readonly string[]) => void): Prefetcher {
+export function createPrefetcher(post: (commands: readonly ControlCommand[]) => void): Prefetcher {
   const prefetched = new WeakSet<PrefetchProfile>();
   return (profile, sharing, options) => {
     if (prefetched.has(profile)) return;
     prefetched.add(profile);
     const plan = planMounts(sharing, options);
-    const toCommands = (path: string): string[] => {
+    const toCommands = (path: string): ControlCommand[] => {
       const mount = findForwardedMount(plan, options, path);
       const isValid = !path.includes('\n') && Buffer.byteLength(path) < PATH_BYTES_MAX;
       return mount !== undefined && isValid ? [`prefetch ${mount} ${path}`] : [];

@@ -1,4 +1,5 @@
 /** Keeps the rules of one file server in step with the commands that use it. */
+import type { ControlCommand } from '../../../core/wire/file-server.ts';
 import type { CommandRules } from '../policy/export-policy.ts';
 
 /**
@@ -13,7 +14,7 @@ export type SessionRules = (rules: CommandRules) => () => void;
  *
  * @param send Sends a control command. Commands must take effect in order.
  */
-export function createSessionRules(send: (command: string) => void): SessionRules {
+export function createSessionRules(send: (command: ControlCommand) => void): SessionRules {
   const commandCounts = new Map<CommandRules, number>();
   let appliedLists: readonly CommandRules[] = [];
   let applied = new Set<string>();

@@ -2,11 +2,12 @@
  * Starts a file forwarding session: a local file server, and its mount on a remote node.
  *
  * The agent drives the file server with _control commands_, which are listed in
- * native/fs/server/session/control.c. `export PATH` grants the remote node access to a directory, and
+ * src/core/wire/file-server.ts. `export PATH` grants the remote node access to a directory, and
  * `unexport PATH` revokes that access. `mount SOURCE PATH` mounts a path in the namespace. `sync`
  * waits until the remote node has processed all cache invalidations so far.
  */
 import { setMaxListeners } from 'node:events';
+import type { ControlCommand } from '../../../core/wire/file-server.ts';
 import { findNativeProgram } from '../../../system/native-programs.ts';
 import { listNodePatterns } from '../../sockets/policy.ts';
 import type { SocketCommand } from '../../sockets/request-context.ts';
@@ -59,7 +60,7 @@ export interface Session extends FileServer, Pick<Channel, 'getRttMs'> {
   /** Returns the ID for a new command. */
   nextCommandId(): number;
   /** Runs a control command on the file server. Rejects with the reason if it fails. */
-  runControlCommand(command: string): Promise<void>;
+  runControlCommand(command: ControlCommand): Promise<void>;
   /**
    * Updates the namespace's mounts to match `sharing`, so that shared filesystems are used directly
    * and the rest is forwarded.
@@ -85,7 +86,7 @@ export async function startSession(
   setMaxListeners(0, stopped.signal);
   server.exited.catch((error: Error) => stopped.abort(`file forwarding stopped: ${error.message}`));
 
-  async function runControlCommand(command: string): Promise<void> {
+  async function runControlCommand(command: ControlCommand): Promise<void> {
     const reason = await server.send(command);
     if (reason !== '') throw new Error(`cannot mount the remote filesystem: ${command}: ${reason}`);
   }
@@ -105,7 +106,7 @@ export async function startSession(
     ...server,
     sockets,
     users: createNamespaceUsers({
-      isInUse: async () => /busy/i.test(await server.send('check-unused').catch(() => '')),
+      isInUse: async () => (await server.send('check-unused').catch(() => '')) !== '',
       // Tell the file server to close its file descriptors, because open descriptors prevent the
       // local node's filesystems from being unmounted.
       onIdle: (hasBackgroundProcesses) =>
@@ -124,10 +125,10 @@ export async function startSession(
         const removed = [...(applied?.plan.keys() ?? [])].filter((path) => !plan.has(path));
         const watched = options.watchesMounts ? listUnobservedDirectories(sharing, options) : [];
         const commands = [
-          ...removed.map((path) => `mount caller ${path}`),
+          ...removed.map((path) => `mount caller ${path}` as const),
           ...[...plan].map(([path, source]) => {
             const isWatched = source === 'node' && watched.some((each) => isWithin(each, path));
-            return `mount ${isWatched ? 'watched' : source} ${path}`;
+            return `mount ${isWatched ? 'watched' : source} ${path}` as const;
           }),
         ];
         const mounted = Promise.all(commands.map(runControlCommand));
@@ -166,10 +167,7 @@ async function forwardSockets(
   channel: Channel,
   { socketCommand: { option }, sharing, nodeDirectories }: SessionOptions,
 ): Promise<SocketForwarding | undefined> {
-  if (option.mode === 'node') {
-    server.onBoundSocket(({ handle }) => handle.close());
-    return undefined;
-  }
+  if (option.mode === 'node') return undefined;
   const sockets = await startSocketForwarding({
     argv: channel.getStreamArgv(`--sockets ${Number(server.namespacePid)}`),
     nodePatterns: listNodePatterns(option, [...sharing.nodeDirectories, ...nodeDirectories]),

@@ -1,6 +1,7 @@
 /** Decides where a cluster's files are on this host, so that no cluster replaces another's. */
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { DAEMON_SOCKET_NAME } from '../../../core/names.ts';
 import {
   type ClusterDirectories,
   getClusterDirectories,
@@ -82,6 +83,6 @@ function isAvailable({ config, runtime }: ClusterDirectories, clusterId: string)
     return false;
   const owner = findRuntimeOwner(runtime);
   return owner === undefined
-    ? findListeners(`${runtime}/dshd.sock`).length === 0
+    ? findListeners(`${runtime}/${DAEMON_SOCKET_NAME}`).length === 0
     : owner === clusterId;
 }

@@ -3,6 +3,7 @@
  * callers, whose processes and files must stay.
  */
 import { realpathSync, rmSync } from 'node:fs';
+import { DAEMON_SOCKET_NAME } from '../../../core/names.ts';
 import { getClusterDirectories, listMemberships } from '../../../system/membership.ts';
 import {
   findPrivateDirectory,
@@ -35,7 +36,10 @@ export async function stopUserCluster(request: Omit<StopRequest, 'op'>): Promise
   for (const { config } of configs) rmSync(`${config}/nodes/${name}`, { force: true });
   if (isDefault) await stopCommands();
   const remoteEnds = findPids((each) => transports.includes(getTransportId(each) ?? ''));
-  await terminate([...findListeners(`${runtime}/dshd.sock`).map(({ pid }) => pid), ...remoteEnds]);
+  await terminate([
+    ...findListeners(`${runtime}/${DAEMON_SOCKET_NAME}`).map(({ pid }) => pid),
+    ...remoteEnds,
+  ]);
   for (const pid of findPids(isObsoleteLockHolder)) sendSignal(pid, 'SIGKILL');
   const keptFile = keepsConfig ? undefined : configs.map(removeClusterFiles).find(Boolean);
   const runtimeFiles = listNames(runtime).filter((each) =>
@@ -65,7 +69,7 @@ export async function stopCommands(): Promise<void> {
 export function isStillInUse(): boolean {
   return (
     listMemberships().length > 0 ||
-    findListeners(`${privatePaths.temporary()}/dshd.sock`).length > 0 ||
+    findListeners(`${privatePaths.temporary()}/${DAEMON_SOCKET_NAME}`).length > 0 ||
     listProcesses().some((each) => isAgent(each) || getTransportId(each) !== undefined)
   );
 }

@@ -4,13 +4,13 @@
  */
 import { createHash } from 'node:crypto';
 import { appendFileSync, readFileSync, realpathSync, rmSync } from 'node:fs';
+import { SYSTEM_SOCKET } from '../../../core/names.ts';
 import { hasSystemd } from '../../../system/membership.ts';
 import { readText } from '../../../system/read-files.ts';
 import { updateFile } from './files.ts';
 import { findListeners, findInstallationRoot, runProgram, terminate } from './processes.ts';
 import { ALREADY_RUNNING } from './protocol.ts';
 
-const SOCKET = '/run/dsh/dshd.sock';
 const UNIT_FILE = '/etc/systemd/system/dshd.service';
 /**
  * Lists checksums of the files that dshctl wrote, so that packaging/host/probe.sh can distinguish
@@ -27,7 +27,7 @@ export function claimSystemFiles(): void {
 /** Starts, restarts or reloads dshd. Returns a one-line summary. */
 export function startSystemDaemon(prefix: string): string {
   const installationRoot = realpathSync(`${prefix}/lib/dsh`);
-  const isRunningInstalledVersion = findListeners(SOCKET).some(
+  const isRunningInstalledVersion = findListeners(SYSTEM_SOCKET).some(
     (daemon) => findInstallationRoot(daemon) === installationRoot,
   );
   return (hasSystemd() ? startWithSystemd : startWithRcScript)(prefix, isRunningInstalledVersion);
@@ -37,7 +37,7 @@ export function startSystemDaemon(prefix: string): string {
 export async function stopSystemDaemon(): Promise<void> {
   rmSync('/etc/dsh/nodes', { recursive: true, force: true });
   if (hasSystemd()) runProgram('systemctl', ['disable', '--quiet', '--now', 'dshd']);
-  else await terminate(findListeners(SOCKET).map(({ pid }) => pid));
+  else await terminate(findListeners(SYSTEM_SOCKET).map(({ pid }) => pid));
 }
 
 function recordChecksum(path: string): void {

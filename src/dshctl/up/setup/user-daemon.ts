@@ -1,6 +1,7 @@
 /** Starts this host's daemon in a single-user cluster, which needs no root privileges. */
 import { spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, realpathSync, rmSync } from 'node:fs';
+import { DAEMON_SOCKET_NAME } from '../../../core/names.ts';
 import { startInBackground } from '../../../system/daemonize.ts';
 import {
   type ClusterDirectories,
@@ -37,7 +38,7 @@ export async function startUserDaemon(settings: DaemonSettings): Promise<string>
   const lock = openSync(`${runtime}/start.lock`, 'w');
   try {
     runProgram('flock', ['0'], { stdio: [lock, 'ignore', 'pipe'] });
-    const daemons = findListeners(`${runtime}/dshd.sock`);
+    const daemons = findListeners(`${runtime}/${DAEMON_SOCKET_NAME}`);
     const current = daemons.find((daemon) => isUpToDate(daemon, settings));
     if (current && sendSignal(current.pid, 'SIGHUP')) return ALREADY_RUNNING;
     await terminate(daemons.map(({ pid }) => pid));
@@ -58,11 +59,15 @@ function isUpToDate(daemon: HostProcess, { prefix, port, runtime }: DaemonSettin
 
 async function launchDaemon(settings: DaemonSettings): Promise<void> {
   const { clusterId, name, port, runtime } = settings;
-  const started = await startInBackground(`${settings.prefix}/bin/dshd`, daemonArguments(settings));
+  const started = await startInBackground(
+    `${settings.prefix}/bin/dshd`,
+    daemonArguments(settings),
+    'dshctl up --port',
+  );
   if (!started.ok) {
     // A daemon that could not start must not look as if someone had stopped it.
     rmSync(`${runtime}/started.json`, { force: true });
-    throw new Error(started.reason.replace(/--\w+-port\b.*$/, 'dshctl up --port'));
+    throw new Error(started.reason);
   }
   const record: StartRecord = { clusterId, port, bootId: readBootId() };
   updateFile(`${runtime}/started.json`, JSON.stringify(record), 0o600);
@@ -82,7 +87,7 @@ function daemonArguments({ name, port, config, runtime }: DaemonSettings): reado
     '--file': `${config}/cluster`,
     '--key': `${config}/key`,
     '--state-dir': runtime,
-    '--socket': `${runtime}/dshd.sock`,
+    '--socket': `${runtime}/${DAEMON_SOCKET_NAME}`,
     '--pid-file': `${runtime}/dshd.pid`,
     '--log': `${runtime}/dshd.log`,
     '--udp-port': String(port),

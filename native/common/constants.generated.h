@@ -1,0 +1,48 @@
+/* Generated from the TypeScript definitions by `npm run generate`. Do not edit. */
+/* clang-format off */
+#ifndef DSH_CONSTANTS_GENERATED_H
+#define DSH_CONSTANTS_GENERATED_H
+
+#include <stddef.h>
+
+/* tools/generate/c-constants.ts leads to the description of each definition. */
+
+enum {
+	EXIT_INCOHERENT = 122,
+	EXIT_LOST = 123,
+	EXIT_TIMEOUT = 124,
+	EXIT_NOT_STARTED = 125,
+	EXIT_NOT_EXECUTABLE = 126,
+	EXIT_NOT_FOUND = 127,
+};
+
+enum {
+	CPUS_MAX = 4096,
+	MILLICPUS_PER_CPU = 1000,
+	GPUS_MAX = 16,
+	DURATION_MS_MAX = 2147483647,
+	SIZE_BYTES_MIN = 1048576,
+};
+
+#define AGENT_SOCKET_NAME "agent-12.sock"
+#define DAEMON_SOCKET_NAME "dshd.sock"
+#define SYSTEM_SOCKET "/run/dsh/dshd.sock"
+#define NODE_DIRECTORIES_FILE "/etc/dsh/directories"
+#define NODE_ROOT "/.dsh/node"
+#define GPU_LOCK_PREFIX "dsh-gpu/"
+#define RESOURCE_LOCK_PREFIX "dsh-job/"
+#define TRANSPORT_SOCKET_PREFIX "dsh-transport/"
+#define JOB_SERVICE_NAME "dsh-job-service"
+#define TRANSPORT_PREAMBLE "\000dsh-transport-1\n"
+#define TUNNEL_SUFFIX ".ssh"
+#define FIX_SEPARATOR "\t"
+
+static const char *const network_filesystem_types[] = {"nfs", "nfs4", "cifs", "smb3", "smbfs", "ceph", "lustre", "gpfs", "afs", "coda", "9p", "beegfs", "pvfs2", "gfs2", "orangefs", "ocfs2", "glusterfs", "panfs", "wekafs", "virtiofs", "fuse", NULL};
+
+static const char *const system_directories[] = {"bin", "boot", "etc", "gnu", "lib", "lib32", "lib64", "libx32", "nix", "opt", "sbin", "snap", "usr", "var", NULL};
+
+static const char *const program_directories[] = {"bin", "gnu", "lib", "lib32", "lib64", "libx32", "nix", "sbin", "snap", "usr", NULL};
+
+static char *const session_variables[] = {"DBUS_SESSION_BUS_ADDRESS", "DBUS_SESSION_BUS_PID", "DBUS_STARTER_ADDRESS", "DBUS_STARTER_BUS_TYPE", "DESKTOP_STARTUP_ID", "DISPLAY", "ICEAUTHORITY", "SESSION_MANAGER", "WAYLAND_DISPLAY", "WAYLAND_SOCKET", "WINDOWID", "XAUTHORITY", "GNOME_KEYRING_CONTROL", "GNOME_KEYRING_PID", "GPG_AGENT_INFO", "GPG_TTY", "KRB5CCNAME", "SSH_AGENT_PID", "SSH_AUTH_SOCK", "SSH_CLIENT", "SSH_CONNECTION", "SSH_TTY", "SSH_USER_AUTH", "TMUX", "TMUX_PANE", "NOTIFY_SOCKET", "XDG_RUNTIME_DIR", "XDG_SEAT", "XDG_SEAT_PATH", "XDG_SESSION_CLASS", "XDG_SESSION_DESKTOP", "XDG_SESSION_ID", "XDG_SESSION_PATH", "XDG_SESSION_TYPE", "XDG_VTNR", "DSH_AGENT", "DSH_SOCKET", NULL};
+
+#endif

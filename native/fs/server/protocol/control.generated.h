@@ -1,0 +1,56 @@
+/* Generated from the TypeScript definitions by `npm run generate`. Do not edit. */
+/* clang-format off */
+#ifndef DSH_CONTROL_GENERATED_H
+#define DSH_CONTROL_GENERATED_H
+
+/* src/core/wire/file-server.ts describes these definitions. */
+
+enum {
+	SOCKET_CHANNEL_DESCRIPTOR = 3,
+	BOUND_SOCKETS_MAX = 256,
+};
+
+#define CONTROL_MOUNT "mount"
+#define CONTROL_WATCH_MOUNTS "watch-mounts"
+#define CONTROL_CHECK_UNUSED "check-unused"
+#define CONTROL_EXPORT "export"
+#define CONTROL_UNEXPORT "unexport"
+#define CONTROL_ADD_RULE "add-rule"
+#define CONTROL_REMOVE_RULE "remove-rule"
+#define CONTROL_BEGIN "begin"
+#define CONTROL_DRAIN "drain"
+#define CONTROL_FENCE "fence"
+#define CONTROL_END "end"
+#define CONTROL_SYNC "sync"
+#define CONTROL_SYNC_POINT "sync-point"
+#define CONTROL_PREFETCH "prefetch"
+#define CONTROL_RELEASE "release"
+#define CONTROL_PASS_SOCKET "pass-socket"
+#define CONTROL_CLOSE_SOCKET "close-socket"
+
+#define EVENT_NOTICE "notice"
+#define EVENT_FAILURE "failure"
+#define EVENT_ADVICE "advice"
+#define EVENT_DENIED "denied"
+#define EVENT_REFUSED "refused"
+#define EVENT_OPEN_FILE "open-file"
+#define EVENT_USED "used"
+#define EVENT_CREATED "created"
+#define EVENT_BACKUP "backup"
+#define EVENT_CONTENT "content"
+#define EVENT_JOURNAL "journal"
+#define EVENT_BOUND_SOCKET "bound-socket"
+
+#define RULE_NAME_SECRET "secret"
+#define RULE_NAME_READ_ONLY "read-only"
+#define RULE_NAME_PRIVATE "private"
+#define RULE_NAME_USABLE "usable"
+#define RULE_NAME_READABLE "readable"
+#define RULE_NAME_ALLOW "allow"
+
+#define ACTION_READ "read"
+#define ACTION_CHANGE "change"
+#define ACTION_REPLACE "replace"
+#define ACTION_SET_ID "set-id"
+
+#endif

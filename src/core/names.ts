@@ -1,0 +1,26 @@
+/**
+ * The names by which dsh's programs find each other. `npm run generate` defines every export as a
+ * macro for C.
+ */
+import { PROTOCOL_VERSION } from './wire/frame.ts';
+
+/** The file name of the agent's socket. */
+export const AGENT_SOCKET_NAME = `agent-${PROTOCOL_VERSION}.sock`;
+/** The file name of a daemon's control socket. */
+export const DAEMON_SOCKET_NAME = 'dshd.sock';
+/** The control socket of the system-wide daemon. */
+export const SYSTEM_SOCKET = `/run/dsh/${DAEMON_SOCKET_NAME}`;
+/** The administrator's list of node-local directories. */
+export const NODE_DIRECTORIES_FILE = '/etc/dsh/directories';
+/** Where a remote command finds its node's own root directory. */
+export const NODE_ROOT = '/.dsh/node';
+/** Starts the abstract socket name that advertises a GPU lock. */
+export const GPU_LOCK_PREFIX = 'dsh-gpu/';
+/** Starts the abstract socket name that advertises a resource lock. */
+export const RESOURCE_LOCK_PREFIX = 'dsh-job/';
+/** Starts the abstract name of a transport's control socket. */
+export const TRANSPORT_SOCKET_PREFIX = 'dsh-transport/';
+/** The job service's process name. */
+export const JOB_SERVICE_NAME = 'dsh-job-service';
+/** Separates a login shell's output from the transport's first packet. */
+export const TRANSPORT_PREAMBLE = '\0dsh-transport-1\n';

@@ -1,0 +1,110 @@
+/**
+ * The line protocol between the agent and a file server (`native/fs/server`, which has the C files
+ * named below). Both belong to one installation, so it has no version.
+ *
+ * The agent writes control commands to standard input, one per line. Each starts with a numeric ID and gets one
+ * response line, in any order:
+ *
+ *   ID mount caller PATH      mount the local node's PATH at the same path in the mount namespace
+ *   ID mount system PATH      the same, read-only
+ *   ID mount node PATH        mount the remote node's PATH at the same path
+ *   ID mount watched PATH     the same, and let the journals reflect whether it is used (mount-points.c)
+ *   ID watch-mounts           count such uses from now on. Send it after the mounts, which use the paths too
+ *   ID mount node-file PATH   the same for a file
+ *   ID mount node-system      the same for all system directories (/usr, /etc and so on)
+ *   ID check-unused           fail if, and only if, a remote process uses the namespace
+ *   ID export PATH            add a command's working directory to the export policy
+ *   ID unexport PATH          remove that directory again, because the command has exited
+ *   ID add-rule KIND PATTERN  add a rule to the export policy (path-rules.h); KIND is `secret`, `read-only`...
+ *   ID remove-rule ...        remove such a rule
+ *   ID begin COMMAND [PID]    register the numeric ID of a command that is about to start. It can change files only
+ *                             while its client, PID, exists
+ *   ID begin ... journal      the same, and keep a journal (journal.h), which is reported once the command is fenced
+ *   ID drain COMMAND          wait briefly for the acknowledged writes of the command that have arrived
+ *   ID fence COMMAND          refuse the command's changes from now on, close its files and release its locks. Send it
+ *                             before `end`. The response never waits for the node, but does wait for a blocked disk
+ *   ID fence COMMAND keep     the same, but leave files open and locked, and let its daemons continue
+ *   ID end COMMAND            report what the command has lost, once its files are closed
+ *   ID end COMMAND now        the same, without waiting for files that background processes may keep open
+ *   ID sync                   respond once the remote kernel has processed all invalidations so far
+ *   ID sync-point             the same, but respond without a round trip. A nonempty response is a number that a
+ *                             command must wait for on the node (command-registry.h)
+ *   0 prefetch SOURCE PATH    send the node what it needs to open PATH on the `caller` or `system` mount (prefetch.c).
+ *                             This command gets no response
+ *   ID release                close descriptors, so that filesystems can be unmounted. Sent when no command runs
+ *   ID release all            the same if no process is left either. Refuse requests until the next `begin`
+ *   0 pass-socket SOCKET      send a bound socket on SOCKET_CHANNEL_DESCRIPTOR, and close it. No response
+ *   0 close-socket SOCKET     only close it
+ *
+ * A response is the ID, followed by an error message on failure. ID 0 marks unsolicited lines. The first such
+ * line is sent when the remote namespaces are ready, and holds the PID of the remote process whose namespaces
+ * commands join, and the `mapped_id_count` of struct hello. Later lines with ID 0 are events:
+ *
+ *   0 notice COMMAND TEXT     show TEXT to the command's user
+ *   0 failure COMMAND TEXT    the same, and the command must not appear to have succeeded
+ *   0 advice COMMAND TEXT     a notice that the other commands of a build do not repeat
+ *   0 denied COMMAND ACTION PATH
+ *                             the export policy has denied an access
+ *   0 refused COMMAND ACTION PATH
+ *                             the same for a recipe command, which has been fenced and must run on the local node
+ *   0 bound-socket COMMAND SOCKET DEVICE:INODE
+ *                             the command has created a socket file (bound-sockets.h); SOCKET is a serial number
+ *   0 open-file COMMAND PATH  the command had PATH open for writing when it was fenced, or when this process exited
+ *   0 used COMMAND PATH       the command has needed this file, or this directory if PATH ends with a slash
+ *   0 created COMMAND TYPE DEVICE INODE SIZE CTIME_NS HEX_PATH
+ *                             an entry of a journal; TYPE is `d` for a directory, `r` for a renamed one, or `f`
+ *   0 backup COMMAND DIRECTORY_DEVICE DIRECTORY_INODE OCTAL_MODE GID MTIME_S MTIME_NS HEX_PATH
+ *                             a file that a rollback must restore
+ *   0 content COMMAND HEX     the next part of that file
+ *   0 journal COMMAND TEXT    the end of a journal; TEXT is empty, or says why no rollback is possible
+ */
+
+/** The first word of each control command. */
+export const controlNames = [
+  'mount',
+  'watch-mounts',
+  'check-unused',
+  'export',
+  'unexport',
+  'add-rule',
+  'remove-rule',
+  'begin',
+  'drain',
+  'fence',
+  'end',
+  'sync',
+  'sync-point',
+  'prefetch',
+  'release',
+  'pass-socket',
+  'close-socket',
+] as const;
+/** A control command, without its ID. */
+export type ControlCommand = `${(typeof controlNames)[number]}${'' | ` ${string}`}`;
+
+/** The first word of each event. */
+export const eventKinds = [
+  'notice',
+  'failure',
+  'advice',
+  'denied',
+  'refused',
+  'open-file',
+  'used',
+  'created',
+  'backup',
+  'content',
+  'journal',
+  'bound-socket',
+] as const;
+
+/** The kinds of rule in the export policy, which path-rules.h describes. */
+export const ruleKinds = ['secret', 'read-only', 'private', 'usable', 'readable', 'allow'] as const;
+
+/** What the export policy can deny. `replace` concerns a protected path's ancestor. */
+export const deniedActions = ['read', 'change', 'replace', 'set-id'] as const;
+
+/** The descriptor on which the file server sends bound sockets, and `dsh-files receive-socket` receives them. */
+export const SOCKET_CHANNEL_DESCRIPTOR = 3;
+/** The most sockets that the agent lets a file server hold. */
+export const BOUND_SOCKETS_MAX = 256;

@@ -1,0 +1,53 @@
+/** Generates the numbers, names and lists that the C programs share with TypeScript. */
+import { networkFilesystemTypes } from '../../src/agent/filesystem/mounts/mount-table.ts';
+import { DURATION_MS_MAX, SIZE_BYTES_MIN } from '../../src/core/text/quantity.ts';
+import { CPUS_MAX, MILLICPUS_PER_CPU } from '../../src/core/wire/constraints.ts';
+import { GPUS_MAX } from '../../src/core/wire/gpu-list.ts';
+import { TUNNEL_SUFFIX } from '../../src/core/wire/tunnel.ts';
+import * as names from '../../src/core/names.ts';
+import { exitStatuses } from '../../src/core/outcome.ts';
+import { sessionVariables } from '../../src/core/session-variables.ts';
+import { programDirectories, systemDirectories } from '../../src/core/system-directories.ts';
+import {
+  BOUND_SOCKETS_MAX,
+  controlNames,
+  deniedActions,
+  eventKinds,
+  ruleKinds,
+  SOCKET_CHANNEL_DESCRIPTOR,
+} from '../../src/core/wire/file-server.ts';
+import { FIX_SEPARATOR } from '../../src/core/wire/forwarding-error.ts';
+import { formatEnum, formatHeaderFile, formatList, formatStrings } from './c-syntax.ts';
+
+/** Returns the contents of `native/common/constants.generated.h`. */
+export function formatConstants(): string {
+  return formatHeaderFile(
+    'DSH_CONSTANTS_GENERATED_H',
+    '#include <stddef.h>',
+    '/* tools/generate/c-constants.ts leads to the description of each definition. */',
+    formatEnum(exitStatuses, '', 'EXIT_'),
+    formatEnum({ CPUS_MAX, MILLICPUS_PER_CPU, GPUS_MAX, DURATION_MS_MAX, SIZE_BYTES_MIN }),
+    formatStrings({ ...names, TUNNEL_SUFFIX, FIX_SEPARATOR }),
+    `static const char *const network_filesystem_types[] = ${formatList(networkFilesystemTypes)};`,
+    `static const char *const system_directories[] = ${formatList(systemDirectories)};`,
+    `static const char *const program_directories[] = ${formatList(programDirectories)};`,
+    `static char *const session_variables[] = ${formatList(sessionVariables)};`,
+  );
+}
+
+/** Returns the contents of `native/fs/server/protocol/control.generated.h`. */
+export function formatControlProtocol(): string {
+  return formatHeaderFile(
+    'DSH_CONTROL_GENERATED_H',
+    '/* src/core/wire/file-server.ts describes these definitions. */',
+    formatEnum({ SOCKET_CHANNEL_DESCRIPTOR, BOUND_SOCKETS_MAX }),
+    formatKeywords(controlNames, 'CONTROL_'),
+    formatKeywords(eventKinds, 'EVENT_'),
+    formatKeywords(ruleKinds, 'RULE_NAME_'),
+    formatKeywords(deniedActions, 'ACTION_'),
+  );
+}
+
+function formatKeywords(words: readonly string[], prefix: string): string {
+  return formatStrings(Object.fromEntries(words.map((word) => [word, word])), prefix);
+}
