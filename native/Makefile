@@ -100,7 +100,7 @@ $(PROGRAMS) $(FUZZ_TARGETS:%=$(OUTPUT)/%):
 # The hook uses the C library of the program that loads it, whichever that is. So it links none, and does
 # without the fortified and the 64-bit variants of functions. Before glibc 2.34, dlsym is in libdl.
 LIBDL = $(filter /%,$(shell $(CC) -print-file-name=libdl.so.2))
-$(OUTPUT)/dsh-hook.so: $(HOOK) $(wildcard hook/*.h recipe/*.h) Makefile
+$(OUTPUT)/dsh-hook.so: $(HOOK) $(wildcard hook/*.h recipe/*.h common/*.h) Makefile
 	@mkdir -p $(@D)
 	$(CC) -O2 -g -std=c11 -iquote common -iquote . -D_GNU_SOURCE -U_FORTIFY_SOURCE $(WARNINGS) \
 		-fstack-protector-strong -fPIC -fvisibility=hidden -shared -nostdlib $(RELRO) \

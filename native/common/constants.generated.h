@@ -34,14 +34,40 @@ enum {
 #define TRANSPORT_SOCKET_PREFIX "dsh-transport/"
 #define JOB_SERVICE_NAME "dsh-job-service"
 #define TRANSPORT_PREAMBLE "\000dsh-transport-1\n"
+#define JOB_SUPERVISOR_NAME "dsh-job"
+#define SERVICE_STARTER_NAME "dsh-start-job-service"
+#define ORPHAN_STOPPER_NAME "dsh-stop-orphans"
 #define TUNNEL_SUFFIX ".ssh"
 #define FIX_SEPARATOR "\t"
+
+#define BUILD_EVENT_SHORT "short"
+#define BUILD_EVENT_SUBMIT "submit"
+#define BUILD_EVENT_START "start"
+#define BUILD_EVENT_FINISH "finish"
+
+#define LOCAL_REASON_SHORT "short"
+#define LOCAL_REASON_NEW "new"
+#define LOCAL_REASON_PLACEMENT "placement"
+#define LOCAL_REASON_RECURSIVE "recursive"
+#define LOCAL_REASON_PINNED "pinned"
+#define LOCAL_REASON_BACKGROUND "background"
+#define LOCAL_REASON_REQUESTED "requested"
+#define LOCAL_REASON_NATIVE "native"
+#define LOCAL_REASON_PATHS "paths"
+#define LOCAL_REASON_LOCALHOST "localhost"
+#define LOCAL_REASON_PRIVILEGES "privileges"
+#define LOCAL_REASON_INPUT "input"
+#define LOCAL_REASON_SCCACHE "sccache"
 
 static const char *const network_filesystem_types[] = {"nfs", "nfs4", "cifs", "smb3", "smbfs", "ceph", "lustre", "gpfs", "afs", "coda", "9p", "beegfs", "pvfs2", "gfs2", "orangefs", "ocfs2", "glusterfs", "panfs", "wekafs", "virtiofs", "fuse", NULL};
 
 static const char *const system_directories[] = {"bin", "boot", "etc", "gnu", "lib", "lib32", "lib64", "libx32", "nix", "opt", "sbin", "snap", "usr", "var", NULL};
 
 static const char *const program_directories[] = {"bin", "gnu", "lib", "lib32", "lib64", "libx32", "nix", "sbin", "snap", "usr", NULL};
+
+static const char *const request_variable_prefixes[] = {"SSH_", "KRB5", "AWS_", NULL};
+
+static char *const request_variables[] = {"DISPLAY", "XAUTHORITY", "PATH", "XDG_RUNTIME_DIR", "SLURM_CONF", "DSH_EXEC", "DSH_SHOW", "DSH_SOCKET", NULL};
 
 static char *const session_variables[] = {"DBUS_SESSION_BUS_ADDRESS", "DBUS_SESSION_BUS_PID", "DBUS_STARTER_ADDRESS", "DBUS_STARTER_BUS_TYPE", "DESKTOP_STARTUP_ID", "DISPLAY", "ICEAUTHORITY", "SESSION_MANAGER", "WAYLAND_DISPLAY", "WAYLAND_SOCKET", "WINDOWID", "XAUTHORITY", "GNOME_KEYRING_CONTROL", "GNOME_KEYRING_PID", "GPG_AGENT_INFO", "GPG_TTY", "KRB5CCNAME", "SSH_AGENT_PID", "SSH_AUTH_SOCK", "SSH_CLIENT", "SSH_CONNECTION", "SSH_TTY", "SSH_USER_AUTH", "TMUX", "TMUX_PANE", "NOTIFY_SOCKET", "XDG_RUNTIME_DIR", "XDG_SEAT", "XDG_SEAT_PATH", "XDG_SESSION_CLASS", "XDG_SESSION_DESKTOP", "XDG_SESSION_ID", "XDG_SESSION_PATH", "XDG_SESSION_TYPE", "XDG_VTNR", "DSH_AGENT", "DSH_SOCKET", NULL};
 

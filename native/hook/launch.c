@@ -124,7 +124,7 @@ static enum recipe_cost find_cost(const struct launch *launch, struct recipe_tra
 
 static int start_in_slot(struct launch launch, struct executable executable, int slot)
 {
-	log_build_event(&build, "short");
+	log_build_event(&build, BUILD_EVENT_SHORT);
 	/* With exec(3), this process becomes the command. */
 	if (launch.pid == NULL)
 		assign_local_slot(slot, getpid());

@@ -8,6 +8,7 @@
 #include <fcntl.h>
 
 #include "build-context.h"
+#include "constants.generated.h"
 
 /* The seals of the log. They tell it from another file at its path in /proc, if the process ID has been reused. */
 enum { BUILD_LOG_SEALS = F_SEAL_SEAL | F_SEAL_SHRINK };

@@ -10,7 +10,12 @@ import {
   decodeCommandFields,
   readCommandText,
 } from '../core/wire/command.ts';
-import { decodeRequest, type Request } from '../core/wire/request.ts';
+import {
+  decodeRequest,
+  type Request,
+  requestVariablePrefixes,
+  requestVariables,
+} from '../core/wire/request.ts';
 import { type LocalhostOption, parseLocalhost } from './sockets/localhost-option.ts';
 
 /** A client's request to run a command. */
@@ -28,8 +33,6 @@ export interface JobRequest
    * The caller's environment variables that the agent needs, parsed from the request's
    * `remoteShellEnvironment`. These are DSH_SOCKET, DSH_SHOW, and the variables for the remote shell,
    * such as PATH and the ssh-agent socket. The command's own environment is part of `command`.
-   *
-   * @see `put_remote_shell_environment` in native/client/request/request.c
    */
   readonly environment: NodeJS.ProcessEnv;
   /** The agent itself has made this request (`recipes/warm-up.ts`). */
@@ -106,9 +109,6 @@ function listAllowedPaths({ allowedPaths, allowVariable, command }: Request): st
   );
 }
 
-const requestVariablePattern =
-  /^(?:(?:SSH_|KRB5|AWS_).*|DISPLAY|XAUTHORITY|PATH|XDG_RUNTIME_DIR|SLURM_CONF|DSH_EXEC|DSH_SHOW|DSH_SOCKET)$/;
-
 /**
  * Returns `environment` without the variables that clients send with every request
  * (`JobRequest.environment`). The agent inherits some of these variables from the first client,
@@ -117,6 +117,10 @@ const requestVariablePattern =
  */
 export function withoutRequestVariables(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return Object.fromEntries(
-    Object.entries(environment).filter(([name]) => !requestVariablePattern.test(name)),
+    Object.entries(environment).filter(
+      ([name]) =>
+        !requestVariables.includes(name) &&
+        !requestVariablePrefixes.some((each) => name.startsWith(each)),
+    ),
   );
 }

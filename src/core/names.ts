@@ -24,3 +24,9 @@ export const TRANSPORT_SOCKET_PREFIX = 'dsh-transport/';
 export const JOB_SERVICE_NAME = 'dsh-job-service';
 /** Separates a login shell's output from the transport's first packet. */
 export const TRANSPORT_PREAMBLE = '\0dsh-transport-1\n';
+/** The `argv[0]` with which the client supervises detached jobs. */
+export const JOB_SUPERVISOR_NAME = 'dsh-job';
+/** The `argv[0]` with which the client only starts the job service. */
+export const SERVICE_STARTER_NAME = 'dsh-start-job-service';
+/** The `argv[0]` of the client that `src/job-service/orphans.ts` runs. */
+export const ORPHAN_STOPPER_NAME = 'dsh-stop-orphans';

@@ -3,6 +3,7 @@
  * stops them when it gets a command, but pending jobs send it none, however long an orphan blocks them.
  */
 import { spawn } from 'node:child_process';
+import { ORPHAN_STOPPER_NAME } from '../core/names.ts';
 import type { Job } from '../core/detached/job.ts';
 import { findNativeProgram } from '../system/native-programs.ts';
 import { privatePaths } from '../system/private-directory.ts';
@@ -18,6 +19,6 @@ export function stopOrphans(service: Service, job: Job, intervalMs: number): voi
   lastRequestMs = performance.now();
   if (listNames(`${privatePaths.persistent()}/transports`).length === 0) return;
   const env = readEnvironment(service, job);
-  const options = { argv0: 'dsh-stop-orphans', env, cwd: '/', stdio: 'ignore' } as const;
+  const options = { argv0: ORPHAN_STOPPER_NAME, env, cwd: '/', stdio: 'ignore' } as const;
   spawn(findNativeProgram('dsh'), ['--sh', ':'], options).on('error', () => {});
 }

@@ -3,6 +3,7 @@
  * whose result is stored waits briefly for another task.
  */
 import { spawn } from 'node:child_process';
+import { JOB_SUPERVISOR_NAME } from '../core/names.ts';
 import { findNativeProgram } from '../system/native-programs.ts';
 
 const IDLE_MS = 200;
@@ -32,7 +33,12 @@ function spawnSupervisor(
   onError: (cause: unknown) => void,
 ): number | undefined {
   try {
-    const options = { argv0: 'dsh-job', detached: true, stdio: 'ignore', cwd: '/' } as const;
+    const options = {
+      argv0: JOB_SUPERVISOR_NAME,
+      detached: true,
+      stdio: 'ignore',
+      cwd: '/',
+    } as const;
     const child = spawn(findNativeProgram('dsh'), [String(taskNumber)], options);
     child.on('error', onError).on('exit', (status, signal) => {
       idle.get(child.pid!)?.(0);

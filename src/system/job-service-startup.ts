@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
+import { SERVICE_STARTER_NAME } from '../core/names.ts';
 import { findNativeProgram } from './native-programs.ts';
 import { isInRemoteCommand, privatePaths, verifyPrivateDirectory } from './private-directory.ts';
 
@@ -28,7 +29,7 @@ export async function startJobService(): Promise<void> {
   if (isInRemoteCommand())
     throw new Error('the filesystem is forwarded from another node; submit the job on that node');
   const starter = spawn(findNativeProgram('dsh'), {
-    argv0: 'dsh-start-job-service',
+    argv0: SERVICE_STARTER_NAME,
     stdio: ['ignore', 'ignore', 'pipe'],
   });
   const message = await new Promise<string>((resolve, reject) => {

@@ -1,4 +1,6 @@
 /** Generates the numbers, names and lists that the C programs share with TypeScript. */
+import { buildEventTypes, localReasons } from '../../src/core/wire/build-log.ts';
+import { requestVariablePrefixes, requestVariables } from '../../src/core/wire/request.ts';
 import { networkFilesystemTypes } from '../../src/agent/filesystem/mounts/mount-table.ts';
 import { DURATION_MS_MAX, SIZE_BYTES_MIN } from '../../src/core/text/quantity.ts';
 import { CPUS_MAX, MILLICPUS_PER_CPU } from '../../src/core/wire/constraints.ts';
@@ -28,9 +30,13 @@ export function formatConstants(): string {
     formatEnum(exitStatuses, '', 'EXIT_'),
     formatEnum({ CPUS_MAX, MILLICPUS_PER_CPU, GPUS_MAX, DURATION_MS_MAX, SIZE_BYTES_MIN }),
     formatStrings({ ...names, TUNNEL_SUFFIX, FIX_SEPARATOR }),
+    formatKeywords(buildEventTypes, 'BUILD_EVENT_'),
+    formatKeywords(localReasons, 'LOCAL_REASON_'),
     `static const char *const network_filesystem_types[] = ${formatList(networkFilesystemTypes)};`,
     `static const char *const system_directories[] = ${formatList(systemDirectories)};`,
     `static const char *const program_directories[] = ${formatList(programDirectories)};`,
+    `static const char *const request_variable_prefixes[] = ${formatList(requestVariablePrefixes)};`,
+    `static char *const request_variables[] = ${formatList(requestVariables)};`,
     `static char *const session_variables[] = ${formatList(sessionVariables)};`,
   );
 }

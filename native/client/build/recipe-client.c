@@ -47,7 +47,7 @@ static void log_submission(char *argv[])
 		buffer_append(&text, *argv, strlen(*argv));
 	}
 	buffer_append(&text, "", 1);
-	log_build_event(&recipe.build, "submit%s", (const char *)buffer_front(&text));
+	log_build_event(&recipe.build, BUILD_EVENT_SUBMIT "%s", (const char *)buffer_front(&text));
 	buffer_free(&text);
 }
 
@@ -55,8 +55,10 @@ static void log_submission(char *argv[])
 static const char *describe_history(const struct history_entry *entry, struct recipe_traits traits)
 {
 	if (traits.uses_sccache)
-		return "sccache";
-	return entry->state == HISTORY_EMPTY ? "new" : entry->state == HISTORY_PINNED ? "pinned" : NULL;
+		return LOCAL_REASON_SCCACHE;
+	return entry->state == HISTORY_EMPTY    ? LOCAL_REASON_NEW
+	       : entry->state == HISTORY_PINNED ? LOCAL_REASON_PINNED
+	                                        : NULL;
 }
 
 /* Returns whether the command may run without the agent. A slot stays locked until this process exits. */
@@ -77,13 +79,13 @@ static const char *consult_history(struct options *options, struct history *hist
 		history_mark(history, HISTORY_MEASURING);
 	options->should_measure_locally = try_fast_path(history, cost);
 	if (options->should_measure_locally)
-		return state != NULL ? state : "short";
+		return state != NULL ? state : LOCAL_REASON_SHORT;
 	put_request_history_state(&options->fields, state);
 	put_request_straggler_ms(&options->fields,
 	                         find_straggler_ms(&recipe.straggler, history->path, options->command));
 	if (history->entry.state == HISTORY_MEASURED)
 		put_request_expected_cpu_ms(&options->fields, history->entry.cpu_ms);
-	return "placement";
+	return LOCAL_REASON_PLACEMENT;
 }
 
 const struct options *prepare_recipe(char *argv[], struct progress *progress)
@@ -120,7 +122,8 @@ static void report_outcome(const struct progress *progress, const char *local_re
 {
 	const struct outcome *outcome = &progress->outcome;
 	bool has_failed = outcome->kind != OUTCOME_EXITED || outcome->value != 0;
-	log_build_event(&recipe.build, "finish %d %" PRIu64 " %s", has_failed, outcome->cpu_ms, local_reason);
+	log_build_event(&recipe.build, BUILD_EVENT_FINISH " %d %" PRIu64 " %s", has_failed, outcome->cpu_ms,
+	                local_reason);
 	if (!is_remote_attempt(progress) || !has_failed)
 		return;
 	if (outcome->kind == OUTCOME_EXITED)
@@ -134,10 +137,10 @@ static void report_outcome(const struct progress *progress, const char *local_re
 _Noreturn void finish_recipe(const struct options *options, const struct progress *progress)
 {
 	const struct outcome *outcome = &progress->outcome;
-	const char *local_reason = outcome->needs_local_node ? "pinned" : progress->local_reason;
+	const char *local_reason = outcome->needs_local_node ? LOCAL_REASON_PINNED : progress->local_reason;
 	history_reload(&recipe.history);
 	if (recipe.history.entry.state == HISTORY_RECURSIVE)
-		local_reason = "recursive";
+		local_reason = LOCAL_REASON_RECURSIVE;
 	else
 		record_cost(options, &recipe.history, outcome);
 	report_outcome(progress, local_reason);

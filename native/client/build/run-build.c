@@ -14,6 +14,7 @@
 
 #include "agent/agent-socket.h"
 #include "build-options.h"
+#include "constants.generated.h"
 #include "diagnostic.h"
 #include "installation.h"
 #include "local/run-local.h"
@@ -50,7 +51,7 @@ static bool open_persistent_history(struct history *history, uint64_t key)
 	 * A separate agent has a separate history. Inside a remote command, the directory is the caller's, and the
 	 * export policy protects it.
 	 */
-	if (getenv_nonempty("DSH_AGENT") != NULL || access("/.dsh/node", F_OK) == 0)
+	if (getenv_nonempty("DSH_AGENT") != NULL || access(NODE_ROOT, F_OK) == 0)
 		return false;
 	int descriptor = open_private_directory(&directory, PRIVATE_PERSISTENT, NULL, PRIVATE_CREATE);
 	if (descriptor < 0)

@@ -6,11 +6,9 @@
 #ifndef DSH_JOB_SUPERVISOR_H
 #define DSH_JOB_SUPERVISOR_H
 
+#include "constants.generated.h"
 #include "options/options.h"
 #include "process/progress.h"
-
-/* Under this name, the client is a supervisor. Its argument is the task's number. */
-#define JOB_SUPERVISOR_NAME "dsh-job"
 
 /* Runs the supervisor. Returns only in the client, with its options and `*progress` pointing to memory that both share. */
 const struct options *supervise_job(const char *task, struct progress **progress);

@@ -2,13 +2,11 @@
 #ifndef DSH_SERVICE_CONNECTION_H
 #define DSH_SERVICE_CONNECTION_H
 
+#include "constants.generated.h"
 #include "job-response.generated.h"
 #include "link.h"
 #include "private-directory.h"
 #include "process/outcome.h"
-
-/* Under this name, the client only starts the service, on behalf of a Node.js program. */
-#define SERVICE_STARTER_NAME "dsh-start-job-service"
 
 /* Opens the user's job directory, or exits with an error. Call it before the functions below. */
 int open_job_directory(enum missing_directory_action if_missing);

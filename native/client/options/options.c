@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "clock.h"
+#include "constants.generated.h"
 #include "fields.generated.h"
 #include "hints.h"
 #include "memory.h"
@@ -226,7 +227,7 @@ struct options *read_options(int argc, char *argv[])
 	char *shell[] = {"/bin/sh", "-c", given.shell_script, "sh"};
 	parsed.command = given.shell_script == NULL ? rest : prepend_arguments(shell, 4, rest);
 	/* See src/job-service/orphans.ts. */
-	put_request_is_local_only(&parsed.fields, strcmp(argv[0], "dsh-stop-orphans") == 0);
+	put_request_is_local_only(&parsed.fields, strcmp(argv[0], ORPHAN_STOPPER_NAME) == 0);
 	put_request_is_shell_script(&parsed.fields, is_given[OPTION_SH]);
 	apply_defaults();
 	validate_and_complete_options();

@@ -21,7 +21,8 @@ void report_start(struct progress *progress, const char *node, uint32_t pid)
 	progress->pid = pid;
 	report_connection(progress, true);
 	if (progress->build != NULL)
-		log_build_event(progress->build, "start %s", is_remote_attempt(progress) ? node : "");
+		log_build_event(progress->build, BUILD_EVENT_START " %s",
+		                is_remote_attempt(progress) ? node : "");
 }
 
 void report_connection(struct progress *progress, bool is_connected)

@@ -9,6 +9,7 @@
 #include "coherence/argument-files.h"
 #include "coherence/coherence.h"
 #include "command-paths.h"
+#include "constants.generated.h"
 #include "diagnostic.h"
 #include "environment.h"
 #include "fields.generated.h"
@@ -79,21 +80,11 @@ static void put_command_fields(struct buffer *buffer, struct request *request, c
 	request->needs_barrier_after_command = put_coherence_fields(buffer, options, request->cwd_mount_kind);
 }
 
-/*
- * Adds the environment variables with which the agent starts the remote shell (usually ssh). They let the
- * remote shell find credentials and programs, and show a password prompt. DSH_SOCKET and DSH_SHOW (see dsh(1))
- * are sent in the same way, although the agent itself reads them. src/agent/request.ts has the same list.
- */
 static void put_remote_shell_environment(struct buffer *buffer)
 {
-	static char *const names[] = {
-		"DISPLAY",  "XAUTHORITY", "PATH", "XDG_RUNTIME_DIR", "SLURM_CONF", "DSH_EXEC",
-		"DSH_SHOW", "DSH_SOCKET", NULL,
-	};
-	static const char *const prefixes[] = {"SSH_", "KRB5", "AWS_", NULL};
 	for (char **entry = environ; *entry != NULL; entry += 1) {
-		bool is_needed =
-			has_any_prefix(*entry, prefixes) || find_same_variable(names, *entry) != NULL;
+		bool is_needed = has_any_prefix(*entry, request_variable_prefixes) ||
+		                 find_same_variable(request_variables, *entry) != NULL;
 		if (is_needed && is_valid_variable(*entry))
 			put_request_remote_shell_environment(buffer, *entry);
 	}

@@ -11,7 +11,11 @@
  * the reader belong to one installation, so the format has no version.
  */
 
-const localReasons = [
+/** The third word of each line. */
+export const buildEventTypes = ['short', 'submit', 'start', 'finish'] as const;
+
+/** The values of REASON. */
+export const localReasons = [
   'short',
   'new',
   'placement',
@@ -48,7 +52,8 @@ export const LOCAL_NODE = '';
 
 /** Decodes a line. Returns undefined if it is malformed. */
 export function decodeBuildEvent(line: string): BuildEvent | undefined {
-  const [, time, pid, type, rest = ''] = /^(\d+) (\d+) (\w+) ?(.*)$/s.exec(line) ?? [];
+  const [, time, pid, word, rest = ''] = /^(\d+) (\d+) (\w+) ?(.*)$/s.exec(line) ?? [];
+  const type = buildEventTypes.find((each) => each === word);
   const origin = { atMs: Number(time), pid: Number(pid) };
   if (type === 'short') return { ...origin, type };
   if (type === 'submit') return { ...origin, type, command: rest };

@@ -138,6 +138,23 @@ export const requestFields = {
   hasOmittedScripts: { tag: 105, type: 'flag' },
 } as const satisfies FieldTable;
 
+/**
+ * The variables in `remoteShellEnvironment`. They let the remote shell find credentials and programs,
+ * and show a password prompt. The agent itself reads DSH_SOCKET and DSH_SHOW.
+ */
+export const requestVariables = [
+  'DISPLAY',
+  'XAUTHORITY',
+  'PATH',
+  'XDG_RUNTIME_DIR',
+  'SLURM_CONF',
+  'DSH_EXEC',
+  'DSH_SHOW',
+  'DSH_SOCKET',
+];
+/** The prefixes of further such variables. */
+export const requestVariablePrefixes = ['SSH_', 'KRB5', 'AWS_'];
+
 /** A client's request to run a command: its fields, with the lists and the resource request interpreted. */
 export interface Request
   extends Omit<FieldValues<typeof requestFields>, 'parent' | 'paths' | 'descriptors'> {

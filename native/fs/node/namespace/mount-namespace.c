@@ -160,8 +160,8 @@ static bool cover_hidden_root(void)
 	       mount("dsh", "root/.dsh", "tmpfs", MS_NOSUID | MS_NODEV, "mode=755") == 0 &&
 	       mknod("root/.dsh/" COMMAND_REGISTRY_NAME, S_IFREG | 0600, 0) == 0 &&
 	       mount(COMMAND_REGISTRY_NAME, "root/.dsh/" COMMAND_REGISTRY_NAME, NULL, MS_BIND, NULL) == 0 &&
-	       mkdir("root/.dsh/node", 0755) == 0 &&
-	       mount("node", "root/.dsh/node", NULL, MS_MOVE, NULL) == 0 &&
+	       mkdir("root" NODE_ROOT, 0755) == 0 &&
+	       mount("node", "root" NODE_ROOT, NULL, MS_MOVE, NULL) == 0 &&
 	       mount("root", "/", NULL, MS_MOVE, NULL) == 0 && chroot("/..") == 0;
 }
 

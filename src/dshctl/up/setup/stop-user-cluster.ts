@@ -3,7 +3,7 @@
  * callers, whose processes and files must stay.
  */
 import { realpathSync, rmSync } from 'node:fs';
-import { DAEMON_SOCKET_NAME } from '../../../core/names.ts';
+import { DAEMON_SOCKET_NAME, JOB_SUPERVISOR_NAME } from '../../../core/names.ts';
 import { getClusterDirectories, listMemberships } from '../../../system/membership.ts';
 import {
   findPrivateDirectory,
@@ -92,7 +92,7 @@ function findPids(matches: (candidate: HostProcess) => boolean): number[] {
 }
 
 function isJobSupervisor(candidate: HostProcess): boolean {
-  return candidate.argv[0] === 'dsh-job' && findInstallationRoot(candidate) !== undefined;
+  return candidate.argv[0] === JOB_SUPERVISOR_NAME && findInstallationRoot(candidate) !== undefined;
 }
 
 function isJobService(candidate: HostProcess): boolean {

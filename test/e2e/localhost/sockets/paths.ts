@@ -58,6 +58,25 @@ export default function defineTests(lab: SocketLab): void {
     expect(output).toMatch(/^dsh: cannot pass a file descriptor over a forwarded Unix socket;.*$/);
   });
 
+  test('sockets that listen concurrently are not mixed up, and unused ones are closed', async () => {
+    const running = lab.python(
+      'dsh -H h2',
+      `
+      import threading
+      unused = socket.socket(socket.AF_UNIX); unused.bind("unused")
+      def run(name):
+          server = listen(f"./{name}")
+          open(f"{name}.ready", "w").close()
+          server.accept()[0].sendall(name.encode())
+      for name in "abc": threading.Thread(target=run, args=[name]).start()`,
+    );
+    for (const name of 'abc') await lab.waitForFile(`${name}.ready`);
+    const script = 'print(*(connect(f"./{name}").recv(1).decode() for name in "abc"))';
+    expect(await lab.python('', script)).toBe('a b c');
+    expect(await running).toBe('');
+    await lab.check('wait_for eval "! grep -q /unused /proc/net/unix"');
+  });
+
   test('a socket that cannot be found at listen gets a notice', async () => {
     const script =
       's = socket.socket(socket.AF_UNIX); s.bind("a"); os.chdir("/"); s.listen(); ask("7001")';

@@ -5,6 +5,7 @@ import { frameTypes } from '../../../../src/core/wire/frame.ts';
 import { decodeHandshake } from '../../../../src/core/wire/handshake.ts';
 import { PACKET_VERSION, packetOffsets, packetTypes } from '../../../../src/core/wire/packet.ts';
 import { createVirtualCluster } from '../../../fixtures/virtual-cluster.ts';
+import { fields } from '../../../fixtures/wire/fields.ts';
 import { frames } from '../../../fixtures/wire/frames.ts';
 import { lineProtocols } from '../../../fixtures/wire/lines.ts';
 import { packets } from '../../../fixtures/wire/packets.ts';
@@ -18,7 +19,7 @@ import {
   verifyChecksums,
 } from '../../../fixtures/wire/store.ts';
 
-const protocols = [packets, frames, ...lineProtocols];
+const protocols = [packets, frames, fields, ...lineProtocols];
 if (process.env['STORE_WIRE_FIXTURES']) for (const protocol of protocols) storeMissing(protocol);
 
 test('no stored fixture has been modified or removed', () => {
