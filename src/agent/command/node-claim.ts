@@ -5,7 +5,8 @@ import type { BuildProfile } from '../../core/wire/build-profile.ts';
 import { checkLocalOnly } from '../filesystem/local-only.ts';
 import { noReservation, type Reservation } from '../placement/daemon-connection.ts';
 import { createPendingNotifier } from '../placement/pending-notice.ts';
-import type { NodeLoad, RecipeSlot } from '../recipes/build-throttle.ts';
+import type { RecipeSlot } from '../recipes/build-throttle.ts';
+import type { NodeLoad } from '../../core/placement/build-load.ts';
 import type { Invocation } from './invocation.ts';
 
 /** One command's claim on the cluster. Most methods perform the `CommandEffect` of their name. */

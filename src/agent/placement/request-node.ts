@@ -18,7 +18,7 @@ import {
   noReservation,
   type Reservation,
 } from './daemon-connection.ts';
-import type { NodeLoad } from '../recipes/build-throttle.ts';
+import type { NodeLoad } from '../../core/placement/build-load.ts';
 import type { JobRequest } from '../request.ts';
 import type { PendingNotifier } from './pending-notice.ts';
 import type { Placement } from '../../core/command/placement.ts';

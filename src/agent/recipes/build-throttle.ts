@@ -7,7 +7,7 @@
  * While a CPU is idle, the throttle admits commands beyond that limit. The commands that hold the
  * slots may have been stopped by ^Z, or may be waiting for a command that is still queued.
  */
-import { EXTRA_SLOTS_PER_NODE } from '../../core/placement/build-load.ts';
+import { EXTRA_SLOTS_PER_NODE, type NodeLoad } from '../../core/placement/build-load.ts';
 import { type BuildActivity, RECIPE_NODES_MAX } from '../../core/wire/build-profile.ts';
 
 /** Limits how many recipe commands run at once. */
@@ -39,16 +39,6 @@ export interface RecipeSlot {
   requeue(listNodes: ListNodes): Promise<void>;
   /** Frees the slot, or leaves the queue. Call it exactly once. */
   release(): void;
-}
-
-/** A node's CPU count, which may be fractional, and its load. */
-export interface NodeLoad {
-  readonly cpus: number;
-  readonly load: number;
-  /** Set for the local node. */
-  readonly self?: boolean;
-  /** Set for a node that gets no commands until it has warmed up. */
-  readonly isCold?: boolean;
 }
 
 type ListNodes = () => Promise<readonly NodeLoad[]>;

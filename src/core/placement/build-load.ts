@@ -2,6 +2,16 @@
 import type { BuildActivity } from '../wire/build-profile.ts';
 import type { Candidate } from './cost.ts';
 
+/** A node's CPU count, which may be fractional, and its load. */
+export interface NodeLoad {
+  readonly cpus: number;
+  readonly load: number;
+  /** Set for the local node. */
+  readonly self?: boolean;
+  /** Set for a node that gets no commands until it has warmed up. */
+  readonly isCold?: boolean;
+}
+
 /** How many commands the build throttle admits beyond a node's CPUs. */
 export const EXTRA_SLOTS_PER_NODE = 2;
 /**

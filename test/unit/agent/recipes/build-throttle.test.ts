@@ -3,8 +3,8 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import {
   createBuildThrottle,
   type RecipeSlot,
-  type NodeLoad,
 } from '../../../../src/agent/recipes/build-throttle.ts';
+import type { NodeLoad } from '../../../../src/core/placement/build-load.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
