@@ -49,11 +49,11 @@ export interface JobRequest
 export function parseRequest(fields: Uint8Array): Result<JobRequest> {
   const request = decodeRequest(fields);
   if (!request.ok) return { ok: false, reason: `malformed request: ${request.reason}` };
-  const { remoteShellEnvironment, remoteShell, localhostLists, ...others } = request.value;
-  const refusal = others.handsOverDetachedJob && checkDetachable(request.value);
+  const { remoteShellEnvironment, remoteShell, localhostLists, localhostVariable } = request.value;
+  const refusal = request.value.handsOverDetachedJob && checkDetachable(request.value);
   if (refusal) return { ok: false, reason: refusal };
-  const inheritedLists = others.localhostVariable ? [others.localhostVariable] : [];
-  const localhost = parseLocalhost([...inheritedLists, ...localhostLists], others.directory);
+  const inheritedLists = localhostVariable ? [localhostVariable] : [];
+  const localhost = parseLocalhost([...inheritedLists, ...localhostLists], request.value.directory);
   if (!localhost.ok) return localhost;
   const argv = splitArguments(remoteShell);
   if (!argv.ok) return { ok: false, reason: `-e ${remoteShell}: ${argv.reason}` };
@@ -68,17 +68,17 @@ export function parseRequest(fields: Uint8Array): Result<JobRequest> {
   const locality = applyLocalRules(request.value);
   return {
     ok: true,
-    value: {
-      ...others,
-      command: overrideMakeFlags(others.command),
+    // As in `decodeRequest`, a copy would be slow.
+    value: Object.assign(request.value, {
+      command: overrideMakeFlags(request.value.command),
       locality,
-      isLocalOnly: others.isLocalOnly || locality.recipeReason !== undefined,
+      isLocalOnly: request.value.isLocalOnly || locality.recipeReason !== undefined,
       nodeDirectories: listNodeDirectories(request.value),
       allowedPaths: listAllowedPaths(request.value),
       remoteShell: argv.value,
       environment,
       localhost: localhost.value,
-    },
+    }),
   };
 }
 

@@ -122,7 +122,8 @@ export function createFieldDecoder<Table extends FieldTable>(
     specs.map((spec) => [spec.name, spec.type === 'flag' ? false : spec.default]),
   );
   return (bytes) => {
-    const values: Record<string, unknown> = { ...defaults };
+    // Callers add properties, which is slow in V8 for the result of a spread.
+    const values: Record<string, unknown> = Object.assign({}, defaults);
     for (const { name } of repeated) values[name] = [];
     for (let at = 0, count = 0; at < bytes.byteLength; count += 1) {
       if (count === FIELDS_MAX) return { ok: false, reason: `more than ${FIELDS_MAX} fields` };

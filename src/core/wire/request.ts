@@ -188,8 +188,8 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
     return { ok: false, reason: 'a truncated path or descriptor' };
   return {
     ok: true,
-    value: {
-      ...fields.value,
+    // V8 takes longer to copy this many properties than to decode them.
+    value: Object.assign(fields.value, {
       command,
       cpus,
       wait,
@@ -198,6 +198,6 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       exclude: fields.value.exclude.flatMap((list) => list.split(',')),
       paths: paths.map(({ value }) => value),
       descriptors: descriptors.map(({ value }) => value),
-    },
+    }),
   };
 }

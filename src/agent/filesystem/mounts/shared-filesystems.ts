@@ -22,12 +22,7 @@ import {
 } from './remote-stat.ts';
 import { createDeviceMutex, type DeviceMutex, startInactivityTimeout } from './device-mutex.ts';
 import type { SentinelFiles } from './sentinel-files.ts';
-import {
-  findMount,
-  findMountPoint,
-  type MountTable,
-  parseMountTable,
-} from './mount-table.ts';
+import { findMount, findMountPoint, type MountTable, parseMountTable } from './mount-table.ts';
 
 /** Where desktops mount removable disks. Unlike the rest of /run, it is forwarded. */
 export const MEDIA_DIRECTORY = '/run/media';
