@@ -39,7 +39,6 @@ export function serveClient(socket: Socket, services: Services, onDisconnect: ()
   let phase: 'hello' | 'request' | 'command' | 'done' = 'hello';
   let isHelloSent = false;
   let command: Command | undefined;
-  let recipeReason: string | undefined;
   let waker: ClientWaker | undefined;
   const link = createFrameLink(socket, socket, { onFrame, onClose });
   let timer = setTimeout(link.destroy, REQUEST_TIMEOUT_MS);
@@ -52,8 +51,6 @@ export function serveClient(socket: Socket, services: Services, onDisconnect: ()
   function reply(frame: Frame): void {
     if (phase === 'done') return;
     sendHello();
-    if (frame.type === 'run-local' && recipeReason)
-      link.send(CLIENT_JOB, { type: 'local-reason', name: recipeReason });
     link.send(CLIENT_JOB, frame);
     waker?.onFrameToClient(frame);
     if (isFinalFrame(frame)) close();
@@ -104,8 +101,7 @@ export function serveClient(socket: Socket, services: Services, onDisconnect: ()
     timer = setTimeout(sendHello, HELLO_DELAY_MS_MAX);
     phase = 'command';
     waker = createClientWaker(getWatchablePid(request.value));
-    recipeReason = request.value.locality.recipeReason;
-    command = startCommand(request.value, reply, services);
+    command = startCommand(request.value, withLocalReason(request.value, reply), services);
   }
 
   function onClose(): void {
@@ -126,6 +122,17 @@ export function serveClient(socket: Socket, services: Services, onDisconnect: ()
       close();
       socket.destroySoon();
     },
+  };
+}
+
+type Reply = (frame: Frame) => void;
+
+/** Precedes RUN_LOCAL with the reason that a recipe client writes to the build log. */
+function withLocalReason({ locality: { recipeReason } }: JobRequest, reply: Reply): Reply {
+  return (frame) => {
+    if (frame.type === 'run-local' && recipeReason)
+      reply({ type: 'local-reason', name: recipeReason });
+    reply(frame);
   };
 }
 
