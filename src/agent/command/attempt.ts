@@ -1,7 +1,7 @@
 /** Holds the remote job and the files of one attempt, and turns what happens to them into events. */
 import type { CommandEvent } from '../../core/command/transition.ts';
 import type { Frame } from '../../core/wire/frame.ts';
-import type { CommandFiles } from '../filesystem/command-files.ts';
+import type { CommandFiles } from '../filesystem/session/command-files.ts';
 import type { Journal } from '../filesystem/session/journal.ts';
 import type { Reservation } from '../placement/daemon-connection.ts';
 import { findFileUsers } from '../recipes/local-processes.ts';

@@ -5,7 +5,7 @@ import { isInRunOrDevShm } from '../../core/locality/paths.ts';
 import { ForwardingError } from '../../core/wire/forwarding-error.ts';
 import { readUser } from '../../system/user.ts';
 import type { Invocation } from './invocation.ts';
-import type { CommandFiles } from '../filesystem/command-files.ts';
+import type { CommandFiles } from '../filesystem/session/command-files.ts';
 import type { JobRequest } from '../request.ts';
 import { createSocketCommand } from '../sockets/command-sockets.ts';
 import { isForwardingRequested } from '../sockets/localhost-option.ts';

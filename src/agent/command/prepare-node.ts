@@ -6,7 +6,7 @@ import { readLink } from '../../system/read-files.ts';
 import type { Channel } from '../transport/channel.ts';
 import { SHORT_LEASE_MS } from '../transport/leases.ts';
 import type { RunnerPlacement } from '../../core/command/placement.ts';
-import type { CommandFiles } from '../filesystem/command-files.ts';
+import type { CommandFiles } from '../filesystem/session/command-files.ts';
 import { prepareFiles } from './prepare-files.ts';
 import type { FilesystemSharing } from '../filesystem/mounts/shared-filesystems.ts';
 import { getWatchablePid } from '../filesystem/session/fence.ts';

@@ -10,7 +10,7 @@ import {
   STREAM_WINDOW_BYTES,
 } from '../../core/wire/frame.ts';
 import { createOutageTimeout } from './outage-timeout.ts';
-import type { CommandFiles } from '../filesystem/command-files.ts';
+import type { CommandFiles } from '../filesystem/session/command-files.ts';
 import type { Channel, RemoteJob, RemoteJobHandlers } from '../transport/channel.ts';
 
 interface Launch {

@@ -8,7 +8,7 @@
  */
 import type { Channel } from '../../transport/channel.ts';
 import { createRuleFinder, type RuleFinder } from '../policy/export-policy.ts';
-import type { CommandFiles } from '../command-files.ts';
+import type { CommandFiles } from './command-files.ts';
 import type { FilesystemSharing } from '../mounts/shared-filesystems.ts';
 import { listNodeExceptions } from '../../sockets/policy.ts';
 import { listUnobservedDirectories } from '../mounts/mount-plan.ts';

@@ -7,7 +7,7 @@ import { awaitFence, createFencer, type Fencer } from './fence.ts';
 import type { CommandRules } from '../policy/export-policy.ts';
 import { isWithin } from '../mounts/mount-table.ts';
 import { joinSockets } from '../../sockets/command-sockets.ts';
-import type { CommandFiles } from '../command-files.ts';
+import type { CommandFiles } from './command-files.ts';
 import { isShared, type FilesystemSharing } from '../mounts/shared-filesystems.ts';
 import { getMountSource } from '../mounts/mount-plan.ts';
 import type { Changes } from './journal.ts';

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { createAttempt } from '../../../../src/agent/command/attempt.ts';
 import type { Invocation } from '../../../../src/agent/command/invocation.ts';
 import type { PreparedNode } from '../../../../src/agent/command/prepare-node.ts';
-import type { CommandFiles } from '../../../../src/agent/filesystem/command-files.ts';
+import type { CommandFiles } from '../../../../src/agent/filesystem/session/command-files.ts';
 import type { FileEvent } from '../../../../src/agent/filesystem/session/file-server-process.ts';
 import { noReservation } from '../../../../src/agent/placement/daemon-connection.ts';
 

@@ -1,8 +1,8 @@
 /** The interface between a command and the files that it uses on its node. */
-import type { Fence } from '../../core/command/fence.ts';
-import type { LaunchParameters } from '../../core/wire/command.ts';
-import type { Changes } from './session/journal.ts';
-import type { FileEvent } from './session/file-server-process.ts';
+import type { Fence } from '../../../core/command/fence.ts';
+import type { LaunchParameters } from '../../../core/wire/command.ts';
+import type { Changes } from './journal.ts';
+import type { FileEvent } from './file-server-process.ts';
 
 /**
  * How a command accesses the caller's files on its node. The optional members are present only with
