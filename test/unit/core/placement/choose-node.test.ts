@@ -101,6 +101,22 @@ describe('a selection that reserves the apparent best node first', () => {
     expect(countLiveJobs(cluster.states.get('h3')!.reservations)).toBe(1);
   });
 
+  it('stops moving the reservation, even if each node that gets it has become worse', () => {
+    const cluster = createUnevenCluster();
+    const reserved: string[] = [];
+    cluster.run(100);
+    cluster.shouldDrop = (_, to, bytes) => {
+      if (decodePacket(bytes)?.body.type !== 'reserve' || reserved.length > 10) return false;
+      reserved.push(to);
+      const state = cluster.states.get(to)!;
+      state.estimate = { ...state.estimate, runnable: 20 * reserved.length };
+      return false;
+    };
+    cluster.send('h1', { op: 'place', id: 1, constraints: { ...unconstrained, exclude: ['h1'] } });
+    cluster.run(200);
+    expect(reserved.toSorted()).toEqual(['h2', 'h3', 'h4']);
+  });
+
   it('abandons the reservation if the first node is down', () => {
     const cluster = createUnevenCluster();
     cluster.kill('h2');
