@@ -5,7 +5,7 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import type { Server, Socket } from 'node:net';
+import { Server, type Socket } from 'node:net';
 import { type ControlCommand, SOCKET_CHANNEL_DESCRIPTOR } from '../../core/wire/file-server.ts';
 import { findNativeProgram } from '../../system/native-programs.ts';
 
@@ -15,9 +15,12 @@ export interface BoundSocket {
   readonly commandId: number;
   /** The socket file's `DEVICE:INODE`. */
   readonly fileId: string;
-  /** Makes `server` listen on the socket, and own it. Rejects if that fails, or is aborted before it begins. */
-  moveTo(server: Server, signal: AbortSignal): Promise<void>;
-  /** Closes the socket, unless it has been moved. */
+  /**
+   * Listens on the socket. `onServer` gets the server, and with it the socket, before any connection
+   * is accepted. Rejects if the handover fails, or is aborted before it begins.
+   */
+  listen(onServer: (server: Server) => void, signal: AbortSignal): Promise<void>;
+  /** Closes the socket, unless it listens. */
   close(): void;
 }
 
@@ -38,7 +41,11 @@ export function createBoundSocketFactory(
   /** Handovers run one at a time, because they share the channel. That also bounds the processes. */
   let lastHandover: Promise<void> = Promise.resolve();
 
-  async function handOver(serial: string, server: Server, signal: AbortSignal): Promise<void> {
+  async function handOver(
+    serial: string,
+    onServer: (server: Server) => void,
+    signal: AbortSignal,
+  ): Promise<void> {
     signal.throwIfAborted();
     const args = ['receive-socket', serial, process.execPath, '-e', HANDOVER_SCRIPT];
     // Sharing the channel pauses it, so this process does not consume the message.
@@ -46,12 +53,17 @@ export function createBoundSocketFactory(
       stdio: ['ignore', 'ignore', 'ignore', channel, 'ipc'],
       timeout: HANDOVER_TIMEOUT_MS,
     });
-    // The handle is missing if the agent is out of descriptors.
-    child.once('message', (_, handle) => handle && server.listen(handle));
+    let isReceived = false;
+    child.once('message', (_, server) => {
+      // The server is missing if the agent is out of descriptors.
+      if (!(server instanceof Server)) return;
+      isReceived = true;
+      onServer(server);
+    });
     await once(child, 'spawn');
     post([`pass-socket ${serial}`]);
     await once(child, 'close');
-    if (!server.listening) throw new Error('the socket was not handed over');
+    if (!isReceived) throw new Error('the socket was not handed over');
   }
 
   return (commandId, event) => {
@@ -60,8 +72,8 @@ export function createBoundSocketFactory(
     return {
       commandId,
       fileId,
-      moveTo(server, signal) {
-        const handover = lastHandover.then(() => handOver(serial, server, signal));
+      listen(onServer, signal) {
+        const handover = lastHandover.then(() => handOver(serial, onServer, signal));
         lastHandover = handover.catch(close);
         return handover;
       },

@@ -4,7 +4,7 @@
  * (`native/fs/server/runtime/bound-sockets.h`), so the export policy has decided where they may be.
  */
 import { stat } from 'node:fs/promises';
-import { createServer, type Socket } from 'node:net';
+import type { Server, Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { BOUND_SOCKETS_MAX } from '../../core/wire/file-server.ts';
 import type { SocketRequest } from '../../core/wire/sockets.ts';
@@ -46,7 +46,8 @@ export function createUnixListeners(): UnixListeners {
       for (let turn = 0; turn < EVENT_TURNS_MAX && !unused.has(`${dev}:${ino}`); turn += 1)
         await setImmediate();
       const socket = unused.get(`${dev}:${ino}`);
-      if (socket && unused.delete(socket.fileId)) return listenOn(socket, context);
+      if (socket && unused.delete(socket.fileId))
+        return socket.listen((server) => serve(server, context), context.signal);
       if (BigInt.asUintN(32, ino) === BigInt(inode))
         context.notify(
           `cannot forward the socket ${path}, so it looks stale to other nodes; give it a short name in /tmp`,
@@ -60,13 +61,10 @@ export function createUnixListeners(): UnixListeners {
   };
 }
 
-async function listenOn(bound: BoundSocket, context: RequestContext): Promise<void> {
-  const options = { ...socketOptions, pauseOnConnect: true };
-  const server = createServer(options, (socket) => void acceptIfOwner(socket, context));
-  await bound.moveTo(
-    server.on('error', () => {}),
-    context.signal,
-  );
+function serve(server: Server, context: RequestContext): void {
+  // Node.js has created the server with the default options.
+  Object.assign(server, socketOptions, { pauseOnConnect: true });
+  server.on('error', () => {}).on('connection', (socket) => void acceptIfOwner(socket, context));
   if (context.signal.aborted) server.close();
   else context.signal.addEventListener('abort', () => server.close());
 }
