@@ -12,7 +12,6 @@ import {
   TUNNEL_LINE_BYTES_MAX,
   TUNNEL_SUFFIX,
 } from '../core/wire/tunnel.ts';
-import {} from './control-client.ts';
 import { createLineSplitter } from './line-splitter.ts';
 import { dshexecCommand, remoteArgv } from './remote-shell.ts';
 import { listLoginMethods } from './ssh-config.ts';
