@@ -21,8 +21,6 @@
 #include "remote/relay.h"
 #include "request/request.h"
 
-const char program_name[] = "dsh";
-
 /*
  * Decides, based on errno, what to do if no agent can be reached or started. If a sandbox denies access to the
  * agent's socket or files, the command runs locally unless an option requires the cluster. With

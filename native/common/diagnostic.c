@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-static const char *prefix = program_name;
+static const char *prefix = "dsh";
 
 void set_diagnostic_prefix(const char *name)
 {

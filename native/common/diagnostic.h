@@ -7,10 +7,7 @@
 /* The maximum length of a message, including the prefix and the newline. */
 enum { DIAGNOSTIC_BYTES_MAX = 8192 };
 
-/* The prefix of every message. Each program defines it. */
-extern const char program_name[];
-
-/* Replaces `program_name` in later messages, for a program with several names. */
+/* Sets the name with which later messages start. The default is "dsh". */
 void set_diagnostic_prefix(const char *name);
 /* Prints "PROGRAM: MESSAGE" and a newline to stderr. A message that is too long is truncated. */
 __attribute__((format(printf, 1, 2))) void print_diagnostic(const char *format, ...);

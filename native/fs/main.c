@@ -33,8 +33,6 @@
 #include "server/session/serve.h"
 #include "socket-probe.h"
 
-const char program_name[] = "dsh-files";
-
 static int print_forwarding_obstacle(void)
 {
 	const char *obstacle = find_forwarding_obstacle();
@@ -43,6 +41,7 @@ static int print_forwarding_obstacle(void)
 
 int main(int argc, char *argv[])
 {
+	set_diagnostic_prefix("dsh-files");
 	lock_installation();
 	if (argc > 4 && strcmp(argv[1], "serve") == 0 && strcmp(argv[2], "--recipes") == 0)
 		return run_server(argv + 3, true);

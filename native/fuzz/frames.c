@@ -9,8 +9,6 @@
 #include "link.h"
 #include "memory.h"
 
-const char program_name[] = "fuzz-frames";
-
 static void touch_strings(char *const *strings)
 {
 	for (; *strings != NULL; strings += 1)

@@ -11,8 +11,6 @@
 #include "memory.h"
 #include "server/protocol/decoder.h"
 
-const char program_name[] = "fuzz-requests";
-
 static void check_name(const char *name)
 {
 	assert(strlen(name) >= 1 && strlen(name) <= NAME_MAX);

@@ -5,8 +5,6 @@
 #include "diagnostic.h"
 #include "installation.h"
 
-const char program_name[] = "dsh";
-
 int main(int argc, char *argv[])
 {
 	if (argc > 0)

@@ -16,8 +16,6 @@
 #include "runner.h"
 #include "tunnel.h"
 
-const char program_name[] = "dshexec";
-
 /* Exiting closes the supervisor sockets of all jobs, so the supervisors kill their commands. */
 static void exit_on_signal(int signal_number)
 {
@@ -83,6 +81,7 @@ static int serve(void)
 
 int main(int argc, char *argv[])
 {
+	set_diagnostic_prefix("dshexec");
 	if (argc == 2 && strcmp(argv[1], "--serve") == 0)
 		return serve();
 	if (argc == 3 && strcmp(argv[1], "--tunnel") == 0)

@@ -25,10 +25,9 @@
 #include "local.h"
 #include "remote.h"
 
-const char program_name[] = "dsh-transport";
-
 int main(int argc, char *argv[])
 {
+	set_diagnostic_prefix("dsh-transport");
 	bool has_id = argc >= 3 && strlen(argv[2]) == TRANSPORT_ID_LENGTH;
 	const char *mode = has_id ? argv[1] : "";
 	const char *id = has_id ? argv[2] : "";

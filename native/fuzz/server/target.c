@@ -15,8 +15,6 @@
 #include "server/session/serve.h"
 #include "harness.h"
 
-const char program_name[] = "fuzz-server";
-
 /* The linker defines these around the edge counters of -fsanitize=fuzzer. Both are NULL without that option. */
 extern uint8_t __start___sancov_cntrs[] __attribute__((weak)), __stop___sancov_cntrs[] __attribute__((weak));
 

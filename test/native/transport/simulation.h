@@ -3,8 +3,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-const char program_name[] = "simulation";
-
 static uint64_t random_state;
 
 /* Exits with a message unless the condition holds. */
