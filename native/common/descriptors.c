@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "kernel-abi.h"
@@ -64,6 +65,11 @@ void close_descriptor(int *descriptor)
 	*descriptor = -1;
 }
 
+int duplicate_above_stderr(int descriptor)
+{
+	return fcntl(descriptor, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+}
+
 void set_nonblocking(int descriptor)
 {
 	fcntl(descriptor, F_SETFL, fcntl(descriptor, F_GETFL) | O_NONBLOCK);
@@ -75,6 +81,13 @@ char *read_small_file(int directory, const char *path, char *text, size_t size)
 	ssize_t length = file < 0 ? 0 : read(file, text, size - 1);
 	if (file >= 0)
 		close(file);
+	text[length > 0 ? length : 0] = '\0';
+	return text;
+}
+
+char *read_symlink(int directory, const char *path, char *text, size_t size)
+{
+	ssize_t length = readlinkat(directory, path, text, size - 1);
 	text[length > 0 ? length : 0] = '\0';
 	return text;
 }
@@ -95,6 +108,17 @@ const char *get_memory_device_path(unsigned minor_number)
 		[8] = "/dev/random", [9] = "/dev/urandom",
 	};
 	return minor_number < sizeof paths / sizeof paths[0] ? paths[minor_number] : NULL;
+}
+
+int connect_unix_socket(const char *path, int type)
+{
+	struct sockaddr_un address = {.sun_family = AF_UNIX};
+	memcpy(address.sun_path, path, strnlen(path, sizeof address.sun_path - 1));
+	int connection = socket(AF_UNIX, type | SOCK_CLOEXEC, 0);
+	if (connection < 0 || connect(connection, (const void *)&address, sizeof address) == 0)
+		return connection;
+	close(connection);
+	return -1;
 }
 
 union descriptor_control {

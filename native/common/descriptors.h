@@ -19,14 +19,21 @@ void close_descriptors_except(int *retained, size_t count);
  * that number.
  */
 void close_descriptor(int *descriptor);
+/* Returns a close-on-exec duplicate whose number is above 2, or -1 with errno set. */
+int duplicate_above_stderr(int descriptor);
 /* Sets O_NONBLOCK, which affects every process that shares the open file description. */
 void set_nonblocking(int descriptor);
 /* Reads the start of a file into `text`, and returns that string. It is empty on failure. See openat(2). */
 char *read_small_file(int directory, const char *path, char *text, size_t size);
+/* Like read_small_file, but reads the target of a symbolic link. */
+char *read_symlink(int directory, const char *path, char *text, size_t size);
 /* Writes `text` to an existing file, such as one in /proc. Returns false and sets errno on failure. */
 bool write_setting(const char *path, const char *text);
 /* Returns the path of a stateless device with major number 1, such as /dev/null, or NULL for any other. */
 const char *get_memory_device_path(unsigned minor_number);
+
+/* Returns a close-on-exec socket that is connected to `path`, or -1 with errno set. `type` is as for socket(2). */
+int connect_unix_socket(const char *path, int type);
 
 /* The most descriptors that one message may carry. */
 enum { PASSED_DESCRIPTORS_MAX = 253 };

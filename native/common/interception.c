@@ -51,11 +51,7 @@ int install_listener(const struct sock_fprog *program)
 
 int connect_to_broker(uint64_t namespace_pid)
 {
-	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	snprintf(address.sun_path, sizeof address.sun_path, "/proc/%ju/cwd/" SYSCALL_BROKER_SOCKET,
-	         (uintmax_t)namespace_pid);
-	int broker = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	if (broker >= 0 && connect(broker, (const void *)&address, sizeof address) < 0)
-		close_descriptor(&broker);
-	return broker;
+	char path[64];
+	snprintf(path, sizeof path, "/proc/%ju/cwd/" SYSCALL_BROKER_SOCKET, (uintmax_t)namespace_pid);
+	return connect_unix_socket(path, SOCK_DGRAM);
 }

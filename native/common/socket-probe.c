@@ -7,13 +7,13 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "descriptors.h"
+
 int probe_socket_file(const char *path)
 {
-	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	snprintf(address.sun_path, sizeof address.sun_path, "%s", path);
 	/* Connecting a datagram socket sends nothing, and fails with EPROTOTYPE if the other has another type. */
-	int probe = socket(AF_UNIX, SOCK_DGRAM, 0);
-	int error = probe < 0 || connect(probe, (const void *)&address, sizeof address) < 0 ? errno : 0;
+	int probe = connect_unix_socket(path, SOCK_DGRAM);
+	int error = probe < 0 ? errno : 0;
 	close(probe);
 	return error == EPROTOTYPE ? 0 : error;
 }

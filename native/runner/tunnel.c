@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "constants.generated.h"
+#include "descriptors.h"
 #include "diagnostic.h"
 #include "installation.h"
 #include "private-directory.h"
@@ -38,13 +39,6 @@ static void find_socket(bool prefers_user_daemon, char *path, size_t size)
 		close(directory);
 }
 
-static bool connect_to(int daemon_socket, const char *path)
-{
-	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	memcpy(address.sun_path, path, strnlen(path, sizeof address.sun_path - 1));
-	return connect(daemon_socket, (struct sockaddr *)&address, sizeof address) == 0;
-}
-
 /* Copies one chunk. A blocking write is safe, because the daemons at both ends never stop reading. */
 static bool copy_chunk(int from, int to)
 {
@@ -58,8 +52,8 @@ int run_tunnel(bool prefers_user_daemon)
 	char path[PATH_MAX + 16];
 	lock_installation();
 	find_socket(prefers_user_daemon, path, sizeof path);
-	int daemon_socket = socket(AF_UNIX, SOCK_STREAM, 0);
-	if (!connect_to(daemon_socket, path)) {
+	int daemon_socket = connect_unix_socket(path, SOCK_STREAM);
+	if (daemon_socket < 0) {
 		print_diagnostic("cannot connect to dshd at %s", path);
 		return EXIT_NOT_STARTED;
 	}

@@ -12,9 +12,7 @@
 
 static bool read_proc_link(int proc, const char *link, char path[PATH_MAX])
 {
-	ssize_t length = readlinkat(proc, link, path, PATH_MAX - 1);
-	path[length > 0 ? length : 0] = '\0';
-	return length > 0;
+	return *read_symlink(proc, link, path, PATH_MAX) != '\0';
 }
 
 /* If a path leads through /proc/self, returns the part below that. Otherwise returns NULL. */

@@ -136,17 +136,10 @@ static enum agent_connect_result classify_connect_error(const char *path)
 
 enum agent_connect_result connect_to_agent(const char *path, int *descriptor)
 {
-	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	strncpy(address.sun_path, path, sizeof address.sun_path - 1);
-	*descriptor = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	if (*descriptor < 0)
-		return AGENT_UNREACHABLE;
-	bool is_connected = connect(*descriptor, (struct sockaddr *)&address, sizeof address) == 0;
+	*descriptor = connect_unix_socket(path, SOCK_STREAM | SOCK_NONBLOCK);
 	enum agent_connect_result result =
-		is_connected ? check_peer(*descriptor) : classify_connect_error(path);
-	int error = errno;
+		*descriptor >= 0 ? check_peer(*descriptor) : classify_connect_error(path);
 	if (result != AGENT_CONNECTED)
 		close_descriptor(descriptor);
-	errno = error;
 	return result;
 }

@@ -34,7 +34,7 @@ static struct {
 /* The caller may have closed a standard descriptor, and the reporter needs those for its socket. */
 static int move_above_stderr(int descriptor)
 {
-	int moved = descriptor < 0 ? -1 : fcntl(descriptor, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+	int moved = descriptor < 0 ? -1 : duplicate_above_stderr(descriptor);
 	if (moved >= 0)
 		close(descriptor);
 	return moved;

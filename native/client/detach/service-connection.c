@@ -87,12 +87,9 @@ bool start_job_service(struct outcome *outcome)
 
 bool connect_to_job_service(struct link *service)
 {
-	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/" JOB_FRAME_SOCKET,
-	         job_directory);
-	service->input = service->output = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	if (connect(service->input, (struct sockaddr *)&address, sizeof address) < 0)
-		disconnect_from_job_service(service);
+	char path[64];
+	snprintf(path, sizeof path, "/proc/self/fd/%d/" JOB_FRAME_SOCKET, job_directory);
+	service->input = service->output = connect_unix_socket(path, SOCK_STREAM);
 	return service->input >= 0;
 }
 

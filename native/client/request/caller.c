@@ -5,6 +5,7 @@
 #include "caller.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +14,7 @@
 #include <unistd.h>
 
 #include "command-paths.h"
+#include "descriptors.h"
 #include "environment.h"
 #include "fields.generated.h"
 #include "frame.h"
@@ -36,9 +38,7 @@ static bool has_dot_components(const char *path)
 const char *physical_directory(void)
 {
 	static char path[PATH_MAX];
-	ssize_t length = readlink("/proc/self/cwd", path, sizeof path - 1);
-	path[length > 0 ? length : 0] = '\0';
-	return path;
+	return read_symlink(AT_FDCWD, "/proc/self/cwd", path, sizeof path);
 }
 
 /*

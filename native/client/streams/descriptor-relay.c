@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "descriptors.h"
 #include "diagnostic.h"
 #include "memory.h"
 #include "peek.h"
@@ -101,7 +102,7 @@ static bool write_output(struct relayed_descriptor *self, const struct frame *fr
 	if (output->descriptor < 0 && !output->is_broken) {
 		output->descriptor = stdio_reopen(original, &output->kind);
 		if (output->descriptor == original)
-			output->descriptor = fcntl(original, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+			output->descriptor = duplicate_above_stderr(original);
 		output->error = output->descriptor < 0 ? errno : 0;
 	}
 	self->is_used = true;

@@ -8,6 +8,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "descriptors.h"
 #include "fields.generated.h"
 #include "memory.h"
 
@@ -43,8 +44,7 @@ void put_input_path(struct buffer *buffer, const struct input_file *file)
 {
 	char path[PATH_MAX];
 	struct stat status;
-	ssize_t length = readlink("/proc/self/fd/0", path, sizeof path - 1);
-	path[length > 0 ? length : 0] = '\0';
+	read_symlink(AT_FDCWD, "/proc/self/fd/0", path, sizeof path);
 	if (path[0] == '/' && lstat(path, &status) == 0 && status.st_dev == file->status.st_dev &&
 	    status.st_ino == file->status.st_ino)
 		put_request_stdin_path(buffer, path);

@@ -8,6 +8,8 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "descriptors.h"
+
 enum {
 	STANDARD_DESCRIPTOR_COUNT = 3,
 	PATH_BYTES = 64,
@@ -95,8 +97,7 @@ void stdio_inspect(struct stdio_setup *stdio, const struct options *options)
 static bool can_reopen(const char *path)
 {
 	char target[PATH_BYTES];
-	ssize_t length = readlink(path, target, sizeof target - 1);
-	target[length > 0 ? length : 0] = '\0';
+	read_symlink(AT_FDCWD, path, target, sizeof target);
 	return strncmp(target, "pipe:", 5) == 0 || strncmp(target, "/dev/", 5) == 0;
 }
 

@@ -13,11 +13,6 @@
 
 enum { SLAVE_NAME_BYTES = 64 };
 
-static int duplicate_descriptor(int descriptor)
-{
-	return fcntl(descriptor, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
-}
-
 static bool open_pipe(struct endpoints *ends, int descriptor)
 {
 	int runner_end = descriptor == STDIN_FILENO ? 1 : 0;
@@ -94,11 +89,11 @@ static bool open_terminal(struct endpoints *ends, const struct command *command)
 	int stream = terminal_output_stream(command->terminals);
 	if (!open_pty(ends, command))
 		return false;
-	ends->outputs[stream] = duplicate_descriptor(ends->terminal);
+	ends->outputs[stream] = duplicate_above_stderr(ends->terminal);
 	if (ends->outputs[stream] < 0)
 		return false;
 	if (command->terminals & (1 << STDIN_FILENO)) {
-		ends->input = duplicate_descriptor(ends->terminal);
+		ends->input = duplicate_above_stderr(ends->terminal);
 		return ends->input >= 0;
 	}
 	return true;
@@ -115,7 +110,7 @@ static bool open_streams(struct endpoints *ends, const struct command *command)
 		if (command->terminals & bit)
 			ends->command[descriptor] = ends->slave;
 		else if (descriptor == STDERR_FILENO && command->has_merged_output)
-			ends->command[descriptor] = duplicate_descriptor(ends->command[STDOUT_FILENO]);
+			ends->command[descriptor] = duplicate_above_stderr(ends->command[STDOUT_FILENO]);
 		else if (!open_pipe(ends, descriptor))
 			return false;
 	}

@@ -17,11 +17,6 @@
 /* No event reports that a pipe was read, so it is measured after an eighth of its idle time, up to this limit. */
 enum { CHECK_INTERVAL_MS = 200 };
 
-static bool duplicate(int descriptor, int *copy)
-{
-	return (*copy = fcntl(descriptor, F_DUPFD_CLOEXEC, STDERR_FILENO + 1)) >= 0;
-}
-
 static bool open_stream(struct inherited_stream *self, const struct inherited *inherited, int *command_end)
 {
 	int pair[2];
@@ -36,9 +31,10 @@ static bool open_stream(struct inherited_stream *self, const struct inherited *i
 	set_nonblocking(own_end);
 	self->is_open = true;
 	if (!self->is_socket)
-		return !is_input || duplicate(own_end, &self->probe);
+		return !is_input || (self->probe = duplicate_above_stderr(own_end)) >= 0;
 	self->check_at_ms = now_ms() + CHECK_INTERVAL_MS;
-	return duplicate(*command_end, &self->probe) && duplicate(own_end, &self->output.descriptor);
+	return (self->probe = duplicate_above_stderr(*command_end)) >= 0 &&
+	       (self->output.descriptor = duplicate_above_stderr(own_end)) >= 0;
 }
 
 bool inherited_streams_open(struct job *job, const struct command *command, int *ends)

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "clock.h"
+#include "descriptors.h"
 #include "job.h"
 #include "frame.h"
 #include "terminal-reader.h"
@@ -31,7 +32,7 @@ enum {
 void keyboard_init(struct job *job, const struct command *command)
 {
 	struct keyboard *keyboard = &job->keyboard;
-	int descriptor = job->terminal < 0 ? -1 : fcntl(job->terminal, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+	int descriptor = job->terminal < 0 ? -1 : duplicate_above_stderr(job->terminal);
 	sink_init(&keyboard->keystroke_sink, descriptor, job->number, KEYBOARD_STREAM);
 	keyboard->sink_watch_index = -1;
 	keyboard->next_poll_ms = keyboard->restore_extproc_at_ms = NEVER;

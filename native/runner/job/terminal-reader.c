@@ -18,6 +18,7 @@
 
 #include "descendants.h"
 #include "command/endpoints.h"
+#include "descriptors.h"
 #include "kernel-abi.h"
 #include "process-memory.h"
 
@@ -155,17 +156,14 @@ static bool thread_exists(pid_t thread)
  */
 static bool is_thread_reading(const struct target_terminal *target, pid_t pid, const char *thread)
 {
-	char path[PATH_BYTES];
+	char path[PATH_BYTES], line[LINE_BYTES];
 	struct blocked_call blocked_call;
 	snprintf(path, sizeof path, "/proc/%d/task/%.20s/syscall", pid, thread);
-	FILE *file = fopen(path, "re");
-	if (file == NULL)
+	if (*read_small_file(AT_FDCWD, path, line, sizeof line) == '\0')
 		return thread_exists(atoi(thread));
-	int count = fscanf(file, "%ld %lx %lx %lx", &blocked_call.number, &blocked_call.arguments[0],
+	int count = sscanf(line, "%ld %lx %lx %lx", &blocked_call.number, &blocked_call.arguments[0],
 	                   &blocked_call.arguments[1], &blocked_call.arguments[2]);
-	fclose(file);
-	return count < 0 ? thread_exists(atoi(thread))
-	                 : count == 4 && waits_for_input(target, pid, &blocked_call);
+	return count == 4 && waits_for_input(target, pid, &blocked_call);
 }
 
 static bool is_process_reading(const struct target_terminal *target, pid_t pid)

@@ -16,6 +16,7 @@
 
 #include "command-registry.h"
 #include "constants.generated.h"
+#include "descriptors.h"
 #include "environment.h"
 #include "memory.h"
 #include "syscall-filter.h"
@@ -29,8 +30,7 @@ static bool is_dsh_files_process(uint64_t pid)
 {
 	char path[64], program[PATH_MAX];
 	snprintf(path, sizeof path, "/proc/%ju/exe", (uintmax_t)pid);
-	ssize_t length = readlink(path, program, sizeof program - 1);
-	program[length > 0 ? length : 0] = '\0';
+	read_symlink(AT_FDCWD, path, program, sizeof program);
 	const char *name = strrchr(program, '/');
 	return name != NULL && strncmp(name, "/dsh-files", 10) == 0;
 }

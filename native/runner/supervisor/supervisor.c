@@ -125,7 +125,7 @@ static bool become_session_leader(struct supervisor *self, const struct endpoint
 	setsid();
 	if (ends->slave < 0)
 		return true;
-	self->terminal = fcntl(ends->slave, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+	self->terminal = duplicate_above_stderr(ends->slave);
 	return self->terminal >= 0 && ioctl(self->terminal, TIOCSCTTY, 0) == 0;
 }
 
