@@ -132,7 +132,6 @@ enum {
 #endif
 #ifndef FUSE_HANDLE_KILLPRIV_V2 /* 5.11 */
 #define FUSE_HANDLE_KILLPRIV_V2 (1 << 28)
-#define FATTR_KILL_SUIDGID (1 << 11)
 #endif
 #ifndef FOPEN_NOFLUSH /* 5.16 */
 #define FOPEN_NOFLUSH (1 << 5)

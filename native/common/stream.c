@@ -155,15 +155,10 @@ void sink_mark_broken(struct sink *sink, struct link *link, int error)
 
 static ssize_t write_once(const struct sink *sink, const uint8_t *bytes, size_t length)
 {
-	switch (sink->kind) {
-	case DESCRIPTOR_SOCKET:
+	if (sink->kind == DESCRIPTOR_SOCKET)
 		return send(sink->descriptor, bytes, length, MSG_DONTWAIT | MSG_NOSIGNAL);
-	case DESCRIPTOR_BLOCKING:
-		return write(sink->descriptor, bytes, MIN(length, PIPE_BUF));
-	case DESCRIPTOR_PLAIN:
-		break;
-	}
-	return write(sink->descriptor, bytes, length);
+	return write(sink->descriptor, bytes,
+	             sink->kind == DESCRIPTOR_BLOCKING ? MIN(length, PIPE_BUF) : length);
 }
 
 /*

@@ -24,7 +24,6 @@ struct runner {
 	struct link link;
 	struct job **jobs;
 	size_t job_count;
-	size_t job_capacity;
 	/* The index of the job that is handled first. It rotates in each iteration, for fairness. */
 	size_t first_job_index;
 	struct watch_list list;
@@ -48,12 +47,8 @@ static struct job *find_job(const struct runner *runner, uint32_t number)
 
 static void add_job(struct runner *runner, struct job *job)
 {
-	if (runner->job_count == runner->job_capacity) {
-		runner->job_capacity = runner->job_capacity * 2 + 16;
-		runner->jobs = reallocate(runner->jobs, runner->job_capacity, sizeof(struct job *));
-	}
-	runner->jobs[runner->job_count] = job;
-	runner->job_count += 1;
+	runner->jobs = reallocate(runner->jobs, runner->job_count + 1, sizeof(struct job *));
+	runner->jobs[runner->job_count++] = job;
 }
 
 static void reject_job(struct runner *runner, uint32_t job_number, enum failure_reason reason,

@@ -40,11 +40,12 @@ int main(int argc, char *argv[])
 	if (argc == 4 && strcmp(mode, "open") == 0)
 		return request_stream(id, argv[3]);
 	if (argc == 4 && strcmp(mode, "start") == 0)
-		return start_remote_end(id, argv[3]) ? attach_login(id) : EXIT_NOT_STARTED;
+		return start_remote_end(id, argv[3]) ? run_remote_request(id, ATTACH_REQUEST)
+		                                     : EXIT_NOT_STARTED;
 	if (argc == 4 && strcmp(mode, "resume") == 0)
-		return attach_login(id);
+		return run_remote_request(id, ATTACH_REQUEST);
 	if (argc == 4 && strcmp(mode, "stop") == 0)
-		return stop_remote_end(id);
+		return run_remote_request(id, STOP_REQUEST);
 	print_diagnostic("expected start, resume or stop, and an ID of %d characters", TRANSPORT_ID_LENGTH);
 	return EXIT_NOT_STARTED;
 }

@@ -24,10 +24,6 @@
 
 enum { ARGUMENTS_MAX = 8, FIRST_LOGIN_TIMEOUT_MS = 60 * 1000 };
 
-/* The texts of the two requests. */
-static const char attach_request[] = "attach";
-static const char stop_request[] = "stop";
-
 /* A login that has been sent TRANSPORT_PREAMBLE, but that the local end has not chosen yet. */
 struct pending_login {
 	/* The control connection of the login's process. */
@@ -142,7 +138,7 @@ static void handle_pending_logins(struct remote_end *self)
 static void handle_request(struct remote_end *self, const struct control_request *request)
 {
 	static const char preamble[] = TRANSPORT_PREAMBLE;
-	if (strcmp(request->text, stop_request) == 0)
+	if (strcmp(request->text, STOP_REQUEST) == 0)
 		exit(0);
 	if (self->pending_count == PENDING_LOGINS_MAX)
 		drop_pending(self, 0);
@@ -225,8 +221,7 @@ static bool wait_for_response(int connection, int stream)
 	return watched[0].revents != 0;
 }
 
-/* Sends a request, and waits until the remote end is done with it or sshd has gone. Returns an exit status. */
-static int run_request(const char *id, const char *text)
+int run_remote_request(const char *id, const char *text)
 {
 	int connection = control_send(END_REMOTE, id, text, (int[]){STDIN_FILENO, STDOUT_FILENO});
 	if (connection < 0 && errno != ECONNREFUSED) {
@@ -239,14 +234,4 @@ static int run_request(const char *id, const char *text)
 	bool has_response =
 		wait_for_response(connection, STDOUT_FILENO) || wait_for_response(connection, STDIN_FILENO);
 	return has_response && read(connection, &(char){0}, 1) <= 0 ? EXIT_LOST : 0;
-}
-
-int attach_login(const char *id)
-{
-	return run_request(id, attach_request);
-}
-
-int stop_remote_end(const char *id)
-{
-	return run_request(id, stop_request);
 }

@@ -4,14 +4,17 @@
 
 #include <stdbool.h>
 
+/* Makes standard input and output the remote end's connection, until it is replaced or lost. */
+#define ATTACH_REQUEST "attach"
+/* Makes the remote end exit. */
+#define STOP_REQUEST "stop"
+
 /* Forks the remote end, whose streams run the program `dshexec`. Returns false after printing an error. */
 bool start_remote_end(const char *id, const char *dshexec);
 /*
- * Makes standard input and output the remote end's connection, and waits until it is replaced or lost. Returns
- * EXIT_LOST if the remote end has exited, and otherwise another exit status.
+ * Sends a request, and waits until the remote end is done with it or sshd has gone. Returns EXIT_LOST if the remote
+ * end has exited, and otherwise another exit status.
  */
-int attach_login(const char *id);
-/* Makes the remote end exit, if it still runs. Returns EXIT_LOST once it is gone. */
-int stop_remote_end(const char *id);
+int run_remote_request(const char *id, const char *text);
 
 #endif

@@ -37,8 +37,7 @@ bool start_call(const struct call *call, int (*perform)(const struct call *call)
 {
 	pthread_t thread;
 	pthread_attr_t attributes;
-	struct call *copy = allocate(1, sizeof *copy);
-	*copy = *call;
+	struct call *copy = copy_bytes(call, sizeof *call);
 	copy->perform = perform;
 	copy->listener = dup(call->listener);
 	/* glibc's pthread_detach can crash if the thread exits at the same moment (bug 19951). */

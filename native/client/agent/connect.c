@@ -17,6 +17,9 @@
 #include "descriptors.h"
 #include "start-agent.h"
 
+/* The agent's stderr file is named after its socket. */
+#define LOG_SUFFIX ".stderr"
+
 enum {
 	/* An agent may take this long to start on a heavily loaded node. */
 	CONNECT_TIMEOUT_MS = 30000,
@@ -34,28 +37,21 @@ enum {
 static bool try_take_startup_lock(struct agent_connector *connector)
 {
 	/* Use O_NOFOLLOW, because the file is truncated later and a symbolic link could point anywhere. */
-	connector->locked_log = open(connector->log_path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	char path[SOCKET_PATH_BYTES + sizeof LOG_SUFFIX];
+	snprintf(path, sizeof path, "%s" LOG_SUFFIX, connector->socket_path);
+	connector->locked_log = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (connector->locked_log < 0)
 		return false;
 	if (flock(connector->locked_log, LOCK_EX | LOCK_NB) == 0)
 		return true;
-	int error = errno;
 	close_descriptor(&connector->locked_log);
-	errno = error;
-	return error == EWOULDBLOCK;
-}
-
-static void set_log_path(struct agent_connector *connector)
-{
-	snprintf(connector->log_path, sizeof connector->log_path, "%s.stderr", connector->socket_path);
+	return errno == EWOULDBLOCK;
 }
 
 bool agent_connector_init(struct agent_connector *connector, struct outcome *outcome)
 {
 	*connector = (struct agent_connector){.locked_log = -1, .deadline_ms = now_ms() + CONNECT_TIMEOUT_MS};
-	bool is_found = find_agent_socket(connector->socket_path, outcome);
-	set_log_path(connector);
-	return is_found;
+	return find_agent_socket(connector->socket_path, outcome);
 }
 
 /* Switches to the separate agent whose socket path has the formatted suffix, unless that is empty. */
@@ -67,9 +63,7 @@ static bool switch_agent(struct agent_connector *connector, void (*format_suffix
 	if (suffix[0] == '\0')
 		return true;
 	agent_release_startup_lock(connector);
-	bool is_valid = append_socket_suffix(connector->socket_path, suffix, outcome);
-	set_log_path(connector);
-	return is_valid;
+	return append_socket_suffix(connector->socket_path, suffix, outcome);
 }
 
 /*
@@ -93,8 +87,8 @@ static bool advance_agent_startup(struct agent_connector *connector, struct outc
 		/* The previous lock holder may have started the agent, so return and try to connect first. */
 		if (try_take_startup_lock(connector))
 			return true;
-		outcome_not_started(outcome, "cannot start the agent: %s: %s", connector->log_path,
-		                    strerror(errno));
+		outcome_not_started(outcome, "cannot start the agent: %s" LOG_SUFFIX ": %s",
+		                    connector->socket_path, strerror(errno));
 		return false;
 	}
 	if (connector->started_pid == 0)
@@ -110,8 +104,8 @@ void outcome_agent_timed_out(const struct agent_connector *connector, struct out
 {
 	outcome_not_started(outcome,
 	                    "no agent responded at %s within %d s; "
-	                    "remove %s and try again",
-	                    connector->socket_path, CONNECT_TIMEOUT_MS / 1000, connector->log_path);
+	                    "remove %s" LOG_SUFFIX " and try again",
+	                    connector->socket_path, CONNECT_TIMEOUT_MS / 1000, connector->socket_path);
 }
 
 /*

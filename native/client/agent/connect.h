@@ -11,7 +11,6 @@
 /* The state of connecting to an agent, which may take several attempts. */
 struct agent_connector {
 	char socket_path[SOCKET_PATH_BYTES];
-	char log_path[SOCKET_PATH_BYTES + 8];
 	/*
 	 * The descriptor of the agent's stderr file while this process holds a lock on it (the startup lock),
 	 * otherwise -1. If several clients find no agent, the one that gets the lock starts the agent.

@@ -43,11 +43,8 @@ static bool decode_outcome(const struct frame *frame, struct outcome *outcome)
 {
 	switch (frame->type) {
 	case FRAME_EXITED:
-		outcome->kind = OUTCOME_EXITED;
-		outcome->value = frame->payload[0];
-		return true;
 	case FRAME_SIGNALED:
-		outcome->kind = OUTCOME_SIGNALED;
+		outcome->kind = frame->type == FRAME_EXITED ? OUTCOME_EXITED : OUTCOME_SIGNALED;
 		outcome->value = frame->payload[0];
 		return true;
 	case FRAME_TIMED_OUT:

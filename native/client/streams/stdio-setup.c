@@ -10,10 +10,7 @@
 
 #include "descriptors.h"
 
-enum {
-	STANDARD_DESCRIPTOR_COUNT = 3,
-	PATH_BYTES = 64,
-};
+enum { PATH_BYTES = 64 };
 
 static bool is_device(const struct stat *status, unsigned major_number, unsigned minor_number)
 {
@@ -55,9 +52,9 @@ bool descriptor_mask_has(uint8_t mask, int descriptor)
 
 void stdio_inspect(struct stdio_setup *stdio, const struct options *options)
 {
-	struct stat status[STANDARD_DESCRIPTOR_COUNT];
+	struct stat status[STREAM_COUNT];
 	*stdio = (struct stdio_setup){.local_terminal = -1};
-	for (int descriptor = 0; descriptor < STANDARD_DESCRIPTOR_COUNT; descriptor += 1) {
+	for (int descriptor = 0; descriptor < STREAM_COUNT; descriptor += 1) {
 		uint8_t bit = (uint8_t)(1 << descriptor);
 		if (fstat(descriptor, &status[descriptor]) < 0)
 			stdio->closed |= bit;
@@ -69,7 +66,7 @@ void stdio_inspect(struct stdio_setup *stdio, const struct options *options)
 				stdio->local_terminal = descriptor;
 		}
 	}
-	for (int descriptor = 0; descriptor < STANDARD_DESCRIPTOR_COUNT; descriptor += 1)
+	for (int descriptor = 0; descriptor < STREAM_COUNT; descriptor += 1)
 		if (descriptor_mask_has(stdio->terminals, descriptor) &&
 		    !is_same_terminal(&status[descriptor], &status[stdio->local_terminal]))
 			stdio->terminals &= (uint8_t) ~(1 << descriptor);

@@ -11,8 +11,6 @@
 
 #include "descriptors.h"
 
-enum { SLAVE_NAME_BYTES = 64 };
-
 static bool open_pipe(struct endpoints *ends, int descriptor)
 {
 	int runner_end = descriptor == STDIN_FILENO ? 1 : 0;
@@ -40,13 +38,8 @@ static void apply_modes(int slave, const uint8_t *modes)
 
 int terminal_open_slave(int terminal)
 {
-	char name[SLAVE_NAME_BYTES];
-	int error = ptsname_r(terminal, name, sizeof name);
-	if (error != 0) {
-		errno = error;
-		return -1;
-	}
-	return open(name, O_RDWR | O_NOCTTY | O_CLOEXEC);
+	const char *name = ptsname(terminal);
+	return name == NULL ? -1 : open(name, O_RDWR | O_NOCTTY | O_CLOEXEC);
 }
 
 /* Opens a pseudoterminal as `terminal` and `slave`. Returns false and sets errno on failure. */

@@ -77,18 +77,17 @@ static void send_final_frame(struct job *job, struct link *link)
 	close_job(job);
 }
 
-static bool has_open_output(const struct job *job)
+/* Returns one of the job's outputs. The standard streams come first, and then the inherited ones. */
+static const struct source *get_output(const struct job *job, size_t index)
 {
-	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
-		if (job->outputs[stream].descriptor >= 0)
-			return true;
-	return false;
+	return index < STREAM_COUNT ? &job->outputs[index] : &job->inherited[index - STREAM_COUNT].output;
 }
 
-static bool has_open_inherited_output(const struct job *job)
+/* Returns whether any of the first `count` outputs is open. */
+static bool has_open_output(const struct job *job, size_t count)
 {
-	for (size_t i = 0; i < job->inherited_count; i += 1)
-		if (job->inherited[i].output.descriptor >= 0)
+	for (size_t i = 0; i < count; i += 1)
+		if (get_output(job, i)->descriptor >= 0)
 			return true;
 	return false;
 }
@@ -102,10 +101,10 @@ static void finish_if_complete(struct job *job, struct link *link)
 {
 	if (job->is_finished || !job->outcome.is_known)
 		return;
-	if (!has_open_output(job))
+	if (!has_open_output(job, STREAM_COUNT))
 		inherited_streams_finish(job, link);
 	if (job->is_abandoned ? job->supervisor.socket < 0
-	                      : !has_open_output(job) && !has_open_inherited_output(job))
+	                      : !has_open_output(job, STREAM_COUNT + job->inherited_count))
 		send_final_frame(job, link);
 }
 
@@ -113,8 +112,7 @@ static void finish_if_complete(struct job *job, struct link *link)
 static bool is_waiting_for_credit(const struct job *job)
 {
 	for (size_t i = 0; i < STREAM_COUNT + job->inherited_count; i += 1) {
-		const struct source *output =
-			i < STREAM_COUNT ? &job->outputs[i] : &job->inherited[i - STREAM_COUNT].output;
+		const struct source *output = get_output(job, i);
 		if (output->descriptor >= 0 && output->is_reading_final_bytes &&
 		    output->credit_bytes < output->remaining_bytes)
 			return true;

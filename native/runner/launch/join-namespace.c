@@ -113,12 +113,12 @@ bool join_namespace(const struct command *command, struct failure *failure)
 	return false;
 }
 
-size_t add_gpu_driver_paths(char **environment, size_t count)
+void add_gpu_driver_paths(char **environment, size_t count)
 {
 	static char library_path_variable[] = "LD_LIBRARY_PATH=/.dsh/gpu";
 	bool has_library_path = false;
 	if (access(gpu_driver_directory, F_OK) < 0)
-		return count;
+		return;
 	for (size_t i = 0; i < count; i += 1) {
 		char *variable = environment[i];
 		bool is_library_path = has_same_variable_name(variable, library_path_variable);
@@ -132,6 +132,5 @@ size_t add_gpu_driver_paths(char **environment, size_t count)
 		has_library_path = has_library_path || is_library_path;
 	}
 	if (!has_library_path)
-		environment[count++] = library_path_variable;
-	return count;
+		environment[count] = library_path_variable;
 }

@@ -26,6 +26,6 @@ bool is_remote_filesystem_alive(const struct command *command);
  * Appends the node's GPU driver directory to PATH and LD_LIBRARY_PATH, replacing those entries with allocated
  * copies. `environment` must have space for `count` + 1 entries. Returns the new count.
  */
-size_t add_gpu_driver_paths(char **environment, size_t count);
+void add_gpu_driver_paths(char **environment, size_t count);
 
 #endif
