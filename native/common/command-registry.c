@@ -1,7 +1,6 @@
 /* Implements the command registry with byte-range locks. */
 #include "command-registry.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>
 

@@ -1,6 +1,7 @@
 /* Encodes, decodes and describes file reports. */
 #include "file-report.h"
 
+#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>

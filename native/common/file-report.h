@@ -5,7 +5,6 @@
 #ifndef DSH_FILE_REPORT_H
 #define DSH_FILE_REPORT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,6 @@
 #define DSH_PRIVATE_DIRECTORY_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* Selects one of the user's private directories. */

@@ -36,9 +36,9 @@ enum {
  */
 static bool try_take_startup_lock(struct agent_connector *connector)
 {
-	/* Use O_NOFOLLOW, because the file is truncated later and a symbolic link could point anywhere. */
 	char path[SOCKET_PATH_BYTES + sizeof LOG_SUFFIX];
 	snprintf(path, sizeof path, "%s" LOG_SUFFIX, connector->socket_path);
+	/* Use O_NOFOLLOW, because the file is truncated later and a symbolic link could point anywhere. */
 	connector->locked_log = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (connector->locked_log < 0)
 		return false;

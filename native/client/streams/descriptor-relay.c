@@ -5,7 +5,6 @@
 #include "descriptor-relay.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/param.h>

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "descriptors.h"
+#include "frame.h"
 
 enum { PATH_BYTES = 64 };
 

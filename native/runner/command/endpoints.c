@@ -1,7 +1,6 @@
 /* Creates the pipes and the pseudoterminal for a command's standard streams. */
 #include "endpoints.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdlib.h>

@@ -1,7 +1,6 @@
 /* Forwards keystrokes to a command's terminal on demand, and reports terminal mode changes to the client. */
 #include "keyboard.h"
 
-#include <fcntl.h>
 #include <signal.h>
 #include <string.h>
 #include <unistd.h>

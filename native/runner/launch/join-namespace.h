@@ -24,7 +24,7 @@ bool is_remote_filesystem_alive(const struct command *command);
 
 /*
  * Appends the node's GPU driver directory to PATH and LD_LIBRARY_PATH, replacing those entries with allocated
- * copies. `environment` must have space for `count` + 1 entries. Returns the new count.
+ * copies. `environment` must have space for `count` + 1 entries.
  */
 void add_gpu_driver_paths(char **environment, size_t count);
 
