@@ -4,6 +4,7 @@
  */
 import { stat } from 'node:fs/promises';
 import type { JobRequest } from '../../request.ts';
+import { withMountLock } from './local-mounts.ts';
 
 const SETGID_BIT = 0o2000;
 
@@ -13,7 +14,7 @@ const SETGID_BIT = 0o2000;
  */
 export async function needsIdMap({ directory, only, skipsMount }: JobRequest): Promise<boolean> {
   if (only.length > 0 || skipsMount) return false;
-  const status = await stat(directory).catch(() => undefined);
+  const status = await withMountLock(directory, () => stat(directory)).catch(() => undefined);
   if (status === undefined || status.gid === process.getgid!()) return false;
   return (
     process.getgroups!().includes(status.gid) ||

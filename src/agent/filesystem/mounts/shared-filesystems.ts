@@ -20,6 +20,7 @@ import {
   type RemoteNodeInfo,
   readRemoteNodeInfo,
 } from './remote-stat.ts';
+import { readLocalMounts } from './local-mounts.ts';
 import { createDeviceMutex, type DeviceMutex, startInactivityTimeout } from './device-mutex.ts';
 import type { SentinelFiles } from './sentinel-files.ts';
 import { findMount, findMountPoint, type MountTable, parseMountTable } from './mount-table.ts';
@@ -90,7 +91,7 @@ export function createSharingDetector(
 
   return {
     async compare(channel, stale) {
-      const localMountinfo = readFileSync('/proc/self/mountinfo', 'utf8');
+      const { mountinfo: localMountinfo, mounts } = readLocalMounts();
       const cached = cache.get(channel);
       // The runner may reject several commands because of the same stale result. The first of those
       // commands starts a new comparison, and the others reuse that comparison.
@@ -99,7 +100,7 @@ export function createSharingDetector(
       if (!cached) void channel.closed.then(() => cache.delete(channel));
       lastGeneration += 1;
       const invalidate = (): void => void cache.delete(channel);
-      const result = compareMounts(channel, parseMountTable(localMountinfo), lastGeneration, {
+      const result = compareMounts(channel, mounts, lastGeneration, {
         sentinels,
         withDeviceLock,
         timeoutMs: timeoutMs + SHARING_ROUND_TRIPS * channel.getRttMs(),

@@ -5,6 +5,7 @@
  */
 import { lstat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { withMountLock } from '../mounts/local-mounts.ts';
 import { type CommandContext, listGrants } from './command-grants.ts';
 import { covers, relocations, type Rule, shellFiles, toolState, toRules } from './export-rules.ts';
 import { createSurveyor, type Survey, type Surveyor, withFileTimeout } from './home-survey.ts';
@@ -133,7 +134,7 @@ function deriveRules(
 /** Returns the enclosing repository. It matters only as far as it lies in a private tree. */
 async function findWorkingTree(directory: string, survey: Survey): Promise<string> {
   for (let path = directory; isPrivate(survey, path); path = dirname(path))
-    if (await lstat(`${path}/.git`).catch(() => false)) return path;
+    if (await withMountLock(path, () => lstat(`${path}/.git`)).catch(() => false)) return path;
   return directory;
 }
 

@@ -2,11 +2,12 @@
  * Keeps the rules for a home directory current. The scan that they depend on (`protected-paths.ts`)
  * is too slow to run for each command, so it is repeated when inotify reports a change.
  */
-import { type FSWatcher, readFileSync, watch } from 'node:fs';
+import { type FSWatcher, watch } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { readLocalMounts } from '../mounts/local-mounts.ts';
 import { listHomeRules, listSystemRules, type Rule } from './export-rules.ts';
-import { findMount, type MountTable, parseMountTable } from '../mounts/mount-table.ts';
+import { findMount, type MountTable } from '../mounts/mount-table.ts';
 import { applyAliases, applyMounts } from './path-aliases.ts';
 import { type Alias, type Findings, isScannedName, scanHome } from './protected-paths.ts';
 
@@ -36,8 +37,7 @@ export function createSurveyor(home: string, relocated: readonly Alias[]): Surve
   let dueMs = 0;
 
   async function scan(): Promise<void> {
-    const mountinfo = readFileSync('/proc/self/mountinfo', 'utf8');
-    const mounts = parseMountTable(mountinfo);
+    const { mountinfo, mounts } = readLocalMounts();
     const findings: Findings = { aliases: [], rules: [], harmlessSettings: [] };
     function publish(): void {
       const key = JSON.stringify(findings) + mountinfo;

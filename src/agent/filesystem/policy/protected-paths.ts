@@ -19,6 +19,7 @@ import {
   toRules,
 } from './export-rules.ts';
 import { isWithin } from '../mounts/mount-table.ts';
+import { withMountLock } from '../mounts/local-mounts.ts';
 
 /** Says that the files which rules call `from` are really at `to`. */
 export interface Alias {
@@ -34,8 +35,6 @@ export interface Findings {
   /** The files of `toolSettings` that hold no credentials. */
   readonly harmlessSettings: string[];
 }
-
-const pendingLinks = new Map<string, Promise<string>>();
 
 const LINKS_MAX = 40;
 const DEPTH_MAX = 6;
@@ -179,7 +178,8 @@ export async function resolveLinks(path: string): Promise<{ target: string; link
   let target = '/';
   while (names.length > 0) {
     const next = join(target, names.shift()!);
-    const text = links.length < LINKS_MAX && (await readLinkShared(next));
+    const text =
+      links.length < LINKS_MAX && (await withMountLock(next, () => readlink(next)).catch(() => ''));
     if (text) {
       links.push(next);
       names.unshift(...text.split('/'));
@@ -187,20 +187,6 @@ export async function resolveLinks(path: string): Promise<{ target: string; link
     target = text ? (text.startsWith('/') ? '/' : dirname(next)) : next;
   }
   return { target, links };
-}
-
-/**
- * Returns a link's target, or an empty string. Concurrent calls share one operation, because each
- * command with the same path on a dead mount would otherwise block another of Node.js's four threads.
- */
-function readLinkShared(path: string): Promise<string> {
-  const pending =
-    pendingLinks.get(path) ??
-    readlink(path)
-      .catch(() => '')
-      .finally(() => pendingLinks.delete(path));
-  pendingLinks.set(path, pending);
-  return pending;
 }
 
 /** Protects the files in the home directory that a shell's start-up file runs with `source`. */

@@ -99,7 +99,7 @@ const scenarios: readonly Scenario[] = [
       for i in 1 2 3 4 5; do $on true hung/$i & dsh-make $i.o & done 2>/dev/null
       count_blocked() { grep -lsE 'fuse_get_req|request_wait_answer|fuse_lock_inode' $(pgrep -x dsh | sed 's,.*,/proc/&/wchan,') | wc -l; }
       are_blocked() { [ $(count_blocked) -ge 10 ]; }; [ -z "$on" ] || wait_for are_blocked
-      seq 5 | DSH_ALLOW=$PWD/hung/f xargs -n 1 -P 5 $on true
+      seq 5 | xargs -I @ -P 5 env DSH_ALLOW=$PWD/hung/f@ $on true
       ln -s ~/.config/dead-mount link; mkdir -p ~/.config/dead-mount; (umask 77; echo allowed >link/f)
       DSH_ALLOW=$PWD/link $on cat link/f; rm -r ~/.config/dead-mount
       ${checkOthers.replace('ls >', 'echo * >')}; kill $server; wait`,
