@@ -24,7 +24,7 @@ enum {
 	SIZE_BYTES_MIN = 1048576,
 };
 
-#define AGENT_SOCKET_NAME "agent-12.sock"
+#define AGENT_SOCKET_NAME "agent-13.sock"
 #define DAEMON_SOCKET_NAME "dshd.sock"
 #define SYSTEM_SOCKET "/run/dsh/dshd.sock"
 #define NODE_DIRECTORIES_FILE "/etc/dsh/directories"

@@ -8,7 +8,7 @@
 /* The files in src/core/wire describe these definitions. */
 
 enum {
-	PROTOCOL_VERSION = 12,
+	PROTOCOL_VERSION = 13,
 	CLIENT_JOB = 1,
 	FRAME_HEADER_BYTES = 9,
 	FRAME_PAYLOAD_BYTES_MAX = 8388608,
