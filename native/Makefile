@@ -73,6 +73,7 @@ REMOTE_FS := $(wildcard fs/*.c fs/*/*.c fs/*/*/*.c broker/*.c broker/*/*.c) $(CO
 TRANSPORT := $(wildcard transport/*.c) $(COMMON)
 LAUNCHER := launcher/main.c common/installation.c common/diagnostic.c common/memory.c
 HOOK := $(wildcard hook/*.c recipe/*.c) common/clock.c common/path-search.c
+ADDON := addon/descriptor-passing.c common/descriptors.c
 FUZZ_TARGETS := fuzz-frames fuzz-requests fuzz-server
 FUZZ_COMMON := $(if $(LIBFUZZER),,fuzz/replay.c) $(COMMON)
 FUZZ_FRAMES := fuzz/frames.c runner/command/command.c runner/command/node-login.c $(FUZZ_COMMON)
@@ -80,7 +81,7 @@ FUZZ_REQUESTS := fuzz/requests.c fs/server/protocol/decoder.c $(wildcard fs/wire
 FUZZ_SERVER := $(wildcard fuzz/server/*.c fs/wire/*.c fs/server/*/*.c) $(FUZZ_COMMON)
 PROGRAMS := $(OUTPUT)/dsh $(OUTPUT)/dshexec-serve $(OUTPUT)/dsh-files $(OUTPUT)/dsh-transport $(OUTPUT)/dsh-node
 
-all: $(PROGRAMS) $(OUTPUT)/dsh-hook.so
+all: $(PROGRAMS) $(OUTPUT)/dsh-hook.so $(OUTPUT)/dsh-addon.node
 
 ifeq ($(HAS_MUSL),yes)
 $(OUTPUT)/dsh: $(CLIENT:%.c=$(OUTPUT)/musl/%.o) $(OUTPUT)/musl/musl/hardening.o
@@ -97,14 +98,17 @@ $(OUTPUT)/dsh-node: $(LAUNCHER:%.c=$(OUTPUT)/%.o)
 $(PROGRAMS) $(FUZZ_TARGETS:%=$(OUTPUT)/%):
 	$(CC) -pthread $(LINKING) $(RELRO) $(LDFLAGS) -o $@ $^
 
-# The hook uses the C library of the program that loads it, whichever that is. So it links none, and does
+# The hook and the addon use the C library of the program that loads them. So they link none, and do
 # without the fortified and the 64-bit variants of functions. Before glibc 2.34, dlsym is in libdl.
 LIBDL = $(filter /%,$(shell $(CC) -print-file-name=libdl.so.2))
-$(OUTPUT)/dsh-hook.so: $(HOOK) $(wildcard hook/*.h recipe/*.h common/*.h) Makefile
+$(OUTPUT)/dsh-hook.so: $(HOOK) $(wildcard hook/*.h recipe/*.h)
+$(OUTPUT)/dsh-addon.node: $(ADDON) addon/node-api.h
+$(OUTPUT)/dsh-addon.node: LIBDL :=
+$(OUTPUT)/dsh-hook.so $(OUTPUT)/dsh-addon.node: $(wildcard common/*.h) Makefile
 	@mkdir -p $(@D)
 	$(CC) -O2 -g -std=c11 -iquote common -iquote . -D_GNU_SOURCE -U_FORTIFY_SOURCE $(WARNINGS) \
 		-fstack-protector-strong -fPIC -fvisibility=hidden -shared -nostdlib $(RELRO) \
-		-o $@ $(HOOK) -lgcc -Wl,--no-as-needed $(LIBDL)
+		-ffunction-sections -Wl,--gc-sections -o $@ $(filter %.c,$^) -lgcc -Wl,--no-as-needed $(LIBDL)
 
 $(OUTPUT)/fs/%.o $(OUTPUT)/broker/%.o: OPTIONS += -iquote fs -iquote .
 $(OUTPUT)/runner/%.o: OPTIONS += -iquote runner
@@ -154,7 +158,7 @@ $(OUTPUT)/dsh-files-breakpoints: ../test/native/fs/server/breakpoints.c $(REMOTE
 
 # Prints one line for each program, for tools/ci/check-layers.mjs.
 list-sources:
-	@printf '%s\n' '$(CLIENT)' '$(HOOK)' '$(LAUNCHER)' '$(TRANSPORT)' '$(RUNNER)' '$(REMOTE_FS)'
+	@printf '%s\n' '$(CLIENT)' '$(HOOK)' '$(ADDON)' '$(LAUNCHER)' '$(TRANSPORT)' '$(RUNNER)' '$(REMOTE_FS)'
 $(OUTPUT)/hook/%.o: OPTIONS += -iquote . -U_FILE_OFFSET_BITS
 
 clean:

@@ -24,7 +24,15 @@ import { copySqliteAddon } from '../tools/build/sqlite-addon.mjs';
 import { architectures } from './architectures.mjs';
 import { extractFile, findVerifiedTarball } from './node-tarballs.mjs';
 
-const programs = ['dsh', 'dsh-files', 'dsh-node', 'dsh-transport', 'dshexec-serve', 'dsh-hook.so'];
+const programs = [
+  'dsh',
+  'dsh-files',
+  'dsh-node',
+  'dsh-transport',
+  'dshexec-serve',
+  'dsh-hook.so',
+  'dsh-addon.node',
+];
 const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
 const name = `dsh-${version}`;
 

@@ -12,8 +12,6 @@
  *       Hands standard input to the syscall broker of the mount with this PID. `dshexec --sockets` runs it.
  *   dsh-files sockets probe
  *       Prints why this node cannot forward sockets, if it cannot. `dshctl doctor` runs it.
- *   dsh-files receive-socket SERIAL PROGRAM...
- *       Runs PROGRAM with a socket that a file server has bound (src/agent/sockets/bound-socket.ts).
  *   dsh-files peer | peer-name | bound
  *       Prints the user ID or the name of the peer of the Unix socket on descriptor 3, or the result of
  *       probe_socket_file for the file on that descriptor (src/system/socket-probe.ts).
@@ -29,7 +27,6 @@
 #include "installation.h"
 #include "node/namespace/mount-namespace.h"
 #include "node/session/mount.h"
-#include "server/runtime/bound-sockets.h"
 #include "server/session/serve.h"
 #include "socket-probe.h"
 
@@ -54,8 +51,6 @@ int main(int argc, char *argv[])
 	if (argc == 3 && strcmp(argv[1], "probe") == 0)
 		return namespace_probe((struct caller_ids){(uid_t)strtoul(argv[2], NULL, 10), argv[2]}) ? 0
 		                                                                                        : 1;
-	if (argc > 3 && strcmp(argv[1], "receive-socket") == 0)
-		return exec_with_bound_socket(strtoull(argv[2], NULL, 10), argv + 3);
 	if (argc == 2 && strcmp(argv[1], "peer") == 0)
 		return print_peer_uid(3);
 	if (argc == 2 && strcmp(argv[1], "peer-name") == 0)

@@ -26,6 +26,7 @@ for (const name of [
   'dsh-transport',
   'dshexec-serve',
   'dsh-hook.so',
+  'dsh-addon.node',
 ]) {
   // Copy and then rename, because a running executable cannot be overwritten.
   copyFileSync(`build/native/${name}`, `${target}/${name}.new`);

@@ -11,7 +11,6 @@ import { exitStatuses } from '../../src/core/outcome.ts';
 import { sessionVariables } from '../../src/core/session-variables.ts';
 import { programDirectories, systemDirectories } from '../../src/core/system-directories.ts';
 import {
-  BOUND_SOCKETS_MAX,
   controlNames,
   deniedActions,
   eventKinds,
@@ -46,7 +45,7 @@ export function formatControlProtocol(): string {
   return formatHeaderFile(
     'DSH_CONTROL_GENERATED_H',
     '/* src/core/wire/file-server.ts describes these definitions. */',
-    formatEnum({ SOCKET_CHANNEL_DESCRIPTOR, BOUND_SOCKETS_MAX }),
+    formatEnum({ SOCKET_CHANNEL_DESCRIPTOR }),
     formatKeywords(controlNames, 'CONTROL_'),
     formatKeywords(eventKinds, 'EVENT_'),
     formatKeywords(ruleKinds, 'RULE_NAME_'),

@@ -3,6 +3,7 @@
  * and their servers to local programs. The node only asks: every request is checked against the
  * policy of a command that is running on it.
  */
+import { closeSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { constants } from 'node:os';
 import type { Frame } from '../../core/wire/frame.ts';
@@ -81,7 +82,7 @@ export async function startSocketForwarding(
       for (const [, connection] of listConnections(state, commandId)) connection.reset();
     },
     addBoundSocket: (socket) =>
-      state.commands.size > 0 ? state.unixListeners.add(socket) : socket.close(),
+      state.commands.size > 0 ? state.unixListeners.add(socket) : closeSync(socket.descriptor),
   };
 }
 

@@ -3,10 +3,11 @@
  * server instead of taking its socket for stale. The file server has already bound those sockets
  * (`native/fs/server/runtime/bound-sockets.h`), so the export policy has decided where they may be.
  */
+import { once } from 'node:events';
+import { closeSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
-import type { Server, Socket } from 'node:net';
+import { createServer, type Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
-import { BOUND_SOCKETS_MAX } from '../../core/wire/file-server.ts';
 import type { SocketRequest } from '../../core/wire/sockets.ts';
 import { probeSocket } from '../../system/socket-probe.ts';
 import type { BoundSocket } from './bound-socket.ts';
@@ -22,6 +23,7 @@ export interface UnixListeners {
   release(commandId?: number): void;
 }
 
+const BOUND_SOCKETS_MAX = 256;
 /** More turns of the event loop than it takes to read what the file server has written. */
 const EVENT_TURNS_MAX = 256;
 
@@ -31,7 +33,7 @@ export function createUnixListeners(): UnixListeners {
 
   function close(socket: BoundSocket): void {
     unused.delete(socket.fileId);
-    socket.close();
+    closeSync(socket.descriptor);
   }
 
   return {
@@ -46,8 +48,7 @@ export function createUnixListeners(): UnixListeners {
       for (let turn = 0; turn < EVENT_TURNS_MAX && !unused.has(`${dev}:${ino}`); turn += 1)
         await setImmediate();
       const socket = unused.get(`${dev}:${ino}`);
-      if (socket && unused.delete(socket.fileId))
-        return socket.listen((server) => serve(server, context), context.signal);
+      if (socket && unused.delete(socket.fileId)) return listenOn(socket, context);
       if (BigInt.asUintN(32, ino) === BigInt(inode))
         context.notify(
           `cannot forward the socket ${path}, so it looks stale to other nodes; give it a short name in /tmp`,
@@ -61,10 +62,10 @@ export function createUnixListeners(): UnixListeners {
   };
 }
 
-function serve(server: Server, context: RequestContext): void {
-  // Node.js has created the server with the default options.
-  Object.assign(server, socketOptions, { pauseOnConnect: true });
-  server.on('error', () => {}).on('connection', (socket) => void acceptIfOwner(socket, context));
+async function listenOn({ descriptor }: BoundSocket, context: RequestContext): Promise<void> {
+  const options = { ...socketOptions, pauseOnConnect: true };
+  const server = createServer(options, (socket) => void acceptIfOwner(socket, context));
+  await once(server.on('error', () => {}).listen({ fd: descriptor }), 'listening');
   if (context.signal.aborted) server.close();
   else context.signal.addEventListener('abort', () => server.close());
 }

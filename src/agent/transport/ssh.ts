@@ -52,7 +52,7 @@ const STDERR_GRACE_MS = 200;
 export function spawnWithPipes(
   [program, ...args]: readonly [string, ...string[]],
   environment: NodeJS.ProcessEnv,
-  extra: 'pipe' | 'ignore' = 'ignore',
+  extra: 'pipe' | 'ignore' | number = 'ignore',
 ): Promise<ChildProcessWithoutNullStreams> {
   return new Promise((resolve, reject) => {
     // Do not touch the child's pipes before the `spawn` event. If no file descriptors are left, the

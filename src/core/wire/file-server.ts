@@ -33,8 +33,6 @@
  *                             This command gets no response
  *   ID release                close descriptors, so that filesystems can be unmounted. Sent when no command runs
  *   ID release all            the same if no process is left either. Refuse requests until the next `begin`
- *   0 pass-socket SOCKET      send a bound socket on SOCKET_CHANNEL_DESCRIPTOR, and close it. No response
- *   0 close-socket SOCKET     only close it
  *
  * A response is the ID, followed by an error message on failure. ID 0 marks unsolicited lines. The first such
  * line is sent when the remote namespaces are ready, and holds the PID of the remote process whose namespaces
@@ -47,8 +45,7 @@
  *                             the export policy has denied an access
  *   0 refused COMMAND ACTION PATH
  *                             the same for a recipe command, which has been fenced and must run on the local node
- *   0 bound-socket COMMAND SOCKET DEVICE:INODE
- *                             the command has created a socket file (bound-sockets.h); SOCKET is a serial number
+ *   0 bound-socket COMMAND    a socket is waiting on SOCKET_CHANNEL_DESCRIPTOR (bound-sockets.h)
  *   0 open-file COMMAND PATH  the command had PATH open for writing when it was fenced, or when this process exited
  *   0 used COMMAND PATH       the command has needed this file, or this directory if PATH ends with a slash
  *   0 created COMMAND TYPE DEVICE INODE SIZE CTIME_NS HEX_PATH
@@ -76,8 +73,6 @@ export const controlNames = [
   'sync-point',
   'prefetch',
   'release',
-  'pass-socket',
-  'close-socket',
 ] as const;
 /** A control command, without its ID. */
 export type ControlCommand = `${(typeof controlNames)[number]}${'' | ` ${string}`}`;
@@ -104,7 +99,5 @@ export const ruleKinds = ['secret', 'read-only', 'private', 'usable', 'readable'
 /** What the export policy can deny. `replace` concerns a protected path's ancestor. */
 export const deniedActions = ['read', 'change', 'replace', 'set-id'] as const;
 
-/** The descriptor on which the file server sends bound sockets, and `dsh-files receive-socket` receives them. */
+/** The descriptor on which the file server sends bound sockets, each with the text `COMMAND DEVICE:INODE`. */
 export const SOCKET_CHANNEL_DESCRIPTOR = 3;
-/** The most sockets that the agent lets a file server hold. */
-export const BOUND_SOCKETS_MAX = 256;

@@ -7,7 +7,6 @@
 
 enum {
 	SOCKET_CHANNEL_DESCRIPTOR = 3,
-	BOUND_SOCKETS_MAX = 256,
 };
 
 #define CONTROL_MOUNT "mount"
@@ -25,8 +24,6 @@ enum {
 #define CONTROL_SYNC_POINT "sync-point"
 #define CONTROL_PREFETCH "prefetch"
 #define CONTROL_RELEASE "release"
-#define CONTROL_PASS_SOCKET "pass-socket"
-#define CONTROL_CLOSE_SOCKET "close-socket"
 
 #define EVENT_NOTICE "notice"
 #define EVENT_FAILURE "failure"

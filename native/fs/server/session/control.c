@@ -21,7 +21,6 @@
 #include "server/operations/prefetch.h"
 #include "server/protocol/control.generated.h"
 #include "server/protocol/id-map.h"
-#include "server/runtime/bound-sockets.h"
 #include "server/runtime/output.h"
 #include "server/state/failed-writes.h"
 #include "server/tree/descriptor-cache.h"
@@ -198,8 +197,6 @@ static void on_control_command(struct control *control, char *line)
 		send_to_agent(id, "%s", "");
 	} else if (strcmp(name, CONTROL_CHECK_UNUSED) == 0) {
 		send_control(server->output, id, "unused");
-	} else if (strcmp(name, CONTROL_PASS_SOCKET) == 0 || strcmp(name, CONTROL_CLOSE_SOCKET) == 0) {
-		release_bound_socket(strtoull(arguments, NULL, 10), strcmp(name, CONTROL_PASS_SOCKET) == 0);
 	} else {
 		send_to_agent(id, "unknown control command");
 	}

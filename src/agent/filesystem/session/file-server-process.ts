@@ -4,14 +4,10 @@
  * src/core/wire/file-server.ts describes.
  */
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
-import type { Socket } from 'node:net';
+import { closeSync } from 'node:fs';
 import { ForwardingError } from '../../../core/wire/forwarding-error.ts';
-import {
-  type ControlCommand,
-  type eventKinds,
-  SOCKET_CHANNEL_DESCRIPTOR,
-} from '../../../core/wire/file-server.ts';
-import { type BoundSocket, createBoundSocketFactory } from '../../sockets/bound-socket.ts';
+import type { ControlCommand, eventKinds } from '../../../core/wire/file-server.ts';
+import { type BoundSocket, openSocketChannel } from '../../sockets/bound-socket.ts';
 import { formatDuration } from '../../../core/text/quantity.ts';
 import { createLineSplitter } from '../../../system/line-splitter.ts';
 import { createLineWriter } from '../../../system/line-writer.ts';
@@ -62,7 +58,12 @@ export async function startFileServer(
   argv: readonly [string, ...string[]],
   timeoutMs: number,
 ): Promise<FileServer> {
-  const child = await spawnWithPipes(argv, process.env, 'pipe');
+  const socketChannel = openSocketChannel();
+  const child = await spawnWithPipes(argv, process.env, socketChannel?.serverEnd).catch((error) => {
+    socketChannel?.close();
+    throw error;
+  });
+  child.once('close', () => socketChannel?.close());
   const exited = rejectOnExit(child);
   const pending = new Map<number, (response: string | Promise<never>) => void>();
   const listeners = new Map<number, (event: FileEvent) => void>();
@@ -71,14 +72,7 @@ export async function startFileServer(
   const post: FileServer['post'] = (commands) => {
     for (const command of commands) writer.write(`0 ${command}`);
   };
-  const socketChannel = child.stdio[SOCKET_CHANNEL_DESCRIPTOR] as Socket;
-  // A paused channel would keep the child's `close` event from firing.
-  child.once('exit', () => socketChannel.destroy());
-  const createBoundSocket = createBoundSocketFactory(
-    socketChannel.on('error', () => {}),
-    post,
-  );
-  let onBoundSocket: ((socket: BoundSocket) => void) | undefined;
+  let onBoundSocket = ({ descriptor }: BoundSocket): void => closeSync(descriptor);
   let lastCommandId = 0;
   let hasExited = false;
   const awaitResponse = (commandId: number): Promise<string> =>
@@ -95,9 +89,9 @@ export async function startFileServer(
       if (pending.delete(Number(commandId))) continue;
       const [, kind, id, message = ''] = /^([a-z-]+) (\d+) (.*)$/s.exec(text!) ?? [];
       const event = { kind: kind as FileEvent['kind'], message };
-      if (event.kind !== 'bound-socket') listeners.get(Number(id))?.(event);
-      else if (onBoundSocket) onBoundSocket(createBoundSocket(Number(id), message));
-      else createBoundSocket(Number(id), message).close();
+      const socket = event.kind === 'bound-socket' && socketChannel?.receive();
+      if (socket) onBoundSocket(socket);
+      else if (event.kind !== 'bound-socket') listeners.get(Number(id))?.(event);
     }
   });
 
