@@ -32,4 +32,9 @@ void map_clear(struct map *map);
  */
 void *map_next(const struct map *map, size_t *cursor);
 
+/* Loops over the values, as `type *name`. The outer loop runs once, and only declares the cursor. */
+#define MAP_FOR_EACH(type, name, map) \
+	for (size_t name##_cursor = 0; name##_cursor != SIZE_MAX; name##_cursor = SIZE_MAX) \
+		for (type * name; (name = map_next(map, &name##_cursor)) != NULL;)
+
 #endif

@@ -12,7 +12,7 @@
  * They are sent in order too, except that file data may be deferred (fair-queue.h) and then overtaken:
  *
  * - The remote node defers a WRITE before it acknowledges or counts it, so nothing depends on its place in the
- *   order yet. node/requests/deferred-requests.c lists the requests that must follow it all the same.
+ *   order yet. node/requests/server-link.c lists the requests that must follow it all the same.
  * - The file server defers the response to a READ, and MESSAGE_BLOCK. It sends or discards them before it reports
  *   any change to their file, so the content is as valid on arrival as if it had been read later.
  */

@@ -5,7 +5,7 @@
 #include <sys/param.h>
 
 #include "memory.h"
-#include "node/requests/deferred-requests.h"
+#include "node/requests/server-link.h"
 
 enum {
 	/* The kernel's readahead reaches this size once a process reads sequentially. A page fault reads more. */

@@ -121,9 +121,8 @@ static void clear_listing(struct directory_cache *cache, struct listing *listing
 	struct map old = listing->entries;
 	free(listing->ordered);
 	*listing = (struct listing){.directory = listing->directory, .system_bit = listing->system_bit};
-	size_t cursor = 0;
-	for (struct cached_entry *entry, *next; (entry = map_next(&old, &cursor)) != NULL;)
-		for (; entry != NULL; entry = next) {
+	MAP_FOR_EACH (struct cached_entry, entry, &old)
+		for (struct cached_entry *next; entry != NULL; entry = next) {
 			next = entry->next;
 			set_state(cache, listing->system_bit, entry, ENTRY_ABSENT);
 			if (keeps_negatives && entry->has_negative_dentry)
@@ -250,8 +249,7 @@ void release_all_entries(struct directory_cache *cache)
 {
 	struct map ready = cache->ready_entries;
 	cache->ready_entries = (struct map){0};
-	size_t cursor = 0;
-	for (struct cached_entry *entry; (entry = map_next(&ready, &cursor)) != NULL;)
+	MAP_FOR_EACH (struct cached_entry, entry, &ready)
 		set_state(cache, 0, entry, ENTRY_STALE);
 	map_clear(&ready);
 }

@@ -5,19 +5,14 @@
 
 #include "memory.h"
 
-static size_t hash_nodeid(const struct inode_cache *inodes, uint64_t nodeid)
-{
-	return nodeid % (sizeof inodes->last_writes / sizeof inodes->last_writes[0]);
-}
-
 void set_last_write(struct inode_cache *inodes, uint64_t nodeid, uint64_t request_count)
 {
-	inodes->last_writes[hash_nodeid(inodes, nodeid)] = request_count;
+	inodes->last_writes[nodeid % LAST_WRITE_SLOTS] = request_count;
 }
 
 bool has_changed_since(const struct inode_cache *inodes, uint64_t nodeid, uint64_t request_count)
 {
-	return request_count < inodes->last_writes[hash_nodeid(inodes, nodeid)];
+	return request_count < inodes->last_writes[nodeid % LAST_WRITE_SLOTS];
 }
 
 bool cache_pushed_attributes(struct inode_cache *inodes, const struct pushed_attributes *pushed)

@@ -5,6 +5,8 @@
 #include "map.h"
 #include "wire/wire.h"
 
+enum { LAST_WRITE_SLOTS = 1024 };
+
 /* The state of the cache. The maps are keyed by nodeid. */
 struct inode_cache {
 	/* Each inode's mask of `enum inode_hint`, in place of a pointer. */
@@ -21,7 +23,7 @@ struct inode_cache {
 	 * The `request_count` (server-link.h) at each file's latest change, indexed by a hash of the nodeid. A
 	 * collision is harmless: the file merely appears to have been written, which causes a cache miss.
 	 */
-	uint64_t last_writes[1024];
+	uint64_t last_writes[LAST_WRITE_SLOTS];
 };
 
 /* Records that the request with this number changes the file's content. */

@@ -60,7 +60,7 @@ struct connections {
 	_Atomic size_t count;
 	/* A descriptor for the node's /dev. */
 	int dev;
-	/* True if the system mounts pass changes on to the file server, which refuses them (recipe-refusals.h). */
+	/* True if the system mounts pass changes on to the file server, which refuses them (dispatch.c). */
 	bool is_for_recipes;
 };
 

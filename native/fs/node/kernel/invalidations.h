@@ -1,4 +1,7 @@
-/* Invalidation of the kernel's dentries, attributes and pages. */
+/*
+ * Invalidation of the kernel's dentries, attributes and pages, and the barriers that keep a response or a control
+ * command from overtaking it.
+ */
 #ifndef DSH_INVALIDATIONS_H
 #define DSH_INVALIDATIONS_H
 
@@ -14,6 +17,9 @@ struct dentry_invalidation {
 	char name[NAME_MAX + 1];
 };
 
+/* The invalidations that a barrier waits for. */
+enum barrier_scope { BARRIER_CONTENT, BARRIER_ALL };
+
 /* Queues a copy of a notification. */
 void queue_notification(struct task_queue *notifier, const struct fuse_out_header *notification);
 /* Queues an invalidation for each connection that may have cached the inode. */
@@ -23,5 +29,9 @@ void broadcast_invalidation(const struct connections *connections,
 void queue_inode_invalidation(struct task_queue *notifier, uint64_t nodeid);
 /* Returns the notification for a name in a directory. */
 struct dentry_invalidation make_dentry_invalidation(uint64_t directory, const char *name);
+/* Completes a task once the queued invalidations in `scope` are done, which may be at once. Ignores its `run`. */
+void barrier_add(const struct connections *connections, enum barrier_scope scope, struct task task);
+/* Returns true if a barrier with BARRIER_CONTENT would have to wait. */
+bool is_invalidating_content(const struct connections *connections);
 
 #endif

@@ -47,9 +47,8 @@ static void free_response(struct recent_responses *recent, struct recent_respons
 static void remove_exited_threads(struct recent_responses *recent)
 {
 	struct map all = recent->by_thread;
-	size_t cursor = 0;
 	recent->by_thread = (struct map){0};
-	for (struct recent_response *each; (each = map_next(&all, &cursor)) != NULL;)
+	MAP_FOR_EACH (struct recent_response, each, &all)
 		if (has_exited(each->request.pid))
 			free_response(recent, each);
 		else
@@ -107,8 +106,7 @@ void repeat_overtaking_invalidation(struct recent_responses *recent, const struc
                                     const struct fuse_out_header *notification)
 {
 	uint64_t nodeid = ((const struct fuse_notify_inval_inode_out *)(notification + 1))->ino;
-	size_t cursor = 0;
-	for (struct recent_response *each; (each = map_next(&recent->by_thread, &cursor)) != NULL;) {
+	MAP_FOR_EACH (struct recent_response, each, &recent->by_thread) {
 		if (!take_nodeid(each, nodeid) || has_exited(each->request.pid))
 			continue;
 		struct task_queue *notifier =

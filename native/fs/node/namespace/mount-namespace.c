@@ -92,11 +92,6 @@ bool namespace_probe(struct caller_ids caller)
 	       mount("dsh", "probe", "fuse.dsh", MS_NOSUID | MS_NODEV, options) == 0;
 }
 
-static int bind_at_same_path(const char *tree, const char *path)
-{
-	return bind_from_tree(tree, path, path);
-}
-
 /*
  * Binds the private directory, which holds dsh's sockets, so that remote commands can run dsh too. The
  * directory's name contains the user ID, which may be different inside the user namespace.
@@ -122,7 +117,7 @@ static int bind_directories(const char *tree, const char *const *names)
 		 * directory.
 		 */
 		if (lstat(source, &status) == 0 && S_ISDIR(status.st_mode))
-			error = bind_at_same_path(tree, path);
+			error = bind_from_tree(tree, path, path);
 	}
 	return error;
 }
@@ -133,7 +128,7 @@ static int bind_node_system(void)
 	if (error != 0)
 		return error;
 	/* /var/tmp must stay writable although /var is a system directory. */
-	error = bind_at_same_path("caller", "/var/tmp");
+	error = bind_from_tree("caller", "/var/tmp", "/var/tmp");
 	return error == ENOENT ? 0 : error;
 }
 
@@ -169,7 +164,7 @@ int namespace_pivot_root(void)
 {
 	int error = cover_hidden_root() ? 0 : errno;
 	for (size_t i = 0; i < sizeof node_local_paths / sizeof node_local_paths[0] && error == 0; i += 1)
-		error = bind_at_same_path("node", node_local_paths[i]);
+		error = bind_from_tree("node", node_local_paths[i], node_local_paths[i]);
 	if (error == 0 && has_private_directory)
 		error = bind_private_directory();
 	link_gpu_drivers();
@@ -196,7 +191,7 @@ int namespace_run_control_command(const struct connections *connections, const c
 	if (length == 0 || length >= sizeof tree)
 		return EINVAL;
 	memcpy(tree, command, length);
-	int error = bind_at_same_path(tree, path);
+	int error = bind_from_tree(tree, path, path);
 	/* A directory from --node-dir or /etc/dsh/directories need not exist on the node, and /run/media may be gone. */
 	return error == ENOENT && (strcmp(tree, "node") == 0 || strncmp(path, "/run/media", 10) == 0) ? 0
 	                                                                                              : error;

@@ -2,16 +2,23 @@
 #ifndef DSH_SUBMOUNTS_H
 #define DSH_SUBMOUNTS_H
 
+#include <stdbool.h>
+
+#include "kernel-abi.h"
+#include "map.h"
 #include "staging.h"
 
 /* The state from which submounts are made. */
 struct submounts {
 	struct connections *connections;
 	struct mounters mounters;
-	/* The path table (path-table.h). */
+	/* The path table: directories by nodeid. */
 	struct map paths;
 };
 
+/* Records the directories in a successful response, if it is to a LOOKUP, MKDIR or READDIRPLUS. */
+void path_table_record(struct map *paths, const struct fuse_in_header *request, const void *body,
+                       size_t length);
 /* Responds to a request that serves the staging of a mount. Returns false for all other requests. */
 bool try_staging_request(const struct mounters *mounters, const struct connection *connection,
                          const struct fuse_in_header *request);

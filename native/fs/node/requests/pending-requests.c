@@ -66,13 +66,11 @@ static bool delays_exit(const struct pending_request *request)
 
 static void publish_changes_in_flight(const struct pending_requests *pending, uint32_t command)
 {
-	const struct pending_request *each;
-	size_t cursor = 0;
-	while ((each = map_next(&pending->by_id, &cursor)) != NULL &&
-	       !(each->origin.command == command && delays_exit(each)))
-		continue;
+	bool has_changes = false;
+	MAP_FOR_EACH (const struct pending_request, each, &pending->by_id)
+		has_changes |= each->origin.command == command && delays_exit(each);
 	set_changes_in_flight(pending->commands->registry, command,
-	                      each != NULL ? CHANGES_IN_FLIGHT : CHANGES_NONE);
+	                      has_changes ? CHANGES_IN_FLIGHT : CHANGES_NONE);
 }
 
 void remove_pending_request(struct pending_requests *pending, struct pending_request *request)
@@ -90,8 +88,7 @@ struct pending_request *find_killed_request(struct pending_requests *pending)
 	int64_t now = now_ms();
 	if (pending->by_id.count == 0 || now < pending->check_ms)
 		return NULL;
-	size_t cursor = 0;
-	for (struct pending_request *each; (each = map_next(&pending->by_id, &cursor)) != NULL;) {
+	MAP_FOR_EACH (struct pending_request, each, &pending->by_id) {
 		if (each->state != REQUEST_WAITING || now < each->check_ms)
 			continue;
 		each->check_ms = now + CHECK_INTERVAL_MS;
@@ -113,8 +110,7 @@ void mark_abandoned(struct pending_requests *pending, struct pending_request *re
 
 void record_blocked_filesystem(struct pending_requests *pending, uint64_t filesystem)
 {
-	size_t cursor = 0;
-	for (const struct pending_request *each; (each = map_next(&pending->by_id, &cursor)) != NULL;)
+	MAP_FOR_EACH (const struct pending_request, each, &pending->by_id)
 		if (delays_exit(each) && each->header.nodeid >> FILESYSTEM_SHIFT == filesystem)
 			set_changes_in_flight(pending->commands->registry, each->origin.command,
 			                      CHANGES_BLOCKED);

@@ -1,4 +1,7 @@
-/* The connection to the file server, and the requests that the node makes on its own rather than for its kernel. */
+/*
+ * The connection to the file server: the requests that the node makes on its own rather than for its kernel, and
+ * those that wait in the fair queue.
+ */
 #ifndef DSH_SERVER_LINK_H
 #define DSH_SERVER_LINK_H
 
@@ -20,5 +23,11 @@ void send_one_way(struct server_link *server, uint32_t opcode, uint64_t nodeid, 
 void send_forget(struct server_link *server, uint64_t nodeid);
 /* Sends MESSAGE_PREFETCH_OPENED. */
 void report_open(struct server_link *server, uint64_t nodeid, uint32_t command);
+/* Defers a command's request if it must wait. Returns false if it can be forwarded now. */
+bool try_defer_request(struct wire *wire, const struct fuse_in_header *header, uint32_t command);
+/* Returns true if a READ or WRITE of the file is deferred. */
+bool has_deferred_access(const struct wire *wire, uint64_t nodeid);
+/* Returns the deferred request with this ID, or NULL. */
+struct deferred_message *find_deferred_request(const struct wire *wire, uint64_t id);
 
 #endif

@@ -11,7 +11,6 @@
 #include <string.h>
 #include <sys/uio.h>
 
-#include "killed-requests.h"
 #include "node/cache/directory-requests.h"
 #include "responses.h"
 #include "wire/xattr-names.h"

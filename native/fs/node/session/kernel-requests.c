@@ -6,7 +6,6 @@
 #include <sys/uio.h>
 
 #include "fast-path.h"
-#include "killed-requests.h"
 #include "node/cache/block-reads.h"
 #include "node/kernel/foreign-inodes.h"
 #include "node/kernel/fuse-device.h"

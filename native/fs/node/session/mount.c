@@ -12,14 +12,13 @@
 #include "broker/broker.h"
 #include "clock.h"
 #include "command-registry.h"
-#include "control-commands.h"
 #include "descriptors.h"
 #include "kernel-requests.h"
-#include "killed-requests.h"
 #include "node/namespace/mount-advice.h"
 #include "node/namespace/mount-namespace.h"
 #include "node/writes/written-blocks.h"
 #include "passthrough.h"
+#include "responses.h"
 #include "server-messages.h"
 
 /* Gives each part the lower ones that it uses, and opens the node's own files before the namespace hides them. */

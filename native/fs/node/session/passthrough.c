@@ -4,7 +4,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 
-#include "node/requests/deferred-requests.h"
+#include "node/requests/server-link.h"
 #include "node/writes/write-behind.h"
 #include "responses.h"
 

@@ -1,16 +1,22 @@
 /*
  * Delivers responses to the kernel, whether they come from the file server or from a cache. Each layer that tracks
  * responses sees them on the way. The late response to an abandoned request is undone instead (pending-requests.h).
+ *
+ * A request is abandoned when its process is being killed: it fails early, so that the process can exit during an
+ * outage.
  */
 #include "responses.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "clock.h"
 #include "memory.h"
 #include "node/kernel/foreign-inodes.h"
 #include "node/kernel/fuse-device.h"
-#include "node/namespace/path-table.h"
+#include "node/namespace/submounts.h"
+#include "node/requests/server-link.h"
 
 static void deliver_delayed(void *fs, void *data)
 {
@@ -75,7 +81,7 @@ static bool finish_pending_request(struct remote_fs *fs, const struct fuse_out_h
 	struct pending_request *request = map_get(&fs->pending.by_id, response->unique);
 	if (request == NULL)
 		return true;
-	/* A fetch may have overtaken the request in the file server (server/session/request-order.c). */
+	/* A fetch may have overtaken the request in the file server (server/session/route.c). */
 	if (changes_content(&request->header))
 		drop_changed_blocks(&fs->manifests, &request->header);
 	if (request->state == REQUEST_ABANDONED && response->error == 0) {
@@ -105,7 +111,8 @@ static bool adapt_response(struct remote_fs *fs, const struct connection *connec
 	return defer_until_mounted(&fs->submounts, connection, request, response);
 }
 
-void route_response(struct remote_fs *fs, const struct fuse_out_header *header, const void *body)
+/* Like deliver_response, but a pending request stays pending. */
+static void route_response(struct remote_fs *fs, const struct fuse_out_header *header, const void *body)
 {
 	struct connection *connection = find_request_connection(&fs->connections, header->unique);
 	if (connection == NULL)
@@ -145,4 +152,57 @@ void kernel_respond(struct remote_fs *fs, const struct fuse_in_header *request, 
 {
 	struct fuse_out_header header = make_response_header(request, error, length);
 	deliver_response(fs, &header, body);
+}
+
+static void respond_early(struct remote_fs *fs, const struct fuse_in_header *request)
+{
+	struct fuse_write_out written = {0};
+	/* With any other error, a LOOKUP that revalidates a directory would detach the mounts below it. */
+	int error = request->opcode == FUSE_LOOKUP ? ENOMEM : EIO;
+	/* The kernel would report a failed write-back to whichever command closes the file next. */
+	if (request->opcode == FUSE_WRITE && is_made_by_kernel(request)) {
+		written.size = ((const struct fuse_write_in *)(request + 1))->size;
+		error = 0;
+	}
+	struct fuse_out_header header = make_response_header(request, error, error == 0 ? sizeof written : 0);
+	route_response(fs, &header, &written);
+}
+
+bool make_pending(struct remote_fs *fs, const struct fuse_in_header *request, struct origin origin)
+{
+	bool is_pending = add_pending_request(&fs->pending, request, origin);
+	if (!is_pending)
+		respond_early(fs, request);
+	return is_pending;
+}
+
+bool try_cancel_write(struct remote_fs *fs, uint64_t id)
+{
+	const struct pending_request *request = map_get(&fs->pending.by_id, id);
+	if (request == NULL || request->header.opcode != FUSE_WRITE || is_made_by_kernel(&request->header))
+		return false;
+	struct deferred_message *message = find_deferred_request(&fs->server.wire, id);
+	if (message == NULL || !is_being_killed(&fs->commands, &request->origin))
+		return false;
+	kernel_respond(fs, (const void *)message->body, EIO, "", 0);
+	cancel_deferred_message(&fs->server.wire, message);
+	return true;
+}
+
+static void abandon(struct remote_fs *fs, struct pending_request *request)
+{
+	struct fuse_interrupt_in in = {request->header.unique};
+	mark_abandoned(&fs->pending, request);
+	/* A lock that has been granted already ends when the process closes the file, as usual. */
+	if (request->header.opcode == FUSE_SETLK || request->header.opcode == FUSE_SETLKW)
+		send_one_way(&fs->server, FUSE_INTERRUPT, 0, &in, sizeof in);
+	respond_early(fs, &request->header);
+}
+
+int abandon_due_requests(struct remote_fs *fs)
+{
+	for (struct pending_request *each; (each = find_killed_request(&fs->pending)) != NULL;)
+		if (!try_cancel_write(fs, each->header.unique))
+			abandon(fs, each);
+	return fs->pending.by_id.count == 0 ? -1 : ms_until(fs->pending.check_ms);
 }

@@ -232,8 +232,7 @@ uint64_t copy_find_data(const struct sparse_copy *copy, uint64_t offset)
 		if (find_chunk(copy, offset) != NULL)
 			return offset;
 	uint64_t found = UINT64_MAX;
-	size_t cursor = 0;
-	for (const struct chunk *each; (each = map_next(&copy->chunks, &cursor)) != NULL;)
+	MAP_FOR_EACH (const struct chunk, each, &copy->chunks)
 		if (each->offset >= offset && each->offset < found)
 			found = each->offset;
 	return found;

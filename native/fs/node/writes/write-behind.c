@@ -22,8 +22,7 @@ enum {
 /* Returns true if the handle's command has unconfirmed writes on another filesystem. */
 static bool is_writing_elsewhere(const struct handles *handles, const struct handle *handle)
 {
-	size_t cursor = 0;
-	for (const struct handle *each; (each = map_next(&handles->by_id, &cursor)) != NULL;)
+	MAP_FOR_EACH (const struct handle, each, &handles->by_id)
 		if (each->unconfirmed_bytes > 0 && each->origin.command == handle->origin.command &&
 		    each->nodeid >> FILESYSTEM_SHIFT != handle->nodeid >> FILESYSTEM_SHIFT)
 			return true;
@@ -90,8 +89,7 @@ void flush_with_request(struct handles *handles, const struct fuse_in_header *he
 	/* Closing a locked file must wait in any case, because it releases the locks. */
 	if (map_get(&handles->locked, header->nodeid) != NULL)
 		return;
-	size_t cursor = 0;
-	for (struct handle *each; (each = map_next(&handles->by_id, &cursor)) != NULL;)
+	MAP_FOR_EACH (struct handle, each, &handles->by_id)
 		if (each->nodeid == header->nodeid && each->origin.command == header->pid &&
 		    each->needs_flush && !is_writing_elsewhere(handles, each)) {
 			handles_await_response(handles, each, header);

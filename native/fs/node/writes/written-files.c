@@ -11,7 +11,7 @@
 #include "clock.h"
 #include "memory.h"
 #include "node/kernel/fuse-messages.h"
-#include "node/requests/deferred-requests.h"
+#include "node/requests/server-link.h"
 
 enum {
 	/*

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "path-access.h"
@@ -91,11 +90,6 @@ int check_directory_access(struct filesystem *fs, const struct inode *directory,
 	return !is_allowed && is_denied_to_root(fs, access, &subject.status, permission) ? EACCES : 0;
 }
 
-static int refuse_change(struct refusal *refusal, const char *path)
-{
-	return refuse(refusal, EACCES, ACTION_CHANGE, path);
-}
-
 int check_write(struct filesystem *fs, const struct inode *inode)
 {
 	struct subject subject;
@@ -107,17 +101,13 @@ int check_write(struct filesystem *fs, const struct inode *inode)
 	bool is_protected = access->is_unchangeable ||
 	                    (access->is_private && !S_ISDIR(subject.status.stx_mode)) ||
 	                    is_denied_to_root(fs, access, &subject.status, S_IROTH);
-	return is_protected && !access->is_allowed ? refuse_change(fs->refusal, subject.path) : 0;
+	return is_protected && !access->is_allowed ? refuse(fs->refusal, EACCES, ACTION_CHANGE, subject.path)
+	                                           : 0;
 }
 
 static bool has_set_id_bit(mode_t mode)
 {
 	return !S_ISDIR(mode) && (mode & (S_ISUID | S_ISGID)) != 0;
-}
-
-static int refuse_set_id(struct refusal *refusal, const char *path)
-{
-	return refuse(refusal, EPERM, ACTION_SET_ID, path);
 }
 
 int check_mode_change(struct filesystem *fs, const struct inode *inode, mode_t mode)
@@ -128,9 +118,9 @@ int check_mode_change(struct filesystem *fs, const struct inode *inode, mode_t m
 	if ((mode & ~old_mode & 06077) == 0 || subject.access.is_allowed)
 		return 0;
 	if (has_set_id_bit((old_mode & S_IFMT) | (mode & 07777)))
-		return refuse_set_id(fs->refusal, subject.path);
+		return refuse(fs->refusal, EPERM, ACTION_SET_ID, subject.path);
 	return subject.access.is_private && (mode & ~old_mode & 077) != 0
-	               ? refuse_change(fs->refusal, subject.path)
+	               ? refuse(fs->refusal, EACCES, ACTION_CHANGE, subject.path)
 	               : 0;
 }
 
@@ -152,7 +142,7 @@ int check_entry_change(struct filesystem *fs, const struct inode *directory, con
 	if (access.is_allowed)
 		return 0;
 	if (access.is_unchangeable)
-		return refuse_change(fs->refusal, path);
+		return refuse(fs->refusal, EACCES, ACTION_CHANGE, path);
 	int error = getuid() == 0 ? check_write(fs, directory) : 0;
 	if (error != 0 || !(access.is_guarded || is_protected_ancestor(&access) || getuid() == 0) ||
 	    stat_file_with_flags(directory->descriptor, name, AT_STATX_DONT_SYNC, &status) != 0)
@@ -162,7 +152,7 @@ int check_entry_change(struct filesystem *fs, const struct inode *directory, con
 	bool is_protected = (access.is_private && !is_directory) ||
 	                    (S_ISLNK(status.stx_mode) && is_protected_ancestor(&access)) ||
 	                    is_denied_to_root(fs, &access, &status, is_directory ? S_IXOTH : S_IROTH);
-	return is_protected ? refuse_change(fs->refusal, path) : 0;
+	return is_protected ? refuse(fs->refusal, EACCES, ACTION_CHANGE, path) : 0;
 }
 
 /*
@@ -188,7 +178,7 @@ int check_creation(struct filesystem *fs, const struct inode *directory, const c
 	struct access access = find_access(fs, path, NULL);
 	if (S_ISLNK(mode))
 		return check_redirection(fs->refusal, path, &access);
-	return access.is_allowed ? 0 : refuse_set_id(fs->refusal, path);
+	return access.is_allowed ? 0 : refuse(fs->refusal, EPERM, ACTION_SET_ID, path);
 }
 
 int check_move(struct filesystem *fs, const char *from, const struct statx *status, const char *to)
@@ -199,7 +189,7 @@ int check_move(struct filesystem *fs, const char *from, const struct statx *stat
 	bool is_protected =
 		source.is_unchangeable || (is_directory ? is_protected_ancestor(&source) : source.is_private);
 	if (is_protected && !source.is_allowed)
-		return refuse_change(fs->refusal, from);
+		return refuse(fs->refusal, EACCES, ACTION_CHANGE, from);
 	int error = is_directory || S_ISLNK(status->stx_mode)
 	                    ? check_redirection(fs->refusal, to, &destination)
 	                    : 0;

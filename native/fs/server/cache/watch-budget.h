@@ -3,9 +3,18 @@
 #define DSH_SERVER_WATCH_BUDGET_H
 
 #include <pthread.h>
+#include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
 
-#include "watch-ledger.h"
+/* One file server's view of the ledger. */
+struct ledger {
+	/* A descriptor for the directory, or -1. */
+	int directory;
+	/* The offset of this server's entry. */
+	off_t entry;
+};
 
 /* This server's part of the user's inotify(7) limits. */
 struct watch_budget {

@@ -146,24 +146,19 @@ void restore_watch(struct filesystem *fs, struct inode *inode)
 		watch_inode(fs, inode);
 }
 
-/* Removes a watch that add_watch has returned, if the kernel has not removed it already. */
-static void remove_watch(struct filesystem *fs, int watch)
-{
-	inotify_rm_watch(fs->server->inotify->descriptor, watch);
-	pthread_mutex_lock(&fs->server->lock);
-	map_put(&fs->server->inotify->owners, (uint64_t)watch, NULL);
-	fs->events->watch_count -= 1;
-	pthread_mutex_unlock(&fs->server->lock);
-}
-
 void unwatch_inode(struct filesystem *fs, struct inode *inode)
 {
 	if (inode->watch.id < 0)
 		return;
-	map_put(&fs->watches->inodes, (uint64_t)inode->watch.id, NULL);
-	remove_watch(fs, inode->watch.id);
+	map_remove(&fs->watches->inodes, (uint64_t)inode->watch.id);
+	/* The kernel may have removed the watch already. */
+	inotify_rm_watch(fs->server->inotify->descriptor, inode->watch.id);
+	pthread_mutex_lock(&fs->server->lock);
+	map_remove(&fs->server->inotify->owners, (uint64_t)inode->watch.id);
+	fs->events->watch_count -= 1;
+	pthread_mutex_unlock(&fs->server->lock);
 	revoke_listing(fs, inode);
-	map_put(&fs->watches->suspects, inode->nodeid, NULL);
+	map_remove(&fs->watches->suspects, inode->nodeid);
 	inode->watch.may_have_writer = inode->watch.is_passive = false;
 	inode->watch.id = -1;
 	bool is_directory = S_ISDIR(inode->status.stx_mode);

@@ -21,9 +21,7 @@ enum {
  */
 static void evict_negative_dentries(struct filesystem *fs)
 {
-	size_t cursor = 0;
-	struct inode *directory;
-	while ((directory = map_next(&fs->inodes->by_nodeid, &cursor)) != NULL)
+	MAP_FOR_EACH (struct inode, directory, &fs->inodes->by_nodeid)
 		for (struct dentry *entry = directory->children, *next; entry != NULL; entry = next) {
 			next = entry->next;
 			if (entry->inode != NULL || entry->mount != NULL)

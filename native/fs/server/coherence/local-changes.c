@@ -148,8 +148,7 @@ static void revalidate_dentry(struct filesystem *fs, struct inode *directory, co
 static void revalidate_all(struct filesystem *fs)
 {
 	/* Revalidation may add watches, so iterate over a table that it does not change. */
-	size_t cursor = 0;
-	for (struct inode *inode; (inode = map_next(&fs->inodes->by_nodeid, &cursor)) != NULL;) {
+	MAP_FOR_EACH (struct inode, inode, &fs->inodes->by_nodeid) {
 		if (inode->watch.id < 0)
 			continue;
 		revoke_listing(fs, inode);

@@ -51,8 +51,7 @@ static void run_check(struct filesystem *fs, void *check)
 	handle_local_changes(fs);
 	struct map suspects = fs->watches->suspects;
 	fs->watches->suspects = (struct map){0};
-	size_t cursor = 0;
-	for (struct inode *inode; (inode = map_next(&suspects, &cursor)) != NULL;)
+	MAP_FOR_EACH (struct inode, inode, &suspects)
 		invalidate_if_being_written(fs, inode);
 	map_clear(&suspects);
 	fs->writer_check->deadline_ms = now_ms() + CHECK_TIMEOUT_MS;

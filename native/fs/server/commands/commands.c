@@ -1,4 +1,7 @@
-/* Keeps the table of running commands, and sends their messages to the agent. */
+/*
+ * Keeps the table of running commands, and sends their messages to the agent.
+ * Sets fences, and counts the changes in progress that a fence must wait for. It needs no help from the node.
+ */
 #include "commands.h"
 
 #include <errno.h>
@@ -11,7 +14,9 @@
 #include "descriptors.h"
 #include "memory.h"
 #include "server/protocol/control.generated.h"
+#include "server/runtime/mailbox.h"
 #include "server/runtime/output.h"
+#include "wire/wire.h"
 
 /* These stand for all fenced commands that have ended, because their requests may arrive at any later time. */
 static struct command fenced_commands[] = {
@@ -91,7 +96,8 @@ void disown_handle(struct command_table *commands, struct command **owner)
 	(*owner)->handle_count += 1;
 }
 
-bool has_client_exited(const struct command *command)
+/* Returns true if the command is running although its dsh process has exited, which the agent may not know yet. */
+static bool has_client_exited(const struct command *command)
 {
 	if (command->client == 0)
 		return false;
@@ -126,4 +132,35 @@ void fail_command(const struct command *command, const char *format, ...)
 	va_start(arguments, format);
 	send_event(command, EVENT_FAILURE, format, arguments);
 	va_end(arguments);
+}
+
+void fence_command(struct server *server, struct command *command, bool keeps_files)
+{
+	command->fence = keeps_files ? FENCE_KEEPING_FILES : FENCE_CLOSING_FILES;
+	if (!is_fence_complete(command))
+		interrupt_workers(server);
+}
+
+bool is_fence_complete(const struct command *command)
+{
+	/* The order matters, because a change in progress may add a handle or a lock. */
+	return command->change_count == 0 && command->handle_count == 0 && command->lock_count == 0;
+}
+
+bool begin_change(struct server *server, struct command *command, const struct fuse_in_header *header)
+{
+	/* Counting comes first, so that either this thread sees the fence, or the main thread sees the change. */
+	command->change_count += 1;
+	enum fence fence = command->fence;
+	if (fence == FENCE_NONE ? !has_client_exited(command)
+	                        : fence == FENCE_KEEPING_FILES && header->pid & DAEMON_BIT)
+		return true;
+	end_change(server, command);
+	return false;
+}
+
+void end_change(struct server *server, struct command *command)
+{
+	if (--command->change_count == 0 && command->fence != FENCE_NONE)
+		wake_main_thread(server);
 }

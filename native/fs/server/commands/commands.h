@@ -1,6 +1,9 @@
 /*
  * The commands that run on the remote node. Each request names its command, so that an error or a delay reaches
  * only the command that caused it. A hostile node can forge that ID, so it must never grant access.
+ *
+ * Fencing: once dsh has reported a command as lost or killed, the user may write to its files or run it again. Its
+ * requests may still be queued here or in the network, so they must no longer change anything.
  */
 #ifndef DSH_SERVER_COMMANDS_H
 #define DSH_SERVER_COMMANDS_H
@@ -10,7 +13,7 @@
 #include "journal.h"
 #include "server/runtime/filesystem.h"
 
-/* The number of a command's acknowledged writes that are waiting in one filesystem's queue (request-order.c). */
+/* The number of a command's acknowledged writes that are waiting in one filesystem's queue (route.c). */
 struct pending_writes {
 	struct pending_writes *next;
 	struct filesystem *fs;
@@ -35,7 +38,7 @@ struct command {
 	atomic_bool is_running;
 	/* The number of files that the command has open for writing, and of directories that it has locked. */
 	atomic_uint handle_count;
-	/* The number of its lock owners (locks.c), and of the changes that workers are making for it (fence.h). */
+	/* The number of its lock owners (locks.c), and of the changes that workers are making for it. */
 	atomic_uint lock_count;
 	atomic_uint change_count;
 	/* Whether the command is fenced, and what happens to its open files and its locks. */
@@ -53,7 +56,7 @@ struct command {
 	/* True once the user has been told about a FIFO that the node has not created (lookup.c). */
 	atomic_bool has_fifo_notice;
 	struct reported_refusals refusals;
-	/* True if a refusal has stopped the command (recipe-refusals.h). */
+	/* True if a refusal has stopped the command (dispatch.c). */
 	atomic_bool is_refused;
 	/* NULL unless the command may have to be rolled back (journal.h). */
 	struct journal *journal;
@@ -83,13 +86,22 @@ struct command *attach_handle(struct command *command);
 void detach_handle(struct server *server, struct command *command);
 /* Passes a handle, whose reference to its command is `*owner`, to the command with ID 0. */
 void disown_handle(struct command_table *commands, struct command **owner);
-/* Returns true if the command is running although its dsh process has exited, which the agent may not know yet. */
-bool has_client_exited(const struct command *command);
 /* Prints a line on the user's terminal, if the command is still running. */
 __attribute__((format(printf, 2, 3))) void notify_command(const struct command *command, const char *format,
                                                           ...);
 /* Like notify_command, and also makes dsh exit with a nonzero status. */
 __attribute__((format(printf, 2, 3))) void fail_command(const struct command *command, const char *format,
                                                         ...);
+/*
+ * Fences a command, and asks the workers to release its files. With `keeps_files`, they stay open and locked, and
+ * the daemons that it has left behind are exempt.
+ */
+void fence_command(struct server *server, struct command *command, bool keeps_files);
+/* Returns true once a fenced command has no change in progress, and its files have been released. */
+bool is_fence_complete(const struct command *command);
+/* Returns false if a fence applies to the request. Otherwise no fence is complete until end_change is called. */
+bool begin_change(struct server *server, struct command *command, const struct fuse_in_header *header);
+/* Ends what a successful begin_change has begun. */
+void end_change(struct server *server, struct command *command);
 
 #endif

@@ -96,7 +96,7 @@ struct inode_prefetch {
 	bool is_use_reported;
 };
 
-/* How a directory's files are being read (operations/readahead.h). */
+/* How a directory's files are being read (operations/fetch.c). */
 struct directory_readahead {
 	/* The nodeid of the next file that has not been sent, and how many files to send ahead of a read. */
 	uint64_t next;

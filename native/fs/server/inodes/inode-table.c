@@ -63,7 +63,7 @@ void inode_free(struct inode_table *table, struct inode *inode)
 	lru_move(inode, NULL);
 	inode_close_descriptor(table, &inode->descriptor);
 	snapshot_free(&inode->listing);
-	map_put(&table->by_nodeid, inode->nodeid, NULL);
+	map_remove(&table->by_nodeid, inode->nodeid);
 	map_clear(&inode->program.block_hashes);
 	free(inode);
 }

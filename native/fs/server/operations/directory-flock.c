@@ -60,7 +60,7 @@ int do_releasedir(struct filesystem *fs, struct request *request, const struct f
 	struct directory_handle *handle = map_get(&fs->locks->directories, in->fh);
 	if (handle == NULL || handle->nodeid != request->inode->nodeid)
 		return NO_RESPONSE;
-	map_put(&fs->locks->directories, in->fh, NULL);
+	map_remove(&fs->locks->directories, in->fh);
 	inode_close_descriptor(fs->inodes, &handle->descriptor);
 	forget_inode(fs, request->inode, 1);
 	detach_handle(fs->server, handle->command);
@@ -70,8 +70,7 @@ int do_releasedir(struct filesystem *fs, struct request *request, const struct f
 
 void release_fenced_directories(struct filesystem *fs)
 {
-	size_t cursor = 0;
-	for (struct directory_handle *each; (each = map_next(&fs->locks->directories, &cursor)) != NULL;) {
+	MAP_FOR_EACH (struct directory_handle, each, &fs->locks->directories) {
 		if (each->command->fence == FENCE_NONE)
 			continue;
 		if (each->command->fence == FENCE_CLOSING_FILES)

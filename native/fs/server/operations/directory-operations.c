@@ -9,7 +9,6 @@
 #include "listings.h"
 #include "lookup.h"
 #include "owner-changes.h"
-#include "replacements.h"
 #include "server/access/export-policy.h"
 #include "server/access/ownership.h"
 #include "server/cache/invalidation.h"

@@ -1,4 +1,14 @@
-/* Serves a fetch in turns, so that a large file does not hold up the worker. */
+/*
+ * Serves a fetch in turns, so that a large file does not hold up the worker.
+ *
+ * Readahead across files. Programs such as grep, tar and cp read a directory's files in listing order. So when
+ * the node first asks for a file, the file server pushes the next files, that is, sends them unrequested. The
+ * "window" is the number of files to push. It starts small and grows while access stays sequential, also
+ * from one directory to the next.
+ *
+ * Compilers, git and shell patterns go through a directory in another order. Content would then often be wasted,
+ * but hashes are small. So if the node expects to have the content, it gets the hashes of a file's neighbors.
+ */
 #include "fetch.h"
 
 #include <errno.h>
@@ -6,8 +16,110 @@
 
 #include "file-blocks.h"
 #include "file-read.h"
-#include "readahead.h"
+#include "server/inodes/inode.h"
 #include "server/runtime/output.h"
+
+enum {
+	WINDOW_FILES_MAX = 256,
+	/* The byte budget per file in the window. One file may use more than its share. */
+	BYTES_PER_FILE = 16 * 1024,
+	WINDOW_BYTES_MAX = 512 * 1024,
+	/* Neighbors are pushed from this many files on that were read out of order. */
+	SCATTERED_HITS_MIN = 3,
+	/* The limits on how many neighbors are pushed at once, their size, and the dentries to search for them. */
+	NEIGHBORS_MAX = 64,
+	NEIGHBOR_BYTES_MAX = 64 * 1024,
+	NEIGHBOR_DISTANCE_MAX = 1024,
+};
+
+/*
+ * Returns the next dentry in listing order. It is the previous element of the `children` list, because new
+ * dentries are added at the front.
+ */
+static struct dentry *next_listed(const struct dentry *entry)
+{
+	struct dentry *const *first = &entry->directory->children;
+	return entry->pprev == first ? NULL : (void *)((char *)entry->pprev - offsetof(struct dentry, next));
+}
+
+static bool is_worth_pushing(const struct inode *inode)
+{
+	return inode != NULL && S_ISREG(inode->status.stx_mode) && inode->status.stx_size > 0 &&
+	       !(inode->remote.hints & HINT_PRIVATE) && !inode->remote.has_content && inode->handles == NULL;
+}
+
+/* Returns true if no unread file comes shortly before this one in listing order. */
+static bool is_first_unread(const struct dentry *entry)
+{
+	for (unsigned i = 0; i < NEIGHBOR_DISTANCE_MAX && (entry = entry->next) != NULL; i += 1)
+		if (is_worth_pushing(entry->inode))
+			return false;
+	return true;
+}
+
+static void push_window(struct filesystem *fs, const struct dentry *entry, uint32_t command,
+                        enum push_kind kind)
+{
+	struct inode *directory = entry->directory;
+	uint64_t bytes_left = (uint64_t)directory->readahead.window * BYTES_PER_FILE;
+	if (bytes_left > WINDOW_BYTES_MAX)
+		bytes_left = WINDOW_BYTES_MAX;
+	for (unsigned pushed_count = 0; (entry = next_listed(entry)) != NULL;) {
+		struct inode *next = entry->inode;
+		if (!is_worth_pushing(next))
+			continue;
+		uint64_t size = next->status.stx_size;
+		if (pushed_count == directory->readahead.window || size > bytes_left ||
+		    !push_small_file(fs, next, command, kind)) {
+			directory->readahead.next = next->nodeid;
+			return;
+		}
+		bytes_left -= size;
+		pushed_count += 1;
+	}
+	fs->readahead->window = directory->readahead.window > 1 ? directory->readahead.window : 0;
+	fs->readahead->command = command;
+}
+
+static void push_neighbors(struct filesystem *fs, const struct dentry *entry, uint32_t command)
+{
+	const struct dentry *sides[] = {entry, entry};
+	for (unsigned i = 0, pushed_count = 0; i < 2 * NEIGHBOR_DISTANCE_MAX && pushed_count < NEIGHBORS_MAX;
+	     i += 1) {
+		const struct dentry **side = &sides[i % 2];
+		if (*side != NULL)
+			*side = i % 2 == 0 ? next_listed(*side) : (*side)->next;
+		struct inode *inode = *side == NULL ? NULL : (*side)->inode;
+		if (!is_worth_pushing(inode) || inode->status.stx_size > NEIGHBOR_BYTES_MAX)
+			continue;
+		push_small_file(fs, inode, command, PUSH_HASHES);
+		pushed_count += 1;
+	}
+}
+
+/* Pushes the files that may be read after `inode`. `has_content` says that the node has asked for its content too. */
+static void push_readahead(struct filesystem *fs, const struct inode *inode, uint32_t command,
+                           bool has_content)
+{
+	/* Only a file with a watch is pushed. */
+	if (inode->dentries == NULL || inode->watch.id < 0)
+		return;
+	struct inode *directory = inode->dentries->directory;
+	unsigned window = directory->readahead.next == inode->nodeid ? 4 * directory->readahead.window : 1;
+	if (window == 1 && fs->readahead->window > 0 && fs->readahead->command == command &&
+	    is_first_unread(inode->dentries))
+		window = fs->readahead->window;
+	bool is_sequential = window > 1;
+	if (!is_sequential)
+		fs->readahead->window = 0;
+	directory->readahead.window = window < WINDOW_FILES_MAX ? window : WINDOW_FILES_MAX;
+	directory->readahead.next = 0;
+	if (!is_sequential && !has_content &&
+	    ++directory->readahead.scattered_hit_count >= SCATTERED_HITS_MIN)
+		push_neighbors(fs, inode->dentries, command);
+	else
+		push_window(fs, inode->dentries, command, has_content ? PUSH_CONTENT : PUSH_LIKELY_HASHES);
+}
 
 /* The response follows the content in its flow, but a change to the file need not wait for it. */
 static void respond_after_blocks(struct output *output, const struct fuse_in_header *header,

@@ -11,7 +11,6 @@
 #include "locks.h"
 #include "lookup.h"
 #include "owner-changes.h"
-#include "replacements.h"
 #include "server/access/export-policy.h"
 #include "server/access/ownership.h"
 #include "server/cache/invalidation.h"

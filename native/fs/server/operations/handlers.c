@@ -10,7 +10,6 @@
 #include "file-open.h"
 #include "file-read.h"
 #include "file-write.h"
-#include "fsync.h"
 #include "listings.h"
 #include "locks.h"
 #include "lookup.h"

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
 
@@ -16,7 +15,7 @@
 #include "server/coherence/other-writers.h"
 #include "server/coherence/remote-changes.h"
 #include "server/coherence/writer-checks.h"
-#include "server/commands/fence.h"
+#include "server/commands/commands.h"
 #include "server/inodes/inode-table.h"
 #include "server/state/database-locks.h"
 #include "server/tree/descriptor-cache.h"
@@ -148,7 +147,7 @@ static void invalidate_after_lock(struct filesystem *fs, struct inode *inode)
 	if (!watch_inode(fs, inode))
 		invalidate_inode(fs, inode);
 	handle_local_changes(fs);
-	if (!has_database_gate(fs->gates, inode))
+	if (!has_database_gate(fs, inode))
 		invalidate_if_being_written(fs, inode);
 }
 
@@ -190,7 +189,7 @@ int do_lock(struct filesystem *fs, struct request *request, const struct fuse_lk
 	struct lock_waiter **pprev = &fs->locks->waiters;
 	while (*pprev != NULL)
 		pprev = &(*pprev)->next;
-	*pprev = memcpy(allocate(1, sizeof lock), &lock, sizeof lock);
+	*pprev = copy_bytes(&lock, sizeof lock);
 	lock.command->reference_count += 1;
 	return NO_RESPONSE;
 }
@@ -283,7 +282,7 @@ void retry_locks(struct filesystem *fs)
 
 int lock_retry_timeout_ms(const struct filesystem *fs)
 {
-	return fs->locks->waiters == NULL ? gate_notice_timeout_ms(fs->gates) : RETRY_MS;
+	return fs->locks->waiters == NULL ? gate_notice_timeout_ms(fs) : RETRY_MS;
 }
 
 void interrupt_lock_request(struct filesystem *fs, uint64_t unique)

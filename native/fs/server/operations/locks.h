@@ -14,7 +14,7 @@ struct locks {
 	struct lock_waiter *waiters;
 	/* The remote directory handles that have been used for locking, by ID (directory-flock.c). */
 	struct map directories;
-	/* The last request that was interrupted before it arrived here (request-order.c). */
+	/* The last request that was interrupted before it arrived here (route.c). */
 	uint64_t early_interrupt;
 };
 

@@ -1,14 +1,34 @@
-/* Builds and sends responses, and checks the directory entry that a request addresses. */
+/*
+ * Builds and sends responses, and checks the directory entry that a request addresses.
+ *
+ * Runs a slow system call, such as fsync(2), in a thread of its own, so that the worker can serve other requests
+ * for the same filesystem meanwhile.
+ */
 #include "request.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "memory.h"
 #include "server/access/export-policy.h"
 #include "server/coherence/lock-response.h"
 #include "server/runtime/output.h"
+#include "server/tree/descriptor-cache.h"
 #include "server/tree/mount-points.h"
 #include "server/tree/open-inode.h"
+
+/* The limit on these threads per filesystem. Further calls run in the worker itself. */
+enum { OFFLOADS_MAX = 64 };
+
+struct offload {
+	struct filesystem *fs;
+	struct request *request;
+	offload_function *call;
+	int descriptor;
+	const char *name;
+};
 
 /*
  * NFS and other filesystems let kernel-internal codes escape. The remote kernel would reject such a response, and
@@ -64,4 +84,26 @@ int check_entry(struct filesystem *fs, struct inode *directory, const char *name
 		return is_change ? EBUSY : 0;
 	return is_change ? check_entry_change(fs, directory, name)
 	                 : check_directory_access(fs, directory, S_IXOTH);
+}
+
+static void *run_offload(void *argument)
+{
+	struct offload *offload = argument;
+	offload->request->offload_error = offload->call(offload->descriptor, offload->name);
+	offload->request->is_resumed = true;
+	close(offload->descriptor);
+	post_task(offload->fs, &offload->request->task);
+	free(offload);
+	return NULL;
+}
+
+int offload_call(struct filesystem *fs, struct request *request, offload_function *call, int descriptor,
+                 const char *name)
+{
+	struct offload *offload = allocate(1, sizeof *offload);
+	*offload = (struct offload){fs, request, call, descriptor, name};
+	fs->descriptors->offload_count += 1;
+	if (fs->descriptors->offload_count > OFFLOADS_MAX || !start_thread(run_offload, offload))
+		run_offload(offload);
+	return SUSPENDED;
 }

@@ -33,6 +33,9 @@ enum {
 	SUSPENDED = -2,
 };
 
+/* A system call on `descriptor`, or on `name` in that directory. Returns 0 or an errno value. */
+typedef int offload_function(int descriptor, const char *name);
+
 /* Queues the response to a request. `error` is a positive errno value, or 0; an error response has no body. */
 void send_response(struct server *server, const struct fuse_in_header *header, int error, const void *body,
                    size_t length);
@@ -43,5 +46,12 @@ void *init_response(struct request *request, size_t length);
  * modified. Returns 0 or an errno value.
  */
 int check_entry(struct filesystem *fs, struct inode *directory, const char *name, bool is_change);
+/*
+ * Runs `call` in another thread, closes `descriptor`, and then runs the request's handler again, with the result
+ * in `offload_error`. `name` is NULL or part of the request. Returns SUSPENDED, which the handler must return at
+ * once.
+ */
+int offload_call(struct filesystem *fs, struct request *request, offload_function *call, int descriptor,
+                 const char *name);
 
 #endif

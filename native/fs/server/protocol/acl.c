@@ -125,8 +125,7 @@ static const struct acl_alias *find_alias(const struct id_map *ids, struct entry
 
 static struct entry_list copy_list(struct entry_list list)
 {
-	size_t size = sizeof *list.entries;
-	list.entries = memcpy(allocate(list.count, size), list.entries, list.count * size);
+	list.entries = copy_bytes(list.entries, list.count * sizeof *list.entries);
 	return list;
 }
 

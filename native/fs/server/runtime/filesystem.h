@@ -36,7 +36,7 @@ struct filesystem {
 	struct writer_check *writer_check;
 	struct handle_table *handles;
 	struct granted_credit *credit;
-	struct gates *gates;
+	struct gate *gates;
 	struct locks *locks;
 	struct vacated_names *vacated_names;
 	struct readahead *readahead;

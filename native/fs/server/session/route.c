@@ -1,15 +1,23 @@
-/* Routes each request to the worker whose filesystem contains the request's inode. Runs in the main thread. */
+/*
+ * The main thread routes each request to the worker whose filesystem contains the request's inode.
+ *
+ * A command's requests stay in order across filesystems. The remote node acknowledges writes early, so a program
+ * may proceed to unlock, rename or remove a file on one filesystem while its data still waits for another. Such a
+ * request first passes through the queue of each filesystem on which its command has acknowledged writes.
+ */
 #include "route.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#include "dispatch.h"
 #include "memory.h"
-#include "request-order.h"
 #include "server/coherence/eviction.h"
 #include "server/coherence/program-changes.h"
 #include "server/operations/file-read.h"
 #include "server/operations/locks.h"
+#include "server/operations/request.h"
+#include "server/protocol/decoder.h"
 #include "server/tree/descriptor-cache.h"
 #include "server/tree/open-inode.h"
 
@@ -20,6 +28,124 @@ struct forget_batch {
 	size_t count;
 	struct fuse_forget_one entries[FORGET_BATCH_MAX];
 };
+
+/* A request, from its arrival to its response. */
+struct queued_request {
+	/* It starts with the task. */
+	struct request context;
+	struct decoded_request decoded;
+	/* Its position among all requests from the remote node, starting at 1. */
+	uint64_t sequence;
+	/* Its filesystem, and where it counts as a pending write. */
+	struct filesystem *destination;
+	struct pending_writes *counted_in;
+	/* The message, to which `decoded` refers. */
+	_Alignas(uint64_t) uint8_t message[];
+};
+
+static bool must_follow_writes(const struct decoded_request *in)
+{
+	/* An acknowledged write must not be overtaken by a later read of its own file. */
+	return !is_query(in->header.opcode) && !(in->traits & (REQUEST_WRITE_BEHIND | REQUEST_WRITE_BACK));
+}
+
+static struct pending_writes *get_pending_writes(struct command *command, struct filesystem *fs)
+{
+	struct pending_writes **link = &command->pending_writes;
+	while (*link != NULL && (*link)->fs != fs)
+		link = &(*link)->next;
+	if (*link == NULL) {
+		*link = allocate(1, sizeof **link);
+		(*link)->fs = fs;
+	}
+	return *link;
+}
+
+static void finish_request(struct server *server, struct queued_request *request)
+{
+	if (request->counted_in != NULL) {
+		pthread_mutex_lock(&server->lock);
+		bool is_drained = --request->counted_in->count == 0;
+		pthread_mutex_unlock(&server->lock);
+		if (is_drained && server->has_barriers)
+			wake_main_thread(server);
+	}
+	release_command(request->context.command);
+	server->backlog_bytes -= sizeof *request + request->decoded.header.len;
+	free(request);
+}
+
+static void run_request(struct filesystem *fs, struct task *task)
+{
+	struct queued_request *request = (struct queued_request *)task;
+	if (fs->request_count < request->sequence)
+		fs->request_count = request->sequence;
+	if (dispatch_request(fs, &request->context, &request->decoded))
+		finish_request(fs->server, request);
+}
+
+static void pass_on(struct filesystem *fs, struct task *task);
+
+/*
+ * Queues the request behind the first of the remaining writes, starting at `each`, or else for its destination. A
+ * request that passes through a queue counts as a pending write, so that later requests cannot overtake it.
+ */
+static void queue_behind(struct queued_request *request, struct pending_writes *each)
+{
+	while (each != NULL && (each->count == 0 || each->fs == request->destination))
+		each = each->next;
+	request->counted_in = each;
+	request->context.task.run = each != NULL ? pass_on : run_request;
+	if (each != NULL)
+		each->count += 1;
+	append_task(each != NULL ? each->fs : request->destination, &request->context.task);
+}
+
+static void pass_on(struct filesystem *fs, struct task *task)
+{
+	struct queued_request *request = (struct queued_request *)task;
+	pthread_mutex_lock(&fs->server->lock);
+	request->counted_in->count -= 1;
+	queue_behind(request, request->counted_in->next);
+	pthread_mutex_unlock(&fs->server->lock);
+}
+
+/*
+ * Queues a decoded request for the worker of `fs`, behind its command's earlier writes to any filesystem. The
+ * worker frees it.
+ */
+static void post_request(struct filesystem *fs, struct queued_request *request)
+{
+	const struct fuse_in_header *header = &request->decoded.header;
+	struct command *command = acquire_command(fs->server->commands, header->pid & ~DAEMON_BIT);
+	request->context = (struct request){.task.run = run_request, .command = command, .header = header};
+	fs->server->backlog_bytes += sizeof *request + header->len;
+	request->destination = fs;
+	pthread_mutex_lock(&fs->server->lock);
+	struct pending_writes *earlier =
+		must_follow_writes(&request->decoded) ? command->pending_writes : NULL;
+	while (earlier != NULL && (earlier->count == 0 || earlier->fs == fs))
+		earlier = earlier->next;
+	if (earlier != NULL) {
+		queue_behind(request, earlier);
+	} else if (request->decoded.traits & REQUEST_WRITE_BEHIND) {
+		request->counted_in = get_pending_writes(command, fs);
+		request->counted_in->count += 1;
+	}
+	pthread_mutex_unlock(&fs->server->lock);
+	if (earlier == NULL)
+		post_task(fs, &request->context.task);
+}
+
+bool has_pending_writes(struct server *server, const struct command *command)
+{
+	pthread_mutex_lock(&server->lock);
+	const struct pending_writes *each = command->pending_writes;
+	while (each != NULL && each->count == 0)
+		each = each->next;
+	pthread_mutex_unlock(&server->lock);
+	return each != NULL;
+}
 
 static void run_forget(struct filesystem *fs, void *argument)
 {

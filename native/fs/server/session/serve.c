@@ -28,7 +28,7 @@
 #include "server/coherence/lock-response.h"
 #include "server/coherence/program-changes.h"
 #include "server/coherence/stand-in.h"
-#include "server/commands/fence.h"
+#include "server/commands/commands.h"
 #include "server/inodes/file-status.h"
 #include "server/protocol/id-map.h"
 #include "server/runtime/bound-sockets.h"
@@ -39,7 +39,6 @@
 #include "server/state/failed-writes.h"
 #include "server/tree/descriptor-cache.h"
 #include "server/tree/mount-points.h"
-#include "server/tree/mount-table.h"
 #include "server/tree/mounts.h"
 #include "worker.h"
 
@@ -138,12 +137,6 @@ static bool on_message(void *receiver, const struct message *message, const void
 	}
 }
 
-static bool receive_messages(struct session *session)
-{
-	struct wire *wire = &session->server->output->wire;
-	return wire_fill(wire) && wire_dispatch(wire, on_message, session);
-}
-
 static void run_periodic_work_if_due(struct session *session)
 {
 	if (now_ms() < session->next_periodic_work_ms)
@@ -168,13 +161,13 @@ static bool poll_once(struct session *session)
 {
 	enum { FROM_AGENT, FROM_NODE, TO_NODE, INOTIFY, MOUNT_TABLE, WAKEUP, COUNT };
 	struct server *server = session->server;
+	struct wire *wire = &server->output->wire;
 	int batch_ms = ms_until(session->next_event_batch_ms);
 	struct pollfd watched[COUNT] = {
 		[FROM_AGENT] = {.fd = STDIN_FILENO, .events = POLLIN},
-		[FROM_NODE] = {.fd = server->backlog_bytes < BACKLOG_BYTES_MAX ? server->output->wire.input
-	                                                                       : -1,
+		[FROM_NODE] = {.fd = server->backlog_bytes < BACKLOG_BYTES_MAX ? wire->input : -1,
 	                       .events = POLLIN},
-		[TO_NODE] = {.fd = has_queued_messages(server->output) ? server->output->wire.output : -1,
+		[TO_NODE] = {.fd = has_queued_messages(server->output) ? wire->output : -1,
 	                     .events = POLLOUT},
 		[INOTIFY] = {.fd = batch_ms == 0 ? server->inotify->descriptor : -1, .events = POLLIN},
 		[MOUNT_TABLE] = {.fd = session->mountinfo, .events = POLLPRI},
@@ -195,7 +188,7 @@ static bool poll_once(struct session *session)
 	/* A request often causes events, which its worker reads at once. */
 	if (watched[INOTIFY].revents || (watched[FROM_NODE].revents && batch_ms == 0))
 		session->next_event_batch_ms = now_ms() + EVENT_BATCH_MS;
-	if ((watched[FROM_NODE].revents && !receive_messages(session)) ||
+	if ((watched[FROM_NODE].revents && !(wire_fill(wire) && wire_dispatch(wire, on_message, session))) ||
 	    (watched[FROM_AGENT].revents && !read_control_commands(&session->control)))
 		return false;
 	complete_waits(session);
@@ -227,16 +220,15 @@ static void fence_all_commands(struct server *server)
 {
 	int64_t deadline_ms = now_ms() + EXIT_TIMEOUT_MS;
 	struct pollfd wakeup = {.fd = server->wakeup, .events = POLLIN};
-	struct command *each;
 	/* Only the main thread changes the table of commands. */
-	for (size_t cursor = 0; (each = map_next(&server->commands->by_id, &cursor)) != NULL;)
+	MAP_FOR_EACH (struct command, each, &server->commands->by_id)
 		if (each->is_running)
 			fence_command(server, each, false);
-	for (size_t cursor = 0; (each = map_next(&server->commands->by_id, &cursor)) != NULL;)
+	MAP_FOR_EACH (struct command, each, &server->commands->by_id)
 		while (each->is_running && !is_fence_complete(each) &&
 		       poll(&wakeup, 1, ms_until(deadline_ms)) > 0)
 			eventfd_read(server->wakeup, &(eventfd_t){0});
-	for (size_t cursor = 0; (each = map_next(&server->commands->by_id, &cursor)) != NULL;)
+	MAP_FOR_EACH (struct command, each, &server->commands->by_id)
 		if (is_fence_complete(each))
 			report_journal(server, each);
 }

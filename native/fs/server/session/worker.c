@@ -14,13 +14,12 @@
 #include "server/coherence/writer-checks.h"
 #include "server/inodes/inode-table.h"
 #include "server/operations/directory-flock.h"
+#include "server/operations/fetch.h"
 #include "server/operations/locks.h"
+#include "server/operations/owner-changes.h"
 #include "server/operations/prefetch.h"
-#include "server/operations/readahead.h"
-#include "server/operations/replacements.h"
 #include "server/runtime/blocking-call.h"
 #include "server/runtime/output.h"
-#include "server/state/database-locks.h"
 #include "server/state/handles.h"
 #include "server/state/write-credit.h"
 #include "server/tree/descriptor-cache.h"
@@ -88,7 +87,6 @@ struct filesystem *create_filesystem(struct server *server, uint64_t number)
 		.writer_check = allocate(1, sizeof(struct writer_check)),
 		.handles = allocate(1, sizeof(struct handle_table)),
 		.credit = allocate(1, sizeof(struct granted_credit)),
-		.gates = allocate(1, sizeof(struct gates)),
 		.locks = allocate(1, sizeof(struct locks)),
 		.vacated_names = allocate(1, sizeof(struct vacated_names)),
 		.readahead = allocate(1, sizeof(struct readahead)),

@@ -54,9 +54,9 @@ struct gate {
 	char database[];
 };
 
-static struct gate *find_gate(const struct gates *gates, const struct inode *inode)
+static struct gate *find_gate(const struct filesystem *fs, const struct inode *inode)
 {
-	struct gate *gate = gates->first;
+	struct gate *gate = fs->gates;
 	while (gate != NULL && gate->nodeid != inode->nodeid)
 		gate = gate->next;
 	return gate;
@@ -108,9 +108,9 @@ static int add_gate(struct filesystem *fs, struct inode *inode, off_t byte, cons
 		return error;
 	}
 	struct gate *gate = allocate(1, sizeof *gate + strlen(database) + 1);
-	*gate = (struct gate){fs->gates->first, inode->nodeid, byte, descriptor, NULL, 0};
+	*gate = (struct gate){fs->gates, inode->nodeid, byte, descriptor, NULL, 0};
 	strcpy(gate->database, database);
-	fs->gates->first = gate;
+	fs->gates = gate;
 	fs->descriptors->lock_count += 1;
 	inode->watch.is_opened_by_other = false;
 	invalidate_database(fs, inode);
@@ -121,7 +121,7 @@ int pass_database_gate(struct filesystem *fs, struct inode *inode, int descripto
                        struct command *command)
 {
 	char database[PATH_MAX];
-	struct gate *gate = find_gate(fs->gates, inode);
+	struct gate *gate = find_gate(fs, inode);
 	if (range->l_len != 1 || (gate != NULL && range->l_start != gate->attach_byte))
 		return 0;
 	if (gate == NULL) {
@@ -131,7 +131,7 @@ int pass_database_gate(struct filesystem *fs, struct inode *inode, int descripto
 		if (error != 0 || command == NULL ||
 		    (error = add_gate(fs, inode, range->l_start, database)) != 0)
 			return error;
-		gate = fs->gates->first;
+		gate = fs->gates;
 	}
 	range->l_start = moved_byte;
 	if (command != NULL) {
@@ -144,7 +144,7 @@ int pass_database_gate(struct filesystem *fs, struct inode *inode, int descripto
 
 void release_unused_gates(struct filesystem *fs)
 {
-	for (struct gate **link = &fs->gates->first, *gate; (gate = *link) != NULL;) {
+	for (struct gate **link = &fs->gates, *gate; (gate = *link) != NULL;) {
 		if (test_byte(gate->descriptor, moved_byte) != 0) {
 			link = &gate->next;
 			continue;
@@ -157,9 +157,9 @@ void release_unused_gates(struct filesystem *fs)
 	}
 }
 
-bool has_database_gate(const struct gates *gates, const struct inode *inode)
+bool has_database_gate(const struct filesystem *fs, const struct inode *inode)
 {
-	return find_gate(gates, inode) != NULL;
+	return find_gate(fs, inode) != NULL;
 }
 
 bool keep_waiting_for_gate(struct gate_wait *wait, const struct inode *inode, off_t byte,
@@ -188,10 +188,10 @@ bool keep_waiting_for_gate(struct gate_wait *wait, const struct inode *inode, of
 	return !is_over;
 }
 
-int gate_notice_timeout_ms(const struct gates *gates)
+int gate_notice_timeout_ms(const struct filesystem *fs)
 {
 	int timeout_ms = -1;
-	for (const struct gate *gate = gates->first; gate != NULL; gate = gate->next)
+	for (const struct gate *gate = fs->gates; gate != NULL; gate = gate->next)
 		if (gate->notice_ms != 0)
 			timeout_ms = min_timeout_ms(timeout_ms, ms_until(gate->notice_ms));
 	return timeout_ms;
@@ -199,7 +199,7 @@ int gate_notice_timeout_ms(const struct gates *gates)
 
 void send_gate_notices(struct filesystem *fs)
 {
-	for (struct gate *gate = fs->gates->first; gate != NULL; gate = gate->next) {
+	for (struct gate *gate = fs->gates; gate != NULL; gate = gate->next) {
 		const struct inode *inode = inode_find(fs->inodes, gate->nodeid);
 		if (gate->notice_ms == 0 && inode != NULL && inode->watch.is_opened_by_other)
 			gate->notice_ms = now_ms() + NOTICE_DELAY_MS;

@@ -6,11 +6,6 @@
 
 #include "server/commands/commands.h"
 
-/* The gates that the remote node holds on one filesystem. */
-struct gates {
-	struct gate *first;
-};
-
 /* The state of a lock request that waits for another machine to close a database. It starts out zeroed. */
 struct gate_wait {
 	int64_t start_ms;
@@ -27,12 +22,12 @@ int pass_database_gate(struct filesystem *fs, struct inode *inode, int descripto
 /* Lets other machines use the databases to which no remote process is attached any more. */
 void release_unused_gates(struct filesystem *fs);
 /* Returns true if the remote node holds the gate of this file. */
-bool has_database_gate(const struct gates *gates, const struct inode *inode);
+bool has_database_gate(const struct filesystem *fs, const struct inode *inode);
 /* Tells a command why its lock on `byte` has to wait, when that is due. Returns false if the wait has timed out. */
 bool keep_waiting_for_gate(struct gate_wait *wait, const struct inode *inode, off_t byte,
                            const struct command *command);
 /* Returns the time until send_gate_notices has work, or -1. */
-int gate_notice_timeout_ms(const struct gates *gates);
+int gate_notice_timeout_ms(const struct filesystem *fs);
 /*
  * Tells the commands that have kept another machine out of a database for a while. Call it after handling local
  * changes.

@@ -217,8 +217,7 @@ static bool is_failed_output(const struct failed_writes *failed_writes, const st
 static int find_other_lost_write(const struct failed_writes *failed_writes, const struct command *command,
                                  const struct inode *inode)
 {
-	size_t cursor = 0;
-	for (const struct failed_write *each; (each = map_next(&failed_writes->by_ino, &cursor)) != NULL;)
+	MAP_FOR_EACH (const struct failed_write, each, &failed_writes->by_ino)
 		for (; each != NULL; each = each->next)
 			if (each->command == command && !each->is_reported &&
 			    (inode == NULL || !is_same_file(&each->status, &inode->status)))
@@ -247,8 +246,8 @@ static struct failed_write **list_records(const struct failed_writes *failed_wri
                                           const struct command *command)
 {
 	struct failed_write **records = allocate(command->failed_write_count, sizeof *records);
-	size_t cursor = 0, count = 0;
-	for (struct failed_write *each; (each = map_next(&failed_writes->by_ino, &cursor)) != NULL;)
+	size_t count = 0;
+	MAP_FOR_EACH (struct failed_write, each, &failed_writes->by_ino)
 		for (; each != NULL; each = each->next)
 			if (each->command == command)
 				records[count++] = each;

@@ -61,7 +61,8 @@ void flush_handle(struct filesystem *fs, struct handle *handle)
 	update_write_credit(fs, handle->descriptor);
 }
 
-void close_handle_descriptor(struct filesystem *fs, struct handle *handle)
+/* Closes the handle's descriptor if it is open, and records any failure. */
+static void close_handle_descriptor(struct filesystem *fs, struct handle *handle)
 {
 	if (handle->descriptor < 0)
 		return;
@@ -87,7 +88,7 @@ void remove_handle(struct filesystem *fs, struct handle *handle)
 	while (*link != handle)
 		link = &(*link)->next;
 	*link = handle->next;
-	map_put(&fs->handles->by_id, handle->id, NULL);
+	map_remove(&fs->handles->by_id, handle->id);
 	/* The kernel's FORGET may have overtaken the RELEASE. */
 	forget_inode(fs, handle->inode, 0);
 	detach_handle(fs->server, handle->command);
@@ -133,8 +134,7 @@ static void release_handle(struct filesystem *fs, struct handle *handle)
 
 void release_fenced_handles(struct filesystem *fs)
 {
-	size_t cursor = 0;
-	for (struct handle *each; (each = map_next(&fs->handles->by_id, &cursor)) != NULL;)
+	MAP_FOR_EACH (struct handle, each, &fs->handles->by_id)
 		if (each->command->fence != FENCE_NONE)
 			release_handle(fs, each);
 }

@@ -22,8 +22,6 @@ struct handle *find_handle(const struct handle_table *handles, const struct inod
 int get_handle_descriptor(struct filesystem *fs, struct handle *handle);
 /* Makes a network filesystem write the handle's data back, as close(2) would, and records any failure. */
 void flush_handle(struct filesystem *fs, struct handle *handle);
-/* Closes the handle's descriptor if it is open, and records any failure. */
-void close_handle_descriptor(struct filesystem *fs, struct handle *handle);
 /* Tells the agent that the handle's command did not get to close this file. Only the first few are reported. */
 void report_open_file(struct filesystem *fs, const struct handle *handle);
 /* Closes and frees a handle. */

@@ -8,7 +8,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include "mount-table.h"
+#include "mounts.h"
 #include "server/inodes/file-status.h"
 #include "server/inodes/paths.h"
 

@@ -2,16 +2,21 @@
  * Tracks where the directory tree crosses from one filesystem into another. The worker that looks up a mount
  * point must not wait for the mounted filesystem, so it only registers the mount and returns a nodeid for its
  * root. The mounted filesystem's own worker opens that root when a request uses it.
+ *
+ * Mounts and unmounts are detected by comparing each reading of the mount table with the previous one.
  */
 #include "mounts.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "memory.h"
+#include "mount-kind.h"
 #include "server/cache/event-queue.h"
 #include "server/inodes/file-status.h"
 #include "server/inodes/inode-table.h"
@@ -36,8 +41,7 @@ struct mount *register_mount(struct server *server, struct mount wanted)
 		    mount->device == wanted.device)
 			wanted.fs = mount->fs;
 	if (mount == NULL) {
-		mount = allocate(1, sizeof *mount);
-		*mount = wanted;
+		mount = copy_bytes(&wanted, sizeof wanted);
 		mount->fs = wanted.fs != NULL ? wanted.fs : add_filesystem(server);
 		mount->nodeid = ++mount->fs->inodes->last_nodeid;
 		mount->next = server->mounts->first;
@@ -108,7 +112,8 @@ static void retire_mount(struct server *server, struct mount *mount)
 		             NULL, 0);
 }
 
-void retire_mounts(struct server *server, const struct mount_table_entry *removed)
+/* Retires the mounts that depended on a removed entry of the mount table. The caller must hold the lock. */
+static void retire_mounts(struct server *server, const struct mount_table_entry *removed)
 {
 	/* A mount that is still listed has only moved, along with a renamed ancestor. */
 	for (const struct mount_table_entry *each = server->mounts->table; each != NULL; each = each->next)
@@ -139,4 +144,71 @@ void queue_path_event(struct mounts *mounts, const char *path, uint32_t event)
 		if (rest != NULL && rest[0] != '\0' && each->fs->events->watch_count > 0)
 			queue_event(each->fs, (int)(each->nodeid & INT32_MAX), event, rest);
 	}
+}
+
+/* Decodes the octal escapes that mountinfo uses for spaces and other special characters. */
+static void unescape(char *text)
+{
+	char *to = text;
+	for (unsigned code; *text != '\0'; to += 1) {
+		bool is_escape = *text == '\\' && sscanf(text + 1, "%3o", &code) == 1;
+		*to = is_escape ? (char)code : *text;
+		text += is_escape ? 4 : 1;
+	}
+	*to = '\0';
+}
+
+static void prepend_entry(struct mount_table_entry **entries, const char *line)
+{
+	char root[PATH_MAX], path[PATH_MAX];
+	unsigned id, device_major, device_minor;
+	if (sscanf(line, "%u %*u %u:%u %4095s %4095s", &id, &device_major, &device_minor, root, path) != 5)
+		return;
+	unescape(path);
+	struct mount_table_entry *entry = allocate(1, sizeof *entry + strlen(path) + 1);
+	entry->id = id;
+	entry->device = makedev(device_major, device_minor);
+	entry->is_autofs = strstr(line, " - autofs ") != NULL;
+	entry->may_hang = entry->is_autofs || mount_kind_of_entry(line) != MOUNT_LOCAL;
+	entry->is_whole_filesystem = strcmp(root, "/") == 0;
+	strcpy(entry->path, path);
+	entry->next = *entries;
+	*entries = entry;
+}
+
+static bool contains(const struct mount_table_entry *each, const struct mount_table_entry *entry)
+{
+	while (each != NULL && (each->id != entry->id || each->device != entry->device ||
+	                        strcmp(each->path, entry->path) != 0))
+		each = each->next;
+	return each != NULL;
+}
+
+void read_mount_table(struct server *server)
+{
+	FILE *mountinfo = fopen("/proc/self/mountinfo", "re");
+	if (mountinfo == NULL)
+		return;
+	pthread_mutex_lock(&server->lock);
+	/* The latest mount comes first, so that the first match for a path is the visible one. */
+	struct mount_table_entry *current = NULL;
+	char *line = NULL;
+	for (size_t capacity = 0; getline(&line, &capacity, mountinfo) > 0;)
+		prepend_entry(&current, line);
+	free(line);
+	fclose(mountinfo);
+	struct mount_table_entry *old = server->mounts->table;
+	server->mounts->table = current;
+	for (const struct mount_table_entry *each = current; each != NULL; each = each->next)
+		if (!contains(old, each))
+			queue_path_event(server->mounts, each->path, PATH_REMOUNTED);
+	for (struct mount_table_entry *next; old != NULL; old = next) {
+		next = old->next;
+		if (!contains(current, old)) {
+			retire_mounts(server, old);
+			queue_path_event(server->mounts, old->path, PATH_REMOUNTED);
+		}
+		free(old);
+	}
+	pthread_mutex_unlock(&server->lock);
 }

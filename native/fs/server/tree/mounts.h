@@ -1,10 +1,11 @@
-/* The mounts that lookups have reached. */
+/* The local node's mount table, and the mounts that lookups have reached. */
 #ifndef DSH_SERVER_MOUNTS_H
 #define DSH_SERVER_MOUNTS_H
 
 #include <sys/types.h>
 
 #include "server/runtime/filesystem.h"
+#include "server/runtime/server.h"
 
 /*
  * A directory at which the directory tree continues on another filesystem: a mount, a btrfs subvolume or an
@@ -55,11 +56,11 @@ int add_root_mount(struct server *server);
 const struct mount *find_mount(struct server *server, uint64_t nodeid);
 /* Opens a mount's root with O_PATH and `flags`. Returns a descriptor, or -1 with errno set. */
 int open_mount(const struct mount *mount, int flags);
-/* Retires the mounts that depended on a removed entry of the mount table. The caller must hold the lock. */
-void retire_mounts(struct server *server, const struct mount_table_entry *removed);
 /* Records that the filesystem has been unmounted everywhere. The caller must hold the server's lock. */
 void retire_filesystem(struct filesystem *fs);
 /* Queues an `enum path_event` for the workers that may have cached `path`. The caller must hold the lock. */
 void queue_path_event(struct mounts *mounts, const char *path, uint32_t event);
+/* Reads the mount table, and invalidates the paths that have changed. Call it after each mount or unmount. */
+void read_mount_table(struct server *server);
 
 #endif

@@ -1,6 +1,6 @@
 /**
  * Fences a command that is lost or killed, so that none of its later writes reaches the caller's
- * disk. The file server enforces the fence (native/fs/server/commands/fence.h).
+ * disk. The file server enforces the fence (native/fs/server/commands/commands.h).
  */
 import { statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
