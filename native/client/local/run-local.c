@@ -214,7 +214,8 @@ static bool spawn_command(struct process_tree *tree, const struct local_command 
 			setpgid(0, 0);
 		sigaction(SIGCHLD, &old_action, NULL);
 		exec_command(command, outcome);
-		if (!command->options->is_recipe)
+		/* Waiting for a hint must not turn this error into a timeout. */
+		if (!command->options->is_recipe && command->options->timeout_ms == 0)
 			add_not_found_hint(command->options->command, outcome);
 		outcome_exit(outcome);
 	}
