@@ -32,6 +32,6 @@ async function run(path: string): Promise<void> {
     for (const line of (error.stack ?? String(error)).split('\n')) log.error(line);
   });
   log.info(`agent ${process.pid} started: dsh ${DSH_VERSION}, Node.js ${process.version}`);
+  process.on('exit', (status) => log.info(`agent ${process.pid} stopped with status ${status}`));
   await runAgent({ socketPath: path, environment: process.env });
-  log.info(`agent ${process.pid} stopped`);
 }

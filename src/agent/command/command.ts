@@ -56,8 +56,11 @@ export function startCommand(
 
   function apply(event: CommandEvent): void {
     const next = step(state, event, performer.observe());
-    if (next.state.phase.name !== state.phase.name)
-      log.debug(`${name}: ${state.phase.name} -> ${next.state.phase.name} (${event.type})`);
+    const { phase } = next.state;
+    if (phase.name !== state.phase.name) {
+      const node = phase.name === 'starting' ? ` on ${phase.attempt.placement.node}` : '';
+      log.debug(`${name}: ${state.phase.name} -> ${phase.name}${node} (${event.type})`);
+    }
     state = next.state;
     for (const effect of next.effects) {
       if (effect.type === 'log') log[effect.level](`${name}: ${effect.message}`);

@@ -82,7 +82,8 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
       ({ stopSignal }) => {
         log.info(`${channel.destination}: mounted the local files`);
         stopSignal.addEventListener('abort', () => {
-          log.info(`${channel.destination}: ${stopSignal.reason}`);
+          if (channel.isClosed()) log.info(`${channel.destination}: unmounted the local files`);
+          else log.error(`${channel.destination}: ${stopSignal.reason}`);
           // The next command starts a new session.
           channelSessions.delete(key);
         });
