@@ -15,7 +15,6 @@ import {
   deniedActions,
   eventKinds,
   ruleKinds,
-  SOCKET_CHANNEL_DESCRIPTOR,
 } from '../../src/core/wire/file-server.ts';
 import { FIX_SEPARATOR } from '../../src/core/wire/forwarding-error.ts';
 import { formatEnum, formatHeaderFile, formatList, formatStrings } from './c-syntax.ts';
@@ -45,7 +44,6 @@ export function formatControlProtocol(): string {
   return formatHeaderFile(
     'DSH_CONTROL_GENERATED_H',
     '/* src/core/wire/file-server.ts describes these definitions. */',
-    formatEnum({ SOCKET_CHANNEL_DESCRIPTOR }),
     formatKeywords(controlNames, 'CONTROL_'),
     formatKeywords(eventKinds, 'EVENT_'),
     formatKeywords(ruleKinds, 'RULE_NAME_'),

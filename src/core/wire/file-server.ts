@@ -45,7 +45,7 @@
  *                             the export policy has denied an access
  *   0 refused COMMAND ACTION PATH
  *                             the same for a recipe command, which has been fenced and must run on the local node
- *   0 bound-socket COMMAND    a socket is waiting on SOCKET_CHANNEL_DESCRIPTOR (bound-sockets.h)
+ *   0 bound-socket COMMAND    a socket was sent on descriptor 3, with the text `COMMAND DEVICE:INODE` (bound-sockets.h)
  *   0 open-file COMMAND PATH  the command had PATH open for writing when it was fenced, or when this process exited
  *   0 used COMMAND PATH       the command has needed this file, or this directory if PATH ends with a slash
  *   0 created COMMAND TYPE DEVICE INODE SIZE CTIME_NS HEX_PATH
@@ -98,6 +98,3 @@ export const ruleKinds = ['secret', 'read-only', 'private', 'usable', 'readable'
 
 /** What the export policy can deny. `replace` concerns a protected path's ancestor. */
 export const deniedActions = ['read', 'change', 'replace', 'set-id'] as const;
-
-/** The descriptor on which the file server sends bound sockets, each with the text `COMMAND DEVICE:INODE`. */
-export const SOCKET_CHANNEL_DESCRIPTOR = 3;

@@ -5,10 +5,6 @@
 
 /* src/core/wire/file-server.ts describes these definitions. */
 
-enum {
-	SOCKET_CHANNEL_DESCRIPTOR = 3,
-};
-
 #define CONTROL_MOUNT "mount"
 #define CONTROL_WATCH_MOUNTS "watch-mounts"
 #define CONTROL_CHECK_UNUSED "check-unused"

@@ -7,10 +7,13 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
+#include <unistd.h>
 
 #include "descriptors.h"
 #include "output.h"
 #include "server/protocol/control.generated.h"
+
+enum { SOCKET_CHANNEL_DESCRIPTOR = STDERR_FILENO + 1 };
 
 static bool has_channel;
 
