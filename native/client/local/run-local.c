@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
@@ -96,6 +97,8 @@ struct process_tree {
 	pid_t signal_target;
 	/* SIGCHLD and the signals to forward. */
 	sigset_t signals;
+	/* Memory that the child shares until it executes the command, or MAP_FAILED. */
+	_Atomic bool *has_exec_failed;
 	bool has_exited;
 	int status;
 	struct usage usage;
@@ -214,8 +217,9 @@ static bool spawn_command(struct process_tree *tree, const struct local_command 
 			setpgid(0, 0);
 		sigaction(SIGCHLD, &old_action, NULL);
 		exec_command(command, outcome);
-		/* Waiting for a hint must not turn this error into a timeout. */
-		if (!command->options->is_recipe && command->options->timeout_ms == 0)
+		if (tree->has_exec_failed != MAP_FAILED)
+			*tree->has_exec_failed = true;
+		if (!command->options->is_recipe)
 			add_not_found_hint(command->options->command, outcome);
 		outcome_exit(outcome);
 	}
@@ -272,12 +276,19 @@ static bool wait_for_command(struct process_tree *tree, const struct local_comma
 		usage_sample(&tree->usage);
 		report_usage(command->progress, usage_cpu_ms(&tree->usage), tree->usage.peak_memory_bytes);
 	}
-	return wait_for_exit(tree, false, deadline_ms);
+	if (wait_for_exit(tree, false, deadline_ms))
+		return true;
+	/* Looking for a hint takes a while, and must not turn "command not found" into a timeout. */
+	bool is_reporting_error = tree->has_exec_failed != MAP_FAILED && *tree->has_exec_failed;
+	return is_reporting_error && wait_for_exit(tree, false, now_ms() + (int64_t)TIMEOUT_MS_MAX);
 }
 
 static void run_supervised(const struct local_command *command, struct outcome *outcome)
 {
-	struct process_tree tree = {0};
+	struct process_tree tree = {.has_exec_failed = MAP_FAILED};
+	if (command->options->timeout_ms > 0)
+		tree.has_exec_failed =
+			mmap(NULL, 1, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	int64_t start_ms = now_ms();
 	if (!spawn_command(&tree, command, outcome))
 		return;
