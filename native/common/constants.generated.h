@@ -38,7 +38,16 @@ enum {
 #define SERVICE_STARTER_NAME "dsh-start-job-service"
 #define ORPHAN_STOPPER_NAME "dsh-stop-orphans"
 #define TUNNEL_SUFFIX ".ssh"
-#define FIX_SEPARATOR "\t"
+#define OBSTACLE_SEPARATOR " obstacle="
+
+#define OBSTACLE_DEVICE_DENIED "device-denied"
+#define OBSTACLE_CONTAINER "container"
+#define OBSTACLE_NO_DEVICE "no-device"
+#define OBSTACLE_NO_MOUNT_NAMESPACES "no-mount-namespaces"
+#define OBSTACLE_NO_USER_NAMESPACES "no-user-namespaces"
+#define OBSTACLE_ROOT_ONLY "root-only"
+#define OBSTACLE_APPARMOR "apparmor"
+#define OBSTACLE_UNKNOWN "unknown"
 
 #define BUILD_EVENT_SHORT "short"
 #define BUILD_EVENT_SUBMIT "submit"

@@ -16,7 +16,7 @@ import {
   eventKinds,
   ruleKinds,
 } from '../../src/core/wire/file-server.ts';
-import { FIX_SEPARATOR } from '../../src/core/wire/forwarding-error.ts';
+import { mountObstacles, OBSTACLE_SEPARATOR } from '../../src/core/wire/forwarding-error.ts';
 import { formatEnum, formatHeaderFile, formatList, formatStrings } from './c-syntax.ts';
 
 /** Returns the contents of `native/common/constants.generated.h`. */
@@ -27,7 +27,8 @@ export function formatConstants(): string {
     '/* tools/generate/c-constants.ts leads to the description of each definition. */',
     formatEnum(exitStatuses, '', 'EXIT_'),
     formatEnum({ CPUS_MAX, MILLICPUS_PER_CPU, GPUS_MAX, DURATION_MS_MAX, SIZE_BYTES_MIN }),
-    formatStrings({ ...names, TUNNEL_SUFFIX, FIX_SEPARATOR }),
+    formatStrings({ ...names, TUNNEL_SUFFIX, OBSTACLE_SEPARATOR }),
+    formatKeywords([...mountObstacles.keys()], 'OBSTACLE_'),
     formatKeywords(buildEventTypes, 'BUILD_EVENT_'),
     formatKeywords(localReasons, 'LOCAL_REASON_'),
     `static const char *const network_filesystem_types[] = ${formatList(networkFilesystemTypes)};`,

@@ -6,6 +6,7 @@
 import { copyFileSync } from 'node:fs';
 import { machine } from 'node:os';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { ForwardingError } from '../../../src/core/wire/forwarding-error.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { readDocSection } from '../../fixtures/doc-section.ts';
 import { type FreshHosts, startFreshHosts } from '../../fixtures/fresh-hosts.ts';
@@ -31,7 +32,9 @@ function waitForStatus(pattern: RegExp): Promise<void> {
   return vi.waitFor(check, { timeout: 90_000, interval: 300 });
 }
 
-function extractFix(message: string): string {
+/** Takes the output of dsh, or of dsh-files, which reports only the obstacle. */
+function extractFix(output: string): string {
+  const { message } = new ForwardingError(output.trim());
   expect(message).toContain('run as root on that node: ');
   return message.split('run as root on that node: ')[1]!.trim();
 }

@@ -69,7 +69,7 @@ static bool start_in_hidden_root(struct remote_fs *fs)
 static bool start_session(struct remote_fs *fs, struct caller_ids caller)
 {
 	struct hello hello = {.version = FILES_VERSION, .pid = (uint32_t)getpid()};
-	struct mount_obstacle obstacle = predict_mount_obstacle(caller);
+	const char *obstacle = predict_mount_obstacle(caller);
 	const char *failed_step = namespace_create(caller, &hello.mapped_id_count);
 	if (failed_step != NULL || !start_in_hidden_root(fs)) {
 		report_mount_failure(failed_step != NULL ? failed_step : "mount", obstacle);
