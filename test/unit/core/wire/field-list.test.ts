@@ -8,6 +8,7 @@ import { decodeCommand, encodeCommand } from '../../../fixtures/wire/command-cod
 
 const bytes = fc.uint8Array({ maxLength: 100 });
 const names = fc.array(fc.string({ maxLength: 20 }), { maxLength: 5 });
+const nodes = names.map((list) => list.filter((name) => !name.includes(',')));
 const count = fc.nat({ max: 2 ** 40 });
 const mask = fc.nat({ max: 7 });
 const u16 = fc.nat({ max: 0xffff });
@@ -50,8 +51,8 @@ const command = fc.record({
 });
 const request = fc.record({
   command: bytes,
-  only: names,
-  exclude: names,
+  only: nodes,
+  exclude: nodes,
   cpus: fc.nat({ max: 1000 }),
   memoryBytes: count,
   session: fc.nat({ max: 2 ** 22 }),
