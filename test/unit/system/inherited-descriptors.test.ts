@@ -23,7 +23,9 @@ test('a child gets /dev/null in place of each descriptor that its parent inherit
       const list = 'readlink /proc/$$/fd/30 /proc/$$/fd/31 /proc/$$/fd/32 /proc/$$/fd/33';
       const stdio = ['ignore', 'inherit', 'inherit', ...stdioWithoutInheritedDescriptors(3, replacement)];
       spawnSync('sh', ['-c', list], { stdio });`;
-    const shell = 'exec 30</dev/zero 32</dev/full; exec "$0" --input-type=module -e "$1"';
+    // The test's worker may pass on descriptors of its own.
+    const shell =
+      'exec 30</dev/zero 31<&- 32</dev/full 33<&-; exec "$0" --input-type=module -e "$1"';
     const run = spawnSync('bash', ['-c', shell, process.execPath, program], { encoding: 'utf8' });
     expect(run.stderr).toBe('');
     expect(run.stdout).toBe('/dev/null\n/dev/null\n');
