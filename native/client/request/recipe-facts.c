@@ -38,7 +38,7 @@ static void put_words(struct buffer *buffer, char *const argv[])
 {
 	size_t field = open_field(buffer, REQUEST_TAG_WORDS);
 	for (struct command_words words = {.argv = argv}; next_word(&words);) {
-		buffer_append(buffer, &(uint8_t){find_role(&words)}, 1);
+		buffer_append(buffer, &(uint8_t){(uint8_t)find_role(&words)}, 1);
 		buffer_append(buffer, words.word.text, words.word.length);
 		buffer_append(buffer, " ", 1);
 	}
