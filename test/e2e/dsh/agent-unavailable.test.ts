@@ -16,7 +16,7 @@ test.concurrent('starts no agent while another process holds the startup lock, u
   const { status, stderr } = await waitForExit(dsh.start(['-q', 'true'], { env }));
   expect(status).toBe(125);
   expect(stderr).toMatch(
-    /^dsh: no agent responded at .* within 30 s; remove .*\.sock\.log and try again\n$/,
+    /^dsh: no agent responded at .* within 30 s; remove .*\.sock\.stderr and try again\n$/,
   );
   expect(findAgents(socketPath)).toEqual([]);
   holder.kill('SIGKILL');
