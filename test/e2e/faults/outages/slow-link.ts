@@ -25,13 +25,12 @@ export default function defineTests(lab: OutageLab): void {
     expect(lab.host('h2').countLinkBytes().down - before).toBeLessThan(2e6);
   });
 
-  test('a bulk transfer of random data continues without compression', async () => {
+  // Whether ssh is replaced midway, to stop compressing, depends on the rate that this host reaches.
+  // compression.test.ts tests that decision with a simulated clock.
+  test('a bulk transfer of random data arrives intact', async () => {
     await slowDownLink();
-    const result = lab.check(`dsh -H h2 sh -c 'head -c 100M /dev/urandom | tee data | cksum'`);
-    const listLogins = (): string[] =>
-      lab.listLeftovers('h1').filter((commandLine) => commandLine.startsWith('ssh '));
-    expect(await result).toBe(await lab.check('cksum <data'));
-    expect(listLogins()).toEqual([expect.stringMatching(/^(?!.*Compression).*transport resume/s)]);
+    const sent = await lab.check(`dsh -H h2 sh -c 'head -c 100M /dev/urandom | tee data | cksum'`);
+    expect(await lab.check('cksum <data')).toBe(sent);
   });
 
   async function slowDownLink(): Promise<void> {
