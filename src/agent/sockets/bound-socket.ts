@@ -62,7 +62,9 @@ function loadAddon(): Addon | undefined {
     process.dlopen(module, findNativeProgram('dsh-addon.node'));
     return module.exports;
   } catch (error) {
-    log.error(`cannot forward the Unix sockets of remote servers: ${(error as Error).message}`);
+    log.error(
+      `cannot forward the Unix sockets of remote servers: ${(error as Error).message}; reinstall dsh`,
+    );
     return undefined;
   }
 }

@@ -38,6 +38,8 @@ export function createUnixListeners(): UnixListeners {
 
   return {
     add(socket) {
+      const previous = unused.get(socket.fileId);
+      if (previous) close(previous);
       unused.set(socket.fileId, socket);
       // Datagram sockets never listen, and nothing reports that they have closed.
       if (unused.size > BOUND_SOCKETS_MAX) close(unused.values().next().value!);
@@ -51,7 +53,7 @@ export function createUnixListeners(): UnixListeners {
       if (socket && unused.delete(socket.fileId)) return listenOn(socket, context);
       if (BigInt.asUintN(32, ino) === BigInt(inode))
         context.notify(
-          `cannot forward the socket ${path}, so it looks stale to other nodes; give it a short name in /tmp`,
+          `cannot forward the socket ${path}, so it looks stale to other nodes; give it a short name in /tmp, or see the agent's log`,
         );
       throw createSystemError('EOPNOTSUPP');
     },
