@@ -118,7 +118,8 @@ static bool poll_once(struct remote_fs *fs)
 
 int run_mount(struct caller_ids caller, bool is_for_recipes)
 {
-	struct remote_fs fs;
+	/* Other threads use this until the process is gone, even if this function returns. */
+	static struct remote_fs fs;
 	umask(022);
 	signal(SIGPIPE, SIG_IGN);
 	signal(SIGHUP, SIG_IGN);
