@@ -17,7 +17,8 @@ const TIMEOUT_MS = 2 * DURATION_MS + 300_000;
 
 /** In 20 minutes, the commands move about 2 GiB, so even a slow leak exceeds the memory limits. */
 const KIB_PER_SECOND = 256;
-const RESIDENT_BYTES_MAX = { h1: 160 * 2 ** 20, h2: 80 * 2 ** 20 } as const;
+/** On h2, the copies of written files fill their 32 MiB within minutes (docs/internals/filesystem.md). */
+const RESIDENT_BYTES_MAX = { h1: 160 * 2 ** 20, h2: (80 + 32) * 2 ** 20 } as const;
 
 /** Defines the test. */
 export default function defineTests(lab: OutageLab): void {
