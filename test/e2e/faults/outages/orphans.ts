@@ -13,8 +13,10 @@ export default function defineTests(lab: OutageLab): void {
     await waitUntil('the command to have loaded its program', isRunning);
     await lab.check('wait_for grep -rq h2 /var/tmp/dsh-$UID/transports');
   }
+  // Stop them all first, because a transport that sees its agent die tells the node.
   const crashCaller = (): Promise<string> =>
-    lab.check(`pkill -9 -u $UID -f 'agent[.]cjs|dsh-transpor[t]|dsh-file[s]' || true`);
+    lab.check(`for signal in STOP KILL; do
+      pkill -$signal -u $UID -f 'agent[.]cjs|dsh-transpor[t]|dsh-file[s]' || true; done`);
 
   test('after the caller has crashed, its next agent stops the commands of the previous one', async () => {
     await startJob();
