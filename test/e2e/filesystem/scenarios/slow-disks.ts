@@ -93,8 +93,9 @@ const scenarios: readonly Scenario[] = [
   {
     title: 'commands and recipes that name a dead mount do not block the agent',
     // Node.js has four threads for file operations, and the last commands need one for --allow.
+    // The recipe uses a fixed CPU time, so that it counts as long and gets a client on any host.
     script: `${startNeighbor}
-      echo '%.o: ; @for i in $$(seq 50000); do :; done; : @hung/$@' >Makefile; dsh-make 0.o
+      echo '%.o: ; @perl -e "1 while times < 0.1"; : @hung/$@' >Makefile; dsh-make 0.o
       ${mountHung}
       for i in 1 2 3 4 5; do $on true hung/$i & dsh-make $i.o & done 2>/dev/null
       count_blocked() { grep -lsE 'fuse_get_req|request_wait_answer|fuse_lock_inode' $(pgrep -x dsh | sed 's,.*,/proc/&/wchan,') | wc -l; }
