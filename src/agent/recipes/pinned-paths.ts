@@ -5,6 +5,7 @@
 import { constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
+import { withMountLock } from '../filesystem/mounts/local-mounts.ts';
 
 interface NamedFile {
   readonly path: string;
@@ -16,15 +17,18 @@ const O_PATH = 0o10000000;
 /**
  * Calls `use` with a path to the file that resolves its directory only once. Otherwise a hostile
  * node could redirect a removal, by replacing the directory with a symbolic link after the check.
+ * `use` runs with the mount's lock held, so calls must not nest.
  */
 export async function withPinnedParent<T>(
   file: NamedFile,
   use: (path: Buffer, parent: FileHandle) => Promise<T>,
 ): Promise<T> {
   try {
-    const parent = await open(toBytes(dirname(file.path)), O_PATH | constants.O_DIRECTORY);
-    const path = toBytes(`/proc/self/fd/${parent.fd}/${basename(file.path)}`);
-    return await use(path, parent).finally(() => parent.close());
+    return await withMountLock(toBytes(file.path).toString(), async () => {
+      const parent = await open(toBytes(dirname(file.path)), O_PATH | constants.O_DIRECTORY);
+      const path = toBytes(`/proc/self/fd/${parent.fd}/${basename(file.path)}`);
+      return use(path, parent).finally(() => parent.close());
+    });
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === undefined) throw error;

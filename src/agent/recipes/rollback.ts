@@ -5,6 +5,7 @@
 import { type BigIntStats, constants } from 'node:fs';
 import { access, lstat, readdir, rmdir, unlink } from 'node:fs/promises';
 import type { Backup, Changes, CreatedFile } from '../filesystem/session/journal.ts';
+import { withMountLock } from '../filesystem/mounts/local-mounts.ts';
 import { isWithin } from '../filesystem/mounts/mount-table.ts';
 import {
   commitBackup,
@@ -132,8 +133,9 @@ async function isNeededByOthers(
   { writtenPaths, recipePaths }: FileUsers,
 ): Promise<boolean> {
   if (!file.isDirectory) return writtenPaths.has(file.path);
-  if (recipePaths.some((path) => isWithin(path, file.path))) return true;
-  const names = await readdir(toBytes(file.path), 'latin1');
+  if (recipePaths.some((each) => isWithin(each, file.path))) return true;
+  const path = toBytes(file.path);
+  const names = await withMountLock(path.toString(), () => readdir(path, 'latin1'));
   return names.some((name) => !removable.has(`${file.path}/${name}`));
 }
 

@@ -16,6 +16,7 @@ import { commandFields, decodeCommandFields } from '../../core/wire/command.ts';
 import { encodeFields } from '../../core/wire/field-list.ts';
 import { type Frame, isFinalFrame } from '../../core/wire/frame.ts';
 import { readProgramOutput } from '../../system/program-output.ts';
+import { withMountLock } from '../filesystem/mounts/local-mounts.ts';
 import type { WarmNodes } from '../placement/warm-nodes.ts';
 import type { JobRequest } from '../request.ts';
 
@@ -138,8 +139,11 @@ async function createRequest(
 async function isRealCompiler(program: string, request: JobRequest): Promise<boolean> {
   const directories = program.includes('/') ? [''] : (request.environment['PATH'] ?? '').split(':');
   for (const directory of directories) {
-    const path = await realpath(resolve(request.directory, directory, program)).catch(() => '');
-    if (path !== '') return compilerNamePattern.test(basename(path)) && isExecutableBinary(path);
+    const candidate = resolve(request.directory, directory, program);
+    const path = await withMountLock(candidate, () => realpath(candidate)).catch(() => '');
+    if (path === '') continue;
+    if (!compilerNamePattern.test(basename(path))) return false;
+    return withMountLock(path, () => isExecutableBinary(path));
   }
   return false;
 }

@@ -7,6 +7,7 @@ import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { endpointFlags, type SocketRequest } from '../../core/wire/sockets.ts';
 import { probeSocket } from '../../system/socket-probe.ts';
+import { withMountLock } from '../filesystem/mounts/local-mounts.ts';
 import { isWithin, normalizePath } from '../filesystem/mounts/mount-table.ts';
 import { MEDIA_DIRECTORY } from '../filesystem/mounts/shared-filesystems.ts';
 import {
@@ -52,13 +53,13 @@ async function connectToPort(
 /** Opens the file only once, because the node can replace any link on the way to it. */
 async function connectToPath(request: SocketRequest, context: RequestContext): Promise<Socket> {
   const policy = await resolveNamedPaths(context.policy);
-  const file = await open(request.path, O_PATH);
+  const file = await withMountLock(request.path, () => open(request.path, O_PATH));
   try {
     const link = `/proc/self/fd/${file.fd}`;
-    const { dev, ino, ctimeNs } = await file.stat({ bigint: true });
+    const path = readlinkSync(link);
+    const { dev, ino, ctimeNs } = await withMountLock(path, () => file.stat({ bigint: true }));
     if (request.inode !== 0 && BigInt.asUintN(32, ino) !== BigInt(request.inode))
       throw createSystemError('ENOENT');
-    const path = readlinkSync(link);
     const isPermitted = mayConnectToPath(policy, path);
     if (!isPermitted || request.flags & endpointFlags.notStream) {
       // Only a socket that really is stale may look so, because programs then replace it.
@@ -80,7 +81,7 @@ async function resolveNamedPaths(policy: SocketPolicy): Promise<SocketPolicy> {
   const targets = policy.paths.map(async (path) => {
     const isInRun = isWithin(path, '/run') && !isWithin(path, MEDIA_DIRECTORY);
     if (!isInRun && !isWithin(path, `${policy.home}/.ssh`)) return path;
-    const target = await realpath(path).catch(() => path);
+    const target = await withMountLock(path, () => realpath(path)).catch(() => path);
     return isSensitiveSocket(policy, target) && !isSensitiveSocket(policy, path) ? path : target;
   });
   return { ...policy, paths: [...policy.paths, ...(await Promise.all(targets))] };

@@ -10,6 +10,7 @@ import { createServer, type Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import type { SocketRequest } from '../../core/wire/sockets.ts';
 import { probeSocket } from '../../system/socket-probe.ts';
+import { withMountLock } from '../filesystem/mounts/local-mounts.ts';
 import type { BoundSocket } from './bound-socket.ts';
 import { createSystemError, type RequestContext, socketOptions } from './request-context.ts';
 
@@ -45,7 +46,7 @@ export function createUnixListeners(): UnixListeners {
       if (unused.size > BOUND_SOCKETS_MAX) close(unused.values().next().value!);
     },
     async listen({ path, inode }, context) {
-      const { dev, ino } = await stat(path, { bigint: true });
+      const { dev, ino } = await withMountLock(path, () => stat(path, { bigint: true }));
       // The socket was announced before this request, but on another connection.
       for (let turn = 0; turn < EVENT_TURNS_MAX && !unused.has(`${dev}:${ino}`); turn += 1)
         await setImmediate();
