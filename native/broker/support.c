@@ -78,7 +78,7 @@ int attach_socket_stream(uint64_t namespace_pid)
 		link_send_failure(&link, 0, FAILURE_SPAWN_FAILED, obstacle, strlen(obstacle));
 		link_flush(&link);
 		/* The transport may drop the last output of a program that has exited, so wait for the agent. */
-		while (link_receive(&link) == LINK_OPEN)
+		while (link_receive(&link, NULL) == LINK_OPEN)
 			continue;
 		_exit(0);
 	}

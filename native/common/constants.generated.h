@@ -24,7 +24,7 @@ enum {
 	SIZE_BYTES_MIN = 1048576,
 };
 
-#define AGENT_SOCKET_NAME "agent-13.sock"
+#define AGENT_SOCKET_NAME "agent-14.sock"
 #define DAEMON_SOCKET_NAME "dshd.sock"
 #define SYSTEM_SOCKET "/run/dsh/dshd.sock"
 #define NODE_DIRECTORIES_FILE "/etc/dsh/directories"
@@ -33,6 +33,9 @@ enum {
 #define RESOURCE_LOCK_PREFIX "dsh-job/"
 #define TRANSPORT_SOCKET_PREFIX "dsh-transport/"
 #define JOB_SERVICE_NAME "dsh-job-service"
+#define AGENT_NAME "dsh-agent"
+#define BATCH_GUARD_NAME "dsh-batch-guard"
+#define SERVICE_NAMES "\ndsh-agent\ndsh-job-service\ndsh-batch-guard\ndshd\n"
 #define TRANSPORT_PREAMBLE "\000dsh-transport-1\n"
 #define JOB_SUPERVISOR_NAME "dsh-job"
 #define SERVICE_STARTER_NAME "dsh-start-job-service"

@@ -68,10 +68,13 @@ pid_t read_status_pid(int proc, pid_t pid, const char *label)
 	return atoi(read_status_field(proc, pid, label, text));
 }
 
-static void add_pid(struct descendants *list, pid_t pid, bool sends_sigstop)
+static void add_pid(struct descendants *list, pid_t pid, const struct descendant_filter *filter)
 {
-	char text[CHUNK_BYTES];
-	if (strstr(read_process_file(pid, "comm", text), JOB_SERVICE_NAME) != NULL)
+	char name[1 + CHUNK_BYTES] = "\n";
+	bool is_service =
+		*read_process_file(pid, "comm", name + 1) != '\0' && strstr(SERVICE_NAMES, name) != NULL;
+	if (is_service || contains_pid(&filter->excluded, pid) ||
+	    (filter->session != 0 && getsid(pid) != filter->session))
 		return;
 	if (list->count == list->capacity) {
 		list->capacity = list->capacity > 0 ? list->capacity * 2 : INITIAL_CAPACITY;
@@ -79,7 +82,7 @@ static void add_pid(struct descendants *list, pid_t pid, bool sends_sigstop)
 	}
 	list->pids[list->count] = pid;
 	list->count += 1;
-	if (sends_sigstop)
+	if (filter->sends_sigstop)
 		kill(pid, SIGSTOP);
 }
 
@@ -87,7 +90,7 @@ static void add_pid(struct descendants *list, pid_t pid, bool sends_sigstop)
  * Adds the children of every thread of `parent`. Returns false if a thread has no `children` file in /proc, as
  * on a kernel without CONFIG_PROC_CHILDREN.
  */
-static bool add_children(struct descendants *list, pid_t parent, bool sends_sigstop)
+static bool add_children(struct descendants *list, pid_t parent, const struct descendant_filter *filter)
 {
 	char path[PATH_BYTES];
 	bool kernel_lists_children = true;
@@ -101,13 +104,13 @@ static bool add_children(struct descendants *list, pid_t parent, bool sends_sigs
 			continue;
 		for (pid_t child; fscanf(children, "%d", &child) == 1;)
 			if (child > 0)
-				add_pid(list, child, sends_sigstop);
+				add_pid(list, child, filter);
 		fclose(children);
 	}
 	return kernel_lists_children;
 }
 
-static bool contains(const struct descendants *list, pid_t pid)
+bool contains_pid(const struct descendants *list, pid_t pid)
 {
 	for (size_t i = 0; i < list->count; i += 1)
 		if (list->pids[i] == pid)
@@ -116,7 +119,8 @@ static bool contains(const struct descendants *list, pid_t pid)
 }
 
 /* Adds the processes whose parent is `root` or is in the list. Returns false if there were none. */
-static bool add_children_by_scanning(struct descendants *list, pid_t root, bool sends_sigstop)
+static bool add_children_by_scanning(struct descendants *list, pid_t root,
+                                     const struct descendant_filter *filter)
 {
 	size_t before = list->count;
 	DIR *proc_directory = opendir("/proc");
@@ -124,23 +128,23 @@ static bool add_children_by_scanning(struct descendants *list, pid_t root, bool 
 		uint64_t fields[STAT_FIELD_COUNT];
 		read_process_stat(pid, fields);
 		pid_t parent = (pid_t)fields[STAT_PARENT];
-		if ((parent == root || contains(list, parent)) && !contains(list, pid))
-			add_pid(list, pid, sends_sigstop);
+		if ((parent == root || contains_pid(list, parent)) && !contains_pid(list, pid))
+			add_pid(list, pid, filter);
 	}
 	return list->count > before;
 }
 
-void list_descendants(struct descendants *list, pid_t root, bool sends_sigstop)
+void list_descendants(struct descendants *list, pid_t root, const struct descendant_filter *filter)
 {
 	*list = (struct descendants){0};
 	/*
 	 * Test only `root` to find out whether the kernel lists children. The `children` file of any other
 	 * process may be missing merely because that process has exited.
 	 */
-	bool kernel_lists_children = add_children(list, root, sends_sigstop);
+	bool kernel_lists_children = add_children(list, root, filter);
 	for (size_t i = 0; kernel_lists_children && i < list->count; i += 1)
-		add_children(list, list->pids[i], sends_sigstop);
-	while (!kernel_lists_children && add_children_by_scanning(list, root, sends_sigstop))
+		add_children(list, list->pids[i], filter);
+	while (!kernel_lists_children && add_children_by_scanning(list, root, filter))
 		continue;
 }
 
@@ -168,7 +172,7 @@ bool is_open_in_descendants(pid_t root, int socket)
 	char path[PATH_BYTES], target[PATH_BYTES] = "";
 	struct descendants list;
 	snprintf(path, sizeof path, "/proc/self/fd/%d", socket);
-	list_descendants(&list, root, false);
+	list_descendants(&list, root, &(struct descendant_filter){0});
 	bool is_found = readlink(path, target, sizeof target - 1) < 0 || list.count == 0;
 	for (size_t i = 0; !is_found && i < list.count; i += 1)
 		is_found = has_descriptor_link(list.pids[i], target);
@@ -176,10 +180,10 @@ bool is_open_in_descendants(pid_t root, int socket)
 	return is_found;
 }
 
-void signal_session(pid_t session, int signal, pid_t excluded)
+void signal_session(pid_t session, int signal)
 {
 	DIR *proc_directory = opendir("/proc");
 	for (pid_t pid; (pid = next_pid(proc_directory)) != 0;)
-		if (pid != excluded && getsid(pid) == session)
+		if (getsid(pid) == session)
 			kill(pid, signal);
 }

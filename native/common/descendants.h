@@ -28,12 +28,22 @@ struct descendants {
 	size_t capacity;
 };
 
+/* Says which processes list_descendants skips, along with their own descendants. */
+struct descendant_filter {
+	struct descendants excluded;
+	/* If not 0, the processes of other sessions are skipped. */
+	pid_t session;
+	/* Whether to stop each of the others as soon as it is found, so that it cannot fork again. */
+	bool sends_sigstop;
+};
+
 /*
- * Fills `list` with all descendants of `root`. If `sends_sigstop` is true, stops each one as soon as it is
- * found, so that it cannot fork again. Skips a job service and its jobs, which do not belong to the
- * command that happened to start the service. The caller frees `list->pids`.
+ * Fills `list` with the descendants of `root`. Always skips dsh's own services, which do not belong to the command
+ * that happened to start them. The caller frees `list->pids`.
  */
-void list_descendants(struct descendants *list, pid_t root, bool sends_sigstop);
+void list_descendants(struct descendants *list, pid_t root, const struct descendant_filter *filter);
+/* Returns whether `pid` is in the list. */
+bool contains_pid(const struct descendants *list, pid_t pid);
 /* Reads the fields of /proc/PID/stat from STAT_PARENT on. They are 0 if the process has exited. */
 void read_process_stat(pid_t pid, uint64_t fields[STAT_FIELD_COUNT]);
 /*
@@ -45,7 +55,7 @@ const char *read_status_field(int proc, pid_t pid, const char *label, char text[
 pid_t read_status_pid(int proc, pid_t pid, const char *label);
 /* Returns whether a descendant of `root` may have the same socket open as `socket`. */
 bool is_open_in_descendants(pid_t root, int socket);
-/* Sends a signal to every process of a session except `excluded`, which may be 0. */
-void signal_session(pid_t session, int signal, pid_t excluded);
+/* Sends a signal to every process of a session. */
+void signal_session(pid_t session, int signal);
 
 #endif

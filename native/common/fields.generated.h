@@ -73,7 +73,8 @@ enum command_tag {
 	COMMAND_TAG_FORWARDS_SOCKETS = 38,
 	COMMAND_TAG_INHERITED = 39,
 	COMMAND_TAG_GROUPS = 40,
-	COMMAND_TAG_COUNT = 41,
+	COMMAND_TAG_GRACE_MS = 41,
+	COMMAND_TAG_COUNT = 42,
 };
 
 static inline void put_command_arguments(struct buffer *to, const char *value) { put_text(to, 1, value); }
@@ -113,6 +114,7 @@ static inline void put_command_uses_node_login(struct buffer *to, bool value) { 
 static inline void put_command_forwards_sockets(struct buffer *to, bool value) { if (value) put_number(to, 38, 1); }
 static inline void put_command_inherited(struct buffer *to, struct inherited value) { uint8_t at[INHERITED_BYTES]; encode_inherited(at, value); put_bytes(to, 39, at, sizeof at); }
 static inline void put_command_groups(struct buffer *to, uint64_t value) { put_number(to, 40, value); }
+static inline void put_command_grace_ms(struct buffer *to, uint64_t value) { if (value != 30000) put_number(to, 41, value); }
 
 /* The fields of `requestFields` in src/core/wire, where they are described. */
 

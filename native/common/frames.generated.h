@@ -8,8 +8,10 @@
 /* The files in src/core/wire describe these definitions. */
 
 enum {
-	PROTOCOL_VERSION = 13,
+	PROTOCOL_VERSION = 14,
+	CANCEL_SIGNAL = 16,
 	CLIENT_JOB = 1,
+	DEFAULT_GRACE_MS = 30000,
 	FRAME_HEADER_BYTES = 9,
 	FRAME_PAYLOAD_BYTES_MAX = 8388608,
 	DATA_BYTES_MAX = 65536,
@@ -17,6 +19,7 @@ enum {
 	TERMINAL_MODES_BYTES = 49,
 	STREAM_WINDOW_BYTES = 1048576,
 	FIRST_INHERITED_STREAM = 4,
+	SESSION_STOP_MS = 1000,
 	STREAM_MAX = 253,
 	LEASE_SLACK_MS = 2000,
 	SHORT_LEASE_MS = 15000,
@@ -83,6 +86,8 @@ enum frame_type {
 	FRAME_SOCKET_RESULT = 53,
 	FRAME_ACCEPT = 54,
 	FRAME_RESET = 55,
+	FRAME_STOPPING = 56,
+	FRAME_LISTENER = 57,
 };
 
 enum failure_reason {
@@ -234,6 +239,8 @@ static inline void encode_accept_frame(uint8_t *at, struct accept_frame value) {
 	[FRAME_LISTEN] = {"listen", 11, 4107, false}, \
 	[FRAME_SOCKET_RESULT] = {"socket-result", 2, 2, false}, \
 	[FRAME_ACCEPT] = {"accept", 4, 4, false}, \
-	[FRAME_RESET] = {"reset", 0, 0, false},
+	[FRAME_RESET] = {"reset", 0, 0, false}, \
+	[FRAME_STOPPING] = {"stopping", 0, 0, false}, \
+	[FRAME_LISTENER] = {"listener", 0, 0, false},
 
 #endif

@@ -3,8 +3,10 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
+#include "descriptors.h"
 #include "memory.h"
 
 enum {
@@ -78,9 +80,12 @@ enum link_state link_flush(struct link *link)
 	return LINK_OPEN;
 }
 
-enum link_state link_receive(struct link *link)
+enum link_state link_receive(struct link *link, int *descriptor)
 {
-	ssize_t length = read(link->input, buffer_reserve(&link->received, READ_BYTES), READ_BYTES);
+	struct iovec space = {buffer_reserve(&link->received, READ_BYTES), READ_BYTES};
+	ssize_t length = descriptor == NULL ? read(link->input, space.iov_base, space.iov_len)
+	                                    : receive_descriptors(link->input, &space, 1, descriptor, 1,
+	                                                          MSG_CMSG_CLOEXEC);
 	if (length < 0)
 		return errno == EAGAIN || errno == EINTR ? LINK_OPEN : LINK_CLOSED;
 	buffer_commit(&link->received, (size_t)length);

@@ -53,8 +53,11 @@ bool link_is_full(const struct link *link);
 
 /* Writes as much of the send queue as possible without blocking. */
 enum link_state link_flush(struct link *link);
-/* Reads once into the receive buffer. Returns LINK_CLOSED at end of file or on an error. */
-enum link_state link_receive(struct link *link);
+/*
+ * Reads once into the receive buffer. Returns LINK_CLOSED at end of file or on an error. Unless `descriptor` is NULL,
+ * the link must be a Unix socket, and it is set to the descriptor that came with the data, or to -1.
+ */
+enum link_state link_receive(struct link *link, int *descriptor);
 /* Decodes the next received frame without consuming it. The result and `reason` are as for frame_read. */
 enum frame_read_result link_peek_frame(const struct link *link, struct frame *frame, char *reason);
 /* Discards `frame`, which link_peek_frame has returned, from the receive buffer. */

@@ -29,7 +29,7 @@ static void *add_running_processes(void *argument)
 	struct descendants list;
 	uint64_t fields[STAT_FIELD_COUNT];
 	/* Parents come first, so a child that is reaped meanwhile is not counted twice. */
-	list_descendants(&list, getpid(), false);
+	list_descendants(&list, getpid(), &(struct descendant_filter){0});
 	for (size_t i = 0; i < list.count; i += 1) {
 		read_process_stat(list.pids[i], fields);
 		for (int number = STAT_UTIME; number <= STAT_CSTIME; number += 1)

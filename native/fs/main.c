@@ -18,6 +18,7 @@
  *
  * With --recipes, the file server rather than the remote kernel refuses changes to system directories.
  */
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -40,6 +41,9 @@ int main(int argc, char *argv[])
 {
 	set_diagnostic_prefix("dsh-files");
 	lock_installation();
+	/* Commands need their files most when they are told to stop. This process exits with its connection. */
+	signal(SIGTERM, SIG_IGN);
+	signal(SIGHUP, SIG_IGN);
 	if (argc > 4 && strcmp(argv[1], "serve") == 0 && strcmp(argv[2], "--recipes") == 0)
 		return run_server(argv + 3, true);
 	if (argc > 3 && strcmp(argv[1], "serve") == 0)

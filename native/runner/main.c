@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/signalfd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -16,27 +17,22 @@
 #include "runner.h"
 #include "tunnel.h"
 
-/* Exiting closes the supervisor sockets of all jobs, so the supervisors kill their commands. */
-static void exit_on_signal(int signal_number)
+/* Returns a signalfd(2) descriptor for the signals that serve_agent handles. */
+static int set_signals(void)
 {
-	(void)signal_number;
-	_exit(0);
-}
-
-static void set_signals(void)
-{
-	static const int exit_signals[] = {SIGHUP, SIGINT, SIGTERM};
-	sigset_t none;
-	for (size_t i = 0; i < sizeof exit_signals / sizeof exit_signals[0]; i += 1)
-		signal(exit_signals[i], exit_on_signal);
+	sigset_t handled;
 	signal(SIGPIPE, SIG_IGN);
 	/*
 	 * Let the kernel reap supervisors. The runner learns that a supervisor has exited when its socket
 	 * closes.
 	 */
 	signal(SIGCHLD, SIG_IGN);
-	sigemptyset(&none);
-	sigprocmask(SIG_SETMASK, &none, NULL);
+	sigemptyset(&handled);
+	sigaddset(&handled, SIGTERM);
+	sigaddset(&handled, SIGHUP);
+	sigaddset(&handled, SIGINT);
+	sigprocmask(SIG_SETMASK, &handled, NULL);
+	return signalfd(-1, &handled, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
 /*
@@ -72,11 +68,10 @@ static int serve(void)
 		return EXIT_NOT_STARTED;
 	}
 	lock_installation();
-	set_signals();
 	raise_file_limit();
 	set_nonblocking_if_pipe_or_socket(STDIN_FILENO);
 	set_nonblocking_if_pipe_or_socket(STDOUT_FILENO);
-	return serve_agent() ? 0 : EXIT_NOT_STARTED;
+	return serve_agent(set_signals()) ? 0 : EXIT_NOT_STARTED;
 }
 
 int main(int argc, char *argv[])

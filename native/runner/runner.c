@@ -2,9 +2,11 @@
 #include "runner.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/signalfd.h>
 #include <unistd.h>
 
 #include "clock.h"
@@ -16,9 +18,14 @@
 #include "job/job-start.h"
 #include "job/lease.h"
 #include "link.h"
+#include "logind.h"
 #include "memory.h"
 
 enum { LEASE_CHECK_MS = 500, IDLE_LEASE_CHECK_MS = 30 * 1000 };
+/* How long a draining runner gives the agent to collect the last outcome and close its files. */
+enum { DRAIN_LINGER_MS = 2000 };
+/* The entries that start every watch list. */
+enum { OUTPUT_INDEX, SIGNALS_INDEX, LOGIND_INDEX };
 
 struct runner {
 	struct link link;
@@ -35,6 +42,12 @@ struct runner {
 	int idle_slot;
 	struct mount_tracker mount_tracker;
 	struct supervisor_pool pool;
+	int signals;
+	struct link logind;
+	/* Whether new commands are rejected. */
+	bool is_draining, is_node_stopping;
+	/* When to exit if draining. */
+	int64_t exit_at_ms;
 };
 
 static struct job *find_job(const struct runner *runner, uint32_t number)
@@ -74,8 +87,10 @@ static void on_start(struct runner *runner, const struct frame *frame)
 	runner->idle_lease_ms = 0;
 	if (runner->lease_ms < command.lease_ms)
 		runner->lease_ms = command.lease_ms;
+	if (runner->is_draining)
+		reject_job(runner, frame->job, FAILURE_NO_NODE, "the node is stopping");
 	/* An outage has delayed this frame, and the agent may already have run the command elsewhere. */
-	if (lease_deadline_ms(&runner->heartbeats, command.lease_ms) <= boot_time_ms())
+	else if (lease_deadline_ms(&runner->heartbeats, command.lease_ms) <= boot_time_ms())
 		reject_job(runner, frame->job, FAILURE_NO_NODE,
 		           "the lease expired before the command arrived");
 	else if (command.has_mount_generation &&
@@ -137,7 +152,7 @@ static enum link_state receive_frames(struct runner *runner)
 	struct frame frame;
 	enum frame_read_result state;
 	char reason[FRAME_REASON_BYTES];
-	enum link_state link_state = link_receive(&runner->link);
+	enum link_state link_state = link_receive(&runner->link, NULL);
 	while ((state = link_peek_frame(&runner->link, &frame, reason)) == FRAME_COMPLETE) {
 		if (!on_frame(runner, &frame))
 			return LINK_INVALID;
@@ -206,18 +221,52 @@ static int lease_check_ms(const struct runner *runner)
 	return is_idle ? IDLE_LEASE_CHECK_MS : LEASE_CHECK_MS;
 }
 
+/* Accepts no more commands. If the whole node or login session is stopping, also cancels the running ones. */
+static void drain(struct runner *runner, bool is_node_stopping)
+{
+	runner->is_draining = true;
+	runner->is_node_stopping |= is_node_stopping;
+	link_send(&runner->link, 0, FRAME_STOPPING, NULL, 0);
+	for (size_t i = 0; i < runner->job_count; i += 1)
+		if (is_node_stopping)
+			job_stop(runner->jobs[i], &runner->link);
+		else
+			runner->jobs[i]->is_runner_draining = true;
+}
+
+/* Returns false if the runner must exit now. */
+static bool handle_stop_requests(struct runner *runner)
+{
+	struct signalfd_siginfo info;
+	while (watch_is_ready(&runner->list, SIGNALS_INDEX) &&
+	       read(runner->signals, &info, sizeof info) > 0) {
+		if (info.ssi_signo == SIGINT)
+			return false;
+		drain(runner, info.ssi_signo == SIGHUP);
+	}
+	if (watch_is_ready(&runner->list, LOGIND_INDEX) && logind_reports_shutdown(&runner->logind))
+		drain(runner, true);
+	/* Only the agent knows whether a daemon still uses its files. */
+	bool is_leased = runner->lease_ms != 0 && runner->idle_lease_ms == 0;
+	if (runner->job_count > 0 || (is_leased && !runner->is_node_stopping))
+		runner->exit_at_ms = now_ms() + DRAIN_LINGER_MS;
+	return !runner->is_draining || now_ms() < runner->exit_at_ms;
+}
+
 /* Waits for events. Returns the watch list index of the link's input, or -1. */
 static int wait_for_events(struct runner *runner)
 {
 	struct watch_list *list = &runner->list;
 	struct link *link = &runner->link;
 	list->count = 0;
-	list->wait_ms = lease_check_ms(runner);
+	list->wait_ms = runner->is_draining ? LEASE_CHECK_MS : lease_check_ms(runner);
 	/*
-	 * The link's output is always at index 0, even with nothing to write, so that poll(2) reports when the
+	 * The link's output is watched even with nothing to write, so that poll(2) reports when the
 	 * agent closes it.
 	 */
 	watch_add(list, link->output, buffer_length(&link->queued) > 0 ? POLLOUT : 0);
+	watch_add(list, runner->signals, POLLIN);
+	watch_add(list, runner->logind.input, POLLIN);
 	int input_watch_index = link_is_full(link) ? -1 : watch_add(list, link->input, POLLIN);
 	for (size_t i = 0; i < runner->job_count; i += 1)
 		job_watch(runner->jobs[i], list, link);
@@ -230,7 +279,8 @@ static enum link_state poll_once(struct runner *runner)
 {
 	enum link_state state = LINK_OPEN;
 	int input_watch_index = wait_for_events(runner);
-	if (runner->list.entries[0].revents & (POLLERR | POLLHUP | POLLNVAL))
+	if (runner->list.entries[OUTPUT_INDEX].revents & (POLLERR | POLLHUP | POLLNVAL) ||
+	    !handle_stop_requests(runner))
 		return LINK_CLOSED;
 	size_t count = runner->job_count;
 	for (size_t i = 0; i < count; i += 1)
@@ -245,11 +295,13 @@ static enum link_state poll_once(struct runner *runner)
 	return state == LINK_OPEN ? link_flush(&runner->link) : state;
 }
 
-bool serve_agent(void)
+bool serve_agent(int signals)
 {
 	/* The state lasts until the process exits, which closes the descriptors and so terminates the jobs. */
 	static struct runner runner = {.link = {.input = STDIN_FILENO, .output = STDOUT_FILENO},
 	                               .idle_slot = -1};
+	runner.signals = signals;
+	logind_connect(&runner.logind);
 	runner.heartbeats = (struct heartbeats){boot_time_ms(), boot_time_ms()};
 	mount_tracker_open(&runner.mount_tracker);
 	link_send_hello(&runner.link);

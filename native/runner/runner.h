@@ -6,8 +6,9 @@
 
 /*
  * Serves an agent over stdin and stdout. Returns true when the agent disconnects, or false after printing an
- * error if the agent violates the protocol.
+ * error if the agent violates the protocol. `signals` is a signalfd(2) descriptor: SIGTERM rejects new commands,
+ * SIGHUP also cancels the running ones, and SIGINT ends the runner at once, which kills them.
  */
-bool serve_agent(void);
+bool serve_agent(int signals);
 
 #endif

@@ -139,16 +139,6 @@ static bool poll_once(struct local_end *self, int listener, const char *id)
 	return true;
 }
 
-/*
- * Inside a remote command, the SIGTERM that ends the command also reaches the agent's children. They must outlast it
- * to stop the agent's own commands, because a new login would need the fenced files. SIGKILL follows in any case.
- */
-static void ignore_sigterm_if_nested(void)
-{
-	if (access(NODE_ROOT, F_OK) == 0)
-		signal(SIGTERM, SIG_IGN);
-}
-
 int run_local_end(const char *id)
 {
 	static struct local_end self;
@@ -158,7 +148,6 @@ int run_local_end(const char *id)
 		return EXIT_NOT_STARTED;
 	}
 	signal(SIGPIPE, SIG_IGN);
-	ignore_sigterm_if_nested();
 	for (size_t i = 0; i < PENDING_LOGINS_MAX; i += 1)
 		self.logins[i] = (struct login){.socket = -1, .report = -1};
 	transport_init(&self.transport);
@@ -185,7 +174,6 @@ int exec_login(const char *id, char *const argv[])
 	close(AGENT_DESCRIPTOR);
 	dup2(ends[1], STDIN_FILENO);
 	dup2(ends[1], STDOUT_FILENO);
-	ignore_sigterm_if_nested();
 	execvp(argv[0], argv);
 	/* Not EXIT_NOT_FOUND, which the agent would take for the status of the remote command. */
 	print_diagnostic("cannot run %s: %s", argv[0], strerror(errno));

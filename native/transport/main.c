@@ -16,6 +16,7 @@
  *   dsh-transport resume ID DSHEXEC     makes this login its connection; exits with status 123 if it is gone
  *   dsh-transport stop ID DSHEXEC       makes it exit, which kills its commands; status 123 confirms that
  */
+#include <signal.h>
 #include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
@@ -33,10 +34,13 @@ int main(int argc, char *argv[])
 	const char *id = has_id ? argv[2] : "";
 	if (argc == 2 && strcmp(argv[1], "lock") == 0)
 		return flock(STDIN_FILENO, LOCK_EX | LOCK_NB) == 0 ? 0 : EXIT_NOT_STARTED;
-	if (argc == 3 && strcmp(mode, "local") == 0)
-		return run_local_end(id);
 	if (argc >= 4 && strcmp(mode, "login") == 0)
 		return exec_login(id, argv + 3);
+	/* The transport must outlast the commands that use it. It exits with the agent or the runner. */
+	signal(SIGTERM, SIG_IGN);
+	signal(SIGHUP, SIG_IGN);
+	if (argc == 3 && strcmp(mode, "local") == 0)
+		return run_local_end(id);
 	if (argc == 4 && strcmp(mode, "open") == 0)
 		return request_stream(id, argv[3]);
 	if (argc == 4 && strcmp(mode, "start") == 0)

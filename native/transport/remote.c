@@ -16,9 +16,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "clock.h"
 #include "control-socket.h"
 #include "descriptors.h"
 #include "diagnostic.h"
+#include "frame.h"
 #include "installation.h"
 #include "streams.h"
 
@@ -44,6 +46,16 @@ struct remote_end {
 	size_t pending_count;
 };
 
+static pid_t runner_pid;
+/* If the login is gone before this time, SIGTERM has gone to its whole session. */
+static _Atomic int64_t session_stop_deadline_ms;
+
+static void on_sigterm(int number)
+{
+	session_stop_deadline_ms = now_ms() + SESSION_STOP_MS;
+	kill(runner_pid, number);
+}
+
 _Noreturn static void exec_program(const char *dshexec, const struct packet *open, int socket, int errors)
 {
 	char *argv[ARGUMENTS_MAX + 1] = {(char *)dshexec};
@@ -68,6 +80,10 @@ static void open_stream(struct transport *transport, const struct packet *open)
 	pid_t child = has_descriptors ? fork() : -1;
 	if (child == 0)
 		exec_program(((struct remote_end *)transport)->dshexec, open, sockets[1], errors[1]);
+	if (child > 0 && open->stream == CHANNEL_STREAM) {
+		runner_pid = child;
+		signal(SIGTERM, on_sigterm);
+	}
 	if (child > 0) {
 		set_nonblocking(errors[0]);
 		add_stream(transport, open, sockets[0])->error_input = errors[0];
@@ -161,6 +177,11 @@ static bool poll_once(struct remote_end *self, int listener, const char *id)
 		return false;
 	if (transport->input < 0)
 		release_login(&self->login);
+	/* systemd sends this signal itself, but other init systems do not. */
+	if (transport->input < 0 && now_ms() < session_stop_deadline_ms) {
+		session_stop_deadline_ms = 0;
+		kill(runner_pid, SIGHUP);
+	}
 	handle_pending_logins(self);
 	if (watch_is_ready(&transport->list, listener_index) && control_accept(listener, id, &request))
 		handle_request(self, &request);

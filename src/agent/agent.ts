@@ -38,6 +38,8 @@ interface AgentOptions {
 export interface Agent {
   /** Returns counts for leak checks in tests. All are 0 when no client is being served. */
   counts(): { readonly clients: number; readonly channels: number; readonly jobs: number };
+  /** Leaves new clients to a successor, and stops after the last command. */
+  drain(): void;
   /**
    * Stops immediately. Running commands are reported to their clients as lost, and the runners
    * terminate those commands.
@@ -55,7 +57,7 @@ const LONG_IDLE_POLL_INTERVAL_MS = 60_000;
  */
 export async function runAgent(options: AgentOptions): Promise<void> {
   const agent = await startAgent(options);
-  for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, agent.stop);
+  process.on('SIGTERM', agent.drain).on('SIGHUP', agent.drain).on('SIGINT', agent.stop);
   await agent.stopped;
 }
 
@@ -121,6 +123,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
 
   return {
     counts: () => ({ clients: clients.size, ...channels.counts() }),
+    drain: listener.close,
     stop() {
       listener.close();
       for (const client of clients) client.stop();
@@ -159,6 +162,8 @@ function createServices(
     countClients: () => clients.size,
     listClientPids: () =>
       [...clients].map((client) => client.getCommand()?.clientPid ?? 0).filter((pid) => pid !== 0),
+    findClientSocket: (request) =>
+      [...clients].find((client) => client.getCommand()?.request === request)?.socket,
     isFirstTime: createFirstTimeCheck(),
     environment: withoutRequestVariables(environment),
   };

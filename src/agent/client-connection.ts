@@ -14,6 +14,7 @@ import { type JobRequest, parseRequest } from './request.ts';
 
 /** A connected `dsh` client. */
 export interface Client {
+  readonly socket: Socket;
   /** Reports the command's outcome to the client and disconnects. Called when the agent stops. */
   stop(): void;
   /** Returns undefined if the client has sent none. dshctl's queries must not keep the agent alive. */
@@ -113,6 +114,7 @@ export function serveClient(socket: Socket, services: Services, onDisconnect: ()
   }
 
   return {
+    socket,
     getCommand: () => command,
     stop() {
       // If the client has not received HELLO, its command has not run. Just disconnect, and the

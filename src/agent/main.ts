@@ -6,8 +6,10 @@
  */
 import { writeSync } from 'node:fs';
 import { setFlagsFromString } from 'node:v8';
+import { AGENT_NAME } from '../core/names.ts';
 import { exitStatuses } from '../core/outcome.ts';
 import { resumeJobService } from '../system/job-service-startup.ts';
+import { setProcessName } from '../system/process-tree.ts';
 import { keepHeapSmall } from '../system/small-heap.ts';
 import { runAgent } from './agent.ts';
 import { log, openLog } from './log.ts';
@@ -20,6 +22,7 @@ function fail(message: string): never {
 
 const socketPath = process.argv[3];
 if (process.argv[2] !== '--agent' || socketPath === undefined) fail('expected --agent SOCKET');
+setProcessName(AGENT_NAME);
 keepHeapSmall();
 // The agent has no hot loops, so the optimizing compiler takes more CPU time than it saves.
 setFlagsFromString('--no-turbofan');

@@ -14,6 +14,7 @@ import { parseDurationMs } from '../core/text/quantity.ts';
 import { JOB_FRAME_SOCKET } from '../core/wire/job-frames.ts';
 import { jobFiles } from '../system/job-service-startup.ts';
 import { writeAll } from '../system/print.ts';
+import { setProcessName } from '../system/process-tree.ts';
 import { keepHeapSmall } from '../system/small-heap.ts';
 import { serveConnection } from './connection.ts';
 import { retryRefusedDispatches, updateDispatches } from './dispatch.ts';
@@ -132,8 +133,7 @@ process.on('uncaughtException', ({ message, stack }) => {
 });
 // Nobody reads stderr after the start.
 process.removeAllListeners('warning');
-// When dsh kills a command's descendants, it spares the process with this name.
-catchError(() => appendFileSync('/proc/self/comm', JOB_SERVICE_NAME));
+setProcessName(JOB_SERVICE_NAME);
 keepHeapSmall();
 // By default, a long queue may be followed by three times as much garbage.
 setFlagsFromString('--heap-growing-percent=50');

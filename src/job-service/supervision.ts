@@ -16,6 +16,7 @@ import {
   terminate,
 } from '../core/detached/transitions.ts';
 import { exitStatuses } from '../core/outcome.ts';
+import { CANCEL_SIGNAL } from '../core/wire/frame.ts';
 import type { JobResponse, SupervisorReport } from '../core/wire/job-frames.ts';
 import {
   type AttemptResult,
@@ -41,6 +42,7 @@ import { type Service, waitForCycle } from './service-state.ts';
 import { waitForNextTask } from './supervisor-pool.ts';
 
 const SIGKILL = 9;
+const SIGTERM = 15;
 /** Tells this boot's process IDs from those of earlier ones. */
 export const bootId = readText('/proc/sys/kernel/random/boot_id')?.trim() ?? '';
 
@@ -116,7 +118,7 @@ export function checkProcesses(service: Service): void {
     service.store.update(job, applyChange({ job, task: job.tasks[0]! }, 'cancel', Date.now())!);
   for (const { job, task } of listSupervised(jobs)) {
     const { supervisor, client } = task;
-    // A client that has lost its supervisor gets SIGTERM, and must be gone before any retry.
+    // A client that has lost its supervisor cancels its command, and must be gone before any retry.
     if (supervisor!.bootId === bootId && (isAlive(supervisor!) || (client && isAlive(client))))
       continue;
     const message = 'the submitting node was rebooted, or the supervisor was killed';
@@ -141,14 +143,14 @@ export function sendDueSignals(service: Service, jobs: readonly Job[]): void {
   for (const { job, task } of listSupervised(jobs)) {
     const { termination } = task;
     const action = checkTimeLimit({ job, task }, nowMs);
-    if (action === 'timeout') update(job, terminate(task, 'timeout', nowMs));
+    if (action === 'timeout') update(job, terminate(task, 'timeout'));
     if (action === 'warn' && sendSignal(service, { job, task }, job.batch!.warning!))
       update(job, { ...task, isWarned: true });
-    if (termination?.signal && signalClient(task, termination.signal)) {
+    const signal = termination?.signal === SIGTERM ? CANCEL_SIGNAL : termination?.signal;
+    if (termination && signal && signalClient(task, signal)) {
       if (readProcess(task.client!.pid)?.state === 'T') signalProcess(task.client!, 'SIGCONT');
       update(job, { ...task, termination: { ...termination, signal: 0 } });
     }
-    if (nowMs > (termination?.killAtMs ?? Infinity)) signalClient(task, SIGKILL);
   }
 }
 

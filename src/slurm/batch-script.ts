@@ -9,11 +9,18 @@ import { constants, hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { JobTask } from '../core/detached/job.ts';
-import { KILL_GRACE_MS } from '../core/detached/transitions.ts';
+import { BATCH_GUARD_NAME } from '../core/names.ts';
+import { CANCEL_SIGNAL } from '../core/wire/frame.ts';
 import type { JobSignal } from '../core/wire/job-service.ts';
 import { installationRoot } from '../system/installation.ts';
 import { privatePaths, verifyPrivateDirectory } from '../system/private-directory.ts';
-import { listProcessTree, signalProcess, type ProcessIdentity } from '../system/process-tree.ts';
+import {
+  listProcessTree,
+  sendSignal,
+  signalProcess,
+  terminateProcesses,
+  type ProcessIdentity,
+} from '../system/process-tree.ts';
 import { readText } from '../system/read-files.ts';
 import { holdAllocation } from './allocation.ts';
 import { serveChannel } from './channel.ts';
@@ -26,10 +33,9 @@ import {
 import { callService, getBatchOptions } from './job.ts';
 import { formatTimestamp } from './value-formats.ts';
 
-const LEFTOVER_GRACE_MS = 2000;
 const POLL_INTERVAL_MS = 100;
 const NOTICE_TIMEOUT_MS = 5000;
-const { SIGKILL, SIGTERM } = constants.signals;
+const { SIGTERM } = constants.signals;
 
 /** The PID of this process's parent, a dsh process that adopts the job's orphaned processes. */
 const parentPid = process.ppid;
@@ -69,7 +75,7 @@ export async function runBatchScript([attemptName = '']: readonly string[]): Pro
 
 function createJobDirectory(name: string): string {
   const directory = `${verifyPrivateDirectory(privatePaths.temporary(), { create: true })}/${name}`;
-  const guard = 'read group; read _; [ -z "$group" ] || kill -KILL -$group; command -p rm -rf "$0"';
+  const guard = `printf ${BATCH_GUARD_NAME} >/proc/self/comm; read group; read _; [ -z "$group" ] || kill -KILL -$group; command -p rm -rf "$0"`;
   guardShell = spawn('/bin/sh', ['-c', guard, directory], {
     stdio: ['pipe', 'ignore', 'ignore'],
     detached: true,
@@ -128,8 +134,9 @@ async function runAllocation(jobTask: JobTask): Promise<number | NodeJS.Signals>
 
 function handleSigterm(errorDescriptor: number): void {
   process.on('SIGTERM', () => {
-    deliverSignal({ signal: SIGTERM, target: 'all' });
-    setTimeout(() => deliverSignal({ signal: SIGKILL, target: 'all' }), KILL_GRACE_MS);
+    // The parent runs the termination sequence, but cannot reach the step of an allocation.
+    if (process.ppid === parentPid) sendSignal(parentPid, CANCEL_SIGNAL);
+    if (stepPid && !termination) deliverSignal({ signal: SIGTERM, target: 'all' });
     // An outage or a full disk must not cut short the time in which the script writes a checkpoint.
     termination ??= writeCancellationNotice(errorDescriptor).catch(() => {});
   });
@@ -170,13 +177,6 @@ function belongsToStep({ pid }: ProcessIdentity): boolean {
 
 /** Terminates what the script has left running. After a cancellation, that may be writing a checkpoint. */
 async function terminateLeftovers(): Promise<void> {
-  if (!termination) deliverSignal({ signal: SIGTERM, target: 'all' });
-  for (
-    let remainingMs = termination ? KILL_GRACE_MS : LEFTOVER_GRACE_MS;
-    listJobProcesses().length > 0;
-    remainingMs -= POLL_INTERVAL_MS
-  ) {
-    if (remainingMs <= 0) return deliverSignal({ signal: SIGKILL, target: 'all' });
-    await sleep(POLL_INTERVAL_MS);
-  }
+  if (!termination) return terminateProcesses(listJobProcesses());
+  while (listJobProcesses().length > 0) await sleep(POLL_INTERVAL_MS);
 }

@@ -10,7 +10,7 @@ import { constants, hostname } from 'node:os';
 import { createInterface } from 'node:readline';
 import type { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { KILL_GRACE_MS } from '../core/detached/transitions.ts';
+import { listProcessTree, terminateProcesses } from '../system/process-tree.ts';
 import { printLine, writeAll } from '../system/print.ts';
 import type { ParsedOptions } from './options.ts';
 import { parseResources } from './resources.ts';
@@ -45,9 +45,9 @@ export async function runStep(options: ParsedOptions): Promise<number> {
   const inputs = tasks.flatMap(({ stdin }) => stdin?.on('error', () => {}) ?? []);
   // Ignore errors, because copying fails if the last task exits before the end of the input.
   if (inputs.length > 0) copyInput(inputs).catch(() => {});
+  let termination: Promise<void> | undefined;
   function terminateAll(): void {
-    for (const task of tasks) task.kill();
-    setTimeout(() => tasks.forEach((task) => task.kill('SIGKILL')), KILL_GRACE_MS).unref();
+    termination ??= terminateProcesses(listProcessTree(process.pid).slice(1));
   }
   if (limitSeconds && limitSeconds * 1000 < TIMER_MS_MAX)
     setTimeout(terminateAll, limitSeconds * 1000).unref();
@@ -61,6 +61,7 @@ export async function runStep(options: ParsedOptions): Promise<number> {
     }),
   );
   if (inputs.length > 0) process.stdin.destroy();
+  await termination;
   return Math.max(...statuses);
 }
 

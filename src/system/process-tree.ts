@@ -2,9 +2,13 @@
  * Finds and signals a process and all its descendants, including those in other process groups and
  * sessions.
  */
-import { JOB_SERVICE_NAME } from '../core/names.ts';
+import { writeFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { SERVICE_NAMES } from '../core/names.ts';
 import { findNamedNumber } from '../core/proc/proc-files.ts';
 import { orUndefined } from '../core/result.ts';
+import { parseDurationMs } from '../core/text/quantity.ts';
+import { DEFAULT_GRACE_MS } from '../core/wire/frame.ts';
 import { listNumericNames, readText } from './read-files.ts';
 
 /** Identifies a process even if its process ID is later reused. */
@@ -16,13 +20,13 @@ export interface ProcessIdentity {
 
 /**
  * Returns a process followed by all its descendants, or an empty array if the process does not
- * exist. Skips the job service and its jobs, which do not belong to the command that started it.
+ * exist. Skips dsh's own services, which do not belong to the command that started them.
  */
 export function listProcessTree(pid: number): ProcessIdentity[] {
   // Unlike `stat`, the `status` of an unrelated process never blocks on a hung filesystem.
   const parents = listNumericNames('/proc').map((each) => {
     const status = readText(`/proc/${each}/status`) ?? '';
-    const isService = status.startsWith(`Name:\t${JOB_SERVICE_NAME}`);
+    const isService = SERVICE_NAMES.includes(`\n${/^Name:\t(.*)/.exec(status)?.[1]}\n`);
     return [Number(each), isService ? undefined : findNamedNumber(status, 'PPid:')] as const;
   });
   const tree = new Set([pid]);
@@ -55,6 +59,34 @@ export function killTree(pid: number): void {
 
 /** The maximum number of scans, in case the tree keeps growing. The runner uses the same limit. */
 const SCANS_MAX = 30;
+
+/**
+ * Applies the termination sequence (`native/common/process-tree.h`) to processes that have no
+ * supervisor to do so. Resolves once they have exited or been killed.
+ */
+export async function terminateProcesses(
+  processes: readonly ProcessIdentity[],
+  graceMs = getGraceMs(),
+): Promise<void> {
+  const deadlineMs = performance.now() + graceMs;
+  for (const signal of ['SIGTERM', 'SIGCONT'] as const)
+    for (const each of processes) signalProcess(each, signal);
+  while (processes.some(isAlive) && performance.now() < deadlineMs) await sleep(POLL_INTERVAL_MS);
+  for (const { pid } of processes.filter(isAlive)) killTree(pid);
+}
+
+const POLL_INTERVAL_MS = 50;
+
+/** Returns the grace period that a process was started with. */
+export function getGraceMs(pid = process.pid): number {
+  const [, value = ''] = /\0DSH_GRACE=([^\0]*)/.exec(`\0${readText(`/proc/${pid}/environ`)}`) ?? [];
+  return parseDurationMs(value) ?? DEFAULT_GRACE_MS;
+}
+
+/** Sets the name that `ps` and `pkill` use. Unlike `process.title`, this keeps the arguments. */
+export function setProcessName(name: string): void {
+  orUndefined(() => writeFileSync('/proc/self/comm', name));
+}
 
 /** Returns the identity of a process, or undefined if it has exited. */
 export function identifyProcess(pid: number): ProcessIdentity | undefined {

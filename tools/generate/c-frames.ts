@@ -5,7 +5,9 @@ import { NICE_OFFSET } from '../../src/core/wire/command.ts';
 import type { RecordLayout } from '../../src/core/wire/field-list.ts';
 import { fileKinds, REPORT_PATH_BYTES_MAX, reportHeader } from '../../src/core/wire/file-report.ts';
 import {
+  CANCEL_SIGNAL,
   CLIENT_JOB,
+  DEFAULT_GRACE_MS,
   DATA_BYTES_MAX,
   FIRST_INHERITED_STREAM,
   FRAME_HEADER_BYTES,
@@ -16,6 +18,7 @@ import {
   leaseGrace,
   MESSAGE_BYTES_MAX,
   PROTOCOL_VERSION,
+  SESSION_STOP_MS,
   STREAM_MAX,
   STREAM_WINDOW_BYTES,
   TERMINAL_MODES_BYTES,
@@ -25,7 +28,9 @@ import { formatEnum, formatHeaderFile, formatRecord, quote, toConstantCase } fro
 
 const constants = {
   PROTOCOL_VERSION,
+  CANCEL_SIGNAL,
   CLIENT_JOB,
+  DEFAULT_GRACE_MS,
   FRAME_HEADER_BYTES,
   FRAME_PAYLOAD_BYTES_MAX,
   DATA_BYTES_MAX,
@@ -33,6 +38,7 @@ const constants = {
   TERMINAL_MODES_BYTES,
   STREAM_WINDOW_BYTES,
   FIRST_INHERITED_STREAM,
+  SESSION_STOP_MS,
   STREAM_MAX,
   LEASE_SLACK_MS,
   SHORT_LEASE_MS,

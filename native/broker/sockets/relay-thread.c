@@ -38,7 +38,7 @@ static bool receive_frames(void)
 {
 	struct frame frame;
 	char reason[FRAME_REASON_BYTES];
-	if (link_receive(agent) != LINK_OPEN)
+	if (link_receive(agent, NULL) != LINK_OPEN)
 		return false;
 	for (;;) {
 		enum frame_read_result result = link_peek_frame(agent, &frame, reason);

@@ -103,7 +103,7 @@ static void handle_signals(int signals)
 		copy_output();
 		has_client_exited = true;
 		/* A job that a shutdown has killed is lost rather than failed, so that it can be retried. */
-		if (is_shutting_down && client_status != 0)
+		if (is_shutting_down && (client_status != 0 || shared->has_received_sigterm))
 			_exit(1);
 	}
 	send_report();
@@ -156,12 +156,18 @@ static int set_up_supervisor(const char *task)
 	return signals;
 }
 
+static void raise_sigterm(int number)
+{
+	(void)number;
+	raise(SIGTERM);
+}
+
 static void set_up_client(void)
 {
 	sigset_t none;
 	setpgid(0, 0);
 	/* Terminate if the supervisor dies, because the job would otherwise keep running unobserved. */
-	prctl(PR_SET_PDEATHSIG, SIGTERM);
+	prctl(PR_SET_PDEATHSIG, CANCEL_SIGNAL);
 	if (getppid() != supervisor)
 		_exit(1);
 	if (launch.has_channel)
@@ -170,6 +176,8 @@ static void set_up_client(void)
 	dup2(output[1], STDERR_FILENO);
 	close_descriptors_except((int[]){STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}, 3);
 	sigemptyset(&none);
+	/* Until the client watches its signals, a cancellation must end it as SIGTERM would. */
+	signal(CANCEL_SIGNAL, raise_sigterm);
 	sigprocmask(SIG_SETMASK, &none, NULL);
 }
 

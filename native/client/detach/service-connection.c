@@ -112,7 +112,7 @@ bool read_response(struct link *service, struct job_response *response)
 	char reason[FRAME_REASON_BYTES];
 	enum frame_read_result result;
 	while ((result = link_peek_frame(service, &frame, reason)) != FRAME_COMPLETE)
-		if (result == FRAME_INVALID || link_receive(service) != LINK_OPEN)
+		if (result == FRAME_INVALID || link_receive(service, NULL) != LINK_OPEN)
 			return false;
 	struct field_reader reader;
 	*response = (struct job_response){0};

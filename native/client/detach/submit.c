@@ -77,6 +77,7 @@ const struct options *build_remote_detach_options(const struct options *original
 		.has_null_stdin = true,
 		.terminal = TERMINAL_NEVER,
 		.needs_cluster = true,
+		.grace_ms = original->grace_ms,
 		.coherence = original->coherence,
 		.coherence_timeout_ms = original->coherence_timeout_ms,
 		.connection_fields = original->connection_fields,

@@ -14,11 +14,12 @@
 
 #include "agent/agent-socket.h"
 #include "clock.h"
-#include "descendants.h"
+#include "diagnostic.h"
 #include "installation.h"
 #include "memory.h"
 #include "options/hints.h"
 #include "path-search.h"
+#include "process-tree.h"
 #include "program.h"
 #include "recipe/programs.h"
 #include "resource-locks.h"
@@ -27,17 +28,6 @@
 
 /* Stands in for "no timeout": 35 years. */
 #define TIMEOUT_MS_MAX (UINT64_C(1) << 40)
-
-enum {
-	/* The time between SIGTERM and SIGKILL after a timeout, the same as on a remote node. */
-	TIMEOUT_GRACE_MS = 2000,
-	/*
-	 * SIGKILL is sent at most this many times, because a descendant that runs as another user cannot be
-	 * killed.
-	 */
-	KILL_ATTEMPTS_MAX = 8,
-	KILL_WAIT_MS = 250,
-};
 
 bool pass_build_hook(const struct build_context *build, const char *program)
 {
@@ -85,100 +75,63 @@ static void pass_agent_socket_to_command(int agent_socket)
 		fcntl(agent_socket, F_SETFD, 0);
 }
 
-/* A supervised command and the processes that it has started. */
-struct process_tree {
-	pid_t command_pid;
-	/* The ancestor of all of the command's processes: dsh if it is a subreaper, otherwise the command. */
-	pid_t root_pid;
-	/*
-	 * The pid argument for kill(2), normally the command's pid. For a detached command the pid is negated,
-	 * because such a command leads its own process group, as it would on a remote node.
-	 */
-	pid_t signal_target;
+/* The state of a command that dsh runs as its child. */
+struct supervision {
+	const struct local_command *command;
+	struct process_tree tree;
 	/* SIGCHLD and the signals to forward. */
 	sigset_t signals;
 	/* Memory that the child shares until it executes the command, or MAP_FAILED. */
 	_Atomic bool *has_exec_failed;
-	bool has_exited;
-	int status;
-	struct usage usage;
 };
 
-/*
- * Forwards a signal to the command. Skips a signal from the terminal, because the command has received that one
- * directly.
- */
-static void forward_signal(const struct process_tree *tree, const siginfo_t *info)
+/* Forwards a signal to the command. The terminal signals dsh's whole process group, which includes the command. */
+static void forward_signal(struct process_tree *tree, const siginfo_t *info)
 {
 	int number = info->si_signo;
 	bool is_terminal_signal =
 		number == SIGINT || number == SIGQUIT || number == SIGTSTP || number == SIGWINCH;
-	if (number != SIGCHLD && !(is_terminal_signal && info->si_code == SI_KERNEL))
-		kill(tree->signal_target, number);
+	forward_to_tree(tree, number, is_terminal_signal && info->si_code == SI_KERNEL ? getpgrp() : 0);
 	/*
 	 * Send SIGCONT only after dsh itself has stopped and resumed. An earlier SIGCONT could cancel the
 	 * SIGTSTP before the command has seen it.
 	 */
 	if (number == SIGTSTP && stop_by_signal(SIGTSTP, false))
-		kill(tree->signal_target, SIGCONT);
+		forward_to_tree(tree, SIGCONT, 0);
 }
 
-/* Signals all of the command's processes, and returns their number. Signal 0 only counts them. */
-static int signal_tree(const struct process_tree *tree, int signal)
+/* Handles the next signal, unless `timeout_ms` passes first. */
+static void wait_for_signal(struct supervision *self, int timeout_ms)
 {
-	struct descendants descendants;
-	int count = 0;
-	list_descendants(&descendants, tree->root_pid, false);
-	if (tree->root_pid == tree->command_pid)
-		count += kill(tree->command_pid, signal) == 0;
-	for (size_t i = 0; i < descendants.count; i += 1)
-		count += kill(descendants.pids[i], signal) == 0;
-	free(descendants.pids);
-	return count;
+	siginfo_t info;
+	struct timespec timeout = {timeout_ms / 1000, timeout_ms % 1000 * 1000000L};
+	int number = sigtimedwait(&self->signals, &info, &timeout);
+	self->command->progress->has_received_sigterm |= number == SIGTERM;
+	if (number > 0 && number != SIGCHLD)
+		forward_signal(&self->tree, &info);
+	while (number == SIGCHLD && reap_children(&self->tree) != 0)
+		continue;
 }
 
-/*
- * Waits until the command exits, and forwards signals to it meanwhile. With `waits_for_all`, waits instead
- * until all of the command's processes have exited, and forwards nothing. Returns false on a timeout.
- */
-static bool wait_for_exit(struct process_tree *tree, bool waits_for_all, int64_t deadline_ms)
+/* Waits until the command exits or is canceled. Returns false on a timeout. */
+static bool wait_for_exit(struct supervision *self, int64_t deadline_ms)
 {
-	for (;;) {
-		pid_t exited;
-		siginfo_t info;
-		int status;
-		struct rusage usage;
-		/* Also reap the command's orphans. */
-		while ((exited = wait4(-1, &status, WNOHANG, &usage)) > 0) {
-			if (exited == tree->command_pid || tree->root_pid == getpid())
-				usage_add(&tree->usage, &usage);
-			if (exited == tree->command_pid) {
-				tree->has_exited = true;
-				tree->status = status;
-			}
-		}
-		if (waits_for_all ? signal_tree(tree, 0) == 0 : tree->has_exited)
+	do {
+		wait_for_signal(self, ms_until(deadline_ms));
+		if (self->tree.has_exited || self->tree.is_terminating)
 			return true;
-		int remaining_ms = ms_until(deadline_ms);
-		struct timespec remaining = {remaining_ms / 1000, remaining_ms % 1000 * 1000000L};
-		if (sigtimedwait(&tree->signals, &info, &remaining) > 0) {
-			if (!waits_for_all)
-				forward_signal(tree, &info);
-		} else if (errno == EAGAIN && ms_until(deadline_ms) == 0)
-			return false;
-	}
+	} while (now_ms() < deadline_ms);
+	return false;
 }
 
-/* Sends SIGTERM and later SIGKILL, so that each process gets time to clean up, as on a remote node. */
-static void terminate_tree(struct process_tree *tree)
+static void terminate_tree(struct supervision *self)
 {
-	signal_tree(tree, SIGTERM);
-	/* A stopped process handles no other signal until it gets SIGCONT. */
-	signal_tree(tree, SIGCONT);
-	bool is_done = wait_for_exit(tree, true, now_ms() + TIMEOUT_GRACE_MS);
-	for (int round = 0; round < KILL_ATTEMPTS_MAX && !is_done; round += 1) {
-		signal_tree(tree, SIGKILL);
-		is_done = wait_for_exit(tree, true, now_ms() + KILL_WAIT_MS);
+	const char *notice;
+	begin_termination(&self->tree);
+	while (continue_termination(&self->tree, &notice)) {
+		if (notice != NULL && !self->command->options->is_quiet)
+			print_diagnostic("%s", notice);
+		wait_for_signal(self, TERMINATION_POLL_MS);
 	}
 }
 
@@ -192,33 +145,34 @@ static bool is_in_callers_group(void)
 }
 
 /* Forks and executes the command. Returns false and sets `outcome` if the fork fails. */
-static bool spawn_command(struct process_tree *tree, const struct local_command *command,
-                          struct outcome *outcome)
+static bool spawn_command(struct supervision *self, struct outcome *outcome)
 {
+	const struct local_command *command = self->command;
+	struct process_tree *tree = &self->tree;
 	struct sigaction old_action, default_action = {.sa_handler = SIG_DFL};
 	/* If the caller ignores SIGCHLD, the kernel would reap the child before dsh could. */
 	sigaction(SIGCHLD, &default_action, &old_action);
-	tree->signals = command->signals->watched;
-	sigaddset(&tree->signals, SIGCHLD);
-	sigprocmask(SIG_BLOCK, &tree->signals, NULL);
+	self->signals = command->signals->watched;
+	sigaddset(&self->signals, SIGCHLD);
+	sigprocmask(SIG_BLOCK, &self->signals, NULL);
 	/*
 	 * As a subreaper, dsh adopts the command's daemons and orphans, and treats all of its own descendants
 	 * as the command's. But if a script started other processes before it executed dsh, those are children
-	 * of dsh too, and must keep running. In that case dsh does not become a subreaper.
+	 * of dsh too, and must keep running.
 	 */
-	bool has_no_children = waitpid(-1, NULL, WNOHANG) < 0;
-	if (has_no_children)
-		prctl(PR_SET_CHILD_SUBREAPER, 1);
+	if (waitpid(-1, NULL, WNOHANG) >= 0)
+		list_descendants(&tree->filter.excluded, getpid(), &(struct descendant_filter){0});
+	prctl(PR_SET_CHILD_SUBREAPER, 1);
 	tree->command_pid = fork();
 	if (tree->command_pid == 0) {
 		/* dsh cannot forward SIGKILL, so have the kernel kill the command when dsh dies. */
 		prctl(PR_SET_PDEATHSIG, SIGKILL);
-		if (command->options->is_detached)
+		if (tree->has_own_group)
 			setpgid(0, 0);
 		sigaction(SIGCHLD, &old_action, NULL);
 		exec_command(command, outcome);
-		if (tree->has_exec_failed != MAP_FAILED)
-			*tree->has_exec_failed = true;
+		if (self->has_exec_failed != MAP_FAILED)
+			*self->has_exec_failed = true;
 		if (!command->options->is_recipe)
 			add_not_found_hint(command->options->command, outcome);
 		outcome_exit(outcome);
@@ -227,9 +181,7 @@ static bool spawn_command(struct process_tree *tree, const struct local_command 
 		outcome_not_started(outcome, "%s: %s", command->options->command[0], strerror(errno));
 		return false;
 	}
-	tree->root_pid = has_no_children ? getpid() : tree->command_pid;
-	tree->signal_target = command->options->is_detached ? -tree->command_pid : tree->command_pid;
-	if (command->options->is_detached)
+	if (tree->has_own_group)
 		setpgid(tree->command_pid, 0);
 	/*
 	 * Leave the caller's process group. If dsh stayed in it, a signal sent to that group would reach the
@@ -239,11 +191,11 @@ static bool spawn_command(struct process_tree *tree, const struct local_command 
 		setsid();
 	/*
 	 * Close inherited descriptors, so that a pipe's other end notices when the command closes its copy. The
-	 * recipe client saves that time, because make waits for its exit anyway.
+	 * recipe client saves that time, because make waits for its exit anyway. dsh needs stderr for its notice.
 	 */
 	for (int descriptor = 0; !command->options->is_recipe && descriptor < AGENT_SOCKET_DESCRIPTOR_MIN;
 	     descriptor += 1)
-		if (descriptor != command->link->input)
+		if (descriptor != command->link->input && descriptor != STDERR_FILENO)
 			close(descriptor);
 	/* Closing the descriptors also released the lock from lock_installation, so take that lock again. */
 	if (!command->options->is_recipe)
@@ -265,50 +217,56 @@ static void kill_on_death(const int pipe_ends[2], pid_t target)
 }
 
 /* Waits for the command, and reports a detached job's usage meanwhile. Returns false at the time limit. */
-static bool wait_for_command(struct process_tree *tree, const struct local_command *command)
+static bool wait_for_command(struct supervision *self)
 {
+	const struct local_command *command = self->command;
+	struct usage *usage = &self->tree.usage;
 	const struct options *options = command->options;
 	int64_t deadline_ms =
 		now_ms() + (int64_t)(options->timeout_ms > 0 ? options->timeout_ms : TIMEOUT_MS_MAX);
 	while (options->is_detached && ms_until(deadline_ms) > USAGE_INTERVAL_MS) {
-		if (wait_for_exit(tree, false, now_ms() + USAGE_INTERVAL_MS))
+		if (wait_for_exit(self, now_ms() + USAGE_INTERVAL_MS))
 			return true;
-		usage_sample(&tree->usage);
-		report_usage(command->progress, usage_cpu_ms(&tree->usage), tree->usage.peak_memory_bytes);
+		usage_sample(usage);
+		report_usage(command->progress, usage_cpu_ms(usage), usage->peak_memory_bytes);
 	}
-	if (wait_for_exit(tree, false, deadline_ms))
+	if (wait_for_exit(self, deadline_ms))
 		return true;
 	/* Looking for a hint takes a while, and must not turn "command not found" into a timeout. */
-	bool is_reporting_error = tree->has_exec_failed != MAP_FAILED && *tree->has_exec_failed;
-	return is_reporting_error && wait_for_exit(tree, false, now_ms() + (int64_t)TIMEOUT_MS_MAX);
+	bool is_reporting_error = self->has_exec_failed != MAP_FAILED && *self->has_exec_failed;
+	return is_reporting_error && wait_for_exit(self, now_ms() + (int64_t)TIMEOUT_MS_MAX);
 }
 
 static void run_supervised(const struct local_command *command, struct outcome *outcome)
 {
-	struct process_tree tree = {.has_exec_failed = MAP_FAILED};
-	if (command->options->timeout_ms > 0)
-		tree.has_exec_failed =
+	const struct options *options = command->options;
+	struct supervision self = {
+		.command = command,
+		.tree = {.has_own_group = options->is_detached, .grace_ms = options->grace_ms},
+		.has_exec_failed = MAP_FAILED,
+	};
+	const struct process_tree *tree = &self.tree;
+	if (options->timeout_ms > 0)
+		self.has_exec_failed =
 			mmap(NULL, 1, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	int64_t start_ms = now_ms();
-	if (!spawn_command(&tree, command, outcome))
+	if (!spawn_command(&self, outcome))
 		return;
 	/* A detached job's children would otherwise keep running unlisted, and next to its retry. */
 	int lifeline[2];
 	bool has_lifeline = command->options->is_detached && pipe2(lifeline, O_CLOEXEC) == 0;
 	if (has_lifeline)
-		kill_on_death(lifeline, tree.signal_target);
-	if (wait_for_command(&tree, command)) {
-		outcome->has_background_processes = waitpid(-1, NULL, WNOHANG) == 0;
-		bool is_signaled = WIFSIGNALED(tree.status);
-		outcome->kind = is_signaled ? OUTCOME_SIGNALED : OUTCOME_EXITED;
-		outcome->value = is_signaled ? WTERMSIG(tree.status) : WEXITSTATUS(tree.status);
-	} else {
-		outcome->kind = OUTCOME_TIMED_OUT;
-		terminate_tree(&tree);
-	}
+		kill_on_death(lifeline, -tree->command_pid);
+	bool is_timed_out = !wait_for_command(&self);
+	if (is_timed_out || tree->is_terminating || has_exited_on_request(tree))
+		terminate_tree(&self);
+	bool is_signaled = WIFSIGNALED(tree->status);
+	outcome->has_background_processes = !tree->is_childless;
+	outcome->kind = is_timed_out ? OUTCOME_TIMED_OUT : is_signaled ? OUTCOME_SIGNALED : OUTCOME_EXITED;
+	outcome->value = is_signaled ? WTERMSIG(tree->status) : WEXITSTATUS(tree->status);
 	if (has_lifeline)
 		kill_on_death(lifeline, 0);
-	report_usage(command->progress, usage_cpu_ms(&tree.usage), tree.usage.peak_memory_bytes);
+	report_usage(command->progress, usage_cpu_ms(&tree->usage), tree->usage.peak_memory_bytes);
 	outcome->run_ms = clamp_ms((uint64_t)(now_ms() - start_ms));
 }
 

@@ -10,6 +10,7 @@
 #include "clock.h"
 #include "constants.generated.h"
 #include "fields.generated.h"
+#include "frame.h"
 #include "hints.h"
 #include "memory.h"
 #include "option-parser.h"
@@ -109,6 +110,8 @@ static void apply_defaults(void)
 {
 	struct buffer *fields = &parsed.fields, *connection = &parsed.connection_fields;
 	const char *lease = getenv_nonempty("DSH_LEASE");
+	const char *grace = getenv_nonempty("DSH_GRACE");
+	parsed.grace_ms = grace != NULL ? parse_duration("DSH_GRACE", grace) : DEFAULT_GRACE_MS;
 	/* This variable carries --dsh-exclude to the commands of a build. */
 	const char *excluded = getenv_nonempty("DSH_EXCLUDE");
 	if (!is_given[OPTION_HOST] && excluded != NULL)

@@ -69,6 +69,8 @@ struct options {
 	uint64_t retries;
 	/* The command's time limit (--timeout), or 0 for no limit. */
 	uint64_t timeout_ms;
+	/* The time between SIGTERM and SIGKILL (DSH_GRACE). */
+	uint64_t grace_ms;
 	enum coherence_mode coherence;
 	/* The timeout of the coherence barrier, or 0 for no limit. */
 	uint64_t coherence_timeout_ms;

@@ -14,6 +14,8 @@ struct progress {
 	/* The process that a runner has started, or 0. */
 	uint32_t pid;
 	bool is_disconnected;
+	/* If set, even status 0 may only mean that the command has saved its state. */
+	bool has_received_sigterm;
 	uint64_t peak_memory_bytes;
 	struct outcome outcome;
 	/* If not 0, the parent process, which shares this memory and gets SIGUSR1 after each change. */

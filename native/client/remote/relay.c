@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <unistd.h>
 
 #include "clock.h"
 #include "diagnostic.h"
@@ -29,6 +30,18 @@ static void check_pong_timeout(struct relay *relay, struct outcome *outcome)
 	handle_agent_loss(relay, outcome, "no response");
 }
 
+/* Closes the listeners that the agent has shut down. They are the first entries of the watch list. */
+static void close_stopped_listeners(struct relay *relay)
+{
+	struct watch_list *listeners = &relay->listeners;
+	for (size_t i = listeners->count; i-- > 0;) {
+		if (!watch_is_ready(&relay->watch_list, (int)i))
+			continue;
+		close(listeners->entries[i].fd);
+		listeners->entries[i] = listeners->entries[--listeners->count];
+	}
+}
+
 static enum link_state poll_once(struct relay *relay, struct outcome *outcome)
 {
 	struct link *link = &relay->link;
@@ -37,6 +50,8 @@ static enum link_state poll_once(struct relay *relay, struct outcome *outcome)
 	if (state != LINK_OPEN)
 		return state;
 	list->count = 0;
+	for (size_t i = 0; i < relay->listeners.count; i += 1)
+		watch_add(list, relay->listeners.entries[i].fd, 0);
 	short write_events = buffer_length(&link->queued) > 0 ? POLLOUT : 0;
 	int agent_index = watch_add(list, link->input, (short)(POLLIN | write_events));
 	int signals_index = watch_add(list, relay->signals->descriptor, POLLIN);
@@ -47,11 +62,15 @@ static enum link_state poll_once(struct relay *relay, struct outcome *outcome)
 		wait_ms = min_timeout_ms(wait_ms, ms_until(relay->pong_deadline_ms));
 	if (poll(list->entries, list->count, wait_ms) < 0)
 		return errno == EINTR ? LINK_OPEN : LINK_CLOSED;
+	close_stopped_listeners(relay);
 	if (watch_is_ready(list, signals_index))
 		handle_signals(relay, outcome);
 	streams_handle_events(&relay->streams, list, link);
 	if (list->entries[agent_index].revents & ~POLLOUT) {
-		state = link_receive(link);
+		int listener;
+		state = link_receive(link, &listener);
+		if (listener >= 0)
+			watch_add(&relay->listeners, listener, 0);
 		handle_frames(relay, outcome);
 	} else
 		check_pong_timeout(relay, outcome);

@@ -49,6 +49,8 @@ struct relay {
 	struct progress *progress;
 	struct streams streams;
 	struct watch_list watch_list;
+	/* The sockets of the command's forwarded ports (src/agent/sockets/client-listener.ts). */
+	struct watch_list listeners;
 	/* True once the agent's first frame, which must be HELLO, has arrived. */
 	bool has_hello;
 	bool is_finished;

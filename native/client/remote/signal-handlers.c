@@ -66,8 +66,10 @@ static void send_ping(struct relay *relay)
  * Forwards a signal to the command. If the command has already exited and only its output remains, finishes the
  * relay as if the signal had killed the command.
  */
-static void forward_signal(struct relay *relay, int number, struct outcome *outcome)
+static void forward_signal(struct relay *relay, int received, struct outcome *outcome)
 {
+	int number = received == CANCEL_SIGNAL ? SIGTERM : received;
+	relay->progress->has_received_sigterm |= number == SIGTERM;
 	relay->sent_signals |= UINT64_C(1) << (number - 1);
 	if (relay->has_exited) {
 		outcome->kind = OUTCOME_SIGNALED;
@@ -75,7 +77,7 @@ static void forward_signal(struct relay *relay, int number, struct outcome *outc
 		relay->is_finished = true;
 		return;
 	}
-	link_send_byte(&relay->link, CLIENT_JOB, FRAME_SIGNAL, (uint8_t)number);
+	link_send_byte(&relay->link, CLIENT_JOB, FRAME_SIGNAL, (uint8_t)received);
 	if (number == SIGINT || number == SIGQUIT || number == SIGTERM || number == SIGHUP)
 		send_ping(relay);
 	if (number != SIGTSTP)
@@ -102,7 +104,7 @@ static void handle_signal(struct relay *relay, int number, struct outcome *outco
 		 * The command has not started, so the signal acts on dsh itself. The agent sees the socket
 		 * close and cancels the command.
 		 */
-		die_by_signal(number);
+		die_by_signal(number == CANCEL_SIGNAL ? SIGTERM : number);
 }
 
 void handle_signals(struct relay *relay, struct outcome *outcome)

@@ -75,6 +75,7 @@ static void put_command_fields(struct buffer *buffer, struct request *request, c
 	put_descriptors(buffer, &request->stdio->inherited);
 	put_terminal(buffer, request->terminal);
 	put_command_timeout_ms(buffer, options->timeout_ms);
+	put_command_grace_ms(buffer, options->grace_ms);
 	put_command_memory_limit(buffer, options->memory_limit);
 	put_command_waits_for_eof(buffer, options->waits_for_eof);
 	request->needs_barrier_after_command = put_coherence_fields(buffer, options, request->cwd_mount_kind);

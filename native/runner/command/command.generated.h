@@ -44,6 +44,7 @@ struct command {
 	bool forwards_sockets;
 	struct inherited *inherited; size_t inherited_count;
 	uint32_t *groups; size_t group_count;
+	uint32_t grace_ms;
 	/* Owns the strings and arrays. */
 	struct arena arena;
 };
@@ -59,6 +60,7 @@ static inline void read_command_fields(struct field_reader *from, struct command
 	to->environment_overrides = arena_allocate(&to->arena, from->counts[23] + 1, sizeof *to->environment_overrides);
 	to->inherited = arena_allocate(&to->arena, from->counts[39] + 1, sizeof *to->inherited);
 	to->groups = arena_allocate(&to->arena, from->counts[40] + 1, sizeof *to->groups);
+	to->grace_ms = 30000;
 	while (read_field(from)) switch (from->tag) {
 	case 1: to->arguments[to->argument_count++] = get_field_string(from); break;
 	case 2: to->environment[to->environment_count++] = get_field_string(from); break;
@@ -97,6 +99,7 @@ static inline void read_command_fields(struct field_reader *from, struct command
 	case 38: if (is_number_field(from, UINT64_MAX)) { to->forwards_sockets = read_u64(from->value.bytes) == 1; } break;
 	case 39: if (from->value.length == INHERITED_BYTES) { to->inherited[to->inherited_count++] = decode_inherited(from->value.bytes); } break;
 	case 40: if (is_number_field(from, 4294967295)) { to->groups[to->group_count++] = (uint32_t)read_u64(from->value.bytes); } break;
+	case 41: if (is_number_field(from, 4294967295)) { to->grace_ms = (uint32_t)read_u64(from->value.bytes); } break;
 	}
 }
 

@@ -64,9 +64,9 @@ static void report_reads(struct job *job, struct inherited_stream *self, struct 
 {
 	int unread_bytes;
 	uint64_t outstanding_bytes = self->input.written_bytes - self->credited_bytes;
-	/* What an expired command has read must stay available to its retry. */
-	if (outstanding_bytes == 0 || job->is_expired || ioctl(self->probe, FIONREAD, &unread_bytes) < 0 ||
-	    (uint64_t)unread_bytes >= outstanding_bytes)
+	/* What a lost command has read must stay available to its retry. */
+	if (outstanding_bytes == 0 || job->loss_cause != NULL ||
+	    ioctl(self->probe, FIONREAD, &unread_bytes) < 0 || (uint64_t)unread_bytes >= outstanding_bytes)
 		return;
 	size_t read_bytes = (size_t)outstanding_bytes - (size_t)unread_bytes;
 	send_started_frame(job, link);

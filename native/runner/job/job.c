@@ -56,8 +56,7 @@ static void send_lost(const struct job *job, struct link *link)
 	uint8_t payload[LOST_FRAME_BYTES + MESSAGE_BYTES_MAX];
 	encode_lost_frame(payload, (struct lost_frame){(uint32_t)job->command_pid});
 	char *text = (char *)payload + LOST_FRAME_BYTES;
-	const char *cause = job->is_expired ? "the lease expired during an outage"
-	                                    : "the command's supervisor was killed";
+	const char *cause = job->loss_cause != NULL ? job->loss_cause : "the command's supervisor was killed";
 	int length = job->command_pid > 0
 	                     ? snprintf(text, MESSAGE_BYTES_MAX, "%s, so process %d was terminated", cause,
 	                                job->command_pid)
@@ -68,7 +67,7 @@ static void send_lost(const struct job *job, struct link *link)
 static void send_final_frame(struct job *job, struct link *link)
 {
 	const struct job_outcome *outcome = &job->outcome;
-	if (outcome->type == FRAME_LOST || job->is_expired)
+	if (outcome->type == FRAME_LOST || job->loss_cause != NULL)
 		send_lost(job, link);
 	else if (outcome->type == FRAME_TIMED_OUT)
 		link_send(link, job->number, FRAME_TIMED_OUT, NULL, 0);
@@ -149,7 +148,7 @@ static void set_outcome(struct job *job, uint8_t type, int value, struct link *l
 	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
 		source_limit_to_buffered(&job->outputs[stream]);
 	inherited_streams_finish(job, link);
-	if (is_waiting_for_credit(job) && type != FRAME_LOST && !job->is_expired)
+	if (is_waiting_for_credit(job) && type != FRAME_LOST && job->loss_cause == NULL)
 		link_send(link, job->number, FRAME_EXIT_PENDING, payload,
 		          type == FRAME_TIMED_OUT ? 1 : sizeof payload);
 }
@@ -164,7 +163,7 @@ static void on_supervisor_lost(struct job *job, struct link *link)
 	if (job->outcome.is_known)
 		return;
 	send_started_frame(job, link);
-	signal_session(job->supervisor.pid, SIGKILL, 0);
+	signal_session(job->supervisor.pid, SIGKILL);
 	/* No frame about a stream, such as DATA or EOF, may precede STARTED. */
 	if (job->command_pid == 0)
 		close_streams(job);
@@ -201,6 +200,8 @@ static void on_supervisor_message(struct job *job, const struct supervisor_messa
 	case MESSAGE_EXITED:
 		job->has_reusable_supervisor = message->is_reusable;
 		send_usage(job, message, link);
+		if (job->is_runner_draining && WIFSIGNALED(value) && WTERMSIG(value) == SIGTERM)
+			job_stop(job, link);
 		if (WIFSIGNALED(value))
 			set_outcome(job, FRAME_SIGNALED, WTERMSIG(value), link);
 		else
@@ -285,6 +286,8 @@ bool job_handle_frame(struct job *job, const struct frame *frame, struct link *l
 			close_broken_output(job, payload[0]);
 		break;
 	case FRAME_SIGNAL:
+		/* A death by signal may now be the caller's doing. */
+		job->is_runner_draining = false;
 		keyboard_handle_signal(&job->keyboard, payload[0]);
 		send_to_supervisor(job, MESSAGE_SIGNAL, payload[0],
 		                   signal_target_group(job->terminal, payload[0]));
@@ -308,8 +311,18 @@ void job_expire(struct job *job, struct link *link)
 {
 	send_to_supervisor(job, MESSAGE_TERMINATE, lease_grace_ms(job->lease_ms), 0);
 	job->lease_ms = 0;
-	job->is_abandoned = job->is_expired = true;
+	job->is_abandoned = true;
+	job->loss_cause = "the lease expired during an outage";
 	finish_if_complete(job, link);
+}
+
+void job_stop(struct job *job, struct link *link)
+{
+	if (job->is_finished || job->outcome.is_known || job->loss_cause != NULL)
+		return;
+	job->loss_cause = "the node is stopping";
+	link_send(link, job->number, FRAME_STOPPING, NULL, 0);
+	send_to_supervisor(job, MESSAGE_SIGNAL, CANCEL_SIGNAL, 0);
 }
 
 static int watch_output(const struct source *output, struct watch_list *list)

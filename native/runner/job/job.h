@@ -59,9 +59,12 @@ struct job {
 	 * True once an ABANDON frame has arrived: the client no longer wants the command's output or result.
 	 */
 	bool is_abandoned;
-	/* The job's lease (lease.h), or 0 if it has none or it has expired, which `is_expired` records. */
+	/* The job's lease (lease.h), or 0 if it has none or it has expired. */
 	uint64_t lease_ms;
-	bool is_expired;
+	/* If not NULL, why the job will be reported as lost, whatever its exit status. */
+	const char *loss_cause;
+	/* Whether the runner has received SIGTERM. If the command dies of it too, its node is stopping. */
+	bool is_runner_draining;
 	/*
 	 * True once the job's final frame has been sent. That frame reports the outcome or a failure to start,
 	 * and the runner must send no further frames for the job.
@@ -91,6 +94,8 @@ struct job {
 bool job_handle_frame(struct job *job, const struct frame *frame, struct link *link);
 /* Terminates a job whose lease has expired. Its final frame will be LOST. */
 void job_expire(struct job *job, struct link *link);
+/* Cancels a job because its node is stopping. Its final frame will be LOST. Idempotent. */
+void job_stop(struct job *job, struct link *link);
 /* Adds the job's descriptors and deadlines to the watch list. */
 void job_watch(struct job *job, struct watch_list *list, const struct link *link);
 /* Handles the events that poll(2) reported for the job's entries in the watch list. */

@@ -207,7 +207,7 @@ bool has_terminal_reader(pid_t ancestor, int terminal)
 		return false;
 	target = (struct target_terminal){status.st_rdev, (modes.c_lflag & ICANON) == 0};
 	bool is_found = false;
-	list_descendants(&list, ancestor, false);
+	list_descendants(&list, ancestor, &(struct descendant_filter){0});
 	for (size_t i = 0; i < list.count && !is_found; i += 1)
 		is_found = is_process_reading(&target, list.pids[i]);
 	free(list.pids);

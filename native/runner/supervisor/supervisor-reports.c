@@ -26,7 +26,7 @@ static void send_message(const struct supervisor *self, enum supervisor_message_
 	struct supervisor_message message = {
 		.type = (int32_t)type,
 		.value = value,
-		.usage = self->usage,
+		.usage = self->tree.usage,
 		.is_reusable = self->is_reusable,
 		.text_length = (uint32_t)length,
 	};
@@ -39,9 +39,14 @@ void send_to_runner(const struct supervisor *self, enum supervisor_message_type 
 	send_message(self, type, value, "", 0);
 }
 
+void send_notice(const struct supervisor *self, const char *text)
+{
+	send_message(self, MESSAGE_FRAME, FRAME_NOTICE, text, strlen(text));
+}
+
 void report_usage(struct supervisor *self)
 {
-	usage_sample(&self->usage);
+	usage_sample(&self->tree.usage);
 	send_to_runner(self, MESSAGE_USAGE, 0);
 	self->sample_at_ms = now_ms() + USAGE_INTERVAL_MS;
 }
@@ -77,11 +82,11 @@ void report_start(struct supervisor *self)
 		report_failure(self, &failure);
 		return;
 	}
-	send_to_runner(self, MESSAGE_STARTED, self->command_pid);
+	send_to_runner(self, MESSAGE_STARTED, self->tree.command_pid);
 	if (self->input_method == INPUT_PIPED)
 		send_to_runner(self, MESSAGE_INPUT_PIPED, 0);
 	uint64_t timeout_ms = self->command->timeout_ms;
-	if (timeout_ms > 0 && timeout_ms < TIMEOUT_MS_MAX && !self->is_terminating)
+	if (timeout_ms > 0 && timeout_ms < TIMEOUT_MS_MAX)
 		self->deadline_ms = now_ms() + (int64_t)timeout_ms;
 }
 
@@ -96,7 +101,7 @@ static void send_wait_notice(const struct supervisor *self)
 {
 	char text[MESSAGE_BYTES_MAX];
 	snprintf(text, sizeof text, "waiting for %s on %s", awaited_path(self->coherence), host_name());
-	send_message(self, MESSAGE_FRAME, FRAME_NOTICE, text, strlen(text));
+	send_notice(self, text);
 }
 
 /* Waits for the thread that runs the coherence barrier before the command. Returns false on a timeout. */
@@ -249,9 +254,9 @@ void send_exit(struct supervisor *self, enum supervisor_message_type type)
 	bool gives_up = changes == CHANGES_BLOCKED && (self->is_signaled || self->is_timed_out);
 	self->delayed_exit_type = changes == CHANGES_NONE || gives_up ? 0 : type;
 	if (gives_up)
-		send_message(self, MESSAGE_FRAME, FRAME_NOTICE, notice, sizeof notice - 1);
+		send_notice(self, notice);
 	if (self->delayed_exit_type == 0)
-		send_to_runner(self, type, self->status);
+		send_to_runner(self, type, self->tree.status);
 	else
 		self->is_reusable = false;
 }

@@ -35,5 +35,7 @@ void poll_pending_exit(struct supervisor *self);
  * `delayed_exit_type`, and must be called again periodically.
  */
 void send_exit(struct supervisor *self, enum supervisor_message_type type);
+/* Sends a line for the user's stderr. */
+void send_notice(const struct supervisor *self, const char *text);
 
 #endif

@@ -9,10 +9,10 @@
  *   remain descendants of the supervisor, even those that have daemonized by creating their own session.
  * - If the supervisor socket closes unexpectedly, all descendants get SIGKILL immediately, because another node
  *   may already be rerunning the command. A compiler given time to clean up would remove the output file of
- *   that second run. MESSAGE_TERMINATE and the time limit send SIGTERM first, and SIGKILL after a grace period.
+ *   that second run. Every other way to stop a job takes the termination sequence (process-tree.h).
  * - A command that has exited may have left processes behind. The job finishes once its output has been
- *   relayed, without waiting for those processes. Any that are still in the supervisor's session then get
- *   SIGTERM, and SIGKILL a second later, because they would run unnoticed on a remote node.
+ *   relayed, without waiting for those processes. Any that are still in the supervisor's session are then
+ *   terminated, because they would run unnoticed on a remote node.
  * - A process that has daemonized keeps running after the job. A user can daemonize any command with setsid(1).
  * - If the command has left no process behind, not even a daemonized one, the supervisor runs the next command.
  *   That avoids creating a process, which is the largest cost in starting a short command.
@@ -59,18 +59,22 @@ static void on_signals(struct supervisor *self)
 {
 	struct signalfd_siginfo information;
 	while (read(self->signals, &information, sizeof information) == sizeof information) {
-		/*
-		 * The terminal has hung up. The kernel signals only the session leader, so forward the signal.
-		 */
-		if (information.ssi_signo == SIGHUP && !self->is_reaped) {
-			kill(-self->command_pid, SIGHUP);
-			kill(-self->command_pid, SIGCONT);
+		int number = (int)information.ssi_signo;
+		/* The kernel signals only the session leader when the terminal hangs up. */
+		if (number == SIGHUP && information.ssi_code == SI_KERNEL) {
+			forward_to_tree(&self->tree, SIGHUP, 0);
+			forward_to_tree(&self->tree, SIGCONT, 0);
 		}
 		/* The supervisor is in the terminal's foreground while the report of the exit is delayed. */
-		if (information.ssi_signo == SIGINT && self->is_reaped)
+		if (number == SIGINT && self->is_finished)
 			self->is_signaled = true;
+		/* If the job ends right after this, its whole login session has been signaled. */
+		if (number == SIGTERM)
+			self->tree.delivered =
+				(struct delivery){SIGTERM, ALL_GROUPS, now_ms() + SESSION_STOP_MS};
+		if (number == CANCEL_SIGNAL)
+			begin_termination(&self->tree);
 	}
-	handle_child_events(self);
 }
 
 static void on_runner_message(struct supervisor *self)
@@ -80,21 +84,27 @@ static void on_runner_message(struct supervisor *self)
 	case RECEIVED_NOTHING:
 		return;
 	case RECEIVED_EOF:
-		kill_descendants(self);
+		kill_tree(&self->tree);
 		_exit(0);
 	case RECEIVED_MESSAGE:
 		break;
 	}
 	if (message.type == MESSAGE_SIGNAL) {
 		self->is_signaled = true;
-		if (!self->is_reaped)
-			kill(message.target > 1 ? -message.target : -self->command_pid, message.value);
+		/* The runner may have reacted to a SIGTERM that this process has not read yet. */
+		on_signals(self);
+		pid_t group = message.target > 1 && !self->is_finished ? message.target : 0;
+		if (group != 0)
+			kill(-group, message.value);
+		forward_to_tree(&self->tree, message.value, group);
 	} else if (message.type == MESSAGE_TERMINATE) {
 		self->is_abandoned = true;
-		begin_termination(self, message.value);
+		self->tree.grace_ms = (uint64_t)message.value;
+		self->tree.filter.session = 0;
+		begin_termination(&self->tree);
 		flag_command(COMMAND_CANCELED);
 	} else if (message.type == MESSAGE_RELEASE) {
-		terminate_leftovers(self);
+		terminate_leftovers(&self->tree);
 		_exit(0);
 	}
 }
@@ -116,6 +126,8 @@ static bool open_signalfd(struct supervisor *self)
 	sigaddset(&wanted, SIGCHLD);
 	sigaddset(&wanted, SIGHUP);
 	sigaddset(&wanted, SIGINT);
+	sigaddset(&wanted, SIGTERM);
+	sigaddset(&wanted, CANCEL_SIGNAL);
 	self->signals = signalfd(-1, &wanted, SFD_CLOEXEC | SFD_NONBLOCK);
 	return self->signals >= 0;
 }
@@ -190,19 +202,19 @@ static bool spawn_command(struct supervisor *self, struct endpoints *ends)
 		return false;
 	environ = make_environment(command);
 	self->sample_at_ms = getenv("DSH_JOB_ID") != NULL ? now_ms() + USAGE_INTERVAL_MS : NEVER;
-	self->command_pid = command->is_directory_check ? fork() : vfork();
-	if (self->command_pid == 0)
+	self->tree.command_pid = command->is_directory_check ? fork() : vfork();
+	if (self->tree.command_pid == 0)
 		launch(command, ends, self->supervisor_socket, exec_pipe[1], supervisor);
 	free_environment(environ, command);
 	environ = saved_environment;
-	if (self->command_pid < 0)
+	if (self->tree.command_pid < 0)
 		return false;
 	if (self->coherence != NULL)
 		coherence_check_start_tracking(self->coherence);
 	/*
 	 * The child calls setpgid too, because the group must exist whether the parent or the child runs first.
 	 */
-	setpgid(self->command_pid, self->command_pid);
+	setpgid(self->tree.command_pid, self->tree.command_pid);
 	self->exec_pipe = exec_pipe[0];
 	close(exec_pipe[1]);
 	endpoints_close_command_side(ends);
@@ -224,7 +236,8 @@ static int64_t next_deadline_ms(const struct supervisor *self)
 		due_ms = now_ms() + AUTOGROUP_RETRY_MS;
 	if (self->delayed_exit_type != 0)
 		due_ms = now_ms() + EXIT_RETRY_MS;
-	return MIN(due_ms, MIN(self->deadline_ms, self->sample_at_ms));
+	int64_t tree_due_ms = self->tree.is_terminating ? now_ms() + TERMINATION_POLL_MS : self->deadline_ms;
+	return MIN(due_ms, MIN(tree_due_ms, self->sample_at_ms));
 }
 
 /*
@@ -265,6 +278,7 @@ static void run_command(struct supervisor *self, struct endpoints *ends)
 {
 	const struct command *command = self->command;
 	struct failure failure;
+	self->tree = (struct process_tree){.has_own_group = true, .grace_ms = command->grace_ms};
 	if (!acquire_locks(command, &failure) || !join_namespace(command, &failure) ||
 	    !wait_for_sync_point(self, &failure) ||
 	    (should_run_coherence_barrier(command) && !wait_for_coherence(self, &failure))) {
@@ -297,12 +311,11 @@ static void run_command(struct supervisor *self, struct endpoints *ends)
 			on_runner_message(self);
 		if (watched[SIGNALS].revents)
 			on_signals(self);
+		update_process_tree(self);
 		if (self->pending_exit_type != 0)
 			poll_pending_exit(self);
 		if (self->delayed_exit_type != 0)
 			send_exit(self, self->delayed_exit_type);
-		if (now_ms() >= self->deadline_ms)
-			handle_deadline(self);
 		if (now_ms() >= self->sample_at_ms)
 			report_usage(self);
 	}
@@ -344,11 +357,6 @@ _Noreturn void supervise(const struct command *command, struct endpoints *ends, 
 			.terminal = self.terminal,
 			.is_session_priority_set = self.is_session_priority_set,
 			.deadline_ms = NEVER,
-			/*
-			 * This wait status is reported if the command survives SIGKILL, in which case wait(2)
-			 * never returns its real status.
-			 */
-			.status = SIGKILL,
 		};
 		run_command(&self, ends);
 		command_free(&current);

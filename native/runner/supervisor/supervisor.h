@@ -12,6 +12,7 @@
 #include "command/endpoints.h"
 #include "coherence-check.h"
 #include "command/supervisor-socket.h"
+#include "process-tree.h"
 
 /* The supervisor's state for its current command. */
 struct supervisor {
@@ -23,10 +24,9 @@ struct supervisor {
 	 * failure` to it. -1 once the result is known.
 	 */
 	int exec_pipe;
-	/* A signalfd(2) descriptor for SIGCHLD and SIGHUP. */
+	/* A signalfd(2) descriptor. */
 	int signals;
-	/* The command's PID, which is also its process group ID. */
-	pid_t command_pid;
+	struct process_tree tree;
 	/*
 	 * The slave of the command's terminal, or -1. The supervisor holds the slave open while the command
 	 * runs, because the command may close all of its own descriptors for the terminal and later reopen it.
@@ -43,23 +43,16 @@ struct supervisor {
 	bool is_session_priority_set;
 	/* True if the command could not be started. */
 	bool has_failed_to_start;
-	/* True once wait(2) has returned the command's exit status. */
-	bool is_reaped;
+	/* True once the command has exited, and any termination sequence has ended. */
+	bool is_finished;
 	/*
 	 * True if the command has exited and left no state or descendants behind, so that this supervisor can
 	 * run another command.
 	 */
 	bool is_reusable;
-	/* The command's wait(2) status and resource usage. */
-	int status;
-	struct usage usage;
 	/* When to report the usage next. NEVER unless a detached job is running. */
 	int64_t sample_at_ms;
-	/*
-	 * True while the process tree is being terminated. The next two fields give the reason: the client has
-	 * abandoned the job (MESSAGE_TERMINATE), or the time limit has expired.
-	 */
-	bool is_terminating;
+	/* Two reasons for a termination: MESSAGE_TERMINATE, and the time limit. */
 	bool is_abandoned;
 	bool is_timed_out;
 	/* True once a signal from the client has been passed on. */
@@ -73,7 +66,7 @@ struct supervisor {
 	enum supervisor_message_type pending_exit_type;
 	/* The same for a message that waits for the changes of killed processes (command-registry.h). */
 	enum supervisor_message_type delayed_exit_type;
-	/* When the time limit or the grace period expires. */
+	/* When the time limit expires. */
 	int64_t deadline_ms;
 };
 

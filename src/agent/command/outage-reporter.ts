@@ -8,7 +8,9 @@ import { DEFAULT_LEASE_MS, type LeaseHolder } from '../transport/leases.ts';
 export function createOutageReporter(
   { request, reply }: Invocation,
   node: string,
-): Required<Omit<LeaseHolder, 'onLost'>> {
+): Required<Omit<LeaseHolder, 'onLost'>> & { onNodeStopping(): void } {
+  let isNodeStopping = false;
+
   function notify(text: string): void {
     const message = `${node}: ${text}`;
     const isInBuild = request.isRecipe || request.isUnderMake;
@@ -23,10 +25,14 @@ export function createOutageReporter(
       notify(
         isConnected
           ? 'connection restored'
-          : `connection lost; the command continues, reconnecting${getRetryHint(request)}`,
+          : `connection lost; ${isNodeStopping ? 'the node is stopping' : 'the command continues'}, reconnecting${getRetryHint(request)}`,
       );
     },
     onProblem: notify,
+    onNodeStopping() {
+      isNodeStopping = true;
+      notify('the node is stopping; the command has been told to exit');
+    },
   };
 }
 

@@ -13,7 +13,7 @@ export interface OutageTimeout {
   stop(): void;
 }
 
-/** Covers the runner's pause between SIGTERM and SIGKILL, and a login that fetches the real outcome. */
+/** Covers a login that fetches the real outcome. */
 const GRACE_MS = 4000;
 /** The longest delay of `setTimeout`. Every lease is shorter. */
 const TIMER_MS_MAX = 2 ** 31 - 1;

@@ -48,7 +48,10 @@ export async function prepareFiles(
   const unobservedDirectory = isRerunnable
     ? findUnobservedDirectory(sharing, mountOptions)
     : undefined;
-  const socketCommand = createSocketCommand(request, notifier, node, home, services.listClientPids);
+  const socketCommand = createSocketCommand(request, notifier, node, home, {
+    listClientPids: services.listClientPids,
+    findClientSocket: () => services.findClientSocket(request),
+  });
   if (!needsForwarding(sharing, mountOptions)) {
     unusableNodes.recordSuccess(node);
     if (!handsOverDetachedJob && !isSameMachine(sharing))

@@ -1,7 +1,6 @@
-/** Receives the Unix sockets that a file server has bound, through the addon in `native/addon`. */
+/** Receives the Unix sockets that a file server has bound. */
 import { closeSync } from 'node:fs';
-import { findNativeProgram } from '../../system/native-programs.ts';
-import { log } from '../log.ts';
+import { loadAddon } from './addon.ts';
 
 /** A Unix socket that was bound for a remote command. It does not listen yet. */
 export interface BoundSocket {
@@ -22,25 +21,14 @@ export interface SocketChannel {
   close(): void;
 }
 
-/** Both functions return undefined on failure. */
-interface Addon {
-  createSocketPair(): [number, number] | undefined;
-  receiveDescriptor(
-    socket: number,
-    message: Buffer,
-  ): [descriptor: number, length: number] | undefined;
-}
-
 const MESSAGE_BYTES_MAX = 64;
-
-let addon: Addon | undefined;
 
 /**
  * Opens a channel, or returns undefined. Files are forwarded even without one, and a command that
  * listens on a Unix socket then gets a notice.
  */
 export function openSocketChannel(): SocketChannel | undefined {
-  addon ??= loadAddon();
+  const addon = loadAddon();
   const ends = addon?.createSocketPair();
   if (!ends) return undefined;
   return {
@@ -54,17 +42,4 @@ export function openSocketChannel(): SocketChannel | undefined {
     },
     close: () => ends.forEach(closeSync),
   };
-}
-
-function loadAddon(): Addon | undefined {
-  const module = { exports: {} as Addon };
-  try {
-    process.dlopen(module, findNativeProgram('dsh-addon.node'));
-    return module.exports;
-  } catch (error) {
-    log.error(
-      `cannot forward the Unix sockets of remote servers: ${(error as Error).message}; reinstall dsh`,
-    );
-    return undefined;
-  }
 }

@@ -19,7 +19,7 @@ export function createSocketCommand(
   notifier: Notifier,
   node: string,
   home: string,
-  listClientPids: () => readonly number[],
+  clients: Pick<SocketCommand, 'listClientPids' | 'findClientSocket'>,
 ): SocketCommand {
   let policy: SocketPolicy | undefined;
   const shown = new Set<string>();
@@ -47,7 +47,7 @@ export function createSocketCommand(
         `${node}: localhost is the node's own, because ${reason}; to accept that, set DSH_LOCALHOST=node`,
       );
     },
-    listClientPids,
+    ...clients,
   };
 }
 

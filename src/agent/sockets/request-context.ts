@@ -19,6 +19,8 @@ export interface SocketCommand {
   onObstacle(reason: string): void;
   /** Returns the PIDs of the agent's clients, whose descendants are the local dsh commands. */
   listClientPids(): readonly number[];
+  /** Returns the connection to the command's own client, unless that has exited. */
+  findClientSocket(): Socket | undefined;
 }
 
 /** The context of one request. */

@@ -1,7 +1,8 @@
 /** Listens on the local loopback on behalf of the servers in one remote mount namespace. */
 import { once } from 'node:events';
-import { createServer, type Server } from 'node:net';
+import { createServer } from 'node:net';
 import { endpointFlags, type SocketRequest } from '../../core/wire/sockets.ts';
+import { moveToClient } from './client-listener.ts';
 import { mayListenOnPort } from './policy.ts';
 import { isHeldByCommand, markForwardedPort } from './port-owners.ts';
 import {
@@ -13,8 +14,8 @@ import {
 
 /** One local socket. With SO_REUSEPORT, it stands for several remote ones. */
 interface SharedListener {
-  readonly server: Server;
-  readonly marker: Promise<Server>;
+  /** Resolves with the function that closes the socket. */
+  readonly opened: Promise<() => void>;
   readonly users: Set<RequestContext>;
 }
 
@@ -63,7 +64,7 @@ async function listenOnLoopback(
     // If the local node lacks IPv6, `localhost` must still lead to the server.
     if (['EADDRNOTAVAIL', 'EAFNOSUPPORT'].includes(getErrorCode(error)))
       return listenAt('127.0.0.1');
-    await leaveIpv4?.();
+    leaveIpv4?.();
     throw error;
   });
 }
@@ -74,37 +75,43 @@ async function joinListener(
   host: string,
   port: number,
   context: RequestContext,
-): Promise<() => Promise<unknown>> {
+): Promise<() => void> {
   context.signal.throwIfAborted();
   const key = `${host} ${port}`;
-  const listener = listeners.get(key) ?? openListener(host, port);
-  const { server, marker, users } = listener;
+  const listener = listeners.get(key) ?? openListener(host, port, context);
+  const { opened, users } = listener;
   listeners.set(key, listener);
   users.add(context);
 
-  async function leave(): Promise<void> {
+  let close: (() => void) | undefined;
+  function leave(): void {
     if (!users.delete(context) || users.size > 0) return;
     listeners.delete(key);
-    server.close();
-    (await marker.catch(() => undefined))?.close();
+    close?.();
   }
 
-  // A server cannot be closed before it listens, which takes until the next tick.
-  await marker.catch((error: unknown) => leave().then(() => Promise.reject(error)));
-  if (context.signal.aborted) await leave();
-  else context.signal.addEventListener('abort', () => void leave());
+  try {
+    close = await opened;
+  } finally {
+    if (!close || context.signal.aborted) leave();
+  }
+  context.signal.addEventListener('abort', leave);
   return leave;
 }
 
-function openListener(host: string, port: number): SharedListener {
+function openListener(host: string, port: number, context: RequestContext): SharedListener {
   const users = new Set<RequestContext>();
   const server = createServer(socketOptions, (socket) => [...users].at(-1)!.accept(socket));
   server.on('error', () => {}).listen({ host, port, backlog: 4096 });
-  return {
-    server,
-    users,
-    marker: once(server, 'listening').then(() => markForwardedPort(host, port)),
-  };
+  const opened = once(server, 'listening').then(() => {
+    const marker = markForwardedPort(host, port);
+    const stopListening = moveToClient(server, context.findClientSocket());
+    return () => {
+      stopListening();
+      marker.close();
+    };
+  });
+  return { users, opened };
 }
 
 /** Returns why a server is not forwarded, or undefined if it must fail as it would locally. */

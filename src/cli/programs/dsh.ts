@@ -121,7 +121,7 @@ function addExecutionOptions(dsh: Command): void {
       '--timeout <DURATION>',
       `kill the command after DURATION, such as 30, 1.5, 2m or 1h
 
-The command receives SIGTERM, followed by SIGKILL two seconds later. If the node is unreachable by then, dsh stops waiting for it, unless the job is detached. A DURATION of 0 means no limit.`,
+Its processes receive SIGTERM, and SIGKILL after a grace period ($DSH_GRACE, or 30s). If the node is unreachable by then, dsh stops waiting for it, unless the job is detached. A DURATION of 0 means no limit.`,
     )
     .option(
       '--lease <DURATION>',

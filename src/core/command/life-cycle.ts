@@ -17,7 +17,7 @@
 import type { FinalFrame } from '../wire/frame.ts';
 import type { CommandOptions, CommandState, Phase } from './command-state.ts';
 import { stepPlacing } from './placing.ts';
-import { isTerminationSignal, stepRunning } from './running.ts';
+import { isTerminationSignal, stepRunning, toSignaledFrame } from './running.ts';
 import { stepStarting } from './starting.ts';
 import { stepStopping } from './stopping.ts';
 import {
@@ -111,7 +111,7 @@ function findInterruption(
     return { type: 'failed', reason: 'bad-request', message };
   }
   if (event.type !== 'signal' || !isTerminationSignal(event.signal)) return undefined;
-  return isCancelable(transition, phase) ? { type: 'signaled', signal: event.signal } : undefined;
+  return isCancelable(transition, phase) ? toSignaledFrame(event.signal) : undefined;
 }
 
 /**

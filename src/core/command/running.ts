@@ -1,11 +1,12 @@
 /** The `running` and `disconnected` phases, which last from START until the run ends. */
-import type { FinalFrame } from '../wire/frame.ts';
+import { CANCEL_SIGNAL, type FinalFrame } from '../wire/frame.ts';
 import type { Phase, Run, Running } from './command-state.ts';
 import { isRemote } from './placement.ts';
 import { handleFailedStart } from './starting.ts';
 import { fence, findLocalNeed, stop } from './stopping.ts';
 import type { CommandEvent, Transition } from './transition.ts';
 
+const SIGTERM = 15;
 /**
  * How long each signal that asks for termination waits for the node to show that it is reachable.
  * The first two come from the keyboard, and must return the prompt within 2 s. The others wait
@@ -14,8 +15,9 @@ import type { CommandEvent, Transition } from './transition.ts';
 const signalTimeoutsMs = new Map([
   [2, 1300], // SIGINT
   [3, 1300], // SIGQUIT
-  [15, 5000], // SIGTERM
+  [SIGTERM, 5000],
   [1, 5000], // SIGHUP
+  [CANCEL_SIGNAL, 5000],
 ]);
 
 /** Handles an event while a runner has the command. */
@@ -25,8 +27,7 @@ export function stepRunning(transition: Transition, phase: Running, event: Comma
   if (event.type === 'disconnected') return { name: 'disconnected', run };
   if (event.type === 'reconnected') return { name: 'running', run };
   if (event.type === 'signal') return handleSignal(transition, phase, event.signal);
-  if (event.type === 'probe-failed')
-    return cancel(transition, run, { type: 'signaled', signal: event.signal });
+  if (event.type === 'probe-failed') return cancel(transition, run, toSignaledFrame(event.signal));
   // Nobody is waiting for a detached job, so its real outcome matters more than its --timeout.
   if (event.type === 'timed-out' && transition.options.detached === undefined)
     return cancel(transition, run, { type: 'timed-out' });
@@ -42,6 +43,11 @@ export function isTerminationSignal(signal: number): boolean {
   return signalTimeoutsMs.has(signal);
 }
 
+/** Returns the outcome of a command that such a signal has canceled. */
+export function toSignaledFrame(signal: number): FinalFrame {
+  return { type: 'signaled', signal: signal === CANCEL_SIGNAL ? SIGTERM : signal };
+}
+
 function handleStart({ history, effects }: Transition, phase: Running, pid: number): Phase {
   // Forward only the first STARTED, because this frame makes the client start reading its input.
   if (!history.hasStarted) effects.push({ type: 'reply', frame: { type: 'started', pid } });
@@ -53,8 +59,7 @@ function handleStart({ history, effects }: Transition, phase: Running, pid: numb
 function handleSignal(transition: Transition, phase: Running, signal: number): Phase {
   const timeoutMs = signalTimeoutsMs.get(signal);
   if (timeoutMs === undefined) return phase;
-  if (phase.name === 'disconnected')
-    return cancel(transition, phase.run, { type: 'signaled', signal });
+  if (phase.name === 'disconnected') return cancel(transition, phase.run, toSignaledFrame(signal));
   transition.effects.push({ type: 'probe', signal, timeoutMs });
   return phase;
 }

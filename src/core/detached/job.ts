@@ -78,7 +78,6 @@ export interface Termination {
   readonly cause: 'cancel' | 'timeout' | 'requeue';
   /** The signal that is yet to be sent, or 0. */
   readonly signal: number;
-  readonly killAtMs?: number | undefined;
 }
 
 /** Why a task has not started. */

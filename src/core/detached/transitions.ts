@@ -3,8 +3,6 @@ import { exitStatuses } from '../outcome.ts';
 import type { AttemptResult, Change } from '../wire/job-service.ts';
 import { isFinished, type JobTask, type Task, type Termination } from './job.ts';
 
-/** The time between SIGTERM and SIGKILL, like Slurm's KillWait. */
-export const KILL_GRACE_MS = 30_000;
 /** With a first delay of 5 s, the delays add up to 21 minutes, which outlasts a node's reboot. */
 const FAILED_STARTS_MAX = 8;
 /** A lost batch job waits this many times as long, which gives its old processes their grace period. */
@@ -88,21 +86,21 @@ export function applyChange(
       : undefined;
   if (change === 'rerun') return undefined;
   if (change === 'hold' || change === 'release') return { ...task, isHeld: change === 'hold' };
-  if (change === 'requeue') return task.supervisor ? terminate(task, 'requeue', nowMs) : task;
+  if (change === 'requeue') return task.supervisor ? terminate(task, 'requeue') : task;
   if (change !== 'cancel' && !change.cancels) return task.state === 'running' ? task : undefined;
   const signal = change === 'cancel' ? SIGTERM : change.signal;
   if (!task.supervisor)
     return finishTask(task, 'canceled', { kind: 'killed', status: 128 + signal }, nowMs);
-  if (change === 'cancel') return terminate(task, 'cancel', nowMs);
-  return { ...task, termination: { ...task.termination, cause: 'cancel', signal } };
+  if (change === 'cancel') return terminate(task, 'cancel');
+  return { ...task, termination: { cause: 'cancel', signal } };
 }
 
-/** Schedules SIGTERM and a later SIGKILL. */
-export function terminate(task: Task, cause: Termination['cause'], nowMs: number): Task {
-  const { signal = SIGTERM, killAtMs = nowMs + KILL_GRACE_MS } = task.termination ?? {};
+/** Schedules the termination sequence. */
+export function terminate(task: Task, cause: Termination['cause']): Task {
+  const { signal = SIGTERM } = task.termination ?? {};
   // A script may requeue itself when it receives SIGTERM, but a canceled job must stay canceled.
   const isCanceled = task.termination?.cause === 'cancel';
-  return { ...task, termination: { cause: isCanceled ? 'cancel' : cause, signal, killAtMs } };
+  return { ...task, termination: { cause: isCanceled ? 'cancel' : cause, signal } };
 }
 
 /** Returns what the time limit of a batch job now requires, if anything. */

@@ -2,6 +2,7 @@
  * The payload of a START frame, which describes a command to the runner. It is a field list
  * (`field-list.ts`).
  */
+import { DEFAULT_GRACE_MS } from './frame.ts';
 import {
   createFieldDecoder,
   encodeFields,
@@ -139,6 +140,8 @@ export const commandFields = {
   inherited: { tag: 39, type: inherited, isRepeated: true },
   /** The caller's supplementary groups. Used only with file forwarding. */
   groups: { tag: 40, type: 'number', max: UINT32_MAX, isRepeated: true },
+  /** The time between SIGTERM and SIGKILL when the command is terminated. */
+  graceMs: { tag: 41, type: 'number', max: UINT32_MAX, default: DEFAULT_GRACE_MS },
 } as const satisfies FieldTable;
 
 /** Decodes the payload of START. */

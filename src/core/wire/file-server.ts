@@ -20,7 +20,6 @@
  *   ID begin COMMAND [PID]    register the numeric ID of a command that is about to start. It can change files only
  *                             while its client, PID, exists
  *   ID begin ... journal      the same, and keep a journal (journal.h), which is reported once the command is fenced
- *   ID drain COMMAND          wait briefly for the acknowledged writes of the command that have arrived
  *   ID fence COMMAND          refuse the command's changes from now on, close its files and release its locks. Send it
  *                             before `end`. The response never waits for the node, but does wait for a blocked disk
  *   ID fence COMMAND keep     the same, but leave files open and locked, and let its daemons continue
@@ -66,7 +65,6 @@ export const controlNames = [
   'add-rule',
   'remove-rule',
   'begin',
-  'drain',
   'fence',
   'end',
   'sync',

@@ -70,7 +70,7 @@ import type { FailureReason } from '../outcome.ts';
  * also part of the name of the agent's socket, so incrementing it keeps new clients from using an
  * agent that was started before an upgrade.
  */
-export const PROTOCOL_VERSION = 13;
+export const PROTOCOL_VERSION = 14;
 /** The size of a frame's length, job and type. */
 export const FRAME_HEADER_BYTES = 9;
 /**
@@ -90,6 +90,16 @@ export const LEASE_SLACK_MS = 2 * HEARTBEAT_MS;
 export const DATA_BYTES_MAX = 65_536;
 /** The flow control window: how many bytes of a stream may be sent before a CREDIT is needed. */
 export const STREAM_WINDOW_BYTES = 1_048_576;
+
+/**
+ * Cancels a command when it is sent to its client or supervisor, or in a SIGNAL frame. This is
+ * SIGSTKFLT, which Linux does not use. SIGTERM itself is only forwarded, so a command may survive it.
+ */
+export const CANCEL_SIGNAL = 16;
+/** The time between SIGTERM and SIGKILL unless DSH_GRACE is set, like Slurm's KillWait. */
+export const DEFAULT_GRACE_MS = 30_000;
+/** When a login session is stopped, all of its processes get SIGTERM within this time. */
+export const SESSION_STOP_MS = 1000;
 
 /** The size of encoded termios settings (see `commandFields.modes`). */
 export const TERMINAL_MODES_BYTES = 49;
@@ -251,6 +261,13 @@ export const frameTypes = {
   'socket-result': { code: 53, fields: { errno: 2 } },
   accept: { code: 54, fields: { listenerId: 4 } },
   reset: { code: 55, fields: {} },
+  /**
+   * From the runner. For job 0: it accepts no more commands, and exits
+   * after the last one. For a command: its node is stopping, so it is being terminated.
+   */
+  stopping: { code: 56, fields: {} },
+  /** To the client, with a descriptor: the listening socket of a forwarded port. */
+  listener: { code: 57, fields: {} },
 } as const satisfies Record<string, FrameLayout>;
 
 /** The grace period is a fraction of the lease, within these bounds. */

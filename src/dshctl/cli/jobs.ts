@@ -136,7 +136,7 @@ export function defineKill(program: Command): void {
     .addOption(
       new Option(
         '-s, --signal <SIGNAL>',
-        'signal to send, by name or number\n\nKILL also kills all descendants of the command.',
+        'signal to send, by name or number\n\nTERM and KILL reach all processes of the job. KILL follows TERM after the grace period ($DSH_GRACE of the job, or 30s).',
       )
         .argParser(parseSignalArgument)
         .default('SIGTERM' as const, 'TERM'),
@@ -145,7 +145,7 @@ export function defineKill(program: Command): void {
       'after',
       formatExamples(
         ['Terminate two jobs', 'dshctl kill f17 newton:41'],
-        ['Kill a job that ignores SIGTERM', 'dshctl kill -s KILL 17'],
+        ['Kill a job without a grace period', 'dshctl kill -s KILL 17'],
       ),
     )
     .action(async (jobs, options) => {

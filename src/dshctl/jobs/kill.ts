@@ -1,12 +1,9 @@
 /**
  * Implements `dshctl kill`, which sends a signal to jobs.
  *
- * The job service signals detached jobs. For a foreground job, dshctl signals the client, as a shell's `kill` would. For a remote job, the client
- * forwards the signal; for a local job, the client has replaced itself with the command by calling
- * exec. If SIGKILL kills a client, its agent notices and kills the remote command. One mechanism
- * therefore covers local and remote jobs, the kernel checks permissions, and neither the daemon nor
- * the agent needs a kill request. Going through the agent would not suffice: the agent knows its
- * user's jobs, but cannot signal a local command.
+ * The job service signals detached jobs. For a foreground job, dshctl signals the client, so the
+ * kernel checks permissions, and neither the daemon nor the agent needs a kill request. If SIGKILL
+ * kills a client, its agent notices and kills the remote command.
  *
  * PIDs are reused, so dshctl first verifies the target. A process cannot be the job's client if it
  * started after the job was placed, or if it belongs to another user.
@@ -18,9 +15,17 @@ import { isFinished, isForeground } from '../../core/jobs/job-state.ts';
 import { cleanText } from '../../core/text/clean-text.ts';
 import { LABEL_USER_MAX } from '../../core/wire/constraints.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
+import { CANCEL_SIGNAL } from '../../core/wire/frame.ts';
 import { callJobService } from '../../system/job-client.ts';
-import { listProcessTree, signalProcess, type ProcessIdentity } from '../../system/process-tree.ts';
+import {
+  getGraceMs,
+  listProcessTree,
+  signalProcess,
+  terminateProcesses,
+  type ProcessIdentity,
+} from '../../system/process-tree.ts';
 import { readProgramOutput } from '../../system/program-output.ts';
+import { readLink } from '../../system/read-files.ts';
 import { exitStatuses } from '../exit-status.ts';
 import { withDaemon } from '../daemon-client.ts';
 import { printDiagnostic } from '../output.ts';
@@ -97,8 +102,18 @@ async function killForegroundJob(
   if (reason !== undefined) return reason;
   // SIGKILL kills the whole process tree, as it does on a remote node.
   const targets = signal === 'SIGKILL' ? tree : tree.slice(0, 1);
-  for (const target of targets) signalProcess(target, signal);
+  if (signal === 'SIGTERM') await cancelTree(tree);
+  else for (const target of targets) signalProcess(target, signal);
   return undefined;
+}
+
+/** A client that has replaced itself with a local command cannot run the termination sequence. */
+async function cancelTree(tree: readonly ProcessIdentity[]): Promise<void> {
+  const client = tree[0]!;
+  if (!/\/dsh(?: \(deleted\))?$/.test(readLink(`/proc/${client.pid}/exe`) ?? ''))
+    return terminateProcesses(tree, getGraceMs(client.pid));
+  signalProcess(client, CANCEL_SIGNAL);
+  signalProcess(client, 'SIGCONT');
 }
 
 /** Signals detached jobs, and returns the IDs of the tasks that got the signal or were canceled. */

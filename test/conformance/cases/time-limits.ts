@@ -23,7 +23,7 @@ export const timeLimitCases: readonly Case[] = [
   },
   {
     name: 'kills a command that ignores SIGTERM',
-    run: `$on --timeout 2 -- perl -e '$SIG{TERM} = "IGNORE"; sleep 60'; echo $?`,
+    run: `DSH_GRACE=2 $on --timeout 2 -- perl -e '$SIG{TERM} = "IGNORE"; sleep 60'; echo $?`,
     // timeout(1) would report its SIGKILL instead of status 124.
     directRun: `exec 2>/dev/null; timeout -k 2 2 perl -e '$SIG{TERM} = "IGNORE"; sleep 60'; echo 124`,
     expected: { stdout: '124\n' },
@@ -31,7 +31,7 @@ export const timeLimitCases: readonly Case[] = [
   {
     name: 'expires while the output pipe is full',
     run: `${unreadPipe}; $on --timeout 1 -- yes >&5; echo $?
-      $on --timeout 1 -- sh -c 'trap "" TERM; yes' >&5; echo $?`,
+      DSH_GRACE=2 $on --timeout 1 -- sh -c 'trap "" TERM; yes' >&5; echo $?`,
     // timeout(1) would report its SIGKILL instead of status 124.
     directRun: `${unreadPipe}; timeout 1 yes >&5; echo $?; echo 124`,
     expected: { stdout: '124\n124\n' },

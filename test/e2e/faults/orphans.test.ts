@@ -78,6 +78,7 @@ async function startScript(script: string, options: readonly string[] = []): Pro
   const [name, value] = variable.split('=');
   const invocation = startDsh(lab, [...options, '-H', 'h2', 'sh', '-c', script], {
     [name!]: value,
+    DSH_GRACE: '0.2',
   });
   await waitUntil('the command to start', () => invocation.output() === 'up\n');
   return { invocation, variable };
@@ -167,7 +168,7 @@ describe('no process of a job survives', {
     },
   );
 
-  test.each(['SIGTERM', 'SIGKILL'] as const)('%s of the agent while ssh stalls', async (signal) => {
+  test.each(['SIGINT', 'SIGKILL'] as const)('%s of the agent while ssh stalls', async (signal) => {
     const job = await startJob('sleeps');
     const ssh = findComponent(lab, 'ssh client');
     signalProcess(ssh, 'SIGSTOP');

@@ -131,6 +131,7 @@ async function startNode(changes: Partial<SocketPolicy> = {}) {
     onObstacle() {},
     async onRefusal() {},
     listClientPids: () => [],
+    findClientSocket: () => undefined,
   });
   let lastId = -1;
 

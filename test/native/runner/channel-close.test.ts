@@ -13,8 +13,7 @@ describe('when the channel closes', () => {
   const disconnections: readonly [string, (runner: TestRunner) => void][] = [
     ['closed by the agent', (runner) => runner.link.end()],
     ['connection lost', (runner) => runner.link.destroy()],
-    ['SIGTERM', (runner) => process.kill(runner.pid, 'SIGTERM')],
-    ['SIGHUP', (runner) => process.kill(runner.pid, 'SIGHUP')],
+    ['SIGINT', (runner) => process.kill(runner.pid, 'SIGINT')],
   ];
 
   it.each(disconnections)(

@@ -102,7 +102,7 @@ describe('an agent exits', () => {
     await harness.agent.stopped;
   });
 
-  test('on SIGTERM, reporting running commands as lost and the others as not started', async () => {
+  test('on SIGINT, reporting running commands as lost and the others as not started', async () => {
     const harness = await startTestHarness(['h2', 'hung', 'local']);
     const runner = harness.run('echo "runner $PPID."; sleep 60');
     const connecting = harness.run('true', { exclude: ['h2'] });

@@ -122,7 +122,6 @@ int run_mount(struct caller_ids caller, bool is_for_recipes)
 	static struct remote_fs fs;
 	umask(022);
 	signal(SIGPIPE, SIG_IGN);
-	signal(SIGHUP, SIG_IGN);
 	signal(SIGXFSZ, SIG_IGN);
 	/* A core dump would be written to the filesystem that this process itself serves. */
 	setrlimit(RLIMIT_CORE, &(struct rlimit){0});

@@ -13,7 +13,6 @@
 #define CONTROL_ADD_RULE "add-rule"
 #define CONTROL_REMOVE_RULE "remove-rule"
 #define CONTROL_BEGIN "begin"
-#define CONTROL_DRAIN "drain"
 #define CONTROL_FENCE "fence"
 #define CONTROL_END "end"
 #define CONTROL_SYNC "sync"

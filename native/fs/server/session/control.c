@@ -51,8 +51,6 @@ struct barrier {
 		 * command's exit, and a program cannot be executed while it is open for writing.
 		 */
 		BARRIER_END,
-		/* Waits until `command` has no pending writes, or until the deadline. */
-		BARRIER_DRAIN,
 		/* Waits until the fence of `command` is complete. */
 		BARRIER_FENCE,
 	} kind;
@@ -169,9 +167,6 @@ static void on_control_command(struct control *control, char *line)
 		send_to_agent(id, "%s", "");
 	} else if (strcmp(name, CONTROL_END) == 0) {
 		await_end(control, id, arguments);
-	} else if (strcmp(name, CONTROL_DRAIN) == 0) {
-		add_barrier(control, id, BARRIER_DRAIN, "")->command =
-			acquire_command(server->commands, (uint32_t)strtoul(arguments, NULL, 10));
 	} else if (strcmp(name, CONTROL_FENCE) == 0) {
 		await_fence(control, id, arguments);
 	} else if (strcmp(name, CONTROL_RELEASE) == 0) {
@@ -225,8 +220,6 @@ static bool is_ready(struct server *server, const struct barrier *barrier)
 		return are_descriptors_released(server);
 	if (barrier->kind == BARRIER_END)
 		return barrier->command->handle_count == 0 && server->pending_program_changes == 0;
-	if (barrier->kind == BARRIER_DRAIN)
-		return !has_pending_writes(server, barrier->command);
 	if (barrier->kind == BARRIER_FENCE)
 		return is_fence_complete(barrier->command);
 	pthread_mutex_lock(&server->lock);

@@ -65,10 +65,8 @@ static void finish_request(struct server *server, struct queued_request *request
 {
 	if (request->counted_in != NULL) {
 		pthread_mutex_lock(&server->lock);
-		bool is_drained = --request->counted_in->count == 0;
+		request->counted_in->count -= 1;
 		pthread_mutex_unlock(&server->lock);
-		if (is_drained && server->has_barriers)
-			wake_main_thread(server);
 	}
 	release_command(request->context.command);
 	server->backlog_bytes -= sizeof *request + request->decoded.header.len;
@@ -135,16 +133,6 @@ static void post_request(struct filesystem *fs, struct queued_request *request)
 	pthread_mutex_unlock(&fs->server->lock);
 	if (earlier == NULL)
 		post_task(fs, &request->context.task);
-}
-
-bool has_pending_writes(struct server *server, const struct command *command)
-{
-	pthread_mutex_lock(&server->lock);
-	const struct pending_writes *each = command->pending_writes;
-	while (each != NULL && each->count == 0)
-		each = each->next;
-	pthread_mutex_unlock(&server->lock);
-	return each != NULL;
 }
 
 static void run_forget(struct filesystem *fs, void *argument)

@@ -6,8 +6,6 @@
 #include "server/runtime/server.h"
 #include "wire/wire.h"
 
-/* Returns true if any acknowledged write of the command is still queued. */
-bool has_pending_writes(struct server *server, const struct command *command);
 /*
  * Decodes a MESSAGE_REQUEST, and passes it to the worker that owns its inode. `sequence` numbers the requests,
  * starting at 1. Returns false on a protocol violation.

@@ -99,7 +99,7 @@ export async function startFileServer(
   // line has the ID 0.
   const greeting = await new Promise<string>((resolve, reject) => {
     const timer = setTimeout(() => {
-      child.kill();
+      child.kill('SIGKILL');
       reject(new Error(`no response within ${formatDuration(timeoutMs)}`));
     }, timeoutMs);
     const firstLine = awaitResponse(0).finally(() => clearTimeout(timer));

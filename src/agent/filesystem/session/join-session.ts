@@ -3,7 +3,7 @@ import { describeDenial, describeDenialFix, parseDenial } from '../policy/denial
 import type { Fence } from '../../../core/command/fence.ts';
 import type { LaunchParameters } from '../../../core/wire/command.ts';
 import type { FileEvent } from './file-server-process.ts';
-import { awaitFence, createFencer, type Fencer } from './fence.ts';
+import { awaitFence } from './fence.ts';
 import type { CommandRules } from '../policy/export-policy.ts';
 import { isWithin } from '../mounts/mount-table.ts';
 import { joinSockets } from '../../sockets/command-sockets.ts';
@@ -40,7 +40,9 @@ export async function joinSession(
   });
   let hasBackgroundProcesses = false;
   let ending: Promise<void> | undefined;
-  const fencer = createFencer(session, commandId, () => hasBackgroundProcesses);
+  let fencing: Promise<string> | undefined;
+  const sendFence = () =>
+    (fencing ??= session.send(`fence ${commandId}${hasBackgroundProcesses ? ' keep' : ''}`));
 
   function end(): Promise<void> {
     // Both go out at once, so that the file server responds to them together.
@@ -73,7 +75,7 @@ export async function joinSession(
     ...(options.isRecipe && { refusalSignal: events.refusal.signal }),
     flushInvalidations: () => runControlCommand('sync'),
     subscribe: (listener) => void (events.onOther = listener),
-    fence: (timeoutMs) => fenceCommand(fencer, events, ending, timeoutMs),
+    fence: (timeoutMs) => fenceCommand(sendFence, events, ending, timeoutMs),
     watchConnections: sockets.watch,
     isDrainingSockets: () => !hasBackgroundProcesses && sockets.isDraining(),
     async retain() {
@@ -84,7 +86,7 @@ export async function joinSession(
     release(isRunning) {
       // The command was canceled or lost, and may be about to run again.
       if ((!ending || sockets.isDraining()) && !hasBackgroundProcesses) sockets.reset();
-      if (isRunning || fencer.isDraining) fencer.send().catch(() => {});
+      if (isRunning) sendFence().catch(() => {});
       end().catch(() => {});
     },
     close: end,
@@ -125,16 +127,15 @@ async function beginCommand(
   };
 }
 
-async function fenceCommand(
-  fencer: Fencer,
+function fenceCommand(
+  sendFence: () => Promise<string>,
   events: CommandEvents,
   ending: Promise<void> | undefined,
   timeoutMs: number,
 ): Promise<Fence<Changes>> {
   // The file server fences a refused command itself, and reports the journal at its end.
   const response = events.refusal.signal.aborted ? ending?.then(() => '') : undefined;
-  if (!response) await fencer.drain();
-  return awaitFence(response ?? fencer.send(), events.ofFence, timeoutMs);
+  return awaitFence(response ?? sendFence(), events.ofFence, timeoutMs);
 }
 
 /** A command's events, sorted by who needs them. */

@@ -50,7 +50,7 @@ export interface SessionOptions extends ForwardingOptions {
 }
 
 /** One file server, and the mount namespace that it serves on a remote node. */
-export interface Session extends FileServer, Pick<Channel, 'getRttMs'> {
+export interface Session extends FileServer {
   /** The commands and background processes that use the mount namespace. */
   readonly users: NamespaceUsers;
   /** Adds a command's rules to the export policy. */
@@ -114,7 +114,6 @@ export async function startSession(
     }),
     // A failure means that the session has stopped, which the command's other steps report.
     applyRules: createSessionRules((command) => void server.send(command).catch(() => {})),
-    getRttMs: channel.getRttMs,
     stopSignal: stopped.signal,
     nextCommandId: () => (lastCommandId += 1),
     runControlCommand,

@@ -67,9 +67,12 @@ export function findInstallationRoot({ openFiles }: HostProcess): string | undef
     .find(Boolean);
 }
 
-/** Sends SIGTERM, then SIGKILL to any survivor after 5 s. A negative PID is a process group. */
-export async function terminate(pids: readonly number[]): Promise<void> {
-  let alive = pids.filter((pid) => sendSignal(pid, 'SIGTERM'));
+/** Sends a signal, then SIGKILL to any survivor after 5 s. A negative PID is a process group. */
+export async function terminate(
+  pids: readonly number[],
+  signal: NodeJS.Signals = 'SIGTERM',
+): Promise<void> {
+  let alive = pids.filter((pid) => sendSignal(pid, signal));
   for (let waitedMs = 0; alive.length > 0 && waitedMs < GRACE_MS; waitedMs += POLL_MS) {
     await sleep(POLL_MS);
     alive = alive.filter((pid) => sendSignal(pid, 0));

@@ -24,6 +24,9 @@ import {
 } from './processes.ts';
 import type { SetupResponse, StopRequest } from './protocol.ts';
 
+/** After SIGTERM, agents and runners would wait for their commands. */
+const STOP_SIGNAL = 'SIGINT';
+
 /** Stops the cluster's daemon and jobs on this host, and removes what nobody else needs. */
 export async function stopUserCluster(request: Omit<StopRequest, 'op'>): Promise<SetupResponse> {
   const { clusterId, name, transports, keepsConfig } = request;
@@ -36,10 +39,10 @@ export async function stopUserCluster(request: Omit<StopRequest, 'op'>): Promise
   for (const { config } of configs) rmSync(`${config}/nodes/${name}`, { force: true });
   if (isDefault) await stopCommands();
   const remoteEnds = findPids((each) => transports.includes(getTransportId(each) ?? ''));
-  await terminate([
-    ...findListeners(`${runtime}/${DAEMON_SOCKET_NAME}`).map(({ pid }) => pid),
-    ...remoteEnds,
-  ]);
+  await terminate(
+    [...findListeners(`${runtime}/${DAEMON_SOCKET_NAME}`).map(({ pid }) => pid), ...remoteEnds],
+    STOP_SIGNAL,
+  );
   for (const pid of findPids(isObsoleteLockHolder)) sendSignal(pid, 'SIGKILL');
   const keptFile = keepsConfig ? undefined : configs.map(removeClusterFiles).find(Boolean);
   const runtimeFiles = listNames(runtime).filter((each) =>
@@ -61,7 +64,10 @@ export function ownsJobs(clusterId: string): boolean {
 export async function stopCommands(): Promise<void> {
   await cancelJobs();
   for (const pid of findPids(isJobSupervisor)) killTree(pid);
-  await terminate(findPids((each) => isAgent(each) || isJobService(each)));
+  await terminate(
+    findPids((each) => isAgent(each) || isJobService(each)),
+    STOP_SIGNAL,
+  );
   await terminate(findPids(isRepair).map((pid) => -pid));
 }
 

@@ -69,7 +69,7 @@ function defineKillTests(lab: OutageLab): void {
           await daemon; await leftover; kill -9 $$;;
       esac`,
     );
-    expect((await lab.run('dsh -H h2 sh job; echo $?')).stdout).toBe('137\n');
+    expect((await lab.run('DSH_GRACE=1 dsh -H h2 sh job; echo $?')).stdout).toBe('137\n');
     await onNode(lab, `mark go; await done; ${awaitExit('leftover')}`);
     expect(await lab.run('flock -n lock true')).toMatchObject({ status: 1 });
     await onNode(lab, 'mark end');

@@ -136,7 +136,7 @@ END
   test('does not kill processes that the caller started', async () => {
     const { status, stdout } = await run(`
       sleep 771 >/dev/null 2>&1 & echo $!
-      exec $DSH --timeout 0.5 sh -c 'trap "" TERM; sleep 20'`);
+      DSH_GRACE=0.5 exec $DSH --timeout 0.5 sh -c 'trap "" TERM; sleep 20'`);
     expect(status).toBe(124);
     expect(isAlive(stdout.trim())).toBe(true);
     process.kill(Number(stdout));

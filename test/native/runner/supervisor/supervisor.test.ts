@@ -162,7 +162,9 @@ describe('a job', () => {
   it('kills leftover processes that ignore SIGTERM', async () => {
     const lifeline = createLivenessPipe(tempDirectory);
     const leftover = `trap "" TERM HUP; echo ready; while :; do sleep 0.01; done`;
-    const job = runShell(runner, `(${leftover}) 3>${lifeline.path} & read -r _; exit 3`);
+    const job = runShell(runner, `(${leftover}) 3>${lifeline.path} & read -r _; exit 3`, {
+      graceMs: 200,
+    });
     await job.waitForText(1, 'ready');
     job.send({ type: 'eof', stream: 0 });
     expect(await job.finalFrame()).toEqual({ type: 'exited', status: 3 });
@@ -249,7 +251,7 @@ describe('a time limit', () => {
 
   it('kills a command that ignores SIGTERM', async () => {
     const script = `trap '' TERM; while :; do sleep 1; done`;
-    const job = runShell(runner, script, { timeoutMs: 1000 });
+    const job = runShell(runner, script, { graceMs: 200, timeoutMs: 1000 });
     const { pid } = await job.frame('started');
     expect(await job.finalFrame()).toEqual({ type: 'timed-out' });
     expect(isAlive(pid)).toBe(false);
