@@ -8,7 +8,7 @@ const disk = `${rootfs}/disk.ext4`;
 
 const guestPackages = [
   ...'linux-image-amd64 initramfs-tools zstd udev apparmor'.split(' '),
-  ...'systemd-sysv libpam-systemd dbus dbus-user-session'.split(' '),
+  ...'systemd-sysv libpam-systemd dbus dbus-user-session polkitd'.split(' '),
   ...'openssh-server iproute2 procps uidmap gcc libc6-dev make python3'.split(' '),
 ];
 

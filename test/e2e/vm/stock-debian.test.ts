@@ -5,6 +5,7 @@ import { waitUntil } from '../../../tools/lab/wait.ts';
 import { forwardingCheck } from '../../fixtures/forwarding-check.ts';
 import { type FreshHosts, startFreshHosts, type User } from '../../fixtures/fresh-hosts.ts';
 import { functions, scenarioLabTags } from '../../fixtures/scenario-lab.ts';
+import { createTrainer } from '../../fixtures/trainer.ts';
 
 const showState = 'echo $(systemctl is-active dshd) $(systemctl is-enabled dshd)';
 const showPid = 'systemctl show --property=MainPID --value dshd';
@@ -32,6 +33,30 @@ function testNode(): void {
 
   test('gets the files and the localhost of the caller', async () => {
     expect(await run(forwardingCheck.script, 'h1', 'anna')).toBe(forwardingCheck.expected);
+  });
+
+  test('lets its jobs save their state before a reboot, and reruns them', async () => {
+    const script = `${createTrainer}
+      job=$(dsh -q --detach --retry 1 -H h2 ./train retried)
+      dsh -H h2 ./wrapper lost 2>&1 || echo $? $(cat lost)
+      dshctl wait $job >&2; cat retried`;
+    const output = run(script, 'h1', 'anna');
+    await run('wait_for test -s retried; wait_for test -s lost', 'h1', 'anna');
+    await run(`wait_for eval 'systemd-inhibit --list | grep -q "^dsh .*delay"'`);
+    await reboot();
+    expect(await output).toMatch(/^dsh: h2: the node is stopping;.*\n123 new\nresumed$/s);
+    expect(await output).not.toContain('continues');
+  });
+
+  test('keeps a foreground command running with KillUserProcesses=yes', async () => {
+    const configure = (value: string) =>
+      run(`echo KillUserProcesses=${value} >>/etc/systemd/logind.conf
+        systemctl restart systemd-logind`);
+    await configure('yes');
+    const script = `head -c 30M /dev/urandom >big
+      DSH_AGENT=$PWD/new.sock dsh -H h2 --sh 'cat big | wc -c; sleep 30; echo survived'`;
+    expect(await run(script, 'h1', 'anna')).toBe('31457280\nsurvived');
+    await configure('no');
   });
 }
 
