@@ -44,7 +44,7 @@ static enum relay_result run_via_agent(struct relay *relay, const struct request
                                        struct outcome *outcome)
 {
 	static struct agent_connector connector;
-	bool has_socket_path = agent_connector_init(&connector, outcome);
+	bool has_socket_path = agent_connector_init(&connector, request->options->is_quiet, outcome);
 	enum relay_result result = RELAY_NO_HELLO;
 	while (result == RELAY_NO_HELLO) {
 		int socket = has_socket_path ? agent_connect(&connector, outcome) : -1;

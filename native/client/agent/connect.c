@@ -6,23 +6,26 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "clock.h"
 #include "credentials.h"
 #include "descriptors.h"
+#include "diagnostic.h"
 #include "start-agent.h"
 
 /* The agent's stderr file is named after its socket. */
 #define LOG_SUFFIX ".stderr"
 
 enum {
-	/* An agent may take this long to start on a heavily loaded node. */
-	CONNECT_TIMEOUT_MS = 30000,
+	/* After this time, the user is told what dsh is waiting for. */
+	NOTICE_DELAY_MS = 10000,
+	PAUSE_MS_MAX = 500,
 	/*
 	 * An agent takes about 100 ms to start. On average, polling delays the connection by half an interval.
 	 */
@@ -48,9 +51,10 @@ static bool try_take_startup_lock(struct agent_connector *connector)
 	return errno == EWOULDBLOCK;
 }
 
-bool agent_connector_init(struct agent_connector *connector, struct outcome *outcome)
+bool agent_connector_init(struct agent_connector *connector, bool is_quiet, struct outcome *outcome)
 {
-	*connector = (struct agent_connector){.locked_log = -1, .deadline_ms = now_ms() + CONNECT_TIMEOUT_MS};
+	*connector = (struct agent_connector){.locked_log = -1, .start_ms = now_ms()};
+	connector->notice_ms = is_quiet ? NEVER : connector->start_ms + NOTICE_DELAY_MS;
 	return find_agent_socket(connector->socket_path, outcome);
 }
 
@@ -100,12 +104,12 @@ static bool advance_agent_startup(struct agent_connector *connector, struct outc
 	return false;
 }
 
-void outcome_agent_timed_out(const struct agent_connector *connector, struct outcome *outcome)
+void agent_report_delay(struct agent_connector *connector)
 {
-	outcome_not_started(outcome,
-	                    "no agent responded at %s within %d s; "
-	                    "remove %s" LOG_SUFFIX " and try again",
-	                    connector->socket_path, CONNECT_TIMEOUT_MS / 1000, connector->socket_path);
+	if (now_ms() < connector->notice_ms)
+		return;
+	connector->notice_ms = NEVER;
+	print_diagnostic("waiting for the agent at %s to respond", connector->socket_path);
 }
 
 /*
@@ -114,19 +118,20 @@ void outcome_agent_timed_out(const struct agent_connector *connector, struct out
  */
 void agent_back_off(const struct agent_connector *connector)
 {
-	int64_t waited_ms = now_ms() + CONNECT_TIMEOUT_MS - connector->deadline_ms;
-	int64_t pause_ms = POLL_INTERVAL_MS + waited_ms / 32;
-	nanosleep(&(struct timespec){.tv_nsec = (long)pause_ms * 1000000}, NULL);
+	int pause_ms =
+		min_timeout_ms(POLL_INTERVAL_MS + (int)((now_ms() - connector->start_ms) / 32), PAUSE_MS_MAX);
+	/* There is no command yet, so signals act on dsh itself. A failed write may have left SIGPIPE pending. */
+	sigset_t blocked;
+	sigemptyset(&blocked);
+	sigaddset(&blocked, SIGPIPE);
+	ppoll(NULL, 0, &(struct timespec){.tv_nsec = pause_ms * 1000000L}, &blocked);
 }
 
 int agent_connect(struct agent_connector *connector, struct outcome *outcome)
 {
 	int descriptor;
 	for (;;) {
-		if (now_ms() > connector->deadline_ms) {
-			outcome_agent_timed_out(connector, outcome);
-			return -1;
-		}
+		agent_report_delay(connector);
 		bool had_lock = connector->locked_log >= 0;
 		switch (connect_to_agent(connector->socket_path, &descriptor)) {
 		case AGENT_CONNECTED:

@@ -16,8 +16,8 @@ struct agent_connector {
 	 * otherwise -1. If several clients find no agent, the one that gets the lock starts the agent.
 	 */
 	int locked_log;
-	/* When to stop trying to connect, on the clock of now_ms. */
-	int64_t deadline_ms;
+	/* When the wait began, and when to tell the user about it (or NEVER), on the clock of now_ms. */
+	int64_t start_ms, notice_ms;
 	/* The pid of the agent that this process started, or 0. */
 	long started_pid;
 	/*
@@ -28,10 +28,10 @@ struct agent_connector {
 };
 
 /*
- * Initializes `connector` with the socket path and the deadline. Returns false if the path cannot be
+ * Initializes `connector` with the socket path. Returns false if the path cannot be
  * determined, and sets `outcome` and errno.
  */
-bool agent_connector_init(struct agent_connector *connector, struct outcome *outcome);
+bool agent_connector_init(struct agent_connector *connector, bool is_quiet, struct outcome *outcome);
 /*
  * Connects to the agent, starting it if necessary. Returns the socket, or -1 with `outcome` and errno set. Call
  * it again if the agent exits before it has sent its first frame, HELLO.
@@ -42,8 +42,8 @@ int agent_connect(struct agent_connector *connector, struct outcome *outcome);
  * HELLO, because it exited or ran out of descriptors.
  */
 void agent_back_off(const struct agent_connector *connector);
-/* Sets `outcome` to the error for an agent that has not sent HELLO by `deadline_ms`. */
-void outcome_agent_timed_out(const struct agent_connector *connector, struct outcome *outcome);
+/* Tells the user once that dsh is waiting, if `notice_ms` has passed. The wait itself has no limit. */
+void agent_report_delay(struct agent_connector *connector);
 /* Releases the startup lock. Call it once the agent has sent HELLO, or when giving up on the agent. */
 void agent_release_startup_lock(struct agent_connector *connector);
 

@@ -10,14 +10,6 @@
 #include "frame-handlers.h"
 #include "signal-handlers.h"
 
-static void check_hello_timeout(struct relay *relay, struct outcome *outcome)
-{
-	if (relay->has_hello || now_ms() < relay->connector->deadline_ms)
-		return;
-	outcome_agent_timed_out(relay->connector, outcome);
-	relay->is_finished = true;
-}
-
 /*
  * Treats the agent as lost if its PONG is overdue. Call it only when the socket has nothing to read, because
  * unread data may contain the PONG: it may be queued behind output, or may have arrived while dsh was stopped.
@@ -57,7 +49,7 @@ static enum link_state poll_once(struct relay *relay, struct outcome *outcome)
 	int signals_index = watch_add(list, relay->signals->descriptor, POLLIN);
 	int wait_ms = streams_watch(&relay->streams, list, link);
 	if (!relay->has_hello)
-		wait_ms = ms_until(relay->connector->deadline_ms);
+		wait_ms = ms_until(relay->connector->notice_ms);
 	if (relay->pong_deadline_ms != 0)
 		wait_ms = min_timeout_ms(wait_ms, ms_until(relay->pong_deadline_ms));
 	if (poll(list->entries, list->count, wait_ms) < 0)
@@ -74,7 +66,8 @@ static enum link_state poll_once(struct relay *relay, struct outcome *outcome)
 		handle_frames(relay, outcome);
 	} else
 		check_pong_timeout(relay, outcome);
-	check_hello_timeout(relay, outcome);
+	if (!relay->has_hello)
+		agent_report_delay(relay->connector);
 	return state;
 }
 

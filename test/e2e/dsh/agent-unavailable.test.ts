@@ -1,4 +1,4 @@
-/** Tests that the client gives up after 30 s if it cannot reach or start an agent. */
+/** Tests that the client keeps waiting for a slow agent, says so, and can be interrupted. */
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
@@ -8,33 +8,39 @@ import { killAgents, findAgents } from '../../native/client/running-agents.ts';
 
 const dsh = await prepareClient();
 
+/** Starts a command, and returns when the client has said that it is waiting. */
+async function startWaiting(socketPath: string, script = 'exec $DSH true') {
+  const client = dsh.shell(script, { env: { DSH_AGENT: socketPath } });
+  const [notice] = await once(client.stderr!, 'data');
+  expect(String(notice)).toBe(`dsh: waiting for the agent at ${socketPath} to respond\n`);
+  return client;
+}
+
 test.concurrent('starts no agent while another process holds the startup lock, until that process is killed', async () => {
-  const socketPath = join(dsh.directory, 'locked.sock');
-  const env = { DSH_AGENT: socketPath };
-  const holder = dsh.shell(`exec flock --close '${socketPath}.stderr' sh -c 'echo up; read x'`);
+  const path = join(dsh.directory, 'locked.sock');
+  const holder = dsh.shell(`exec flock --close '${path}.stderr' sh -c 'echo up; read x'`);
   await once(holder.stdout!, 'data');
-  const { status, stderr } = await waitForExit(dsh.start(['-q', 'true'], { env }));
-  expect(status).toBe(125);
-  expect(stderr).toMatch(
-    /^dsh: no agent responded at .* within 30 s; remove .*\.sock\.stderr and try again\n$/,
-  );
-  expect(findAgents(socketPath)).toEqual([]);
+  const [patient, interrupted] = await Promise.all([startWaiting(path), startWaiting(path)]);
+  interrupted.kill('SIGINT');
+  expect(await waitForExit(interrupted)).toMatchObject({ signal: 'SIGINT' });
+  expect(findAgents(path)).toEqual([]);
   holder.kill('SIGKILL');
   try {
-    expect(await waitForExit(dsh.start(['-q', 'true'], { env }))).toMatchObject({ status: 0 });
+    expect(await waitForExit(patient)).toMatchObject({ status: 0 });
   } finally {
-    expect(killAgents(socketPath)).toBe(1);
+    expect(killAgents(path)).toBe(1);
   }
 });
 
-test.concurrent('stops retrying an agent that drops connections because it is out of descriptors', async () => {
-  const path = join(dsh.directory, 'full.sock');
-  const server = createServer((socket) => socket.destroy()).listen(path);
+test.concurrent.for([
+  ['is silent', 'resume'],
+  ['drops connections because it is out of descriptors', 'destroy'],
+] as const)('waits until Ctrl-C for an agent that %s', async ([, action]) => {
+  const path = join(dsh.directory, `${action}.sock`);
+  const server = createServer((socket) => socket[action]()).listen(path);
   await once(server, 'listening');
-  const { status, stderr } = await waitForExit(
-    dsh.shell('ulimit -n 20; exec $DSH true', { env: { DSH_AGENT: path } }),
-  );
+  const client = await startWaiting(path, 'ulimit -n 20; exec $DSH true');
+  client.kill('SIGINT');
+  expect(await waitForExit(client)).toMatchObject({ signal: 'SIGINT', stderr: '' });
   server.close();
-  expect(status).toBe(125);
-  expect(stderr).toMatch(/^dsh: no agent responded at .* within 30 s;/);
 });
