@@ -25,6 +25,7 @@ enum {
 };
 
 #define AGENT_SOCKET_NAME "agent-14.sock"
+#define HIDDEN_VARIABLE_PREFIX "DSH_HIDDEN_"
 #define DAEMON_SOCKET_NAME "dshd.sock"
 #define SYSTEM_SOCKET "/run/dsh/dshd.sock"
 #define NODE_DIRECTORIES_FILE "/etc/dsh/directories"

@@ -11,7 +11,9 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "constants.generated.h"
 #include "diagnostic.h"
+#include "environment.h"
 #include "memory.h"
 
 /*
@@ -87,6 +89,20 @@ static void print_exec_error(const char *nodejs)
 		                 reason);
 }
 
+/*
+ * Renames the environment variables that configure Node.js and its libraries, because they are meant for the
+ * user's programs. src/system/hidden-variables.ts restores them.
+ */
+static void hide_nodejs_variables(void)
+{
+	static const char *const prefixes[] = {"NODE_", "UV_", "OPENSSL_", NULL};
+	for (char **entry = environ; *entry != NULL; entry += 1)
+		if (has_any_prefix(*entry, prefixes)) {
+			char *hidden = allocate(sizeof HIDDEN_VARIABLE_PREFIX + strlen(*entry), 1);
+			*entry = strcat(strcpy(hidden, HIDDEN_VARIABLE_PREFIX), *entry);
+		}
+}
+
 void exec_nodejs(char *const arguments[])
 {
 	char nodejs[PATH_MAX];
@@ -105,6 +121,7 @@ void exec_nodejs(char *const arguments[])
 		fcntl(lock, F_SETFD, 0);
 	else if (lock >= 0)
 		fcntl(lock, F_DUPFD, STDERR_FILENO + 1);
+	hide_nodejs_variables();
 	execv(nodejs, prepend_arguments((char *[]){nodejs, disable_debugger_option}, 2, arguments));
 	print_exec_error(nodejs);
 }

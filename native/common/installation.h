@@ -25,8 +25,9 @@ void lock_installation(void);
 
 /*
  * Executes this installation's Node.js with the NULL-terminated `arguments`. Every Node.js process of dsh
- * starts through this function, which ensures that the process holds the installation lock and that SIGUSR1
- * cannot open the Node.js debugger. Returns only on failure, after printing the reason.
+ * starts through this function, which ensures that the process holds the installation lock, that SIGUSR1
+ * cannot open the Node.js debugger, and that settings such as NODE_OPTIONS have no effect.
+ * Returns only on failure, after printing the reason.
  */
 void exec_nodejs(char *const arguments[]);
 

@@ -5,10 +5,12 @@
 import { writeSync } from 'node:fs';
 import { createDshClassic } from '../cli/programs/dsh-classic.ts';
 import { exitStatuses } from '../core/outcome.ts';
+import { restoreHiddenVariables } from '../system/hidden-variables.ts';
 import { chooseNode } from './query-daemon.ts';
 import { runOnNode } from './remote-command.ts';
 
 async function main(): Promise<number> {
+  restoreHiddenVariables();
   const program = createDshClassic().parse();
   const options = program.opts();
   const command = program.args;

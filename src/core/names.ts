@@ -6,6 +6,8 @@ import { PROTOCOL_VERSION } from './wire/frame.ts';
 
 /** The file name of the agent's socket. */
 export const AGENT_SOCKET_NAME = `agent-${PROTOCOL_VERSION}.sock`;
+/** Precedes the names of the environment variables that are hidden from dsh's own Node.js. */
+export const HIDDEN_VARIABLE_PREFIX = 'DSH_HIDDEN_';
 /** The file name of a daemon's control socket. */
 export const DAEMON_SOCKET_NAME = 'dshd.sock';
 /** The control socket of the system-wide daemon. */

@@ -1,7 +1,9 @@
 /** The entry point of dshctl, which sets up, monitors and manages a cluster. */
+import { restoreHiddenVariables } from '../system/hidden-variables.ts';
 import { reportError } from './output.ts';
 import { createDshctl } from './program.ts';
 
+restoreHiddenVariables();
 try {
   await createDshctl().parseAsync();
 } catch (error) {

@@ -2,6 +2,7 @@
  * The entry point of the Slurm-compatible commands, which translate between Slurm's syntax and the
  * job service (docs/internals/jobs.md). `batch` and `step` are internal, and run on the job's node.
  */
+import { restoreHiddenVariables } from '../system/hidden-variables.ts';
 import { printLine } from '../system/print.ts';
 import { runBatchScript } from './batch-script.ts';
 import { sacct } from './commands/sacct.ts';
@@ -55,6 +56,7 @@ function checkUtf8(args: readonly string[]): void {
   if (found) throw new Error(`${found}: expected UTF-8 in arguments and environment variables`);
 }
 
+restoreHiddenVariables();
 const [name = '', ...args] = process.argv.slice(2);
 process.on('uncaughtException', ({ message }) => {
   printLine(2, `${name}: error: ${message}`);

@@ -67,7 +67,6 @@ static _Noreturn void exec_reporter(int socket)
 		dup2(socket, descriptor);
 	fcntl(reporter.log, F_SETFD, 0);
 	fcntl(reporter.trace, F_SETFD, 0);
-	unsetenv("NODE_OPTIONS");
 	unsetenv("LD_PRELOAD");
 	exec_script("build-report.cjs", (char *[]){(char *)reporter.name, numbers, NULL});
 	_exit(1);

@@ -1,7 +1,6 @@
 /* Runs the hidden commands of dshctl. If that fails, an error is reported without a hint. */
 #include "hints.h"
 
-#include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -13,7 +12,6 @@
 
 static _Noreturn void exec_dshctl(char *const arguments[])
 {
-	unsetenv("NODE_OPTIONS");
 	exec_script("dshctl.js", arguments);
 	_exit(EXIT_NOT_STARTED);
 }

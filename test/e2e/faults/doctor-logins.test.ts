@@ -28,13 +28,6 @@ describe('dshctl doctor', { tags: ['root', 'openssh-server', 'gcc'] }, () => {
   });
   afterAll(async () => fixture.lab.close());
 
-  /** Returns a shell command that makes every Node.js process of the login run `text` first. */
-  function preload(text: string): string {
-    const file = `${directory}/preload-${text.length}.cjs`;
-    writeFileSync(file, text);
-    return `export NODE_OPTIONS=--require=${file}`;
-  }
-
   /**
    * Creates a fake program that runs `line`, and returns a shell command that puts it first in the
    * login's PATH.
@@ -50,7 +43,9 @@ describe('dshctl doctor', { tags: ['root', 'openssh-server', 'gcc'] }, () => {
   const logins: readonly [string, () => string, string, RegExp, RegExp][] = [
     [
       'a clock that is ahead',
-      () => preload('const real = Date.now; Date.now = () => real() + 90_000; // ahead'),
+      // The probe is a JavaScript program on standard input.
+      () =>
+        `{ echo '{ const { now } = Date; Date.now = () => now() + 90_000; }'; cat; } | (${COMMAND}); exit`,
       'clock',
       /1m(2[5-9]|30)s ahead of the local clock/,
       /NTP/,

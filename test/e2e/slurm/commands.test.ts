@@ -71,6 +71,24 @@ describe('batch jobs', { tags: batchTags }, () => {
     expect(stdout).toBe('1\n');
   });
 
+  test("a project's Node.js settings reach its commands, but not dsh's tools", async ({
+    expect,
+  }) => {
+    const { stdout, stderr } = await sh(String.raw`set -e
+      export NODE_OPTIONS='-r dotenv/config' NODE_DEBUG=esm OPENSSL_CONF=$PWD/ssl
+      printf 'nodejs_conf = a\n[a]\nmissing = b\n' >ssl
+      echo 'echo $1 $NODE_OPTIONS $NODE_DEBUG $(env | grep HIDDEN)' >show
+      { dshctl jobs; dshd --version; dsh-classic --version; dsh --help; echo | dshexec --probe; } >/dev/null
+      dsh -H h2 sh show dsh
+      dshctl logs -f $(dsh -q --detach sh show detach)
+      sbatch -QW -w h2 -o o --wrap 'sh show sbatch; srun sh show step'; cat o
+      srun -Q -w h2 sh show srun
+      echo 'a: ; @sh show make' | dsh-make -f -`);
+    const routes = ['dsh', 'detach', 'sbatch', 'step', 'srun', 'make'];
+    expect(stdout, stderr).toBe(routes.map((each) => `${each} -r dotenv/config esm\n`).join(''));
+    expect(stderr).not.toMatch(/ESM|OpenSSL/);
+  });
+
   test('give each task its own GPU', async ({ expect }) => {
     const { stdout } = await sh(
       `sbatch -QW -n2 --gpus-per-task=h200:1 -o o --wrap 'srun -l printenv CUDA_VISIBLE_DEVICES'; sort o`,
