@@ -13,9 +13,10 @@ import { formatDuration, formatSize } from '../core/text/quantity.ts';
 import { remoteProgramCommand } from '../core/text/remote-programs.ts';
 import { quoteForShell } from '../core/text/shell-command.ts';
 import { cleanText } from '../core/text/clean-text.ts';
-import { isSsh, remoteArgv } from '../system/remote-shell.ts';
+import { CONNECTIONS_MAX, isSsh, remoteArgv } from '../system/remote-shell.ts';
 import { findClusterId } from '../system/membership.ts';
 import { findNativeProgram } from '../system/native-programs.ts';
+import { clearAttempt } from '../system/repairs.ts';
 import { extendTimeoutMs, listLoginMethods } from '../system/ssh-config.ts';
 import { readUser } from '../system/user.ts';
 import type { CommandResult, RemoteShell } from './remote-shell.ts';
@@ -46,11 +47,10 @@ export async function runOnHost(
   if (shared && 'status' in shared) return shared;
   // The newline ends whatever the login scripts have printed.
   const command = `exec sh -c ${quoteForShell(`echo; ${script}`)}`;
-  return runProgram(
-    remoteArgv(shared?.argv ?? argv, destination, command, method),
-    extendTimeoutMs(timeoutMs, method),
-    input,
-  );
+  const loginArgv = remoteArgv(shared?.argv ?? argv, destination, command, method);
+  const result = await runProgram(loginArgv, extendTimeoutMs(timeoutMs, method), input);
+  if (result.status === 0) clearAttempt(destination);
+  return result;
 }
 
 async function runProgram(
@@ -131,11 +131,12 @@ export function parseRemoteJson(text: string): unknown {
 /**
  * Returns the stdout of a command.
  *
- * @throws With its `failureReason`, unless it exited with status 0.
+ * @throws With its `failureReason`, unless it exited with status 0. If ssh itself has failed, the
+ *   error's `cause` is its stderr.
  */
 export function expectSuccess(result: CommandResult): string {
   if (result.status === 0) return result.stdout;
-  throw new Error(failureReason(result));
+  throw new Error(failureReason(result), { cause: result.status === 255 && result.stderr });
 }
 
 /** Returns the shell command that runs dshctl on another host. `args` must already be quoted. */
@@ -193,9 +194,6 @@ export async function runDshctlOn(
   if (exitCode === undefined) throw new Error(originalMessage);
   return exitCode;
 }
-
-/** The limit on concurrent connections, which protects both sshd and the local host. */
-export const CONNECTIONS_MAX = 32;
 
 /**
  * Maps items concurrently, and returns the results in input order. Meanwhile, a spinner shows

@@ -48,7 +48,7 @@ function formatStatus(nodes: readonly NodeStatus[]): string[] {
 /** Returns a line for a node that dsh could not repair, or that runs another version. */
 function describeProblem(node: NodeStatus): string[] {
   const { name, version = DSH_VERSION } = node;
-  const problem = needsRepair(node) && readAttempt(name)?.problem;
+  const problem = needsRepair(node) && readAttempt(node.destination)?.problem;
   if (problem) return [cleanText(`${name}: ${problem}`, Infinity)];
   const lead = encodeVersion(version) - encodeVersion(DSH_VERSION);
   const fix = lead > 0 ? `install ${version} locally, then run dshctl up` : 'run dshctl up';

@@ -38,11 +38,11 @@ export function createClusterMaintenance(baseEnvironment: NodeJS.ProcessEnv): Cl
   const links = new Map<DaemonLink, MaintainedLink>();
 
   async function check(link: DaemonLink, state: MaintainedLink): Promise<void> {
-    const { latestRequest, latestRequestMs: startedMs, isRepairable } = state;
+    const { latestRequest, latestRequestMs: startedMs } = state;
     const environment = { ...baseEnvironment, ...latestRequest.environment };
     const context = { shell: latestRequest.remoteShell, environment, startedMs };
     await openTunnels(link.path, context);
-    if (isRepairable)
+    if (isWatched(link, state))
       link
         .nodes()
         .then((nodes) => repairNodes(nodes, context))
@@ -72,9 +72,11 @@ export function createClusterMaintenance(baseEnvironment: NodeJS.ProcessEnv): Cl
       state.latestRequestMs = Date.now();
       return (state.firstCheck ??= check(link, state));
     },
-    isWatching: () =>
-      [...links.values()].some(
-        (each) => each.isRepairable && Date.now() - each.latestRequestMs < WATCH_MS,
-      ),
+    isWatching: () => [...links].some(([link, state]) => isWatched(link, state)),
   };
+}
+
+/** An agent may be idle for hours, so nodes are repaired only while there is work to place. */
+function isWatched(link: DaemonLink, { isRepairable, latestRequestMs }: MaintainedLink): boolean {
+  return isRepairable && (link.isWaiting() || Date.now() - latestRequestMs < WATCH_MS);
 }

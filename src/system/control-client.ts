@@ -92,6 +92,8 @@ export interface DaemonLink {
   reportFinished(job: number, outcome?: string, pid?: number): void;
   /** Reports that a job did not start because its node was unreachable. */
   reportUnreachable(job: number): void;
+  /** Returns whether any request awaits its final response, as that of a pending job does. */
+  isWaiting(): boolean;
   /** Registers a listener that is called once, when either side closes the connection. */
   onClose(listener: () => void): void;
   close(): void;
@@ -156,7 +158,7 @@ function connectSocket(path: string): Promise<Socket | undefined> {
 }
 
 function createDaemonLink(path: string, socket: Socket): DaemonLink {
-  const { notify, request, onClose, close } = createRpcClient(path, socket);
+  const { notify, request, isWaiting, onClose, close } = createRpcClient(path, socket);
   return {
     path,
     place: (constraints, context, onPending) =>
@@ -175,6 +177,7 @@ function createDaemonLink(path: string, socket: Socket): DaemonLink {
     reportConnection: (job, disconnectedMs) => notify({ op: 'connection', job, disconnectedMs }),
     reportFinished: (job, outcome, pid) => notify({ op: 'finished', job, outcome, pid }),
     reportUnreachable: (job) => notify({ op: 'unreachable', job }),
+    isWaiting,
     onClose,
     close: () => close('the connection was closed by the client'),
   };
@@ -209,7 +212,7 @@ type RequestWithoutId<Request = ControlRequest> = Request extends { readonly id:
   : never;
 
 /** Matches responses to requests on one socket. */
-interface RpcClient {
+interface RpcClient extends Pick<DaemonLink, 'isWaiting' | 'onClose'> {
   /** Sends a message that has no response. */
   notify(message: ControlRequest): void;
   /** Sends a request. Rejects on a timeout, or if the response is not of an expected type. */
@@ -218,7 +221,6 @@ interface RpcClient {
     expected: readonly Op[],
     onPending?: (reply: PendingReply) => void,
   ): Promise<Extract<FinalReply, { op: Op }>>;
-  onClose(listener: () => void): void;
   close(reason: string): void;
 }
 
@@ -297,6 +299,7 @@ function createRpcClient(path: string, socket: Socket): RpcClient {
         else onResponse({ op: 'refused', id, reason: 'the request is too long; name fewer nodes' });
       }),
     close,
+    isWaiting: () => inFlight.size > 0,
     onClose: (listener) => closeListeners.push(listener),
   };
 }

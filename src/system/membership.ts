@@ -4,7 +4,7 @@
  *     CONFIG/cluster, CONFIG/key   read by dshd
  *     CONFIG/up.json               the cluster's ID and port (`src/dshctl/up/cluster-config.ts`)
  *     CONFIG/nodes/NAME            one membership record for each host that shares CONFIG
- *     RUNTIME/started.json         which cluster's daemon was started, and during which boot
+ *     RUNTIME/started.json         which cluster's daemon was started, and on which port
  *
  * CONFIG is ~/.config/dsh, and RUNTIME is the temporary private directory, which also holds the
  * daemon's socket. The first cluster is the _default_, which `dsh` uses on this host. Any other has
@@ -18,7 +18,6 @@ import { DAEMON_SOCKET_NAME } from '../core/names.ts';
 import { orUndefined } from '../core/result.ts';
 import { type Infer, unsigned } from '../core/schema.ts';
 import { findPrivateDirectory, HOME_CONFIG_DIRECTORY, privatePaths } from './private-directory.ts';
-import { readProcess } from './process-tree.ts';
 import { listNames, readJson, readText } from './read-files.ts';
 
 /** Where one cluster keeps its files on this host. */
@@ -53,9 +52,9 @@ export const membershipSchema = v.object({
 });
 
 /** The content of `RUNTIME/started.json`. */
-export type StartRecord = Infer<typeof startSchema>;
+type StartRecord = Infer<typeof startSchema>;
 
-const startSchema = v.object({ clusterId: clusterIdSchema, port: unsigned, bootId: v.string() });
+const startSchema = v.object({ clusterId: clusterIdSchema, port: unsigned });
 
 /** Returns the membership of the cluster that `dsh` uses: the default, or that of DSH_SOCKET. */
 export function findMembership({ DSH_SOCKET }: NodeJS.ProcessEnv): Membership | undefined {
@@ -131,24 +130,18 @@ export function readStartRecord(runtime: string): StartRecord | undefined {
 
 /**
  * Returns whether dsh may start a member's daemon unasked. It may not if Slurm or systemd is in
- * charge, or if someone has stopped the daemon since the last boot. A daemon that is stopped removes
- * its pid file, whereas one that crashes does not.
+ * charge, or if someone has stopped a system-wide daemon since the last boot. A daemon that is stopped
+ * removes its pid file, whereas one that crashes does not.
  */
 export function mayRestartDaemon({ scope, runtime, isInSlurmJob }: Membership): boolean {
-  if (isInSlurmJob || (scope === 'system' && hasSystemd())) return false;
-  const hasRun =
-    scope === 'system' ? existsSync(runtime) : readStartRecord(runtime)?.bootId === readBootId();
-  return !hasRun || existsSync(`${runtime}/dshd.pid`);
+  if (isInSlurmJob) return false;
+  if (scope !== 'system') return true;
+  return !hasSystemd() && (!existsSync(runtime) || existsSync(`${runtime}/dshd.pid`));
 }
 
 /** Returns whether systemd is this host's init system. */
 export function hasSystemd(): boolean {
   return existsSync('/run/systemd/system');
-}
-
-/** Returns an ID that changes when the host reboots, or its container restarts. */
-export function readBootId(): string {
-  return `${readText('/proc/sys/kernel/random/boot_id')?.trim()} ${readProcess(1)?.startTicks}`;
 }
 
 /** Returns the content of machine-id(5), or ''. */

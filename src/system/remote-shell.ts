@@ -13,6 +13,9 @@ export interface LoginMethod {
   readonly usesMaster: boolean;
 }
 
+/** The limit on concurrent connections, which protects both sshd and the local host. */
+export const CONNECTIONS_MAX = 32;
+
 /** The ConnectTimeout for a host that has neither its own nor a proxy. */
 export const DEFAULT_CONNECT_TIMEOUT_MS = 10_000;
 

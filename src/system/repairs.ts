@@ -1,17 +1,18 @@
 /**
  * Heals a cluster that `dshctl up` has created, by running `dshctl __repair` for the nodes that need
  * it. Daemons have no ssh credentials, so the user's own commands do this. The agent may exit between
- * commands, so each node's latest attempt is kept in a file.
+ * commands, so the latest attempt for each ssh destination is kept in a file.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { DAEMON_SOCKET_NAME } from '../core/names.ts';
 import {
   isRepairDue,
   type RepairAttempt,
   repairAttemptSchema,
 } from '../core/cluster/repair-schedule.ts';
+import { orUndefined } from '../core/result.ts';
 import type { NodeStatus } from '../core/wire/node-status.ts';
 import { encodeVersion } from '../core/wire/packet.ts';
 import { connectDaemon, type DaemonLink, daemonSocketPaths } from './control-client.ts';
@@ -23,7 +24,8 @@ import {
   privatePaths,
   verifyPrivateDirectory,
 } from './private-directory.ts';
-import { isWritable, listNames, readJson, readText } from './read-files.ts';
+import { isWritable, readJson, readText } from './read-files.ts';
+import { CONNECTIONS_MAX } from './remote-shell.ts';
 
 /** The user's latest command, on whose behalf nodes are repaired. */
 export interface RepairContext {
@@ -34,7 +36,7 @@ export interface RepairContext {
   readonly startedMs: number;
 }
 
-/** Like `connectDaemon`, but first starts the local daemon if a reboot or a crash has ended it. */
+/** Like `connectDaemon`, but first starts the local daemon if it is not running. */
 export async function connectOrStartDaemon(
   environment: NodeJS.ProcessEnv,
   paths: readonly string[] = daemonSocketPaths(environment),
@@ -48,11 +50,12 @@ export async function connectOrStartDaemon(
   )
     return link;
   const context = { shell: [], environment, startedMs: Date.now() };
-  const last = readAttempt(membership.name);
+  const { name } = membership;
+  const last = readAttempt(name);
   // An attempt that is in progress is no reason to skip this one, which then waits for it.
   if (last?.problem !== undefined && !isDue(last, context)) return link;
   link?.close();
-  await runRepair([membership.name], context, 'foreground').catch(() => {});
+  await runRepair([{ name, destination: name }], context, 'foreground').catch(() => {});
   return connectDaemon(paths, environment);
 }
 
@@ -63,12 +66,20 @@ export function findRepairableCluster(environment: NodeJS.ProcessEnv): Membershi
   return isWritable(membership.config) ? membership : undefined;
 }
 
-/** Starts to repair the nodes that are down or outdated, unless that was tried recently. */
+/**
+ * Starts to repair the nodes that are down or outdated, unless that was tried recently. Attempts in
+ * progress count toward the limit on connections, and the nodes that have waited longest go first.
+ */
 export function repairNodes(nodes: readonly NodeStatus[], context: RepairContext): void {
-  const names = nodes.filter(needsRepair).map(({ name }) => name);
-  for (const name of listAttemptedNodes())
-    if (!names.includes(name)) rmSync(getAttemptPath(name), { force: true });
-  const due = names.filter((name) => isDue(readAttempt(name), context));
+  for (const node of nodes) if (!needsRepair(node)) clearAttempt(node.destination);
+  const broken = nodes
+    .filter(needsRepair)
+    .map((node) => ({ ...node, last: readAttempt(node.destination) }));
+  const runningCount = broken.filter(({ last }) => isRunning(last)).length;
+  const due = broken
+    .filter(({ last }) => isDue(last, context))
+    .toSorted((one, other) => (one.last?.startedMs ?? 0) - (other.last?.startedMs ?? 0))
+    .slice(0, Math.max(0, CONNECTIONS_MAX - runningCount));
   if (due.length > 0) runRepair(due, context, 'background').catch(() => {});
 }
 
@@ -80,9 +91,12 @@ export function needsRepair({ state, version = DSH_VERSION }: NodeStatus): boole
 }
 
 function isDue(last: RepairAttempt | undefined, context: RepairContext): boolean {
-  const isRunning = last?.pid && readText(`/proc/${last.pid}/cmdline`)?.includes('__repair');
   const command = { startedMs: context.startedMs, credentials: formatCredentials(context) };
-  return !isRunning && isRepairDue(last, command, Date.now());
+  return !isRunning(last) && isRepairDue(last, command, Date.now());
+}
+
+function isRunning(attempt: RepairAttempt | undefined): boolean {
+  return Boolean(attempt?.pid && readText(`/proc/${attempt.pid}/cmdline`)?.includes('__repair'));
 }
 
 function formatCredentials({ shell, environment }: RepairContext): string {
@@ -91,20 +105,18 @@ function formatCredentials({ shell, environment }: RepairContext): string {
 
 /** Rejects without a login if the attempts cannot be recorded, because there would be no backoff. */
 async function runRepair(
-  names: readonly string[],
+  nodes: readonly Pick<NodeStatus, 'name' | 'destination'>[],
   context: RepairContext,
   mode: 'foreground' | 'background',
 ): Promise<void> {
   verifyPrivateDirectory(privatePaths.temporary(), { create: true });
   mkdirSync(getAttemptPath(''), { recursive: true });
   const common = { startedMs: Date.now(), credentials: formatCredentials(context) };
-  for (const name of names)
-    writeAttempt(name, {
-      ...readAttempt(name),
-      ...common,
-      count: 1 + (readAttempt(name)?.count ?? 0),
-    });
-  const args = ['__repair', JSON.stringify(context.shell), ...names];
+  // The previous problem stays visible while the attempt is in progress.
+  for (const { destination } of nodes)
+    writeAttempt(destination, { rejections: 0, ...readAttempt(destination), ...common });
+  const destinations = Object.fromEntries(nodes.map((node) => [node.name, node.destination]));
+  const args = ['__repair', JSON.stringify(context.shell), JSON.stringify(destinations)];
   const child = spawn(`${installationRoot()}/bin/dshctl`, args, {
     // Without a terminal and an askpass program, not even the ssh to a jump host can prompt.
     detached: true,
@@ -112,37 +124,34 @@ async function runRepair(
     cwd: '/',
     stdio: 'ignore',
   });
+  for (const { destination } of nodes) updateAttempt(destination, { pid: child.pid });
   if (mode === 'background') child.unref();
   await once(child, 'exit');
 }
 
-/** Records the progress of the latest attempt, unless the node has recovered in the meantime. */
-export function updateAttempt(
-  name: string,
-  progress: Pick<RepairAttempt, 'pid' | 'problem'>,
-): void {
-  const attempt = readAttempt(name);
-  if (!attempt) return;
-  const { startedMs, count, credentials } = attempt;
-  // The previous problem stays visible while the attempt is in progress.
-  writeAttempt(name, { ...(progress.pid && attempt), startedMs, count, credentials, ...progress });
+/** Changes the record of the latest attempt, if there is one. */
+export function updateAttempt(destination: string, changes: Partial<RepairAttempt>): void {
+  const attempt = readAttempt(destination);
+  if (attempt) writeAttempt(destination, { ...attempt, ...changes });
 }
 
-/** Returns the latest attempt to repair a node. */
-export function readAttempt(name: string): RepairAttempt | undefined {
-  return listAttemptedNodes().includes(name)
-    ? readJson(repairAttemptSchema, getAttemptPath(name))
-    : undefined;
+/** Forgets a finished attempt and its backoff. Call it after any successful login. Never throws. */
+export function clearAttempt(destination: string): void {
+  const attempt = readAttempt(destination);
+  if (attempt && !isRunning(attempt)) orUndefined(() => rmSync(getAttemptPath(destination)));
 }
 
-function writeAttempt(name: string, attempt: RepairAttempt): void {
-  writeFileSync(getAttemptPath(name), JSON.stringify(attempt));
+/** Returns the latest attempt to repair the node at an ssh destination. */
+export function readAttempt(destination: string): RepairAttempt | undefined {
+  const path = getAttemptPath(destination);
+  const isTrusted = existsSync(path) && findPrivateDirectory(privatePaths.temporary());
+  return isTrusted ? readJson(repairAttemptSchema, path) : undefined;
 }
 
-function listAttemptedNodes(): readonly string[] {
-  return findPrivateDirectory(privatePaths.temporary()) ? listNames(getAttemptPath('')) : [];
+function writeAttempt(destination: string, attempt: RepairAttempt): void {
+  writeFileSync(getAttemptPath(destination), JSON.stringify(attempt));
 }
 
-function getAttemptPath(name: string): string {
-  return `${privatePaths.temporary()}/repairs/${name}`;
+function getAttemptPath(destination: string): string {
+  return `${privatePaths.temporary()}/repairs/${encodeURIComponent(destination)}`;
 }

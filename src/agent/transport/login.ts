@@ -8,10 +8,12 @@ import {
   REQUEST_INSTALLER,
   runnerCommand,
 } from '../../core/text/remote-programs.ts';
+import { rejectionPattern } from '../../core/text/ssh-errors.ts';
 import { installationDigest } from '../../system/installation.ts';
 import { findClusterId } from '../../system/membership.ts';
 import { findNativeProgram } from '../../system/native-programs.ts';
 import type { LoginMethod } from '../../system/remote-shell.ts';
+import { clearAttempt } from '../../system/repairs.ts';
 import { extendTimeoutMs } from '../../system/ssh-config.ts';
 import { prepareInstaller } from './install-runner.ts';
 import {
@@ -71,8 +73,6 @@ export interface LoginOptions {
 
 /** How much output may precede the preamble. */
 const NOISE_BYTES_MAX = 65_536;
-const rejectionPattern =
-  /Permission denied \(|authentication failures|Host key verification failed|^Access denied/i;
 const endedSlurmJobPattern = /^srun: .*(?:expired|invalid job|already complet)/i;
 
 /**
@@ -143,6 +143,7 @@ export async function startLogin(
         noise = Buffer.alloc(0);
         isInstalling = false;
         clearTimeout(timer);
+        clearAttempt(target.destination);
         resolve(true);
       } else if (noise.length > NOISE_BYTES_MAX) {
         shell.destroy();

@@ -9,24 +9,33 @@ export type RepairAttempt = Infer<typeof repairAttemptSchema>;
 export const repairAttemptSchema = v.object({
   /** When the attempt began, in milliseconds since 1970. */
   startedMs: unsigned,
-  /** The number of attempts since the node was last seen healthy. */
-  count: unsigned,
+  /** The number of rejected logins since the last successful one. */
+  rejections: unsigned,
   /** The process that makes the attempt, until it has finished. */
-  pid: v.exactOptional(unsigned),
+  pid: v.optional(unsigned),
   /** Identifies the remote shell and the ssh-agent. */
   credentials: v.string(),
+  /**
+   * - `unavailable`: no login was possible, because the host is offline or booting, for example.
+   * - `rejected`: authentication has failed.
+   * - `unrepairable`: the login has succeeded, but the node needs the user's attention.
+   */
+  failure: v.optional(v.picklist(['unavailable', 'rejected', 'unrepairable'])),
   /** Set if the host responded but could not be repaired: the reason, and what to do. */
-  problem: v.exactOptional(v.string()),
+  problem: v.optional(v.string()),
 });
 
+/** Just below the interval at which a process looks for nodes to repair. */
+const INTERVAL_MS = 4000;
+const UNREPAIRABLE_INTERVAL_MS = 60_000;
 /** 10 s, 40 s, 160 s and then 10 minutes, which stays below fail2ban's default limit. */
 const BACKOFF_MS_MIN = 10_000;
 const BACKOFF_FACTOR = 4;
 const BACKOFF_MS_MAX = 600_000;
 
 /**
- * Returns whether another attempt is due. A new command shortens the backoff if it may well
- * succeed: the host was merely offline, or the command has other credentials.
+ * Returns whether another attempt is due. Only rejected logins make the delay grow, and a new
+ * command with other credentials shortens it again.
  *
  * @param command The user's latest command.
  */
@@ -37,9 +46,10 @@ export function isRepairDue(
 ): boolean {
   // The clock may have been set back.
   if (!last || nowMs < last.startedMs) return true;
-  const isPromising =
-    command.startedMs > last.startedMs &&
-    (last.problem === undefined || command.credentials !== last.credentials);
-  const backoffMs = BACKOFF_MS_MIN * (isPromising ? 1 : BACKOFF_FACTOR ** (last.count - 1));
-  return nowMs - last.startedMs >= Math.min(backoffMs, BACKOFF_MS_MAX);
+  const elapsedMs = nowMs - last.startedMs;
+  if (last.failure === 'unrepairable') return elapsedMs >= UNREPAIRABLE_INTERVAL_MS;
+  if (last.failure !== 'rejected') return elapsedMs >= INTERVAL_MS;
+  const mayPass = command.startedMs > last.startedMs && command.credentials !== last.credentials;
+  const backoffMs = BACKOFF_MS_MIN * (mayPass ? 1 : BACKOFF_FACTOR ** (last.rejections - 1));
+  return elapsedMs >= Math.min(backoffMs, BACKOFF_MS_MAX);
 }

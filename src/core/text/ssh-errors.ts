@@ -24,6 +24,10 @@ export function explainSshError(
   return rule && { check: rule.check, problem: fill(rule.problem), fix: fill(rule.fix) };
 }
 
+/** Matches the errors of a login whose authentication has failed, which sshd may penalize. */
+export const rejectionPattern =
+  /Permission denied \(|authentication failures|Host key verification failed|^Access denied/i;
+
 /** A template, in which HOST stands for the ssh destination, and REASON for the quoted line. */
 interface Rule extends SshError {
   /** Matches the stderr of ssh. */

@@ -106,15 +106,15 @@ export function defineUninstall(program: Command): void {
     });
 }
 
-/** Adds the hidden command with which dsh restarts daemons. SHELL is an argv in JSON. */
+/** Adds the hidden command with which dsh restarts daemons. Its arguments are those of `repair`, in JSON. */
 export function defineRepair(program: Command): void {
   program
     .command('__repair', { hidden: true })
     .argument('<SHELL>')
-    .argument('<NODE...>')
+    .argument('<NODES>')
     .action(async (shell, nodes) => {
       const { repair } = await import('../up/repair.ts');
-      await repair(JSON.parse(shell) as string[], nodes);
+      await repair(JSON.parse(shell) as string[], JSON.parse(nodes) as Record<string, string>);
     });
 }
 

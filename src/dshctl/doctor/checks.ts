@@ -120,7 +120,8 @@ function checkDaemon({ name, facts }: ExaminedNode): Diagnosis {
   if (state === 'running') return undefined;
   if (state === 'absent') {
     const fix = `run dshctl up ${name}, or systemctl start dshd on ${name}`;
-    return { problem: `dshd is not running at ${locations}`, fix };
+    const precondition = facts.isKilledAtLogout ? 'fix the logout problem first; then ' : '';
+    return { problem: `dshd is not running at ${locations}`, fix: precondition + fix };
   }
   const fix = 'dshd is hung, or the node is low on memory: run systemctl restart dshd';
   return { problem: `dshd at ${locations} is not responding`, fix };

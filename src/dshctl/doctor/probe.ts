@@ -10,7 +10,6 @@ import { hostname } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { NODE_DIRECTORIES_FILE } from '../../core/names.ts';
 import { daemonSocketPaths, isTrustedSocket } from '../../system/control-client.ts';
-import { readText } from '../../system/read-files.ts';
 import { readUser } from '../../system/user.ts';
 import type { CommandResult } from '../remote-shell.ts';
 import {
@@ -20,7 +19,7 @@ import {
   type ProbeRequest,
   readRootDirectoryId,
 } from './facts.ts';
-import { LOGIND_QUERY, killsUserProcesses } from './logind.ts';
+import { isKilledAtLogout } from './logind.ts';
 
 const RESPONSE_TIMEOUT_MS = 10_000;
 const PEER_WAIT_MS = 4500;
@@ -49,7 +48,7 @@ async function probe({
     socketObstacle: runTool(['sh', '-c', `${dshexec} --sockets probe`]).stdout.trim(),
     forwardingError:
       hasSameSystemFiles && directoryError !== 'ENOENT' ? '' : checkForwarding(dshexec, callerIds),
-    isKilledAtLogout: isKilledAtLogout(),
+    isKilledAtLogout: await isKilledAtLogout(),
     clockMs: Date.now(),
     elapsedMs: performance.now(),
   };
@@ -146,12 +145,6 @@ function checkForwarding(dshexec: string, callerIds: string): string {
   if (status === 0) return '';
   const reason = stderr.trim().split('\n').at(-1)!.replace('dsh-files: ', '');
   return reason || `dshexec --files: status ${status}`;
-}
-
-function isKilledAtLogout(): boolean {
-  // A Slurm job step, or a login without PAM, belongs to no logind session.
-  const isInSession = /\/session-\w+\.scope$/m.test(readText('/proc/self/cgroup') ?? '');
-  return isInSession && killsUserProcesses(runTool(LOGIND_QUERY).stdout, readUser().name);
 }
 
 /** Creates a file in the directory. Returns the error code if that fails, and otherwise ''. */

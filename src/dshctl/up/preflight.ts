@@ -45,13 +45,11 @@ export type InstallPlan =
       readonly nodejsPath: string | undefined;
     };
 
-/** Signals that ssh could not even connect to a host. */
-export class OfflineError extends Error {}
-
 /**
  * Inspects a host.
  *
- * @throws With a one-line message that says what is wrong and how to fix it.
+ * @throws With a one-line message that says what is wrong and how to fix it. The error's `cause` is
+ *   the stderr of the failed login.
  */
 export async function probeHost(
   host: Host,
@@ -76,8 +74,8 @@ export async function probeHost(
   const [identity] = facts('identity');
   // The script prints this fact last.
   if (identity === undefined) {
-    const { check, problem, fix } = diagnoseSshFailure(host, result);
-    throw new (check === 'connection' ? OfflineError : Error)(`${problem}; ${fix}`);
+    const { problem, fix } = diagnoseSshFailure(host, result);
+    throw new Error(`${problem}; ${fix}`, { cause: result.stderr });
   }
   const record = validate(membershipSchema, parseJson(facts('membership')[0] ?? ''));
   const membership = record.ok ? record.value : undefined;

@@ -2,54 +2,55 @@
  * Implements `dshctl __repair`, which `src/system/repairs.ts` runs for nodes whose daemon is down or
  * outdated. Unlike `dshctl up`, it never adds a host to the cluster or changes its cluster file.
  */
-import pMap from 'p-map';
-import { connectDaemon } from '../../system/control-client.ts';
+import type { RepairAttempt } from '../../core/cluster/repair-schedule.ts';
+import { DAEMON_SOCKET_NAME } from '../../core/names.ts';
+import { explainSshError, rejectionPattern } from '../../core/text/ssh-errors.ts';
 import { findMembership, type Membership } from '../../system/membership.ts';
 import { openTunnels } from '../../system/open-tunnels.ts';
-import { updateAttempt } from '../../system/repairs.ts';
-import { CONNECTIONS_MAX, type Host } from '../remote-command.ts';
+import { isSsh } from '../../system/remote-shell.ts';
+import { readAttempt, updateAttempt } from '../../system/repairs.ts';
+import type { Host } from '../remote-command.ts';
 import type { RemoteShell } from '../remote-shell.ts';
 import { installOnHost } from './install.ts';
-import { OfflineError, planInstall, probeHost } from './preflight.ts';
+import { planInstall, probeHost } from './preflight.ts';
 import { startDaemon } from './run-setup.ts';
 import { ALREADY_RUNNING } from './setup/protocol.ts';
 
 /** Nobody waits for a remote node, and an installation over a slow link takes minutes. */
 const REMOTE_TIMEOUT_MS = 600_000;
 const LOCAL_TIMEOUT_MS = 60_000;
+/** Gives a booting host two minutes to authenticate, as sshd's LoginGraceTime does. */
+const SLOW_LOGIN_OPTION = '-oServerAliveCountMax=24';
 const UNHEARD_PROBLEM = 'its dshd is running, but its reports do not arrive; run dshctl up';
 
-/** Repairs the named nodes, and records the outcomes. `argv` is the remote shell. */
-export async function repair(argv: readonly string[], names: readonly string[]): Promise<void> {
+/**
+ * Repairs nodes, and records the outcomes.
+ *
+ * @param argv The remote shell.
+ * @param destinations The ssh destination of each node, by name.
+ */
+export async function repair(argv: string[], destinations: Record<string, string>): Promise<void> {
   const membership = findMembership(process.env);
   if (!membership) return;
-  for (const name of names) updateAttempt(name, { pid: process.pid });
-  const daemon = await connectDaemon();
-  const nodes = await daemon?.nodes().finally(daemon.close);
-  const repairOne = async (name: string): Promise<void> => {
+  const [program = 'ssh', ...options] = argv;
+  const tunnelOptions = { shell: argv, environment: process.env, retriesFailedNodes: true };
+  const repairOne = async ([name, destination]: [string, string]): Promise<void> => {
     const isLocal = name === membership.name;
-    const { destination = name } = nodes?.find((node) => node.name === name) ?? {};
-    const shell = { argv, timeoutMs: isLocal ? LOCAL_TIMEOUT_MS : REMOTE_TIMEOUT_MS };
+    const shell = {
+      argv: isSsh(argv, destination) ? [program, ...options, SLOW_LOGIN_OPTION] : argv,
+      timeoutMs: isLocal ? LOCAL_TIMEOUT_MS : REMOTE_TIMEOUT_MS,
+    };
     try {
       const summary = await repairHost({ name, destination, isLocal }, shell, membership);
-      updateAttempt(
-        name,
-        summary === ALREADY_RUNNING && !isLocal ? { problem: UNHEARD_PROBLEM } : {},
-      );
+      if (!isLocal) await openTunnels(`${membership.runtime}/${DAEMON_SOCKET_NAME}`, tunnelOptions);
+      if (!isLocal && summary === ALREADY_RUNNING) throw new Error(UNHEARD_PROBLEM);
+      updateAttempt(destination, { failure: undefined, problem: undefined, rejections: 0 });
     } catch (error) {
-      return updateAttempt(
-        name,
-        error instanceof OfflineError ? {} : { problem: (error as Error).message },
-      );
+      updateAttempt(destination, classifyFailure(destination, error as Error));
     }
-    if (daemon && !isLocal)
-      await openTunnels(daemon.path, {
-        shell: argv,
-        environment: process.env,
-        retriesFailedNodes: true,
-      });
+    updateAttempt(destination, { pid: undefined });
   };
-  await pMap(names, repairOne, { concurrency: CONNECTIONS_MAX });
+  await Promise.all(Object.entries(destinations).map(repairOne));
 }
 
 async function repairHost(
@@ -64,10 +65,17 @@ async function repairHost(
   // Other users depend on a system-wide installation, so only an explicit command changes it.
   if (isSystem && !install.isInstalled) throw new Error('its dsh is outdated; run dshctl up');
   await installOnHost(host, shell, install);
-  return startDaemon(host, shell, {
-    op: 'restart',
-    clusterId,
-    name: host.name,
-    prefix: install.prefix,
-  });
+  const { name, isLocal } = host;
+  const { prefix } = install;
+  return startDaemon(host, shell, { op: 'restart', clusterId, name, prefix, isLocal });
+}
+
+/** Returns what to record about an error. Only that of a failed login has ssh's stderr as its cause. */
+function classifyFailure(destination: string, error: Error): Partial<RepairAttempt> {
+  const { message: problem, cause } = error;
+  if (typeof cause !== 'string') return { failure: 'unrepairable', problem, rejections: 0 };
+  const rejections = 1 + (readAttempt(destination)?.rejections ?? 0);
+  if (rejectionPattern.test(cause)) return { failure: 'rejected', problem, rejections };
+  const isOffline = explainSshError(destination, cause)?.check === 'connection';
+  return { failure: 'unavailable', problem: isOffline ? undefined : problem };
 }

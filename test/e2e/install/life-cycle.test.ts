@@ -1,5 +1,5 @@
 /** Tests a user's whole time with dsh: first use, a cluster, reboots, upgrades and removal. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { bareHostsTags, useBareHosts } from '../../fixtures/bare-hosts.ts';
 
 const ALL = ['h1', 'h2', 'h3'];
@@ -65,14 +65,16 @@ describe('the life cycle', { tags: bareHostsTags }, () => {
     expect(await check('grep -rl --exclude-dir=.ssh dsh ~ || :')).toBe('');
   });
 
-  test('does not restart a daemon that someone has stopped, or insist on a host that refuses', async () => {
+  test('backs off from a host that rejects logins until one succeeds, but not from one that is booting', async () => {
     await install();
     // Concurrent commands must create a single cluster.
     await check('dshctl up h2 & dshctl up h3; wait $!');
     await waitForNodes(...ALL);
-    await check('pkill -x dshd', 'h2');
-    await check('pkill -KILL -x dshd; rm .ssh/authorized_keys', 'h3');
-    await waitForStatus(/^h2: its dshd was stopped; run dshctl up.*\nh3: ssh h3 needs a password/m);
+    await sudo('h2', 'echo System is booting up. >/run/nologin; pkill -x dshd');
+    onTestFinished(async () => void (await sudo('h2', 'rm -f /run/nologin')));
+    await check('pkill -KILL -x dshd; mv .ssh/authorized_keys keys', 'h3');
+    await waitForStatus(/^h3: ssh h3 needs a password/m);
+    await sudo('h2', `wait_for grep -qE 'nologin|PAM account' /var/log/sshd`);
     const countRefusals = async () => Number(await sudo('h3', 'grep -c preauth /var/log/sshd'));
     const before = await countRefusals();
     expect(await check('for i in $(seq 30); do dsh true; done 2>&1 | uniq -c')).toBe(
@@ -83,7 +85,16 @@ describe('the life cycle', { tags: bareHostsTags }, () => {
     expect(await check(build)).toBe(`${NOTICE}\n${NOTICE}`);
     // Without an agent, a command that is known to be short asks the daemon directly.
     expect(await check('while pkill -f agent[.]cjs; do sleep 0.1; done; dsh true')).toBe(NOTICE);
-    expect(await check('dsh -H h2 hostname; ssh h2 pgrep -x dshd || :')).toBe('h2');
+
+    // Simulate a long history of failures, after which a backoff would outlast this test.
+    await check(`while pkill -f 'agent[.]cjs|_[_]repair'; do sleep 0.1; done
+      sed -i 's/"rejections":[0-9]*/"rejections":9/' /tmp/dsh-$UID/repairs/h[23]`);
+    await sudo('h2', 'rm /run/nologin');
+    await check('mv keys .ssh/authorized_keys', 'h3');
+    expect(await check('dsh -q --wait -H h2 hostname')).toBe('h2');
+    await waitForNodes('h1', 'h2');
+    await check('dsh -H h3 true');
+    await waitForNodes(...ALL);
   });
 
   test('does not revive a cluster that was stopped while the caller was away', async () => {

@@ -10,6 +10,7 @@ import { nameInLine } from '../../../core/cluster/cluster-edits.ts';
 import { mayRestartDaemon } from '../../../system/membership.ts';
 import { privatePaths, verifyPrivateDirectory } from '../../../system/private-directory.ts';
 import { readText } from '../../../system/read-files.ts';
+import { isKilledAtLogout } from '../../doctor/logind.ts';
 import { readClusterState } from '../cluster-config.ts';
 import { chooseDirectories, findConfigs, findNode } from './directories.ts';
 import { removeClusterFiles, writeClusterFiles, writeMembership } from './files.ts';
@@ -81,13 +82,15 @@ async function start(request: StartRequest): Promise<string> {
   ].join('');
 }
 
-async function restart({ clusterId, name, prefix }: RestartRequest): Promise<string> {
+async function restart({ clusterId, name, prefix, isLocal }: RestartRequest): Promise<string> {
   const membership = findNode(clusterId, name);
   const state = membership && readClusterState(membership.config);
   if (!state || !mayRestartDaemon(membership))
     throw new Error('its dshd was stopped; run dshctl up to start it');
   if (prefix !== membership.prefix) writeMembership({ ...membership, prefix });
   if (membership.scope === 'system') return startSystemDaemon(prefix);
+  if (!isLocal && (await isKilledAtLogout()))
+    throw new Error('systemd kills its dshd at logout; run dshctl doctor for the fix');
   return startUserDaemon({ ...membership, prefix, port: state.port, isSlurmStep: false });
 }
 

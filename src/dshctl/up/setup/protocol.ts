@@ -24,9 +24,11 @@ export interface StartRequest {
   readonly isSlurmStep: boolean;
 }
 
-/** A request to start a member's daemon with its stored configuration, unless someone has stopped it. */
+/** A request to start a member's daemon with its stored configuration. */
 export interface RestartRequest extends Pick<StartRequest, 'name' | 'prefix'> {
   readonly op: 'restart';
+  /** Whether the daemon starts in the user's own session, rather than in a login that ends at once. */
+  readonly isLocal: boolean;
   readonly clusterId: string;
 }
 

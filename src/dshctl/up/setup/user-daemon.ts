@@ -1,14 +1,9 @@
 /** Starts this host's daemon in a single-user cluster, which needs no root privileges. */
 import { spawn } from 'node:child_process';
-import { closeSync, mkdirSync, openSync, realpathSync, rmSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, realpathSync } from 'node:fs';
 import { DAEMON_SOCKET_NAME } from '../../../core/names.ts';
 import { startInBackground } from '../../../system/daemonize.ts';
-import {
-  type ClusterDirectories,
-  readBootId,
-  readStartRecord,
-  type StartRecord,
-} from '../../../system/membership.ts';
+import { type ClusterDirectories, readStartRecord } from '../../../system/membership.ts';
 import { verifyPrivateDirectory, privatePaths } from '../../../system/private-directory.ts';
 import { sendSignal } from '../../../system/process-tree.ts';
 import { updateFile } from './files.ts';
@@ -64,13 +59,8 @@ async function launchDaemon(settings: DaemonSettings): Promise<void> {
     daemonArguments(settings),
     'dshctl up --port',
   );
-  if (!started.ok) {
-    // A daemon that could not start must not look as if someone had stopped it.
-    rmSync(`${runtime}/started.json`, { force: true });
-    throw new Error(started.reason);
-  }
-  const record: StartRecord = { clusterId, port, bootId: readBootId() };
-  updateFile(`${runtime}/started.json`, JSON.stringify(record), 0o600);
+  if (!started.ok) throw new Error(started.reason);
+  updateFile(`${runtime}/started.json`, JSON.stringify({ clusterId, port }), 0o600);
   const lockHolder = startLockHolder(privatePaths.temporary(), String(started.pid));
   // Slurm kills dshd when the job step that started dshd exits. In a Slurm job, this process is
   // that step, so it must live as long as dshd. It stays alive by waiting for its child

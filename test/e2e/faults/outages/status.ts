@@ -47,9 +47,8 @@ export default function defineTests(lab: OutageLab): void {
 
     await lab.host('h2').cut();
     await expect.poll(countDisconnected, POLL).toBe(names.length);
-    await lab.check('kill $(cat /tmp/dsh-$UID/dshd.pid); wait_for eval "! dshctl status"');
-    // The timeout is for h2, but on a busy host it may also expire before the local daemon starts.
-    await lab.check('until dshctl status; do dshctl up --timeout $((seconds += 2)) || true; done');
+    await lab.check(`file=/tmp/dsh-$UID/dshd.pid; old=$(cat $file); kill $old
+      wait_for eval '! grep -qsx $old $file'; wait_for dshctl status`);
     await expect
       .poll(count('dshctl jobs --all --json --timeout 1', 'disconnectedSecondsAgo'), POLL)
       .toBe(names.length);
