@@ -36,6 +36,13 @@ export interface RepairContext {
   readonly startedMs: number;
 }
 
+let mayStartDaemon = true;
+
+/** Call it on SIGTERM. A daemon that started during a shutdown would miss that signal, and delay it. */
+export function disableDaemonStarts(): void {
+  mayStartDaemon = false;
+}
+
 /** Like `connectDaemon`, but first starts the local daemon if it is not running. */
 export async function connectOrStartDaemon(
   environment: NodeJS.ProcessEnv,
@@ -44,6 +51,7 @@ export async function connectOrStartDaemon(
   const link = await connectDaemon(paths, environment);
   const membership = link?.path === paths[0] ? undefined : findRepairableCluster(environment);
   if (
+    !mayStartDaemon ||
     !membership ||
     link?.path === `${membership.runtime}/${DAEMON_SOCKET_NAME}` ||
     !mayRestartDaemon(membership)
