@@ -55,13 +55,18 @@ static void close_login(struct login *login)
 	login->watch_index = login->input_watch_index = -1;
 }
 
-static void switch_to_login(struct local_end *self, const struct login *login)
+static void switch_to_login(struct local_end *self, struct login *login)
 {
 	transport_reconnect(&self->transport, fcntl(login->socket, F_DUPFD_CLOEXEC, 0),
 	                    fcntl(login->socket, F_DUPFD_CLOEXEC, 0));
-	/* The remote end follows when it receives a packet, and there may be none to replay. */
+	/*
+	 * The remote end follows when it receives a packet, and there may be none to replay. The socket of the first
+	 * login is never closed, because ssh would end the session in which the runner lives.
+	 */
 	if (sequencer_end_offset(&self->transport.sequencer) > 0)
 		sequencer_send(&self->transport.sequencer, (struct packet){.type = PACKET_ACK});
+	else
+		login->socket = -1;
 	for (size_t i = 0; i < PENDING_LOGINS_MAX; i += 1)
 		close_login(&self->logins[i]);
 }

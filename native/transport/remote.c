@@ -41,6 +41,8 @@ struct remote_end {
 	const char *dshexec;
 	/* The control connection of the login that provides the current connection, or -1. */
 	int login;
+	/* How many logins have provided the connection. */
+	size_t login_count;
 	/* Oldest first. */
 	struct pending_login pending[PENDING_LOGINS_MAX];
 	size_t pending_count;
@@ -68,7 +70,7 @@ _Noreturn static void exec_program(const char *dshexec, const struct packet *ope
 	signal(SIGCHLD, SIG_DFL);
 	signal(SIGPIPE, SIG_DFL);
 	execv(dshexec, argv);
-	print_diagnostic("cannot run %s: %s", dshexec, strerror(errno));
+	print_diagnostic("cannot run %s: %s: reinstall dsh", dshexec, strerror(errno));
 	_exit(EXIT_NOT_FOUND);
 }
 
@@ -131,7 +133,9 @@ static void switch_to_pending(struct remote_end *self, size_t index)
 	struct pending_login login = take_pending(self, index);
 	for (size_t i = 0; i < index; i += 1)
 		drop_pending(self, 0);
-	release_login(&self->login);
+	/* The first login stays, because logind or Slurm may kill what it has started when its session ends. */
+	if (self->login_count++ > 1)
+		release_login(&self->login);
 	self->login = login.control;
 	transport_reconnect(&self->transport, login.input, login.output);
 }

@@ -141,20 +141,21 @@ function createServices(
   clients: ReadonlySet<Client>,
 ): Services {
   const { socketPath, environment, connectTimeoutMs = CONNECT_TIMEOUT_MS } = options;
-  const transportRecords = createTransportRecords(socketPath, connectTimeoutMs);
+  const unusableNodes = createUnusableNodes();
+  const records = createTransportRecords(socketPath, connectTimeoutMs);
   const warmNodes = createWarmNodes();
   const services: Services = {
-    transportRecords,
+    transportRecords: records,
     placer: createPlacer(withoutRequestVariables(environment), warmNodes),
     buildThrottle: createBuildThrottle(),
     localThrottle: createBuildThrottle(),
-    channels: createChannelPool(connectTimeoutMs, idleTimeoutMs, transportRecords),
+    channels: createChannelPool(connectTimeoutMs, idleTimeoutMs, records, unusableNodes.clear),
     sharingDetector: createSharingDetector(
       createSentinelFiles(socketPath),
       options.sharingTimeoutMs,
     ),
     forwarding: createFileForwarding(connectTimeoutMs),
-    unusableNodes: createUnusableNodes(),
+    unusableNodes,
     warmNodes,
     warmUps: createWarmUps(
       warmNodes,

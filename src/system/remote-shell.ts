@@ -11,6 +11,10 @@ export interface LoginMethod {
   readonly connectTimeoutMs: number;
   /** Whether to go through the user's ControlMaster instead of a new connection. */
   readonly usesMaster: boolean;
+  /** The ssh options that would reach the same host and account after the configuration has changed. */
+  readonly route?: readonly string[];
+  /** Further ssh options, which take precedence only over the configuration. */
+  readonly extraOptions?: readonly string[];
 }
 
 /** The limit on concurrent connections, which protects both sshd and the local host. */
@@ -26,6 +30,7 @@ export const DEFAULT_CONNECT_TIMEOUT_MS = 10_000;
  * @param destination A host, or `slurm:JOB@NODE` for a node of one of the user's Slurm jobs. Such a
  *   node is reached with srun and needs no remote shell.
  * @param outlastsOutages Whether ssh should wait for an unreachable host for as long as TCP does.
+ *   Keepalives then only keep an unused connection in the tables of routers and firewalls.
  */
 export function remoteArgv(
   shell: readonly string[],
@@ -35,6 +40,7 @@ export function remoteArgv(
     outlastsOutages = false,
     usesMaster = false,
     connectTimeoutMs = DEFAULT_CONNECT_TIMEOUT_MS,
+    extraOptions = [] as readonly string[],
   } = {},
 ): [string, ...string[]] {
   const slurmTarget = /^slurm:(\d+)@(.+)$/.exec(destination);
@@ -47,8 +53,10 @@ export function remoteArgv(
     options.push(
       ...unattendedSshOptions,
       `-oConnectTimeout=${connectTimeoutMs / 1000}`,
-      `-oServerAliveInterval=${outlastsOutages ? 0 : 5}`,
+      `-oServerAliveInterval=${outlastsOutages ? 120 : 5}`,
+      `-oServerAliveCountMax=${outlastsOutages ? 1_000_000 : 3}`,
       ...(usesMaster ? [] : ['-oControlPath=none']),
+      ...extraOptions,
     );
   }
   return [program, ...options, destination, command];
@@ -80,15 +88,14 @@ const srunOptions = [
 ] as const;
 
 /**
- * Options that make ssh noninteractive, and make it exit soon after the host goes down. They also
- * override what ssh_config may set for interactive use: becoming a master, forwarded ports and a
+ * Options that make ssh noninteractive. They also override
+ * what ssh_config may set for interactive use: becoming a master, forwarded ports and a
  * remote command. The user's own ssh options (`dsh -e`) take precedence over these, because they
  * come earlier on the command line and ssh uses the first value that it finds.
  */
 const unattendedSshOptions = [
   '-T',
   '-oBatchMode=yes',
-  '-oServerAliveCountMax=3',
   '-oControlMaster=no',
   '-oClearAllForwardings=yes',
   '-oRemoteCommand=none',

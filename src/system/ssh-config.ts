@@ -9,6 +9,8 @@ import { DEFAULT_CONNECT_TIMEOUT_MS, isSsh, type LoginMethod } from './remote-sh
 const PROXY_TIMEOUT_MS = 60_000;
 const CONNECT_TIMEOUT_MS_MAX = 3_600_000;
 const QUERY_TIMEOUT_MS = 5000;
+const ROUTE_PATTERN =
+  /^(?:hostname|port|user|proxy\w+|controlpath|hostkeyalias|stricthost\w+|\w+file) .*/gm;
 
 /**
  * Returns the ways to log in, in the order in which to try them. Assumes ssh's defaults if the remote
@@ -37,9 +39,20 @@ export async function listLoginMethods(
     : DEFAULT_CONNECT_TIMEOUT_MS;
   const hasMaster = /^controlpath /m.test(text) && (await query('-O', 'check')) !== undefined;
   const connectTimeoutMs = Math.min(configuredMs || defaultMs, CONNECT_TIMEOUT_MS_MAX);
-  const method = (usesMaster: boolean): LoginMethod => ({ connectTimeoutMs, usesMaster });
+  const route = listRouteOptions(text);
+  const method = (usesMaster: boolean): LoginMethod => ({ connectTimeoutMs, usesMaster, route });
   const isMasterFirst = prefersMaster ?? !/^controlpersist no$/m.test(text);
   return hasMaster ? [method(isMasterFirst), method(!isMasterFirst)] : [method(false)];
+}
+
+/** Turns the output of `ssh -G` back into options. It has no quotes, and expands only some tokens. */
+function listRouteOptions(text: string): readonly string[] {
+  const lines = text
+    .replaceAll(/^(?:hostname|controlpath) .*/gm, (line) => line.replaceAll('%', '%%'))
+    .replaceAll(/^(user|controlpath|identityfile|certificatefile) (.*)/gm, '$1 "$2"')
+    .match(ROUTE_PATTERN);
+  // The first proxy option wins.
+  return [...(lines ?? []), 'proxycommand none'].map((line) => `-o${line}`);
 }
 
 /** Extends a timeout that includes a login, if the host may take unusually long to connect. */

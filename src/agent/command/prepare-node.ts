@@ -41,6 +41,7 @@ function getInstalledDshexec(): string {
 export async function prepareNode(
   invocation: Invocation,
   placement: RunnerPlacement,
+  mayReinstall = true,
 ): Promise<PreparedNode | StartFailure> {
   const { request, services } = invocation;
   const refusal = checkDescriptors(request, invocation.notifier);
@@ -71,7 +72,11 @@ export async function prepareNode(
     const launchParameters = { ...planInputFile(request, () => false), usesNodeLogin: true };
     return { placement, channel, files: { launchParameters } };
   }
-  return prepareRemoteNode(invocation, { placement, channel });
+  const result = await prepareRemoteNode(invocation, { placement, channel });
+  // dshexec and the remote end say this if their programs have vanished. A new channel installs them.
+  if (!(mayReinstall && 'reason' in result && /: reinstall dsh/.test(result.reason))) return result;
+  channel.retire();
+  return prepareNode(invocation, placement, false);
 }
 
 /** Like `prepareNode`, on an open channel. A `sharing` that is passed in has proved to be stale. */

@@ -8,6 +8,8 @@ import type { JobRequest } from '../request.ts';
 
 /** The nodes that were recently found to be unusable. */
 export interface UnusableNodes {
+  /** Empties the cache, because the names may now mean other hosts. */
+  clear(): void;
   /** Records that a node is unusable, and why. */
   recordFailure(node: string, reason: string): void;
   /** Records that a node is usable, and whether it maps only the user's UID and primary GID. */
@@ -44,6 +46,10 @@ export function createUnusableNodes(): UnusableNodes {
   const singleIdSeenAtMs = new Map<string, number>();
   let hasAnySucceeded = false;
   return {
+    clear() {
+      failures.clear();
+      singleIdSeenAtMs.clear();
+    },
     recordFailure(node, reason) {
       failures.set(node, { atMs: performance.now(), reason });
     },

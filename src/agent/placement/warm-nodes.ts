@@ -35,7 +35,8 @@ export function createWarmNodes(): WarmNodes {
   return {
     record(node, channel, stopSignal) {
       const earlier = nodes.get(node);
-      const compilers = earlier && !hasEnded(earlier) ? earlier.compilers : new Set<string>();
+      const compilers =
+        earlier?.channel === channel && !hasEnded(earlier) ? earlier.compilers : new Set<string>();
       nodes.set(node, { channel, stopSignal, compilers });
     },
     recordCached(node, compiler) {

@@ -1,9 +1,10 @@
-/** The agent's channels. There is at most one per node; it is opened on first use and then reused. */
-import { setMaxListeners } from 'node:events';
+/** The agent's channels. New commands share one per node, which is opened on first use. */
+import { EventEmitter, setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HEARTBEAT_MS } from '../../core/wire/frame.ts';
 import { type Channel, openChannel } from './channel.ts';
 import type { TransportRecords } from './orphans.ts';
+import { createSshConfigCache } from './ssh-config-cache.ts';
 import type { SshTarget } from './ssh.ts';
 
 /** The agent's pool of channels. */
@@ -13,7 +14,7 @@ export interface ChannelPool {
    * unreachable.
    *
    * @param isOnlyChoice Whether the command can run nowhere else. It then waits longer for a channel
-   *   that is reconnecting.
+   *   that is reconnecting, and for a slow login.
    */
   open(target: SshTarget, isOnlyChoice: boolean): Promise<Channel>;
   /** Returns the number of open channels, and the total number of jobs running on them. */
@@ -31,6 +32,12 @@ export interface ChannelPool {
   closeWhenUnused(): Promise<void>;
 }
 
+/** A channel that is open or being opened, so that concurrent commands share one login. */
+interface Attempt {
+  readonly config: string;
+  readonly channel: Promise<Channel>;
+}
+
 /**
  * How long a silent channel may take to respond before a command is sent. Sending START into an
  * outage would tie the command to that node. A loaded node may miss this short deadline, but that is
@@ -41,33 +48,36 @@ const PROBE_TIMEOUT_MS = 3000;
 /**
  * Creates an empty channel pool.
  *
- * @param timeoutMs The longest time for a login.
+ * @param timeoutMs How long a command that could run elsewhere waits for a login.
  * @param idleLeaseMs How long an outage an idle channel survives.
+ * @param onConfigChange Called when a name may have come to mean another host.
  */
 export function createChannelPool(
   timeoutMs: number,
   idleLeaseMs: number,
   records: TransportRecords,
+  onConfigChange: () => void,
 ): ChannelPool {
-  // Holds promises, so that concurrent jobs for one node share a connection attempt.
-  const channelAttempts = new Map<string, Promise<Channel>>();
+  const readConfig = createSshConfigCache(onConfigChange);
+  const attempts = new Map<string, Attempt>();
+  const slowLogins = new EventEmitter().setMaxListeners(0);
   const openChannels = new Set<Channel>();
   const shutdown = new AbortController();
   // Each channel adds a listener, and there is no limit on the number of channels.
   setMaxListeners(0, shutdown.signal);
 
-  function evict(key: string, attempt: Promise<Channel>): void {
-    if (channelAttempts.get(key) === attempt) channelAttempts.delete(key);
+  function evict(key: string, attempt: Attempt): void {
+    if (attempts.get(key) === attempt) attempts.delete(key);
   }
 
-  function startAttempt(key: string, target: SshTarget): Promise<Channel> {
-    const attempt = openChannel(
-      target,
-      { timeoutMs, shutdown: shutdown.signal, records },
-      idleLeaseMs,
-    );
-    channelAttempts.set(key, attempt);
-    const whenClosed = attempt.then(async (channel) => {
+  function getOrStartAttempt(key: string, target: SshTarget, config: string): Attempt {
+    const previous = attempts.get(key);
+    if (previous?.config === config) return previous;
+    previous?.channel.then((channel) => channel.retire()).catch(() => {});
+    const context = { timeoutMs, shutdown: shutdown.signal, records };
+    const attempt = { config, channel: openChannel(target, context, idleLeaseMs) };
+    attempts.set(key, attempt);
+    const whenClosed = attempt.channel.then(async (channel) => {
       openChannels.add(channel);
       await channel.closed;
       openChannels.delete(channel);
@@ -77,25 +87,26 @@ export function createChannelPool(
     return attempt;
   }
 
+  async function open(key: string, target: SshTarget, isOnlyChoice: boolean): Promise<Channel> {
+    const attempt = getOrStartAttempt(key, target, await readConfig(target));
+    const channel = await attempt.channel;
+    channel.updateTarget(target);
+    if (await isUsable(channel, isOnlyChoice ? timeoutMs : PROBE_TIMEOUT_MS)) return channel;
+    evict(key, attempt);
+    // This recurses only once, because a new channel has just received a frame.
+    return open(key, target, isOnlyChoice);
+  }
+
   const pool: ChannelPool = {
-    async open(target, isOnlyChoice) {
+    open(target, isOnlyChoice) {
       const { remoteShell, destination, environment } = target;
       const key = JSON.stringify([remoteShell, destination, environment['DSH_EXEC']]);
-      // The loop runs at most twice, because a newly opened channel has just received a frame and
-      // so counts as responsive.
-      for (;;) {
-        const attempt = channelAttempts.get(key) ?? startAttempt(key, target);
-        const channel = await attempt;
-        channel.updateTarget(target);
-        const isResponsive = channel.hasLeases()
-          ? channel.isResponsive(isOnlyChoice ? timeoutMs : PROBE_TIMEOUT_MS)
-          : channel.wake(PROBE_TIMEOUT_MS);
-        if (await isResponsive) return channel;
-        if (channel.hasLeases() && !channel.isClosed())
-          throw new Error('the connection is lost; dsh is trying to reconnect');
-        channel.close('the existing connection did not respond');
-        evict(key, attempt);
-      }
+      const onSlowLogin = (error: Error): void => void slowLogins.emit(key, error);
+      return new Promise((resolve, reject) => {
+        if (!isOnlyChoice) slowLogins.on(key, reject);
+        const opening = open(key, { ...target, onSlowLogin }, isOnlyChoice);
+        opening.finally(() => slowLogins.off(key, reject)).then(resolve, reject);
+      });
     },
     counts() {
       const jobs = [...openChannels].reduce((sum, channel) => sum + channel.jobCount(), 0);
@@ -104,9 +115,8 @@ export function createChannelPool(
     isInUse: () => [...openChannels].some((channel) => channel.hasLeases()),
     async close() {
       shutdown.abort();
-      await Promise.allSettled(
-        [...channelAttempts.values()].map(async (attempt) => (await attempt).closed),
-      );
+      await Promise.allSettled([...attempts.values()].map(({ channel }) => channel));
+      await Promise.all([...openChannels].map(({ closed }) => closed));
     },
     async closeWhenUnused() {
       while (pool.isInUse() && !shutdown.signal.aborted) await sleep(HEARTBEAT_MS);
@@ -114,4 +124,20 @@ export function createChannelPool(
     },
   };
   return pool;
+}
+
+/**
+ * Resolves with false if a new channel should replace this one.
+ *
+ * @throws If a new channel would not reach the node either.
+ */
+async function isUsable(channel: Channel, timeoutMs: number): Promise<boolean> {
+  if (channel.isRetired()) return false;
+  if (
+    await (channel.hasLeases() ? channel.isResponsive(timeoutMs) : channel.wake(PROBE_TIMEOUT_MS))
+  )
+    return true;
+  if (!channel.hasLeases()) channel.close('the existing connection did not respond');
+  if (channel.isClosed() || channel.isRetired()) return false;
+  throw new Error('the connection is lost; dsh is trying to reconnect');
 }

@@ -89,11 +89,10 @@ async function connect(
   const result = await Promise.race([version, channel.closed]);
   clearTimeout(timer);
   if (result === PROTOCOL_VERSION) {
-    if (target.rttMs === undefined && isSsh(target.remoteShell, target.destination)) {
-      // No daemon has measured this link.
+    // Without a daemon, nobody has measured this link.
+    if (target.rttMs === undefined && isSsh(target.remoteShell, target.destination))
       channel.updateTarget({ ...target, rttMs: await channel.measureRttMs() });
-      void transport.startCompression();
-    }
+    void transport.reviewCompression();
     return channel;
   }
   if (typeof result === 'number') {

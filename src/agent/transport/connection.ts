@@ -7,7 +7,6 @@ import { log } from '../log.ts';
 import { createDormancy, DORMANT_LEASE_MS } from './dormancy.ts';
 import { type HeartbeatMonitor, createHeartbeatMonitor, OUTAGE_SILENCE_MS } from './heartbeat.ts';
 import { createLeases, type LeaseHolder, type Leases } from './leases.ts';
-import type { Reconnector } from './login-set.ts';
 import type { Transport } from './transport.ts';
 
 /** The state of the connection to one node. */
@@ -30,6 +29,9 @@ export interface Connection {
   /** Keeps the channel open through outages up to this long. Returns a function that ends that. */
   acquireLease(leaseMs: number, holder: LeaseHolder): () => void;
   hasLeases(): boolean;
+  /** Makes new commands use another connection. This one closes some time after its last lease. */
+  retire(): void;
+  isRetired(): boolean;
 }
 
 /** The functions that only the connection's channel calls. */
@@ -39,6 +41,8 @@ export interface ConnectionControl {
   /** Ends all leases and stops the timer. */
   close(reason: string): void;
 }
+
+type MonitoredTransport = Omit<Transport, 'socket' | 'exited' | 'getStreamArgv' | 'updateTarget'>;
 
 const RTT_SAMPLES = 3;
 const RTT_MS_MAX = 3000;
@@ -50,8 +54,7 @@ const RTT_MS_MAX = 3000;
  * @param idleLeaseMs How long an outage the transport survives without any other lease.
  */
 export function monitorConnection(
-  transport: Omit<Reconnector, 'updateTarget' | 'startCompression'> &
-    Pick<Transport, 'stop' | 'destination'>,
+  transport: MonitoredTransport,
   send: (frame: Frame) => void,
   idleLeaseMs: number,
 ): Connection & ConnectionControl {
@@ -61,13 +64,12 @@ export function monitorConnection(
   /** The latest reason why a login has ended during this outage. */
   let lastError = '';
   let isClosed = false;
+  let isRetired = false;
 
   function setConnected(value: boolean, reason = 'no response'): void {
     if (isConnected === value) return;
     isConnected = value;
-    if (isConnected) log.info(`${transport.destination}: reconnected`);
-    else log.warn(`${transport.destination}: connection lost: ${reason}`);
-    if (isConnected) transport.resetBackoff();
+    reportChange(transport, isConnected, reason);
     for (const holder of leases.getHolders()) holder.onConnectionChange?.(isConnected);
   }
 
@@ -75,8 +77,8 @@ export function monitorConnection(
     sendHeartbeat: () => send(createHeartbeat(leases, idleLeaseMs)),
     onInterval(silenceMs) {
       if (silenceMs >= OUTAGE_SILENCE_MS) setConnected(false);
-      if (!hasLeases()) return dormancy.onIdleInterval();
-      if (isConnected) return transport.reviewCompression();
+      if (!hasLeases()) return dormancy.onIdleInterval(isRetired);
+      if (isConnected) return;
       leases.expire(silenceMs, lastError);
       if (hasLeases()) transport.reconnect();
       else transport.stop('the connection was lost');
@@ -92,7 +94,8 @@ export function monitorConnection(
 
   transport.onLoginExit(({ kind, reason }) => {
     setConnected(false, reason);
-    if (kind === 'rejected' && reason !== lastError)
+    isRetired ||= kind === 'other-host';
+    if (kind !== 'failed' && reason !== lastError)
       for (const holder of leases.getHolders())
         holder.onProblem?.(`cannot log in again: ${reason}`);
     lastError = reason;
@@ -111,6 +114,8 @@ export function monitorConnection(
       return leases.acquire(leaseMs, holder);
     },
     hasLeases,
+    retire: () => void (isRetired = true),
+    isRetired: () => isRetired,
     recordFrame(frame) {
       heartbeat.recordFrame(frame.type);
       // Frames that arrive after ssh has exited were sent before that.
@@ -124,6 +129,13 @@ export function monitorConnection(
       leases.close(reason, heartbeat.getElapsedMs());
     },
   };
+}
+
+function reportChange(transport: MonitoredTransport, isConnected: boolean, reason: string): void {
+  if (!isConnected) return log.warn(`${transport.destination}: connection lost: ${reason}`);
+  log.info(`${transport.destination}: reconnected`);
+  transport.resetBackoff();
+  void transport.reviewCompression();
 }
 
 function createHeartbeat(leases: Leases, idleLeaseMs: number): Frame {

@@ -11,8 +11,11 @@ import type { Transport } from './transport.ts';
 
 /** The idle state of one connection. */
 export interface Dormancy {
-  /** Call it in each heartbeat interval without leases. Stops the transport if the idle lease has expired. */
-  onIdleInterval(): void;
+  /**
+   * Call it in each heartbeat interval without leases. Stops the transport if the idle lease has expired, or instead of
+   * making a retired connection dormant.
+   */
+  onIdleInterval(isRetired: boolean): void;
   /** Records that a command uses the connection. */
   recordUse(): void;
   /** See `Connection.wake`. Concurrent calls share one login. */
@@ -39,11 +42,13 @@ export function createDormancy(
   let waking: Promise<boolean> | undefined;
   const isExpired = (): boolean => heartbeat.getElapsedMs() > Math.max(idleLeaseMs, SHORT_LEASE_MS);
   return {
-    onIdleInterval() {
+    onIdleInterval(isRetired) {
       if (waking) return;
       idleIntervals += 1;
       if (isExpired()) transport.stop('the connection was lost');
-      else if (idleIntervals >= DORMANT_AFTER_INTERVALS) heartbeat.slowDown();
+      else if (idleIntervals < DORMANT_AFTER_INTERVALS) return;
+      else if (isRetired) transport.stop('new commands use another connection');
+      else heartbeat.slowDown();
     },
     recordUse() {
       if (idleIntervals >= DORMANT_AFTER_INTERVALS) void heartbeat.renew();
@@ -62,7 +67,7 @@ export function createDormancy(
 
 /**
  * Waits for `response`, and logs in at most once to get it. Resolves with false if the remote end
- * is gone or may hang, or if the response does not follow the login in time.
+ * is gone, on another host or may hang, or if the response does not follow the login in time.
  *
  * @param timeoutMs How long each ssh has to deliver the response.
  * @throws The reason why the login has failed, unless the old ssh has responded.
@@ -76,7 +81,7 @@ async function awaitResponse(
   if (transport.hasLogin() && (await resolvesWithin(response, LOGIN_DELAY_MS))) return true;
   const failure = await Promise.race([response, transport.resume()]);
   if (!failure) return resolvesWithin(response, timeoutMs);
-  if (failure.kind === 'gone' || failure.hasTimedOut) return false;
+  if (failure.kind === 'gone' || failure.kind === 'other-host' || failure.hasTimedOut) return false;
   if (transport.hasLogin() && (await resolvesWithin(response, oldDeadlineMs - performance.now())))
     return true;
   throw new Error(failure.reason);

@@ -1,13 +1,13 @@
 /** Manages the logins of one transport: the one that carries it, and those that are trying to. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { listLoginMethods } from '../../system/ssh-config.ts';
 import { log } from '../log.ts';
-import type { CompressionPolicy } from './compression.ts';
+import { shouldCompress } from './compression.ts';
 import {
   type Login,
   type LoginAction,
   type LoginExit,
   type LoginOptions,
+  listMethods,
   startLogin,
 } from './login.ts';
 import { createReconnectSchedule, type ReconnectSchedule } from './reconnect-schedule.ts';
@@ -23,10 +23,8 @@ export interface Reconnector {
   reconnect(): void;
   /** Logs in again at once, for a new command. Resolves with the failure, if there is one. */
   resume(): Promise<LoginExit | undefined>;
-  /** Replaces ssh if its compression no longer suits the traffic. Call it regularly while commands run. */
-  reviewCompression(): void;
-  /** Replaces ssh if it should compress, now that the target's round-trip time is known. */
-  startCompression(): Promise<void>;
+  /** Logs in once more if the current login has shown that its compression does not suit the link. */
+  reviewCompression(): Promise<void>;
   /** Records that the outage is over, so that the next one starts without backoff. */
   resetBackoff(): void;
   /** Makes later logins use this target's credentials, since those of an earlier caller may be gone. */
@@ -35,6 +33,8 @@ export interface Reconnector {
 
 /** The logins of one transport. */
 export interface LoginSet extends Reconnector {
+  /** Returns the latest target, with the origin. */
+  getTarget(): SshTarget;
   /** Starts a login. Resolves with undefined once it carries the transport, or with its failure. */
   logIn(action: LoginAction, mayPrompt?: boolean): Promise<LoginExit | undefined>;
   /**
@@ -58,26 +58,25 @@ const CREDENTIAL_VARIABLES = ['SSH_AUTH_SOCK', 'KRB5CCNAME'];
  *
  * @param timeoutMs How long each login may take.
  */
-export function createLoginSet(
-  id: string,
-  firstTarget: SshTarget,
-  timeoutMs: number,
-  compression: CompressionPolicy,
-): LoginSet {
+export function createLoginSet(id: string, firstTarget: SshTarget, timeoutMs: number): LoginSet {
   const schedule = createReconnectSchedule();
   const running = new Set<Login>();
   let target = firstTarget;
+  let isCompressed = shouldCompress(target);
+  /** The login that has started the runner. With KillUserProcesses=yes, closing it kills the runner. */
+  let first: Login | undefined;
   let current: Login | undefined;
   let listener: ((exit: LoginExit) => void) | undefined;
   let rejectionCount = 0;
   let isClosed = false;
   let isRemoteEndGone = false;
 
-  const logIn = withEachMethod(() => target, logInOnce);
+  const getTarget = (): SshTarget => ({ ...target, origin: first?.getOrigin() });
+  const logIn = withEachMethod(getTarget, logInOnce);
 
   async function logInOnce(action: LoginAction, options: AttemptOptions): LoginResult {
-    const configured = await compression.apply(target);
-    const starting = startLogin(configured, action, id, { ...options, timeoutMs });
+    const settings = { ...options, timeoutMs, isCompressed: await isCompressed };
+    const starting = startLogin(getTarget(), action, id, settings);
     const login = await starting.catch((error: Error) => error);
     if (login instanceof Error) return { kind: 'failed', reason: login.message };
     running.add(login);
@@ -85,10 +84,10 @@ export function createLoginSet(
       running.delete(login);
       if (current === login) schedule.recordDisconnect(performance.now());
       if (current === login) current = undefined;
-      rejectionCount += exit.kind === 'rejected' ? 1 : 0;
+      const isRejected = exit.kind === 'rejected' || exit.kind === 'other-host';
       isRemoteEndGone ||= exit.kind === 'gone';
       // After the first rejection, the old ssh may still be about to recover.
-      const isRejectedAgain = exit.kind === 'rejected' && rejectionCount > 1;
+      const isRejectedAgain = isRejected && (rejectionCount += 1) > 1;
       // The local end's exit may be reported after that of ssh, which would look like an outage.
       if (exit.isClean) await waitForClose(CLOSE_GRACE_MS);
       if (!isClosed && (!current || isRemoteEndGone || isRejectedAgain)) listener?.(exit);
@@ -96,12 +95,15 @@ export function createLoginSet(
     if (isClosed && action !== 'stop') login.kill('the transport has ended');
     if (!(await login.responded)) return login.exited;
     current = login;
-    for (const other of running) if (other !== login) other.kill('replaced by another login');
+    first ??= login;
+    for (const other of running)
+      if (other !== login && other !== first) other.kill('replaced by another login');
     return undefined;
   }
 
   return {
     logIn,
+    getTarget,
     hasLogin: () => current !== undefined,
     onLoginExit: (newListener) => void (listener = newListener),
     reconnect() {
@@ -109,12 +111,11 @@ export function createLoginSet(
       void logIn('resume').then((failure) => recordResult(schedule, failure));
     },
     resume: () => logIn('resume', true),
-    reviewCompression() {
-      if (current?.usesMaster === false && compression.review(current.pid)) void logIn('resume');
-    },
-    async startCompression() {
-      if (!current?.usesMaster && target !== (await compression.apply(target)))
-        void logIn('resume');
+    async reviewCompression() {
+      if (!current || current.usesMaster) return;
+      const wasCompressed = isCompressed;
+      isCompressed = shouldCompress(target, current.pid);
+      if ((await isCompressed) !== (await wasCompressed)) await logIn('resume');
     },
     resetBackoff() {
       rejectionCount = 0;
@@ -134,29 +135,29 @@ export function createLoginSet(
   };
 }
 
-/** Wraps `attempt` in a function that tries each way to log in, and reports the last failure. */
+/** Wraps `attempt` in a function that tries each way to log in, and reports a rejection or the last failure. */
 function withEachMethod(
   getTarget: () => SshTarget,
   attempt: (action: LoginAction, options: AttemptOptions) => LoginResult,
 ): LoginSet['logIn'] {
   let needsMaster = false;
   return async (action, mayPrompt = false) => {
-    const { remoteShell, destination, environment } = getTarget();
-    let failure: LoginExit | undefined;
+    const { destination } = getTarget();
+    let result: LoginExit | undefined;
     // A master may hang after an outage, so later logins avoid it unless nothing else gets in.
     const prefersMaster = action === 'start' ? undefined : needsMaster;
-    const methods = await listLoginMethods(remoteShell, destination, environment, prefersMaster);
-    for (const method of methods) {
-      failure = await attempt(action, { method, mayPrompt });
+    for (const method of await listMethods(getTarget(), prefersMaster)) {
+      const failure = await attempt(action, { method, mayPrompt });
       const login = `${destination}: login to ${action} the transport`;
       if (failure?.kind === 'gone' && action === 'stop')
         log.info(`${destination}: transport stopped`);
       else if (failure) log.warn(`${login} failed: ${failure.reason}`);
       else log.info(`${login} succeeded${method.usesMaster ? ' through a ControlMaster' : ''}`);
-      if (!failure || failure.kind === 'gone') break;
+      if (!failure || failure.kind === 'gone') return failure;
       needsMaster ||= failure.kind === 'rejected';
+      if (result?.kind !== 'rejected') result = failure;
     }
-    return failure;
+    return result;
   };
 }
 

@@ -1,5 +1,6 @@
 /** One ssh login that carries a transport, or tries to. */
 import type { Duplex } from 'node:stream';
+import { isDeepStrictEqual } from 'node:util';
 import { TRANSPORT_PREAMBLE, TRANSPORT_SOCKET_PREFIX } from '../../core/names.ts';
 import { exitStatuses } from '../../core/outcome.ts';
 import { formatDuration } from '../../core/text/quantity.ts';
@@ -14,7 +15,7 @@ import { findClusterId } from '../../system/membership.ts';
 import { findNativeProgram } from '../../system/native-programs.ts';
 import type { LoginMethod } from '../../system/remote-shell.ts';
 import { clearAttempt } from '../../system/repairs.ts';
-import { extendTimeoutMs } from '../../system/ssh-config.ts';
+import { extendTimeoutMs, listLoginMethods } from '../../system/ssh-config.ts';
 import { prepareInstaller } from './install-runner.ts';
 import {
   lastLineOf,
@@ -30,6 +31,8 @@ export interface Login {
   readonly pid: number;
   /** Whether the connection is that of the user's ControlMaster, whose options dsh cannot change. */
   readonly usesMaster: boolean;
+  /** Returns what later logins need to reach the same host. Valid once the remote end has responded. */
+  getOrigin(): SshTarget['origin'];
   /** Resolves with true once the remote end has responded, or with false if ssh exits first. */
   readonly responded: Promise<boolean>;
   /** Resolves when ssh has exited. */
@@ -41,11 +44,12 @@ export interface Login {
 /** How a login has ended. */
 export interface LoginExit {
   /**
-   * - `gone`: the node is reachable, but the transport's remote end does not exist.
+   * - `gone`: the host that started the remote end says that it no longer exists.
+   * - `other-host`: the name has led to another host, such as another member of a login pool.
    * - `rejected`: authentication has failed, or the remote end is running but dshexec cannot.
    * - `failed`: anything else, such as a network error.
    */
-  readonly kind: 'gone' | 'rejected' | 'failed';
+  readonly kind: 'gone' | 'other-host' | 'rejected' | 'failed';
   /** One line. */
   readonly reason: string;
   /** Whether nothing has responded, which may mean that only the remote end hangs. */
@@ -69,11 +73,29 @@ export interface LoginOptions {
   readonly timeoutMs: number;
   /** Whether ssh may ask the user. Nobody expects that in the middle of a command. */
   readonly mayPrompt?: boolean;
+  readonly isCompressed?: boolean;
 }
 
+/** How many timeouts a login may take to run its command. Starting over would only add to a slow host's load. */
+const SLOW_LOGIN_TIMEOUTS = 8;
+const OTHER_HOST_STATUS = 121;
 /** How much output may precede the preamble. */
 const NOISE_BYTES_MAX = 65_536;
 const endedSlurmJobPattern = /^srun: .*(?:expired|invalid job|already complet)/i;
+
+/**
+ * Like `listLoginMethods`. If the configuration has changed, the route of the first login comes
+ * first. The new one may still lead to the same host, as after a change of its address.
+ */
+export async function listMethods(
+  { remoteShell, destination, environment, origin }: SshTarget,
+  prefersMaster?: boolean,
+): ReturnType<typeof listLoginMethods> {
+  const methods = await listLoginMethods(remoteShell, destination, environment, prefersMaster);
+  if (!origin?.method.route || isDeepStrictEqual(origin.method.route, methods[0].route))
+    return methods;
+  return [{ ...origin.method, extraOptions: origin.method.route }, ...methods];
+}
 
 /**
  * Logs in to the target, for the transport `id`. A failure shows in the result's promises.
@@ -84,22 +106,21 @@ export async function startLogin(
   target: SshTarget,
   action: LoginAction,
   id: string,
-  { method, mayPrompt = false, ...options }: LoginOptions,
+  options: LoginOptions,
 ): Promise<Login> {
-  const timeoutMs = extendTimeoutMs(options.timeoutMs, method);
-  const argv = sshArgv(target, buildCommand(target, action, id), method);
-  const wrapper = action === 'stop' ? [] : [findNativeProgram('dsh-transport'), 'login', id];
-  const environment = mayPrompt
-    ? target.environment
-    : { ...target.environment, SSH_ASKPASS_REQUIRE: 'never' };
-  const child = await spawnWithPipes([...wrapper, ...argv] as typeof argv, environment, 'pipe');
+  const timeoutMs = extendTimeoutMs(options.timeoutMs, options.method);
+  const { child, program, usesMaster } = await spawnSsh(target, action, id, options);
   // ssh gets a socket to the local end, which relays to descriptor 3 until the preamble arrives.
   const shell = (action === 'stop' ? child.stdout : child.stdio[3]) as Duplex;
   const getLastErrorLine = trackLastLine(child.stderr);
-  const timer = setTimeout(() => {
-    hasTimedOut = true;
-    kill(`no response within ${formatDuration(timeoutMs)}`);
+  const timer = setInterval(() => {
+    const reason = `no response within ${formatDuration((timeoutCount += 1) * timeoutMs)}`;
+    hasTimedOut = hostId !== undefined || action === 'stop' || timeoutCount >= SLOW_LOGIN_TIMEOUTS;
+    if (hasTimedOut) kill(reason);
+    else target.onSlowLogin?.(new Error(reason));
   }, timeoutMs);
+  let timeoutCount = 0;
+  let hostId: string | undefined;
   let hasTimedOut = false;
   let isInstalling = false;
   let killReason: string | undefined;
@@ -113,25 +134,27 @@ export async function startLogin(
   function installIfRequested(): void {
     const platform = !isInstalling && parseInstallerRequest(noise.toString('latin1'));
     isInstalling ||= !!platform;
-    // The installer prints a heartbeat, so a slow link is no reason to time out.
-    if (isInstalling) timer.refresh();
+    // The installer prints a heartbeat, so a slow link is no reason to time out. Nor is a slow login.
+    if (isInstalling || hostId) timer.refresh();
     if (platform)
       prepareInstaller(target, platform).then(
-        (input) => shell.write(input),
+        (input) => (action === 'stop' ? child.stdin : shell).write(input),
         ({ message }: Error) => kill(message),
       );
   }
 
   const exited = waitForExit(child).then((description): LoginExit => {
-    clearTimeout(timer);
-    if (isInstalling)
-      return explainFailedInstall(killReason ?? (child.exitCode === 1 && getLastErrorLine()));
-    const output = getLastErrorLine().replace(/^dsh-transport: /, '') || lastLineOf(noise);
+    clearInterval(timer);
+    if (isInstalling && child.exitCode !== exitStatuses.lost)
+      return explainFailedInstall(child.exitCode === 1 && getLastErrorLine(), killReason);
+    const output =
+      getLastErrorLine().replace(/^dsh-transport: /, '') ||
+      lastLineOf(noise).replace(/dsh-host .*/, '');
     const kind = classifyExit(child.exitCode, output);
     const isClean = child.exitCode === 0;
     const mayBeIncompatible = child.exitCode === exitStatuses.notStarted;
     if (killReason === undefined)
-      return { kind, reason: output || `${argv[0]} ${description}`, isClean, mayBeIncompatible };
+      return { kind, reason: output || `${program} ${description}`, isClean, mayBeIncompatible };
     return { kind, reason: output ? `${killReason} (${output})` : killReason, hasTimedOut };
   });
   const responded = new Promise<boolean>((resolve) => {
@@ -139,60 +162,72 @@ export async function startLogin(
     shell.on('error', () => {});
     shell.on('data', (chunk: Buffer) => {
       noise = Buffer.concat([noise, chunk]);
+      hostId ??= /dsh-host ([\w.:-]+)/.exec(noise.toString('latin1'))?.[1];
       if (noise.includes(TRANSPORT_PREAMBLE)) {
         noise = Buffer.alloc(0);
         isInstalling = false;
-        clearTimeout(timer);
+        clearInterval(timer);
         clearAttempt(target.destination);
         resolve(true);
       } else if (noise.length > NOISE_BYTES_MAX) {
         shell.destroy();
         kill('received unexpected output instead of a response from dshexec');
-      } else if (action === 'start') installIfRequested();
+      } else installIfRequested();
     });
   });
-  return { pid: child.pid!, usesMaster: method.usesMaster, responded, exited, kill };
+  const getOrigin = () => ({ method: options.method, hostId });
+  return { pid: child.pid!, usesMaster, getOrigin, responded, exited, kill };
 }
 
-function buildCommand(
-  { environment, hasIncompatibleDsh }: SshTarget,
-  action: LoginAction,
-  id: string,
-): string {
-  const args = `--transport ${action} ${id}`;
-  if (environment['DSH_EXEC']) return `${environment['DSH_EXEC']} ${args}`;
+async function spawnSsh(target: SshTarget, action: LoginAction, id: string, options: LoginOptions) {
+  const { method, mayPrompt, isCompressed } = options;
+  const extraOptions = (method.extraOptions ?? []).concat(isCompressed ? '-oCompression=yes' : []);
+  const argv = sshArgv(target, buildCommand(target, action, id), { ...method, extraOptions });
+  const wrapper = action === 'stop' ? [] : [findNativeProgram('dsh-transport'), 'login', id];
+  const env = { ...target.environment, ...(!mayPrompt && { SSH_ASKPASS_REQUIRE: 'never' }) };
+  const child = await spawnWithPipes([...wrapper, ...argv] as typeof argv, env, 'pipe');
+  return { child, program: argv[0], usesMaster: method.usesMaster };
+}
+
+function buildCommand(target: SshTarget, action: LoginAction, id: string): string {
+  const { environment, hasIncompatibleDsh: skipsPath, origin } = target;
+  // The control socket (`native/transport/control-socket.c`) shows the remote end even without dshexec.
+  const isRunning = `grep -qs @${TRANSPORT_SOCKET_PREFIX}r${id.slice(0, id.length / 2)} /proc/net/unix`;
+  const wrap = (dshexec: string): string =>
+    `sh -c '${checkHost(isRunning, origin?.hostId)}' && ${dshexec} --transport ${action} ${id}`;
+  if (environment['DSH_EXEC']) return wrap(environment['DSH_EXEC']);
   // Any version can reach a remote end that is already running.
-  const search =
-    action === 'start'
-      ? {
-          digest: installationDigest(),
-          ifMissing: REQUEST_INSTALLER,
-          skipsPath: hasIncompatibleDsh,
-        }
-      : { digest: '*', ifMissing: exitWithoutDshexec(id) };
-  return `${runnerCommand({ ...search, clusterId: findClusterId(environment) })} ${args}`;
+  const digest = action === 'start' ? installationDigest() : '*';
+  const exitIfGone = action === 'start' ? '' : `${isRunning} || exit ${exitStatuses.lost}; `;
+  const search = { digest, ifMissing: exitIfGone + REQUEST_INSTALLER, skipsPath };
+  return wrap(runnerCommand({ ...search, clusterId: findClusterId(environment) }));
 }
 
 /**
- * Returns shell code for a node that lacks dshexec. A reboot may have emptied /tmp, but so may a
- * cleanup, or the home directory may be unavailable. The remote end's control socket
- * (`native/transport/control-socket.c`) shows whether the commands are still running.
+ * Returns shell code that prints the host's ID, and fails on any other host than the expected one.
+ * The ID has the host name, because clones share a machine ID. It lacks the machine ID if that was
+ * written after /proc was mounted, because a diskless host gets a new one at each boot.
  */
-function exitWithoutDshexec(id: string): string {
-  const isRunning = `grep -qs @${TRANSPORT_SOCKET_PREFIX}r${id.slice(0, id.length / 2)} /proc/net/unix`;
-  const complain = 'echo dshexec is not installed on that node >&2';
-  return `${complain}; ${isRunning} && exit ${exitStatuses.notExecutable}; exit ${exitStatuses.notFound}`;
+function checkHost(isRunning: string, expectedId = ''): string {
+  const refuse = `echo "ssh now reaches another host, $name" >&2; exit ${OTHER_HOST_STATUS}`;
+  return [
+    'name=$(uname -n); id=$(id -u):$name:; machine=$(cat /etc/machine-id 2>/dev/null)',
+    `case $id$machine in ${expectedId}*) ;; *) ${isRunning} || { ${refuse}; } ;; esac`,
+    '[ /etc/machine-id -ot /proc ] || machine=; echo "dsh-host $id$machine"',
+  ].join('; ');
 }
 
-/** @param reason What the installer or this process has said, if either has ended the login. */
-function explainFailedInstall(reason: string | false): LoginExit {
-  return {
-    kind: 'gone',
-    reason: `cannot install dsh: ${reason || 'the installation was interrupted; try again'}`,
-  };
+/** @param refusal What the installer has said. Unlike an interruption, it would happen again. */
+function explainFailedInstall(
+  refusal: string | false,
+  interruption = 'the installation was interrupted; try again',
+): LoginExit {
+  const kind = refusal ? 'rejected' : 'failed';
+  return { kind, reason: `cannot install dsh: ${refusal || interruption}` };
 }
 
 function classifyExit(status: number | null, output: string): LoginExit['kind'] {
+  if (status === OTHER_HOST_STATUS) return 'other-host';
   if (status === exitStatuses.notExecutable) return 'rejected';
   if (
     status === exitStatuses.lost ||

@@ -10,15 +10,15 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { type FileHandle, mkdir, open, readdir, rm } from 'node:fs/promises';
+import pMap from 'p-map';
 import { findNativeProgram } from '../../system/native-programs.ts';
 import {
   isInRemoteCommand,
   privatePaths,
   verifyPrivateDirectory,
 } from '../../system/private-directory.ts';
-import { listLoginMethods } from '../../system/ssh-config.ts';
 import { recordUsedHost } from '../../system/used-hosts.ts';
-import { type LoginExit, startLogin } from './login.ts';
+import { type LoginExit, listMethods, startLogin } from './login.ts';
 import type { SshTarget } from './ssh.ts';
 
 /** The records of the agents that use one socket path. */
@@ -41,6 +41,8 @@ interface TransportRecord extends SshTarget {
   readonly socketPath: string;
 }
 
+/** By default, sshd starts to drop connections when ten are unauthenticated. */
+const LOGINS_MAX = 4;
 const SCAN_INTERVAL_MS = 600_000;
 /** An orphan whose node stays unreachable is forgotten after a week. */
 const ORPHAN_AGE_MS_MAX = 7 * 86_400_000;
@@ -58,7 +60,8 @@ export function createTransportRecords(socketPath: string, timeoutMs: number): T
 
   async function scan(getEnvironment: () => NodeJS.ProcessEnv): Promise<void> {
     const [directory, ids] = await listRecords().catch(() => ['', []] as const);
-    await Promise.allSettled(ids.map((id) => stopIfOrphaned(directory, id, getEnvironment())));
+    const stop = (id: string) => stopIfOrphaned(directory, id, getEnvironment()).catch(() => {});
+    await pMap(ids, stop, { concurrency: LOGINS_MAX });
   }
 
   async function stopIfOrphaned(
@@ -79,7 +82,8 @@ export function createTransportRecords(socketPath: string, timeoutMs: number): T
       };
       const exit = target && (await stopRemoteEnd(target, id, timeoutMs));
       // After a rejection, more attempts would only provoke the node.
-      if (isOld || (exit && exit.kind !== 'failed')) await rm(`${directory}/${id}`);
+      if (isOld || (exit && ['gone', 'rejected'].includes(exit.kind)))
+        await rm(`${directory}/${id}`);
       else if (target) unreachableHosts.add(target.destination);
     } finally {
       await file.close();
@@ -87,7 +91,7 @@ export function createTransportRecords(socketPath: string, timeoutMs: number): T
   }
 
   return {
-    add(id, { destination, remoteShell, environment }) {
+    add(id, { destination, remoteShell, environment, origin }) {
       const { DSH_EXEC = '', DSH_SOCKET } = environment;
       // The host is reachable now, and may be about to retry the command of its orphan.
       lastScan = lastScan.then(async () => {
@@ -95,7 +99,7 @@ export function createTransportRecords(socketPath: string, timeoutMs: number): T
       });
       // With either variable, the user manages the hosts by hand.
       if (!DSH_EXEC && !DSH_SOCKET) void recordUsedHost({ destination, remoteShell });
-      const record = { socketPath, destination, remoteShell, environment: { DSH_EXEC } };
+      const record = { socketPath, destination, remoteShell, origin, environment: { DSH_EXEC } };
       const creation = createRecord(id, record).catch(() => undefined);
       return (isRemoteEndGone) => {
         if (!isRemoteEndGone) lastScanMs = -Infinity;
@@ -111,8 +115,7 @@ export function createTransportRecords(socketPath: string, timeoutMs: number): T
 }
 
 async function stopRemoteEnd(target: SshTarget, id: string, timeoutMs: number): Promise<LoginExit> {
-  const { remoteShell, destination, environment } = target;
-  const [method] = await listLoginMethods(remoteShell, destination, environment, true);
+  const [method] = await listMethods(target, true);
   return (await startLogin(target, 'stop', id, { method, timeoutMs })).exited;
 }
 

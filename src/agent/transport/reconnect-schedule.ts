@@ -28,8 +28,8 @@ const DELAY_PER_OUTAGE = 1 / 120;
 const DELAY_MS_MIN = 1000;
 const DELAY_MS_MAX = 30_000;
 /**
- * The delays after logins that sshd has seen, but that did not end the outage: 10 s, 40 s, 160 s
- * and then 10 minutes. fail2ban's default is to ban a host after five failures in ten minutes.
+ * The delays after rejected logins: 10 s, 40 s, 160 s and then 10 minutes.
+ * fail2ban's default is to ban a host after five failures in ten minutes.
  */
 const BACKOFF_MS_MIN = 10_000 * TIME_SCALE;
 const BACKOFF_FACTOR = 4;
@@ -42,7 +42,6 @@ export function createReconnectSchedule(): ReconnectSchedule {
   let nextLoginMs = -Infinity;
   let backoffEndMs = -Infinity;
   let backoffMs = BACKOFF_MS_MIN;
-  let isRejected = false;
   return {
     shouldLogIn(timeMs) {
       if (pendingCount === PENDING_LOGINS_MAX || timeMs < Math.max(nextLoginMs, backoffEndMs))
@@ -55,18 +54,18 @@ export function createReconnectSchedule(): ReconnectSchedule {
     recordResult(result, timeMs) {
       pendingCount -= 1;
       if (outageStartMs === undefined) return;
-      if (result === 'failed') {
-        const delayMs = (timeMs - outageStartMs) * DELAY_PER_OUTAGE;
-        nextLoginMs = timeMs + Math.min(Math.max(delayMs, DELAY_MS_MIN), DELAY_MS_MAX);
+      if (result === 'rejected') {
+        backoffEndMs = timeMs + backoffMs;
+        backoffMs = Math.min(backoffMs * BACKOFF_FACTOR, BACKOFF_MS_MAX);
         return;
       }
-      isRejected = result === 'rejected';
-      backoffEndMs = timeMs + backoffMs;
-      backoffMs = Math.min(backoffMs * BACKOFF_FACTOR, BACKOFF_MS_MAX);
+      if (result === 'responded') [backoffEndMs, backoffMs] = [-Infinity, BACKOFF_MS_MIN];
+      // A new connection needs time to deliver a frame before the next one replaces it.
+      const minimumMs = result === 'responded' ? BACKOFF_MS_MIN : DELAY_MS_MIN;
+      const delayMs = (timeMs - outageStartMs) * DELAY_PER_OUTAGE;
+      nextLoginMs = timeMs + Math.min(Math.max(delayMs, minimumMs), DELAY_MS_MAX);
     },
     recordDisconnect(timeMs) {
-      if (isRejected) return;
-      backoffEndMs = Math.min(backoffEndMs, timeMs + DELAY_MS_MIN);
       nextLoginMs = Math.min(nextLoginMs, timeMs + DELAY_MS_MIN);
     },
     reset() {

@@ -17,6 +17,12 @@ export interface SshTarget {
   readonly environment: NodeJS.ProcessEnv;
   /** Whether the host's own installation of dsh has turned out to be incompatible. */
   readonly hasIncompatibleDsh?: boolean;
+  /** How the first login of a transport went, and the ID of the host that it reached. */
+  readonly origin?:
+    | { readonly method: LoginMethod; readonly hostId: string | undefined }
+    | undefined;
+  /** Called whenever a login has taken another timeout. The login continues. */
+  readonly onSlowLogin?: (error: Error) => void;
   /** Called when a login begins to install the runner on the host. */
   readonly onInstall?: () => void;
 }

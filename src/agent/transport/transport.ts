@@ -9,7 +9,6 @@ import { explainSshError } from '../../core/text/ssh-errors.ts';
 import { findNativeProgram } from '../../system/native-programs.ts';
 import { randomName } from '../../system/random-name.ts';
 import { log } from '../log.ts';
-import { createCompressionPolicy } from './compression.ts';
 import { OUTAGE_SILENCE_MS } from './heartbeat.ts';
 import { CLOSE_GRACE_MS, createLoginSet, type Reconnector } from './login-set.ts';
 import type { TransportRecords } from './orphans.ts';
@@ -49,7 +48,7 @@ export async function startTransport(
 ): Promise<Transport> {
   const id = randomName(16);
   const localEnd = await startLocalEnd(id);
-  const logins = createLoginSet(id, target, timeoutMs, createCompressionPolicy(localEnd.pid));
+  const logins = createLoginSet(id, target, timeoutMs);
   let stopReason: string | undefined;
   let closeRecord: ((isRemoteEndGone: boolean) => void) | undefined;
 
@@ -76,7 +75,7 @@ export async function startTransport(
     const reason = await exited;
     throw failure.mayBeIncompatible ? new IncompatibleRunnerError(reason) : new Error(reason);
   }
-  closeRecord = records.add(id, target);
+  closeRecord = records.add(id, logins.getTarget());
   void exited.then((reason) => log.info(`${target.destination}: connection closed: ${reason}`));
   return {
     ...logins,
@@ -101,7 +100,6 @@ function appendFix(destination: string, reason: string): string {
 }
 
 interface LocalEnd {
-  readonly pid: number;
   readonly socket: Duplex;
   /** `isClean` means that the remote end has been told, or has ended the transport itself. */
   readonly exited: Promise<{ readonly reason: string; readonly isClean: boolean }>;
@@ -120,5 +118,5 @@ async function startLocalEnd(id: string): Promise<LocalEnd> {
   socket.on('error', () => {});
   const exit = await Promise.race([once(child.stdout, 'data').then(() => undefined), exited]);
   if (exit) throw new Error(exit.reason);
-  return { pid: child.pid!, socket, exited, stop: () => socket.destroy() };
+  return { socket, exited, stop: () => socket.destroy() };
 }

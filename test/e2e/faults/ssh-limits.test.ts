@@ -118,6 +118,10 @@ describe('under the default limits of sshd', {
     async function expectNewConnection(): Promise<void> {
       const result = await lab.runFrom('h1', ['dsh', '-H', 'h2', 'echo', 'ok']);
       expect(result).toMatchObject({ status: 0, stdout: 'ok\n', stderr: '' });
+      // The login that has started a runner stays for as long as that runner.
+      const hasSameRunner = component === 'ssh client' || component === 'connection';
+      if (hasSameRunner && readArguments(client.pid).at(-1)?.includes('--transport start'))
+        signalProcess(client, 'SIGKILL');
       await waitUntilExited([client]);
     }
 

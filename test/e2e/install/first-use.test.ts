@@ -140,6 +140,22 @@ describe('the first use of a host', { tags: bareHostsTags }, () => {
     expect(await check('dsh -H h2 hostname')).toBe('h2');
   });
 
+  test('installs programs again that vanish under a running command', async () => {
+    const script = `dsh -q -H h2 sh -c 'touch begun; until [ -e stop ]; do sleep 0.1; done; echo over' &
+      trap 'touch stop' EXIT; wait_for test -e begun
+      ssh h2 'rm -r /var/tmp/dsh-$UID'; dsh --node-dir /opt -H h2 hostname
+      ssh h2 'rm /var/tmp/dsh-$UID/lib/*/dist/*/dsh-files'; dsh --node-dir /mnt -H h2 hostname
+      ssh h2 'rm -r /var/tmp/dsh-$UID'; pkill -KILL -x ssh; touch stop; wait $!`;
+    expect(await check(script)).toBe('h2\nh2\nover');
+  });
+
+  test('does not compress on a fast link to a host that is slow to respond', async () => {
+    const delay = `perl -e 'while (sysread STDIN, $_, 1e6) { select undef, undef, undef, 0.01; syswrite STDOUT, $_ }'`;
+    await check(`cat >.bashrc <<'END'\nexec > >(${delay})\nEND`, 'h2');
+    await check(`dsh -H h2 true; if pgrep -f 'Compression[=]yes'; then false; fi`);
+    expect(await sudo('h2', 'grep -c Accepted /var/log/sshd')).toBe('1');
+  });
+
   test('ignores a directory that another user has planted', async () => {
     await sudo('h2', 'install -d -o ben -m 777 /var/tmp/dsh-1000');
     expect(await check('dsh -H h2 hostname; ssh h2 ls -A /var/tmp/dsh-1000')).toBe('h2');
@@ -151,5 +167,7 @@ describe('the first use of a host', { tags: bareHostsTags }, () => {
     await hosts.fresh.lab.host('h1').setLink('wifi');
     onTestFinished(() => hosts.fresh.lab.host('h1').setLink('none'));
     await check(`dsh -H h2 true; wait_for pgrep -f 'Compression[=]yes'`);
+    await check(`wait_for grep -rqs 'resume the transport succeeded' /tmp/dsh-$UID`);
+    expect(await check('dsh -H h2 true; pgrep -cx ssh'), 'the first login stays').toBe('2');
   });
 });

@@ -39,6 +39,38 @@ describe('ssh setups', { tags: bareHostsTags }, () => {
     await expectUsable({ 'in-h2': 'h2', 'in-h3': 'h3' });
   });
 
+  const startOnBox = `dsh -H box sh -c 'touch begun; until [ -e stop ]; do sleep 0.1; done; hostname' 2>notices &
+    wait_for test -e begun`;
+
+  test('a changed alias moves new commands, but not running ones', async () => {
+    await configureSsh('Include boxes');
+    const script = `printf 'Host box\n HostName h2\n IdentityFile "~/a b"\n IdentityFile ~/.ssh/id_ed25519\n' >.ssh/boxes
+      ${startOnBox}; dsh -H box hostname
+      sed -i 's/h2/localhost\\n ProxyJump h3/' .ssh/boxes; dsh -H box hostname
+      pkill -KILL -x ssh; touch stop; wait $!`;
+    expect(await check(script)).toBe('h2\nh3\nh2');
+  });
+
+  test('another member of a login pool takes new commands, but cannot declare one gone', async () => {
+    await configureSsh(`Host box\n UserKnownHostsFile /dev/null
+      ProxyCommand sh -c 'exec ssh -W localhost:22 $(cat ~/next)'`);
+    // Without an installation in between, this delivers the host's ID together with the preamble.
+    await check(`dsh --no-mount -H h2 true; ssh h2 'echo "exec > >(sleep 0.5; cat)" >.bashrc'`);
+    const script = `echo h2 >next; ${startOnBox}
+      echo h3 >next; pkill -KILL -x ssh; wait_for grep -qE 'another host, h3|restarted' notices; dsh -H box hostname
+      echo h2 >next; touch stop; wait $!
+      pkill -KILL -x ssh; wait_for eval '! pgrep -x ssh >/dev/null'; dsh -H box hostname`;
+    expect(await check(script)).toBe('h3\nh2\nh2');
+  });
+
+  test('the session that has started the runner outlasts a stall', async () => {
+    await configureSsh('Host box\n HostName h2');
+    const script = `${startOnBox}
+      first=$(pgrep -x ssh); kill -STOP $first; wait_for grep -q restored notices; kill -CONT $first
+      touch stop; wait $!; ssh h2 pgrep -cu anna '^sshd'`;
+    expect(await check(script), "both of dsh's sessions, and the one that counts").toBe('h2\n3');
+  });
+
   test('a link-local address', async () => {
     for (const index of [1, 2])
       await sudo(`h${index}`, `ip address add fe80::${index}/64 dev eth0 nodad`);

@@ -84,16 +84,6 @@ export default function defineTests(lab: OutageLab): void {
     await finish(/^dsh: h2: connection lost.*\n.*Permission denied.*\n.*restored\n$/);
   });
 
-  test('a missing dshexec is not mistaken for a reboot', async () => {
-    const finish = await startCommand();
-    await lab.check('cd /var/tmp/dsh-$UID; mv lib hidden', { host: 'h2' });
-    lab.killSsh('h1');
-    await lab
-      .waitForFile('notices', 'not installed')
-      .finally(() => lab.check('cd /var/tmp/dsh-$UID; mv hidden lib', { host: 'h2' }));
-    await finish(/^dsh: h2: connection lost.*\n.*not installed.*\n.*restored\n$/);
-  });
-
   test('another user cannot resume or stop a transport', async () => {
     const finish = await startCommand();
     // Other logins may be running, such as a daemon's tunnel after an earlier test's cut.

@@ -25,8 +25,6 @@ export default function defineTests(lab: OutageLab): void {
     expect(lab.host('h2').countLinkBytes().down - before).toBeLessThan(2e6);
   });
 
-  // Whether ssh is replaced midway, to stop compressing, depends on the rate that this host reaches.
-  // compression.test.ts tests that decision with a simulated clock.
   test('a bulk transfer of random data arrives intact', async () => {
     await slowDownLink();
     const sent = await lab.check(`dsh -H h2 sh -c 'head -c 100M /dev/urandom | tee data | cksum'`);

@@ -142,14 +142,17 @@ describe('an unreachable node', () => {
     expect(finalFrame).toHaveProperty('message', expect.stringContaining(message));
   });
 
-  test('that hangs is skipped after the connect timeout', async () => {
+  test('that hangs is skipped after the connect timeout, but its login may finish', async () => {
     harness = await startHarness(programs, ['hung', 'h2'], 1500);
     const client = harness.run('exit 4', { verbosity: 1 });
     const { message } = await client.take('notice');
     expect(message).toMatch(/^hung: no response within 1.5s/);
     expect(await client.takeFinalFrame()).toMatchObject({ type: 'exited', status: 4 });
     const pid = Number(readFileSync(programs.hungPidFile, 'utf8'));
-    expect(() => process.kill(pid, 0)).toThrow('ESRCH');
+    process.kill(pid, 'SIGCONT');
+    const finalFrame = await harness.run('exit 5', { only: ['hung'] }).takeFinalFrame();
+    expect(finalFrame).toMatchObject({ type: 'exited', status: 5 });
+    expect(Number(readFileSync(programs.hungPidFile, 'utf8'))).toBe(pid);
   });
 
   test('fails with an explanation if the remote shell does not exist', async () => {

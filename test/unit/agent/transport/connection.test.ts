@@ -27,7 +27,7 @@ beforeEach(() => {
     reconnect,
     resume,
     resetBackoff() {},
-    reviewCompression() {},
+    async reviewCompression() {},
     stop: () => void events.push('stop'),
   };
   connection = monitorConnection(transport, (frame) => sent.push(frame), IDLE_LEASE_MS);
@@ -126,6 +126,16 @@ test('an idle channel sends one heartbeat a minute', () => {
   }
   expect(sent.length).toBeLessThan(100);
   expect(sent.length).toBeGreaterThan(60);
+});
+
+test('a retired channel closes only after its last lease', () => {
+  const release = acquire(HOUR_MS);
+  connection.retire();
+  vi.advanceTimersByTime(60_000);
+  expect(events).not.toContain('stop');
+  release();
+  vi.advanceTimersByTime(60_000);
+  expect(events).toContain('stop');
 });
 
 test('an idle channel waits out its lease without logging in', () => {

@@ -30,14 +30,15 @@ test('network errors are retried promptly at first, and less often after hours',
   expect(findLongestGap(listLogins('failed', 1, 86_400))).toBe(31);
 });
 
-test.each(['rejected', 'responded'] as const)(
-  'logins that are %s without ending the outage stay below the limit of fail2ban',
-  (result) => {
-    const starts = listLogins(result, 1, 7200);
-    expect(starts.filter((start) => start <= 600)).toHaveLength(4);
-    expect(findLongestGap(starts)).toBe(601);
-  },
-);
+test('rejected logins stay below the limit of fail2ban', () => {
+  const starts = listLogins('rejected', 1, 7200);
+  expect(starts.filter((start) => start <= 600)).toHaveLength(4);
+  expect(findLongestGap(starts)).toBe(601);
+});
+
+test('logins that succeed without ending the outage do not back off', () => {
+  expect(findLongestGap(listLogins('responded', 1, 600))).toBe(11);
+});
 
 test('a new outage starts without the backoff of the previous one', () => {
   const schedule = createReconnectSchedule();
