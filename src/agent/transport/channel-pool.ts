@@ -88,12 +88,13 @@ export function createChannelPool(
   }
 
   async function open(key: string, target: SshTarget, isOnlyChoice: boolean): Promise<Channel> {
+    const previous = attempts.get(key);
     const attempt = getOrStartAttempt(key, target, await readConfig(target));
     const channel = await attempt.channel;
     channel.updateTarget(target);
     if (await isUsable(channel, isOnlyChoice ? timeoutMs : PROBE_TIMEOUT_MS)) return channel;
     evict(key, attempt);
-    // This recurses only once, because a new channel has just received a frame.
+    if (attempt !== previous && channel.isRetired()) throw new Error('the node is stopping');
     return open(key, target, isOnlyChoice);
   }
 

@@ -123,6 +123,7 @@ function createChannel(
   function onFrame(number: number, frame: Frame): void {
     connection.recordFrame(frame);
     if (number === 0 && frame.type === 'hello') onHello(frame.version);
+    if (number === 0 && frame.type === 'stopping') connection.retire();
     jobs.get(number)?.receive(frame);
   }
 
