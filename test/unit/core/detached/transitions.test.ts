@@ -51,7 +51,7 @@ test.each(results)(
 
 test('a task that exits with 0 after its time limit has failed', () => {
   const job = createJob(1, ['running']);
-  const task = terminate(job.tasks[0]!, 'timeout', 0);
+  const task = terminate(job.tasks[0]!, 'timeout');
   expect(finishAttempt({ job, task }, results[0]!, 1, 1).state).toBe('failed');
 });
 
