@@ -165,8 +165,6 @@ function createServices(
     countClients: () => clients.size,
     listClientPids: () =>
       [...clients].map((client) => client.getCommand()?.clientPid ?? 0).filter((pid) => pid !== 0),
-    findClientSocket: (request) =>
-      [...clients].find((client) => client.getCommand()?.request === request)?.socket,
     isFirstTime: createFirstTimeCheck(),
     environment: withoutRequestVariables(environment),
   };

@@ -14,7 +14,6 @@ import { type JobRequest, parseRequest } from './request.ts';
 
 /** A connected `dsh` client. */
 export interface Client {
-  readonly socket: Socket;
   /** Reports the command's outcome to the client and disconnects. Called when the agent stops. */
   stop(): void;
   /** Returns undefined if the client has sent none. dshctl's queries must not keep the agent alive. */
@@ -94,7 +93,7 @@ export function serveClient(socket: Socket, services: Services, onDisconnect: ()
       for (const node of services.warmNodes.list()) reply({ type: 'warm', node });
       return close();
     }
-    const request = readRequest(job, frame);
+    const request = readRequest(job, frame, socket);
     if (!request.ok) return reply(toRejection(request.reason));
     clearTimeout(timer);
     // Delay HELLO until the first reply, so that the client wakes up only once. If that reply is
@@ -114,7 +113,6 @@ export function serveClient(socket: Socket, services: Services, onDisconnect: ()
   }
 
   return {
-    socket,
     getCommand: () => command,
     stop() {
       // If the client has not received HELLO, its command has not run. Just disconnect, and the
@@ -142,8 +140,9 @@ function toRejection(message: string): Frame {
   return { type: 'failed', reason: 'bad-request', message };
 }
 
-function readRequest(job: number, frame: Frame): Result<JobRequest> {
-  if (frame.type === 'request' && job === CLIENT_JOB) return parseRequest(frame.fields.slice());
+function readRequest(job: number, frame: Frame, socket: Socket): Result<JobRequest> {
+  if (frame.type === 'request' && job === CLIENT_JOB)
+    return parseRequest(frame.fields.slice(), socket);
   return {
     ok: false,
     reason: `expected REQUEST for job ${CLIENT_JOB}, not ${frame.type} for ${job}`,

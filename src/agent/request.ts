@@ -1,4 +1,5 @@
 /** Parses a client's REQUEST frame, including the fields that only the agent interprets. */
+import type { Socket } from 'node:net';
 import { basename, resolve } from 'node:path';
 import { checkDetachable } from '../core/locality/descriptors.ts';
 import { applyLocalRules, type Locality } from '../core/locality/local-rules.ts';
@@ -21,6 +22,8 @@ import { type LocalhostOption, parseLocalhost } from './sockets/localhost-option
 /** A client's request to run a command. */
 export interface JobRequest
   extends Omit<Request, 'remoteShell' | 'remoteShellEnvironment' | 'localhostLists'> {
+  /** The connection on which the request has arrived. */
+  readonly clientSocket?: Socket | undefined;
   readonly locality: Locality;
   /** The absolute paths from `--node-dir` and DSH_NODE_DIRS. */
   readonly nodeDirectories: readonly string[];
@@ -46,7 +49,7 @@ export interface JobRequest
  * copying, and every attempt to run the command reads those bytes again. So pass a buffer that
  * nothing will overwrite.
  */
-export function parseRequest(fields: Uint8Array): Result<JobRequest> {
+export function parseRequest(fields: Uint8Array, clientSocket?: Socket): Result<JobRequest> {
   const request = decodeRequest(fields);
   if (!request.ok) return { ok: false, reason: `malformed request: ${request.reason}` };
   const { remoteShellEnvironment, remoteShell, localhostLists, localhostVariable } = request.value;
@@ -71,6 +74,7 @@ export function parseRequest(fields: Uint8Array): Result<JobRequest> {
     // As in `decodeRequest`, a copy would be slow.
     value: Object.assign(request.value, {
       command: overrideMakeFlags(request.value.command),
+      clientSocket,
       locality,
       isLocalOnly: request.value.isLocalOnly || locality.recipeReason !== undefined,
       nodeDirectories: listNodeDirectories(request.value),

@@ -1,10 +1,11 @@
 /** The entry point of dshd. Parses the command line, then starts the daemon or generates a key. */
-import { accessSync, constants, mkdirSync, writeFileSync } from 'node:fs';
+import { accessSync, constants, mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { printOrExit } from '../cli/program.ts';
 import { createDshd } from '../cli/programs/dshd.ts';
 import { daemonSocketPaths } from '../system/control-client.ts';
 import { verifyPrivateDirectory, privatePaths } from '../system/private-directory.ts';
+import { setProcessName } from '../system/process-tree.ts';
 import { keepHeapSmall } from '../system/small-heap.ts';
 import { openReadinessPipe, startInBackground } from '../system/daemonize.ts';
 import { findNativeProgram } from '../system/native-programs.ts';
@@ -55,7 +56,7 @@ async function runDaemon(
   reportReadiness: ReturnType<typeof openReadinessPipe>,
 ): Promise<void> {
   keepHeapSmall();
-  setProcessName();
+  setProcessTitle();
   try {
     const log = openLog(options.log);
     const daemon = await startDaemon(options, chooseSocketPath(options), log);
@@ -83,14 +84,10 @@ async function runDaemon(
 }
 
 /** Makes `ps` and `pgrep` show dshd and its options instead of Node.js. */
-function setProcessName(): void {
+function setProcessTitle(): void {
   process.title = ['dshd', ...process.argv.slice(2)].join(' ');
-  try {
-    // The title has also set the short name, to its first 15 characters.
-    writeFileSync('/proc/self/comm', 'dshd');
-  } catch {
-    process.title = 'dshd';
-  }
+  // The title has also set the short name, to its first 15 characters.
+  setProcessName('dshd');
 }
 
 /**

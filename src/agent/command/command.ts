@@ -15,7 +15,6 @@ import { createInvocation, type Services } from './invocation.ts';
 export interface Command {
   /** The client's PID, or 0 if it is in another PID namespace. */
   readonly clientPid: number;
-  readonly request: JobRequest;
   /** Handles a frame from the client. */
   onFrame(frame: Frame): void;
   /** Applies an event. One that an effect raises waits until the other effects have been begun. */
@@ -89,5 +88,5 @@ export function startCommand(
   }
 
   void dispatchResult(performer.admit);
-  return { clientPid: getWatchablePid(request), request, onFrame, dispatch };
+  return { clientPid: getWatchablePid(request), onFrame, dispatch };
 }

@@ -1,5 +1,4 @@
 /** What all attempts to run a command share, apart from its state. */
-import type { Socket } from 'node:net';
 import type { Frame } from '../../core/wire/frame.ts';
 import { getWatchablePid } from '../filesystem/session/fence.ts';
 import type { FileForwarding } from '../filesystem/session/file-forwarding.ts';
@@ -37,7 +36,6 @@ export interface Services {
   countClients(): number;
   /** Returns the PIDs of those clients, as far as they are known. */
   listClientPids(): readonly number[];
-  findClientSocket(request: JobRequest): Socket | undefined;
   /** Returns true the first time it sees a key. Used to suppress repeated notices. */
   isFirstTime(key: string): boolean;
 }

@@ -48,10 +48,7 @@ export async function prepareFiles(
   const unobservedDirectory = isRerunnable
     ? findUnobservedDirectory(sharing, mountOptions)
     : undefined;
-  const socketCommand = createSocketCommand(request, notifier, node, home, {
-    listClientPids: services.listClientPids,
-    findClientSocket: () => services.findClientSocket(request),
-  });
+  const socketCommand = createSocketCommand(request, notifier, node, home, services.listClientPids);
   if (!needsForwarding(sharing, mountOptions)) {
     unusableNodes.recordSuccess(node);
     if (!handsOverDetachedJob && !isSameMachine(sharing))

@@ -19,7 +19,7 @@ export function createSocketCommand(
   notifier: Notifier,
   node: string,
   home: string,
-  clients: Pick<SocketCommand, 'listClientPids' | 'findClientSocket'>,
+  listClientPids: () => readonly number[],
 ): SocketCommand {
   let policy: SocketPolicy | undefined;
   const shown = new Set<string>();
@@ -34,6 +34,7 @@ export function createSocketCommand(
     // Most commands never connect, and should not pay for a policy.
     getPolicy: () => (policy ??= createPolicy(request, home)),
     option: request.localhost,
+    clientSocket: request.clientSocket,
     notify,
     async onRefusal(target) {
       const item = String(target);
@@ -47,7 +48,7 @@ export function createSocketCommand(
         `${node}: localhost is the node's own, because ${reason}; to accept that, set DSH_LOCALHOST=node`,
       );
     },
-    ...clients,
+    listClientPids,
   };
 }
 

@@ -7,6 +7,7 @@ import type { SocketPolicy } from './policy.ts';
 /** The command on whose behalf the node makes a request. */
 export interface SocketCommand {
   readonly option: LocalhostOption;
+  readonly clientSocket?: Socket | undefined;
   getPolicy(): SocketPolicy;
   /** Shows a line to the user. */
   notify(message: string): void;
@@ -19,8 +20,6 @@ export interface SocketCommand {
   onObstacle(reason: string): void;
   /** Returns the PIDs of the agent's clients, whose descendants are the local dsh commands. */
   listClientPids(): readonly number[];
-  /** Returns the connection to the command's own client, unless that has exited. */
-  findClientSocket(): Socket | undefined;
 }
 
 /** The context of one request. */

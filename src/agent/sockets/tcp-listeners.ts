@@ -105,7 +105,7 @@ function openListener(host: string, port: number, context: RequestContext): Shar
   server.on('error', () => {}).listen({ host, port, backlog: 4096 });
   const opened = once(server, 'listening').then(() => {
     const marker = markForwardedPort(host, port);
-    const stopListening = moveToClient(server, context.findClientSocket());
+    const stopListening = moveToClient(server, context.clientSocket);
     return () => {
       stopListening();
       marker.close();

@@ -147,9 +147,7 @@ export async function startLogin(
     clearInterval(timer);
     if (isInstalling && child.exitCode !== exitStatuses.lost)
       return explainFailedInstall(child.exitCode === 1 && getLastErrorLine(), killReason);
-    const output =
-      getLastErrorLine().replace(/^dsh-transport: /, '') ||
-      lastLineOf(noise).replace(/dsh-host .*/, '');
+    const output = findLastMessage(getLastErrorLine(), noise);
     const kind = classifyExit(child.exitCode, output);
     const isClean = child.exitCode === 0;
     const mayBeIncompatible = child.exitCode === exitStatuses.notStarted;
@@ -224,6 +222,10 @@ function explainFailedInstall(
 ): LoginExit {
   const kind = refusal ? 'rejected' : 'failed';
   return { kind, reason: `cannot install dsh: ${refusal || interruption}` };
+}
+
+function findLastMessage(errorLine: string, noise: Buffer): string {
+  return errorLine.replace(/^dsh-transport: /, '') || lastLineOf(noise).replace(/dsh-host .*/, '');
 }
 
 function classifyExit(status: number | null, output: string): LoginExit['kind'] {

@@ -131,7 +131,6 @@ async function startNode(changes: Partial<SocketPolicy> = {}) {
     onObstacle() {},
     async onRefusal() {},
     listClientPids: () => [],
-    findClientSocket: () => undefined,
   });
   let lastId = -1;
 
