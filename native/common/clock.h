@@ -6,6 +6,8 @@
 
 /* A deadline that never expires. */
 #define NEVER INT64_MAX
+/* When a login session is stopped, all of its processes get SIGTERM within this time. */
+enum { SESSION_STOP_MS = 1000 };
 
 /* Returns the time on CLOCK_MONOTONIC. All deadlines except leases use this clock. */
 int64_t now_ms(void);

@@ -180,10 +180,10 @@ bool is_open_in_descendants(pid_t root, int socket)
 	return is_found;
 }
 
-void signal_session(pid_t session, int signal)
+void kill_session(pid_t session)
 {
 	DIR *proc_directory = opendir("/proc");
 	for (pid_t pid; (pid = next_pid(proc_directory)) != 0;)
 		if (getsid(pid) == session)
-			kill(pid, signal);
+			kill(pid, SIGKILL);
 }

@@ -55,7 +55,7 @@ const char *read_status_field(int proc, pid_t pid, const char *label, char text[
 pid_t read_status_pid(int proc, pid_t pid, const char *label);
 /* Returns whether a descendant of `root` may have the same socket open as `socket`. */
 bool is_open_in_descendants(pid_t root, int socket);
-/* Sends a signal to every process of a session. */
-void signal_session(pid_t session, int signal);
+/* Sends SIGKILL to every process of a session. */
+void kill_session(pid_t session);
 
 #endif

@@ -83,7 +83,7 @@ bool has_exited_on_request(const struct process_tree *tree)
 static bool was_told_to_stop(const struct process_tree *tree, pid_t pid)
 {
 	const struct delivery *delivered = &tree->delivered;
-	if (now_ms() >= delivered->expiry_ms || (!tree->has_exited && delivered->signal != SIGTERM) ||
+	if (now_ms() >= delivered->expiry_ms || (!tree->has_exited && delivered->group != ALL_GROUPS) ||
 	    (delivered->group != ALL_GROUPS && delivered->group != getpgid(pid)))
 		return false;
 	/* A shell's background jobs ignore both keyboard signals. A handler may ignore its own while it runs. */
@@ -119,7 +119,7 @@ void begin_termination(struct process_tree *tree)
 	for (size_t i = 0; i < list.count; i += 1) {
 		pid_t pid = list.pids[i], leader = tree->has_own_group ? getpgid(pid) : pid;
 		if (!(signals_command && leader == tree->command_pid) && !was_told_to_stop(tree, pid))
-			kill(pid, SIGTERM);
+			sigqueue(pid, SIGTERM, (union sigval){.sival_int = ALL_GROUPS});
 		/* A stopped process handles a signal only after it is continued. */
 		kill(pid, SIGCONT);
 	}

@@ -35,6 +35,7 @@ struct process_tree {
 };
 
 enum {
+	/* Also the value that comes with the sequence's SIGTERM, so that a nested dsh does not repeat it. */
 	ALL_GROUPS = -1,
 	/* How often to call continue_termination. Only a child's exit raises SIGCHLD. */
 	TERMINATION_POLL_MS = 100,

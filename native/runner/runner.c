@@ -231,7 +231,7 @@ static void drain(struct runner *runner, bool is_node_stopping)
 		if (is_node_stopping)
 			job_stop(runner->jobs[i], &runner->link);
 		else
-			runner->jobs[i]->is_runner_draining = true;
+			runner->jobs[i]->session_stop_deadline_ms = now_ms() + SESSION_STOP_MS;
 }
 
 /* Returns false if the runner must exit now. */

@@ -20,7 +20,6 @@
 #include "control-socket.h"
 #include "descriptors.h"
 #include "diagnostic.h"
-#include "frame.h"
 #include "installation.h"
 #include "streams.h"
 

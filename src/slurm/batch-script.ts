@@ -16,6 +16,7 @@ import { installationRoot } from '../system/installation.ts';
 import { privatePaths, verifyPrivateDirectory } from '../system/private-directory.ts';
 import {
   listProcessTree,
+  readProcess,
   sendSignal,
   signalProcess,
   terminateProcesses,
@@ -30,20 +31,18 @@ import {
   openFilesLimit,
   openStreams,
 } from './environment.ts';
-import { callService, getBatchOptions } from './job.ts';
+import { callService, describeTask, getBatchOptions } from './job.ts';
 import { formatTimestamp } from './value-formats.ts';
 
 const POLL_INTERVAL_MS = 100;
-const NOTICE_TIMEOUT_MS = 5000;
-const { SIGTERM } = constants.signals;
 
 /** The PID of this process's parent, a dsh process that adopts the job's orphaned processes. */
 const parentPid = process.ppid;
 /** A shell that kills the script and removes its directory if this process is killed. */
 let guardShell: ChildProcess;
 let scriptPid: number | undefined;
-/** The step of an allocation, which is not a descendant of `parentPid`. */
-let stepPid: number | undefined;
+/** The dsh process that supervises the step of an allocation. */
+let stepParentPid: number | undefined;
 /** Set by SIGTERM. Resolves once the output file says why. */
 let termination: Promise<void> | undefined;
 
@@ -125,29 +124,24 @@ async function runScript({ job, task }: JobTask, path: string): Promise<number |
 
 async function runAllocation(jobTask: JobTask): Promise<number | NodeJS.Signals> {
   const status = await holdAllocation(jobEnvironment(jobTask), (pid) => {
-    stepPid = pid;
+    stepParentPid = readProcess(pid)?.parent;
     handleSigterm(2);
   });
-  stepPid = undefined;
+  if (!termination) stepParentPid = undefined;
   return status ?? 'SIGKILL';
 }
 
 function handleSigterm(errorDescriptor: number): void {
   process.on('SIGTERM', () => {
-    // The parent runs the termination sequence, but cannot reach the step of an allocation.
     if (process.ppid === parentPid) sendSignal(parentPid, CANCEL_SIGNAL);
-    if (stepPid && !termination) deliverSignal({ signal: SIGTERM, target: 'all' });
+    if (stepParentPid) sendSignal(stepParentPid, CANCEL_SIGNAL);
     // An outage or a full disk must not cut short the time in which the script writes a checkpoint.
     termination ??= writeCancellationNotice(errorDescriptor).catch(() => {});
   });
 }
 
 async function writeCancellationNotice(descriptor: number): Promise<void> {
-  const { job } = await callService(
-    { op: 'describe' },
-    { signal: AbortSignal.timeout(NOTICE_TIMEOUT_MS) },
-  );
-  const task = job.tasks[0]!;
+  const task = await describeTask();
   const causes = { cancel: '', timeout: ' DUE TO TIME LIMIT', requeue: ' DUE TO JOB REQUEUE' };
   const details = `${formatTimestamp(Date.now())}${causes[task.termination?.cause ?? 'cancel']}`;
   writeSync(
@@ -166,8 +160,9 @@ function deliverSignal({ signal, target }: JobSignal): void {
 }
 
 function listJobProcesses(): readonly ProcessIdentity[] {
-  return listProcessTree(stepPid ?? (process.ppid === parentPid ? parentPid : process.pid)).filter(
-    ({ pid }) => ![parentPid, process.pid, guardShell.pid].includes(pid),
+  const root = stepParentPid ?? (process.ppid === parentPid ? parentPid : process.pid);
+  return listProcessTree(root).filter(
+    ({ pid }) => ![root, process.pid, guardShell.pid].includes(pid),
   );
 }
 
@@ -177,6 +172,6 @@ function belongsToStep({ pid }: ProcessIdentity): boolean {
 
 /** Terminates what the script has left running. After a cancellation, that may be writing a checkpoint. */
 async function terminateLeftovers(): Promise<void> {
-  if (!termination) return terminateProcesses(listJobProcesses());
+  if (!termination) return terminateProcesses(listJobProcesses);
   while (listJobProcesses().length > 0) await sleep(POLL_INTERVAL_MS);
 }

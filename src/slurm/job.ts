@@ -79,3 +79,11 @@ export const callService: typeof callJobService = (request, options) => {
   const directory = findJobDirectory();
   return callJobService(request, { ...options, socketPath: directory && `${directory}/socket` });
 };
+
+const DESCRIBE_TIMEOUT_MS = 5000;
+
+/** Returns the current state of the task in which this process runs. Rejects during an outage. */
+export async function describeTask(): Promise<Task> {
+  const signal = AbortSignal.timeout(DESCRIBE_TIMEOUT_MS);
+  return (await callService({ op: 'describe' }, { signal })).job.tasks[0]!;
+}

@@ -14,7 +14,7 @@ import { listProcessTree, terminateProcesses } from '../system/process-tree.ts';
 import { printLine, writeAll } from '../system/print.ts';
 import type { ParsedOptions } from './options.ts';
 import { parseResources } from './resources.ts';
-import { findJobDirectory } from './job.ts';
+import { describeTask, findJobDirectory } from './job.ts';
 import {
   applyExport,
   openStreams,
@@ -40,14 +40,14 @@ export async function runStep(options: ParsedOptions): Promise<number> {
   // Open all files first, so that none is truncated after a task has written to it.
   const taskDescriptors = environments.map((env) => openStreams(streams, env));
   const tasks: ChildProcess[] = [];
-  forwardSignals(tasks);
+  forwardSignals(tasks, isJobTerminating);
   tasks.push(...environments.map((env, rank) => startTask(options, env, taskDescriptors[rank]!)));
   const inputs = tasks.flatMap(({ stdin }) => stdin?.on('error', () => {}) ?? []);
   // Ignore errors, because copying fails if the last task exits before the end of the input.
   if (inputs.length > 0) copyInput(inputs).catch(() => {});
   let termination: Promise<void> | undefined;
   function terminateAll(): void {
-    termination ??= terminateProcesses(listProcessTree(process.pid).slice(1));
+    termination ??= terminateProcesses(() => listProcessTree(process.pid).slice(1));
   }
   if (limitSeconds && limitSeconds * 1000 < TIMER_MS_MAX)
     setTimeout(terminateAll, limitSeconds * 1000).unref();
@@ -212,10 +212,22 @@ function isOnlyInWorkingDirectory(program: string, { PATH = '' }: NodeJS.Process
   );
 }
 
+async function isJobTerminating(): Promise<boolean> {
+  return (await describeTask().catch(() => undefined))?.termination !== undefined;
+}
+
 /** Forwards SIGTERM, SIGHUP, SIGUSR1 and SIGUSR2 to `children`, and ignores SIGINT and SIGQUIT. */
-export function forwardSignals(children: readonly ChildProcess[]): void {
+export function forwardSignals(
+  children: readonly ChildProcess[],
+  isTerminating?: () => Promise<boolean>,
+): void {
+  async function forward(signal: NodeJS.Signals): Promise<void> {
+    // The termination sequence has signaled them already, and a second signal may abort a checkpoint.
+    if (signal === 'SIGTERM' && (await isTerminating?.())) return;
+    for (const child of children) child.kill(signal);
+  }
   for (const signal of ['SIGTERM', 'SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const) {
-    process.on(signal, () => children.forEach((child) => child.kill(signal)));
+    process.on(signal, () => void forward(signal));
   }
   // The terminal already sends SIGINT and SIGQUIT to the children.
   for (const signal of ['SIGINT', 'SIGQUIT'] as const) process.on(signal, () => {});

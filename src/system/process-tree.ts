@@ -65,17 +65,20 @@ const SCANS_MAX = 30;
  * supervisor to do so. Resolves once they have exited or been killed.
  */
 export async function terminateProcesses(
-  processes: readonly ProcessIdentity[],
+  list: () => readonly ProcessIdentity[],
   graceMs = getGraceMs(),
 ): Promise<void> {
   const deadlineMs = performance.now() + graceMs;
+  const signaled = list();
+  // A process leaves the tree when its parent exits.
+  const listAlive = () => [...signaled, ...list()].filter(isAlive);
   for (const signal of ['SIGTERM', 'SIGCONT'] as const)
-    for (const each of processes) signalProcess(each, signal);
-  while (processes.some(isAlive) && performance.now() < deadlineMs) await sleep(POLL_INTERVAL_MS);
-  for (const { pid } of processes.filter(isAlive)) killTree(pid);
+    for (const each of signaled) signalProcess(each, signal);
+  while (listAlive().length > 0 && performance.now() < deadlineMs) await sleep(POLL_INTERVAL_MS);
+  for (const { pid } of listAlive()) killTree(pid);
 }
 
-const POLL_INTERVAL_MS = 50;
+const POLL_INTERVAL_MS = 100;
 
 /** Returns the grace period that a process was started with. */
 export function getGraceMs(pid = process.pid): number {

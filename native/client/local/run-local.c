@@ -91,7 +91,10 @@ static void forward_signal(struct process_tree *tree, const siginfo_t *info)
 	int number = info->si_signo;
 	bool is_terminal_signal =
 		number == SIGINT || number == SIGQUIT || number == SIGTSTP || number == SIGWINCH;
-	forward_to_tree(tree, number, is_terminal_signal && info->si_code == SI_KERNEL ? getpgrp() : 0);
+	pid_t reached_group = is_terminal_signal && info->si_code == SI_KERNEL ? getpgrp() : 0;
+	if (info->si_code == SI_QUEUE && info->si_value.sival_int == ALL_GROUPS)
+		reached_group = ALL_GROUPS;
+	forward_to_tree(tree, number, reached_group);
 	/*
 	 * Send SIGCONT only after dsh itself has stopped and resumed. An earlier SIGCONT could cancel the
 	 * SIGTSTP before the command has seen it.

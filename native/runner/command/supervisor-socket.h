@@ -43,7 +43,7 @@ enum supervisor_message_type {
 
 	/*
 	 * Send the signal `value` to the process group `target`, or to the command's own group if `target` is
-	 * 0.
+	 * 0. With CANCEL_SIGNAL, ALL_GROUPS means that a shutdown may have signaled the processes already.
 	 */
 	MESSAGE_SIGNAL,
 	/*

@@ -14,6 +14,7 @@
 #include "command/supervisor-socket.h"
 #include "command/endpoints.h"
 #include "lease.h"
+#include "process-tree.h"
 #include "started-frame.h"
 
 enum { ABANDON_GRACE_MS = 1000 };
@@ -163,7 +164,7 @@ static void on_supervisor_lost(struct job *job, struct link *link)
 	if (job->outcome.is_known)
 		return;
 	send_started_frame(job, link);
-	signal_session(job->supervisor.pid, SIGKILL);
+	kill_session(job->supervisor.pid);
 	/* No frame about a stream, such as DATA or EOF, may precede STARTED. */
 	if (job->command_pid == 0)
 		close_streams(job);
@@ -200,7 +201,8 @@ static void on_supervisor_message(struct job *job, const struct supervisor_messa
 	case MESSAGE_EXITED:
 		job->has_reusable_supervisor = message->is_reusable;
 		send_usage(job, message, link);
-		if (job->is_runner_draining && WIFSIGNALED(value) && WTERMSIG(value) == SIGTERM)
+		if (now_ms() < job->session_stop_deadline_ms && WIFSIGNALED(value) &&
+		    WTERMSIG(value) == SIGTERM)
 			job_stop(job, link);
 		if (WIFSIGNALED(value))
 			set_outcome(job, FRAME_SIGNALED, WTERMSIG(value), link);
@@ -286,8 +288,6 @@ bool job_handle_frame(struct job *job, const struct frame *frame, struct link *l
 			close_broken_output(job, payload[0]);
 		break;
 	case FRAME_SIGNAL:
-		/* A death by signal may now be the caller's doing. */
-		job->is_runner_draining = false;
 		keyboard_handle_signal(&job->keyboard, payload[0]);
 		send_to_supervisor(job, MESSAGE_SIGNAL, payload[0],
 		                   signal_target_group(job->terminal, payload[0]));
@@ -322,7 +322,7 @@ void job_stop(struct job *job, struct link *link)
 		return;
 	job->loss_cause = "the node is stopping";
 	link_send(link, job->number, FRAME_STOPPING, NULL, 0);
-	send_to_supervisor(job, MESSAGE_SIGNAL, CANCEL_SIGNAL, 0);
+	send_to_supervisor(job, MESSAGE_SIGNAL, CANCEL_SIGNAL, ALL_GROUPS);
 }
 
 static int watch_output(const struct source *output, struct watch_list *list)

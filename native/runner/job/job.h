@@ -63,8 +63,8 @@ struct job {
 	uint64_t lease_ms;
 	/* If not NULL, why the job will be reported as lost, whatever its exit status. */
 	const char *loss_cause;
-	/* Whether the runner has received SIGTERM. If the command dies of it too, its node is stopping. */
-	bool is_runner_draining;
+	/* If the command dies of SIGTERM before this time, it got that signal together with the runner. */
+	int64_t session_stop_deadline_ms;
 	/*
 	 * True once the job's final frame has been sent. That frame reports the outcome or a failure to start,
 	 * and the runner must send no further frames for the job.

@@ -93,6 +93,8 @@ static void on_runner_message(struct supervisor *self)
 		self->is_signaled = true;
 		/* The runner may have reacted to a SIGTERM that this process has not read yet. */
 		on_signals(self);
+		if (message.value == CANCEL_SIGNAL && message.target != ALL_GROUPS)
+			self->tree.delivered.expiry_ms = 0;
 		pid_t group = message.target > 1 && !self->is_finished ? message.target : 0;
 		if (group != 0)
 			kill(-group, message.value);

@@ -13,7 +13,8 @@ import { CLIENT_JOB } from '../../core/wire/frame.ts';
 import { loadAddon } from './addon.ts';
 
 const MSG_PEEK = 2;
-const RETRY_MS = 50;
+/** No signal follows once a congested client has room again, or the agent has descriptors again. */
+const RETRY_MS = 1000;
 const LISTENER_FRAME = encodeFrame(CLIENT_JOB, { type: 'listener' });
 
 const acceptors = new Set<() => void>();
@@ -41,22 +42,22 @@ export function moveToClient(server: Server, client: Socket | undefined): () => 
     closeSync(listener);
     return result;
   };
-  const acceptAll = (): void => {
+  const send = (fd: number) => addon.sendDescriptor(getDescriptor(client!), LISTENER_FRAME, fd);
+  let isSent = false;
+  const serve = (): void => {
+    // The frame bypasses the stream, so it must not land inside one that is partly written.
+    if (client?.writable && client.writableLength === 0)
+      isSent ||= withListener(send) !== undefined;
     for (let fd; (fd = withListener(addon.accept)) !== undefined; )
       server.emit('connection', new Socket({ fd, allowHalfOpen: true }).setNoDelay());
   };
-  const sendToClient = (): void => {
-    if (!client?.writable || !acceptors.has(acceptAll)) return;
-    const send = (fd: number) => addon.sendDescriptor(getDescriptor(client), LISTENER_FRAME, fd);
-    // The frame bypasses the stream, so it must not land inside one that is partly written.
-    if (client.writableLength > 0 || !withListener(send)) setTimeout(sendToClient, RETRY_MS);
-  };
 
-  acceptors.add(acceptAll);
-  acceptAll();
-  sendToClient();
+  const timer = setInterval(serve, RETRY_MS);
+  acceptors.add(serve);
+  serve();
   return () => {
-    acceptors.delete(acceptAll);
+    clearInterval(timer);
+    acceptors.delete(serve);
     withListener(addon.shutDown);
     closeSync(pair[0]);
   };

@@ -97,7 +97,7 @@ export function applyChange(
 
 /** Schedules the termination sequence. */
 export function terminate(task: Task, cause: Termination['cause']): Task {
-  const { signal = SIGTERM } = task.termination ?? {};
+  const signal = task.termination?.signal || SIGTERM;
   // A script may requeue itself when it receives SIGTERM, but a canceled job must stay canceled.
   const isCanceled = task.termination?.cause === 'cancel';
   return { ...task, termination: { cause: isCanceled ? 'cancel' : cause, signal } };

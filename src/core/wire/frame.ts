@@ -98,8 +98,6 @@ export const STREAM_WINDOW_BYTES = 1_048_576;
 export const CANCEL_SIGNAL = 16;
 /** The time between SIGTERM and SIGKILL unless DSH_GRACE is set, like Slurm's KillWait. */
 export const DEFAULT_GRACE_MS = 30_000;
-/** When a login session is stopped, all of its processes get SIGTERM within this time. */
-export const SESSION_STOP_MS = 1000;
 
 /** The size of encoded termios settings (see `commandFields.modes`). */
 export const TERMINAL_MODES_BYTES = 49;

@@ -111,7 +111,7 @@ async function killForegroundJob(
 async function cancelTree(tree: readonly ProcessIdentity[]): Promise<void> {
   const client = tree[0]!;
   if (!/\/dsh(?: \(deleted\))?$/.test(readLink(`/proc/${client.pid}/exe`) ?? ''))
-    return terminateProcesses(tree, getGraceMs(client.pid));
+    return terminateProcesses(() => tree, getGraceMs(client.pid));
   signalProcess(client, CANCEL_SIGNAL);
   signalProcess(client, 'SIGCONT');
 }

@@ -22,6 +22,12 @@ const ways = {
   '--timeout': inForeground(':', '--timeout 8'),
   '--timeout, detached': detached('detach -H $node --timeout 8 $command', ':'),
   scancel: detached('submit -w $node --wrap "exec $command"', 'scancel $job'),
+  'scancel, with a step': detached('submit -w $node --wrap "srun $command"', 'scancel $job'),
+  'scancel, of srun': `srun -J $name -w $node $command & ${ready}; scancel -n $name; wait $!`,
+  'dshctl kill, nested': detached(
+    'detach -H h1 --sh "dsh -H $node $command; :"',
+    'dshctl kill $job',
+  ),
 };
 const cases = ['h1-train', 'h1-wrapper', 'h2-train', 'h2-wrapper'];
 
