@@ -51,7 +51,7 @@ static pid_t runner_pid;
 /* If the login is gone before this time, SIGTERM has gone to its whole session. */
 static _Atomic int64_t session_stop_deadline_ms;
 
-static void on_sigterm(int number)
+static void forward_to_runner(int number)
 {
 	session_stop_deadline_ms = now_ms() + SESSION_STOP_MS;
 	kill(runner_pid, number);
@@ -83,7 +83,8 @@ static void open_stream(struct transport *transport, const struct packet *open)
 		exec_program(((struct remote_end *)transport)->dshexec, open, sockets[1], errors[1]);
 	if (child > 0 && open->stream == CHANNEL_STREAM) {
 		runner_pid = child;
-		signal(SIGTERM, on_sigterm);
+		signal(SIGTERM, forward_to_runner);
+		signal(SIGHUP, forward_to_runner);
 	}
 	if (child > 0) {
 		set_nonblocking(errors[0]);

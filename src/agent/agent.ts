@@ -5,7 +5,7 @@
  *
  * A command enters through `client-connection.ts`, and `command/command.ts` drives its life cycle.
  */
-import { disableDaemonStarts } from '../system/repairs.ts';
+import { shutdown } from '../system/signals.ts';
 import { createChannelPool } from './transport/channel-pool.ts';
 import { type Client, serveClient } from './client-connection.ts';
 import { startCommand } from './command/command.ts';
@@ -59,7 +59,7 @@ const LONG_IDLE_POLL_INTERVAL_MS = 60_000;
 export async function runAgent(options: AgentOptions): Promise<void> {
   const agent = await startAgent(options);
   process.on('SIGTERM', agent.drain).on('SIGHUP', agent.drain).on('SIGINT', agent.stop);
-  process.on('SIGTERM', disableDaemonStarts);
+  process.on('SIGTERM', () => (shutdown.isRequested = true));
   await agent.stopped;
 }
 

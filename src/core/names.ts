@@ -28,8 +28,10 @@ export const JOB_SERVICE_NAME = 'dsh-job-service';
 export const AGENT_NAME = 'dsh-agent';
 /** The process name of the shell that cleans up after a batch job. */
 export const BATCH_GUARD_NAME = 'dsh-batch-guard';
+/** The process name of the helper in `native/client/process/group-signals.c`. */
+export const WITNESS_NAME = 'signal-witness';
 /** The processes that stopping a command spares, even if it has started them. Newlines enclose each name. */
-export const SERVICE_NAMES = `\n${AGENT_NAME}\n${JOB_SERVICE_NAME}\n${BATCH_GUARD_NAME}\ndshd\n`;
+export const SERVICE_NAMES = `\n${AGENT_NAME}\n${JOB_SERVICE_NAME}\n${BATCH_GUARD_NAME}\n${WITNESS_NAME}\ndshd\n`;
 /** Separates a login shell's output from the transport's first packet. */
 export const TRANSPORT_PREAMBLE = '\0dsh-transport-1\n';
 /** The `argv[0]` with which the client supervises detached jobs. */

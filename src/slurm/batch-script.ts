@@ -31,7 +31,7 @@ import {
   openFilesLimit,
   openStreams,
 } from './environment.ts';
-import { callService, describeTask, getBatchOptions } from './job.ts';
+import { callService, describeTask, getBatchOptions, isJobTerminating } from './job.ts';
 import { formatTimestamp } from './value-formats.ts';
 
 const POLL_INTERVAL_MS = 100;
@@ -62,7 +62,8 @@ export async function runBatchScript([attemptName = '']: readonly string[]): Pro
   const outcome = await (script
     ? runScript(jobTask, `${directory}/script`)
     : runAllocation(jobTask));
-  await Promise.all([termination, terminateLeftovers()]);
+  await terminateLeftovers();
+  await termination;
   rmSync(directory, { recursive: true, force: true });
   guardShell.kill('SIGKILL');
   if (typeof outcome === 'number') process.exit(outcome);
@@ -172,6 +173,8 @@ function belongsToStep({ pid }: ProcessIdentity): boolean {
 
 /** Terminates what the script has left running. After a cancellation, that may be writing a checkpoint. */
 async function terminateLeftovers(): Promise<void> {
-  if (!termination) return terminateProcesses(listJobProcesses);
+  if (listJobProcesses().length === 0) return;
+  // The script's exit may be noticed before this process's own SIGTERM.
+  if (!(await isJobTerminating()) && !termination) return terminateProcesses(listJobProcesses);
   while (listJobProcesses().length > 0) await sleep(POLL_INTERVAL_MS);
 }

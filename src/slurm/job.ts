@@ -87,3 +87,8 @@ export async function describeTask(): Promise<Task> {
   const signal = AbortSignal.timeout(DESCRIBE_TIMEOUT_MS);
   return (await callService({ op: 'describe' }, { signal })).job.tasks[0]!;
 }
+
+/** Returns whether the job service is known to have begun the termination sequence of that task. */
+export async function isJobTerminating(): Promise<boolean> {
+  return (await describeTask().catch(() => undefined))?.termination !== undefined;
+}

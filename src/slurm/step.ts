@@ -14,7 +14,7 @@ import { listProcessTree, terminateProcesses } from '../system/process-tree.ts';
 import { printLine, writeAll } from '../system/print.ts';
 import type { ParsedOptions } from './options.ts';
 import { parseResources } from './resources.ts';
-import { describeTask, findJobDirectory } from './job.ts';
+import { findJobDirectory, isJobTerminating } from './job.ts';
 import {
   applyExport,
   openStreams,
@@ -210,10 +210,6 @@ function isOnlyInWorkingDirectory(program: string, { PATH = '' }: NodeJS.Process
     existsSync(program) &&
     !PATH.split(':').some((directory) => existsSync(`${directory}/${program}`))
   );
-}
-
-async function isJobTerminating(): Promise<boolean> {
-  return (await describeTask().catch(() => undefined))?.termination !== undefined;
 }
 
 /** Forwards SIGTERM, SIGHUP, SIGUSR1 and SIGUSR2 to `children`, and ignores SIGINT and SIGQUIT. */

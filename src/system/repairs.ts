@@ -26,6 +26,7 @@ import {
 } from './private-directory.ts';
 import { isWritable, readJson, readText } from './read-files.ts';
 import { CONNECTIONS_MAX } from './remote-shell.ts';
+import { shutdown } from './signals.ts';
 
 /** The user's latest command, on whose behalf nodes are repaired. */
 export interface RepairContext {
@@ -36,13 +37,6 @@ export interface RepairContext {
   readonly startedMs: number;
 }
 
-let mayStartDaemon = true;
-
-/** Call it on SIGTERM. A daemon that started during a shutdown would miss that signal, and delay it. */
-export function disableDaemonStarts(): void {
-  mayStartDaemon = false;
-}
-
 /** Like `connectDaemon`, but first starts the local daemon if it is not running. */
 export async function connectOrStartDaemon(
   environment: NodeJS.ProcessEnv,
@@ -51,7 +45,8 @@ export async function connectOrStartDaemon(
   const link = await connectDaemon(paths, environment);
   const membership = link?.path === paths[0] ? undefined : findRepairableCluster(environment);
   if (
-    !mayStartDaemon ||
+    // A daemon that started during a shutdown would miss SIGTERM, and delay it.
+    shutdown.isRequested ||
     !membership ||
     link?.path === `${membership.runtime}/${DAEMON_SOCKET_NAME}` ||
     !mayRestartDaemon(membership)

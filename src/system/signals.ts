@@ -1,6 +1,9 @@
 /** Converts between signal names and numbers. */
 import { constants } from 'node:os';
 
+/** Set by a process that keeps running after SIGTERM, which may mean that its host is stopping. */
+export const shutdown = { isRequested: false };
+
 /** Parses `USR1`, `SIGUSR1` or `10`, in any case. Returns undefined for an unknown signal. */
 export function parseSignal(text: string): NodeJS.Signals | undefined {
   const wanted = text.toUpperCase();

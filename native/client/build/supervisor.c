@@ -10,9 +10,9 @@
 #include <unistd.h>
 
 #include "clock.h"
-#include "group-signals.h"
 #include "installation.h"
 #include "options/option-values.h"
+#include "process/group-signals.h"
 #include "process/signals.h"
 #include "reporter.h"
 #include "status-line.h"

@@ -20,6 +20,7 @@
 #include "options/hints.h"
 #include "path-search.h"
 #include "process-tree.h"
+#include "process/group-signals.h"
 #include "program.h"
 #include "recipe/programs.h"
 #include "resource-locks.h"
@@ -85,13 +86,15 @@ struct supervision {
 	_Atomic bool *has_exec_failed;
 };
 
-/* Forwards a signal to the command. The terminal signals dsh's whole process group, which includes the command. */
+/* Forwards a signal to the command. It must not get one twice that was sent to its process group or tree. */
 static void forward_signal(struct process_tree *tree, const siginfo_t *info)
 {
 	int number = info->si_signo;
 	bool is_terminal_signal =
 		number == SIGINT || number == SIGQUIT || number == SIGTSTP || number == SIGWINCH;
-	pid_t reached_group = is_terminal_signal && info->si_code == SI_KERNEL ? getpgrp() : 0;
+	pid_t reached_group = was_sent_to_group(number) || (is_terminal_signal && info->si_code == SI_KERNEL)
+	                              ? getpgrp()
+	                              : 0;
 	if (info->si_code == SI_QUEUE && info->si_value.sival_int == ALL_GROUPS)
 		reached_group = ALL_GROUPS;
 	forward_to_tree(tree, number, reached_group);
@@ -187,10 +190,12 @@ static bool spawn_command(struct supervision *self, struct outcome *outcome)
 	if (tree->has_own_group)
 		setpgid(tree->command_pid, 0);
 	/*
-	 * Leave the caller's process group. If dsh stayed in it, a signal sent to that group would reach the
-	 * command twice: directly, and forwarded by dsh.
+	 * A signal for dsh's process group reaches the command directly, and must not be forwarded. Leaving the group
+	 * is cheaper than a witness, but a job with resources or a time limit must be seen to its end.
 	 */
-	if (is_in_callers_group())
+	bool needs_witness =
+		!tree->has_own_group && (command->options->should_queue || command->options->timeout_ms > 0);
+	if (!needs_witness && is_in_callers_group())
 		setsid();
 	/*
 	 * Close inherited descriptors, so that a pipe's other end notices when the command closes its copy. The
@@ -203,6 +208,8 @@ static bool spawn_command(struct supervision *self, struct outcome *outcome)
 	/* Closing the descriptors also released the lock from lock_installation, so take that lock again. */
 	if (!command->options->is_recipe)
 		lock_installation();
+	if (needs_witness)
+		start_signal_witness(program_invocation_name, NULL);
 	return true;
 }
 
@@ -263,6 +270,7 @@ static void run_supervised(const struct local_command *command, struct outcome *
 	bool is_timed_out = !wait_for_command(&self);
 	if (is_timed_out || tree->is_terminating || has_exited_on_request(tree))
 		terminate_tree(&self);
+	stop_signal_witness();
 	bool is_signaled = WIFSIGNALED(tree->status);
 	outcome->has_background_processes = !tree->is_childless;
 	outcome->kind = is_timed_out ? OUTCOME_TIMED_OUT : is_signaled ? OUTCOME_SIGNALED : OUTCOME_EXITED;

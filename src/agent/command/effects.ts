@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { RunnerPlacement } from '../../core/command/placement.ts';
 import type { CommandEffect, CommandEvent, Observations } from '../../core/command/transition.ts';
 import type { Frame } from '../../core/wire/frame.ts';
+import { shutdown } from '../../system/signals.ts';
 import { type Attempt, createAttempt } from './attempt.ts';
 import type { Invocation } from './invocation.ts';
 import { createNodeClaim, type NodeClaim } from './node-claim.ts';
@@ -52,6 +53,7 @@ export function createPerformer(
       const files = resources.attempt?.prepared.files;
       return {
         localNode,
+        isShuttingDown: shutdown.isRequested,
         replayObstacle: replay.obstacle,
         outputObstacle: output?.obstacle,
         refusal: files?.refusalSignal?.reason as string | undefined,

@@ -8,9 +8,7 @@ import { DEFAULT_LEASE_MS, type LeaseHolder } from '../transport/leases.ts';
 export function createOutageReporter(
   { request, reply }: Invocation,
   node: string,
-): Required<Omit<LeaseHolder, 'onLost'>> & { onNodeStopping(): void } {
-  let isNodeStopping = false;
-
+): Required<Omit<LeaseHolder, 'onLost'>> {
   function notify(text: string): void {
     const message = `${node}: ${text}`;
     const isInBuild = request.isRecipe || request.isUnderMake;
@@ -25,14 +23,10 @@ export function createOutageReporter(
       notify(
         isConnected
           ? 'connection restored'
-          : `connection lost; ${isNodeStopping ? 'the node is stopping' : 'the command continues'}, reconnecting${getRetryHint(request)}`,
+          : `connection lost; reconnecting${getRetryHint(request)}`,
       );
     },
     onProblem: notify,
-    onNodeStopping() {
-      isNodeStopping = true;
-      notify('the node is stopping; the command has been told to exit');
-    },
   };
 }
 

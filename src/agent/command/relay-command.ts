@@ -52,7 +52,8 @@ export function relayCommand(
   const startSentMs = Date.now();
   return startRemoteJob(launch, {
     onFrame(frame) {
-      if (frame.type === 'stopping') return outages.onNodeStopping();
+      if (frame.type === 'stopping')
+        return outages.onProblem('the node is stopping; the command has been told to exit');
       if (frame.type === 'exited') reservation.markExited();
       if (isFinalFrame(frame)) return emit({ type: 'ended', frame });
       if (frame.type !== 'started') return relayFrame(invocation, prepared, frame, startSentMs);

@@ -59,7 +59,9 @@ function handleStart({ history, effects }: Transition, phase: Running, pid: numb
 function handleSignal(transition: Transition, phase: Running, signal: number): Phase {
   const timeoutMs = signalTimeoutsMs.get(signal);
   if (timeoutMs === undefined) return phase;
-  if (phase.name === 'disconnected') return cancel(transition, phase.run, toSignaledFrame(signal));
+  // A local shutdown kills ssh too, but a new login lets the command save its state.
+  if (phase.name === 'disconnected' && !transition.observed.isShuttingDown)
+    return cancel(transition, phase.run, toSignaledFrame(signal));
   transition.effects.push({ type: 'probe', signal, timeoutMs });
   return phase;
 }

@@ -83,6 +83,8 @@ type Message<Type, Fields = unknown> = Type extends string
  */
 export interface Observations {
   readonly localNode: string;
+  /** Whether the agent has received SIGTERM. */
+  readonly isShuttingDown?: boolean;
   /** Why the client's input and signals cannot be replayed to another attempt. */
   readonly replayObstacle?: string | undefined;
   /** Why a recipe command's output cannot be merged with that of a rerun. */

@@ -79,7 +79,7 @@ async function waitForH3(): Promise<void> {
 const oneLine = (text: string): unknown =>
   expect.stringMatching(new RegExp(`^dsh: h3: .*${text}.*\n$`));
 
-const outageNotice = 'dsh: h3: connection lost; the command continues, reconnecting\n';
+const outageNotice = 'dsh: h3: connection lost; reconnecting\n';
 const retryOutageNotice = `${outageNotice.trim()} (--retry waits up to 1d for the node; see --lease)\n`;
 const afterOutage = (text: string): unknown =>
   expect.stringMatching(new RegExp(`^${outageNotice}dsh: h3: .*${text}.*\n$`));

@@ -2,6 +2,7 @@
 import { callJobService } from '../../../system/job-client.ts';
 import { jobFiles } from '../../../system/job-service-startup.ts';
 import { findPrivateDirectory, privatePaths } from '../../../system/private-directory.ts';
+import { getGraceMs } from '../../../system/process-tree.ts';
 import { listNames } from '../../../system/read-files.ts';
 
 const TIMEOUT_MS = 5000;
@@ -11,11 +12,11 @@ export async function listUnfinishedJobs(): Promise<readonly string[]> {
   return (await Promise.all(listServiceSockets().map(listJobIds))).flat();
 }
 
-/** Cancels all detached jobs, and waits briefly for them to exit. */
+/** Cancels all detached jobs, and waits for them to exit. */
 export async function cancelJobs(): Promise<void> {
   for (const socketPath of listServiceSockets()) {
     const ids = await listJobIds(socketPath);
-    const options = { socketPath, signal: AbortSignal.timeout(TIMEOUT_MS) };
+    const options = { socketPath, signal: AbortSignal.timeout(getGraceMs() + TIMEOUT_MS) };
     await callJobService({ op: 'change', ids, change: 'cancel' }, options)
       .then(() => callJobService({ op: 'wait', ids, until: 'finished' }, options))
       .catch(() => {});

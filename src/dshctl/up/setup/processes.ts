@@ -5,7 +5,7 @@
  */
 import { spawnSync, type SpawnSyncOptions } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { sendSignal } from '../../../system/process-tree.ts';
+import { readProcess, sendSignal } from '../../../system/process-tree.ts';
 import { listNumericNames, readLink, readText } from '../../../system/read-files.ts';
 
 /** A process as seen in /proc. */
@@ -67,20 +67,25 @@ export function findInstallationRoot({ openFiles }: HostProcess): string | undef
     .find(Boolean);
 }
 
-/** Sends a signal, then SIGKILL to any survivor after 5 s. A negative PID is a process group. */
+/** Sends a signal, then SIGKILL to any survivor after `graceMs` and 5 s. A negative PID is a process group. */
 export async function terminate(
   pids: readonly number[],
   signal: NodeJS.Signals = 'SIGTERM',
+  graceMs = 0,
 ): Promise<void> {
   let alive = pids.filter((pid) => sendSignal(pid, signal));
-  for (let waitedMs = 0; alive.length > 0 && waitedMs < GRACE_MS; waitedMs += POLL_MS) {
+  for (
+    let waitedMs = 0;
+    alive.length > 0 && waitedMs < graceMs + EXIT_TIMEOUT_MS;
+    waitedMs += POLL_MS
+  ) {
     await sleep(POLL_MS);
-    alive = alive.filter((pid) => sendSignal(pid, 0));
+    alive = alive.filter((pid) => sendSignal(pid, 0) && readProcess(pid)?.state !== 'Z');
   }
   for (const pid of alive) sendSignal(pid, 'SIGKILL');
 }
 
-const GRACE_MS = 5000;
+const EXIT_TIMEOUT_MS = 5000;
 const POLL_MS = 20;
 
 /**

@@ -10,7 +10,7 @@ import {
   privatePaths,
   verifyPrivateDirectory,
 } from '../../../system/private-directory.ts';
-import { killTree, sendSignal } from '../../../system/process-tree.ts';
+import { getGraceMs, killTree, sendSignal } from '../../../system/process-tree.ts';
 import { listNames, readLink, readText } from '../../../system/read-files.ts';
 import { findConfigs, findRuntimeOwner } from './directories.ts';
 import { removeClusterFiles, removeEntries } from './files.ts';
@@ -24,9 +24,6 @@ import {
 } from './processes.ts';
 import type { SetupResponse, StopRequest } from './protocol.ts';
 
-/** After SIGTERM, agents and runners would wait for their commands. */
-const STOP_SIGNAL = 'SIGINT';
-
 /** Stops the cluster's daemon and jobs on this host, and removes what nobody else needs. */
 export async function stopUserCluster(request: Omit<StopRequest, 'op'>): Promise<SetupResponse> {
   const { clusterId, name, transports, keepsConfig } = request;
@@ -39,10 +36,9 @@ export async function stopUserCluster(request: Omit<StopRequest, 'op'>): Promise
   for (const { config } of configs) rmSync(`${config}/nodes/${name}`, { force: true });
   if (isDefault) await stopCommands();
   const remoteEnds = findPids((each) => transports.includes(getTransportId(each) ?? ''));
-  await terminate(
-    [...findListeners(`${runtime}/${DAEMON_SOCKET_NAME}`).map(({ pid }) => pid), ...remoteEnds],
-    STOP_SIGNAL,
-  );
+  await terminate(findListeners(`${runtime}/${DAEMON_SOCKET_NAME}`).map(({ pid }) => pid));
+  // A runner takes this signal for a shutdown, and lets its commands save their state.
+  await terminate(remoteEnds, 'SIGHUP', getGraceMs());
   for (const pid of findPids(isObsoleteLockHolder)) sendSignal(pid, 'SIGKILL');
   const keptFile = keepsConfig ? undefined : configs.map(removeClusterFiles).find(Boolean);
   const runtimeFiles = listNames(runtime).filter((each) =>
@@ -66,7 +62,7 @@ export async function stopCommands(): Promise<void> {
   for (const pid of findPids(isJobSupervisor)) killTree(pid);
   await terminate(
     findPids((each) => isAgent(each) || isJobService(each)),
-    STOP_SIGNAL,
+    'SIGINT',
   );
   await terminate(findPids(isRepair).map((pid) => -pid));
 }

@@ -4,7 +4,7 @@ import { readDocSection } from '../../../fixtures/doc-section.ts';
 import type { OutageLab } from '../../../fixtures/outage-lab.ts';
 
 const POLL = { timeout: 60_000, interval: 300 };
-const NOTICES = `dsh: h2: connection lost; the command continues, reconnecting
+const NOTICES = `dsh: h2: connection lost; reconnecting
 dsh: h2: connection restored
 `;
 

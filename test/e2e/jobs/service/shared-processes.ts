@@ -48,6 +48,14 @@ export default function defineTests(lab: ServiceLab): void {
     },
   );
 
+  test.for([
+    ['the local login session stops', 'kill -- -1'],
+    ['its node leaves the cluster', 'dshctl down --force h2'],
+  ])('a remote job saves its state when %s', async ([, stop]) => {
+    await lab.check(`${createTrainer}; detach -H h2 ./wrapper c; wait_for has c old; ${stop}`);
+    expect(await lab.waitForFile('c', 'new')).toBe('new');
+  });
+
   test('a daemon keeps its port after its client has exited', async () => {
     const script = `${portFunctions}
       dsh -H h2 --sh 'setsid "$@" & until [ -e stop ]; do sleep 0.2; done' ${server} &

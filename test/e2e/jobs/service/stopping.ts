@@ -14,6 +14,7 @@ const detached = (submit: string, stop: string): string =>
 const ways = {
   SIGTERM: inForeground('kill $!'),
   SIGHUP: inForeground('kill -HUP $!'),
+  'SIGTERM to the process group': `set -m; ${inForeground('kill %%', '--timeout 1h')}`,
   'Ctrl-C': `{ ${ready}; printf '\\3'; wait_for has $name new; } |
     env --default-signal script -qc "exec dsh -H $node --timeout 1h $command" /dev/null`,
   'dshctl kill': inForeground(`dshctl kill ${findId}`),

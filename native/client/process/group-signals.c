@@ -11,8 +11,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "constants.generated.h"
 #include "descriptors.h"
-#include "process/signals.h"
+#include "signals.h"
 
 static int witness_socket = -1;
 static pid_t witness_pid;
@@ -33,10 +34,11 @@ void start_signal_witness(const char *name, void (*on_orphaned)(void))
 		return;
 	if ((witness_pid = fork()) == 0) {
 		/* `pkill dsh-make` must not look like a signal for the group. */
-		prctl(PR_SET_NAME, "witness");
+		prctl(PR_SET_NAME, WITNESS_NAME);
 		memset((char *)name, '-', strlen(name));
 		serve_requests(sockets[1]);
-		on_orphaned();
+		if (on_orphaned != NULL)
+			on_orphaned();
 		_exit(0);
 	}
 	close(sockets[1]);
