@@ -43,7 +43,7 @@ describe('file forwarding', { tags: forwardingTags }, () => {
   });
 
   test.each([
-    ['the local file server', 'h1', 'pkill -f "dsh-files serv[e]"'],
+    ['the local file server', 'h1', 'pkill -9 -f "dsh-files serv[e]"'],
     ['the remote FUSE process', 'h2', 'pkill -9 -f "dsh-files moun[t]"'],
     ['the agent', 'h1', 'pkill -9 -f "agent.cjs --agen[t]"'],
     ['the local end of the transport', 'h1', 'pkill -9 -x dsh-transport'],

@@ -50,6 +50,15 @@ export async function stopUserCluster(request: Omit<StopRequest, 'op'>): Promise
   return keptFile === undefined ? {} : { keptFile };
 }
 
+/** Returns the IDs of the transports whose remote ends run in the same Slurm job as this process. */
+export function listAllocationTransports(): string[] {
+  const entry = `SLURM_JOB_ID=${process.env['SLURM_JOB_ID']}\0`;
+  return listProcesses().flatMap((each) => {
+    const id = getTransportId(each);
+    return id && readText(`/proc/${each.pid}/environ`)?.includes(entry) ? id : [];
+  });
+}
+
 /** Returns whether the commands that are started on this host belong to the cluster. */
 export function ownsJobs(clusterId: string): boolean {
   verifyPrivateDirectory(privatePaths.temporary());

@@ -15,7 +15,7 @@ import {
   terminate,
 } from './processes.ts';
 import { ALREADY_RUNNING, type StartRequest } from './protocol.ts';
-import { stopUserCluster } from './stop-user-cluster.ts';
+import { listAllocationTransports, stopUserCluster } from './stop-user-cluster.ts';
 
 interface DaemonSettings
   extends ClusterDirectories,
@@ -67,7 +67,10 @@ async function launchDaemon(settings: DaemonSettings): Promise<void> {
   // `lockHolder`, which exits when dshd does. When the Slurm job finishes, Slurm sends SIGTERM
   // before SIGKILL, which leaves time to clean up.
   if (settings.isSlurmStep)
-    process.once('SIGTERM', () => void stopUserCluster({ clusterId, name, transports: [] }));
+    process.once(
+      'SIGTERM',
+      () => void stopUserCluster({ clusterId, name, transports: listAllocationTransports() }),
+    );
   else lockHolder.unref();
 }
 
