@@ -35,6 +35,8 @@ struct descendant_filter {
 	pid_t session;
 	/* Whether to stop each of the others as soon as it is found, so that it cannot fork again. */
 	bool sends_sigstop;
+	/* Whether to send SIGTERM to a skipped agent, which then exits after its last command. */
+	bool drains_agent;
 };
 
 /*

@@ -84,6 +84,7 @@ static void on_runner_message(struct supervisor *self)
 	case RECEIVED_NOTHING:
 		return;
 	case RECEIVED_EOF:
+		self->tree.filter = (struct descendant_filter){.drains_agent = true};
 		kill_tree(&self->tree);
 		_exit(0);
 	case RECEIVED_MESSAGE:
@@ -102,7 +103,8 @@ static void on_runner_message(struct supervisor *self)
 	} else if (message.type == MESSAGE_TERMINATE) {
 		self->is_abandoned = true;
 		self->tree.grace_ms = (uint64_t)message.value;
-		self->tree.filter.session = 0;
+		/* A nested agent is about to lose its files, and must not keep its channels open. */
+		self->tree.filter = (struct descendant_filter){.drains_agent = true};
 		begin_termination(&self->tree);
 		flag_command(COMMAND_CANCELED);
 	} else if (message.type == MESSAGE_RELEASE) {
