@@ -58,7 +58,7 @@ describe('queued builds on a node with two CPUs', { tags: ['openssh-server', 'ma
     expect(stdout).toMatch(/timed out after 8s/);
   });
 
-  test.each(['SIGKILL', 'SIGTERM'])(
+  test.each(['SIGKILL', 'SIGINT'])(
     'release the reservation and run the pending build if the dsh agent receives %s',
     async (signal) => {
       await run('rm -f ../started ../stop');

@@ -88,7 +88,9 @@ END
     title: 'an old change does not end up in a file that has been rewritten',
     script: `${functions}; printf 0123456789 >a; mapped a 'm[0] = 65' ''; printf abc >a; resume; cat a`,
     expected: 'status 0\nabc',
-    expectedThroughDsh: /^status 1\nabcdsh: .*\/a: another machine changed the same bytes/,
+    // There is no conflict if the kernel has written the page back early, as any sync(2) makes it do.
+    expectedThroughDsh:
+      /^status (0\nabc$|1\nabcdsh: .*\/a: another machine changed the same bytes)/,
   },
   {
     title: 'a mapping fails visibly on a full disk',
