@@ -9,12 +9,11 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include "broker/calls/file-calls.h"
 #include "broker/calls/landlock.h"
-#include "broker/sockets/endpoint.h"
+#include "broker/sockets/agent-link.h"
 #include "broker/sockets/relay-thread.h"
 #include "broker/sockets/socket-calls.h"
 #include "descriptors.h"
@@ -123,7 +122,6 @@ static void poll_once(int proc, int socket, struct watch_list *list)
 
 _Noreturn static void run_broker(int proc, int socket, int lifeline, pid_t parent)
 {
-	struct rlimit files;
 	struct watch_list list = {0};
 	close_descriptors_except((int[]){proc, socket, lifeline}, 3);
 	/* Occupy the standard descriptors, which close_descriptor never closes. */
@@ -132,18 +130,16 @@ _Noreturn static void run_broker(int proc, int socket, int lifeline, pid_t paren
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	if (getppid() != parent)
 		_exit(0);
-	/* Each command, connection and waiting call takes a few descriptors. */
-	if (getrlimit(RLIMIT_NOFILE, &files) == 0)
-		setrlimit(RLIMIT_NOFILE, &(struct rlimit){files.rlim_max, files.rlim_max});
 	for (;;)
 		poll_once(proc, socket, &list);
 }
 
-bool broker_start(int proc, int *lifeline)
+bool broker_start(int proc, struct write_sequences *sequences, int *lifeline)
 {
 	static const struct sockaddr_un address = {AF_UNIX, SYSCALL_BROKER_SOCKET};
 	int pipe_ends[2];
 	*lifeline = -1;
+	write_sequences = sequences;
 	if (!is_kernel_supported())
 		return true;
 	int messages = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);

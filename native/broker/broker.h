@@ -8,11 +8,13 @@
 
 #include <stdbool.h>
 
+#include "write-barrier.h"
+
 /*
  * Forks the broker, unless the kernel is too old for it. Call it in the hidden root, before starting any thread.
  * Sets `lifeline` to a pipe that reaches end of file if the broker dies, or to -1. Returns false and sets errno on
  * failure.
  */
-bool broker_start(int proc, int *lifeline);
+bool broker_start(int proc, struct write_sequences *sequences, int *lifeline);
 
 #endif

@@ -18,6 +18,12 @@
 
 /* The registry's name in /.dsh. */
 #define COMMAND_REGISTRY_NAME "commands"
+/*
+ * A stream socket next to it. Before a command with redirected output starts, the runner connects and sends its
+ * 32-bit ID. `dsh-files mount` then sends one byte at a time to request a flush. The runner responds with 32 bits:
+ * 0 once all output so far is in its file, or 1 if some is lost.
+ */
+#define FLUSH_SOCKET_NAME "output"
 
 /* The flag of a command that has exited by itself, so that its daemons will keep running. */
 #define COMMAND_EXITED (UINT32_C(1) << 30)

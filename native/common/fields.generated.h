@@ -74,7 +74,8 @@ enum command_tag {
 	COMMAND_TAG_INHERITED = 39,
 	COMMAND_TAG_GROUPS = 40,
 	COMMAND_TAG_GRACE_MS = 41,
-	COMMAND_TAG_COUNT = 42,
+	COMMAND_TAG_REDIRECTED = 44,
+	COMMAND_TAG_COUNT = 45,
 };
 
 static inline void put_command_arguments(struct buffer *to, const char *value) { put_text(to, 1, value); }
@@ -115,6 +116,7 @@ static inline void put_command_forwards_sockets(struct buffer *to, bool value) {
 static inline void put_command_inherited(struct buffer *to, struct inherited value) { uint8_t at[INHERITED_BYTES]; encode_inherited(at, value); put_bytes(to, 39, at, sizeof at); }
 static inline void put_command_groups(struct buffer *to, uint64_t value) { put_number(to, 40, value); }
 static inline void put_command_grace_ms(struct buffer *to, uint64_t value) { if (value != 30000) put_number(to, 41, value); }
+static inline void put_command_redirected(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 44, value); }
 
 /* The fields of `requestFields` in src/core/wire, where they are described. */
 
@@ -172,7 +174,9 @@ enum request_tag {
 	REQUEST_TAG_IS_SHELL_SCRIPT = 103,
 	REQUEST_TAG_MISSING_PROGRAM = 104,
 	REQUEST_TAG_HAS_OMITTED_SCRIPTS = 105,
-	REQUEST_TAG_COUNT = 106,
+	REQUEST_TAG_REDIRECTED = 112,
+	REQUEST_TAG_OUTPUT_FILES = 113,
+	REQUEST_TAG_COUNT = 114,
 };
 
 static inline void put_request_command(struct buffer *to, const void *value, size_t length) { put_bytes(to, 32, value, length); }
@@ -228,6 +232,8 @@ static inline void put_request_after(struct buffer *to, const char *value) { put
 static inline void put_request_is_shell_script(struct buffer *to, bool value) { if (value) put_number(to, 103, 1); }
 static inline void put_request_missing_program(struct buffer *to, const char *value) { put_text(to, 104, value); }
 static inline void put_request_has_omitted_scripts(struct buffer *to, bool value) { if (value) put_number(to, 105, 1); }
+static inline void put_request_redirected(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 112, value); }
+static inline void put_request_output_files(struct buffer *to, const char *value) { put_text(to, 113, value); }
 
 /* The fields of `pathFields` in src/core/wire, where they are described. */
 

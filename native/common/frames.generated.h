@@ -87,6 +87,7 @@ enum frame_type {
 	FRAME_RESET = 55,
 	FRAME_STOPPING = 56,
 	FRAME_LISTENER = 57,
+	FRAME_WRITE_BARRIER = 60,
 };
 
 enum failure_reason {
@@ -188,6 +189,11 @@ enum { ACCEPT_FRAME_BYTES = 4 };
 static inline struct accept_frame decode_accept_frame(const uint8_t *at) { return (struct accept_frame){read_u32(at + 0)}; }
 static inline void encode_accept_frame(uint8_t *at, struct accept_frame value) { write_u32(at + 0, value.listener_id); }
 
+struct write_barrier_frame { uint32_t command_id; uint64_t sequence; };
+enum { WRITE_BARRIER_FRAME_BYTES = 12 };
+static inline struct write_barrier_frame decode_write_barrier_frame(const uint8_t *at) { return (struct write_barrier_frame){read_u32(at + 0), read_u64(at + 4)}; }
+static inline void encode_write_barrier_frame(uint8_t *at, struct write_barrier_frame value) { write_u32(at + 0, value.command_id); write_u64(at + 4, value.sequence); }
+
 #define FRAME_PAYLOAD_RULES \
 	[FRAME_HELLO] = {"hello", 8, 8, false}, \
 	[FRAME_REQUEST] = {"request", 0, 8388608, false}, \
@@ -240,6 +246,7 @@ static inline void encode_accept_frame(uint8_t *at, struct accept_frame value) {
 	[FRAME_ACCEPT] = {"accept", 4, 4, false}, \
 	[FRAME_RESET] = {"reset", 0, 0, false}, \
 	[FRAME_STOPPING] = {"stopping", 0, 0, false}, \
-	[FRAME_LISTENER] = {"listener", 0, 0, false},
+	[FRAME_LISTENER] = {"listener", 0, 0, false}, \
+	[FRAME_WRITE_BARRIER] = {"write-barrier", 12, 12, false},
 
 #endif

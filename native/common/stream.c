@@ -90,10 +90,12 @@ void source_read(struct source *source, struct link *link)
 	if (length == STATUS_ONLY)
 		return;
 	if (length > 0) {
+		send_write_barrier(&source->write_barrier, link, source->job);
 		source->is_mid_line = bytes[length - 1] != '\n';
 		payload[0] = source->stream;
 		link_send(link, source->job, FRAME_DATA, payload, 1 + (size_t)length);
 		source->credit_bytes -= (size_t)length;
+		source->sent_bytes += (size_t)length;
 		source->file_offset += length;
 		source->remaining_bytes -= source->is_reading_final_bytes ? (size_t)length : 0;
 	} else if (length == 0 || (errno != EAGAIN && errno != EINTR)) {
@@ -107,20 +109,24 @@ void source_read(struct source *source, struct link *link)
 		source_close(source);
 }
 
-void source_limit_to_buffered(struct source *source)
+size_t source_count_buffered(const struct source *source)
 {
 	int available = 0;
-	if (source->descriptor < 0)
-		return;
 	/*
 	 * A terminal cannot report how much output it holds, because some is still in transit inside the
-	 * kernel. Reading from the terminal makes the kernel deliver that output, so a read that returns
+	 * kernel. Reading or polling the terminal makes the kernel deliver that output, so a read that returns
 	 * nothing has reached the end.
 	 */
+	bool is_known = !source->is_terminal && ioctl(source->descriptor, FIONREAD, &available) == 0;
+	return is_known ? (size_t)available : TERMINAL_BYTES_MAX;
+}
+
+void source_limit_to_buffered(struct source *source)
+{
+	if (source->descriptor < 0)
+		return;
 	source->is_reading_final_bytes = true;
-	source->remaining_bytes = TERMINAL_BYTES_MAX;
-	if (!source->is_terminal && ioctl(source->descriptor, FIONREAD, &available) == 0)
-		source->remaining_bytes = (size_t)available;
+	source->remaining_bytes = source_count_buffered(source);
 	if (source->remaining_bytes == 0)
 		source_close(source);
 }

@@ -15,6 +15,7 @@
 
 #include "buffer.h"
 #include "link.h"
+#include "write-barrier.h"
 
 /* Determines how to access a descriptor without blocking. */
 enum descriptor_kind {
@@ -61,6 +62,8 @@ struct source {
 	bool is_mid_line;
 	/* The flow control credit: how many more bytes the peer accepts. */
 	uint64_t credit_bytes;
+	uint64_t sent_bytes;
+	struct write_barrier write_barrier;
 	/* The errno of a failed read, or 0. */
 	int error;
 	/*
@@ -104,6 +107,8 @@ bool source_should_poll(const struct source *source);
 bool source_needs_read_without_event(const struct source *source);
 /* Reads once and sends at most one frame. At the end of an input stream, sends EOF or the EOF character. */
 void source_read(struct source *source, struct link *link);
+/* Returns an upper bound on the data that the kernel has buffered for the source. It is exact for a pipe. */
+size_t source_count_buffered(const struct source *source);
 /*
  * Makes the source send only the data that the kernel has already buffered, and then close. Call it when the
  * command has exited.

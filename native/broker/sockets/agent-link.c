@@ -19,6 +19,7 @@ enum {
 };
 
 pthread_mutex_t sockets_lock = PTHREAD_MUTEX_INITIALIZER;
+struct write_sequences *write_sequences;
 
 static struct link agent;
 static int wakeup;
@@ -73,6 +74,7 @@ void send_request(struct socket_request *request, uint32_t id, const struct call
 	*request = (struct socket_request){id, RESULT_PENDING, PTHREAD_COND_INITIALIZER};
 	pthread_mutex_lock(&sockets_lock);
 	map_put(&requests, id, request);
+	send_write_barrier(&(struct write_barrier){write_sequences, call->command, 0}, &agent, id);
 	send_frame(id, call->kind == CALL_CONNECT ? FRAME_CONNECT : FRAME_LISTEN, payload,
 	           CONNECT_FRAME_BYTES + path_bytes);
 	pthread_mutex_unlock(&sockets_lock);

@@ -6,6 +6,7 @@
 
 #include "endpoint.h"
 #include "link.h"
+#include "write-barrier.h"
 
 /* The result of a request to which the agent has not responded yet. */
 enum { RESULT_PENDING = -2 };
@@ -20,6 +21,8 @@ struct socket_request {
 
 /* Guards the link and all requests, connections and servers. Functions take it, unless they say "Locked". */
 extern pthread_mutex_t sockets_lock;
+/* The table that `dsh-files mount` shares with the broker. */
+extern struct write_sequences *write_sequences;
 
 /* Takes over the socket stream, and returns its link, or NULL on failure. */
 struct link *open_agent_link(int stream);

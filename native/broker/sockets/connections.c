@@ -30,6 +30,7 @@ struct connection {
 	/* Toward the agent: how many more bytes it accepts, and whether the socket has reached end of file. */
 	uint64_t credit_bytes;
 	bool has_sent_eof;
+	struct write_barrier write_barrier;
 	/* From the agent: what the socket has not accepted yet, and how much it has accepted since the last CREDIT. */
 	struct buffer pending;
 	size_t delivered_bytes;
@@ -68,6 +69,7 @@ void add_connection(uint32_t id, uint32_t command)
 		.socket = -1,
 		.watch_index = -1,
 		.credit_bytes = STREAM_WINDOW_BYTES,
+		.write_barrier = {write_sequences, command, 0},
 	};
 	connections = connection;
 	map_put(&connections_by_id, id, connection);
@@ -144,16 +146,16 @@ void watch_connections(struct watch_list *list, const struct link *link)
 /* Returns true if there may be more to read. */
 static bool read_socket(struct connection *self, struct link *link)
 {
-	uint8_t *frame = buffer_reserve(&link->queued, FRAME_HEADER_BYTES + 1 + DATA_BYTES_MAX);
-	struct iovec data = {frame + FRAME_HEADER_BYTES + 1,
-	                     self->is_reset ? 1 : MIN(self->credit_bytes, DATA_BYTES_MAX)};
+	/* The payload of DATA begins with the stream number, which is 0. */
+	static uint8_t payload[1 + DATA_BYTES_MAX];
+	struct iovec data = {payload + 1, self->is_reset ? 1 : MIN(self->credit_bytes, DATA_BYTES_MAX)};
 	struct msghdr message = {.msg_iov = &data, .msg_iovlen = 1};
 	/* Data for a reset connection stays unread, so that closing resets even a Unix socket. */
 	ssize_t length = recvmsg(self->socket, &message, self->is_reset ? MSG_PEEK : 0);
+	if (length >= 0)
+		send_write_barrier(&self->write_barrier, link, self->id);
 	if (length > 0 && !self->is_reset) {
-		frame_write_header(frame, self->id, FRAME_DATA, 1 + (size_t)length);
-		frame[FRAME_HEADER_BYTES] = 0;
-		buffer_commit(&link->queued, FRAME_HEADER_BYTES + 1 + (size_t)length);
+		link_send(link, self->id, FRAME_DATA, payload, 1 + (size_t)length);
 		self->credit_bytes -= (size_t)length;
 	} else if (length == 0 && self->write_error != ECONNRESET) {
 		/* The kernel reports a reset only once. If a write got that error, this is no real end of file. */

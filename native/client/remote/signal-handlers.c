@@ -23,6 +23,8 @@ void handle_stopped(struct relay *relay, int number)
 {
 	enum stop_state stop = relay->stop;
 	relay->stop = STOP_NONE;
+	/* A file operation on the node may be waiting for the credit for the last output. */
+	link_flush(&relay->link);
 	/*
 	 * If the command stopped itself, as an editor does, stop dsh's whole process group, because that is
 	 * what the command would have done if it ran locally.

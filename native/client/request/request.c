@@ -1,6 +1,7 @@
 /* Encodes the command, and the facts about its caller, as the fields of the REQUEST frame. */
 #include "request.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -101,6 +102,18 @@ static void put_input_sources(struct buffer *buffer, const struct input_file *fi
 	put_request_is_stdin_owner_only(buffer, (file->status.st_mode & (S_IRGRP | S_IROTH)) == 0);
 }
 
+static void put_output_files(struct buffer *buffer, const struct stdio_setup *stdio)
+{
+	char text[48];
+	put_request_redirected(buffer, stdio->redirected);
+	for (int descriptor = STDOUT_FILENO; descriptor <= STDERR_FILENO; descriptor += 1) {
+		const struct stat *status = &stdio->status[descriptor];
+		snprintf(text, sizeof text, "%ju %ju", (uintmax_t)status->st_dev, (uintmax_t)status->st_ino);
+		if (S_ISREG(status->st_mode))
+			put_request_output_files(buffer, text);
+	}
+}
+
 /* Adds what both the agent and the job service get. */
 static void put_common_fields(struct buffer *buffer, const struct options *options,
                               const struct descriptor_table *inherited)
@@ -124,6 +137,7 @@ static void put_request(struct request *request, const char *directory)
 	close_field(buffer, command);
 	put_common_fields(buffer, options, &request->stdio->inherited);
 	put_input_sources(buffer, &request->stdio->input_file);
+	put_output_files(buffer, request->stdio);
 	put_command_paths(buffer, options->command, real_directory);
 	if (options->is_recipe)
 		put_recipe_facts(buffer, options->command, real_directory);

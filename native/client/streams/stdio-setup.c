@@ -53,7 +53,7 @@ bool descriptor_mask_has(uint8_t mask, int descriptor)
 
 void stdio_inspect(struct stdio_setup *stdio, const struct options *options)
 {
-	struct stat status[STREAM_COUNT];
+	struct stat *status = stdio->status;
 	*stdio = (struct stdio_setup){.local_terminal = -1};
 	for (int descriptor = 0; descriptor < STREAM_COUNT; descriptor += 1) {
 		uint8_t bit = (uint8_t)(1 << descriptor);
@@ -65,7 +65,9 @@ void stdio_inspect(struct stdio_setup *stdio, const struct options *options)
 			stdio->terminals |= bit;
 			if (stdio->local_terminal < 0)
 				stdio->local_terminal = descriptor;
-		}
+		} else if (descriptor != STDIN_FILENO && !S_ISFIFO(status[descriptor].st_mode) &&
+		           !S_ISSOCK(status[descriptor].st_mode))
+			stdio->redirected |= bit;
 	}
 	for (int descriptor = 0; descriptor < STREAM_COUNT; descriptor += 1)
 		if (descriptor_mask_has(stdio->terminals, descriptor) &&
@@ -75,8 +77,11 @@ void stdio_inspect(struct stdio_setup *stdio, const struct options *options)
 		stdio->terminals = 0;
 	/* The mask 6 stands for stdout and stderr, and 7 for all three descriptors. */
 	stdio->has_merged_output = (stdio->closed & 6) == 0 && is_merged_output(&status[1], &status[2]);
-	if (options->terminal == TERMINAL_ALWAYS)
-		*stdio = (struct stdio_setup){.terminals = 7, .local_terminal = stdio->local_terminal};
+	if (options->terminal == TERMINAL_ALWAYS) {
+		stdio->terminals = 7;
+		stdio->closed = stdio->null_devices = 0;
+		stdio->has_merged_output = false;
+	}
 	/* With -n, the command does not read dsh's stdin, even if it is a terminal. */
 	if (options->has_null_stdin) {
 		stdio->terminals &= (uint8_t)~1;

@@ -18,6 +18,9 @@ struct stdio_setup {
 	uint8_t closed;
 	/* The descriptors that refer to /dev/null. No data is forwarded for them. */
 	uint8_t null_devices;
+	/* The outputs that are redirected to a file or a device, whose writes wait for no reader. */
+	uint8_t redirected;
+	struct stat status[STREAM_COUNT];
 	/* True if stdout and stderr are the same file, so that writes to them must stay in order. */
 	bool has_merged_output;
 	/* The first descriptor that is connected to a local terminal, or -1. */

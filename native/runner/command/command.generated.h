@@ -45,6 +45,7 @@ struct command {
 	struct inherited *inherited; size_t inherited_count;
 	uint32_t *groups; size_t group_count;
 	uint32_t grace_ms;
+	int redirected;
 	/* Owns the strings and arrays. */
 	struct arena arena;
 };
@@ -100,6 +101,7 @@ static inline void read_command_fields(struct field_reader *from, struct command
 	case 39: if (from->value.length == INHERITED_BYTES) { to->inherited[to->inherited_count++] = decode_inherited(from->value.bytes); } break;
 	case 40: if (is_number_field(from, 4294967295)) { to->groups[to->group_count++] = (uint32_t)read_u64(from->value.bytes); } break;
 	case 41: if (is_number_field(from, 4294967295)) { to->grace_ms = (uint32_t)read_u64(from->value.bytes); } break;
+	case 44: if (is_number_field(from, 7)) { to->redirected = (int)read_u64(from->value.bytes); } break;
 	}
 }
 

@@ -44,6 +44,7 @@ bool inherited_streams_open(struct job *job, const struct command *command, int 
 		struct inherited_stream *self = &job->inherited[job->inherited_count++];
 		sink_init(&self->input, -1, job->number, (uint8_t)(FIRST_INHERITED_STREAM + i));
 		source_init(&self->output, -1, job->number, self->input.stream);
+		self->output.write_barrier = job->write_barrier;
 		self->input.is_silent = self->output.is_output = true;
 		self->probe = self->input_watch_index = self->output_watch_index = -1;
 		self->measure_at_ms = self->check_at_ms = NEVER;
@@ -57,6 +58,7 @@ bool inherited_streams_open(struct job *job, const struct command *command, int 
 static void send_event(struct job *job, const struct inherited_stream *self, uint8_t type, struct link *link)
 {
 	send_started_frame(job, link);
+	send_write_barrier(&job->write_barrier, link, job->number);
 	link_send_byte(link, job->number, type, self->input.stream);
 }
 

@@ -124,7 +124,8 @@ struct job *job_start(const struct frame *start_frame, const struct command *com
 	bool is_started = endpoints_open(&ends, command);
 	if (is_started) {
 		job = create_job(number, command, &ends);
-		is_started = inherited_streams_open(job, command, ends.command + STREAM_COUNT) &&
+		is_started = output_order_open(job, command) &&
+		             inherited_streams_open(job, command, ends.command + STREAM_COUNT) &&
 		             (reuse_supervisor(job, start_frame, command, &ends, pool) ||
 		              fork_supervisor(job, command, &ends));
 	}
@@ -142,6 +143,7 @@ struct job *job_start(const struct frame *start_frame, const struct command *com
 		endpoints_close(&ends);
 		sink_close(&job->keyboard.keystroke_sink);
 		inherited_streams_close(job);
+		output_order_close(job);
 		free(job);
 	}
 	return NULL;

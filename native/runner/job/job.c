@@ -48,6 +48,7 @@ static void close_streams(struct job *job)
 static void close_job(struct job *job)
 {
 	close_streams(job);
+	output_order_close(job);
 	close_descriptor(&job->terminal);
 	job->is_finished = true;
 }
@@ -247,6 +248,7 @@ static void read_supervisor_messages(struct job *job, struct link *link)
 static void close_broken_output(struct job *job, int stream)
 {
 	struct source *output = &job->outputs[stream];
+	job->flush.has_failed |= (job->flush.streams >> stream & 1) != 0;
 	/* Hang up the terminal, which requires closing all descriptors for its master. */
 	if (output->descriptor >= 0 && output->is_terminal) {
 		close_descriptor(&job->terminal);
@@ -347,6 +349,7 @@ void job_watch(struct job *job, struct watch_list *list, const struct link *link
 	                                  : -1;
 	job->input_watch_index = sink_watch(&job->input, list);
 	keyboard_watch(job, list);
+	output_order_watch(job, list);
 	inherited_streams_watch(job, list, is_paused);
 	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
 		job->output_watch_indexes[stream] =
@@ -373,6 +376,7 @@ void job_handle_events(struct job *job, const struct watch_list *list, struct li
 	if (watch_is_ready(list, job->input_watch_index))
 		sink_write(&job->input, link);
 	keyboard_handle_events(job, list, link);
+	output_order_handle_events(job, list);
 	inherited_streams_handle_events(job, list, link);
 	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
 		handle_output(job, stream, list, link);

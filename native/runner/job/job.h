@@ -15,6 +15,7 @@
 #include "inherited-streams.h"
 #include "keyboard.h"
 #include "link.h"
+#include "output-order.h"
 #include "stream.h"
 
 /* How the command exited. The outcome is sent to the client after all output has been relayed. */
@@ -81,6 +82,8 @@ struct job {
 	/* True if the command reads that file through the pipe. */
 	bool is_input_file_piped;
 	struct source outputs[STREAM_COUNT];
+	struct write_barrier write_barrier;
+	struct output_flush flush;
 	struct keyboard keyboard;
 	struct inherited_stream *inherited;
 	size_t inherited_count;

@@ -67,6 +67,7 @@ export function createInvocation(
           sendToClient,
           (bytes) => sendToCommand({ type: 'credit', stream: 1, bytes }),
           () => isOutputCaptured(request.clientPid),
+          (request.redirected & 0b10) !== 0,
         )
       : undefined;
   const reply = output?.send ?? sendToClient;

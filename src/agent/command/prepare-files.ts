@@ -65,6 +65,7 @@ export async function prepareFiles(
     allowedPaths: request.allowedPaths,
     context,
     likelyPaths: request.likelyPaths ?? [],
+    outputFiles: request.outputFiles,
     clientPid: getWatchablePid(request),
     isRecipe: request.isRecipe,
     socketCommand,
@@ -79,7 +80,7 @@ export async function prepareFiles(
   await checkGroup(request, node, files);
   return {
     ...files,
-    launchParameters: { ...input, ...files.launchParameters },
+    launchParameters: { ...input, ...files.launchParameters, redirected: request.redirected },
     unobservedDirectory,
   };
 }

@@ -1,6 +1,6 @@
 /**
  * Starts a command on a channel, and ties it to its forwarded files: it is lost with them, and its
- * frames stay in order with their invalidations and refusals.
+ * frames stay in order with their writes, invalidations and refusals.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
@@ -11,6 +11,7 @@ import {
 } from '../../core/wire/frame.ts';
 import { createOutageTimeout } from './outage-timeout.ts';
 import type { CommandFiles } from '../filesystem/session/command-files.ts';
+import { orderAfterWrites } from '../filesystem/session/write-barriers.ts';
 import type { Channel, RemoteJob, RemoteJobHandlers } from '../transport/channel.ts';
 
 interface Launch {
@@ -47,16 +48,19 @@ export function startRemoteJob(launch: Launch, handlers: Handlers): RemoteJob | 
     void job?.abandon().then((reason) => end() && handlers.onLost(reason ?? String(this.reason)));
   }
 
+  const onFrame = orderAfterRefusal(files, (frame) => {
+    if (hasEnded) return;
+    if (frame.type === 'background') return retainFiles(launch);
+    if (frame.type === 'started') timeout.onStarted();
+    if (frame.type === 'exit-pending') timeout.stop();
+    if (isFinalFrame(frame) && end()) retainConnections(launch, handlers);
+    handlers.onFrame(frame);
+  });
+  const deliver =
+    files.awaitWrites && orderAfterWrites(files.awaitWrites, (_, frame) => onFrame(frame));
   const job = channel.start(command, leaseMs, {
     ...handlers,
-    onFrame: orderAfterRefusal(files, (frame) => {
-      if (hasEnded) return;
-      if (frame.type === 'background') return retainFiles(launch);
-      if (frame.type === 'started') timeout.onStarted();
-      if (frame.type === 'exit-pending') timeout.stop();
-      if (isFinalFrame(frame) && end()) retainConnections(launch, handlers);
-      handlers.onFrame(frame);
-    }),
+    onFrame: deliver ? (frame) => deliver(0, frame) : onFrame,
     onConnectionChange(isConnected) {
       timeout.onConnectionChange(isConnected);
       handlers.onConnectionChange?.(isConnected);
@@ -68,7 +72,7 @@ export function startRemoteJob(launch: Launch, handlers: Handlers): RemoteJob | 
   const send = files.flushInvalidations
     ? orderAfterInvalidations(job, files.flushInvalidations)
     : job.send;
-  const addCredit = batchCredit(job);
+  const addCredit = batchCredit(job, files.launchParameters.redirected ?? 0);
   return {
     send: (frame) => (frame.type === 'credit' ? addCredit(frame.stream, frame.bytes) : send(frame)),
     abandon() {
@@ -128,6 +132,8 @@ function orderAfterInvalidations(
 ): RemoteJob['send'] {
   let previousFrameSent = Promise.resolve();
   return (frame) => {
+    // An invalidation may be waiting for a file operation that waits for this frame.
+    if (frame.type === 'broken') return job.send(frame);
     const barriers: Promise<unknown>[] = [Promise.all([previousFrameSent, flushInvalidations()])];
     // If a local filesystem hangs, ^C must still interrupt the command.
     if (frame.type === 'signal')
@@ -141,13 +147,14 @@ function orderAfterInvalidations(
 
 /**
  * Returns a function that adds up credit, and sends it in batches. The client grants credit for each
- * write, and passing that on would cost a packet each time.
+ * write, and passing that on would cost a packet each time. The exception is the mask of
+ * `redirected` streams, whose credit a file operation may be waiting for.
  */
-function batchCredit(job: RemoteJob): (stream: Stream, bytes: number) => void {
+function batchCredit(job: RemoteJob, redirected: number): (stream: Stream, bytes: number) => void {
   const pendingBytes: number[] = [];
   return (stream, bytes) => {
     const totalBytes = (pendingBytes[stream] ?? 0) + bytes;
-    const isDue = totalBytes >= STREAM_WINDOW_BYTES / 4;
+    const isDue = totalBytes >= ((redirected >> stream) & 1 ? 1 : STREAM_WINDOW_BYTES / 4);
     pendingBytes[stream] = isDue ? 0 : totalBytes;
     if (isDue) job.send({ type: 'credit', stream, bytes: totalBytes });
   };

@@ -36,13 +36,16 @@ const DIFFERENCE = "the rerun's output differs from that of the lost attempt, so
  * Creates the filter for one command.
  *
  * @param reply Sends a frame to the client.
- * @param grantCredit Lets the running attempt send more bytes of standard output.
+ * @param grantCredit Lets the running attempt send more bytes of standard output, or fewer if negative.
  * @param isCaptured Returns whether make reads the output as a value. Called only if there is output.
+ * @param isRedirected Whether the output goes to a file. Repeated output then earns credit at once, because
+ *   a file operation may be waiting for it, and the client never has to buffer it.
  */
 export function createRecipeOutput(
   reply: (frame: Frame) => void,
   grantCredit: (bytes: number) => void,
   isCaptured: () => boolean,
+  isRedirected = false,
 ): RecipeOutput {
   const client = createClientWriter(reply);
   /** The standard output so far, and its size, which may exceed the record. */
@@ -77,8 +80,9 @@ export function createRecipeOutput(
       return bytes;
     }
     expected.matchedBytes += next.length;
+    if (isRedirected) grantCredit(next.length);
     if (expected.matchedBytes === expected.bytes.length) {
-      grantCredit(expected.matchedBytes);
+      if (!isRedirected) grantCredit(expected.matchedBytes);
       expected = undefined;
     }
     return bytes.subarray(next.length);
@@ -90,6 +94,7 @@ export function createRecipeOutput(
     expected = undefined;
     record = { chunks: [], bytes: 0 };
     reply({ type: 'notice', message: DIFFERENCE });
+    if (isRedirected) grantCredit(-withheld.length);
     print(withheld);
   }
 

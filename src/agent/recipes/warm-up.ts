@@ -124,6 +124,8 @@ async function createRequest(
     ...request,
     stdinPath: undefined,
     stdinCopy: undefined,
+    redirected: 0,
+    outputFiles: [],
     command,
     clientPid: 0,
     // Notices are shown once per session, and must not be wasted on a command that nobody sees.

@@ -5,6 +5,7 @@ import type { Frame } from '../../core/wire/frame.ts';
 import { encodeSocketRules } from '../../core/wire/sockets.ts';
 import { readLink, readText } from '../../system/read-files.ts';
 import { createFrameLink, type FrameLink } from '../../system/frame-link.ts';
+import { type AwaitWrites, orderAfterWrites } from '../filesystem/session/write-barriers.ts';
 import { spawnWithPipes, trackLastLine } from '../transport/ssh.ts';
 import { createOrderedSender } from './ordered-sender.ts';
 
@@ -30,11 +31,12 @@ export interface SocketStreamOptions {
   readonly nodePatterns: readonly string[];
   /** Resolves when the node has been notified of all local changes to files so far. */
   flushInvalidations(): Promise<unknown>;
+  readonly awaitWrites: AwaitWrites;
 }
 
 /** Opens the stream, without waiting for the node. */
 export async function openSocketStream(
-  { argv, nodePatterns, flushInvalidations }: SocketStreamOptions,
+  { argv, nodePatterns, flushInvalidations, awaitWrites }: SocketStreamOptions,
   onFrame: (id: number, frame: Frame) => void,
 ): Promise<SocketStream> {
   // Node.js closes a child's stdin when the child exits, and does not read from it.
@@ -44,13 +46,16 @@ export async function openSocketStream(
   const closed = new AbortController();
   const pendingPings = new Map<number, () => void>();
   let failure: string | undefined;
+  const deliver = orderAfterWrites(awaitWrites, (id, frame) => {
+    if (frame.type === 'pong') pendingPings.get(id)?.();
+    else if (!closed.signal.aborted) onFrame(id, frame);
+  });
   const link = createFrameLink(socket, socket, {
     onFrame(id, frame) {
       if (frame.type === 'failed') failure = cleanText(frame.message, MESSAGE_CHARACTERS_MAX);
       const queuedBytes = socket.writableLength + countWaitingBytes();
       if (frame.type === 'failed' || queuedBytes > QUEUED_BYTES_MAX) link.destroy();
-      else if (frame.type === 'pong') pendingPings.get(id)?.();
-      else onFrame(id, frame);
+      else deliver(id, frame);
     },
     onClose() {
       closed.abort();

@@ -20,6 +20,10 @@
  *   ID begin COMMAND [PID]    register the numeric ID of a command that is about to start. It can change files only
  *                             while its client, PID, exists
  *   ID begin ... journal      the same, and keep a journal (journal.h), which is reported once the command is fenced
+ *   0 output COMMAND DEVICE INODE
+ *                             name a file to which its output is redirected (output-files.h). This gets no response
+ *   ID await-writes COMMAND SEQUENCE
+ *                             respond once its writes up to that request have been performed (write-barrier.h)
  *   ID fence COMMAND          refuse the command's changes from now on, close its files and release its locks. Send it
  *                             before `end`. The response never waits for the node, but does wait for a blocked disk
  *   ID fence COMMAND keep     the same, but leave files open and locked, and let its daemons continue
@@ -65,6 +69,8 @@ export const controlNames = [
   'add-rule',
   'remove-rule',
   'begin',
+  'output',
+  'await-writes',
   'fence',
   'end',
   'sync',

@@ -266,6 +266,11 @@ export const frameTypes = {
   stopping: { code: 56, fields: {} },
   /** To the client, with a descriptor: the listening socket of a forwarded port. */
   listener: { code: 57, fields: {} },
+  /**
+   * To the agent: the later frames of this job or connection wait until the file server has performed
+   * the command's writes up to the request with this number (`native/common/write-barrier.h`).
+   */
+  'write-barrier': { code: 60, fields: { commandId: 4, sequence: 8 } },
 } as const satisfies Record<string, FrameLayout>;
 
 /** The grace period is a fraction of the lease, within these bounds. */

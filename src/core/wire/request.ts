@@ -136,6 +136,10 @@ export const requestFields = {
   missingProgram: { tag: 104, type: 'text' },
   /** `scripts` is incomplete, because the request would have become too large. */
   hasOmittedScripts: { tag: 105, type: 'flag' },
+  /** The standard outputs that are redirected to a file or a device, one bit per descriptor. */
+  redirected: { tag: 112, type: 'number', max: 0b111, default: 0 },
+  /** `DEVICE INODE` for each that is a regular file. */
+  outputFiles: { tag: 113, type: 'text', isRepeated: true },
 } as const satisfies FieldTable;
 
 /**

@@ -10,14 +10,6 @@
 #include "node/kernel/fuse-messages.h"
 #include "wire/wire.h"
 
-enum {
-	/*
-	 * A request is first checked at this age, so ordinary requests cost no wakeup. Polling is necessary, because the
-	 * kernel sends an INTERRUPT only for the first signal, and none for a process that is already exiting.
-	 */
-	CHECK_INTERVAL_MS = 250,
-};
-
 static bool takes_response(uint32_t opcode)
 {
 	return opcode != FUSE_FORGET && opcode != FUSE_BATCH_FORGET && opcode != FUSE_INTERRUPT;
@@ -42,7 +34,7 @@ bool add_pending_request(struct pending_requests *pending, const struct fuse_in_
 	size_t length =
 		header->opcode == FUSE_WRITE ? sizeof(struct fuse_write_in) : header->len - sizeof *header;
 	struct pending_request *request = allocate(1, sizeof *request + length);
-	int delay_ms = is_hopeless && header->opcode == FUSE_FLUSH ? 0 : CHECK_INTERVAL_MS;
+	int delay_ms = is_hopeless && header->opcode == FUSE_FLUSH ? 0 : KILL_CHECK_MS;
 	*request = (struct pending_request){origin, now_ms() + delay_ms, REQUEST_WAITING, *header};
 	memcpy(request->body, header + 1, length);
 	if (pending->by_id.count == 0 || request->check_ms < pending->check_ms)
@@ -91,11 +83,11 @@ struct pending_request *find_killed_request(struct pending_requests *pending)
 	MAP_FOR_EACH (struct pending_request, each, &pending->by_id) {
 		if (each->state != REQUEST_WAITING || now < each->check_ms)
 			continue;
-		each->check_ms = now + CHECK_INTERVAL_MS;
+		each->check_ms = now + KILL_CHECK_MS;
 		if (is_being_killed(pending->commands, &each->origin))
 			return each;
 	}
-	pending->check_ms = now + CHECK_INTERVAL_MS;
+	pending->check_ms = now + KILL_CHECK_MS;
 	return NULL;
 }
 

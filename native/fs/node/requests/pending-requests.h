@@ -11,6 +11,12 @@
 #include "command-lookup.h"
 #include "map.h"
 
+/*
+ * A request is first checked at this age, so ordinary requests cost no wakeup. Polling is necessary, because the
+ * kernel sends an INTERRUPT only for the first signal, and none for a process that is already exiting.
+ */
+enum { KILL_CHECK_MS = 250 };
+
 /* A request that has been forwarded, or is waiting to be. */
 struct pending_request {
 	struct origin origin;

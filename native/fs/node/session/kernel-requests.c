@@ -6,6 +6,7 @@
 #include <sys/uio.h>
 
 #include "fast-path.h"
+#include "held-requests.h"
 #include "node/cache/block-reads.h"
 #include "node/kernel/foreign-inodes.h"
 #include "node/kernel/fuse-device.h"
@@ -68,9 +69,19 @@ bool handle_kernel_requests(struct remote_fs *fs, struct connection *connection)
 	for (int count = 0; count < 16; count += 1) {
 		if (!kernel_receive(connection, bytes, sizeof bytes))
 			return errno == EAGAIN || errno == EINTR || errno == ENOENT;
-		handle_request(fs, connection, (void *)bytes);
+		if (!try_hold_request(fs, (void *)bytes))
+			handle_request(fs, connection, (void *)bytes);
 	}
 	return true;
+}
+
+void dispatch_held_requests(struct remote_fs *fs)
+{
+	for (struct fuse_in_header *each; (each = release_held_request(fs)) != NULL; free(each)) {
+		struct connection *connection = find_request_connection(&fs->connections, each->unique);
+		if (connection != NULL)
+			handle_request(fs, connection, each);
+	}
 }
 
 void retry_waiting_reads(struct remote_fs *fs, struct manifest *manifest)

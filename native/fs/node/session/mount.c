@@ -56,7 +56,11 @@ static bool start_in_hidden_root(struct remote_fs *fs)
 {
 	int proc = fs->commands.proc;
 	fs->commands.registry = open(COMMAND_REGISTRY_NAME, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-	if (fs->commands.registry < 0 || !broker_start(proc, &fs->broker_lifeline) || !watchdog_start())
+	if (fs->commands.registry < 0 || ftruncate(fs->commands.registry, sizeof *fs->write_sequences) < 0)
+		return false;
+	fs->write_sequences = map_write_sequences(fs->commands.registry);
+	if (fs->write_sequences == NULL || !broker_start(proc, fs->write_sequences, &fs->broker_lifeline) ||
+	    !watchdog_start() || !output_flushes_open(&fs->flushes))
 		return false;
 	fs->task_completions = open_task_completions();
 	return fs->task_completions >= 0 && start_mounters(&fs->submounts.mounters, proc) &&
@@ -85,15 +89,17 @@ static bool start_session(struct remote_fs *fs, struct caller_ids caller)
 
 static bool poll_once(struct remote_fs *fs)
 {
-	enum { FROM_SERVER, TO_SERVER, TASKS, BROKER, FIRST_CONNECTION };
+	enum { FROM_SERVER, TO_SERVER, TASKS, BROKER, FLUSHES, FIRST_CONNECTION };
 	struct wire *wire = &fs->server.wire;
 	int wait_ms = min_timeout_ms(abandon_due_requests(fs), expire_buffers(&fs->manifests));
 	wait_ms = min_timeout_ms(wait_ms, save_written_files(&fs->written));
+	wait_ms = min_timeout_ms(wait_ms, fs->held_requests != NULL ? KILL_CHECK_MS : -1);
 	struct pollfd watched[FIRST_CONNECTION + CONNECTIONS_MAX] = {
 		[FROM_SERVER] = {.fd = wire->input, .events = POLLIN},
 		[TO_SERVER] = {.fd = buffer_length(&wire->queued) > 0 ? wire->output : -1, .events = POLLOUT},
 		[TASKS] = {.fd = fs->task_completions, .events = POLLIN},
 		[BROKER] = {.fd = fs->broker_lifeline, .events = POLLIN},
+		[FLUSHES] = {.fd = fs->flushes.epoll, .events = POLLIN},
 	};
 	size_t count = fs->connections.count;
 	for (size_t i = 0; i < count; i += 1)
@@ -113,6 +119,9 @@ static bool poll_once(struct remote_fs *fs)
 			return false;
 	if (watched[TASKS].revents)
 		complete_task(0);
+	if (watched[FLUSHES].revents)
+		receive_flush_results(&fs->flushes);
+	dispatch_held_requests(fs);
 	return wire_flush(wire);
 }
 
@@ -120,11 +129,15 @@ int run_mount(struct caller_ids caller, bool is_for_recipes)
 {
 	/* Other threads use this until the process is gone, even if this function returns. */
 	static struct remote_fs fs;
+	struct rlimit files;
 	umask(022);
 	signal(SIGPIPE, SIG_IGN);
 	signal(SIGXFSZ, SIG_IGN);
 	/* A core dump would be written to the filesystem that this process itself serves. */
 	setrlimit(RLIMIT_CORE, &(struct rlimit){0});
+	/* Each command takes a descriptor here, and its connections and waiting calls take some in the broker. */
+	if (getrlimit(RLIMIT_NOFILE, &files) == 0)
+		setrlimit(RLIMIT_NOFILE, &(struct rlimit){files.rlim_max, files.rlim_max});
 	init_layers(&fs, is_for_recipes);
 	if (!start_session(&fs, caller))
 		return 1;

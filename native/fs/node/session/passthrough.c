@@ -40,6 +40,7 @@ static struct handle *add_handle(struct remote_fs *fs, uint64_t id, const struct
 static void acknowledge_write(struct remote_fs *fs, const struct fuse_in_header *header)
 {
 	struct fuse_write_out written = {.size = ((const struct fuse_write_in *)(header + 1))->size};
+	fs->write_sequences->slots[(header->pid & ~DAEMON_BIT) % WRITE_SLOT_COUNT] = fs->server.request_count;
 	kernel_respond(fs, header, 0, &written, sizeof written);
 }
 

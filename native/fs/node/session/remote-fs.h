@@ -7,9 +7,11 @@
 #include "node/kernel/recent-responses.h"
 #include "node/namespace/submounts.h"
 #include "node/requests/file-handles.h"
+#include "node/requests/output-flushes.h"
 #include "node/writes/twins.h"
 #include "node/writes/written-files.h"
 #include "running-programs.h"
+#include "write-barrier.h"
 
 /* The state of each layer, from the lowest up. */
 struct remote_fs {
@@ -22,6 +24,7 @@ struct remote_fs {
 	struct command_lookup commands;
 	struct pending_requests pending;
 	struct handles handles;
+	struct output_flushes flushes;
 
 	struct inode_cache inodes;
 	struct directory_cache directories;
@@ -31,6 +34,8 @@ struct remote_fs {
 	struct twins twins;
 	struct written_files written;
 
+	struct write_sequences *write_sequences;
+	struct held_request *held_requests;
 	struct program_searcher program_searcher;
 	/* The result of open_task_completions. */
 	int task_completions;

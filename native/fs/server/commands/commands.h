@@ -18,6 +18,17 @@ struct pending_writes {
 	struct pending_writes *next;
 	struct filesystem *fs;
 	size_t count;
+	/* The highest sequence number among those that have left the queue. */
+	uint64_t completed_sequence;
+};
+
+/* A file to which a command's standard output or error is redirected. */
+struct output_file {
+	dev_t device;
+	_Atomic uint64_t inode_number;
+	/* The size at which the command's reads of it fail, or 0 until it reads the file (output-files.h). */
+	_Atomic uint64_t limit_bytes;
+	atomic_bool is_refused;
 };
 
 /* The refused paths that a command's user has been told about, as hashes. The policy's lock guards them. */
@@ -56,6 +67,7 @@ struct command {
 	/* True once the user has been told about a FIFO that the node has not created (lookup.c). */
 	atomic_bool has_fifo_notice;
 	struct reported_refusals refusals;
+	struct output_file output_files[2];
 	/* True if a refusal has stopped the command (dispatch.c). */
 	atomic_bool is_refused;
 	/* NULL unless the command may have to be rolled back (journal.h). */

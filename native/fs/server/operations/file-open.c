@@ -23,6 +23,7 @@
 #include "server/runtime/blocking-call.h"
 #include "server/state/failed-writes.h"
 #include "server/state/handles.h"
+#include "server/state/output-files.h"
 #include "server/tree/open-inode.h"
 
 /* Eviction frees the descriptor of a handle, so only this keeps a node from exhausting memory. */
@@ -67,6 +68,8 @@ int do_open(struct filesystem *fs, struct request *request, const struct fuse_op
 		refresh_and_push_attributes(fs, inode);
 	}
 	notify_if_substituted(fs, request, inode);
+	if ((flags & O_ACCMODE) != O_WRONLY)
+		check_output_read(fs, request->command, inode, true);
 	struct fuse_open_out *out = init_response(request, sizeof *out);
 	*out = make_open_response(request->header->unique, in->flags);
 	if (is_read_only)

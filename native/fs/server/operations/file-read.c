@@ -17,6 +17,7 @@
 #include "server/protocol/control.generated.h"
 #include "server/state/failed-writes.h"
 #include "server/state/handles.h"
+#include "server/state/output-files.h"
 #include "server/tree/open-inode.h"
 
 /* Returns a new descriptor for reading, or -1 with errno set. A handle stays readable whatever the file's mode. */
@@ -73,7 +74,11 @@ int begin_read(struct filesystem *fs, const struct request *request, uint64_t ha
 		expire_inode(fs, inode);
 	record_status_before_read(fs, inode, descriptor);
 	record_read(fs, inode, request->header->pid & ~DAEMON_BIT);
-	return descriptor;
+	if (check_output_read(fs, request->command, inode, false))
+		return descriptor;
+	close(descriptor);
+	errno = EDEADLK;
+	return -1;
 }
 
 int begin_speculative_read(struct filesystem *fs, struct inode *inode)

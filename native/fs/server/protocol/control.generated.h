@@ -13,6 +13,8 @@
 #define CONTROL_ADD_RULE "add-rule"
 #define CONTROL_REMOVE_RULE "remove-rule"
 #define CONTROL_BEGIN "begin"
+#define CONTROL_OUTPUT "output"
+#define CONTROL_AWAIT_WRITES "await-writes"
 #define CONTROL_FENCE "fence"
 #define CONTROL_END "end"
 #define CONTROL_SYNC "sync"

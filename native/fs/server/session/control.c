@@ -53,10 +53,13 @@ struct barrier {
 		BARRIER_END,
 		/* Waits until the fence of `command` is complete. */
 		BARRIER_FENCE,
+		/* Waits until the writes of `command` up to the request `sequence` have arrived and been performed. */
+		BARRIER_WRITES,
 	} kind;
 	bool is_sync_point;
 	uint64_t event_count;
 	uint64_t writer_check;
+	uint64_t sequence;
 	struct command *command;
 	int64_t deadline_ms;
 	/* For BARRIER_CHANGES, the MESSAGE_CONTROL to send afterward (wire.h). */
@@ -73,7 +76,7 @@ static struct barrier *add_barrier(struct control *control, uint32_t id, enum ba
 	barrier->id = id;
 	barrier->kind = kind;
 	barrier->deadline_ms =
-		kind == BARRIER_CHANGES || kind == BARRIER_FENCE ? NEVER : now_ms() + CLOSE_TIMEOUT_MS;
+		kind == BARRIER_RELEASE || kind == BARRIER_END ? now_ms() + CLOSE_TIMEOUT_MS : NEVER;
 	strcpy(barrier->text, text);
 	if (kind == BARRIER_CHANGES) {
 		barrier->event_count = distribute_events(control->server);
@@ -146,6 +149,24 @@ static void await_fence(struct control *control, uint32_t id, const char *argume
 	}
 }
 
+static void await_writes(struct control *control, uint32_t id, char *arguments)
+{
+	struct barrier *barrier = add_barrier(control, id, BARRIER_WRITES, "");
+	barrier->command =
+		acquire_command(control->server->commands, (uint32_t)strtoul(arguments, &arguments, 10));
+	barrier->sequence = strtoull(arguments, NULL, 10);
+}
+
+static void add_output_file(struct server *server, char *arguments)
+{
+	struct command *command =
+		acquire_command(server->commands, (uint32_t)strtoul(arguments, &arguments, 10));
+	struct output_file *file = &command->output_files[command->output_files[0].inode_number != 0];
+	file->device = strtoull(arguments, &arguments, 10);
+	file->inode_number = strtoull(arguments, NULL, 10);
+	release_command(command);
+}
+
 static void on_control_command(struct control *control, char *line)
 {
 	struct server *server = control->server;
@@ -165,6 +186,10 @@ static void on_control_command(struct control *control, char *line)
 		begin_command(server->commands, command, atoi(arguments),
 		              strstr(arguments, " journal") != NULL);
 		send_to_agent(id, "%s", "");
+	} else if (strcmp(name, CONTROL_OUTPUT) == 0) {
+		add_output_file(server, arguments);
+	} else if (strcmp(name, CONTROL_AWAIT_WRITES) == 0) {
+		await_writes(control, id, arguments);
 	} else if (strcmp(name, CONTROL_END) == 0) {
 		await_end(control, id, arguments);
 	} else if (strcmp(name, CONTROL_FENCE) == 0) {
@@ -214,8 +239,12 @@ bool read_control_commands(struct control *control)
 	return buffer_length(input) < LINE_BYTES_MAX;
 }
 
-static bool is_ready(struct server *server, const struct barrier *barrier)
+static bool is_ready(const struct control *control, const struct barrier *barrier)
 {
+	struct server *server = control->server;
+	if (barrier->kind == BARRIER_WRITES)
+		return control->request_count >= barrier->sequence &&
+		       are_writes_complete(server, barrier->command, barrier->sequence);
 	if (barrier->kind == BARRIER_RELEASE)
 		return are_descriptors_released(server);
 	if (barrier->kind == BARRIER_END)
@@ -285,7 +314,7 @@ int64_t complete_barriers(struct control *control)
 	for (struct barrier **link = &control->barriers, *each; (each = *link) != NULL;) {
 		bool is_change = each->kind == BARRIER_CHANGES;
 		if (!(is_change && is_change_pending) &&
-		    (is_ready(control->server, each) || now_ms() >= each->deadline_ms)) {
+		    (is_ready(control, each) || now_ms() >= each->deadline_ms)) {
 			complete_barrier(control, each);
 			*link = each->next;
 			free(each);

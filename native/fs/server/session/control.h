@@ -12,6 +12,8 @@ struct control {
 	struct buffer input;
 	/* The control commands that wait for workers, in order of arrival. */
 	struct barrier *barriers;
+	/* The number of requests that have arrived from the node. */
+	uint64_t request_count;
 	/* The number of the latest check for other writers (writer-checks.h). */
 	uint64_t writer_check_count;
 	/* When the buffered responses must be sent although barriers remain, or 0 if no barrier does. */

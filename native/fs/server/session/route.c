@@ -9,6 +9,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "dispatch.h"
 #include "memory.h"
@@ -18,6 +19,7 @@
 #include "server/operations/locks.h"
 #include "server/operations/request.h"
 #include "server/protocol/decoder.h"
+#include "server/state/output-files.h"
 #include "server/tree/descriptor-cache.h"
 #include "server/tree/open-inode.h"
 
@@ -61,11 +63,31 @@ static struct pending_writes *get_pending_writes(struct command *command, struct
 	return *link;
 }
 
+/* The caller must hold the server's lock. */
+static void complete_pending_write(struct server *server, const struct queued_request *request)
+{
+	struct pending_writes *writes = request->counted_in;
+	writes->count -= 1;
+	writes->completed_sequence = MAX(writes->completed_sequence, request->sequence);
+	if (server->has_barriers)
+		wake_main_thread(server);
+}
+
+bool are_writes_complete(struct server *server, const struct command *command, uint64_t sequence)
+{
+	pthread_mutex_lock(&server->lock);
+	const struct pending_writes *each = command->pending_writes;
+	while (each != NULL && (each->count == 0 || each->completed_sequence >= sequence))
+		each = each->next;
+	pthread_mutex_unlock(&server->lock);
+	return each == NULL;
+}
+
 static void finish_request(struct server *server, struct queued_request *request)
 {
 	if (request->counted_in != NULL) {
 		pthread_mutex_lock(&server->lock);
-		request->counted_in->count -= 1;
+		complete_pending_write(server, request);
 		pthread_mutex_unlock(&server->lock);
 	}
 	release_command(request->context.command);
@@ -103,7 +125,7 @@ static void pass_on(struct filesystem *fs, struct task *task)
 {
 	struct queued_request *request = (struct queued_request *)task;
 	pthread_mutex_lock(&fs->server->lock);
-	request->counted_in->count -= 1;
+	complete_pending_write(fs->server, request);
 	queue_behind(request, request->counted_in->next);
 	pthread_mutex_unlock(&fs->server->lock);
 }
@@ -217,6 +239,10 @@ static void run_prefetch_hit(struct filesystem *fs, void *argument)
 		record_read(fs, inode, (uint32_t)opened->command);
 	else if (is_open)
 		record_program_use(fs, inode);
+	struct command *command = acquire_command(fs->server->commands, (uint32_t)opened->command);
+	if (is_open && inode->remote.has_content)
+		check_output_read(fs, command, inode, false);
+	release_command(command);
 }
 
 void route_prefetch_hit(struct server *server, const struct opened_file *opened)

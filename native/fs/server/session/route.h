@@ -11,6 +11,8 @@
  * starting at 1. Returns false on a protocol violation.
  */
 bool route_request(struct server *server, uint64_t sequence, const void *bytes, size_t length);
+/* Returns true if none of the command's acknowledged writes up to `sequence` is still in a worker's queue. */
+bool are_writes_complete(struct server *server, const struct command *command, uint64_t sequence);
 /* Passes a MESSAGE_PREFETCH_OPENED to the worker that owns the inode. */
 void route_prefetch_hit(struct server *server, const struct opened_file *opened);
 

@@ -88,8 +88,6 @@ struct session {
 	struct server *server;
 	struct control control;
 	bool has_hello;
-	/* The number of requests received from the remote node. */
-	uint64_t request_count;
 	/* A descriptor for mountinfo, on which poll(2) reports mounts and unmounts. */
 	int mountinfo;
 	int64_t next_periodic_work_ms;
@@ -120,8 +118,8 @@ static bool on_message(void *receiver, const struct message *message, const void
 	case MESSAGE_HELLO:
 		return on_hello(session, body, message->length);
 	case MESSAGE_REQUEST:
-		return session->has_hello &&
-		       route_request(session->server, ++session->request_count, body, message->length);
+		return session->has_hello && route_request(session->server, ++session->control.request_count,
+		                                           body, message->length);
 	case MESSAGE_PREFETCH_OPENED:
 		if (message->length != sizeof(struct opened_file))
 			return false;

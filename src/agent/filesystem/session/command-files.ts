@@ -3,6 +3,7 @@ import type { Fence } from '../../../core/command/fence.ts';
 import type { LaunchParameters } from '../../../core/wire/command.ts';
 import type { Changes } from './journal.ts';
 import type { FileEvent } from './file-server-process.ts';
+import type { AwaitWrites } from './write-barriers.ts';
 
 /**
  * How a command accesses the caller's files on its node. The optional members are present only with
@@ -13,6 +14,7 @@ export interface CommandFiles {
   readonly launchParameters: LaunchParameters;
   /** Resolves when the remote node has been notified of all local changes so far. */
   flushInvalidations?(): Promise<void>;
+  readonly awaitWrites?: AwaitWrites;
   /**
    * Whether the local node sets the timestamps of files in the working directory. If so, skew of
    * the remote clock does not matter.

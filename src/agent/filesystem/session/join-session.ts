@@ -74,6 +74,7 @@ export async function joinSession(
     stopSignal: session.stopSignal,
     ...(options.isRecipe && { refusalSignal: events.refusal.signal }),
     flushInvalidations: () => runControlCommand('sync'),
+    awaitWrites: (_, sequence) => session.send(`await-writes ${commandId} ${sequence}`),
     subscribe: (listener) => void (events.onOther = listener),
     fence: (timeoutMs) => fenceCommand(sendFence, events, ending, timeoutMs),
     watchConnections: sockets.watch,
@@ -111,6 +112,7 @@ async function beginCommand(
   session
     .runControlCommand(`begin ${commandId} ${clientPid}${hasJournal ? ' journal' : ''}`)
     .catch(() => {});
+  session.post(options.outputFiles.map((file) => `output ${commandId} ${file}` as const));
   session.prefetch(profile, sharing, options);
   const plan = await session.applyMountPlan(sharing);
   const needsExport = !isWithin(directory, home) && getMountSource(plan, directory) === 'caller';

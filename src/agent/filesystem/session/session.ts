@@ -34,6 +34,8 @@ export interface ForwardingOptions extends MountOptions {
   readonly context: CommandContext;
   /** The files to add to the command's prefetch profile. */
   readonly likelyPaths: readonly string[];
+  /** See `requestFields.outputFiles`. */
+  readonly outputFiles: readonly string[];
   /** The process without which the command must not change files, or 0. */
   readonly clientPid: number;
   /** Whether the file server records what the command changes, for a rollback. */
@@ -170,6 +172,7 @@ async function forwardSockets(
   const sockets = await startSocketForwarding({
     argv: channel.getStreamArgv(`--sockets ${Number(server.namespacePid)}`),
     nodePatterns: listNodePatterns(option, [...sharing.nodeDirectories, ...nodeDirectories]),
+    awaitWrites: (commandId, sequence) => server.send(`await-writes ${commandId} ${sequence}`),
     flushInvalidations: () => server.send('sync'),
   });
   server.onBoundSocket(sockets.addBoundSocket);
