@@ -99,6 +99,7 @@ async function startNode(changes: Partial<SocketPolicy> = {}) {
   const forwarding = await startSocketForwarding({
     argv: [process.execPath, '-e', relayScript, `${directory}/stream`],
     nodePatterns: [],
+    awaitWrites: () => Promise.resolve(),
     async flushInvalidations() {},
   });
   onTestFinished(forwarding.destroy);

@@ -6,12 +6,17 @@ import { createRecipeOutput } from '../../../../src/agent/recipes/recipe-output.
 import type { Frame } from '../../../../src/core/wire/frame.ts';
 
 /** Runs attempts that each print some chunks. All but the last are lost. */
-async function runAttempts(attempts: readonly (readonly string[])[], isCaptured = false) {
+async function runAttempts(
+  attempts: readonly (readonly string[])[],
+  isCaptured = false,
+  isRedirected = false,
+) {
   const result = { text: '', others: [] as string[], lastCreditBytes: 0 };
   const output = createRecipeOutput(
     receive,
     (bytes) => (result.lastCreditBytes += bytes),
     () => isCaptured,
+    isRedirected,
   );
   function receive(frame: Frame): void {
     if (frame.type !== 'data') return void result.others.push(frame.type);
@@ -43,6 +48,22 @@ test('the output appears once, and earns full credit, wherever the attempts are 
       });
     }),
   );
+});
+
+test('redirected output earns its credit once, and without waiting for the rest', async () => {
+  const credits: number[] = [];
+  const output = createRecipeOutput(
+    () => {},
+    (bytes) => credits.push(bytes),
+    () => false,
+    true,
+  );
+  output.send({ type: 'data', stream: 1, bytes: Buffer.from('on h2') });
+  void output.restart();
+  output.send({ type: 'data', stream: 1, bytes: Buffer.from('on ') });
+  expect(credits).toEqual([3]);
+  for (const node of ['h2', 'h3'])
+    expect((await runAttempts([['on h2'], ['on ', node]], false, true)).lastCreditBytes).toBe(5);
 });
 
 test.for([[['on ', 'h3', '.']], [['on ']]])(
