@@ -174,9 +174,12 @@ enum request_tag {
 	REQUEST_TAG_IS_SHELL_SCRIPT = 103,
 	REQUEST_TAG_MISSING_PROGRAM = 104,
 	REQUEST_TAG_HAS_OMITTED_SCRIPTS = 105,
-	REQUEST_TAG_REDIRECTED = 112,
-	REQUEST_TAG_OUTPUT_FILES = 113,
-	REQUEST_TAG_COUNT = 114,
+	REQUEST_TAG_REDIRECTED = 106,
+	REQUEST_TAG_OUTPUT_FILES = 107,
+	REQUEST_TAG_ENCLOSING_JOB = 110,
+	REQUEST_TAG_ALLOWS_DEGRADED = 111,
+	REQUEST_TAG_IS_NODE_GRANTED = 112,
+	REQUEST_TAG_COUNT = 113,
 };
 
 static inline void put_request_command(struct buffer *to, const void *value, size_t length) { put_bytes(to, 32, value, length); }
@@ -232,8 +235,11 @@ static inline void put_request_after(struct buffer *to, const char *value) { put
 static inline void put_request_is_shell_script(struct buffer *to, bool value) { if (value) put_number(to, 103, 1); }
 static inline void put_request_missing_program(struct buffer *to, const char *value) { put_text(to, 104, value); }
 static inline void put_request_has_omitted_scripts(struct buffer *to, bool value) { if (value) put_number(to, 105, 1); }
-static inline void put_request_redirected(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 112, value); }
-static inline void put_request_output_files(struct buffer *to, const char *value) { put_text(to, 113, value); }
+static inline void put_request_redirected(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 106, value); }
+static inline void put_request_output_files(struct buffer *to, const char *value) { put_text(to, 107, value); }
+static inline void put_request_enclosing_job(struct buffer *to, const char *value) { put_text(to, 110, value); }
+static inline void put_request_allows_degraded(struct buffer *to, bool value) { if (value) put_number(to, 111, 1); }
+static inline void put_request_is_node_granted(struct buffer *to, bool value) { if (value) put_number(to, 112, 1); }
 
 /* The fields of `pathFields` in src/core/wire, where they are described. */
 

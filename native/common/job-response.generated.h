@@ -21,6 +21,7 @@ struct job_response {
 	char *directory;
 	char **argv; size_t argv_count;
 	char **environment; size_t environment_count;
+	bool is_node_granted;
 	/* Owns the strings and arrays. */
 	struct arena arena;
 };
@@ -44,6 +45,7 @@ static inline void read_job_response_fields(struct field_reader *from, struct jo
 	case 12: to->directory = get_field_string(from); break;
 	case 13: to->argv[to->argv_count++] = get_field_string(from); break;
 	case 14: to->environment[to->environment_count++] = get_field_string(from); break;
+	case 16: if (is_number_field(from, UINT64_MAX)) { to->is_node_granted = read_u64(from->value.bytes) == 1; } break;
 	}
 }
 

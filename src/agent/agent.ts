@@ -163,8 +163,7 @@ function createServices(
       () => services.buildThrottle.recount(),
     ),
     countClients: () => clients.size,
-    listClientPids: () =>
-      [...clients].map((client) => client.getCommand()?.clientPid ?? 0).filter((pid) => pid !== 0),
+    listCommands: () => [...clients].flatMap((client) => client.getCommand() ?? []),
     isFirstTime: createFirstTimeCheck(),
     environment: withoutRequestVariables(environment),
   };

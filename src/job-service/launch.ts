@@ -38,6 +38,7 @@ export function buildLaunch(service: Service, { job, task }: JobTask): JobRespon
     logSegment: listLogSegments(task.number).at(-1),
     logLimitBytes: getLogLimit(launch),
     hasChannel: launch.script !== undefined,
+    isNodeGranted: task.grant !== undefined && job.constraints.only.length === 0,
     umask: launch.umask,
     nice: launch.nice + NICE_OFFSET,
     limits: launch.limits.flat().join(' '),

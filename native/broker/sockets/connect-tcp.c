@@ -129,8 +129,8 @@ static int accept_relay(const struct handshake *self)
 /* Returns the result of the call. */
 static int begin_handshake(const struct call *call, struct handshake *self)
 {
-	struct endpoint endpoint = {.flags = classify_address(&call->address),
-	                            .port = ntohs(call->address.ipv4.sin_port)};
+	struct endpoint endpoint = {.port = ntohs(call->address.ipv4.sin_port)};
+	set_endpoint_address(&endpoint, &call->address);
 	if ((self->socket = duplicate_descriptor(call)) < 0 || fstat(self->socket, &self->status) < 0)
 		return fail_inspection(call);
 	/* A sandbox with a network of its own keeps its own loopback. */

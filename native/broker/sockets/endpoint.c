@@ -1,7 +1,17 @@
 /* Classifies addresses and sockets, and accesses socket options. */
 #include "endpoint.h"
 
+#include <arpa/inet.h>
 #include <netinet/tcp.h>
+
+#include "node-sockets.h"
+
+/* Returns an IPv4 address, which may be mapped to IPv6, in network byte order. */
+static in_addr_t get_ipv4(const union address *address)
+{
+	return address->any.sa_family == AF_INET ? address->ipv4.sin_addr.s_addr
+	                                         : address->ipv6.sin6_addr.s6_addr32[3];
+}
 
 uint8_t classify_address(const union address *address)
 {
@@ -11,8 +21,16 @@ uint8_t classify_address(const union address *address)
 		return IN6_IS_ADDR_LOOPBACK(ipv6) || IN6_IS_ADDR_UNSPECIFIED(ipv6) ? ENDPOINT_IPV6 : 0;
 	if (family != AF_INET && family != AF_INET6)
 		return 0;
-	uint32_t ipv4 = ntohl(family == AF_INET ? address->ipv4.sin_addr.s_addr : ipv6->s6_addr32[3]);
-	return ipv4 == INADDR_LOOPBACK || ipv4 == INADDR_ANY ? ENDPOINT_IPV4 : 0;
+	uint32_t ipv4 = ntohl(get_ipv4(address));
+	return ipv4 == INADDR_LOOPBACK || ipv4 == INADDR_ANY || is_alias_address(ipv4) ? ENDPOINT_IPV4 : 0;
+}
+
+void set_endpoint_address(struct endpoint *endpoint, const union address *address)
+{
+	in_addr_t ipv4 = get_ipv4(address);
+	endpoint->flags = classify_address(address);
+	if (endpoint->flags == ENDPOINT_IPV4 && ipv4 != INADDR_ANY)
+		inet_ntop(AF_INET, &ipv4, endpoint->path, sizeof endpoint->path);
 }
 
 bool is_unused_tcp_socket(int socket)

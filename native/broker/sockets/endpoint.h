@@ -13,11 +13,14 @@ struct endpoint {
 	uint16_t port;
 	/* If not 0, the lower half of the inode number that `path` must have. */
 	uint32_t inode;
+	/* For an IPv4 port, the address, or empty for the wildcard. */
 	char path[PATH_MAX];
 };
 
-/* Returns ENDPOINT_IPV4 or ENDPOINT_IPV6 for 127.0.0.1, ::1 and the wildcards, and 0 for any other address. */
+/* Returns ENDPOINT_IPV4 or ENDPOINT_IPV6 for 127.0.0.1, ::1, the wildcards and the caller's aliases, or else 0. */
 uint8_t classify_address(const union address *address);
+/* Sets the flags and the path of a zeroed endpoint from an IP address. */
+void set_endpoint_address(struct endpoint *endpoint, const union address *address);
 /* Returns true for a TCP socket that is neither connecting, connected nor listening. */
 bool is_unused_tcp_socket(int socket);
 /* Returns an integer option of a socket, or -1. */

@@ -21,7 +21,7 @@ static bool is_ephemeral_port(int proc, unsigned port)
 static int describe_tcp_server(const struct call *call, int socket, union address *name,
                                struct endpoint *endpoint)
 {
-	endpoint->flags = classify_address(name);
+	set_endpoint_address(endpoint, name);
 	if (endpoint->flags == 0 || !is_unused_tcp_socket(socket) || !shares_namespace(call, "net"))
 		return LEAVE_TO_KERNEL;
 	/* An unbound socket gets its port from listen(2). */

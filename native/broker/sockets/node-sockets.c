@@ -1,6 +1,7 @@
 /* Decides which ports and Unix sockets stay the node's own, by the rules that the agent has sent. */
 #include "node-sockets.h"
 
+#include <arpa/inet.h>
 #include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -50,6 +51,13 @@ bool is_node_port(uint16_t port)
 	char text[8];
 	snprintf(text, sizeof text, "%u", port);
 	return shares_loopback || (port != 0 && port == x11_port) || matches_patterns(text);
+}
+
+bool is_alias_address(uint32_t ipv4)
+{
+	char text[INET_ADDRSTRLEN];
+	return ipv4 >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET &&
+	       !matches_patterns(inet_ntop(AF_INET, &(in_addr_t){htonl(ipv4)}, text, sizeof text));
 }
 
 bool is_node_path(const char *path)

@@ -6,6 +6,7 @@
  */
 #include "servers.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -71,13 +72,19 @@ void mark_listening(struct server *server, bool is_forwarded)
 	pthread_mutex_unlock(&sockets_lock);
 }
 
+/* Returns the IPv4 address at which a connection to the endpoint arrives. */
+static in_addr_t get_destination(const struct endpoint *endpoint)
+{
+	return endpoint->path[0] == '\0' ? htonl(INADDR_LOOPBACK) : inet_addr(endpoint->path);
+}
+
 /* Returns a socket that is connected to the server, or -1. Waits while the server's backlog is full. */
 static int connect_to_server(const struct server *server)
 {
 	uint16_t port = htons(server->endpoint.port);
 	union address address = get_file_address(server->file.descriptor);
 	if (server->endpoint.flags & ENDPOINT_IPV4)
-		address.ipv4 = (struct sockaddr_in){AF_INET, port, {htonl(INADDR_LOOPBACK)}, {0}};
+		address.ipv4 = (struct sockaddr_in){AF_INET, port, {get_destination(&server->endpoint)}, {0}};
 	else if (server->endpoint.flags & ENDPOINT_IPV6)
 		address.ipv6 = (struct sockaddr_in6){AF_INET6, port, 0, IN6ADDR_LOOPBACK_INIT, 0};
 	int relay = socket(address.any.sa_family, SOCK_STREAM, 0);
@@ -121,6 +128,9 @@ int find_tcp_server(uint32_t command, const struct endpoint *endpoint)
 	pthread_mutex_lock(&sockets_lock);
 	for (size_t cursor = 0; endpoint->port != 0 && (each = map_next(&servers, &cursor)) != NULL;) {
 		if (each->endpoint.port != endpoint->port || !check_server(each))
+			continue;
+		if (each->endpoint.path[0] != '\0' &&
+		    get_destination(&each->endpoint) != get_destination(endpoint))
 			continue;
 		bool is_own = each->command == command;
 		/* The way through the agent would end at a forwarded server too. */

@@ -42,5 +42,6 @@ const struct options *job_launch_apply(const struct job_response *launch, struct
 	struct options *options = read_options((int)launch->argv_count, launch->argv);
 	put_request_detached(&options->fields, launch->id);
 	put_request_job_age_ms(&options->fields, launch->age_ms);
+	put_request_is_node_granted(&options->fields, launch->is_node_granted);
 	return options;
 }

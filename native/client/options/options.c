@@ -124,6 +124,8 @@ static void apply_defaults(void)
 	put_request_node_directories_variable(connection, getenv("DSH_NODE_DIRS"));
 	put_request_allow_variable(connection, getenv("DSH_ALLOW"));
 	put_request_localhost_variable(connection, getenv("DSH_LOCALHOST"));
+	put_request_allows_degraded(fields, getenv_boolean("DSH_ALLOW_DEGRADED"));
+	put_request_enclosing_job(fields, getenv_nonempty("DSH_JOB_ID"));
 	/* srun sets this variable for dsh alone. */
 	put_request_detached(fields, getenv_nonempty("DSH_PARENT_JOB"));
 	unsetenv("DSH_PARENT_JOB");

@@ -5,16 +5,16 @@
 import { createCommandState, step } from '../../core/command/life-cycle.ts';
 import type { CommandEvent } from '../../core/command/transition.ts';
 import type { Frame } from '../../core/wire/frame.ts';
+import { readProcess } from '../../system/process-tree.ts';
 import { getWatchablePid } from '../filesystem/session/fence.ts';
 import { log } from '../log.ts';
 import type { JobRequest } from '../request.ts';
+import type { PortOwner } from '../sockets/port-owners.ts';
 import { createPerformer, type EffectResult, type Performer } from './effects.ts';
 import { createInvocation, type Services } from './invocation.ts';
 
 /** A command in progress, as its client connection controls it. */
-export interface Command {
-  /** The client's PID, or 0 if it is in another PID namespace. */
-  readonly clientPid: number;
+export interface Command extends PortOwner {
   /** Handles a frame from the client. */
   onFrame(frame: Frame): void;
   /** Applies an event. One that an effect raises waits until the other effects have been begun. */
@@ -87,6 +87,12 @@ export function startCommand(
     if (!isAccepted) dispatch({ type: 'input-overflowed' });
   }
 
+  function findRootPid(): number | undefined {
+    const run = 'run' in state.phase ? state.phase.run : undefined;
+    const isUnderLocalRunner = run?.placement.kind === 'runner' && run.placement.isLocal;
+    return isUnderLocalRunner ? readProcess(run.pid)?.parent : getWatchablePid(request);
+  }
+
   void dispatchResult(performer.admit);
-  return { clientPid: getWatchablePid(request), onFrame, dispatch };
+  return { request, findRootPid, onFrame, dispatch };
 }

@@ -14,6 +14,7 @@ import { createRecipeOutput, type RecipeOutput } from '../recipes/recipe-output.
 import type { WarmUps } from '../recipes/warm-up.ts';
 import { createReplayBuffer, type ReplayBuffer } from './replay-buffer.ts';
 import type { JobRequest } from '../request.ts';
+import type { PortOwner } from '../sockets/port-owners.ts';
 import type { ChannelPool } from '../transport/channel-pool.ts';
 import type { TransportRecords } from '../transport/orphans.ts';
 
@@ -34,8 +35,8 @@ export interface Services {
   readonly warmUps: WarmUps;
   /** Returns the number of connected clients. */
   countClients(): number;
-  /** Returns the PIDs of those clients, as far as they are known. */
-  listClientPids(): readonly number[];
+  /** Returns the commands of those clients. */
+  listCommands(): readonly PortOwner[];
   /** Returns true the first time it sees a key. Used to suppress repeated notices. */
   isFirstTime(key: string): boolean;
 }

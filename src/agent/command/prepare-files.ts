@@ -2,10 +2,15 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { machine } from 'node:os';
 import { isInRunOrDevShm } from '../../core/locality/paths.ts';
-import { ForwardingError } from '../../core/wire/forwarding-error.ts';
+import {
+  DEGRADED_FIX,
+  describeDegradedNode,
+  ForwardingError,
+} from '../../core/wire/forwarding-error.ts';
 import { readUser } from '../../system/user.ts';
 import type { Invocation } from './invocation.ts';
 import type { CommandFiles } from '../filesystem/session/command-files.ts';
+import { isDegradedAccepted } from '../placement/unusable-nodes.ts';
 import type { JobRequest } from '../request.ts';
 import { createSocketCommand } from '../sockets/command-sockets.ts';
 import { isForwardingRequested } from '../sockets/localhost-option.ts';
@@ -48,11 +53,14 @@ export async function prepareFiles(
   const unobservedDirectory = isRerunnable
     ? findUnobservedDirectory(sharing, mountOptions)
     : undefined;
-  const socketCommand = createSocketCommand(request, notifier, node, home, services.listClientPids);
   if (!needsForwarding(sharing, mountOptions)) {
     unusableNodes.recordSuccess(node);
-    if (!handsOverDetachedJob && !isSameMachine(sharing))
-      socketCommand.onObstacle('it needs no file forwarding (--localhost=caller overrides that)');
+    if (!handsOverDetachedJob && !isSameMachine(sharing) && request.localhost.mode !== 'node')
+      notifyOfNode(
+        invocation,
+        node,
+        "localhost is the node's own, because it needs no file forwarding (--localhost=caller overrides that); to accept that, set DSH_LOCALHOST=node",
+      );
     return {
       launchParameters: { ...input, mountGeneration: sharing.mountGeneration },
       unobservedDirectory,
@@ -68,7 +76,7 @@ export async function prepareFiles(
     outputFiles: request.outputFiles,
     clientPid: getWatchablePid(request),
     isRecipe: request.isRecipe,
-    socketCommand,
+    socketCommand: createSocketCommand(request, notifier, home, services.listCommands),
     hasJournal: isRerunnable && unobservedDirectory === undefined,
   };
   const files = await forwarding.forward(sharing, options, channel).catch((error: Error) => {
@@ -78,6 +86,7 @@ export async function prepareFiles(
   });
   unusableNodes.recordSuccess(node, files.hasSingleId);
   await checkGroup(request, node, files);
+  checkDegraded(invocation, node, files, mountOptions);
   return {
     ...files,
     launchParameters: { ...input, ...files.launchParameters, redirected: request.redirected },
@@ -113,6 +122,27 @@ async function checkGroup(request: JobRequest, node: string, files: CommandFiles
   throw new Error(
     `the node cannot map the group of ${request.directory}; set up uidmap there (see NODE REQUIREMENTS in man dsh), or use -H ${node} to run the command on it anyway`,
   );
+}
+
+/** Releases the files and throws the reason if the node is degraded, unless the user accepts that. */
+function checkDegraded(
+  invocation: Invocation,
+  node: string,
+  files: CommandFiles,
+  { usesNodeSystem }: MountOptions,
+): void {
+  if (files.obstacle === undefined) return;
+  const problem = describeDegradedNode(files.obstacle);
+  if (usesNodeSystem || isDegradedAccepted(invocation.request))
+    return notifyOfNode(invocation, node, problem);
+  const reason = `${problem}; ${DEGRADED_FIX}`;
+  invocation.services.unusableNodes.recordFailure(node, reason, true);
+  files.release?.();
+  throw new Error(reason);
+}
+
+function notifyOfNode({ request, notifier }: Invocation, node: string, message: string): void {
+  if (!request.isWarmUp) notifier.notifyOnce(`${node}: ${message}`, `${node}: ${message}`);
 }
 
 function explainFailure(

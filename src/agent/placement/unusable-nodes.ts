@@ -1,7 +1,8 @@
 /**
  * A negative cache of unusable nodes, so that later commands skip those nodes instead of failing on
  * them again. A node is unusable if it cannot access the caller's files, or has a different
- * architecture. One without uidmap is unusable only in another group's directory.
+ * architecture. One without uidmap is unusable only in another group's directory, and a degraded
+ * one only without the user's consent.
  */
 import { needsIdMap } from '../filesystem/mounts/directory-group.ts';
 import type { JobRequest } from '../request.ts';
@@ -11,7 +12,7 @@ export interface UnusableNodes {
   /** Empties the cache, because the names may now mean other hosts. */
   clear(): void;
   /** Records that a node is unusable, and why. */
-  recordFailure(node: string, reason: string): void;
+  recordFailure(node: string, reason: string, isDegraded?: boolean): void;
   /** Records that a node is usable, and whether it maps only the user's UID and primary GID. */
   recordSuccess(node: string, hasSingleId?: boolean): void;
   /**
@@ -42,7 +43,7 @@ const CLUSTER_WIDE_FAILURES = 3;
 
 /** Creates an empty cache. */
 export function createUnusableNodes(): UnusableNodes {
-  const failures = new Map<string, { readonly atMs: number; readonly reason: string }>();
+  const failures = new Map<string, { atMs: number; reason: string; isDegraded: boolean }>();
   const singleIdSeenAtMs = new Map<string, number>();
   let hasAnySucceeded = false;
   return {
@@ -50,20 +51,22 @@ export function createUnusableNodes(): UnusableNodes {
       failures.clear();
       singleIdSeenAtMs.clear();
     },
-    recordFailure(node, reason) {
-      failures.set(node, { atMs: performance.now(), reason });
+    recordFailure(node, reason, isDegraded = false) {
+      failures.set(node, { atMs: performance.now(), reason, isDegraded });
     },
     recordSuccess(node, hasSingleId) {
       if (hasSingleId) singleIdSeenAtMs.set(node, performance.now());
       else singleIdSeenAtMs.delete(node);
-      failures.delete(node);
+      if (!failures.get(node)?.isDegraded) failures.delete(node);
       hasAnySucceeded = true;
     },
-    getNodesToSkip({ only, skipsMount }) {
-      if (failures.size === 0 || only.length > 0 || skipsMount) return undefined;
+    getNodesToSkip(request) {
+      if (failures.size === 0 || request.only.length > 0 || request.skipsMount) return undefined;
       const oldestMs = performance.now() - RETRY_AFTER_MS;
       for (const [node, { atMs }] of failures) if (atMs < oldestMs) failures.delete(node);
-      const nodes = [...failures.keys()];
+      const nodes = [...failures.keys()].filter(
+        (node) => !failures.get(node)!.isDegraded || !isDegradedAccepted(request),
+      );
       if (nodes.length === 0) return undefined;
       const message = `${nodes.join(', ')}: ${failures.get(nodes[0]!)!.reason}`;
       return {
@@ -81,4 +84,11 @@ export function createUnusableNodes(): UnusableNodes {
       return [...failed, ...singleIdSeenAtMs.keys()];
     },
   };
+}
+
+/** Returns whether the user accepts a node that cannot forward `localhost`, directory locks or `sync`. */
+export function isDegradedAccepted(request: JobRequest): boolean {
+  const { allowsDegraded, usesNodeSystem, localhost, only, isNodeGranted } = request;
+  const isNodeNamed = only.length > 0 && !isNodeGranted;
+  return allowsDegraded || usesNodeSystem || localhost.mode === 'node' || isNodeNamed;
 }

@@ -5,7 +5,9 @@ import { decodeCommandFields, type LaunchParameters } from '../../core/wire/comm
 import type { Notifier } from '../notifier.ts';
 import type { JobRequest } from '../request.ts';
 import { normalizePath } from '../filesystem/mounts/mount-table.ts';
+import { listLoopbackAliases } from './loopback-aliases.ts';
 import type { SocketPolicy } from './policy.ts';
+import { createPortClassifier, getJobId, type PortOwner } from './port-owners.ts';
 import type { SocketCommand } from './request-context.ts';
 import type { SocketForwarding } from './socket-forwarding.ts';
 import { MESSAGE_CHARACTERS_MAX } from './socket-stream.ts';
@@ -17,9 +19,8 @@ const NOTICES_MAX = 20;
 export function createSocketCommand(
   request: JobRequest,
   notifier: Notifier,
-  node: string,
   home: string,
-  listClientPids: () => readonly number[],
+  listCommands: () => readonly PortOwner[],
 ): SocketCommand {
   let policy: SocketPolicy | undefined;
   const shown = new Set<string>();
@@ -34,6 +35,7 @@ export function createSocketCommand(
     // Most commands never connect, and should not pay for a policy.
     getPolicy: () => (policy ??= createPolicy(request, home)),
     option: request.localhost,
+    aliases: request.localhost.mode === 'node' ? [] : listLoopbackAliases(),
     clientSocket: request.clientSocket,
     notify,
     async onRefusal(target) {
@@ -41,14 +43,11 @@ export function createSocketCommand(
       const option = `--localhost=${/^[\w./-]+$/.test(item) ? item : quoteForShell(item)}`;
       notify(`${describeRefusal(target)}; to permit it, pass ${option} or add it to DSH_LOCALHOST`);
     },
-    onObstacle(reason) {
-      if (request.localhost.mode === 'node' || request.isWarmUp) return;
-      notifier.notifyOnce(
-        `localhost ${node}`,
-        `${node}: localhost is the node's own, because ${reason}; to accept that, set DSH_LOCALHOST=node`,
-      );
-    },
-    listClientPids,
+    ...(getJobId(request) && {
+      classifyPort: createPortClassifier(request, listCommands),
+      // The recipes of a build must reach each other's servers, as they do under make.
+      hasPrivatePorts: !request.isRecipe,
+    }),
   };
 }
 
@@ -94,7 +93,6 @@ export function joinSockets(
   return {
     async getLaunchParameters() {
       const obstacle = await forwarding?.obstacle;
-      if (obstacle !== undefined) command.onObstacle(obstacle);
       return forwarding && obstacle === undefined ? toLaunchParameters(command) : {};
     },
     watch,

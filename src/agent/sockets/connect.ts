@@ -10,6 +10,7 @@ import { probeSocket } from '../../system/socket-probe.ts';
 import { withMountLock } from '../filesystem/mounts/local-mounts.ts';
 import { isWithin, normalizePath } from '../filesystem/mounts/mount-table.ts';
 import { MEDIA_DIRECTORY } from '../filesystem/mounts/shared-filesystems.ts';
+import { chooseIpv4Address } from './loopback-aliases.ts';
 import {
   isSensitiveSocket,
   mayConnectToPath,
@@ -40,14 +41,24 @@ export function connectLocally(request: SocketRequest, context: RequestContext):
 }
 
 async function connectToPort(
-  { flags, port }: SocketRequest,
+  { flags, port, path }: SocketRequest,
   context: RequestContext,
 ): Promise<Socket> {
-  const host = flags & endpointFlags.ipv6 ? '::1' : '127.0.0.1';
-  if (mayConnectToPort(context.policy, port)) return openConnection({ host, port }, context.signal);
-  // Programs probe such ports in passing, which is not worth a notice if nothing listens.
-  if ((await listListeningInodes(port)).length === 0) throw createSystemError('ECONNREFUSED');
-  return refuse(context, port);
+  const host = flags & endpointFlags.ipv6 ? '::1' : chooseIpv4Address(context.aliases, path);
+  const { policy, classifyPort, signal } = context;
+  if (!mayConnectToPort(policy, port)) {
+    // Programs probe such ports in passing, which is not worth a notice if nothing listens.
+    if ((await listListeningInodes(port)).length === 0) throw createSystemError('ECONNREFUSED');
+    return refuse(context, port);
+  }
+  // To a job, another job's port looks closed, as it would if that job ran on a remote node.
+  const use = await classifyPort?.(port);
+  if (use === 'private') throw createSystemError('ECONNREFUSED');
+  const socket = await openConnection({ host, port }, signal);
+  // The server may have begun to listen since the first check.
+  if (use === 'free' && (await classifyPort!(port)) === 'private') socket.destroy();
+  if (socket.destroyed) throw createSystemError('ECONNREFUSED');
+  return socket;
 }
 
 /** Opens the file only once, because the node can replace any link on the way to it. */

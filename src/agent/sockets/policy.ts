@@ -2,6 +2,7 @@
 import { privatePaths } from '../../system/private-directory.ts';
 import { isWithin } from '../filesystem/mounts/mount-table.ts';
 import { type LocalhostOption, NODE_PORTS, type PortRange } from './localhost-option.ts';
+import type { LoopbackAlias } from './loopback-aliases.ts';
 
 /** The properties of a command that its access depends on. */
 export interface SocketPolicy extends LocalhostOption {
@@ -52,7 +53,12 @@ export function mayConnectToPort(policy: SocketPolicy, port: number): boolean {
 /** Returns whether the command's server may appear on a loopback port. */
 export function mayListenOnPort(policy: SocketPolicy, port: number): boolean {
   if (port === 0 || NODE_PORTS.includes(port)) return false;
-  return hasDefaults(policy) || policy.ports.some((range) => isInRange(port, range));
+  return hasDefaults(policy) || isNamedPort(policy, port);
+}
+
+/** Returns whether `--localhost` names a port, alone or in a range. */
+export function isNamedPort({ ports }: LocalhostOption, port: number): boolean {
+  return ports.some((range) => isInRange(port, range));
 }
 
 /** Returns whether the command may connect to the socket at a normalized, absolute path. */
@@ -71,9 +77,12 @@ export function isSensitiveSocket(policy: SocketPolicy, path: string): boolean {
 export function listNodePatterns(
   option: LocalhostOption,
   nodeDirectories: readonly string[],
+  aliases: readonly LoopbackAlias[],
 ): string[] {
   return [
     ...listNodeExceptions(option).map((path) => `!${escapePattern(path)}`),
+    ...new Set(aliases.map(({ address }) => `!${address}`)),
+    '127.*',
     ...NODE_PORTS.map(String),
     ...nodeSockets,
     privatePaths.temporary(),

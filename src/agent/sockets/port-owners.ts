@@ -1,8 +1,19 @@
 /** Finds out who listens on a local TCP port, without connecting to it. */
 import { readFile } from 'node:fs/promises';
-import { createServer, type Server } from 'node:net';
-import { listProcessTree } from '../../system/process-tree.ts';
+import { readProcess } from '../../system/process-tree.ts';
 import { listNumericNames, readLink } from '../../system/read-files.ts';
+import type { JobRequest } from '../request.ts';
+import { isNamedPort } from './policy.ts';
+
+/** One of the agent's commands, whose local processes may listen on ports. */
+export interface PortOwner {
+  readonly request: JobRequest;
+  /** Returns the client or supervisor from which those processes descend. */
+  findRootPid(): number | undefined;
+}
+
+/** `private` is another job's unpublished port, and `shared` any other on which something listens. */
+export type PortUse = 'free' | 'shared' | 'private';
 
 /** TCP_LISTEN, as `/proc/net/tcp` prints it. */
 const LISTEN_STATE = '0A';
@@ -18,28 +29,58 @@ export async function listListeningInodes(port: number): Promise<string[]> {
     .map((fields) => fields[9]!);
 }
 
-/** Shows every user's agents that a port is forwarded, until the returned server is closed. */
-export function markForwardedPort(host: string, port: number): Server {
-  const marker = createServer((socket) => socket.destroy());
-  return marker.on('error', () => {}).listen(`\0${getMarkerPrefix(port)}${host}`);
+/** Returns the detached or batch job that a command is part of, if any. */
+export function getJobId({ detached, enclosingJob }: JobRequest): string | undefined {
+  return detached ?? enclosingJob;
 }
 
-/** Returns whether a port belongs to any remote command, or to a descendant of these clients. */
-export async function isHeldByCommand(
-  port: number,
-  clientPids: readonly number[],
-): Promise<boolean> {
-  if ((await readSocketTable('unix')).includes(` @${getMarkerPrefix(port)}`)) return true;
-  const links = (await listListeningInodes(port)).map((inode) => `socket:[${inode}]`);
-  const holdsPort = ({ pid }: { pid: number }): boolean =>
-    listNumericNames(`/proc/${pid}/fd`).some((fd) =>
-      links.includes(readLink(`/proc/${pid}/fd/${fd}`) ?? ''),
+/** Creates the function that classifies a local port for the job of `request`. */
+export function createPortClassifier(
+  request: JobRequest,
+  listCommands: () => readonly PortOwner[],
+): (port: number) => Promise<PortUse> {
+  // Finding a socket's owner takes a scan of all processes, so the verdicts are cached by inode.
+  const verdicts = new Map<string, Promise<boolean>>();
+
+  async function isPrivate(inode: string, port: number): Promise<boolean> {
+    const pids = listHolderAndAncestors(inode);
+    const jobs = listCommands().filter(
+      (each) => getJobId(each.request) && pids.includes(each.findRootPid() ?? 0),
     );
-  return clientPids.some((pid) => listProcessTree(pid).some(holdsPort));
+    const isOpen = ({ request: owner }: PortOwner): boolean =>
+      getJobId(owner) === getJobId(request) || isNamedPort(owner.localhost, port);
+    if (jobs.length > 0) return !jobs.some(isOpen);
+    // The agent does not know the jobs that other nodes have placed on this one. Their IDs may
+    // equal local ones, but only a nested command can be part of such a job.
+    const id = (await Promise.all(pids.map(readJobId))).find(Boolean);
+    return id !== undefined && (request.detached !== undefined || id !== request.enclosingJob);
+  }
+
+  return async (port) => {
+    const inodes = await listListeningInodes(port);
+    for (const inode of inodes) {
+      if (!verdicts.has(inode)) verdicts.set(inode, isPrivate(inode, port));
+      if (await verdicts.get(inode)) return 'private';
+    }
+    return inodes.length > 0 ? 'shared' : 'free';
+  };
 }
 
-function getMarkerPrefix(port: number): string {
-  return `dsh-port/${port}/`;
+/** Returns no PIDs for another user's socket. */
+function listHolderAndAncestors(inode: string): number[] {
+  const holder = listNumericNames('/proc').find((pid) =>
+    listNumericNames(`/proc/${pid}/fd`).some(
+      (fd) => readLink(`/proc/${pid}/fd/${fd}`) === `socket:[${inode}]`,
+    ),
+  );
+  const pids: number[] = [];
+  for (let pid = Number(holder ?? 0); pid > 0; pid = readProcess(pid)?.parent ?? 0) pids.push(pid);
+  return pids;
+}
+
+async function readJobId(pid: number): Promise<string | undefined> {
+  const environment = await readFile(`/proc/${pid}/environ`, 'latin1').catch(() => '');
+  return /\0DSH_JOB_ID=([^\0]+)/.exec(`\0${environment}`)?.[1];
 }
 
 function readSocketTable(name: string): Promise<string> {

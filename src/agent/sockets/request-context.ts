@@ -2,11 +2,14 @@
 import type { Socket } from 'node:net';
 import { constants } from 'node:os';
 import type { LocalhostOption } from './localhost-option.ts';
+import type { LoopbackAlias } from './loopback-aliases.ts';
 import type { SocketPolicy } from './policy.ts';
+import type { PortUse } from './port-owners.ts';
 
 /** The command on whose behalf the node makes a request. */
 export interface SocketCommand {
   readonly option: LocalhostOption;
+  readonly aliases: readonly LoopbackAlias[];
   readonly clientSocket?: Socket | undefined;
   getPolicy(): SocketPolicy;
   /** Shows a line to the user. */
@@ -16,10 +19,10 @@ export interface SocketCommand {
    * its error when this resolves.
    */
   onRefusal(target: number | string): Promise<void>;
-  /** Reports why the command gets the node's own `localhost`. */
-  onObstacle(reason: string): void;
-  /** Returns the PIDs of the agent's clients, whose descendants are the local dsh commands. */
-  listClientPids(): readonly number[];
+  /** Present if the command is part of a detached or batch job. */
+  readonly classifyPort?: (port: number) => Promise<PortUse>;
+  /** Whether only the ports that `option` names appear on the local node. */
+  readonly hasPrivatePorts?: boolean;
 }
 
 /** The context of one request. */

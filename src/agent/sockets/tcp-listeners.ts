@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { endpointFlags, type SocketRequest } from '../../core/wire/sockets.ts';
 import { moveToClient } from './client-listener.ts';
-import { mayListenOnPort } from './policy.ts';
-import { isHeldByCommand, markForwardedPort } from './port-owners.ts';
+import { chooseIpv4Address } from './loopback-aliases.ts';
+import { isNamedPort, mayListenOnPort } from './policy.ts';
 import {
   createSystemError,
   getErrorCode,
@@ -21,6 +21,8 @@ interface SharedListener {
 
 type Listeners = Map<string, SharedListener>;
 
+const NODE_HINT = 'pass --localhost=node or set DSH_LOCALHOST=node';
+
 /**
  * Creates the handler of LISTEN for ports. It rejects with EADDRINUSE if listen(2) must fail, and
  * with another error if the server should run without being forwarded.
@@ -32,8 +34,17 @@ export function createTcpListeners(): (
   const listeners: Listeners = new Map();
   return async (request, context) => {
     const { port, flags } = request;
+    // A kernel has probably chosen an ephemeral port, and the local one would have chosen another.
+    const isFixed = !(flags & endpointFlags.ephemeral);
+    if (context.hasPrivatePorts && !isNamedPort(context.option, port)) {
+      if (isFixed && (await context.classifyPort!(port)) === 'shared')
+        context.notify(
+          `port ${port} is also in use on the local node, so any earlier connection to it from this job went there; to prevent that, ${NODE_HINT}`,
+        );
+      throw createSystemError('EACCES');
+    }
     if (!mayListenOnPort(context.policy, port)) {
-      if (!(flags & endpointFlags.ephemeral))
+      if (isFixed)
         context.notify(
           `port ${port} is not forwarded because you are root; pass --localhost=${port} to forward it`,
         );
@@ -42,10 +53,16 @@ export function createTcpListeners(): (
     try {
       await listenOnLoopback(listeners, request, context);
     } catch (error) {
-      const reason = await explainFailure(getErrorCode(error), request, context);
-      if (reason === undefined || context.signal.aborted) throw error;
+      context.signal.throwIfAborted();
+      const code = getErrorCode(error);
+      if (code === 'EADDRINUSE' && isFixed) {
+        context.notify(
+          `port ${port} is in use on the local node; to use the remote node's own ports, ${NODE_HINT}`,
+        );
+        throw error;
+      }
       context.notify(
-        `port ${port} is not forwarded because ${reason}; use another port to reach the server from the local node`,
+        `port ${port} is not forwarded because listening on it locally has failed with ${code}; use another port to reach the server from the local node`,
       );
       throw createSystemError('EBUSY');
     }
@@ -54,11 +71,12 @@ export function createTcpListeners(): (
 
 async function listenOnLoopback(
   listeners: Listeners,
-  { flags, port }: SocketRequest,
+  { flags, port, path }: SocketRequest,
   context: RequestContext,
 ): Promise<void> {
   const listenAt = (host: string) => joinListener(listeners, host, port, context);
-  const leaveIpv4 = flags & endpointFlags.ipv4 ? await listenAt('127.0.0.1') : undefined;
+  const ipv4 = chooseIpv4Address(context.aliases, path);
+  const leaveIpv4 = flags & endpointFlags.ipv4 ? await listenAt(ipv4) : undefined;
   if (!(flags & endpointFlags.ipv6)) return;
   await listenAt('::1').catch(async (error: unknown) => {
     // If the local node lacks IPv6, `localhost` must still lead to the server.
@@ -103,25 +121,6 @@ function openListener(host: string, port: number, context: RequestContext): Shar
   const users = new Set<RequestContext>();
   const server = createServer(socketOptions, (socket) => [...users].at(-1)!.accept(socket));
   server.on('error', () => {}).listen({ host, port, backlog: 4096 });
-  const opened = once(server, 'listening').then(() => {
-    const marker = markForwardedPort(host, port);
-    const stopListening = moveToClient(server, context.clientSocket);
-    return () => {
-      stopListening();
-      marker.close();
-    };
-  });
+  const opened = once(server, 'listening').then(() => moveToClient(server, context.clientSocket));
   return { users, opened };
-}
-
-/** Returns why a server is not forwarded, or undefined if it must fail as it would locally. */
-async function explainFailure(
-  code: string,
-  { flags, port }: SocketRequest,
-  context: RequestContext,
-): Promise<string | undefined> {
-  if (code !== 'EADDRINUSE') return `listening on it locally has failed with ${code}`;
-  if (await isHeldByCommand(port, context.listClientPids())) return 'another dsh command uses it';
-  // The node's kernel has probably chosen the port, and the local one would have chosen another.
-  return flags & endpointFlags.ephemeral ? 'a local program uses it' : undefined;
 }

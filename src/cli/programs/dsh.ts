@@ -195,7 +195,7 @@ By default, a remote node cannot read your credentials or change your start-up f
       '--localhost <LIST>',
       `allow more local ports and sockets, or use the node's
 
-By default, \`localhost\` in a remote command is the local node, but the command cannot reach debuggers, Docker, ssh-agent or most other Unix sockets. LIST is a comma-separated list of the ports, port ranges and paths to allow as well. A path must contain a slash, and a directory stands for the sockets below it. The word \`node\` turns forwarding off, so that \`localhost\` is the remote node. The word \`caller\` selects the default, which root does not get otherwise. This option may be repeated, and applies after the list in \`DSH_LOCALHOST\`.`,
+By default, \`localhost\` in a remote command is the local node, but the command cannot reach debuggers, Docker, ssh-agent or most other Unix sockets. LIST is a comma-separated list of the ports, port ranges and paths to allow as well. A path must contain a slash, and a directory stands for the sockets below it. A detached job's ports appear on the local node only if LIST names them. The word \`node\` turns forwarding off, so that \`localhost\` is the remote node. The word \`caller\` selects the default, which root does not get otherwise. This option may be repeated, and applies after the list in \`DSH_LOCALHOST\`.`,
     )
     .option(
       '--node-dir <DIR>',

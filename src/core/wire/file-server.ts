@@ -12,6 +12,7 @@
  *   ID watch-mounts           count such uses from now on. Send it after the mounts, which use the paths too
  *   ID mount node-file PATH   the same for a file
  *   ID mount node-system      the same for all system directories (/usr, /etc and so on)
+ *   ID mount alias LINE       add a line to the namespace's copy of the node's /etc/hosts, before that is mounted
  *   ID check-unused           fail if, and only if, a remote process uses the namespace
  *   ID export PATH            add a command's working directory to the export policy
  *   ID unexport PATH          remove that directory again, because the command has exited

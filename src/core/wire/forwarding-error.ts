@@ -61,3 +61,11 @@ function bySysctl(cause: string, setting: string): { cause: string; fix: string 
   const script = `echo ${setting} >>/etc/sysctl.d/99-zz-dsh.conf && sysctl -w ${setting}`;
   return { cause, fix: `${AS_ROOT} sh -c '${script}'` };
 }
+
+/** Says what a node lacks if it cannot intercept system calls. Without ptrace, only `localhost` is affected. */
+export function describeDegradedNode(obstacle: string): string {
+  return `localhost is the node's own, and directory locks and sync may not reach your files, because ${obstacle}`;
+}
+
+/** The advice for a degraded node. */
+export const DEGRADED_FIX = 'placement skips such nodes unless you set DSH_ALLOW_DEGRADED=1';

@@ -78,6 +78,8 @@ export const jobResponseFields = {
   /** The command line of dsh itself. */
   argv: { tag: 13, type: 'string', isRepeated: true },
   environment: { tag: 14, type: 'string', isRepeated: true },
+  /** See `requestFields.isNodeGranted`. */
+  isNodeGranted: { tag: 16, type: 'flag' },
 } as const satisfies FieldTable;
 
 /** The contents of a JOB_RESPONSE. */

@@ -137,9 +137,15 @@ export const requestFields = {
   /** `scripts` is incomplete, because the request would have become too large. */
   hasOmittedScripts: { tag: 105, type: 'flag' },
   /** The standard outputs that are redirected to a file or a device, one bit per descriptor. */
-  redirected: { tag: 112, type: 'number', max: 0b111, default: 0 },
+  redirected: { tag: 106, type: 'number', max: 0b111, default: 0 },
   /** `DEVICE INODE` for each that is a regular file. */
-  outputFiles: { tag: 113, type: 'text', isRepeated: true },
+  outputFiles: { tag: 107, type: 'text', isRepeated: true },
+  /** DSH_JOB_ID: the detached job that this command is, or that has started it. */
+  enclosingJob: { tag: 110, type: 'text' },
+  /** DSH_ALLOW_DEGRADED is on. */
+  allowsDegraded: { tag: 111, type: 'flag' },
+  /** The node in `only` was chosen by the job service, not by the user. */
+  isNodeGranted: { tag: 112, type: 'flag' },
 } as const satisfies FieldTable;
 
 /**

@@ -24,7 +24,8 @@ import type { Frame } from './frame.ts';
 
 /**
  * A request for a loopback port or a Unix socket. If `inode` is not 0, it is the lower half of the
- * inode number that `path` must have; any other file counts as missing.
+ * inode number that `path` must have; any other file counts as missing. For an IPv4 port, `path` is
+ * the address, or empty for the wildcard.
  */
 export type SocketRequest = Extract<Frame, { readonly type: 'connect' | 'listen' }>;
 
@@ -45,8 +46,8 @@ export const endpointFlags = {
  *
  * @param networkId The content of `/proc/sys/kernel/random/boot_id`, followed by the target of
  *   `/proc/self/ns/net`. A node with the same ID has the same loopback, and forwards no ports.
- * @param patterns fnmatch(3) patterns for the ports and directories that stay the node's. The first
- *   match decides, and a leading `!` makes an exception.
+ * @param patterns fnmatch(3) patterns for the ports, addresses and directories that stay the node's.
+ *   The first match decides, and a leading `!` makes an exception.
  */
 export function encodeSocketRules(networkId: string, patterns: readonly string[]): Uint8Array {
   return new TextEncoder().encode([networkId, ...patterns, ''].join('\0'));

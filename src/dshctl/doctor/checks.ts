@@ -2,7 +2,11 @@
  * The checks of `dshctl doctor`. They turn the facts that the probe program (`probe.ts`) has
  * collected on each node into findings with fixes.
  */
-import { ForwardingError } from '../../core/wire/forwarding-error.ts';
+import {
+  DEGRADED_FIX,
+  describeDegradedNode,
+  ForwardingError,
+} from '../../core/wire/forwarding-error.ts';
 import { describeSkew } from '../../core/text/quantity.ts';
 import type { DaemonInfo } from '../../core/wire/control-report.ts';
 import { encodeVersion } from '../../core/wire/packet.ts';
@@ -256,10 +260,7 @@ function checkFiles(
 function checkLocalhost({ facts }: ExaminedNode): Diagnosis {
   if (facts.socketObstacle === '' || facts.forwardingError !== '' || isSubmitOnly(facts))
     return undefined;
-  return {
-    problem: `commands get this node's own localhost, because ${facts.socketObstacle}`,
-    fix: 'see NODE REQUIREMENTS in man dsh, or run commands that use localhost on other nodes',
-  };
+  return { problem: describeDegradedNode(facts.socketObstacle), fix: DEGRADED_FIX };
 }
 
 function isSubmitOnly({ daemon }: NodeFacts): boolean {

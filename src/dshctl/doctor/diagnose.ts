@@ -93,6 +93,8 @@ async function probeNode(
     rootDirectoryId: isVariableOn(process.env, 'DSH_NODE_SYSTEM')
       ? undefined
       : readRootDirectoryId(),
+    isDegradedAccepted:
+      isVariableOn(process.env, 'DSH_ALLOW_DEGRADED') || process.env['DSH_LOCALHOST'] === 'node',
   };
   const program = readFileSync(`${installationRoot()}/dist/doctor-probe.js`, 'utf8');
   const input = `globalThis.dshDoctorRequest = ${JSON.stringify(request)};\n${program}`;

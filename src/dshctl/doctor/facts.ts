@@ -27,6 +27,8 @@ export interface ProbeRequest {
    * commands use the system files of the node that they run on (`DSH_NODE_SYSTEM`).
    */
   readonly rootDirectoryId: string | undefined;
+  /** The user's settings accept a node that cannot forward sockets. */
+  readonly isDegradedAccepted: boolean;
 }
 
 /**

@@ -31,6 +31,7 @@ async function probe({
   callerIds,
   directory,
   rootDirectoryId,
+  isDegradedAccepted,
 }: ProbeRequest): Promise<NodeFacts> {
   const daemon = await queryDaemon();
   const version = runTool(['sh', '-c', `${dshexec} --version`]);
@@ -45,7 +46,10 @@ async function probe({
     dshVersion: /^dshexec (\S+)$/m.exec(version.stdout)?.[1] ?? null,
     daemon,
     directoryError,
-    socketObstacle: runTool(['sh', '-c', `${dshexec} --sockets probe`]).stdout.trim(),
+    socketObstacle:
+      hasSameSystemFiles || isDegradedAccepted
+        ? ''
+        : runTool(['sh', '-c', `${dshexec} --sockets probe`]).stdout.trim(),
     forwardingError:
       hasSameSystemFiles && directoryError !== 'ENOENT' ? '' : checkForwarding(dshexec, callerIds),
     isKilledAtLogout: await isKilledAtLogout(),

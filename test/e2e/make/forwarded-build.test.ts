@@ -14,7 +14,8 @@ import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts'
 
 const directory = createTemporaryDirectory();
 const source = `${directory}/source`;
-const make = `dsh-make -s -j8 --dsh-exclude=h1 CC=${directory}/logging-cc`;
+// The build needs nothing that a kernel before Linux 5.9 lacks.
+const make = `DSH_ALLOW_DEGRADED=1 dsh-make -s -j8 --dsh-exclude=h1 CC=${directory}/logging-cc`;
 let lab: Lab;
 
 describe(`a node without the source tree, ${transport}`, {

@@ -129,9 +129,8 @@ async function startNode(changes: Partial<SocketPolicy> = {}) {
       ...changes,
     }),
     notify() {},
-    onObstacle() {},
     async onRefusal() {},
-    listClientPids: () => [],
+    aliases: [],
   });
   let lastId = -1;
 

@@ -70,8 +70,8 @@ describe('dsh(1)', () => {
     const found = sources.flatMap(
       (text) => text.match(/(?<=\['|getenv_\w+\(")DSH_(?!TEST_)[A-Z_]+(?='\]|"\))/g) ?? [],
     );
-    const documented = readManualList('dsh.1', 'ENVIRONMENT').map(({ tag }) =>
-      tag.replace('Ev ', ''),
+    const documented = readManualList('dsh.1', 'ENVIRONMENT').flatMap(({ tag }) =>
+      tag.replace('Ev ', '').split(' , '),
     );
     expect([...documented, ...internal]).toEqual(expect.arrayContaining(found));
     expect(found.length).toBeGreaterThan(3);

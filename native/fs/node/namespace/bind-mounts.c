@@ -152,7 +152,7 @@ static bool create_media_mount_point(void)
 int bind_from_tree(const char *tree, const char *path, const char *target)
 {
 	char source[64];
-	bool is_node_local = strcmp(tree, "node") == 0;
+	bool is_node_local = strcmp(tree, "node") == 0 || strcmp(tree, ".") == 0;
 	if (strcmp(target, "/run/media") == 0 && !create_media_mount_point())
 		return errno;
 	int found = open_in_root(get_tree_path(tree), path);

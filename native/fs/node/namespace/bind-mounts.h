@@ -18,7 +18,7 @@ const char *get_tree_path(const char *tree);
 int open_in_root(const char *root, const char *path);
 /*
  * Bind-mounts `path` at `target`, unless it is already mounted there. `path` is resolved in `tree`, which
- * is `caller`, `system` or `node` (see mount-namespace.c). Returns 0 or an errno value.
+ * is `caller`, `system`, `node`, or `.` for the hidden root (see mount-namespace.c). Returns 0 or an errno value.
  */
 int bind_from_tree(const char *tree, const char *path, const char *target);
 

@@ -19,6 +19,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -175,6 +176,27 @@ int namespace_pivot_root(void)
 	return error != 0 ? error : bind_directories("system", program_directories);
 }
 
+/* Appends a line to `hosts` in the hidden root, which starts as a copy of the node's. Returns 0 or an errno value. */
+static int add_host_alias(const char *line)
+{
+	char path[64];
+	int copy = open("hosts", O_WRONLY | O_CREAT | O_CLOEXEC, 0444);
+	if (copy < 0)
+		return errno;
+	if (lseek(copy, 0, SEEK_END) == 0) {
+		int found = open_in_root(NODE_ROOT, "/etc/hosts");
+		snprintf(path, sizeof path, "/proc/thread-self/fd/%d", found);
+		int original = open(path, O_RDONLY | O_CLOEXEC);
+		while (sendfile(copy, original, NULL, INT_MAX) > 0)
+			continue;
+		close_descriptor(&original);
+		close_descriptor(&found);
+	}
+	int error = dprintf(copy, "\n%s\n", line) < 0 ? errno : 0;
+	close(copy);
+	return error;
+}
+
 int namespace_run_control_command(const struct connections *connections, const char *command)
 {
 	char tree[16] = "";
@@ -182,6 +204,10 @@ int namespace_run_control_command(const struct connections *connections, const c
 		return prune_connections(connections);
 	if (strcmp(command, "node-system") == 0)
 		return bind_node_system();
+	if (strncmp(command, "alias ", 6) == 0)
+		return add_host_alias(command + 6);
+	if (strcmp(command, "node-file /etc/hosts") == 0 && access("hosts", F_OK) == 0)
+		return bind_from_tree(".", "/hosts", "/etc/hosts");
 	/*
 	 * The remaining commands have the form `TREE PATH`, and bind PATH from that tree. `node-file PATH` is
 	 * treated as `node PATH`.

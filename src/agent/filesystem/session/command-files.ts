@@ -22,6 +22,8 @@ export interface CommandFiles {
   readonly hasLocalTimestamps?: boolean;
   /** Whether the command can see only the user's UID and primary GID. */
   readonly hasSingleId?: boolean;
+  /** Why the node is degraded: it cannot intercept the system calls that FUSE does not forward. */
+  readonly obstacle?: string | undefined;
   /** For a recipe command, a directory in which it can change files that its journal misses. */
   readonly unobservedDirectory?: string | undefined;
   /** Aborted, with a one-line reason, if file forwarding stops. The command is then lost. */

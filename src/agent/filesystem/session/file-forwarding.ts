@@ -57,14 +57,14 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
   /**
    * Returns the session for a command, starting one if necessary. Commands on one channel share a
    * session if they have the same --node-system, --node-dir and --allow settings, and agree on which
-   * sockets are the node's.
+   * sockets are the node's and on the loopback aliases.
    * Watching a mount makes its first use wait for the local node, so that gets a session of its own.
    * So do recipe commands, whose system directories are mounted differently (decision 49).
    */
   function getOrStartSession(options: SessionOptions, channel: Channel): Promise<Session> {
     const channelSessions = sessionsByChannel.get(channel) ?? new Map<string, Promise<Session>>();
     sessionsByChannel.set(channel, channelSessions);
-    const { option } = options.socketCommand;
+    const { option, aliases } = options.socketCommand;
     const key = JSON.stringify([
       options.usesNodeSystem,
       options.nodeDirectories,
@@ -72,6 +72,7 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
       options.watchesMounts,
       options.isRecipe,
       option.mode === 'node' || listNodeExceptions(option),
+      aliases,
     ]);
     const session = channelSessions.get(key) ?? startSession(options, channel, timeoutMs);
     if (channelSessions.has(key)) return session;

@@ -71,6 +71,7 @@ export async function joinSession(
     launchParameters: { ...fileParameters, ...socketParameters },
     hasLocalTimestamps: !isShared(sharing, directory),
     hasSingleId: session.hasSingleId,
+    obstacle: await session.sockets?.obstacle,
     stopSignal: session.stopSignal,
     ...(options.isRecipe && { refusalSignal: events.refusal.signal }),
     flushInvalidations: () => runControlCommand('sync'),

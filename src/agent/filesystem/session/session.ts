@@ -100,6 +100,7 @@ export async function startSession(
     sockets = await forwardSockets(server, channel, options);
     await runControlCommand(`export ${options.home}`);
     if (options.usesNodeSystem) await runControlCommand('mount node-system');
+    await Promise.all(listAliasCommands(options.socketCommand).map(runControlCommand));
   } catch (error) {
     server.stop();
     throw error;
@@ -162,17 +163,23 @@ function mountOnNode(
   );
 }
 
+function listAliasCommands({ aliases }: SocketCommand): ControlCommand[] {
+  const commands = aliases.map(({ address, name }) => `mount alias ${address} ${name}` as const);
+  return commands.length > 0 ? [...commands, 'mount node-file /etc/hosts'] : [];
+}
+
 /** Starts socket forwarding, which ends with the file server. Does not wait for the node. */
 async function forwardSockets(
   server: FileServer,
   channel: Channel,
-  { socketCommand: { option }, sharing, nodeDirectories }: SessionOptions,
+  { socketCommand: { option, aliases }, sharing, nodeDirectories }: SessionOptions,
 ): Promise<SocketForwarding | undefined> {
   if (option.mode === 'node') return undefined;
+  const directories = [...sharing.nodeDirectories, ...nodeDirectories];
   const sockets = await startSocketForwarding({
     argv: channel.getStreamArgv(`--sockets ${Number(server.namespacePid)}`),
-    nodePatterns: listNodePatterns(option, [...sharing.nodeDirectories, ...nodeDirectories]),
     awaitWrites: (commandId, sequence) => server.send(`await-writes ${commandId} ${sequence}`),
+    nodePatterns: listNodePatterns(option, directories, aliases),
     flushInvalidations: () => server.send('sync'),
   });
   server.onBoundSocket(sockets.addBoundSocket);

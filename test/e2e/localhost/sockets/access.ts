@@ -35,9 +35,7 @@ export default function defineTests(lab: SocketLab): void {
     expect(output).toContain('port 7002 is not forwarded because you are root');
     expect(await lab.check('peer ask 7002 7003')).toBe('ECONNREFUSED h2');
     // The port belongs to another user's command.
-    expect((await lab.serve('7003', { prefix: 'dsh -H h3' })).output).toContain(
-      'another dsh command',
-    );
+    expect((await lab.serve('7003', { prefix: 'dsh -H h3' })).output).toContain('EADDRINUSE');
   });
 
   test('a refused recipe command runs again locally', async () => {
@@ -117,7 +115,7 @@ while len(tried) < 50:
     expect(lines).toEqual(['EACCES', expect.stringContaining('from a Landlock sandbox'), 'h1']);
   });
 
-  test('a node without seccomp listeners gives a notice, and doctor names it', async () => {
+  test('a node without seccomp listeners is used only with consent', async () => {
     // As in WSL 2, every process already has a filter with a listener, and cannot get another.
     const wrapper = `import ctypes, os, struct, subprocess, sys
 libc, allow = ctypes.CDLL(None), ctypes.create_string_buffer(struct.pack("HBBI", 6, 0, 0, 0x7FFF0000))
@@ -126,16 +124,38 @@ libc.syscall(317 if os.uname().machine == "x86_64" else 277, 1, 8, struct.pack("
 sys.exit(subprocess.call(sys.argv[1:]))`;
     for (const host of ['h1', 'h3'])
       await lab.check('cat >/tmp/wrapper.py', { host, input: wrapper });
+    const passThrough =
+      'import os, sys; os.execv(f"/var/tmp/dsh-{os.getuid()}/bin/dshexec", sys.argv[1:])';
+    await lab.check('cat >/tmp/wrapper.py', { host: 'h2', input: passThrough });
     await lab.serve('7001', { host: 'h3' });
     const prefix = `export DSH_EXEC="python3 /tmp/wrapper.py $HOME/.local/bin/dshexec"`;
-    expect(await lab.run(`${prefix}; dsh -H h3 peer ask 7001; dsh -H h3 true`)).toMatchObject({
+    const run = (script: string) =>
+      lab.run(`${prefix}; PATH=~/.local/lib/dsh/bin/slurm:$PATH; ${script}`);
+    const advice = /h3: .*seccomp listeners.*DSH_ALLOW_DEGRADED=1/s;
+    expect(await run('dsh -H h3 peer ask 7001; dsh -H h3 true')).toMatchObject({
       stdout: 'h3\n',
       stderr: expect.stringMatching(
-        /^dsh: h3: localhost is the node's own, because it does not allow seccomp listeners;.*\n$/,
+        /^dsh: h3: localhost .* locks and sync .* seccomp listeners\n$/,
       ),
     });
-    expect((await lab.run(`${prefix}; dshctl doctor`)).stdout).toContain(
-      'does not allow seccomp listeners',
-    );
+    expect(await run('dsh -x h1,h2 hostname')).toMatchObject({
+      status: 125,
+      stderr: expect.stringMatching(advice),
+    });
+    const consents = await run(`DSH_ALLOW_DEGRADED=1 dsh -x h1,h2 hostname
+      for option in --no-mount --node-system --localhost=node; do (cd; dsh -x h1,h2 $option hostname); done`);
+    expect(consents.stdout).toBe('h3\n'.repeat(4));
+    expect(await run('dsh -x h2 hostname')).toMatchObject({
+      stdout: 'h1\n',
+      stderr: expect.stringMatching(advice),
+    });
+    expect(await run('srun -x h1 hostname')).toMatchObject({ stdout: 'h2\n' });
+    // The job service passes an exclusive job's node to -H.
+    expect(await run('srun -x h1,h2 --exclusive hostname')).toMatchObject({
+      stdout: '',
+      stderr: expect.stringMatching(advice),
+    });
+    expect((await run('dshctl doctor')).stdout).toMatch(advice);
+    expect((await run('DSH_ALLOW_DEGRADED=1 dshctl doctor')).stdout).not.toContain('seccomp');
   });
 }

@@ -42,20 +42,71 @@ export default function defineTests(lab: SocketLab): void {
     expect(await lab.check('peer ask 7002 ::1:7003')).toBe('ECONNREFUSED ECONNREFUSED');
   });
 
-  test('a port that is taken fails only if a local program has it', async () => {
-    await lab.serve('7001');
-    expect((await lab.serve('7001', { prefix: 'dsh -H h2' })).output).toBe('EADDRINUSE');
+  test('a fixed port that is taken on the caller fails, and an ephemeral one does not', async () => {
+    await lab.serve('7001 40001');
     await lab.serve('7002', { prefix: 'dsh -H h3' });
     await lab.serve('7003', { prefix: 'dsh -H h1' });
     expect(await lab.check('dsh -H h2 peer ask 7002 7003')).toBe('h3 h1');
-    for (const port of [7002, 7003]) {
-      const output = await lab.python(
-        'dsh -H h2',
-        `serve(listen("${port}")); print(ask("${port}"))`,
-      );
-      expect(output).toMatch(
-        /^dsh: port \d+ is not forwarded because another dsh command uses it;.*\nh2$/,
-      );
+    for (const port of ['7001', '7002', '7003']) {
+      const { output } = await lab.serve(port, { prefix: 'dsh -H h2' });
+      expect(output).toMatch(/^dsh: port \d+ is in use .*--localhost=node.*\nEADDRINUSE$/);
+    }
+    expect(await lab.python('dsh -H h2', 'serve(listen("40001")); print(ask("40001"))')).toMatch(
+      /^dsh: port 40001 is not forwarded .*\nh2$/,
+    );
+  });
+
+  test("a job reaches the caller's servers and named ports, but no other job's", async () => {
+    await lab.serve('7001');
+    await lab.check(`dsh --detach -H h3 --localhost=7002 sh -c 'peer serve 7002 7004 >remote'
+      dsh --detach -H h1 --localhost=7003 env -i sh -c 'peer serve 7003 7005 >local'
+      dsh --detach -H h1 sh -c 'dsh -H h3 peer serve 7006 >nested'`);
+    await lab.check(
+      "dsh --detach -H h1 sh -c 'peer serve 7007 >foreign'; wait_for grep -qs listening foreign",
+      { host: 'h3' },
+    );
+    for (const name of ['remote', 'local', 'nested']) await lab.waitForFile(name, 'listening');
+    expect(await lab.check('peer ask 7002 7004 7006')).toBe('h3 ECONNREFUSED ECONNREFUSED');
+
+    const input = `#!/bin/bash
+      peer ask 7001 7002 7003; peer ask 7004 7005 7006 7007
+      read < <(peer serve 7001 7004 7005); srun peer ask 7001 7004 7005`;
+    const batch =
+      'PATH=~/.local/lib/dsh/bin/slurm:$PATH; dshctl logs $(sbatch --parsable -W -w h2 -o out) 2>&1';
+    expect(await lab.check(batch, { input })).toContain('port 7001 is also in use');
+    expect(lab.readFile('out')).toBe(
+      'h1 h3 h1\nECONNREFUSED ECONNREFUSED ECONNREFUSED ECONNREFUSED\nh2 h2 h2\n',
+    );
+
+    await lab.check(
+      `dsh --detach -H h1 bash -c 'read < <(peer serve 7008); dsh -H h2 peer ask 7008 7005 >own'`,
+    );
+    expect(await lab.waitForFile('own', '\n')).toBe('h1 ECONNREFUSED\n');
+  });
+
+  test("the caller's loopback aliases lead to the caller, and host names keep their meaning", async () => {
+    await lab.serve('7001 127.0.0.2:7002');
+    await lab.serve('0.0.0.0:7001 0.0.0.0:7002', { host: 'h2' });
+    const addressOfH1 = await lab.check('dsh -H h2 getent ahostsv4 h1');
+    const input =
+      '127.0.0.1 shop.test # comment\n127.0.0.2 db.test\n127.0.1.1 h1 blog.test\n::1 six.test\n';
+    await lab.check('cat /etc/hosts - >/tmp/hosts; mount --bind /tmp/hosts /etc/hosts', {
+      user: 'root',
+      input,
+    });
+    try {
+      const addresses = 'shop.test:7001 db.test:7002 blog.test:7001 db.test:7001 127.0.1.1:7001';
+      for (const option of ['', '--node-system'])
+        expect(await lab.check(`dsh -H h2 ${option} peer ask ${addresses}`)).toBe(
+          'h1 h1 h1 ECONNREFUSED h2',
+        );
+      expect(await lab.check('dsh -H h2 getent hosts six.test')).toMatch(/^::1 /);
+      expect(await lab.check('dsh -H h2 getent ahostsv4 h1')).toBe(addressOfH1);
+      await lab.serve('db.test:7001', { prefix: 'dsh -H h3' });
+      for (const prefix of ['', 'dsh -H h3'])
+        expect(await lab.check(`${prefix} peer ask db.test:7001 7001`)).toBe('h3 h1');
+    } finally {
+      await lab.check('umount /etc/hosts', { user: 'root' });
     }
   });
 

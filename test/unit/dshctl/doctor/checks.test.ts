@@ -103,7 +103,9 @@ test.each<[string, ExaminedNode, string[]]>([
   [
     'unavailable socket forwarding',
     examined('h2', { socketObstacle: 'it is old' }),
-    ["h2 localhost: commands get this node's own localhost, because it is old"],
+    [
+      "h2 localhost: localhost is the node's own, and directory locks and sync may not reach your files, because it is old",
+    ],
   ],
   [
     'a different user ID on a shared filesystem',
