@@ -161,8 +161,8 @@ function readClusterFile(clusterFile: string | undefined): ClusterFile {
     throw new Error(`cannot read cluster file ${path}: ${describeError(error)}`, { cause: error });
   }
   const parsed = parseClusterFile(text);
-  if (parsed.ok) return parsed;
-  throw new Error(`${path}, line ${parsed.error.line}: ${parsed.error.message}`);
+  if (parsed.ok) return parsed.value;
+  throw new Error(`${path}, ${parsed.reason}`);
 }
 
 /**

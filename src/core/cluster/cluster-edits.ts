@@ -94,8 +94,8 @@ const HEADING = '# The nodes of the cluster; see dsh-cluster(5) for the format.\
  */
 export function parseNodes(text: string, path = 'cluster file'): readonly ClusterNode[] {
   const parsed = parseClusterFile(text);
-  if (parsed.ok) return parsed.nodes;
-  throw new Error(`${path}, line ${parsed.error.line}: ${parsed.error.message}`);
+  if (parsed.ok) return parsed.value.nodes;
+  throw new Error(`${path}, ${parsed.reason}`);
 }
 
 function formatNodeLine({ name, address, destination }: NewNode): string {

@@ -7,18 +7,12 @@
  * nice and pool. One line may instead be `broadcast=ADDRESS`, which enables discovery.
  */
 import * as v from 'valibot';
+import type { Result } from '../result.ts';
 import { addressesOf, type ClusterNode, defaultNode } from './cluster.ts';
 
 const CLUSTER_NODES_MAX = 16_384;
 const NODE_NAME_CHARACTERS_MAX = 253;
 const BROADCAST_PREFIX = 'broadcast=';
-
-interface ClusterFileError {
-  /** Line number, starting at 1. */
-  readonly line: number;
-  /** The invalid text, and what was expected instead. */
-  readonly message: string;
-}
 
 /** The contents of a valid cluster file. */
 export interface ClusterFile {
@@ -27,15 +21,11 @@ export interface ClusterFile {
   readonly broadcast?: string | undefined;
 }
 
-type ParsedClusterFile =
-  | ({ readonly ok: true } & ClusterFile)
-  | { readonly ok: false; readonly error: ClusterFileError };
-
 /**
  * Parses the contents of a cluster file. Returns the nodes in file order, or the error of the first
  * invalid line.
  */
-export function parseClusterFile(text: string): ParsedClusterFile {
+export function parseClusterFile(text: string): Result<ClusterFile> {
   const entriesById = new Map<number, NodeEntry>();
   const entriesByAddress = new Map<string, NodeEntry>();
   let broadcast: string | undefined;
@@ -43,7 +33,7 @@ export function parseClusterFile(text: string): ParsedClusterFile {
     const fields = content.replace(/#.*/, '').match(/\S+/g);
     if (!fields) continue;
     const line = index + 1;
-    const fail = (message: string): ParsedClusterFile => ({ ok: false, error: { line, message } });
+    const fail = (message: string) => ({ ok: false, reason: `line ${line}: ${message}` }) as const;
     if (isBroadcastLine(fields)) {
       const message = checkBroadcastLine(fields, broadcast);
       if (message !== undefined) return fail(message);
@@ -61,7 +51,8 @@ export function parseClusterFile(text: string): ParsedClusterFile {
     entriesById.set(node.id, entry);
     for (const address of nodeAddresses) entriesByAddress.set(address, entry);
   }
-  return { ok: true, nodes: [...entriesById.values()].map(({ node }) => node), broadcast };
+  const nodes = [...entriesById.values()].map(({ node }) => node);
+  return { ok: true, value: { nodes, broadcast } };
 }
 
 interface NodeEntry {

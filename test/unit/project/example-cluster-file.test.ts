@@ -6,7 +6,7 @@ import { parseClusterFile } from '../../../src/core/cluster/cluster-file.ts';
 test('the example cluster file parses and lists its four nodes', () => {
   const text = readFileSync(new URL('../../../packaging/cluster.example', import.meta.url), 'utf8');
   const parsed = parseClusterFile(text);
-  expect(parsed.ok && parsed.nodes.map(({ name }) => name)).toEqual([
+  expect(parsed.ok && parsed.value.nodes.map(({ name }) => name)).toEqual([
     'newton.example.org',
     'galileo.example.org',
     'kepler.example.org',

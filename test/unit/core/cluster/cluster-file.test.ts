@@ -70,15 +70,15 @@ const invalid: [text: string, line: number, message: RegExp][] = [
 describe('parseClusterFile', () => {
   it.each(valid)('parses %s', (_situation, text, nodes) => {
     const parsed = parseClusterFile(text);
-    expect(parsed).toMatchObject({ ok: true, nodes });
-    expect(parsed.ok && parsed.nodes.length).toBe(nodes.length);
+    expect(parsed).toMatchObject({ ok: true, value: { nodes } });
+    expect(parsed.ok && parsed.value.nodes.length).toBe(nodes.length);
   });
 
   it.each(invalid)('rejects %j at line %i', (text, line, message) => {
-    expect(parseClusterFile(text)).toMatchObject({
-      ok: false,
-      error: { line, message: expect.stringMatching(message) },
-    });
+    const parsed = parseClusterFile(text);
+    const [location, reason] = parsed.ok ? [] : parsed.reason.split(/: (.*)/s);
+    expect(location).toBe(`line ${line}`);
+    expect(reason).toMatch(message);
   });
 
   it('never throws', () => {
