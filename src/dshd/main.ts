@@ -1,11 +1,13 @@
 /** The entry point of dshd. Parses the command line, then starts the daemon or generates a key. */
-import { accessSync, constants, mkdirSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { printOrExit } from '../cli/program.ts';
 import { createDshd } from '../cli/programs/dshd.ts';
+import { orUndefined } from '../core/result.ts';
 import { daemonSocketPaths } from '../system/control-client.ts';
 import { verifyPrivateDirectory, privatePaths } from '../system/private-directory.ts';
 import { setProcessName } from '../system/process-tree.ts';
+import { isWritable } from '../system/read-files.ts';
 import { keepHeapSmall } from '../system/small-heap.ts';
 import { openReadinessPipe, startInBackground } from '../system/daemonize.ts';
 import { findNativeProgram } from '../system/native-programs.ts';
@@ -23,7 +25,7 @@ async function main(): Promise<void> {
     // Reject daemon options before `keygen`. Otherwise, `dshd --key FILE keygen` would print a
     // secret that the user meant to write to FILE.
     if (process.argv[2] !== 'keygen') keygen.error('keygen does not accept daemon options');
-    runKeygen(file);
+    printOrExit('dshd', generateKey(file));
   });
   dshd.on('option:config', (path: string) => applyConfigFile(dshd, path));
   dshd.action(async () => {
@@ -37,18 +39,9 @@ async function main(): Promise<void> {
   await dshd.parseAsync();
 }
 
-function runKeygen(file: string | undefined): void {
-  try {
-    printOrExit('dshd', generateKey(file));
-  } catch (error) {
-    reportFailure((error as Error).message);
-  }
-}
-
 async function launchInBackground(options: DshdOptions): Promise<void> {
-  const started = await startInBackground(findNativeProgram('dsh-node'), process.argv.slice(1));
-  if (!started.ok) reportFailure(started.reason);
-  else if (options.printPid) printOrExit('dshd', `${started.pid}\n`);
+  const pid = await startInBackground(findNativeProgram('dsh-node'), process.argv.slice(1));
+  if (options.printPid) printOrExit('dshd', `${pid}\n`);
 }
 
 async function runDaemon(
@@ -98,20 +91,10 @@ function chooseSocketPath({ socket }: DshdOptions): string {
   if (socket !== undefined) return socket;
   const paths = daemonSocketPaths(process.env);
   const systemPath = paths.at(-1)!;
-  if (ensureWritableDirectory(dirname(systemPath)) || paths.length === 1) return systemPath;
+  orUndefined(() => mkdirSync(dirname(systemPath), { recursive: true }));
+  if (isWritable(dirname(systemPath)) || paths.length === 1) return systemPath;
   verifyPrivateDirectory(privatePaths.temporary(), { create: true });
   return paths[0]!;
-}
-
-/** Creates a directory if it is missing, and returns whether it is writable. */
-function ensureWritableDirectory(directory: string): boolean {
-  try {
-    mkdirSync(directory, { recursive: true });
-    accessSync(directory, constants.W_OK);
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 function reportFailure(reason: string): void {
@@ -119,4 +102,4 @@ function reportFailure(reason: string): void {
   process.exitCode = exitStatuses.startupFailed;
 }
 
-await main();
+await main().catch((error: Error) => reportFailure(error.message));

@@ -18,16 +18,12 @@ export const PORT_OPTION_VARIABLE = 'DSHD_PORT_OPTION';
 const REPORT_FD = 3;
 const READY = 'ready';
 
-type StartResult =
-  | { readonly ok: true; readonly pid: number }
-  | { readonly ok: false; readonly reason: string };
-
-/** Runs dshd in the background, and waits until it is ready or fails. */
+/** Runs dshd in the background, and returns its PID once it is ready. Rejects if it fails to start. */
 export async function startInBackground(
   program: string,
   args: readonly string[],
   portOption?: string,
-): Promise<StartResult> {
+): Promise<number> {
   const devNull = openSync('/dev/null', 'r');
   const child = spawn(program, args, {
     detached: true,
@@ -49,9 +45,9 @@ export async function startInBackground(
     child.once('exit', (status, signal) => resolve(describeExit(status, signal)));
   });
   const report = await Promise.race([text(child.stdio[REPORT_FD] as Socket), spawnError]);
-  if (report !== READY) return { ok: false, reason: report || (await exitDescription) };
+  if (report !== READY) throw new Error(report || (await exitDescription));
   child.unref();
-  return { ok: true, pid: child.pid! };
+  return child.pid!;
 }
 
 /** Describes the exit of a child that did not report an error itself. */

@@ -54,14 +54,13 @@ function isUpToDate(daemon: HostProcess, { prefix, port, runtime }: DaemonSettin
 
 async function launchDaemon(settings: DaemonSettings): Promise<void> {
   const { clusterId, name, port, runtime } = settings;
-  const started = await startInBackground(
+  const pid = await startInBackground(
     `${settings.prefix}/bin/dshd`,
     daemonArguments(settings),
     'dshctl up --port',
   );
-  if (!started.ok) throw new Error(started.reason);
   updateFile(`${runtime}/started.json`, JSON.stringify({ clusterId, port }), 0o600);
-  const lockHolder = startLockHolder(privatePaths.temporary(), String(started.pid));
+  const lockHolder = startLockHolder(privatePaths.temporary(), String(pid));
   // Slurm kills dshd when the job step that started dshd exits. In a Slurm job, this process is
   // that step, so it must live as long as dshd. It stays alive by waiting for its child
   // `lockHolder`, which exits when dshd does. When the Slurm job finishes, Slurm sends SIGTERM
