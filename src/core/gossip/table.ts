@@ -41,8 +41,6 @@ export interface Table {
   readonly versions: Uint32Array;
   /** The reserved CPUs in the last STATE packet that came directly from each node. */
   readonly reservedCpus: Float32Array;
-  /** The number of nodes that are currently in the table. */
-  size: number;
 }
 
 /** The gossip interval. As in the original dsh, each node sends its report about every 1.5 s. */
@@ -60,7 +58,6 @@ export function createTable(roster: Roster, previous?: Table): Table {
     known: new Uint8Array(count),
     versions: new Uint32Array(count),
     reservedCpus: new Float32Array(count),
-    size: 0,
   };
   if (!previous) return table;
   for (const [nodeIndex, { id }] of roster.nodes.entries()) {
@@ -72,7 +69,6 @@ export function createTable(roster: Roster, previous?: Table): Table {
     table.versions[nodeIndex] = previous.versions[old]!;
     table.reservedCpus[nodeIndex] = previous.reservedCpus[old]!;
     table.known[nodeIndex] = 1;
-    table.size += 1;
   }
   return table;
 }
@@ -102,7 +98,6 @@ export function mergeReport(
     table.reports[row + index] = bytes[at + index]!;
   }
   table.measuredMs[nodeIndex] = Math.floor(nowMs - readAgeMs(bytes, at));
-  if (!isKnown) table.size += 1;
   table.known[nodeIndex] = 1;
   return true;
 }
@@ -180,7 +175,6 @@ export function dropNode(table: Table, nodeIndex: number): void {
   if (table.known[nodeIndex] === 0) return;
   table.known[nodeIndex] = 0;
   table.versions[nodeIndex] = NO_VERSION;
-  table.size -= 1;
 }
 
 /**

@@ -153,7 +153,7 @@ test('an authenticated sender can report false data but cannot break the daemon'
     const bytes = mutate(recorded[count % recorded.length]!, random);
     step(target, { type: 'datagram', from: nodes[1]!.id, bytes }, nowMs, random);
   }
-  expect(target.table.size).toBeLessThanOrEqual(2);
+  expect(target.table.known.filter(Boolean).length).toBeLessThanOrEqual(2);
   expect(Number.isFinite(target.reservations.liveJobCount)).toBe(true);
   // The daemon must still respond to a placement request.
   step(target, { type: 'client-opened', client: 1 }, nowMs, random);

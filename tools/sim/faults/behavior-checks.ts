@@ -147,8 +147,9 @@ export const checkResourceBounds: Check = ({ world, scenario, reportViolation })
         const state = daemon.state();
         if (!state) continue;
         const { table, jobs } = state;
-        if (table.size > peerCount)
-          reportViolation('I7', `${node.name} has ${table.size} nodes in its table`);
+        const knownCount = table.known.filter(Boolean).length;
+        if (knownCount > peerCount)
+          reportViolation('I7', `${node.name} has ${knownCount} nodes in its table`);
         if (jobs.size > JOBS_MAX) reportViolation('I7', `${node.name} has ${jobs.size} jobs`);
       }
     },

@@ -41,6 +41,10 @@ function contents(table: Table): unknown {
   return roster.nodes.map((_, nodeIndex) => getReport(table, nodeIndex, 10_000));
 }
 
+function countKnown({ known }: Table): number {
+  return known.filter(Boolean).length;
+}
+
 describe('mergeReport', () => {
   const arrivals = fc.array(fc.tuple(fc.nat({ max: 2 }), fc.nat({ max: 60 })), { maxLength: 40 });
   /** A report with a higher sequence number was measured later. */
@@ -58,7 +62,7 @@ describe('mergeReport', () => {
           merge(other, nodeIndex, sequence, ageMs(sequence));
         }
         expect(contents(other)).toEqual(contents(one));
-        expect(other.size).toBe(one.size);
+        expect(countKnown(other)).toBe(countKnown(one));
         for (const [nodeIndex, sequence] of list) {
           expect(merge(one, nodeIndex, sequence, ageMs(sequence))).toBe(false);
         }
@@ -83,7 +87,7 @@ describe('mergeReport', () => {
       expect(ageOf(table, 0, startMs)).toBe(Infinity);
       expect(dropExpired(table, startMs + 600, 1000)).toEqual([]);
       expect(dropExpired(table, startMs + 601, 1000)).toEqual([1]);
-      expect(table.size).toBe(0);
+      expect(countKnown(table)).toBe(0);
       const sixtyDaysMs = 60 * 86_400_000;
       expect(msSinceLastSeen(table, 1, startMs + sixtyDaysMs)).toBe(sixtyDaysMs + 400);
     }
@@ -97,6 +101,6 @@ describe('a table for a new roster', () => {
     merge(table, 2, 6);
     const moved = createTable(createRoster([defaultNode('h3'), defaultNode('h9')]), table);
     expect(getReport(moved, 0, 0)).toEqual(getReport(table, 2, 0));
-    expect(moved.size).toBe(1);
+    expect(countKnown(moved)).toBe(1);
   });
 });
