@@ -35,11 +35,6 @@ export function reportError(error: unknown): number {
   return status;
 }
 
-/** Writes bytes to stdout. Returns false if the reader has closed the pipe. */
-export function printBytes(bytes: Buffer): boolean {
-  return writeAll(1, bytes);
-}
-
 /** Formats a timestamp as the local time of day, such as `14:03:59`. */
 export function formatTimeOfDay(wallMs: number): string {
   return new Date(wallMs).toTimeString().slice(0, 8);

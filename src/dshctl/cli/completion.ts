@@ -26,8 +26,8 @@ export function defineCompletion(program: Command): void {
       ),
     )
     .action(async (shell) => {
-      const { printScript } = await import('../completion.ts');
-      printScript(shell, program);
+      const { formatCompletion } = await import('../../cli/completion/script.ts');
+      print(formatCompletion(shell, program));
     });
   program
     .command('__complete', { hidden: true })

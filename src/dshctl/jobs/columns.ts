@@ -8,7 +8,6 @@ import { formatTimeOfDay } from '../output.ts';
 /** The column for the node from which a job was submitted. */
 export const fromColumn: TextColumn<JobReport & { readonly from?: string }> = {
   title: 'from',
-  isNumber: false,
   text: ({ from = '' }) => from,
 };
 
@@ -22,22 +21,19 @@ const stateColors: Partial<Record<JobReport['state'], Color>> = {
   canceled: 'dim',
 };
 
-const idColumn: Column = { title: 'job', isNumber: false, text: ({ id }) => id };
+const idColumn: Column = { title: 'job', text: ({ id }) => id };
 const userColumn: Column = {
   title: 'user',
-  isNumber: false,
   text: ({ user }) => user,
   dropPriority: 1,
 };
 const stateColumn: Column = {
   title: 'state',
-  isNumber: false,
   text: ({ state }) => state,
   color: ({ state }) => stateColors[state],
 };
 const nodeColumn: Column = {
   title: 'node',
-  isNumber: false,
   text: nodeText,
   color: (job) => (job.disconnectedSecondsAgo === undefined ? undefined : 'yellow'),
 };
@@ -46,7 +42,7 @@ const elapsedColumn: Column = {
   isNumber: true,
   text: (job) => formatSeconds(elapsedSeconds(job)),
 };
-const commandColumn: Column = { title: 'command', isNumber: false, text: commandText };
+const commandColumn: Column = { title: 'command', text: commandText };
 
 /** The columns for running and pending jobs. */
 export const unfinishedColumns: readonly Column[] = [
@@ -68,7 +64,6 @@ export const unfinishedColumns: readonly Column[] = [
 export const finishedColumns: readonly Column[] = [
   {
     title: 'started',
-    isNumber: false,
     text: (job) =>
       formatTimeOfDay(Date.now() - (job.startedSecondsAgo ?? job.placedSecondsAgo) * 1000),
     dropPriority: 4,
@@ -80,7 +75,7 @@ export const finishedColumns: readonly Column[] = [
   elapsedColumn,
   numberColumn('cpu', 'cpuSeconds', formatSeconds, 2),
   numberColumn('memory', 'peakMemoryBytes', formatSize, 2),
-  { title: 'outcome', isNumber: false, text: ({ outcome = '-' }) => outcome },
+  { title: 'outcome', text: ({ outcome = '-' }) => outcome },
   commandColumn,
 ];
 

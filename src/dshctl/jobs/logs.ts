@@ -4,8 +4,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { formatTaskId, isFinished, type JobTask } from '../../core/detached/job.ts';
 import { formatSize } from '../../core/text/quantity.ts';
 import { getLogDirectory, listLogSegments } from '../../system/job-log.ts';
+import { writeAll } from '../../system/print.ts';
 import { exitStatuses } from '../exit-status.ts';
-import { printBytes, printDiagnostic } from '../output.ts';
+import { print, printDiagnostic } from '../output.ts';
 import type { JobId } from './job-id.ts';
 import { findOwnTasks } from './list.ts';
 import { runOnSubmittingNodes } from './submitting-node.ts';
@@ -58,11 +59,7 @@ function printNewOutput({ task: { number, outputPath } }: JobTask, position: Pos
     const omittedBytes =
       (segment - position.segment - 1) * (position.offsets.get(`${directory}/0`) ?? 0);
     if (omittedBytes > 0)
-      printBytes(
-        Buffer.from(
-          `\ndsh: ${formatSize(omittedBytes)} of output omitted; see DSH_LOG_LIMIT in dsh(1)\n`,
-        ),
-      );
+      print(`\ndsh: ${formatSize(omittedBytes)} of output omitted; see DSH_LOG_LIMIT in dsh(1)\n`);
     if (copyFile(`${directory}/${segment}`, position)) position.segment = segment;
   }
   if (outputPath) copyFile(outputPath, position);
@@ -77,7 +74,7 @@ function copyFile(path: string, { offsets }: Position): boolean {
     length = readSync(file, chunk, 0, chunk.length, offset);
     offsets.set(path, offset + length);
     // The reader has closed the pipe.
-    if (!printBytes(chunk.subarray(0, length))) process.exit(exitStatuses.success);
+    if (!writeAll(1, chunk.subarray(0, length))) process.exit(exitStatuses.success);
   }
   closeSync(file);
   return true;

@@ -12,7 +12,7 @@ import { type RemoteShell, resolveRemoteShell, type ShellOptions } from '../remo
 import { mapWithProgress, type Host } from '../remote-command.ts';
 import { formatCount } from '../../core/text/quantity.ts';
 import { terminateForegroundJobsOn } from '../jobs/kill.ts';
-import { print } from '../output.ts';
+import { print, printLines } from '../output.ts';
 import { readClusterConfig, type ClusterConfig } from './cluster-config.ts';
 import { formatResults } from './host-steps.ts';
 import { listMembers } from './members.ts';
@@ -33,7 +33,7 @@ export async function down(nodeNames: readonly string[], options: DownOptions): 
   const members = listMembers(parseNodes(cluster.text, path));
   const leaving = nodeNames.length === 0 ? members : findMembersToRemove(nodeNames, members);
   const responses = await stopAll(cluster, members, leaving, options.force ?? false, shell);
-  print(formatResponses(responses));
+  printLines(formatResponses(responses));
   let hasSucceeded = responses.every(({ reason }) => reason === undefined);
   const text = removeNodes(cluster.text, nodeNames);
   if (nodeNames.length > 0 && findMembership(process.env)) {
@@ -186,7 +186,7 @@ function sendToAll(
   });
 }
 
-function formatResponses(responses: readonly NodeResponse[]): string {
+function formatResponses(responses: readonly NodeResponse[]): string[] {
   const failed = responses.filter(({ reason }) => reason !== undefined);
   const skipped = responses.filter(({ isInOtherCluster }) => isInOtherCluster);
   const stopped = responses.filter((each) => !failed.includes(each) && !skipped.includes(each));
@@ -199,7 +199,5 @@ function formatResponses(responses: readonly NodeResponse[]): string {
       keptFile ? `${member.name}  kept ${keptFile}, which has hand-written lines` : [],
     ),
     `stopped dshd on ${formatCount(stopped.length, 'node')}`,
-  ]
-    .map((line) => `${line}\n`)
-    .join('');
+  ];
 }
