@@ -90,11 +90,6 @@ bool history_open_at(struct history *history, const char *path, uint64_t key, bo
 void history_mark(struct history *history, enum history_state state)
 {
 	history->entry.state = state;
-	history_write(history);
-}
-
-void history_write(struct history *history)
-{
 	history->entry.written_ticks = now_ticks();
 	int file = history_may_write() ? open(history->path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC) : -1;
 	if (file < 0)

@@ -55,9 +55,7 @@ struct history {
 bool history_open_at(struct history *history, const char *path, uint64_t key, bool is_signature);
 /* Reads the entry again, because a concurrent command may have changed it. Returns false without a table. */
 bool history_reload(struct history *history);
-/* Stores `history->entry`. If two processes write the same place at once, one of them wins. */
-void history_write(struct history *history);
-/* Stores the entry with a new state. */
+/* Stores the entry with a new state. If two processes write the same place at once, one of them wins. */
 void history_mark(struct history *history, enum history_state state);
 /* Returns false under a low `ulimit -f`, where a write would kill the process with SIGXFSZ. */
 bool history_may_write(void);
