@@ -32,10 +32,8 @@ static bool is_well_formed(const struct frame *frame)
 	return !rule->has_stream || frame->payload[0] <= STREAM_MAX;
 }
 
-enum frame_read_result frame_read(const uint8_t *bytes, size_t length, struct frame *frame,
-                                  size_t *frame_bytes, char *reason)
+enum frame_read_result frame_read(const uint8_t *bytes, size_t length, struct frame *frame, char *reason)
 {
-	*frame_bytes = FRAME_HEADER_BYTES;
 	if (length < FRAME_HEADER_BYTES)
 		return FRAME_PARTIAL;
 	uint32_t payload_bytes = read_u32(bytes);
@@ -44,8 +42,7 @@ enum frame_read_result frame_read(const uint8_t *bytes, size_t length, struct fr
 		         payload_bytes, FRAME_PAYLOAD_BYTES_MAX);
 		return FRAME_INVALID;
 	}
-	*frame_bytes += payload_bytes;
-	if (length < *frame_bytes)
+	if (length < FRAME_HEADER_BYTES + payload_bytes)
 		return FRAME_PARTIAL;
 	*frame = (struct frame){
 		.job = read_u32(bytes + 4),

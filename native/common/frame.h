@@ -92,11 +92,9 @@ enum frame_read_result {
  * A complete frame is validated: its payload must have the right size for its type, and a valid stream number
  * if the type has one. A frame of an unknown type is not validated. `frame->payload` points into `bytes`.
  *
- * `*frame_bytes` receives the full length of the frame, or FRAME_HEADER_BYTES if there is no valid header yet.
  * For an invalid frame, `reason` (FRAME_REASON_BYTES long) receives an explanation.
  */
-enum frame_read_result frame_read(const uint8_t *bytes, size_t length, struct frame *frame,
-                                  size_t *frame_bytes, char *reason);
+enum frame_read_result frame_read(const uint8_t *bytes, size_t length, struct frame *frame, char *reason);
 
 /* Returns whether a valid frame concerns the stream of an inherited descriptor. */
 bool is_inherited_frame(const struct frame *frame);

@@ -94,9 +94,7 @@ enum link_state link_receive(struct link *link, int *descriptor)
 
 enum frame_read_result link_peek_frame(const struct link *link, struct frame *frame, char *reason)
 {
-	size_t frame_bytes;
-	return frame_read(buffer_front(&link->received), buffer_length(&link->received), frame, &frame_bytes,
-	                  reason);
+	return frame_read(buffer_front(&link->received), buffer_length(&link->received), frame, reason);
 }
 
 void link_consume_frame(struct link *link, const struct frame *frame)

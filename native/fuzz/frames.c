@@ -79,9 +79,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length)
 	struct frame frame;
 	char reason[FRAME_REASON_BYTES];
 	size_t count = 0;
-	for (size_t at = 0, used;
-	     frame_read(bytes + at, length - at, &frame, &used, reason) == FRAME_COMPLETE;
-	     at += used, count += 1)
+	for (size_t at = 0; frame_read(bytes + at, length - at, &frame, reason) == FRAME_COMPLETE;
+	     at += FRAME_HEADER_BYTES + frame.length, count += 1)
 		decode_payload(&frame);
 	if (count_frames_in_chunks(bytes, length, 1 + length % 31) != count)
 		abort();

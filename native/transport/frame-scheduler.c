@@ -20,11 +20,10 @@ struct job_queue {
 static size_t peek_frame(struct frame_scheduler *self, const struct buffer *frames, struct frame *frame)
 {
 	char reason[FRAME_REASON_BYTES];
-	size_t frame_bytes;
 	enum frame_read_result result =
-		frame_read(buffer_front(frames), buffer_length(frames), frame, &frame_bytes, reason);
+		frame_read(buffer_front(frames), buffer_length(frames), frame, reason);
 	self->is_invalid = self->is_invalid || result == FRAME_INVALID;
-	return result == FRAME_COMPLETE ? frame_bytes : 0;
+	return result == FRAME_COMPLETE ? FRAME_HEADER_BYTES + frame->length : 0;
 }
 
 static size_t take_bytes(struct buffer *source, uint8_t *output, size_t capacity)
