@@ -44,7 +44,7 @@ export function createSocketCommand(
       notify(`${describeRefusal(target)}; to permit it, pass ${option} or add it to DSH_LOCALHOST`);
     },
     ...(getJobId(request) && {
-      classifyPort: createPortClassifier(request, listCommands),
+      classifyPort: createPortClassifier(request, listCommands, notify),
       // The recipes of a build must reach each other's servers, as they do under make.
       hasPrivatePorts: !request.isRecipe,
     }),

@@ -17,7 +17,7 @@ import {
   mayConnectToPort,
   type SocketPolicy,
 } from './policy.ts';
-import { listListeningInodes } from './port-owners.ts';
+import { listListeners } from './port-owners.ts';
 import {
   createSystemError,
   getErrorCode,
@@ -48,7 +48,7 @@ async function connectToPort(
   const { policy, classifyPort, signal } = context;
   if (!mayConnectToPort(policy, port)) {
     // Programs probe such ports in passing, which is not worth a notice if nothing listens.
-    if ((await listListeningInodes(port)).length === 0) throw createSystemError('ECONNREFUSED');
+    if ((await listListeners(port)).length === 0) throw createSystemError('ECONNREFUSED');
     return refuse(context, port);
   }
   // To a job, another job's port looks closed, as it would if that job ran on a remote node.

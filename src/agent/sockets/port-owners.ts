@@ -18,15 +18,18 @@ export type PortUse = 'free' | 'shared' | 'private';
 /** TCP_LISTEN, as `/proc/net/tcp` prints it. */
 const LISTEN_STATE = '0A';
 
-/** Returns the inode numbers of the sockets that listen on a port, at any address. */
-export async function listListeningInodes(port: number): Promise<string[]> {
+/** Lower UIDs belong to system services (login.defs(5)). */
+const UID_MIN = 1000;
+
+/** Returns the sockets that listen on a port, at any address. */
+export async function listListeners(port: number): Promise<{ uid: number; inode: string }[]> {
   const tables = await Promise.all(['tcp', 'tcp6'].map(readSocketTable));
   const suffix = `:${port.toString(16).toUpperCase().padStart(4, '0')}`;
   return tables
     .flatMap((table) => table.split('\n').filter((line) => line.includes(suffix)))
     .map((line) => line.trim().split(/ +/))
     .filter(([, address, , state]) => address!.endsWith(suffix) && state === LISTEN_STATE)
-    .map((fields) => fields[9]!);
+    .map((fields) => ({ uid: Number(fields[7]), inode: fields[9]! }));
 }
 
 /** Returns the detached or batch job that a command is part of, if any. */
@@ -38,6 +41,7 @@ export function getJobId({ detached, enclosingJob }: JobRequest): string | undef
 export function createPortClassifier(
   request: JobRequest,
   listCommands: () => readonly PortOwner[],
+  notify: (message: string) => void,
 ): (port: number) => Promise<PortUse> {
   // Finding a socket's owner takes a scan of all processes, so the verdicts are cached by inode.
   const verdicts = new Map<string, Promise<boolean>>();
@@ -57,12 +61,16 @@ export function createPortClassifier(
   }
 
   return async (port) => {
-    const inodes = await listListeningInodes(port);
-    for (const inode of inodes) {
+    const listeners = await listListeners(port);
+    for (const { uid, inode } of listeners) {
+      if (uid >= UID_MIN && uid !== process.getuid!() && !isNamedPort(request.localhost, port))
+        notify(
+          `port ${port} on the local node belongs to another user, possibly to a job; pass --localhost=${port} if this job should use it, or else --localhost=node`,
+        );
       if (!verdicts.has(inode)) verdicts.set(inode, isPrivate(inode, port));
       if (await verdicts.get(inode)) return 'private';
     }
-    return inodes.length > 0 ? 'shared' : 'free';
+    return listeners.length > 0 ? 'shared' : 'free';
   };
 }
 

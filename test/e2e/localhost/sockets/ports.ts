@@ -84,6 +84,14 @@ export default function defineTests(lab: SocketLab): void {
     expect(await lab.waitForFile('own', '\n')).toBe('h1 ECONNREFUSED\n');
   });
 
+  test("a job is told that it reaches another user's port", async () => {
+    await lab.serve('7001 7002', { user: 'ben' });
+    const log = await lab.check(
+      'dshctl logs -f $(dsh --detach -H h2 --localhost=7002 peer ask 7001 7002) 2>&1',
+    );
+    expect(log.match(/port \d+(?= .* another user)/g)).toEqual(['port 7001']);
+  });
+
   test("the caller's loopback aliases lead to the caller, and host names keep their meaning", async () => {
     await lab.serve('7001 127.0.0.2:7002');
     await lab.serve('0.0.0.0:7001 0.0.0.0:7002', { host: 'h2' });
