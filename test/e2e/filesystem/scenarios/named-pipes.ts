@@ -50,6 +50,14 @@ const scenarios: readonly Scenario[] = [
     expected: '143\n',
   },
   {
+    title: "a command that opens a local pipe gets a notice, and takes none of the pipe's data",
+    script: `mkfifo p; exec 3<>p; seq 2 >&3
+      $on bash -c 'exec 3<>p; echo own >&3; read -u 3 line; echo $line' 3>&- 2>errors
+      read -u 3 line; echo $line; grep -c 'named pipe' errors`,
+    expected: '1\n2\n0\n',
+    expectedThroughDsh: 'own\n1\n1\n',
+  },
+  {
     title: "another node's pipe still connects the processes of a command",
     script: `mkfifo p; $on sh -c 'echo text >p & cat p' 2>/dev/null`,
     expected: 'text\n',

@@ -25,6 +25,20 @@ const scenarios: readonly Scenario[] = [
     expected: '1\n0\n',
   },
   {
+    title: 'an SQLite reader cannot see a half-finished transaction',
+    script: `python3 -IS - $on <<'END' 2>&1 | grep -oE 'database is locked|^rows.*'
+import os, sqlite3, sys
+reader = 'import sqlite3; print("rows", *sqlite3.connect("system/db", 0).execute("select count(*) from t"))'
+command = [*sys.argv[1:], 'python3', '-ISc', reader]
+db = sqlite3.connect('system/db', isolation_level=None)
+db.executescript('create table t(x); begin exclusive; insert into t values (1)')
+os.spawnvp(os.P_WAIT, command[0], command)
+db.execute('commit')
+os.spawnvp(os.P_WAIT, command[0], command)
+END`,
+    expected: 'database is locked\nrows (1,)\n',
+  },
+  {
     title: 'directories are on the device of /',
     script: '$on stat -c %d / system/ | uniq | wc -l',
     expected: '1\n',
