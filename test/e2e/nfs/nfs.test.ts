@@ -7,6 +7,7 @@ import { testBuilds } from './build.ts';
 import { testClassic } from './classic.ts';
 import { testClocks } from './clock.ts';
 import { testCoherence } from './coherence.ts';
+import { testSharedRisks } from './shared-risks.ts';
 import { testSteps } from './steps.ts';
 import { prepareHosts } from './fixtures/hosts.ts';
 import { testFailures } from './failures.ts';
@@ -26,6 +27,11 @@ describe('in a directory that three hosts share over NFS', {
   );
   describe('dsh-classic', () => testClassic(hosts));
   describe('failures', { tags: ['full-suite'] }, () => testFailures(hosts));
+  describe(
+    'plain ssh, without dsh',
+    { tags: ['python3', 'make', 'netcat-openbsd', 'iproute2'] },
+    () => testSharedRisks(hosts),
+  );
   // This must come last, because it changes a clock.
   describe('clock skew', { tags: ['full-suite'] }, () => testClocks(hosts));
 });
