@@ -219,7 +219,16 @@ function testOutages({ lockstep }: SshSessions): void {
   });
 }
 
-function testHostState({ shell }: SshSessions): void {
+function testHostState({ shell, lockstep }: SshSessions): void {
+  test('rm --one-file-system enters another disk that the host has not used yet', async () => {
+    const script = `
+      server: os.makedirs('tree/disk'); os.system('mount -t tmpfs tmpfs tree/disk; : >tree/disk/precious')
+      server: _ = os.system('/usr/sbin/exportfs -o rw,no_root_squash,insecure,fsid=100 "*:$PWD/tree/disk"')
+      server,h2: _ = subprocess.getoutput('rm -rf --one-file-system tree'); left = os.listdir('tree/disk')
+      server,h2: left`;
+    expect(await lockstep(script)).toEqual(["server: ['precious']", 'h2: []']);
+  });
+
   test('the PID file of a live process looks stale on another host', async () => {
     // An unrelated process on h2 may have the same PID, in which case the test tries another.
     const script = `for attempt in $(seq 100); do
