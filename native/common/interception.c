@@ -17,6 +17,8 @@ static const struct {
 	[CALL_FLOCK] = {SYS_flock, 143, 143},
 	[CALL_SYNCFS] = {SYS_syncfs, 344, 373},
 	[CALL_SYNC] = {SYS_sync, 36, 36},
+	[CALL_INOTIFY_ADD_WATCH] = {SYS_inotify_add_watch, 292, 317},
+	[CALL_FANOTIFY_INIT] = {SYS_fanotify_init, 338, 367},
 	[CALL_CONNECT] = {SYS_connect, 362, 283},
 	[CALL_LISTEN] = {SYS_listen, 363, 284},
 	[CALL_SOCKETCALL] = {UNASSIGNED, 102, UNASSIGNED},

@@ -30,6 +30,8 @@ enum call_kind {
 	CALL_FLOCK,
 	CALL_SYNCFS,
 	CALL_SYNC,
+	CALL_INOTIFY_ADD_WATCH,
+	CALL_FANOTIFY_INIT,
 	CALL_CONNECT,
 	CALL_LISTEN,
 	/* The multiplexer for all socket calls in 32-bit x86 programs. */

@@ -1,5 +1,5 @@
 /*
- * Performs flock(2), syncfs(2) and sync(2) on behalf of an intercepted process.
+ * Performs flock(2), syncfs(2) and sync(2) on behalf of an intercepted process, and reports its inotify watches.
  *
  * The broker duplicates the process's descriptor and calls an ioctl on it (wire.h). For flock(2), that request
  * reaches the file server with the handle of the open directory, and the file server holds the lock until the handle
@@ -21,6 +21,8 @@
 #include <unistd.h>
 
 #include "mount-kind.h"
+#include "named-file.h"
+#include "process-memory.h"
 #include "wire/wire.h"
 
 /* The pause between attempts doubles up to this limit. */
@@ -122,6 +124,25 @@ static int perform_call(const struct call *call)
 	return result;
 }
 
+/* Tells the file server about an inotify watch, or asks for a notice if the watch is on a network filesystem. */
+static int report_watch(const struct call *call)
+{
+	char name[PATH_MAX] = "", path[PATH_MAX];
+	struct named_file file;
+	/* The read is short if the string is near the end of its mapping. */
+	read_process_memory(call->thread_id, call->arguments[1], name, sizeof name - 1);
+	bool exists = open_named_file(call, name, &file, path) && file.descriptor >= 0;
+	int kind = exists ? read_mount_kind(call, file.status.st_dev) : MOUNT_LOCAL;
+	if (kind != MOUNT_LOCAL && (S_ISREG(file.status.st_mode) || S_ISDIR(file.status.st_mode))) {
+		long flags = kind == MOUNT_FORWARDED ? 0 : WATCH_FAILED_FLAG;
+		int target = open(flags ? "/" : get_file_address(file.descriptor).local.sun_path, O_RDONLY);
+		ioctl(target, WATCH_IOCTL, (long)call->thread_id << IOCTL_THREAD_SHIFT | flags);
+		close(target);
+	}
+	close(file.descriptor);
+	return LEAVE_TO_KERNEL;
+}
+
 void handle_file_call(const struct call *call)
 {
 	struct statx status;
@@ -131,7 +152,7 @@ void handle_file_call(const struct call *call)
 	if (call->kind == CALL_FLOCK &&
 	    (!is_valid || (stat_target(call, &status) && !S_ISDIR(status.stx_mode))))
 		respond(call, LEAVE_TO_KERNEL);
-	else if (!start_call(call, perform_call))
+	else if (!start_call(call, call->kind == CALL_INOTIFY_ADD_WATCH ? report_watch : perform_call))
 		/* sync(2) has no way to report a failure, so it is worth delaying other calls. */
 		respond(call, call->kind == CALL_SYNC ? perform_call(call) : failure_of(call));
 }

@@ -49,7 +49,7 @@ static int connect_to_caller(const struct call *call, int socket, const struct e
 	return result;
 }
 
-static int connect_to_file(const struct call *call, int socket, const struct socket_file *file,
+static int connect_to_file(const struct call *call, int socket, const struct named_file *file,
                            struct endpoint *endpoint)
 {
 	bool is_runtime = is_runtime_path(endpoint->path);
@@ -72,7 +72,7 @@ static int connect_to_file(const struct call *call, int socket, const struct soc
 	return is_runtime || endpoint->inode != 0 ? ECONNREFUSED : ENOENT;
 }
 
-static int connect_socket(const struct call *call, int socket, struct socket_file *file)
+static int connect_socket(const struct call *call, int socket, struct named_file *file)
 {
 	union address peer = {.storage = {0}};
 	bool is_stream = get_socket_option(socket, SOL_SOCKET, SO_TYPE) == SOCK_STREAM;
@@ -84,7 +84,7 @@ static int connect_socket(const struct call *call, int socket, struct socket_fil
 		return strncmp(peer.local.sun_path, relay_prefix, sizeof relay_prefix - 1) == 0
 		               ? 0
 		               : LEAVE_TO_KERNEL;
-	if (!open_socket_file(call, &call->address, file, endpoint.path))
+	if (!open_named_file(call, call->address.local.sun_path, file, endpoint.path))
 		return fail_inspection(call);
 	if (is_node_path(endpoint.path))
 		return LEAVE_TO_KERNEL;
@@ -96,7 +96,7 @@ static int connect_socket(const struct call *call, int socket, struct socket_fil
 
 int connect_unix(const struct call *call)
 {
-	struct socket_file file = {.descriptor = -1};
+	struct named_file file = {.descriptor = -1};
 	set_attempt_in_progress(call, true);
 	int socket = duplicate_descriptor(call);
 	int result = socket < 0 ? fail_inspection(call) : connect_socket(call, socket, &file);

@@ -50,7 +50,7 @@ static int describe_server(const struct call *call, int socket, struct server *s
 		return describe_tcp_server(call, socket, &name, endpoint);
 	if (name.local.sun_path[0] == '\0')
 		return LEAVE_TO_KERNEL;
-	if (!open_socket_file(call, &name, &server->file, endpoint->path))
+	if (!open_named_file(call, name.local.sun_path, &server->file, endpoint->path))
 		return fail_inspection(call);
 	endpoint->flags = ENDPOINT_UNIX;
 	endpoint->inode = (uint32_t)server->file.status.st_ino;

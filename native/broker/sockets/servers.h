@@ -5,9 +5,9 @@
 #include <pthread.h>
 #include <sys/stat.h>
 
+#include "broker/calls/named-file.h"
 #include "buffer.h"
 #include "endpoint.h"
-#include "socket-file.h"
 
 /* A listening socket of a command. It belongs to the thread of its listen(2) call. */
 struct server {
@@ -15,7 +15,7 @@ struct server {
 	uint32_t command;
 	struct endpoint endpoint;
 	/* The file of a Unix socket. */
-	struct socket_file file;
+	struct named_file file;
 	int proc;
 	/* An epoll instance that refers to the socket without keeping it open. */
 	int watch;

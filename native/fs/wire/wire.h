@@ -115,6 +115,8 @@ enum message_type {
 	MESSAGE_HASHES,
 	/* struct file_blocks, followed by the content of a block whose hash has been sent. */
 	MESSAGE_BLOCK,
+	/* struct file_event, followed by a path. It follows the invalidations for the same change. */
+	MESSAGE_FILE_EVENT,
 };
 
 /* The header of a message. `length` is the size of the body in bytes, without padding. */
@@ -279,6 +281,14 @@ struct changed_program {
 	uint64_t inode_number;
 };
 
+/* The start of MESSAGE_FILE_EVENT: a change that a command on the node watches for, but the node has not made. */
+struct file_event {
+	/* The inotify(7) event. */
+	uint64_t mask;
+	/* The watched inode's nodeid. For IN_DELETE_SELF, which has no path, a whole response that counts as a lookup. */
+	struct fuse_entry_out watched;
+};
+
 /* The protocol's version, size limits and timeouts. */
 enum {
 	FILES_VERSION = 8,
@@ -330,6 +340,13 @@ enum { OPCODE_LIST = 62 };
 #define SYNCFS_IOCTL _IO(0xd5, 2)
 #define SYNC_IOCTL _IO(0xd5, 3)
 #define IOCTL_THREAD_SHIFT 8
+
+/*
+ * Likewise for inotify_add_watch(2): subscribes the command to the inode's MESSAGE_FILE_EVENT. With the flag, it asks
+ * for a notice instead: to the command, or without one, to the inode's watchers. Request ID 0 gets no response.
+ */
+#define WATCH_IOCTL _IO(0xd5, 4)
+#define WATCH_FAILED_FLAG 1
 
 /* The ID of a MESSAGE_CONTROL whose result is ignored. */
 #define CONTROL_ID_IGNORED UINT32_MAX

@@ -38,11 +38,12 @@ static void load_argument(struct filter *filter, uint32_t index)
 
 /*
  * io_uring and MSG_FASTOPEN can connect without connect(2), and would reach the node's own services. They fail as on
- * a kernel that lacks them, so programs fall back.
+ * a kernel that lacks them, so programs fall back. So does fanotify, because only inotify watches get local changes.
  */
 static void emit_verdict(struct filter *filter, enum call_kind kind)
 {
 	switch (kind) {
+	case CALL_FANOTIFY_INIT:
 	case CALL_IO_URING_SETUP:
 		emit(filter, BPF_RET, SECCOMP_RET_ERRNO | ENOSYS, 0, 0);
 		break;

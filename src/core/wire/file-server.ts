@@ -28,15 +28,15 @@
  *   ID fence COMMAND          refuse the command's changes from now on, close its files and release its locks. Send it
  *                             before `end`. The response never waits for the node, but does wait for a blocked disk
  *   ID fence COMMAND keep     the same, but leave files open and locked, and let its daemons continue
- *   ID end COMMAND            report what the command has lost, once its files are closed
+ *   ID end COMMAND            report what the command has lost, once its files are closed, and also the
+ *                             descriptors on the filesystems that no other command uses
  *   ID end COMMAND now        the same, without waiting for files that background processes may keep open
  *   ID sync                   respond once the remote kernel has processed all invalidations so far
  *   ID sync-point             the same, but respond without a round trip. A nonempty response is a number that a
  *                             command must wait for on the node (command-registry.h)
  *   0 prefetch SOURCE PATH    send the node what it needs to open PATH on the `caller` or `system` mount (prefetch.c).
  *                             This command gets no response
- *   ID release                close descriptors, so that filesystems can be unmounted. Sent when no command runs
- *   ID release all            the same if no process is left either. Refuse requests until the next `begin`
+ *   ID release                no process is left: close their descriptors, and refuse requests until the next `begin`
  *
  * A response is the ID, followed by an error message on failure. ID 0 marks unsolicited lines. The first such
  * line is sent when the remote namespaces are ready, and holds the PID of the remote process whose namespaces

@@ -64,7 +64,7 @@ function bySysctl(cause: string, setting: string): { cause: string; fix: string 
 
 /** Says what a node lacks if it cannot intercept system calls. Without ptrace, only `localhost` is affected. */
 export function describeDegradedNode(obstacle: string): string {
-  return `localhost is the node's own, and directory locks and sync may not reach your files, because ${obstacle}`;
+  return `localhost is the node's own, and file watchers, directory locks and sync may not reach your files, because ${obstacle}`;
 }
 
 /** The advice for a degraded node. */

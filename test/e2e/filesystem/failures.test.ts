@@ -35,6 +35,16 @@ describe('file forwarding', { tags: forwardingTags }, () => {
     expect(await read(line)).toBe('data\nunmounted\n');
   });
 
+  test('a finished command holds no disk, and a running one keeps its open file', async () => {
+    const line = `for disk in one two; do mkdir $disk; mount -t tmpfs none $disk; echo $disk >$disk/f; done
+      head -c 20M /dev/urandom | tee one/large >two/large
+      dsh -H h2 sh -c 'exec <two/large; : >two/open; until [ -e go ]; do sleep 0.1; done; cat | wc -c' &
+      until [ -e two/open ]; do sleep 0.1; done
+      dsh -H h2 sh -c 'cat one/f two/f; cd one; head -c 1M large >part'; umount one
+      rm two/large; touch go; wait`;
+    expect(await read(line)).toBe('one\ntwo\n20971520\n');
+  });
+
   test('does not keep a local disk busy while a remote daemon runs', async () => {
     const line = `dsh -H h2 setsid -f sh -c 'until [ -e stop ]; do sleep 0.1; done; rm stop' >/dev/null 2>&1
       mkdir usb; mount -t tmpfs none usb; echo data >usb/f; dsh -H h2 cat usb/f; umount usb

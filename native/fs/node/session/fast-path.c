@@ -12,6 +12,7 @@
 #include <sys/uio.h>
 
 #include "node/cache/directory-requests.h"
+#include "node/kernel/foreign-inodes.h"
 #include "responses.h"
 #include "wire/xattr-names.h"
 
@@ -230,6 +231,22 @@ static bool is_intercepted_call(const struct fuse_in_header *header)
 	       in->cmd == SYNC_IOCTL;
 }
 
+/* Passes on the watch of a regular file without waiting, because programs add one for each file of a project. */
+static bool try_watch(struct remote_fs *fs, struct fuse_in_header *header)
+{
+	struct fuse_ioctl_in *in = (void *)(header + 1);
+	if (is_foreign(find_request_connection(&fs->connections, header->unique), header))
+		in->arg |= WATCH_FAILED_FLAG;
+	if (in->flags & FUSE_IOCTL_DIR)
+		return false;
+	struct origin origin = find_request_origin(&fs->commands, header, NULL);
+	kernel_respond(fs, header, 0, &(struct fuse_ioctl_out){0}, sizeof(struct fuse_ioctl_out));
+	header->unique = 0;
+	header->pid = origin.command | (origin.is_daemon ? DAEMON_BIT : 0);
+	send_own_request(&fs->server, header, in);
+	return true;
+}
+
 bool try_fast_path(struct remote_fs *fs, struct fuse_in_header *header)
 {
 	if (is_system_mount(header) && try_system_mount_request(fs, header))
@@ -269,6 +286,8 @@ bool try_fast_path(struct remote_fs *fs, struct fuse_in_header *header)
 	case FUSE_LISTXATTR:
 		return try_absent_xattr(fs, header);
 	case FUSE_IOCTL:
+		if (((const struct fuse_ioctl_in *)(header + 1))->cmd == WATCH_IOCTL)
+			return try_watch(fs, header);
 		if (is_intercepted_call(header))
 			return false;
 		/* Avoid a round trip, because Python calls isatty(3) on each file that it loads. */

@@ -45,10 +45,11 @@ static void forward_request(struct remote_fs *fs, struct fuse_in_header *header)
 
 static void handle_request(struct remote_fs *fs, struct connection *connection, struct fuse_in_header *header)
 {
-	if (try_staging_request(&fs->submounts.mounters, connection, header))
+	recent_record_request(&fs->recent, header);
+	if (try_replayed_request(&fs->replayer, connection, header) ||
+	    try_staging_request(&fs->submounts.mounters, connection, header))
 		return;
 	inspect_request(connection, header);
-	recent_record_request(&fs->recent, header);
 	/* The kernel caches no pages of a foreign inode. */
 	if (connection->system_bit == 0 && !is_foreign(connection, header))
 		twins_record_request(&fs->twins, header);

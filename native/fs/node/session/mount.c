@@ -41,6 +41,7 @@ static void init_layers(struct remote_fs *fs, bool is_for_recipes)
 	                    .pending = &fs->pending,
 	                    .inodes = &fs->inodes,
 	                    .disk_cache = &fs->disk_cache},
+		.replayer = {.connections = &fs->connections, .server = &fs->server},
 		.program_searcher = {.connections = &fs->connections,
 	                             .commands = &fs->commands,
 	                             .wire = wire},
@@ -65,7 +66,7 @@ static bool start_in_hidden_root(struct remote_fs *fs)
 	fs->task_completions = open_task_completions();
 	return fs->task_completions >= 0 && start_mounters(&fs->submounts.mounters, proc) &&
 	       task_queue_start(&fs->program_searcher.queue, proc) &&
-	       open_connection(&fs->connections, 0, 0) != NULL &&
+	       task_queue_start(&fs->replayer.queue, -1) && open_connection(&fs->connections, 0, 0) != NULL &&
 	       open_connection(&fs->connections, 0, SYSTEM_MOUNT_BIT) != NULL;
 }
 

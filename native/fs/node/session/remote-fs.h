@@ -2,6 +2,7 @@
 #ifndef DSH_REMOTE_FS_H
 #define DSH_REMOTE_FS_H
 
+#include "event-replay.h"
 #include "node/cache/directory-cache.h"
 #include "node/cache/manifests.h"
 #include "node/kernel/recent-responses.h"
@@ -37,6 +38,7 @@ struct remote_fs {
 	struct write_sequences *write_sequences;
 	struct held_request *held_requests;
 	struct program_searcher program_searcher;
+	struct event_replayer replayer;
 	/* The result of open_task_completions. */
 	int task_completions;
 	/* A pipe that reaches end of file if the syscall broker dies, or -1. */

@@ -103,6 +103,8 @@ static bool is_well_formed(const struct message *message, const void *body)
 		return message->length >= sizeof(struct changed_program);
 	case MESSAGE_NAME_CHANGED:
 		return ends_with_string(message, body, sizeof(struct changed_name));
+	case MESSAGE_FILE_EVENT:
+		return ends_with_string(message, body, sizeof(struct file_event));
 	case MESSAGE_CONTROL:
 		return ends_with_string(message, body, sizeof(uint32_t));
 	default:
@@ -232,6 +234,12 @@ bool handle_server_message(void *receiver, const struct message *message, const 
 		return true;
 	case MESSAGE_PROGRAM_CHANGED:
 		stop_changed_program(&fs->program_searcher, body, message->length);
+		return true;
+	case MESSAGE_FILE_EVENT:
+		barrier_add(&fs->connections, BARRIER_ALL,
+		            (struct task){.complete = queue_file_event,
+		                          .context = &fs->replayer,
+		                          .data = copy_bytes(body, message->length)});
 		return true;
 	case MESSAGE_CONTROL:
 		queue_control_command(fs, *(const uint32_t *)body, (const char *)body + sizeof(uint32_t));

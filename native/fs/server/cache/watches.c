@@ -7,6 +7,7 @@
 #include "event-queue.h"
 #include "invalidation.h"
 #include "mount-kind.h"
+#include "server/commands/commands.h"
 #include "server/inodes/file-status.h"
 #include "server/inodes/paths.h"
 #include "server/protocol/id-map.h"
@@ -166,8 +167,24 @@ void unwatch_inode(struct filesystem *fs, struct inode *inode)
 	fs->watches->file_count -= !is_directory;
 }
 
+void warn_watcher(struct filesystem *fs, uint32_t command_id)
+{
+	struct command *command = acquire_command(fs->server->commands, command_id);
+	if (!atomic_exchange(&command->has_watch_notice, true))
+		notify_command(command, "some changes to the files that this command watches cannot be "
+		                        "reported to it; configure it to poll, or run it without dsh");
+	release_command(command);
+}
+
+void warn_watchers(struct filesystem *fs, const struct inode *inode)
+{
+	MAP_FOR_EACH (void, each, &inode->watch.watchers)
+		warn_watcher(fs, (uint32_t)(uintptr_t)each - 1);
+}
+
 void evict_file_watch(struct filesystem *fs, struct inode *inode)
 {
+	warn_watchers(fs, inode);
 	expire_inode(fs, inode);
 	unwatch_inode(fs, inode);
 	inode->remote.is_read = false;

@@ -4,6 +4,8 @@
  * An inotify(7) event gives a directory and a name. The file server then "revalidates" the file: it compares
  * the file's current status with the cached status. It cannot rely on the event alone, because the remote
  * node's own changes generate events too. An "epoch" is the time between two reads of the event queue.
+ *
+ * The events of the files that a command watches also go to the node, which replays them (node/session/event-replay.c).
  */
 #include "local-changes.h"
 
@@ -17,14 +19,18 @@
 #include "program-changes.h"
 #include "remote-changes.h"
 #include "revalidation.h"
+#include "server/access/export-policy.h"
+#include "server/access/ownership.h"
 #include "server/access/policy-control.h"
 #include "server/cache/event-queue.h"
 #include "server/cache/invalidation.h"
 #include "server/cache/watches.h"
+#include "server/commands/commands.h"
 #include "server/inodes/file-status.h"
 #include "server/inodes/inode-table.h"
 #include "server/runtime/blocking-call.h"
 #include "server/tree/mount-crossing.h"
+#include "server/tree/mount-points.h"
 #include "server/tree/open-inode.h"
 
 /*
@@ -54,27 +60,15 @@ static void invalidate_after_event(struct filesystem *fs, struct inode *inode, c
 	invalidate_inode(fs, inode);
 }
 
-/*
- * Closes an inode again if it was opened only for revalidation, because an open descriptor would prevent
- * unmounting its filesystem.
- */
-static void close_unless_was_open(struct inode_table *inodes, struct inode *inode, bool was_open)
-{
-	if (!was_open)
-		inode_close_descriptor(inodes, &inode->descriptor);
-}
-
 /* What is below an unsearchable directory counts as changed, because it may become reachable again. */
 static void revalidate_inode(struct filesystem *fs, struct inode *inode, uint32_t mask)
 {
 	struct statx current;
-	bool was_open = inode->descriptor >= 0;
 	int error = open_inode(fs, inode);
 	if (error == 0 && stat_file(inode->descriptor, "", &current) == 0)
 		invalidate_after_event(fs, inode, &current, mask);
 	else if (error == EACCES)
 		invalidate_inode(fs, inode);
-	close_unless_was_open(fs->inodes, inode, was_open);
 }
 
 /*
@@ -83,11 +77,9 @@ static void revalidate_inode(struct filesystem *fs, struct inode *inode, uint32_
  */
 static void revalidate_hard_link(struct filesystem *fs, struct inode *inode)
 {
-	bool was_open = inode->descriptor >= 0;
 	if (open_inode(fs, inode) == 0)
 		watch_inode(fs, inode);
 	revalidate_inode(fs, inode, 0);
-	close_unless_was_open(fs->inodes, inode, was_open);
 }
 
 /*
@@ -104,15 +96,54 @@ static void close_if_unreachable(struct filesystem *fs, struct inode *inode)
 	}
 }
 
+static bool has_watchers(const struct filesystem *fs, const struct inode *inode)
+{
+	MAP_FOR_EACH (void, each, &inode->watch.watchers)
+		if (is_command_active(fs->server->commands, (uint32_t)(uintptr_t)each - 1))
+			return !fs->server->is_suspended;
+	return false;
+}
+
+void send_file_event(struct filesystem *fs, struct inode *inode, const char *name, uint32_t mask)
+{
+	char path[PATH_BYTES];
+	struct file_event event = {.mask = mask, .watched.nodeid = inode->nodeid};
+	/* A file that is gone gets IN_DELETE_SELF instead. */
+	if (open_inode(fs, inode) != 0 || !(*name ? entry_path(inode, name, path) : inode_path(inode, path)))
+		return;
+	/* System mounts have their own, read-only inodes, and a replay would detach a mount from its mount point. */
+	if (inode->remote.is_on_system_mount || check_directory_access(fs, inode, S_IROTH) != 0)
+		warn_watchers(fs, inode);
+	else if (find_mount_point(fs->server->mount_points, inode, name, false) == NULL)
+		send_message(fs->server->output, MESSAGE_FILE_EVENT, &event, sizeof event, path,
+		             strlen(path) + 1);
+}
+
+void send_removal_event(struct filesystem *fs, struct inode *inode, const struct inode *directory)
+{
+	struct file_event event = {.mask = IN_DELETE_SELF, .watched.nodeid = inode->nodeid};
+	/* A renamed directory must stay usable, and the size of a file that the node writes may be outdated. */
+	if (S_ISDIR(inode->status.stx_mode) ? !is_still_linked(inode) : inode->handles == NULL) {
+		to_fuse_attributes(fs, NULL, &inode->status, &event.watched.attr);
+		inode->nlookup += 1;
+		send_message(fs->server->output, MESSAGE_FILE_EVENT, &event, sizeof event, "", 1);
+	} else if (!has_watchers(fs, directory)) {
+		warn_watchers(fs, inode);
+	}
+}
+
 void drop_stale_dentry(struct filesystem *fs, struct dentry *entry)
 {
 	struct inode *inode = entry->inode;
 	if (inode != NULL && inode->dentries == entry && entry->alias_next == NULL)
 		report_replaced(fs, inode);
 	invalidate_dentry(fs, entry->directory, entry->name);
+	const struct inode *directory = entry->directory;
 	dentry_remove(fs->inodes, entry);
 	if (inode == NULL)
 		return;
+	if (inode->dentries == NULL && has_watchers(fs, inode))
+		send_removal_event(fs, inode, directory);
 	close_if_unreachable(fs, inode);
 	if (is_still_linked(inode))
 		revalidate_hard_link(fs, inode);
@@ -152,9 +183,9 @@ static void revalidate_all(struct filesystem *fs)
 		if (inode->watch.id < 0)
 			continue;
 		revoke_listing(fs, inode);
+		warn_watchers(fs, inode);
 		/* The event of an open may have been lost too. The next READ tests for a writer. */
 		inode->watch.may_have_writer |= can_detect_writers(fs, inode);
-		bool was_open = inode->descriptor >= 0;
 		/* Each iteration may open another file, which can evict the directory's descriptor. */
 		for (struct dentry *entry = inode->children, *next;
 		     entry != NULL && open_inode(fs, inode) == 0; entry = next) {
@@ -162,7 +193,6 @@ static void revalidate_all(struct filesystem *fs)
 			revalidate_dentry(fs, inode, entry->name, IN_CLOSE_WRITE);
 		}
 		revalidate_inode(fs, inode, 0);
-		close_unless_was_open(fs->inodes, inode, was_open);
 	}
 }
 
@@ -194,12 +224,10 @@ static void handle_path_event(struct filesystem *fs, const struct inotify_event 
 	if (entry == NULL)
 		return;
 	struct inode *directory = entry->directory;
-	bool was_open = directory->descriptor >= 0;
 	if (event->mask == PATH_COVERED)
 		drop_stale_dentry(fs, entry);
 	else if (open_inode(fs, directory) == 0)
 		revalidate_dentry(fs, directory, entry->name, 0);
-	close_unless_was_open(fs->inodes, directory, was_open);
 }
 
 /* Handles an event about a name in a watched directory. */
@@ -221,6 +249,21 @@ static void handle_name_event(struct filesystem *fs, struct inode *directory,
 		revoke_listing(fs, directory);
 	if (error == EACCES && entry != NULL)
 		drop_stale_dentry(fs, entry);
+}
+
+/*
+ * Returns true if the node has caused an event that has just been handled, so that its kernel has reported it. A
+ * simultaneous local change would have invalidated the file. `was_known` says whether the name had a dentry before.
+ */
+static bool is_own_event(const struct filesystem *fs, const struct inode *inode, const char *name,
+                         uint32_t mask, bool was_known)
+{
+	const struct dentry *entry = dentry_find(fs->inodes, inode, name);
+	if (mask & (IN_DELETE | IN_MOVED_FROM))
+		return !was_known && inode->epochs.remote_change == fs->epochs->current;
+	if (*name != '\0')
+		inode = entry == NULL ? NULL : entry->inode;
+	return inode != NULL && inode->epochs.remote_change == fs->epochs->current && inode->remote.is_cached;
 }
 
 static void handle_event(struct filesystem *fs, const struct inotify_event *event)
@@ -249,14 +292,16 @@ static void handle_event(struct filesystem *fs, const struct inotify_event *even
 		record_open_event(fs, inode);
 		return;
 	}
-	bool was_open = inode->descriptor >= 0;
+	const char *name = event->len > 0 ? event->name : "";
+	bool was_known = dentry_find(fs->inodes, inode, name) != NULL;
 	if (event->len > 0)
 		handle_name_event(fs, inode, event);
 	bool is_directory_write = (event->mask & (IN_CREATE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO)) != 0;
 	/* Directories change often, so skip a directory whose attributes have already been invalidated. */
 	if ((event->len == 0 || is_directory_write) && (inode->remote.is_cached || may_be_program(inode)))
 		revalidate_inode(fs, inode, is_directory_write ? IN_MODIFY : event->mask);
-	close_unless_was_open(fs->inodes, inode, was_open);
+	if (has_watchers(fs, inode) && !is_own_event(fs, inode, name, event->mask, was_known))
+		send_file_event(fs, inode, name, event->mask);
 }
 
 /* Returns true if a file's own watch merely repeats the previous event, which came from its directory. */
@@ -270,7 +315,7 @@ static bool is_repetition(const struct filesystem *fs, const struct inotify_even
 	const struct dentry *entry =
 		directory == NULL ? NULL : dentry_find(fs->inodes, directory, previous->name);
 	return entry != NULL && entry->inode != NULL && entry->inode->watch.id == event->wd &&
-	       directory->descriptor >= 0;
+	       directory->descriptor >= 0 && (has_watchers(fs, directory) || !has_watchers(fs, entry->inode));
 }
 
 void handle_local_changes(struct filesystem *fs)

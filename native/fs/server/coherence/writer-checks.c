@@ -9,9 +9,7 @@
 #include "server/cache/event-queue.h"
 #include "server/cache/invalidation.h"
 #include "server/cache/watches.h"
-#include "server/inodes/inode-table.h"
 #include "server/runtime/mailbox.h"
-#include "server/tree/descriptor-cache.h"
 #include "server/tree/open-inode.h"
 
 enum {
@@ -36,12 +34,7 @@ void invalidate_if_being_written(struct filesystem *fs, struct inode *inode)
 		test_for_writer(fs, inode, inode->descriptor);
 	if (inode->watch.may_have_writer)
 		invalidate_inode(fs, inode);
-	if (was_open)
-		return;
-	/* Keep the descriptor, unless it would leave an unused filesystem busy. */
-	if (is_released_when_idle(fs, inode) && (!fs->descriptors->needs_release || fs->server->is_suspended))
-		inode_close_descriptor(fs->inodes, &inode->descriptor);
-	if (++inode->watch.reopen_count % REOPEN_COUNT_MAX == 0)
+	if (!was_open && ++inode->watch.reopen_count % REOPEN_COUNT_MAX == 0)
 		evict_file_watch(fs, inode);
 }
 

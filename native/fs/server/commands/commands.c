@@ -61,6 +61,14 @@ struct command *acquire_command(struct command_table *commands, uint32_t id)
 	return command;
 }
 
+bool is_command_active(struct command_table *commands, uint32_t id)
+{
+	struct command *command = acquire_command(commands, id);
+	bool is_active = command->id == id && !command->has_exited;
+	release_command(command);
+	return is_active;
+}
+
 void release_command(struct command *command)
 {
 	if (command == NULL || --command->reference_count > 0)

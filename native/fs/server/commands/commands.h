@@ -47,6 +47,8 @@ struct command {
 	atomic_uint reference_count;
 	/* True until the agent ends the command. Never true for ID 0. */
 	atomic_bool is_running;
+	/* True once the agent has asked to end it, which may wait for its files to be closed. */
+	atomic_bool has_exited;
 	/* The number of files that the command has open for writing, and of directories that it has locked. */
 	atomic_uint handle_count;
 	/* The number of its lock owners (locks.c), and of the changes that workers are making for it. */
@@ -66,6 +68,8 @@ struct command {
 	atomic_bool has_ownership_notice;
 	/* True once the user has been told about a FIFO that the node has not created (lookup.c). */
 	atomic_bool has_fifo_notice;
+	/* True once the user has been told that a file watcher misses changes (watches.c). */
+	atomic_bool has_watch_notice;
 	struct reported_refusals refusals;
 	struct output_file output_files[2];
 	/* True if a refusal has stopped the command (dispatch.c). */
@@ -90,6 +94,8 @@ void begin_command(struct command_table *commands, uint32_t id, pid_t client, bo
 struct command *remove_command(struct command_table *commands, uint32_t id);
 /* Returns the command with this ID, or else the one with ID 0. Pass the result to release_command. */
 struct command *acquire_command(struct command_table *commands, uint32_t id);
+/* Returns true if the command has begun and has not exited, and for ID 0. */
+bool is_command_active(struct command_table *commands, uint32_t id);
 /* Drops a reference to a command. Accepts NULL. */
 void release_command(struct command *command);
 /* Counts a new handle of the command, and returns a reference for that handle. */

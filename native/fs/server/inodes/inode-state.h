@@ -43,6 +43,8 @@ struct inode_watch {
 	bool may_have_writer;
 	/* How often the file has been reopened to find that out. */
 	uint8_t reopen_count;
+	/* The commands that have watched the file on the node (coherence/local-changes.h): each ID maps to ID + 1. */
+	struct map watchers;
 };
 
 /* The epochs in which the file server itself last caused events (coherence/remote-changes.h). */

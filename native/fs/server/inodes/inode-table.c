@@ -64,6 +64,7 @@ void inode_free(struct inode_table *table, struct inode *inode)
 	inode_close_descriptor(table, &inode->descriptor);
 	snapshot_free(&inode->listing);
 	map_remove(&table->by_nodeid, inode->nodeid);
+	map_clear(&inode->watch.watchers);
 	map_clear(&inode->program.block_hashes);
 	free(inode);
 }

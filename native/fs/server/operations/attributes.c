@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/inotify.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
@@ -11,6 +12,7 @@
 #include "server/access/export-policy.h"
 #include "server/access/ownership.h"
 #include "server/cache/watches.h"
+#include "server/coherence/local-changes.h"
 #include "server/coherence/other-writers.h"
 #include "server/coherence/remote-changes.h"
 #include "server/coherence/revalidation.h"
@@ -165,4 +167,27 @@ int do_statfs(struct filesystem *fs, struct request *request)
 		.frsize = (uint32_t)status.f_frsize,
 	};
 	return 0;
+}
+
+int do_watch(struct filesystem *fs, struct request *request, const struct fuse_ioctl_in *in)
+{
+	struct inode *inode = request->inode;
+	uint32_t id = request->command->id;
+	/* A daemon may keep watching after its command has exited. */
+	if (request->header->pid & DAEMON_BIT)
+		map_put(&inode->watch.watchers, 0, (void *)1);
+	if (in->arg & WATCH_FAILED_FLAG && id == 0) {
+		warn_watchers(fs, inode);
+	} else if (in->arg & WATCH_FAILED_FLAG || open_inode(fs, inode) != 0 || !watch_inode(fs, inode)) {
+		warn_watcher(fs, id);
+	} else {
+		map_put(&inode->watch.watchers, id, (void *)((uintptr_t)id + 1));
+		/* The node has not waited, and the file has changed while the request was on its way. */
+		if (request->header->unique == 0 && inode->dentries == NULL && inode->mount == NULL)
+			send_removal_event(fs, inode, inode);
+		else if (request->header->unique == 0 && !inode->remote.is_cached)
+			send_file_event(fs, inode, "", IN_MODIFY);
+	}
+	init_response(request, sizeof(struct fuse_ioctl_out));
+	return request->header->unique == 0 ? NO_RESPONSE : 0;
 }

@@ -10,5 +10,7 @@ int do_getattr(struct filesystem *fs, struct request *request, const struct fuse
 int do_setattr(struct filesystem *fs, struct request *request, const struct fuse_setattr_in *in);
 /* Handles STATFS. */
 int do_statfs(struct filesystem *fs, struct request *request);
+/* Handles WATCH_IOCTL (wire.h). */
+int do_watch(struct filesystem *fs, struct request *request, const struct fuse_ioctl_in *in);
 
 #endif

@@ -13,7 +13,6 @@
 #include "server/coherence/program-changes.h"
 #include "server/inodes/inode-table.h"
 #include "server/runtime/output.h"
-#include "server/tree/descriptor-cache.h"
 #include "server/tree/open-inode.h"
 
 /* A request handles this many blocks per turn, and then lets the worker's other tasks run. */
@@ -124,7 +123,6 @@ struct push {
 static void run_push(struct filesystem *fs, void *argument)
 {
 	struct push *push = argument;
-	fs->descriptors->needs_release = true;
 	handle_local_changes(fs);
 	fs->is_system_mount = push->is_system_mount;
 	struct inode *inode = inode_find(fs->inodes, push->nodeid);

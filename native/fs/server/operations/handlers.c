@@ -84,6 +84,8 @@ int run_handler(struct filesystem *fs, struct request *request, struct decoded_r
 	case FUSE_SETLKW:
 		return do_lock(fs, request, &in->lock);
 	case FUSE_IOCTL:
+		if (in->ioctl.cmd == WATCH_IOCTL)
+			return do_watch(fs, request, &in->ioctl);
 		return in->ioctl.cmd == DIRECTORY_FLOCK_IOCTL ? do_directory_flock(fs, request, &in->ioctl)
 		                                              : do_syncfs(fs, request, &in->ioctl);
 	default:

@@ -12,7 +12,6 @@
 #include "listings.h"
 #include "server/coherence/local-changes.h"
 #include "server/inodes/inode-table.h"
-#include "server/tree/descriptor-cache.h"
 #include "server/tree/mounts.h"
 #include "server/tree/open-inode.h"
 
@@ -109,7 +108,6 @@ static void run_slice(struct filesystem *fs, void *unused)
 {
 	(void)unused;
 	struct prefetch_item item;
-	fs->descriptors->needs_release = true;
 	handle_local_changes(fs);
 	for (int count = 0; count < SLICE_PATHS; count += 1) {
 		if (!dequeue(fs, &item)) {

@@ -44,8 +44,6 @@ struct barrier {
 		 * `writer_check` has covered the changes that cause no events.
 		 */
 		BARRIER_CHANGES,
-		/* Waits until the workers have closed their descriptors, or until the deadline. */
-		BARRIER_RELEASE,
 		/*
 		 * Waits until `command` has closed its files, or until the deadline. A RELEASE may arrive after the
 		 * command's exit, and a program cannot be executed while it is open for writing.
@@ -57,6 +55,8 @@ struct barrier {
 		BARRIER_WRITES,
 	} kind;
 	bool is_sync_point;
+	/* False if background processes may keep files open, so that BARRIER_END waits only for unused filesystems. */
+	bool awaits_files;
 	uint64_t event_count;
 	uint64_t writer_check;
 	uint64_t sequence;
@@ -75,8 +75,7 @@ static struct barrier *add_barrier(struct control *control, uint32_t id, enum ba
 	struct barrier *barrier = *link = allocate(1, sizeof *barrier + strlen(text) + 1);
 	barrier->id = id;
 	barrier->kind = kind;
-	barrier->deadline_ms =
-		kind == BARRIER_RELEASE || kind == BARRIER_END ? now_ms() + CLOSE_TIMEOUT_MS : NEVER;
+	barrier->deadline_ms = kind == BARRIER_END ? now_ms() + CLOSE_TIMEOUT_MS : NEVER;
 	strcpy(barrier->text, text);
 	if (kind == BARRIER_CHANGES) {
 		barrier->event_count = distribute_events(control->server);
@@ -131,8 +130,9 @@ static void await_end(struct control *control, uint32_t id, const char *argument
 	struct barrier *barrier = add_barrier(control, id, BARRIER_END, "");
 	barrier->command =
 		acquire_command(control->server->commands, (uint32_t)strtoul(arguments, &rest, 10));
-	if (strcmp(rest, " now") == 0)
-		barrier->deadline_ms = 0;
+	barrier->command->has_exited = barrier->command->id != 0;
+	release_descriptors(control->server, barrier->command->id, barrier->deadline_ms);
+	barrier->awaits_files = barrier->command->id != 0 && strcmp(rest, " now") != 0;
 }
 
 static void await_fence(struct control *control, uint32_t id, const char *arguments)
@@ -195,9 +195,8 @@ static void on_control_command(struct control *control, char *line)
 	} else if (strcmp(name, CONTROL_FENCE) == 0) {
 		await_fence(control, id, arguments);
 	} else if (strcmp(name, CONTROL_RELEASE) == 0) {
-		server->is_suspended = strcmp(arguments, "all") == 0;
-		release_descriptors(server, now_ms() + CLOSE_TIMEOUT_MS);
-		add_barrier(control, id, BARRIER_RELEASE, "");
+		server->is_suspended = true;
+		await_end(control, id, "0");
 	} else if (strcmp(name, CONTROL_EXPORT) == 0) {
 		export_directory(control, id, arguments);
 	} else if (strcmp(name, CONTROL_UNEXPORT) == 0) {
@@ -245,10 +244,10 @@ static bool is_ready(const struct control *control, const struct barrier *barrie
 	if (barrier->kind == BARRIER_WRITES)
 		return control->request_count >= barrier->sequence &&
 		       are_writes_complete(server, barrier->command, barrier->sequence);
-	if (barrier->kind == BARRIER_RELEASE)
-		return are_descriptors_released(server);
 	if (barrier->kind == BARRIER_END)
-		return barrier->command->handle_count == 0 && server->pending_program_changes == 0;
+		return (!barrier->awaits_files ||
+		        barrier->command->handle_count + server->pending_program_changes == 0) &&
+		       are_descriptors_released(server);
 	if (barrier->kind == BARRIER_FENCE)
 		return is_fence_complete(barrier->command);
 	pthread_mutex_lock(&server->lock);

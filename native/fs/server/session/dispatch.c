@@ -176,7 +176,6 @@ static int run_if_admitted(struct filesystem *fs, struct request *request, struc
 
 bool dispatch_request(struct filesystem *fs, struct request *request, struct decoded_request *in)
 {
-	fs->descriptors->needs_release = true;
 	fs->descriptors->offload_count -= request->is_resumed;
 	/* Read pending inotify events first, so that another process's change is not attributed to this request. */
 	handle_local_changes(fs);

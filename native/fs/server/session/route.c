@@ -141,6 +141,7 @@ static void post_request(struct filesystem *fs, struct queued_request *request)
 	request->context = (struct request){.task.run = run_request, .command = command, .header = header};
 	fs->server->backlog_bytes += sizeof *request + header->len;
 	request->destination = fs;
+	add_filesystem_user(fs, header->pid & ~DAEMON_BIT);
 	pthread_mutex_lock(&fs->server->lock);
 	struct pending_writes *earlier =
 		must_follow_writes(&request->decoded) ? command->pending_writes : NULL;
@@ -232,7 +233,6 @@ static void run_prefetch_hit(struct filesystem *fs, void *argument)
 	const struct opened_file *opened = argument;
 	struct inode *inode = inode_find(fs->inodes, opened->nodeid);
 	/* With a descriptor, a running program keeps its content when its file is replaced. */
-	fs->descriptors->needs_release = true;
 	bool is_open = inode != NULL && !fs->server->is_suspended && open_inode(fs, inode) == 0;
 	/* Otherwise the node either has no content and is about to ask for it, or has asked already. */
 	if (is_open && inode->watch.id >= 0 && inode->remote.has_content)
@@ -248,6 +248,8 @@ static void run_prefetch_hit(struct filesystem *fs, void *argument)
 void route_prefetch_hit(struct server *server, const struct opened_file *opened)
 {
 	struct filesystem *fs = find_filesystem(server, opened->nodeid);
-	if (fs != NULL)
-		post_call(fs, run_prefetch_hit, opened, sizeof *opened);
+	if (fs == NULL)
+		return;
+	add_filesystem_user(fs, (uint32_t)opened->command);
+	post_call(fs, run_prefetch_hit, opened, sizeof *opened);
 }

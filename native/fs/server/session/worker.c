@@ -62,6 +62,7 @@ static void *run_worker(void *argument)
 			handle_local_changes(fs);
 		retry_locks(fs);
 		evict_descriptors(fs);
+		release_if_unused(fs);
 		evict_handles(fs);
 		flush_and_fence(fs);
 	}

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "clock.h"
+#include "server/commands/commands.h"
 #include "server/inodes/file-status.h"
 #include "server/inodes/inode-table.h"
 #include "server/runtime/blocking-call.h"
@@ -106,9 +107,18 @@ bool is_released_when_idle(const struct filesystem *fs, const struct inode *inod
 	       (root == NULL || !is_on_same_mount(inode, &root->status));
 }
 
-static void run_release(struct filesystem *fs, void *unused)
+void add_filesystem_user(struct filesystem *fs, uint32_t command_id)
 {
-	(void)unused;
+	if (fs->server->is_suspended || !is_command_active(fs->server->commands, command_id))
+		return;
+	map_put(&fs->descriptors->users, command_id, fs);
+	fs->descriptors->is_in_use = true;
+}
+
+void release_if_unused(struct filesystem *fs)
+{
+	if (fs->descriptors->is_in_use || !fs->descriptors->has_releasable_inodes)
+		return;
 	while (fs->inodes->open_programs.count > 0)
 		lru_move(fs->inodes->open_programs.least_recent, &fs->inodes->open_inodes);
 	for (struct inode *inode = fs->inodes->open_inodes.least_recent, *next; inode != NULL; inode = next) {
@@ -116,19 +126,30 @@ static void run_release(struct filesystem *fs, void *unused)
 		if (is_released_when_idle(fs, inode))
 			evict(fs->inodes, inode);
 	}
-	fs->descriptors->needs_release = false;
+	fs->descriptors->has_releasable_inodes = false;
+}
+
+static void run_release(struct filesystem *fs, void *unused)
+{
+	(void)unused;
+	release_if_unused(fs);
 	fs->descriptors->release_deadline_ms = 0;
 	wake_main_thread(fs->server);
 }
 
-void release_descriptors(struct server *server, int64_t deadline_ms)
+void release_descriptors(struct server *server, uint32_t command_id, int64_t deadline_ms)
 {
-	/* A blocked worker keeps its first deadline, so that it delays only one command. */
-	for (struct filesystem *fs = server->filesystems; fs != NULL; fs = fs->next)
-		if (fs->descriptors->needs_release && fs->descriptors->has_releasable_inodes &&
+	for (struct filesystem *fs = server->filesystems; fs != NULL; fs = fs->next) {
+		map_remove(&fs->descriptors->users, command_id);
+		/* Nobody reports the exit of a process that belongs to no command. */
+		map_remove(&fs->descriptors->users, 0);
+		fs->descriptors->is_in_use = fs->descriptors->users.count > 0;
+		/* A blocked worker keeps its first deadline, so that it delays only one command. */
+		if (!fs->descriptors->is_in_use && fs->descriptors->has_releasable_inodes &&
 		    atomic_compare_exchange_strong(&fs->descriptors->release_deadline_ms, &(int64_t){0},
 		                                   deadline_ms))
 			post_call(fs, run_release, "", 0);
+	}
 }
 
 bool are_descriptors_released(struct server *server)

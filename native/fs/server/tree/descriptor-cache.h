@@ -18,11 +18,13 @@ struct descriptor_cache {
 	/* The descriptors that cannot be evicted: those of locks, and of system calls in threads of their own. */
 	size_t lock_count;
 	unsigned offload_count;
-	/* True if a request may have opened descriptors since the last `release` command. */
-	atomic_bool needs_release;
-	/* True once an inode has been opened that such a command would close. */
+	/* The IDs of the running commands that have used the filesystem. Only the main thread accesses the set. */
+	struct map users;
+	/* True if there are any. */
+	atomic_bool is_in_use;
+	/* True if an inode has been opened that release_if_unused would close. */
 	atomic_bool has_releasable_inodes;
-	/* While the worker has yet to run a `release` command: the time after which the agent stops waiting. */
+	/* While the worker has yet to act on release_descriptors: the time after which the agent stops waiting. */
 	_Atomic int64_t release_deadline_ms;
 };
 
@@ -38,13 +40,17 @@ bool has_spare_descriptors(const struct filesystem *fs);
 void evict_descriptors(struct filesystem *fs);
 /* Makes all workers evict descriptors, because a new worker has reduced their share of the limit. */
 void shrink_descriptor_caches(struct server *server);
-/* Returns true if the inode's descriptor is closed while no command runs, so that its filesystem can be unmounted. */
+/* Returns true if the inode's descriptor is closed while no command uses its filesystem, which can then be unmounted. */
 bool is_released_when_idle(const struct filesystem *fs, const struct inode *inode);
+/* Records, on the main thread, that a command uses the filesystem. Ignores the late requests of a finished one. */
+void add_filesystem_user(struct filesystem *fs, uint32_t command_id);
 /*
- * Asks the workers to close the inodes that are not being written, so that their filesystems can be unmounted.
+ * Closes the inodes that are not being written if no command uses the filesystem, so that it can be unmounted.
  * Inodes on the mounts of `/` and of the home directory stay open.
  */
-void release_descriptors(struct server *server, int64_t deadline_ms);
+void release_if_unused(struct filesystem *fs);
+/* Ends a command's use of all filesystems, and asks the workers of the unused ones to close their inodes. */
+void release_descriptors(struct server *server, uint32_t command_id, int64_t deadline_ms);
 /* Returns true if every worker has done so, except those that have missed a deadline. */
 bool are_descriptors_released(struct server *server);
 

@@ -31,13 +31,13 @@ static int open_root(struct filesystem *fs, struct inode *root, int flags)
 	}
 	inode_close_descriptor(fs->inodes, &root->descriptor);
 	inode_set_descriptor(fs->inodes, &root->descriptor, descriptor);
+	if (is_released_when_idle(fs, root))
+		fs->descriptors->has_releasable_inodes = true;
 	if (is_same_file(&root->status, &status))
 		return 0;
 	fs->device = device_of(&status);
 	root->is_autofs = root->mount->is_automount && fstatfs(descriptor, &filesystem) == 0 &&
 	                  filesystem.f_type == AUTOFS_SUPER_MAGIC;
-	if (is_released_when_idle(fs, root))
-		fs->descriptors->has_releasable_inodes = true;
 	unwatch_inode(fs, root);
 	inode_unhash(fs->inodes, root);
 	inode_rehash(fs->inodes, root, &status);
@@ -79,16 +79,11 @@ static int open_by_path(struct filesystem *fs, const struct dentry *entry)
 		inode = entry->directory;
 		entry = inode->dentries;
 	} while (inode->descriptor < 0 && inode->mount == NULL);
-	bool was_open = inode->descriptor >= 0;
 	lru_move(inode, &fs->inodes->open_inodes);
 	/* O_DIRECTORY triggers an automount, which a plain O_PATH open does not. */
-	if (!was_open && (errno = open_root(fs, inode, O_DIRECTORY)) != 0)
+	if (inode->descriptor < 0 && (errno = open_root(fs, inode, O_DIRECTORY)) != 0)
 		return -1;
-	int descriptor = openat(inode->descriptor, path + at + 1, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-	/* Handling a local change must not leave an unused filesystem busy, even after a late request. */
-	if (!was_open && (!fs->descriptors->needs_release || fs->server->is_suspended))
-		inode_close_descriptor(fs->inodes, &inode->descriptor);
-	return descriptor;
+	return openat(inode->descriptor, path + at + 1, O_PATH | O_NOFOLLOW | O_CLOEXEC);
 }
 
 /* One hard link may be in a directory that has been moved or is no longer searchable. */

@@ -25,7 +25,7 @@ interface NamespaceUser {
    */
   retain(): Promise<void>;
   /**
-   * Unregisters the command. If it was the last command, this resolves only after `onIdle` has
+   * Unregisters the command. If it was the last user, this resolves only after `onIdle` has
    * finished. Idempotent.
    */
   release(): Promise<void>;
@@ -34,11 +34,8 @@ interface NamespaceUser {
 interface NamespaceUsersOptions {
   /** Asks the remote node whether any process uses the namespace. Never rejects. */
   isInUse(): Promise<boolean>;
-  /**
-   * Called when the last command exits, and again when the last background process does. Never
-   * rejects.
-   */
-  onIdle(hasBackgroundProcesses: boolean): Promise<void>;
+  /** Called when neither a command nor a background process is left. Never rejects. */
+  onIdle(): Promise<void>;
 }
 
 const POLL_INTERVAL_MS = 1000;
@@ -63,7 +60,7 @@ export function createNamespaceUsers({ isInUse, onIdle }: NamespaceUsersOptions)
       await sleep(POLL_INTERVAL_MS);
     }
     polling = undefined;
-    if (commandCount === 0) await onIdle(false);
+    if (commandCount === 0) await onIdle();
   }
 
   function add(revoke: () => void): NamespaceUser {
@@ -80,7 +77,7 @@ export function createNamespaceUsers({ isInUse, onIdle }: NamespaceUsersOptions)
           deferredRevocations.push(revoke);
           void (polling ??= poll()).then(onUnused);
         } else revoke();
-        if (commandCount === 0) await onIdle(polling !== undefined);
+        if (commandCount === 0 && !polling) await onIdle();
       },
     };
   }

@@ -110,10 +110,7 @@ export async function startSession(
     sockets,
     users: createNamespaceUsers({
       isInUse: async () => (await server.send('check-unused').catch(() => '')) !== '',
-      // Tell the file server to close its file descriptors, because open descriptors prevent the
-      // local node's filesystems from being unmounted.
-      onIdle: (hasBackgroundProcesses) =>
-        runControlCommand(hasBackgroundProcesses ? 'release' : 'release all').catch(() => {}),
+      onIdle: () => runControlCommand('release').catch(() => {}),
     }),
     // A failure means that the session has stopped, which the command's other steps report.
     applyRules: createSessionRules((command) => void server.send(command).catch(() => {})),

@@ -34,7 +34,7 @@ async function list(directory: bigint): Promise<void> {
 
 test('nothing is listed while no process runs in the mount', async () => {
   const home = await attacker.lookUpPath(attacker.home);
-  await attacker.node.sendControlCommand('release all');
+  await attacker.node.sendControlCommand('release');
   await list(home);
   expect(wasSent(notificationCodes.listing, '')).toBe(false);
   await attacker.node.sendControlCommand('begin 1');
@@ -49,7 +49,7 @@ test('an idle mount closes removed files, even if the node never forgets them', 
   for (const name of ['large-removed', 'large-moved']) writeFileSync(`${home}/${name}`, 'text');
   await list(await attacker.lookUpPath(home));
   expect(listOpenFiles()).toContain('large-');
-  await node.sendControlCommand('release all');
+  await node.sendControlCommand('release');
   rmSync(`${home}/large-removed`);
   renameSync(`${home}/large-moved`, `${home}/large-in-trash`);
   await eventually(() => expect(listOpenFiles()).not.toContain('large-'));
@@ -66,7 +66,7 @@ test('a request that outlasts its command leaves no disk busy', {
   await attacker.node.sendControlCommand('sync');
   const directory = await attacker.lookUpPath(`${disk}/sub`);
   await list(directory);
-  await attacker.node.sendControlCommand('release all');
+  await attacker.node.sendControlCommand('release');
   await list(directory);
   writeFileSync(`${disk}/sub/new`, '');
   await attacker.node.sendControlCommand('sync');

@@ -272,7 +272,7 @@ test('never prefetches an owner-only file', async () => {
 
 test('refuses requests while no process runs in the mount', async () => {
   const file = await find('work/file');
-  await attacker.node.sendControlCommand('release all');
+  await attacker.node.sendControlCommand('release');
   expect(await attacker.errnoOf(opcodes.read, file, encodeReadRequest())).toBe(EACCES);
   expect(await create('work/new')).toBe(EACCES);
   await expect(find('work/other')).rejects.toThrow(`error ${EACCES}`);

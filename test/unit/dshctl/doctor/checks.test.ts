@@ -104,7 +104,7 @@ test.each<[string, ExaminedNode, string[]]>([
     'unavailable socket forwarding',
     examined('h2', { socketObstacle: 'it is old' }),
     [
-      "h2 localhost: localhost is the node's own, and directory locks and sync may not reach your files, because it is old",
+      "h2 localhost: localhost is the node's own, and file watchers, directory locks and sync may not reach your files, because it is old",
     ],
   ],
   [

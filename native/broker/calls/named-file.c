@@ -1,5 +1,5 @@
-/* Resolves the path of a Unix socket with the root and working directory of the thread that has named it. */
-#include "socket-file.h"
+/* Resolves a path with the root and working directory of the thread that has named it. */
+#include "named-file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -27,7 +27,7 @@ static const char *strip_proc_self(const char *name)
 static int open_as_thread(const struct call *call, const char *name)
 {
 	const char *below_self = strip_proc_self(name);
-	char path[sizeof(union address) + 32];
+	char path[PATH_MAX + 32];
 	if (name[0] != '/')
 		snprintf(path, sizeof path, "%d/cwd/%s", call->thread_id, name);
 	else if (below_self != NULL)
@@ -51,8 +51,7 @@ static bool make_absolute(const struct call *call, const char *name, char path[P
 	       PATH_MAX;
 }
 
-bool open_socket_file(const struct call *call, const union address *address, struct socket_file *file,
-                      char path[PATH_MAX])
+bool open_named_file(const struct call *call, const char *name, struct named_file *file, char path[PATH_MAX])
 {
 	char root[32];
 	snprintf(root, sizeof root, "%d/root", call->thread_id);
@@ -62,11 +61,11 @@ bool open_socket_file(const struct call *call, const union address *address, str
 	    chroot(root) < 0)
 		return false;
 	file->is_sandboxed = strcmp(path, "/") != 0 || !shares_namespace(call, "mnt");
-	file->descriptor = open_as_thread(call, address->local.sun_path);
+	file->descriptor = open_as_thread(call, name);
 	if (fstat(file->descriptor, &file->status) == 0)
 		return read_proc_link(call->proc, get_file_address(file->descriptor).local.sun_path, path);
 	close_descriptor(&file->descriptor);
-	return make_absolute(call, address->local.sun_path, path);
+	return make_absolute(call, name, path);
 }
 
 union address get_file_address(int descriptor)
