@@ -27,7 +27,7 @@ struct filter {
 	int listener;
 	int command_file;
 	int watch_index;
-	uint32_t command;
+	struct intercepted_command command;
 	struct landlock_use landlock;
 };
 
@@ -56,9 +56,9 @@ static void receive_message(int proc, int socket)
 
 static void update_command(struct filter *filter)
 {
-	uint32_t previous = filter->command;
+	uint32_t previous = filter->command.id;
 	if (pread(filter->command_file, &filter->command, sizeof filter->command, 0) > 0 &&
-	    filter->command != previous)
+	    filter->command.id != previous)
 		filter->landlock = (struct landlock_use){0};
 }
 
@@ -72,7 +72,9 @@ static struct call decode_call(int proc, const struct filter *filter,
 		.listener = filter->listener,
 		.id = notification->id,
 		.thread_id = (pid_t)notification->pid,
-		.command = filter->command,
+		.command = filter->command.id,
+		.forwards_sockets = filter->command.forwards_sockets,
+		.reports_connections = filter->command.reports_connections,
 		.landlock = filter->landlock,
 		.arguments = {data->args[0], data->args[1], data->args[2]},
 	};

@@ -18,8 +18,10 @@
 #include "options/hints.h"
 #include "options/options.h"
 #include "process/outcome.h"
+#include "remote/local-runner.h"
 #include "remote/relay.h"
 #include "request/request.h"
+#include "streams/peek.h"
 
 /*
  * Decides, based on errno, what to do if no agent can be reached or started. If a sandbox denies access to the
@@ -109,7 +111,11 @@ static void run(const struct options *options, struct progress *progress)
 		struct local_command command = {options,  stdio.closed, &signals,
 		                                progress, &relay.link,  relay.is_placed_locally};
 		report_start(progress, relay.node, 0);
-		run_local(&command, outcome);
+		if (needs_local_runner(options, &stdio))
+			run_in_local_runner(&relay, &request, &stdio);
+		else
+			run_local(&command, outcome);
+		finish_local_command(&command, outcome);
 	}
 	if (result != RELAY_FINISHED)
 		return;
@@ -135,6 +141,8 @@ int main(int argc, char *argv[])
 	run_build_if_requested(argv);
 	if (strcmp(argv[0], RECIPE_CLIENT_NAME) == 0)
 		run_and_exit(prepare_recipe(argv + 1, &progress), &progress);
+	if (strcmp(argv[0], INPUT_PROBE_NAME) == 0)
+		return (int)probe_input();
 	if (strcmp(argv[0], SERVICE_STARTER_NAME) == 0) {
 		open_job_directory(PRIVATE_CREATE);
 		start_job_service(&progress.outcome);
@@ -146,6 +154,8 @@ int main(int argc, char *argv[])
 		run_and_exit(options, shared);
 	}
 	const struct options *options = read_options(argc, argv);
+	if (options->is_detached && !options->has_null_stdin)
+		warn_of_ignored_input(options);
 	if (options->detach_node != NULL)
 		options = build_remote_detach_options(options, argv);
 	if (options->is_detached)

@@ -24,7 +24,7 @@ enum {
 	SIZE_BYTES_MIN = 1048576,
 };
 
-#define AGENT_SOCKET_NAME "agent-14.sock"
+#define AGENT_SOCKET_NAME "agent-15.sock"
 #define HIDDEN_VARIABLE_PREFIX "DSH_HIDDEN_"
 #define DAEMON_SOCKET_NAME "dshd.sock"
 #define SYSTEM_SOCKET "/run/dsh/dshd.sock"
@@ -37,11 +37,13 @@ enum {
 #define AGENT_NAME "dsh-agent"
 #define BATCH_GUARD_NAME "dsh-batch-guard"
 #define WITNESS_NAME "signal-witness"
-#define SERVICE_NAMES "\ndsh-agent\ndsh-job-service\ndsh-batch-guard\nsignal-witness\ndshd\n"
+#define LOCAL_RUNNER_NAME "dsh-runner"
+#define SERVICE_NAMES "\ndsh-agent\ndsh-job-service\ndsh-batch-guard\nsignal-witness\ndsh-runner\ndshd\n"
 #define TRANSPORT_PREAMBLE "\000dsh-transport-1\n"
 #define JOB_SUPERVISOR_NAME "dsh-job"
 #define SERVICE_STARTER_NAME "dsh-start-job-service"
 #define ORPHAN_STOPPER_NAME "dsh-stop-orphans"
+#define INPUT_PROBE_NAME "dsh-probe-input"
 #define TUNNEL_SUFFIX ".ssh"
 #define OBSTACLE_SEPARATOR " obstacle="
 

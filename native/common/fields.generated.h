@@ -71,10 +71,12 @@ enum command_tag {
 	COMMAND_TAG_SYNC_POINT = 36,
 	COMMAND_TAG_USES_NODE_LOGIN = 37,
 	COMMAND_TAG_FORWARDS_SOCKETS = 38,
+	COMMAND_TAG_REPORTS_CONNECTIONS = 44,
+	COMMAND_TAG_IS_LOCAL = 43,
 	COMMAND_TAG_INHERITED = 39,
 	COMMAND_TAG_GROUPS = 40,
 	COMMAND_TAG_GRACE_MS = 41,
-	COMMAND_TAG_REDIRECTED = 44,
+	COMMAND_TAG_REDIRECTED = 42,
 	COMMAND_TAG_COUNT = 45,
 };
 
@@ -113,10 +115,12 @@ static inline void put_command_resource_lock(struct buffer *to, const char *valu
 static inline void put_command_sync_point(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 36, value); }
 static inline void put_command_uses_node_login(struct buffer *to, bool value) { if (value) put_number(to, 37, 1); }
 static inline void put_command_forwards_sockets(struct buffer *to, bool value) { if (value) put_number(to, 38, 1); }
+static inline void put_command_reports_connections(struct buffer *to, bool value) { if (value) put_number(to, 44, 1); }
+static inline void put_command_is_local(struct buffer *to, bool value) { if (value) put_number(to, 43, 1); }
 static inline void put_command_inherited(struct buffer *to, struct inherited value) { uint8_t at[INHERITED_BYTES]; encode_inherited(at, value); put_bytes(to, 39, at, sizeof at); }
 static inline void put_command_groups(struct buffer *to, uint64_t value) { put_number(to, 40, value); }
 static inline void put_command_grace_ms(struct buffer *to, uint64_t value) { if (value != 30000) put_number(to, 41, value); }
-static inline void put_command_redirected(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 44, value); }
+static inline void put_command_redirected(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 42, value); }
 
 /* The fields of `requestFields` in src/core/wire, where they are described. */
 

@@ -8,7 +8,7 @@
 /* The files in src/core/wire describe these definitions. */
 
 enum {
-	PROTOCOL_VERSION = 14,
+	PROTOCOL_VERSION = 15,
 	CANCEL_SIGNAL = 16,
 	CLIENT_JOB = 1,
 	DEFAULT_GRACE_MS = 30000,
@@ -87,7 +87,7 @@ enum frame_type {
 	FRAME_RESET = 55,
 	FRAME_STOPPING = 56,
 	FRAME_LISTENER = 57,
-	FRAME_WRITE_BARRIER = 60,
+	FRAME_WRITE_BARRIER = 58,
 };
 
 enum failure_reason {

@@ -20,12 +20,19 @@
  * The name of the broker's datagram socket in the working directory of `dsh-files mount`. The socket does not
  * exist if the kernel is too old.
  *
- * A supervisor sends two descriptors: its seccomp listener, and a memfd in which it stores the ID of its current
- * command as a uint32_t. So starting a command does not wake the broker. A single descriptor is the socket stream.
+ * A supervisor sends two descriptors: its seccomp listener, and a memfd in which it stores its current
+ * struct intercepted_command. So starting a command does not wake the broker. A single descriptor is the socket stream.
  */
 #define SYSCALL_BROKER_SOCKET "syscall-broker"
 
-/* The system calls that the filter distinguishes. Those from CALL_CONNECT on matter only for socket forwarding. */
+/* What the broker must know about a command. src/core/wire/command.ts describes the flags. */
+struct intercepted_command {
+	uint32_t id;
+	uint16_t forwards_sockets;
+	uint16_t reports_connections;
+};
+
+/* The system calls that the filter distinguishes. Those from CALL_CONNECT on matter only with those flags. */
 enum call_kind {
 	CALL_FLOCK,
 	CALL_SYNCFS,

@@ -1,7 +1,7 @@
 /*
  * The processes of a command, and the termination sequence that ends them: signal the tree, wait until it is empty
  * or the grace period has passed, and kill what remains. The command's parent runs it, which is the client for a
- * local command and the supervisor for a remote one. It must be a subreaper, and must block SIGCHLD.
+ * plain local command and otherwise the supervisor. It must be a subreaper, and must block SIGCHLD.
  */
 #ifndef DSH_PROCESS_TREE_H
 #define DSH_PROCESS_TREE_H

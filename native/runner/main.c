@@ -5,11 +5,13 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "constants.generated.h"
 #include "diagnostic.h"
 #include "descriptors.h"
 #include "help.generated.h"
@@ -58,27 +60,34 @@ static void set_nonblocking_if_pipe_or_socket(int descriptor)
 		set_nonblocking(descriptor);
 }
 
-static int serve(void)
+static int serve(int input, int output)
 {
-	int retained[] = {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO};
-	/* Commands must not inherit descriptors that the remote shell left open. */
-	close_descriptors_except(retained, sizeof retained / sizeof retained[0]);
 	if (!open_missing_standard_descriptors()) {
 		print_diagnostic("cannot open /dev/null");
 		return EXIT_NOT_STARTED;
 	}
 	lock_installation();
 	raise_file_limit();
-	set_nonblocking_if_pipe_or_socket(STDIN_FILENO);
-	set_nonblocking_if_pipe_or_socket(STDOUT_FILENO);
-	return serve_agent(set_signals()) ? 0 : EXIT_NOT_STARTED;
+	set_nonblocking_if_pipe_or_socket(input);
+	set_nonblocking_if_pipe_or_socket(output);
+	return serve_agent(input, output, set_signals()) ? 0 : EXIT_NOT_STARTED;
 }
 
 int main(int argc, char *argv[])
 {
 	set_diagnostic_prefix("dshexec");
-	if (argc == 2 && strcmp(argv[1], "--serve") == 0)
-		return serve();
+	if (argc == 2 && strcmp(argv[1], "--serve") == 0) {
+		/* Commands must not inherit descriptors that the remote shell left open. */
+		close_descriptors_except((int[]){STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}, 3);
+		return serve(STDIN_FILENO, STDOUT_FILENO);
+	}
+	/* See client/remote/local-runner.c. */
+	int channel;
+	if (argc == 3 && strcmp(argv[1], "--local") == 0 && sscanf(argv[2], "%9d", &channel) == 1) {
+		prctl(PR_SET_NAME, LOCAL_RUNNER_NAME);
+		fcntl(channel, F_SETFD, FD_CLOEXEC);
+		return serve(channel, channel);
+	}
 	if (argc == 3 && strcmp(argv[1], "--tunnel") == 0)
 		return run_tunnel(strcmp(argv[2], "own") == 0);
 	if (argc == 2 && strcmp(argv[1], "--version") == 0)

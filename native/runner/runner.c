@@ -295,11 +295,11 @@ static enum link_state poll_once(struct runner *runner)
 	return state == LINK_OPEN ? link_flush(&runner->link) : state;
 }
 
-bool serve_agent(int signals)
+bool serve_agent(int input, int output, int signals)
 {
 	/* The state lasts until the process exits, which closes the descriptors and so terminates the jobs. */
-	static struct runner runner = {.link = {.input = STDIN_FILENO, .output = STDOUT_FILENO},
-	                               .idle_slot = -1};
+	static struct runner runner = {.idle_slot = -1};
+	runner.link = (struct link){.input = input, .output = output};
 	runner.signals = signals;
 	logind_connect(&runner.logind);
 	runner.heartbeats = (struct heartbeats){boot_time_ms(), boot_time_ms()};

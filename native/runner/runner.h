@@ -5,10 +5,10 @@
 #include <stdbool.h>
 
 /*
- * Serves an agent over stdin and stdout. Returns true when the agent disconnects, or false after printing an
+ * Serves an agent over two descriptors. Returns true when the agent disconnects, or false after printing an
  * error if the agent violates the protocol. `signals` is a signalfd(2) descriptor: SIGTERM rejects new commands,
  * SIGHUP also cancels the running ones, and SIGINT ends the runner at once, which kills them.
  */
-bool serve_agent(int signals);
+bool serve_agent(int input, int output, int signals);
 
 #endif

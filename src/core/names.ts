@@ -30,8 +30,10 @@ export const AGENT_NAME = 'dsh-agent';
 export const BATCH_GUARD_NAME = 'dsh-batch-guard';
 /** The process name of the helper in `native/client/process/group-signals.c`. */
 export const WITNESS_NAME = 'signal-witness';
+/** The process name of a client's own runner. Only that client may stop its command. */
+export const LOCAL_RUNNER_NAME = 'dsh-runner';
 /** The processes that stopping a command spares, even if it has started them. Newlines enclose each name. */
-export const SERVICE_NAMES = `\n${AGENT_NAME}\n${JOB_SERVICE_NAME}\n${BATCH_GUARD_NAME}\n${WITNESS_NAME}\ndshd\n`;
+export const SERVICE_NAMES = `\n${AGENT_NAME}\n${JOB_SERVICE_NAME}\n${BATCH_GUARD_NAME}\n${WITNESS_NAME}\n${LOCAL_RUNNER_NAME}\ndshd\n`;
 /** Separates a login shell's output from the transport's first packet. */
 export const TRANSPORT_PREAMBLE = '\0dsh-transport-1\n';
 /** The `argv[0]` with which the client supervises detached jobs. */
@@ -40,3 +42,5 @@ export const JOB_SUPERVISOR_NAME = 'dsh-job';
 export const SERVICE_STARTER_NAME = 'dsh-start-job-service';
 /** The `argv[0]` of the client that `src/job-service/orphans.ts` runs. */
 export const ORPHAN_STOPPER_NAME = 'dsh-stop-orphans';
+/** The `argv[0]` with which the client exits with the `input_state` of `native/client/streams/peek.h`. */
+export const INPUT_PROBE_NAME = 'dsh-probe-input';

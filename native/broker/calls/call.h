@@ -41,8 +41,9 @@ struct call {
 	int listener;
 	uint64_t id;
 	pid_t thread_id;
-	/* The ID of the command, which may have exited. Known only with socket forwarding. */
+	/* The ID of the command, which may have exited. Known only with one of the flags. */
 	uint32_t command;
+	bool forwards_sockets, reports_connections;
 	struct landlock_use landlock;
 	uint64_t arguments[3];
 	/* The destination of connect(2). */

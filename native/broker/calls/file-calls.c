@@ -104,6 +104,21 @@ static int sync_filesystem(const struct call *call, int target)
 	return 0;
 }
 
+int report_connection(const struct call *call)
+{
+	/* The commands that need no further report. A collision only costs another round trip. */
+	static _Atomic uint32_t reported[UINT8_MAX + 1];
+	if (!call->reports_connections || reported[(uint8_t)call->command] == call->command)
+		return LEAVE_TO_KERNEL;
+	/* The process may be in a sandbox, but the main thread stays in the hidden root. */
+	int root = openat(call->proc, "self/cwd/caller", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	bool is_reported = ioctl(root, CONNECT_IOCTL, (long)call->thread_id << IOCTL_THREAD_SHIFT) == 0;
+	close(root);
+	if (is_reported)
+		reported[(uint8_t)call->command] = call->command;
+	return is_reported ? LEAVE_TO_KERNEL : ENETDOWN;
+}
+
 /* Returns 0, an errno value or LEAVE_TO_KERNEL. */
 static int perform_call(const struct call *call)
 {

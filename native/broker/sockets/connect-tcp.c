@@ -17,6 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "broker/calls/file-calls.h"
 #include "connections.h"
 #include "descriptors.h"
 #include "servers.h"
@@ -139,7 +140,7 @@ static int begin_handshake(const struct call *call, struct handshake *self)
 		return LEAVE_TO_KERNEL;
 	int result = find_tcp_server(call->command, &endpoint);
 	if (result != 0 || (result = request_connection(&self->request, call, &endpoint)) != 0)
-		return result;
+		return result == LEAVE_TO_KERNEL ? report_connection(call) : result;
 	self->is_blocking = (fcntl(self->socket, F_GETFL) & O_NONBLOCK) == 0;
 	result = await_result(&self->request, self->is_blocking ? DEFER_BLOCKING_MS : DEFER_NONBLOCKING_MS);
 	self->is_deferred = result == RESULT_PENDING;

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "broker/calls/file-calls.h"
 #include "connections.h"
 #include "descriptors.h"
 #include "mount-kind.h"
@@ -54,7 +55,7 @@ static int connect_to_file(const struct call *call, int socket, const struct nam
 {
 	bool is_runtime = is_runtime_path(endpoint->path);
 	if (!S_ISSOCK(file->status.st_mode) || has_unix_server(&file->status))
-		return LEAVE_TO_KERNEL;
+		return report_connection(call);
 	bool is_bound = probe_socket_file(get_file_address(file->descriptor).local.sun_path) == 0;
 	/* The node's services are in /run. A command's own datagram socket may be too, but never calls listen(2). */
 	if (is_bound && (!is_runtime || endpoint->flags & ENDPOINT_NOT_STREAM))

@@ -3,8 +3,10 @@
 
 #include <errno.h>
 #include <linux/net.h>
+#include <unistd.h>
 
 #include "agent-link.h"
+#include "broker/calls/file-calls.h"
 #include "connect-tcp.h"
 #include "connect-unix.h"
 #include "listen.h"
@@ -13,6 +15,7 @@
 
 /* The size of an IPv6 address without `sin6_scope_id`, which the kernel accepts too. */
 enum { SHORT_IPV6_ADDRESS_BYTES = 24 };
+enum { DNS_PORT = 53 };
 
 /* Replaces socketcall(2) with the call that it stands for. Returns false and sets errno on failure. */
 static bool unpack_socketcall(struct call *call)
@@ -51,15 +54,39 @@ static int start_connect(struct call *call)
 	return start_call(call, connect_tcp) ? 0 : ENOBUFS;
 }
 
+/* getaddrinfo(3) connects a datagram socket to each address that it has found, merely to sort them. */
+static int report_unless_datagram(const struct call *call)
+{
+	int socket = duplicate_descriptor(call), type = get_socket_option(socket, SOL_SOCKET, SO_TYPE);
+	close(socket);
+	return type == SOCK_DGRAM ? LEAVE_TO_KERNEL : report_connection(call);
+}
+
+/* Like start_connect, for a call that is not forwarded. An unreadable address counts as a network address. */
+static int start_report(const struct call *call)
+{
+	/* IPv6 has its port at the same offset. */
+	struct sockaddr_in address = {.sin_family = AF_INET};
+	read_process_memory(call->thread_id, call->arguments[1], &address, sizeof address);
+	if ((address.sin_family != AF_INET && address.sin_family != AF_INET6) ||
+	    ntohs(address.sin_port) == DNS_PORT)
+		return LEAVE_TO_KERNEL;
+	return start_call(call, report_unless_datagram) ? 0 : ENOBUFS;
+}
+
 void handle_socket_call(struct call *call)
 {
 	int result;
 	if (call->kind == CALL_SOCKETCALL && !unpack_socketcall(call))
-		result = fail_inspection(call);
+		result = call->forwards_sockets ? fail_inspection(call) : LEAVE_TO_KERNEL;
+	else if (!call->forwards_sockets)
+		result = LEAVE_TO_KERNEL;
 	else if (call->kind == CALL_CONNECT)
 		result = start_connect(call);
 	else
 		result = start_call(call, listen_and_serve) ? 0 : ENOBUFS;
+	if (result == LEAVE_TO_KERNEL && call->kind == CALL_CONNECT && call->reports_connections)
+		result = start_report(call);
 	if (result != 0)
 		respond(call, result);
 }

@@ -17,6 +17,7 @@
 #include "request/caller.h"
 #include "request/request.h"
 #include "service-connection.h"
+#include "streams/peek.h"
 
 enum { CONNECT_ATTEMPTS_MAX = 1000, REQUESTS_MAX = 20, CONNECT_PAUSE_US = 20000 };
 
@@ -31,6 +32,16 @@ _Noreturn static void exit_with_response(const struct options *options, const st
 	if (id == NULL || !options->is_quiet)
 		print_diagnostic("%s", response->message);
 	_exit((int)response->status);
+}
+
+void warn_of_ignored_input(const struct options *options)
+{
+	/* The probe's pipe must not take the place of a closed stdout. */
+	open_missing_standard_descriptors();
+	enum input_state input = probe_input();
+	if (input == INPUT_PRESENT || (input == INPUT_POSSIBLE && !options->is_quiet))
+		print_diagnostic("a detached job ignores standard input; use --sh 'COMMAND <FILE', "
+		                 "or pass -n if it needs none");
 }
 
 _Noreturn void submit_job(const struct options *options)

@@ -12,5 +12,7 @@ _Noreturn void submit_job(const struct options *options);
  * command. Removes "=NODE" from `argv`.
  */
 const struct options *build_remote_detach_options(const struct options *original, char *argv[]);
+/* Says that a detached job does not get stdin, if that may have data. Refusing would break `while read` loops. */
+void warn_of_ignored_input(const struct options *options);
 
 #endif

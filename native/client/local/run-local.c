@@ -1,4 +1,4 @@
-/* Executes a command on the local node, either in place of dsh or as a supervised child. */
+/* Executes a plain command on the local node, either in place of dsh or as a supervised child. */
 #include "run-local.h"
 
 #include <errno.h>
@@ -6,7 +6,6 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
@@ -20,15 +19,11 @@
 #include "options/hints.h"
 #include "path-search.h"
 #include "process-tree.h"
-#include "process/group-signals.h"
 #include "program.h"
 #include "recipe/programs.h"
 #include "resource-locks.h"
 #include "streams/stdio-setup.h"
 #include "usage.h"
-
-/* Stands in for "no timeout": 35 years. */
-#define TIMEOUT_MS_MAX (UINT64_C(1) << 40)
 
 bool pass_build_hook(const struct build_context *build, const char *program)
 {
@@ -56,7 +51,6 @@ static void exec_command(const struct local_command *command, struct outcome *ou
 	}
 	if (options->is_recipe)
 		pass_build_hook(command->progress->build, options->command[0]);
-	limit_memory(options->memory_limit);
 	signals_unblock(command->signals);
 	exec_program(options->command, &failure);
 	outcome_exec_failed(outcome, &failure);
@@ -82,8 +76,6 @@ struct supervision {
 	struct process_tree tree;
 	/* SIGCHLD and the signals to forward. */
 	sigset_t signals;
-	/* Memory that the child shares until it executes the command, or MAP_FAILED. */
-	_Atomic bool *has_exec_failed;
 };
 
 /* Forwards a signal to the command. It must not get one twice that was sent to its process group or tree. */
@@ -92,9 +84,7 @@ static void forward_signal(struct process_tree *tree, const siginfo_t *info)
 	int number = info->si_signo;
 	bool is_terminal_signal =
 		number == SIGINT || number == SIGQUIT || number == SIGTSTP || number == SIGWINCH;
-	pid_t reached_group = was_sent_to_group(number) || (is_terminal_signal && info->si_code == SI_KERNEL)
-	                              ? getpgrp()
-	                              : 0;
+	pid_t reached_group = is_terminal_signal && info->si_code == SI_KERNEL ? getpgrp() : 0;
 	if (info->si_code == SI_QUEUE && info->si_value.sival_int == ALL_GROUPS)
 		reached_group = ALL_GROUPS;
 	forward_to_tree(tree, number, reached_group);
@@ -112,22 +102,10 @@ static void wait_for_signal(struct supervision *self, int timeout_ms)
 	siginfo_t info;
 	struct timespec timeout = {timeout_ms / 1000, timeout_ms % 1000 * 1000000L};
 	int number = sigtimedwait(&self->signals, &info, &timeout);
-	self->command->progress->has_received_sigterm |= number == SIGTERM;
 	if (number > 0 && number != SIGCHLD)
 		forward_signal(&self->tree, &info);
 	while (number == SIGCHLD && reap_children(&self->tree) != 0)
 		continue;
-}
-
-/* Waits until the command exits or is canceled. Returns false on a timeout. */
-static bool wait_for_exit(struct supervision *self, int64_t deadline_ms)
-{
-	do {
-		wait_for_signal(self, ms_until(deadline_ms));
-		if (self->tree.has_exited || self->tree.is_terminating)
-			return true;
-	} while (now_ms() < deadline_ms);
-	return false;
 }
 
 static void terminate_tree(struct supervision *self)
@@ -173,12 +151,8 @@ static bool spawn_command(struct supervision *self, struct outcome *outcome)
 	if (tree->command_pid == 0) {
 		/* dsh cannot forward SIGKILL, so have the kernel kill the command when dsh dies. */
 		prctl(PR_SET_PDEATHSIG, SIGKILL);
-		if (tree->has_own_group)
-			setpgid(0, 0);
 		sigaction(SIGCHLD, &old_action, NULL);
 		exec_command(command, outcome);
-		if (self->has_exec_failed != MAP_FAILED)
-			*self->has_exec_failed = true;
 		if (!command->options->is_recipe)
 			add_not_found_hint(command->options->command, outcome);
 		outcome_exit(outcome);
@@ -187,15 +161,8 @@ static bool spawn_command(struct supervision *self, struct outcome *outcome)
 		outcome_not_started(outcome, "%s: %s", command->options->command[0], strerror(errno));
 		return false;
 	}
-	if (tree->has_own_group)
-		setpgid(tree->command_pid, 0);
-	/*
-	 * A signal for dsh's process group reaches the command directly, and must not be forwarded. Leaving the group
-	 * is cheaper than a witness, but a job with resources or a time limit must be seen to its end.
-	 */
-	bool needs_witness =
-		!tree->has_own_group && (command->options->should_queue || command->options->timeout_ms > 0);
-	if (!needs_witness && is_in_callers_group())
+	/* A signal for dsh's process group reaches the command directly, and must not be forwarded too. */
+	if (is_in_callers_group())
 		setsid();
 	/*
 	 * Close inherited descriptors, so that a pipe's other end notices when the command closes its copy. The
@@ -208,89 +175,40 @@ static bool spawn_command(struct supervision *self, struct outcome *outcome)
 	/* Closing the descriptors also released the lock from lock_installation, so take that lock again. */
 	if (!command->options->is_recipe)
 		lock_installation();
-	if (needs_witness)
-		start_signal_witness(program_invocation_name, NULL);
 	return true;
-}
-
-/*
- * Has the kernel kill `target`, as for kill(2), when this process dies, or nobody if it is 0. Unlike
- * PR_SET_PDEATHSIG, this reaches a process group: closing either end of a pipe signals the other end's owner.
- */
-static void kill_on_death(const int pipe_ends[2], pid_t target)
-{
-	for (int i = 0; i < 2; i += 1) {
-		fcntl(pipe_ends[i], F_SETOWN, target);
-		fcntl(pipe_ends[i], F_SETSIG, SIGKILL);
-		fcntl(pipe_ends[i], F_SETFL, O_ASYNC);
-	}
-}
-
-/* Waits for the command, and reports a detached job's usage meanwhile. Returns false at the time limit. */
-static bool wait_for_command(struct supervision *self)
-{
-	const struct local_command *command = self->command;
-	struct usage *usage = &self->tree.usage;
-	const struct options *options = command->options;
-	int64_t deadline_ms =
-		now_ms() + (int64_t)(options->timeout_ms > 0 ? options->timeout_ms : TIMEOUT_MS_MAX);
-	while (options->is_detached && ms_until(deadline_ms) > USAGE_INTERVAL_MS) {
-		if (wait_for_exit(self, now_ms() + USAGE_INTERVAL_MS))
-			return true;
-		usage_sample(usage);
-		report_usage(command->progress, usage_cpu_ms(usage), usage->peak_memory_bytes);
-	}
-	if (wait_for_exit(self, deadline_ms))
-		return true;
-	/* Looking for a hint takes a while, and must not turn "command not found" into a timeout. */
-	bool is_reporting_error = self->has_exec_failed != MAP_FAILED && *self->has_exec_failed;
-	return is_reporting_error && wait_for_exit(self, now_ms() + (int64_t)TIMEOUT_MS_MAX);
 }
 
 static void run_supervised(const struct local_command *command, struct outcome *outcome)
 {
-	const struct options *options = command->options;
-	struct supervision self = {
-		.command = command,
-		.tree = {.has_own_group = options->is_detached, .grace_ms = options->grace_ms},
-		.has_exec_failed = MAP_FAILED,
-	};
+	struct supervision self = {.command = command, .tree.grace_ms = command->options->grace_ms};
 	const struct process_tree *tree = &self.tree;
-	if (options->timeout_ms > 0)
-		self.has_exec_failed =
-			mmap(NULL, 1, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	int64_t start_ms = now_ms();
 	if (!spawn_command(&self, outcome))
 		return;
-	/* A detached job's children would otherwise keep running unlisted, and next to its retry. */
-	int lifeline[2];
-	bool has_lifeline = command->options->is_detached && pipe2(lifeline, O_CLOEXEC) == 0;
-	if (has_lifeline)
-		kill_on_death(lifeline, -tree->command_pid);
-	bool is_timed_out = !wait_for_command(&self);
-	if (is_timed_out || tree->is_terminating || has_exited_on_request(tree))
+	while (!tree->has_exited && !tree->is_terminating)
+		wait_for_signal(&self, INT_MAX);
+	if (tree->is_terminating || has_exited_on_request(tree))
 		terminate_tree(&self);
-	stop_signal_witness();
 	bool is_signaled = WIFSIGNALED(tree->status);
 	outcome->has_background_processes = !tree->is_childless;
-	outcome->kind = is_timed_out ? OUTCOME_TIMED_OUT : is_signaled ? OUTCOME_SIGNALED : OUTCOME_EXITED;
+	outcome->kind = is_signaled ? OUTCOME_SIGNALED : OUTCOME_EXITED;
 	outcome->value = is_signaled ? WTERMSIG(tree->status) : WEXITSTATUS(tree->status);
-	if (has_lifeline)
-		kill_on_death(lifeline, 0);
 	report_usage(command->progress, usage_cpu_ms(&tree->usage), tree->usage.peak_memory_bytes);
 	outcome->run_ms = clamp_ms((uint64_t)(now_ms() - start_ms));
 }
 
-/*
- * Sends the outcome to the agent, so that dshctl can show it. The agent cannot observe a local command itself.
- */
-static void send_outcome(struct link *link, const struct outcome *outcome)
+void finish_local_command(const struct local_command *command, const struct outcome *outcome)
 {
 	static const uint8_t types[] = {
 		[OUTCOME_EXITED] = FRAME_EXITED,
 		[OUTCOME_SIGNALED] = FRAME_SIGNALED,
 		[OUTCOME_NOT_STARTED] = FRAME_FAILED,
 	};
+	struct link *link = command->link;
+	/* The daemon checks the lock as soon as it hears of the exit. */
+	release_resource_lock();
+	if (!command->is_placed || outcome->kind == OUTCOME_LOST)
+		return;
 	if (outcome->kind == OUTCOME_TIMED_OUT)
 		link_send(link, CLIENT_JOB, FRAME_TIMED_OUT, NULL, 0);
 	else
@@ -298,28 +216,14 @@ static void send_outcome(struct link *link, const struct outcome *outcome)
 	link_flush(link);
 }
 
-/*
- * Returns whether dsh must fork and supervise the command, instead of replacing itself with the command.
- * Supervising is preferable, because only a parent can report the exit status to the agent. But a command from
- * an interactive shell must lead its own process group, or programs such as timeout(1) lose the terminal. So
- * dsh replaces itself with such a command, unless an option requires supervision.
- */
-static bool needs_supervision(const struct local_command *command)
-{
-	const struct options *options = command->options;
-	return options->timeout_ms > 0 || options->is_recipe || options->should_queue ||
-	       options->is_detached || options->hands_over_detached_job ||
-	       (command->is_placed && is_in_callers_group());
-}
-
 void run_local(const struct local_command *command, struct outcome *outcome)
 {
-	if (needs_supervision(command)) {
+	/*
+	 * Supervising is preferable, because only a parent can report the exit status to the agent. But a command
+	 * from an interactive shell must lead its own process group, or programs such as timeout(1) lose the terminal.
+	 */
+	if (command->options->is_recipe || (command->is_placed && is_in_callers_group())) {
 		run_supervised(command, outcome);
-		/* The daemon checks the lock as soon as it hears of the exit. */
-		release_resource_lock();
-		if (command->is_placed)
-			send_outcome(command->link, outcome);
 		return;
 	}
 	pass_agent_socket_to_command(command->link->input);

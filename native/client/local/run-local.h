@@ -25,6 +25,8 @@ struct local_command {
  * job running for as long as the connection stays open. If the function returns, it has set `outcome`.
  */
 void run_local(const struct local_command *command, struct outcome *outcome);
+/* Releases the command's resources, and sends its outcome to the agent, which cannot observe a local command. */
+void finish_local_command(const struct local_command *command, const struct outcome *outcome);
 /*
  * Adds the build hook to this process's environment, which is about to execute `program`. Returns false, and does
  * nothing, unless the program may start recipe commands and can load the hook.

@@ -37,8 +37,7 @@ void start_signal_witness(const char *name, void (*on_orphaned)(void))
 		prctl(PR_SET_NAME, WITNESS_NAME);
 		memset((char *)name, '-', strlen(name));
 		serve_requests(sockets[1]);
-		if (on_orphaned != NULL)
-			on_orphaned();
+		on_orphaned();
 		_exit(0);
 	}
 	close(sockets[1]);

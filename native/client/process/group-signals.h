@@ -9,7 +9,7 @@
 
 /*
  * Starts the witness. The signals must be blocked. `name` is the program's name within its own arguments.
- * The witness calls `on_orphaned`, which may be NULL, if this process is killed.
+ * The witness calls `on_orphaned` if this process is killed.
  */
 void start_signal_witness(const char *name, void (*on_orphaned)(void));
 /* Returns whether a signal that this process has just received went to its whole group. */

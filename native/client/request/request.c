@@ -56,11 +56,7 @@ static bool put_coherence_fields(struct buffer *buffer, const struct options *op
 	return !may_be_nfs_server;
 }
 
-/*
- * Adds the fields that describe the command itself. The agent passes them on to the runner, as the payload of
- * the START frame.
- */
-static void put_command_fields(struct buffer *buffer, struct request *request, const char *directory)
+void put_command_fields(struct buffer *buffer, struct request *request, const char *directory)
 {
 	const struct options *options = request->options;
 	for (char **argument = options->command; *argument != NULL; argument += 1)

@@ -38,6 +38,8 @@ struct request {
  * cannot be built.
  */
 bool build_request(struct request *request);
+/* Adds the fields that describe the command itself, which are the payload of START. */
+void put_command_fields(struct buffer *buffer, struct request *request, const char *directory);
 /* Encodes a REQUEST for the job service, which reads the environment and the process attributes from /proc. */
 void build_submission(struct buffer *buffer, const struct options *options);
 

@@ -1,6 +1,7 @@
 /* Peeks with tee(2) and MSG_PEEK. */
 #include "peek.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <string.h>
 #include <sys/param.h>
@@ -29,6 +30,17 @@ static ssize_t read_input(const struct input_file *input, uint8_t *bytes, size_t
 ssize_t peek_input(const struct input_file *input, uint8_t *bytes, size_t length)
 {
 	return read_input(input, bytes, length, true);
+}
+
+enum input_state probe_input(void)
+{
+	struct input_file input = {.descriptor = STDIN_FILENO};
+	uint8_t byte;
+	if (fstat(STDIN_FILENO, &input.status) < 0 || S_ISCHR(input.status.st_mode))
+		return INPUT_NONE;
+	off_t offset = lseek(STDIN_FILENO, 0, SEEK_CUR);
+	ssize_t count = offset < 0 ? peek_input(&input, &byte, 1) : pread(STDIN_FILENO, &byte, 1, offset);
+	return count > 0 ? INPUT_PRESENT : count < 0 && errno == EAGAIN ? INPUT_POSSIBLE : INPUT_NONE;
 }
 
 bool consume_input(const struct input_file *input, const uint8_t *expected, size_t length)

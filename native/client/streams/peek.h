@@ -14,4 +14,16 @@ bool consume_input(const struct input_file *input, const uint8_t *expected, size
 /* Enlarges a pipe that `length` bytes have largely filled, because each round trip transfers at most its capacity. */
 void grow_pipe(int pipe, size_t length);
 
+/* What stdin has to offer. src/slurm/commands/sbatch.ts depends on these values. */
+enum input_state {
+	/* It is closed, exhausted, or a device such as a terminal. */
+	INPUT_NONE,
+	/* It is an empty pipe or socket that still has a writer. */
+	INPUT_POSSIBLE,
+	INPUT_PRESENT,
+};
+
+/* Examines stdin without blocking or consuming anything. */
+enum input_state probe_input(void);
+
 #endif

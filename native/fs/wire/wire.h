@@ -291,7 +291,7 @@ struct file_event {
 
 /* The protocol's version, size limits and timeouts. */
 enum {
-	FILES_VERSION = 8,
+	FILES_VERSION = 9,
 	/* The largest READ or WRITE, which is the kernel's limit. */
 	DATA_BYTES_MAX = 1024 * 1024,
 	/* The largest message body: the data of a READ or WRITE, plus its headers and diffs (block-diff.h). */
@@ -335,10 +335,12 @@ enum { OPCODE_LIST = 62 };
  * The ioctl(2) commands that stand for system calls for which FUSE has no request (broker/calls/file-calls.c). The
  * argument is the ID of the calling thread, shifted left by IOCTL_THREAD_SHIFT. DIRECTORY_FLOCK_IOCTL, a
  * non-blocking flock(2), adds LOCK_SH, LOCK_EX or LOCK_UN. The RELEASEDIR that ends the lock gets no response.
+ * CONNECT_IOCTL only announces a connect(2), and fails if the command has been fenced.
  */
 #define DIRECTORY_FLOCK_IOCTL _IO(0xd5, 1)
 #define SYNCFS_IOCTL _IO(0xd5, 2)
 #define SYNC_IOCTL _IO(0xd5, 3)
+#define CONNECT_IOCTL _IO(0xd5, 5)
 #define IOCTL_THREAD_SHIFT 8
 
 /*

@@ -42,6 +42,8 @@ struct command {
 	uint32_t sync_point;
 	bool uses_node_login;
 	bool forwards_sockets;
+	bool reports_connections;
+	bool is_local;
 	struct inherited *inherited; size_t inherited_count;
 	uint32_t *groups; size_t group_count;
 	uint32_t grace_ms;
@@ -98,10 +100,12 @@ static inline void read_command_fields(struct field_reader *from, struct command
 	case 36: if (is_number_field(from, 4294967295)) { to->sync_point = (uint32_t)read_u64(from->value.bytes); } break;
 	case 37: if (is_number_field(from, UINT64_MAX)) { to->uses_node_login = read_u64(from->value.bytes) == 1; } break;
 	case 38: if (is_number_field(from, UINT64_MAX)) { to->forwards_sockets = read_u64(from->value.bytes) == 1; } break;
+	case 44: if (is_number_field(from, UINT64_MAX)) { to->reports_connections = read_u64(from->value.bytes) == 1; } break;
+	case 43: if (is_number_field(from, UINT64_MAX)) { to->is_local = read_u64(from->value.bytes) == 1; } break;
 	case 39: if (from->value.length == INHERITED_BYTES) { to->inherited[to->inherited_count++] = decode_inherited(from->value.bytes); } break;
 	case 40: if (is_number_field(from, 4294967295)) { to->groups[to->group_count++] = (uint32_t)read_u64(from->value.bytes); } break;
 	case 41: if (is_number_field(from, 4294967295)) { to->grace_ms = (uint32_t)read_u64(from->value.bytes); } break;
-	case 44: if (is_number_field(from, 7)) { to->redirected = (int)read_u64(from->value.bytes); } break;
+	case 42: if (is_number_field(from, 7)) { to->redirected = (int)read_u64(from->value.bytes); } break;
 	}
 }
 

@@ -47,6 +47,8 @@ bool place_inherited_descriptors(const struct command *command, const struct end
 	for (size_t i = 0; i < count; i += 1) {
 		const struct inherited *inherited = &command->inherited[i];
 		int number = (int)inherited->number;
+		if (command->is_local && inherited->kind == INHERITED_PLACEHOLDER)
+			continue;
 		if (!vacate(number, sources, count, needed))
 			return false;
 		int source = inherited->kind == INHERITED_DUPLICATE ? (int)inherited->origin : sources[i];

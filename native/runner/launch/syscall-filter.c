@@ -67,10 +67,10 @@ static void emit_verdict(struct filter *filter, enum call_kind kind)
 	}
 }
 
-static void emit_calls(struct filter *filter, bool is_64_bit, bool forwards_sockets)
+static void emit_calls(struct filter *filter, bool is_64_bit, enum call_kind call_count)
 {
 	emit(filter, BPF_LD | BPF_ABS, offsetof(struct seccomp_data, nr), 0, 0);
-	for (enum call_kind kind = 0; kind < (forwards_sockets ? CALL_KIND_COUNT : CALL_CONNECT); kind += 1) {
+	for (enum call_kind kind = 0; kind < call_count; kind += 1) {
 		unsigned short branch = filter->count;
 		emit(filter, BPF_JMP | BPF_JEQ, get_call_number(kind, is_64_bit), 0, 0);
 		emit_verdict(filter, kind);
@@ -80,16 +80,24 @@ static void emit_calls(struct filter *filter, bool is_64_bit, bool forwards_sock
 }
 
 /* Returns the filter's listener, or -1. */
-static int install_filter(bool forwards_sockets)
+static int install_filter(enum call_kind call_count)
 {
 	struct filter filter = {0};
 	emit(&filter, BPF_LD | BPF_ABS, offsetof(struct seccomp_data, arch), 0, 0);
 	unsigned short branch = filter.count;
 	emit(&filter, BPF_JMP | BPF_JSET, __AUDIT_ARCH_64BIT, 0, 0);
-	emit_calls(&filter, true, forwards_sockets);
+	emit_calls(&filter, true, call_count);
 	end_branch(&filter, branch);
-	emit_calls(&filter, false, forwards_sockets);
+	emit_calls(&filter, false, call_count);
 	return install_listener(&(struct sock_fprog){filter.count, filter.instructions});
+}
+
+/* Returns how many kinds of calls the filter must handle. */
+static enum call_kind count_calls(const struct command *command)
+{
+	if (command->forwards_sockets)
+		return CALL_KIND_COUNT;
+	return command->reports_connections ? CALL_SOCKETCALL + 1 : CALL_CONNECT;
 }
 
 /* Returns the file for the command ID that the broker has received, or -1. */
@@ -97,7 +105,7 @@ static int register_filter(const struct command *command)
 {
 	int broker = connect_to_broker(command->namespace_pid);
 	int command_file = broker < 0 ? -1 : memfd_create("dsh-command", MFD_CLOEXEC);
-	int listener = command_file < 0 ? -1 : install_filter(command->forwards_sockets);
+	int listener = command_file < 0 ? -1 : install_filter(count_calls(command));
 	/* If sending fails, the filter has no listener, and the intercepted calls fail with ENOSYS. */
 	if (listener < 0 || !send_descriptors(broker, NULL, 0, (int[]){listener, command_file}, 2))
 		close_descriptor(&command_file);
@@ -108,10 +116,11 @@ static int register_filter(const struct command *command)
 
 bool intercept_syscalls(const struct command *command)
 {
-	/* A supervisor stays in one mount namespace, whose commands all agree on `forwards_sockets`. */
+	/* A supervisor stays in one mount namespace, whose commands all need the same filter. */
 	static int command_file = -1;
 	if (command_file < 0)
 		command_file = register_filter(command);
-	return !command->forwards_sockets || (command_file >= 0 && pwrite(command_file, &command->command_id,
-	                                                                  sizeof command->command_id, 0) > 0);
+	struct intercepted_command current = {command->command_id, command->forwards_sockets,
+	                                      command->reports_connections};
+	return count_calls(command) == CALL_CONNECT || pwrite(command_file, &current, sizeof current, 0) > 0;
 }

@@ -12,7 +12,7 @@
  *   that second run. Every other way to stop a job takes the termination sequence (process-tree.h).
  * - A command that has exited may have left processes behind. The job finishes once its output has been
  *   relayed, without waiting for those processes. Any that are still in the supervisor's session are then
- *   terminated, because they would run unnoticed on a remote node.
+ *   terminated, because they would run unnoticed on a remote node. A client's own runner leaves them alone.
  * - A process that has daemonized keeps running after the job. A user can daemonize any command with setsid(1).
  * - If the command has left no process behind, not even a daemonized one, the supervisor runs the next command.
  *   That avoids creating a process, which is the largest cost in starting a short command.
@@ -30,6 +30,7 @@
 #include <sys/ioctl.h>
 #include <sys/param.h>
 #include <sys/prctl.h>
+#include <sys/select.h>
 #include <sys/signalfd.h>
 #include <time.h>
 #include <unistd.h>
@@ -108,7 +109,8 @@ static void on_runner_message(struct supervisor *self)
 		begin_termination(&self->tree);
 		flag_command(COMMAND_CANCELED);
 	} else if (message.type == MESSAGE_RELEASE) {
-		terminate_leftovers(&self->tree);
+		if (!self->command->is_local)
+			terminate_leftovers(&self->tree);
 		_exit(0);
 	}
 }
@@ -155,6 +157,21 @@ static bool become_subreaper(void)
 }
 
 /*
+ * Like close_descriptors_except, but spares the caller's descriptors, which are not close-on-exec. A local runner
+ * has only one job, so its own descriptors have low numbers.
+ */
+static void close_runner_descriptors(const int *retained, size_t count)
+{
+	for (int each = 0; each < retained[0] + FD_SETSIZE; each += 1) {
+		bool is_needed = fcntl(each, F_GETFD) != FD_CLOEXEC;
+		for (size_t i = 0; i < count; i += 1)
+			is_needed |= retained[i] == each;
+		if (!is_needed)
+			close(each);
+	}
+}
+
+/*
  * Turns the newly forked process into a supervisor. First closes the descriptors that the process has inherited
  * from the runner, such as the streams and supervisor sockets of other jobs.
  */
@@ -162,7 +179,10 @@ static bool become_supervisor(struct supervisor *self, const struct endpoints *e
 {
 	int retained[2 + COMMAND_ENDS_MAX] = {self->supervisor_socket, ends->slave};
 	memcpy(retained + 2, ends->command, sizeof ends->command);
-	close_descriptors_except(retained, sizeof retained / sizeof retained[0]);
+	if (self->command->is_local)
+		close_runner_descriptors(retained, sizeof retained / sizeof retained[0]);
+	else
+		close_descriptors_except(retained, sizeof retained / sizeof retained[0]);
 	return open_missing_standard_descriptors() && open_signalfd(self) &&
 	       become_session_leader(self, ends) && become_subreaper();
 }
@@ -347,7 +367,7 @@ static void receive_next_command(const struct supervisor *self, struct command *
 
 _Noreturn void supervise(const struct command *command, struct endpoints *ends, int supervisor_socket)
 {
-	struct supervisor self = {.supervisor_socket = supervisor_socket, .terminal = -1};
+	struct supervisor self = {.command = command, .supervisor_socket = supervisor_socket, .terminal = -1};
 	struct command current = *command;
 	if (!become_supervisor(&self, ends))
 		fail_to_spawn(&self, command);

@@ -123,6 +123,6 @@ async function undoRun({ request, output }: Invocation, journal: Journal): Promi
   if (!journal.ok) throw new Error(journal.reason);
   const changes = journal.value;
   if (changes.created.length + changes.backups.length > 0)
-    await rollBack(changes, await findFileUsers(request.clientPid));
+    await rollBack(changes, () => findFileUsers(request.clientPid));
   await output?.restart();
 }

@@ -57,6 +57,7 @@ export function createPerformer(
         replayObstacle: replay.obstacle,
         outputObstacle: output?.obstacle,
         refusal: files?.refusalSignal?.reason as string | undefined,
+        sideEffect: files?.getSideEffect?.(),
         isDrainingSockets: files?.isDrainingSockets?.(),
       };
     },

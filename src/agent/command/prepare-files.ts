@@ -131,7 +131,7 @@ function checkDegraded(
   files: CommandFiles,
   { usesNodeSystem }: MountOptions,
 ): void {
-  if (files.obstacle === undefined) return;
+  if (files.obstacle === undefined || invocation.request.localhost.mode === 'node') return;
   const problem = describeDegradedNode(files.obstacle);
   if (usesNodeSystem || isDegradedAccepted(invocation.request))
     return notifyOfNode(invocation, node, problem);

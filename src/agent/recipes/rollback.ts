@@ -27,7 +27,11 @@ import { formatPath, toBytes, withPinnedParent } from './pinned-paths.ts';
  *   removed, unless the obstacle appeared during the removal. Even then, every replaced file is
  *   either restored, or kept under a temporary name that the message gives.
  */
-export async function rollBack({ created, backups }: Changes, users: FileUsers): Promise<void> {
+export async function rollBack(
+  { created, backups }: Changes,
+  findUsers: () => Promise<FileUsers>,
+): Promise<void> {
+  const users = await findUsers();
   const removable = await findRemovableFiles(created, users);
   const missing = new Map<string, Backup>();
   for (const backup of backups) {
@@ -45,6 +49,14 @@ export async function rollBack({ created, backups }: Changes, users: FileUsers):
   }
   for (const file of removable.values()) await expectRemovable(file, users);
   await replaceFiles(removable, await stageBackups([...missing.values()]));
+  // A process may have opened a lock file between the first scan and the removal.
+  const lateUsers = await findUsers();
+  const file = created.find((each) => holdsRemoved(lateUsers, each) && !holdsRemoved(users, each));
+  if (file) throw new Error(`another process opened ${formatPath(file)} while dsh removed it`);
+}
+
+function holdsRemoved({ readPaths, writtenPaths }: FileUsers, { path }: CreatedFile): boolean {
+  return readPaths.has(`${path} (deleted)`) || writtenPaths.has(`${path} (deleted)`);
 }
 
 async function findRemovableFiles(

@@ -23,6 +23,8 @@ export interface SocketCommand {
   readonly classifyPort?: (port: number) => Promise<PortUse>;
   /** Whether only the ports that `option` names appear on the local node. */
   readonly hasPrivatePorts?: boolean;
+  /** Called when a connection is forwarded, before any data flows. */
+  onConnection?(): void;
 }
 
 /** The context of one request. */

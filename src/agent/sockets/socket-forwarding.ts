@@ -156,6 +156,7 @@ function addRequest(
 }
 
 function addConnection(state: State, id: number, commandId: number, socket: Socket): void {
+  state.commands.get(commandId)?.onConnection?.();
   const connection = relayConnection(socket, (frame) => state.stream.send(id, frame));
   state.connections.set(id, { ...connection, commandId });
   void connection.closed.then(() => state.connections.delete(id));

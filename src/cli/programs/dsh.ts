@@ -144,7 +144,7 @@ function addDetachOptions(dsh: Command): void {
       '--detach [NODE]',
       `run in the background and print the job ID; if NODE is given, that node submits and supervises the job, which may still run anywhere
 
-The job has no standard input and no terminal, and continues after you log out. Pass its ID, such as \`41\`, to \`dshctl logs\`, \`wait\`, \`kill\` or \`rerun\`. Without NODE, a running job pauses at its next file access while the local node is suspended, and is lost if that node is shut down; a pending job survives a reboot. With NODE, the job does not depend on the local node. The working directory must then be on a filesystem that is shared with NODE, or be named by \`--node-dir\`, and the job uses the programs installed on NODE.`,
+The job has no standard input and no terminal, and continues after you log out. If input is redirected to dsh, it stays unread, and dsh says so unless you pass \`-n\`. Pass its ID, such as \`41\`, to \`dshctl logs\`, \`wait\`, \`kill\` or \`rerun\`. Without NODE, a running job pauses at its next file access while the local node is suspended, and is lost if that node is shut down; a pending job survives a reboot. With NODE, the job does not depend on the local node. The working directory must then be on a filesystem that is shared with NODE, or be named by \`--node-dir\`, and the job uses the programs installed on NODE.`,
     )
     .option('--name <NAME>', 'show NAME instead of the command in job lists')
     .option(

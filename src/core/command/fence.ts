@@ -14,6 +14,9 @@ export interface Fence<Changes = unknown> {
   readonly journal: Result<Changes>;
 }
 
+/** What a recipe command has done that no rollback undoes. It is `unknown` without a syscall broker. */
+export type SideEffect = 'connected' | 'locked' | 'unknown';
+
 /** These limits keep the message within a frame, and readable. */
 const NAMED_FILES_MAX = 5;
 const NAMED_BYTES_MAX = 1500;

@@ -1,6 +1,7 @@
 /**
  * Decides whether a command that may have run is run again. With --retry, the user vouches for the
- * command's files. A recipe command is rerun only if dsh can undo all that it has done to them.
+ * command's files. A recipe command is rerun only if dsh can undo all that it has done to them. If
+ * it was lost, it must not have made a connection or taken a lock either.
  */
 import type { FinalFrame } from '../wire/frame.ts';
 import type { Loss, Phase, Run } from './command-state.ts';
@@ -10,6 +11,12 @@ import { describeUnknownOutcome, finish, show, type Transition } from './transit
 
 /** The reason for rerunning a program that was probably built for the local CPU, as by -march=native. */
 export const ILLEGAL_INSTRUCTION = 'the command executed an illegal instruction';
+
+const sideEffectClauses = {
+  connected: 'it had made a network connection',
+  locked: 'it had taken a lock',
+  unknown: 'that node cannot report whether it had made a network connection',
+};
 
 interface LostRun {
   readonly run: Run;
@@ -40,7 +47,7 @@ export function handleLoss(transition: Transition, lost: LostRun): Phase {
 /** Returns why the command must not run again, or undefined. */
 function findObstacle(
   { options, observed }: Transition,
-  { run, fence }: LostRun,
+  { run, cause, fence }: LostRun,
 ): string | undefined {
   if (options.retries === 0) return 'DSH_NO_RERUN is set';
   const obstacle = observed.replayObstacle ?? observed.outputObstacle;
@@ -49,21 +56,26 @@ function findObstacle(
   if (!options.isRecipe) return undefined;
   if (!fence || run.unobservedDirectory !== undefined)
     return `dsh cannot tell what it has changed in ${run.unobservedDirectory ?? options.directory}, which is not forwarded`;
-  return fence.journal.ok ? undefined : fence.journal.reason;
+  if (!fence.journal.ok) return fence.journal.reason;
+  if (cause.kind === 'needs-local') return undefined;
+  return observed.sideEffect && sideEffectClauses[observed.sideEffect];
 }
 
 /** Runs the command again: on the local node if it needs that, and otherwise on any other. */
 export function retry(transition: Transition, lost: LostRun): Phase {
-  const { options, history, effects } = transition;
+  const { options, observed, history, effects } = transition;
   const { run, cause } = lost;
   const summary = `${run.placement.node}: ${cause.reason}`;
   history.failure = toLostFrame(lost);
   history.lostRuns = [...history.lostRuns, run];
   effects.push({ type: 'log', level: 'info', message: `retry ${history.lostRuns.length}` });
   if (cause.kind === 'needs-local') {
+    const caveat = observed.sideEffect
+      ? `, although ${sideEffectClauses[observed.sideEffect]}`
+      : '';
     // A refused command is stopped before it can complain, but a shell has already reported SIGILL.
-    if (options.verbosity > 0 || cause.reason === ILLEGAL_INSTRUCTION)
-      show(transition, 'notice', `${summary}; rerunning it locally`);
+    if (caveat || options.verbosity > 0 || cause.reason === ILLEGAL_INSTRUCTION)
+      show(transition, 'notice', `${summary}; rerunning it locally${caveat}`);
     return startLocally(transition);
   }
   show(transition, 'notice', `${summary}; retrying the command`);

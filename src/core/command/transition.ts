@@ -1,7 +1,7 @@
 /** The inputs and outputs of a command's state machine, and what all of its transitions share. */
 import type { FinalFrame, Frame } from '../wire/frame.ts';
 import type { CommandOptions, History, Phase, Run, StartFailure } from './command-state.ts';
-import type { Fence } from './fence.ts';
+import type { Fence, SideEffect } from './fence.ts';
 import type { ChosenNode, Placement, RunnerPlacement } from './placement.ts';
 
 /** An input to `step`. An event that does not apply to the current phase is ignored. */
@@ -91,6 +91,7 @@ export interface Observations {
   readonly outputObstacle?: string | undefined;
   /** What a remote recipe command has been refused, although it could have done that locally. */
   readonly refusal?: string | undefined;
+  readonly sideEffect?: SideEffect | undefined;
   /** Whether closing the files is waiting for data that the command has sent to a socket. */
   readonly isDrainingSockets?: boolean | undefined;
 }

@@ -136,6 +136,10 @@ export const commandFields = {
   usesNodeLogin: { tag: 37, type: 'flag' },
   /** Set if the command's socket calls go to the syscall broker (`sockets.ts`). */
   forwardsSockets: { tag: 38, type: 'flag' },
+  /** Set if the broker must tell the file server before the command's first TCP connection. */
+  reportsConnections: { tag: 44, type: 'flag' },
+  /** The runner is the client's child. Placeholders and null devices are inherited from it instead. */
+  isLocal: { tag: 43, type: 'flag' },
   /** The descriptors above 2. */
   inherited: { tag: 39, type: inherited, isRepeated: true },
   /** The caller's supplementary groups. Used only with file forwarding. */
@@ -143,7 +147,7 @@ export const commandFields = {
   /** The time between SIGTERM and SIGKILL when the command is terminated. */
   graceMs: { tag: 41, type: 'number', max: UINT32_MAX, default: DEFAULT_GRACE_MS },
   /** With file forwarding, the outputs that are redirected to a file. They get credit without delay. */
-  redirected: { tag: 44, type: 'number', max: 0b111, default: 0 },
+  redirected: { tag: 42, type: 'number', max: 0b111, default: 0 },
 } as const satisfies FieldTable;
 
 /** Decodes the payload of START. */

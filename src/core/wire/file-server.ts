@@ -57,6 +57,8 @@
  *   0 backup COMMAND DIRECTORY_DEVICE DIRECTORY_INODE OCTAL_MODE GID MTIME_S MTIME_NS HEX_PATH
  *                             a file that a rollback must restore
  *   0 content COMMAND HEX     the next part of that file
+ *   0 connected COMMAND       a command with a journal is about to make a connection
+ *   0 locked COMMAND          it has taken a lock; only the first of these two events is sent
  *   0 journal COMMAND TEXT    the end of a journal; TEXT is empty, or says why no rollback is possible
  */
 
@@ -95,6 +97,8 @@ export const eventKinds = [
   'backup',
   'content',
   'journal',
+  'connected',
+  'locked',
   'bound-socket',
 ] as const;
 

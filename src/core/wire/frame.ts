@@ -70,7 +70,7 @@ import type { FailureReason } from '../outcome.ts';
  * also part of the name of the agent's socket, so incrementing it keeps new clients from using an
  * agent that was started before an upgrade.
  */
-export const PROTOCOL_VERSION = 14;
+export const PROTOCOL_VERSION = 15;
 /** The size of a frame's length, job and type. */
 export const FRAME_HEADER_BYTES = 9;
 /**
@@ -270,7 +270,7 @@ export const frameTypes = {
    * To the agent: the later frames of this job or connection wait until the file server has performed
    * the command's writes up to the request with this number (`native/common/write-barrier.h`).
    */
-  'write-barrier': { code: 60, fields: { commandId: 4, sequence: 8 } },
+  'write-barrier': { code: 58, fields: { commandId: 4, sequence: 8 } },
 } as const satisfies Record<string, FrameLayout>;
 
 /** The grace period is a fraction of the lease, within these bounds. */

@@ -1,7 +1,10 @@
 /** Implements sbatch, which reads a script and its options, and submits them. */
-import { existsSync, readFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { existsSync, fstatSync, readFileSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
+import { INPUT_PROBE_NAME } from '../../core/names.ts';
 import { splitArguments } from '../../core/text/shell-command.ts';
+import { findNativeProgram } from '../../system/native-programs.ts';
 import { printLine } from '../../system/print.ts';
 import { callService, getExitCode } from '../job.ts';
 import { type ParsedOptions, type OptionTable, parseOptions } from '../options.ts';
@@ -16,6 +19,8 @@ const optionTable: OptionTable = {
   example: ['Run a script on four CPUs', 'sbatch -c 4 job.sh'],
 };
 
+/** The exit statuses of `INPUT_PROBE_NAME`. */
+const inputStates = { possible: 1, present: 2 };
 /** Like Slurm's max_script_size. */
 const SCRIPT_BYTES_MAX = 4 * 1024 * 1024;
 
@@ -30,6 +35,8 @@ export async function sbatch(args: readonly string[]): Promise<number> {
   ]);
   if (!/^none$/i.test(options.get('mail-type') ?? 'none'))
     printLine(2, 'sbatch: warning: dsh does not send mail');
+  if (!options.has('input') && options.operands[0] !== '/dev/stdin' && hasUnreadInput())
+    printLine(2, 'sbatch: warning: the job ignores standard input; use --input=FILE or </dev/null');
   const id = await submit(options, script.toString('latin1'));
   if (options.has('parsable')) printLine(1, String(id));
   else if (!options.has('quiet')) printLine(1, `Submitted batch job ${id}`);
@@ -48,6 +55,15 @@ async function readScript({ get, operands: [path] }: ParsedOptions): Promise<Buf
   throw new Error(
     'expected a script that begins with #! and has Unix line breaks; for a command, use --wrap',
   );
+}
+
+/** Asks the client, because Node.js cannot examine a pipe without consuming its data. */
+function hasUnreadInput(): boolean {
+  const options = { argv0: INPUT_PROBE_NAME, stdio: 'inherit' } as const;
+  const { status } = spawnSync(findNativeProgram('dsh'), options);
+  // Workflow managers leave an idle pipe on stdin, and some parse stderr along with the job ID.
+  const isParsed = !process.stderr.isTTY && fstatSync(1).ino === fstatSync(2).ino;
+  return status === inputStates.present || (status === inputStates.possible && !isParsed);
 }
 
 /** Returns the arguments of the #SBATCH directives that precede the script's first command. */

@@ -228,7 +228,7 @@ static bool is_intercepted_call(const struct fuse_in_header *header)
 {
 	const struct fuse_ioctl_in *in = (const void *)(header + 1);
 	return (in->cmd == DIRECTORY_FLOCK_IOCTL && in->flags & FUSE_IOCTL_DIR) || in->cmd == SYNCFS_IOCTL ||
-	       in->cmd == SYNC_IOCTL;
+	       in->cmd == SYNC_IOCTL || in->cmd == CONNECT_IOCTL;
 }
 
 /* Passes on the watch of a regular file without waiting, because programs add one for each file of a project. */

@@ -172,3 +172,9 @@ void end_change(struct server *server, struct command *command)
 	if (--command->change_count == 0 && command->fence != FENCE_NONE)
 		wake_main_thread(server);
 }
+
+void report_side_effect(const struct command *command, const char *event)
+{
+	if (command->journal != NULL && !atomic_exchange(&command->journal->has_side_effect, true))
+		send_to_agent(0, "%s %u ", event, command->id);
+}

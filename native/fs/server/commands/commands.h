@@ -121,5 +121,7 @@ bool is_fence_complete(const struct command *command);
 bool begin_change(struct server *server, struct command *command, const struct fuse_in_header *header);
 /* Ends what a successful begin_change has begun. */
 void end_change(struct server *server, struct command *command);
+/* Sends the agent an event about the first thing that a command with a journal does and no rollback can undo. */
+void report_side_effect(const struct command *command, const char *event);
 
 #endif

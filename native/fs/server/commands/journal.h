@@ -46,6 +46,8 @@ struct journal {
 	/* Why the command cannot be rolled back, or NULL. Once this is set, the journal has no entries. */
 	char *obstacle;
 	bool is_reported;
+	/* See report_side_effect. */
+	_Atomic bool has_side_effect;
 	/* The command table's `unattributed_change_count` when the command began. */
 	uint64_t unattributed_change_count;
 };

@@ -13,6 +13,7 @@
 #include "memory.h"
 #include "server/access/export-policy.h"
 #include "server/coherence/eviction.h"
+#include "server/protocol/control.generated.h"
 #include "server/tree/open-inode.h"
 
 /* The local counterpart of a remote directory handle. It holds references to the inode and the command. */
@@ -51,6 +52,7 @@ int do_directory_flock(struct filesystem *fs, struct request *request, const str
 		return errno;
 	if (flock(handle->descriptor, operation | LOCK_NB) < 0)
 		return errno;
+	report_side_effect(request->command, EVENT_LOCKED);
 	init_response(request, sizeof(struct fuse_ioctl_out));
 	return 0;
 }

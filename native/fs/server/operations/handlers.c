@@ -14,7 +14,24 @@
 #include "locks.h"
 #include "lookup.h"
 #include "readdir.h"
+#include "server/protocol/control.generated.h"
 #include "xattrs.h"
+
+static int do_ioctl(struct filesystem *fs, struct request *request, const struct fuse_ioctl_in *in)
+{
+	switch (in->cmd) {
+	case DIRECTORY_FLOCK_IOCTL:
+		return do_directory_flock(fs, request, in);
+	case WATCH_IOCTL:
+		return do_watch(fs, request, in);
+	case CONNECT_IOCTL:
+		report_side_effect(request->command, EVENT_CONNECTED);
+		init_response(request, sizeof(struct fuse_ioctl_out));
+		return 0;
+	default:
+		return do_syncfs(fs, request, in);
+	}
+}
 
 int run_handler(struct filesystem *fs, struct request *request, struct decoded_request *in)
 {
@@ -84,10 +101,7 @@ int run_handler(struct filesystem *fs, struct request *request, struct decoded_r
 	case FUSE_SETLKW:
 		return do_lock(fs, request, &in->lock);
 	case FUSE_IOCTL:
-		if (in->ioctl.cmd == WATCH_IOCTL)
-			return do_watch(fs, request, &in->ioctl);
-		return in->ioctl.cmd == DIRECTORY_FLOCK_IOCTL ? do_directory_flock(fs, request, &in->ioctl)
-		                                              : do_syncfs(fs, request, &in->ioctl);
+		return do_ioctl(fs, request, &in->ioctl);
 	default:
 		return ENOSYS;
 	}

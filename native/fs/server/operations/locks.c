@@ -17,6 +17,7 @@
 #include "server/coherence/writer-checks.h"
 #include "server/commands/commands.h"
 #include "server/inodes/inode-table.h"
+#include "server/protocol/control.generated.h"
 #include "server/state/database-locks.h"
 #include "server/tree/descriptor-cache.h"
 #include "server/tree/open-inode.h"
@@ -171,6 +172,8 @@ static bool try_lock(struct filesystem *fs, struct lock_waiter *lock)
 	    (error == EBUSY &&
 	     keep_waiting_for_gate(&lock->gate_wait, inode, (off_t)in->lk.start, lock->command)))
 		return false;
+	if (error == 0 && !is_test && in->lk.type != F_UNLCK)
+		report_side_effect(lock->command, EVENT_LOCKED);
 	if (error == 0 && !is_test)
 		invalidate_after_lock(fs, inode);
 	send_response(fs->server, &lock->header, error == EBUSY ? ENOLCK : error, &out,

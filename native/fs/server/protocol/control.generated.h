@@ -33,6 +33,8 @@
 #define EVENT_BACKUP "backup"
 #define EVENT_CONTENT "content"
 #define EVENT_JOURNAL "journal"
+#define EVENT_CONNECTED "connected"
+#define EVENT_LOCKED "locked"
 #define EVENT_BOUND_SOCKET "bound-socket"
 
 #define RULE_NAME_SECRET "secret"

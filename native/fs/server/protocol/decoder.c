@@ -133,7 +133,7 @@ static struct forget_args decode_batch_forget(struct reader *reader)
 static bool is_known_ioctl(uint32_t command)
 {
 	return command == DIRECTORY_FLOCK_IOCTL || command == SYNCFS_IOCTL || command == SYNC_IOCTL ||
-	       command == WATCH_IOCTL;
+	       command == WATCH_IOCTL || command == CONNECT_IOCTL;
 }
 
 /* Decodes what follows the header. Returns the traits, except that a query is harmless too. */

@@ -1,5 +1,5 @@
 /** The interface between a command and the files that it uses on its node. */
-import type { Fence } from '../../../core/command/fence.ts';
+import type { Fence, SideEffect } from '../../../core/command/fence.ts';
 import type { LaunchParameters } from '../../../core/wire/command.ts';
 import type { Changes } from './journal.ts';
 import type { FileEvent } from './file-server-process.ts';
@@ -30,6 +30,8 @@ export interface CommandFiles {
   readonly stopSignal?: AbortSignal;
   /** Aborted, with a one-line reason, if a recipe command is refused what it could do locally. */
   readonly refusalSignal?: AbortSignal;
+  /** For a recipe command. The result is final only after the fence. */
+  getSideEffect?(): SideEffect | undefined;
   /** If the command has forwarded connections, returns a promise that resolves when they have closed. */
   watchConnections?(): Promise<unknown> | undefined;
   /** Returns whether `close` is waiting for data that the command has sent to a socket. */

@@ -1,12 +1,12 @@
 /** Manages one command's use of a file forwarding session, from its grants to its fence. */
 import { describeDenial, describeDenialFix, parseDenial } from '../policy/denials.ts';
-import type { Fence } from '../../../core/command/fence.ts';
+import type { Fence, SideEffect } from '../../../core/command/fence.ts';
 import type { LaunchParameters } from '../../../core/wire/command.ts';
 import type { FileEvent } from './file-server-process.ts';
 import { awaitFence } from './fence.ts';
 import type { CommandRules } from '../policy/export-policy.ts';
 import { isWithin } from '../mounts/mount-table.ts';
-import { joinSockets } from '../../sockets/command-sockets.ts';
+import { type CommandSockets, joinSockets } from '../../sockets/command-sockets.ts';
 import type { CommandFiles } from './command-files.ts';
 import { isShared, type FilesystemSharing } from '../mounts/shared-filesystems.ts';
 import { getMountSource } from '../mounts/mount-plan.ts';
@@ -30,8 +30,7 @@ export async function joinSession(
   const withdrawRules = session.applyRules(rules);
   let needsExport = false;
   const events = collectEvents(session, commandId, options.isRecipe);
-  const getRefusal = () => (options.hasJournal && !ending ? events.refusal : undefined);
-  const sockets = joinSockets(session.sockets, commandId, options.socketCommand, getRefusal);
+  const sockets = registerSockets(session, commandId, options, events, () => !ending);
   const namespaceUser = session.users.add(() => {
     withdrawRules();
     sockets.close().catch(() => {});
@@ -74,6 +73,8 @@ export async function joinSession(
     obstacle: await session.sockets?.obstacle,
     stopSignal: session.stopSignal,
     ...(options.isRecipe && { refusalSignal: events.refusal.signal }),
+    getSideEffect: () =>
+      events.sideEffect ?? (fileParameters.reportsConnections ? undefined : 'unknown'),
     flushInvalidations: () => runControlCommand('sync'),
     awaitWrites: (_, sequence) => session.send(`await-writes ${commandId} ${sequence}`),
     subscribe: (listener) => void (events.onOther = listener),
@@ -93,6 +94,19 @@ export async function joinSession(
     },
     close: end,
   };
+}
+
+function registerSockets(
+  session: Session,
+  commandId: number,
+  { socketCommand, hasJournal }: ForwardingOptions,
+  events: CommandEvents,
+  isRunning: () => boolean,
+): CommandSockets {
+  const forwarding = socketCommand.option.mode === 'node' ? undefined : session.sockets;
+  const onConnection = () => void (events.sideEffect = 'connected');
+  const getRefusal = () => (hasJournal && isRunning() ? events.refusal : undefined);
+  return joinSockets(forwarding, commandId, { ...socketCommand, onConnection }, getRefusal);
 }
 
 interface NewCommand {
@@ -127,6 +141,7 @@ async function beginCommand(
     commandId,
     syncPoint: Number(syncPoint) || undefined,
     mountGeneration: sharing.mountGeneration,
+    reportsConnections: options.isRecipe && (await session.sockets?.obstacle) === undefined,
   };
 }
 
@@ -146,6 +161,7 @@ interface CommandEvents {
   readonly usedPaths: string[];
   readonly ofFence: FileEvent[];
   readonly refusal: AbortController;
+  sideEffect?: SideEffect;
   onOther?: (event: FileEvent) => void;
 }
 
@@ -157,6 +173,7 @@ function collectEvents(
   const events: CommandEvents = { usedPaths: [], ofFence: [], refusal: new AbortController() };
   listeners.set(commandId, (event) => {
     if (event.kind === 'used') events.usedPaths.push(event.message);
+    else if (event.kind === 'connected' || event.kind === 'locked') events.sideEffect = event.kind;
     else if (event.kind === 'refused')
       events.refusal.abort(describeDenial(parseDenial(event.message)));
     else if (event.kind === 'denied') events.onOther?.(toDenialNotice(event, isRecipe));

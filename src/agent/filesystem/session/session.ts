@@ -69,7 +69,7 @@ export interface Session extends FileServer {
    */
   applyMountPlan(sharing: FilesystemSharing): Promise<MountPlan>;
   readonly prefetch: Prefetcher;
-  /** Undefined with `--localhost=node`. */
+  /** Undefined with `--localhost=node`, except in a build. */
   readonly sockets: SocketForwarding | undefined;
 }
 
@@ -169,9 +169,10 @@ function listAliasCommands({ aliases }: SocketCommand): ControlCommand[] {
 async function forwardSockets(
   server: FileServer,
   channel: Channel,
-  { socketCommand: { option, aliases }, sharing, nodeDirectories }: SessionOptions,
+  { socketCommand: { option, aliases }, sharing, nodeDirectories, isRecipe }: SessionOptions,
 ): Promise<SocketForwarding | undefined> {
-  if (option.mode === 'node') return undefined;
+  // A build needs to know in any case whether the broker can observe its connections.
+  if (option.mode === 'node' && !isRecipe) return undefined;
   const directories = [...sharing.nodeDirectories, ...nodeDirectories];
   const sockets = await startSocketForwarding({
     argv: channel.getStreamArgv(`--sockets ${Number(server.namespacePid)}`),

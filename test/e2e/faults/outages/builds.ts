@@ -1,4 +1,5 @@
 /** Checks that a build recovers from the loss of a node, or fails as it should. */
+import { execaSync } from 'execa';
 import { expect, test } from 'vitest';
 import { signalProcess } from '../../../../tools/lab/process-table.ts';
 import type { OutageLab } from '../../../fixtures/outage-lab.ts';
@@ -101,6 +102,42 @@ END
     expect(await lab.check('echo *.o; cat appends.o renames.o existing log; ls final')).toBe(
       'appends.o bystander.o mkdirs.o renames.o\none\ntwo\none\nold\nmore\nfirst\nsecond\nfile',
     );
+  });
+
+  test('a recipe command that has connected or locked is not rerun', {
+    tags: ['make', 'gcc', 'ccache'],
+  }, async () => {
+    // The hosts lack ccache, and may run another release, so it brings its libraries.
+    const { shared } = lab.hosts;
+    execaSync('sh', ['-c', 'cp $0 $(ldd $0 | grep -o "/[^ ]*") $1', '/usr/bin/ccache', shared]);
+    await lab.check(`mkdir bin; cp ${shared}/{ccache,*.so*} bin; echo 'int a;' >a.c`);
+    const connect = (path: string): string => `bash -c ': </dev/${path}' && hang`;
+    const targets = await prepare({
+      remote: connect('tcp/h1/8123'),
+      unforwarded: connect('tcp/h1/8123'),
+      loopback: connect('tcp/127.0.0.1/8123'),
+      unix: `perl -MIO::Socket -e '$s = IO::Socket::UNIX->new(Local => "s", Listen => 1);
+        IO::Socket::UNIX->new("s") or die' && hang`,
+      file: 'flock lock true; hang',
+      directory: 'flock . true; hang',
+      lookup: `getent ahosts h3; id; ${connect('tcp/h3/53')}; ${connect('udp/h3/80')}; : >$1`,
+      plain: 'hang; : >$1',
+      cached: 'CCACHE_DIR=cache bin/ld-* --library-path bin bin/ccache gcc -c a.c -o $1 && hang',
+    });
+    await lab.check(`echo 'unforwarded.o plain.o: export DSH_LOCALHOST = node' >>Makefile
+      perl -MIO::Socket -e '$s = IO::Socket::INET->new(LocalPort => 8123, Listen => 9) or die;
+        fork or sleep 600' &>/dev/null`);
+    const build = lab.run(`${make} ${targets.join(' ')} </dev/null`);
+    await waitForHangs(targets);
+    await lab.host('h2').cut();
+
+    const { stderr } = await build;
+    expect(
+      stderr.match(/not rerun because it had made a network connection/g),
+      stderr,
+    ).toHaveLength(4);
+    expect(stderr.match(/not rerun because it had taken a lock/g)).toHaveLength(2);
+    expect(await lab.check('echo *.o'), stderr).toBe('cached.o lookup.o plain.o');
   });
 
   test('a recipe command that is lost twice runs locally', {

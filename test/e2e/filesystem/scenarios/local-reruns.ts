@@ -93,6 +93,15 @@ export default function testLocalReruns(lab: ScenarioLab): void {
     expect(await run(script)).toMatch(/because another process is using \S+\/lock;/);
   });
 
+  test.for([
+    ['flock lock true', 'taken a lock'],
+    ['bash -c ": </dev/tcp/h1/9" 2>&-', 'made a network connection'],
+  ])('says that a rerun repeats %s', async ([command, effect]) => {
+    expect(await run(`build '${command}; touch $own/new'`)).toMatch(
+      new RegExp(`^dsh: h2: .*; rerunning it locally, although it had ${effect}\nh1\n$`),
+    );
+  });
+
   test('gives a recipe the inherited pipes, and a placeholder for a file', async () => {
     const script = `build 'cat <&5; flock 6 2>&- || echo failed' 5< <(echo a) 6>lock`;
     expect(await run(script)).toMatch(/^dsh: .* cannot use descriptor 6 .*\na\nfailed\nh2\n$/);

@@ -18,17 +18,20 @@ export default function defineTests(lab: ServiceLab): void {
   });
 
   test.for([
-    ['--timeout 3', 'kill -CONT $!'],
-    ['--timeout 1h', `dshctl kill -s KILL $(dshctl jobs | grep -oE '^f[0-9]+')`],
+    ['--timeout 3', 'kill -CONT $(cat parent)'],
+    [
+      '--timeout 1h',
+      `dshctl kill -s KILL $(dshctl jobs | grep -oE '^f[0-9]+'); kill -CONT $(cat parent)`,
+    ],
   ])('jobs survive the end of the dsh %s that has started the service', async ([option, end]) => {
-    // The client is stopped, so that it cannot time out before the submission.
-    await lab.check(`dsh -H h1 ${option} sh -c 'kill -STOP $PPID; dsh --detach true >id; sleep 600' &
+    // The supervisor is stopped, so that it cannot time out before the submission.
+    await lab.check(`dsh -H h1 ${option} sh -c 'echo $PPID >parent; kill -STOP $PPID; dsh --detach true >id; sleep 600' &
       wait_for test -s id; job=$(detach -H h1 --sh 'until [ -e stop ]; do sleep 0.1; done')
       ${end}; wait; touch stop; dshctl wait $job`);
   });
 
   test("a local job's children die with its client, but outlive a normal exit", async () => {
-    await lab.check(`detach -H h1 --sh 'echo $PPID >client; flock lock sh -c "touch up; sleep 600"; :'
+    await lab.check(`detach -H h1 --sh 'ps -o ppid= $(ps -o ppid= $PPID) >client; flock lock sh -c "touch up; sleep 600"; :'
       wait_for test -e up; dshctl wait $(detach -H h1 --sh 'flock lock touch survived &')
       kill -KILL $(cat client)`);
     await lab.waitForFile('survived');

@@ -61,7 +61,7 @@ async function undo({
   const writtenPaths = new Set(written.map((path) => join(root, path)));
   const readPaths = new Set(read.map((path) => join(root, path)));
   const recipePaths = mentioned.map((path) => join(root, path));
-  return rollBack(journal.value, { writtenPaths, readPaths, recipePaths }).then(
+  return rollBack(journal.value, async () => ({ writtenPaths, readPaths, recipePaths })).then(
     () => undefined,
     (error: Error) => error.message,
   );
@@ -255,7 +255,9 @@ test('an original is kept and named if it cannot get its name back', async () =>
   const journal = await fence();
   if (!journal.ok) throw new Error(journal.reason);
   const users = { writtenPaths: new Set<string>(), readPaths: new Set<string>(), recipePaths: [] };
-  const rollback = rollBack(journal.value, users).catch((error: Error) => error.message);
+  const rollback = rollBack(journal.value, async () => users).catch(
+    (error: Error) => error.message,
+  );
   // Staging takes several more turns of the event loop after its file has appeared.
   while (!fs.readdirSync(root).some((name) => name.startsWith('.dsh'))) await setImmediate();
   fs.writeFileSync(join(root, 'old/late'), '');

@@ -81,6 +81,11 @@ describe('a lost recipe command', () => {
       because('output'),
     ],
     [
+      'nor on a node without a syscall broker',
+      [lostRecipe, { sideEffect: 'unknown' }, fenced()],
+      because('that node cannot report whether it had made a network connection'),
+    ],
+    [
       'nor without a journal',
       [lostRecipe, fenced({ journal: { ok: false, reason: 'append' } })],
       because('append'),
