@@ -53,6 +53,13 @@ static void inherit_streams(struct stdio_setup *stdio, const struct options *opt
 		if (!isatty(each) && !descriptor_mask_has(stdio->terminals | stdio->closed, each))
 			stdio->null_devices |= (uint8_t)(1 << each);
 	stdio->input_file.is_present = false;
+	/* Only output pipes are relayed, so that their readers notice when the command closes them. */
+	for (size_t i = 0; i < stdio->inherited.count; i += 1) {
+		struct inherited_descriptor *each = &stdio->inherited.entries[i];
+		if (each->directions & INHERITED_INPUT)
+			*each = (struct inherited_descriptor){.file = each->file,
+			                                      .kind = INHERITED_PLACEHOLDER};
+	}
 }
 
 void run_in_local_runner(const struct relay *placed, struct request *request, struct stdio_setup *stdio)
@@ -60,6 +67,7 @@ void run_in_local_runner(const struct relay *placed, struct request *request, st
 	static struct relay relay;
 	static struct buffer start;
 	int channel[2], type = SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC;
+	inherit_streams(stdio, request->options);
 	pid_t runner = socketpair(AF_UNIX, type, 0, channel) < 0 ? -1 : fork();
 	if (runner == 0)
 		exec_runner(channel[1], request);
@@ -68,7 +76,6 @@ void run_in_local_runner(const struct relay *placed, struct request *request, st
 		return;
 	}
 	close(channel[1]);
-	inherit_streams(stdio, request->options);
 	relay = *placed;
 	relay.link = (struct link){.input = channel[0], .output = channel[0]};
 	relay.has_hello = true;

@@ -80,11 +80,28 @@ static void send_batch(struct relayed_descriptor *self, short events, struct lin
 		grow_pipe(file->descriptor, (size_t)length);
 }
 
-static bool consume(struct relayed_descriptor *self, size_t length)
+/* Returns whether the command can put data back into a pipe, as the users of a semaphore do. */
+static bool holds_write_end(const struct descriptor_relay *relay, const struct stat *pipe)
+{
+	for (size_t i = 0; i < relay->count; i += 1) {
+		const struct inherited_descriptor *each = relay->list[i].entry;
+		if (each->directions & INHERITED_OUTPUT && each->file.status.st_ino == pipe->st_ino &&
+		    each->file.status.st_dev == pipe->st_dev)
+			return S_ISFIFO(pipe->st_mode);
+	}
+	return false;
+}
+
+static bool consume(const struct descriptor_relay *relay, struct relayed_descriptor *self, size_t length)
 {
 	const struct input_file *file = &self->entry->file;
 	if (length == 0 || length > buffer_length(&self->unread))
 		return length == 0;
+	/* A token that another process has taken and returned looks untouched. */
+	if (!self->is_used && !relay->options->is_quiet && holds_write_end(relay, &file->status))
+		print_diagnostic(
+			"descriptor %d: other readers of this pipe can get the same data; if it is a semaphore, take the token before you call dsh",
+			file->descriptor);
 	if (!consume_input(file, buffer_front(&self->unread), length))
 		fail(self, concurrent_use);
 	buffer_consume(&self->unread, length);
@@ -138,7 +155,7 @@ bool descriptor_relay_handle_frame(struct descriptor_relay *relay, const struct 
 	if (frame->type == FRAME_DATA)
 		is_valid = write_output(self, frame, link);
 	else if (frame->type == FRAME_CREDIT)
-		is_valid = consume(self, decode_credit_frame(frame->payload).bytes);
+		is_valid = consume(relay, self, decode_credit_frame(frame->payload).bytes);
 	else if (frame->type == FRAME_EOF)
 		self->should_shut_down = self->entry->kind == INHERITED_STREAM;
 	/* Until the descriptor has been used, a retry may still need it. */

@@ -34,8 +34,15 @@ const pipes: readonly Scenario[] = [
     title: 'duplicates keep their order, and devices are passed',
     script: `$on sh -c 'echo 1; echo 2 >&3; echo 3; cat <&4' <<<4 3>&1 4<&0
       $on sh -c 'head -c 5 <&3 | wc -c; echo >&4' 3</dev/zero 4>/dev/null
-      mkfifo p; $on sh -c 'echo 6 >&3; read x <&3; echo $x' 3<>p`,
+      mkfifo p; \${on:+$on -q} sh -c 'echo 6 >&3; read x <&3; echo $x' 3<>p`,
     expected: '1\n2\n3\n4\n5\n6\n',
+  },
+  {
+    title: "taking a semaphore's token causes a notice, but only on a remote node",
+    script: `mkfifo p; exec 3<>p; echo >&3; take='read x <&3; echo >&3; echo done'
+      \${on:+dsh -H h1 --timeout 60} sh -c "$take" 4<&3; $on sh -c "$take; $take"`,
+    expected: 'done\ndone\ndone\n',
+    expectedThroughDsh: /^(done\n){3}dsh: descriptor 3: .* semaphore.*\n$/,
   },
   {
     title: 'a second reader of the same data fails the command',
