@@ -68,15 +68,11 @@ export async function joinSession(
   });
   return {
     launchParameters: { ...fileParameters, ...socketParameters },
+    ...(await describeSession(session, commandId)),
     hasLocalTimestamps: !isShared(sharing, directory),
-    hasSingleId: session.hasSingleId,
-    obstacle: await session.sockets?.obstacle,
-    stopSignal: session.stopSignal,
     ...(options.isRecipe && { refusalSignal: events.refusal.signal }),
     getSideEffect: () =>
       events.sideEffect ?? (fileParameters.reportsConnections ? undefined : 'unknown'),
-    flushInvalidations: () => runControlCommand('sync'),
-    awaitWrites: (_, sequence) => session.send(`await-writes ${commandId} ${sequence}`),
     subscribe: (listener) => void (events.onOther = listener),
     fence: (timeoutMs) => fenceCommand(sendFence, events, ending, timeoutMs),
     watchConnections: sockets.watch,
@@ -142,6 +138,20 @@ async function beginCommand(
     syncPoint: Number(syncPoint) || undefined,
     mountGeneration: sharing.mountGeneration,
     reportsConnections: options.isRecipe && (await session.sockets?.obstacle) === undefined,
+  };
+}
+
+/** Returns the part of `CommandFiles` that does not depend on the command's progress. */
+async function describeSession(
+  session: Session,
+  commandId: number,
+): Promise<Partial<CommandFiles>> {
+  return {
+    hasSingleId: session.hasSingleId,
+    obstacle: await session.sockets?.obstacle,
+    stopSignal: session.stopSignal,
+    flushInvalidations: () => session.runControlCommand('sync'),
+    awaitWrites: (_, sequence) => session.send(`await-writes ${commandId} ${sequence}`),
   };
 }
 
