@@ -56,10 +56,11 @@ static void receive_message(int proc, int socket)
 
 static void update_command(struct filter *filter)
 {
-	uint32_t previous = filter->command.id;
-	if (pread(filter->command_file, &filter->command, sizeof filter->command, 0) > 0 &&
-	    filter->command.id != previous)
-		filter->landlock = (struct landlock_use){0};
+	struct intercepted_command current;
+	if (pread(filter->command_file, &current, sizeof current, 0) <= 0 || current.id == filter->command.id)
+		return;
+	filter->command = current;
+	filter->landlock = (struct landlock_use){0};
 }
 
 static struct call decode_call(int proc, const struct filter *filter,

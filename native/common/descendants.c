@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -160,7 +161,7 @@ static bool has_descriptor_link(pid_t pid, const char *target)
 		return errno != ENOENT;
 	bool is_found = false;
 	for (struct dirent *entry; !is_found && (entry = readdir(directory)) != NULL;) {
-		char link[PATH_BYTES] = "";
+		char link[PATH_MAX] = "";
 		is_found = readlinkat(dirfd(directory), entry->d_name, link, sizeof link - 1) < 0
 		                   ? errno == EACCES
 		                   : strcmp(link, target) == 0;
@@ -169,13 +170,13 @@ static bool has_descriptor_link(pid_t pid, const char *target)
 	return is_found;
 }
 
-bool is_open_in_descendants(pid_t root, int socket)
+bool is_open_in_descendants(pid_t root, int descriptor, bool if_none)
 {
-	char path[PATH_BYTES], target[PATH_BYTES] = "";
+	char path[PATH_BYTES], target[PATH_MAX] = "";
 	struct descendants list;
-	snprintf(path, sizeof path, "/proc/self/fd/%d", socket);
+	snprintf(path, sizeof path, "/proc/self/fd/%d", descriptor);
 	list_descendants(&list, root, &(struct descendant_filter){0});
-	bool is_found = readlink(path, target, sizeof target - 1) < 0 || list.count == 0;
+	bool is_found = readlink(path, target, sizeof target - 1) < 0 || (list.count == 0 && if_none);
 	for (size_t i = 0; !is_found && i < list.count; i += 1)
 		is_found = has_descriptor_link(list.pids[i], target);
 	free(list.pids);

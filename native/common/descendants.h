@@ -55,8 +55,8 @@ void read_process_stat(pid_t pid, uint64_t fields[STAT_FIELD_COUNT]);
 const char *read_status_field(int proc, pid_t pid, const char *label, char text[STATUS_BYTES]);
 /* Like read_status_field, but returns the field as a process ID, or 0. */
 pid_t read_status_pid(int proc, pid_t pid, const char *label);
-/* Returns whether a descendant of `root` may have the same socket open as `socket`. */
-bool is_open_in_descendants(pid_t root, int socket);
+/* Returns whether a descendant of `root` may have the same file open as `descriptor`, or `if_none` without descendants. */
+bool is_open_in_descendants(pid_t root, int descriptor, bool if_none);
 /* Sends SIGKILL to every process of a session. */
 void kill_session(pid_t session);
 

@@ -29,6 +29,14 @@ bool open_missing_standard_descriptors(void)
 	return true;
 }
 
+void release_standard_descriptors(int mask)
+{
+	for (int each = STDIN_FILENO; each <= STDOUT_FILENO; each += 1)
+		if (mask >> each & 1)
+			close(each);
+	open_missing_standard_descriptors();
+}
+
 static void close_descriptor_range(int first, int last)
 {
 	if (first > last || syscall(NR_CLOSE_RANGE, (unsigned)first, (unsigned)last, 0U) == 0)

@@ -12,6 +12,8 @@
  * Returns false and sets errno if /dev/null cannot be opened.
  */
 bool open_missing_standard_descriptors(void);
+/* Replaces stdin and stdout with /dev/null if their bits are in `mask`. stderr stays, for diagnostics. */
+void release_standard_descriptors(int mask);
 /* Closes every descriptor that is not in `retained`. Sorts `retained`, and ignores negative entries. */
 void close_descriptors_except(int *retained, size_t count);
 /*

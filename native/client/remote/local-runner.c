@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "descriptors.h"
 #include "diagnostic.h"
 #include "environment.h"
 #include "fields.generated.h"
@@ -49,14 +50,15 @@ _Noreturn static void exec_runner(int channel, const struct request *request)
  */
 static void inherit_streams(struct stdio_setup *stdio, const struct options *options)
 {
-	for (int each = 0; each <= (options->waits_for_eof ? STDIN_FILENO : STDERR_FILENO); each += 1)
-		if (!isatty(each) && !descriptor_mask_has(stdio->terminals | stdio->closed, each))
-			stdio->null_devices |= (uint8_t)(1 << each);
+	int inheritable = options->waits_for_eof ? 1 | stdio->redirected : 7;
+	for (int each = 0; each <= STDERR_FILENO; each += 1)
+		if (!isatty(each))
+			stdio->null_devices |=
+				(uint8_t)(1 << each & inheritable & ~(stdio->terminals | stdio->closed));
 	stdio->input_file.is_present = false;
-	/* Only output pipes are relayed, so that their readers notice when the command closes them. */
 	for (size_t i = 0; i < stdio->inherited.count; i += 1) {
 		struct inherited_descriptor *each = &stdio->inherited.entries[i];
-		if (each->directions & INHERITED_INPUT)
+		if (each->kind != INHERITED_DUPLICATE)
 			*each = (struct inherited_descriptor){.file = each->file,
 			                                      .kind = INHERITED_PLACEHOLDER};
 	}
@@ -76,6 +78,10 @@ void run_in_local_runner(const struct relay *placed, struct request *request, st
 		return;
 	}
 	close(channel[1]);
+	for (size_t i = 0; i < stdio->inherited.count; i += 1)
+		if (stdio->inherited.entries[i].kind == INHERITED_PLACEHOLDER)
+			close(stdio->inherited.entries[i].file.descriptor);
+	release_standard_descriptors(isatty(STDIN_FILENO) ? stdio->null_devices & ~1 : stdio->null_devices);
 	relay = *placed;
 	relay.link = (struct link){.input = channel[0], .output = channel[0]};
 	relay.has_hello = true;
@@ -83,6 +89,7 @@ void run_in_local_runner(const struct relay *placed, struct request *request, st
 	if (relay.node[0] == '\0')
 		snprintf(relay.node, sizeof relay.node, "%s", host_name());
 	put_command_fields(&start, request, "/proc/self/cwd");
+	put_command_redirected(&start, stdio->redirected);
 	put_command_is_local(&start, true);
 	put_command_min_nice(&start, 0);
 	link_send(&relay.link, CLIENT_JOB, FRAME_START, buffer_front(&start), buffer_length(&start));

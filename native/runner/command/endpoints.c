@@ -134,6 +134,16 @@ void endpoints_close_command_side(struct endpoints *ends)
 	close_descriptor(&ends->slave);
 }
 
+void release_caller_descriptors(const struct command *command)
+{
+	if (!command->is_local)
+		return;
+	for (size_t i = 0; i < command->inherited_count; i += 1)
+		if (command->inherited[i].kind == INHERITED_PLACEHOLDER)
+			close((int)command->inherited[i].number);
+	release_standard_descriptors(~command->redirected);
+}
+
 void endpoints_close(struct endpoints *ends)
 {
 	endpoints_close_command_side(ends);

@@ -42,6 +42,8 @@ bool endpoints_open(struct endpoints *ends, const struct command *command);
 void endpoints_close_command_side(struct endpoints *ends);
 /* Closes both ends of each stream. */
 void endpoints_close(struct endpoints *ends);
+/* Closes this process's copies of what a local command has inherited, so that its own close(2) takes effect. */
+void release_caller_descriptors(const struct command *command);
 
 /*
  * Opens the slave side of the pseudoterminal whose master is `terminal`. Returns the new descriptor, or -1 with

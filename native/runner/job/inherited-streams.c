@@ -120,7 +120,7 @@ static void check_socket(struct job *job, struct inherited_stream *self, struct 
 {
 	self->check_at_ms = now_ms() + CHECK_INTERVAL_MS;
 	self->missing_count =
-		is_open_in_descendants(job->supervisor.pid, self->probe) ? 0 : self->missing_count + 1;
+		is_open_in_descendants(job->supervisor.pid, self->probe, true) ? 0 : self->missing_count + 1;
 	if (self->missing_count == 2)
 		finish_stream(job, self, link);
 }

@@ -135,6 +135,7 @@ struct job *job_start(const struct frame *start_frame, const struct command *com
 			ends.command[STDIN_FILENO] = -1;
 		}
 		endpoints_close_command_side(&ends);
+		release_caller_descriptors(command);
 		return job;
 	}
 	failure_set(&failure, FAILURE_SPAWN_FAILED, "%s: %s", command->arguments[0], strerror(errno));

@@ -242,6 +242,7 @@ static bool spawn_command(struct supervisor *self, struct endpoints *ends)
 	self->exec_pipe = exec_pipe[0];
 	close(exec_pipe[1]);
 	endpoints_close_command_side(ends);
+	release_caller_descriptors(command);
 	return true;
 }
 
@@ -260,7 +261,8 @@ static int64_t next_deadline_ms(const struct supervisor *self)
 		due_ms = now_ms() + AUTOGROUP_RETRY_MS;
 	if (self->delayed_exit_type != 0)
 		due_ms = now_ms() + EXIT_RETRY_MS;
-	int64_t tree_due_ms = self->tree.is_terminating ? now_ms() + TERMINATION_POLL_MS : self->deadline_ms;
+	bool is_polling = self->tree.is_terminating || (self->tree.has_exited && !self->is_finished);
+	int64_t tree_due_ms = is_polling ? now_ms() + TERMINATION_POLL_MS : self->deadline_ms;
 	return MIN(due_ms, MIN(tree_due_ms, self->sample_at_ms));
 }
 

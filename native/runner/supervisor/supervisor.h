@@ -57,6 +57,8 @@ struct supervisor {
 	bool is_timed_out;
 	/* True once a signal from the client has been passed on. */
 	bool is_signaled;
+	/* True while the supervisor keeps the other process groups stopped (termination.c). */
+	bool is_tree_stopped;
 	/* The state of the coherence barrier, or NULL if the command needs no barrier. */
 	struct coherence_check *coherence;
 	/*

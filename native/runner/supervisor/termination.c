@@ -3,6 +3,7 @@
 
 #include <poll.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -56,16 +57,51 @@ static void finish_job(struct supervisor *self)
 	report_exit(self, self->is_timed_out ? MESSAGE_TIMED_OUT : MESSAGE_EXITED);
 }
 
+/*
+ * A stopped client writes no output, so a process that kept running could wait for that with a directory locked
+ * (fs/node/session/held-requests.h). So the other process groups stop and continue with the command.
+ */
+static void set_tree_stopped(struct supervisor *self, bool is_stopped)
+{
+	struct descendants list;
+	if (self->command->redirected == 0 || self->command->is_local || self->is_tree_stopped == is_stopped)
+		return;
+	self->is_tree_stopped = is_stopped;
+	list_descendants(&list, getpid(), &(struct descendant_filter){0});
+	for (size_t i = 0; i < list.count; i += 1)
+		if (getpgid(list.pids[i]) != self->tree.command_pid)
+			kill(list.pids[i], is_stopped ? SIGSTOP : SIGCONT);
+	free(list.pids);
+}
+
+/* A local command inherits redirected output, so there is no pipe whose end --until-eof could wait for. */
+static bool awaits_output_files(const struct supervisor *self)
+{
+	const struct command *command = self->command;
+	if (!command->is_local || !command->waits_for_eof || self->is_signaled)
+		return false;
+	/* One scan can miss a process that forks and exits. */
+	for (int scan = 0; scan < 2; scan += 1)
+		for (int each = STDOUT_FILENO; each <= STDERR_FILENO; each += 1)
+			if (command->redirected >> each & 1 && is_open_in_descendants(getpid(), each, false))
+				return true;
+	return false;
+}
+
 void update_process_tree(struct supervisor *self)
 {
 	struct process_tree *tree = &self->tree;
 	const char *notice;
 	bool had_exited = tree->has_exited;
-	for (int status; (status = reap_children(tree)) != 0;)
+	for (int status; (status = reap_children(tree)) != 0;) {
+		set_tree_stopped(self, WIFSTOPPED(status) && WSTOPSIG(status) == SIGTSTP);
 		if (WIFSTOPPED(status))
 			send_to_runner(self, MESSAGE_STOPPED, WSTOPSIG(status));
 		else
 			send_to_runner(self, MESSAGE_FRAME, FRAME_CONTINUED);
+	}
+	if (tree->has_exited)
+		set_tree_stopped(self, false);
 	if (tree->has_exited && !had_exited)
 		on_command_exit(self);
 	if (!tree->is_terminating && now_ms() >= self->deadline_ms) {
@@ -77,7 +113,7 @@ void update_process_tree(struct supervisor *self)
 			send_notice(self, notice);
 		return;
 	}
-	if (!self->is_finished && (tree->has_exited || tree->is_terminating))
+	if (!self->is_finished && (tree->is_terminating || (tree->has_exited && !awaits_output_files(self))))
 		finish_job(self);
 	if (self->is_abandoned)
 		_exit(0);

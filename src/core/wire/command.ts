@@ -146,7 +146,7 @@ export const commandFields = {
   groups: { tag: 40, type: 'number', max: UINT32_MAX, isRepeated: true },
   /** The time between SIGTERM and SIGKILL when the command is terminated. */
   graceMs: { tag: 41, type: 'number', max: UINT32_MAX, default: DEFAULT_GRACE_MS },
-  /** With file forwarding, the outputs that are redirected to a file. They get credit without delay. */
+  /** With file forwarding or `isLocal`, the outputs that are redirected to a file. */
   redirected: { tag: 42, type: 'number', max: 0b111, default: 0 },
 } as const satisfies FieldTable;
 

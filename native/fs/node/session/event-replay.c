@@ -27,6 +27,7 @@ enum { FILE_CHANGES = IN_MODIFY | IN_ATTRIB | IN_CLOSE_WRITE };
 struct replay {
 	struct file_event event;
 	dev_t device;
+	uint32_t sync_point;
 	/* The inode whose name is created or removed, and whether a LOOKUP has just returned it. */
 	struct fuse_entry_out entry;
 	_Atomic bool is_looked_up;
@@ -71,6 +72,23 @@ static bool replay_file_change(uint64_t mask, int directory, const char *name)
 	return file >= 0 ? close(file) == 0 : errno == ENOENT || errno == ESTALE;
 }
 
+/*
+ * Returns true if a command that has started since the event may have entered the directory or run the program. The
+ * replay would then break its getcwd(3), /proc/self/exe or execve(2).
+ */
+static bool may_be_in_use(const struct event_replayer *replayer, const struct replay *replay, int directory,
+                          const char *name)
+{
+	struct stat status;
+	uint64_t mask = replay->event.mask;
+	/* A close needs the status in any case, and a command may start during that round trip. */
+	if (mask & (IN_MODIFY | IN_ATTRIB | IN_DELETE_SELF) ||
+	    (!(mask & IN_CLOSE_WRITE) && replay->sync_point == replayer->sync_point))
+		return false;
+	return fstatat(directory, name, &status, AT_SYMLINK_NOFOLLOW) == 0 && !S_ISLNK(status.st_mode) &&
+	       status.st_mode & S_IXUSR && replay->sync_point != replayer->sync_point;
+}
+
 static void run_replay(void *context, void *data)
 {
 	struct event_replayer *replayer = context;
@@ -83,6 +101,9 @@ static void run_replay(void *context, void *data)
 	/* A new symlink in the path could lead to another filesystem, where the calls would take effect. */
 	if (directory < 0 || fstat(directory, &status) < 0 || status.st_dev != replay->device) {
 		replay->is_delivered = directory < 0 && (errno == ENOENT || errno == ESTALE);
+	} else if (may_be_in_use(replayer, replay, directory, name)) {
+		/* Most watchers rescan after any event. The others need the notice. */
+		replay_file_change(IN_MODIFY, directory, name);
 	} else if (replay->event.mask & FILE_CHANGES) {
 		replay->is_delivered = replay_file_change(replay->event.mask, directory, name);
 	} else {
@@ -126,6 +147,7 @@ void queue_file_event(void *context, void *data)
 	*queued_hash = fixed.hash[0];
 	struct replay *replay = allocate(1, sizeof *replay + 2 * ANCHOR_NAME_BYTES + strlen(path));
 	*replay = fixed;
+	replay->sync_point = replayer->sync_point;
 	replay->device = connection->device_number;
 	snprintf(replay->source, sizeof replay->source, ".dsh-%u~", (unsigned)++placeholder);
 	if (event->mask & IN_DELETE_SELF) {

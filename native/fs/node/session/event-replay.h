@@ -11,6 +11,8 @@ struct event_replayer {
 	struct server_link *server;
 	struct task_queue queue;
 	size_t queued_count;
+	/* The latest sync point. It changes when a command starts after a local change. */
+	_Atomic uint32_t sync_point;
 	/* The hashes of queued changes to files, indexed by their low byte. A repeated change need not be queued. */
 	_Atomic uint64_t queued_hashes[UINT8_MAX + 1];
 	/* The event whose name the thread is creating or removing, or NULL. */

@@ -52,8 +52,10 @@ static void start_command(void *context, void *data)
 		return;
 	}
 	/* The empty command must not wait for a mount, which may hang on an unresponsive filesystem. */
-	if (id & CONTROL_SYNC_POINT_BIT)
+	if (id & CONTROL_SYNC_POINT_BIT) {
+		fs->replayer.sync_point = id;
 		publish_sync_point(fs->commands.registry, id & ~CONTROL_SYNC_POINT_BIT);
+	}
 	send_result(fs, &command->result);
 }
 

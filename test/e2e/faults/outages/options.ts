@@ -57,6 +57,13 @@ export default function defineTests(lab: OutageLab): void {
     expect(await lab.check(script)).toBe('1\n2\n3');
   });
 
+  test('a local runner keeps nothing open that its command has closed', async () => {
+    const script = `mkfifo loop; dsh='dsh -H h1 --timeout 60'
+      { $dsh --sh 'echo eof; exec >&-; cat >&3' <loop | sort >loop; } 3>&1
+      (exec 9>lock; flock 9; exec $dsh --sh 'exec 9>&-; flock lock echo unlocked')`;
+    expect(await lab.check(script)).toBe('eof\nunlocked');
+  });
+
   test('a detached job says that it ignores input, and leaves it unread', async () => {
     const script = `PATH=$(dirname $(readlink -f $(which dshctl)))/slurm:$PATH; echo data >in; mkfifo idle
       count() { (cd; $submit true) 2>&1 >>ids | grep -c 'ignores standard input'; }

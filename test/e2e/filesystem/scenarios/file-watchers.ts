@@ -86,13 +86,20 @@ create:other-mount\ncreate:own delete:own create:last\nf last other-mount\n1 2 3
   },
   {
     title: 'other processes never see what the replay creates or removes',
-    script: `${steps}; mkdir d; echo text >d/f; watch d
+    script: `${steps}; mkdir d; echo text >d/f; watch d 2>/dev/null
       $on sh -c ': >started; until [ -e stop ]; do cat d/f; done' 2>&1 | grep -v Stale | sort -u &
       wait_for test -e started
       for i in $(seq 100); do echo text >d/new; mv d/new d/f; rm -rf d/sub; mkdir d/sub; done
       mkdir d/last; wait_for grep -q last log; touch stop; wait $!
       $on touch d/sub/g; $on find d | sort | xargs; kill %1`,
     expected: 'text\nd d/f d/last d/sub d/sub/g\n',
+  },
+  {
+    title: 'a backlog of events does not disturb a new command',
+    script: `${steps}; mkdir d; watch d 2>/dev/null; (cd d; touch {1..1000}; mkdir new; cp /bin/dash .; touch last
+      cd new; $on ../dash -c 'until grep -q last ../../log; do /bin/pwd >/dev/null; done; basename "$(readlink /proc/$$/exe)"')
+      kill $!`,
+    expected: 'dash\n',
   },
   {
     title: 'a command whose events cannot be delivered gets one notice',

@@ -42,6 +42,20 @@ const lostOutput: readonly Scenario[] = [
     expected: '0\n',
   },
   {
+    title: 'a local command sees its own write errors under --until-eof',
+    script: `echo kept >f; \${on:+dsh -H h1 --until-eof} sh -c 'cat f && rm f' >/dev/full 2>&1; cat f`,
+    expected: 'kept\n',
+  },
+  {
+    title: 'a suspended command keeps no directory locked',
+    script: `exec 2>/dev/null; set -m; mkdir d
+      $on sh -c 'timeout 600 sh -c "until [ -e stop ]; do : >d/t; echo x; rm d/t; done"; true' >log &
+      wait_for test -s log; kill -TSTP -$!; wait $!
+      timeout -s KILL 60 $on sh -c 'sleep 0.2; mkdir d/new'; echo $?
+      touch stop; kill -CONT -$!; wait_for test ! -e /proc/$! || echo stuck`,
+    expected: '0\n',
+  },
+  {
     title: 'output that waits in a pipe holds nothing back',
     script: `echo >f; $on sh -c 'head -c 3M /dev/zero & sleep 0.2; rm f; wait' 2>log |
       { wait_for test ! -e f; wc -c; }`,
