@@ -166,7 +166,7 @@ const allowedDifferences: readonly (readonly [string, RegExp])[] = [
   ],
   ['the private list of used hosts', /^file \S+\/\.local(?:, names|\/state:|\/state\/dsh\b)/],
   ['setuid bits', /^(?:try set-user-id |left program )/],
-  ['notices about refusals', /^dsh: remote commands may not /],
+  ['notices about refusals', /^dsh: (?:remote commands may not|more protected files) /],
   ['a seccomp filter intercepts flock', /^status Seccomp:/],
   ['the filesystem type is FUSE', /^(?:space f_flag|filesystem|try device|left null) /],
 ];

@@ -129,8 +129,8 @@ test('an upgrade retains the version of the job service, so that a pending job s
 });
 
 test("a running job survives an upgrade, and the new version's job service takes it over", async () => {
-  // The job's ancestors are its client, its supervisor and the service that has started it.
-  const printService = `pid=$$; for _ in 1 2 3; do pid=$(cut -d' ' -f4 /proc/$pid/stat); done
+  // Its ancestors are the runner's two processes, its client, its supervisor and the service.
+  const printService = `pid=$$; for _ in 1 2 3 4 5; do pid=$(cut -d' ' -f4 /proc/$pid/stat); done
     grep -ao 'dsh-[0-9]*/dist/job-service' /proc/$pid/cmdline`;
   const serviceOf = (each: number) => `${basename(installation.rootOf(each))}/dist/job-service\n`;
   const submit = async (script: string): Promise<string> =>

@@ -48,7 +48,7 @@ describe('a private directory', { tags: ['root'] }, () => {
       DSH_AGENT_IDLE: '1',
     };
     const options = { uid: victim, gid: victim, cwd: '/', env, timeout: 60_000 };
-    const { status, stdout } = spawnSync('sh', ['-c', `exec ${line} 2>&1`], options);
+    const { status, stdout } = spawnSync('sh', ['-c', `exec ${line} </dev/null 2>&1`], options);
     return { status, output: stdout.toString() };
   }
 
