@@ -193,6 +193,9 @@ static void revalidate_all(struct filesystem *fs)
 			revalidate_dentry(fs, inode, entry->name, IN_CLOSE_WRITE);
 		}
 		revalidate_inode(fs, inode, 0);
+		/* The content is gone now, and local reads would make an idle mount overflow again and again. */
+		if (fs->server->is_suspended && S_ISREG(inode->status.stx_mode))
+			evict_file_watch(fs, inode);
 	}
 }
 

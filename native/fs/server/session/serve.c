@@ -54,7 +54,7 @@ enum {
 	 */
 	EVENT_BATCH_MS = 2,
 	PERIODIC_WORK_MS = 1000,
-	/* While no process uses the mount, the only work is to leave watches to other servers. */
+	/* While no process uses the mount, the only work is to give up watches and deleted files. */
 	IDLE_PERIODIC_WORK_MS = 5 * 1000,
 	/* How long the exit may wait for fences. */
 	EXIT_TIMEOUT_MS = 1000,
@@ -139,6 +139,8 @@ static void run_periodic_work_if_due(struct session *session)
 {
 	if (now_ms() < session->next_periodic_work_ms)
 		return;
+	/* Deleted files hold disk space until this is done, and a recipe may be polling a cached name. */
+	distribute_events(session->server);
 	session->is_balanced = balance_watches(session->server);
 	retry_worker_starts(session->server);
 	report_blocked_workers(session->server);
@@ -155,12 +157,21 @@ static void complete_waits(struct session *session)
 	session->barrier_deadline_ms = MIN(session->barrier_deadline_ms, check_ms);
 }
 
+/*
+ * Returns true if a local change should wake this server. Each node has its own, so in a build, every write would
+ * wake them all. Coherence does not depend on it, because barriers and requests read the events first.
+ */
+static bool wakes_for_events(const struct server *server)
+{
+	return !server->is_suspended && !server->is_for_recipes;
+}
+
 static bool poll_once(struct session *session)
 {
 	enum { FROM_AGENT, FROM_NODE, TO_NODE, INOTIFY, MOUNT_TABLE, WAKEUP, COUNT };
 	struct server *server = session->server;
 	struct wire *wire = &server->output->wire;
-	int batch_ms = ms_until(session->next_event_batch_ms);
+	int batch_ms = wakes_for_events(server) ? ms_until(session->next_event_batch_ms) : -1;
 	struct pollfd watched[COUNT] = {
 		[FROM_AGENT] = {.fd = STDIN_FILENO, .events = POLLIN},
 		[FROM_NODE] = {.fd = server->backlog_bytes < BACKLOG_BYTES_MAX ? wire->input : -1,
@@ -179,10 +190,11 @@ static bool poll_once(struct session *session)
 		return errno == EINTR;
 	if (watched[WAKEUP].revents)
 		eventfd_read(server->wakeup, &(eventfd_t){0});
+	/* An earlier IN_UNMOUNT must not retire a disk that has been mounted again. */
+	if (watched[INOTIFY].revents || watched[MOUNT_TABLE].revents)
+		distribute_events(server);
 	if (watched[MOUNT_TABLE].revents)
 		read_mount_table(server);
-	if (watched[INOTIFY].revents)
-		distribute_events(server);
 	/* A request often causes events, which its worker reads at once. */
 	if (watched[INOTIFY].revents || (watched[FROM_NODE].revents && batch_ms == 0))
 		session->next_event_batch_ms = now_ms() + EVENT_BATCH_MS;

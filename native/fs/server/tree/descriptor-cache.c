@@ -96,8 +96,9 @@ void shrink_descriptor_caches(struct server *server)
 
 static bool is_on_same_mount(const struct inode *inode, const struct statx *other)
 {
-	return device_of(&inode->status) == device_of(other) &&
-	       mount_id_of(&inode->status) == mount_id_of(other);
+	/* One mount of overlayfs or btrfs has several device numbers. */
+	return mount_id_of(other) != 0 ? mount_id_of(&inode->status) == mount_id_of(other)
+	                               : device_of(&inode->status) == device_of(other);
 }
 
 bool is_released_when_idle(const struct filesystem *fs, const struct inode *inode)
