@@ -67,6 +67,14 @@ void wire_send(struct wire *wire, enum message_type type, const void *header, si
 	buffer_append(&wire->queued, &(uint64_t){0}, padded_length(message.length) - message.length);
 }
 
+void wire_extend(struct wire *wire, struct message *last, const void *bytes, size_t length)
+{
+	wire->queued.end -= padded_length(last->length) - last->length;
+	size_t total_length = last->length += (uint32_t)length;
+	buffer_append(&wire->queued, bytes, length);
+	buffer_append(&wire->queued, &(uint64_t){0}, padded_length(total_length) - total_length);
+}
+
 bool wire_is_congested(const struct wire *wire)
 {
 	return buffer_length(&wire->queued) + wire->deferred.bytes > UNSENT_BYTES_MAX;

@@ -399,6 +399,8 @@ typedef bool message_handler(void *receiver, const struct message *message, cons
  */
 void wire_send(struct wire *wire, enum message_type type, const void *header, size_t header_length,
                const void *rest, size_t rest_length);
+/* Appends to the last message of the send queue, of which nothing may have been sent. Invalidates `last`. */
+void wire_extend(struct wire *wire, struct message *last, const void *bytes, size_t length);
 /*
  * Returns true if the unsent messages take too much memory. Until they have drained, stop any activity that could
  * add to them without limit.

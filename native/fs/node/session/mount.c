@@ -95,9 +95,12 @@ static bool poll_once(struct remote_fs *fs)
 	int wait_ms = min_timeout_ms(abandon_due_requests(fs), expire_buffers(&fs->manifests));
 	wait_ms = min_timeout_ms(wait_ms, save_written_files(&fs->written));
 	wait_ms = min_timeout_ms(wait_ms, fs->held_requests != NULL ? KILL_CHECK_MS : -1);
+	int batch_ms = update_batch(&fs->batch, wire);
+	wait_ms = min_timeout_ms(wait_ms, batch_ms);
+	bool has_output = batch_ms < 0 && buffer_length(&wire->queued) > 0;
 	struct pollfd watched[FIRST_CONNECTION + CONNECTIONS_MAX] = {
 		[FROM_SERVER] = {.fd = wire->input, .events = POLLIN},
-		[TO_SERVER] = {.fd = buffer_length(&wire->queued) > 0 ? wire->output : -1, .events = POLLOUT},
+		[TO_SERVER] = {.fd = has_output ? wire->output : -1, .events = POLLOUT},
 		[TASKS] = {.fd = fs->task_completions, .events = POLLIN},
 		[BROKER] = {.fd = fs->broker_lifeline, .events = POLLIN},
 		[FLUSHES] = {.fd = fs->flushes.epoll, .events = POLLIN},
@@ -123,7 +126,7 @@ static bool poll_once(struct remote_fs *fs)
 	if (watched[FLUSHES].revents)
 		receive_flush_results(&fs->flushes);
 	dispatch_held_requests(fs);
-	return wire_flush(wire);
+	return update_batch(&fs->batch, wire) >= 0 || wire_flush(wire);
 }
 
 int run_mount(struct caller_ids caller, bool is_for_recipes)

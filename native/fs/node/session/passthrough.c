@@ -158,10 +158,30 @@ void commit_deferred_request(void *fs, struct deferred_message *message)
 	commit_request(fs, (void *)message->body, message->label.command);
 }
 
+static bool is_batchable(struct remote_fs *fs, const struct fuse_in_header *header)
+{
+	if (!fs->connections.is_for_recipes || header->opcode != FUSE_WRITE)
+		return false;
+	const struct handle *handle = handles_find_for_request(&fs->handles, header);
+	return handle != NULL && may_write_behind(&fs->handles, handle, (const void *)(header + 1));
+}
+
 void send_or_defer_request(struct remote_fs *fs, struct fuse_in_header *header, uint32_t command)
 {
-	if (try_defer_request(&fs->server.wire, header, command))
+	struct wire *wire = &fs->server.wire;
+	if (try_defer_request(wire, header, command))
 		return;
+	bool may_wait = is_batchable(fs, header);
+	if (may_wait && can_merge_write(&fs->batch, wire, header, command)) {
+		merge_write(&fs->batch, wire, header);
+		/* The file server will count both as one request. */
+		fs->server.request_count -= 1;
+		commit_request(fs, header, command);
+		return;
+	}
 	commit_request(fs, header, command);
-	wire_send(&fs->server.wire, MESSAGE_REQUEST, header, header->len, NULL, 0);
+	size_t offset = buffer_length(&wire->queued);
+	wire_send(wire, MESSAGE_REQUEST, header, header->len, NULL, 0);
+	if (may_wait)
+		add_to_batch(&fs->batch, wire, offset);
 }

@@ -10,6 +10,7 @@
 #include "node/requests/file-handles.h"
 #include "node/requests/output-flushes.h"
 #include "node/writes/twins.h"
+#include "node/writes/write-batch.h"
 #include "node/writes/written-files.h"
 #include "running-programs.h"
 #include "write-barrier.h"
@@ -22,6 +23,7 @@ struct remote_fs {
 	struct submounts submounts;
 
 	struct server_link server;
+	struct write_batch batch;
 	struct command_lookup commands;
 	struct pending_requests pending;
 	struct handles handles;

@@ -46,8 +46,8 @@ static void count_unconfirmed(struct handles *handles, struct handle *handle, si
 	handles->unconfirmed_bytes += size + WRITE_OVERHEAD_BYTES;
 }
 
-static bool may_write_behind(const struct handles *handles, const struct handle *handle,
-                             const struct fuse_write_in *in)
+bool may_write_behind(const struct handles *handles, const struct handle *handle,
+                      const struct fuse_write_in *in)
 {
 	/* A write-back from the page cache is asynchronous already. */
 	if (in->write_flags & FUSE_WRITE_CACHE || !has_credit(handles, handle, in->size))

@@ -5,6 +5,9 @@
 #include "node/cache/inode-cache.h"
 #include "node/requests/file-handles.h"
 
+/* Returns true if the write may be acknowledged now. */
+bool may_write_behind(const struct handles *handles, const struct handle *handle,
+                      const struct fuse_write_in *in);
 /* Prepares a WRITE for forwarding. Returns true if it is written behind, so that the caller must acknowledge it. */
 bool prepare_write(struct handles *handles, struct inode_cache *inodes, struct fuse_in_header *header,
                    struct handle *handle);

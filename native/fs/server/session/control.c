@@ -155,6 +155,9 @@ static void await_writes(struct control *control, uint32_t id, char *arguments)
 	barrier->command =
 		acquire_command(control->server->commands, (uint32_t)strtoul(arguments, &arguments, 10));
 	barrier->sequence = strtoull(arguments, NULL, 10);
+	/* The write may be waiting in a batch, which the node's response ends (node/writes/write-batch.h). */
+	if (control->server->is_for_recipes && control->request_count < barrier->sequence)
+		send_control(control->server->output, CONTROL_ID_IGNORED, "");
 }
 
 static void add_output_file(struct server *server, char *arguments)
