@@ -31,6 +31,8 @@
  *   ID end COMMAND            report what the command has lost, once its files are closed, and also the
  *                             descriptors on the filesystems that no other command uses
  *   ID end COMMAND now        the same, without waiting for files that background processes may keep open
+ *   0 hold-disk PATH          keep the descriptors on the filesystem that is mounted at PATH. This gets no response
+ *   ID release-disks          end all such holds, and respond once the unused descriptors are closed
  *   ID sync                   respond once the remote kernel has processed all invalidations so far
  *   ID sync-point             the same, but respond without a round trip. A nonempty response is a number that a
  *                             command must wait for on the node (command-registry.h)
@@ -76,6 +78,8 @@ export const controlNames = [
   'await-writes',
   'fence',
   'end',
+  'hold-disk',
+  'release-disks',
   'sync',
   'sync-point',
   'prefetch',

@@ -17,6 +17,8 @@
 #define CONTROL_AWAIT_WRITES "await-writes"
 #define CONTROL_FENCE "fence"
 #define CONTROL_END "end"
+#define CONTROL_HOLD_DISK "hold-disk"
+#define CONTROL_RELEASE_DISKS "release-disks"
 #define CONTROL_SYNC "sync"
 #define CONTROL_SYNC_POINT "sync-point"
 #define CONTROL_PREFETCH "prefetch"

@@ -195,6 +195,11 @@ static void on_control_command(struct control *control, char *line)
 		await_writes(control, id, arguments);
 	} else if (strcmp(name, CONTROL_END) == 0) {
 		await_end(control, id, arguments);
+	} else if (strcmp(name, CONTROL_HOLD_DISK) == 0) {
+		hold_disk(server, arguments);
+	} else if (strcmp(name, CONTROL_RELEASE_DISKS) == 0) {
+		release_descriptors(server, DISK_HOLDER_ID, now_ms() + CLOSE_TIMEOUT_MS);
+		await_end(control, id, "0");
 	} else if (strcmp(name, CONTROL_FENCE) == 0) {
 		await_fence(control, id, arguments);
 	} else if (strcmp(name, CONTROL_RELEASE) == 0) {

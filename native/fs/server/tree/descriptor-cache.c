@@ -7,10 +7,12 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
 #include "clock.h"
+#include "mounts.h"
 #include "server/commands/commands.h"
 #include "server/inodes/file-status.h"
 #include "server/inodes/inode-table.h"
@@ -114,6 +116,15 @@ void add_filesystem_user(struct filesystem *fs, uint32_t command_id)
 		return;
 	map_put(&fs->descriptors->users, command_id, fs);
 	fs->descriptors->is_in_use = true;
+}
+
+void hold_disk(struct server *server, const char *path)
+{
+	pthread_mutex_lock(&server->lock);
+	for (const struct mount *each = server->mounts->first; each != NULL; each = each->next)
+		if (!each->is_unmounted && strcmp(each->path, path) == 0)
+			map_put(&each->fs->descriptors->users, DISK_HOLDER_ID, each->fs);
+	pthread_mutex_unlock(&server->lock);
 }
 
 void release_if_unused(struct filesystem *fs)

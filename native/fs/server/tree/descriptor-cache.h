@@ -5,6 +5,9 @@
 #include "server/inodes/inode.h"
 #include "server/runtime/filesystem.h"
 
+/* Stands for the agent among the users of a filesystem. No command has this ID. */
+#define DISK_HOLDER_ID UINT32_MAX
+
 /* What the caches of all workers go by. It is constant once requests arrive. */
 struct descriptor_limits {
 	/* The process's limit on open descriptors. */
@@ -44,6 +47,8 @@ void shrink_descriptor_caches(struct server *server);
 bool is_released_when_idle(const struct filesystem *fs, const struct inode *inode);
 /* Records, on the main thread, that a command uses the filesystem. Ignores the late requests of a finished one. */
 void add_filesystem_user(struct filesystem *fs, uint32_t command_id);
+/* Makes DISK_HOLDER_ID a user of the filesystem that is mounted at `path`, if the node has used it. */
+void hold_disk(struct server *server, const char *path);
 /*
  * Closes the inodes that are not being written if no command uses the filesystem, so that it can be unmounted.
  * Inodes on the mounts of `/` and of the home directory stay open.

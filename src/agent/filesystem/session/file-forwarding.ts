@@ -14,6 +14,7 @@ import { listNodeExceptions } from '../../sockets/policy.ts';
 import { listUnobservedDirectories } from '../mounts/mount-plan.ts';
 import { log } from '../../log.ts';
 import { createPrefetchProfiles } from './prefetch-profiles.ts';
+import { createWorkingDisks } from './working-disks.ts';
 import { joinSession } from './join-session.ts';
 import {
   type ForwardingOptions,
@@ -53,6 +54,7 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
   const sessionsByChannel = new WeakMap<Channel, Map<string, Promise<Session>>>();
   let findRules: RuleFinder | undefined;
   const findProfile = createPrefetchProfiles();
+  const useDisk = createWorkingDisks();
 
   /**
    * Returns the session for a command, starting one if necessary. Commands on one channel share a
@@ -110,7 +112,7 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
         findRules(options.context, options.allowedPaths, sharing),
         profile.record(options.likelyPaths, []),
       ]);
-      return joinSession(session, sharing, options, { rules, profile });
+      return joinSession(session, sharing, options, { rules, profile, useDisk });
     },
   };
 }

@@ -5,7 +5,7 @@ import type { LaunchParameters } from '../../../core/wire/command.ts';
 import type { FileEvent } from './file-server-process.ts';
 import { awaitFence } from './fence.ts';
 import type { CommandRules } from '../policy/export-policy.ts';
-import { isWithin } from '../mounts/mount-table.ts';
+import { findMountPoint, isWithin } from '../mounts/mount-table.ts';
 import { type CommandSockets, joinSockets } from '../../sockets/command-sockets.ts';
 import type { CommandFiles } from './command-files.ts';
 import { isShared, type FilesystemSharing } from '../mounts/shared-filesystems.ts';
@@ -13,6 +13,13 @@ import { getMountSource } from '../mounts/mount-plan.ts';
 import type { Changes } from './journal.ts';
 import type { PrefetchProfile } from './prefetch-profiles.ts';
 import type { ForwardingOptions, Session } from './session.ts';
+import type { UseWorkingDisk } from './working-disks.ts';
+
+interface JoinOptions {
+  readonly rules: CommandRules;
+  readonly profile: PrefetchProfile;
+  readonly useDisk: UseWorkingDisk;
+}
 
 /**
  * Registers a command with the session, and grants the remote node access to the command's working
@@ -22,12 +29,14 @@ export async function joinSession(
   session: Session,
   sharing: FilesystemSharing,
   options: ForwardingOptions,
-  { rules, profile }: { rules: CommandRules; profile: PrefetchProfile },
+  { rules, profile, useDisk }: JoinOptions,
 ): Promise<CommandFiles> {
   const { listeners, runControlCommand } = session;
   const { directory } = options;
   const commandId = session.nextCommandId();
   const withdrawRules = session.applyRules(rules);
+  const disk = findWorkingDisk(sharing, options);
+  const leaveDisk = disk === undefined ? undefined : useDisk(session, disk);
   let needsExport = false;
   const events = collectEvents(session, commandId, options.isRecipe);
   const sockets = registerSockets(session, commandId, options, events, () => !ending);
@@ -44,8 +53,9 @@ export async function joinSession(
     (fencing ??= session.send(`fence ${commandId}${hasBackgroundProcesses ? ' keep' : ''}`));
 
   function end(): Promise<void> {
-    // Both go out at once, so that the file server responds to them together.
+    // These go out at once, so that the file server responds to them together.
     ending ??= Promise.all([
+      leaveDisk?.(),
       runControlCommand(`end ${commandId}${hasBackgroundProcesses ? ' now' : ''}`),
       namespaceUser.release(),
       hasBackgroundProcesses || sockets.close(),
@@ -90,6 +100,12 @@ export async function joinSession(
     },
     close: end,
   };
+}
+
+/** The file servers never release the mounts of `/` and the home directory. */
+function findWorkingDisk(sharing: FilesystemSharing, { directory, home }: ForwardingOptions): string | undefined {
+  const mountPoint = findMountPoint(sharing.isSharedByMountPoint.keys(), directory);
+  return isWithin(home, mountPoint) ? undefined : mountPoint;
 }
 
 function registerSockets(
