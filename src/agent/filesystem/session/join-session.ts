@@ -103,7 +103,10 @@ export async function joinSession(
 }
 
 /** The file servers never release the mounts of `/` and the home directory. */
-function findWorkingDisk(sharing: FilesystemSharing, { directory, home }: ForwardingOptions): string | undefined {
+function findWorkingDisk(
+  sharing: FilesystemSharing,
+  { directory, home }: ForwardingOptions,
+): string | undefined {
   const mountPoint = findMountPoint(sharing.isSharedByMountPoint.keys(), directory);
   return isWithin(home, mountPoint) ? undefined : mountPoint;
 }
