@@ -1,5 +1,7 @@
 /** The `stream` benchmark: the throughput of a remote command's stdin and stdout. */
-import { startBenchLab, warmUp } from '../bench-lab.ts';
+import type { Lab } from '../../lab/cluster.ts';
+import { shellQuote } from '../../lab/configuration.ts';
+import { runOn, startBenchLab, warmUp } from '../bench-lab.ts';
 import { median, convertStatistic } from '../statistics.ts';
 import { multiplexedSsh, openMasters, plainSsh } from '../baselines/ssh.ts';
 import { makeRow, type ResultRow } from '../result-row.ts';
@@ -7,12 +9,14 @@ import type { BenchContext } from '../context.ts';
 import { type TimedCommand, timeInterleaved } from '../timing.ts';
 
 const directions = ['stdin', 'stdout'] as const;
+const AES_GCM = 'aes128-gcm@openssh.com';
 
-/** Pipes 1 GiB in each direction through dsh, and through ssh with and without ControlMaster. */
+/** Pipes 1 GiB in each direction through dsh and ssh, with the default cipher and with AES-GCM. */
 export async function benchStream(context: BenchContext): Promise<readonly ResultRow[]> {
   const lab = await startBenchLab(context, { hosts: 2 });
   await openMasters(lab, 'h1', ['h2']);
   await warmUp(lab, 'h1', ['h2']);
+  const aes = await connectWithAesGcm(lab);
   const mebibytes = context.fullOrQuick(1024, 8);
   const rows: ResultRow[] = [];
   for (const direction of directions) {
@@ -22,20 +26,36 @@ export async function benchStream(context: BenchContext): Promise<readonly Resul
         dsh: pipelineFor(['dsh', '-H', 'h2'], mebibytes),
         master: pipelineFor([...withStdinForwarding(multiplexedSsh(lab)), 'h2'], mebibytes),
         plain: pipelineFor([...withStdinForwarding(plainSsh(lab)), 'h2'], mebibytes),
+        aesDsh: pipelineFor(aes.dsh, mebibytes),
+        aesMaster: pipelineFor(aes.master, mebibytes),
       },
       rounds: context.fullOrQuick(3, 1),
     });
     const rate = (samples: readonly number[]): ReturnType<typeof median> =>
       convertStatistic(median(samples), (ms) => (mebibytes * 1000) / ms);
     const [master, plain] = [rate(times.master), rate(times.plain)];
+    const name = `${mebibytes} MiB through ${direction}`;
     rows.push(
-      makeRow(['stream', `${mebibytes} MiB through ${direction}`], rate(times.dsh), 'MiB/s', {
+      makeRow(['stream', name], rate(times.dsh), 'MiB/s', {
         'ssh, ControlMaster': master,
         ssh: plain,
+      }),
+      makeRow(['stream', `${name}, AES-GCM`], rate(times.aesDsh), 'MiB/s', {
+        'ssh, ControlMaster, AES-GCM': rate(times.aesMaster),
       }),
     );
   }
   return rows;
+}
+
+/** Opens further connections to h2 that use AES-GCM, and returns the launchers that reuse them. */
+async function connectWithAesGcm(lab: Lab): Promise<Record<'dsh' | 'master', readonly string[]>> {
+  const ssh = [...withStdinForwarding(plainSsh(lab)), '-c', AES_GCM];
+  const dsh = ['dsh', '--rsh', ssh.join(' '), '-H', 'h2'];
+  const master = [...ssh, '-S', `${lab.directory}/aes.master`];
+  await runOn(lab, 'h1', [...dsh, 'true']);
+  await runOn(lab, 'h1', [...master, '-nM', '-o', 'ControlPersist=yes', 'h2', 'true']);
+  return { dsh: dsh.map(shellQuote), master: [...master, 'h2'] };
 }
 
 /**
