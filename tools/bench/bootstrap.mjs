@@ -34,6 +34,7 @@ const packagesByBenchmark = {
   ],
   build: [sourceUnpacker, rootBuilder],
   kernel: [{ name: 'linux-source' }, rootBuilder],
+  scaling: [sourceUnpacker, rootBuilder],
   // Checks that dsh-make produces the same files as make.
   same: [sourceUnpacker, rootBuilder],
   links: [sourceUnpacker, rootBuilder],
@@ -53,6 +54,7 @@ const packagesByBenchmark = {
 const sourcesByBenchmark = {
   build: ['lua5.4'],
   links: ['lua5.4'],
+  scaling: ['lua5.4'],
   same: 'bzip2 cmark dnsmasq fribidi gperf jansson json-c libuv1 libyaml pkgconf'.split(' '),
 };
 
@@ -90,7 +92,9 @@ async function listMissingRequirements(args) {
   const missingPrivileges = process.getuid?.() === 0 ? [] : ['root'];
   const missingFilesystems =
     !['outages', 'setup'].some(isSelected) || (await ensureDebianRoots()) ? [] : ['debian-root'];
-  const needsWorkloadRoot = ['build', 'kernel', 'links', 'localhost', 'same'].some(isSelected);
+  const needsWorkloadRoot = ['build', 'kernel', 'links', 'localhost', 'same', 'scaling'].some(
+    isSelected,
+  );
   return [
     ...missingPrivileges,
     ...missingFilesystems,

@@ -16,11 +16,13 @@ export interface BenchOptions {
   readonly only?: string | undefined;
   /** In the build benchmarks, the only value of `-j` to use. */
   readonly jobs?: number | undefined;
-  /** In the build and localhost benchmarks, how often to time each tool. */
+  /** In the build benchmarks, whether to derive the time on one node from its CPU time. */
+  readonly isBaselineEstimated?: boolean | undefined;
+  /** In the build, scaling and localhost benchmarks, how often to time each tool. */
   readonly rounds?: number | undefined;
   /** Writes a benchmark's rows so far to the `--json` file, so that an interruption loses none. */
   readonly saveRows?: (rows: readonly ResultRow[]) => void;
-  /** In the links and localhost benchmarks, the only link profiles to measure. */
+  /** In the links, kernel and localhost benchmarks, the only link profiles to measure. */
   readonly links?: readonly string[] | undefined;
   /** In the links benchmark, the only workloads to measure. */
   readonly workloads?: readonly string[] | undefined;

@@ -26,6 +26,7 @@ import { type BenchOptions, createContext, type BenchContext } from './context.t
 import { benchNfs } from './benchmarks/nfs.ts';
 import { benchOutages } from './benchmarks/outages.ts';
 import { benchIdenticalBuilds } from './benchmarks/identical-builds.ts';
+import { benchScaling } from './benchmarks/scaling.ts';
 import { benchSetup } from './benchmarks/setup.ts';
 import { benchStream } from './benchmarks/stream.ts';
 import { benchSweep } from './benchmarks/sweep.ts';
@@ -41,6 +42,7 @@ const benchmarks: Readonly<
   sweep: benchSweep,
   build: benchLuaBuild,
   kernel: benchKernel,
+  scaling: benchScaling,
   // Checks that dsh-make produces the same files as make.
   same: benchIdenticalBuilds,
   files: benchFiles,
@@ -65,7 +67,9 @@ const program = createProgram('bench')
   .option('--only <name>', 'in kernel, build, same and outages, measure only this tool or part')
   .option('--checkout <directory>', 'in outages and links, measure this built checkout')
   .addOption(
-    new Option('--link <name...>', 'in links and localhost, use only these links').choices(LINKS),
+    new Option('--link <name...>', 'in links, kernel and localhost, use only these links').choices(
+      LINKS,
+    ),
   )
   .addOption(new Option('--workload <name...>', 'in links, run only these').choices(WORKLOADS))
   .option('--limit <seconds>', 'in links, stop slow runs after this time', integer(1, 300))
@@ -76,9 +80,10 @@ const program = createProgram('bench')
   )
   .option(
     '--rounds <n>',
-    'in kernel, build and localhost, time each tool this often',
+    'in kernel, build, scaling and localhost, time each tool this often',
     integer(1, 100),
   )
+  .option('--estimate-baseline', 'in kernel and build, derive the time on one node from CPU time')
   .addHelpText(
     'after',
     formatExamples(
@@ -86,10 +91,11 @@ const program = createProgram('bench')
       ['Measure one tool in one build', 'npm run bench -- build --only dsh-make --jobs 10'],
     ),
   )
-  .action((names, { json, quick = false, link, workload, limit, ...rest }) => {
+  .action((names, { json, quick = false, link, workload, limit, estimateBaseline, ...rest }) => {
     const selected = names.includes('all') ? Object.keys(benchmarks) : names;
     const linkOptions = { links: link, workloads: workload, limitSeconds: limit };
-    return runBenchmarks(selected, { isQuick: quick, ...rest, ...linkOptions }, json);
+    const switches = { isQuick: quick, isBaselineEstimated: estimateBaseline };
+    return runBenchmarks(selected, { ...switches, ...rest, ...linkOptions }, json);
   });
 
 program
@@ -108,6 +114,7 @@ async function runBenchmarks(
     ...(options.only ? ['--only', options.only] : []),
     ...(options.jobs ? ['--jobs', String(options.jobs)] : []),
     ...(options.rounds ? ['--rounds', String(options.rounds)] : []),
+    ...(options.isBaselineEstimated ? ['--estimate-baseline'] : []),
     ...(options.links ? ['--link', ...options.links] : []),
     ...(options.workloads ? ['--workload', ...options.workloads] : []),
     ...(options.limitSeconds ? ['--limit', String(options.limitSeconds)] : []),

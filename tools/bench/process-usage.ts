@@ -1,4 +1,4 @@
-/** Reads the CPU time and memory of a process from /proc. */
+/** Reads the CPU time, wake-ups and memory of a process from /proc. */
 import { readdirSync, readFileSync } from 'node:fs';
 
 /**
@@ -11,6 +11,35 @@ export function readCpuNanoseconds(pid: number): number {
     const text = readFileSync(`/proc/${pid}/task/${task}/schedstat`, 'utf8');
     return sum + Number(text.split(' ')[0]);
   }, 0);
+}
+
+/** What a thread has used since it started. */
+export interface ThreadUsage {
+  readonly threadId: number;
+  readonly cpuMs: number;
+  /** The number of voluntary context switches. */
+  readonly wakeUps: number;
+}
+
+/** Returns the usage of each thread of a process, except those that exit meanwhile. */
+export function readThreadUsage(pid: number): ThreadUsage[] {
+  return unlessExited(() => readdirSync(`/proc/${pid}/task`)).flatMap((task) =>
+    unlessExited(() => {
+      const read = (file: string) => readFileSync(`/proc/${pid}/task/${task}/${file}`, 'utf8');
+      const cpuMs = Number(read('schedstat').split(' ')[0]) / 1e6;
+      const wakeUps = Number(/^voluntary_ctxt_switches:\s+(\d+)/m.exec(read('status'))![1]);
+      return [{ threadId: Number(task), cpuMs, wakeUps }];
+    }),
+  );
+}
+
+function unlessExited<T>(read: () => T[]): T[] {
+  try {
+    return read();
+  } catch (error) {
+    if (['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')) return [];
+    throw error;
+  }
 }
 
 /** Returns a process's RSS: all its resident pages, including those shared with other processes. */

@@ -7,7 +7,7 @@
  *
  * The table between the markers is replaced. If no FILE has results for a benchmark, its
  * table stays as it is. Results of `links` also become a chart, which the guide to slow links shows
- * between the same markers. The build comparisons get a chart each.
+ * between the same markers. The build comparisons and `scaling` get a chart each.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,15 +16,19 @@ import { projectDirectory } from '../lab/project-paths.ts';
 import { drawBuildChart } from './builds/chart.ts';
 import { drawLinkChart } from './links/chart.ts';
 import { formatLinkReport } from './links/tables.ts';
+import { drawScalingChart } from './scaling/chart.ts';
 import type { Statistic } from './statistics.ts';
 import type { RecordedRow } from './result-row.ts';
 
 const MARKED_TABLE = /(<!-- results: (\w+) -->\n)[\s\S]*?(<!-- end of results -->)/g;
 const CHART_FILE = 'links.svg';
 const CHART_DESCRIPTION = 'The times of everyday commands on three links, with and without dsh';
-const buildChartFiles = new Map([
-  ['build', 'lua-build.svg'],
-  ['kernel', 'kernel-build.svg'],
+const buildChart = { description: 'The build time with each tool', draw: drawBuildChart };
+const scalingChart = { description: "The caller's cost per compile", draw: drawScalingChart };
+const charts = new Map([
+  ['build', { ...buildChart, file: 'lua-build.svg' }],
+  ['kernel', { ...buildChart, file: 'kernel-build.svg' }],
+  ['scaling', { ...scalingChart, file: 'scaling.svg' }],
 ]);
 
 /**
@@ -46,7 +50,7 @@ export async function writeReport(files: readonly string[]): Promise<void> {
   }
   const linkRows = rows.filter(({ bench }) => bench === 'links');
   if (linkRows.length > 0) writeLinkChart(linkRows);
-  writeBuildCharts(rows);
+  writeCharts(rows);
   const filled = fillTables(text, rows);
   if (filled === text) return;
   writeFileSync(path, filled);
@@ -61,10 +65,10 @@ function writeLinkChart(rows: readonly RecordedRow[]): void {
   writeFileSync(guide, readFileSync(guide, 'utf8').replace(MARKED_TABLE, `$1${image}$3`));
 }
 
-function writeBuildCharts(rows: readonly RecordedRow[]): void {
-  for (const [bench, file] of buildChartFiles) {
-    const times = rows.find((row) => row.bench === bench);
-    if (times) writeFileSync(join(projectDirectory, 'docs', file), drawBuildChart(times));
+function writeCharts(rows: readonly RecordedRow[]): void {
+  for (const [bench, { file, draw }] of charts) {
+    const benchRows = rows.filter((row) => row.bench === bench);
+    if (benchRows.length > 0) writeFileSync(join(projectDirectory, 'docs', file), draw(benchRows));
   }
 }
 
@@ -88,8 +92,8 @@ function fillTables(text: string, rows: readonly RecordedRow[]): string {
   return text.replace(MARKED_TABLE, (block, head: string, bench: string, tail: string) => {
     const benchRows = rows.filter((row) => row.bench === bench);
     if (benchRows.length === 0) return block;
-    const chart = buildChartFiles.get(bench);
-    const image = chart ? `![The build time with each tool](${chart})\n\n` : '';
+    const chart = charts.get(bench);
+    const image = chart ? `![${chart.description}](${chart.file})\n\n` : '';
     const results =
       bench === 'links'
         ? `![${CHART_DESCRIPTION}](${CHART_FILE})\n\n${formatLinkReport(benchRows)}`

@@ -66,6 +66,12 @@ function withoutLabVariables(lab: NetnsLab): NetnsLab {
   };
 }
 
+/** Copies h1's installation to the other hosts, which is faster than `dshctl up` sending it. */
+export async function copyInstallation(lab: Lab): Promise<void> {
+  const [source, ...targets] = lab.hosts.map((host) => `/proc/${host.pid('sshd')}/root/usr/local`);
+  for (const target of targets) await execa`cp -a ${source!}/. ${target}`;
+}
+
 async function installOnFirstHost(lab: Lab, checkout: string): Promise<void> {
   const stagingDirectory = `${lab.directory}/installation`;
   mkdirSync(stagingDirectory);

@@ -15,7 +15,7 @@ import {
 import { waitUntil } from '../lab/wait.ts';
 import type { Workload } from '../lab/workloads.ts';
 import type { BenchContext } from './context.ts';
-import { startLabWithSeparateRoots } from './separate-roots.ts';
+import { copyInstallation, startLabWithSeparateRoots } from './separate-roots.ts';
 import { startUserSession, type UserSession } from './user-session.ts';
 
 /** A lab in which each workload has a directory `~/work/NAME` on h1. */
@@ -42,6 +42,14 @@ export interface WorkloadLab {
   clearCaches(): Promise<void>;
 }
 
+/** Options of a workload lab. */
+export interface WorkloadLabOptions {
+  readonly hosts: number;
+  readonly quotaPercent?: number;
+  /** Only installs dsh on each host, so that the user can create the cluster instead of root. */
+  readonly isBare?: boolean;
+}
+
 /** The daemons' estimate of the RTT follows a slower link within 12 s. */
 export const LINK_SETTLING_MS = 13_000;
 
@@ -53,9 +61,10 @@ const UNMOUNT_MS = 10_000;
 /** Starts the lab, which is destroyed when the context closes. */
 export async function startWorkloadLab(
   context: BenchContext,
-  options: { readonly hosts: number; readonly quotaPercent?: number },
+  options: WorkloadLabOptions,
 ): Promise<WorkloadLab> {
   const lab = await startLabWithSeparateRoots(context, { ...options, rootfs: 'debian-workloads' });
+  if (options.isBare) await copyInstallation(lab);
   const session = await startUserSession(lab);
   const added = new Map<string, Workload>();
   return {

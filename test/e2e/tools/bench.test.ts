@@ -2,7 +2,9 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import { createContext } from '../../../tools/bench/context.ts';
+import { startScalingCluster } from '../../../tools/bench/scaling/cluster.ts';
 import type { RecordedRow } from '../../../tools/bench/result-row.ts';
 import { type CommandResult, runCommand } from '../../../tools/lab/run-command.ts';
 import { findByArguments } from '../../../tools/lab/process-table.ts';
@@ -59,6 +61,28 @@ describe('npm run bench', {
     expect(rows).toEqual([row, row, coherenceRow, localRow]);
     expect(result.stdout).toContain(rows[0]!.name);
     expectNothingElse();
+  });
+
+  test("scaling recognizes each of the caller's processes in a real build", {
+    tags: [
+      'namespaces',
+      'iproute2',
+      'fuse',
+      'cpu-quota',
+      'workload-root',
+      'dpkg-dev',
+      'source:lua5.4',
+    ],
+  }, async () => {
+    const context = createContext({ isQuick: true }, []);
+    onTestFinished(context.close);
+    const cluster = await startScalingCluster({ ...context, log: () => {} }, 1);
+    const { dsh, distcc } = await cluster.measure();
+    for (const role of ['agent', 'daemon', 'file servers', 'ssh', 'transports'] as const) {
+      expect(dsh.cpuMsByRole[role], role).toBeGreaterThan(0);
+      expect(distcc.cpuMsByRole[role], role).toBe(0);
+    }
+    expect(distcc.wakeUps).toBeGreaterThan(0);
   });
 
   test('rejects an unknown benchmark and lists the valid ones', async () => {

@@ -42,6 +42,7 @@ export async function benchKernel(context: BenchContext): Promise<readonly Resul
     title: `Linux tinyconfig, 5 nodes with ${quotaPercent} % of a CPU each, cold caches`,
     target: context.isQuick ? subtree : wholeKernel,
     sweepTarget: subtree,
+    quotaPercent,
     slowLinks: ['wifi'],
     hasWarmBuilds: false,
     noOpRounds: 9,

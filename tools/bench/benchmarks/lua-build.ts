@@ -20,13 +20,15 @@ export async function benchLuaBuild(context: BenchContext): Promise<readonly Res
   const requirements = [...buildLabRequirements, 'dpkg-dev', 'source:lua5.4'];
   if (!context.hasRequirements('build', requirements)) return [];
   const quotaPercent = context.fullOrQuick(25, 100);
-  const lab = await startBuildLab(context, { hosts: 5, quotaPercent });
+  const lab = await startBuildLab(context, { hosts: 5, quotaPercent, isBare: true });
+  await lab.bringUp();
   await installSource(lab, 'lua5.4');
   return compareBuilds(context, lab, {
     bench: 'build',
     title: `Lua, 5 nodes with ${quotaPercent} % of a CPU each, cold caches unless marked`,
     target: lua,
     sweepTarget: lua,
+    quotaPercent,
     slowLinks: [],
     hasWarmBuilds: true,
     noOpRounds: 15,

@@ -6,10 +6,12 @@ import { execa } from 'execa';
 import type { BenchContext } from '../context.ts';
 import { BUILD_TIMEOUT_MS, unpackSource } from '../source-tree.ts';
 import { asUser, USER, WORKING_DIRECTORY } from '../user-session.ts';
-import { startWorkloadLab, type WorkloadLab } from '../workload-lab.ts';
+import { startWorkloadLab, type WorkloadLab, type WorkloadLabOptions } from '../workload-lab.ts';
 
 /** A running lab. Scripts run in the source tree, by default on h1, and throw if a command fails. */
-export interface BuildLab extends Pick<WorkloadLab, 'lab' | 'clearCaches'> {
+export interface BuildLab extends Pick<WorkloadLab, 'lab' | 'clearCaches' | 'stopAgent'> {
+  /** Runs `dshctl up` for all hosts as the user. The lab must have been started with `isBare`. */
+  bringUp(options?: { readonly isSubmitOnly?: boolean }): Promise<void>;
   /** Runs a bash script, and returns its output. */
   run(script: string, host?: string): Promise<string>;
   /** Like `run`, but outside the host's CPU quota, so that preparations take less time. */
@@ -24,13 +26,14 @@ export interface BuildLab extends Pick<WorkloadLab, 'lab' | 'clearCaches'> {
 export const buildLabRequirements = ['root', 'iproute2', 'workload-root'];
 
 const TREE = `${WORKING_DIRECTORY}/source`;
+const CLUSTER_FILE = '~/.config/dsh/cluster';
 
 /** Starts the lab, which is destroyed when the context closes. */
 export async function startBuildLab(
   context: BenchContext,
-  options: { readonly hosts: number; readonly quotaPercent: number },
+  options: WorkloadLabOptions & { readonly quotaPercent: number },
 ): Promise<BuildLab> {
-  const { lab, clearCaches } = await startWorkloadLab(context, options);
+  const { lab, clearCaches, stopAgent, run: runInHome } = await startWorkloadLab(context, options);
   const findPid = (host: string): string => `${lab.host(host).pid('sshd')}`;
   const locateTree = (host = 'h1'): string => `/proc/${findPid(host)}/root${TREE}`;
   const env = { ...lab.environment('h1'), HOME: `/home/${USER}`, LANG: 'C.UTF-8' };
@@ -40,7 +43,13 @@ export async function startBuildLab(
   return {
     lab,
     clearCaches,
+    stopAgent,
     locateTree,
+    async bringUp({ isSubmitOnly } = {}) {
+      const nodes = lab.hosts.slice(1).map(({ name }) => name);
+      await runInHome(`[ ! -e ${CLUSTER_FILE} ] || sed -i 's/ cpus=0//' ${CLUSTER_FILE}
+        dshctl up ${isSubmitOnly ? '--submit-only' : ''} ${nodes.join(' ')}`);
+    },
     run: (script, host = 'h1') => run(lab.host(host).wrapCommand(toArguments(script))),
     runWithoutQuota: (script, host = 'h1') =>
       run(['nsenter', '--all', '--target', findPid(host), ...toArguments(script)]),

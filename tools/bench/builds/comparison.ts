@@ -3,7 +3,6 @@
  * docs/benchmarks.md describes the method.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { execa } from 'execa';
 import type { LinkName } from '../../lab/link.ts';
 import { startDistccContender } from '../baselines/distcc.ts';
 import { createIcecreamContender } from '../baselines/icecc.ts';
@@ -15,7 +14,13 @@ import type { BuildLab } from './build-lab.ts';
 import type { BuildTarget, Contender, Variant } from './contender.ts';
 import { describeVariant, timeBuild, timeScript } from './contender.ts';
 import { type BuildOutputs, compareBuildOutputs, readBuildOutputs } from './outputs.ts';
-import { type BuildResults, createResults, DSH_MAKE, SINGLE_HOST } from './results.ts';
+import {
+  type BuildResults,
+  createResults,
+  DSH_MAKE,
+  ESTIMATED_SINGLE_HOST,
+  SINGLE_HOST,
+} from './results.ts';
 
 /** What a benchmark builds. */
 export interface BuildPlan {
@@ -27,7 +32,12 @@ export interface BuildPlan {
   readonly sweepTarget: BuildTarget;
   /** The links on which dsh-make builds in addition to `lan`. */
   readonly slowLinks: readonly LinkName[];
-  /** Whether each tool with a cache also builds a second time in each round. */
+  /** The CPU quota of each host, where 100 is one CPU. */
+  readonly quotaPercent: number;
+  /**
+   * Whether each round also has builds with warm caches, after `dshctl up`, and with a submit-only
+   * caller. The user must own the cluster.
+   */
   readonly hasWarmBuilds: boolean;
   /** How often to time a build with nothing to do. */
   readonly noOpRounds: number;
@@ -59,22 +69,17 @@ export async function compareBuilds(
   await lab.lab.host('h1').setLink('lan');
   const variants: Variant[] = [];
   for (const contender of contenders) {
-    const variant = await findFastestVariant(comparison, contender);
-    const slowLinks = variant.name === DSH_MAKE ? plan.slowLinks : [];
-    variants.push(variant);
-    if (plan.hasWarmBuilds && variant.clearCaches) variants.push({ ...variant, isWarm: true });
-    variants.push(...slowLinks.map((link) => ({ ...variant, link })));
+    variants.push(...listVariants(comparison, await findFastestVariant(comparison, contender)));
   }
-  const localOutputs = isSelected(context, 'make') ? await timeSingleHosts(comparison) : undefined;
-  await timeRounds(comparison, variants, localOutputs);
+  await timeRounds(comparison, variants);
   return comparison.results.toRows();
 }
 
 async function startContenders({ lab, context }: Comparison): Promise<Contender[]> {
   const all: Contender[] = [
     { name: DSH_MAKE, modes: [{ make: () => DSH_MAKE }], clearCaches: lab.clearCaches },
-    createIcecreamContender(lab.lab),
     await startDistccContender(lab.lab),
+    createIcecreamContender(lab.lab),
   ];
   const names = ['make', ...all.map(({ name }) => name)];
   if (context.only?.split(',').some((name) => !names.includes(name)))
@@ -94,6 +99,7 @@ async function findFastestVariant(comparison: Comparison, contender: Contender):
   const [usualMode, ...otherModes] = contender.modes;
   let best: Variant = { ...contender, mode: usualMode, jobs: jobCounts[0]! };
   if (jobCounts.length === 1 && otherModes.length === 0) return best;
+  await lab.stopAgent();
   // On a small target, the time to fill the caches would hide the effect of -j.
   if (contender.clearCaches) await timeBuild(lab, sweepTarget, best, { isCold: true });
   let bestSeconds = Infinity;
@@ -110,42 +116,35 @@ async function findFastestVariant(comparison: Comparison, contender: Contender):
   return best;
 }
 
-/**
- * Times make on several hosts at once, each with its own copy of the tree, because these builds are
- * by far the longest. Returns the outputs on h1.
- */
-async function timeSingleHosts(comparison: Comparison): Promise<BuildOutputs> {
-  const { context, lab, target, results } = comparison;
-  const hosts = lab.lab.hosts.slice(0, context.fullOrQuick(ROUNDS, 2)).map(({ name }) => name);
-  await lab.runWithoutQuota(target.clean('make'));
-  for (const host of hosts.slice(1)) {
-    await lab.replaceTree((tree) => execa`cp -a ${lab.locateTree()}/. ${tree}`, host);
-  }
-  const timeOn = async (host: string, index: number): Promise<void> => {
-    const { result: seconds, cpuMs } = await measureHostUsage(lab.lab, () =>
-      timeScript((script) => lab.run(script, host), `make -s -j2 ${target.arguments}`),
+/** Returns a tool's builds of one round, in order. Each warm build follows its cold one. */
+function listVariants({ context, hasWarmBuilds, slowLinks }: Comparison, cold: Variant): Variant[] {
+  const variants = [cold];
+  if (hasWarmBuilds && cold.clearCaches) variants.push({ ...cold, isWarm: true });
+  // In its usual mode, distcc compiles nothing on the caller, like a submit-only dsh.
+  if (hasWarmBuilds && cold.mode !== cold.modes[0]) variants.push({ ...cold, mode: cold.modes[0] });
+  if (cold.name !== DSH_MAKE) return variants;
+  if (hasWarmBuilds) {
+    variants.push(
+      { ...cold, isSubmitOnly: true, isAfterUp: true },
+      { ...cold, isSubmitOnly: true, isWarm: true },
+      // This one comes last, because it makes the caller take jobs again.
+      { ...cold, isAfterUp: true },
     );
-    await lab.runWithoutQuota(target.check, host);
-    results.addBuild(SINGLE_HOST, { seconds, cpuSeconds: cpuMs[index]! / 1_000, remotePercent: 0 });
-  };
-  await Promise.all(hosts.map(timeOn));
-  for (const host of hosts.slice(1)) await execa`rm -r ${lab.locateTree(host)}`;
-  return readBuildOutputs(lab.locateTree());
+  }
+  const links = slowLinks.filter((link) => context.links?.includes(link) ?? true);
+  return [...variants, ...links.map((link) => ({ ...cold, link }))];
 }
 
 /** Interleaves the variants, so that a drift in the speed of this system affects them equally. */
-async function timeRounds(
-  comparison: Comparison,
-  variants: readonly Variant[],
-  localOutputs: BuildOutputs | undefined,
-): Promise<void> {
-  const { context } = comparison;
+async function timeRounds(comparison: Comparison, variants: readonly Variant[]): Promise<void> {
+  const { context, results } = comparison;
+  const localOutputs = await recordSingleHost(comparison);
   const firstRound = new Map<Variant, number>();
   for (const variant of variants) {
     const seconds = await recordBuild(comparison, variant);
     if (seconds === undefined) continue;
     firstRound.set(variant, seconds);
-    if (variant.name === DSH_MAKE && !variant.link && !variant.isWarm)
+    if (variant.name === DSH_MAKE && variant === variants[0])
       await examineFinishedBuild(comparison, variant, localOutputs);
   }
   const baselines = [...firstRound].filter(([{ name }]) => name !== DSH_MAKE);
@@ -154,8 +153,32 @@ async function timeRounds(
     ([{ name }, time]) => name === DSH_MAKE || time < Math.max(limit, SHORT_BUILD_SECONDS),
   );
   for (let round = 2; round <= (context.rounds ?? context.fullOrQuick(ROUNDS, 1)); round += 1) {
+    results.startNextRound();
+    await recordSingleHost(comparison);
     for (const [variant] of repeated) await recordBuild(comparison, variant);
   }
+}
+
+/** Records a build by make on h1, and returns its outputs, unless `--only` excludes make. */
+async function recordSingleHost(comparison: Comparison): Promise<BuildOutputs | undefined> {
+  const { context, lab, target, results, quotaPercent } = comparison;
+  if (!isSelected(context, 'make')) return undefined;
+  await lab.stopAgent();
+  await lab.runWithoutQuota(target.clean('make'));
+  const command = `make -s -j2 ${target.arguments}`;
+  const record = (label: string, seconds: number, cpuSeconds: number): void =>
+    results.addBuild(label, { seconds, cpuSeconds, callerCpuSeconds: cpuSeconds });
+  if (context.isBaselineEstimated) {
+    const script = `TIMEFORMAT='%U %S'; { time ${command} >&3 2>&3; } 3>&2 2>&1`;
+    const [userSeconds, systemSeconds] = (await lab.runWithoutQuota(script)).split(' ').map(Number);
+    const cpuSeconds = userSeconds! + systemSeconds!;
+    record(ESTIMATED_SINGLE_HOST, (100 * cpuSeconds) / quotaPercent, cpuSeconds);
+  } else {
+    const { result, cpuMs } = await measureHostUsage(lab.lab, () => timeScript(lab.run, command));
+    record(SINGLE_HOST, result, cpuMs[0]! / 1_000);
+  }
+  await lab.runWithoutQuota(target.check);
+  return readBuildOutputs(lab.locateTree());
 }
 
 /** Records one build, and returns its seconds. After a failure, the other tools can continue. */
@@ -165,6 +188,8 @@ async function recordBuild(
 ): Promise<number | undefined> {
   await lab.lab.host('h1').setLink(variant.link ?? 'lan');
   if (variant.link) await sleep(LINK_SETTLING_MS);
+  // dsh's file servers watch the source tree, which must not count against another tool.
+  if (variant.name !== DSH_MAKE) await lab.stopAgent();
   try {
     const sample = await timeBuild(lab, target, variant, { isCold: !variant.isWarm });
     results.addBuild(describeVariant(variant), sample);

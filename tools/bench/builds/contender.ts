@@ -27,6 +27,10 @@ export interface Variant extends Contender {
   readonly link?: LinkName;
   /** The build keeps the caches of the previous one. */
   readonly isWarm?: true;
+  /** An untimed `dshctl up` runs after the caches have been cleared. */
+  readonly isAfterUp?: true;
+  /** The caller takes no jobs. Only a build with `isAfterUp` changes that setting. */
+  readonly isSubmitOnly?: true;
 }
 
 /** Something that make can build in the lab's source tree. */
@@ -46,26 +50,31 @@ export interface BuildSample {
   readonly seconds: number;
   /** The CPU time of all hosts that took part. */
   readonly cpuSeconds: number;
-  /** The share of that time on hosts other than the caller. */
-  readonly remotePercent: number;
+  /** The caller's part of that time. */
+  readonly callerCpuSeconds: number;
 }
+
+/** Marks the label of a build whose caller takes no jobs. */
+export const SUBMIT_ONLY = 'submit-only';
 
 /** Times one clean build that starts on h1. With `isCold`, the tool's caches are cleared first. */
 export async function timeBuild(
   lab: BuildLab,
   target: BuildTarget,
-  { mode, jobs, clearCaches }: Variant,
+  variant: Variant,
   { isCold = false } = {},
 ): Promise<BuildSample> {
+  const { mode, jobs, clearCaches, isAfterUp } = variant;
   const make = mode.make(target.compiler, jobs);
   await lab.runWithoutQuota(target.clean(make));
   if (isCold) await clearCaches?.();
+  if (isAfterUp) await lab.bringUp(variant);
   const { result: seconds, cpuMs } = await measureHostUsage(lab.lab, () =>
     timeScript(lab.run, `${make} -s -j${jobs} ${target.arguments}`),
   );
   await lab.runWithoutQuota(target.check);
   const totalMs = cpuMs.reduce((sum, each) => sum + each);
-  return { seconds, cpuSeconds: totalMs / 1_000, remotePercent: 100 * (1 - cpuMs[0]! / totalMs) };
+  return { seconds, cpuSeconds: totalMs / 1_000, callerCpuSeconds: cpuMs[0]! / 1_000 };
 }
 
 /** Returns the seconds that a command takes, excluding the time that `run` needs to enter a host. */
@@ -76,6 +85,8 @@ export async function timeScript(run: BuildLab['run'], command: string): Promise
 }
 
 /** Returns a label such as `distcc, -j12, pump mode`. */
-export function describeVariant({ name, jobs, mode, link, isWarm }: Variant): string {
-  return [name, `-j${jobs}`, mode.note, link, isWarm && 'warm'].filter(Boolean).join(', ');
+export function describeVariant(variant: Variant): string {
+  const { name, jobs, mode, link, isSubmitOnly, isAfterUp, isWarm } = variant;
+  const state = [isSubmitOnly && SUBMIT_ONLY, isAfterUp && 'after dshctl up', isWarm && 'warm'];
+  return [name, `-j${jobs}`, mode.note, link, ...state].filter(Boolean).join(', ');
 }
