@@ -68,7 +68,7 @@ endif
 
 COMMON := $(wildcard common/*.c)
 CLIENT := $(wildcard client/*.c client/*/*.c recipe/*.c) $(COMMON)
-RUNNER := $(wildcard runner/*.c runner/*/*.c) $(COMMON)
+RUNNER := $(wildcard runner/*.c runner/*/*.c recipe/*.c) $(COMMON)
 REMOTE_FS := $(wildcard fs/*.c fs/*/*.c fs/*/*/*.c broker/*.c broker/*/*.c) $(COMMON)
 TRANSPORT := $(wildcard transport/*.c) $(COMMON)
 LAUNCHER := launcher/main.c common/installation.c common/diagnostic.c common/environment.c common/memory.c
@@ -111,7 +111,7 @@ $(OUTPUT)/dsh-hook.so $(OUTPUT)/dsh-addon.node: $(wildcard common/*.h) Makefile
 		-ffunction-sections -Wl,--gc-sections -o $@ $(filter %.c,$^) -lgcc -Wl,--no-as-needed $(LIBDL)
 
 $(OUTPUT)/fs/%.o $(OUTPUT)/broker/%.o: OPTIONS += -iquote fs -iquote .
-$(OUTPUT)/runner/%.o: OPTIONS += -iquote runner
+$(OUTPUT)/runner/%.o: OPTIONS += -iquote runner -iquote .
 $(OUTPUT)/client/%.o $(OUTPUT)/musl/client/%.o: OPTIONS += -iquote client -iquote .
 
 define COMPILE

@@ -14,6 +14,7 @@
 #include "recipe/local-slots.h"
 #include "recipe/programs.h"
 #include "recipe/recipe-costs.h"
+#include "recipe/remote-environment.h"
 #include "recipe/signature.h"
 
 /* One in this many short commands is measured again. */
@@ -168,6 +169,12 @@ int launch_program(struct launch launch)
 	if (build.hook_path == NULL || count_strings(launch.argv) == 0 ||
 	    !find_executable(launch.file, search_path, path))
 		return launch.start(&launch);
+	if (build.temporary_variable[0] != '\0') {
+		char *storage[measure_build_environment(&build, launch.environment)];
+		launch.environment =
+			make_remote_environment(&build, path, launch.argv, launch.environment, storage);
+		return launch.start(&launch);
+	}
 	struct executable executable = inspect_executable(path);
 	if (delegates_work(executable.kind))
 		mark_enclosing_recipe();

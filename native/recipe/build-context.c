@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { MEMBER_COUNT = 8, ADDED_VARIABLES_MAX = 2 };
+enum { MEMBER_COUNT = 9, ADDED_VARIABLES_MAX = 2 };
 
 size_t count_strings(char *const strings[])
 {
@@ -81,6 +81,7 @@ bool take_build_context(struct build_context *context)
 		.history_path = members[5],
 		.log_path = members[6],
 		.ninja_stderr = (int)parse_hex(members[7]),
+		.temporary_variable = members[8],
 	};
 	remove_entry(environ + find_index(environ, CONTEXT_PREFIX));
 	remove_from_preload(context->hook_path);
@@ -94,12 +95,12 @@ static size_t format_variables(const struct build_context *context, char *const 
 	const char *preload = find_variable(environment, PRELOAD_PREFIX);
 	return 1 + (size_t)snprintf(text, size,
 	                            CONTEXT_PREFIX "%" PRIx64 "\n%" PRIx64
-	                                           "\n%d\n%s\n%s\n%s\n%s\n%x%c" PRELOAD_PREFIX "%s%s%s",
+	                                           "\n%d\n%s\n%s\n%s\n%s\n%x\n%s%c" PRELOAD_PREFIX "%s%s%s",
 	                            context->project, context->enclosing_recipe, context->is_traced,
 	                            context->client_path, context->hook_path, context->history_path,
-	                            context->log_path, (unsigned)context->ninja_stderr, '\0',
-	                            preload != NULL ? preload : "", preload != NULL ? ":" : "",
-	                            context->hook_path);
+	                            context->log_path, (unsigned)context->ninja_stderr,
+	                            context->temporary_variable, '\0', preload != NULL ? preload : "",
+	                            preload != NULL ? ":" : "", context->hook_path);
 }
 
 size_t measure_build_environment(const struct build_context *context, char *const environment[])

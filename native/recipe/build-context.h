@@ -31,6 +31,8 @@ struct build_context {
 	const char *client_path, *hook_path, *history_path;
 	/* Empty if nothing reads the build log. */
 	const char *log_path;
+	/* `TMP=DIRECTORY` in a remote command, where only `hook_path` applies besides. Otherwise empty. */
+	const char *temporary_variable;
 };
 
 /* Moves the context out of this process's environment, and restores LD_PRELOAD. Returns false if there is none. */

@@ -76,7 +76,7 @@ bool is_word_in(struct word word, const char *list)
 	return false;
 }
 
-static struct word suffix_from(struct word word, const char *start)
+struct word suffix_from(struct word word, const char *start)
 {
 	return (struct word){start, word.length - (size_t)(start - word.text)};
 }

@@ -40,5 +40,7 @@ struct word word_basename(struct word word);
 struct word word_extension(struct word word);
 /* Returns whether a word names a C or C++ source file. */
 bool is_source_file(struct word word);
+/* Returns the end of a word, from `start` on. */
+struct word suffix_from(struct word word, const char *start);
 
 #endif

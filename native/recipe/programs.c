@@ -34,11 +34,17 @@ static const char *const names_by_kind[] = {
 	[PROGRAM_DSH_BUILD] = "dsh-make dsh-build",
 };
 
-enum program_kind classify_program_name(const char *name, size_t length)
+static struct word strip_directory_and_version(const char *name, size_t length)
 {
 	struct word base = word_basename((struct word){name, length});
 	while (base.length > 0 && strchr("0123456789.-", base.text[base.length - 1]) != NULL)
 		base.length -= 1;
+	return base;
+}
+
+enum program_kind classify_program_name(const char *name, size_t length)
+{
+	struct word base = strip_directory_and_version(name, length);
 	for (enum program_kind kind = PROGRAM_LAUNCHER; kind <= PROGRAM_DSH_BUILD; kind += 1)
 		if (is_word_in(base, names_by_kind[kind]))
 			return kind;
@@ -105,7 +111,15 @@ static enum program_kind classify_real_path(int file)
 	char link[32], target[PATH_MAX];
 	snprintf(link, sizeof link, "/proc/self/fd/%d", file);
 	ssize_t length = readlink(link, target, sizeof target);
-	return length < 0 ? PROGRAM_OTHER : classify_program_name(target, (size_t)length);
+	if (length < 0)
+		return PROGRAM_OTHER;
+	struct word base = strip_directory_and_version(target, (size_t)length);
+	/* The name may start with a target, as in x86_64-linux-gnu-gcc. */
+	const char *dash = memrchr(base.text, '-', base.length);
+	if (is_word_in(dash != NULL ? suffix_from(base, dash + 1) : base,
+	               "gcc g++ c++ gfortran clang clang++"))
+		return PROGRAM_COMPILER;
+	return classify_program_name(target, (size_t)length);
 }
 
 static struct executable inspect_elf(int file, const char *path, const ElfW(Ehdr) * header)

@@ -8,6 +8,8 @@
 /* A program's role in a build. */
 enum program_kind {
 	PROGRAM_OTHER,
+	/* The driver of GCC or Clang. A name is not enough, so only inspect_executable reports this. */
+	PROGRAM_COMPILER,
 	/* A shell, an interpreter or a command prefix, which may start a build tool. */
 	PROGRAM_LAUNCHER,
 	/* A launcher that must not get the build hook, because it changes the user or the root directory. */

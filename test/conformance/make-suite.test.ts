@@ -106,7 +106,7 @@ describe("GNU make's test suite", {
       '',
       0,
     ];
-    return `DSH_BUILD_CONTEXT='${context.join('\n')}' exec dsh-make`;
+    return `DSH_BUILD_CONTEXT='${context.join('\n')}\n' exec dsh-make`;
   }
 
   /** Runs the suite with a shell command as make. Returns the outcome of each test and make's output for the failed ones. */

@@ -48,6 +48,7 @@ struct command {
 	uint32_t *groups; size_t group_count;
 	uint32_t grace_ms;
 	int redirected;
+	bool has_compiler_directory;
 	/* Owns the strings and arrays. */
 	struct arena arena;
 };
@@ -106,6 +107,7 @@ static inline void read_command_fields(struct field_reader *from, struct command
 	case 40: if (is_number_field(from, 4294967295)) { to->groups[to->group_count++] = (uint32_t)read_u64(from->value.bytes); } break;
 	case 41: if (is_number_field(from, 4294967295)) { to->grace_ms = (uint32_t)read_u64(from->value.bytes); } break;
 	case 42: if (is_number_field(from, 7)) { to->redirected = (int)read_u64(from->value.bytes); } break;
+	case 45: if (is_number_field(from, UINT64_MAX)) { to->has_compiler_directory = read_u64(from->value.bytes) == 1; } break;
 	}
 }
 

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "compiler-directory.h"
 #include "directory-check.h"
 #include "environment.h"
 #include "inherited-descriptors.h"
@@ -141,7 +142,10 @@ static void set_up_and_exec(const struct command *command, const struct endpoint
 		kill(getpid(), SIGKILL);
 	if (command->is_directory_check)
 		_exit(describe_directory(command->arguments));
-	exec_program(command->arguments, failure);
+	if (command->has_compiler_directory)
+		exec_with_compiler_directory(command, failure);
+	else
+		exec_program(command->arguments, failure);
 }
 
 static void die_with_parent(pid_t parent)

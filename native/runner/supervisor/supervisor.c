@@ -39,6 +39,7 @@
 #include "command-registry.h"
 #include "command/command.h"
 #include "descriptors.h"
+#include "launch/compiler-directory.h"
 #include "launch/input-file.h"
 #include "launch/priority.h"
 #include "launch/launch.h"
@@ -87,6 +88,7 @@ static void on_runner_message(struct supervisor *self)
 	case RECEIVED_EOF:
 		self->tree.filter = (struct descendant_filter){.drains_agent = true};
 		kill_tree(&self->tree);
+		remove_compiler_directory(self->command);
 		_exit(0);
 	case RECEIVED_MESSAGE:
 		break;
@@ -224,12 +226,13 @@ static bool spawn_command(struct supervisor *self, struct endpoints *ends)
 	int exec_pipe[2];
 	if (pipe2(exec_pipe, O_CLOEXEC) < 0)
 		return false;
-	environ = make_environment(command);
+	/* The child shares `environ`, and may replace it. */
+	char **environment = environ = make_environment(command);
 	self->sample_at_ms = getenv("DSH_JOB_ID") != NULL ? now_ms() + USAGE_INTERVAL_MS : NEVER;
 	self->tree.command_pid = command->is_directory_check ? fork() : vfork();
 	if (self->tree.command_pid == 0)
 		launch(command, ends, self->supervisor_socket, exec_pipe[1], supervisor);
-	free_environment(environ, command);
+	free_environment(environment, command);
 	environ = saved_environment;
 	if (self->tree.command_pid < 0)
 		return false;

@@ -10,6 +10,7 @@
 #include "clock.h"
 #include "command-registry.h"
 #include "descriptors.h"
+#include "launch/compiler-directory.h"
 #include "launch/join-namespace.h"
 #include "supervisor-reports.h"
 
@@ -44,6 +45,9 @@ static void finish_job(struct supervisor *self)
 	if (has_terminal)
 		tcsetpgrp(self->terminal, getpgrp());
 	close_descriptor(&self->terminal);
+	/* A process that outlives the command may still be compiling. */
+	if (self->tree.is_childless || self->is_abandoned)
+		remove_compiler_directory(self->command);
 	if (self->has_failed_to_start || !(self->is_abandoned || is_remote_filesystem_alive(self->command)))
 		return;
 	self->is_reusable = self->tree.is_childless && !self->tree.is_terminating && !has_terminal &&

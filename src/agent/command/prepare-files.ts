@@ -89,7 +89,7 @@ export async function prepareFiles(
   checkDegraded(invocation, node, files, mountOptions);
   return {
     ...files,
-    launchParameters: { ...input, ...files.launchParameters, redirected: request.redirected },
+    launchParameters: { ...input, ...files.launchParameters, redirected: request.redirected, hasCompilerDirectory: request.isRecipe || invocation.dryCompilation !== undefined },
     unobservedDirectory,
   };
 }

@@ -148,6 +148,8 @@ export const commandFields = {
   graceMs: { tag: 41, type: 'number', max: UINT32_MAX, default: DEFAULT_GRACE_MS },
   /** With file forwarding or `isLocal`, the outputs that are redirected to a file. */
   redirected: { tag: 42, type: 'number', max: 0b111, default: 0 },
+  /** With file forwarding, keeps the temporary files of the command's compilers on the node. */
+  hasCompilerDirectory: { tag: 45, type: 'flag' },
 } as const satisfies FieldTable;
 
 /** Decodes the payload of START. */

@@ -41,6 +41,42 @@ describe(`a node without the source tree, ${transport}`, {
     expect(await run(`sed -i 's/"small"/"large"/' small.c; ${make}`)).toMatch(/^fuse.* small\.c$/m);
     expect(await run('./program')).toBe('eight large files were compiled and linked together \n');
   });
+
+  const dsh = 'DSH_ALLOW_DEGRADED=1 dsh -H h2';
+  const findAssembly = String.raw`2>&1 | grep -o '[^ "]*\.s\b' | head -1`;
+  const onNode = /^\/\.dsh\/tmp-\d+\//;
+
+  test.for([
+    ['gcc', onNode],
+    ['env nice cc -flto', onNode],
+    ['env TMPDIR=/var/tmp gcc', /^\/var\/tmp\//],
+    ['env TMP=/var/tmp gcc', /^\/var\/tmp\//],
+    ['env TEMP=/var/tmp gcc', /^\/var\/tmp\//],
+    ['gcc -save-temps', /^small/],
+  ] as const)('%s has its temporary files at %s', async ([compiler, path]) => {
+    expect(await run(`${dsh} ${compiler} -### -c small.c ${findAssembly}`)).toMatch(path);
+  });
+
+  test('Clang has its temporary files on the node', { tags: ['clang'] }, async () => {
+    const compile = 'clang -v -no-integrated-as -c small.c -o /dev/null';
+    expect(await run(`${dsh} ${compile} ${findAssembly}`)).toMatch(onNode);
+  });
+
+  test('other programs get the environment unchanged', async () => {
+    const script = 'gcc -c small.c; { set; env; } | grep -E "^(TMP|LD_PRELOAD|DSH_BUILD)"; :';
+    expect(await run(`${dsh} sh -c '${script}'`)).toBe('');
+  });
+
+  test.for([
+    ['the compiler', 'kill -9 $PPID'],
+    ['the client', 'touch started; sleep 200'],
+  ])('the temporary files are removed after %s is killed', async ([, action]) => {
+    writeFileSync(`${source}/wrapper`, `ls $TMP/*.s >seen; ${action}`);
+    const script = `rm -f seen started; ${dsh} gcc -wrapper sh,wrapper -c small.c &
+      ${action!.includes('started') ? 'until [ -e started ]; do sleep 0.1; done; kill -9 $!' : ''}
+      wait; while ${dsh} ls /.dsh | grep -q tmp-; do sleep 0.1; done; cat seen`;
+    expect(await run(script)).toMatch(onNode);
+  });
 });
 
 /** Returns a dshexec that sees an empty source directory, and has an empty cache. */
@@ -57,7 +93,7 @@ function writeHidingDshexec(): string {
 
 async function run(script: string): Promise<string> {
   const options = { directory: source, timeoutMs: 240_000 };
-  const { status, stdout, stderr } = await lab.runFrom('h1', ['sh', '-ec', script], options);
+  const { status, stdout, stderr } = await lab.runFrom('h1', ['sh', '-ec', `unset TMPDIR; ${script}`], options);
   expect(status, stderr).toBe(0);
   return stdout;
 }
