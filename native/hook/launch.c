@@ -14,7 +14,6 @@
 #include "recipe/local-slots.h"
 #include "recipe/programs.h"
 #include "recipe/recipe-costs.h"
-#include "recipe/remote-environment.h"
 #include "recipe/signature.h"
 
 /* One in this many short commands is measured again. */

@@ -42,6 +42,13 @@ size_t measure_build_environment(const struct build_context *context, char *cons
 /* Returns a copy of `environment` in `storage`, with the context and optionally with the build hook. */
 char **add_build_context(const struct build_context *context, bool has_hook, char *const environment[],
                          char **storage);
+/*
+ * Returns the environment for a remote program at `path`: with TMP for a compiler, with the build hook for a program
+ * that may start one, and otherwise unchanged, because any other program might leave a file in $TMP for
+ * a later command. `storage` is as for add_build_context.
+ */
+char **make_remote_environment(const struct build_context *context, const char *path, char *const argv[],
+                               char *const environment[], char **storage);
 /* Returns the value of a variable, or NULL. `prefix` is its name followed by `=`. */
 const char *find_variable(char *const environment[], const char *prefix);
 /* Returns the length of a NULL-terminated array. A NULL array is empty. */

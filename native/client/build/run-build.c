@@ -75,8 +75,7 @@ static const char *create_context(struct build_context *build, struct history *s
 	static char client_path[PATH_MAX], hook_path[PATH_MAX];
 	char key[32];
 	snprintf(key, sizeof key, "%d session", getsid(0));
-	*build = (struct build_context){
-		.client_path = client_path, hook_path, session->path, .log_path = "", ""};
+	*build = (struct build_context){.client_path = client_path, hook_path, session->path, "", ""};
 	if (!open_persistent_history(session, hash_text(key)) &&
 	    !open_history_beside_socket(session, hash_text(key)))
 		return "cannot create the runtime history; check ownership and free space in /var/tmp, and ulimit -f";

@@ -4,7 +4,9 @@
 #include "launch.h"
 
 #include <errno.h>
+#include <ftw.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -12,14 +14,17 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "compiler-directory.h"
+#include "constants.generated.h"
 #include "directory-check.h"
 #include "environment.h"
 #include "inherited-descriptors.h"
+#include "installation.h"
 #include "join-namespace.h"
 #include "memory.h"
+#include "path-search.h"
 #include "priority.h"
 #include "program.h"
+#include "recipe/build-context.h"
 #include "command/supervisor-socket.h"
 
 /* Starts a process group, so that signals reach the command and its children, but not the supervisor. */
@@ -116,6 +121,46 @@ static bool enter_directory(const struct command *command, struct failure *failu
 	            command->uses_node_login ? "copy the directory to that node, or change to one that it has"
 	                                     : "share that directory");
 	return false;
+}
+
+/*
+ * The private directory for the temporary files of a command's compilers. It is on the mount namespace's own tmpfs,
+ * so it vanishes with that namespace even if no process is left to remove it.
+ */
+#define TEMPORARY_FORMAT "/.dsh/tmp-%u"
+
+/* A link to the node's own build hook, whose path may have characters that LD_PRELOAD does not allow. */
+static const char hook_link[] = "/.dsh/dsh-hook.so";
+
+/* If the directory cannot be created, compilers use the caller's /tmp. */
+static void exec_with_compiler_directory(const struct command *command, struct failure *failure)
+{
+	char variable[32], path[sizeof NODE_ROOT + PATH_MAX] = NODE_ROOT;
+	snprintf(variable, sizeof variable, "TMP=" TEMPORARY_FORMAT, (unsigned)command->command_id);
+	struct build_context context = {.client_path = "", hook_link, "", "", .temporary_variable = variable};
+	char *storage[measure_build_environment(&context, environ)];
+	if (build_installed_path(1, "dsh-hook.so", path + strlen(path)) && symlink(path, hook_link) < 0) {
+		/* An earlier command has created the link. */
+	}
+	if (mkdir(strchr(variable, '/'), 0700) == 0 &&
+	    find_executable(command->arguments[0], getenv("PATH"), path))
+		environ = make_remote_environment(&context, path, command->arguments, environ, storage);
+	exec_program(command->arguments, failure);
+}
+
+static int remove_entry(const char *path, const struct stat *status, int type, struct FTW *position)
+{
+	(void)status, (void)type, (void)position;
+	return remove(path);
+}
+
+void remove_compiler_directory(const struct command *command)
+{
+	enum { DEPTH_MAX = 16 };
+	char path[32];
+	snprintf(path, sizeof path, TEMPORARY_FORMAT, (unsigned)command->command_id);
+	if (command->has_compiler_directory)
+		nftw(path, remove_entry, DEPTH_MAX, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
 }
 
 static void set_up_and_exec(const struct command *command, const struct endpoints *ends,

@@ -23,4 +23,7 @@ void free_environment(char **environment, const struct command *command);
 _Noreturn void launch(const struct command *command, const struct endpoints *ends, int supervisor_socket,
                       int exec_pipe, pid_t supervisor);
 
+/* Removes the temporary directory of the command's compilers with its content, if there is one. */
+void remove_compiler_directory(const struct command *command);
+
 #endif

@@ -39,7 +39,6 @@
 #include "command-registry.h"
 #include "command/command.h"
 #include "descriptors.h"
-#include "launch/compiler-directory.h"
 #include "launch/input-file.h"
 #include "launch/priority.h"
 #include "launch/launch.h"

@@ -10,8 +10,8 @@
 #include "clock.h"
 #include "command-registry.h"
 #include "descriptors.h"
-#include "launch/compiler-directory.h"
 #include "launch/join-namespace.h"
+#include "launch/launch.h"
 #include "supervisor-reports.h"
 
 /* In daemon(3), the parent exits before the child has created its own session. */
