@@ -233,16 +233,18 @@ void invalidate_listed_inode(struct directory_cache *cache, uint64_t nodeid)
 
 void update_listed_attributes(struct directory_cache *cache, const struct pushed_attributes *pushed)
 {
-	struct map *ready = &cache->ready_entries;
-	struct cached_entry *entry = map_get(ready, pushed->nodeid | SYSTEM_MOUNT_BIT);
-	if (entry != NULL)
-		set_state(cache, SYSTEM_MOUNT_BIT, entry, ENTRY_PRESENT);
-	entry = map_get(ready, pushed->nodeid);
-	if (entry == NULL || is_mount_point(&entry->listed->lookup))
-		return;
-	entry->listed->lookup.attr = pushed->attributes.attr;
-	if (pushed->attributes.attr_valid == 0)
-		set_state(cache, 0, entry, ENTRY_PRESENT);
+	for (unsigned view = 0; view < 2; view += 1) {
+		uint64_t system_bit = view * SYSTEM_MOUNT_BIT;
+		struct cached_entry *entry = map_get(&cache->ready_entries, pushed->nodeid | system_bit);
+		if (entry == NULL || is_mount_point(&entry->listed->lookup))
+			continue;
+		/* A read-only mount shows other owners. */
+		if (pushed->attributes.attr_valid == 0 ||
+		    (system_bit != 0 && !cache->connections->is_for_recipes))
+			set_state(cache, system_bit, entry, ENTRY_PRESENT);
+		else
+			entry->listed->lookup.attr = pushed->attributes.attr;
+	}
 }
 
 void release_all_entries(struct directory_cache *cache)

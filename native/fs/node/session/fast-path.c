@@ -160,7 +160,8 @@ static bool try_cached_getattr(struct remote_fs *fs, const struct fuse_in_header
 	/* Only size queries carry a file handle. */
 	bool is_size_query = (in->getattr_flags & FUSE_GETATTR_FH) != 0;
 	const struct fuse_attr_out *cached = map_get(&fs->inodes.attributes, header->nodeid);
-	if (is_system_mount(header) || cached == NULL || (cached->attr_valid == 0 && !is_size_query))
+	bool is_read_only = is_system_mount(header) && !fs->connections.is_for_recipes;
+	if (is_read_only || cached == NULL || (cached->attr_valid == 0 && !is_size_query))
 		return false;
 	kernel_respond(fs, header, 0, cached, sizeof *cached);
 	return true;

@@ -81,7 +81,7 @@ static bool may_configure_ssh(const struct inode *inode)
 	       (strstr(entry->name, "openssh.") != NULL || strncmp(parent->name, "ssh", 3) == 0);
 }
 
-static bool is_mounted_read_only(const struct filesystem *fs)
+bool is_mounted_read_only(const struct filesystem *fs)
 {
 	return fs->is_system_mount && !fs->server->is_for_recipes;
 }

@@ -25,4 +25,7 @@ bool has_exported_xattrs(const char *path);
 /* Removes the names that the node must not see from a result of listxattr(2). Returns the new length. */
 size_t filter_xattr_names(char *names, size_t length);
 
+/* Returns true if the current request comes from a read-only mount, which shows other owners than the main mount. */
+bool is_mounted_read_only(const struct filesystem *fs);
+
 #endif

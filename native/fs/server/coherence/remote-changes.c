@@ -19,7 +19,7 @@ void push_attributes(struct filesystem *fs, struct inode *inode)
 	 * Push nothing for a request from the read-only mount of program directories. That mount shows other
 	 * file owners than the main mount does (ownership.c), and no file can be changed through it anyway.
 	 */
-	if (fs->is_system_mount)
+	if (is_mounted_read_only(fs))
 		return;
 	inode->remote.is_cached = true;
 	struct pushed_attributes pushed = {.nodeid = inode->nodeid, .request_count = fs->request_count};

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "server/access/export-policy.h"
+#include "server/access/ownership.h"
 #include "server/cache/invalidation.h"
 #include "server/cache/watches.h"
 #include "server/coherence/other-writers.h"
@@ -115,7 +116,7 @@ ssize_t read_fully(int descriptor, void *bytes, size_t length, uint64_t offset)
 void push_attributes_after_read(struct filesystem *fs, struct inode *inode, int descriptor)
 {
 	struct statx status;
-	if (fs->is_system_mount || stat_file(descriptor, "", &status) != 0)
+	if (is_mounted_read_only(fs) || stat_file(descriptor, "", &status) != 0)
 		return;
 	inode->status.stx_atime = status.stx_atime;
 	push_attributes(fs, inode);
