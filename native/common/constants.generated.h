@@ -34,6 +34,7 @@ enum {
 #define RESOURCE_LOCK_PREFIX "dsh-job/"
 #define TRANSPORT_SOCKET_PREFIX "dsh-transport/"
 #define JOB_SERVICE_NAME "dsh-job-service"
+#define WARM_UP_NAME "dsh-warm-up"
 #define AGENT_NAME "dsh-agent"
 #define BATCH_GUARD_NAME "dsh-batch-guard"
 #define WITNESS_NAME "signal-witness"

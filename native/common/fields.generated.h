@@ -147,6 +147,7 @@ enum request_tag {
 	REQUEST_TAG_NODE_DIRECTORIES = 56,
 	REQUEST_TAG_USES_NODE_SYSTEM = 57,
 	REQUEST_TAG_IS_RECIPE = 58,
+	REQUEST_TAG_IS_WARM_UP = 113,
 	REQUEST_TAG_ALLOWS_LOCAL_FALLBACK = 60,
 	REQUEST_TAG_IS_UNDER_MAKE = 61,
 	REQUEST_TAG_DETACHED = 62,
@@ -185,7 +186,7 @@ enum request_tag {
 	REQUEST_TAG_ENCLOSING_JOB = 110,
 	REQUEST_TAG_ALLOWS_DEGRADED = 111,
 	REQUEST_TAG_IS_NODE_GRANTED = 112,
-	REQUEST_TAG_COUNT = 113,
+	REQUEST_TAG_COUNT = 114,
 };
 
 static inline void put_request_command(struct buffer *to, const void *value, size_t length) { put_bytes(to, 32, value, length); }
@@ -208,6 +209,7 @@ static inline void put_request_directory(struct buffer *to, const char *value) {
 static inline void put_request_node_directories(struct buffer *to, const char *value) { put_text(to, 56, value); }
 static inline void put_request_uses_node_system(struct buffer *to, bool value) { if (value) put_number(to, 57, 1); }
 static inline void put_request_is_recipe(struct buffer *to, bool value) { if (value) put_number(to, 58, 1); }
+static inline void put_request_is_warm_up(struct buffer *to, bool value) { if (value) put_number(to, 113, 1); }
 static inline void put_request_allows_local_fallback(struct buffer *to, bool value) { if (value) put_number(to, 60, 1); }
 static inline void put_request_is_under_make(struct buffer *to, bool value) { if (value) put_number(to, 61, 1); }
 static inline void put_request_detached(struct buffer *to, const char *value) { put_text(to, 62, value); }

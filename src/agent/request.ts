@@ -38,10 +38,8 @@ export interface JobRequest
    * such as PATH and the ssh-agent socket. The command's own environment is part of `command`.
    */
   readonly environment: NodeJS.ProcessEnv;
-  /** The agent itself has made this request (`recipes/warm-up.ts`). */
-  readonly isWarmUp?: true;
-  /** The absolute paths of files that the command is expected to read. */
-  readonly likelyPaths?: readonly string[];
+  /** For a warm-up, that of the build's command (`findDryCompilation`). */
+  readonly dryCompilation?: readonly string[] | undefined;
 }
 
 /**
@@ -76,6 +74,7 @@ export function parseRequest(fields: Uint8Array, clientSocket?: Socket): Result<
       command: overrideMakeFlags(request.value.command),
       clientSocket,
       locality,
+      isRecipe: request.value.isRecipe || request.value.isWarmUp,
       isLocalOnly: request.value.isLocalOnly || locality.recipeReason !== undefined,
       nodeDirectories: listNodeDirectories(request.value),
       allowedPaths: listAllowedPaths(request.value),

@@ -24,6 +24,8 @@ export const RESOURCE_LOCK_PREFIX = 'dsh-job/';
 export const TRANSPORT_SOCKET_PREFIX = 'dsh-transport/';
 /** The job service's process name. */
 export const JOB_SERVICE_NAME = 'dsh-job-service';
+/** The argv[0] that makes the client's command a warm-up, which gets the mounts of recipe commands. */
+export const WARM_UP_NAME = 'dsh-warm-up';
 /** The agent's process name. */
 export const AGENT_NAME = 'dsh-agent';
 /** The process name of the shell that cleans up after a batch job. */

@@ -45,7 +45,9 @@ export async function startLabWithSeparateRoots(
   for (const { name } of lab.hosts) await runOn(lab, name, useCubic);
   await installOnFirstHost(lab, context.checkout ?? projectDirectory);
   const others = lab.hosts.slice(1).map(({ name }) => name);
-  if (!options.isBare) await runOn(lab, 'h1', ['dshctl', 'up', ...others], { timeoutMs: 300_000 });
+  // Under sudo, root keeps no connections, which would distort the measurements.
+  const up = ['env', 'SUDO_USER=anna', 'dshctl', 'up', ...others];
+  if (!options.isBare) await runOn(lab, 'h1', up, { timeoutMs: 300_000 });
   return lab;
 }
 

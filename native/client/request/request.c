@@ -1,8 +1,10 @@
 /* Encodes the command, and the facts about its caller, as the fields of the REQUEST frame. */
 #include "request.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -139,6 +141,7 @@ static void put_request(struct request *request, const char *directory)
 		put_recipe_facts(buffer, options->command, real_directory);
 	put_request_directory(buffer, real_directory);
 	put_request_hands_over_detached_job(buffer, options->hands_over_detached_job);
+	put_request_is_warm_up(buffer, strcmp(program_invocation_name, WARM_UP_NAME) == 0);
 	put_request_is_recipe(buffer, options->is_recipe);
 	put_request_allows_local_fallback(buffer, options->allows_local_fallback);
 	put_request_is_under_make(buffer, getenv("MAKELEVEL") != NULL);

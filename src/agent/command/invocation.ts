@@ -74,7 +74,7 @@ export function createInvocation(
   const reply = output?.send ?? sendToClient;
   const notifier = createNotifier(request, reply, services);
   const replay = createReplayBuffer(output !== undefined);
-  const dryCompilation = findDryCompilation(request);
+  const dryCompilation = request.dryCompilation ?? findDryCompilation(request);
   return { request, services, dryCompilation, reply, notifier, replay, output };
 }
 

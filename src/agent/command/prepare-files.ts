@@ -11,6 +11,7 @@ import { readUser } from '../../system/user.ts';
 import type { Invocation } from './invocation.ts';
 import type { CommandFiles } from '../filesystem/session/command-files.ts';
 import { isDegradedAccepted } from '../placement/unusable-nodes.ts';
+import { predictInputs } from '../recipes/compilation.ts';
 import type { JobRequest } from '../request.ts';
 import { createSocketCommand } from '../sockets/command-sockets.ts';
 import { isForwardingRequested } from '../sockets/localhost-option.ts';
@@ -39,7 +40,7 @@ export async function prepareFiles(
   channel: Channel,
   sharing: FilesystemSharing,
 ): Promise<CommandFiles> {
-  const { request, notifier, services } = invocation;
+  const { request, notifier, services, dryCompilation } = invocation;
   const { forwarding, unusableNodes } = services;
   const { directory, handsOverDetachedJob, only } = request;
   if (sharing.architecture !== machine() && only.length === 0) {
@@ -72,7 +73,7 @@ export async function prepareFiles(
     ...mountOptions,
     allowedPaths: request.allowedPaths,
     context,
-    likelyPaths: request.likelyPaths ?? [],
+    likelyPaths: dryCompilation && (await predictInputs(request, dryCompilation)),
     outputFiles: request.outputFiles,
     clientPid: getWatchablePid(request),
     isRecipe: request.isRecipe,
@@ -89,7 +90,7 @@ export async function prepareFiles(
   checkDegraded(invocation, node, files, mountOptions);
   return {
     ...files,
-    launchParameters: { ...input, ...files.launchParameters, redirected: request.redirected, hasCompilerDirectory: request.isRecipe || invocation.dryCompilation !== undefined },
+    launchParameters: { ...input, ...files.launchParameters, redirected: request.redirected },
     unobservedDirectory,
   };
 }

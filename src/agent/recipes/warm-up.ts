@@ -1,24 +1,15 @@
 /**
  * Warms distant nodes up in the background, while a build's commands run locally. A warm-up is an
  * ordinary command without a client. It compiles one of the build's source files to /dev/null, so
- * the node fetches the compiler and the common headers. The local preprocessor lists those first, so
- * that they can be prefetched. If there is no such file, the warm-up only starts a shell. It never
- * runs the build's own command, which could have any effect.
+ * the node fetches the compiler and the common headers. If there is no such file, the warm-up only
+ * starts a shell. It never runs the build's own command, which could have any effect.
  */
-import { open, realpath } from 'node:fs/promises';
-import { basename, resolve } from 'node:path';
-import {
-  compilerNamePattern,
-  parseDependencies,
-  toDependencyListing,
-} from '../../core/text/compiler-command.ts';
 import { commandFields, decodeCommandFields } from '../../core/wire/command.ts';
 import { encodeFields } from '../../core/wire/field-list.ts';
 import { type Frame, isFinalFrame } from '../../core/wire/frame.ts';
-import { readProgramOutput } from '../../system/program-output.ts';
-import { withMountLock } from '../filesystem/mounts/local-mounts.ts';
 import type { WarmNodes } from '../placement/warm-nodes.ts';
 import type { JobRequest } from '../request.ts';
+import { isRealCompiler, unsafeVariablePattern } from './compilation.ts';
 
 /** The agent's warm-ups. */
 export interface WarmUps {
@@ -39,14 +30,10 @@ interface BuildCommand {
 type StartCommand = (request: JobRequest, onFrame: (frame: Frame) => void) => void;
 
 const TIMEOUT_MS = 120_000;
-/** The list of headers saves a few dozen round trips, which are not worth a longer wait. */
-const LISTING_TIMEOUT_MS = 2000;
 /** Warm-ups share the local node's link, so more of them would only delay the first. */
 const CONCURRENT_MAX = 8;
 /** After a warm-up that could not start, the node is left alone for this long. */
 const RETRY_AFTER_MS = 10_000;
-/** The variables that make a compiler write files or run other programs. */
-const unsafeVariablePattern = /^(?:DEPENDENCIES_OUTPUT|SUNPRO_DEPENDENCIES|CCC?_\w+|LD_PRELOAD)=/;
 
 /**
  * Creates the manager.
@@ -88,16 +75,14 @@ export function createWarmUps(
         .filter((node) => !running.has(node) && !failed.has(node))
         .slice(0, Math.max(0, Math.min(neededCount, CONCURRENT_MAX) - running.size));
       if (chosen.length === 0) return;
-      const pendingRequest = createRequest(request, dryCompilation);
+      const pendingRequest = createRequest({ ...request, dryCompilation });
       for (const node of chosen) warmUp(node, compiler, pendingRequest).catch(() => {});
     },
   };
 }
 
-async function createRequest(
-  request: JobRequest,
-  dryCompilation: readonly string[] | undefined,
-): Promise<JobRequest> {
+async function createRequest(request: JobRequest): Promise<JobRequest> {
+  const { dryCompilation } = request;
   const fields = decodeCommandFields(request.command);
   if (!fields.ok) throw new Error(fields.reason);
   const { directory, umask, nice, limits } = fields.value;
@@ -133,43 +118,5 @@ async function createRequest(
     verbosity: 0,
     allowsLocalFallback: false,
     isWarmUp: true,
-    likelyPaths: canCompile ? await listInputs(dryCompilation, request.directory, environment) : [],
   };
-}
-
-/** Returns false for a wrapper, such as a script or ccache, which might have side effects. */
-async function isRealCompiler(program: string, request: JobRequest): Promise<boolean> {
-  const directories = program.includes('/') ? [''] : (request.environment['PATH'] ?? '').split(':');
-  for (const directory of directories) {
-    const candidate = resolve(request.directory, directory, program);
-    const path = await withMountLock(candidate, () => realpath(candidate)).catch(() => '');
-    if (path === '') continue;
-    if (!compilerNamePattern.test(basename(path))) return false;
-    return withMountLock(path, () => isExecutableBinary(path));
-  }
-  return false;
-}
-
-async function isExecutableBinary(path: string): Promise<boolean> {
-  try {
-    const file = await open(path);
-    const { buffer } = await file.read(Buffer.alloc(4), 0, 4, 0).finally(() => file.close());
-    return buffer.toString('latin1') === '\x7fELF';
-  } catch {
-    return false;
-  }
-}
-
-/** Returns the absolute paths of the files that a compilation reads, or none if that fails. */
-async function listInputs(
-  dryCompilation: readonly string[],
-  cwd: string,
-  environment: readonly Uint8Array[],
-): Promise<string[]> {
-  const argv = toDependencyListing(dryCompilation);
-  const env = Object.fromEntries(
-    environment.map((each) => Buffer.from(each).toString().split(/=(.*)/s, 2)),
-  );
-  const rule = await readProgramOutput(argv, { cwd, env, timeout: LISTING_TIMEOUT_MS });
-  return rule === undefined ? [] : parseDependencies(rule).map((path) => resolve(cwd, path));
 }

@@ -16,7 +16,7 @@ export interface CommandOptions
   extends Pick<Request, 'only' | 'exclude' | 'wait' | 'requireCluster' | 'allowsLocalFallback'>,
     Pick<Request, 'retries' | 'isRecipe' | 'detached' | 'skipsMount' | 'directory' | 'verbosity'> {
   /** The agent itself has made this request, so nobody needs its result. */
-  readonly isWarmUp?: true;
+  readonly isWarmUp?: boolean;
 }
 
 /** Where a command is in its life cycle, with the data that exists only there. */

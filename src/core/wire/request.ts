@@ -71,6 +71,8 @@ export const requestFields = {
   usesNodeSystem: { tag: 57, type: 'flag' },
   /** The command is a recipe command from `dsh-make`. */
   isRecipe: { tag: 58, type: 'flag' },
+  /** The command only prepares a node for recipe commands, and nobody sees its output. */
+  isWarmUp: { tag: 113, type: 'flag' },
   /** The command runs locally if it cannot be placed. */
   allowsLocalFallback: { tag: 60, type: 'flag' },
   /**

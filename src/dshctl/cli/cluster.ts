@@ -12,7 +12,8 @@ export function defineUp(program: Command): void {
     .description(
       'Create a cluster of the local host and the given hosts, or add hosts to it. On each host, ' +
         'this command installs dsh over ssh, writes the cluster file and the cluster key, and ' +
-        'starts dshd. It finishes with the checks of dshctl doctor. You can safely repeat ' +
+        'starts dshd. It finishes with the checks of dshctl doctor, and leaves connections to ' +
+        'up to 32 nodes open for your first build. You can safely repeat ' +
         'dshctl up, for example after an error.\n\n' +
         'Hosts need sshd, sh, FUSE and user namespaces, but no open port other than ssh. If you ' +
         'are root, you get a system-wide cluster, which serves all users and starts at boot. ' +

@@ -1,15 +1,18 @@
 /** Implements `dshctl up`, which creates a cluster or adds hosts to it. */
 import { openSync } from 'node:fs';
+import { execa } from 'execa';
 import { parseNodes } from '../../core/cluster/cluster-edits.ts';
+import { WARM_UP_NAME } from '../../core/names.ts';
 import { formatCount } from '../../core/text/quantity.ts';
 import { resumeJobService } from '../../system/job-service-startup.ts';
 import { findMembership } from '../../system/membership.ts';
+import { findNativeProgram } from '../../system/native-programs.ts';
 import { privatePaths, verifyPrivateDirectory } from '../../system/private-directory.ts';
 import { tryQueryDaemon } from '../daemon-client.ts';
 import { formatFindings, diagnose } from '../doctor/diagnose.ts';
 import { exitError, exitStatuses } from '../exit-status.ts';
 import { print, printJson } from '../output.ts';
-import type { Host } from '../remote-command.ts';
+import { type Host, mapWithProgress } from '../remote-command.ts';
 import { type RemoteShell, resolveRemoteShell, type ShellOptions } from '../remote-shell.ts';
 import { withSharedConnections } from '../shared-connections.ts';
 import { type ClusterConfig, createClusterConfig, readClusterConfig } from './cluster-config.ts';
@@ -26,6 +29,9 @@ interface UpOptions extends ShellOptions {
   readonly dryRun?: boolean;
   readonly json?: boolean;
 }
+
+/** Each warm node takes three local processes, and few builds use more nodes than this. */
+const WARM_UPS_MAX = 32;
 
 /**
  * Sets up the hosts and runs the checks of `dshctl doctor` on them. Returns 1 if any host failed.
@@ -60,6 +66,8 @@ async function setUpHosts(
   const webPage = about?.webPage;
   if (!json) print(formatResults(results) + (webPage ? `web page: ${webPage}\n` : ''));
   const findings = isRunning && succeeded.length > 1 ? await diagnose(succeeded, shell) : undefined;
+  // After sudo, builds run as another user.
+  if (isRunning && !process.env['SUDO_USER']) await warmUp(succeeded, options);
   if (json) printJson({ hosts: results, findings: findings ?? [], webPage });
   else if (failedNames.length > 0) {
     if (findings?.length) print(formatFindings(findings, succeeded.length));
@@ -68,6 +76,15 @@ async function setUpHosts(
     );
   } else if (isRunning) print(findings ? formatFindings(findings, hosts.length) : SINGLE_NODE_HINT);
   return failedNames.length === 0 ? exitStatuses.success : exitStatuses.failure;
+}
+
+/** Has the agent log in and mount, so that the first build need not. The checks report any problem. */
+async function warmUp(hosts: readonly Host[], { rsh, timeout }: UpOptions): Promise<void> {
+  const nodes = hosts.filter(({ isLocal }) => !isLocal).slice(0, WARM_UPS_MAX);
+  const dsh = execa({ argv0: WARM_UP_NAME, cwd: '/tmp', stdio: 'ignore', timeout, reject: false });
+  // Recipe commands may be rerun, which can make a difference to their mounts.
+  const argv = [findNativeProgram('dsh'), '--retry=1', ...(rsh ? ['-e', rsh] : [])];
+  await mapWithProgress('connecting', nodes, ({ name }) => dsh`${argv} -H ${name} true`);
 }
 
 const SINGLE_NODE_HINT = `Queue commands on this node with dsh --cpus N COMMAND.

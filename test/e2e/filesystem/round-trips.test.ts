@@ -64,6 +64,47 @@ describe('on hosts that share nothing', { tags }, () => {
     expect(countRoundTrips(requests)).toBeLessThanOrEqual(bound);
   });
 
+  describe('a source file with 500 headers', () => {
+    const compile = 'gcc -g -Iinclude -c a.c';
+    const run = (script: string) => lab.run(`cd headers; export DSH_EXCLUDE=h1; ${script}`);
+    const recordRun = (script: string) => recordRequests(lab.lab.host('h2'), () => run(script));
+
+    beforeAll(() =>
+      lab.run(`mkdir -p headers/include/{0..9}; cd headers; echo '#include <stdio.h>' >a.c
+        for i in {1..500}; do
+          echo "int v$i;" >include/$((i % 10))/$i.h; echo "#include <$((i % 10))/$i.h>"
+        done >>a.c
+        echo 'all: ; @set -e; $(PREFIX) ${compile}' >Makefile`),
+    );
+
+    // The first recipe of its kind runs locally.
+    test.for([
+      ['dsh-make; dsh-make', 'lan'],
+      ['make PREFIX=dsh', 'wifi'],
+    ] as const)('takes at most 60 on a cold node: %s, link %s', async ([script, link]) => {
+      await lab.clearCaches();
+      await lab.lab.host('h1').setLink(link);
+      const requests = await recordRun(script);
+      console.log(`${script}: ${summarizeRequests(requests)}`);
+      expect(requests.length).toBeGreaterThan(0);
+      expect(countRoundTrips(requests)).toBeLessThanOrEqual(60);
+    });
+
+    test('creates no temporary file on the caller through libtool', async () => {
+      await lab.lab.host('h1').setLink('none');
+      const make = 'dsh-make PREFIX="./libtool --tag=CC --mode=compile"';
+      // These few settings replace a slow run of configure.
+      await run(`printf '%s\\n' '#!/bin/bash' build_old_libs=yes objext=o objdir=.libs ECHO=echo to_tool_file_cmd=func_convert_file_noop |
+        cat - /usr/share/libtool/build-aux/ltmain.sh | sed '/^ *func_check_version_match$/d' >libtool
+        chmod +x libtool; ${make}; rm a.o`);
+      const requests = await recordRun(make);
+      const created = requests.filter(({ operation }) => operation === 'CREATE');
+      const paths = created.map(({ path }) => path).join(' ');
+      expect(paths).toContain('/a.o');
+      expect(paths).not.toMatch(/\/cc\w+\.s/);
+    });
+  });
+
   test('a bind mount is cached although its source has been listed', async () => {
     await lab.run('mkdir -p source bound; touch source/file');
     await runOn(lab.lab, 'h1', ['sh', '-c', 'cd /home/*/work; mount --bind source bound']);

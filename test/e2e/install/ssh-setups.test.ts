@@ -21,6 +21,18 @@ describe('ssh setups', { tags: bareHostsTags }, () => {
     await check('dshctl jobs --all');
   }
 
+  test('the first build after dshctl up needs no login and no mount', async () => {
+    await configureSsh(
+      "Host a\n HostName h2\n Compression no\n ProxyCommand sh -c 'echo >>~/logins; exec ssh -W %h:22 %h'",
+    );
+    await check('dshctl up --submit-only a');
+    const count = 'wc -l <logins; pgrep -x dsh-files';
+    const before = await check(count);
+    const recipe = 'i=0; while [ $$i -lt 90000 ]; do i=$$((i+1)); done; hostname';
+    expect(await check(`echo 'x y: ; @${recipe}' >Makefile; dsh-make x y`)).toMatch(/h2$/);
+    expect(await check(count)).toBe(before);
+  });
+
   test('a jump host that is also a node', async () => {
     await configureSsh('Host inner\n HostName 10.77.0.13\n ProxyJump h2');
     await expectUsable({ inner: 'h3', h2: 'h2' });

@@ -93,7 +93,11 @@ function writeHidingDshexec(): string {
 
 async function run(script: string): Promise<string> {
   const options = { directory: source, timeoutMs: 240_000 };
-  const { status, stdout, stderr } = await lab.runFrom('h1', ['sh', '-ec', `unset TMPDIR; ${script}`], options);
+  const { status, stdout, stderr } = await lab.runFrom(
+    'h1',
+    ['sh', '-ec', `unset TMPDIR; ${script}`],
+    options,
+  );
   expect(status, stderr).toBe(0);
   return stdout;
 }

@@ -13,6 +13,9 @@ export function readLocalMounts(): NonNullable<typeof latest> {
   return latest;
 }
 
+/** Returns the latest result, which each remote command has just renewed (`shared-filesystems.ts`). */
+export const getLocalMounts = () => latest ?? readLocalMounts();
+
 /**
  * Runs a file operation, one at a time for each network or FUSE filesystem. However many commands
  * name paths on a dead mount, they then occupy only one of Node.js's threads.
@@ -20,7 +23,6 @@ export function readLocalMounts(): NonNullable<typeof latest> {
  * @param path The operation's path, whose directory must be free of symbolic links.
  */
 export function withMountLock<T>(path: string, operation: () => Promise<T>): Promise<T> {
-  // Each remote command has just read the mounts (`shared-filesystems.ts`).
-  const mount = findMount((latest ?? readLocalMounts()).mounts, path);
+  const mount = findMount(getLocalMounts().mounts, path);
   return mount?.isNetwork ? withDeviceLock(mount.device, operation) : operation();
 }

@@ -11,6 +11,7 @@ import { createRuleFinder, type RuleFinder } from '../policy/export-policy.ts';
 import type { CommandFiles } from './command-files.ts';
 import type { FilesystemSharing } from '../mounts/shared-filesystems.ts';
 import { listNodeExceptions } from '../../sockets/policy.ts';
+import { getLocalMounts } from '../mounts/local-mounts.ts';
 import { listUnobservedDirectories } from '../mounts/mount-plan.ts';
 import { log } from '../../log.ts';
 import { createPrefetchProfiles } from './prefetch-profiles.ts';
@@ -109,8 +110,7 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
       const profile = findProfile(options.context);
       const [session, rules] = await Promise.all([
         getOrStartSession({ watchesMounts, sharing, ...options }, channel),
-        findRules(options.context, options.allowedPaths, sharing),
-        profile.record(options.likelyPaths, []),
+        findRules(options.context, options.allowedPaths, getLocalMounts()),
       ]);
       return joinSession(session, sharing, options, { rules, profile, useDisk });
     },

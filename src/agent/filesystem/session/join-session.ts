@@ -144,6 +144,7 @@ async function beginCommand(
     .catch(() => {});
   session.post(options.outputFiles.map((file) => `output ${commandId} ${file}` as const));
   session.prefetch(profile, sharing, options);
+  if (options.likelyPaths) session.prefetch(options.likelyPaths, sharing, options);
   const plan = await session.applyMountPlan(sharing);
   const needsExport = !isWithin(directory, home) && getMountSource(plan, directory) === 'caller';
   // The command must see all local changes that were made before it was invoked.
@@ -156,6 +157,7 @@ async function beginCommand(
     commandId,
     syncPoint: Number(syncPoint) || undefined,
     mountGeneration: sharing.mountGeneration,
+    hasCompilerDirectory: options.isRecipe || options.likelyPaths !== undefined,
     reportsConnections: options.isRecipe && (await session.sockets?.obstacle) === undefined,
   };
 }

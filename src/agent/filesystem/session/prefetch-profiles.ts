@@ -31,9 +31,9 @@ export interface PrefetchProfile {
   record(paths: readonly string[], argv: readonly Uint8Array[]): Promise<void>;
 }
 
-/** Makes a file server send what a profile lists, the first time that it is given this profile. */
+/** Makes a file server send the paths of a profile or an array, the first time that it is given that object. */
 export type Prefetcher = (
-  profile: PrefetchProfile,
+  source: PrefetchProfile | readonly string[],
   sharing: FilesystemSharing,
   options: MountOptions,
 ) => void;
@@ -165,16 +165,17 @@ async function evictProfiles(directory: string): Promise<void> {
  * @param post Sends control commands to the file server.
  */
 export function createPrefetcher(post: (commands: readonly ControlCommand[]) => void): Prefetcher {
-  const prefetched = new WeakSet<PrefetchProfile>();
-  return (profile, sharing, options) => {
-    if (prefetched.has(profile)) return;
-    prefetched.add(profile);
+  const prefetched = new WeakSet<object>();
+  return (source, sharing, options) => {
+    if (prefetched.has(source)) return;
+    prefetched.add(source);
     const plan = planMounts(sharing, options);
     const toCommands = (path: string): ControlCommand[] => {
       const mount = findForwardedMount(plan, options, path);
       const isValid = !path.includes('\n') && Buffer.byteLength(path) < PATH_BYTES_MAX;
       return mount !== undefined && isValid ? [`prefetch ${mount} ${path}`] : [];
     };
-    void profile.listPaths().then((paths) => post(paths.flatMap(toCommands)));
+    const listing = 'listPaths' in source ? source.listPaths() : Promise.resolve(source);
+    void listing.then((paths) => post(paths.flatMap(toCommands)));
   };
 }

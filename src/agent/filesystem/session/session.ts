@@ -32,8 +32,8 @@ export interface ForwardingOptions extends MountOptions {
   /** The paths given with --allow. */
   readonly allowedPaths: readonly string[];
   readonly context: CommandContext;
-  /** The files to add to the command's prefetch profile. */
-  readonly likelyPaths: readonly string[];
+  /** If the command compiles, the files to prefetch besides its profile. */
+  readonly likelyPaths: readonly string[] | undefined;
   /** See `requestFields.outputFiles`. */
   readonly outputFiles: readonly string[];
   /** The process without which the command must not change files, or 0. */
