@@ -82,7 +82,9 @@ export async function prepareFiles(
   };
   const files = await forwarding.forward(sharing, options, channel).catch((error: Error) => {
     const reason = explainFailure(error, sharing, mountOptions);
-    if (channel.isConnected()) unusableNodes.recordFailure(node, reason);
+    // After the warm-up of `dshctl up`, the user's commands may well need no mount.
+    const isSpeculative = request.isWarmUp && request.clientPid > 0;
+    if (channel.isConnected() && !isSpeculative) unusableNodes.recordFailure(node, reason);
     throw new Error(reason, { cause: error });
   });
   unusableNodes.recordSuccess(node, files.hasSingleId);

@@ -1,5 +1,6 @@
 /** Implements `dshctl up`, which creates a cluster or adds hosts to it. */
 import { openSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { execa } from 'execa';
 import { parseNodes } from '../../core/cluster/cluster-edits.ts';
 import { WARM_UP_NAME } from '../../core/names.ts';
@@ -81,7 +82,7 @@ async function setUpHosts(
 /** Has the agent log in and mount, so that the first build need not. The checks report any problem. */
 async function warmUp(hosts: readonly Host[], { rsh, timeout }: UpOptions): Promise<void> {
   const nodes = hosts.filter(({ isLocal }) => !isLocal).slice(0, WARM_UPS_MAX);
-  const dsh = execa({ argv0: WARM_UP_NAME, cwd: '/tmp', stdio: 'ignore', timeout, reject: false });
+  const dsh = execa({ argv0: WARM_UP_NAME, cwd: homedir(), input: '', timeout, reject: false });
   // Recipe commands may be rerun, which can make a difference to their mounts.
   const argv = [findNativeProgram('dsh'), '--retry=1', ...(rsh ? ['-e', rsh] : [])];
   await mapWithProgress('connecting', nodes, ({ name }) => dsh`${argv} -H ${name} true`);

@@ -99,7 +99,8 @@ describe('the life cycle', { tags: bareHostsTags }, () => {
 
   test('does not revive a cluster that was stopped while the caller was away', async () => {
     await install();
-    await check('dshctl up h2');
+    // Under sudo, no connection stays open, for whose sake h2 would keep its files.
+    await check('SUDO_USER=ben dshctl up h2');
     await hosts.fresh.lab.host('h1').cut();
     await run('/var/tmp/dsh-$UID/bin/dshctl down --timeout 10', 'h2');
     for (const host of ['h1', 'h2']) await hosts.reboot(host);
