@@ -3,6 +3,8 @@
  * Node.js exchanges them only with another Node.js process. src/agent/sockets/addon.ts describes the functions.
  */
 #include <fcntl.h>
+#include <sys/inotify.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -54,6 +56,17 @@ static napi_value create_socket_pair(napi_env env, napi_callback_info call)
 	                                                                       : create_pair(env, ends);
 }
 
+static napi_value create_shared_hashes(napi_env env, napi_callback_info call)
+{
+	(void)call;
+	int table = memfd_create("dsh-hashes", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+	int inotify = fcntl(table, F_ADD_SEALS, F_SEAL_SHRINK) < 0 ? -1 : inotify_init1(IN_CLOEXEC);
+	if (inotify >= 0)
+		return create_pair(env, (int[]){table, inotify});
+	close_descriptor(&table);
+	return NULL;
+}
+
 static napi_value receive_descriptor(napi_env env, napi_callback_info call)
 {
 	struct arguments given = read_arguments(env, call);
@@ -91,6 +104,7 @@ static void export_function(napi_env env, napi_value exports, const char *name, 
 __attribute__((visibility("default"))) napi_value napi_register_module_v1(napi_env env, napi_value exports)
 {
 	export_function(env, exports, "createSocketPair", create_socket_pair);
+	export_function(env, exports, "createSharedHashes", create_shared_hashes);
 	export_function(env, exports, "receiveDescriptor", receive_descriptor);
 	export_function(env, exports, "sendDescriptor", send_descriptor);
 	export_function(env, exports, "accept", accept_connection);

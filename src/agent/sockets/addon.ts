@@ -1,10 +1,12 @@
-/** Loads the addon in `native/addon`, which has the socket calls that Node.js lacks. */
+/** Loads the addon in `native/addon`, which has the system calls that Node.js lacks. */
 import { findNativeProgram } from '../../system/native-programs.ts';
 import { log } from '../log.ts';
 
 /** No function blocks, and each returns undefined on failure. */
 export interface Addon {
   createSocketPair(): [number, number] | undefined;
+  /** Creates the descriptors that native/fs/server/operations/file-blocks.c describes. */
+  createSharedHashes(): [table: number, inotify: number] | undefined;
   sendDescriptor(socket: number, message: Uint8Array, descriptor: number): 1 | undefined;
   receiveDescriptor(
     socket: number,

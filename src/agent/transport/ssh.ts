@@ -52,20 +52,20 @@ const STDERR_GRACE_MS = 200;
 /**
  * Spawns a program whose standard streams are sockets to this process.
  *
- * @param extra The program's descriptor 3.
+ * @param extra The program's descriptors from 3 on.
  * @throws A one-line error if the program cannot be started.
  */
 export function spawnWithPipes(
   [program, ...args]: readonly [string, ...string[]],
   environment: NodeJS.ProcessEnv,
-  extra: 'pipe' | 'ignore' | number = 'ignore',
+  ...extra: ('pipe' | 'ignore' | number)[]
 ): Promise<ChildProcessWithoutNullStreams> {
   return new Promise((resolve, reject) => {
     // Do not touch the child's pipes before the `spawn` event. If no file descriptors are left, the
     // pipes do not exist.
     const child = spawn(program, args, {
       env: environment,
-      stdio: ['pipe', 'pipe', 'pipe', extra],
+      stdio: ['pipe', 'pipe', 'pipe', ...extra],
     }) as ChildProcessWithoutNullStreams;
     child.once('spawn', () => {
       // A write to an exiting process fails with EPIPE. The exit is reported separately.

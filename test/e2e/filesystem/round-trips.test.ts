@@ -147,6 +147,18 @@ describe('on hosts that share nothing', { tags }, () => {
     expect(requests.length, summarizeRequests(requests)).toBeLessThan(300 * perFile + 200);
   });
 
+  test('a second file server does not read the compiler again', async () => {
+    await lab.lab.host('h1').setLink('none');
+    await lab.stopAgent();
+    // Commands with different --allow paths use different mounts.
+    await lab.run('cd gcc; dsh -H h2 gcc -c a.c; dsh -H h2 --allow . gcc -c a.c');
+    const script = `for each in $(grep -lszx serve /proc/[0-9]*/cmdline); do
+      sed -n 's/^rchar: //p' $(dirname $each)/io; done | sort -n`;
+    const [second, first] = (await lab.run(script)).split('\n').map(Number);
+    expect(first).toBeGreaterThan(20 * MEGABYTE);
+    expect(second).toBeLessThan(5 * MEGABYTE);
+  });
+
   describe('content that the node has seen is not sent again', () => {
     beforeAll(async () => {
       await lab.lab.host('h1').setLink('none');

@@ -143,6 +143,10 @@ void set_inode_hints(struct filesystem *fs, struct inode *inode, uint32_t hints)
 void record_cached_content(struct inode *inode)
 {
 	inode->remote.is_cached = inode->remote.has_content = true;
-	inode->remote.is_racy |= inode->watch.id < 0 &&
-	                         inode->status.stx_ctime.tv_sec >= wall_clock_ms() / 1000 - RACY_SECONDS;
+	inode->remote.is_racy |= inode->watch.id < 0 && has_young_ctime(inode);
+}
+
+bool has_young_ctime(const struct inode *inode)
+{
+	return inode->status.stx_ctime.tv_sec >= wall_clock_ms() / 1000 - RACY_SECONDS;
 }

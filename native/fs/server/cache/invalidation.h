@@ -33,5 +33,7 @@ void prune_remote_dentries(struct output *output);
 void set_inode_hints(struct filesystem *fs, struct inode *inode, uint32_t hints);
 /* Records that the node is about to get content, or has written some, while the file has its cached status. */
 void record_cached_content(struct inode *inode);
+/* Returns true if a further change to the file could leave its cached ctime as it is. */
+bool has_young_ctime(const struct inode *inode);
 
 #endif

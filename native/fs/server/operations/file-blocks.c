@@ -1,22 +1,47 @@
 /*
- * Reads, hashes and sends a file's blocks (blocks.h). Hashes are computed each time. Remembering them by timestamp
- * would be wrong after a write through a mapping, or within one tick of the clock.
+ * Reads, hashes and sends a file's blocks (blocks.h).
+ *
+ * The file servers of an agent share the hashes of system files. The agent passes each the same two descriptors: a
+ * memfd with a direct-mapped table, and an inotify instance whose events nobody reads. Neither needs a disk, or has
+ * a name that another user could open.
  */
 #include "file-blocks.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
+#include <sys/inotify.h>
 #include <unistd.h>
 
 #include "file-read.h"
+#include "server/cache/invalidation.h"
+#include "server/cache/watch-budget.h"
 #include "server/coherence/local-changes.h"
 #include "server/coherence/program-changes.h"
 #include "server/inodes/inode-table.h"
-#include "server/runtime/output.h"
 #include "server/tree/open-inode.h"
 
-/* A request handles this many blocks per turn, and then lets the worker's other tasks run. */
-enum { TURN_BLOCKS = DATA_BYTES_MAX / BLOCK_BYTES };
+enum {
+	/* A request handles this many blocks per turn, and then lets the worker's other tasks run. */
+	TURN_BLOCKS = DATA_BYTES_MAX / BLOCK_BYTES,
+	TABLE_DESCRIPTOR = 4,
+	INOTIFY_DESCRIPTOR = 5,
+	/* The table is a sparse file of at most 12 MiB. */
+	TABLE_ENTRIES = 128 * 1024,
+	/* Hashing a smaller file costs little more than its watch and its entry. */
+	SHARED_BYTES_MIN = 16 * 1024,
+	/* How long to wait for a server that may have been stopped while it holds an entry's lock. */
+	LOCK_TIMEOUT_MS = 200,
+};
+
+/* An entry of the table, without padding. The checksum covers the other fields, so a torn entry is a miss. */
+struct shared_hash {
+	int64_t version;
+	struct statx_timestamp ctime;
+	uint64_t index;
+	uint8_t hash[HASH_BYTES];
+	uint8_t checksum[HASH_BYTES];
+};
 
 static uint32_t limit_count(uint32_t count, uint64_t limit)
 {
@@ -29,16 +54,78 @@ struct message_label label_content(enum message_type type, uint32_t command, uin
 	return (struct message_label){type, in->flags & FETCH_AHEAD ? ~command : command, nodeid};
 }
 
-static void send_hashes(struct filesystem *fs, struct inode *inode, const struct file_blocks *blocks)
+/*
+ * Returns a system file's version, or -1 if its hashes are not shared. Timestamps miss writes through a mapping, so
+ * the version is a one-shot watch: every server gets the same watch descriptor until the file is written or a writer
+ * closes it. The ctime covers a write whose event is still to come.
+ */
+static int get_shared_version(const struct filesystem *fs, const struct inode *inode)
 {
-	uint8_t rest[TURN_BLOCKS * HASH_BYTES + PATH_MAX];
-	char *path = (char *)rest + blocks->count * HASH_BYTES;
-	for (size_t i = 0; i < blocks->count; i += 1) {
-		hash_bytes((const uint8_t *)fs->response + i * BLOCK_BYTES,
-		           get_block_length(blocks->file_bytes, blocks->first_block + i),
-		           rest + i * HASH_BYTES);
-		record_block_hash(fs, inode, blocks->first_block + i, rest + i * HASH_BYTES);
+	const struct statx *status = &inode->status;
+	/* Unlike installed software, root's data files may stay mapped for writing. */
+	bool is_software = fs->is_system_mount || (may_be_program(inode) && getuid() != 0);
+	bool is_protected = status->stx_uid == 0 && !(status->stx_mode & (S_IWGRP | S_IWOTH));
+	/* The agent's seal tells the table from any other file that has its number. */
+	if (!is_software || !is_protected || inode->watch.id < 0 || status->stx_size < SHARED_BYTES_MIN ||
+	    has_young_ctime(inode) ||
+	    (fcntl(TABLE_DESCRIPTOR, F_GET_SEALS) & (F_SEAL_SHRINK | F_SEAL_SEAL)) != F_SEAL_SHRINK)
+		return -1;
+	int watch = inotify_add_watch(INOTIFY_DESCRIPTOR, proc_fd_path(inode).text,
+	                              IN_MODIFY | IN_CLOSE_WRITE | IN_ONESHOT | IN_MASK_ADD);
+	/* The kernel numbers watches in order of creation, so this bounds their count. */
+	if (watch <= (int)(fs->server->watch_budget->watch_share / 16))
+		return watch;
+	inotify_rm_watch(INOTIFY_DESCRIPTOR, watch);
+	return -1;
+}
+
+/* Reads a block, and hashes it unless `hash` is NULL. Returns 0 or an errno value, like send_blocks. */
+static int read_block(const struct inode *inode, int descriptor, uint64_t index, void *content, uint8_t *hash)
+{
+	size_t length = get_block_length(inode->status.stx_size, index);
+	ssize_t read_length = read_fully(descriptor, content, length, index * BLOCK_BYTES);
+	if (read_length != (ssize_t)length)
+		return read_length < 0 ? errno : EAGAIN;
+	if (hash != NULL)
+		hash_bytes(content, length, hash);
+	return 0;
+}
+
+/* Like read_block, but reads nothing if a server has already hashed this version of the block, or is doing so. */
+static int hash_once(const struct inode *inode, int descriptor, uint64_t index, void *content, uint8_t *hash,
+                     int version)
+{
+	struct shared_hash entry = {.version = version, .ctime = inode->status.stx_ctime, .index = index},
+			   stored = {0};
+	/* A file's entries are adjacent. Fibonacci hashing keeps the files far apart. */
+	uint64_t slot = ((uint64_t)(version * 0.618034 * TABLE_ENTRIES) + index) % TABLE_ENTRIES;
+	/* The lock only avoids duplicate work. It belongs to the process, so it ends if that is killed. */
+	struct flock lock = {.l_type = F_WRLCK, .l_start = (off_t)(slot * sizeof entry), .l_len = 1};
+	for (int ms = 0; fcntl(TABLE_DESCRIPTOR, F_SETLK, &lock) < 0 && ms < LOCK_TIMEOUT_MS; ms += 1)
+		usleep(1000);
+	read_fully(TABLE_DESCRIPTOR, &stored, sizeof stored, slot * sizeof entry);
+	memcpy(entry.hash, stored.hash, HASH_BYTES);
+	hash_bytes(&entry, offsetof(struct shared_hash, checksum), entry.checksum);
+	bool is_known = memcmp(&entry, &stored, sizeof entry) == 0;
+	int error = is_known ? 0 : read_block(inode, descriptor, index, content, entry.hash);
+	if (!is_known && error == 0) {
+		hash_bytes(&entry, offsetof(struct shared_hash, checksum), entry.checksum);
+		/* If this fails, the next server hashes the block again. */
+		(void)!pwrite(TABLE_DESCRIPTOR, &entry, sizeof entry, lock.l_start);
 	}
+	lock.l_type = F_UNLCK;
+	fcntl(TABLE_DESCRIPTOR, F_SETLK, &lock);
+	memcpy(hash, entry.hash, HASH_BYTES);
+	return error;
+}
+
+/* `rest` holds the hashes, and has room for a path after them. */
+static void send_hashes(struct filesystem *fs, struct inode *inode, const struct file_blocks *blocks,
+                        uint8_t *rest)
+{
+	char *path = (char *)rest + blocks->count * HASH_BYTES;
+	for (size_t i = 0; i < blocks->count; i += 1)
+		record_block_hash(fs, inode, blocks->first_block + i, rest + i * HASH_BYTES);
 	if (open_inode(fs, inode) != 0 || !inode_path(inode, path))
 		path[0] = '\0';
 	send_message(fs->server->output, MESSAGE_HASHES, blocks, sizeof *blocks, rest,
@@ -55,16 +142,23 @@ int send_blocks(struct filesystem *fs, struct inode *inode, int descriptor, cons
 	blocks.flags |= fs->is_system_mount ? BLOCKS_ON_SYSTEM_MOUNT : 0;
 	uint32_t count = limit_count(in->hash_count > in->content_count ? in->hash_count : in->content_count,
 	                             TURN_BLOCKS);
-	size_t length = count == 0 ? 0
-	                           : (count - 1) * (size_t)BLOCK_BYTES +
-	                                     get_block_length(blocks.file_bytes, in->first_block + count - 1);
-	ssize_t read_length = read_fully(descriptor, fs->response, length, in->first_block * BLOCK_BYTES);
-	if (read_length != (ssize_t)length)
-		return read_length < 0 ? errno : EAGAIN;
+	uint8_t hashes[TURN_BLOCKS * HASH_BYTES + PATH_MAX];
+	int version = get_shared_version(fs, inode);
+	for (size_t i = 0; i < count; i += 1) {
+		uint8_t *content = (uint8_t *)fs->response + i * BLOCK_BYTES;
+		uint8_t *hash = i < in->hash_count ? hashes + i * HASH_BYTES : NULL;
+		uint64_t index = in->first_block + i;
+		bool is_shared = version >= 0 && hash != NULL;
+		int error = is_shared ? hash_once(inode, descriptor, index, content, hash, version) : 0;
+		if (error == 0 && (!is_shared || i < in->content_count))
+			error = read_block(inode, descriptor, index, content, is_shared ? NULL : hash);
+		if (error != 0)
+			return error;
+	}
 	push_attributes_after_read(fs, inode, descriptor);
 	blocks.count = limit_count(in->hash_count, count);
 	if (blocks.count > 0 || count == 0)
-		send_hashes(fs, inode, &blocks);
+		send_hashes(fs, inode, &blocks, hashes);
 	blocks.count = 1;
 	for (size_t i = 0; i < limit_count(in->content_count, count); i += 1, blocks.first_block += 1)
 		send_content(fs->server->output,

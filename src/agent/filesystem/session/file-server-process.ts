@@ -7,6 +7,7 @@ import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { closeSync } from 'node:fs';
 import { ForwardingError } from '../../../core/wire/forwarding-error.ts';
 import type { ControlCommand, eventKinds } from '../../../core/wire/file-server.ts';
+import { loadAddon } from '../../sockets/addon.ts';
 import { type BoundSocket, openSocketChannel } from '../../sockets/bound-socket.ts';
 import { formatDuration } from '../../../core/text/quantity.ts';
 import { createLineSplitter } from '../../../system/line-splitter.ts';
@@ -49,6 +50,9 @@ export interface FileServer {
 
 const LINE_BYTES_MAX = 16_384;
 
+/** The descriptors through which all file servers share the hashes of system files. */
+let sharedHashes: readonly number[] | undefined;
+
 /**
  * Starts the file server and resolves when the remote node has mounted the remote filesystem.
  *
@@ -59,7 +63,9 @@ export async function startFileServer(
   timeoutMs: number,
 ): Promise<FileServer> {
   const socketChannel = openSocketChannel();
-  const child = await spawnWithPipes(argv, process.env, socketChannel?.serverEnd).catch((error) => {
+  sharedHashes ??= loadAddon()?.createSharedHashes();
+  const extra = socketChannel ? [socketChannel.serverEnd, ...(sharedHashes ?? [])] : [];
+  const child = await spawnWithPipes(argv, process.env, ...extra).catch((error) => {
     socketChannel?.close();
     throw error;
   });
