@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "server/cache/invalidation.h"
+#include "server/cache/watches.h"
 #include "server/inodes/file-status.h"
 #include "server/inodes/paths.h"
 #include "wire/xattr-names.h"
@@ -36,8 +37,9 @@ static uint8_t probe_permissions(const char *path)
 	return permissions;
 }
 
-static void probe(const struct id_map *ids, struct inode *inode, const struct statx *status)
+static void probe(const struct filesystem *fs, struct inode *inode, const struct statx *status)
 {
+	const struct id_map *ids = fs->server->ids;
 	struct inode_access *state = &inode->access;
 	if (state->is_probed && is_same_time(&state->probed_ctime, &status->stx_ctime))
 		return;
@@ -53,7 +55,11 @@ static void probe(const struct id_map *ids, struct inode *inode, const struct st
 	if (is_own(ids, status))
 		return;
 	state->has_acl = state->has_xattrs && getxattr(path.text, ACCESS_ACL_NAME, NULL, 0) > 0;
-	state->permissions = probe_permissions(path.text);
+	/* A system file on a local disk grants at most what its mode says, so one call can confirm all of that. */
+	bool is_bound_by_mode = fs->is_system_mount && !state->has_acl && ids->own_ids[USER_ID] != 0 &&
+	                        is_change_detectable(inode, status);
+	if (!is_bound_by_mode || access(path.text, state->permissions) != 0)
+		state->permissions = probe_permissions(path.text);
 }
 
 /*
@@ -184,7 +190,7 @@ void to_fuse_attributes(struct filesystem *fs, struct inode *inode, const struct
 		                                    : to_remote_id(ids, GROUP_ID, status->stx_gid);
 		return;
 	}
-	probe(ids, inode, status);
+	probe(fs, inode, status);
 	map_owner(fs, inode, status, attributes);
 	update_hints(fs, inode, status);
 	inode->access.shown_mode = (uint16_t)attributes->mode;

@@ -192,8 +192,7 @@ void evict_file_watch(struct filesystem *fs, struct inode *inode)
 
 bool needs_own_watch(const struct inode *inode, const struct statx *status)
 {
-	return inode->remote.is_read || S_ISDIR(status->stx_mode) || S_ISLNK(status->stx_mode) ||
-	       status->stx_nlink > 1;
+	return inode->remote.is_read || S_ISDIR(status->stx_mode) || status->stx_nlink > 1;
 }
 
 bool is_change_detectable(const struct inode *inode, const struct statx *status)
@@ -210,10 +209,14 @@ static bool is_in_etc(const struct inode *inode)
 
 bool can_detect_writers(const struct filesystem *fs, const struct inode *inode)
 {
+	return S_ISREG(inode->status.stx_mode) && is_users_file(fs, inode);
+}
+
+bool is_users_file(const struct filesystem *fs, const struct inode *inode)
+{
 	uint32_t user = fs->server->ids->own_ids[USER_ID];
 	/* Root could test every file, but each local program opens libraries, /etc/ld.so.cache and the like. */
-	return S_ISREG(inode->status.stx_mode) &&
-	       (user == 0 ? !fs->is_system_mount && !is_in_etc(inode) : inode->status.stx_uid == user);
+	return user == 0 ? !fs->is_system_mount && !is_in_etc(inode) : inode->status.stx_uid == user;
 }
 
 bool balance_watches(struct server *server)

@@ -188,7 +188,9 @@ int lookup_entry(struct filesystem *fs, struct inode *directory, const char *nam
 	 * replaced it.
 	 */
 	bool is_open = open_inode(fs, inode) == 0;
-	if (is_watched && needs_own_watch(inode, &status) && inode->watch.id < 0)
+	/* As with regular files, new hard links are expected only to the user's own symlinks. */
+	bool is_own_symlink = S_ISLNK(status.stx_mode) && is_users_file(fs, inode);
+	if (is_watched && (needs_own_watch(inode, &status) || is_own_symlink) && inode->watch.id < 0)
 		/* Read the status again, because the file may have changed before the watch was added. */
 		is_watched =
 			is_open && watch_inode(fs, inode) && stat_file(inode->descriptor, "", &status) == 0;
@@ -204,7 +206,9 @@ int lookup_entry(struct filesystem *fs, struct inode *directory, const char *nam
 		.attr_valid = has_setid_bits(&status) ? 0 : cache_seconds,
 	};
 	record_sent_attributes(fs, inode, &status);
-	update_access_hints(fs, inode);
+	/* The hints are for OPEN, which a system mount does not send. Each read evaluates the policy anyway. */
+	if (!fs->is_system_mount)
+		update_access_hints(fs, inode);
 	to_fuse_attributes(fs, inode, &status, &out->attr);
 	return 0;
 }
