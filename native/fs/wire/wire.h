@@ -200,7 +200,10 @@ struct listing_header {
 	uint32_t padding;
 };
 
-/* The position of a part in its listing, and whether the listing is for the system mounts. */
+/*
+ * The position of a part in its listing, and whether the listing is for the system mounts. A part after the last
+ * one adds lookup responses for names that are already listed.
+ */
 enum listing_flag { LISTING_FIRST = 1 << 0, LISTING_LAST = 1 << 1, LISTING_SYSTEM = 1 << 2 };
 
 /* An entry of MESSAGE_LISTING. get_listed_entry_size returns the distance to the next. */

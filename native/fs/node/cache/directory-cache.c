@@ -188,7 +188,8 @@ bool add_listing(struct directory_cache *cache, const struct listing_header *hea
 			return false;
 		add_entry(cache, listing, each);
 	}
-	listing->is_complete = listing->is_unchanged = (header->flags & LISTING_LAST) != 0;
+	if (header->flags & LISTING_LAST)
+		listing->is_complete = listing->is_unchanged = true;
 	return true;
 }
 

@@ -29,6 +29,8 @@ struct remote_copy {
 	/* The mounts for which the node holds the directory's listing, and how many changes it survives. */
 	enum { LISTED_FOR_MAIN_MOUNT = 1, LISTED_FOR_SYSTEM_MOUNT = 2 } listed_views;
 	uint32_t listing_changes_left;
+	/* True if the latest listing has left regular files unresolved (operations/listings.c). */
+	bool has_sparse_listing;
 };
 
 /* The file's inotify(7) watch (cache/watches.h), and the opens that it has reported (coherence/other-writers.h). */

@@ -46,7 +46,7 @@ static int check_new_entry(struct filesystem *fs, struct inode *directory, const
 static void list_new_directory(struct filesystem *fs, struct inode *directory, struct fuse_entry_out *out)
 {
 	/* Listing reads the status again. The response follows any invalidation from that, so it must not be older. */
-	if (send_listing(fs, directory, LISTING_NAMES_MAX))
+	if (send_listing(fs, directory, LISTING_NAMES_MAX, false))
 		to_fuse_attributes(fs, directory, &directory->status, &out->attr);
 }
 

@@ -4,6 +4,9 @@
  *
  * A listed entry is an ordinary lookup whose response the node holds back, so the usual invalidations cover it. The
  * only new duty is to report each name that appears, because the node takes an unlisted name to be absent.
+ *
+ * Each listed file costs system calls and often a watch. So a "sparse" listing has only the names of regular files,
+ * and the predicted ones are added to it. The first lookup of any other replaces it with a full listing.
  */
 #include "listings.h"
 
@@ -42,6 +45,7 @@ struct listing_writer {
 	struct inode *directory;
 	struct listing_header header;
 	struct buffer entries;
+	bool is_sparse;
 };
 
 static uint8_t current_view(const struct filesystem *fs)
@@ -77,7 +81,7 @@ static void send_subtree(struct filesystem *fs, uint32_t command, struct inode *
 			struct inode *child = entry == NULL ? NULL : entry->inode;
 			if (child == NULL || !S_ISDIR(child->status.stx_mode) || is_listed(fs, child))
 				continue;
-			if (!send_listing(fs, child, names_left)) {
+			if (!send_listing(fs, child, names_left, false)) {
 				/* Finding that a directory is too large has a cost too. */
 				names_left /= 2;
 				continue;
@@ -94,7 +98,7 @@ int do_list(struct filesystem *fs, struct request *request, const struct list_in
 	struct inode *directory = request->inode;
 	bool is_new = !is_listed(fs, directory);
 	directory->remote.is_in_directory_cache = true;
-	if (!send_listing(fs, directory, in->names_max) || !is_new)
+	if (!send_listing(fs, directory, in->names_max, false) || !is_new)
 		return NO_RESPONSE;
 	report_use(fs, directory, request->command->id);
 	if (count_path_components(directory) >= SUBTREE_DEPTH_MIN)
@@ -104,7 +108,7 @@ int do_list(struct filesystem *fs, struct request *request, const struct list_in
 
 static void send_part(struct listing_writer *writer, uint32_t flags)
 {
-	writer->header.flags |= flags;
+	writer->header.flags |= flags | (writer->fs->is_system_mount ? LISTING_SYSTEM : 0);
 	send_message(writer->fs->server->output, MESSAGE_LISTING, &writer->header, sizeof writer->header,
 	             buffer_front(&writer->entries), buffer_length(&writer->entries));
 	writer->header.flags &= ~(uint32_t)LISTING_FIRST;
@@ -141,8 +145,10 @@ static void write_entry(struct listing_writer *writer, const char *name, const s
 	                             .type = found->type,
 	                             .name_length = (uint16_t)strlen(name)};
 	bool is_dot = strcmp(name, ".") == 0 || strcmp(name, "..") == 0;
+	bool is_name_only = is_dot || (writer->is_sparse && found->type == DT_REG &&
+	                               dentry_find(fs->inodes, writer->directory, name) == NULL);
 	struct inode *inode =
-		is_dot ? NULL : lookup_ahead(fs, writer->directory, name, found->type, &entry.lookup);
+		is_name_only ? NULL : lookup_ahead(fs, writer->directory, name, found->type, &entry.lookup);
 	if (inode != NULL && S_ISLNK(inode->status.stx_mode)) {
 		ssize_t length = readlinkat(inode->descriptor, "", target, sizeof target);
 		entry.target_length = length > 0 ? (uint16_t)length : 0;
@@ -190,24 +196,37 @@ static bool read_directory(struct filesystem *fs, struct inode *directory, size_
 	return true;
 }
 
-bool send_listing(struct filesystem *fs, struct inode *directory, size_t names_max)
+bool send_listing(struct filesystem *fs, struct inode *directory, size_t names_max, bool is_sparse)
 {
 	if (!read_directory(fs, directory, names_max < LISTING_NAMES_MAX ? names_max : LISTING_NAMES_MAX))
 		return false;
 	const struct snapshot *names = &directory->listing;
-	struct listing_writer writer = {
-		fs,
-		directory,
-		{directory->nodeid, LISTING_FIRST | (fs->is_system_mount ? LISTING_SYSTEM : 0), 0},
-		{0}};
+	struct listing_writer writer = {fs, directory, {directory->nodeid, LISTING_FIRST, 0}, {0}, is_sparse};
 	for (size_t i = 0; i < names->count; i += 1)
 		write_entry(&writer, snapshot_name(names, &names->entries[i]), &names->entries[i]);
 	write_mount_points(&writer);
 	send_part(&writer, LISTING_LAST);
 	directory->remote.is_in_directory_cache = true;
 	directory->remote.listed_views |= current_view(fs);
+	directory->remote.has_sparse_listing = is_sparse;
 	directory->remote.listing_changes_left = (uint32_t)names->count + EXTRA_CHANGES_MAX;
 	/* After reading a directory, the kernel requests its atime. */
 	push_attributes(fs, directory);
 	return true;
+}
+
+bool is_listed_by_name_only(const struct filesystem *fs, const struct inode *directory, const char *name)
+{
+	return directory->remote.has_sparse_listing && is_listed(fs, directory) &&
+	       dentry_find(fs->inodes, directory, name) == NULL &&
+	       snapshot_contains(&directory->listing, name);
+}
+
+void add_to_listing(struct filesystem *fs, struct inode *directory, const char *name)
+{
+	struct listing_writer writer = {fs, directory, {directory->nodeid, 0, 0}, {0}, false};
+	if (open_inode(fs, directory) != 0 || check_directory_access(fs, directory, S_IXOTH) != 0)
+		return;
+	write_entry(&writer, name, &(struct snapshot_entry){.type = DT_REG});
+	send_part(&writer, 0);
 }

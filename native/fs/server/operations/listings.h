@@ -11,8 +11,12 @@ bool is_listed(const struct filesystem *fs, const struct inode *directory);
 int do_list(struct filesystem *fs, struct request *request, const struct list_in *in);
 /*
  * Sends a directory's listing for the mount of the current request. Returns false if the directory has more than
- * `names_max` names, cannot be read, or cannot be watched.
+ * `names_max` names, cannot be read, or cannot be watched. A sparse listing has only the names of regular files.
  */
-bool send_listing(struct filesystem *fs, struct inode *directory, size_t names_max);
+bool send_listing(struct filesystem *fs, struct inode *directory, size_t names_max, bool is_sparse);
+/* Returns true if the node's listing is sparse, and has the name but no lookup response for it. */
+bool is_listed_by_name_only(const struct filesystem *fs, const struct inode *directory, const char *name);
+/* Sends the lookup response for such a name. */
+void add_to_listing(struct filesystem *fs, struct inode *directory, const char *name);
 
 #endif

@@ -87,11 +87,15 @@ static void prefetch_path(struct filesystem *fs, const struct prefetch_item *ite
 	while (inode != NULL && S_ISDIR(inode->status.stx_mode)) {
 		/* Commands reach even the system directories through the main mount's `/`. */
 		fs->is_system_mount = item->is_system_mount && inode->nodeid != ROOT_NODEID;
-		if (!is_listed(fs, inode) && !send_listing(fs, inode, SMALL_LISTING_NAMES_MAX) &&
+		/* A profile lacks the files that were only looked up, but a compiler reads what it finds. */
+		bool is_sparse = fs->server->is_for_recipes;
+		if (!is_listed(fs, inode) && !send_listing(fs, inode, SMALL_LISTING_NAMES_MAX, is_sparse) &&
 		    inode->children == NULL)
 			return;
 		size_t length = *rest == '/' ? strcspn(rest + 1, "/") : 0;
 		snprintf(name, sizeof name, "%.*s", (int)length, length == 0 ? "" : rest + 1);
+		if (is_listed_by_name_only(fs, inode, name))
+			add_to_listing(fs, inode, name);
 		const struct dentry *entry = dentry_find(fs->inodes, inode, name);
 		if (entry == NULL)
 			return;

@@ -1,6 +1,14 @@
 /** Tests that listings and prefetching reveal no more than requests could, and hold no disk space. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  linkSync,
+  lstatSync,
+  mkdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { eventually } from '../../../fixtures/eventually.ts';
 import { encodeStruct, notificationCodes, opcodes } from '../../../fixtures/fuse-protocol.ts';
@@ -15,6 +23,7 @@ let received: { code: number; body: Buffer }[];
 beforeEach(async () => {
   received = [];
   attacker = await startMaliciousNode(program, createTemporaryDirectory(), {
+    isForRecipes: true,
     onNotification: (code, body) => received.push({ code, body }),
   });
 });
@@ -31,6 +40,40 @@ async function list(directory: bigint): Promise<void> {
   attacker.node.post(opcodes.list, directory, encodeStruct(1000, 0));
   await attacker.node.request(opcodes.getattr, directory, Buffer.alloc(16));
 }
+
+/** Returns those of the names in `directory` that have a watch of their own. */
+function listWatched(directory: string, names: readonly string[]): string[] {
+  const { stdout } = spawnSync('grep', ['-rh', '^inotify', `/proc/${attacker.node.pid}/fdinfo`]);
+  return names.filter((name) =>
+    stdout.includes(
+      ` ino:${lstatSync(`${directory}/${name}`, { bigint: true }).ino.toString(16)} `,
+    ),
+  );
+}
+
+test('a recipe mount watches only the predicted files, until another is looked up', async () => {
+  const work = `${attacker.home}/work`;
+  const names = ['a.h', 'b.h', 'c.h'];
+  for (const name of names) writeFileSync(`${work}/${name}`, 'text', { mode: 0o644 });
+  void attacker.node.sendControlCommand(`prefetch caller ${work}/a.h`);
+  await eventually(() => expect(wasSent(notificationCodes.hashes, 'a.h')).toBe(true));
+  expect(wasSent(notificationCodes.listing, 'c.h')).toBe(true);
+  await attacker.lookUpPath(`${work}/a.h`);
+  await attacker.lookUpPath(`${work}/missing.h`);
+  expect(listWatched(work, names)).toEqual(['a.h']);
+  await attacker.lookUpPath(`${work}/b.h`);
+  expect(listWatched(work, names)).toEqual(names);
+});
+
+test('a system symlink has a watch only if it has other names', { tags: ['root'] }, async () => {
+  const work = `${attacker.home}/work`;
+  const names = ['single', 'linked'];
+  for (const name of names) symlinkSync('file', `${work}/${name}`);
+  linkSync(`${work}/linked`, `${attacker.home}/link`);
+  attacker.node.isSystemMount = true;
+  await list(await attacker.lookUpPath(work));
+  expect(listWatched(work, names)).toEqual(['linked']);
+});
 
 test('nothing is listed while no process runs in the mount', async () => {
   const home = await attacker.lookUpPath(attacker.home);
