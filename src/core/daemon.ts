@@ -9,6 +9,7 @@ import {
   checkJobLimit,
   openClient,
   resumeJob,
+  reuseReservation,
   markJobConnection,
   markJobStarted,
 } from './jobs/client-jobs.ts';
@@ -240,7 +241,9 @@ function handleRequest(context: Context, client: number, request: ControlRequest
     case 'connection':
       return markJobConnection(context, client, request);
     case 'finished':
-      return finishJob(context, client, request.job, request.outcome, request.pid);
+      return finishJob(context, client, request.job, request);
+    case 'reused':
+      return reuseReservation(context, client, request);
     case 'resume':
       return resumeJob(context, client, request);
     case 'unreachable':

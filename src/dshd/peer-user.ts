@@ -76,7 +76,7 @@ function needsPeerUser(request: ControlRequest): boolean {
 function applyPeerUser(request: ControlRequest, peer: PeerUser | undefined): ControlRequest {
   if (peer === undefined || peer === 'trusted') return request;
   if (request.op === 'publish') return { ...request, user: peer.name };
-  if (request.op !== 'place' && request.op !== 'resume') return request;
+  if (request.op !== 'place' && request.op !== 'resume' && request.op !== 'reused') return request;
   return { ...request, label: { command: '', ...request.label, user: peer.name } };
 }
 

@@ -89,7 +89,9 @@ export interface DaemonLink {
    * @param outcome In the format that `JobReport` uses.
    * @param pid The process ID, if the job's start was not reported.
    */
-  reportFinished(job: number, outcome?: string, pid?: number): void;
+  reportFinished(job: number, outcome?: string, pid?: number, keepsReservation?: true): void;
+  /** Reports that a new command has taken over the reservation that a finished job has kept. */
+  reportReused(job: number, label: RunningJob['label']): void;
   /** Reports that a job did not start because its node was unreachable. */
   reportUnreachable(job: number): void;
   /** Returns whether any request awaits its final response, as that of a pending job does. */
@@ -175,7 +177,9 @@ function createDaemonLink(path: string, socket: Socket): DaemonLink {
       request({ op: isDraining ? 'drain' : 'undrain' }, ['done', 'refused']),
     reportStarted: (job, pid) => notify({ op: 'started', job, pid }),
     reportConnection: (job, disconnectedMs) => notify({ op: 'connection', job, disconnectedMs }),
-    reportFinished: (job, outcome, pid) => notify({ op: 'finished', job, outcome, pid }),
+    reportFinished: (job, outcome, pid, keepsReservation) =>
+      notify({ op: 'finished', job, outcome, pid, keepsReservation }),
+    reportReused: (job, label) => notify({ op: 'reused', job, label }),
     reportUnreachable: (job) => notify({ op: 'unreachable', job }),
     isWaiting,
     onClose,

@@ -1,7 +1,11 @@
 /**
  * The agent's connection to dshd, and the reservations made through it. Both survive a restart of
  * the daemon: the agent reconnects and registers its running jobs again.
+ *
+ * A successful recipe command passes its reservation on to the next one, which saves a placement and
+ * its packets. Between the two commands, the reservation is a _spare_.
  */
+import type { RunnerPlacement } from '../../core/command/placement.ts';
 import type { JobOutcome } from '../../core/command/transition.ts';
 import type { FinalFrame } from '../../core/wire/frame.ts';
 import {
@@ -18,7 +22,24 @@ export interface DaemonConnection extends ReconnectingLink {
    * Tracks a job that dshd has placed, so that the job can be registered again if dshd restarts.
    * Returns a handle for the reservation that dshd has already made.
    */
-  trackReservation(link: DaemonLink, job: number, details: JobDetails): Reservation;
+  trackReservation(link: DaemonLink, job: number, details: JobDetails, reuse?: Reuse): Reservation;
+  /**
+   * Assigns a suitable spare to a command. If there is none, releases all spares, so that they do
+   * not count as load when the daemon places that command.
+   */
+  takeSpare(
+    label: JobDetails['label'],
+    isSuitable: (reuse: Reuse) => boolean,
+  ): (RunnerPlacement & { readonly reservation: Reservation }) | undefined;
+}
+
+/** The terms on which a reservation may be passed on. */
+interface Reuse {
+  /** Commands have the same key if they have the same requirements. */
+  readonly key: string;
+  readonly placement: RunnerPlacement;
+  /** The deadline, on the clock of `performance.now`. */
+  readonly untilMs: number;
 }
 
 /** The resources reserved for a command on its node. */
@@ -55,7 +76,11 @@ interface TrackedJob {
   pid?: number | undefined;
   /** When the current outage began. Undefined while the command is connected. */
   disconnectedAtMs?: number | undefined;
+  reuse: Reuse | undefined;
 }
+
+/** A build tool that has another command ready starts it within this time. */
+const SPARE_MS_MAX = 200;
 
 /**
  * Creates a connection that is opened on first use.
@@ -68,12 +93,15 @@ export function createDaemonConnection(
   socketPaths: readonly string[] = daemonSocketPaths(environment),
 ): DaemonConnection {
   const trackedJobs = new Set<TrackedJob>();
+  const spares = new Set<TrackedJob>();
   const reconnectingLink = createReconnectingLink(environment, socketPaths, (link) => {
+    spares.forEach(releaseSpare);
     for (const tracked of trackedJobs) if (tracked.link === link) void registerAgain(tracked);
   });
 
   async function registerAgain(tracked: TrackedJob): Promise<void> {
     const { details, placedAtMs } = tracked;
+    tracked.reuse = undefined;
     const isFinished = (): boolean => !trackedJobs.has(tracked);
     const response = await reconnectingLink.requestAfterRestart(
       (link) => link.resume({ ...details, runMs: Date.now() - placedAtMs, pid: tracked.pid }),
@@ -88,39 +116,71 @@ export function createDaemonConnection(
     else if (tracked.disconnectedAtMs !== undefined) sendConnectionState(tracked);
   }
 
+  function releaseSpare(spare: TrackedJob): void {
+    if (spares.delete(spare)) spare.link.reportFinished(spare.jobId);
+  }
+
+  const trackReservation: DaemonConnection['trackReservation'] = (link, jobId, details, reuse) => {
+    const tracked: TrackedJob = { details, placedAtMs: Date.now(), link, jobId, reuse };
+    trackedJobs.add(tracked);
+    return createReservation(tracked, trackedJobs, () => {
+      spares.add(tracked);
+      setTimeout(releaseSpare, SPARE_MS_MAX, tracked);
+    });
+  };
+
   return {
     ...reconnectingLink,
-    trackReservation(link, job, details) {
-      const tracked: TrackedJob = { details, placedAtMs: Date.now(), link, jobId: job };
-      let isStartReported = false;
-      let hasExited = false;
-      trackedJobs.add(tracked);
-      return {
-        reportStarted(pid) {
-          tracked.pid = pid;
-          if (pid === undefined) return tracked.link.reportStarted(tracked.jobId);
-          // Defer the report. If the command's exit arrives in the same event loop iteration,
-          // `release` then reports both the start and the exit in one message.
-          process.nextTick(() => {
-            isStartReported = !hasExited && trackedJobs.has(tracked);
-            if (isStartReported) tracked.link.reportStarted(tracked.jobId, pid);
-          });
-        },
-        markExited: () => void (hasExited = true),
-        reportConnection(isConnected) {
-          tracked.disconnectedAtMs = isConnected ? undefined : Date.now();
-          sendConnectionState(tracked);
-        },
-        release(outcome) {
-          if (!trackedJobs.delete(tracked)) return;
-          if (outcome === 'unreachable') return tracked.link.reportUnreachable(tracked.jobId);
-          const text = typeof outcome === 'object' ? formatOutcome(outcome) : outcome;
-          const unreportedPid = isStartReported ? undefined : tracked.pid;
-          tracked.link.reportFinished(tracked.jobId, text, unreportedPid);
-        },
-      };
+    trackReservation,
+    takeSpare(label, isSuitable) {
+      const spare = [...spares].find((each) => isReusable(each) && isSuitable(each.reuse!));
+      if (!spare) return void spares.forEach(releaseSpare);
+      spares.delete(spare);
+      const { link, jobId, details, reuse } = spare;
+      link.reportReused(jobId, label);
+      const reservation = trackReservation(link, jobId, { ...details, label }, reuse);
+      return { ...reuse!.placement, nodesToWarm: undefined, reservation };
     },
   };
+}
+
+function createReservation(
+  tracked: TrackedJob,
+  trackedJobs: Set<TrackedJob>,
+  onSpare: () => void,
+): Reservation {
+  let isStartReported = false;
+  let hasExited = false;
+  return {
+    reportStarted(pid) {
+      tracked.pid = pid;
+      if (pid === undefined) return tracked.link.reportStarted(tracked.jobId);
+      // Defer the report. If the command's exit arrives in the same event loop iteration,
+      // `release` then reports both the start and the exit in one message.
+      process.nextTick(() => {
+        isStartReported = !hasExited && trackedJobs.has(tracked);
+        if (isStartReported) tracked.link.reportStarted(tracked.jobId, pid);
+      });
+    },
+    markExited: () => void (hasExited = true),
+    reportConnection(isConnected) {
+      tracked.disconnectedAtMs = isConnected ? undefined : Date.now();
+      sendConnectionState(tracked);
+    },
+    release(outcome) {
+      if (!trackedJobs.delete(tracked)) return;
+      if (outcome === 'unreachable') return tracked.link.reportUnreachable(tracked.jobId);
+      const text = typeof outcome === 'object' ? formatOutcome(outcome) : outcome;
+      const unreportedPid = isStartReported ? undefined : tracked.pid;
+      const isSpare = text === '0' && isReusable(tracked);
+      tracked.link.reportFinished(tracked.jobId, text, unreportedPid, isSpare || undefined);
+      if (isSpare) onSpare();
+    },
+  };
+}
+
+function isReusable({ reuse }: TrackedJob): boolean {
+  return reuse !== undefined && performance.now() < reuse.untilMs;
 }
 
 function sendConnectionState({ link, jobId, disconnectedAtMs }: TrackedJob): void {

@@ -2,7 +2,7 @@
 import { availableParallelism, loadavg } from 'node:os';
 import { toAllocation } from '../../core/load/reservation-table.ts';
 import { formatResourceLock } from '../../core/load/resource-locks.ts';
-import { needsWarmUp } from '../../core/placement/build-commands.ts';
+import { canReuseNode, needsWarmUp } from '../../core/placement/build-commands.ts';
 import type { BuildProfile } from '../../core/wire/build-profile.ts';
 import { LABEL_COMMAND_MAX, type QueueOptions } from '../../core/wire/constraints.ts';
 import type { NodeStatus } from '../../core/wire/node-status.ts';
@@ -21,7 +21,7 @@ import {
 import type { NodeLoad } from '../../core/placement/build-load.ts';
 import type { JobRequest } from '../request.ts';
 import type { PendingNotifier } from './pending-notice.ts';
-import type { Placement } from '../../core/command/placement.ts';
+import { type ChosenNode, isRemote, type Placement } from '../../core/command/placement.ts';
 import type { WarmNodes } from './warm-nodes.ts';
 import { placeOnNamedHost, placeWithoutDaemon } from './without-daemon.ts';
 
@@ -93,6 +93,12 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
       const needs = { ...allocation, ...getMountNeed(request) };
       const daemon = getDaemonConnection(request);
       const label = createLabel(request);
+      const key = profile && getReuseKey(request, [needs, [...excluded], isLocalOnly], profile);
+      const spare = daemon.takeSpare(
+        label,
+        (each) => each.key === key && canReuseNode(each.placement, profile!),
+      );
+      if (spare) return spare;
       const sendPlaceRequest = async (link: DaemonLink) => {
         await maintenance.prepare(link, request);
         const localNode = isLocalOnly && request.only.length === 0 ? (await link.about()).node : '';
@@ -117,9 +123,14 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
       if (!response.link) return placeWithoutDaemon(request, excluded, response.reason);
       const { link, reply } = response;
       if (reply.op === 'refused') return handleRefusal(request, excluded, link, reply);
-      const { job, node, lock, gpus } = reply;
+      const { job, node, lock, gpus, reusableMs = 0 } = reply;
       const details = { node, ...allocation, ...(lock && { lockId: lock.id }), gpus, label };
-      return toPlacement(request, link, reply, daemon.trackReservation(link, job, details));
+      const placement = toPlacement(request, reply);
+      const untilMs = performance.now() + reusableMs;
+      const reuse = key && isRemote(placement) ? { key, placement, untilMs } : undefined;
+      const reservation = daemon.trackReservation(link, job, details, reuse);
+      const explanation = request.verbosity < 2 ? [] : await explain(link, job);
+      return { ...placement, reservation, explanation };
     },
     async listNodes(request, excluded = [], profile) {
       const response = await getDaemonConnection(request).request(async (link) => {
@@ -140,6 +151,15 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
       daemonConnections.clear();
     },
   };
+}
+
+/**
+ * Returns what recipe commands must have in common to share a reservation. Returns undefined for one
+ * that needs its own placement: to queue, to get the best node, or to have the choice explained.
+ */
+function getReuseKey(request: JobRequest, needs: unknown, profile: BuildProfile) {
+  if (request.wait || request.stragglerMs || request.verbosity >= 2) return undefined;
+  return JSON.stringify([needs, request.only, profile.stragglerNode]);
 }
 
 /** A detached job's age counts for its position in the queue, but not against its wait limit. */
@@ -202,18 +222,14 @@ async function handleRefusal(
     : { kind: 'refused', ...reply };
 }
 
-async function toPlacement(
+function toPlacement(
   request: JobRequest,
-  link: DaemonLink,
   reply: Extract<PlaceReply, { op: 'placed' }>,
-  reservation: Reservation,
-): Promise<ReservedPlacement> {
+): ChosenNode {
   const { node, destination, gpus, isLocal, rttMs, nice, lock, nodesToWarm, isolation } = reply;
   const chosen = {
     node,
-    reservation,
     resourceLock: lock && formatResourceLock(lock, request),
-    explanation: request.verbosity < 2 ? [] : await explain(link, reply.job),
     nodesToWarm,
     ...(isolation && { notice: `${isolation}; running locally (see dshctl status)` }),
   };

@@ -13,7 +13,7 @@ import { endTurn } from '../queue/announcements.ts';
 import { withdrawJob } from '../queue/pending-jobs.ts';
 import type { ControlRequest } from '../wire/control-request.ts';
 import { defaultConstraints } from '../wire/constraints.ts';
-import { registerFinish, registerStart } from './job-registry.ts';
+import { registerFinish, registerJob, registerStart } from './job-registry.ts';
 import { requestReservation } from './reservations.ts';
 
 /** Registers a new connection to the control socket. */
@@ -59,8 +59,9 @@ export function markJobStarted(context: Context, client: number, job: number, pi
   if (!placed) return;
   const { state, nowMs } = context;
   state.clients.get(client)?.unreachable.delete(placed.node);
-  placed.isStarted = true;
   registerStart(state.registry, job, pid, nowMs);
+  if (placed.isStarted) return;
+  placed.isStarted = true;
   if (placed.node === state.cluster.self.id)
     markStarted(state.reservations, placed.node, job, nowMs);
   else sendPacket(context, placed.node, { type: 'started', job });
@@ -80,15 +81,12 @@ export function markJobConnection(
 /**
  * Finishes a client's job and releases its reservation. A job that is still pending is withdrawn
  * from the queue.
- *
- * @param pid The process ID of a command that exited before its start was reported.
  */
 export function finishJob(
   context: Context,
   client: number,
   job: number,
-  outcome?: string,
-  pid?: number,
+  { outcome, pid, keepsReservation }: Partial<Extract<ControlRequest, { op: 'finished' }>> = {},
 ): void {
   const placed = ownedJob(context, client, job);
   if (!placed) {
@@ -100,10 +98,12 @@ export function finishJob(
     state.clients.get(client)?.unreachable.delete(placed.node);
     registerStart(state.registry, job, pid, nowMs);
   }
+  registerFinish(state.registry, job, outcome, nowMs);
+  // Queued jobs would lose their turn if a resource lock were passed on.
+  if (keepsReservation && placed.lockId === undefined) return;
   state.jobs.delete(job);
   if (outcome === 'not started') retainQueueTime(state.clients.get(client), placed);
   else endTurn(context, placed);
-  registerFinish(state.registry, job, outcome, nowMs);
   state.clients.get(client)?.jobs.delete(job);
   if (placed.node === state.cluster.self.id)
     return markFinished(state.reservations, placed.node, job, nowMs);
@@ -111,6 +111,23 @@ export function finishJob(
   // A script's next command would otherwise avoid the node. Negative keys are not nonces.
   const releasedMs = nowMs + estimateRttMs(state.roundTrips, placed.node, nowMs);
   state.virtualLoads.set(-job, { ...placed, releasedMs, untilMs: nowMs + 2 * TICK_MS });
+}
+
+/**
+ * Lists the command that takes over a reservation. It gets a new ID, so that `dshctl kill` cannot
+ * mistake it for its predecessor.
+ */
+export function reuseReservation(
+  context: Context,
+  client: number,
+  { job, label }: Extract<ControlRequest, { op: 'reused' }>,
+): void {
+  const { state, nowMs: placedMs } = context;
+  const last = state.registry.finished.findLast((each) => each.job === job);
+  if (!last || !ownedJob(context, client, job)) return;
+  state.lastJobId += 1;
+  const id = `f${state.lastJobId}`;
+  registerJob(state.registry, { job, id, node: last.node, cpus: last.cpus, placedMs }, label);
 }
 
 const RETAINED_QUEUE_TIMES_MAX = 64;
@@ -135,7 +152,7 @@ export function finishUnreachableJob(context: Context, client: number, job: numb
   if (!placed) return;
   const unreachable = context.state.clients.get(client)?.unreachable;
   unreachable?.set(placed.node, extendBackoff(unreachable.get(placed.node), context.nowMs));
-  finishJob(context, client, job, 'not started');
+  finishJob(context, client, job, { outcome: 'not started' });
 }
 
 const BACKOFF_MS_MIN = 1500;

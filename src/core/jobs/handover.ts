@@ -25,7 +25,7 @@ export function tryHandover(context: Context, request: PlacementRequest): boolea
   // A user with several job stores has each ID several times.
   const isOtherJob = getResourceKey(placed.provisional) !== getResourceKey(request);
   if (isBackingOff || isOtherJob || findUserExclusion(constraints, node)) {
-    finishJob(context, placed.client, job, 'not started');
+    finishJob(context, placed.client, job, { outcome: 'not started' });
     return false;
   }
   state.clients.get(placed.client)?.jobs.delete(job);

@@ -19,6 +19,8 @@ export const FINISHED_JOBS_MAX = 1000;
 
 interface RegisteredJob {
   readonly job: number;
+  /** Set if the job has taken over the reservation of `job`, so that its ID cannot be derived. */
+  readonly id?: string;
   readonly node: string;
   readonly label: JobLabel;
   readonly cpus: number;
@@ -41,7 +43,7 @@ export function createJobRegistry(): JobRegistry {
 /** Adds a placed or pending job, replacing any entry with the same ID but keeping its GPUs. */
 export function registerJob(
   { unfinished }: JobRegistry,
-  placed: Pick<RegisteredJob, 'job' | 'node' | 'cpus' | 'gpus' | 'placedMs'>,
+  placed: Pick<RegisteredJob, 'job' | 'id' | 'node' | 'cpus' | 'gpus' | 'placedMs'>,
   label: JobLabel = noLabel,
 ): void {
   const gpus = placed.gpus || unfinished.get(placed.job)?.gpus;
@@ -92,6 +94,7 @@ function toJobReport(entry: RegisteredJob, nowMs: number): JobReport {
   const { detached, ...label } = entry.label;
   const secondsAgo = (ms: number | undefined) => (ms === undefined ? ms : (nowMs - ms) / 1000);
   return completeReport({
+    ...(entry.id && { id: entry.id }),
     ...(detached && /^\d/.test(detached) && { id: detached }),
     job,
     node,

@@ -59,6 +59,18 @@ export function needsWarmUp(
   return rttMs >= DISTANT_RTT_MS && !cachedNodes.includes(name);
 }
 
+/**
+ * Returns whether a command may take over another's reservation on a remote node. A serial step and
+ * a short command may be faster locally, and a disconnected node is missing from `cachedNodes`.
+ */
+export function canReuseNode(
+  { node, rttMs = 0 }: { readonly node: string; readonly rttMs?: number | undefined },
+  { cachedNodes, otherRecipeCount, expectedCpuMs = Infinity }: BuildProfile,
+): boolean {
+  const isShort = rttMs >= DISTANT_RTT_MS && expectedCpuMs < ROUND_TRIPS_MIN * rttMs;
+  return cachedNodes.includes(node) && otherRecipeCount !== 0 && !isShort;
+}
+
 function findExclusion(
   self: Candidate,
   node: Candidate,

@@ -52,6 +52,9 @@ import { createEvaluationContext, createEvaluator, hasFreeCpu, evaluateNode } fr
 import type { Evaluation, NodeSelection, PlacementRequest } from './placement-state.ts';
 import { applyBuildRules, listNodesToWarm } from './build-commands.ts';
 
+/** A build reacts to a drain, or to the load of other users, at most this much later. */
+const REUSABLE_MS = 3000;
+
 /**
  * Starts choosing a node for a job. The client gets its response either immediately, or once the
  * nodes have replied or timed out.
@@ -289,6 +292,8 @@ function completeSelection(context: Context, selection: NodeSelection): void {
   state.counters.placements += 1;
   recordSelection(context, selection);
   const placement = recordPlacement(context, request, reservation!.nodeIndex, reservation!.job);
-  const advice = request.profile && { nodesToWarm: listNodesToWarm(evaluations) };
+  // A node subtracts reserved memory from its free memory only while the reservation is new.
+  const reusableMs = request.constraints.memoryBytes > 0 ? 0 : REUSABLE_MS;
+  const advice = request.profile && { nodesToWarm: listNodesToWarm(evaluations), reusableMs };
   effects.push({ type: 'reply', client, reply: { op: 'placed', id, ...placement, ...advice } });
 }

@@ -117,7 +117,11 @@ const requestSchema = v.variant('op', [
     job,
     outcome: ignoreIfInvalid(v.pipe(displayText(LABEL_OUTCOME_MAX), v.nonEmpty())),
     pid,
+    /** Keeps the reservation for a `reused` request. Another `finished` releases it. */
+    keepsReservation: v.optional(v.literal(true)),
   }),
+  /** A new command takes over the reservation of `job`, and is reported under that number. */
+  v.object({ op: v.literal('reused'), job, label }),
   /** `pid` is the command's process ID on its node. */
   v.object({ op: v.literal('started'), job, pid }),
   /**

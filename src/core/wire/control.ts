@@ -1,7 +1,7 @@
 /**
  * The control protocol on the daemon's Unix socket: one JSON object per line, in both directions.
  *
- * Every request (`control-request.ts`) has an `op`. The requests `started`, `connection`,
+ * Every request (`control-request.ts`) has an `op`. The requests `started`, `reused`, `connection`,
  * `finished`, `unreachable` and `publish` get no response. Every other request carries an `id` and
  * gets one response with the same `id`. Responses may arrive in any order. A `place` request may
  * get `pending` responses before its final one. A malformed line gets an `error` response. Closing
@@ -86,6 +86,8 @@ const replySchema = v.variant('op', [
     lock: v.exactOptional(lockGrantSchema),
     /** The best of the nodes that a build could use if the client warmed them up. */
     nodesToWarm: v.exactOptional(v.array(v.string())),
+    /** For how long the client may pass the reservation on to further recipe commands. */
+    reusableMs: v.exactOptional(unsigned),
   }),
   /**
    * The job is pending, and `placed` or `refused` will follow with the same `id`. The daemon

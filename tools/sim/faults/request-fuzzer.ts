@@ -84,6 +84,7 @@ const generators: readonly RequestGenerator[] = [
   ({ random }) => ({ op: 'started', job: drawJobId(random), pid: 1 }),
   ({ random }) => ({ op: 'finished', job: drawJobId(random), outcome: 'odd' }),
   ({ random }) => ({ op: 'unreachable', job: drawJobId(random) }),
+  ({ random }) => ({ op: 'reused', job: drawJobId(random) }),
 ];
 
 /**
