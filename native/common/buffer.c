@@ -7,7 +7,7 @@
 #include "memory.h"
 
 /* A buffer whose capacity exceeds this limit frees its memory when it becomes empty. */
-enum { RETAINED_BYTES_MAX = 256 * 1024 };
+enum { RETAINED_BYTES_MAX = 1024 * 1024 };
 
 size_t buffer_length(const struct buffer *buffer)
 {

@@ -159,3 +159,9 @@ ssize_t receive_descriptors(int socket, struct iovec *parts, uint8_t part_count,
 		memcpy(descriptors, control.bytes + CMSG_LEN(0), control.header.cmsg_len - CMSG_LEN(0));
 	return length;
 }
+
+void enlarge_send_buffer(int socket)
+{
+	enum { BUFFER_BYTES = 512 * 1024 };
+	setsockopt(socket, SOL_SOCKET, SO_SNDBUF, &(int){BUFFER_BYTES}, sizeof(int));
+}

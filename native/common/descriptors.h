@@ -25,6 +25,8 @@ void close_descriptor(int *descriptor);
 int duplicate_above_stderr(int descriptor);
 /* Sets O_NONBLOCK, which affects every process that shares the open file description. */
 void set_nonblocking(int descriptor);
+/* Lets a Unix socket accept several full DATA frames at once, as far as net.core.wmem_max allows. */
+void enlarge_send_buffer(int socket);
 /* Reads the start of a file into `text`, and returns that string. It is empty on failure. See openat(2). */
 char *read_small_file(int directory, const char *path, char *text, size_t size);
 /* Like read_small_file, but reads the target of a symbolic link. */

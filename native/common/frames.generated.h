@@ -14,7 +14,7 @@ enum {
 	DEFAULT_GRACE_MS = 30000,
 	FRAME_HEADER_BYTES = 9,
 	FRAME_PAYLOAD_BYTES_MAX = 8388608,
-	DATA_BYTES_MAX = 65536,
+	DATA_BYTES_MAX = 262144,
 	MESSAGE_BYTES_MAX = 4096,
 	TERMINAL_MODES_BYTES = 49,
 	STREAM_WINDOW_BYTES = 1048576,
@@ -205,7 +205,7 @@ static inline void encode_write_barrier_frame(uint8_t *at, struct write_barrier_
 	[FRAME_EXITED] = {"exited", 1, 1, false}, \
 	[FRAME_SIGNALED] = {"signaled", 1, 1, false}, \
 	[FRAME_LOST] = {"lost", 4, 4100, false}, \
-	[FRAME_DATA] = {"data", 1, 65537, true}, \
+	[FRAME_DATA] = {"data", 1, 262145, true}, \
 	[FRAME_EOF] = {"eof", 1, 1, true}, \
 	[FRAME_BROKEN] = {"broken", 1, 1, true}, \
 	[FRAME_CREDIT] = {"credit", 5, 5, true}, \
@@ -230,7 +230,7 @@ static inline void encode_write_barrier_frame(uint8_t *at, struct write_barrier_
 	[FRAME_HEARTBEAT] = {"heartbeat", 16, 16, false}, \
 	[FRAME_LOCK] = {"lock", 0, 4096, false}, \
 	[FRAME_LOCK_RESULT] = {"lock-result", 1, 1, false}, \
-	[FRAME_FRAGMENT] = {"fragment", 1, 65537, true}, \
+	[FRAME_FRAGMENT] = {"fragment", 1, 262145, true}, \
 	[FRAME_CONTINUED] = {"continued", 0, 0, false}, \
 	[FRAME_LIST_WARM] = {"list-warm", 0, 0, false}, \
 	[FRAME_WARM] = {"warm", 0, 4096, false}, \

@@ -82,7 +82,9 @@ enum link_state link_flush(struct link *link)
 
 enum link_state link_receive(struct link *link, int *descriptor)
 {
-	struct iovec space = {buffer_reserve(&link->received, READ_BYTES), READ_BYTES};
+	/* Most clients receive only a few bytes, and should not pay for a large allocation. */
+	size_t wanted = link->received.capacity > READ_BYTES ? DATA_BYTES_MAX : READ_BYTES;
+	struct iovec space = {buffer_reserve(&link->received, wanted), wanted};
 	ssize_t length = descriptor == NULL ? read(link->input, space.iov_base, space.iov_len)
 	                                    : receive_descriptors(link->input, &space, 1, descriptor, 1,
 	                                                          MSG_CMSG_CLOEXEC);

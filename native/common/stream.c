@@ -2,6 +2,7 @@
 #include "stream.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <sys/ioctl.h>
 #include <sys/param.h>
@@ -17,6 +18,8 @@ enum {
 	TERMINAL_BYTES_MAX = 128 * 1024,
 	/* The result of read_packet if the terminal delivered only a status byte and no output. */
 	STATUS_ONLY = -2,
+	/* Pipe memory is limited per user, so only a stream that has carried this much gets more. */
+	BULK_BYTES = 4 * STREAM_WINDOW_BYTES,
 };
 
 void source_init(struct source *source, int descriptor, uint32_t job, uint8_t stream)
@@ -77,6 +80,14 @@ static ssize_t read_packet(struct source *source, uint8_t *bytes, size_t length)
 	return count > 1 ? count - 1 : STATUS_ONLY;
 }
 
+/* Lets the pipe of a bulk stream hold a full frame, which saves wake-ups. Other descriptors are unaffected. */
+static void grow_bulk_pipe(int descriptor, uint64_t earlier_bytes, size_t length)
+{
+	if (earlier_bytes < BULK_BYTES && earlier_bytes + length >= BULK_BYTES &&
+	    fcntl(descriptor, F_GETPIPE_SZ) < DATA_BYTES_MAX)
+		fcntl(descriptor, F_SETPIPE_SZ, DATA_BYTES_MAX);
+}
+
 void source_read(struct source *source, struct link *link)
 {
 	size_t wanted = MIN(DATA_BYTES_MAX, source->credit_bytes);
@@ -95,6 +106,7 @@ void source_read(struct source *source, struct link *link)
 		payload[0] = source->stream;
 		link_send(link, source->job, FRAME_DATA, payload, 1 + (size_t)length);
 		source->credit_bytes -= (size_t)length;
+		grow_bulk_pipe(source->descriptor, source->sent_bytes, (size_t)length);
 		source->sent_bytes += (size_t)length;
 		source->file_offset += length;
 		source->remaining_bytes -= source->is_reading_final_bytes ? (size_t)length : 0;
@@ -178,6 +190,7 @@ static size_t write_some(struct sink *sink, struct link *link, const uint8_t *by
 		written = write_once(sink, bytes, length);
 	while (written < 0 && errno == EINTR);
 	if (written > 0) {
+		grow_bulk_pipe(sink->descriptor, sink->written_bytes, (size_t)written);
 		sink->written_bytes += (size_t)written;
 		if (!sink->is_silent)
 			link_send_credit(link, sink->job, sink->stream, (size_t)written);

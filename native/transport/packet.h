@@ -29,7 +29,7 @@
 /* The protocol's sizes and limits. */
 enum {
 	PACKET_HEADER_BYTES = 25,
-	PACKET_PAYLOAD_BYTES_MAX = 256 * 1024,
+	PACKET_PAYLOAD_BYTES_MAX = 512 * 1024,
 	/* The stream that connects the agent to the runner. It needs no OPEN, and the transport ends with it. */
 	CHANNEL_STREAM = 0,
 	/* How many bytes of a stream may be sent before a CREDIT is needed. */

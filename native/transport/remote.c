@@ -78,6 +78,8 @@ static void open_stream(struct transport *transport, const struct packet *open)
 	int sockets[2] = {-1, -1}, errors[2] = {-1, -1};
 	bool has_descriptors = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, sockets) == 0 &&
 	                       pipe2(errors, O_CLOEXEC) == 0;
+	if (open->stream == CHANNEL_STREAM)
+		enlarge_send_buffer(sockets[1]);
 	pid_t child = has_descriptors ? fork() : -1;
 	if (child == 0)
 		exec_program(((struct remote_end *)transport)->dshexec, open, sockets[1], errors[1]);

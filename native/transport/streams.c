@@ -48,6 +48,8 @@ struct stream *add_stream(struct transport *self, const struct packet *open, int
 		.error_watch_index = -1,
 	};
 	set_nonblocking(socket);
+	if (open->stream == CHANNEL_STREAM)
+		enlarge_send_buffer(socket);
 	return self->streams = stream;
 }
 

@@ -2,6 +2,7 @@
 #include "transport.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -33,6 +34,9 @@ void transport_reconnect(struct transport *self, int input, int output)
 		return;
 	set_nonblocking(input);
 	set_nonblocking(output);
+	/* The output is a socket or a pipe. The send window, not its buffer, limits the queueing delay. */
+	enlarge_send_buffer(output);
+	fcntl(output, F_SETPIPE_SZ, READ_BYTES);
 	sequencer_reconnect(&self->sequencer);
 	send_window_reset(&self->window);
 }

@@ -58,9 +58,11 @@ static bool is_last_batch(const struct input_file *file, short events, ssize_t l
 
 static void send_batch(struct relayed_descriptor *self, short events, struct link *link)
 {
+	/* The command may never read this descriptor. */
+	enum { FIRST_BATCH_BYTES = 64 * 1024 };
 	static uint8_t batch[1 + STREAM_WINDOW_BYTES];
 	const struct input_file *file = &self->entry->file;
-	size_t wanted = self->is_used ? STREAM_WINDOW_BYTES : DATA_BYTES_MAX;
+	size_t wanted = self->is_used ? STREAM_WINDOW_BYTES : FIRST_BATCH_BYTES;
 	ssize_t length = peek_input(file, batch + 1, wanted);
 	if (length < 0 && (errno == EAGAIN || errno == EINTR))
 		return;

@@ -8,6 +8,7 @@
  */
 import { closeSync } from 'node:fs';
 import { type Server, Socket } from 'node:net';
+import { getDescriptor } from '../../system/frame-link.ts';
 import { encodeFrame } from '../../core/wire/frame-codec.ts';
 import { CLIENT_JOB } from '../../core/wire/frame.ts';
 import { loadAddon } from './addon.ts';
@@ -61,8 +62,4 @@ export function moveToClient(server: Server, client: Socket | undefined): () => 
     withListener(addon.shutDown);
     closeSync(pair[0]);
   };
-}
-
-function getDescriptor(socket: Server | Socket): number {
-  return (Reflect.get(socket, '_handle') as { fd: number }).fd;
 }

@@ -8,6 +8,7 @@
 import { readSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { orUndefined } from '../../core/result.ts';
+import { getDescriptor } from '../../system/frame-link.ts';
 import { getErrorCode } from './request-context.ts';
 
 /** How a connection is ending. */
@@ -42,6 +43,5 @@ export function watchEnding(socket: Socket, onEof: () => void): SocketEnding {
 }
 
 function isAtEof(socket: Socket): boolean {
-  const { _handle: handle } = socket as unknown as { _handle: { fd: number } };
-  return orUndefined(() => readSync(handle.fd, Buffer.alloc(1))) === 0;
+  return orUndefined(() => readSync(getDescriptor(socket), Buffer.alloc(1))) === 0;
 }

@@ -77,8 +77,10 @@ interface FrameSplitter {
   /**
    * Consumes a chunk of any size and returns the frames that the chunk completes. The byte fields
    * of these frames share memory with the chunks, so the chunks must not be reused.
+   *
+   * @param borrowed The bytes that follow the chunk. They are copied, so their memory may be reused.
    */
-  push(chunk: Uint8Array): JobFrame[];
+  push(chunk: Uint8Array, borrowed?: Uint8Array): JobFrame[];
 }
 
 /**
@@ -92,12 +94,13 @@ export function createFrameSplitter(concat = concatChunks): FrameSplitter {
   let neededBytes = FRAME_HEADER_BYTES;
   const splitter = {
     error: undefined as string | undefined,
-    push(chunk: Uint8Array): JobFrame[] {
+    push(chunk: Uint8Array, borrowed?: Uint8Array): JobFrame[] {
       const frames: JobFrame[] = [];
       if (splitter.error !== undefined) return frames;
       pending.push(chunk);
-      pendingBytes += chunk.byteLength;
-      if (pendingBytes < neededBytes) return frames;
+      pendingBytes += chunk.byteLength + (borrowed?.byteLength ?? 0);
+      if (borrowed) pending.push(borrowed);
+      else if (pendingBytes < neededBytes) return frames;
       const bytes = pending.length === 1 ? chunk : concat(pending, pendingBytes);
       const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
       let at = 0;

@@ -87,7 +87,7 @@ export const HEARTBEAT_MS = 1000;
 /** Added to every lease, because the runner's starting point may precede an outage by this much. */
 export const LEASE_SLACK_MS = 2 * HEARTBEAT_MS;
 /** The maximum number of stream bytes in one DATA frame. */
-export const DATA_BYTES_MAX = 65_536;
+export const DATA_BYTES_MAX = 262_144;
 /** The flow control window: how many bytes of a stream may be sent before a CREDIT is needed. */
 export const STREAM_WINDOW_BYTES = 1_048_576;
 
