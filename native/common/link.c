@@ -16,7 +16,7 @@ enum {
 	 */
 	CONGESTED_BYTES = 256 * 1024,
 	FULL_BYTES = 1024 * 1024,
-	READ_BYTES = 64 * 1024,
+	READ_BYTES = DATA_BYTES_MAX,
 	INITIAL_WATCH_CAPACITY = 64,
 };
 
@@ -82,9 +82,7 @@ enum link_state link_flush(struct link *link)
 
 enum link_state link_receive(struct link *link, int *descriptor)
 {
-	/* Most clients receive only a few bytes, and should not pay for a large allocation. */
-	size_t wanted = link->received.capacity > READ_BYTES ? DATA_BYTES_MAX : READ_BYTES;
-	struct iovec space = {buffer_reserve(&link->received, wanted), wanted};
+	struct iovec space = {buffer_reserve(&link->received, READ_BYTES), READ_BYTES};
 	ssize_t length = descriptor == NULL ? read(link->input, space.iov_base, space.iov_len)
 	                                    : receive_descriptors(link->input, &space, 1, descriptor, 1,
 	                                                          MSG_CMSG_CLOEXEC);

@@ -9,7 +9,7 @@ import {
   checkJobLimit,
   openClient,
   resumeJob,
-  reuseReservation,
+  reuseJob,
   markJobConnection,
   markJobStarted,
 } from './jobs/client-jobs.ts';
@@ -243,7 +243,7 @@ function handleRequest(context: Context, client: number, request: ControlRequest
     case 'finished':
       return finishJob(context, client, request.job, request);
     case 'reused':
-      return reuseReservation(context, client, request);
+      return reuseJob(context, client, request.job, request.label);
     case 'resume':
       return resumeJob(context, client, request);
     case 'unreachable':

@@ -99,7 +99,7 @@ async function requestNode(
   dispatch: Dispatch,
 ): Promise<void> {
   function update(link: DaemonLink, job: number, fields: Partial<Dispatch>): void {
-    Object.assign(dispatch, fields, { release: () => link.reportFinished(job) });
+    Object.assign(dispatch, fields, { release: () => link.notify({ op: 'finished', job }) });
     if (service.dispatches.get(candidate.task.number) !== dispatch) dispatch.release!();
     service.wake();
   }

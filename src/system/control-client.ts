@@ -79,21 +79,8 @@ export interface DaemonLink {
   setDraining(isDraining: boolean): Promise<DrainReply>;
   /** Returns the daemon's identity and configuration. */
   about(): Promise<DaemonInfo>;
-  /** Reports that a job has started. `pid` is the command's process ID on its node. */
-  reportStarted(job: number, pid?: number): void;
-  /** Reports how long a job has been disconnected, or with undefined, that it is connected again. */
-  reportConnection(job: number, disconnectedMs: number | undefined): void;
-  /**
-   * Reports that a job has finished, which releases its reservation.
-   *
-   * @param outcome In the format that `JobReport` uses.
-   * @param pid The process ID, if the job's start was not reported.
-   */
-  reportFinished(job: number, outcome?: string, pid?: number, keepsReservation?: true): void;
-  /** Reports that a new command has taken over the reservation that a finished job has kept. */
-  reportReused(job: number, label: RunningJob['label']): void;
-  /** Reports that a job did not start because its node was unreachable. */
-  reportUnreachable(job: number): void;
+  /** Sends a request that has no response, such as the report that a job has started or finished. */
+  notify(message: ControlRequest): void;
   /** Returns whether any request awaits its final response, as that of a pending job does. */
   isWaiting(): boolean;
   /** Registers a listener that is called once, when either side closes the connection. */
@@ -175,12 +162,7 @@ function createDaemonLink(path: string, socket: Socket): DaemonLink {
     publish: (user, jobs, removed) => splitPublication(user, jobs, removed).forEach(notify),
     setDraining: (isDraining) =>
       request({ op: isDraining ? 'drain' : 'undrain' }, ['done', 'refused']),
-    reportStarted: (job, pid) => notify({ op: 'started', job, pid }),
-    reportConnection: (job, disconnectedMs) => notify({ op: 'connection', job, disconnectedMs }),
-    reportFinished: (job, outcome, pid, keepsReservation) =>
-      notify({ op: 'finished', job, outcome, pid, keepsReservation }),
-    reportReused: (job, label) => notify({ op: 'reused', job, label }),
-    reportUnreachable: (job) => notify({ op: 'unreachable', job }),
+    notify,
     isWaiting,
     onClose,
     close: () => close('the connection was closed by the client'),
@@ -216,9 +198,7 @@ type RequestWithoutId<Request = ControlRequest> = Request extends { readonly id:
   : never;
 
 /** Matches responses to requests on one socket. */
-interface RpcClient extends Pick<DaemonLink, 'isWaiting' | 'onClose'> {
-  /** Sends a message that has no response. */
-  notify(message: ControlRequest): void;
+interface RpcClient extends Pick<DaemonLink, 'notify' | 'isWaiting' | 'onClose'> {
   /** Sends a request. Rejects on a timeout, or if the response is not of an expected type. */
   request<Op extends FinalReply['op']>(
     body: RequestWithoutId,

@@ -1,7 +1,7 @@
 /** Sends and receives frames over a socket, or over the two pipes of a process. */
 import { readSync } from 'node:fs';
-import { orUndefined } from '../core/result.ts';
 import type { Readable, Writable } from 'node:stream';
+import { orUndefined } from '../core/result.ts';
 import { type Frame, STREAM_WINDOW_BYTES } from '../core/wire/frame.ts';
 import { createFrameSplitter, encodeFrameParts } from '../core/wire/frame-codec.ts';
 
@@ -65,10 +65,7 @@ export function createFrameLink(
     handlers.onClose(protocolError);
   }
 
-  function onEnd(): void {
-    close();
-  }
-
+  const onEnd = (): void => close();
   input.on('data', (chunk: Buffer) => {
     for (const { job, frame } of splitter.push(chunk, readBacklog(input, chunk))) {
       if (isClosed) return;
@@ -105,14 +102,13 @@ export function createFrameLink(
 
 /** Node.js reads at most this much at once, and each read costs more than copying its bytes. */
 const NODE_READ_BYTES = 65_536;
-let backlog: Buffer | undefined;
+const backlog = Buffer.allocUnsafeSlow(STREAM_WINDOW_BYTES);
 
 /** After a full chunk, reads what else a socket holds. The next call overwrites the result. */
 function readBacklog(input: Readable, chunk: Buffer): Buffer | undefined {
   // Any bytes that the stream has buffered come first.
   if (chunk.length < NODE_READ_BYTES || input.readableLength > 0) return undefined;
-  const buffer = (backlog ??= Buffer.allocUnsafeSlow(STREAM_WINDOW_BYTES));
-  return orUndefined(() => buffer.subarray(0, readSync(getDescriptor(input), buffer)));
+  return orUndefined(() => backlog.subarray(0, readSync(getDescriptor(input), backlog)));
 }
 
 /** Returns the descriptor of an open socket or server, for which Node.js has no public interface. */

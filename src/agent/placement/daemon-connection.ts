@@ -5,8 +5,11 @@
  * A successful recipe command passes its reservation on to the next one, which saves a placement and
  * its packets. Between the two commands, the reservation is a _spare_.
  */
-import type { RunnerPlacement } from '../../core/command/placement.ts';
+import type { Placement, RunnerPlacement } from '../../core/command/placement.ts';
 import type { JobOutcome } from '../../core/command/transition.ts';
+import { canReuseNode } from '../../core/placement/build-commands.ts';
+import type { BuildProfile } from '../../core/wire/build-profile.ts';
+import type { JobLabel } from '../../core/wire/control-request.ts';
 import type { FinalFrame } from '../../core/wire/frame.ts';
 import {
   type DaemonLink,
@@ -27,11 +30,11 @@ export interface DaemonConnection extends ReconnectingLink {
    * Assigns a suitable spare to a command. If there is none, releases all spares, so that they do
    * not count as load when the daemon places that command.
    */
-  takeSpare(
-    label: JobDetails['label'],
-    isSuitable: (reuse: Reuse) => boolean,
-  ): (RunnerPlacement & { readonly reservation: Reservation }) | undefined;
+  takeSpare(label: JobLabel, key?: string, profile?: BuildProfile): ReservedPlacement | undefined;
 }
+
+/** A placement, with its reservation if the daemon has made one. */
+export type ReservedPlacement = Placement & { readonly reservation?: Reservation };
 
 /** The terms on which a reservation may be passed on. */
 interface Reuse {
@@ -112,12 +115,12 @@ export function createDaemonConnection(
     tracked.link = response.link;
     tracked.jobId = response.reply.job;
     // The command may have exited before the response arrived.
-    if (isFinished()) tracked.link.reportFinished(tracked.jobId);
+    if (isFinished()) tracked.link.notify({ op: 'finished', job: tracked.jobId });
     else if (tracked.disconnectedAtMs !== undefined) sendConnectionState(tracked);
   }
 
   function releaseSpare(spare: TrackedJob): void {
-    if (spares.delete(spare)) spare.link.reportFinished(spare.jobId);
+    if (spares.delete(spare)) spare.link.notify({ op: 'finished', job: spare.jobId });
   }
 
   const trackReservation: DaemonConnection['trackReservation'] = (link, jobId, details, reuse) => {
@@ -132,12 +135,17 @@ export function createDaemonConnection(
   return {
     ...reconnectingLink,
     trackReservation,
-    takeSpare(label, isSuitable) {
-      const spare = [...spares].find((each) => isReusable(each) && isSuitable(each.reuse!));
-      if (!spare) return void spares.forEach(releaseSpare);
+    takeSpare(label, key, profile) {
+      const isSuitable = ({ key: other, untilMs, placement }: Reuse): boolean =>
+        other === key && performance.now() < untilMs && canReuseNode(placement, profile!);
+      const spare = [...spares].find((each) => isSuitable(each.reuse!));
+      if (!spare) {
+        spares.forEach(releaseSpare);
+        return undefined;
+      }
       spares.delete(spare);
       const { link, jobId, details, reuse } = spare;
-      link.reportReused(jobId, label);
+      link.notify({ op: 'reused', job: jobId, label });
       const reservation = trackReservation(link, jobId, { ...details, label }, reuse);
       return { ...reuse!.placement, nodesToWarm: undefined, reservation };
     },
@@ -154,12 +162,12 @@ function createReservation(
   return {
     reportStarted(pid) {
       tracked.pid = pid;
-      if (pid === undefined) return tracked.link.reportStarted(tracked.jobId);
+      if (pid === undefined) return tracked.link.notify({ op: 'started', job: tracked.jobId });
       // Defer the report. If the command's exit arrives in the same event loop iteration,
       // `release` then reports both the start and the exit in one message.
       process.nextTick(() => {
         isStartReported = !hasExited && trackedJobs.has(tracked);
-        if (isStartReported) tracked.link.reportStarted(tracked.jobId, pid);
+        if (isStartReported) tracked.link.notify({ op: 'started', job: tracked.jobId, pid });
       });
     },
     markExited: () => void (hasExited = true),
@@ -169,22 +177,20 @@ function createReservation(
     },
     release(outcome) {
       if (!trackedJobs.delete(tracked)) return;
-      if (outcome === 'unreachable') return tracked.link.reportUnreachable(tracked.jobId);
+      const { link, jobId: job } = tracked;
+      if (outcome === 'unreachable') return link.notify({ op: outcome, job });
       const text = typeof outcome === 'object' ? formatOutcome(outcome) : outcome;
-      const unreportedPid = isStartReported ? undefined : tracked.pid;
-      const isSpare = text === '0' && isReusable(tracked);
-      tracked.link.reportFinished(tracked.jobId, text, unreportedPid, isSpare || undefined);
-      if (isSpare) onSpare();
+      const pid = isStartReported ? undefined : tracked.pid;
+      const keepsReservation = text === '0' && tracked.reuse ? true : undefined;
+      link.notify({ op: 'finished', job, outcome: text, pid, keepsReservation });
+      if (keepsReservation) onSpare();
     },
   };
 }
 
-function isReusable({ reuse }: TrackedJob): boolean {
-  return reuse !== undefined && performance.now() < reuse.untilMs;
-}
-
 function sendConnectionState({ link, jobId, disconnectedAtMs }: TrackedJob): void {
-  link.reportConnection(jobId, disconnectedAtMs && Math.max(0, Date.now() - disconnectedAtMs));
+  const disconnectedMs = disconnectedAtMs && Math.max(0, Date.now() - disconnectedAtMs);
+  link.notify({ op: 'connection', job: jobId, disconnectedMs });
 }
 
 /** Returns a command's outcome in one or two words, as dshd displays it. */

@@ -2,9 +2,10 @@
 import { availableParallelism, loadavg } from 'node:os';
 import { toAllocation } from '../../core/load/reservation-table.ts';
 import { formatResourceLock } from '../../core/load/resource-locks.ts';
-import { canReuseNode, needsWarmUp } from '../../core/placement/build-commands.ts';
+import { needsWarmUp } from '../../core/placement/build-commands.ts';
 import type { BuildProfile } from '../../core/wire/build-profile.ts';
 import { LABEL_COMMAND_MAX, type QueueOptions } from '../../core/wire/constraints.ts';
+import type { Placement as PlacedReply } from '../../core/wire/control.ts';
 import type { NodeStatus } from '../../core/wire/node-status.ts';
 import type { JobLabel } from '../../core/wire/control-request.ts';
 import { peekArguments } from '../../core/wire/command.ts';
@@ -16,7 +17,7 @@ import {
   createDaemonConnection,
   type DaemonConnection,
   noReservation,
-  type Reservation,
+  type ReservedPlacement,
 } from './daemon-connection.ts';
 import type { NodeLoad } from '../../core/placement/build-load.ts';
 import type { JobRequest } from '../request.ts';
@@ -24,9 +25,6 @@ import type { PendingNotifier } from './pending-notice.ts';
 import { type ChosenNode, isRemote, type Placement } from '../../core/command/placement.ts';
 import type { WarmNodes } from './warm-nodes.ts';
 import { placeOnNamedHost, placeWithoutDaemon } from './without-daemon.ts';
-
-/** A placement, with its reservation if the daemon has made one. */
-type ReservedPlacement = Placement & { readonly reservation?: Reservation };
 
 /** The agent's interface to the daemon's placement service. */
 export interface Placer {
@@ -78,8 +76,7 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
    * agent opens a separate daemon connection for each remote shell.
    */
   function getDaemonConnection(request: JobRequest): DaemonConnection {
-    const { DSH_SOCKET } = request.environment;
-    const key = [DSH_SOCKET, ...request.remoteShell].join('\0');
+    const key = [request.environment['DSH_SOCKET'], ...request.remoteShell].join('\0');
     const daemon =
       daemonConnections.get(key) ??
       createDaemonConnection({ ...environment, ...request.environment });
@@ -94,10 +91,7 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
       const daemon = getDaemonConnection(request);
       const label = createLabel(request);
       const key = profile && getReuseKey(request, [needs, [...excluded], isLocalOnly], profile);
-      const spare = daemon.takeSpare(
-        label,
-        (each) => each.key === key && canReuseNode(each.placement, profile!),
-      );
+      const spare = daemon.takeSpare(label, key, profile);
       if (spare) return spare;
       const sendPlaceRequest = async (link: DaemonLink) => {
         await maintenance.prepare(link, request);
@@ -107,12 +101,10 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
         const context = { label, warmNodes: warmNodes.list(), profile };
         if (!pendingNotifier) return link.place(constraints, context);
         const wait = toQueueOptions(request, pendingNotifier.waitedMs());
-        return link.place({ ...constraints, wait }, context, ({ job, reason }) =>
-          pendingNotifier.onPending(
-            { ...noReservation, release: () => link.reportFinished(job) },
-            reason,
-          ),
-        );
+        return link.place({ ...constraints, wait }, context, ({ job, reason }) => {
+          const release = () => link.notify({ op: 'finished', job });
+          pendingNotifier.onPending({ ...noReservation, release }, reason);
+        });
       };
       let response = await daemon.request(sendPlaceRequest);
       // A queued request survives a restart of the daemon.
@@ -127,8 +119,8 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
       const details = { node, ...allocation, ...(lock && { lockId: lock.id }), gpus, label };
       const placement = toPlacement(request, reply);
       const untilMs = performance.now() + reusableMs;
-      const reuse = key && isRemote(placement) ? { key, placement, untilMs } : undefined;
-      const reservation = daemon.trackReservation(link, job, details, reuse);
+      const reuse = key && reusableMs && isRemote(placement) && { key, placement, untilMs };
+      const reservation = daemon.trackReservation(link, job, details, reuse || undefined);
       const explanation = request.verbosity < 2 ? [] : await explain(link, job);
       return { ...placement, reservation, explanation };
     },
@@ -222,10 +214,7 @@ async function handleRefusal(
     : { kind: 'refused', ...reply };
 }
 
-function toPlacement(
-  request: JobRequest,
-  reply: Extract<PlaceReply, { op: 'placed' }>,
-): ChosenNode {
+function toPlacement(request: JobRequest, reply: PlacedReply): ChosenNode {
   const { node, destination, gpus, isLocal, rttMs, nice, lock, nodesToWarm, isolation } = reply;
   const chosen = {
     node,

@@ -11,7 +11,7 @@ import { addJobToHash, emptyDigest, type JobDigest } from '../load/reconcile.ts'
 import { recordPlacement } from '../placement/responses.ts';
 import { endTurn } from '../queue/announcements.ts';
 import { withdrawJob } from '../queue/pending-jobs.ts';
-import type { ControlRequest } from '../wire/control-request.ts';
+import type { ControlRequest, JobLabel } from '../wire/control-request.ts';
 import { defaultConstraints } from '../wire/constraints.ts';
 import { registerFinish, registerJob, registerStart } from './job-registry.ts';
 import { requestReservation } from './reservations.ts';
@@ -117,11 +117,7 @@ export function finishJob(
  * Lists the command that takes over a reservation. It gets a new ID, so that `dshctl kill` cannot
  * mistake it for its predecessor.
  */
-export function reuseReservation(
-  context: Context,
-  client: number,
-  { job, label }: Extract<ControlRequest, { op: 'reused' }>,
-): void {
+export function reuseJob(context: Context, client: number, job: number, label?: JobLabel): void {
   const { state, nowMs: placedMs } = context;
   const last = state.registry.finished.findLast((each) => each.job === job);
   if (!last || !ownedJob(context, client, job)) return;

@@ -91,9 +91,9 @@ test('responses to concurrent requests may arrive in any order', async () => {
 
 test('messages from one event loop iteration are sent in one write, even just before closing', async () => {
   const { link, read } = await startPeer();
-  link.reportStarted(1);
-  link.reportUnreachable(2);
-  link.reportFinished(3);
+  link.notify({ op: 'started', job: 1 });
+  link.notify({ op: 'unreachable', job: 2 });
+  link.notify({ op: 'finished', job: 3 });
   link.close();
   expect(await read()).toBe(
     '{"op":"started","job":1}\n{"op":"unreachable","job":2}\n{"op":"finished","job":3}\n',

@@ -114,7 +114,7 @@ async function timePlacements(lab: Lab, count: number): Promise<readonly number[
     const reply = await connection.place(anyRemoteNode);
     samples.push(performance.now() - startMs);
     if (reply.op === 'refused') throw new Error(`a placement was refused: ${reply.reason}`);
-    connection.reportFinished(reply.job);
+    connection.notify({ op: 'finished', job: reply.job });
     await sleep(PAUSE_MS);
   }
   connection.close();
