@@ -294,7 +294,7 @@ struct file_event {
 
 /* The protocol's version, size limits and timeouts. */
 enum {
-	FILES_VERSION = 9,
+	FILES_VERSION = 10,
 	/* The largest READ or WRITE, which is the kernel's limit. */
 	DATA_BYTES_MAX = 1024 * 1024,
 	/* The largest message body: the data of a READ or WRITE, plus its headers and diffs (block-diff.h). */
