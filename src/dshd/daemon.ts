@@ -202,7 +202,7 @@ function createSampler(
       isDrained: hasActiveDrainFile(),
     };
     engine.dispatch({ type: 'measured', measurement, clockMs: Date.now() });
-    schedule(engine.isInUse() ? SAMPLE_INTERVAL_MS : IDLE_SAMPLE_INTERVAL_MS);
+    schedule(engine.needsCurrentLoad() ? SAMPLE_INTERVAL_MS : IDLE_SAMPLE_INTERVAL_MS);
   }
 
   return { sampleSoon: () => schedule(SAMPLE_INTERVAL_MS), close: () => clearTimeout(timer) };

@@ -37,9 +37,9 @@ export interface Engine {
   knownNodes(): NodeStatus[];
   /**
    * Returns whether the daemon has unfinished jobs, or has recently received a placement-related
-   * request.
+   * request. No placement depends on the load of a submit-only node.
    */
-  isInUse(): boolean;
+  needsCurrentLoad(): boolean;
   /** Records one tick of load history. The history starts with the first call. */
   recordHistory(): void;
   /** Returns the history of a node or of the whole cluster, or undefined for an unknown node. */
@@ -134,7 +134,7 @@ export function createEngine(engineOptions: EngineOptions): Engine {
     request: (request) =>
       dispatch({ type: 'request', client: PORT_CLIENT, request: { ...request, id: 0 } }) ??
       shutdownReply,
-    isInUse: () => isInUse(state, clock()),
+    needsCurrentLoad: () => isInUse(state, clock()) && !state.cluster.self.isSubmitOnly,
     knownNodes: () => knownNodes(state, clock()),
     recordHistory: () => sampleHistory(ensureHistory(), state, clock()),
     getHistory: (node) => getHistory(ensureHistory(), node, clock()),
