@@ -47,6 +47,9 @@ static void init_layers(struct remote_fs *fs, bool is_for_recipes)
 	                             .wire = wire},
 	};
 	wire->deferred = (struct fair_queue){.on_commit = commit_deferred_request, .sender = fs};
+	/* The default would split each batch into several packets, even on a fast link. */
+	if (is_for_recipes)
+		wire->quantum.bytes = BATCH_BYTES_MAX;
 	disk_cache_open(&fs->disk_cache);
 	copy_store_open(&fs->twins.store, fs->disk_cache.space.directory);
 	copy_store_open(&fs->written.store, fs->disk_cache.space.directory);

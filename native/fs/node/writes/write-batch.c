@@ -3,7 +3,7 @@
 
 #include "clock.h"
 
-enum { BATCH_MS = 100, BATCH_BYTES_MAX = 128 * 1024 };
+enum { BATCH_MS = 100 };
 
 /* A WRITE in the send queue. Its data follows. */
 struct queued_write {
