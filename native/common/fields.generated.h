@@ -78,7 +78,8 @@ enum command_tag {
 	COMMAND_TAG_GRACE_MS = 41,
 	COMMAND_TAG_REDIRECTED = 42,
 	COMMAND_TAG_HAS_COMPILER_DIRECTORY = 45,
-	COMMAND_TAG_COUNT = 46,
+	COMMAND_TAG_HAS_INPUT_ENDED = 46,
+	COMMAND_TAG_COUNT = 47,
 };
 
 static inline void put_command_arguments(struct buffer *to, const char *value) { put_text(to, 1, value); }
@@ -123,6 +124,7 @@ static inline void put_command_groups(struct buffer *to, uint64_t value) { put_n
 static inline void put_command_grace_ms(struct buffer *to, uint64_t value) { if (value != 30000) put_number(to, 41, value); }
 static inline void put_command_redirected(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 42, value); }
 static inline void put_command_has_compiler_directory(struct buffer *to, bool value) { if (value) put_number(to, 45, 1); }
+static inline void put_command_has_input_ended(struct buffer *to, bool value) { if (value) put_number(to, 46, 1); }
 
 /* The fields of `requestFields` in src/core/wire, where they are described. */
 

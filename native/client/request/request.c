@@ -67,6 +67,7 @@ void put_command_fields(struct buffer *buffer, struct request *request, const ch
 	put_command_directory(buffer, directory);
 	put_command_terminals(buffer, request->stdio->terminals);
 	put_command_closed(buffer, request->stdio->closed);
+	put_command_has_input_ended(buffer, request->stdio->has_input_ended);
 	put_command_null_devices(buffer, request->stdio->null_devices);
 	put_command_has_merged_output(buffer, request->stdio->has_merged_output);
 	if (request->stdio->input_file.is_present)

@@ -2,6 +2,7 @@
 #include "stdio-setup.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -90,6 +91,10 @@ void stdio_inspect(struct stdio_setup *stdio, const struct options *options)
 	}
 	if (!descriptor_mask_has(stdio->terminals | stdio->closed | stdio->null_devices, STDIN_FILENO))
 		input_file_inspect(&stdio->input_file, STDIN_FILENO, &status[STDIN_FILENO]);
+	struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
+	stdio->has_input_ended = S_ISFIFO(status[STDIN_FILENO].st_mode) &&
+	                         options->terminal != TERMINAL_ALWAYS && poll(&input, 1, 0) == 1 &&
+	                         input.revents == POLLHUP;
 	inspect_descriptors(&stdio->inherited, options, stdio->terminals);
 }
 

@@ -23,6 +23,8 @@ struct stdio_setup {
 	struct stat status[STREAM_COUNT];
 	/* True if stdout and stderr are the same file, so that writes to them must stay in order. */
 	bool has_merged_output;
+	/* True if stdin is an empty pipe without a writer. */
+	bool has_input_ended;
 	/* The first descriptor that is connected to a local terminal, or -1. */
 	int local_terminal;
 	struct input_file input_file;

@@ -49,6 +49,7 @@ struct command {
 	uint32_t grace_ms;
 	int redirected;
 	bool has_compiler_directory;
+	bool has_input_ended;
 	/* Owns the strings and arrays. */
 	struct arena arena;
 };
@@ -108,6 +109,7 @@ static inline void read_command_fields(struct field_reader *from, struct command
 	case 41: if (is_number_field(from, 4294967295)) { to->grace_ms = (uint32_t)read_u64(from->value.bytes); } break;
 	case 42: if (is_number_field(from, 7)) { to->redirected = (int)read_u64(from->value.bytes); } break;
 	case 45: if (is_number_field(from, UINT64_MAX)) { to->has_compiler_directory = read_u64(from->value.bytes) == 1; } break;
+	case 46: if (is_number_field(from, UINT64_MAX)) { to->has_input_ended = read_u64(from->value.bytes) == 1; } break;
 	}
 }
 

@@ -106,6 +106,8 @@ static bool open_streams(struct endpoints *ends, const struct command *command)
 		else if (!open_pipe(ends, descriptor))
 			return false;
 	}
+	if (command->has_input_ended)
+		close_descriptor(&ends->input);
 	return true;
 }
 

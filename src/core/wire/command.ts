@@ -150,6 +150,8 @@ export const commandFields = {
   redirected: { tag: 42, type: 'number', max: 0b111, default: 0 },
   /** With file forwarding, keeps the temporary files of the command's compilers on the node. */
   hasCompilerDirectory: { tag: 45, type: 'flag' },
+  /** Stdin is an empty pipe without a writer, as under `make -j`, so it needs no relay. */
+  hasInputEnded: { tag: 46, type: 'flag' },
 } as const satisfies FieldTable;
 
 /** Decodes the payload of START. */

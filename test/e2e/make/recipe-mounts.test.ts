@@ -69,6 +69,13 @@ describe('recipes on two nodes', { tags: scenarioLabTags }, () => {
     },
   );
 
+  test('a pipe whose writer has gone stays a pipe, and keeps its data', async () => {
+    const script = `for text in '' data; do
+      exec < <(printf "$text"); wait $!; $on sh -c 'test -p /dev/stdin && wc -c'
+    done`;
+    expect(await run(script)).toBe('0\n4\n');
+  });
+
   test('an idle mount gives up a deleted file', async () => {
     const script = `recipe h2 'echo >file'; rm file
       is_closed() { ! as_root sh -c 'ls -l /proc/*/fd' 2>&1 | grep -q "$PWD/file"; }; wait_for is_closed`;
