@@ -15,7 +15,6 @@ import { getLocalMounts } from '../mounts/local-mounts.ts';
 import { listUnobservedDirectories } from '../mounts/mount-plan.ts';
 import { log } from '../../log.ts';
 import { createPrefetchProfiles } from './prefetch-profiles.ts';
-import { createWorkingDisks } from './working-disks.ts';
 import { joinSession } from './join-session.ts';
 import {
   type ForwardingOptions,
@@ -55,7 +54,6 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
   const sessionsByChannel = new WeakMap<Channel, Map<string, Promise<Session>>>();
   let findRules: RuleFinder | undefined;
   const findProfile = createPrefetchProfiles();
-  const useDisk = createWorkingDisks();
 
   /**
    * Returns the session for a command, starting one if necessary. Commands on one channel share a
@@ -112,7 +110,7 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
         getOrStartSession({ watchesMounts, sharing, ...options }, channel),
         findRules(options.context, options.allowedPaths, getLocalMounts()),
       ]);
-      return joinSession(session, sharing, options, { rules, profile, useDisk });
+      return joinSession(session, sharing, options, { rules, profile });
     },
   };
 }

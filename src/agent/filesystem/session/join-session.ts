@@ -5,7 +5,7 @@ import type { LaunchParameters } from '../../../core/wire/command.ts';
 import type { FileEvent } from './file-server-process.ts';
 import { awaitFence } from './fence.ts';
 import type { CommandRules } from '../policy/export-policy.ts';
-import { findMountPoint, isWithin } from '../mounts/mount-table.ts';
+import { isWithin } from '../mounts/mount-table.ts';
 import { type CommandSockets, joinSockets } from '../../sockets/command-sockets.ts';
 import type { CommandFiles } from './command-files.ts';
 import { isShared, type FilesystemSharing } from '../mounts/shared-filesystems.ts';
@@ -13,13 +13,7 @@ import { getMountSource } from '../mounts/mount-plan.ts';
 import type { Changes } from './journal.ts';
 import type { PrefetchProfile } from './prefetch-profiles.ts';
 import type { ForwardingOptions, Session } from './session.ts';
-import type { UseWorkingDisk } from './working-disks.ts';
-
-interface JoinOptions {
-  readonly rules: CommandRules;
-  readonly profile: PrefetchProfile;
-  readonly useDisk: UseWorkingDisk;
-}
+import { useWorkingDisk } from './working-disks.ts';
 
 /**
  * Registers a command with the session, and grants the remote node access to the command's working
@@ -29,14 +23,12 @@ export async function joinSession(
   session: Session,
   sharing: FilesystemSharing,
   options: ForwardingOptions,
-  { rules, profile, useDisk }: JoinOptions,
+  { rules, profile }: { rules: CommandRules; profile: PrefetchProfile },
 ): Promise<CommandFiles> {
   const { listeners, runControlCommand } = session;
-  const { directory } = options;
   const commandId = session.nextCommandId();
   const withdrawRules = session.applyRules(rules);
-  const disk = findWorkingDisk(sharing, options);
-  const leaveDisk = disk === undefined ? undefined : useDisk(session, disk);
+  const leaveDisk = useWorkingDisk(session, sharing, options);
   let needsExport = false;
   const events = collectEvents(session, commandId, options.isRecipe);
   const sockets = registerSockets(session, commandId, options, events, () => !ending);
@@ -44,7 +36,7 @@ export async function joinSession(
     withdrawRules();
     sockets.close().catch(() => {});
     // Ignore a failure: the session may have stopped, which also revokes the export.
-    if (needsExport) runControlCommand(`unexport ${directory}`).catch(() => {});
+    if (needsExport) runControlCommand(`unexport ${options.directory}`).catch(() => {});
   });
   let hasBackgroundProcesses = false;
   let ending: Promise<void> | undefined;
@@ -67,7 +59,7 @@ export async function joinSession(
 
   const exportDirectory = (): Promise<void> => {
     needsExport = true;
-    return runControlCommand(`export ${directory}`);
+    return runControlCommand(`export ${options.directory}`);
   };
   const [fileParameters, socketParameters] = await Promise.all([
     beginCommand(session, sharing, options, { commandId, profile, exportDirectory }),
@@ -79,7 +71,7 @@ export async function joinSession(
   return {
     launchParameters: { ...fileParameters, ...socketParameters },
     ...(await describeSession(session, commandId)),
-    hasLocalTimestamps: !isShared(sharing, directory),
+    hasLocalTimestamps: !isShared(sharing, options.directory),
     ...(options.isRecipe && { refusalSignal: events.refusal.signal }),
     getSideEffect: () =>
       events.sideEffect ?? (fileParameters.reportsConnections ? undefined : 'unknown'),
@@ -100,15 +92,6 @@ export async function joinSession(
     },
     close: end,
   };
-}
-
-/** The file servers never release the mounts of `/` and the home directory. */
-function findWorkingDisk(
-  sharing: FilesystemSharing,
-  { directory, home }: ForwardingOptions,
-): string | undefined {
-  const mountPoint = findMountPoint(sharing.isSharedByMountPoint.keys(), directory);
-  return isWithin(home, mountPoint) ? undefined : mountPoint;
 }
 
 function registerSockets(

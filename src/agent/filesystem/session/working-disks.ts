@@ -4,30 +4,36 @@
  * cached files for every compile, which makes all others test those files for writers
  * (`native/fs/server/coherence/writer-checks.c`).
  */
+import type { MountOptions } from '../mounts/mount-plan.ts';
+import { findMountPoint, isWithin } from '../mounts/mount-table.ts';
+import type { FilesystemSharing } from '../mounts/shared-filesystems.ts';
 import type { FileServer } from './file-server-process.ts';
 
-/**
- * Registers a command that works below `mountPoint`, and returns the function to call once, just
- * before its `end`. For the last such command, that waits until all servers have released the disk.
- */
-export type UseWorkingDisk = (server: FileServer, mountPoint: string) => () => Promise<void>;
+/** The disks in use, by mount point. */
+const disks = new Map<string, { commandCount: number; holders: Set<FileServer> }>();
 
-/** Creates the reference counts that all sessions of an agent share. */
-export function createWorkingDisks(): UseWorkingDisk {
-  const disks = new Map<string, { commandCount: number; holders: Set<FileServer> }>();
-  return (server, mountPoint) => {
-    const disk = disks.get(mountPoint) ?? { commandCount: 0, holders: new Set() };
-    disks.set(mountPoint, disk);
-    disk.commandCount += 1;
-    return async () => {
-      disk.commandCount -= 1;
-      if (disk.commandCount > 0) {
-        disk.holders.add(server);
-        server.post([`hold-disk ${mountPoint}`]);
-      } else {
-        disks.delete(mountPoint);
-        await Promise.allSettled([...disk.holders].map((each) => each.send('release-disks')));
-      }
-    };
+/**
+ * Registers a command, and returns the function to call once, just before its `end`. For the last
+ * command on a disk, that function waits until all servers have released it. Returns undefined for
+ * the mounts of `/` and the home directory, which are never released.
+ */
+export function useWorkingDisk(
+  server: FileServer,
+  sharing: FilesystemSharing,
+  { directory, home }: MountOptions,
+): (() => Promise<void>) | undefined {
+  const mountPoint = findMountPoint(sharing.isSharedByMountPoint.keys(), directory);
+  if (isWithin(home, mountPoint)) return undefined;
+  const disk = disks.get(mountPoint) ?? { commandCount: 0, holders: new Set() };
+  disks.set(mountPoint, disk);
+  disk.commandCount += 1;
+  return async () => {
+    disk.commandCount -= 1;
+    if (disk.commandCount > 0) {
+      disk.holders.add(server);
+      return server.post([`hold-disk ${mountPoint}`]);
+    }
+    disks.delete(mountPoint);
+    await Promise.allSettled([...disk.holders].map((each) => each.send('release-disks')));
   };
 }
