@@ -139,9 +139,9 @@ static void exec_with_compiler_directory(const struct command *command, struct f
 	snprintf(variable, sizeof variable, "TMP=" TEMPORARY_FORMAT, (unsigned)command->command_id);
 	struct build_context context = {.client_path = "", hook_link, "", "", .temporary_variable = variable};
 	char *storage[measure_build_environment(&context, environ)];
-	if (build_installed_path(1, "dsh-hook.so", path + strlen(path)) && symlink(path, hook_link) < 0) {
-		/* An earlier command has created the link. */
-	}
+	/* An earlier command may have created the link. */
+	if (build_installed_path(1, "dsh-hook.so", path + strlen(path)))
+		(void)!symlink(path, hook_link);
 	if (mkdir(strchr(variable, '/'), 0700) == 0 &&
 	    find_executable(command->arguments[0], getenv("PATH"), path))
 		environ = make_remote_environment(&context, path, command->arguments, environ, storage);

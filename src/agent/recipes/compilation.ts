@@ -15,11 +15,10 @@ import type { JobRequest } from '../request.ts';
 /** Only this much of a command is searched for a compiler. */
 const COMMAND_BYTES_MAX = 16_384;
 /** Commands wait for the list of headers, which saves them a few hundred round trips. */
-const LISTING_TIMEOUT_MS = 5000;
+const LISTING_TIMEOUT_SECONDS = 5;
 const LISTINGS_MAX = 256;
-/** The variables that make a compiler write files or run other programs. */
-export const unsafeVariablePattern =
-  /^(?:DEPENDENCIES_OUTPUT|SUNPRO_DEPENDENCIES|CCC?_\w+|LD_PRELOAD)=/;
+/** The agent must not change the directory itself, because a dead mount would block it. */
+const LISTING_SCRIPT = 'ulimit -v 4000000; cd "$0" && exec "$@"';
 
 const listings = new Map<string, Promise<string[]>>();
 
@@ -42,31 +41,44 @@ export function predictInputs(request: JobRequest, dryCompilation: readonly stri
   return listings.get(key)!;
 }
 
+/**
+ * The preprocessor runs outside the export policy, on files that a node may have written. So it gets
+ * no variable that selects code to load, and no directory in which a crash could leave its input.
+ */
 async function listInputs(request: JobRequest, argv: readonly string[]): Promise<string[]> {
-  const { command, directory, isRecipe, isUnderMake } = request;
-  // Outside a build, ./gcc may be a file that the user never meant to run on the local node.
-  if (argv[0]!.includes('/') && !isRecipe && !isUnderMake) return [];
-  if (!(await isRealCompiler(argv[0]!, request))) return [];
-  const { environment } = readCommandText(command);
-  const variables = environment.filter((each) => !unsafeVariablePattern.test(each));
-  const env = Object.fromEntries(variables.map((each) => each.split(/=(.*)/s, 2)));
-  // If the agent changed the directory while spawning, a dead mount would block it.
-  const listing = ['/usr/bin/env', '-C', directory, ...toDependencyListing(argv)];
-  const rule = await readProgramOutput(listing, { env, timeout: LISTING_TIMEOUT_MS });
+  const { command, directory, isRecipe } = request;
+  const compiler = await findRealCompiler(argv[0]!, request);
+  // A recipe may run locally anyway. Otherwise, the compiler must be one that no node can replace.
+  if (!compiler || !(isRecipe || /^\/usr\/(?:bin|lib)\//.test(compiler))) return [];
+  const variables = readCommandText(command).environment.filter((each) =>
+    /^(?:C|\w+_INCLUDE_)PATH=/.test(each),
+  );
+  const limits = ['timeout', '-sKILL', `${LISTING_TIMEOUT_SECONDS}`, 'env', ...variables];
+  const rule = await readProgramOutput(
+    [
+      ...limits,
+      'sh',
+      '-c',
+      LISTING_SCRIPT,
+      directory,
+      ...toDependencyListing(argv.with(0, compiler)),
+    ],
+    { env: { PATH: '/usr/bin:/bin', TMPDIR: '/dev/null' } },
+  );
   return parseDependencies(rule ?? '').map((path) => resolve(directory, path));
 }
 
-/** Returns false for a wrapper, such as a script or ccache, which might have side effects. */
-export async function isRealCompiler(program: string, request: JobRequest): Promise<boolean> {
+/** Returns the real path, or undefined for a wrapper such as ccache, which might have side effects. */
+export async function findRealCompiler(program: string, request: JobRequest) {
   const directories = program.includes('/') ? [''] : (request.environment['PATH'] ?? '').split(':');
   for (const directory of directories) {
     const candidate = resolve(request.directory, directory, program);
     const path = await withMountLock(candidate, () => realpath(candidate)).catch(() => '');
     if (path === '') continue;
-    if (!compilerNamePattern.test(basename(path))) return false;
-    return withMountLock(path, () => isExecutableBinary(path));
+    if (!compilerNamePattern.test(basename(path))) return undefined;
+    return (await withMountLock(path, () => isExecutableBinary(path))) ? path : undefined;
   }
-  return false;
+  return undefined;
 }
 
 async function isExecutableBinary(path: string): Promise<boolean> {

@@ -9,7 +9,7 @@ import { encodeFields } from '../../core/wire/field-list.ts';
 import { type Frame, isFinalFrame } from '../../core/wire/frame.ts';
 import type { WarmNodes } from '../placement/warm-nodes.ts';
 import type { JobRequest } from '../request.ts';
-import { isRealCompiler, unsafeVariablePattern } from './compilation.ts';
+import { findRealCompiler } from './compilation.ts';
 
 /** The agent's warm-ups. */
 export interface WarmUps {
@@ -34,6 +34,8 @@ const TIMEOUT_MS = 120_000;
 const CONCURRENT_MAX = 8;
 /** After a warm-up that could not start, the node is left alone for this long. */
 const RETRY_AFTER_MS = 10_000;
+/** The variables that make a compiler write files or run other programs. */
+const unsafeVariablePattern = /^(?:DEPENDENCIES_OUTPUT|SUNPRO_DEPENDENCIES|CCC?_\w+|LD_PRELOAD)=/;
 
 /**
  * Creates the manager.
@@ -89,7 +91,7 @@ async function createRequest(request: JobRequest): Promise<JobRequest> {
   const environment = fields.value.environment.filter(
     (each) => !unsafeVariablePattern.test(Buffer.from(each).toString()),
   );
-  const canCompile = dryCompilation && (await isRealCompiler(dryCompilation[0]!, request));
+  const canCompile = dryCompilation && (await findRealCompiler(dryCompilation[0]!, request));
   // Optimizing would only delay the warm-up. The list of inputs covers the headers that -O selects.
   const argv = canCompile
     ? dryCompilation.filter((each) => !each.startsWith('-O'))

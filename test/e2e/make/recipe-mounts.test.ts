@@ -76,6 +76,14 @@ describe('recipes on two nodes', { tags: scenarioLabTags }, () => {
     expect(await run(script)).toBe('0\n4\n');
   });
 
+  test('listing headers runs no code that a node could have written', async () => {
+    const script = `mkdir tools; echo 'int system(); int main() { system("hostname >>ran"); }' >a.c
+      gcc a.c -o tools/gcc; cp tools/gcc tools/cc1
+      PATH=$PWD/tools:$PATH $on gcc -c a.c; MAKELEVEL=1 $on true tools/gcc a.c
+      COMPILER_PATH=$PWD/tools $on gcc -O -c a.c; cat ran`;
+    expect(await run(script)).toBe('h2\nh2\n');
+  });
+
   test('an idle mount gives up a deleted file', async () => {
     const script = `recipe h2 'echo >file'; rm file
       is_closed() { ! as_root sh -c 'ls -l /proc/*/fd' 2>&1 | grep -q "$PWD/file"; }; wait_for is_closed`;

@@ -194,8 +194,10 @@ static void revalidate_all(struct filesystem *fs)
 		}
 		revalidate_inode(fs, inode, 0);
 		/* The content is gone now, and local reads would make an idle mount overflow again and again. */
-		if (fs->server->is_suspended && S_ISREG(inode->status.stx_mode))
+		if (fs->server->is_suspended && inode->watch.may_have_writer && inode->descriptor >= 0) {
 			evict_file_watch(fs, inode);
+			watch_passively(fs, inode);
+		}
 	}
 }
 
