@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/wait.h>
@@ -12,6 +11,7 @@
 #include "clock.h"
 #include "command-registry.h"
 #include "frame.h"
+#include "signal-set.h"
 
 enum {
 	/* A signal that repeats sooner is not a second ^C: timeout(1) and npm send theirs twice. */
@@ -183,14 +183,11 @@ static void freeze_and_kill(struct descendant_filter filter)
 
 void kill_tree(struct process_tree *tree)
 {
-	sigset_t child_signal;
-	sigemptyset(&child_signal);
-	sigaddset(&child_signal, SIGCHLD);
 	flag_command(COMMAND_CANCELED);
 	signal_command(tree, SIGKILL);
 	for (int64_t deadline_ms = now_ms() + KILL_TIMEOUT_MS; !is_empty(tree) && now_ms() < deadline_ms;) {
 		freeze_and_kill(tree->filter);
-		sigtimedwait(&child_signal, NULL,
+		sigtimedwait(SIGNAL_SET(SIGCHLD), NULL,
 		             &(struct timespec){.tv_nsec = TERMINATION_POLL_MS * 1000000L});
 		while (reap_children(tree) != 0)
 			continue;

@@ -2,7 +2,6 @@
  * The entry point of dshexec-serve, the runner at the remote end of a channel. `bin/dshexec --serve` starts it.
  */
 #include <fcntl.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -12,29 +11,26 @@
 #include <unistd.h>
 
 #include "constants.generated.h"
-#include "diagnostic.h"
 #include "descriptors.h"
+#include "diagnostic.h"
 #include "help.generated.h"
 #include "installation.h"
 #include "runner.h"
+#include "signal-set.h"
 #include "tunnel.h"
 
 /* Returns a signalfd(2) descriptor for the signals that serve_agent handles. */
 static int set_signals(void)
 {
-	sigset_t handled;
+	const sigset_t *handled = SIGNAL_SET(SIGTERM, SIGHUP, SIGINT);
 	signal(SIGPIPE, SIG_IGN);
 	/*
 	 * Let the kernel reap supervisors. The runner learns that a supervisor has exited when its socket
 	 * closes.
 	 */
 	signal(SIGCHLD, SIG_IGN);
-	sigemptyset(&handled);
-	sigaddset(&handled, SIGTERM);
-	sigaddset(&handled, SIGHUP);
-	sigaddset(&handled, SIGINT);
-	sigprocmask(SIG_SETMASK, &handled, NULL);
-	return signalfd(-1, &handled, SFD_CLOEXEC | SFD_NONBLOCK);
+	sigprocmask(SIG_SETMASK, handled, NULL);
+	return signalfd(-1, handled, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
 /*

@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -17,6 +16,7 @@
 #include "credentials.h"
 #include "descriptors.h"
 #include "diagnostic.h"
+#include "signal-set.h"
 #include "start-agent.h"
 
 /* The agent's stderr file is named after its socket. */
@@ -121,10 +121,7 @@ void agent_back_off(const struct agent_connector *connector)
 	int pause_ms =
 		min_timeout_ms(POLL_INTERVAL_MS + (int)((now_ms() - connector->start_ms) / 32), PAUSE_MS_MAX);
 	/* There is no command yet, so signals act on dsh itself. A failed write may have left SIGPIPE pending. */
-	sigset_t blocked;
-	sigemptyset(&blocked);
-	sigaddset(&blocked, SIGPIPE);
-	ppoll(NULL, 0, &(struct timespec){.tv_nsec = pause_ms * 1000000L}, &blocked);
+	ppoll(NULL, 0, &(struct timespec){.tv_nsec = pause_ms * 1000000L}, SIGNAL_SET(SIGPIPE));
 }
 
 int agent_connect(struct agent_connector *connector, struct outcome *outcome)

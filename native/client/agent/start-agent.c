@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -19,6 +18,7 @@
 #include "diagnostic.h"
 #include "environment.h"
 #include "installation.h"
+#include "signal-set.h"
 
 /*
  * A resource, and the lowest hard limit on that resource under which an agent runs safely. Most users have a
@@ -133,11 +133,9 @@ void format_limits_suffix(char text[SOCKET_SUFFIX_BYTES])
 
 static void reset_signals(void)
 {
-	sigset_t none;
 	for (int number = 1; number <= SIGRTMAX; number += 1)
 		signal(number, SIG_DFL);
-	sigemptyset(&none);
-	sigprocmask(SIG_SETMASK, &none, NULL);
+	sigprocmask(SIG_SETMASK, SIGNAL_SET(0), NULL);
 }
 
 /*

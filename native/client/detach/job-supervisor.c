@@ -3,7 +3,6 @@
 
 #include <fcntl.h>
 #include <poll.h>
-#include <signal.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
@@ -17,6 +16,7 @@
 #include "job-launch.h"
 #include "job-log.h"
 #include "service-connection.h"
+#include "signal-set.h"
 
 enum {
 	/* The largest capacity that a pipe can be given, so that one read drains it. */
@@ -164,7 +164,6 @@ static void raise_sigterm(int number)
 
 static void set_up_client(void)
 {
-	sigset_t none;
 	setpgid(0, 0);
 	/* Terminate if the supervisor dies, because the job would otherwise keep running unobserved. */
 	prctl(PR_SET_PDEATHSIG, CANCEL_SIGNAL);
@@ -175,10 +174,9 @@ static void set_up_client(void)
 	dup2(launch.has_channel ? requests[1] : output[1], STDOUT_FILENO);
 	dup2(output[1], STDERR_FILENO);
 	close_descriptors_except((int[]){STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}, 3);
-	sigemptyset(&none);
 	/* Until the client watches its signals, a cancellation must end it as SIGTERM would. */
 	signal(CANCEL_SIGNAL, raise_sigterm);
-	sigprocmask(SIG_SETMASK, &none, NULL);
+	sigprocmask(SIG_SETMASK, SIGNAL_SET(0), NULL);
 }
 
 /* Starts over for `next_task`, if there is one. */

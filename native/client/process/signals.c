@@ -7,6 +7,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "signal-set.h"
+
 static const int watched_signals[] = {
 	SIGHUP,  SIGINT,  SIGQUIT, SIGTRAP,   SIGABRT, SIGUSR1,  SIGUSR2, SIGALRM, SIGTERM, SIGTSTP,
 	SIGCONT, SIGXCPU, SIGXFSZ, SIGVTALRM, SIGPROF, SIGWINCH, SIGIO,   SIGPWR,  SIGSYS,  SIGSTKFLT,
@@ -40,10 +42,7 @@ int signals_next(const struct signals *signals)
 
 bool discard_pending_signal(int number)
 {
-	sigset_t set;
-	sigemptyset(&set);
-	sigaddset(&set, number);
-	return sigtimedwait(&set, NULL, &(struct timespec){0}) == number;
+	return sigtimedwait(SIGNAL_SET(number), NULL, &(struct timespec){0}) == number;
 }
 
 void signals_unblock(struct signals *signals)
@@ -59,13 +58,11 @@ void signals_unblock(struct signals *signals)
 
 bool stop_by_signal(int number, bool stops_whole_group)
 {
-	sigset_t stop_set, previous_mask;
+	sigset_t previous_mask;
 	bool is_terminal_stop_signal = number == SIGTSTP || number == SIGTTIN || number == SIGTTOU;
 	if (!is_terminal_stop_signal)
 		number = SIGSTOP;
-	sigemptyset(&stop_set);
-	sigaddset(&stop_set, number);
-	sigprocmask(SIG_UNBLOCK, &stop_set, &previous_mask);
+	sigprocmask(SIG_UNBLOCK, SIGNAL_SET(number), &previous_mask);
 	kill(stops_whole_group && number == SIGTSTP ? 0 : getpid(), number);
 	sigprocmask(SIG_SETMASK, &previous_mask, NULL);
 	/* Consume the SIGCONT, so that it is not delivered again through the signalfd. */
@@ -74,16 +71,13 @@ bool stop_by_signal(int number, bool stops_whole_group)
 
 _Noreturn void die_by_signal(int number)
 {
-	sigset_t fatal_set;
 	/*
 	 * Suppress the core dump. A core size limit of 0 would not be enough, because a pipe handler in
 	 * core_pattern still gets the dump.
 	 */
 	prctl(PR_SET_DUMPABLE, 0);
 	signal(number, SIG_DFL);
-	sigemptyset(&fatal_set);
-	sigaddset(&fatal_set, number);
-	sigprocmask(SIG_UNBLOCK, &fatal_set, NULL);
+	sigprocmask(SIG_UNBLOCK, SIGNAL_SET(number), NULL);
 	kill(getpid(), number);
 	/* Reached only if the signal's default action does not terminate the process. */
 	_exit(128 + number);

@@ -5,7 +5,6 @@
 
 #include <errno.h>
 #include <ftw.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "command/supervisor-socket.h"
 #include "constants.generated.h"
 #include "directory-check.h"
 #include "environment.h"
@@ -25,7 +25,7 @@
 #include "priority.h"
 #include "program.h"
 #include "recipe/build-context.h"
-#include "command/supervisor-socket.h"
+#include "signal-set.h"
 
 /* Starts a process group, so that signals reach the command and its children, but not the supervisor. */
 static void become_process_group_leader(const struct endpoints *ends)
@@ -57,12 +57,10 @@ static bool set_descriptors(const struct command *command, const struct endpoint
  */
 static void set_signals(const struct command *command)
 {
-	sigset_t none;
-	sigemptyset(&none);
 	for (int number = 1; number <= SIGNAL_NUMBER_MAX; number += 1)
 		if ((command->ignored_signals >> (number - 1) & 1) != 0)
 			signal(number, SIG_IGN);
-	sigprocmask(SIG_SETMASK, &none, NULL);
+	sigprocmask(SIG_SETMASK, SIGNAL_SET(0), NULL);
 }
 
 /* Applies the caller's resource limits, capped at this node's hard limits. Other limits remain unchanged. */

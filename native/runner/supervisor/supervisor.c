@@ -24,7 +24,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -39,12 +38,13 @@
 #include "command-registry.h"
 #include "command/command.h"
 #include "descriptors.h"
-#include "launch/input-file.h"
-#include "launch/priority.h"
-#include "launch/launch.h"
-#include "mount-kind.h"
-#include "launch/join-namespace.h"
 #include "job-locks.h"
+#include "launch/input-file.h"
+#include "launch/join-namespace.h"
+#include "launch/launch.h"
+#include "launch/priority.h"
+#include "mount-kind.h"
+#include "signal-set.h"
 #include "supervisor-reports.h"
 #include "termination.h"
 
@@ -119,7 +119,6 @@ static void on_runner_message(struct supervisor *self)
 static bool open_signalfd(struct supervisor *self)
 {
 	sigset_t all;
-	sigset_t wanted;
 	sigfillset(&all);
 	sigprocmask(SIG_SETMASK, &all, NULL);
 	/*
@@ -129,13 +128,8 @@ static bool open_signalfd(struct supervisor *self)
 	 */
 	for (int number = 1; number <= SIGRTMAX; number += 1)
 		signal(number, SIG_DFL);
-	sigemptyset(&wanted);
-	sigaddset(&wanted, SIGCHLD);
-	sigaddset(&wanted, SIGHUP);
-	sigaddset(&wanted, SIGINT);
-	sigaddset(&wanted, SIGTERM);
-	sigaddset(&wanted, CANCEL_SIGNAL);
-	self->signals = signalfd(-1, &wanted, SFD_CLOEXEC | SFD_NONBLOCK);
+	self->signals = signalfd(-1, SIGNAL_SET(SIGCHLD, SIGHUP, SIGINT, SIGTERM, CANCEL_SIGNAL),
+	                         SFD_CLOEXEC | SFD_NONBLOCK);
 	return self->signals >= 0;
 }
 
