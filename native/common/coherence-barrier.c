@@ -3,7 +3,6 @@
 
 #include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <linux/magic.h>
 #include <poll.h>
 #include <string.h>
@@ -23,18 +22,13 @@ enum {
 	TOUCH_AFTER_MS = 40,
 };
 
-static uint64_t nanoseconds(const struct statx_timestamp *time)
-{
-	return time->tv_sec < 0 ? 0 : (uint64_t)time->tv_sec * 1000000000 + time->tv_nsec;
-}
-
 static void fill_report(struct file_report *report, const char *path, const struct statx *status)
 {
 	*report = (struct file_report){
 		.kind = S_ISDIR(status->stx_mode) ? REPORT_DIRECTORY : REPORT_FILE,
 		.bytes = status->stx_size,
-		.mtime_ns = nanoseconds(&status->stx_mtime),
-		.ctime_ns = nanoseconds(&status->stx_ctime),
+		.mtime_ns = to_report_ns(status->stx_mtime.tv_sec, status->stx_mtime.tv_nsec),
+		.ctime_ns = to_report_ns(status->stx_ctime.tv_sec, status->stx_ctime.tv_nsec),
 		.inode = status->stx_ino,
 		.path = path,
 		.path_length = strlen(path),
@@ -51,7 +45,7 @@ static void report_absence(struct file_report *report, const char *path)
 	struct statx status;
 	*report = (struct file_report){.path = path, .path_length = strlen(path)};
 	if (parent_directory(path, parent) && statx(AT_FDCWD, parent, 0, STATX_CTIME, &status) == 0)
-		report->ctime_ns = nanoseconds(&status.stx_ctime);
+		report->ctime_ns = to_report_ns(status.stx_ctime.tv_sec, status.stx_ctime.tv_nsec);
 }
 
 static void stat_into_report(const char *path, int flags, struct file_report *report)
@@ -67,16 +61,10 @@ static void stat_into_report(const char *path, int flags, struct file_report *re
 		report_absence(report, path);
 }
 
-void barrier_revalidate(struct barrier *barrier, const char *path, struct file_report *report)
+void barrier_revalidate(struct barrier *barrier, const char *path, int flags, struct file_report *report)
 {
 	barrier->current_path = path;
-	stat_into_report(path, AT_STATX_FORCE_SYNC | AT_SYMLINK_NOFOLLOW, report);
-}
-
-void barrier_revalidate_target(struct barrier *barrier, const char *path, struct file_report *report)
-{
-	barrier->current_path = path;
-	stat_into_report(path, AT_STATX_FORCE_SYNC, report);
+	stat_into_report(path, AT_STATX_FORCE_SYNC | flags, report);
 }
 
 void barrier_revalidate_from_root(struct barrier *barrier, const char *path, struct file_report *report)
@@ -93,7 +81,7 @@ void barrier_revalidate_from_root(struct barrier *barrier, const char *path, str
 		prefix[end] = '\0';
 		stat_into_report(prefix, AT_STATX_FORCE_SYNC, &directory);
 	}
-	barrier_revalidate(barrier, path, report);
+	barrier_revalidate(barrier, path, AT_SYMLINK_NOFOLLOW, report);
 }
 
 bool parent_directory(const char *path, char parent[REPORT_PATH_BYTES_MAX + 1])

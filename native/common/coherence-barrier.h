@@ -19,6 +19,7 @@
 #ifndef DSH_COHERENCE_BARRIER_H
 #define DSH_COHERENCE_BARRIER_H
 
+#include <fcntl.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -33,12 +34,10 @@ struct barrier {
 };
 
 /*
- * Fetches the attributes of `path` into `report`, bypassing the NFS client's cache. Does not follow a symbolic
- * link.
+ * Fetches the attributes of `path` into `report`, bypassing the NFS client's cache. `flags` is 0 or
+ * AT_SYMLINK_NOFOLLOW.
  */
-void barrier_revalidate(struct barrier *barrier, const char *path, struct file_report *report);
-/* Like barrier_revalidate, but follows a symbolic link. */
-void barrier_revalidate_target(struct barrier *barrier, const char *path, struct file_report *report);
+void barrier_revalidate(struct barrier *barrier, const char *path, int flags, struct file_report *report);
 /* Revalidates each directory in `path`, starting with the first component, and then `path` itself. */
 void barrier_revalidate_from_root(struct barrier *barrier, const char *path, struct file_report *report);
 /*

@@ -6,6 +6,11 @@
 #include <string.h>
 #include <time.h>
 
+uint64_t to_report_ns(int64_t seconds, int64_t nanoseconds)
+{
+	return seconds < 0 ? 0 : (uint64_t)seconds * 1000000000 + (uint64_t)nanoseconds;
+}
+
 void write_report(struct buffer *buffer, const struct file_report *report)
 {
 	uint8_t *at = buffer_reserve(buffer, REPORT_HEADER_BYTES + report->path_length);

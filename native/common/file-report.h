@@ -28,6 +28,8 @@ struct file_report {
 	const char *path;
 };
 
+/* Converts a file's timestamp for a report. Times before 1970 become 0. */
+uint64_t to_report_ns(int64_t seconds, int64_t nanoseconds);
 /* Appends the encoding of `report` to `buffer`. */
 void write_report(struct buffer *buffer, const struct file_report *report);
 /*

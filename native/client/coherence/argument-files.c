@@ -13,13 +13,14 @@
 #include "argument-files.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "coherence-barrier.h"
+#include "descriptors.h"
 #include "fields.generated.h"
 #include "file-report.h"
 #include "frame.h"
@@ -47,18 +48,13 @@ struct collector {
 
 static void put_path_or_parent(struct collector *collector, const char *path);
 
-static uint64_t nanoseconds(const struct timespec *time)
-{
-	return time->tv_sec < 0 ? 0 : (uint64_t)time->tv_sec * 1000000000 + (uint64_t)time->tv_nsec;
-}
-
 static void put_file_report(struct collector *collector, const char *path, const struct stat *status)
 {
 	struct file_report report = {
 		.kind = S_ISDIR(status->st_mode) ? REPORT_DIRECTORY : REPORT_FILE,
 		.bytes = (uint64_t)status->st_size,
-		.mtime_ns = nanoseconds(&status->st_mtim),
-		.ctime_ns = nanoseconds(&status->st_ctim),
+		.mtime_ns = to_report_ns(status->st_mtim.tv_sec, status->st_mtim.tv_nsec),
+		.ctime_ns = to_report_ns(status->st_ctim.tv_sec, status->st_ctim.tv_nsec),
 		.path = path,
 		.path_length = strlen(path),
 	};
@@ -78,11 +74,8 @@ static void put_dangling_link_target(struct collector *collector, const char *li
 	const char *slash = strrchr(link, '/');
 	size_t start = slash == NULL ? 0 : (size_t)(slash - link) + 1;
 	memcpy(path, link, start);
-	ssize_t length = readlink(link, path + start, sizeof path - start - 1);
-	if (length <= 0)
-		return;
-	path[start + (size_t)length] = '\0';
-	put_path_or_parent(collector, path[start] == '/' ? path + start : path);
+	if (*read_symlink(AT_FDCWD, link, path + start, sizeof path - start) != '\0')
+		put_path_or_parent(collector, path[start] == '/' ? path + start : path);
 }
 
 /* Reports the target of a symbolic link, because that is the file that the command reads or writes. */

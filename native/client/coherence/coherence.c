@@ -93,7 +93,7 @@ static void wait_for_reported_file(struct coherence_check *check, const struct f
 		if (!barrier_wait(&check->barrier, report, &seen))
 			print_mismatch(check, report, &seen);
 		else if (report->kind == REPORT_DIRECTORY)
-			barrier_revalidate(&check->barrier, report->path, &seen);
+			barrier_revalidate(&check->barrier, report->path, AT_SYMLINK_NOFOLLOW, &seen);
 	}
 }
 
@@ -105,7 +105,7 @@ static void wait_for_reported_files(void *argument)
 	size_t length;
 	/* Every encoded report is longer than its path, so the size of the reports is enough for all paths. */
 	char *path = check->paths = allocate(1, buffer_length(reports) + 1);
-	barrier_revalidate(&check->barrier, ".", &report);
+	barrier_revalidate(&check->barrier, ".", AT_SYMLINK_NOFOLLOW, &report);
 	while ((length = read_report(buffer_front(reports), buffer_length(reports), &report)) > 0) {
 		report.path = memcpy(path, report.path, report.path_length);
 		path += report.path_length + 1;

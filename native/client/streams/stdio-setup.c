@@ -99,22 +99,16 @@ void stdio_inspect(struct stdio_setup *stdio, const struct options *options)
 }
 
 /*
- * Returns whether a file is safe to reopen: an anonymous pipe or a device. A named pipe is not, because opening
+ * Returns -1 unless the file is an anonymous pipe or a device. A named pipe is unsafe to reopen, because opening
  * it would wait for the other end, or would hide that the other end has closed.
  */
-static bool can_reopen(const char *path)
-{
-	char target[PATH_BYTES];
-	read_symlink(AT_FDCWD, path, target, sizeof target);
-	return strncmp(target, "pipe:", 5) == 0 || strncmp(target, "/dev/", 5) == 0;
-}
-
 static int reopen_nonblocking(int descriptor)
 {
-	char path[PATH_BYTES];
+	char path[PATH_BYTES], target[PATH_BYTES];
 	int access_mode = fcntl(descriptor, F_GETFL) & O_ACCMODE;
 	snprintf(path, sizeof path, "/proc/self/fd/%d", descriptor);
-	if (!can_reopen(path))
+	read_symlink(AT_FDCWD, path, target, sizeof target);
+	if (strncmp(target, "pipe:", 5) != 0 && strncmp(target, "/dev/", 5) != 0)
 		return -1;
 	return open(path, access_mode | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
 }

@@ -191,7 +191,7 @@ void change_tracker_run(struct change_tracker *tracker)
 static uint64_t report_path(const char *path, struct barrier *barrier, struct buffer *reports)
 {
 	struct file_report report;
-	barrier_revalidate(barrier, path, &report);
+	barrier_revalidate(barrier, path, AT_SYMLINK_NOFOLLOW, &report);
 	if (report.kind == REPORT_UNKNOWN)
 		return 0;
 	write_report(reports, &report);

@@ -45,7 +45,7 @@ static void revalidate_working_directory(struct coherence_check *check)
 {
 	const struct command *command = check->command;
 	struct file_report seen;
-	barrier_revalidate_target(&check->barrier, command->directory, &seen);
+	barrier_revalidate(&check->barrier, command->directory, 0, &seen);
 	if (is_expected_directory(command, &seen))
 		return;
 	struct barrier short_barrier = {.deadline_ms = now_ms() + DIRECTORY_TIMEOUT_MS};
@@ -57,7 +57,7 @@ static void revalidate_working_directory(struct coherence_check *check)
 static void watch_directory(struct coherence_check *check, const char *directory)
 {
 	struct file_report seen;
-	barrier_revalidate_target(&check->barrier, directory, &seen);
+	barrier_revalidate(&check->barrier, directory, 0, &seen);
 	if (seen.kind == REPORT_ABSENT)
 		barrier_revalidate_from_root(&check->barrier, directory, &seen);
 	change_tracker_watch(&check->tracker, directory);
