@@ -4,11 +4,13 @@ import { basename, resolve } from 'node:path';
 import { checkDetachable } from '../core/locality/descriptors.ts';
 import { applyLocalRules, type Locality } from '../core/locality/local-rules.ts';
 import type { Result } from '../core/result.ts';
+import { deriveDryCompilation } from '../core/text/compiler-command.ts';
 import { withoutJobserver } from '../core/text/make-flags.ts';
 import { splitArguments } from '../core/text/shell-command.ts';
 import {
   appendLaunchParameters,
   decodeCommandFields,
+  peekArguments,
   readCommandText,
 } from '../core/wire/command.ts';
 import {
@@ -18,6 +20,9 @@ import {
   requestVariables,
 } from '../core/wire/request.ts';
 import { type LocalhostOption, parseLocalhost } from './sockets/localhost-option.ts';
+
+/** Only this much of a command is searched for a compiler. */
+const COMMAND_BYTES_MAX = 16_384;
 
 /** A client's request to run a command. */
 export interface JobRequest
@@ -38,7 +43,7 @@ export interface JobRequest
    * such as PATH and the ssh-agent socket. The command's own environment is part of `command`.
    */
   readonly environment: NodeJS.ProcessEnv;
-  /** For a warm-up, that of the build's command (`findDryCompilation`). */
+  /** See `findDryCompilation`. It starts with the compiler. A warm-up has that of the build's command. */
   readonly dryCompilation?: readonly string[] | undefined;
 }
 
@@ -74,6 +79,7 @@ export function parseRequest(fields: Uint8Array, clientSocket?: Socket): Result<
       command: overrideMakeFlags(request.value.command),
       clientSocket,
       locality,
+      dryCompilation: findDryCompilation(request.value),
       isRecipe: request.value.isRecipe || request.value.isWarmUp,
       isLocalOnly: request.value.isLocalOnly || locality.recipeReason !== undefined,
       nodeDirectories: listNodeDirectories(request.value),
@@ -95,6 +101,12 @@ function overrideMakeFlags(command: Uint8Array): Uint8Array {
     .flatMap((entry) => withoutJobserver((entry as Buffer).toString('latin1')) ?? [])
     .map((entry) => Buffer.from(entry, 'latin1'));
   return appendLaunchParameters(command, { environmentOverrides });
+}
+
+/** For a command that compiles, returns the arguments of a compilation without any effect. */
+function findDryCompilation({ command }: Request): string[] | undefined {
+  const argv = peekArguments(command, COMMAND_BYTES_MAX);
+  return deriveDryCompilation(argv.map((argument) => Buffer.from(argument).toString()));
 }
 
 function listNodeDirectories(request: Request): string[] {

@@ -107,7 +107,7 @@ function perform(resources: Resources, effect: Effect): EffectResult {
     case 'record-success':
       return invocation.services.warmNodes.recordCached(
         effect.node,
-        invocation.request.isRecipe ? invocation.dryCompilation?.[0] : undefined,
+        invocation.request.isRecipe ? invocation.request.dryCompilation?.[0] : undefined,
       );
     case 'release':
       attempt?.release();

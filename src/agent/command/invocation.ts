@@ -8,7 +8,6 @@ import type { Placer } from '../placement/request-node.ts';
 import type { UnusableNodes } from '../placement/unusable-nodes.ts';
 import type { WarmNodes } from '../placement/warm-nodes.ts';
 import type { BuildThrottle } from '../recipes/build-throttle.ts';
-import { findDryCompilation } from '../recipes/compilation.ts';
 import { findBuildPid, isOutputCaptured } from '../recipes/local-processes.ts';
 import { createRecipeOutput, type RecipeOutput } from '../recipes/recipe-output.ts';
 import type { WarmUps } from '../recipes/warm-up.ts';
@@ -45,8 +44,6 @@ export interface Services {
 export interface Invocation {
   readonly request: JobRequest;
   readonly services: Services;
-  /** See `findDryCompilation`. Its first argument is the compiler. */
-  readonly dryCompilation: readonly string[] | undefined;
   /** Sends a frame to the client. */
   reply(frame: Frame): void;
   readonly notifier: Notifier;
@@ -74,8 +71,7 @@ export function createInvocation(
   const reply = output?.send ?? sendToClient;
   const notifier = createNotifier(request, reply, services);
   const replay = createReplayBuffer(output !== undefined);
-  const dryCompilation = request.dryCompilation ?? findDryCompilation(request);
-  return { request, services, dryCompilation, reply, notifier, replay, output };
+  return { request, services, reply, notifier, replay, output };
 }
 
 function createNotifier(

@@ -63,7 +63,7 @@ export function createNodeClaim(invocation: Invocation, isFinished: () => boolea
         const { node, nodesToWarm, explanation = [] } = placement;
         slot?.recordNode(node);
         pending?.onPlaced(placement);
-        if (nodesToWarm?.length) warmUps.start(nodesToWarm, invocation, services.countClients());
+        if (nodesToWarm?.length) warmUps.start(nodesToWarm, request, services.countClients());
         for (const line of explanation) notifier.notify(line);
       }
       return { type: 'placed', placement };
@@ -115,12 +115,8 @@ async function listBuildNodes(
 }
 
 /** Returns what placement needs to know about a build command, or undefined for any other command. */
-function getBuildProfile({
-  request,
-  dryCompilation,
-  services,
-}: Invocation): BuildProfile | undefined {
-  const { isRecipe, isWarmUp, expectedCpuMs } = request;
+function getBuildProfile({ request, services }: Invocation): BuildProfile | undefined {
+  const { isRecipe, isWarmUp, expectedCpuMs, dryCompilation } = request;
   if (!isRecipe || isWarmUp) return undefined;
   return { expectedCpuMs, cachedNodes: services.warmNodes.list(dryCompilation?.[0]) };
 }

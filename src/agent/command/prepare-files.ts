@@ -40,7 +40,7 @@ export async function prepareFiles(
   channel: Channel,
   sharing: FilesystemSharing,
 ): Promise<CommandFiles> {
-  const { request, notifier, services, dryCompilation } = invocation;
+  const { request, notifier, services } = invocation;
   const { forwarding, unusableNodes } = services;
   const { directory, handsOverDetachedJob, only } = request;
   if (sharing.architecture !== machine() && only.length === 0) {
@@ -73,7 +73,7 @@ export async function prepareFiles(
     ...mountOptions,
     allowedPaths: request.allowedPaths,
     context,
-    likelyPaths: dryCompilation && (await predictInputs(request, dryCompilation)),
+    likelyPaths: request.dryCompilation && (await predictInputs(request, request.dryCompilation)),
     outputFiles: request.outputFiles,
     clientPid: getWatchablePid(request),
     isRecipe: request.isRecipe,

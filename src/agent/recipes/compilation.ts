@@ -3,17 +3,14 @@ import { open, realpath } from 'node:fs/promises';
 import { basename, resolve } from 'node:path';
 import {
   compilerNamePattern,
-  deriveDryCompilation,
   parseDependencies,
   toDependencyListing,
 } from '../../core/text/compiler-command.ts';
-import { peekArguments, readCommandText } from '../../core/wire/command.ts';
+import { readCommandText } from '../../core/wire/command.ts';
 import { readProgramOutput } from '../../system/program-output.ts';
 import { withMountLock } from '../filesystem/mounts/local-mounts.ts';
 import type { JobRequest } from '../request.ts';
 
-/** Only this much of a command is searched for a compiler. */
-const COMMAND_BYTES_MAX = 16_384;
 /** Commands wait for the list of headers, which saves them a few hundred round trips. */
 const LISTING_TIMEOUT_SECONDS = 5;
 const LISTINGS_MAX = 256;
@@ -21,12 +18,6 @@ const LISTINGS_MAX = 256;
 const LISTING_SCRIPT = 'ulimit -v 4000000; cd "$0" && exec "$@"';
 
 const listings = new Map<string, Promise<string[]>>();
-
-/** For a command that compiles, returns the arguments of a compilation without any effect. */
-export function findDryCompilation({ command }: JobRequest): string[] | undefined {
-  const argv = peekArguments(command, COMMAND_BYTES_MAX);
-  return deriveDryCompilation(argv.map((argument) => Buffer.from(argument).toString()));
-}
 
 /**
  * Returns the absolute paths of the files that a compilation is likely to read. Compilations with the

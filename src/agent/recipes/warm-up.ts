@@ -18,12 +18,7 @@ export interface WarmUps {
    *
    * @param demand How many nodes the builds could keep busy.
    */
-  start(nodes: readonly string[], build: BuildCommand, demand: number): void;
-}
-
-interface BuildCommand {
-  readonly request: JobRequest;
-  readonly dryCompilation: readonly string[] | undefined;
+  start(nodes: readonly string[], request: JobRequest, demand: number): void;
 }
 
 /** Starts a command, and passes the frames that a client would get to `onFrame`. */
@@ -50,11 +45,7 @@ export function createWarmUps(
   const running = new Set<string>();
   const failed = new Set<string>();
 
-  async function warmUp(
-    node: string,
-    compiler: string | undefined,
-    pendingRequest: Promise<JobRequest>,
-  ): Promise<void> {
+  async function warmUp(node: string, pendingRequest: Promise<JobRequest>): Promise<void> {
     running.add(node);
     const warmUpRequest = { ...(await pendingRequest), only: [node] };
     const outcome = await new Promise<Frame>((onOutcome) =>
@@ -63,22 +54,21 @@ export function createWarmUps(
     running.delete(node);
     // Even a compilation that has failed has fetched the compiler.
     const hasRun = outcome.type !== 'lost' && warmNodes.list().includes(node);
-    if (hasRun) warmNodes.recordCached(node, compiler);
+    if (hasRun) warmNodes.recordCached(node, warmUpRequest.dryCompilation?.[0]);
     if (hasRun) return onWarm();
     failed.add(node);
     setTimeout(() => failed.delete(node), RETRY_AFTER_MS).unref();
   }
 
   return {
-    start(nodes, { request, dryCompilation }, demand) {
-      const compiler = dryCompilation?.[0];
-      const neededCount = demand - warmNodes.list(compiler).length;
+    start(nodes, request, demand) {
+      const neededCount = demand - warmNodes.list(request.dryCompilation?.[0]).length;
       const chosen = nodes
         .filter((node) => !running.has(node) && !failed.has(node))
         .slice(0, Math.max(0, Math.min(neededCount, CONCURRENT_MAX) - running.size));
       if (chosen.length === 0) return;
-      const pendingRequest = createRequest({ ...request, dryCompilation });
-      for (const node of chosen) warmUp(node, compiler, pendingRequest).catch(() => {});
+      const pendingRequest = createRequest(request);
+      for (const node of chosen) warmUp(node, pendingRequest).catch(() => {});
     },
   };
 }
