@@ -1,6 +1,7 @@
 /** Writes the daemon's log, and formats the system errors that prevent it from starting. */
 import { appendFileSync } from 'node:fs';
 import { getSystemErrorMap } from 'node:util';
+import { orUndefined } from '../core/result.ts';
 
 /** Writes one line to the log. */
 export type Log = (message: string) => void;
@@ -19,12 +20,10 @@ export function openLog(path: string | undefined): Log {
     const reason = `cannot write log file ${path}: ${describeError(error)}: choose another with --log`;
     throw new Error(reason, { cause: error });
   }
+  // A full disk must not stop the daemon, and there is nowhere else to report it.
   return (message) => {
-    try {
-      appendFileSync(path, `${new Date().toISOString()} dshd[${process.pid}]: ${message}\n`);
-    } catch {
-      // A full disk must not stop the daemon, and there is nowhere else to report it.
-    }
+    const line = `${new Date().toISOString()} dshd[${process.pid}]: ${message}\n`;
+    orUndefined(() => appendFileSync(path, line));
   };
 }
 

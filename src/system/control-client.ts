@@ -109,8 +109,8 @@ export async function connectDaemon(
 ): Promise<DaemonLink | undefined> {
   for (const path of paths) {
     if (!isTrustedSocket(path, environment)) continue;
-    const socket = await connectSocket(path);
-    if (socket) return createDaemonLink(path, socket);
+    const link = await connectLink(path);
+    if (link) return link;
   }
   return undefined;
 }
@@ -120,9 +120,8 @@ export async function connectDaemon(
  * draining. `path` is the daemon's control socket. Returns undefined if the user has no access to
  * the admin socket.
  */
-export async function connectAdminSocket(path: string): Promise<DaemonLink | undefined> {
-  const socket = await connectSocket(`${path}${ADMIN_SUFFIX}`);
-  return socket ? createDaemonLink(path, socket) : undefined;
+export function connectAdminSocket(path: string): Promise<DaemonLink | undefined> {
+  return connectLink(path, ADMIN_SUFFIX);
 }
 
 /**
@@ -138,10 +137,9 @@ export function isTrustedSocket(path: string, environment: NodeJS.ProcessEnv): b
   return findPrivateDirectory(dirname(path)) !== undefined;
 }
 
-function connectSocket(path: string): Promise<Socket | undefined> {
+function connectLink(path: string, suffix = ''): Promise<DaemonLink | undefined> {
   return new Promise((resolve) => {
-    const socket = connect({ path });
-    socket.once('connect', () => resolve(socket));
+    const socket = connect({ path: path + suffix }, () => resolve(createDaemonLink(path, socket)));
     socket.once('error', () => resolve(undefined));
   });
 }
