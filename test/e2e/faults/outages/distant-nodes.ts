@@ -52,7 +52,7 @@ END
   });
 
   test('a compilation runs locally while a node warms up', { tags }, async () => {
-    await lab.check(String.raw`rm -f /var/tmp/dsh-$UID/history; echo 'int x;' >fast.h
+    await lab.check(String.raw`rm -f /var/tmp/dsh-$UID/history; echo 'int only_in_fast_h;' >fast.h
       printf '#ifdef __OPTIMIZE__\n#include "fast.h"\n#endif\n' >main.c
       seq 200 | sed "s/.*/int f&(int x) { return x * &; }/" >>main.c
       echo 'all: ; gcc -O -c main.c' >Makefile; dsh-make; dsh-make`);
@@ -60,6 +60,8 @@ END
     await expect.poll(listJobs, { timeout: 60_000 }).toMatch(/ h[23] .* gcc -pipe -c main\.c/);
     expect(await listJobs()).toMatch(/ h1 .* gcc -O -c main\.c/);
     // The warm-up does not optimize, so only the local preprocessor can have found this header.
-    expect(await lab.check('cat /var/tmp/dsh-$UID/profiles/*')).toMatch(/\/fast\.h$/m);
+    const search =
+      'for h in h2 h3; do ssh -n $h grep -rl only_in_fast_h /var/tmp/dsh-$UID || :; done';
+    await expect.poll(() => lab.check(search), { timeout: 60_000 }).not.toBe('');
   });
 }
