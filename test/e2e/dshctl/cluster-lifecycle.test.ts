@@ -93,6 +93,7 @@ describe('a per-user cluster', {
     const wait = `until [ -e ${fresh.shared}/upgraded ]; do sleep 0.1; done; echo over`;
     const command = `dsh -H h2 sh -c 'echo >begun; ${wait}' 2>notices`;
     const running = runOk('h1', `cd ${fresh.shared}; ${command}`);
+    // On a busy host, a later login may have taken over from the first, which then carries nothing.
     await runOk(
       'h1',
       `set -e; until [ -e ${fresh.shared}/begun ]; do sleep 0.1; done
@@ -100,8 +101,9 @@ describe('a per-user cluster', {
           cp -r ~/.local/lib/dsh/ new; printf $digest >new/dist/digest; new/packaging/install; rm -r new
           dshctl up
         done
-        cd ${fresh.shared}; pkill -KILL -f 'h2 .*--transpor[t] start'
-        until grep -q restored notices; do sleep 0.1; done; echo >upgraded`,
+        cd ${fresh.shared}; pkill -KILL -f 'h2 .*--transpor[t] (start|resume)'
+        timeout 60 sh -c 'until grep -q restored notices; do sleep 0.1; done' || cat notices - <<<'not restored' >&2
+        echo >upgraded`,
     );
     expect(await running).toBe('over\n');
     await expectUsable(['h1', 'h2', 'h4']);
