@@ -353,8 +353,8 @@ enum { OPCODE_LIST = 62 };
 #define WATCH_IOCTL _IO(0xd5, 4)
 #define WATCH_FAILED_FLAG 1
 
-/* The ID of a MESSAGE_CONTROL whose result is ignored. */
-#define CONTROL_ID_IGNORED UINT32_MAX
+/* The ID of a MESSAGE_CONTROL whose result is ignored. It must not look like a sync point. */
+#define CONTROL_ID_IGNORED (CONTROL_SYNC_POINT_BIT - 1)
 /* Marks the ID of an empty MESSAGE_CONTROL as a sync point, which the node publishes (command-registry.h). */
 #define CONTROL_SYNC_POINT_BIT (UINT32_C(1) << 31)
 
