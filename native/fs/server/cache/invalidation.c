@@ -119,12 +119,6 @@ void revoke_listing(struct filesystem *fs, struct inode *directory)
 	fs->server->output->invalidation_count += 1;
 }
 
-void prune_remote_dentries(struct output *output)
-{
-	send_message(output, MESSAGE_CONTROL, &(uint32_t){CONTROL_ID_IGNORED}, sizeof(uint32_t), "prune",
-	             sizeof "prune");
-}
-
 void set_inode_hints(struct filesystem *fs, struct inode *inode, uint32_t hints)
 {
 	if (inode->remote.hints == hints)

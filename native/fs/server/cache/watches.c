@@ -78,7 +78,7 @@ static void free_watches(struct server *server, struct watch_pressure pressure)
 		if (fs->mailbox->is_used && !atomic_exchange(&fs->watches->is_evicting, true))
 			post_call(fs, run_eviction, "", 0);
 	if (pressure.should_prune)
-		prune_remote_dentries(server->output);
+		send_control(server->output, CONTROL_ID_IGNORED, "prune");
 }
 
 /*
@@ -126,12 +126,12 @@ bool watch_inode(struct filesystem *fs, struct inode *inode)
 {
 	if (inode->watch.id < 0)
 		return add_inode_watch(fs, inode, can_detect_writers(fs, inode));
-	if (inode->watch.is_passive) {
+	if (inode->watch.is_passive && can_detect_writers(fs, inode)) {
 		inotify_add_watch(fs->server->inotify->descriptor, proc_fd_path(inode).text,
 		                  WATCH_MASK | IN_OPEN);
 		inode->watch.may_have_writer = true;
-		inode->watch.is_passive = false;
 	}
+	inode->watch.is_passive = false;
 	return true;
 }
 
@@ -209,14 +209,15 @@ static bool is_in_etc(const struct inode *inode)
 
 bool can_detect_writers(const struct filesystem *fs, const struct inode *inode)
 {
-	return S_ISREG(inode->status.stx_mode) && is_users_file(fs, inode);
-}
-
-bool is_users_file(const struct filesystem *fs, const struct inode *inode)
-{
 	uint32_t user = fs->server->ids->own_ids[USER_ID];
 	/* Root could test every file, but each local program opens libraries, /etc/ld.so.cache and the like. */
-	return user == 0 ? !fs->is_system_mount && !is_in_etc(inode) : inode->status.stx_uid == user;
+	return S_ISREG(inode->status.stx_mode) &&
+	       (user == 0 ? may_gain_links(fs, inode) : inode->status.stx_uid == user);
+}
+
+bool may_gain_links(const struct filesystem *fs, const struct inode *inode)
+{
+	return inode->status.stx_uid != 0 || (!fs->is_system_mount && !is_in_etc(inode));
 }
 
 bool balance_watches(struct server *server)

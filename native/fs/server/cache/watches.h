@@ -44,8 +44,8 @@ bool needs_own_watch(const struct inode *inode, const struct statx *status);
 bool is_change_detectable(const struct inode *inode, const struct statx *status);
 /* Returns true if the file's watch is to report opens. */
 bool can_detect_writers(const struct filesystem *fs, const struct inode *inode);
-/* Returns true if the local user owns the file. For root, that means every file but the system's. */
-bool is_users_file(const struct filesystem *fs, const struct inode *inode);
+/* Returns true unless the file is the system's, which only root could give a new hard link. */
+bool may_gain_links(const struct filesystem *fs, const struct inode *inode);
 /*
  * Adapts to the user's other file servers. The main thread calls it periodically. It never waits for a disk. Returns
  * false if this server still has too many watches.

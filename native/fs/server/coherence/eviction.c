@@ -49,7 +49,7 @@ void limit_dentries(struct filesystem *fs)
 	 */
 	fs->inodes->dentry_threshold = count + DENTRIES_SOFT_LIMIT / 4;
 	evict_negative_dentries(fs);
-	prune_remote_dentries(fs->server->output);
+	send_control(fs->server->output, CONTROL_ID_IGNORED, "prune");
 }
 
 void forget_inode(struct filesystem *fs, struct inode *inode, uint64_t nlookup)

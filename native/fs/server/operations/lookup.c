@@ -188,14 +188,14 @@ int lookup_entry(struct filesystem *fs, struct inode *directory, const char *nam
 	 * replaced it.
 	 */
 	bool is_open = open_inode(fs, inode) == 0;
-	/* As with regular files, new hard links are expected only to the user's own symlinks. */
-	bool is_own_symlink = S_ISLNK(status.stx_mode) && is_users_file(fs, inode);
-	if (is_watched && (needs_own_watch(inode, &status) || is_own_symlink) && inode->watch.id < 0)
+	bool may_be_linked = may_gain_links(fs, inode);
+	if (is_watched && (needs_own_watch(inode, &status) || (may_be_linked && S_ISLNK(status.stx_mode))) &&
+	    inode->watch.id < 0)
 		/* Read the status again, because the file may have changed before the watch was added. */
 		is_watched =
 			is_open && watch_inode(fs, inode) && stat_file(inode->descriptor, "", &status) == 0;
 	/* The directory's watch would miss a new hard link elsewhere, and the changes made through it. */
-	if (is_watched && is_open && inode->watch.id < 0 && can_detect_writers(fs, inode) &&
+	if (is_watched && is_open && inode->watch.id < 0 && may_be_linked && S_ISREG(status.stx_mode) &&
 	    has_spare_watches(fs->server->watch_budget))
 		watch_passively(fs, inode);
 	uint64_t cache_seconds = is_watched ? FOREVER_SECONDS : 0;

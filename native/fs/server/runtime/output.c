@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 /* Whether stdout holds more than queued events, which are not worth a wakeup of the agent. */
 static atomic_bool has_unsent_lines;
@@ -16,6 +17,11 @@ void send_message(struct output *output, enum message_type type, const void *hea
 	wire_send(&output->wire, type, header, header_length, rest, rest_length);
 	output->invalidation_count += type == MESSAGE_INVALIDATE;
 	pthread_mutex_unlock(&output->lock);
+}
+
+void send_control(struct output *output, uint32_t id, const char *text)
+{
+	send_message(output, MESSAGE_CONTROL, &id, sizeof id, text, strlen(text) + 1);
 }
 
 void send_unless_congested(struct output *output, enum message_type type, const void *body, size_t length)

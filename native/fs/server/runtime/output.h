@@ -19,6 +19,8 @@ struct output {
 /* Queues a message for the remote node, like wire_send. Any thread may call this function. */
 void send_message(struct output *output, enum message_type type, const void *header, size_t header_length,
                   const void *rest, size_t rest_length);
+/* Queues a MESSAGE_CONTROL (wire.h). */
+void send_control(struct output *output, uint32_t id, const char *text);
 /* Like send_message, for a message that is repeated anyway. Drops it while the send queue is congested. */
 void send_unless_congested(struct output *output, enum message_type type, const void *body, size_t length);
 /* Like send_message, for a message with a file's content. Later messages may overtake it (fair-queue.h). */

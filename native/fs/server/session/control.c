@@ -55,7 +55,7 @@ struct barrier {
 		BARRIER_WRITES,
 	} kind;
 	bool is_sync_point;
-	/* False if background processes may keep files open, so that BARRIER_END waits only for unused filesystems. */
+	/* False if background processes may keep files open, so that BARRIER_END does not wait for that. */
 	bool awaits_files;
 	uint64_t event_count;
 	uint64_t writer_check;
@@ -84,11 +84,6 @@ static struct barrier *add_barrier(struct control *control, uint32_t id, enum ba
 	}
 	control->server->has_barriers = true;
 	return barrier;
-}
-
-static void send_control(struct output *output, uint32_t id, const char *text)
-{
-	send_message(output, MESSAGE_CONTROL, &id, sizeof id, text, strlen(text) + 1);
 }
 
 /*
@@ -133,6 +128,7 @@ static void await_end(struct control *control, uint32_t id, const char *argument
 	barrier->command->has_exited = barrier->command->id != 0;
 	release_descriptors(control->server, barrier->command->id, barrier->deadline_ms);
 	barrier->awaits_files = barrier->command->id != 0 && strcmp(rest, " now") != 0;
+	barrier->sequence = barrier->command->id != 0 ? control->request_count : 0;
 }
 
 static void await_fence(struct control *control, uint32_t id, const char *arguments)
@@ -255,6 +251,7 @@ static bool is_ready(const struct control *control, const struct barrier *barrie
 	if (barrier->kind == BARRIER_END)
 		return (!barrier->awaits_files ||
 		        barrier->command->handle_count + server->pending_program_changes == 0) &&
+		       are_writes_complete(server, barrier->command, barrier->sequence) &&
 		       are_descriptors_released(server);
 	if (barrier->kind == BARRIER_FENCE)
 		return is_fence_complete(barrier->command);
