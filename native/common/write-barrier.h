@@ -3,7 +3,7 @@
  *
  * Before `dsh-files mount` acknowledges a write, it publishes the request's sequence number in shared memory. The
  * runner and the broker send that number ahead of the command's data, and the agent holds the data until the file
- * server has got that far. This costs no round trip.
+ * server has got that far. This costs a round trip only if the write is still in a batch.
  */
 #ifndef DSH_WRITE_BARRIER_H
 #define DSH_WRITE_BARRIER_H

@@ -234,15 +234,14 @@ void invalidate_listed_inode(struct directory_cache *cache, uint64_t nodeid)
 
 void update_listed_attributes(struct directory_cache *cache, const struct pushed_attributes *pushed)
 {
-	for (unsigned view = 0; view < 2; view += 1) {
-		uint64_t system_bit = view * SYSTEM_MOUNT_BIT;
-		struct cached_entry *entry = map_get(&cache->ready_entries, pushed->nodeid | system_bit);
+	for (size_t i = 0; i < VIEW_COUNT; i += 1) {
+		struct cached_entry *entry = map_get(&cache->ready_entries, pushed->nodeid | system_bits[i]);
 		if (entry == NULL || is_mount_point(&entry->listed->lookup))
 			continue;
 		/* A read-only mount shows other owners. */
 		if (pushed->attributes.attr_valid == 0 ||
-		    (system_bit != 0 && !cache->connections->is_for_recipes))
-			set_state(cache, system_bit, entry, ENTRY_PRESENT);
+		    (system_bits[i] != 0 && !cache->connections->is_for_recipes))
+			set_state(cache, system_bits[i], entry, ENTRY_PRESENT);
 		else
 			entry->listed->lookup.attr = pushed->attributes.attr;
 	}

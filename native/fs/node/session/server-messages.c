@@ -34,10 +34,15 @@ static void run_command(void *context, void *data)
 			(uint32_t)namespace_run_control_command(&fs->connections, command->text);
 }
 
-static void send_result(void *context, void *result)
+static void send_result(void *context, void *data)
 {
 	struct remote_fs *fs = context;
-	wire_send(&fs->server.wire, MESSAGE_CONTROL_RESULT, result, sizeof(struct control_result), NULL, 0);
+	const struct control_result *result = data;
+	size_t offset = buffer_length(&fs->server.wire.queued);
+	wire_send(&fs->server.wire, MESSAGE_CONTROL_RESULT, result, sizeof *result, NULL, 0);
+	/* Nobody waits for the result of a sync point, so it can accompany the command's first request. */
+	if (fs->connections.is_for_recipes && result->id & CONTROL_SYNC_POINT_BIT)
+		add_to_batch(&fs->batch, &fs->server.wire, offset);
 }
 
 static void start_command(void *context, void *data)

@@ -40,9 +40,10 @@ bool can_merge_write(const struct write_batch *batch, const struct wire *wire,
 		return false;
 	const struct queued_write *last = get_last(batch, wire);
 	const struct fuse_write_in *in = (const void *)(header + 1);
-	return last->header.pid == command && last->in.fh == in->fh &&
-	       last->in.offset + last->in.size == in->offset && last->in.flags == in->flags &&
-	       last->in.write_flags == (in->write_flags | WRITE_BEHIND_FLAG) && in->size <= BATCH_BYTES_MAX;
+	return last->message.type == MESSAGE_REQUEST && last->header.pid == command &&
+	       last->in.fh == in->fh && last->in.offset + last->in.size == in->offset &&
+	       last->in.flags == in->flags && last->in.write_flags == (in->write_flags | WRITE_BEHIND_FLAG) &&
+	       in->size <= BATCH_BYTES_MAX;
 }
 
 void merge_write(struct write_batch *batch, struct wire *wire, const struct fuse_in_header *header)

@@ -48,7 +48,7 @@ export async function joinSession(
     // These go out at once, so that the file server responds to them together.
     ending ??= Promise.all([
       leaveDisk?.(),
-      runControlCommand(`end ${commandId}${hasBackgroundProcesses ? ' now' : ''}`),
+      sendEnd(session, commandId, hasBackgroundProcesses, options.isRecipe),
       namespaceUser.release(),
       hasBackgroundProcesses || sockets.close(),
     ])
@@ -92,6 +92,12 @@ export async function joinSession(
     },
     close: end,
   };
+}
+
+async function sendEnd(session: Session, id: number, keepsFiles: boolean, isRecipe: boolean) {
+  // Without a close, only a round trip makes the node send its batch of writes.
+  if (keepsFiles && isRecipe) await session.send('check-unused');
+  await session.runControlCommand(`end ${id}${keepsFiles ? ' now' : ''}`);
 }
 
 function registerSockets(

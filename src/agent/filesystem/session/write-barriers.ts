@@ -31,6 +31,8 @@ export function orderAfterWrites(awaitWrites: AwaitWrites, onFrame: FrameHandler
   /** The barriers that arrive during one wait share the next. */
   async function drain(id: number, queue: Frame[]): Promise<void> {
     queues.set(id, queue);
+    // The exit often arrives with the barrier, and makes the request unnecessary.
+    await Promise.resolve();
     for (let last; (last = queue.findLast((each) => each.type === 'write-barrier')); ) {
       await awaitWrites(last.commandId, last.sequence);
       const passed = queue.indexOf(last);
