@@ -6,6 +6,7 @@
 #include "recipe-client.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -13,9 +14,11 @@
 #include "clock.h"
 #include "diagnostic.h"
 #include "fields.generated.h"
+#include "path-search.h"
 #include "process/signals.h"
 #include "recipe/build-log.h"
 #include "recipe/local-slots.h"
+#include "recipe/programs.h"
 #include "recipe/recipe-costs.h"
 #include "stragglers.h"
 
@@ -69,10 +72,21 @@ static bool try_fast_path(const struct history *history, enum recipe_cost cost)
 	return lock_local_slot(history->path, cost == COST_SHORT ? SLOT_SHORT : SLOT_UNKNOWN) >= 0;
 }
 
+/* A compiler needs no local trial run: it is never short, and starts no build tool or background process. */
+static bool is_compiler(const char *name)
+{
+	char path[PATH_MAX];
+	return find_executable(name, getenv("PATH"), path) &&
+	       inspect_executable(path).kind == PROGRAM_COMPILER;
+}
+
 /* Takes the fast path, or else adds the history's facts to the request. Returns the default reason for the build log. */
 static const char *consult_history(struct options *options, struct history *history)
 {
 	struct recipe_traits traits = find_recipe_traits(options->command);
+	if (history->entry.state == HISTORY_EMPTY && traits.is_compilation &&
+	    is_compiler(options->command[0]))
+		history_mark(history, HISTORY_MEASURING);
 	enum recipe_cost cost = recipe_cost(&history->entry, traits);
 	const char *state = describe_history(&history->entry, traits);
 	if (history->entry.state == HISTORY_EMPTY)

@@ -1,6 +1,7 @@
 /** Recognizes a command's compiler, and has the local preprocessor list the headers to prefetch. */
 import { open, realpath } from 'node:fs/promises';
 import { basename, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   compilerNamePattern,
   parseDependencies,
@@ -38,7 +39,9 @@ export function predictInputs(request: JobRequest, dryCompilation: readonly stri
  */
 async function listInputs(request: JobRequest, argv: readonly string[]): Promise<string[]> {
   const { command, directory, isRecipe } = request;
-  const compiler = await findRealCompiler(argv[0]!, request);
+  // PATH may include a dead mount.
+  const deadline = sleep(LISTING_TIMEOUT_SECONDS * 1000, undefined, { ref: false });
+  const compiler = await Promise.race([findRealCompiler(argv[0]!, request), deadline]);
   // A recipe may run locally anyway. Otherwise, the compiler must be one that no node can replace.
   if (!compiler || !(isRecipe || /^\/usr\/(?:bin|lib)\//.test(compiler))) return [];
   const variables = readCommandText(command).environment.filter((each) =>

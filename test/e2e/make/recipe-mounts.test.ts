@@ -1,6 +1,6 @@
 /** Tests that mounts stay coherent although they read events late and batch their writes. */
 import { copyFileSync } from 'node:fs';
-import { beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import {
   scenarioLabTags,
   type ScriptOptions,
@@ -68,6 +68,39 @@ describe('recipes on two nodes', { tags: scenarioLabTags }, () => {
       expect(await run(script)).toBe('later\n');
     },
   );
+
+  test('output that ends a batch does not let later commands skip their sync points', async () => {
+    // The node publishes the sync points that it has reached as a lock on the bytes from 2^31 on.
+    const script = `echo 'open F, ">log"; for (1..5) { syswrite F, 1; syswrite STDOUT, 1; select $a, $a, $a, 0.2 }' >w.pl
+      recipe h2 'perl w.pl' | cat >/dev/null
+      echo changed >log; recipe h2 'cat /proc/locks' | awk '$7 == 2 ^ 31 { print $8 - $7 }'`;
+    expect(await run(script)).toMatch(/^(\d{1,5}\n)+$/);
+  });
+
+  test.for([
+    ['a compiler starts remotely', 'gcc', /"name":"h[23]"/],
+    ['a script with its name is measured locally', './gcc', /"localReason":"new"/],
+  ] as const)('without a history, %s', async ([, compiler, expected]) => {
+    const script = `echo 'int n;' >a.c; printf '#!/bin/sh\\ngcc "$@"' >gcc; chmod +x gcc
+      dsh-make -s --dsh-trace=trace CC=${compiler} a.o </dev/null; test -s a.o; cat trace`;
+    expect(await run(script)).toMatch(expected);
+  });
+
+  test("an idle mount sees a change to another user's file through a link that is gone", async () => {
+    const script = `as_root install -o nobody -m 666 /dev/null $PWD/theirs; recipe h2 'stat -c %s theirs'
+      ln theirs link; echo text >link; rm link; recipe h2 'stat -c %s theirs; cat theirs'`;
+    expect(await run(script)).toBe('0\n5\ntext\n');
+  });
+
+  test('a recipe ends after the batched writes of a process that outlives it', async () => {
+    await run(`recipe h2 'perl -MPOSIX -e1'`);
+    await lab.hosts.lab.host('h1').setLink('vpn');
+    onTestFinished(() => lab.hosts.lab.host('h1').setLink('none'));
+    const script = `echo 'pipe R, W; if (fork) { <R>; exit } use POSIX; setsid; close STDOUT; close STDERR;
+        open F, ">log"; syswrite F, $_ for 1..3; syswrite W, $/; sleep 3' >w.pl
+      recipe h2 'exec perl w.pl'; cat log`;
+    expect(await run(script)).toBe('123');
+  });
 
   test('a pipe whose writer has gone stays a pipe, and keeps its data', async () => {
     const script = `for text in '' data; do
