@@ -1,6 +1,7 @@
 /** The entry point of dshd. Parses the command line, then starts the daemon or generates a key. */
 import { mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { setFlagsFromString } from 'node:v8';
 import { printOrExit } from '../cli/program.ts';
 import { createDshd } from '../cli/programs/dshd.ts';
 import { orUndefined } from '../core/result.ts';
@@ -49,6 +50,8 @@ async function runDaemon(
   reportReadiness: ReturnType<typeof openReadinessPipe>,
 ): Promise<void> {
   keepHeapSmall();
+  // The heap is small enough to mark at once, and on a busy host, V8's marking task spins.
+  setFlagsFromString('--no-incremental-marking');
   setProcessTitle();
   try {
     const log = openLog(options.log);
