@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { formatAttemptName, formatTaskId, type Job, type JobTask } from '../core/detached/job.ts';
 import { parseSizeBytes } from '../core/text/quantity.ts';
-import { NICE_OFFSET } from '../core/wire/command.ts';
+import { findVariable, NICE_OFFSET } from '../core/wire/command.ts';
 import type { JobResponse } from '../core/wire/job-frames.ts';
 import type { Launch } from '../core/wire/job-service.ts';
 import { installationRoot } from '../system/installation.ts';
@@ -26,7 +26,7 @@ export function buildLaunch(service: Service, { job, task }: JobTask): JobRespon
     `DSH_JOB_ID=${id}`,
     ...(task.index === undefined ? [] : [`DSH_ARRAY_INDEX=${task.index}`]),
     // Python buffers output that goes to a pipe, which would delay the log.
-    ...(launch.environment.some((entry) => entry.startsWith('PYTHONUNBUFFERED='))
+    ...(findVariable(launch.environment, 'PYTHONUNBUFFERED') !== undefined
       ? []
       : ['PYTHONUNBUFFERED=1']),
   ];
@@ -91,7 +91,5 @@ export function getLogLimit(launch: Launch): number | undefined {
 
 /** Returns one of a job's environment variables, or an empty string. */
 export function getVariable({ environment }: Launch, name: string): string {
-  return fromBytes(
-    environment.find((entry) => entry.startsWith(`${name}=`))?.slice(name.length + 1) ?? '',
-  );
+  return fromBytes(findVariable(environment, name) ?? '');
 }

@@ -1,6 +1,7 @@
 /** Searches the text of a recipe command for signs that it depends on the local node. */
 import { parseBoolean } from '../text/boolean.ts';
 import { type Word, wordRoles } from '../wire/command-facts.ts';
+import { findVariable } from '../wire/command.ts';
 
 /** The text of a recipe command. */
 export interface Recipe {
@@ -37,13 +38,13 @@ export function requestsLocalNode({ argv, environment }: Recipe): boolean {
   const assigned = [...argv.join(' ').matchAll(localAssignment)].map(([, value]) =>
     value!.replace(/^(["'])(.*)\1$/, '$2'),
   );
-  const values = [getVariable(environment, 'DSH_LOCAL='), ...assigned];
+  const values = [findVariable(environment, 'DSH_LOCAL') ?? '', ...assigned];
   return values.some((value) => parseBoolean(value) !== false);
 }
 
 /** Returns whether the command runs under fakeroot, or starts a program such as sudo. */
 export function needsPrivileges({ environment, words }: Recipe): boolean {
-  const isUnderFakeroot = getVariable(environment, 'FAKEROOTKEY=') !== '';
+  const isUnderFakeroot = !!findVariable(environment, 'FAKEROOTKEY');
   return isUnderFakeroot || words.some(({ role }) => role === wordRoles.isolator);
 }
 
@@ -83,11 +84,7 @@ export function refersToLocalhost({ words }: Recipe): boolean {
   return words.some(({ text }) => loopbackHost.test(text));
 }
 
-function getVariable(environment: readonly string[], prefix: string): string {
-  return environment.find((entry) => entry.startsWith(prefix))?.slice(prefix.length) ?? '';
-}
-
-/** Returns the path in a word such as `--output=/run/x`, and any other word as it is. */
+/** Returns the path in a word such as `--output=/x`, `-o/x` or `-Wp,-MD,/x`, and any other word as it is. */
 function getPath({ text }: Word): string {
-  return text.slice(text.indexOf('=/') + 1);
+  return text.replace(/^(?:.*?[=,]|-\w+)(?=\/)/, '');
 }

@@ -198,3 +198,8 @@ export function peekArguments(bytes: Uint8Array, bytesMax: number): Uint8Array[]
   }
   return argv;
 }
+
+/** Returns a variable's value in a list of `NAME=value` entries, or undefined if it is unset. */
+export function findVariable(environment: readonly string[], name: string): string | undefined {
+  return environment.find((entry) => entry.startsWith(`${name}=`))?.slice(name.length + 1);
+}

@@ -48,6 +48,8 @@ test.each<[string | undefined, string, Facts]>([
   [undefined, 'sh -c a&&b>&2', {}],
   ['paths', 'cat /proc/cpuinfo', {}],
   [undefined, 'cat /proc/self/stat /dev/urandom /system -DA= /run/a', {}],
+  ['paths', 'cc -MF/dev/shm/a.d', {}],
+  ['paths', 'cc -Wp,-MD,/dev/shm/a.d', {}],
   ['paths', 'cc -o /opt/a', {}],
   [undefined, '/bin/cp a /opt/src/b', { directory: '/opt/src' }],
   ['paths', 'cat p', path({ source: pathSources.word, isPipe: true })],
