@@ -12,7 +12,6 @@
 #include "detach/job-supervisor.h"
 #include "detach/service-connection.h"
 #include "detach/submit.h"
-#include "diagnostic.h"
 #include "installation.h"
 #include "local/run-local.h"
 #include "options/hints.h"

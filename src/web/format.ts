@@ -1,6 +1,6 @@
 /** Formats metrics, nodes and jobs for display. */
 import prettyBytes from 'pretty-bytes';
-import { formatDuration } from '../core/text/quantity.ts';
+import { formatSeconds } from '../core/text/quantity.ts';
 import type { JobReport } from '../core/wire/control-report.ts';
 import { downStates, type NodeStatus } from '../core/wire/node-status.ts';
 import { isUsable } from './model.ts';
@@ -38,10 +38,7 @@ export function formatCount(count: number, singular: string): string {
   return `${formatCpus(count)} ${singular}${count === 1 ? '' : 's'}`;
 }
 
-/** Formats a duration, such as `2m4s`. */
-export function formatSeconds(seconds: number): string {
-  return formatDuration(seconds * 1000);
-}
+export { formatSeconds };
 
 /** Describes a node in short phrases. */
 export function describeNode(node: NodeStatus): string[] {

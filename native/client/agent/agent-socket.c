@@ -13,7 +13,6 @@
 #include "constants.generated.h"
 #include "credentials.h"
 #include "descriptors.h"
-#include "frame.h"
 #include "private-directory.h"
 
 enum { NAMESPACE_ID_COUNT = 3 };

@@ -23,7 +23,6 @@
 #include "descriptors.h"
 #include "fields.generated.h"
 #include "file-report.h"
-#include "frame.h"
 #include "memory.h"
 #include "mount-kind.h"
 

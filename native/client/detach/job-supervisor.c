@@ -1,7 +1,6 @@
 /* Supervises one attempt of a detached job, and restarts the job service if it dies meanwhile. */
 #include "job-supervisor.h"
 
-#include <fcntl.h>
 #include <poll.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>

@@ -10,7 +10,6 @@
 #include "clock.h"
 #include "constants.generated.h"
 #include "fields.generated.h"
-#include "frame.h"
 #include "hints.h"
 #include "memory.h"
 #include "option-parser.h"

@@ -5,7 +5,6 @@
 #include "supervisor-reports.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>

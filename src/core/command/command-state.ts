@@ -14,10 +14,8 @@ export interface CommandState {
 /** The parts of a request that affect its life cycle. */
 export interface CommandOptions
   extends Pick<Request, 'only' | 'exclude' | 'wait' | 'requireCluster' | 'allowsLocalFallback'>,
-    Pick<Request, 'retries' | 'isRecipe' | 'detached' | 'skipsMount' | 'directory' | 'verbosity'> {
-  /** The agent itself has made this request, so nobody needs its result. */
-  readonly isWarmUp?: boolean;
-}
+    Pick<Request, 'retries' | 'isRecipe' | 'detached' | 'skipsMount' | 'directory' | 'verbosity'>,
+    Partial<Pick<Request, 'isWarmUp'>> {}
 
 /** Where a command is in its life cycle, with the data that exists only there. */
 export type Phase = Placing | Starting | Running | Stopping | { readonly name: 'finished' };

@@ -12,6 +12,11 @@ export function formatDuration(ms: number): string {
   return prettyMilliseconds(Math.max(0, ms), options).replace(' ', '');
 }
 
+/** Like `formatDuration`, for a number of seconds. */
+export function formatSeconds(seconds: number): string {
+  return formatDuration(seconds * 1000);
+}
+
 /** Formats a round-trip time as `0.3ms` or `30ms`. */
 export function formatRtt(ms: number): string {
   return `${Number(ms.toFixed(ms < 10 ? 1 : 0))}ms`;

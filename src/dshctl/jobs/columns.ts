@@ -1,6 +1,6 @@
 /** The columns of the job tables in `dshctl jobs` and `dshctl top`. */
 import { elapsedSeconds } from '../../core/jobs/job-state.ts';
-import { formatCpus, formatDuration, formatSize } from '../../core/text/quantity.ts';
+import { formatCpus, formatSeconds, formatSize } from '../../core/text/quantity.ts';
 import { type Color, type TextColumn, truncateText } from '../../core/text/text-table.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
 import { formatTimeOfDay } from '../output.ts';
@@ -100,8 +100,4 @@ const PENDING_COMMAND_WIDTH = 24;
 function commandText({ name, command, reason }: JobReport): string {
   const title = name || command;
   return reason ? `${truncateText(title, PENDING_COMMAND_WIDTH)} (${reason})` : title;
-}
-
-function formatSeconds(seconds: number): string {
-  return formatDuration(seconds * 1000);
 }
