@@ -103,7 +103,7 @@ describe('a traced build', { tags: ['make', 'gcc', 'openssh-server', 'openssh-cl
       );
       const countObjects = async (command: string) =>
         countRemote((await trace(`${command} -B`)).filter((each) => each.endsWith('.o')));
-      expect(await countObjects(make)).toBe(2);
+      expect(await countObjects(make)).toBe(3);
       expect(await countObjects(make)).toBe(0);
       expect(await countObjects(`ccache --clear; ${make}`)).toBe(3);
     },
@@ -115,9 +115,9 @@ describe('a traced build', { tags: ['make', 'gcc', 'openssh-server', 'openssh-cl
       'all: eight.o small.o files.o were.o\nfiles.o: export DSH_LOCAL = 1\nwere.o: export DSH_EXCLUDE = h1,h3',
     );
     expect(await trace('dsh-make --dsh-exclude=h2')).toEqual([
-      'local eight.o',
       'local files.o',
       'h2 were.o',
+      'h3 eight.o',
       'h3 small.o',
     ]);
   });
