@@ -77,7 +77,8 @@ describe('on an ssh-only network', { tags: requirements }, () => {
 
     if (owner === 'root') {
       test('reconnects to a node after a network outage and after a reboot', async () => {
-        await runOk('pkill -f agent[.]cjs; :');
+        // This includes the agent that `dshctl up` has left, which would restart the daemon itself.
+        await runOk('pkill -f agent[.]cjs; :', 'root');
         await fresh.lab.host('h2').disconnect();
         await fresh.lab.host('h3').kill('all');
         await waitForPeers(port, /^h2 unknown none,h3 unknown none$/);

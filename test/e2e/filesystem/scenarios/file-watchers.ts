@@ -22,7 +22,7 @@ export default function testFileWatchers(lab: ScenarioLab): void {
       ${script}
       # chokidar drops a change that comes within 50 ms of the previous one.
       change() { sleep 0.3; text $1 >$2; $3; wait_for shows $1 || cat ../log; }
-      text first >src/a.test.ts; $on $watcher >../log 2>&1 </dev/null &
+      text first >src/a.test.ts; : >../log; $on $watcher >../log 2>&1 </dev/null &
       wait_for shows first && wait_for is_ready || cat ../log
       change edited src/a.test.ts
       change saved src/new 'mv src/new src/a.test.ts'
