@@ -16,7 +16,7 @@ import {
   terminate,
 } from '../core/detached/transitions.ts';
 import { exitStatuses } from '../core/outcome.ts';
-import { CANCEL_SIGNAL } from '../core/wire/frame.ts';
+import { CANCEL_SIGNAL, SIGTERM } from '../core/wire/frame.ts';
 import type { JobResponse, SupervisorReport } from '../core/wire/job-frames.ts';
 import {
   type AttemptResult,
@@ -42,7 +42,6 @@ import { type Service, waitForCycle } from './service-state.ts';
 import { waitForNextTask } from './supervisor-pool.ts';
 
 const SIGKILL = 9;
-const SIGTERM = 15;
 /** Tells this boot's process IDs from those of earlier ones. */
 export const bootId = readText('/proc/sys/kernel/random/boot_id')?.trim() ?? '';
 

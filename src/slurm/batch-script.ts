@@ -63,6 +63,8 @@ export async function runBatchScript([attemptName = '']: readonly string[]): Pro
     ? runScript(jobTask, `${directory}/script`)
     : runAllocation(jobTask));
   await terminateLeftovers();
+  // SIGTERM was sent to this process before the script, but its handler may need one more poll.
+  await new Promise((done) => setImmediate(setImmediate, done));
   await termination;
   rmSync(directory, { recursive: true, force: true });
   guardShell.kill('SIGKILL');

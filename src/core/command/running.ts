@@ -1,12 +1,11 @@
 /** The `running` and `disconnected` phases, which last from START until the run ends. */
-import { CANCEL_SIGNAL, type FinalFrame } from '../wire/frame.ts';
+import { CANCEL_SIGNAL, SIGTERM, type FinalFrame } from '../wire/frame.ts';
 import type { Phase, Run, Running } from './command-state.ts';
 import { isRemote } from './placement.ts';
 import { handleFailedStart } from './starting.ts';
 import { fence, findLocalNeed, stop } from './stopping.ts';
 import type { CommandEvent, Transition } from './transition.ts';
 
-const SIGTERM = 15;
 /**
  * How long each signal that asks for termination waits for the node to show that it is reachable.
  * The first two come from the keyboard, and must return the prompt within 2 s. The others wait

@@ -1,5 +1,6 @@
 /** The state machine of a task. Each function returns the new task, and changes nothing. */
 import { exitStatuses } from '../outcome.ts';
+import { SIGTERM } from '../wire/frame.ts';
 import type { AttemptResult, Change } from '../wire/job-service.ts';
 import { isFinished, type JobTask, type Task, type Termination } from './job.ts';
 
@@ -9,7 +10,6 @@ const FAILED_STARTS_MAX = 8;
 const BATCH_DELAY_FACTOR = 6;
 /** A warning that would be due at once comes this late, so that the job can install its handler. */
 const WARNING_DELAY_SECONDS = 30;
-const SIGTERM = 15;
 
 /**
  * Ends the current attempt. The task becomes pending again only if it was requeued, did not start,

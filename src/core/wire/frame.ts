@@ -96,6 +96,8 @@ export const STREAM_WINDOW_BYTES = 1_048_576;
  * SIGSTKFLT, which Linux does not use. SIGTERM itself is only forwarded, so a command may survive it.
  */
 export const CANCEL_SIGNAL = 16;
+/** The same on all of Linux's architectures. */
+export const SIGTERM = 15;
 /** The time between SIGTERM and SIGKILL unless DSH_GRACE is set, like Slurm's KillWait. */
 export const DEFAULT_GRACE_MS = 30_000;
 
