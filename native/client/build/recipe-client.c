@@ -72,7 +72,7 @@ static bool try_fast_path(const struct history *history, enum recipe_cost cost)
 	return lock_local_slot(history->path, cost == COST_SHORT ? SLOT_SHORT : SLOT_UNKNOWN) >= 0;
 }
 
-/* A compiler needs no local trial run: it is never short, and starts no build tool or background process. */
+/* A compiler needs no local trial run: its cost is known to be worth distributing. */
 static bool is_compiler(const char *name)
 {
 	char path[PATH_MAX];

@@ -1,7 +1,8 @@
 /*
  * Batches a recipe's acknowledged writes, because an assembler writes a few KiB at a time, and each message wakes
- * three processes on the caller's node. The batch is simply the send queue, left unflushed. Any other message ends
- * it, so the order of messages stays the same, and no request that a process waits for is delayed.
+ * three processes on the caller's node. The batch is simply the send queue, left unflushed. The result of a sync point
+ * may wait in it too. Any other message ends it, so the order of messages stays the same, and
+ * no request that a process waits for is delayed.
  */
 #ifndef DSH_WRITE_BATCH_H
 #define DSH_WRITE_BATCH_H

@@ -94,10 +94,10 @@ export async function joinSession(
   };
 }
 
-async function sendEnd(session: Session, id: number, keepsFiles: boolean, isRecipe: boolean) {
+async function sendEnd(session: Session, id: number, hasOrphans: boolean, isRecipe: boolean) {
   // Without a close, only a round trip makes the node send its batch of writes.
-  if (keepsFiles && isRecipe) await session.send('check-unused');
-  await session.runControlCommand(`end ${id}${keepsFiles ? ' now' : ''}`);
+  if (hasOrphans && isRecipe) await session.send('check-unused');
+  await session.runControlCommand(`end ${id}${hasOrphans ? ' now' : ''}`);
 }
 
 function registerSockets(
