@@ -4,7 +4,7 @@ import { findNotablePlaceholders } from '../../core/locality/descriptors.ts';
 import type { LocalResource } from '../../core/locality/local-rules.ts';
 import type { Notifier } from '../notifier.ts';
 import type { JobRequest } from '../request.ts';
-import { isWithin, normalizePath } from './mounts/mount-table.ts';
+import { isWithin, normalizePath } from '../../system/mounts/mount-table.ts';
 import { type FilesystemSharing, isShared } from './mounts/shared-filesystems.ts';
 
 /** Returns whether placement should choose the local node. Names a path only with -v. */

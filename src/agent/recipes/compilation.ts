@@ -9,7 +9,7 @@ import {
 } from '../../core/text/compiler-command.ts';
 import { readCommandText } from '../../core/wire/command.ts';
 import { readProgramOutput } from '../../system/program-output.ts';
-import { withMountLock } from '../filesystem/mounts/local-mounts.ts';
+import { withMountLock } from '../../system/mounts/local-mounts.ts';
 import type { JobRequest } from '../request.ts';
 
 /** Commands wait for the list of headers, which saves them a few hundred round trips. */

@@ -4,7 +4,7 @@ import { quoteForShell } from '../../core/text/shell-command.ts';
 import { decodeCommandFields, type LaunchParameters } from '../../core/wire/command.ts';
 import type { Notifier } from '../notifier.ts';
 import type { JobRequest } from '../request.ts';
-import { normalizePath } from '../filesystem/mounts/mount-table.ts';
+import { normalizePath } from '../../system/mounts/mount-table.ts';
 import { listLoopbackAliases } from './loopback-aliases.ts';
 import type { SocketPolicy } from './policy.ts';
 import { createPortClassifier, getJobId, type PortOwner } from './port-owners.ts';

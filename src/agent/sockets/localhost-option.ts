@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import type { Result } from '../../core/result.ts';
 import { readUser } from '../../system/user.ts';
-import { normalizePath } from '../filesystem/mounts/mount-table.ts';
+import { normalizePath } from '../../system/mounts/mount-table.ts';
 
 /** What the user has chosen for a command. */
 export interface LocalhostOption {

@@ -10,7 +10,7 @@ import { createServer, type Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import type { SocketRequest } from '../../core/wire/sockets.ts';
 import { probeSocket } from '../../system/socket-probe.ts';
-import { withMountLock } from '../filesystem/mounts/local-mounts.ts';
+import { withMountLock } from '../../system/mounts/local-mounts.ts';
 import type { BoundSocket } from './bound-socket.ts';
 import { createSystemError, type RequestContext, socketOptions } from './request-context.ts';
 

@@ -5,7 +5,7 @@
  */
 import { isInRunOrDevShm } from '../../../core/locality/paths.ts';
 import { programDirectories, systemDirectories } from '../../../core/system-directories.ts';
-import { findMountPoint, isWithin } from './mount-table.ts';
+import { findMountPoint, isWithin } from '../../../system/mounts/mount-table.ts';
 import {
   isNodeLocalPath,
   isShared,

@@ -7,11 +7,11 @@
  * mount namespace that `dsh-files mount` creates.
  */
 import type { Channel } from '../../transport/channel.ts';
-import { createRuleFinder, type RuleFinder } from '../policy/export-policy.ts';
+import { createRuleFinder, type RuleFinder } from '../../../system/export-policy/export-policy.ts';
 import type { CommandFiles } from './command-files.ts';
 import type { FilesystemSharing } from '../mounts/shared-filesystems.ts';
 import { listNodeExceptions } from '../../sockets/policy.ts';
-import { getLocalMounts } from '../mounts/local-mounts.ts';
+import { getLocalMounts } from '../../../system/mounts/local-mounts.ts';
 import { listUnobservedDirectories } from '../mounts/mount-plan.ts';
 import { log } from '../../log.ts';
 import { createPrefetchProfiles } from './prefetch-profiles.ts';

@@ -1,11 +1,11 @@
 /** Manages one command's use of a file forwarding session, from its grants to its fence. */
-import { describeDenial, describeDenialFix, parseDenial } from '../policy/denials.ts';
+import { describeDenial, describeDenialFix, parseDenial } from './denials.ts';
 import type { Fence, SideEffect } from '../../../core/command/fence.ts';
 import type { LaunchParameters } from '../../../core/wire/command.ts';
 import type { FileEvent } from './file-server-process.ts';
 import { awaitFence } from './fence.ts';
-import type { CommandRules } from '../policy/export-policy.ts';
-import { isWithin } from '../mounts/mount-table.ts';
+import type { CommandRules } from '../../../system/export-policy/export-policy.ts';
+import { isWithin } from '../../../system/mounts/mount-table.ts';
 import { type CommandSockets, joinSockets } from '../../sockets/command-sockets.ts';
 import type { CommandFiles } from './command-files.ts';
 import { isShared, type FilesystemSharing } from '../mounts/shared-filesystems.ts';

@@ -16,7 +16,7 @@ import {
   verifyPrivateDirectory,
 } from '../../../system/private-directory.ts';
 import { readText } from '../../../system/read-files.ts';
-import type { CommandContext } from '../policy/command-grants.ts';
+import type { CommandContext } from '../../../system/export-policy/command-grants.ts';
 import { findForwardedMount, type MountOptions, planMounts } from '../mounts/mount-plan.ts';
 import type { FilesystemSharing } from '../mounts/shared-filesystems.ts';
 

@@ -14,9 +14,9 @@ import type { SocketCommand } from '../../sockets/request-context.ts';
 import { type SocketForwarding, startSocketForwarding } from '../../sockets/socket-forwarding.ts';
 import type { Channel } from '../../transport/channel.ts';
 import { type FileServer, startFileServer } from './file-server-process.ts';
-import type { CommandContext } from '../policy/command-grants.ts';
+import type { CommandContext } from '../../../system/export-policy/command-grants.ts';
 import { createSessionRules, type SessionRules } from './session-rules.ts';
-import { isWithin } from '../mounts/mount-table.ts';
+import { isWithin } from '../../../system/mounts/mount-table.ts';
 import type { FilesystemSharing } from '../mounts/shared-filesystems.ts';
 import {
   listUnobservedDirectories,

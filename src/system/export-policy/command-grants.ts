@@ -4,7 +4,7 @@
  * restriction while the command runs.
  */
 import { basename, dirname, normalize, resolve } from 'node:path';
-import { decodeCommandFields } from '../../../core/wire/command.ts';
+import { decodeCommandFields } from '../../core/wire/command.ts';
 import { relocations, type Rule, toRules } from './export-rules.ts';
 
 /** The properties of a command that its rules depend on. */

@@ -2,12 +2,12 @@
 import { mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
-import type { CommandContext } from '../../../../../src/agent/filesystem/policy/command-grants.ts';
-import { createRuleFinder } from '../../../../../src/agent/filesystem/policy/export-policy.ts';
-import { parseMountTable } from '../../../../../src/agent/filesystem/mounts/mount-table.ts';
-import { applyMounts } from '../../../../../src/agent/filesystem/policy/path-aliases.ts';
-import { createSessionRules } from '../../../../../src/agent/filesystem/session/session-rules.ts';
-import { createTemporaryDirectory } from '../../../../fixtures/temporary-directory.ts';
+import type { CommandContext } from '../../../../src/system/export-policy/command-grants.ts';
+import { createRuleFinder } from '../../../../src/system/export-policy/export-policy.ts';
+import { parseMountTable } from '../../../../src/system/mounts/mount-table.ts';
+import { applyMounts } from '../../../../src/system/export-policy/path-aliases.ts';
+import { createSessionRules } from '../../../../src/agent/filesystem/session/session-rules.ts';
+import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 
 const parent = createTemporaryDirectory();
 let home: string;

@@ -1,6 +1,6 @@
 /** Parses a node's mount table, /proc/self/mountinfo, and finds the mount that contains a path. */
 import { resolve } from 'node:path';
-import { unescapePath } from '../../../core/proc/cgroups.ts';
+import { unescapePath } from '../../core/proc/cgroups.ts';
 
 interface Mount {
   /** The device number, as in `st_dev` of stat(2). */

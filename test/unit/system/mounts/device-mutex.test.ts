@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest';
 import {
   createDeviceMutex,
   startInactivityTimeout,
-} from '../../../../../src/agent/filesystem/mounts/device-mutex.ts';
+} from '../../../../src/system/mounts/device-mutex.ts';
 
 test('the timeout expires only when no operation completes', async ({ onTestFinished }) => {
   vi.useFakeTimers();

@@ -6,12 +6,12 @@
  * owner-only file under one of the home directory's dot-names cannot be read. The lists below name
  * the files that have the first property, and the exceptions to the second.
  */
-import type { ruleKinds } from '../../../core/wire/file-server.ts';
+import type { ruleKinds } from '../../core/wire/file-server.ts';
 import {
   HOME_CONFIG_DIRECTORY,
   HOME_STATE_DIRECTORY,
   privatePaths,
-} from '../../../system/private-directory.ts';
+} from '../private-directory.ts';
 
 /** A rule, which covers the paths that match `path` and everything below them. */
 export interface Rule {

@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import { build } from 'rolldown';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 
-const input = fileURLToPath(new URL('../../../../fixtures/use-dead-mount.ts', import.meta.url));
+const input = fileURLToPath(new URL('../../../fixtures/use-dead-mount.ts', import.meta.url));
 
 /** Runs its arguments with a FUSE filesystem whose server never responds. */
 const withDeadMount = `mkdir -p hung; exec 3<>/dev/fuse

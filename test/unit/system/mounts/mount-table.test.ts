@@ -1,6 +1,6 @@
 /** Tests the parsing of /proc/self/mountinfo. */
 import { expect, it } from 'vitest';
-import { parseMountTable } from '../../../../../src/agent/filesystem/mounts/mount-table.ts';
+import { parseMountTable } from '../../../../src/system/mounts/mount-table.ts';
 
 it('the mount table omits mounts that a later one hides', () => {
   const line = (device: string, path: string, type = 'ext4'): string =>
