@@ -155,9 +155,7 @@ int main(int argc, char *argv[])
 	const struct options *options = read_options(argc, argv);
 	if (options->is_detached && !options->has_null_stdin)
 		warn_of_ignored_input(options);
-	if (options->detach_node != NULL)
-		options = build_remote_detach_options(options, argv);
 	if (options->is_detached)
-		submit_job(options);
+		submit_job(options, argv);
 	run_and_exit(options, &progress);
 }

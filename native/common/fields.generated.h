@@ -144,7 +144,6 @@ enum request_tag {
 	REQUEST_TAG_GPUS = 51,
 	REQUEST_TAG_GPU_MEMORY_BYTES = 52,
 	REQUEST_TAG_WAIT_MS = 53,
-	REQUEST_TAG_HANDS_OVER_DETACHED_JOB = 54,
 	REQUEST_TAG_DIRECTORY = 55,
 	REQUEST_TAG_NODE_DIRECTORIES = 56,
 	REQUEST_TAG_USES_NODE_SYSTEM = 57,
@@ -188,7 +187,8 @@ enum request_tag {
 	REQUEST_TAG_ENCLOSING_JOB = 110,
 	REQUEST_TAG_ALLOWS_DEGRADED = 111,
 	REQUEST_TAG_IS_NODE_GRANTED = 112,
-	REQUEST_TAG_COUNT = 114,
+	REQUEST_TAG_INCLUDED_PATHS = 114,
+	REQUEST_TAG_COUNT = 115,
 };
 
 static inline void put_request_command(struct buffer *to, const void *value, size_t length) { put_bytes(to, 32, value, length); }
@@ -206,7 +206,6 @@ static inline void put_request_remote_shell(struct buffer *to, const char *value
 static inline void put_request_gpus(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 51, value); }
 static inline void put_request_gpu_memory_bytes(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 52, value); }
 static inline void put_request_wait_ms(struct buffer *to, uint64_t value) { put_number(to, 53, value); }
-static inline void put_request_hands_over_detached_job(struct buffer *to, bool value) { if (value) put_number(to, 54, 1); }
 static inline void put_request_directory(struct buffer *to, const char *value) { put_text(to, 55, value); }
 static inline void put_request_node_directories(struct buffer *to, const char *value) { put_text(to, 56, value); }
 static inline void put_request_uses_node_system(struct buffer *to, bool value) { if (value) put_number(to, 57, 1); }
@@ -250,6 +249,7 @@ static inline void put_request_output_files(struct buffer *to, const char *value
 static inline void put_request_enclosing_job(struct buffer *to, const char *value) { put_text(to, 110, value); }
 static inline void put_request_allows_degraded(struct buffer *to, bool value) { if (value) put_number(to, 111, 1); }
 static inline void put_request_is_node_granted(struct buffer *to, bool value) { if (value) put_number(to, 112, 1); }
+static inline void put_request_included_paths(struct buffer *to, const char *value) { put_text(to, 114, value); }
 
 /* The fields of `pathFields` in src/core/wire, where they are described. */
 

@@ -17,7 +17,6 @@
 
 #include "clock.h"
 #include "descriptors.h"
-#include "installation.h"
 #include "memory.h"
 #include "path-search.h"
 
@@ -140,34 +139,10 @@ static void exec_with_shell(char *const arguments[])
 	errno = ENOEXEC;
 }
 
-/*
- * dsh is next to this program, unless only a runner was installed on first use. `dshctl up` may since have added
- * the other programs, under the same prefix or for all users.
- */
-static void exec_installed_client(char *const arguments[], struct failure *failure)
-{
-	enum { LEVELS_TO_PREFIX = 5 };
-	char path[PATH_MAX];
-	char **argv = prepend_arguments((char *[]){path}, 1, arguments);
-	if (build_installed_path(1, "dsh", path))
-		execv(path, argv);
-	if (build_installed_path(LEVELS_TO_PREFIX, "bin/dsh", path))
-		execv(path, argv);
-	/* The detour excludes other packages' programs of this name. */
-	execv(strcpy(path, "/usr/local/lib/dsh/../../bin/dsh"), argv);
-	free(argv);
-	failure_set(failure, FAILURE_SPAWN_FAILED,
-	            "--detach=NODE needs a node of the cluster; run dshctl up NODE");
-}
-
 void exec_program(char *const arguments[], struct failure *failure)
 {
 	const char *name = arguments[0];
 	struct stat status;
-	if (strcmp(name, INSTALLED_CLIENT) == 0) {
-		exec_installed_client(arguments + 1, failure);
-		return;
-	}
 	execvp(name, arguments);
 	if (errno == ENOEXEC)
 		exec_with_shell(arguments);

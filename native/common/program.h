@@ -28,10 +28,4 @@ void describe_missing_program(const char *name, struct failure *failure);
  */
 void exec_program(char *const arguments[], struct failure *failure);
 
-/*
- * The program name for which exec_program runs this node's own dsh. No shell may search for it, because every
- * shell drops or rewrites some environment variables.
- */
-#define INSTALLED_CLIENT "<dsh>"
-
 #endif

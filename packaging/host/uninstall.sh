@@ -8,6 +8,7 @@
 #   prefix       an installation to remove, if any
 #   home_state   the state directory, relative to the home directory
 #   home_config  the configuration directory, likewise
+#   home_snapshots  the snapshots of handed-over jobs, likewise
 
 main() {
   state=$HOME/$home_state
@@ -26,7 +27,7 @@ main() {
     summary="kept the files that process $user_pid of another caller uses"
   fi
   [ -z "$prefix" ] || [ ! -e "$prefix/lib/dsh" ] || PREFIX=$prefix "$prefix/lib/dsh/packaging/install" --remove || exit 1
-  rmdir "$config/clusters" "$config" "$state/programs" "$state/slurm" "$state" 2>/dev/null
+  rmdir "$config/clusters" "$config" "$state/programs" "$state/slurm" "$state/handovers" "$state" 2>/dev/null
   echo "dsh-summary $summary"
 }
 
@@ -102,6 +103,14 @@ remove_private_files() {
   # Only a node can hold the caller's jobs.
   if [ -z "$is_local$cluster_id$keeps_jobs" ] && find_private_directory persistent 2>/dev/null; then
     [ -z "$(ls "$private"/jobs* 2>/dev/null)" ] || keeps_jobs="the job logs in $private/jobs"
+  fi
+  snapshots=$HOME/$home_snapshots
+  if ls "$snapshots"/jobs/*/environments >/dev/null 2>&1; then
+    keeps_jobs="the results in $snapshots/jobs, and ${keeps_jobs:-the job logs}"
+  elif [ -d "$snapshots" ]; then
+    chmod -R u+rwX "$snapshots"
+    remove "$snapshots/jobs" "$snapshots/environments" "$snapshots/lock" "$state/next-job-id"
+    rmdir "$snapshots" 2>/dev/null
   fi
   for kind in temporary persistent home; do
     find_private_directory $kind 2>/dev/null || continue

@@ -1,7 +1,6 @@
 /** Parses a client's REQUEST frame, including the fields that only the agent interprets. */
 import type { Socket } from 'node:net';
 import { basename, resolve } from 'node:path';
-import { checkDetachable } from '../core/locality/descriptors.ts';
 import { applyLocalRules, type Locality } from '../core/locality/local-rules.ts';
 import type { Result } from '../core/result.ts';
 import { deriveDryCompilation } from '../core/text/compiler-command.ts';
@@ -56,8 +55,6 @@ export function parseRequest(fields: Uint8Array, clientSocket?: Socket): Result<
   const request = decodeRequest(fields);
   if (!request.ok) return { ok: false, reason: `malformed request: ${request.reason}` };
   const { remoteShellEnvironment, remoteShell, localhostLists, localhostVariable } = request.value;
-  const refusal = request.value.handsOverDetachedJob && checkDetachable(request.value);
-  if (refusal) return { ok: false, reason: refusal };
   const inheritedLists = localhostVariable ? [localhostVariable] : [];
   const localhost = parseLocalhost([...inheritedLists, ...localhostLists], request.value.directory);
   if (!localhost.ok) return localhost;

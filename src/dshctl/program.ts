@@ -13,6 +13,7 @@ import {
   defineUp,
 } from './cli/cluster.ts';
 import { defineCompletion } from './cli/completion.ts';
+import { defineHandover } from './cli/handover.ts';
 import { defineJobs, defineKill, defineLogs, defineRerun, defineWait } from './cli/jobs.ts';
 import { defineDrain, defineResume, defineStatus, defineTop } from './cli/nodes.ts';
 
@@ -41,7 +42,7 @@ export function createDshctl(): Command {
 const commandGroups = {
   'Cluster:': [defineUp, defineDown, defineDoctor, defineUninstall, defineRepair],
   'Nodes:': [defineStatus, defineTop, defineDrain, defineResume],
-  'Jobs:': [defineJobs, defineLogs, defineWait, defineKill, defineRerun],
+  'Jobs:': [defineJobs, defineLogs, defineWait, defineKill, defineRerun, defineHandover],
   'Shell integration:': [defineCompletion],
 };
 

@@ -33,34 +33,44 @@ export interface Host {
 
 /** Runs `sh -c SCRIPT` on a host with `input` as its stdin. Failures are returned, not thrown. */
 export async function runOnHost(
-  { isLocal, destination }: Host,
-  { argv, timeoutMs, connect }: RemoteShell,
+  host: Host,
+  shell: RemoteShell,
   script: string,
   input: string | Uint8Array = '',
 ): Promise<CommandResult> {
-  if (isLocal) return runProgram(['sh', '-c', script], timeoutMs, input);
+  if (host.isLocal) return runProgram(['sh', '-c', script], shell.timeoutMs, input);
+  const login = await prepareLogin(host, shell);
+  if ('status' in login) return login;
+  // The newline ends whatever the login scripts have printed.
+  const command = `exec sh -c ${quoteForShell(`echo; ${script}`)}`;
+  const result = await runProgram([...login.argv, command], login.timeoutMs, input);
+  if (result.status === 0) clearAttempt(host.destination);
+  return result;
+}
+
+/** Returns the argv that runs an appended shell command on a remote host, or the failed login. */
+export async function prepareLogin(
+  { destination }: Host,
+  { argv, timeoutMs, connect }: RemoteShell,
+): Promise<RemoteShell | CommandResult> {
   const [method] = await listLoginMethods(argv, destination, process.env, true);
   const shared =
     isSsh(argv, destination) && !method.usesMaster
       ? await connect?.(destination, method)
       : undefined;
   if (shared && 'status' in shared) return shared;
-  // The newline ends whatever the login scripts have printed.
-  const command = `exec sh -c ${quoteForShell(`echo; ${script}`)}`;
-  const loginArgv = remoteArgv(shared?.argv ?? argv, destination, command, method);
-  const result = await runProgram(loginArgv, extendTimeoutMs(timeoutMs, method), input);
-  if (result.status === 0) clearAttempt(destination);
-  return result;
+  const login = remoteArgv(shared?.argv ?? argv, destination, '', method).slice(0, -1);
+  return { argv: login, timeoutMs: extendTimeoutMs(timeoutMs, method) };
 }
 
 async function runProgram(
-  [program, ...rest]: readonly [string, ...string[]],
+  [program, ...rest]: readonly string[],
   timeoutMs: number,
   input: string | Uint8Array,
 ): Promise<CommandResult> {
   const { execa } = await import('execa');
   const cancelSignal = AbortSignal.timeout(timeoutMs);
-  const child = execa(program, rest, {
+  const child = execa(program!, rest, {
     input,
     cancelSignal,
     killSignal: 'SIGKILL',

@@ -1,5 +1,5 @@
 /** Inspects the process that submits a job, so that the job runs as if that process had started it. */
-import { readFileSync, readlinkSync, statSync } from 'node:fs';
+import { readlinkSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { isSessionVariable } from '../core/session-variables.ts';
 import type { JobRequest, Launch } from '../core/wire/job-service.ts';
@@ -8,6 +8,7 @@ import {
   fromBytes,
   readAttributes,
   readStatusField,
+  readStrings,
 } from '../system/process-attributes.ts';
 import { readProcess } from '../system/process-tree.ts';
 import { readLink } from '../system/read-files.ts';
@@ -67,20 +68,6 @@ function readInstallationTime(pid: number): number {
   const [name = ''] = readStrings(pid, 'cmdline').map(fromBytes);
   const program = name.endsWith('/node') ? name : readlinkSync(`/proc/${pid}/exe`);
   return statSync(`${dirname(program)}/../digest`, { throwIfNoEntry: false })?.ctimeMs ?? NaN;
-}
-
-function readStrings(pid: number, file: 'cmdline' | 'environ'): string[] {
-  return readFileSync(`/proc/${pid}/${file}`, 'latin1').split('\0').slice(0, -1);
-}
-
-/** Reads what a supervisor needs in order to repeat the command line of a `dsh --detach` process. */
-export function readCallerLaunch(pid: number): Launch {
-  return {
-    ...readAttributes(pid),
-    arguments: readStrings(pid, 'cmdline').slice(1),
-    environment: readStrings(pid, 'environ'),
-    directory: readlinkSync(`/proc/${pid}/cwd`, 'latin1'),
-  };
 }
 
 /** Gives a job that a remote node has submitted the credentials and sockets of the submitting job. */

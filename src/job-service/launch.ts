@@ -20,9 +20,7 @@ export function buildLaunch(service: Service, { job, task }: JobTask): JobRespon
   const launch = readLaunch(service, job);
   const id = formatTaskId({ job, task });
   const environment = [
-    ...launch.environment.filter(
-      (entry) => !/^DSH_(?:JOB_ID|ARRAY_INDEX|SUBMITTING_NODE)=/.test(entry),
-    ),
+    ...launch.environment.filter((entry) => !/^DSH_(?:JOB_ID|ARRAY_INDEX)=/.test(entry)),
     `DSH_JOB_ID=${id}`,
     ...(task.index === undefined ? [] : [`DSH_ARRAY_INDEX=${task.index}`]),
     // Python buffers output that goes to a pipe, which would delay the log.

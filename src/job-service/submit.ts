@@ -51,7 +51,8 @@ async function addJob(service: Service, key: string, { submission, launch }: New
   const { store } = service;
   validateJob(service, { submission, launch });
   const { indices, concurrencyLimit = 0 } = parseArray(submission.array ?? '') ?? {};
-  const home = submission.batch && getVariable(launch, 'HOME');
+  // Output files and snapshots outlive the store, so their IDs must not be reused.
+  const home = (submission.batch || submission.hasSnapshot) && getVariable(launch, 'HOME');
   let id = 0;
   // Another submission may take the claimed IDs meanwhile.
   while (id < store.getNextId())

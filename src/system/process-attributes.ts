@@ -1,5 +1,5 @@
 /** Reads the attributes that a job inherits from the process that submits it. */
-import { readFileSync, statSync } from 'node:fs';
+import { readFileSync, readlinkSync, statSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import type { Launch } from '../core/wire/job-service.ts';
 
@@ -12,6 +12,21 @@ export function readAttributes(pid: number): Pick<Launch, 'umask' | 'nice' | 'li
     umask: Number.parseInt(readStatusField(pid, 'Umask') || '22', 8),
     nice: getPriority(pid),
     limits: [...limits].map(([, soft, hard]) => [Number(soft), Number(hard)]),
+  };
+}
+
+/** Returns a process's arguments or environment, with one character for each byte. */
+export function readStrings(pid: number, file: 'cmdline' | 'environ'): string[] {
+  return readFileSync(`/proc/${pid}/${file}`, 'latin1').split('\0').slice(0, -1);
+}
+
+/** Reads what a supervisor needs in order to repeat the command line of a `dsh --detach` process. */
+export function readLaunch(pid: number): Launch {
+  return {
+    ...readAttributes(pid),
+    arguments: readStrings(pid, 'cmdline').slice(1),
+    environment: readStrings(pid, 'environ'),
+    directory: readlinkSync(`/proc/${pid}/cwd`, 'latin1'),
   };
 }
 

@@ -56,6 +56,7 @@ const programs = createBundleConfig('dist', {
 // otherwise share with dshctl.
 const daemon = createBundleConfig('dist', { dshd: 'src/dshd/main.ts' });
 const jobService = createBundleConfig('dist', { 'job-service': 'src/job-service/main.ts' });
+const handover = createBundleConfig('dist', { handover: 'src/dshctl/handover/main.ts' });
 
 // These two scripts are sent to remote hosts over ssh, so each must be a single file.
 const doctorProbe = createBundleConfig('dist', { 'doctor-probe': 'src/dshctl/doctor/probe.ts' });
@@ -98,6 +99,7 @@ export default [
   programs,
   daemon,
   jobService,
+  handover,
   tools,
   agent,
   doctorProbe,

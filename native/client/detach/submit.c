@@ -4,8 +4,8 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "descriptors.h"
@@ -13,7 +13,6 @@
 #include "installation.h"
 #include "memory.h"
 #include "mount-kind.h"
-#include "program.h"
 #include "request/caller.h"
 #include "request/request.h"
 #include "service-connection.h"
@@ -44,7 +43,19 @@ void warn_of_ignored_input(const struct options *options)
 		                 "or pass -n if it needs none");
 }
 
-_Noreturn void submit_job(const struct options *options)
+/* Becomes src/dshctl/handover/main.ts, which reads the request from stdin. */
+_Noreturn static void exec_handover(const struct options *options, const struct buffer *request, char *argv[])
+{
+	char *prefix[] = {options->detach_node, options->is_quiet ? "quiet" : ""};
+	int file = memfd_create("dsh-request", MFD_CLOEXEC);
+	if (pwrite(file, buffer_front(request), buffer_length(request), 0) != (ssize_t)buffer_length(request))
+		usage_error("cannot store the request: %s", strerror(errno));
+	dup2(file, STDIN_FILENO);
+	exec_script("handover.js", prepend_arguments(prefix, 2, argv + 1));
+	_exit(EXIT_NOT_STARTED);
+}
+
+_Noreturn void submit_job(const struct options *options, char *argv[])
 {
 	struct outcome outcome = {0};
 	struct buffer request = {0};
@@ -59,6 +70,8 @@ _Noreturn void submit_job(const struct options *options)
 	open_missing_standard_descriptors();
 	build_submission(&request, options);
 	open_job_directory(PRIVATE_CREATE);
+	if (options->detach_node != NULL)
+		exec_handover(options, &request, argv);
 	signal(SIGPIPE, SIG_IGN);
 	for (int attempt = 0, requests = 0; attempt < CONNECT_ATTEMPTS_MAX && requests < REQUESTS_MAX;
 	     attempt += 1) {
@@ -76,27 +89,4 @@ _Noreturn void submit_job(const struct options *options)
 	}
 	outcome_lost(&outcome, "the job service does not respond; check dshctl jobs before you submit again");
 	outcome_exit(&outcome);
-}
-
-const struct options *build_remote_detach_options(const struct options *original, char *argv[])
-{
-	static struct options options;
-	options = (struct options){
-		.command = prepend_arguments((char *[]){INSTALLED_CLIENT}, 1, argv + 1),
-		.hands_over_detached_job = true,
-		.is_quiet = original->is_quiet,
-		.has_null_stdin = true,
-		.terminal = TERMINAL_NEVER,
-		.needs_cluster = true,
-		.grace_ms = original->grace_ms,
-		.coherence = original->coherence,
-		.coherence_timeout_ms = original->coherence_timeout_ms,
-		.connection_fields = original->connection_fields,
-	};
-	put_request_only(&options.fields, check_nodes("--detach", original->detach_node));
-	/* Tell the job service on NODE how the user calls that node. */
-	setenv("DSH_SUBMITTING_NODE", original->detach_node, true);
-	/* Turn `--detach=NODE` into `--detach` by truncating the argument at its `=`. */
-	original->detach_node[-1] = '\0';
-	return &options;
 }

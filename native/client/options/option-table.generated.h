@@ -23,6 +23,7 @@ enum option_id {
 	OPTION_LEASE,
 	OPTION_RETRY,
 	OPTION_DETACH,
+	OPTION_INCLUDE,
 	OPTION_NAME,
 	OPTION_ARRAY,
 	OPTION_AFTER,
@@ -43,7 +44,7 @@ enum option_id {
 	OPTION_VERSION,
 };
 
-enum { OPTION_COUNT = 34 };
+enum { OPTION_COUNT = 35 };
 
 static const struct option_spec {
 	/* The short option, or 0 if there is none. */
@@ -70,6 +71,7 @@ static const struct option_spec {
 	[OPTION_LEASE] = {0, "--lease", required_argument, "DURATION", NULL},
 	[OPTION_RETRY] = {0, "--retry", required_argument, "N", NULL},
 	[OPTION_DETACH] = {0, "--detach", optional_argument, "NODE", NULL},
+	[OPTION_INCLUDE] = {0, "--include", required_argument, "PATH", NULL},
 	[OPTION_NAME] = {0, "--name", required_argument, "NAME", NULL},
 	[OPTION_ARRAY] = {0, "--array", required_argument, "INDICES", NULL},
 	[OPTION_AFTER] = {0, "--after", required_argument, "JOB,...", NULL},

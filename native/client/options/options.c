@@ -59,14 +59,14 @@ static uint64_t parse_wait_ms(const char *name, const char *text)
 static void set_option(enum option_id id, char *value)
 {
 	const char *name = option_table[id].name;
-	struct buffer *fields = &parsed.fields, *connection = &parsed.connection_fields;
+	struct buffer *fields = &parsed.fields;
 	is_given[id] = true;
 	/* clang-format off */
 	switch (id) {
 	case OPTION_HOST:              put_request_only(fields, check_nodes(name, value)); break;
 	case OPTION_EXCLUDE:           put_request_exclude(fields, check_nodes(name, value)); break;
 	case OPTION_WAIT:              given.wait_ms = parse_wait_ms(name, value); break;
-	case OPTION_RSH:               put_request_remote_shell(connection, value); break;
+	case OPTION_RSH:               put_request_remote_shell(fields, value); break;
 	case OPTION_CPUS:              given.millicpus = parse_millicpus(name, value); break;
 	case OPTION_MEM:               given.memory_bytes = parse_size(name, value); break;
 	case OPTION_MEM_LIMIT:         parsed.memory_limit = parse_size(name, value); break;
@@ -75,11 +75,12 @@ static void set_option(enum option_id id, char *value)
 	case OPTION_GPU_MEM:           given.gpu_memory_bytes = parse_size(name, value); break;
 	case OPTION_SH:                given.shell_script = value; break;
 	case OPTION_DETACH:            parsed.detach_node = value; parsed.is_detached = true; break;
+	case OPTION_INCLUDE:           put_request_included_paths(fields, value); break;
 	case OPTION_NAME:              put_request_job_name(fields, value); break;
 	case OPTION_ARRAY:             given.array = value; break;
 	case OPTION_AFTER:             put_request_after(fields, value); break;
 	case OPTION_TIMEOUT:           parsed.timeout_ms = parse_duration(name, value); break;
-	case OPTION_LEASE:             put_request_lease_ms(connection, parse_lease(name, value)); break;
+	case OPTION_LEASE:             put_request_lease_ms(fields, parse_lease(name, value)); break;
 	case OPTION_RETRY:             parsed.retries = parse_count(name, value, 0, COUNT_MAX); break;
 	case OPTION_NO_STDIN:          parsed.has_null_stdin = true; break;
 	case OPTION_TERMINAL:          parsed.terminal = TERMINAL_ALWAYS; break;
@@ -89,9 +90,9 @@ static void set_option(enum option_id id, char *value)
 	case OPTION_QUIET:             parsed.is_quiet = true; break;
 	case OPTION_LOCALHOST:         put_request_localhost_lists(fields, value); break;
 	case OPTION_ALLOW:             put_request_allowed_paths(fields, value); break;
-	case OPTION_NODE_DIR:          put_request_node_directories(connection, value); break;
+	case OPTION_NODE_DIR:          put_request_node_directories(fields, value); break;
 	case OPTION_NODE_SYSTEM:       put_request_uses_node_system(fields, true); break;
-	case OPTION_NO_MOUNT:          put_request_skips_mount(connection, true); break;
+	case OPTION_NO_MOUNT:          put_request_skips_mount(fields, true); break;
 	case OPTION_COHERENCE:         parsed.coherence = parse_choice(name, value, option_table[id].choices); break;
 	case OPTION_COHERENCE_TIMEOUT: parsed.coherence_timeout_ms = parse_duration(name, value); break;
 	case OPTION_HELP:              print_help("dsh");
@@ -107,7 +108,7 @@ static void set_option(enum option_id id, char *value)
 /* Fills in options that were not given, from environment variables and defaults. */
 static void apply_defaults(void)
 {
-	struct buffer *fields = &parsed.fields, *connection = &parsed.connection_fields;
+	struct buffer *fields = &parsed.fields;
 	const char *lease = getenv_nonempty("DSH_LEASE");
 	const char *grace = getenv_nonempty("DSH_GRACE");
 	parsed.grace_ms = grace != NULL ? parse_duration("DSH_GRACE", grace) : DEFAULT_GRACE_MS;
@@ -116,13 +117,13 @@ static void apply_defaults(void)
 	if (!is_given[OPTION_HOST] && excluded != NULL)
 		put_request_exclude(fields, check_nodes("DSH_EXCLUDE", excluded));
 	if (!is_given[OPTION_RSH])
-		put_request_remote_shell(connection, getenv_nonempty("DSH_RSH"));
+		put_request_remote_shell(fields, getenv_nonempty("DSH_RSH"));
 	if (!is_given[OPTION_LEASE] && lease != NULL)
-		put_request_lease_ms(connection, parse_lease("DSH_LEASE", lease));
+		put_request_lease_ms(fields, parse_lease("DSH_LEASE", lease));
 	put_request_uses_node_system(fields, getenv_boolean("DSH_NODE_SYSTEM"));
-	put_request_node_directories_variable(connection, getenv("DSH_NODE_DIRS"));
-	put_request_allow_variable(connection, getenv("DSH_ALLOW"));
-	put_request_localhost_variable(connection, getenv("DSH_LOCALHOST"));
+	put_request_node_directories_variable(fields, getenv("DSH_NODE_DIRS"));
+	put_request_allow_variable(fields, getenv("DSH_ALLOW"));
+	put_request_localhost_variable(fields, getenv("DSH_LOCALHOST"));
 	put_request_allows_degraded(fields, getenv_boolean("DSH_ALLOW_DEGRADED"));
 	put_request_enclosing_job(fields, getenv_nonempty("DSH_JOB_ID"));
 	/* srun sets this variable for dsh alone. */
@@ -155,6 +156,8 @@ static void validate_and_complete_options(void)
 	if (!parsed.is_detached &&
 	    (is_given[OPTION_NAME] || is_given[OPTION_ARRAY] || is_given[OPTION_AFTER]))
 		usage_error("--name, --array and --after apply only to detached jobs; add --detach");
+	if (is_given[OPTION_INCLUDE] && parsed.detach_node == NULL)
+		usage_error("--include applies only to a snapshot; add --detach=NODE");
 	if (given.memory_bytes < parsed.memory_limit)
 		given.memory_bytes = parsed.memory_limit;
 	/* The node's files are not the caller's, so their versions are not comparable. */
@@ -235,7 +238,6 @@ struct options *read_options(int argc, char *argv[])
 	put_request_is_shell_script(&parsed.fields, is_given[OPTION_SH]);
 	apply_defaults();
 	validate_and_complete_options();
-	if (parsed.detach_node == NULL)
-		configure_queueing();
+	configure_queueing();
 	return &parsed;
 }

@@ -45,14 +45,8 @@ struct options {
 	bool needs_cluster;
 	/* True if the client submits a detached job, or runs one for its supervisor. */
 	bool is_detached;
-	/* The NODE of --detach=NODE, or NULL. It points into argv, just after the `=`. */
+	/* The NODE of --detach=NODE, or NULL. */
 	char *detach_node;
-	/*
-	 * True for the command that implements --detach=NODE, namely `dsh --detach ...` run on NODE. The
-	 * detached job that this command starts must keep running without the local node, so the command cannot
-	 * use file forwarding.
-	 */
-	bool hands_over_detached_job;
 	/* True if dsh waits until all of the command's processes have closed their output (--until-eof). */
 	bool waits_for_eof;
 	/* True if the command runs locally when it cannot be placed (--fallback=local). */
@@ -76,8 +70,6 @@ struct options {
 	uint64_t coherence_timeout_ms;
 	/* The options that the agent acts on, as fields of REQUEST (src/core/wire/request.ts). */
 	struct buffer fields;
-	/* More such fields, which also apply to the command that implements --detach=NODE. */
-	struct buffer connection_fields;
 };
 
 /*

@@ -20,8 +20,7 @@ bool needs_local_runner(const struct options *options, const struct stdio_setup 
 {
 	bool hides_terminal = options->terminal == TERMINAL_NEVER && stdio->local_terminal >= 0;
 	return options->waits_for_eof || options->terminal == TERMINAL_ALWAYS || hides_terminal ||
-	       options->timeout_ms > 0 || options->should_queue || options->is_detached ||
-	       options->hands_over_detached_job;
+	       options->timeout_ms > 0 || options->should_queue || options->is_detached;
 }
 
 _Noreturn static void exec_runner(int channel, const struct request *request)

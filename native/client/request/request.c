@@ -119,7 +119,6 @@ static void put_common_fields(struct buffer *buffer, const struct options *optio
 {
 	struct stat namespace;
 	buffer_append(buffer, options->fields.bytes, buffer_length(&options->fields));
-	buffer_append(buffer, options->connection_fields.bytes, buffer_length(&options->connection_fields));
 	put_descriptor_facts(buffer, inherited);
 	put_request_client_pid(buffer, (uint64_t)getpid());
 	if (stat("/proc/self/ns/pid", &namespace) == 0)
@@ -141,7 +140,6 @@ static void put_request(struct request *request, const char *directory)
 	if (options->is_recipe)
 		put_recipe_facts(buffer, options->command, real_directory);
 	put_request_directory(buffer, real_directory);
-	put_request_hands_over_detached_job(buffer, options->hands_over_detached_job);
 	put_request_is_warm_up(buffer, strcmp(program_invocation_name, WARM_UP_NAME) == 0);
 	put_request_is_recipe(buffer, options->is_recipe);
 	put_request_allows_local_fallback(buffer, options->allows_local_fallback);

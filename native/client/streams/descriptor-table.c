@@ -146,7 +146,7 @@ static void add_descriptor(struct descriptor_table *table, int number, const str
 	table->entries = reallocate(table->entries, table->total_count + 1, sizeof entry);
 	table->entries[table->total_count++] = entry;
 	/* A detached job outlives its caller's descriptors. */
-	if (table->count < INHERITED_MAX && !options->is_detached && !options->hands_over_detached_job)
+	if (table->count < INHERITED_MAX && !options->is_detached)
 		table->count += 1;
 }
 

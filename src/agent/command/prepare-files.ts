@@ -42,7 +42,7 @@ export async function prepareFiles(
 ): Promise<CommandFiles> {
   const { request, notifier, services } = invocation;
   const { forwarding, unusableNodes } = services;
-  const { directory, handsOverDetachedJob, only } = request;
+  const { directory, only } = request;
   if (sharing.architecture !== machine() && only.length === 0) {
     const reason = `the node has a different architecture, ${sharing.architecture}; use -H ${node} to run the command on it anyway`;
     unusableNodes.recordFailure(node, reason);
@@ -56,7 +56,7 @@ export async function prepareFiles(
     : undefined;
   if (!needsForwarding(sharing, mountOptions)) {
     unusableNodes.recordSuccess(node);
-    if (!handsOverDetachedJob && !isSameMachine(sharing) && request.localhost.mode !== 'node')
+    if (!isSameMachine(sharing) && request.localhost.mode !== 'node')
       notifyOfNode(
         invocation,
         node,
@@ -98,15 +98,7 @@ export async function prepareFiles(
 }
 
 /** Throws the reason if the command's working directory cannot be forwarded. */
-function checkForwardable(
-  { directory, handsOverDetachedJob }: JobRequest,
-  sharing: FilesystemSharing,
-): void {
-  if (handsOverDetachedJob) {
-    throw new Error(
-      'the node does not share your working directory, so the job cannot be detached on it; use --detach without a node, or copy the directory there and add --node-dir .',
-    );
-  }
+function checkForwardable({ directory }: JobRequest, sharing: FilesystemSharing): void {
   // The file server reads one control command per line, so a newline in the path would inject a
   // second command.
   if (directory.includes('\n'))
@@ -167,23 +159,17 @@ function explainFailure(
 }
 
 function chooseMountOptions(request: JobRequest, sharing: FilesystemSharing): MountOptions {
-  const { directory, nodeDirectories, handsOverDetachedJob } = request;
+  const { directory, nodeDirectories } = request;
   const isRootNodeLocal = [...sharing.nodeDirectories, ...nodeDirectories].includes('/');
-  // `handsOverDetachedJob` means --detach=NODE. Such a job must not depend on the local node, so it
-  // uses the remote node's system and home directories. A node of another architecture also uses
-  // its own system directories, because it cannot run the local node's programs.
+  // A node of another architecture cannot run the local node's programs.
   const usesNodeSystem =
-    request.usesNodeSystem ||
-    isRootNodeLocal ||
-    handsOverDetachedJob ||
-    sharing.architecture !== machine();
+    request.usesNodeSystem || isRootNodeLocal || sharing.architecture !== machine();
   return {
     directory,
-    home: handsOverDetachedJob ? directory : home,
+    home,
     nodeDirectories,
     usesNodeSystem,
-    needsSockets:
-      isForwardingRequested(request.localhost) && !handsOverDetachedJob && !isSameMachine(sharing),
+    needsSockets: isForwardingRequested(request.localhost) && !isSameMachine(sharing),
   };
 }
 

@@ -142,10 +142,13 @@ function addDetachOptions(dsh: Command): void {
     .optionsGroup('Detached jobs:')
     .option(
       '--detach [NODE]',
-      `run in the background and print the job ID; if NODE is given, that node submits and supervises the job, which may still run anywhere
+      `run in the background and print the job ID; with NODE, hand a snapshot of the project over to that node
 
-The job has no standard input and no terminal, and continues after you log out. If input is redirected to dsh, it stays unread, and dsh says so unless you pass \`-n\`. Pass its ID, such as \`41\`, to \`dshctl logs\`, \`wait\`, \`kill\` or \`rerun\`. Without NODE, a running job pauses at its next file access while the local node is suspended, and is lost if that node is shut down; a pending job survives a reboot. With NODE, the job does not depend on the local node. The working directory must then be on a filesystem that is shared with NODE, or be named by \`--node-dir\`, and the job uses the programs installed on NODE.`,
+The job has no standard input and no terminal, and continues after you log out. If input is redirected to dsh, it stays unread, and dsh says so unless you pass \`-n\`. Pass its ID, such as \`41\`, to \`dshctl logs\`, \`wait\`, \`kill\` or \`rerun\`. Without NODE, a running job pauses at its next file access while the local node is suspended, and is lost if that node is shut down; a pending job survives a reboot.
+
+With NODE, dsh copies the project and the active conda environment or virtualenv to NODE, and the job needs nothing more from the local node. It runs on NODE and the other nodes that NODE can reach, with NODE's system software. \`dshctl fetch\` brings back the results.`,
     )
+    .option('--include <PATH>', 'add PATH to the snapshot although git ignores it; may be repeated')
     .option('--name <NAME>', 'show NAME instead of the command in job lists')
     .option(
       '--array <INDICES>',

@@ -12,7 +12,7 @@ const descriptorPath = /^(?:--[^=]*=)?\/(?:dev|proc\/self)\/fd\/(\d+)/;
 
 /** Returns the names of the descriptors that the command needs and no runner can provide. */
 export function findNeededDescriptors(request: Request): string[] {
-  if (request.descriptors.length === 0 || request.handsOverDetachedJob) return [];
+  if (request.descriptors.length === 0) return [];
   const named = findNamedDescriptors(request);
   // A GPU job starts through a runner even on the local node, so staying there would not help.
   const mayStay = !request.isRecipe && request.only.length === 0 && !request.wait?.gpus;

@@ -61,6 +61,8 @@ const submissionSchema = v.object({
   ifUnsatisfiable: v.picklist(['pending', 'canceled', 'failed']),
   /** How often a lost task is requeued. */
   retries: unsigned,
+  /** Whether the job was handed over with `--detach=NODE`. */
+  hasSnapshot: v.optional(v.boolean()),
   isHeld: v.optional(v.boolean()),
   /** The earliest start, in milliseconds since 1970. */
   beginMs: v.optional(v.number()),

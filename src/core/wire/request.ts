@@ -51,12 +51,6 @@ export const requestFields = {
   /** Present if the job may be queued: how long it may stay pending, or 0 for no limit. */
   waitMs: { tag: 53, type: 'number' },
   /**
-   * True for the command that implements `--detach=NODE` by running `dsh --detach` on NODE. The
-   * resulting detached job must keep running without the local node, so the command cannot use file
-   * forwarding.
-   */
-  handsOverDetachedJob: { tag: 54, type: 'flag' },
-  /**
    * The working directory with symbolic links resolved, or empty if the client does not know it.
    */
   directory: { tag: 55, type: 'text', default: '' },
@@ -148,6 +142,8 @@ export const requestFields = {
   allowsDegraded: { tag: 111, type: 'flag' },
   /** The node in `only` was chosen by the job service, not by the user. */
   isNodeGranted: { tag: 112, type: 'flag' },
+  /** `--include`. */
+  includedPaths: { tag: 114, type: 'text', isRepeated: true },
 } as const satisfies FieldTable;
 
 /**

@@ -6,7 +6,11 @@ import {
   installationPrefix,
   installationRoot,
 } from '../../system/installation.ts';
-import { HOME_CONFIG_DIRECTORY, HOME_STATE_DIRECTORY } from '../../system/private-directory.ts';
+import {
+  HOME_CONFIG_DIRECTORY,
+  HOME_SNAPSHOT_DIRECTORY,
+  HOME_STATE_DIRECTORY,
+} from '../../system/private-directory.ts';
 import { isWritable } from '../../system/read-files.ts';
 import {
   clearUsedHosts,
@@ -16,6 +20,7 @@ import {
 } from '../../system/used-hosts.ts';
 import { diagnoseSshFailure } from '../doctor/ssh-failure.ts';
 import { exitStatuses } from '../exit-status.ts';
+import { clean } from '../handover/clean.ts';
 import { print } from '../output.ts';
 import { failureReason, type Host, runOnHost } from '../remote-command.ts';
 import { type RemoteShell, resolveRemoteShell, type ShellOptions } from '../remote-shell.ts';
@@ -129,6 +134,7 @@ async function uninstallRemote(
   if (!isForced)
     refuseToKillJobs(all.flatMap(({ host, jobs = [] }) => jobs.map((id) => `${host.name}:${id}`)));
   const transports = all.flatMap((each) => each.transports ?? []);
+  await clean([], {});
   await stopCommands();
   const stopped = await runStep('stopping dshd', inspected, (target) => stop(target, transports));
   return runStep('removing files', stopped, (target) =>
@@ -170,6 +176,7 @@ function buildScript(
     is_local: host.isLocal ? 'yes' : '',
     prefix,
     home_state: HOME_STATE_DIRECTORY,
+    home_snapshots: HOME_SNAPSHOT_DIRECTORY,
     home_config: HOME_CONFIG_DIRECTORY,
   });
 }

@@ -9,6 +9,7 @@
 import type { ruleKinds } from '../../core/wire/file-server.ts';
 import {
   HOME_CONFIG_DIRECTORY,
+  HOME_SNAPSHOT_DIRECTORY,
   HOME_STATE_DIRECTORY,
   privatePaths,
 } from '../private-directory.ts';
@@ -26,7 +27,7 @@ export function listHomeRules(home: string): Rule[] {
     ...toRules('secret', secrets, home),
     ...toRules('read-only', [...shellFiles, ...otherStartupFiles, ...neededStartupFiles], home),
     ...toRules('readable', [...neededStartupFiles, ...publicSshFiles], home),
-    ...toRules('usable', [...caches, ...toolchains], home),
+    ...toRules('usable', [...caches, ...toolchains, HOME_SNAPSHOT_DIRECTORY], home),
   ];
 }
 
@@ -59,6 +60,9 @@ export function toRules(kind: Rule['kind'], paths: readonly string[], directory?
 
 /** Returns whether a pattern matches `path` or one of its ancestors. Ignores `#`. */
 export function covers(pattern: string, path: string): boolean {
+  // Most patterns differ before their first wildcard, which is much faster to check.
+  const star = pattern.indexOf('*');
+  if (!path.startsWith(star < 0 ? pattern : pattern.slice(0, star))) return false;
   const names = path.split('/');
   return pattern.split('/').every((each, index) => matchesName(each, names[index]));
 }

@@ -21,9 +21,18 @@ import {
   readRemoteNodeInfo,
 } from './remote-stat.ts';
 import { readLocalMounts } from '../../../system/mounts/local-mounts.ts';
-import { createDeviceMutex, type DeviceMutex, startInactivityTimeout } from '../../../system/mounts/device-mutex.ts';
+import {
+  createDeviceMutex,
+  type DeviceMutex,
+  startInactivityTimeout,
+} from '../../../system/mounts/device-mutex.ts';
 import type { SentinelFiles } from './sentinel-files.ts';
-import { findMount, findMountPoint, type MountTable, parseMountTable } from '../../../system/mounts/mount-table.ts';
+import {
+  findMount,
+  findMountPoint,
+  type MountTable,
+  parseMountTable,
+} from '../../../system/mounts/mount-table.ts';
 
 /** Where desktops mount removable disks. Unlike the rest of /run, it is forwarded. */
 export const MEDIA_DIRECTORY = '/run/media';

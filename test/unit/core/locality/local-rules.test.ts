@@ -87,7 +87,6 @@ test.each<[string, string, Facts]>([
   ['', 'cat /dev/fd/30', descriptor({ isPlaceholder: true })],
   ['', 'cat /dev/fd/3', descriptor({})],
   ['descriptor 3 (/f)', 'ls', descriptor({ isOmitted: true })],
-  ['', 'ls', { ...descriptor({ isOmitted: true }), handsOverDetachedJob: true }],
 ])('%#: finds the local resource "%s" for %s', (expected, text, facts) => {
   const { resources } = apply(text, facts);
   expect(resources.map(({ kind, name }) => `${kind} ${name}`).join()).toBe(expected);

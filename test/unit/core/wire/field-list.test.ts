@@ -58,7 +58,6 @@ const request = fc.record({
   session: fc.nat({ max: 2 ** 22 }),
   verbosity: fc.nat({ max: 2 }),
   requireCluster: fc.boolean(),
-  handsOverDetachedJob: fc.boolean(),
   remoteShell: fc.string(),
   retries: fc.nat({ max: 9 }),
   remoteShellEnvironment: names,

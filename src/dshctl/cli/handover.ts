@@ -1,0 +1,39 @@
+/** Defines the commands for jobs that were handed over with `dsh --detach=NODE`. */
+import type { Command } from '@commander-js/extra-typings';
+import { formatExamples } from '../../cli/program.ts';
+
+/** Adds `dshctl fetch`, `dshctl clean` and their hidden remote end to the program. */
+export function defineHandover(program: Command): void {
+  program
+    .command('fetch')
+    .summary('copy the results of a handed-over job into the project')
+    .description(
+      'Copy the files that a job of dsh --detach=NODE has created or changed so far, and print their names. ' +
+        'No local edit is overwritten, and no file is deleted. If a file is skipped, the exit status is 1.',
+    )
+    .argument('<JOB>', 'job ID, such as kepler:41')
+    .option('--into <DIR>', 'copy into DIR instead of the project')
+    .addHelpText('after', formatExamples(['Avoid conflicts', 'dshctl fetch --into run1 kepler:41']))
+    .action(async (job, { into }) => {
+      const { fetchResults } = await import('../handover/fetch.ts');
+      process.exitCode = await fetchResults(job, into);
+    });
+  program
+    .command('clean')
+    .summary('delete the snapshots of handed-over jobs')
+    .description('Delete the snapshots of finished jobs whose results have all been fetched.')
+    .argument('[JOB...]', 'job ID, such as kepler:41 (default: all)')
+    .option('--force', 'also delete results that have not been fetched')
+    .addHelpText(
+      'after',
+      formatExamples(['Discard a failed run', 'dshctl clean --force kepler:41']),
+    )
+    .action(async (jobs, options) => {
+      const { clean } = await import('../handover/clean.ts');
+      process.exitCode = await clean(jobs, options);
+    });
+  program.command('__handover', { hidden: true }).action(async () => {
+    const { serve } = await import('../handover/node/serve.ts');
+    await serve();
+  });
+}

@@ -1,0 +1,30 @@
+/** Implements `dshctl clean`, which is the only way in which a submitted snapshot is deleted. */
+import { exitStatuses } from '../exit-status.ts';
+import { printLines, reportError } from '../output.ts';
+import { listChanges, listRecords, openRecord, removeRecord } from './records.ts';
+import { withSession } from './session.ts';
+
+/** Deletes the snapshots of the given jobs, or of all. Returns 1 if any was kept. */
+export async function clean(ids: readonly string[], { force = false }): Promise<number> {
+  let status: number = exitStatuses.success;
+  for (const id of new Set(ids.length > 0 ? ids : listRecords()))
+    await removeSnapshot(id, force).catch((error: unknown) => (status = reportError(error)));
+  return status;
+}
+
+async function removeSnapshot(id: string, isForced: boolean): Promise<void> {
+  const record = openRecord(id);
+  const { directory, submitted, fetched } = record;
+  await withSession(record, undefined, async (session) => {
+    // This comes first, because a job that finishes after the listing may have more results.
+    if (await session.call('isInUse', directory)) throw new Error(`job ${id} has not finished`);
+    const [unfetched] = (await listChanges(session, directory, [...submitted, ...fetched])) ?? [];
+    if (unfetched && !isForced)
+      throw new Error(
+        `job ${id} has unfetched results, such as ${unfetched.name}; run dshctl fetch ${id}, or dshctl clean --force ${id}`,
+      );
+    await session.call('remove', directory);
+  });
+  removeRecord(id);
+  printLines([`deleted the snapshot of ${id}`]);
+}

@@ -1,0 +1,66 @@
+/**
+ * The local record of each handed-over job. A fetch takes its target and the expected contents from
+ * here, because it must not trust the node. The job store would not do, because it expires.
+ */
+import { existsSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { homedir } from 'node:os';
+import * as v from 'valibot';
+import { HOME_STATE_DIRECTORY } from '../../system/private-directory.ts';
+import { listNames } from '../../system/read-files.ts';
+import type { Host } from '../remote-command.ts';
+import { updateFile } from '../up/setup/files.ts';
+import { runProgram } from '../up/setup/processes.ts';
+import { type Entry, entrySchema } from './files.ts';
+import type { Session } from './session.ts';
+
+/** What has been transferred for a job. */
+export interface HandoverRecord {
+  readonly id: string;
+  readonly host: Host;
+  readonly remoteShell: string;
+  /** The local project. */
+  readonly root: string;
+  /** Its snapshot on the node. */
+  readonly directory: string;
+  readonly submitted: readonly Transfer[];
+  /** `target` is the local directory that has received the file. */
+  readonly fetched: readonly (Transfer & { readonly target: string })[];
+}
+
+/** A file's version on the node, and its local digest, when both sides last had the same contents. */
+export type Transfer = Readonly<Record<'name' | 'version' | 'digest', string>>;
+
+const records = `${homedir()}/${HOME_STATE_DIRECTORY}/handovers`;
+
+/** Returns the IDs of all jobs that have a record. */
+export const listRecords = (): string[] => listNames(records);
+
+/** Locks a job's record until this process exits, and reads it. Throws if there is none. */
+export function openRecord(id: string): HandoverRecord {
+  if (!listRecords().includes(id) || !existsSync(`${records}/${id}/record`))
+    throw new Error(
+      `job ${id} has no snapshot; expected an ID that dsh --detach=NODE has printed on this machine`,
+    );
+  runProgram('flock', ['0'], { stdio: [openSync(`${records}/${id}`, 'r'), 'ignore', 'pipe'] });
+  return JSON.parse(readFileSync(`${records}/${id}/record`, 'utf8'));
+}
+
+/** Creates or replaces a record atomically. */
+export function writeRecord(record: HandoverRecord): void {
+  mkdirSync(`${records}/${record.id}`, { recursive: true, mode: 0o700 });
+  updateFile(`${records}/${record.id}/record`, JSON.stringify(record), 0o600);
+}
+
+/** Deletes a record. */
+export const removeRecord = (id: string): void => rmSync(`${records}/${id}`, { recursive: true });
+
+/** Returns the job's files that match none of the `known` transfers, or undefined if the snapshot is gone. */
+export async function listChanges(
+  session: Session,
+  directory: string,
+  known: readonly Transfer[],
+): Promise<Entry[] | undefined> {
+  const keys = new Set(known.map(({ name, version }) => `${name}\0${version}`));
+  const entries = v.parse(v.array(entrySchema), await session.call('list', directory));
+  return entries[0] && entries.filter(({ name, version }) => !keys.has(`${name}\0${version}`));
+}
