@@ -24,7 +24,7 @@ enum {
 	SIZE_BYTES_MIN = 1048576,
 };
 
-#define AGENT_SOCKET_NAME "agent-16.sock"
+#define AGENT_SOCKET_NAME "agent-17.sock"
 #define HIDDEN_VARIABLE_PREFIX "DSH_HIDDEN_"
 #define DAEMON_SOCKET_NAME "dshd.sock"
 #define SYSTEM_SOCKET "/run/dsh/dshd.sock"

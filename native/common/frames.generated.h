@@ -8,7 +8,7 @@
 /* The files in src/core/wire describe these definitions. */
 
 enum {
-	PROTOCOL_VERSION = 16,
+	PROTOCOL_VERSION = 17,
 	CANCEL_SIGNAL = 16,
 	CLIENT_JOB = 1,
 	DEFAULT_GRACE_MS = 30000,

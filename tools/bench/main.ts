@@ -18,6 +18,7 @@ import { benchCpuOverhead } from './benchmarks/cpu-overhead.ts';
 import { benchDaemon } from './benchmarks/daemon.ts';
 import { benchDispatch } from './benchmarks/dispatch.ts';
 import { benchFiles } from './benchmarks/file-forwarding.ts';
+import { benchHandover } from './benchmarks/handover.ts';
 import { benchJobs } from './benchmarks/jobs.ts';
 import { benchKernel } from './benchmarks/kernel-build.ts';
 import { writeReport } from './report.ts';
@@ -39,6 +40,7 @@ const benchmarks: Readonly<
   dispatch: benchDispatch,
   throughput: benchThroughput,
   jobs: benchJobs,
+  handover: benchHandover,
   sweep: benchSweep,
   build: benchLuaBuild,
   kernel: benchKernel,

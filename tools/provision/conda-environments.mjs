@@ -18,6 +18,7 @@ const packagesByEnvironment = {
     'python=3.12 submitit=1.5.4 dask-jobqueue=0.9.0 distributed=2026.8.0 parsl=2026.4.20',
   jupyter: 'python=3.12 nbconvert-core=7 ipykernel',
   gradle: 'gradle',
+  research: 'python=3.12 pip setuptools',
 };
 
 /** The names of all environments. A test declares that it needs one with the tag `conda:NAME`. */
@@ -52,17 +53,38 @@ export function hasCondaEnvironment(name) {
   return existsSync(list) && readFileSync(list, 'utf8') === packagesByEnvironment[name];
 }
 
+/**
+ * Installs another copy of an environment from the package cache, or throws.
+ * @param {string} name
+ * @param {string} directory
+ * @param {string} prefix The path to which the caller will move `directory`.
+ */
+export function cloneCondaEnvironment(name, directory, prefix) {
+  if (!install(name, directory, '--offline', '--always-copy', `--relocate-prefix=${prefix}`))
+    throw new Error(`cannot clone ${condaPrefix(name)}`);
+}
+
 /** @param {string} name */
 function createEnvironment(name) {
   const [prefix, packages] = [condaPrefix(name), packagesByEnvironment[name] ?? ''];
   log(`installing conda-forge's ${packages} in ${prefix}`);
   rmSync(prefix, { recursive: true, force: true });
-  const isCreated = run(
-    [
-      ['micromamba', 'create', '--yes', '--quiet', '--override-channels', '--channel=conda-forge'],
-      [`--root-prefix=${ROOT}/.cache`, `--prefix=${prefix}`, ...packages.split(' ')],
-    ].flat(),
-  );
+  const isCreated = install(name, prefix);
   if (isCreated) writeFileSync(`${prefix}/.packages`, packages);
   return isCreated;
+}
+
+/**
+ * @param {string} name
+ * @param {string} prefix
+ * @param {string[]} options
+ */
+function install(name, prefix, ...options) {
+  return run(
+    [
+      ['micromamba', 'create', '--yes', '--quiet', '--override-channels', '--channel=conda-forge'],
+      [`--root-prefix=${ROOT}/.cache`, `--prefix=${prefix}`, ...options],
+      packagesByEnvironment[name]?.split(' ') ?? [],
+    ].flat(),
+  );
 }

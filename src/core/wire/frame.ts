@@ -70,7 +70,7 @@ import type { FailureReason } from '../outcome.ts';
  * also part of the name of the agent's socket, so incrementing it keeps new clients from using an
  * agent that was started before an upgrade.
  */
-export const PROTOCOL_VERSION = 16;
+export const PROTOCOL_VERSION = 17;
 /** The size of a frame's length, job and type. */
 export const FRAME_HEADER_BYTES = 9;
 /**

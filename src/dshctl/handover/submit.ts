@@ -159,6 +159,7 @@ function selectEntries(
     else if (kind === 'file' && !policy(path, 'read'))
       notify?.(`skipped ${path}, which is protected; to send it, pass --allow ${path}`);
     else return !linkNames.has(name);
+    return false;
   });
   notify?.(`copying ${root} (${formatSize(sumSizes(selected))}) to ${node}`);
   return selected;

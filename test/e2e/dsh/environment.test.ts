@@ -32,7 +32,6 @@ describe('environment variables', { tags: [...batchTags, 'make', 'perl'] }, () =
     ["a command on the node's filesystem", 'dsh -H h2 --node-system ./dump'],
     ['a detached job', 'dsh --detach -H h2 ./dump | xargs dshctl wait'],
     ['an array task', 'dsh --detach --array 1 -H h2 ./dump | xargs dshctl wait'],
-    ['a job that was handed over', 'dsh --detach=h2 -H h3 ./dump | xargs dshctl wait'],
     ['a recipe', 'dsh-make -j6 --dsh-exclude=h1'],
     ['a job step', 'srun -w h2 ./dump'],
     ['a batch job', 'sbatch -W -w h2 dump'],

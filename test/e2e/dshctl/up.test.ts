@@ -119,7 +119,7 @@ describe('dshctl up as an ordinary user', { tags: requirements }, () => {
   test('removes a node, but requires --force to kill detached jobs', async () => {
     const user = 'anna';
     await fresh.run('h1', 'dshctl up h2', { user });
-    const detach = `cd /; dsh -q --detach -H h2 sleep 1000; dsh -q --detach=h2 -H h2 sleep 1000
+    const detach = `mkdir -p empty; cd empty; dsh -q --detach -H h2 sleep 1000; dsh -q --detach=h2 -H h2 sleep 1000
       dsh -q --detach=h2 -H h2 sh -c 'echo out; exit 3'
       dshctl logs -f h2:2; echo $?`;
     const detached = await fresh.run('h1', detach, { user });

@@ -135,8 +135,8 @@ describe('nodes with limited abilities', {
     ],
     [
       '--detach=NODE',
-      `job=$(${dsh} --detach=gpubox pwd); dshctl wait $job >&2; dshctl logs $job`,
-      '/root\n',
+      `mkdir small; cd small; echo sent >file; dshctl logs -f $(${dsh} --detach=gpubox cat file)`,
+      'sent\n',
     ],
   ] as const)('--no-mount handles %s', async ([, script, expected]) => {
     expect(await read(script)).toBe(expected);

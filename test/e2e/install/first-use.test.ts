@@ -54,7 +54,7 @@ describe('the first use of a host', { tags: bareHostsTags }, () => {
   test('supports detached jobs, but says that queueing needs a cluster', async () => {
     expect(await check('dshctl logs -f $(dsh -q --detach -H h2 hostname)')).toBe('h2');
     await expectOneLine(/to queue for it, run dshctl up h2/, 'dsh -H h2 --gpus 1 true');
-    await expectOneLine(/run dshctl up NODE/, 'cd /; dsh --detach=h2 true');
+    await expectOneLine(/dshctl up HOST/, 'cd /; dsh --detach=h2 true');
   });
 
   test('by fifty commands at once installs once', async () => {

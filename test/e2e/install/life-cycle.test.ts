@@ -43,7 +43,7 @@ describe('the life cycle', { tags: bareHostsTags }, () => {
     expect(await check(get)).toContain('200');
     expect(await check('ps -C dshd -o args=', 'h2')).toMatch(/^dshd .*--name h2/);
     await check(`sed -i 's/^h2 /h2 3 /' .config/dsh/cluster
-      dshctl wait $(cd /; dsh -q --detach=h2 true)`);
+      dshctl wait $(mkdir empty; cd empty; dsh -q --detach=h2 true)`);
     expect((await run('dsh -H h2 cat .config/dsh/key')).stdout).toBe('');
 
     await expectRecovery(['h2']);

@@ -73,14 +73,6 @@ describe('detached jobs without a shared filesystem', {
     expect((await sh('cat [cde].model')).stdout).toBe('trained\n'.repeat(3));
   });
 
-  test('cannot be supervised by a node that lacks the files', async () => {
-    const { status, stderr } = await sh('dsh --detach=h2 true');
-    expect(stderr).toContain(
-      'h2: the node does not share your working directory, so the job cannot be detached on it',
-    );
-    expect(status).toBe(125);
-  });
-
   test('cannot be submitted by a remote command that uses forwarded files', async () => {
     expect((await sh('dsh -H h2 dsh --detach true')).stderr).toContain(
       'forwarded from another node',

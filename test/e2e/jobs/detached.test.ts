@@ -35,9 +35,8 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
       from,
     );
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
-    const hasNode = options.includes('--detach=');
-    expect(stdout).toMatch(hasNode ? /^h\d:\d+\n$/ : /^\d+\n$/);
-    return hasNode || from === 'h1' ? stdout.trim() : `${from}:${stdout.trim()}`;
+    expect(stdout).toMatch(/^\d+\n$/);
+    return from === 'h1' ? stdout.trim() : `${from}:${stdout.trim()}`;
   }
 
   test.each(['h1', 'h2'])(
@@ -90,12 +89,6 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     await waitUntil('the agent to exit', async () => (await sh(isRunning)).status !== 0);
   });
 
-  test('accepts the ID that --detach=NODE prints as a dependency', async () => {
-    const first = await detach('--detach=h2', 'true');
-    const second = await detach(`--detach=h2 --after ${first},afterany:${first}`, 'exit 6');
-    expect((await sh(`dshctl wait ${second}`)).status).toBe(6);
-  });
-
   test('cancels a job whose client is stopped', async () => {
     const job = await detach('-H h1', 'exec sleep 600');
     expect(
@@ -118,17 +111,6 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     const { stdout } = await sh(`dshctl wait ${job}; touch late
       until [ $(dshctl logs ${job} | wc -l) = 9 ]; do sleep 0.1; done; dshctl logs ${job} | xargs`);
     expect(stdout).toBe('1 2 3 4 5 6 7 8 9\n');
-  });
-
-  test('keeps a job running on its supervising node after the submitting node crashes', async () => {
-    const script = 'for i in $(seq 200); do echo line $i; sleep 0.02; done; touch finished; exit 7';
-    const job = await detach('--detach=h2 -x h3', script, 'h3');
-    await lab.host('h3').kill('all');
-    expect((await sh(`dshctl logs -f ${job}`)).status).toBe(7);
-    const { stdout } = await sh(`dshctl logs ${job}`);
-    expect(stdout.split('\n')).toHaveLength(201);
-    expect(stdout).toMatch(/^line 1\n[^]*\nline 200\n$/);
-    await lab.host('h3').start();
   });
 
   test('reports a job that was killed, and an unknown status after its node crashes', async () => {

@@ -66,7 +66,7 @@ export default function defineTests(lab: OutageLab): void {
 
   test('a detached job says that it ignores input, and leaves it unread', async () => {
     const script = `PATH=$(dirname $(readlink -f $(which dshctl)))/slurm:$PATH; echo data >in; mkfifo idle
-      count() { (cd; $submit true) 2>&1 >>ids | grep -c 'ignores standard input'; }
+      count() { (mkdir -p ~/empty; cd ~/empty; $submit true) 2>&1 >>ids | grep -c 'ignores standard input'; }
       for submit in 'dsh --detach' 'dsh --detach=h2 --no-mount' 'sbatch -o /dev/null --wrap'; do
         echo $({ count; cat; } <in; { count; cat; } <<<text; count <>idle; : | { cat; count; })
       done

@@ -1,0 +1,183 @@
+/** Tests `dsh --detach=NODE` on hosts that share nothing. The tutorial's test covers conda. */
+import { describe, expect, test } from 'vitest';
+import { useLaptop } from '../../fixtures/laptop.ts';
+
+const STORE = '/home/anna/.local/share/dsh-snapshots';
+const PROJECT = `cd "$(mktemp -d ~/'my [project].XXXX')"; git init -q
+  follow() { job=$(dsh --detach=h2 "$@"); dshctl logs -f $job; }\n`;
+const VENV = `python3 -m venv --without-pip .venv; . .venv/bin/activate
+  site=$(echo .venv/lib/*/site-packages)\n`;
+
+describe('dsh --detach=NODE', {
+  tags: ['namespaces', 'iproute2', 'openssh-server', 'debian-root'],
+}, () => {
+  const { run, check, getHosts } = useLaptop(['h1', 'h2', 'h3']);
+  const sudo = (host: string, script: string) => getHosts().run(host, script);
+  const readNodeState = async () =>
+    (await run(`ls -d ${STORE}/*/*; /var/tmp/dsh-$UID/bin/dshctl jobs`, 'h2')).stdout;
+
+  async function expectRefusal(script: string, message: RegExp): Promise<void> {
+    const before = await readNodeState();
+    const { status, stdout, stderr } = await run(PROJECT + script);
+    expect({ status, stdout, lines: stderr.split('\n') }).toEqual({
+      status: 125,
+      stdout: '',
+      lines: [expect.stringMatching(message), ''],
+    });
+    expect(await readNodeState()).toBe(before);
+  }
+
+  test('copies what git does not ignore, with submodules and --include', async () => {
+    const script = `mkdir lib data cache empty; printf 'data\\ncache\\n' >.gitignore
+      touch gone ' a' '#b' data/c cache/d lib/e lib/f; ln -s "$PWD/lib/e" absolute; ln -s ~/.profile outside
+      (cd lib; git init -q; git add e; git -c user.name=a -c user.email=a@b commit -qm a; echo f >.gitignore)
+      git submodule -q add ./lib; git add gone; rm gone; echo edited >lib/e; cd empty
+      follow -H h3 --include ../data --sh 'cd ..; cat absolute; find * | sort'`;
+    expect((await check(PROJECT + script)).split('\n')).toEqual([
+      'edited',
+      ' a',
+      '#b',
+      'absolute',
+      'data',
+      'data/c',
+      'empty',
+      'lib',
+      'lib/.gitignore',
+      'lib/e',
+    ]);
+  });
+
+  test('leaves secrets at home, under any name', async () => {
+    const script = `echo a >~/.netrc; ln ~/.netrc hard; ln -s ~/.ssh keys; touch aws; ln -s "$PWD/aws" ~/.aws
+      touch krb5cc_1 plain; follow --include keys find -type f; rm ~/.aws`;
+    const { stdout, stderr } = await run(PROJECT + script);
+    expect(stdout.trim().split('\n').sort()).toEqual([
+      './keys/config',
+      './keys/known_hosts',
+      './plain',
+    ]);
+    expect(stderr).toContain('pass --allow /home/anna/.ssh/id_ed25519');
+  });
+
+  test('sends an edit that keeps the size and the time, and leaves the earlier job alone', async () => {
+    const script = `for text in a b; do echo $text >file; touch -d 2020-01-01 file; first=$job
+      follow \${job:+--after $job} cat "$PWD/file"; done; dshctl logs -f $(dshctl rerun $first)`;
+    expect(await check(PROJECT + script)).toBe('a\nb\na\na');
+  });
+
+  test('passes arguments and variables unchanged, although the login prints text', async () => {
+    await check(`sed -i '1i printf welcome' .bashrc`, 'h2');
+    const script = String.raw`touch file; job=$(env a.b=1 NODE_ENV=2 $'A\377=3' dsh --detach=h2 -H h3 printenv a.b NODE_ENV $'A\377')
+      ssh h2 sed -i 1d .bashrc >&2; dshctl logs -f $job`;
+    expect(await check(PROJECT + script)).toBe('1\n2\n3');
+  });
+
+  test('keeps one read-only copy of each version of a virtualenv', async () => {
+    const script = `mkdir src; echo "import sys; sys.path.append('$PWD/src')" >$site/editable.pth
+      echo 'print(1)' | tee src/own.py >$site/dependency.py
+      submit() { follow .venv/bin/python -c 'import own, dependency'; }
+      submit; first=$job; python -c 'import dependency' >&2
+      echo 'print(2)' >src/own.py; submit; echo 'print(30)' >$site/dependency.py; submit
+      follow touch $site/new >&2 || dshctl logs -f $(dshctl rerun $first)`;
+    expect((await check(PROJECT + VENV + script)).replaceAll('\n', ' ')).toBe(
+      '1 1 2 1 2 30 1 1 1 1',
+    );
+    expect(await check(`ls ${STORE}/environments | wc -l`, 'h2')).toBe('2');
+  });
+
+  const OTHER_PERL = 'mkdir -p ~/other; cp /bin/true ~/other/perl; PATH=~/other:$PATH';
+  test.for([
+    [
+      'an editable package elsewhere',
+      `${VENV} mkdir ~/lib; echo ~/lib >$site/a.pth`,
+      'true',
+      /anna\/lib, .*editable/,
+    ],
+    ['a program elsewhere', OTHER_PERL, 'perl', /other\/perl is outside/],
+    ['an ignored program', 'cp /bin/true a; echo a >.gitignore', './a', /--include/],
+    ['data on the laptop', 'touch ~/data', 'cat ~/data', /h2 does not share/],
+    ['the laptop as a node', '', '-H h1 true', /no node may run/],
+    ['an impossible request', VENV, '--cpus 999 true', /CPUs/],
+    [
+      'a large project',
+      'mkdir big; truncate -s 17G big/a',
+      'true',
+      /big\/ \(17 GiB\).*DSH_SNAPSHOT_LIMIT/,
+    ],
+  ] as const)('refuses %s', ([, setup, args, message]) =>
+    expectRefusal(`${setup}\ndsh -q --detach=h2 ${args}`, message),
+  );
+
+  test("does not replace a script's program with the node's", async () => {
+    const { status, stdout } = await run(`${PROJECT + OTHER_PERL}; follow --sh 'perl -v'`);
+    expect({ status, stdout }).toEqual({
+      status: 127,
+      stdout: expect.stringContaining('perl was not handed over'),
+    });
+  });
+
+  test('uses shared data in place', async () => {
+    const data = `${getHosts().shared}/data`;
+    expect(
+      await check(`${PROJECT} echo a >${data}; ln -s ${data} link; follow cat link ${data}`),
+    ).toBe('a\na');
+  });
+
+  test.for([
+    ['git', 'h1'],
+    ['rsync', 'h1'],
+    ['rsync', 'h2'],
+  ] as const)('says to install %s on %s', async ([program, host], { onTestFinished }) => {
+    await sudo(host, `mv /usr/bin/${program} /root`);
+    onTestFinished(async () => void (await sudo(host, `mv /root/${program} /usr/bin`)));
+    await expectRefusal(
+      'touch a; dsh -q --detach=h2 true',
+      new RegExp(`${program} is missing; install it on ${host}`),
+    );
+  });
+
+  test('uses only the nodes that NODE reaches without the forwarded agent', async () => {
+    await check('mv .ssh/id_ed25519 key', 'h2');
+    const { stdout, stderr } = await run(`${PROJECT} eval $(ssh-agent) >&2; ssh-add -q
+      ssh -A h2 'sed -i /Identit[iy][eA]/d .ssh/config'; sed -i /IdentityAgent/d ~/.ssh/config; ssh -A h2 ssh h3 hostname
+      follow -e 'ssh -A' printenv DSH_EXCLUDE SSH_AUTH_SOCK; ssh-agent -k >&2`);
+    await check('mv key .ssh/id_ed25519', 'h2');
+    expect(stdout).toMatch(/^h3\n(?:h1,h3|h3,h1)\n$/);
+    expect(stderr).toMatch(
+      /cannot reach h3 .*Permission denied.*\n.*runs on h2, with the system software of h2/,
+    );
+  });
+
+  test.for(['TERM', 'KILL'])('leaves nothing after SIG%s during the transfer', async (signal) => {
+    const before = await readNodeState();
+    const { stdout } =
+      await run(`${PROJECT} head -c 9M /dev/urandom >large; mkdir bin; PATH=$PWD/bin:$PATH
+      printf '#!/bin/sh\\necho $$ >pid; exec /usr/bin/rsync --bwlimit=100 "$@"' >bin/rsync; chmod +x bin/rsync
+      dsh --detach=h2 sleep 100 2>/dev/null &
+      ssh h2 'until ls ${STORE}/jobs/*/project/*/.large.*; do sleep 0.1; done' >&2; kill -${signal} $!; wait; kill $(cat pid)`);
+    expect(stdout).toBe('');
+    await expect.poll(readNodeState, { timeout: 30_000 }).toBe(before);
+  });
+
+  test.for([
+    ['h2', STORE],
+    ['h1', '/home/anna/.local/state/dsh/handovers'],
+  ] as const)(
+    'leaves nothing if the disk of %s is full',
+    async ([host, path], { onTestFinished }) => {
+      await check(`mkdir -p ${path}`, host);
+      await sudo(host, `mount -t tmpfs -o size=1m none ${path}; cat /dev/zero >${path}/filler`);
+      onTestFinished(async () => void (await sudo(host, `umount -l ${path}`)));
+      await expectRefusal(
+        'head -c 9M /dev/urandom >a; dsh -q --detach=h2 sleep 100',
+        /no space left/i,
+      );
+    },
+  );
+
+  test('takes a local snapshot if NODE is the local node', async () => {
+    const script =
+      'echo a >in; job=$(dsh --detach=h1 cp in out); echo b >in; dshctl wait $job; dshctl fetch $job; cat out';
+    expect(await check(PROJECT + script)).toBe('out\na');
+  });
+});
