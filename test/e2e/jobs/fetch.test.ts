@@ -120,7 +120,7 @@ describe('dshctl fetch', {
   test('only clean --force deletes unfetched results', async () => {
     await check('dshctl clean --force');
     const job = await check(
-      `${PROJECT} finish 'touch fetched'; dshctl fetch $job >&2; finish 'touch kept'; echo $job`,
+      `${PROJECT} finish 'touch fetched'; dshctl fetch $job >&2; rm fetched; finish 'touch kept'; echo $job`,
     );
     expect(await run(`dshctl clean ${job}`)).toMatchObject({
       status: 1,

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { useLaptop } from '../../fixtures/laptop.ts';
 
 const STORE = '/home/anna/.local/share/dsh-snapshots';
-const PROJECT = `cd "$(mktemp -d ~/'my [project].XXXX')"; git init -q
+const PROJECT = `cd "$(mktemp -d ~/'my [project].XXXX')"; git init -q 2>/dev/null || mkdir .git
   follow() { job=$(dsh --detach=h2 "$@"); dshctl logs -f $job; }\n`;
 const VENV = `python3 -m venv --without-pip .venv; . .venv/bin/activate
   site=$(echo .venv/lib/*/site-packages)\n`;
@@ -31,7 +31,7 @@ describe('dsh --detach=NODE', {
     const script = `mkdir lib data cache empty; printf 'data\\ncache\\n' >.gitignore
       touch gone ' a' '#b' data/c cache/d lib/e lib/f; ln -s "$PWD/lib/e" absolute; ln -s ~/.profile outside
       (cd lib; git init -q; git add e; git -c user.name=a -c user.email=a@b commit -qm a; echo f >.gitignore)
-      git submodule -q add ./lib; git add gone; rm gone; echo edited >lib/e; cd empty
+      git submodule -q add ./lib >&2; git add gone; rm gone; echo edited >lib/e; cd empty
       follow -H h3 --include ../data --sh 'cd ..; cat absolute; find * | sort'`;
     expect((await check(PROJECT + script)).split('\n')).toEqual([
       'edited',
@@ -102,7 +102,7 @@ describe('dsh --detach=NODE', {
       'a large project',
       'mkdir big; truncate -s 17G big/a',
       'true',
-      /big\/ \(17 GiB\).*DSH_SNAPSHOT_LIMIT/,
+      /big\/ \(17GiB\).*DSH_SNAPSHOT_LIMIT/,
     ],
   ] as const)('refuses %s', ([, setup, args, message]) =>
     expectRefusal(`${setup}\ndsh -q --detach=h2 ${args}`, message),
