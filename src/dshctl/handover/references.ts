@@ -60,8 +60,11 @@ export async function checkReferences(session: Session, request: Request, snapsh
     if (code.includes(path)) throw new Error(problem);
     session.notify?.(problem);
   }
+  const links = project.links.filter(([, target]) => isInProject(target) || isAvailable(target));
+  for (const [name, target] of project.links.filter((link) => !links.includes(link)))
+    session.notify?.(`skipped the link ${name}, because ${session.node} does not share ${target}`);
   return {
-    links: project.links.filter(([, target]) => isInProject(target) || isAvailable(target)),
+    links,
     searchPath: searchPath.map((path) => ({
       path,
       missing: isAvailable(path) ? undefined : listNames(path),

@@ -2,6 +2,8 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { formatSize, parseSizeBytes } from '../../core/text/quantity.ts';
+import { readCommandText } from '../../core/wire/command.ts';
+import type { Request } from '../../core/wire/request.ts';
 import { isWithin } from '../../system/mounts/mount-table.ts';
 import { type Entry, findRealPath, hashValue, listTree } from './files.ts';
 import { findProgram, isSystemPath } from './paths.ts';
@@ -32,8 +34,9 @@ export const NOT_IN_ENVIRONMENT = /^(?:envs|pkgs|conda-bld)$/;
 /** Merely using an environment changes its bytecode, so that is no part of its version. */
 const UNVERSIONED = new RegExp(`${NOT_IN_ENVIRONMENT.source}|__pycache__$`);
 
-/** Lists the files for a job that runs `program`. */
-export function planSnapshot(program: string, includedPaths: readonly string[]): Snapshot {
+/** Lists the files for a job. Rejects if they exceed DSH_SNAPSHOT_LIMIT. */
+export async function planSnapshot({ command, includedPaths }: Request): Promise<Snapshot> {
+  const [program = ''] = readCommandText(command).argv;
   const { CONDA_PREFIX, VIRTUAL_ENV, PWD = '' } = process.env;
   const named = /^python[\d.]*$/.test(basename(program)) ? program : undefined;
   const interpreter = findProgram(named ?? `${VIRTUAL_ENV || CONDA_PREFIX}/bin/python`);
@@ -53,11 +56,9 @@ export function planSnapshot(program: string, includedPaths: readonly string[]):
     throw new Error(
       `the project ${root} is inside the active environment; move it, or deactivate that`,
     );
-  return {
-    project: toTree(findRealPath(alias) === root ? alias : root, entries),
-    environments,
-    python,
-  };
+  const project = toTree(findRealPath(alias) === root ? alias : root, entries);
+  checkSize(project, environments);
+  return { project, environments, python };
 }
 
 /** Lists an environment, without its bytecode. */
@@ -88,8 +89,7 @@ export function nameEnvironments(
   );
 }
 
-/** Throws if the snapshot exceeds DSH_SNAPSHOT_LIMIT. */
-export function checkSize({ project, environments }: Snapshot): void {
+function checkSize(project: Tree, environments: readonly Tree[]): void {
   const limitBytes = parseSizeBytes(process.env['DSH_SNAPSHOT_LIMIT'] || '16G');
   if (!limitBytes)
     throw new Error('DSH_SNAPSHOT_LIMIT: expected a size such as 50G, and at least 1M');

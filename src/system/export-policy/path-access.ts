@@ -20,12 +20,13 @@ export type AccessCheck = (path: string, action: 'read' | 'write' | 'link') => b
 export async function loadPolicy(
   directory: string,
   allowedPaths: readonly string[] = [],
+  home = realpathSync(readUser().home),
 ): Promise<AccessCheck> {
   const environment = Object.entries(process.env).map((entry) => Buffer.from(entry.join('=')));
   const context = readCommandContext(encodeFields(commandFields, { environment }), directory);
   const inherited = process.env['DSH_ALLOW']?.split(':') ?? [];
   const allowed = allowedPaths.map((path) => (path[0] === '~' ? path : resolve(path)));
-  const findRules = createRuleFinder(realpathSync(readUser().home));
+  const findRules = createRuleFinder(home);
   const rules = (await findRules(context, [...allowed, ...inherited], {})).map(parseRule);
   return (path, action) => isPermitted(rules, path, action);
 }

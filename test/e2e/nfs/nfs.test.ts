@@ -7,6 +7,7 @@ import { testBuilds } from './build.ts';
 import { testClassic } from './classic.ts';
 import { testClocks } from './clock.ts';
 import { testCoherence } from './coherence.ts';
+import { testHandover } from './handover.ts';
 import { testSharedRisks } from './shared-risks.ts';
 import { testSteps } from './steps.ts';
 import { prepareHosts } from './fixtures/hosts.ts';
@@ -26,6 +27,7 @@ describe('in a directory that three hosts share over NFS', {
     () => testBuilds(hosts),
   );
   describe('dsh-classic', () => testClassic(hosts));
+  describe('a handover', { tags: ['full-suite', 'rsync'] }, () => testHandover(hosts));
   describe('failures', { tags: ['full-suite'] }, () => testFailures(hosts));
   describe(
     'plain ssh, without dsh',

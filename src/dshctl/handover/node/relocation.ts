@@ -11,9 +11,8 @@ import type { Tree } from '../snapshot.ts';
 /** Directories of the caller, and their copies. */
 export type Moves = readonly (readonly [from: string, to: string])[];
 
-/** An uploaded environment. */
+/** What to change in an uploaded environment. */
 export interface Relocation {
-  readonly staging: string;
   readonly links: Tree['links'];
   readonly moves: Moves;
   /** The project, if it has editable packages. */
@@ -48,7 +47,8 @@ export function createLinks(root: string, links: Tree['links'], moves: Moves): v
 }
 
 /** Rewrites the files that mention a moved directory. Python corrects the paths in its bytecode itself. */
-export function relocateEnvironment({ staging, links, moves, importedRoot }: Relocation): void {
+export function relocateEnvironment(staging: string, relocation: Relocation): void {
+  const { links, moves, importedRoot } = relocation;
   createLinks(staging, links, moves);
   const pythonMoves = importedRoot ? [...moves, [importedRoot, '\0'] as const] : moves;
   const args = ['-rlFZ', '--exclude=*.pyc', pythonMoves.map(([from]) => from).join('\n'), staging];

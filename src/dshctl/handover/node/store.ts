@@ -29,35 +29,38 @@ import { runProgram } from '../../up/setup/processes.ts';
 import { findRealPath, hashValue } from '../files.ts';
 import { type Relocation, relocateEnvironment } from './relocation.ts';
 
+/** Where a tree goes on the node. */
+export interface Copy {
+  readonly path: string;
+  /** Where to upload it. This differs from `path` only for an environment that the node lacks. */
+  readonly staging: string;
+  /** An earlier copy, if there is one. */
+  readonly basis: string | undefined;
+}
+
 let store = `${homedir()}/${HOME_SNAPSHOT_DIRECTORY}`;
 let lockFile: number | undefined;
 
-/**
- * Returns the paths for a project and for each of its environments. An environment that the node lacks
- * has a `staging` directory to upload to. `basis` is an earlier copy, if there is one.
- */
-export function createSnapshot(root: string, environments: readonly string[]) {
+/** Creates an empty snapshot, and returns the places of its project and of each environment. */
+export function createSnapshot(root: string, environments: readonly string[]): Copy[] {
   collectGarbage();
   if (!lock('--shared')) throw new Error(`cannot lock ${store}/lock`);
   const project = `project/${basename(root).replaceAll(/[^\w.-]/g, '_')}`;
   const basis = findLatest('jobs', hashValue(root));
   const job = mkdtempSync(`${store}/jobs/${hashValue(root)}-`);
-  mkdirSync(`${job}/${project}`, { recursive: true });
+  const copy = `${job}/${project}`;
+  mkdirSync(copy, { recursive: true });
   const copies = environments.map((name) => {
     const path = `${store}/environments/${name}`;
-    const staging = existsSync(path) ? '' : `${job}/${name}`;
+    const staging = existsSync(path) ? path : `${job}/${name}`;
     return { path, staging, basis: findLatest('environments', name.split('-')[0]!) };
   });
-  return [
-    { path: `${job}/${project}`, staging: '', basis: basis && `${basis}/${project}` },
-    ...copies,
-  ];
+  return [{ path: copy, staging: copy, basis: basis && `${basis}/${project}` }, ...copies];
 }
 
 /** Relocates an uploaded environment, makes it read-only, and moves it to its `path`. */
-export function installEnvironment({ path, ...relocation }: Relocation & { path: string }): void {
-  const { staging } = relocation;
-  relocateEnvironment(relocation);
+export function installEnvironment({ path, staging }: Copy, relocation: Relocation): void {
+  relocateEnvironment(staging, relocation);
   runProgram('chmod', ['-R', 'a-w', staging]);
   runProgram('sync', ['-f', staging]);
   // Renaming a directory needs write permission on it.

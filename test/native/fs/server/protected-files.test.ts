@@ -14,6 +14,7 @@ import {
 import { constants } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { loadPolicy } from '../../../../src/system/export-policy/path-access.ts';
 import {
   encodeFetch,
   encodeNames,
@@ -139,6 +140,21 @@ test('lists protected files, but reveals neither their content nor their hash', 
   for (const name of ['.mail', '.npmrc'])
     expect(await attacker.errnoOf(SETXATTR, await find(name), setAcl), name).toBe(EACCES);
   expect(pushed).not.toContain('secret');
+});
+
+test('agrees with the policy for snapshots and fetches', async () => {
+  const directories = '. work .ssh .ßh .AWS .tool .mail/p .cache/a .cargo .local/bin settings/kube';
+  const files = ['a', 'b', '.bashrc', 'key.pub', 'credentials', 'krb5cc_1'];
+  const names = directories.split(' ').flatMap((each) => files.map((file) => join(each, file)));
+  for (const name of names) write(name, name.endsWith('b') ? 0o600 : 0o644);
+  chmodSync(at('.mail'), 0o700);
+  await attacker.startCommand({}, [at('.ssh/a')]);
+  const policy = await loadPolicy(attacker.home, [at('.ssh/a')], attacker.home);
+  for (const name of names)
+    expect([policy(at(name), 'read'), policy(at(name), 'write')], name).toEqual([
+      (await read(name)) === 0,
+      (await open(name, 1)) === 0,
+    ]);
 });
 
 test('serves ordinary files under dot-names, caches, and namesakes of secrets', async () => {

@@ -1,0 +1,57 @@
+/** Copies the trees of a snapshot to the node, subject to the export policy. */
+import { formatSize } from '../../core/text/quantity.ts';
+import type { AccessCheck } from '../../system/export-policy/path-access.ts';
+import { type Entry, findRealPath, hashValue, listTree, readDigest } from './files.ts';
+import type { Copy } from './node/store.ts';
+import type { Session } from './session.ts';
+import { NOT_IN_ENVIRONMENT, readEnvironment, sumSizes, type Tree } from './snapshot.ts';
+
+/** A local tree, and its place on the node. */
+type Upload = Tree & Copy;
+
+/** Sends the project, and returns a `Transfer` for each file that the node then has. */
+export async function uploadProject(session: Session, project: Upload, policy: AccessCheck) {
+  const { root, path, basis } = project;
+  const entries = selectEntries(session, project, policy);
+  const digests = new Map(entries.map((entry) => [entry.name, readDigest(root, entry)]));
+  await send(session, project, entries, basis ? [`--copy-dest=${basis}`] : []);
+  const received = await session.call('digest', path);
+  // rsync reuses a file of the earlier snapshot if its size and time match, which proves nothing.
+  const wrong = received.filter(({ name, digest }) => (digests.get(name) ?? digest) !== digest);
+  await send(session, project, wrong, ['--ignore-times']);
+  const files = wrong.length > 0 ? await session.call('digest', path) : received;
+  return files.map(({ name, version }) => ({ name, version, digest: digests.get(name) ?? '' }));
+}
+
+/** Sends an environment. Files that an earlier version has become hard links to those. */
+export async function uploadEnvironment(session: Session, upload: Upload, policy: AccessCheck) {
+  const { root, basis } = upload;
+  const complete = { ...upload, entries: listTree(root, '.', NOT_IN_ENVIRONMENT) };
+  const options = ['--chmod=Fa-w', ...(basis ? ['--checksum', `--link-dest=${basis}`] : [])];
+  await send(session, upload, selectEntries(session, complete, policy), options);
+  if (hashValue(readEnvironment(root).entries) !== hashValue(upload.entries))
+    throw new Error(`${root} has changed during the transfer; submit the job again`);
+}
+
+/** Applies the export policy, and announces the transfer. */
+function selectEntries({ node, notify }: Session, tree: Tree, policy: AccessCheck): Entry[] {
+  const { root, entries, links } = tree;
+  const linkNames = new Set(links.map(([name]) => name));
+  const selected = entries.filter(({ name, kind }) => {
+    const path = findRealPath(`${root}/${name}`) ?? '';
+    if (kind === 'other') notify?.(`skipped ${root}/${name}, which cannot be copied`);
+    else if (kind === 'file' && !policy(path, 'read'))
+      notify?.(`skipped ${path}, which is protected; to send it, pass --allow ${path}`);
+    else return !linkNames.has(name);
+    return false;
+  });
+  notify?.(`copying ${root} (${formatSize(sumSizes(selected))}) to ${node}`);
+  return selected;
+}
+
+function send(session: Session, { root, staging }: Upload, entries: Entry[], options: string[]) {
+  // For `.` or a trailing slash, rsync would also send the directory's unselected entries.
+  const names = entries.map(({ name }) => name).filter((name) => !/^\.$|\/$/.test(name));
+  const args = ['--links', '--perms', '--chmod=Du+rwx', ...options, `${root}/`, `node:${staging}/`];
+  return session.copy(names, args);
+}
