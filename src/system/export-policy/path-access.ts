@@ -52,16 +52,18 @@ function isPermitted(rules: readonly Rule[], path: string, action: string): bool
     (isRestriction(rule) ? aliases : [path]).some((each) => covers(rule.path, each)),
   );
   const depth = (...kinds: Rule['kind'][]): number =>
-    Math.max(
-      0,
-      ...matching.map((rule) => (kinds.includes(rule.kind) ? rule.path.split('/').length : 0)),
-    );
+    Math.max(0, ...matching.filter(({ kind }) => kinds.includes(kind)).map(getDepth));
   if (depth('allow') > 0) return true;
   const isGuarded = depth('private') > depth('usable', 'readable');
   if (stats && isGuarded && isOwnerOnly(path.split('/'), depth('private'))) return false;
   if (action === 'read') return depth('secret') <= depth('readable');
   const isRedirection = action === 'link' && rules.some((rule) => liesBelow(rule.path, normalized));
   return depth('secret', 'read-only') === 0 && !isRedirection;
+}
+
+/** The deeper rule wins. Nothing overrides one for a name in any directory, or for an inode. */
+function getDepth({ path }: Rule): number {
+  return /^\/(?!PROC\/INODE)/.test(path) ? path.split('/').length : Infinity;
 }
 
 /** Checks a file, and its ancestors that have at least `depth` components. */
