@@ -17,7 +17,6 @@ const CONCURRENT_LOOKUPS = 16;
 interface AddressResolver {
   /** Replaces the nodes to resolve. Skips non-loopback addresses unless `allowsNonLoopback` is set. */
   setNodes(nodes: readonly ClusterNode[], allowsNonLoopback: boolean): void;
-  close(): void;
 }
 
 interface AddressResolverOptions {
@@ -104,10 +103,6 @@ export function createAddressResolver(options: AddressResolverOptions): AddressR
         );
       }
       void resolveAll(nodes, generation, allowsNonLoopback);
-    },
-    close() {
-      generation += 1;
-      clearTimeout(timer);
     },
   };
 }

@@ -2,6 +2,7 @@
 import { randomInt } from 'node:crypto';
 import type { Effect } from '../core/daemon-state.ts';
 import type { HandshakeContext } from '../core/gossip/handshake.ts';
+import type { MountSupport } from '../core/wire/load-report.ts';
 import type { NodeStatus } from '../core/wire/node-status.ts';
 import { encodeVersion } from '../core/wire/packet.ts';
 import { formatStatusLine } from '../core/wire/status-line.ts';
@@ -17,7 +18,7 @@ import { createLockReader } from './lock-reader.ts';
 import type { Log } from './log.ts';
 import { createMeasurer, type Measurer } from './measure.ts';
 import { type PeerTracker, trackPeers } from './peer-tracker.ts';
-import { type MountMonitor, startMountMonitor } from './mount-monitor.ts';
+import { startMountMonitor } from './mount-monitor.ts';
 import { type Network, openNetwork } from './network.ts';
 import type { DshdOptions } from './options.ts';
 import { describeDaemon, describeSettings, readSettings, type Settings } from './settings.ts';
@@ -27,9 +28,11 @@ import { openTcpPort } from './tcp-ports.ts';
 export interface Daemon {
   /** Reloads the cluster file and the keys. If they are invalid, logs that and changes nothing. */
   reload(): Promise<void>;
+  /** Releases what the next daemon needs. Timers keep running, so the process must exit at once. */
   close(): void;
 }
 
+/** Something that holds a port, a file or a child process. */
 interface Component {
   close(): void;
 }
@@ -37,7 +40,8 @@ interface Component {
 /**
  * Starts all components of the daemon.
  *
- * @throws If a component fails to start. The components already started are closed first.
+ * @throws If a component fails to start. The components already started are closed first, as
+ *   by `Daemon.close`.
  */
 export async function startDaemon(
   options: DshdOptions,
@@ -78,29 +82,27 @@ async function assemble(
   const pidFile = register(createPidFile(options.pidFile));
   const measurer = createMeasurer(options);
   const gpuMonitor = register(startGpuMonitor(options));
-  const mountMonitor = register(startMountMonitor(options));
+  const readMountSupport = startMountMonitor(options);
   // The epoch is the start time by which peers tell this run of the daemon from earlier ones.
   const epochFile = loadEpochFile({ stateDirectory, socketPath, nodeName }, log);
 
-  const engine: Engine = register(
-    createEngine({
-      cluster,
-      policy,
-      authenticator,
-      dropAfterTicks: maxLoops,
-      version: encodeVersion(DSH_VERSION),
-      epoch: epochFile.epoch,
-      lastJobId: epochFile.lastJobId,
-      reserveJobIds: epochFile.reserveJobIds,
-      clockMs: Date.now(),
-      measurement: measurer.sample(),
-      perform: (effect) => perform(effect),
-      readLocks: createLockReader(options.procfs),
-      routeOf: (node) => network.routeOf(node),
-      onIdleEnd: () => sampler.sampleSoon(),
-    }),
-  );
-  const sampler = register(createSampler(engine, measurer, gpuMonitor, mountMonitor));
+  const engine: Engine = createEngine({
+    cluster,
+    policy,
+    authenticator,
+    dropAfterTicks: maxLoops,
+    version: encodeVersion(DSH_VERSION),
+    epoch: epochFile.epoch,
+    lastJobId: epochFile.lastJobId,
+    reserveJobIds: epochFile.reserveJobIds,
+    clockMs: Date.now(),
+    measurement: measurer.sample(),
+    perform: (effect) => perform(effect),
+    readLocks: createLockReader(options.procfs),
+    routeOf: (node) => network.routeOf(node),
+    onIdleEnd: () => sampleSoon(),
+  });
+  const sampleSoon = createSampler(engine, measurer, gpuMonitor, readMountSupport);
   const perform = (effect: Effect): void => {
     if (effect.type === 'send') network.send(effect.to, effect.bytes);
     else controlSocket.reply(effect.client, effect.reply);
@@ -109,7 +111,6 @@ async function assemble(
   const endpoints = { port: options.udpPort, listen, socketPath };
   const { network, peers } = await openGossip(endpoints, engine, () => settings, log);
   register(network);
-  register(peers);
   const controlSocket: ControlSocket = register(
     await openControlSocket(socketPath, {
       onOpen: (client) => engine.dispatch({ type: 'client-opened', client }),
@@ -123,7 +124,7 @@ async function assemble(
   register(await openBestPort(options, engine));
   register(await startHttp({ options, engine, self: nodeName, version: DSH_VERSION }, log));
 
-  sampler.sampleSoon();
+  sampleSoon();
   pidFile.write();
   register(epochFile.persist());
   log(`started: ${describeSettings(options, settings)}`);
@@ -171,22 +172,19 @@ const SAMPLE_INTERVAL_MS = 200;
  */
 const IDLE_SAMPLE_INTERVAL_MS = 1000;
 
-interface Sampler {
-  /** Schedules the next sample after the short interval. Called at startup, and when an idle period ends. */
-  sampleSoon(): void;
-  close(): void;
-}
-
 /**
  * Samples the local node's load periodically. Samples are less frequent while the daemon is idle,
  * because sampling accounts for most of an idle daemon's CPU use.
+ *
+ * @returns A function that schedules the next sample after the short interval. Call it at startup,
+ *   and when an idle period ends.
  */
 function createSampler(
   engine: Engine,
   measurer: Measurer,
   gpuMonitor: GpuMonitor,
-  mountMonitor: MountMonitor,
-): Sampler {
+  readMountSupport: () => MountSupport,
+): () => void {
   let timer: NodeJS.Timeout | undefined;
 
   function schedule(ms: number): void {
@@ -198,14 +196,14 @@ function createSampler(
     const measurement = {
       ...measurer.sample(),
       gpus: gpuMonitor.read(),
-      mountSupport: mountMonitor.read(),
+      mountSupport: readMountSupport(),
       isDrained: hasActiveDrainFile(),
     };
     engine.dispatch({ type: 'measured', measurement, clockMs: Date.now() });
     schedule(engine.needsCurrentLoad() ? SAMPLE_INTERVAL_MS : IDLE_SAMPLE_INTERVAL_MS);
   }
 
-  return { sampleSoon: () => schedule(SAMPLE_INTERVAL_MS), close: () => clearTimeout(timer) };
+  return () => schedule(SAMPLE_INTERVAL_MS);
 }
 
 /** Opens the status port, which responds with one status line per node. */

@@ -30,7 +30,6 @@ export interface Discoverer {
   receive(handshake: Handshake, source: string): void;
   /** Records a valid gossip datagram from a node. */
   markSeen(node: number): void;
-  close(): void;
 }
 
 interface DiscovererOptions {
@@ -56,7 +55,7 @@ const WARNINGS_MAX = 100;
 /** Returns a discoverer, which `configure` starts. */
 export function createDiscoverer(options: DiscovererOptions): Discoverer {
   let state: DiscovererState | undefined;
-  const timer = setInterval(() => {
+  setInterval(() => {
     if (!state) return;
     announce(state);
     if (expireMembers(state.discovery, performance.now())) options.onChange();
@@ -75,7 +74,6 @@ export function createDiscoverer(options: DiscovererOptions): Discoverer {
     listNodes: () => [...(state?.discovery.members.values() ?? [])].map(({ node }) => node),
     receive: (handshake, source) => state && receive(state, handshake, source),
     markSeen: (node) => state && markSeen(state.discovery, node, performance.now()),
-    close: () => clearInterval(timer),
   };
 }
 

@@ -44,7 +44,6 @@ export interface Engine {
   recordHistory(): void;
   /** Returns the history of a node or of the whole cluster, or undefined for an unknown node. */
   getHistory(node: string | undefined): HistoryResponse | undefined;
-  close(): void;
 }
 
 interface EngineOptions extends DaemonOptions {
@@ -59,7 +58,6 @@ interface EngineOptions extends DaemonOptions {
 
 /** The client ID for every `PortRequest`. IDs of control socket connections start at 1. */
 const PORT_CLIENT = 0;
-const shutdownReply: ControlReply = { op: 'error', reason: 'dshd is shutting down' };
 
 /** Creates the core's initial state and an engine that runs it in real time. */
 export function createEngine(engineOptions: EngineOptions): Engine {
@@ -69,11 +67,9 @@ export function createEngine(engineOptions: EngineOptions): Engine {
   let wasInUse = false;
   let timer: NodeJS.Timeout | undefined;
   let timerDueMs = Infinity;
-  let isClosed = false;
   let currentHistory: History | undefined;
 
   function dispatch(event: DaemonEvent): ControlReply | undefined {
-    if (isClosed) return undefined;
     const nowMs = clock();
     const effects = step(state, event, nowMs, Math.random);
     reserveJobIds(state.lastJobId);
@@ -132,15 +128,10 @@ export function createEngine(engineOptions: EngineOptions): Engine {
       return state.counters.packetsRefused === packetsRefused;
     },
     request: (request) =>
-      dispatch({ type: 'request', client: PORT_CLIENT, request: { ...request, id: 0 } }) ??
-      shutdownReply,
+      dispatch({ type: 'request', client: PORT_CLIENT, request: { ...request, id: 0 } })!,
     needsCurrentLoad: () => isInUse(state, clock()) && !state.cluster.self.isSubmitOnly,
     knownNodes: () => knownNodes(state, clock()),
     recordHistory: () => sampleHistory(ensureHistory(), state, clock()),
     getHistory: (node) => getHistory(ensureHistory(), node, clock()),
-    close() {
-      isClosed = true;
-      clearTimeout(timer);
-    },
   };
 }

@@ -6,6 +6,7 @@ import { printOrExit } from '../cli/program.ts';
 import { createDshd } from '../cli/programs/dshd.ts';
 import { orUndefined } from '../core/result.ts';
 import { daemonSocketPaths } from '../system/control-client.ts';
+import { printLine } from '../system/print.ts';
 import { verifyPrivateDirectory, privatePaths } from '../system/private-directory.ts';
 import { setProcessName } from '../system/process-tree.ts';
 import { isWritable } from '../system/read-files.ts';
@@ -20,6 +21,8 @@ import { startDaemon } from './daemon.ts';
 
 const exitStatuses = { startupFailed: 1, crashed: 3 } as const;
 
+const reportReadiness = openReadinessPipe();
+
 async function main(): Promise<void> {
   const { dshd, keygen } = createDshd();
   keygen.action((file) => {
@@ -32,10 +35,9 @@ async function main(): Promise<void> {
   dshd.action(async () => {
     const options = readOptions(dshd);
     if (options.probeMount) return printOrExit('dshd', `${await probeMountSupport()}\n`);
-    const reportReadiness = openReadinessPipe();
     await (options.background && !reportReadiness
       ? launchInBackground(options)
-      : runDaemon(options, reportReadiness));
+      : runDaemon(options));
   });
   await dshd.parseAsync();
 }
@@ -45,38 +47,28 @@ async function launchInBackground(options: DshdOptions): Promise<void> {
   if (options.printPid) printOrExit('dshd', `${pid}\n`);
 }
 
-async function runDaemon(
-  options: DshdOptions,
-  reportReadiness: ReturnType<typeof openReadinessPipe>,
-): Promise<void> {
+async function runDaemon(options: DshdOptions): Promise<void> {
   keepHeapSmall();
   // The heap is small enough to mark at once, and on a busy host, V8's marking task spins.
   setFlagsFromString('--no-incremental-marking');
   setProcessTitle();
-  try {
-    const log = openLog(options.log);
-    const daemon = await startDaemon(options, chooseSocketPath(options), log);
-    const shutDown = (): void => {
-      daemon.close();
-      process.exit(0);
-    };
-    // An uncaught error may have broken one component while the others continue, so exit. A restart
-    // restores a consistent state, because each user's agent reports its jobs to the new daemon.
-    process.on('uncaughtException', (error) => {
-      log(`exiting after an unexpected error: ${error.stack ?? error.message}`);
-      process.exit(exitStatuses.crashed);
-    });
-    process.on('SIGTERM', shutDown);
-    process.on('SIGINT', shutDown);
-    process.on('SIGHUP', () => void daemon.reload());
-    process.chdir('/');
-    reportReadiness?.();
-  } catch (error) {
-    const reason = describeError(error);
-    if (reportReadiness) reportReadiness(reason);
-    else reportFailure(reason);
-    process.exitCode = exitStatuses.startupFailed;
-  }
+  const log = openLog(options.log);
+  const daemon = await startDaemon(options, chooseSocketPath(options), log);
+  const shutDown = (): void => {
+    daemon.close();
+    process.exit(0);
+  };
+  // An uncaught error may have broken one component while the others continue, so exit. A restart
+  // restores a consistent state, because each user's agent reports its jobs to the new daemon.
+  process.on('uncaughtException', (error) => {
+    log(`exiting after an unexpected error: ${error.stack ?? error.message}`);
+    process.exit(exitStatuses.crashed);
+  });
+  process.on('SIGTERM', shutDown);
+  process.on('SIGINT', shutDown);
+  process.on('SIGHUP', () => void daemon.reload());
+  process.chdir('/');
+  reportReadiness?.();
 }
 
 /** Makes `ps` and `pgrep` show dshd and its options instead of Node.js. */
@@ -100,9 +92,8 @@ function chooseSocketPath({ socket }: DshdOptions): string {
   return paths[0]!;
 }
 
-function reportFailure(reason: string): void {
-  process.stderr.write(`dshd: ${reason}\n`);
-  process.exitCode = exitStatuses.startupFailed;
-}
-
-await main().catch((error: Error) => reportFailure(error.message));
+await main().catch((error: unknown) => {
+  if (reportReadiness) reportReadiness(describeError(error));
+  else printLine(2, `dshd: ${describeError(error)}`);
+  process.exit(exitStatuses.startupFailed);
+});

@@ -12,12 +12,6 @@ import { readText } from '../system/read-files.ts';
 import { isLoopback } from './address-resolver.ts';
 import type { DshdOptions } from './options.ts';
 
-/** A source of the latest probe result. */
-export interface MountMonitor {
-  read(): MountSupport;
-  close(): void;
-}
-
 /** After a failure, the interval doubles up to a limit, because the kernel may log each denial. */
 const RETRY_MS_MIN = 1000;
 const RETRY_MS_MAX = 30_000;
@@ -26,32 +20,26 @@ const PROBE_TIMEOUT_MS = 10_000;
 const NOBODY_UID = 65_534;
 const CAP_SYS_ADMIN = 1n << 21n;
 
-/** Probes now and then periodically, so that a fix takes effect without a restart. */
+/**
+ * Probes now and then periodically, so that a fix takes effect without a restart. Returns a function
+ * that gives the latest result.
+ */
 export function startMountMonitor({
   listen,
   mountProbeFile,
-}: Pick<DshdOptions, 'listen' | 'mountProbeFile'>): MountMonitor {
-  if (mountProbeFile) return { read: () => readProbeFile(mountProbeFile), close() {} };
+}: Pick<DshdOptions, 'listen' | 'mountProbeFile'>): () => MountSupport {
+  if (mountProbeFile) return () => readProbeFile(mountProbeFile);
   let support: MountSupport = 'unknown';
-  let timer: NodeJS.Timeout | undefined;
-  let isClosed = false;
 
   async function update(retryMs: number): Promise<void> {
     support = await probeMountSupport();
-    if (isClosed) return;
     const delayMs = support === 'yes' ? RECHECK_MS : retryMs;
-    timer = setTimeout(() => void update(Math.min(2 * retryMs, RETRY_MS_MAX)), delayMs);
+    setTimeout(() => void update(Math.min(2 * retryMs, RETRY_MS_MAX)), delayMs);
   }
 
   // Nodes on loopback addresses are all on one host, so they need no mount.
   if (!isLoopback(listen ?? '')) void update(RETRY_MS_MIN);
-  return {
-    read: () => support,
-    close() {
-      isClosed = true;
-      clearTimeout(timer);
-    },
-  };
+  return () => support;
 }
 
 function readProbeFile(path: string): MountSupport {

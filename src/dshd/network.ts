@@ -62,7 +62,7 @@ export async function openNetwork(options: NetworkOptions): Promise<Network> {
     },
   );
   isOpen = true;
-  const timer = setInterval(() => {
+  setInterval(() => {
     for (const node of routes.keys()) retryUdp(node);
     tunnels.closeUnused(performance.now());
   }, TICK_MS);
@@ -103,7 +103,6 @@ export async function openNetwork(options: NetworkOptions): Promise<Network> {
       retryUdp(node);
     },
     close() {
-      clearInterval(timer);
       udp.close();
       tunnels.close();
     },

@@ -13,7 +13,6 @@ export interface PeerTracker {
   readonly discoverer: Discoverer;
   /** Applies the current settings. Call this at startup and after each reload. */
   configure(): void;
-  close(): void;
 }
 
 interface PeerTrackerOptions {
@@ -68,10 +67,6 @@ export function trackPeers(options: PeerTrackerOptions): PeerTracker {
       // The core's first event triggers its first tick, which must reach all peers. That is why the
       // peers' addresses are set first.
       updateCore();
-    },
-    close() {
-      resolver.close();
-      discoverer.close();
     },
   };
 }

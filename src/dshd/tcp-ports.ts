@@ -27,21 +27,13 @@ interface TcpPortOptions {
  *
  * @throws If the port cannot be bound.
  */
-export async function openTcpPort(options: TcpPortOptions): Promise<{ close(): void }> {
-  const clients = new Set<Socket>();
-  const server = createServer({ pauseOnConnect: true, allowHalfOpen: true }, (client) => {
-    clients.add(client);
-    client.on('close', () => clients.delete(client));
-    sendResponse(client, options.text);
-  });
+export async function openTcpPort(options: TcpPortOptions): Promise<Server> {
+  const server = createServer({ pauseOnConnect: true, allowHalfOpen: true }, (client) =>
+    sendResponse(client, options.text),
+  );
   server.maxConnections = CONNECTIONS_MAX;
   await listenOn(server, options.port, `${options.option} or --listen`, options.listen);
-  return {
-    close() {
-      server.close();
-      for (const client of clients) client.destroy();
-    },
-  };
+  return server;
 }
 
 function sendResponse(client: Socket, getResponse: () => string): void {

@@ -6,10 +6,11 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { openSync } from 'node:fs';
-import { Socket } from 'node:net';
+import { closeSync, openSync } from 'node:fs';
+import type { Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { stdioWithoutInheritedDescriptors } from './inherited-descriptors.ts';
+import { writeAll } from './print.ts';
 
 /** The environment variable that tells the child on which file descriptor to report readiness. */
 const REPORT_FD_VARIABLE = 'DSHD_REPORT_FD';
@@ -63,7 +64,8 @@ export function openReadinessPipe(): ((failure?: string) => void) | undefined {
   const descriptor = process.env[REPORT_FD_VARIABLE];
   if (descriptor === undefined) return undefined;
   delete process.env[REPORT_FD_VARIABLE];
-  const socket = new Socket({ fd: Number(descriptor), readable: false, writable: true });
-  socket.on('error', () => {});
-  return (report = READY) => socket.end(report);
+  return (report = READY) => {
+    writeAll(Number(descriptor), Buffer.from(report));
+    closeSync(Number(descriptor));
+  };
 }

@@ -44,9 +44,9 @@ type ServerEvent = SSEMessage & { readonly data: string };
 /**
  * Creates an empty set of event streams. It polls `read` only while a stream is open.
  *
- * @param read Returns all nodes and jobs, or undefined if the daemon is stopping.
+ * @param read Returns all nodes and jobs.
  */
-export function createEventStreams(read: () => ClusterUpdate | undefined): EventStreams {
+export function createEventStreams(read: () => ClusterUpdate): EventStreams {
   const clients = new Set<Client>();
   let timer: NodeJS.Timeout | undefined;
   let nextChangeEvent = createChangeTracker();
@@ -54,9 +54,9 @@ export function createEventStreams(read: () => ClusterUpdate | undefined): Event
 
   function open(c: Context<{ Bindings: HttpBindings }>): Response {
     // Check the limit first, so that rejecting a client costs nothing.
-    const current = clients.size < STREAMS_MAX ? read() : undefined;
-    if (!current)
+    if (clients.size >= STREAMS_MAX)
       return errorResponse(503, 'too many event streams are open', { 'Retry-After': '10' });
+    const current = read();
     // Changes are computed against one baseline for all clients. The new client's snapshot becomes
     // the new baseline, so first send the existing clients the changes since the old one.
     broadcast(nextChangeEvent(current));
@@ -76,8 +76,7 @@ export function createEventStreams(read: () => ClusterUpdate | undefined): Event
     // Abort the streams of closed connections. Hono does not do so for a pipelined request that was
     // still queued when its connection closed.
     for (const { socket, stream } of clients) if (socket.destroyed) stream.abort();
-    const current = read();
-    if (current) broadcast(nextChangeEvent(current));
+    broadcast(nextChangeEvent(read()));
     idleMs += UPDATE_INTERVAL_MS;
     if (idleMs < HEARTBEAT_MS) return;
     idleMs = 0;

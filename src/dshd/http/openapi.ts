@@ -62,7 +62,7 @@ export const documentation: GenerateSpecOptions['documentation'] = {
     responses: {
       Refused: describeBody(
         '403: the request is cross-site. 405: the method is not GET or HEAD. ' +
-          '421: the Host header names another host. 503: the daemon is stopping, or needs a restart.',
+          '421: the Host header names another host. 503: the daemon needs a restart.',
         errorResponseSchema,
       ),
     },

@@ -34,12 +34,11 @@ export function createRoutes(sources: RouteSources): Routes {
   return routes;
 }
 
-/** Returns all nodes and jobs, or undefined if the daemon is stopping. */
-function readSnapshot({ engine, self }: RouteSources): api.ClusterUpdate | undefined {
+/** Returns all nodes and jobs. */
+function readSnapshot({ engine, self }: RouteSources): api.ClusterUpdate {
   const clockSeconds = performance.now() / 1000;
-  const [jobs, nodes] = [engine.request({ op: 'jobs' }), engine.request({ op: 'nodes' })];
-  if (nodes.op !== 'nodes' || jobs.op !== 'jobs') return undefined;
-  return { self, clockSeconds, nodes: nodes.nodes, jobs: jobs.jobs };
+  const { jobs } = query(engine, 'jobs');
+  return { self, clockSeconds, nodes: query(engine, 'nodes').nodes, jobs };
 }
 
 function addClusterStateRoutes(routes: Routes, { engine, self }: RouteSources): void {
@@ -97,8 +96,8 @@ function addExplainRoute(routes: Routes, { engine }: RouteSources): void {
     (c) => {
       const reply = engine.request({ op: 'explain', job: c.req.valid('param').job });
       if (reply.op === 'refused') return errorResponse(404, reply.reason);
-      if (reply.op !== 'explained') throw shuttingDownError();
-      return jsonResponse({ decision: reply.decision } satisfies api.ExplainResponse);
+      const { decision } = reply as Reply<'explained'>;
+      return jsonResponse({ decision } satisfies api.ExplainResponse);
     },
   );
 }
@@ -184,13 +183,7 @@ function addMonitoringRoutes(routes: Routes, sources: RouteSources, streams: Eve
 type Reply<Op> = Extract<ReturnType<Engine['request']>, { op: Op }>;
 
 function query<Op extends 'nodes' | 'jobs' | 'counters'>(engine: RouteSources['engine'], op: Op) {
-  const reply = engine.request({ op });
-  if (reply.op !== op) throw shuttingDownError();
-  return reply as Reply<Op>;
-}
-
-function shuttingDownError(): HTTPException {
-  return new HTTPException(503, { message: 'dshd is shutting down' });
+  return engine.request({ op }) as Reply<Op>;
 }
 
 /** Throws a 400 error with the first validation message, if validation has failed. */

@@ -49,18 +49,12 @@ export async function startHttp(context: HttpContext, log: Log): Promise<{ close
   }
 }
 
-async function openHttp(context: HttpContext, log: Log): Promise<{ close(): void }> {
+async function openHttp(context: HttpContext, log: Log): Promise<Server> {
   const { httpPort, listen } = context.options;
   const server = createLimitedServer(withGuard(loadOnDemand(context, log)));
   await listenOn(server, httpPort, '--http-port', isLoopback(listen ?? '') ? listen : undefined);
-  const timer = setInterval(() => context.engine.recordHistory(), TICK_MS);
-  return {
-    close() {
-      clearInterval(timer);
-      server.close();
-      server.closeAllConnections();
-    },
-  };
+  setInterval(() => context.engine.recordHistory(), TICK_MS);
+  return server;
 }
 
 function createLimitedServer(listener: RequestListener): Server {

@@ -28,7 +28,6 @@ beforeEach(() => {
 });
 
 afterEach(() => {
-  resolver.close();
   vi.useRealTimers();
 });
 
@@ -93,7 +92,6 @@ test('a slow lookup delays no other, either at startup or after a reload', async
   await vi.advanceTimersByTimeAsync(0);
   slowResolver.setNodes(nodes, true);
   expect(known).toEqual({ near: ['::2'], far: ['::3'] });
-  slowResolver.close();
 });
 
 test('a reload supersedes lookups that are still in flight', async () => {
@@ -112,5 +110,4 @@ test('a reload supersedes lookups that are still in flight', async () => {
   expect(known).toEqual({ near: ['10.0.0.2'] });
   slowResolver.setNodes([], true);
   expect(known).toEqual({ near: [] });
-  slowResolver.close();
 });
