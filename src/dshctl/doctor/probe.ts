@@ -5,11 +5,10 @@
  */
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
-import { connect } from 'node:net';
 import { hostname } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { NODE_DIRECTORIES_FILE } from '../../core/names.ts';
-import { daemonSocketPaths, isTrustedSocket } from '../../system/control-client.ts';
+import { connectDaemon, type DaemonLink, daemonSocketPaths } from '../../system/control-client.ts';
 import { readUser } from '../../system/user.ts';
 import type { CommandResult } from '../remote-shell.ts';
 import {
@@ -21,7 +20,6 @@ import {
 } from './facts.ts';
 import { isKilledAtLogout } from './logind.ts';
 
-const RESPONSE_TIMEOUT_MS = 10_000;
 const PEER_WAIT_MS = 4500;
 const POLL_INTERVAL_MS = 250;
 const TOOL_TIMEOUT_MS = 15_000;
@@ -60,68 +58,33 @@ async function probe({
 
 async function queryDaemon(): Promise<DaemonFacts> {
   const socketPaths = daemonSocketPaths(process.env);
-  for (const path of socketPaths.filter((each) => isTrustedSocket(each, process.env))) {
-    const responses = await sendRequests(path, ['about', 'nodes']);
-    if (responses === undefined) continue;
-    const about = responses.find((reply) => reply.op === 'about')?.about;
-    const nodes = await waitForPeers(path, nodesIn(responses));
-    const state = responses.length > 0 ? 'running' : 'unresponsive';
-    return { state, sockets: [path], ...(about && { about }), ...(nodes && { nodes }) };
-  }
-  return { state: 'absent', sockets: socketPaths };
+  const daemon = await connectDaemon(socketPaths);
+  if (!daemon) return { state: 'absent', sockets: socketPaths };
+  const [about, nodes] = await Promise.all([
+    daemon.about().catch(() => undefined),
+    waitForPeers(daemon),
+  ]);
+  daemon.close();
+  const state = about || nodes ? 'running' : 'unresponsive';
+  return { state, sockets: [daemon.path], ...(about && { about }), ...(nodes && { nodes }) };
 }
 
 /**
  * Waits for load reports from all peers, for up to three gossip intervals, because a daemon may
  * have just started. Returns the latest node list.
  */
-async function waitForPeers(
-  path: string,
-  initial: DaemonFacts['nodes'],
-): Promise<DaemonFacts['nodes']> {
-  let nodes = initial;
+async function waitForPeers(daemon: DaemonLink): Promise<DaemonFacts['nodes']> {
+  const listNodes = () => daemon.nodes(undefined, {}).catch(() => undefined);
+  let nodes = await listNodes();
   const deadlineMs = performance.now() + PEER_WAIT_MS;
   while (
     performance.now() < deadlineMs &&
     nodes?.some(({ state }) => state === 'down' || state === 'unknown')
   ) {
     await delay(POLL_INTERVAL_MS);
-    nodes = nodesIn((await sendRequests(path, ['nodes'])) ?? []) ?? nodes;
+    nodes = (await listNodes()) ?? nodes;
   }
   return nodes;
-}
-
-function nodesIn(responses: readonly DaemonResponse[]): DaemonFacts['nodes'] {
-  return responses.find((reply) => reply.op === 'nodes')?.nodes;
-}
-
-type DaemonResponse = Pick<DaemonFacts, 'about' | 'nodes'> & { readonly op: string };
-
-/**
- * Sends parameterless requests and returns the responses, or undefined if no daemon is listening.
- * This does not use system/control-client.ts for the exchange, because the daemon and this probe
- * may come from different versions of dsh.
- */
-function sendRequests(
-  path: string,
-  ops: readonly string[],
-): Promise<readonly DaemonResponse[] | undefined> {
-  return new Promise((resolve) => {
-    let text = '';
-    const socket = connect(path);
-    const finish = (): void => {
-      socket.destroy();
-      const lines = text.split('\n').slice(0, -1);
-      resolve(lines.map((line) => JSON.parse(line) as DaemonResponse));
-    };
-    socket.on('connect', () => {
-      socket.end(ops.map((op, id) => `${JSON.stringify({ op, id })}\n`).join(''));
-    });
-    socket.setTimeout(RESPONSE_TIMEOUT_MS, finish);
-    socket.on('data', (chunk) => (text += chunk.toString()));
-    socket.on('end', finish);
-    socket.on('error', () => resolve(undefined));
-  });
 }
 
 function runTool([file, ...rest]: readonly string[]): CommandResult {
