@@ -17,7 +17,7 @@ import {
 import { type ControlRequest, decodeControlRequest } from '../core/wire/control-request.ts';
 import { createLineSplitter } from '../system/line-splitter.ts';
 import { checkSocketPath } from '../system/socket-path.ts';
-import { bindError, describeError } from './log.ts';
+import { bindError, explainErrors } from './log.ts';
 import { createUserVerifier } from './peer-user.ts';
 import type { DaemonInfo } from '../core/wire/control-report.ts';
 
@@ -228,14 +228,9 @@ function createSocketDirectory(path: string): void {
 
 /** Creates the socket's directory, and removes a stale socket left by a daemon that has exited. */
 async function prepareSocketPath(path: string): Promise<void> {
-  try {
-    if (!existsSync(dirname(path))) createSocketDirectory(dirname(path));
-  } catch (error) {
-    throw new Error(
-      `cannot create ${dirname(path)}: ${describeError(error)}: choose another with --socket`,
-      { cause: error },
-    );
-  }
+  const create = () => createSocketDirectory(dirname(path));
+  if (!existsSync(dirname(path)))
+    explainErrors(`cannot create ${dirname(path)}`, create, 'choose another with --socket');
   const found = lstatSync(path, { throwIfNoEntry: false });
   if (!found?.isSocket()) return;
   const probe = connect(path);

@@ -14,12 +14,8 @@ export type Log = (message: string) => void;
  */
 export function openLog(path: string | undefined): Log {
   if (path === undefined) return (message) => void process.stderr.write(`dshd: ${message}\n`);
-  try {
-    appendFileSync(path, '');
-  } catch (error) {
-    const reason = `cannot write log file ${path}: ${describeError(error)}: choose another with --log`;
-    throw new Error(reason, { cause: error });
-  }
+  const create = () => appendFileSync(path, '');
+  explainErrors(`cannot write log file ${path}`, create, 'choose another with --log');
   // A full disk must not stop the daemon, and there is nowhere else to report it.
   return (message) => {
     const line = `${new Date().toISOString()} dshd[${process.pid}]: ${message}\n`;
@@ -35,6 +31,17 @@ export function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const { errno = 0 } = error as NodeJS.ErrnoException;
   return getSystemErrorMap().get(errno)?.[1] ?? error.message;
+}
+
+/** Returns the result of `action`. If that throws, so does this, with `PROBLEM: REASON: FIX`. */
+export function explainErrors<T>(problem: string, action: () => T, fix?: string): T {
+  try {
+    return action();
+  } catch (error) {
+    throw new Error(`${problem}: ${describeError(error)}${fix ? `: ${fix}` : ''}`, {
+      cause: error,
+    });
+  }
 }
 
 /** Returns an error that says why `target` cannot be bound, and suggests `option` as the fix. */

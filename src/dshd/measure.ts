@@ -34,6 +34,7 @@ import {
   type TaskStatus,
 } from '../core/proc/proc-files.ts';
 import { listNumericNames, readLink, readText } from '../system/read-files.ts';
+import { explainErrors } from './log.ts';
 
 /** A source of load and memory samples. */
 export interface Measurer {
@@ -103,15 +104,8 @@ const LIMITS_TTL_MS = 10_000;
 
 function readInitialLoad(procfs: string): LoadAverage {
   const path = `${procfs}/loadavg`;
-  let text: string;
-  try {
-    text = readFileSync(path, 'utf8');
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    throw new Error(`cannot read ${path} (${code}): dshd needs a mounted /proc`, {
-      cause: error,
-    });
-  }
+  const read = () => readFileSync(path, 'utf8');
+  const text = explainErrors(`cannot read ${path}`, read, 'dshd needs a mounted /proc');
   const load = parseLoadavg(text);
   if (load) return load;
   const line = JSON.stringify(text.slice(0, 60));

@@ -1,6 +1,6 @@
 /** Manages the pid file of dshd. */
 import { rmSync, writeFileSync } from 'node:fs';
-import { describeError } from './log.ts';
+import { explainErrors } from './log.ts';
 
 /**
  * The daemon's pid file. It is written when startup is complete. It is removed only after the ports
@@ -21,14 +21,8 @@ export function createPidFile(path: string | undefined): PidFile {
   return {
     write() {
       if (path === undefined) return;
-      try {
-        writeFileSync(path, `${process.pid}\n`);
-      } catch (error) {
-        throw new Error(
-          `cannot write pid file ${path}: ${describeError(error)}: choose another with --pid-file`,
-          { cause: error },
-        );
-      }
+      const write = () => writeFileSync(path, `${process.pid}\n`);
+      explainErrors(`cannot write pid file ${path}`, write, 'choose another with --pid-file');
       isWritten = true;
     },
     close() {

@@ -112,7 +112,9 @@ test('the runnable count is never negative', () => {
 
 test('a procfs without loadavg is an error that names the file and the option', () => {
   unlinkSync(join(root, 'proc/loadavg'));
-  expect(measure).toThrow(`cannot read ${root}/proc/loadavg (ENOENT): dshd needs a mounted /proc`);
+  expect(measure).toThrow(
+    `cannot read ${root}/proc/loadavg: no such file or directory: dshd needs a mounted /proc`,
+  );
 });
 
 test('a malformed loadavg is an error that quotes its contents', () => {
