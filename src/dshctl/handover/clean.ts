@@ -14,12 +14,14 @@ export async function clean(ids: readonly string[], { force = false }): Promise<
 
 async function removeSnapshot(id: string, isForced: boolean): Promise<void> {
   const record = openRecord(id);
-  const { directory, submitted, fetched } = record;
+  const { directory } = record;
   await withSession(record, undefined, async (session) => {
     // This comes first, because a job that finishes after the listing may have more results.
     if (await session.call('isInUse', directory)) throw new Error(`job ${id} has not finished`);
-    const [unfetched] = (await listChanges(session, directory, [...submitted, ...fetched])) ?? [];
-    if (unfetched && !isForced)
+    const changes = isForced ? [] : (await listChanges(session, record)).changes;
+    // A link holds no data, and one that points out of the project can never be fetched.
+    const unfetched = changes.find(({ kind }) => kind !== 'link');
+    if (unfetched)
       throw new Error(
         `job ${id} has unfetched results, such as ${unfetched.name}; run dshctl fetch ${id}, or dshctl clean --force ${id}`,
       );

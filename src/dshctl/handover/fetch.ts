@@ -2,7 +2,7 @@
  * Implements `dshctl fetch`. rsync writes only regular files, and only into a staging directory.
  * Each file is then checked, and renamed into place.
  */
-import { existsSync, mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
 import { cleanText } from '../../core/text/clean-text.ts';
 import { type AccessCheck, loadPolicy } from '../../system/export-policy/path-access.ts';
@@ -40,12 +40,7 @@ export async function fetchResults(id: string, into: string | undefined): Promis
 
 async function download(session: Session, fetch: Fetch): Promise<number> {
   const { record, target, staging } = fetch;
-  const present = record.fetched.filter(
-    (each) => each.target === target && existsSync(`${target}/${each.name}`),
-  );
-  const known = [...record.submitted, ...present];
-  const changes = await listChanges(session, record.directory, known);
-  if (!changes) throw new Error(`${record.directory} is gone from ${session.node}`);
+  const { known, changes } = await listChanges(session, record, target);
   mkdirSync(staging, 0o700);
   const names = changes.flatMap(({ name, kind }) =>
     kind === 'file' && !FORBIDDEN_NAME.test(name) ? name : [],
@@ -53,6 +48,8 @@ async function download(session: Session, fetch: Fetch): Promise<number> {
   const args = ['--chmod=Du+rwx,Fu+r', `node:${record.directory}/`, `${staging}/files`];
   // The files that have arrived before a failure are complete, so the next fetch need not repeat them.
   let status = await session.copy(names, args).then(() => exitStatuses.success, reportError);
+  // A file that is installed but not recorded would later look like a local edit.
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => {});
   // The record permits deleting the node's copies, so it must not reach the disk before the files.
   if (names.length > 0) runProgram('sync', ['-f', staging]);
   const digests = new Map(known.map(({ name, digest }) => [name, digest]));
@@ -75,7 +72,10 @@ function install(fetch: Fetch, entry: Entry, knownDigest: string | undefined): s
   const { record, target, staging, policy } = fetch;
   const { name, kind } = entry;
   const path = `${target}/${name}`;
-  if (FORBIDDEN_NAME.test(name)) throw new Error('it is in .git, or outside the target');
+  if (FORBIDDEN_NAME.test(name))
+    throw new Error(
+      `it is in .git or outside the project; copy it from ${record.directory} yourself`,
+    );
   if (!policy(path, kind === 'link' ? 'link' : 'write'))
     throw new Error('it is protected; use --into DIR');
   const staged = stage(fetch, entry);
@@ -89,7 +89,7 @@ function install(fetch: Fetch, entry: Entry, knownDigest: string | undefined): s
   const isEdited = (local || target === record.root) && localDigest !== knownDigest;
   // Computing the digest of a large file leaves time for another edit.
   if (isEdited || readEntry(target, name)?.version !== local?.version)
-    throw new Error('conflict with a local change; use --into DIR');
+    throw new Error("conflict with a local edit or another job's result; use --into DIR");
   renameSync(`${staging}/${staged.name}`, path);
   printLines([cleanText(name, Infinity)]);
   return digest;

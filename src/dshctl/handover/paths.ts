@@ -1,11 +1,11 @@
 /** Finds programs, and tells which paths a job can use without a copy. */
-import { constants, existsSync, statSync } from 'node:fs';
+import { closeSync, constants, existsSync, openSync, readSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { systemDirectories } from '../../core/system-directories.ts';
 import { getLocalMounts } from '../../system/mounts/local-mounts.ts';
 import { findMount } from '../../system/mounts/mount-table.ts';
-import { hasAccess } from '../../system/read-files.ts';
+import { hasAccess, isWritable } from '../../system/read-files.ts';
 import { findRealPath } from './files.ts';
 
 /** The directories in PATH. */
@@ -18,6 +18,16 @@ export function findProgram(name: string): string | undefined {
     .find((path) => hasAccess(path, constants.X_OK) && !existsSync(`${path}/`));
 }
 
+/** Returns the path of a program, and for a script also that of its interpreter. */
+export function listExecutables(name: string): string[] {
+  const [path, head] = [findProgram(name), Buffer.alloc(256)];
+  if (!path) return [];
+  const file = openSync(path, 'r');
+  readSync(file, head);
+  closeSync(file);
+  return [path, ...(/(?<=^#!\s*)\S+/.exec(String(head)) ?? [])];
+}
+
 /** Returns `name`, or throws an error that says what to install where. */
 export function requireProgram(name: string): string {
   if (findProgram(name)) return name;
@@ -26,11 +36,10 @@ export function requireProgram(name: string): string {
 
 /** Returns whether a path belongs to the operating system, of which a job gets its node's. */
 export function isSystemPath(path: string): boolean {
+  if (/^\/(?:tmp|(?:dev|proc|sys)(?:\/.*)?)?$/.test(path)) return true;
   const top = path.split('/')[1]!;
-  return (
-    /^\/(?:tmp|(?:dev|proc|sys)(?:\/.*)?)?$/.test(path) ||
-    (top !== 'var' && systemDirectories.includes(top))
-  );
+  const isUsersOwn = process.getuid!() !== 0 && isWritable(path);
+  return path[0] === '/' && top !== 'var' && systemDirectories.includes(top) && !isUsersOwn;
 }
 
 /** Returns what `isShared` compares, or null if the path does not exist. */

@@ -35,6 +35,16 @@ export function listProject(root: string, includedPaths: readonly string[]): Ent
   return [...new Map(entries.map((entry) => [join(entry.name, '.'), entry])).values()];
 }
 
+/** Names the first few ignored files that the job may miss, or returns an empty string. */
+export function describeIgnored(root: string, entries: readonly Entry[]): string {
+  if (!existsSync(`${root}/.git`)) return '';
+  const copied = new Set(entries.map(({ name }) => join(name, '.')));
+  const names = listGitFiles(root, '--directory', '--ignored', '--exclude-standard').filter(
+    (name) => !copied.has(join(name, '.')) && !/^\.|__pycache__/.test(name),
+  );
+  return names.slice(0, 8).join(', ') + (names.length > 8 ? ', ...' : '');
+}
+
 function listUnignored(root: string, directory: string): Entry[] {
   const cwd = join(root, directory);
   if (!existsSync(`${cwd}/.git`)) return listTree(root, directory, SKIPPED);
@@ -44,12 +54,10 @@ function listUnignored(root: string, directory: string): Entry[] {
   );
   return [...listGitFiles(cwd, '--cached', '--exclude-standard'), ...empty].flatMap((each) => {
     const name = join(directory, each, '.');
-    if (existsSync(`${root}/${dirname(name)}/`)) {
-      const entry = readEntry(root, name);
-      if (entry?.kind !== 'directory' || !existsSync(`${root}/${name}/.git`)) return entry ?? [];
-      return listUnignored(root, name);
-    }
-    return [];
+    // A tracked file's directory may have been replaced with a file.
+    const entry = existsSync(`${root}/${dirname(name)}/`) ? readEntry(root, name) : undefined;
+    const isRepository = entry?.kind === 'directory' && existsSync(`${root}/${name}/.git`);
+    return isRepository ? listUnignored(root, name) : (entry ?? []);
   });
 }
 

@@ -10,7 +10,7 @@ import { listNames } from '../../system/read-files.ts';
 import type { Host } from '../remote-command.ts';
 import { updateFile } from '../up/setup/files.ts';
 import { runProgram } from '../up/setup/processes.ts';
-import { type Entry, entrySchema } from './files.ts';
+import { entrySchema } from './files.ts';
 import type { Session } from './session.ts';
 
 /** What has been transferred for a job. */
@@ -54,13 +54,20 @@ export function writeRecord(record: HandoverRecord): void {
 /** Deletes a record. */
 export const removeRecord = (id: string): void => rmSync(`${records}/${id}`, { recursive: true });
 
-/** Returns the job's files that match none of the `known` transfers, or undefined if the snapshot is gone. */
-export async function listChanges(
-  session: Session,
-  directory: string,
-  known: readonly Transfer[],
-): Promise<Entry[] | undefined> {
+/**
+ * Returns the job's files that `target` has not received, or by default no directory has. Also returns
+ * the transfers so far. Throws if the snapshot is missing, as on a disk that is not mounted.
+ */
+export async function listChanges(session: Session, record: HandoverRecord, target?: string) {
+  const entries = v.parse(v.array(entrySchema), await session.call('list', record.directory));
+  if (entries.length === 0) throw new Error(`${record.directory} is missing on ${session.node}`);
+  const present = record.fetched.filter(
+    (each) => each.target === (target ?? each.target) && existsSync(`${each.target}/${each.name}`),
+  );
+  const known = [...record.submitted, ...present];
   const keys = new Set(known.map(({ name, version }) => `${name}\0${version}`));
-  const entries = v.parse(v.array(entrySchema), await session.call('list', directory));
-  return entries[0] && entries.filter(({ name, version }) => !keys.has(`${name}\0${version}`));
+  return {
+    known,
+    changes: entries.filter(({ name, version }) => !keys.has(`${name}\0${version}`)),
+  };
 }

@@ -9,7 +9,7 @@ import type { Request } from '../../core/wire/request.ts';
 import { isWithin } from '../../system/mounts/mount-table.ts';
 import { listNames } from '../../system/read-files.ts';
 import { findRealPath } from './files.ts';
-import { findProgram, isShared, isSystemPath, searchPath } from './paths.ts';
+import { isShared, isSystemPath, listExecutables, searchPath } from './paths.ts';
 import type { Session } from './session.ts';
 import type { Snapshot, Tree } from './snapshot.ts';
 
@@ -31,10 +31,8 @@ export async function checkReferences(session: Session, request: Request, snapsh
   const { project, environments } = snapshot;
   const trees = [project, ...environments];
   const [program = '', ...args] = readCommandText(request.command).argv;
-  const libraries = LIBRARY_VARIABLES.flatMap(splitVariable).filter(
-    (path) => listNames(path).length > 0,
-  );
-  const code = [findProgram(program) ?? '', ...libraries].filter(findRealPath);
+  const libraries = LIBRARY_VARIABLES.flatMap(splitVariable);
+  const code = [...listExecutables(program), ...libraries].filter(findRealPath);
   const data = args.map((each) => each.replace(/^[\w.-]+=/, '')).filter(findRealPath);
   const targets = trees.flatMap(({ links }) => links.map(([, target]) => target));
   const paths = [...code, ...data, ...searchPath, ...targets].filter((path) => path[0] === '/');
@@ -72,18 +70,18 @@ export async function checkReferences(session: Session, request: Request, snapsh
   };
 }
 
-/** Returns the project's root if Python has editable packages in it. Throws for packages that are not copied. */
-export function checkImports({ project, environments, python }: Snapshot): string | undefined {
+/** Returns the project's paths if Python has editable packages in it. Throws for packages that are not copied. */
+export function checkImports({ project, environments, python }: Snapshot): string[] {
   const explicit = splitVariable('PYTHONPATH').map((path) => resolve(path));
   const paths = [
     ...(python?.editables ?? []).map((url) => fileURLToPath(url)),
     ...(python?.paths ?? []).filter((path) => !isSystemPath(path) && !explicit.includes(path)),
   ].filter((path) => environments.every((tree) => findName(tree, path) === undefined));
-  const missing = paths.find((path) => findRealPath(path) && !contains(project, path));
-  if (!missing) return paths.length > 0 ? project.root : undefined;
+  const missing = paths.find((path) => listNames(path).length > 0 && !contains(project, path));
+  if (!missing) return paths.length > 0 ? [project.root, project.alias] : [];
   const fix = missing.endsWith('/site-packages')
-    ? 'activate an environment that has your packages, and set PYTHONNOUSERSITE=1'
-    : 'install that editable package without -e, or add it to the project';
+    ? 'activate its environment, or for ~/.local, set PYTHONNOUSERSITE=1'
+    : `install that editable package without -e, or from ${project.root}`;
   throw new Error(`Python imports from ${missing}, which is not in the snapshot; ${fix}`);
 }
 

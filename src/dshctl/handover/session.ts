@@ -79,7 +79,14 @@ async function runRsync(
   env: NodeJS.ProcessEnv,
 ): Promise<void> {
   if (names.length === 0) return;
-  const common = ['--times', '--compress', '--protect-args', '--from0', '--files-from=-'];
+  const common = [
+    '--times',
+    '--sparse',
+    '--compress',
+    '--protect-args',
+    '--from0',
+    '--files-from=-',
+  ];
   const shell = ['--blocking-io', `--rsh=sh -c '${LOGIN_SCRIPT}' sh`];
   const rsync = spawn(requireProgram('rsync'), [...common, ...shell, ...args], {
     env,
@@ -93,6 +100,6 @@ async function runRsync(
   process.off('SIGINT', stop).off('SIGTERM', stop).off('SIGHUP', stop);
   if (rsync.killed) throw new Error('interrupted');
   if (status === 0 || status === VANISHED) return;
-  const cause = /^rsync: (?!.*Broken pipe).*/m.exec(errors)?.[0] ?? errors;
+  const cause = /^rsync: (?!.*Broken pipe).*/m.exec(errors)?.[0] ?? errors.split('\n')[0]!;
   throw new Error(`the transfer with ${host.name} failed: ${cause.trim()}`);
 }

@@ -78,12 +78,9 @@ function toTree(alias: string, entries: readonly Entry[]): Tree {
   return { root, alias, entries, links };
 }
 
-/** Returns a name for each environment that changes along with it, or with the project that it imports from. */
-export function nameEnvironments(
-  { environments }: Snapshot,
-  importedRoot: string | undefined,
-): string[] {
-  let version = importedRoot;
+/** Returns a name for each environment that changes along with it, or with the other `inputs` of its copy. */
+export function nameEnvironments({ environments }: Snapshot, inputs: unknown): string[] {
+  let version = hashValue(inputs);
   return environments.map(
     (tree) => `${hashValue(tree.root)}-${(version = hashValue([version, tree]))}`,
   );

@@ -10,6 +10,7 @@ import { isWithin } from '../../system/mounts/mount-table.ts';
 import { findNode, withDaemon } from '../daemon-client.ts';
 import { printLines } from '../output.ts';
 import { identify } from './paths.ts';
+import { describeIgnored } from './project.ts';
 import { writeRecord } from './records.ts';
 import { checkImports, checkReferences, listNodeDirectories } from './references.ts';
 import { type Session, withSession } from './session.ts';
@@ -54,21 +55,20 @@ export async function handOver(
     printLines([id]);
     for (const problem of accepted.unreachable) notify?.(problem);
     notify?.(
-      `the job runs on ${accepted.nodes.join(', ')}, with the system software of ${node}; get its results with dshctl fetch ${id}`,
+      `the job runs on ${accepted.nodes.join(', ')}, with the system software and home directory of ${node}; get its results with dshctl fetch ${id}`,
     );
   });
 }
 
 async function upload(session: Session, request: Request, snapshot: Snapshot) {
   const { project, environments, python } = snapshot;
-  const importedRoot = checkImports(snapshot);
+  const importedRoots = checkImports(snapshot);
   const { links, searchPath } = await checkReferences(session, request, snapshot);
+  const ignored = describeIgnored(project.root, project.entries);
+  if (ignored) session.notify?.(`skipped what git ignores (see --include): ${ignored}`);
   const policy = await loadPolicy(process.cwd(), request.allowedPaths);
-  const copies = await session.call(
-    'create',
-    project.root,
-    nameEnvironments(snapshot, importedRoot),
-  );
+  const names = nameEnvironments(snapshot, [importedRoots, request.allowedPaths]);
+  const copies = await session.call('create', project.root, names);
   const trees = [project, ...environments].map((tree, at) => ({ ...copies[at]!, ...tree }));
   const directory = trees[0]!.path;
   const [remote] = await session.call('identify', [directory]);
@@ -80,7 +80,7 @@ async function upload(session: Session, request: Request, snapshot: Snapshot) {
     if (tree.staging === tree.path) continue;
     await uploadEnvironment(session, tree, policy);
     const moves = listMoves(trees.slice(1, at + 1));
-    await session.call('install', copies[at]!, { links: tree.links, moves, importedRoot });
+    await session.call('install', copies[at]!, { links: tree.links, moves, importedRoots });
   }
   // Other nodes would look for the snapshot on their own disks.
   const hidesSnapshot = (path: string) =>

@@ -14,13 +14,15 @@ export async function uploadProject(session: Session, project: Upload, policy: A
   const { root, path, basis } = project;
   const entries = selectEntries(session, project, policy);
   const digests = new Map(entries.map((entry) => [entry.name, readDigest(root, entry)]));
-  await send(session, project, entries, basis ? [`--copy-dest=${basis}`] : []);
+  await send(session, project, entries, basis ? ['--checksum', `--copy-dest=${basis}`] : []);
   const received = await session.call('digest', path);
-  // rsync reuses a file of the earlier snapshot if its size and time match, which proves nothing.
-  const wrong = received.filter(({ name, digest }) => (digests.get(name) ?? digest) !== digest);
-  await send(session, project, wrong, ['--ignore-times']);
-  const files = wrong.length > 0 ? await session.call('digest', path) : received;
-  return files.map(({ name, version }) => ({ name, version, digest: digests.get(name) ?? '' }));
+  const remoteDigests = new Map(received.map(({ name, digest }) => [name, digest]));
+  for (const [name, digest] of digests)
+    if (remoteDigests.get(name) !== digest)
+      throw new Error(
+        `${name} has changed during the transfer; submit again, or make git ignore it`,
+      );
+  return received.map(({ name, version }) => ({ name, version, digest: digests.get(name) ?? '' }));
 }
 
 /** Sends an environment. Files that an earlier version has become hard links to those. */
@@ -42,7 +44,8 @@ function selectEntries({ node, notify }: Session, tree: Tree, policy: AccessChec
     if (kind === 'other') notify?.(`skipped ${root}/${name}, which cannot be copied`);
     else if (kind === 'file' && !policy(path, 'read'))
       notify?.(`skipped ${path}, which is protected; to send it, pass --allow ${path}`);
-    else return !linkNames.has(name);
+    // For `.` or a trailing slash, rsync would also send the directory's unselected entries.
+    else return !linkNames.has(name) && name !== '.' && !name.endsWith('/');
     return false;
   });
   notify?.(`copying ${root} (${formatSize(sumSizes(selected))}) to ${node}`);
@@ -50,8 +53,7 @@ function selectEntries({ node, notify }: Session, tree: Tree, policy: AccessChec
 }
 
 function send(session: Session, { root, staging }: Upload, entries: Entry[], options: string[]) {
-  // For `.` or a trailing slash, rsync would also send the directory's unselected entries.
-  const names = entries.map(({ name }) => name).filter((name) => !/^\.$|\/$/.test(name));
+  const names = entries.map(({ name }) => name);
   const args = ['--links', '--perms', '--chmod=Du+rwx', ...options, `${root}/`, `node:${staging}/`];
   return session.copy(names, args);
 }

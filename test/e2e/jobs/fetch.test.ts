@@ -117,10 +117,21 @@ describe('dshctl fetch', {
     );
   });
 
+  test.for([
+    ['are next to the project', `finish 'touch ../a'; dshctl fetch $job`, /such as \.\.\/a/],
+    ['have no local copy anymore', `finish 'touch a'; dshctl fetch $job; rm a`, /such as a/],
+    ['are out of reach', `finish 'mv $(cd ../..; pwd) ~/unmounted'`, /is missing on h2/],
+  ] as const)('clean keeps results that %s', async ([, script, message]) => {
+    expect(await run(`${PROJECT + script}; dshctl clean $job`)).toMatchObject({
+      status: 1,
+      stderr: expect.stringMatching(message),
+    });
+  });
+
   test('only clean --force deletes unfetched results', async () => {
     await check('dshctl clean --force');
     const job = await check(
-      `${PROJECT} finish 'touch fetched'; dshctl fetch $job >&2; rm fetched; finish 'touch kept'; echo $job`,
+      `${PROJECT} finish 'touch fetched'; dshctl fetch $job >&2; echo fetched >.gitignore; finish 'touch kept'; echo $job`,
     );
     expect(await run(`dshctl clean ${job}`)).toMatchObject({
       status: 1,

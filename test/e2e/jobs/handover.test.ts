@@ -33,7 +33,9 @@ describe('dsh --detach=NODE', {
       (cd lib; git init -q; git add e; git -c user.name=a -c user.email=a@b commit -qm a; echo f >.gitignore)
       git submodule -q add ./lib >&2; git add gone; rm gone; echo edited >lib/e; cd empty
       follow -H h3 --include ../data --sh 'cd ..; cat absolute; find * | sort'`;
-    expect((await check(PROJECT + script)).split('\n')).toEqual([
+    const { stdout, stderr } = await run(PROJECT + script);
+    expect(stderr).toContain('(see --include): cache/\n');
+    expect(stdout.trim().split('\n')).toEqual([
       'edited',
       ' a',
       '#b',
@@ -94,6 +96,19 @@ describe('dsh --detach=NODE', {
       /anna\/lib, .*editable/,
     ],
     ['a program elsewhere', OTHER_PERL, 'perl', /other\/perl is outside/],
+    [
+      'an interpreter elsewhere',
+      `${OTHER_PERL}; echo "#!$HOME/other/perl" >a; chmod +x a`,
+      './a',
+      /other\/perl is outside/,
+    ],
+    ['a library elsewhere', 'touch ~/a.jar; export CLASSPATH=~/a.jar', 'true', /a.jar is outside/],
+    [
+      'an edit during the transfer',
+      `touch a; echo 'echo >>a; exec /usr/bin/rsync "$@"' >rsync; chmod +x rsync; PATH=$PWD:$PATH`,
+      'true',
+      /a has changed/,
+    ],
     ['an ignored program', 'cp /bin/true a; echo a >.gitignore', './a', /--include/],
     ['data on the laptop', 'touch ~/data', 'cat ~/data', /h2 does not share/],
     ['the laptop as a node', '', '-H h1 true', /no node may run/],
@@ -144,7 +159,7 @@ describe('dsh --detach=NODE', {
     await check('mv key .ssh/id_ed25519', 'h2');
     expect(stdout).toMatch(/^h3\n(?:h1,h3|h3,h1)\n$/);
     expect(stderr).toMatch(
-      /cannot reach h3 .*Permission denied.*\n.*runs on h2, with the system software of h2/,
+      /cannot reach h3 .*Permission denied.*\n.*runs on h2, with the system software and home directory of h2/,
     );
   });
 

@@ -68,12 +68,12 @@ export async function submitSnapshot(
 
 function relocateLaunch(
   snapshot: string,
-  { launch, moves, searchPath }: Handover,
+  { launch, moves, searchPath, python }: Handover,
   excluded: string,
 ): Launch {
   const directories = searchPath.map(({ path, missing }, at) =>
     missing
-      ? createPlaceholders(join(snapshot, `../../path/${at}`), missing)
+      ? createPlaceholders(join(snapshot, `../../placeholders/${at}`), missing)
       : relocatePath(path, moves),
   );
   const overrides = {
@@ -82,6 +82,8 @@ function relocateLaunch(
     DSH_EXCLUDE: excluded,
     // Packages in this node's ~/.local would take precedence over the environment's.
     PYTHONNOUSERSITE: '1',
+    // `uv run` would reinstall the project, because it has moved.
+    ...(python && { UV_NO_SYNC: '1' }),
   };
   const isOwn = (entry: string): boolean => isSessionVariable(entry) || LOGIN_VARIABLE.test(entry);
   const inherited = launch.environment

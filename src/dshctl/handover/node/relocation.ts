@@ -15,8 +15,8 @@ export type Moves = readonly (readonly [from: string, to: string])[];
 export interface Relocation {
   readonly links: Tree['links'];
   readonly moves: Moves;
-  /** The project, if it has editable packages. */
-  readonly importedRoot: string | undefined;
+  /** The paths of the project, if it has editable packages. */
+  readonly importedRoots: readonly string[];
 }
 
 /** conda builds packages under a prefix of this length, and pads the real prefix with NULs. */
@@ -48,9 +48,9 @@ export function createLinks(root: string, links: Tree['links'], moves: Moves): v
 
 /** Rewrites the files that mention a moved directory. Python corrects the paths in its bytecode itself. */
 export function relocateEnvironment(staging: string, relocation: Relocation): void {
-  const { links, moves, importedRoot } = relocation;
+  const { links, moves, importedRoots } = relocation;
   createLinks(staging, links, moves);
-  const pythonMoves = importedRoot ? [...moves, [importedRoot, '\0'] as const] : moves;
+  const pythonMoves = [...moves, ...importedRoots.map((root) => [root, '\0'] as const)];
   const args = ['-rlFZ', '--exclude=*.pyc', pythonMoves.map(([from]) => from).join('\n'), staging];
   const { status, stdout, stderr } = spawnSync('grep', args, {
     encoding: 'utf8',

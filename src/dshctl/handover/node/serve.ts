@@ -18,9 +18,6 @@ import * as store from './store.ts';
 /** The requests of a session. */
 export type Handlers = typeof handlers;
 
-/** Both sides regenerate Python's bytecode, so it would always conflict. */
-const BYTECODE = /__pycache__\/[^/]+\.pyc$/;
-
 let reachability: ReturnType<typeof probeNodes>;
 /** The submission that the caller has not confirmed yet. */
 let pending:
@@ -51,8 +48,7 @@ const handlers = {
     return response;
   },
   confirm: () => (pending = undefined),
-  list: (root: string) =>
-    listTree(root, '.', BYTECODE).filter(({ name }) => !name.endsWith('__pycache__')),
+  list: store.listSnapshot,
   isInUse: async (root: string) =>
     (await callJobService({ op: 'list' })).some(({ directory }) => isWithin(directory, root)),
   remove: store.removeSnapshot,

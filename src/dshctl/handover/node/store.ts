@@ -3,6 +3,7 @@
  *
  *     jobs/SOURCE-RANDOM/project/NAME    the project and the results
  *     jobs/SOURCE-RANDOM/environments    the names of its environments; marks a complete snapshot
+ *     jobs/SOURCE-RANDOM/placeholders    see `job.ts`
  *     environments/SOURCE-VERSION        a read-only environment
  *     lock                               shared by submissions, exclusive for garbage collection
  *
@@ -22,11 +23,11 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { homedir } from 'node:os';
-import { basename, join } from 'node:path';
+import { basename, join, relative } from 'node:path';
 import { HOME_SNAPSHOT_DIRECTORY } from '../../../system/private-directory.ts';
 import { listNames } from '../../../system/read-files.ts';
 import { runProgram } from '../../up/setup/processes.ts';
-import { findRealPath, hashValue } from '../files.ts';
+import { type Entry, findRealPath, hashValue, listTree } from '../files.ts';
 import { type Relocation, relocateEnvironment } from './relocation.ts';
 
 /** Where a tree goes on the node. */
@@ -37,6 +38,9 @@ export interface Copy {
   /** An earlier copy, if there is one. */
   readonly basis: string | undefined;
 }
+
+/** dsh's own files, and Python's bytecode, which both sides generate and so would always conflict. */
+const NOT_RESULTS = /^(?:environments|placeholders)$|__pycache__\/[^/]+\.pyc$/;
 
 let store = `${homedir()}/${HOME_SNAPSHOT_DIRECTORY}`;
 let lockFile: number | undefined;
@@ -80,6 +84,14 @@ export function commitSnapshot(directory: string, environments: readonly string[
   runProgram('sync', ['-f', directory]);
 }
 
+/** Lists a snapshot. That includes what the job has written to `..`, which would be deleted with it. */
+export function listSnapshot(directory: string): Entry[] {
+  const job = join(directory, '../..');
+  return listTree(job, '.', NOT_RESULTS)
+    .map((entry) => ({ ...entry, name: relative(directory, `${job}/${entry.name}`) || '.' }))
+    .filter(({ name }) => !['..', '__pycache__'].includes(basename(name)));
+}
+
 /** Deletes a snapshot, and the environments that no other one uses. */
 export function removeSnapshot(directory: string): void {
   removeTree(join(directory, '../..'));
@@ -111,7 +123,8 @@ function lock(mode: string): boolean {
 }
 
 function listPaths(kind: string): string[] {
-  return listNames(`${store}/${kind}`).map((name) => `${store}/${kind}/${name}`);
+  const names = listNames(`${store}/${kind}`).filter((name) => /^[\da-f]{12}-/.test(name));
+  return names.map((name) => `${store}/${kind}/${name}`);
 }
 
 function findLatest(kind: string, source: string): string | undefined {
