@@ -77,7 +77,7 @@ export function checkImports({ project, environments, python }: Snapshot): strin
     ...(python?.editables ?? []).map((url) => fileURLToPath(url)),
     ...(python?.paths ?? []).filter((path) => !isSystemPath(path) && !explicit.includes(path)),
   ].filter((path) => environments.every((tree) => findName(tree, path) === undefined));
-  const missing = paths.find((path) => listNames(path).length > 0 && !contains(project, path));
+  const missing = paths.find((path) => findRealPath(path) && !contains(project, path));
   if (!missing) return paths.length > 0 ? [project.root, project.alias] : [];
   const fix = missing.endsWith('/site-packages')
     ? 'activate its environment, or for ~/.local, set PYTHONNOUSERSITE=1'

@@ -1,11 +1,11 @@
 /** Submits a handed-over job to this node's job service, as if its user had done so in the snapshot. */
-import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { HIDDEN_VARIABLE_PREFIX } from '../../../core/names.ts';
 import { orUndefined } from '../../../core/result.ts';
 import { isSessionVariable } from '../../../core/session-variables.ts';
 import type { Launch, Submission } from '../../../core/wire/job-service.ts';
-import { installationRoot } from '../../../system/installation.ts';
+import { installationPrefix, installationRoot } from '../../../system/installation.ts';
 import { callJobService } from '../../../system/job-client.ts';
 import {
   describeCaller,
@@ -77,7 +77,7 @@ function relocateLaunch(
       : relocatePath(path, moves),
   );
   const overrides = {
-    PATH: [...directories, `${installationRoot()}/bin`].join(':'),
+    PATH: [...directories, `${installationPrefix() || installationRoot()}/bin`].join(':'),
     DSH_SNAPSHOT: snapshot,
     DSH_EXCLUDE: excluded,
     // Packages in this node's ~/.local would take precedence over the environment's.
@@ -107,7 +107,7 @@ function relocateLaunch(
 function createPlaceholders(directory: string, programs: readonly string[]): string {
   mkdirSync(directory, { recursive: true });
   writeFileSync(`${directory}.sh`, PLACEHOLDER_SCRIPT, { mode: 0o755 });
-  for (const name of programs.filter((each) => !existsSync(`${installationRoot()}/bin/${each}`)))
+  for (const name of programs.filter((each) => !/^dsh(?:ctl|-\w+)?$/.test(each)))
     symlinkSync(`${directory}.sh`, `${directory}/${name}`);
   return directory;
 }
