@@ -37,7 +37,7 @@ function sortKey(name: string): string {
   return name.toLowerCase().replaceAll(/\d+/g, (digits) => digits.padStart(20, '0'));
 }
 
-/** Returns the node's load per CPU, or 0 if that is unknown. */
-export function loadPerCpu({ load, cpus }: NodeStatus): number {
-  return cpus > 0 ? load / cpus : 0;
+/** Returns the node's load per CPU, or 0 if that is unknown. Reserved CPUs count even if idle. */
+export function loadPerCpu({ load, reservedCpus = 0, cpus }: NodeStatus): number {
+  return cpus > 0 ? Math.max(load, reservedCpus) / cpus : 0;
 }

@@ -13,7 +13,7 @@ import {
 import { compareNames, loadPerCpu } from './node-order.ts';
 import type { Screen } from './screen.ts';
 
-/** Columns to insert between the `jobs` and `age` columns. `top` uses them for the load history. */
+/** Columns to insert between the `resv` and `age` columns. `top` uses them for the load history. */
 type ExtraColumns = readonly TextColumn<NodeStatus>[];
 
 /** Formats the node table, one string per line. On a terminal, the table includes a load bar. */
@@ -77,7 +77,7 @@ const nameColumn: TextColumn<NodeStatus> = {
 
 function barColumn({ bar }: Screen): TextColumn<NodeStatus> {
   return {
-    title: 'load',
+    title: 'busy',
     dropPriority: 4,
     text(node) {
       if (!hasMetrics(node)) return '';
@@ -101,10 +101,6 @@ const metricColumns: readonly TextColumn<NodeStatus>[] = [
       hasMetrics(node) && node.freeBytes < node.totalBytes / 20 ? 'red' : undefined,
   }),
   metricColumn('jobs', ({ jobs }) => String(jobs)),
-];
-
-/** The columns that split the load into used and reserved CPUs. */
-export const cpuColumns: ExtraColumns = [
   metricColumn('used', ({ usedCpus }) => usedCpus?.toFixed(1) ?? '-', { dropPriority: 2 }),
   metricColumn('resv', ({ reservedCpus = 0 }) => formatCpus(reservedCpus), { dropPriority: 2 }),
 ];

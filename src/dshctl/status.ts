@@ -4,7 +4,7 @@ import type { NodeStatus } from '../core/wire/node-status.ts';
 import { encodeVersion } from '../core/wire/packet.ts';
 import { needsRepair, readAttempt } from '../system/repairs.ts';
 import { resumeJobService } from '../system/job-service-startup.ts';
-import { withDaemon } from './daemon-client.ts';
+import { tryQueryDaemon, withDaemon } from './daemon-client.ts';
 import { compareBy, type SortField } from './node-order.ts';
 import { formatForeignJobs, formatGpus, formatNodes, summarizeNodes } from './node-table.ts';
 import { printJson, printLines } from './output.ts';
@@ -23,7 +23,7 @@ export async function status({ sort, names, json }: StatusOptions): Promise<void
   const nodes = (await withDaemon((daemon) => daemon.nodes(warmNodes))).toSorted(compareBy(sort));
   await resumeJobService();
   if (json) printJson({ nodes });
-  else printLines(names ? listActiveDestinations(nodes) : formatStatus(nodes));
+  else printLines(names ? listActiveDestinations(nodes) : await formatStatus(nodes));
 }
 
 /** Returns the ssh destinations of the nodes that are up and not draining. */
@@ -33,12 +33,14 @@ function listActiveDestinations(nodes: readonly NodeStatus[]): string[] {
   return active.map(({ destination }) => destination);
 }
 
-function formatStatus(nodes: readonly NodeStatus[]): string[] {
+async function formatStatus(nodes: readonly NodeStatus[]): Promise<string[]> {
   const screen = detectScreen();
   const gpus = formatGpus(nodes, screen);
+  const about = screen.isTerminal ? await tryQueryDaemon((daemon) => daemon.about()) : undefined;
   return [
     ...formatNodes(nodes, screen),
     screen.paint('dim', summarizeNodes(nodes)),
+    ...(about?.webPage ? [screen.paint('dim', `web page: ${about.webPage}`)] : []),
     ...formatForeignJobs(nodes),
     ...nodes.flatMap(describeProblem),
     ...(gpus.length > 0 ? ['', ...gpus] : []),

@@ -31,6 +31,6 @@ export async function submitDetachedJob(
   const id = await submitJob(service, client, key, { submission, launch });
   return {
     id: String(id),
-    message: `you may log out, but a running job may pause if ${hostname()} is suspended, and is lost if it is shut down`,
+    message: `the job reads your live files, so edits affect it, and it pauses while ${hostname()} sleeps; --detach=NODE hands NODE a snapshot instead`,
   };
 }

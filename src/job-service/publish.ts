@@ -11,15 +11,11 @@ import { listJobs } from './queries.ts';
 import type { Daemon, Service } from './service-state.ts';
 
 const FINISHED_TASKS_MAX = 200;
-const FINISHED_AGE_MS_MAX = 86_400_000;
 const user = readUser().name;
 
 /** Sends each daemon the rows that have changed. A daemon that is down catches up later. */
 export async function publishJobs(service: Service): Promise<void> {
-  const jobs = listJobs(service, {
-    sinceMs: Date.now() - FINISHED_AGE_MS_MAX,
-    limit: FINISHED_TASKS_MAX,
-  });
+  const jobs = listJobs(service, { sinceMs: 0, limit: FINISHED_TASKS_MAX });
   for (const job of jobs) getDaemon(service, job);
   for (const [socket, daemon] of service.daemons) {
     const rows = jobs.filter(({ daemonSocket }) => daemonSocket === socket).flatMap(toRows);
@@ -58,12 +54,12 @@ function sendChanges(daemon: Daemon, link: DaemonLink, rows: readonly JobRow[]):
   daemon.published = { link, versions };
 }
 
-function getVersion({ task, group }: JobRow): string {
+function getVersion({ job, task, group }: JobRow): string {
   return [
     task.startedMs,
     task.disconnectedMs,
     task.finishedMs,
-    JSON.stringify(task.usage),
+    JSON.stringify([task.usage, job.progress]),
     task.pendingReason?.text,
     group?.size,
   ].join();

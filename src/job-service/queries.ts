@@ -20,7 +20,7 @@ export function listJobs(
   const selected = ids ? selectTasks(service, ids) : selectRecentTasks(service, sinceMs, limit);
   const jobs: Job[] = [];
   for (const { job, task } of selected.toSorted((a, b) => a.task.number - b.task.number)) {
-    if (jobs.at(-1)?.id !== job.id) jobs.push({ ...job, tasks: [] });
+    if (jobs.at(-1)?.id !== job.id) jobs.push({ ...job, tasks: [], progress: countTasks(job) });
     jobs
       .at(-1)!
       .tasks.push(
@@ -28,6 +28,12 @@ export function listJobs(
       );
   }
   return jobs;
+}
+
+function countTasks({ array, tasks }: Job): Job['progress'] {
+  const counts: Job['progress'] = {};
+  for (const { state } of tasks) counts[state] = (counts[state] ?? 0) + 1;
+  return array === undefined ? undefined : counts;
 }
 
 /** Returns the tasks that the IDs select, each only once. */

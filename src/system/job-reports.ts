@@ -64,6 +64,7 @@ export function toJobReport(row: JobRow, nowMs: number): JobReport {
     cpus: task.grant?.cpus ?? job.constraints.cpus,
     gpus: job.constraints.wait?.gpus || undefined,
     taskCount: row.group?.size,
+    progress: job.progress,
     reason: clean(pendingReason?.text ?? result?.message),
     isBlocked: pendingReason && !['resources', 'priority'].includes(pendingReason.kind),
     attempts: task.earlierAttempts.length + (task.node ? 1 : 0),

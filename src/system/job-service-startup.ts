@@ -41,10 +41,12 @@ export async function startJobService(): Promise<void> {
 /**
  * Restarts a service that had work left when it stopped, as in a reboot. Only such a service leaves
  * its socket behind. Never rejects.
+ *
+ * @param file `database` also starts a service without work, so that a new daemon gets the finished jobs.
  */
-export async function resumeJobService(): Promise<void> {
+export async function resumeJobService(file: 'socket' | 'database' = 'socket'): Promise<void> {
   try {
-    if (hasJobFile('socket')) await startJobService();
+    if (hasJobFile(file)) await startJobService();
   } catch {
     // The next command that needs the service reports the problem.
   }

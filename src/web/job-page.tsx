@@ -11,7 +11,7 @@ import { type Column, Table } from './sortable-table.tsx';
 /** The page of the job whose `jobKey` is `name`. */
 export function JobPage({ jobs, name }: Model & { name: string }) {
   const job = jobs.find((each) => jobKey(each) === name);
-  if (!job) return <Heading title="unknown job">The daemon has no record of this job</Heading>;
+  if (!job) return <Heading title="unknown job">Not a recent job; try dshctl jobs ID</Heading>;
   const stats = {
     name: job.name,
     user: job.user,

@@ -7,8 +7,8 @@ import type { JobReport } from '../core/wire/control-report.ts';
 import type { NodeStatus } from '../core/wire/node-status.ts';
 import { compareNames, isUsable } from './model.ts';
 
-/** The metric by which the heat map is colored. */
-export type HeatMetric = 'used' | 'reserved' | 'memory';
+/** The metric by which the heat map is colored. A CPU is busy if it is used or reserved. */
+export type HeatMetric = 'busy' | 'used' | 'reserved' | 'memory';
 
 /** The number of heat map colors, which are the CSS variables `--heat-0` to `--heat-9`. */
 export const HEAT_LEVELS = 10;
@@ -20,10 +20,10 @@ export const HEAT_LEVELS = 10;
  */
 export function heatLevelOf(node: NodeStatus, metric: HeatMetric): number | undefined {
   if (!isUsable(node)) return undefined;
+  const { usedCpus: used = 0, reservedCpus: reserved = 0 } = node;
+  const cpus = { used, reserved, busy: Math.max(used, reserved) };
   const utilization =
-    metric === 'memory'
-      ? 1 - node.freeBytes / node.totalBytes
-      : (node[`${metric}Cpus`] ?? 0) / node.cpus;
+    metric === 'memory' ? 1 - node.freeBytes / node.totalBytes : cpus[metric] / node.cpus;
   if (!utilization || utilization < IDLE_UTILIZATION) return 0;
   const limit = metric === 'memory' ? FULL_MEMORY_UTILIZATION : 1;
   return utilization > limit

@@ -15,7 +15,7 @@ const LABELED_NODES_MAX = 64;
 /** The overview page. */
 export function Overview({ self, nodes, jobs }: Model) {
   const [layout, layoutButtons] = useChoice('Show nodes as', ['map', 'table']);
-  const [metric, metricButtons] = useChoice('Color by', ['used', 'reserved', 'memory']);
+  const [metric, metricButtons] = useChoice('Color by', ['busy', 'used', 'reserved', 'memory']);
   const pending = formatInteger(countJobs(jobs, 'pending'));
   return (
     <div class={`overview ${nodes.length <= LABELED_NODES_MAX ? 'labeled' : 'compact'}`}>

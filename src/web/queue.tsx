@@ -1,5 +1,6 @@
 /** The queue view: running, pending and finished jobs, in the same order as in `dshctl jobs`. */
 import { useState } from 'preact/hooks';
+import { describeArrays } from '../core/jobs/array-progress.ts';
 import { countJobs, elapsedSeconds, isFinished, jobKey } from '../core/jobs/job-state.ts';
 import type { JobReport } from '../core/wire/control-report.ts';
 import { Badge, NodeLink, Section } from './components.tsx';
@@ -36,6 +37,7 @@ export function Queue({ self, jobs }: Pick<Model, 'self' | 'jobs'>) {
           </button>
         )}
       </div>
+      <p class="arrays">{describeArrays(matching).slice(0, limit).join('\n')}</p>
       {rows.length > 0 && <Table caption="Jobs" columns={columns} items={rows} keyOf={jobKey} />}
       <Timeline jobs={matching} />
     </Section>

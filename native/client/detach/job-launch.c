@@ -37,6 +37,8 @@ const struct options *job_launch_apply(const struct job_response *launch, struct
 		print_diagnostic("the job runs with lower resource limits than it was submitted with");
 	if (chdir(launch->directory) < 0) {
 		outcome_not_started(outcome, "cannot enter %s: %s", launch->directory, strerror(errno));
+		/* As with a missing program, this status tells the job service not to retry. */
+		outcome->value = errno == ENOENT || errno == ENOTDIR ? FAILURE_NOT_FOUND : FAILURE_NO_NODE;
 		outcome_exit(outcome);
 	}
 	struct options *options = read_options((int)launch->argv_count, launch->argv);

@@ -22,13 +22,12 @@ enum { CONNECT_ATTEMPTS_MAX = 1000, REQUESTS_MAX = 20, CONNECT_PAUSE_US = 20000 
 
 _Noreturn static void exit_with_response(const struct options *options, const struct job_response *response)
 {
-	const char *id = response->id;
-	if (id != NULL && (puts(id) < 0 || fflush(stdout) != 0)) {
-		print_diagnostic("job %s was submitted, but its ID could not be printed: %s", id,
+	if (response->id != NULL && (puts(response->id) < 0 || fflush(stdout) != 0)) {
+		print_diagnostic("job %s was submitted, but its ID could not be printed: %s", response->id,
 		                 strerror(errno));
 		_exit(1);
 	}
-	if (id == NULL || !options->is_quiet)
+	if (response->id == NULL || (!options->is_quiet && isatty(STDERR_FILENO)))
 		print_diagnostic("%s", response->message);
 	_exit((int)response->status);
 }

@@ -2,7 +2,7 @@
 import { formatDuration } from '../../core/text/quantity.ts';
 import type { JobRequest } from '../request.ts';
 import type { Invocation } from './invocation.ts';
-import { DEFAULT_LEASE_MS, type LeaseHolder } from '../transport/leases.ts';
+import { getLeaseMs, type LeaseHolder } from '../transport/leases.ts';
 
 /** Returns the handlers that report the outages of one attempt. */
 export function createOutageReporter(
@@ -31,9 +31,9 @@ export function createOutageReporter(
 }
 
 /** Someone who passed --retry may expect dsh to move on, as it would only with a short lease. */
-function getRetryHint({ retries, leaseMs, isRecipe }: JobRequest): string {
-  if (retries === 0 || isRecipe || leaseMs !== undefined) return '';
-  return ` (--retry waits up to ${formatDuration(DEFAULT_LEASE_MS)} for the node; see --lease)`;
+function getRetryHint(request: JobRequest): string {
+  if (request.retries === 0 || request.isRecipe || request.leaseMs !== undefined) return '';
+  return ` (--retry waits up to ${formatDuration(getLeaseMs(request))} for the node; see --lease)`;
 }
 
 const keysInTick = new Set<string>();

@@ -8,7 +8,7 @@ import { checkClockSkew } from '../filesystem/mounts/clock-skew.ts';
 import type { Reservation } from '../placement/daemon-connection.ts';
 import type { JobRequest } from '../request.ts';
 import type { RemoteJob } from '../transport/channel.ts';
-import { DEFAULT_LEASE_MS, SHORT_LEASE_MS } from '../transport/leases.ts';
+import { getLeaseMs } from '../transport/leases.ts';
 import type { Invocation } from './invocation.ts';
 import { createOutageReporter } from './outage-reporter.ts';
 import type { PreparedNode } from './prepare-node.ts';
@@ -46,7 +46,7 @@ export function relayCommand(
 ): RemoteJob | undefined {
   const { request } = invocation;
   const { placement, channel, files } = prepared;
-  const leaseMs = request.leaseMs ?? (request.isRecipe ? SHORT_LEASE_MS : DEFAULT_LEASE_MS);
+  const leaseMs = getLeaseMs(request);
   const launch = { channel, files, command: encodeStart(request, prepared), leaseMs };
   const outages = createOutageReporter(invocation, placement.node);
   const startSentMs = Date.now();

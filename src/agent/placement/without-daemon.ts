@@ -20,8 +20,9 @@ export function placeWithoutDaemon(
   if (request.only.length > 0) return placeOnNamedHost(request, excluded, [], reason);
   if (request.requireCluster || needsQueue(request)) return { kind: 'refused', reason };
   const notice = `${reason}; running locally (run dshctl doctor to find out why)`;
+  const reminder = `${reason}; running locally (create a cluster with dshctl up HOST...)`;
   // Someone who has no cluster knows that commands run locally.
-  const message = findMembership(request.environment) ? { notice } : { reminder: notice };
+  const message = findMembership(request.environment) ? { notice } : { reminder };
   return { kind: 'client', ...choose(request, hostname()), ...message };
 }
 

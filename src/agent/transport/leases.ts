@@ -7,9 +7,12 @@
  */
 import { formatDuration } from '../../core/text/quantity.ts';
 import { getLeaseGraceMs, LEASE_SLACK_MS } from '../../core/wire/frame.ts';
+import type { JobRequest } from '../request.ts';
 
 /** The default lease of a command. It outlasts a night with the laptop closed. */
-export const DEFAULT_LEASE_MS = 24 * 3_600_000;
+const DEFAULT_LEASE_MS = 24 * 3_600_000;
+/** The lease of a detached job, and of the commands that it starts, outlasts a long weekend. */
+const DETACHED_LEASE_MS = 7 * 86_400_000;
 /**
  * The lease of work that is cheaper to repeat than to wait for: recipe commands, and the preparation
  * of a command.
@@ -76,4 +79,10 @@ export function createLeases(): Leases {
 
 function describeExpiry(leaseMs: number): string {
   return `the lease of ${formatDuration(leaseMs)} has expired`;
+}
+
+/** Returns the longest outage that a command survives. */
+export function getLeaseMs({ leaseMs, isRecipe, enclosingJob }: JobRequest): number {
+  if (isRecipe) return leaseMs ?? SHORT_LEASE_MS;
+  return leaseMs ?? (enclosingJob ? DETACHED_LEASE_MS : DEFAULT_LEASE_MS);
 }

@@ -125,7 +125,7 @@ Its processes receive SIGTERM, and SIGKILL after a grace period ($DSH_GRACE, or 
     )
     .option(
       '--lease <DURATION>',
-      `let the command survive an outage of up to DURATION (default: $DSH_LEASE, or 24h)
+      `let the command survive an outage of up to DURATION (default: $DSH_LEASE, or 24h; 7d if detached)
 
 While the remote node is unreachable, the command keeps running and dsh keeps reconnecting. The command pauses at its next access to a forwarded file, or once 1 MiB of its output is waiting. If the lease expires, the node sends the command SIGTERM and then SIGKILL, and dsh exits with status 123. DURATION is from 1s to 24d.`,
     )

@@ -20,6 +20,8 @@ export interface Job extends Submission {
   readonly daemonSocket: string;
   readonly visibility: string;
   readonly tasks: Task[];
+  /** Not stored, but added to the arrays of a listing. It also counts the tasks that are not listed. */
+  readonly progress?: Partial<Record<Task['state'], number>> | undefined;
 }
 
 /** A task, with the fields of its current attempt. */

@@ -27,6 +27,11 @@ export type Counters = v.InferOutput<typeof countersSchema>;
 /** A daemon's version and settings. */
 export type DaemonInfo = Infer<typeof daemonInfoSchema>;
 
+const taskStates = ['pending', 'running', 'succeeded', 'failed', 'canceled'] as const;
+
+/** The schema of an array's progress. A state that no task has is omitted. */
+export const progressSchema = v.record(v.picklist(taskStates), unsigned);
+
 /** The schema of `JobReport`. Times are relative, so that clocks need not agree. */
 export const jobReportSchema = v.pipe(
   v.object({
@@ -39,7 +44,7 @@ export const jobReportSchema = v.pipe(
     ),
     job: v.pipe(unsigned, v.description('Number of the latest placement; 0 if there is none.')),
     state: v.pipe(
-      v.picklist(['pending', 'running', 'succeeded', 'failed', 'canceled', 'finished']),
+      v.picklist([...taskStates, 'finished']),
       v.description('finished: a foreground command whose outcome is unknown.'),
     ),
     node: v.pipe(v.string(), v.description('The node that runs the job; empty while pending.')),
@@ -50,6 +55,7 @@ export const jobReportSchema = v.pipe(
     isBlocked: optionalField(v.boolean(), 'The job is pending, but not waiting for resources.'),
     position: optionalField(unsigned, 'Estimated position in the GPU or CPU queue, from 1.'),
     taskCount: optionalField(unsigned, 'Number of pending array tasks that this row represents.'),
+    progress: optionalField(progressSchema, 'Number of tasks of the whole array, by state.'),
     clientPid: optionalField(unsigned, 'Process ID of dsh on the submitting node.'),
     cpus: v.pipe(nonNegative, v.description('CPUs reserved for the job.')),
     gpus: optionalField(nonNegative, 'GPUs reserved for the job.'),

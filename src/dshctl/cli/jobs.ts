@@ -14,7 +14,7 @@ export function defineJobs(program: Command): void {
     .description(
       'List the running and pending jobs that were submitted from the local node. ' +
         'Detached and batch jobs have IDs such as 41, array tasks 41_4, and foreground commands f17.\n\n' +
-        "With JOB, show that job's state and explain its placement: what it requested, which " +
+        "With JOB, show that job's state, command, directory and last output, and explain its placement: what it requested, which " +
         'nodes were excluded and why, and the placement cost of each eligible node. For a ' +
         'pending job, show who holds the resources that it needs. For an array, list its tasks.',
     )
@@ -79,6 +79,7 @@ export function defineLogs(program: Command): void {
       'print new output until the job finishes, and exit with its exit status\n\n' +
         'The exit status is the same as for `dshctl wait`. Ctrl-C leaves the job running.',
     )
+    .option('--label', 'start each line with the task ID (default for several array tasks)')
     .addHelpText(
       'after',
       formatExamples(['Start a job and follow it', 'dshctl logs -f "$(dsh --detach make test)"']),
@@ -95,7 +96,7 @@ export function defineWait(program: Command): void {
     .command('wait')
     .summary('wait for detached jobs to finish')
     .description(
-      'Wait until all given detached jobs have finished. Ctrl-C leaves them running.\n\n' +
+      'Wait until all given detached jobs have finished. Ctrl-C leaves them running. The progress of an array goes to standard error.\n\n' +
         'The exit status is 0 if all jobs succeeded. If any failed, the first failed job on the ' +
         "command line determines the exit status: it is that job's own exit status, 128+N if " +
         'signal N killed the job, or 123 if dsh lost track of the job, as when its node reboots.',
@@ -166,21 +167,19 @@ export function defineRerun(program: Command): void {
     .argument('[JOB...]', DETACHED_ID_HELP, collectJobArguments)
     .option(
       '--failed',
-      'rerun all failed jobs started in or below the current directory\n\n' +
-        'Jobs that you have killed are skipped.',
+      'rerun only the failed tasks of each JOB; without JOB, all failed jobs started in or below ' +
+        'the current directory\n\nJobs that you have killed are skipped.',
     )
     .addOption(jsonOption('{"jobs": [{"id": ...}]}'))
     .addHelpText(
       'after',
       formatExamples([
-        'Retry the failed runs of a parameter sweep, and wait for them',
-        'dshctl rerun --failed | xargs -r dshctl wait',
+        'Retry the failed tasks of an array, and wait for them',
+        'dshctl rerun --failed 41 && dshctl wait 41',
       ]),
     )
     .action(async (jobs = [], options, command) => {
-      if (Boolean(options.failed) === jobs.length > 0) {
-        command.error('expected either JOB... or --failed');
-      }
+      if (!options.failed && jobs.length === 0) command.error('expected JOB... or --failed');
       const { rerun } = await import('../jobs/rerun.ts');
       process.exitCode = await rerun(jobs, options);
     });

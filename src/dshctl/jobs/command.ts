@@ -1,6 +1,9 @@
 /** Implements `dshctl jobs`, which lists running or finished jobs, or explains one placement. */
+import { formatTaskId, type JobTask } from '../../core/detached/job.ts';
+import { describeArrays } from '../../core/jobs/array-progress.ts';
 import { isFinished, isForeground } from '../../core/jobs/job-state.ts';
 import { formatDecision } from '../../core/placement/decision-table.ts';
+import { cleanText } from '../../core/text/clean-text.ts';
 import { quoteForShell } from '../../core/text/shell-command.ts';
 import { formatTable } from '../../core/text/text-table.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
@@ -13,7 +16,8 @@ import { formatForeignJobs } from '../node-table.ts';
 import { printDiagnostic, printJson, printLines } from '../output.ts';
 import { detectScreen } from '../screen.ts';
 import type { JobId } from './job-id.ts';
-import { findOwnTasks, type History, listClusterJobs, listJobs } from './list.ts';
+import { findOwnTasks, listClusterJobs, listJobs } from './list.ts';
+import { readLogTail } from './logs.ts';
 import { runOnSubmittingNodes } from './submitting-node.ts';
 import { finishedColumns, fromColumn, unfinishedColumns } from './columns.ts';
 
@@ -31,31 +35,30 @@ const FINISHED_LIMIT_DEFAULT = 20;
 
 /** Lists the jobs that match the filters. Returns 1 if a node did not respond. */
 export async function showJobs(options: JobsOptions): Promise<number> {
-  const { finished, failed, node, all, json } = options;
+  const { failed, finished = failed, node, all, json, limit = FINISHED_LIMIT_DEFAULT } = options;
   const shell = resolveRemoteShell(options);
-  const history = getHistory(options);
+  const history = finished ? { sinceMs: 0, limit: failed || node ? undefined : limit } : {};
   const found = await (all || node ? withDaemon : withOptionalDaemon)(
     async (daemon?: DaemonLink) => {
       if (node !== undefined) await findNode(daemon!, node);
-      if (all && !finished && !failed) await printForeignJobs(daemon!, options);
+      if (all && !finished) await printForeignJobs(daemon!, options);
       if (all) return listClusterJobs(daemon!, shell, remoteFilterArgs(options), history);
       return { jobs: await listJobs(daemon, history), isComplete: true };
     },
   );
   const jobs = filterJobs(found.jobs, options);
-  const columns = finished || failed ? finishedColumns : unfinishedColumns;
   if (json) printJson({ jobs });
-  else printLines(formatTable(all ? [fromColumn, ...columns] : columns, jobs, detectScreen()));
+  else printJobs(jobs, options);
   return found.isComplete ? exitStatuses.success : exitStatuses.failure;
 }
 
-function getHistory({
-  finished,
-  failed,
-  node,
-  limit = FINISHED_LIMIT_DEFAULT,
-}: JobsOptions): History {
-  return finished || failed ? { sinceMs: 0, limit: failed || node ? undefined : limit } : {};
+/** Summaries go to stderr, so that stdout remains a table. */
+function printJobs(jobs: readonly JobReport[], { failed, finished = failed, all }: JobsOptions) {
+  const columns = finished ? finishedColumns : unfinishedColumns;
+  printLines(formatTable(all ? [fromColumn, ...columns] : columns, jobs, detectScreen()));
+  describeArrays(jobs).forEach(printDiagnostic);
+  const notice = finished ? 'no matching jobs' : 'no running or pending jobs; try --finished';
+  if (jobs.length === 0 && detectScreen().isTerminal) printDiagnostic(notice);
 }
 
 /** Detached jobs need no daemon, so a user who has some gets them listed without one. */
@@ -113,9 +116,10 @@ export function explainJob(jobId: JobId, { json = false }): Promise<number> {
   return runOnSubmittingNodes([jobId], json ? ['jobs', '--json'] : ['jobs'], (id) =>
     withOptionalDaemon(async (daemon) => {
       const published = (await daemon?.jobs()) ?? [];
+      const tasks = isForeground({ id }) ? [] : await findOwnTasks(id);
       const jobs = isForeground({ id })
         ? published.filter((each) => each.id === id)
-        : (await findOwnTasks(id)).map((row) => toJobReport(row, Date.now()));
+        : tasks.map((row) => toJobReport(row, Date.now()));
       const [job] = jobs;
       if (!job) throw new Error(`no job ${id} was submitted from this node; see dshctl jobs --all`);
       const placement = published.find((each) => each.id === id && each.user === job.user)?.job;
@@ -126,9 +130,21 @@ export function explainJob(jobId: JobId, { json = false }): Promise<number> {
       // The daemon has no decision if the job is still pending, or was placed too long ago.
       if (reply?.op === 'refused') explanation.push(reply.reason);
       else if (job.reason && jobs.length === 1) explanation.push(`job ${id}: ${job.reason}`);
+      if (!json) explanation.push(...describeJob(job, tasks));
       if (json) printJson({ job, decision, ...(job.id !== id && { tasks: jobs }) });
       else printLines([...formatTable(finishedColumns, jobs, screen), ...explanation]);
       return exitStatuses.success;
     }),
   );
+}
+
+/** Of an array, shows the log of the first failed task, or else that of the last started one. */
+function describeJob(report: JobReport, tasks: readonly JobTask[]): string[] {
+  const lines = [...describeArrays([report]), `command: ${report.command}`];
+  if (tasks[0]) lines.push(`directory: ${tasks[0].job.directory}`);
+  const failed = tasks.find(({ task }) => task.state === 'failed');
+  const shown = failed ?? tasks.findLast(({ task }) => task.node);
+  const tail = shown ? readLogTail(shown).map((line) => `  ${line}`) : [];
+  if (tail.length > 0) lines.push(`end of the log of ${formatTaskId(shown!)}:`, ...tail);
+  return lines.map((line) => cleanText(line, Infinity));
 }

@@ -1,18 +1,22 @@
 /** Implements `dshctl logs`, which prints the output of detached jobs. */
+import { spawnSync } from 'node:child_process';
 import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { stripVTControlCharacters } from 'node:util';
 import { formatTaskId, isFinished, type JobTask } from '../../core/detached/job.ts';
 import { formatSize } from '../../core/text/quantity.ts';
 import { getLogDirectory, listLogSegments } from '../../system/job-log.ts';
 import { writeAll } from '../../system/print.ts';
 import { exitStatuses } from '../exit-status.ts';
-import { print, printDiagnostic } from '../output.ts';
+import { printDiagnostic } from '../output.ts';
 import type { JobId } from './job-id.ts';
 import { findOwnTasks } from './list.ts';
 import { runOnSubmittingNodes } from './submitting-node.ts';
 import { explainResults, toWaitResult } from './wait.ts';
 
 const POLL_INTERVAL_MS = 200;
+const TAIL_LINES = 10;
+const TAIL_BYTES = 4096;
 const chunk = Buffer.alloc(65_536);
 
 /** How much of a task's output has been printed. */
@@ -20,14 +24,20 @@ interface Position {
   /** The next byte, by path. */
   readonly offsets: Map<string, number>;
   segment: number;
+  /** The prefix of each line. May be empty. */
+  readonly label: string;
+  isInLine?: boolean;
 }
 
 /** Prints the log of each task. With `follow`, returns the status of the first one that failed. */
-export function logs(ids: readonly JobId[], { follow = false }): Promise<number> {
-  return runOnSubmittingNodes(ids, follow ? ['logs', '-f'] : ['logs'], async (id) => {
+export function logs(ids: readonly JobId[], { follow = false, label = false }): Promise<number> {
+  const hasLabels = label || (ids.length > 1 && ids.some(({ job }) => job.includes('_')));
+  const args = ['logs', ...(follow ? ['-f'] : []), ...(hasLabels ? ['--label'] : [])];
+  return runOnSubmittingNodes(ids, args, async (id) => {
+    const tasks = await findOwnTasks(id);
     const results = [];
-    for (const each of await findOwnTasks(id))
-      results.push(toWaitResult(await printLog(each, follow)));
+    for (const each of tasks)
+      results.push(toWaitResult(await printLog(each, follow, hasLabels || tasks.length > 1)));
     if (!follow) return exitStatuses.success;
     // Otherwise the log itself explains a failure.
     explainResults(results.filter(({ state }) => state === 'unknown' || state === 'not-started'));
@@ -36,8 +46,9 @@ export function logs(ids: readonly JobId[], { follow = false }): Promise<number>
 }
 
 /** Returns the task's last known state, which was read before its last output. */
-async function printLog(initial: JobTask, shouldFollow: boolean): Promise<JobTask> {
-  const position = { offsets: new Map(), segment: 0 };
+async function printLog(initial: JobTask, shouldFollow: boolean, hasLabel: boolean) {
+  const label = hasLabel ? `${formatTaskId(initial)}: ` : '';
+  const position: Position = { offsets: new Map(), segment: 0, label };
   let current = initial;
   printNewOutput(current, position);
   for (let polls = 0; shouldFollow && !isFinished(current.task); polls += 1) {
@@ -45,6 +56,7 @@ async function printLog(initial: JobTask, shouldFollow: boolean): Promise<JobTas
     current = (await findOwnTasks(String(current.task.number)))[0]!;
     printNewOutput(current, position);
   }
+  if (hasLabel && position.isInLine) printBytes('\n', position);
   if (current.task.isLogIncomplete)
     printDiagnostic(
       `${formatTaskId(current)}: the log is incomplete, because the disk was full or newer logs needed the space`,
@@ -58,24 +70,43 @@ function printNewOutput({ task: { number, outputPath } }: JobTask, position: Pos
   for (const segment of listLogSegments(number).filter((each) => each >= position.segment)) {
     const omittedBytes =
       (segment - position.segment - 1) * (position.offsets.get(`${directory}/0`) ?? 0);
-    if (omittedBytes > 0)
-      print(`\ndsh: ${formatSize(omittedBytes)} of output omitted; see DSH_LOG_LIMIT in dsh(1)\n`);
+    const notice = `${formatSize(omittedBytes)} of output omitted; see DSH_LOG_LIMIT in dsh(1)`;
+    if (omittedBytes > 0) printBytes(`\ndsh: ${notice}\n`, position);
     if (copyFile(`${directory}/${segment}`, position)) position.segment = segment;
   }
   if (outputPath) copyFile(outputPath, position);
 }
 
 /** Prints the rest of a file. Returns false if it is gone. */
-function copyFile(path: string, { offsets }: Position): boolean {
-  if (!statSync(path, { throwIfNoEntry: false })?.isFile()) return false;
+function copyFile(path: string, position: Position): boolean {
+  if (!isFile(path)) return false;
   const file = openSync(path, 'r');
   for (let length = -1; length !== 0; ) {
-    const offset = offsets.get(path) ?? 0;
+    const offset = position.offsets.get(path) ?? 0;
     length = readSync(file, chunk, 0, chunk.length, offset);
-    offsets.set(path, offset + length);
-    // The reader has closed the pipe.
-    if (!writeAll(1, chunk.subarray(0, length))) process.exit(exitStatuses.success);
+    position.offsets.set(path, offset + length);
+    if (length > 0) printBytes(chunk.toString('latin1', 0, length), position);
   }
   closeSync(file);
   return true;
+}
+
+const isFile = (path: string) => statSync(path, { throwIfNoEntry: false })?.isFile();
+
+/** `bytes` holds one byte per character, because a log need not be UTF-8. */
+function printBytes(bytes: string, position: Position): void {
+  const { label, isInLine } = position;
+  const labeled = (isInLine ? '' : label) + bytes.replaceAll(/\n(?!$)/g, `\n${label}`);
+  position.isInLine = !bytes.endsWith('\n');
+  // The reader has closed the pipe.
+  if (!writeAll(1, Buffer.from(labeled, 'latin1'))) process.exit(exitStatuses.success);
+}
+
+/** Returns the last lines of a task's output, without blank ones and overwritten progress bars. */
+export function readLogTail({ task: { number, outputPath = '' } }: JobTask): string[] {
+  const segments = listLogSegments(number).map((each) => `${getLogDirectory(number)}/${each}`);
+  const args = ['-qc', String(TAIL_BYTES), '--', ...[...segments, outputPath].filter(isFile)];
+  const text = stripVTControlCharacters(spawnSync('tail', args, { encoding: 'utf8' }).stdout ?? '');
+  const end = text.slice(-TAIL_BYTES).replaceAll('\t', '  ');
+  return (end.match(/.+(?=\r*(?:\n|$))/g) ?? []).slice(-TAIL_LINES);
 }

@@ -8,19 +8,21 @@ import { findOwnTasks } from './list.ts';
 import { findLocalNodeName, queryJobsOn } from './submitting-node.ts';
 
 /**
- * Reruns the given jobs, or with `failed` all failed tasks that were submitted in or below the
- * current directory. If one job cannot be rerun, the others still are.
+ * Reruns the given jobs, or with `failed` only their failed tasks. Without IDs, reruns all failed
+ * tasks that were submitted in or below the current directory.
+ * If one job cannot be rerun, the others still are.
  */
 export async function rerun(
   ids: readonly JobId[],
   { failed = false, json = false },
 ): Promise<number> {
   const localNode = await findLocalNodeName(ids);
-  const started = failed ? [...(await rerunFailed())] : [];
+  const started = ids.length === 0 ? [...(await rerunFailed())] : [];
   let status: number = exitStatuses.success;
   for (const { node, job } of ids) {
     try {
-      const tasks = await (node && node !== localNode ? rerunRemote(node, job) : rerunLocal(job));
+      const isRemote = node && node !== localNode;
+      const tasks = await (isRemote ? rerunRemote(node, job, failed) : rerunLocal(job, failed));
       started.push(...tasks.map((id) => formatJobId({ node, job: id })));
     } catch (error) {
       status = reportError(error);
@@ -42,17 +44,19 @@ async function rerunFailed(): Promise<readonly string[]> {
   return started;
 }
 
-async function rerunRemote(node: string, job: string): Promise<readonly string[]> {
-  return (await queryJobsOn(node, ['rerun', job], v.object({ id: v.string() }))).map(
-    ({ id }) => id,
-  );
+async function rerunRemote(node: string, job: string, isFailedOnly: boolean): Promise<string[]> {
+  const args = ['rerun', ...(isFailedOnly ? ['--failed'] : []), job];
+  return (await queryJobsOn(node, args, v.object({ id: v.string() }))).map(({ id }) => id);
 }
 
-async function rerunLocal(id: string): Promise<readonly string[]> {
-  const started = await callJobService({ op: 'change', ids: [id], change: 'rerun' });
+async function rerunLocal(id: string, isFailedOnly: boolean): Promise<readonly string[]> {
+  const change = isFailedOnly ? 'rerun-failed' : 'rerun';
+  const started = await callJobService({ op: 'change', ids: [id], change });
   if (started.length > 0) return started;
   const { job, task } = (await findOwnTasks(id))[0]!;
-  throw new Error(
-    `job ${id}: ${job.batch?.owner ? 'it needs the terminal of its srun; run srun again' : `still ${task.state}`}`,
-  );
+  if (job.batch?.owner)
+    throw new Error(`job ${id}: it needs the terminal of its srun; run srun again`);
+  if (!isFailedOnly) throw new Error(`job ${id}: still ${task.state}`);
+  printDiagnostic(`job ${id}: no task has failed`);
+  return [];
 }

@@ -46,7 +46,8 @@ export async function queryJobsOn<Job>(
     (text) => (output += text),
     cancelSignal,
   );
-  const schema = v.object({ jobs: v.pipe(v.array(jobSchema), v.nonEmpty()) });
+  // A failed command may print an empty list.
+  const schema = v.object({ jobs: v.pipe(v.array(jobSchema), v.minLength(status === 0 ? 0 : 1)) });
   const response = validate(schema, parseRemoteJson(output));
   if (response.ok) return response.value.jobs;
   throw status === 0

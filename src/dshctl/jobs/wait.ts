@@ -2,11 +2,14 @@
 import * as v from 'valibot';
 import { formatTaskId, type JobTask, listTasks } from '../../core/detached/job.ts';
 import { getOutcome } from '../../core/detached/transitions.ts';
+import { describeArrays } from '../../core/jobs/array-progress.ts';
 import { exitStatuses as dshStatuses } from '../../core/outcome.ts';
 import { type Infer, unsigned } from '../../core/schema.ts';
+import { progressSchema } from '../../core/wire/control-report.ts';
 import { callJobService } from '../../system/job-client.ts';
 import { ReportedFailure } from '../exit-status.ts';
 import { printJson, printDiagnostic } from '../output.ts';
+import { startSpinner } from '../progress.ts';
 import { formatJobId, type JobId } from './job-id.ts';
 import { findOwnTasks } from './list.ts';
 import { findLocalNodeName, queryJobsOn } from './submitting-node.ts';
@@ -36,6 +39,7 @@ const waitResultSchema = v.object({
   status: v.nullable(unsigned),
   /** Why the job has not started, or was lost. */
   reason: v.optional(v.string()),
+  progress: v.optional(progressSchema),
 });
 
 /** Waits for the jobs. Returns 124 on timeout, and otherwise the status of the first failed job. */
@@ -45,17 +49,35 @@ export async function wait(ids: readonly JobId[], { timeout, json }: WaitOptions
   // Report a mistyped ID now, not after hours of waiting for the jobs before it.
   for (const { node = localNode, job } of ids) if (node === localNode) await findOwnTasks(job);
   const results: WaitResult[] = [];
-  for (const { node, job } of ids) {
-    const remainingMs = Math.max(0, deadlineMs - performance.now());
-    const tasks = await (node && node !== localNode
-      ? waitRemote(node, job, remainingMs)
-      : waitLocal(job, remainingMs));
-    results.push(...tasks.map((each) => ({ ...each, id: formatJobId({ node, job: each.id }) })));
-  }
+  for (const id of ids) results.push(...(await waitForJob(id, localNode, deadlineMs, json)));
   if (json) printJson({ jobs: results });
   else explainResults(results);
+  // The last result of an array has its latest counts.
+  if (!json) describeArrays(results.toReversed()).toReversed().forEach(printDiagnostic);
   if (results.some(({ status }) => status === null)) return dshStatuses.timeout;
   return results.find(({ status }) => status !== 0)?.status ?? 0;
+}
+
+const PROGRESS_STEP_MS = 2000;
+
+/** Waits for one job. While a spinner shows an array's progress, it waits in short steps. */
+async function waitForJob({ node, job }: JobId, self: string, deadlineMs: number, isQuiet = false) {
+  let spinner;
+  try {
+    for (let stepMs = isQuiet ? Infinity : 0; ; stepMs = spinner ? PROGRESS_STEP_MS : Infinity) {
+      const remainingMs = Math.max(0, deadlineMs - performance.now());
+      const tasks = await (node && node !== self
+        ? waitRemote(node, job, Math.min(stepMs, remainingMs), remainingMs)
+        : waitLocal(job, Math.min(stepMs, remainingMs)));
+      const results = tasks.map((each) => ({ ...each, id: formatJobId({ node, job: each.id }) }));
+      if (remainingMs <= stepMs || results.every(({ status }) => status !== null)) return results;
+      const [progress = ''] = describeArrays(results);
+      if (spinner) spinner.text = progress;
+      else if (progress) spinner = await startSpinner(progress);
+    }
+  } finally {
+    spinner?.stop();
+  }
 }
 
 async function waitLocal(id: string, timeoutMs: number): Promise<readonly WaitResult[]> {
@@ -65,24 +87,22 @@ async function waitLocal(id: string, timeoutMs: number): Promise<readonly WaitRe
       if (!signal?.aborted) throw error;
     },
   );
-  return (jobs?.length ? listTasks(jobs) : await findOwnTasks(id)).map(toWaitResult);
+  const tasks = jobs?.length ? listTasks(jobs) : await findOwnTasks(id);
+  return tasks.map((each) => ({ ...toWaitResult(each), progress: each.job.progress }));
 }
 
 /** The time that a remote node has, after the timeout, to report a job's state. */
 const REMOTE_GRACE_MS = 10_000;
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
-async function waitRemote(
-  node: string,
-  jobId: string,
-  timeoutMs: number,
-): Promise<readonly WaitResult[]> {
-  if (timeoutMs === Infinity) return queryJobsOn(node, ['wait', jobId], waitResultSchema);
+/** Waits for `stepMs`, but lets an outage delay the response until `timeoutMs` has passed. */
+async function waitRemote(node: string, jobId: string, stepMs: number, timeoutMs: number) {
+  if (stepMs === Infinity) return queryJobsOn(node, ['wait', jobId], waitResultSchema);
   // The node enforces the timeout, but during an outage its response would wait for the whole lease.
   const overdue = AbortSignal.timeout(
     Math.min(Math.ceil(timeoutMs) + REMOTE_GRACE_MS, TIMER_MS_MAX),
   );
-  const args = ['wait', '--timeout', (timeoutMs / 1000).toFixed(3), jobId];
+  const args = ['wait', '--timeout', (stepMs / 1000).toFixed(3), jobId];
   try {
     return await queryJobsOn(node, args, waitResultSchema, overdue);
   } catch (error) {

@@ -4,7 +4,7 @@ import { countJobs } from '../../core/jobs/job-state.ts';
 import { formatTable, type TextColumn } from '../../core/text/text-table.ts';
 import type { NodeStatus } from '../../core/wire/node-status.ts';
 import { unfinishedColumns } from '../jobs/columns.ts';
-import { cpuColumns, formatGpus, formatNodes, summarizeNodes } from '../node-table.ts';
+import { formatGpus, formatNodes, summarizeNodes } from '../node-table.ts';
 import { formatCount } from '../../core/text/quantity.ts';
 import type { Screen } from '../screen.ts';
 import { listVisibleJobs, listVisibleNodes, type TopState } from './state.ts';
@@ -85,7 +85,7 @@ function renderTables(state: TopState, frame: TopFrame): string[] {
     Math.min(selectedIndex - Math.floor(nodeRows / 2), all.length - nodeRows),
   );
   const visible = all.slice(first, first + nodeRows);
-  const table = formatNodes(visible, indentedScreen, [...cpuColumns, historyColumn(state, screen)]);
+  const table = formatNodes(visible, indentedScreen, [historyColumn(state, screen)]);
   const nodeLines = table.map((line, index) => {
     const isSelected = index > 0 && visible[index - 1]!.name === state.selected;
     return isSelected ? `${screen.paint('cyan', '>')} ${line}` : `  ${line}`;

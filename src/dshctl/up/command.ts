@@ -62,7 +62,7 @@ async function setUpHosts(
   const failedNames = results.filter(({ isDone }) => !isDone).map(({ name }) => name);
   const succeeded = hosts.filter(({ name }) => !failedNames.includes(name));
   const isRunning = !isDryRun && succeeded[0]?.isLocal && findMembership(process.env);
-  if (isRunning) await resumeJobService();
+  if (isRunning) await resumeJobService('database');
   const about = isRunning ? await tryQueryDaemon((daemon) => daemon.about()) : undefined;
   const webPage = about?.webPage;
   if (!json) print(formatResults(results) + (webPage ? `web page: ${webPage}\n` : ''));

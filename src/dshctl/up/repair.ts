@@ -5,6 +5,7 @@
 import type { RepairAttempt } from '../../core/cluster/repair-schedule.ts';
 import { DAEMON_SOCKET_NAME } from '../../core/names.ts';
 import { explainSshError, rejectionPattern } from '../../core/text/ssh-errors.ts';
+import { resumeJobService } from '../../system/job-service-startup.ts';
 import { findMembership, type Membership } from '../../system/membership.ts';
 import { openTunnels } from '../../system/open-tunnels.ts';
 import { isSsh } from '../../system/remote-shell.ts';
@@ -42,7 +43,8 @@ export async function repair(argv: string[], destinations: Record<string, string
     };
     try {
       const summary = await repairHost({ name, destination, isLocal }, shell, membership);
-      if (!isLocal) await openTunnels(`${membership.runtime}/${DAEMON_SOCKET_NAME}`, tunnelOptions);
+      if (isLocal) await resumeJobService('database');
+      else await openTunnels(`${membership.runtime}/${DAEMON_SOCKET_NAME}`, tunnelOptions);
       if (!isLocal && summary === ALREADY_RUNNING) throw new Error(UNHEARD_PROBLEM);
       updateAttempt(destination, { failure: undefined, problem: undefined, rejections: 0 });
     } catch (error) {

@@ -156,7 +156,7 @@ function fingerprintNode(node: ClusterUpdate['nodes'][number]): string {
 function fingerprintJob(report: ClusterUpdate['jobs'][number]): string {
   const { job, state, node, name, reason, isBlocked, taskCount, pid, outcome, attempts } = report;
   const stages = [report.startedSecondsAgo, report.disconnectedSecondsAgo].map(Number.isFinite);
-  const usage = [report.cpus, report.cpuSeconds, report.peakMemoryBytes];
+  const usage = [report.cpus, report.cpuSeconds, report.peakMemoryBytes, report.progress];
   return [
     job,
     state,

@@ -1,0 +1,20 @@
+/** Summarizes job arrays, for dshctl and the web page. */
+import type { JobReport } from '../wire/control-report.ts';
+
+type ArrayRow = Pick<JobReport, 'id' | 'progress'> & { user?: string; from?: string };
+
+/**
+ * Returns one line with the progress of each array that has a row. The first row counts, because a
+ * daemon may still have older ones from before a rerun.
+ */
+export function describeArrays(rows: readonly ArrayRow[]): string[] {
+  const lines = new Map<string, string>();
+  for (const { id, user, from, progress } of rows) {
+    const owner = [user, from].filter(Boolean).join('@');
+    const title = `array ${id.replace(/_[^_]*$/, '')}${owner && ` of ${owner}`}`;
+    if (!progress || lines.has(title)) continue;
+    const counts = Object.entries({ succeeded: 0, running: 0, pending: 0, failed: 0, ...progress });
+    lines.set(title, `${title}: ${counts.map(([state, n]) => `${n} ${state}`).join(', ')}`);
+  }
+  return [...lines.values()];
+}
