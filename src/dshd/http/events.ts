@@ -156,21 +156,9 @@ function fingerprintNode(node: ClusterUpdate['nodes'][number]): string {
 function fingerprintJob(report: ClusterUpdate['jobs'][number]): string {
   const { job, state, node, name, reason, isBlocked, taskCount, pid, outcome, attempts } = report;
   const stages = [report.startedSecondsAgo, report.disconnectedSecondsAgo].map(Number.isFinite);
-  const usage = [report.cpus, report.cpuSeconds, report.peakMemoryBytes, report.progress];
-  return [
-    job,
-    state,
-    node,
-    name,
-    reason,
-    isBlocked,
-    taskCount,
-    pid,
-    outcome,
-    attempts,
-    stages,
-    usage,
-  ].join();
+  const usage = [report.cpus, report.cpuSeconds, report.peakMemoryBytes];
+  const queueing = [reason, isBlocked, taskCount, report.progress];
+  return JSON.stringify([job, state, node, name, queueing, pid, outcome, attempts, stages, usage]);
 }
 
 function toEvent(event: 'snapshot' | 'change', current: ClusterUpdate): ServerEvent {
