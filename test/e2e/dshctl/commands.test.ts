@@ -87,7 +87,7 @@ describe('dshctl', { tags: ['openssh-server', 'openssh-client'] }, () => {
     const { stdout } = await sh('dshctl status');
     const lines = stdout.trimEnd().split('\n');
     expect(lines[0]).toMatch(
-      /^node +state +load +cpus +free +jobs +age +rtt +warm +mount +cost +via +version +note$/,
+      /^node +state +load +cpus +free +jobs +used +resv +age +rtt +warm +mount +cost +via +version +note$/,
     );
     expect(lines.slice(1, 4).map((line) => line.split(/ +/, 2))).toEqual([
       ['h1*', 'ok'],

@@ -38,7 +38,7 @@ describe('dshctl top', { tags: ['tmux'] }, () => {
     await screen.enter('dshctl top --sort name');
     const idleScreen = await screen.waitFor(/4 of 4 nodes usable.*\n(.*\n)+0 running, 0 pending/);
     expect(idleScreen).toMatch(
-      /^ +node +load +state +load +cpus +free +jobs +used +resv +history/m,
+      /^ +node +busy +state +load +cpus +free +jobs +used +resv +history/m,
     );
     for (const name of ['h1\\*', 'h2', 'h3', 'h4']) {
       expect(idleScreen).toMatch(
@@ -96,7 +96,7 @@ describe('dshctl top', { tags: ['tmux'] }, () => {
     await screen.waitFor(/4 of 4 nodes usable/);
     await screen.resize(200, 60);
     await screen.waitFor(
-      /^ +node +load +state +load +cpus +free +jobs +used +resv +history +age +rtt +warm/m,
+      /^ +node +busy +state +load +cpus +free +jobs +used +resv +history +age +rtt +warm/m,
     );
     // With the load bars, the table needs at least 49 columns.
     await screen.resize(44, 12);

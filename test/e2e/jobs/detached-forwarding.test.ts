@@ -36,7 +36,7 @@ describe('detached jobs without a shared filesystem', {
       'export XDG_RUNTIME_DIR=$(mktemp -d); for name in a b; do ~/.local/bin/dsh --detach --gpus 1 sh train $name; done; rm -r $XDG_RUNTIME_DIR';
     const { stdout } = await sh(`ssh -tt h1 '${login}'`);
     expect(stdout).toContain(
-      '\n2\r\ndsh: you may log out, but a running job may pause if h1 is suspended, and is lost if it is shut down',
+      '\n2\r\ndsh: the job reads your live files, so edits affect it, and it pauses while h1 sleeps; --detach=NODE hands NODE a snapshot instead',
     );
     await waitForStart('a');
     const result = await sh(

@@ -8,6 +8,7 @@ import { type NetnsLab, startNetnsLab } from '../../../tools/lab/netns.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { writeIdleGpus } from '../../fixtures/scripted-gpus.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
+import { defineSweepTests } from './detached/sweeps.ts';
 
 const STORE = '/var/tmp/dsh-0/jobs';
 
@@ -109,7 +110,7 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
       '(until [ -e late ]; do sleep 0.1; done; echo $DSH_ARRAY_INDEX) &',
     );
     const { stdout } = await sh(`dshctl wait ${job}; touch late
-      until [ $(dshctl logs ${job} | wc -l) = 9 ]; do sleep 0.1; done; dshctl logs ${job} | xargs`);
+      until [ $(dshctl logs ${job} | wc -l) = 9 ]; do sleep 0.1; done; dshctl logs ${job} | cut -d: -f2 | xargs`);
     expect(stdout).toBe('1 2 3 4 5 6 7 8 9\n');
   });
 
@@ -185,18 +186,6 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
       'job=$(DSH_LOG_LIMIT=1M dsh --detach seq 300000); dshctl wait $job; dshctl logs $job | sed -n "1p; /dsh/p; \\$p"',
     );
     expect(stdout).toMatch(/^1\ndsh: 1MiB of output omitted.*\n300000\n$/);
-  });
-
-  test('runs each task of an --array once, and no more at a time than its limit', async () => {
-    const script = 'echo $DSH_JOB_ID $DSH_ARRAY_INDEX; until [ -e array ]; do sleep 0.1; done';
-    const job = await detach('--array 1-5%2 --name scan', script);
-    await expect
-      .poll(() => sh(`dshctl jobs | awk '/ scan/ { print $1, $3 }'`), { timeout: 60_000 })
-      .toMatchObject({ stdout: `${job}_1 running\n${job}_2 running\n${job}_[3-5%2] pending\n` });
-    expect(await sh(`touch array; dshctl logs -f ${job}`)).toMatchObject({
-      status: 0,
-      stdout: [1, 2, 3, 4, 5].map((index) => `${job}_${index} ${index}\n`).join(''),
-    });
   });
 
   test('starts a job with --after only when its dependency succeeds, even in a rerun', async () => {
@@ -278,11 +267,13 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
   test('retries a pending job whose start has failed', async () => {
     const result = await sh(`export DSH_JOB_STORE=retry DSH_TEST_RETRY_DELAY=0.5; mkdir absent
       dsh --detach --sh 'until [ -e moved ]; do sleep 0.1; done'
-      (cd absent; dsh --detach --after 1 echo ran); mv absent moved
+      (cd absent; dsh --detach --after 1 echo ran); mv absent away; ln -s absent absent; touch moved
       until dshctl jobs | grep -q 'will retry: cannot enter'; do sleep 0.1; done
-      mv moved absent; dshctl logs -f 2`);
+      rm absent; mv away absent; dshctl logs -f 2`);
     expect(result).toMatchObject({ status: 0, stdout: expect.stringMatching(/\nran\n$/) });
   });
+
+  defineSweepTests(sh, detach, directory);
 
   test('lists the failures of a 200-job sweep with one command, and reruns them with another', async () => {
     const run = `'[ $(($1 % 9)) != 0 ] || [ -e fixed ] || exit 3; echo "$1 $2 $RATE" >>results'`;
@@ -324,7 +315,8 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     ['dsh --detach -t top', '-t'],
     ['dsh --detach --gpus 2 true', 'more than any node has'],
     ['dsh --detach=h9 true', 'h9'],
-    ['dshctl rerun', 'expected either'],
+    ['dshctl rerun', 'expected JOB... or --failed'],
+    ['dshctl rerun --failed h2:999', 'you have no detached job 999 on h2'],
     ['dshctl wait h2:999', 'you have no detached job 999 on h2'],
     ['dsh --detach -H h2 no-such-program', 'no-such-program: command not found'],
     ['dsh --detach -H h1 no-such-program', 'no-such-program: command not found'],

@@ -75,13 +75,29 @@ describe('the queue view', { tags: ['chromium'] }, () => {
     expect(await rowOf(page, 'older').count()).toBe(0);
   });
 
+  test('shows the live progress of each array, including tasks that have no row', async () => {
+    const { page } = await open();
+    await page
+      .getByText('array 41 of ada: 14 succeeded, 1 running, 23 pending, 2 failed')
+      .waitFor();
+    for (const canceled of [1, 2]) {
+      daemon.publish('eve', [detachedJob('41_9', { progress: { pending: 1, canceled } })], []);
+      await page
+        .getByText(`eve: 0 succeeded, 0 running, 1 pending, 0 failed, ${canceled} canceled`)
+        .waitFor();
+    }
+    daemon.publish('eve', [], ['41_9']);
+  });
+
   test('shows idle CPUs as reserved but unused, and the command that waits for them', async () => {
     const { page } = await open();
     const dsh = ['--wait', '--cpus=4', '-H', 'newton'];
     const holder = spawn('dsh', [...dsh, 'sleep', '600'], { env: lab.environment('kepler') });
     onTestFinished(() => void holder.kill());
     await page
-      .locator('[data-node=newton]', { hasText: /0\.\d+ of 4 CPUs used\s4 reserved/ })
+      .locator('[data-node=newton][data-heat="8"]', {
+        hasText: /0\.\d+ of 4 CPUs used\s4 reserved/,
+      })
       .waitFor();
     const waiter = lab.runFrom('kepler', ['dsh', ...dsh, 'false']);
     await rowOf(page, 'false').getByText('waiting for 4 CPUs').waitFor();

@@ -44,9 +44,11 @@ describe('the node table', () => {
     const titles = (columns: number): string[] =>
       stripVTControlCharacters(formatNodes(nodes, terminal(columns))[0]!).split(/ +/);
     expect(titles(200)).toEqual(
-      'node load state load cpus free jobs age rtt warm mount cost via version note'.split(' '),
+      'node busy state load cpus free jobs used resv age rtt warm mount cost via version note'.split(
+        ' ',
+      ),
     );
-    expect(titles(62)).toEqual('node load state load cpus free jobs note'.split(' '));
+    expect(titles(74)).toEqual('node busy state load cpus free jobs used resv note'.split(' '));
     expect(titles(40)).toEqual('node state load free jobs'.split(' '));
   });
 
@@ -59,9 +61,14 @@ describe('the node table', () => {
     expect(formatNodes(nodes, terminal(120, { LC_ALL: 'C' })).join()).toContain('##########');
   });
 
+  test('shows an idle node as full if all its CPUs are reserved', () => {
+    const reserved = makeNode({ name: 'h1', load: 0, cpus: 4, usedCpus: 0, reservedCpus: 4 });
+    expect(formatNodes([reserved], terminal(80))[1]).toMatch(/█{10}.* 0\.0 +4 /);
+  });
+
   test('shows no metrics for a node that has never reported', () => {
     const lines = formatNodes(nodes, detectScreen({}, {}));
-    expect(lines[4]).toMatch(/^h3 +unknown( +-){11} +never seen$/);
+    expect(lines[4]).toMatch(/^h3 +unknown( +-){13} +never seen$/);
     expect(lines[2]).toContain('-');
     expect(lines[2]!.split(/ +/)).toContain('h2*');
   });

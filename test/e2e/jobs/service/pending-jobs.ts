@@ -1,7 +1,7 @@
 /** Checks that pending jobs are only rows, which all views show and which survive a reboot. */
 import { expect, test } from 'vitest';
 import type { ServiceLab } from '../fixtures/service-lab.ts';
-import { expectViewsToAgree } from '../fixtures/views.ts';
+import { expectViewsToAgree, fetchJobs } from '../fixtures/views.ts';
 
 /** Defines the tests. */
 export default function defineTests(lab: ServiceLab): void {
@@ -36,6 +36,19 @@ export default function defineTests(lab: ServiceLab): void {
     expect(await listIds()).toBe('1 4 5_[1-2] 8_[1-50%4] 2 3');
     await lab.check('scancel 4');
     expect(await listIds()).toBe('1 5_[1-2] 8_[1-50%4] 2 3 4');
+  });
+
+  test('a restarted daemon gets the finished jobs, although the service had exited', async () => {
+    const expectBothRows = () =>
+      expect
+        .poll(() => lab.check(fetchJobs), { timeout: 60_000 })
+        .toMatch(/("progress":{"succeeded":2}.*){2}/);
+    await lab.check('dshctl wait $(detach -H h1 --array 1-2%1 true)');
+    await expectBothRows();
+    await lab.kill('service');
+    await lab.kill('daemon');
+    await lab.check('rm -f $store/*.sock; wait_for dshctl status');
+    await expectBothRows();
   });
 
   test('a job is accepted while the daemon hangs', async () => {

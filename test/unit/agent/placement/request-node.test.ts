@@ -92,7 +92,7 @@ describe('without a daemon', () => {
     expect(await first.take('run-local')).toMatchObject({ node: hostname() });
     expect(await first.take('notice')).toEqual({
       type: 'notice',
-      message: `dshd is not running at ${harness.extraPathDirectory}; running locally (run dshctl doctor to find out why)`,
+      message: `dshd is not running at ${harness.extraPathDirectory}; running locally (create a cluster with dshctl up HOST...)`,
     });
     const second = harness.run('true', { session: 7 });
     await second.take('run-local');
