@@ -13,7 +13,8 @@ export async function listCandidates(kind: 'nodes' | 'jobs'): Promise<string[]> 
   try {
     if (kind === 'nodes') return (await daemon.nodes()).map(({ name }) => name);
     const { listJobs } = await import('./jobs/list.ts');
-    const jobs = await listJobs(daemon, { sinceMs: 0, limit: FINISHED_CANDIDATES_MAX });
+    const history = { sinceMs: 0, limit: FINISHED_CANDIDATES_MAX, pollWaitMs: 0 };
+    const jobs = await listJobs(daemon, history);
     return [...new Set(jobs.map(({ id }) => id.replace(/_\[.*/, '')))];
   } finally {
     daemon.close();

@@ -4,21 +4,16 @@
  * execa is imported on first use, because `dshctl jobs` and other commands load this module but
  * seldom start a process.
  */
-import { existsSync, realpathSync } from 'node:fs';
 import { constants } from 'node:os';
 import type { Result as ExecaResult } from 'execa';
 import pMap from 'p-map';
-import { orUndefined } from '../core/result.ts';
 import { formatDuration, formatSize } from '../core/text/quantity.ts';
-import { remoteProgramCommand } from '../core/text/remote-programs.ts';
 import { quoteForShell } from '../core/text/shell-command.ts';
 import { cleanText } from '../core/text/clean-text.ts';
 import { CONNECTIONS_MAX, isSsh, remoteArgv } from '../system/remote-shell.ts';
-import { findClusterId } from '../system/membership.ts';
-import { findNativeProgram } from '../system/native-programs.ts';
+import { buildDshctlCall, TEXT_LENGTH_MAX } from '../system/remote-dshctl.ts';
 import { clearAttempt } from '../system/repairs.ts';
 import { extendTimeoutMs, listLoginMethods } from '../system/ssh-config.ts';
-import { readUser } from '../system/user.ts';
 import type { CommandResult, RemoteShell } from './remote-shell.ts';
 import { startSpinner } from './progress.ts';
 
@@ -128,16 +123,6 @@ export function failureReason({ stderr, status }: CommandResult): string {
   return cleanText(last || `exited with status ${status}`, TEXT_LENGTH_MAX);
 }
 
-/** Enough for a message that ends with a command to copy. */
-const TEXT_LENGTH_MAX = 600;
-
-/** Parses JSON from another host and sanitizes its strings. Returns undefined if it is invalid. */
-export function parseRemoteJson(text: string): unknown {
-  const clean = (_key: string, value: unknown): unknown =>
-    typeof value === 'string' ? cleanText(value, TEXT_LENGTH_MAX) : value;
-  return orUndefined<unknown>(() => JSON.parse(text, clean));
-}
-
 /**
  * Returns the stdout of a command.
  *
@@ -147,11 +132,6 @@ export function parseRemoteJson(text: string): unknown {
 export function expectSuccess(result: CommandResult): string {
   if (result.status === 0) return result.stdout;
   throw new Error(failureReason(result), { cause: result.status === 255 && result.stderr });
-}
-
-/** Returns the shell command that runs dshctl on another host. `args` must already be quoted. */
-export function dshctlCommand(args: readonly string[]): string {
-  return [remoteProgramCommand('dshctl', findClusterId(process.env)), ...args].join(' ');
 }
 
 const forwardedSignals = ['SIGTERM', 'SIGHUP'] as const;
@@ -167,32 +147,17 @@ export async function runDshctlOn(
   onOutput?: (text: string) => void,
   cancelSignal?: AbortSignal,
 ): Promise<number> {
-  // `nodeLocalOptions` make the command see the remote node's own files instead of forwarded local
-  // ones, because the remote node records its detached jobs in its own filesystem.
-  const { home } = readUser();
-  const nodeLocalOptions = [
-    '--localhost=node',
-    '--node-system',
-    '--node-dir',
-    existsSync(home) ? realpathSync(home) : home,
-  ];
+  const { argv, options } = buildDshctlCall(node, args);
   const { execa } = await import('execa');
-  const child = execa(
-    findNativeProgram('dsh'),
-    [...nodeLocalOptions, '-H', node, '--sh', dshctlCommand(args.map(quoteForShell))],
-    {
-      stdio: ['inherit', onOutput ? 'pipe' : 'inherit', 'inherit'],
-      // Use `/` as the working directory, because it exists on every node.
-      cwd: '/',
-      // This is an internal command, so hide its command line in job lists.
-      env: { DSH_SHOW: 'nothing' },
-      buffer: false,
-      reject: false,
-      // The handlers below forward signals, and dsh decides when to exit.
-      cleanup: false,
-      forceKillAfterDelay: false,
-    },
-  );
+  const child = execa(argv[0]!, argv.slice(1), {
+    ...options,
+    stdio: ['inherit', onOutput ? 'pipe' : 'inherit', 'inherit'],
+    buffer: false,
+    reject: false,
+    // The handlers below forward signals, and dsh decides when to exit.
+    cleanup: false,
+    forceKillAfterDelay: false,
+  });
   if (onOutput) child.stdout?.setEncoding('utf8').on('data', onOutput);
   for (const signal of forwardedSignals) process.on(signal, () => child.kill(signal));
   cancelSignal?.addEventListener('abort', () => child.kill());

@@ -1,6 +1,7 @@
 /** Serves the JSON requests of a Node.js program or of a batch job's channel. */
 import { constants, openSync } from 'node:fs';
 import { Socket } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
 import { findTasks } from '../core/detached/job.ts';
 import { exitStatuses } from '../core/outcome.ts';
@@ -17,6 +18,7 @@ import {
 } from '../core/wire/job-service.ts';
 import { createLineSplitter } from '../system/line-splitter.ts';
 import { checkCaller, inheritSessionVariables } from './caller.ts';
+import { followJob, listActiveCopies, pollNodes } from './follow.ts';
 import { listJobs, waitForJobs } from './queries.ts';
 import { type Service, waitForCycle } from './service-state.ts';
 import { submitJob } from './submit.ts';
@@ -72,9 +74,18 @@ async function handleRequest(
     case 'submit':
       checkCaller(service, request.caller);
       return submitJob(service, client, key, request);
-    case 'list':
+    case 'list': {
+      const freshSinceMs = request.pollWaitMs === undefined ? undefined : Date.now();
+      if (freshSinceMs) await Promise.race([pollNodes(service), sleep(request.pollWaitMs)]);
       await waitForCycle(service, client);
-      return listJobs(service, request);
+      return listJobs(service, request, freshSinceMs);
+    }
+    case 'follow':
+      return followJob(service, request);
+    case 'unfollow':
+      return listActiveCopies(service, request.nodes).forEach((job) =>
+        service.store.removeCopy(job),
+      );
     case 'wait':
       return waitForJobs(service, client, request);
     case 'change':

@@ -19,6 +19,7 @@ export const migrations = [
    CREATE INDEX tasks_by_job ON tasks (job);
    CREATE INDEX tasks_by_finish ON tasks (finished_ms, job, log_bytes);
    CREATE TABLE reserve (bytes BLOB);`,
+  'CREATE TABLE copies (id TEXT PRIMARY KEY, record TEXT NOT NULL)',
 ];
 
 /** Half of this is enough to record the outcomes of several thousand tasks. */

@@ -17,10 +17,11 @@ import type { Service } from './service-state.ts';
 
 /** Returns the response to a new supervisor. */
 export function buildLaunch(service: Service, { job, task }: JobTask): JobResponse {
-  const launch = readLaunch(service, job);
+  const launch = service.store.readLaunch(job);
   const id = formatTaskId({ job, task });
+  const inherited = renewCredentials(service, launch.environment);
   const environment = [
-    ...launch.environment.filter((entry) => !/^DSH_(?:JOB_ID|ARRAY_INDEX)=/.test(entry)),
+    ...inherited.filter((entry) => !/^DSH_(?:JOB_ID|ARRAY_INDEX)=/.test(entry)),
     `DSH_JOB_ID=${id}`,
     ...(task.index === undefined ? [] : [`DSH_ARRAY_INDEX=${task.index}`]),
     // Python buffers output that goes to a pipe, which would delay the log.
@@ -67,19 +68,16 @@ function buildBatchArguments({ job, task }: JobTask): string[] {
 }
 
 /** If the submitter's login has ended, substitutes the credentials of a later one. */
-function readLaunch({ store, credentials }: Service, job: Job): Launch {
-  const launch = store.readLaunch(job);
-  const paths = launch.environment.filter(isCredential).map((entry) => entry.replace(/^[^/]*/, ''));
-  if (credentials.length === 0 || paths.every((path) => !path || existsSync(path))) return launch;
-  return {
-    ...launch,
-    environment: [...launch.environment.filter((entry) => !isCredential(entry)), ...credentials],
-  };
+function renewCredentials({ credentials }: Service, entries: readonly string[]): readonly string[] {
+  const paths = entries.filter(isCredential).map((entry) => entry.replace(/^[^/]*/, ''));
+  if (credentials.length === 0 || paths.every((path) => !path || existsSync(path))) return entries;
+  return [...entries.filter((entry) => !isCredential(entry)), ...credentials];
 }
 
 /** Returns the environment with which to reach a job's cluster. */
 export function readEnvironment(service: Service, job: Job): NodeJS.ProcessEnv {
-  return fromEnvironmentEntries(readLaunch(service, job).environment);
+  const { environment = [] } = job.source ?? service.store.readLaunch(job);
+  return fromEnvironmentEntries(renewCredentials(service, environment));
 }
 
 /** Returns the size limit of each task's log in bytes, or undefined if DSH_LOG_LIMIT is invalid. */
@@ -88,6 +86,6 @@ export function getLogLimit(launch: Launch): number | undefined {
 }
 
 /** Returns one of a job's environment variables, or an empty string. */
-export function getVariable({ environment }: Launch, name: string): string {
+export function getVariable({ environment }: Pick<Launch, 'environment'>, name: string): string {
   return fromBytes(findVariable(environment, name) ?? '');
 }

@@ -18,8 +18,9 @@ import { setProcessName } from '../system/process-tree.ts';
 import { keepHeapSmall } from '../system/small-heap.ts';
 import { serveConnection } from './connection.ts';
 import { retryRefusedDispatches, updateDispatches } from './dispatch.ts';
+import { listActiveCopies, pollNodes } from './follow.ts';
 import { serveFrames } from './frame-connection.ts';
-import { publishJobs } from './publish.ts';
+import { getDaemon, publishJobs } from './publish.ts';
 import { removeExpired } from './retention.ts';
 import type { Service } from './service-state.ts';
 import { JobStore } from './store.ts';
@@ -28,6 +29,7 @@ import { checkProcesses, sendDueSignals } from './supervision.ts';
 /** Ticks enforce deadlines, and notice processes that have died. */
 const TICK_MS = 1000;
 const IDLE_TICKS = 5;
+const POLL_TICKS = 8;
 const CLEANUP_TICKS = 60;
 const PUBLISH_DELAY_MS = 250;
 const DEFAULT_RETRY_DELAY_MS = 5000;
@@ -88,7 +90,11 @@ function runCycle(): void {
 
 function tick(): void {
   exitIfDeleted();
+  if (ticks % POLL_TICKS === 0) void pollNodes(service);
   ticks += 1;
+  // A daemon shows unfinished jobs only while the service runs.
+  if (listActiveCopies(service).some((job) => getDaemon(service, job).published))
+    lastBusyTick = ticks;
   const isIdle = ticks > lastBusyTick + IDLE_TICKS && clients.size === 0 && !isCycleDue;
   if (isIdle || ticks % CLEANUP_TICKS === 0)
     catchError(() => removeExpired(service.store, Date.now()));

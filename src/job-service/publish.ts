@@ -11,11 +11,13 @@ import { listJobs } from './queries.ts';
 import type { Daemon, Service } from './service-state.ts';
 
 const FINISHED_TASKS_MAX = 200;
+/** A copy of another node's job is stale after this long without a successful poll. */
+const STALE_MS = 20_000;
 const user = readUser().name;
 
 /** Sends each daemon the rows that have changed. A daemon that is down catches up later. */
 export async function publishJobs(service: Service): Promise<void> {
-  const jobs = listJobs(service, { sinceMs: 0, limit: FINISHED_TASKS_MAX });
+  const jobs = listJobs(service, { sinceMs: 0, limit: FINISHED_TASKS_MAX }, Date.now() - STALE_MS);
   for (const job of jobs) getDaemon(service, job);
   for (const [socket, daemon] of service.daemons) {
     const rows = jobs.filter(({ daemonSocket }) => daemonSocket === socket).flatMap(toRows);
@@ -75,20 +77,10 @@ function toPublicReport(row: JobRow): JobReport {
 }
 
 /** Returns as much of a job's name and command as its DSH_SHOW reveals. */
-export function getPublicLabel({
-  visibility,
-  name,
-  command,
-}: Job): Pick<JobReport, 'user' | 'name' | 'command'> {
-  if (visibility === '' || visibility === 'command')
-    return {
-      user,
-      name: name?.slice(0, LABEL_COMMAND_MAX),
-      command: command.slice(0, LABEL_COMMAND_MAX),
-    };
-  return {
-    user,
-    name: undefined,
-    command: visibility === 'program' ? command.split(/[\s=]/)[0]! : '',
-  };
+export function getPublicLabel(job: Job): Pick<JobReport, 'user' | 'name' | 'command'> {
+  const name = job.name?.slice(0, LABEL_COMMAND_MAX);
+  const command = job.command.slice(0, LABEL_COMMAND_MAX);
+  if (job.visibility === '' || job.visibility === 'command') return { user, name, command };
+  const program = job.visibility === 'program' ? command.split(/[\s=]/)[0]! : '';
+  return { user, name: undefined, command: program };
 }

@@ -6,28 +6,41 @@ import {
   type Job,
   type JobTask,
   listTasks,
-  type PendingReason,
   type Task,
 } from '../core/detached/job.ts';
 import type { JobRequest } from '../core/wire/job-service.ts';
 import { type Service, waitForCycle } from './service-state.ts';
 
-/** Returns the jobs that a `list` request selects, by ID, with the reasons of their pending tasks. */
-export function listJobs(
-  service: Service,
-  { ids, sinceMs, limit }: Omit<JobRequest<'list'>, 'op'>,
-): Job[] {
-  const selected = ids ? selectTasks(service, ids) : selectRecentTasks(service, sinceMs, limit);
-  const jobs: Job[] = [];
+type Query = Omit<JobRequest<'list'>, 'op'>;
+
+/**
+ * Returns the jobs that a `list` request selects, by ID, with the reasons of their pending tasks.
+ *
+ * @param freshSinceMs Includes the followed jobs. In older copies, unfinished tasks are disconnected.
+ */
+export function listJobs(service: Service, query: Query, freshSinceMs = 0): Job[] {
+  const copies = freshSinceMs ? service.store.copies.values() : [];
+  const selected = query.ids
+    ? selectTasks(service, query.ids)
+    : selectRecent(service, query, copies);
+  const jobs = new Map<Job, Job>();
   for (const { job, task } of selected.toSorted((a, b) => a.task.number - b.task.number)) {
-    if (jobs.at(-1)?.id !== job.id) jobs.push({ ...job, tasks: [], progress: countTasks(job) });
-    jobs
-      .at(-1)!
-      .tasks.push(
-        task.state === 'pending' ? { ...task, pendingReason: explain(service, job, task) } : task,
-      );
+    // A listing may go to a remote node, which must not get the local environment.
+    const source = job.source && { ...job.source, environment: [] };
+    if (!jobs.has(job)) jobs.set(job, { ...job, source, tasks: [], progress: countTasks(job) });
+    jobs.get(job)!.tasks.push(annotate(service, { job, task }, freshSinceMs));
   }
-  return jobs;
+  return [...jobs.values()];
+}
+
+function annotate(service: Service, { job, task }: JobTask, freshSinceMs: number): Task {
+  if (job.source && job.copiedMs! < freshSinceMs && !isFinished(task))
+    return { ...task, disconnectedMs: job.copiedMs };
+  if (job.source || task.state !== 'pending') return task;
+  const dispatch = service.dispatches.get(task.number);
+  if (!dispatch) return { ...task, pendingReason: service.schedule.explain(job, task) };
+  const kind = dispatch.state === 'refused' ? 'error' : 'resources';
+  return { ...task, pendingReason: { kind, text: dispatch.reason } };
 }
 
 function countTasks({ array, tasks }: Job): Job['progress'] {
@@ -42,24 +55,14 @@ export function selectTasks({ store }: Service, ids: readonly string[]): JobTask
   return ids.length === 1 ? tasks : [...new Map(tasks.map((each) => [each.task, each])).values()];
 }
 
-function selectRecentTasks(
-  { store }: Service,
-  sinceMs = Number.MAX_SAFE_INTEGER,
-  limit?: number,
-): JobTask[] {
-  const tasks = listTasks([
-    ...new Set([...store.listUnfinished(), ...store.listFinished(sinceMs, limit)]),
-  ]);
+function selectRecent({ store }: Service, query: Query, copies: Iterable<Job>): JobTask[] {
+  const { sinceMs = Number.MAX_SAFE_INTEGER, limit } = query;
+  const own = new Set([...store.listUnfinished(), ...store.listFinished(sinceMs, limit)]);
+  const tasks = listTasks([...own, ...copies]);
   const finished = tasks
     .filter(({ task }) => isFinished(task) && task.finishedMs! >= sinceMs)
     .toSorted((a, b) => b.task.finishedMs! - a.task.finishedMs!);
   return [...tasks.filter(({ task }) => !isFinished(task)), ...finished.slice(0, limit)];
-}
-
-function explain({ dispatches, schedule }: Service, job: Job, task: Task): PendingReason {
-  const dispatch = dispatches.get(task.number);
-  if (!dispatch) return schedule.explain(job, task);
-  return { kind: dispatch.state === 'refused' ? 'error' : 'resources', text: dispatch.reason };
 }
 
 /** Handles a `wait` request. */

@@ -3,7 +3,7 @@
  * the cache, and `commit` writes all changes in one transaction.
  */
 import { dirname } from 'node:path';
-import { isFinished, type Job, type Task } from '../core/detached/job.ts';
+import { formatId, isFinished, type Job, type Task } from '../core/detached/job.ts';
 import type { Launch } from '../core/wire/job-service.ts';
 import { listNumericNames } from '../system/read-files.ts';
 import { openJobDatabase, reserveSpace, transact } from './database.ts';
@@ -11,6 +11,8 @@ import type { Database } from './sqlite.ts';
 
 /** The jobs of one user on one submitting node. */
 export class JobStore {
+  /** The jobs that were handed over to other nodes, by `formatId`. */
+  readonly copies: Map<string, Job>;
   readonly #path: string;
   readonly #database: Database;
   readonly #statements = new Map<string, ReturnType<Database['prepare']>>();
@@ -26,6 +28,8 @@ export class JobStore {
     this.#unfinished = new Set(
       this.#selectJobs('SELECT DISTINCT job FROM tasks WHERE finished_ms IS NULL'),
     );
+    const copies = this.#select<string>('SELECT record FROM copies').map((row) => JSON.parse(row));
+    this.copies = new Map(copies.map((job) => [formatId(job), job]));
   }
 
   /** Returns the job that has the given ID or task number. */
@@ -123,6 +127,17 @@ export class JobStore {
       this.#cache.delete(job.id);
       this.#unfinished.delete(job);
     }
+  }
+
+  /** Adds or replaces the copy of another node's job durably, or throws. */
+  saveCopy(job: Job): void {
+    this.copies.set(formatId(job), job);
+    this.#prepare('REPLACE INTO copies VALUES (?, ?)').run(formatId(job), JSON.stringify(job));
+  }
+
+  removeCopy(job: Job): void {
+    this.copies.delete(formatId(job));
+    this.#prepare('DELETE FROM copies WHERE id = ?').run(formatId(job));
   }
 
   /** Evicts finished jobs from the cache. So do not hold a `Job` across an `await`. */

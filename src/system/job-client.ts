@@ -14,6 +14,8 @@ interface Responses {
   list: readonly Job[];
   wait: readonly Job[];
   change: readonly string[];
+  follow: null;
+  unfollow: null;
   output: null;
   describe: { readonly job: Job; readonly script: string };
 }
@@ -40,10 +42,12 @@ export async function callJobService<Op extends keyof Responses>(
   request: JobRequest & { readonly op: Op },
   { socketPath, signal }: CallOptions = {},
 ): Promise<Responses[Op]> {
-  if (!socketPath && request.op !== 'submit' && !hasJobFile('database')) return [] as never;
+  const addsJob = request.op === 'submit' || request.op === 'follow';
+  if (!socketPath && !addsJob && !hasJobFile('database')) return [] as never;
   const key = `${process.pid}-${Date.now().toString(36)}-${Math.random().toString(36).slice(2)}`;
   const credentials = toEnvironmentEntries(process.env).filter(isCredential);
-  const line = JSON.stringify({ ...request, key, credentials });
+  const environment = request.op === 'follow' ? toEnvironmentEntries(process.env) : undefined;
+  const line = JSON.stringify({ ...request, key, credentials, environment });
   for (let count = 0; count < REQUESTS_MAX || request.op === 'wait'; count += 1) {
     const response = decodeResponse(await deliver(line, { socketPath, signal }));
     if (response.key && !response.isOk) throw new Error(response.body);

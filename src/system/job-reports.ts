@@ -1,6 +1,7 @@
 /** Turns the job service's records into the rows that all job lists show. */
 import { formatIndices } from '../core/detached/array-indices.ts';
 import {
+  formatId,
   formatTaskId,
   type Job,
   type JobTask,
@@ -43,7 +44,7 @@ export function toRows(job: Job): JobRow[] {
 
 /** Returns a row's ID, such as `17`, `17_3` or `17_[4-9%2]`. */
 export function formatRowId(row: JobRow): string {
-  return row.group ? `${row.job.id}_[${row.group.indices}]` : formatTaskId(row);
+  return row.group ? `${formatId(row.job)}_[${row.group.indices}]` : formatTaskId(row);
 }
 
 /** Describes a row as of `nowMs`. */

@@ -151,7 +151,8 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
  */
 function getReuseKey(request: JobRequest, needs: unknown, profile: BuildProfile) {
   if (request.wait || request.stragglerMs || request.verbosity >= 2) return undefined;
-  return JSON.stringify([needs, request.only, profile.stragglerNode]);
+  // The daemon lists a command that takes over a reservation only if it has listed the previous one.
+  return JSON.stringify([needs, request.only, request.isWarmUp, profile.stragglerNode]);
 }
 
 /** A detached job's age counts for its position in the queue, but not against its wait limit. */
@@ -184,9 +185,10 @@ function measureLocalLoad(): NodeLoad {
 /**
  * Returns the job's label: the user name, command line and IDs that dshd shows to other users.
  * DSH_SHOW selects how much of the command the label reveals: the value `command` reveals all
- * arguments, and `program` reveals only the program name.
+ * arguments, and `program` reveals only the program name. dsh's own commands use `internal`.
  */
-function createLabel({ command, environment, clientPid, detached }: JobRequest): JobLabel {
+function createLabel(request: JobRequest): JobLabel {
+  const { command, environment, clientPid, detached, isWarmUp } = request;
   const visibility = environment['DSH_SHOW'] || 'command';
   // An unknown value hides the whole command, so that a typo reveals nothing.
   const argsMax = visibility === 'command' ? Infinity : visibility === 'program' ? 1 : 0;
@@ -195,6 +197,7 @@ function createLabel({ command, environment, clientPid, detached }: JobRequest):
   return {
     user: (userName ??= readUser().name),
     command: text.slice(0, LABEL_COMMAND_MAX),
+    ...((isWarmUp || visibility === 'internal') && { isInternal: true }),
     ...(clientPid > 0 && { clientPid }),
     ...(detached !== undefined && { detached }),
   };

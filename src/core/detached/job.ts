@@ -5,7 +5,7 @@
  * The job service stores these records, so an incompatible change needs a migration
  * (`src/job-service/database.ts`). Times are in milliseconds since 1970.
  */
-import type { AttemptResult, Submission } from '../wire/job-service.ts';
+import type { AttemptResult, JobRequest, Submission } from '../wire/job-service.ts';
 import { parseIndices } from './array-indices.ts';
 
 /** A submitted job. */
@@ -20,6 +20,10 @@ export interface Job extends Submission {
   readonly daemonSocket: string;
   readonly visibility: string;
   readonly tasks: Task[];
+  /** Present in the copy of a job that was handed over to another node. */
+  readonly source?: JobRequest<'follow'> | undefined;
+  /** When such a copy was last known to be current. */
+  readonly copiedMs?: number;
   /** Not stored, but added to the arrays of a listing. It also counts the tasks that are not listed. */
   readonly progress?: Partial<Record<Task['state'], number>> | undefined;
 }
@@ -115,9 +119,14 @@ export function isFinished({ state }: Task): boolean {
   return state !== 'pending' && state !== 'running';
 }
 
+/** Returns a job's ID: `17`, or `newton:17` if it was handed over. */
+export function formatId({ id, source }: Job): string {
+  return source ? `${source.node}:${id}` : String(id);
+}
+
 /** Returns a task's ID: `17`, or `17_3` in an array. */
 export function formatTaskId({ job, task }: JobTask): string {
-  return task.index === undefined ? String(job.id) : `${job.id}_${task.index}`;
+  return task.index === undefined ? formatId(job) : `${formatId(job)}_${task.index}`;
 }
 
 /** Returns a file name for the current attempt that no other user or submitting node uses. */

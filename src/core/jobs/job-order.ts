@@ -26,18 +26,19 @@ export function orderJobs<Job extends JobReport>(reports: readonly Job[]): Job[]
 
 /**
  * Sorts jobs by age, oldest first. The ages of detached jobs are imprecise, so such a job never
- * counts as older than a job of the same user with a lower ID.
+ * counts as older than a job of the same job store with a lower ID.
  */
 function sortBySubmission<Job extends JobReport>(jobs: readonly Job[]): Job[] {
   const entries = jobs.map((job) => {
-    const [number = 0, task = 0] = job.id.match(/\d+/g) ?? [];
-    return { job, number: Number(number), task: Number(task), age: job.placedSecondsAgo };
+    const [, node = '', number = 0, task = 0] = /^(.*:)?f?(\d+)\D*(\d*)/.exec(job.id) ?? [];
+    const store = `${job.user}/${node}`;
+    return { job, store, number: Number(number), task: Number(task), age: job.placedSecondsAgo };
   });
   entries.sort((a, b) => a.number - b.number || a.task - b.task);
   const lastAges = new Map<string, number>();
   for (const entry of entries.filter(({ job }) => !isForeground(job))) {
-    entry.age = Math.min(entry.age, lastAges.get(entry.job.user) ?? Infinity);
-    lastAges.set(entry.job.user, entry.age);
+    entry.age = Math.min(entry.age, lastAges.get(entry.store) ?? Infinity);
+    lastAges.set(entry.store, entry.age);
   }
   return entries.toSorted((a, b) => b.age - a.age).map(({ job }) => job);
 }

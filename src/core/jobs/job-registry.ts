@@ -46,6 +46,7 @@ export function registerJob(
   placed: Pick<RegisteredJob, 'job' | 'id' | 'node' | 'cpus' | 'gpus' | 'placedMs'>,
   label: JobLabel = noLabel,
 ): void {
+  if (label.isInternal) return;
   const gpus = placed.gpus || unfinished.get(placed.job)?.gpus;
   unfinished.set(placed.job, { label, ...placed, gpus });
 }

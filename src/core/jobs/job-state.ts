@@ -24,7 +24,7 @@ export function isFinished({ state }: Pick<JobReport, 'state'>): boolean {
 
 /** Returns whether a job is a foreground command, as opposed to a detached job. */
 export function isForeground({ id }: Pick<JobReport, 'id'>): boolean {
-  return id.startsWith('f');
+  return /^f\d+$/.test(id);
 }
 
 /** Returns a key that is unique in a daemon's job list, where each user has their own job IDs. */

@@ -71,6 +71,8 @@ const labelSchema = v.object({
   clientPid: pid,
   /** The ID of a detached job, such as `41_4`. */
   detached: ignoreIfInvalid(displayText(LABEL_USER_MAX)),
+  /** Marks one of dsh's own commands, which no job list shows. */
+  isInternal: ignoreIfInvalid(v.boolean()),
 });
 
 /** Rejects arrays explicitly, because `v.object` accepts one as an object without fields. */
@@ -91,7 +93,7 @@ const warmNodes = v.optional(v.pipe(v.array(v.string()), v.maxLength(WARM_NODES_
 const publishedText = displayText(LABEL_COMMAND_MAX);
 const publishedJob = v.object({
   ...jobReportSchema.entries,
-  id: v.pipe(publishedText, v.regex(/^\d/)),
+  id: v.pipe(publishedText, v.regex(/^(?:.+:)?\d/)),
   node: publishedText,
   command: publishedText,
   name: v.optional(publishedText),

@@ -114,7 +114,20 @@ export const requestSchema = v.variant('op', [
     ids: v.optional(ids),
     sinceMs: v.optional(v.number()),
     limit: v.optional(unsigned),
+    /** Includes the followed jobs, after waiting at most this long for their nodes. */
+    pollWaitMs: v.optional(unsigned),
   }),
+  /** Follows a job that was handed over to `node` from `directory`, or has been rerun there. */
+  v.object({
+    op: v.literal('follow'),
+    node: v.string(),
+    id: unsigned,
+    ...v.pick(submissionSchema, ['directory', 'remoteShell']).entries,
+    /** The environment with which to reach the node. `callJobService` adds it. */
+    environment: v.optional(v.array(bytes)),
+  }),
+  /** Forgets the unfinished jobs that were handed over to these nodes. */
+  v.object({ op: v.literal('unfollow'), nodes: v.array(v.string()) }),
   /** Like `list`, but responds only when all selected tasks have started or finished. */
   v.object({ op: v.literal('wait'), ids, until: v.picklist(['started', 'finished']) }),
   /** Responds with the IDs of the tasks to which the change has applied. */
@@ -140,7 +153,7 @@ export const RESET_KEY = 'reset';
 
 /** Formats a successful response, with its newline. */
 export function encodeResponse(key: string, body: unknown): string {
-  return `${key} 0 ${JSON.stringify(body)}\n`;
+  return `${key} 0 ${JSON.stringify(body ?? null)}\n`;
 }
 
 /** Splits a response line. The key of a malformed line is empty. */

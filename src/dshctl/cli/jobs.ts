@@ -4,6 +4,7 @@ import { formatExamples } from '../../cli/program.ts';
 import { durationMs, integer } from '../../cli/option-values.ts';
 import { parseSignal } from '../../system/signals.ts';
 import { type JobId, parseJobId } from '../jobs/job-id.ts';
+import { printJson } from '../output.ts';
 import { hostTimeoutOption, jsonOption, rshOption } from './options.ts';
 
 /** Adds `dshctl jobs` to the program. */
@@ -13,7 +14,7 @@ export function defineJobs(program: Command): void {
     .summary('list jobs, or explain the placement of one')
     .description(
       'List the running and pending jobs that were submitted from the local node. ' +
-        'Detached and batch jobs have IDs such as 41, array tasks 41_4, and foreground commands f17.\n\n' +
+        'Detached and batch jobs have IDs such as 41, array tasks 41_4, jobs that were handed over newton:41, and foreground commands f17.\n\n' +
         "With JOB, show that job's state, command, directory and last output, and explain its placement: what it requested, which " +
         'nodes were excluded and why, and the placement cost of each eligible node. For a ' +
         'pending job, show who holds the resources that it needs. For an array, list its tasks.',
@@ -61,6 +62,11 @@ export function defineJobs(program: Command): void {
       const { explainJob, showJobs } = await import('../jobs/command.ts');
       process.exitCode = await (job ? explainJob(job, options) : showJobs(options));
     });
+  // Other nodes poll this for the jobs that they have handed over.
+  program.command('__records <ID...>', { hidden: true }).action(async (ids) => {
+    const { callJobService } = await import('../../system/job-client.ts');
+    printJson(await callJobService({ op: 'list', ids }));
+  });
 }
 
 /** Adds `dshctl logs` to the program. */
@@ -101,7 +107,8 @@ export function defineWait(program: Command): void {
         "command line determines the exit status: it is that job's own exit status, 128+N if " +
         'signal N killed the job, or 123 if dsh lost track of the job, as when its node reboots.',
     )
-    .argument('<JOB...>', DETACHED_ID_HELP, collectJobArguments)
+    .argument('[JOB...]', DETACHED_ID_HELP, collectJobArguments)
+    .option('-a, --all', 'wait for all of your detached jobs that dshctl jobs lists now')
     .option(
       '--timeout <DURATION>',
       'give up after DURATION, and exit with status 124\n\n' +
@@ -116,9 +123,10 @@ export function defineWait(program: Command): void {
         ['Wait for at most an hour', 'dshctl wait --timeout 1h newton:41'],
       ),
     )
-    .action(async (jobs, options) => {
+    .action(async (jobs, options, command) => {
+      if (!jobs?.length === !options.all) command.error('expected either JOB... or --all');
       const { wait } = await import('../jobs/wait.ts');
-      process.exitCode = await wait(jobs, options);
+      process.exitCode = await wait(jobs ?? [], options);
     });
 }
 
@@ -133,7 +141,8 @@ export function defineKill(program: Command): void {
         'For a job submitted from another node, put the name of that node before the ID, as in ' +
         'newton:17.',
     )
-    .argument('<JOB...>', 'job ID, such as 41, 41_4, f17 or newton:41', collectJobArguments)
+    .argument('[JOB...]', 'job ID, such as 41, 41_4, f17 or newton:41', collectJobArguments)
+    .option('-a, --all', 'signal all of your jobs that dshctl jobs lists, also foreground ones')
     .addOption(
       new Option(
         '-s, --signal <SIGNAL>',
@@ -149,9 +158,10 @@ export function defineKill(program: Command): void {
         ['Kill a job without a grace period', 'dshctl kill -s KILL 17'],
       ),
     )
-    .action(async (jobs, options) => {
+    .action(async (jobs, options, command) => {
+      if (!jobs?.length === !options.all) command.error('expected either JOB... or --all');
       const { kill } = await import('../jobs/kill.ts');
-      process.exitCode = await kill(jobs, options.signal);
+      process.exitCode = await kill(jobs ?? [], options.signal);
     });
 }
 

@@ -91,7 +91,7 @@ function numberColumn(
 
 function nodeText({ node, disconnectedSecondsAgo: seconds }: JobReport): string {
   if (seconds === undefined) return node || '-';
-  return `${node} (disconnected for ${formatSeconds(seconds)})`;
+  return `${node || '-'} (disconnected for ${formatSeconds(seconds)})`;
 }
 
 /** The command of a pending job is cut to this width, so that its pending reason stays visible. */

@@ -4,7 +4,6 @@ import { describeArrays } from '../../core/jobs/array-progress.ts';
 import { isFinished, isForeground } from '../../core/jobs/job-state.ts';
 import { formatDecision } from '../../core/placement/decision-table.ts';
 import { cleanText } from '../../core/text/clean-text.ts';
-import { quoteForShell } from '../../core/text/shell-command.ts';
 import { formatTable } from '../../core/text/text-table.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
 import type { DaemonLink } from '../../system/control-client.ts';
@@ -88,8 +87,8 @@ async function printForeignJobs(daemon: DaemonLink, { user, node }: JobsOptions)
 function remoteFilterArgs({ finished, failed, user, node, limit }: JobsOptions): string[] {
   return [
     ...(failed ? ['--failed'] : finished ? ['--finished'] : []),
-    ...(user === undefined ? [] : [quoteForShell(`--user=${user}`)]),
-    ...(node === undefined ? [] : [quoteForShell(`--node=${node}`)]),
+    ...(user === undefined ? [] : [`--user=${user}`]),
+    ...(node === undefined ? [] : [`--node=${node}`]),
     ...(limit === undefined ? [] : [`--limit=${limit}`]),
   ];
 }

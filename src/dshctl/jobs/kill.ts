@@ -30,11 +30,12 @@ import { exitStatuses } from '../exit-status.ts';
 import { withDaemon } from '../daemon-client.ts';
 import { printDiagnostic } from '../output.ts';
 import type { JobId } from './job-id.ts';
-import { findOwnTasks } from './list.ts';
+import { findOwnTasks, listOwnJobIds } from './list.ts';
 import { runOnSubmittingNodes } from './submitting-node.ts';
 
-/** Sends a signal to each job, and returns the first nonzero exit status. */
-export async function kill(ids: readonly JobId[], signal: NodeJS.Signals): Promise<number> {
+/** Sends a signal to each job, by default to all, and returns the first nonzero exit status. */
+export async function kill(jobs: readonly JobId[], signal: NodeJS.Signals): Promise<number> {
+  const ids = jobs.length > 0 ? jobs : await listOwnJobIds(true);
   // Cancel the local jobs together, or the pending ones would start as the running ones exit.
   const localIds = ids.flatMap(({ node, job: id }) => (node || isForeground({ id }) ? [] : id));
   const signaled = await signalTasks(localIds, signal);

@@ -9,35 +9,27 @@ import { hostname } from 'node:os';
 import * as v from 'valibot';
 import { type JobTask, listTasks } from '../../core/detached/job.ts';
 import { orderJobs } from '../../core/jobs/job-order.ts';
-import { isForeground } from '../../core/jobs/job-state.ts';
+import { isFinished, isForeground } from '../../core/jobs/job-state.ts';
 import { downStates, type NodeStatus } from '../../core/wire/node-status.ts';
 import { type JobReport, jobReportSchema } from '../../core/wire/control-report.ts';
+import type { JobRequest } from '../../core/wire/job-service.ts';
 import type { DaemonLink } from '../../system/control-client.ts';
 import { callJobService } from '../../system/job-client.ts';
 import { toJobReport, toRows } from '../../system/job-reports.ts';
+import { dshctlCommand, parseRemoteJson } from '../../system/remote-dshctl.ts';
 import { readUser } from '../../system/user.ts';
 import type { RemoteShell } from '../remote-shell.ts';
-import {
-  dshctlCommand,
-  mapWithProgress,
-  parseRemoteJson,
-  failureReason,
-  runOnHost,
-} from '../remote-command.ts';
+import { mapWithProgress, failureReason, runOnHost } from '../remote-command.ts';
+import { tryQueryDaemon } from '../daemon-client.ts';
 import { compareNames } from '../node-order.ts';
 import { printDiagnostic } from '../output.ts';
+import { type JobId, parseJobId } from './job-id.ts';
 
-/** A job in a list that may cover several nodes. */
-export interface JobWithSubmittingNode extends JobReport {
-  /** The submitting node. Present only if the list covers several nodes. */
-  readonly from?: string;
-}
+/** How long a listing waits for the nodes to which jobs were handed over. */
+export const POLL_WAIT_MS = 5000;
 
 /** Which of the user's finished detached jobs to list. By default, none. */
-export interface History {
-  readonly sinceMs?: number;
-  readonly limit?: number | undefined;
-}
+export type History = Pick<JobRequest<'list'>, 'sinceMs' | 'limit' | 'pollWaitMs'>;
 
 /**
  * Returns the jobs that were submitted from the local node. The daemon's copy of the user's detached
@@ -48,11 +40,27 @@ export async function listJobs(
   history: History,
 ): Promise<readonly JobReport[]> {
   const { name } = readUser();
-  const rows = (await callJobService({ op: 'list', ...history })).flatMap(toRows);
+  const own = await callJobService({ op: 'list', pollWaitMs: POLL_WAIT_MS, ...history });
   const others =
     (await daemon?.jobs())?.filter((job) => isForeground(job) || job.user !== name) ?? [];
   const nowMs = Date.now();
-  return orderJobs([...others, ...rows.map((row) => toJobReport(row, nowMs))]);
+  return orderJobs([...others, ...own.flatMap(toRows).map((row) => toJobReport(row, nowMs))]);
+}
+
+/**
+ * Returns the user's unfinished jobs among those that `dshctl jobs` lists, each array only once.
+ * Pending jobs come first, so that they are canceled before they can start. Disconnected ones come
+ * last, so that they delay no others.
+ */
+export async function listOwnJobIds(hasForeground: boolean): Promise<JobId[]> {
+  const all = hasForeground ? await tryQueryDaemon((daemon) => listJobs(daemon, {})) : undefined;
+  const { name } = readUser();
+  const ids = (all ?? (await listJobs(undefined, {})))
+    .filter((job) => job.user === name && !isFinished(job))
+    .toReversed()
+    .toSorted((a, b) => (a.disconnectedSecondsAgo ?? 0) - (b.disconnectedSecondsAgo ?? 0))
+    .map(({ id }) => id.replace(/_[^_:]*$/, ''));
+  return [...new Set(ids)].map((id) => parseJobId(id)!);
 }
 
 /**
@@ -77,24 +85,23 @@ export async function listClusterJobs(
   shell: RemoteShell,
   filterArgs: readonly string[],
   history: History,
-): Promise<{ readonly jobs: readonly JobWithSubmittingNode[]; readonly isComplete: boolean }> {
+): Promise<{ readonly jobs: (JobReport & { from: string })[]; readonly isComplete: boolean }> {
   const nodes = (await daemon.nodes()).filter(({ self, state }) => self || !downStates.has(state));
-  let isComplete = true;
-  const lists = await mapWithProgress(
-    'querying nodes',
-    nodes.toSorted(compareNames),
-    async (node) => {
-      const { name, self } = node;
-      const response = await (self
-        ? listJobs(daemon, history)
-        : queryNodeJobs(node, shell, filterArgs));
-      if (typeof response !== 'string') return response.map((job) => ({ ...job, from: name }));
-      isComplete = false;
-      printDiagnostic(`${name}: ${response}`);
-      return [];
-    },
-  );
-  return { jobs: lists.flat(), isComplete };
+  const responses = new Map<string, readonly JobReport[]>();
+  await mapWithProgress('querying nodes', nodes, async (node) => {
+    const { name, self } = node;
+    const response = await (self
+      ? listJobs(daemon, history)
+      : queryNodeJobs(node, shell, filterArgs));
+    if (typeof response === 'string') printDiagnostic(`${name}: ${response}`);
+    else responses.set(name, response);
+  });
+  const jobs = nodes
+    .toSorted(compareNames)
+    .flatMap(({ name }) => responses.get(name)?.map((job) => ({ ...job, from: name })) ?? [])
+    // A job that was handed over is listed by its own node, if that has responded.
+    .filter(({ id }) => !responses.has(/^(.*):/.exec(id)?.[1] ?? ''));
+  return { jobs, isComplete: responses.size === nodes.length };
 }
 
 /** Returns the jobs of a remote node, or the reason why the query failed. */

@@ -4,7 +4,7 @@ import { callJobService } from '../../system/job-client.ts';
 import { exitStatuses } from '../exit-status.ts';
 import { printJson, printLines, reportError, printDiagnostic } from '../output.ts';
 import { formatJobId, type JobId } from './job-id.ts';
-import { findOwnTasks } from './list.ts';
+import { findOwnTasks, POLL_WAIT_MS } from './list.ts';
 import { findLocalNodeName, queryJobsOn } from './submitting-node.ts';
 
 /**
@@ -12,12 +12,10 @@ import { findLocalNodeName, queryJobsOn } from './submitting-node.ts';
  * tasks that were submitted in or below the current directory.
  * If one job cannot be rerun, the others still are.
  */
-export async function rerun(
-  ids: readonly JobId[],
-  { failed = false, json = false },
-): Promise<number> {
+export async function rerun(jobs: readonly JobId[], { failed = false, json = false }) {
+  const ids = jobs.length > 0 ? jobs : await listFailedJobs();
   const localNode = await findLocalNodeName(ids);
-  const started = ids.length === 0 ? [...(await rerunFailed())] : [];
+  const started: string[] = [];
   let status: number = exitStatuses.success;
   for (const { node, job } of ids) {
     try {
@@ -33,20 +31,24 @@ export async function rerun(
   return status;
 }
 
-async function rerunFailed(): Promise<readonly string[]> {
-  const jobs = await callJobService({ op: 'list', sinceMs: 0 });
+async function listFailedJobs(): Promise<JobId[]> {
   const prefix = process.cwd().replace(/\/?$/, '/');
-  const ids = jobs
-    .filter(({ directory }) => `${directory}/`.startsWith(prefix))
-    .map(({ id }) => String(id));
-  const started = await callJobService({ op: 'change', ids, change: 'rerun-failed' });
-  if (started.length === 0) printDiagnostic('no detached job has failed in this directory');
-  return started;
+  const ids = (await callJobService({ op: 'list', sinceMs: 0, pollWaitMs: POLL_WAIT_MS }))
+    .filter((job) => `${(job.source ?? job).directory}/`.startsWith(prefix) && !job.batch?.owner)
+    .filter(({ tasks }) => tasks.some(({ state }) => state === 'failed'))
+    .map(({ id, source }) => ({ node: source?.node, job: String(id) }));
+  if (ids.length === 0) printDiagnostic('no detached job has failed in this directory');
+  // An unreachable node must not delay the local jobs.
+  return ids.toSorted((a, b) => (a.node ?? '').localeCompare(b.node ?? ''));
 }
 
 async function rerunRemote(node: string, job: string, isFailedOnly: boolean): Promise<string[]> {
   const args = ['rerun', ...(isFailedOnly ? ['--failed'] : []), job];
-  return (await queryJobsOn(node, args, v.object({ id: v.string() }))).map(({ id }) => id);
+  const started = await queryJobsOn(node, args, v.object({ id: v.string() }));
+  // The service does not poll for a job that it has seen finish.
+  for (const { source } of await callJobService({ op: 'list', sinceMs: 0, pollWaitMs: 0 }))
+    if (source?.node === node && source.id === Number.parseInt(job)) await callJobService(source);
+  return started.map(({ id }) => id);
 }
 
 async function rerunLocal(id: string, isFailedOnly: boolean): Promise<readonly string[]> {

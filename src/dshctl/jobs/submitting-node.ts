@@ -2,9 +2,10 @@
 import { hostname } from 'node:os';
 import * as v from 'valibot';
 import { validate } from '../../core/schema.ts';
-import { connectDaemon } from '../../system/control-client.ts';
+import { parseRemoteJson } from '../../system/remote-dshctl.ts';
+import { tryQueryDaemon } from '../daemon-client.ts';
 import { ReportedFailure } from '../exit-status.ts';
-import { parseRemoteJson, runDshctlOn } from '../remote-command.ts';
+import { runDshctlOn } from '../remote-command.ts';
 import type { JobId } from './job-id.ts';
 
 /**
@@ -57,8 +58,6 @@ export async function queryJobsOn<Job>(
 
 /** Returns the local node's name, or the host name if no daemon is running or no ID names a node. */
 export async function findLocalNodeName(ids: readonly JobId[]): Promise<string> {
-  const daemon = ids.some(({ node }) => node) ? await connectDaemon() : undefined;
-  const nodes = await daemon?.nodes();
-  daemon?.close();
-  return nodes?.find(({ self }) => self)?.name ?? hostname();
+  if (!ids.some(({ node }) => node)) return hostname();
+  return (await tryQueryDaemon((daemon) => daemon.about()))?.node ?? hostname();
 }

@@ -11,7 +11,7 @@ import { ReportedFailure } from '../exit-status.ts';
 import { printJson, printDiagnostic } from '../output.ts';
 import { startSpinner } from '../progress.ts';
 import { formatJobId, type JobId } from './job-id.ts';
-import { findOwnTasks } from './list.ts';
+import { findOwnTasks, listOwnJobIds } from './list.ts';
 import { findLocalNodeName, queryJobsOn } from './submitting-node.ts';
 
 interface WaitOptions {
@@ -42,9 +42,10 @@ const waitResultSchema = v.object({
   progress: v.optional(progressSchema),
 });
 
-/** Waits for the jobs. Returns 124 on timeout, and otherwise the status of the first failed job. */
-export async function wait(ids: readonly JobId[], { timeout, json }: WaitOptions): Promise<number> {
+/** Waits for the jobs, by default all. Returns 124 on timeout, or else the status of the first failed job. */
+export async function wait(jobs: readonly JobId[], { timeout, json }: WaitOptions) {
   const deadlineMs = performance.now() + (timeout ?? Infinity);
+  const ids = jobs.length > 0 ? jobs : await listOwnJobIds(false);
   const localNode = await findLocalNodeName(ids);
   // Report a mistyped ID now, not after hours of waiting for the jobs before it.
   for (const { node = localNode, job } of ids) if (node === localNode) await findOwnTasks(job);

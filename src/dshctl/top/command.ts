@@ -1,6 +1,7 @@
 /**
  * Implements `dshctl top`, which shows the cluster and refreshes the display until the user quits.
  */
+import { resumeJobService } from '../../system/job-service-startup.ts';
 import { exitStatuses, exitError } from '../exit-status.ts';
 import { withDaemon } from '../daemon-client.ts';
 import type { SortField } from '../node-order.ts';
@@ -25,6 +26,7 @@ export async function top({ interval, sort }: TopOptions): Promise<void> {
   }
   // Report a missing daemon before switching to the alternate screen.
   await withDaemon((daemon) => daemon.counters());
+  await resumeJobService();
   // ink reads these when it loads. It would draw nothing in CI, and start a debugger with DEV.
   for (const name of ['CI', 'CONTINUOUS_INTEGRATION', 'DEV']) delete process.env[name];
   const { runTop } = await import('./app.tsx');

@@ -93,6 +93,9 @@ async function stopAll(
   }));
   const inspected = all.filter(({ member }) => leaving.includes(member));
   if (!isForced) refuseToKillJobs(await listAffectedJobs(inspected, localNode));
+  // A poll would install dsh again. A service of an older version rejects this, but never polls.
+  const nodes = leaving.map(({ name }) => name);
+  if (hasJobFile('socket')) await callJobService({ op: 'unfollow', nodes }).catch(() => {});
   const unreachable = inspected.filter(({ reason }) => reason !== undefined);
   await recordForUninstall(unreachable, clusterId, shell);
   await cancelLocalJobsOn(unreachable);

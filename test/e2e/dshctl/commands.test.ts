@@ -206,7 +206,7 @@ describe('dshctl', { tags: ['openssh-server', 'openssh-client'] }, () => {
     ['dshctl status --jsn', 2, /unknown option '--jsn' \(did you mean --json\?\)/],
     ['dshctl dance', 2, /unknown command 'dance'; see dshctl --help/],
     ['dshctl status h1', 2, /too many arguments for 'status'/],
-    ['dshctl kill', 2, /missing required argument 'JOB'; see dshctl kill --help/],
+    ['dshctl kill', 2, /expected either JOB... or --all; see dshctl kill --help/],
     ['dshctl jobs --bogus', 2, /unknown option '--bogus'; see dshctl jobs --help/],
     ['dshctl jobs 1 --finished', 2, /JOB cannot be used with --all or a filter/],
     ['dshctl status --names --json', 2, /'--names' cannot be used with option '--json'/],

@@ -48,6 +48,7 @@ test.each(migrations.map((_, index) => `v${index + 1}.sql`))('reads the stored %
     expect(validate(requestSchema, request)).toMatchObject({ ok: true });
   }
   expect(store.getNextId()).toBe(7);
+  expect([...store.copies.keys()]).toEqual(name === 'v1.sql' ? [] : ['h2:6']);
 });
 
 test('refuses a database of a later version', () => {

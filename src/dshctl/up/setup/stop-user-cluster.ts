@@ -69,10 +69,10 @@ export function ownsJobs(clusterId: string): boolean {
 export async function stopCommands(): Promise<void> {
   await cancelJobs();
   for (const pid of findPids(isJobSupervisor)) killTree(pid);
-  await terminate(
-    findPids((each) => isAgent(each) || isJobService(each)),
-    'SIGINT',
-  );
+  // The service's process group includes its polls, which would start another agent.
+  const serviceGroups = findPids(isJobService).map((pid) => -pid);
+  await terminate(serviceGroups, 'SIGINT');
+  await terminate(findPids(isAgent), 'SIGINT');
   await terminate(findPids(isRepair).map((pid) => -pid));
 }
 

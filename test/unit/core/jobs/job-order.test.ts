@@ -25,6 +25,12 @@ test('lists running jobs, the GPU queue, the CPU queue, blocked jobs and finishe
   ).toBe('6:- 5:1 4:1 3:- 2:- 1:-');
 });
 
+test('orders the jobs that were handed over by their numbers on each node', () => {
+  const ages = { 'f9:10': 31, 'f9:2_10': 30, 'f9:2_9': 29, 'gpu_1:1': 10, '1': 20 };
+  const jobs = Object.entries(ages).map(([id, age]) => job(id, { placedSecondsAgo: age }));
+  expect(order(...jobs)).toBe('f9:2_9:1 f9:2_10:2 f9:10:3 1:4 gpu_1:1:5');
+});
+
 test('the user who holds least goes next, and age breaks ties', () => {
   const bob = { user: 'bob', placedSecondsAgo: 1 };
   expect(
