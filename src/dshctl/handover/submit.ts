@@ -5,10 +5,11 @@ import { unsigned } from '../../core/schema.ts';
 import type { Launch } from '../../core/wire/job-service.ts';
 import type { Request } from '../../core/wire/request.ts';
 import { loadPolicy } from '../../system/export-policy/path-access.ts';
+import { callJobService } from '../../system/job-client.ts';
 import { toSubmission, validateRequest } from '../../system/job-submission.ts';
 import { isWithin } from '../../system/mounts/mount-table.ts';
 import { findNode, withDaemon } from '../daemon-client.ts';
-import { printLines } from '../output.ts';
+import { printDiagnostic, printLines } from '../output.ts';
 import { identify } from './paths.ts';
 import { describeIgnored } from './project.ts';
 import { writeRecord } from './records.ts';
@@ -34,6 +35,7 @@ export async function handOver(
     await findNode(daemon, node),
   ]);
   const { remoteShell, only, exclude } = request;
+  const directory = process.cwd();
   const target = { host: { name: node, destination, isLocal }, remoteShell };
   await withSession(target, notify, async (session) => {
     const probe = { remoteShell, only, exclude: isLocal ? exclude : [...exclude, self.name] };
@@ -52,6 +54,10 @@ export async function handOver(
     await session.call('confirm').catch(({ message }: Error) => {
       throw new Error(`${message}; check dshctl jobs ${id} before you submit again`);
     });
+    if (!isLocal)
+      await callJobService({ op: 'follow', node, id: accepted.id, directory, remoteShell }).catch(
+        ({ message }: Error) => printDiagnostic(`dshctl jobs may not list ${id}: ${message}`),
+      );
     printLines([id]);
     for (const problem of accepted.unreachable) notify?.(problem);
     notify?.(
