@@ -90,9 +90,8 @@ export async function listClusterJobs(
   const responses = new Map<string, readonly JobReport[]>();
   await mapWithProgress('querying nodes', nodes, async (node) => {
     const { name, self } = node;
-    const response = await (self
-      ? listJobs(daemon, history)
-      : queryNodeJobs(node, shell, filterArgs));
+    const query = self ? listJobs(daemon, history) : queryNodeJobs(node, shell, filterArgs);
+    const response = await query;
     if (typeof response === 'string') printDiagnostic(`${name}: ${response}`);
     else responses.set(name, response);
   });
