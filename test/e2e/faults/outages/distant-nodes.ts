@@ -36,9 +36,7 @@ END
     expect(new Set(log.map((line) => line.split(' ')[0])).size).toBe(count + 1);
     expect(log).toHaveLength(count + 1);
     expect(log[1]).toMatch(/ h1$/);
-    expect(await lab.check('dshctl jobs --finished -n 100 --json')).toMatch(
-      /gcc -pipe -c \d+\.c -o \/dev\/null/,
-    );
+    expect(await lab.check('dshctl jobs --finished -n 100 --json')).not.toContain('gcc -pipe');
     expect(await lab.check('ls *.d | wc -l')).toBe(String(count + 1));
   });
 
@@ -56,9 +54,7 @@ END
       printf '#ifdef __OPTIMIZE__\n#include "fast.h"\n#endif\n' >main.c
       seq 200 | sed "s/.*/int f&(int x) { return x * &; }/" >>main.c
       echo 'all: ; gcc -O -c main.c' >Makefile; dsh-make; dsh-make`);
-    const listJobs = () => lab.check('dshctl jobs --finished -n 2');
-    await expect.poll(listJobs, { timeout: 60_000 }).toMatch(/ h[23] .* gcc -pipe -c main\.c/);
-    expect(await listJobs()).toMatch(/ h1 .* gcc -O -c main\.c/);
+    expect(await lab.check('dshctl jobs --finished -n 1')).toMatch(/ h1 .* gcc -O -c main\.c/);
     // The warm-up does not optimize, so only the local preprocessor can have found this header.
     const search =
       'for h in h2 h3; do ssh -n $h grep -rl only_in_fast_h /var/tmp/dsh-$UID || :; done';
