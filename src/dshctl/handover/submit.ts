@@ -51,13 +51,13 @@ export async function handOver(
     const accepted = await session.call('submit', { ...job, submission, launch });
     const id = `${node}:${v.parse(unsigned, accepted.id)}`;
     writeRecord({ id, ...target, ...record, fetched: [] });
-    await session.call('confirm').catch(({ message }: Error) => {
-      throw new Error(`${message}; check dshctl jobs ${id} before you submit again`);
-    });
     if (!isLocal)
       await callJobService({ op: 'follow', node, id: accepted.id, directory, remoteShell }).catch(
         ({ message }: Error) => printDiagnostic(`dshctl jobs may not list ${id}: ${message}`),
       );
+    await session.call('confirm').catch(({ message }: Error) => {
+      throw new Error(`${message}; check dshctl jobs ${id} before you submit again`);
+    });
     printLines([id]);
     for (const problem of accepted.unreachable) notify?.(problem);
     notify?.(

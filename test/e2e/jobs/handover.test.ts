@@ -132,7 +132,9 @@ describe('dsh --detach=NODE', {
   });
 
   test('lets a task run dsh, but not on the laptop', async () => {
-    expect(await check(`${PROJECT} follow -x h3 --sh 'dsh -q -x h2 --fallback=local hostname'`)).toBe('h2');
+    expect(
+      await check(`${PROJECT} follow -x h3 --sh 'dsh -q -x h2 --fallback=local hostname'`),
+    ).toBe('h2');
   });
 
   test('uses shared data in place', async () => {
