@@ -61,6 +61,7 @@ describe('the queue view', { tags: ['chromium'] }, () => {
       const { page, errors } = await open(options);
       const reason = (await page.getByText('0 of 4 free').first().boundingBox())!;
       expect(reason.x + reason.width).toBeLessThan(options.width!);
+      expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(options.width);
       expect(await findAccessibilityViolations(page)).toEqual([]);
       expect(errors).toEqual([]);
     },
