@@ -4,6 +4,7 @@ import { basename, dirname, join, relative, resolve } from 'node:path';
 import { formatSize, parseSizeBytes } from '../../core/text/quantity.ts';
 import { readCommandText } from '../../core/wire/command.ts';
 import type { Request } from '../../core/wire/request.ts';
+import { type AccessCheck, loadPolicy } from '../../system/export-policy/path-access.ts';
 import { isWithin } from '../../system/mounts/mount-table.ts';
 import { type Entry, findRealPath, hashValue, listTree } from './files.ts';
 import { findProgram, isSystemPath } from './paths.ts';
@@ -27,6 +28,7 @@ export interface Snapshot {
   /** Each one follows those that it may depend on. */
   readonly environments: readonly Tree[];
   readonly python: Python | undefined;
+  readonly policy: AccessCheck;
 }
 
 /** conda's base environment contains the other environments and the package cache. */
@@ -35,8 +37,9 @@ export const NOT_IN_ENVIRONMENT = /^(?:envs|pkgs|conda-bld)$/;
 const UNVERSIONED = new RegExp(`${NOT_IN_ENVIRONMENT.source}|__pycache__$`);
 
 /** Lists the files for a job. Rejects if they exceed DSH_SNAPSHOT_LIMIT. */
-export async function planSnapshot({ command, includedPaths }: Request): Promise<Snapshot> {
-  const [program = ''] = readCommandText(command).argv;
+export async function planSnapshot(request: Request): Promise<Snapshot> {
+  const policy = await loadPolicy(process.cwd(), request.allowedPaths);
+  const [program = ''] = readCommandText(request.command).argv;
   const { CONDA_PREFIX, VIRTUAL_ENV, PWD = '' } = process.env;
   const named = /^python[\d.]*$/.test(basename(program)) ? program : undefined;
   const interpreter = findProgram(named ?? `${VIRTUAL_ENV || CONDA_PREFIX}/bin/python`);
@@ -46,7 +49,7 @@ export async function planSnapshot({ command, includedPaths }: Request): Promise
   const environments = [...new Set(prefixes)].map(readEnvironment);
   const root = findProjectRoot();
   const alias = resolve(PWD, relative('.', root));
-  const entries = listProject(root, includedPaths).filter(
+  const entries = listProject(root, request.includedPaths).filter(
     ({ name }) => !environments.some((each) => isWithin(`${root}/${name}`, each.root)),
   );
   // An environment such as .venv stays reachable under its name.
@@ -58,7 +61,7 @@ export async function planSnapshot({ command, includedPaths }: Request): Promise
     );
   const project = toTree(findRealPath(alias) === root ? alias : root, entries);
   checkSize(project, environments);
-  return { project, environments, python };
+  return { project, environments, python, policy };
 }
 
 /** Lists an environment, without its bytecode. */

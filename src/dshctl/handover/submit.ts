@@ -4,8 +4,8 @@ import * as v from 'valibot';
 import { unsigned } from '../../core/schema.ts';
 import type { Launch } from '../../core/wire/job-service.ts';
 import type { Request } from '../../core/wire/request.ts';
-import { loadPolicy } from '../../system/export-policy/path-access.ts';
 import { callJobService } from '../../system/job-client.ts';
+import { startJobService } from '../../system/job-service-startup.ts';
 import { toSubmission, validateRequest } from '../../system/job-submission.ts';
 import { isWithin } from '../../system/mounts/mount-table.ts';
 import { findNode, withDaemon } from '../daemon-client.ts';
@@ -37,13 +37,13 @@ export async function handOver(
   const { remoteShell, only, exclude } = request;
   const directory = process.cwd();
   const target = { host: { name: node, destination, isLocal }, remoteShell };
+  // All local preparation overlaps the login. Its errors surface where the results are needed.
+  const planning = planSnapshot(request);
+  void Promise.allSettled([planning, startJobService()]);
   await withSession(target, notify, async (session) => {
     const probe = { remoteShell, only, exclude: isLocal ? exclude : [...exclude, self.name] };
-    // The local files are listed while the node starts up.
-    const [architecture, snapshot] = await Promise.all([
-      session.call('begin', probe),
-      planSnapshot(request),
-    ]);
+    const snapshot = await planning;
+    const architecture = await session.call('begin', probe);
     if (architecture !== machine() && snapshot.environments.length > 0)
       throw new Error(`${node} has another architecture; deactivate the environment`);
     const { record, job } = await upload(session, request, snapshot);
@@ -67,12 +67,11 @@ export async function handOver(
 }
 
 async function upload(session: Session, request: Request, snapshot: Snapshot) {
-  const { project, environments, python } = snapshot;
+  const { project, environments, python, policy } = snapshot;
   const importedRoots = checkImports(snapshot);
   const { links, searchPath } = await checkReferences(session, request, snapshot);
   const ignored = describeIgnored(project.root, project.entries);
   if (ignored) session.notify?.(`skipped what git ignores (see --include): ${ignored}`);
-  const policy = await loadPolicy(process.cwd(), request.allowedPaths);
   const names = nameEnvironments(snapshot, [importedRoots, request.allowedPaths]);
   const copies = await session.call('create', project.root, names);
   const trees = [project, ...environments].map((tree, at) => ({ ...copies[at]!, ...tree }));

@@ -24,9 +24,7 @@ export async function benchHandover(context: BenchContext): Promise<readonly Res
   cloneCondaEnvironment('jupyter', `${lab.directory}/env`, '/root/env');
   await run(`mv ${lab.directory}/env ~; git init -q; cp -r ~/env/lib/python3.12/{asyncio,email,xml} .
     echo __pycache__ >.gitignore; touch train.py
-    while [ $(du -sb ~/env | cut -f1) -lt ${context.fullOrQuick(1e9, 0)} ]; do
-      cp -r ~/env/lib/python3.12 $(mktemp -d ~/env/share/XXXXXX)
-    done; ${commands.dsh}; ${commands.rsync}; sync`);
+    head -c $((${context.fullOrQuick(1e9, 5e8)} - $(du -sb ~/env | cut -f1))) /dev/urandom >~/env/lib/padding; ${commands.dsh}; ${commands.rsync}; sync`);
   await laptop.setLink('wifi');
   const samples: { name: string; seconds: number; kilobytes: number }[] = [];
   for (let round = 0; round < context.fullOrQuick(9, 1); round += 1) {

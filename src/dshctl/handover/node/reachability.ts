@@ -1,30 +1,39 @@
 /** Finds the nodes that this one can log in to with its own credentials. */
+import { execFile } from 'node:child_process';
+import pMap from 'p-map';
+import type { NodeStatus } from '../../../core/wire/node-status.ts';
 import type { Request } from '../../../core/wire/request.ts';
+import { CONNECTIONS_MAX, remoteArgv } from '../../../system/remote-shell.ts';
+import { listLoginMethods } from '../../../system/ssh-config.ts';
 import { withDaemon } from '../../daemon-client.ts';
-import { failureReason, mapWithProgress, runOnHost } from '../../remote-command.ts';
+import { failureReason } from '../../remote-command.ts';
 import { splitRemoteShellCommand } from '../../remote-shell.ts';
 
-const LOGIN_TIMEOUT_MS = 30_000;
-
 /** Returns all nodes. `problem` is set for a wanted node that is unreachable. */
-export async function probeNodes({
-  remoteShell,
-  only,
-  exclude,
-}: Pick<Request, 'remoteShell' | 'only' | 'exclude'>) {
-  const shell = { argv: splitRemoteShellCommand(remoteShell), timeoutMs: LOGIN_TIMEOUT_MS };
-  const nodes = await withDaemon((daemon) => daemon.nodes());
-  return mapWithProgress('logging in', nodes, async ({ name, destination, self, state }) => {
+export async function probeNodes(request: Pick<Request, 'remoteShell' | 'only' | 'exclude'>) {
+  const { remoteShell, only, exclude } = request;
+  async function probe({ name, destination, self, state }: NodeStatus) {
     const isWanted =
       state !== 'submit-only' &&
       !exclude.includes(name) &&
       (only.length === 0 || only.includes(name));
-    const login =
-      isWanted && !self && (await runOnHost({ name, destination, isLocal: false }, shell, 'true'));
-    const problem =
-      login &&
-      login.status !== 0 &&
-      `cannot reach ${name} without your ssh agent: ${failureReason(login)}`;
+    const reason = isWanted && !self && (await tryLogin(remoteShell, destination));
+    const problem = reason && `cannot reach ${name} without your ssh agent: ${reason}`;
     return { name, self, problem, isUsable: isWanted && !problem };
+  }
+  return pMap(await withDaemon((daemon) => daemon.nodes()), probe, {
+    concurrency: CONNECTIONS_MAX,
+  });
+}
+
+/** Returns why a new login fails, or ''. A running ControlMaster may owe its own to the agent. */
+async function tryLogin(remoteShell: string, destination: string): Promise<string> {
+  const shell = splitRemoteShellCommand(remoteShell);
+  const [{ connectTimeoutMs }] = await listLoginMethods(shell, destination, process.env);
+  const [program, ...args] = remoteArgv(shell, destination, 'true', { connectTimeoutMs });
+  return new Promise((resolve) => {
+    execFile(program, args, { timeout: 3 * connectTimeoutMs }, (error, stdout, stderr) =>
+      resolve(error ? failureReason({ stdout, stderr: stderr || 'no response', status: 1 }) : ''),
+    );
   });
 }

@@ -5,6 +5,7 @@
 import { machine } from 'node:os';
 import { createInterface } from 'node:readline';
 import { callJobService } from '../../../system/job-client.ts';
+import { startJobService } from '../../../system/job-service-startup.ts';
 import { isWithin } from '../../../system/mounts/mount-table.ts';
 import { printLine } from '../../../system/print.ts';
 import { printJson } from '../../output.ts';
@@ -27,7 +28,9 @@ let pending:
 const handlers = {
   begin(options: Parameters<typeof probeNodes>[0]) {
     requireProgram('rsync');
-    (reachability = probeNodes(options)).catch(() => {});
+    reachability = probeNodes(options);
+    // Both overlap the upload, and `submit` reports their errors.
+    void Promise.allSettled([reachability, startJobService()]);
     return machine();
   },
   identify: (paths: readonly string[]) => paths.map(identify),
@@ -41,9 +44,8 @@ const handlers = {
     listTree(root, '.').map((entry) => ({ ...entry, digest: readDigest(root, entry) })),
   install: store.installEnvironment,
   async submit(handover: Handover) {
-    const nodes = await reachability;
     store.commitSnapshot(pending!.directory, pending!.environments);
-    const response = await submitSnapshot(pending!.directory, handover, nodes);
+    const response = await submitSnapshot(pending!.directory, handover, await reachability);
     pending!.id = response.id;
     return response;
   },
