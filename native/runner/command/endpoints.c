@@ -91,8 +91,15 @@ static bool open_terminal(struct endpoints *ends, const struct command *command)
 	return true;
 }
 
-static bool open_streams(struct endpoints *ends, const struct command *command)
+bool endpoints_open(struct endpoints *ends, const struct command *command)
 {
+	*ends = (struct endpoints){
+		.input = -1,
+		.outputs = {-1, -1, -1},
+		.terminal = -1,
+		.slave = -1,
+	};
+	memset(ends->command, -1, sizeof ends->command);
 	if (command->terminals != 0 && !open_terminal(ends, command))
 		return false;
 	for (int descriptor = 0; descriptor < STREAM_COUNT; descriptor += 1) {
@@ -109,21 +116,6 @@ static bool open_streams(struct endpoints *ends, const struct command *command)
 	if (command->has_input_ended)
 		close_descriptor(&ends->input);
 	return true;
-}
-
-bool endpoints_open(struct endpoints *ends, const struct command *command)
-{
-	*ends = (struct endpoints){
-		.input = -1,
-		.outputs = {-1, -1, -1},
-		.terminal = -1,
-		.slave = -1,
-	};
-	memset(ends->command, -1, sizeof ends->command);
-	if (open_streams(ends, command))
-		return true;
-	endpoints_close(ends);
-	return false;
 }
 
 void endpoints_close_command_side(struct endpoints *ends)
@@ -144,15 +136,6 @@ void release_caller_descriptors(const struct command *command)
 		if (command->inherited[i].kind == INHERITED_PLACEHOLDER)
 			close((int)command->inherited[i].number);
 	release_standard_descriptors(~command->redirected);
-}
-
-void endpoints_close(struct endpoints *ends)
-{
-	endpoints_close_command_side(ends);
-	close_descriptor(&ends->input);
-	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
-		close_descriptor(&ends->outputs[stream]);
-	close_descriptor(&ends->terminal);
 }
 
 void terminal_resize(int terminal, uint16_t rows, uint16_t columns)

@@ -32,7 +32,7 @@ struct endpoints {
 
 /*
  * Opens both ends of each stream with close-on-exec; the runner's ends are non-blocking. On failure, returns
- * false with errno set and leaves nothing open.
+ * false with errno set, and the caller must still close the ends that are not -1.
  */
 bool endpoints_open(struct endpoints *ends, const struct command *command);
 /*
@@ -40,8 +40,6 @@ bool endpoints_open(struct endpoints *ends, const struct command *command);
  * ends open, or the runner would never see end of file.
  */
 void endpoints_close_command_side(struct endpoints *ends);
-/* Closes both ends of each stream. */
-void endpoints_close(struct endpoints *ends);
 /* Closes this process's copies of what a local command has inherited, so that its own close(2) takes effect. */
 void release_caller_descriptors(const struct command *command);
 

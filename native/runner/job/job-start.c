@@ -27,7 +27,7 @@ static struct job *create_job(uint32_t number, const struct command *command, co
 	job->waits_for_eof = command->waits_for_eof;
 	sink_init(&job->input, ends->input, number, 0);
 	job->input_offset = (off_t)command->input_file.offset;
-	job->input_reader = -1;
+	job->input_reader = job->flush.socket = -1;
 	job->input.is_terminal = (command->terminals & 1) != 0;
 	for (uint8_t stream = 0; stream < STREAM_COUNT; stream += 1) {
 		source_init(&job->outputs[stream], ends->outputs[stream], number, stream);
@@ -120,15 +120,12 @@ struct job *job_start(const struct frame *start_frame, const struct command *com
 	uint32_t number = start_frame->job;
 	struct failure failure = {0};
 	struct endpoints ends;
-	struct job *job = NULL;
-	bool is_started = endpoints_open(&ends, command);
-	if (is_started) {
-		job = create_job(number, command, &ends);
-		is_started = output_order_open(job, command) &&
-		             inherited_streams_open(job, command, ends.command + STREAM_COUNT) &&
-		             (reuse_supervisor(job, start_frame, command, &ends, pool) ||
-		              fork_supervisor(job, command, &ends));
-	}
+	bool has_endpoints = endpoints_open(&ends, command);
+	struct job *job = create_job(number, command, &ends);
+	bool is_started = has_endpoints && output_order_open(job, command) &&
+	                  inherited_streams_open(job, command, ends.command + STREAM_COUNT) &&
+	                  (reuse_supervisor(job, start_frame, command, &ends, pool) ||
+	                   fork_supervisor(job, command, &ends));
 	if (is_started) {
 		if (command->has_input_file) {
 			job->input_reader = ends.command[STDIN_FILENO];
@@ -140,12 +137,8 @@ struct job *job_start(const struct frame *start_frame, const struct command *com
 	}
 	failure_set(&failure, FAILURE_SPAWN_FAILED, "%s: %s", command->arguments[0], strerror(errno));
 	link_send_failure(link, number, (uint8_t)failure.reason, failure.message, strlen(failure.message));
-	if (job != NULL) {
-		endpoints_close(&ends);
-		sink_close(&job->keyboard.keystroke_sink);
-		inherited_streams_close(job);
-		output_order_close(job);
-		free(job);
-	}
+	endpoints_close_command_side(&ends);
+	job_close(job);
+	free(job);
 	return NULL;
 }

@@ -44,8 +44,7 @@ static void close_streams(struct job *job)
 		source_close(&job->outputs[stream]);
 }
 
-/* Closes the job's descriptors and frees its buffers. Call it after sending the final frame. */
-static void close_job(struct job *job)
+void job_close(struct job *job)
 {
 	close_streams(job);
 	output_order_close(job);
@@ -75,7 +74,7 @@ static void send_final_frame(struct job *job, struct link *link)
 		link_send(link, job->number, FRAME_TIMED_OUT, NULL, 0);
 	else
 		link_send_byte(link, job->number, outcome->type, outcome->value);
-	close_job(job);
+	job_close(job);
 }
 
 /* Returns one of the job's outputs. The standard streams come first, and then the inherited ones. */
@@ -193,7 +192,7 @@ static void on_supervisor_message(struct job *job, const struct supervisor_messa
 		break;
 	case MESSAGE_FAILED:
 		link_send_failure(link, job->number, (uint8_t)value, message->text, message->text_length);
-		close_job(job);
+		job_close(job);
 		break;
 	case MESSAGE_STOPPED:
 		drain_output_and_modes(job, link);

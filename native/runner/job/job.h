@@ -99,6 +99,8 @@ bool job_handle_frame(struct job *job, const struct frame *frame, struct link *l
 void job_expire(struct job *job, struct link *link);
 /* Cancels a job because its node is stopping. Its final frame will be LOST. Idempotent. */
 void job_stop(struct job *job, struct link *link);
+/* Closes the job's descriptors and frees its buffers. Call it after sending the final frame. */
+void job_close(struct job *job);
 /* Adds the job's descriptors and deadlines to the watch list. */
 void job_watch(struct job *job, struct watch_list *list, const struct link *link);
 /* Handles the events that poll(2) reported for the job's entries in the watch list. */
