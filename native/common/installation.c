@@ -130,9 +130,10 @@ void exec_script(const char *name, char *const arguments[])
 {
 	char script[PATH_MAX];
 	if (!build_installed_path_or_report(2, name, script))
-		return;
+		_exit(EXIT_NOT_STARTED);
 	if (access(script, R_OK) < 0)
 		print_diagnostic("cannot run %s: %s; reinstall dsh", script, strerror(errno));
 	else
 		exec_nodejs(prepend_arguments((char *[]){script}, 1, arguments));
+	_exit(EXIT_NOT_STARTED);
 }

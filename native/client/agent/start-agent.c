@@ -180,8 +180,7 @@ _Noreturn static void exec_agent(const char *socket_path, int log_descriptor)
 	/* The current directory may be unmounted or removed while the agent runs. */
 	if (open_missing_standard_descriptors() && chdir("/") == 0)
 		exec_script("agent.cjs", (char *[]){"--agent", (char *)socket_path, NULL});
-	else
-		print_diagnostic("%s", strerror(errno));
+	print_diagnostic("%s", strerror(errno));
 	_exit(1);
 }
 

@@ -69,7 +69,6 @@ static _Noreturn void exec_reporter(int socket)
 	fcntl(reporter.trace, F_SETFD, 0);
 	unsetenv("LD_PRELOAD");
 	exec_script("build-report.cjs", (char *[]){(char *)reporter.name, numbers, NULL});
-	_exit(1);
 }
 
 static void start_reporter(void)

@@ -51,7 +51,6 @@ _Noreturn static void exec_handover(const struct options *options, const struct 
 		usage_error("cannot store the request: %s", strerror(errno));
 	dup2(file, STDIN_FILENO);
 	exec_script("handover.js", prepend_arguments(prefix, 2, argv + 1));
-	_exit(EXIT_NOT_STARTED);
 }
 
 _Noreturn void submit_job(const struct options *options, char *argv[])

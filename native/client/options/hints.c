@@ -10,15 +10,9 @@
 #include "installation.h"
 #include "memory.h"
 
-static _Noreturn void exec_dshctl(char *const arguments[])
-{
-	exec_script("dshctl.js", arguments);
-	_exit(EXIT_NOT_STARTED);
-}
-
 void print_help(const char *program)
 {
-	exec_dshctl((char *[]){"__help", (char *)program, NULL});
+	exec_script("dshctl.js", (char *[]){"__help", (char *)program, NULL});
 }
 
 const char *find_hint(const char *mistake, char *const arguments[])
@@ -32,7 +26,8 @@ const char *find_hint(const char *mistake, char *const arguments[])
 		dup2(ends[1], STDOUT_FILENO);
 		close_descriptors_except((int[]){STDOUT_FILENO}, 1);
 		open_missing_standard_descriptors();
-		exec_dshctl(prepend_arguments((char *[]){"__hint", "--", (char *)mistake}, 3, arguments));
+		exec_script("dshctl.js",
+		            prepend_arguments((char *[]){"__hint", "--", (char *)mistake}, 3, arguments));
 	}
 	close(ends[1]);
 	ssize_t length = read(ends[0], hint, sizeof hint - 1);
