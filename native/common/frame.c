@@ -32,13 +32,13 @@ static bool is_well_formed(const struct frame *frame)
 	return !rule->has_stream || frame->payload[0] <= STREAM_MAX;
 }
 
-enum frame_read_result frame_read(const uint8_t *bytes, size_t length, struct frame *frame, char *reason)
+enum frame_read_result frame_read(const uint8_t *bytes, size_t length, struct frame *frame)
 {
 	if (length < FRAME_HEADER_BYTES)
 		return FRAME_PARTIAL;
 	uint32_t payload_bytes = read_u32(bytes);
 	if (payload_bytes > FRAME_PAYLOAD_BYTES_MAX) {
-		snprintf(reason, FRAME_REASON_BYTES, "frame of %u bytes; at most %d are allowed",
+		snprintf(frame->error, sizeof frame->error, "frame of %u bytes; at most %d are allowed",
 		         payload_bytes, FRAME_PAYLOAD_BYTES_MAX);
 		return FRAME_INVALID;
 	}
@@ -52,7 +52,7 @@ enum frame_read_result frame_read(const uint8_t *bytes, size_t length, struct fr
 	};
 	if (!is_known_type(frame->type) || is_well_formed(frame))
 		return FRAME_COMPLETE;
-	snprintf(reason, FRAME_REASON_BYTES, "malformed %s frame of %u bytes", rules[frame->type].name,
+	snprintf(frame->error, sizeof frame->error, "malformed %s frame of %u bytes", rules[frame->type].name,
 	         payload_bytes);
 	return FRAME_INVALID;
 }

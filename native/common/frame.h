@@ -13,8 +13,6 @@
 #include "frames.generated.h"
 
 enum {
-	/* The buffer size for frame_read's explanation of an invalid frame. */
-	FRAME_REASON_BYTES = 128,
 	/* stdin, stdout and stderr, which are streams 0 to 2. */
 	STREAM_COUNT = 3,
 	/* The stream for input typed at the client's terminal. */
@@ -77,6 +75,8 @@ struct frame {
 	uint8_t type;
 	const uint8_t *payload;
 	size_t length;
+	/* After FRAME_INVALID: what is wrong with the frame. */
+	char error[64];
 };
 
 /* The result of frame_read. */
@@ -92,9 +92,9 @@ enum frame_read_result {
  * A complete frame is validated: its payload must have the right size for its type, and a valid stream number
  * if the type has one. A frame of an unknown type is not validated. `frame->payload` points into `bytes`.
  *
- * For an invalid frame, `reason` (FRAME_REASON_BYTES long) receives an explanation.
+ * For an invalid frame, `frame->error` receives an explanation.
  */
-enum frame_read_result frame_read(const uint8_t *bytes, size_t length, struct frame *frame, char *reason);
+enum frame_read_result frame_read(const uint8_t *bytes, size_t length, struct frame *frame);
 
 /* Returns whether a valid frame concerns the stream of an inherited descriptor. */
 bool is_inherited_frame(const struct frame *frame);

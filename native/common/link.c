@@ -92,9 +92,9 @@ enum link_state link_receive(struct link *link, int *descriptor)
 	return length > 0 ? LINK_OPEN : LINK_CLOSED;
 }
 
-enum frame_read_result link_peek_frame(const struct link *link, struct frame *frame, char *reason)
+enum frame_read_result link_peek_frame(const struct link *link, struct frame *frame)
 {
-	return frame_read(buffer_front(&link->received), buffer_length(&link->received), frame, reason);
+	return frame_read(buffer_front(&link->received), buffer_length(&link->received), frame);
 }
 
 void link_consume_frame(struct link *link, const struct frame *frame)

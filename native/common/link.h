@@ -58,8 +58,8 @@ enum link_state link_flush(struct link *link);
  * the link must be a Unix socket, and it is set to the descriptor that came with the data, or to -1.
  */
 enum link_state link_receive(struct link *link, int *descriptor);
-/* Decodes the next received frame without consuming it. The result and `reason` are as for frame_read. */
-enum frame_read_result link_peek_frame(const struct link *link, struct frame *frame, char *reason);
+/* Decodes the next received frame without consuming it. The result is as for frame_read. */
+enum frame_read_result link_peek_frame(const struct link *link, struct frame *frame);
 /* Discards `frame`, which link_peek_frame has returned, from the receive buffer. */
 void link_consume_frame(struct link *link, const struct frame *frame);
 

@@ -56,12 +56,11 @@ static size_t count_frames_in_chunks(const uint8_t *bytes, size_t length, size_t
 {
 	struct link link = {0};
 	struct frame frame;
-	char reason[FRAME_REASON_BYTES];
 	size_t count = 0;
 	for (size_t at = 0; at < length; at += chunk_bytes) {
 		buffer_append(&link.received, bytes + at,
 		              length - at < chunk_bytes ? length - at : chunk_bytes);
-		for (; link_peek_frame(&link, &frame, reason) == FRAME_COMPLETE; count += 1)
+		for (; link_peek_frame(&link, &frame) == FRAME_COMPLETE; count += 1)
 			link_consume_frame(&link, &frame);
 	}
 	buffer_free(&link.received);
@@ -77,9 +76,8 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length)
 {
 	struct frame frame;
-	char reason[FRAME_REASON_BYTES];
 	size_t count = 0;
-	for (size_t at = 0; frame_read(bytes + at, length - at, &frame, reason) == FRAME_COMPLETE;
+	for (size_t at = 0; frame_read(bytes + at, length - at, &frame) == FRAME_COMPLETE;
 	     at += FRAME_HEADER_BYTES + frame.length, count += 1)
 		decode_payload(&frame);
 	if (count_frames_in_chunks(bytes, length, 1 + length % 31) != count)

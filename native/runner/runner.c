@@ -151,16 +151,15 @@ static enum link_state receive_frames(struct runner *runner)
 {
 	struct frame frame;
 	enum frame_read_result state;
-	char reason[FRAME_REASON_BYTES];
 	enum link_state link_state = link_receive(&runner->link, NULL);
-	while ((state = link_peek_frame(&runner->link, &frame, reason)) == FRAME_COMPLETE) {
+	while ((state = link_peek_frame(&runner->link, &frame)) == FRAME_COMPLETE) {
 		if (!on_frame(runner, &frame))
 			return LINK_INVALID;
 		link_consume_frame(&runner->link, &frame);
 	}
 	if (state != FRAME_INVALID)
 		return link_state;
-	print_diagnostic("protocol error: %s", reason);
+	print_diagnostic("protocol error: %s", frame.error);
 	return LINK_INVALID;
 }
 

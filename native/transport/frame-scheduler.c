@@ -19,9 +19,7 @@ struct job_queue {
 /* Decodes the first frame of `frames`, and returns its size. Returns 0 if there is no complete frame. */
 static size_t peek_frame(struct frame_scheduler *self, const struct buffer *frames, struct frame *frame)
 {
-	char reason[FRAME_REASON_BYTES];
-	enum frame_read_result result =
-		frame_read(buffer_front(frames), buffer_length(frames), frame, reason);
+	enum frame_read_result result = frame_read(buffer_front(frames), buffer_length(frames), frame);
 	self->is_invalid = self->is_invalid || result == FRAME_INVALID;
 	return result == FRAME_COMPLETE ? FRAME_HEADER_BYTES + frame->length : 0;
 }

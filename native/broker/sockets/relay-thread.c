@@ -37,11 +37,10 @@ static void handle_frame(const struct frame *frame)
 static bool receive_frames(void)
 {
 	struct frame frame;
-	char reason[FRAME_REASON_BYTES];
 	if (link_receive(agent, NULL) != LINK_OPEN)
 		return false;
 	for (;;) {
-		enum frame_read_result result = link_peek_frame(agent, &frame, reason);
+		enum frame_read_result result = link_peek_frame(agent, &frame);
 		if (result == FRAME_PARTIAL || result == FRAME_INVALID)
 			return result == FRAME_PARTIAL;
 		handle_frame(&frame);

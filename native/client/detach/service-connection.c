@@ -109,9 +109,8 @@ void send_to_job_service(struct link *service, uint8_t type, const struct buffer
 bool read_response(struct link *service, struct job_response *response)
 {
 	struct frame frame;
-	char reason[FRAME_REASON_BYTES];
 	enum frame_read_result result;
-	while ((result = link_peek_frame(service, &frame, reason)) != FRAME_COMPLETE)
+	while ((result = link_peek_frame(service, &frame)) != FRAME_COMPLETE)
 		if (result == FRAME_INVALID || link_receive(service, NULL) != LINK_OPEN)
 			return false;
 	struct field_reader reader;

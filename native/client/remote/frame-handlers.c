@@ -220,10 +220,9 @@ static void handle_hello(struct relay *relay, const struct frame *frame, struct 
 void handle_frames(struct relay *relay, struct outcome *outcome)
 {
 	struct frame frame;
-	char reason[FRAME_REASON_BYTES];
 	enum frame_read_result state = FRAME_PARTIAL;
 	while (!relay->is_finished && !relay->is_placed_locally &&
-	       (state = link_peek_frame(&relay->link, &frame, reason)) == FRAME_COMPLETE) {
+	       (state = link_peek_frame(&relay->link, &frame)) == FRAME_COMPLETE) {
 		if (!relay->has_hello) {
 			handle_hello(relay, &frame, outcome);
 		} else if (decode_outcome(&frame, outcome)) {
@@ -237,7 +236,7 @@ void handle_frames(struct relay *relay, struct outcome *outcome)
 	}
 	if (relay->is_finished || state != FRAME_INVALID)
 		return;
-	handle_agent_loss(relay, outcome, reason);
+	handle_agent_loss(relay, outcome, frame.error);
 	if (!relay->has_hello)
 		report_peer_is_not_agent(relay, outcome);
 }

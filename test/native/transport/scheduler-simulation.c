@@ -39,10 +39,8 @@ static void send_frame(struct link *source)
 static bool check_frames(struct link *sink, bool expects_signal)
 {
 	struct frame frame;
-	char reason[FRAME_REASON_BYTES];
 	enum frame_read_result result;
-	for (; (result = link_peek_frame(sink, &frame, reason)) == FRAME_COMPLETE;
-	     link_consume_frame(sink, &frame)) {
+	for (; (result = link_peek_frame(sink, &frame)) == FRAME_COMPLETE; link_consume_frame(sink, &frame)) {
 		struct progress *job = &received[frame.job];
 		CHECK(frame.job < JOB_COUNT);
 		if (frame.type == FRAME_SIGNAL) {
