@@ -75,7 +75,7 @@ int attach_socket_stream(uint64_t namespace_pid)
 	struct link link = {.output = STDOUT_FILENO};
 	const char *obstacle = find_forwarding_obstacle();
 	if (obstacle != NULL) {
-		link_send_failure(&link, 0, FAILURE_SPAWN_FAILED, obstacle, strlen(obstacle));
+		link_send_failure(&link, 0, FAILURE_SPAWN_FAILED, obstacle);
 		link_flush(&link);
 		/* The transport may drop the last output of a program that has exited, so wait for the agent. */
 		while (link_receive(&link, NULL) == LINK_OPEN)

@@ -48,8 +48,9 @@ void link_send_credit(struct link *link, uint32_t job, uint8_t stream, size_t by
 	link_send(link, job, FRAME_CREDIT, payload, sizeof payload);
 }
 
-void link_send_failure(struct link *link, uint32_t job, uint8_t reason, const char *message, size_t length)
+void link_send_failure(struct link *link, uint32_t job, uint8_t reason, const char *message)
 {
+	size_t length = strnlen(message, MESSAGE_BYTES_MAX);
 	uint8_t payload[1 + MESSAGE_BYTES_MAX] = {reason};
 	memcpy(payload + 1, message, length);
 	link_send(link, job, FRAME_FAILED, payload, 1 + length);

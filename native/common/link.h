@@ -38,10 +38,8 @@ void link_send_byte(struct link *link, uint32_t job, uint8_t type, uint8_t value
 void link_send_hello(struct link *link);
 /* Queues a CREDIT frame, which allows the peer to send an additional `bytes` bytes on `stream`. */
 void link_send_credit(struct link *link, uint32_t job, uint8_t stream, size_t bytes);
-/*
- * Queues a FAILED frame, which tells why a command did not start. `length` must not exceed MESSAGE_BYTES_MAX.
- */
-void link_send_failure(struct link *link, uint32_t job, uint8_t reason, const char *message, size_t length);
+/* Queues a FAILED frame, which tells why a command did not start. */
+void link_send_failure(struct link *link, uint32_t job, uint8_t reason, const char *message);
 
 /* Returns whether the send queue is too long to accept more stream data. */
 bool link_is_congested(const struct link *link);

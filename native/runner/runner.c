@@ -64,19 +64,13 @@ static void add_job(struct runner *runner, struct job *job)
 	runner->jobs[runner->job_count++] = job;
 }
 
-static void reject_job(struct runner *runner, uint32_t job_number, enum failure_reason reason,
-                       const char *text)
-{
-	link_send_failure(&runner->link, job_number, (uint8_t)reason, text, strlen(text));
-}
-
 static void on_start(struct runner *runner, const struct frame *frame)
 {
 	struct command command;
 	struct job *job = NULL;
 	const char *error = command_decode(frame->payload, frame->length, &command);
 	if (error != NULL) {
-		reject_job(runner, frame->job, FAILURE_BAD_REQUEST, error);
+		link_send_failure(&runner->link, frame->job, FAILURE_BAD_REQUEST, error);
 		return;
 	}
 	if (!command.has_min_nice)
@@ -88,15 +82,15 @@ static void on_start(struct runner *runner, const struct frame *frame)
 	if (runner->lease_ms < command.lease_ms)
 		runner->lease_ms = command.lease_ms;
 	if (runner->is_draining)
-		reject_job(runner, frame->job, FAILURE_NO_NODE, "the node is stopping");
+		link_send_failure(&runner->link, frame->job, FAILURE_NO_NODE, "the node is stopping");
 	/* An outage has delayed this frame, and the agent may already have run the command elsewhere. */
 	else if (lease_deadline_ms(&runner->heartbeats, command.lease_ms) <= boot_time_ms())
-		reject_job(runner, frame->job, FAILURE_NO_NODE,
-		           "the lease expired before the command arrived");
+		link_send_failure(&runner->link, frame->job, FAILURE_NO_NODE,
+		                  "the lease expired before the command arrived");
 	else if (command.has_mount_generation &&
 	         !record_and_check_generation(&runner->mount_tracker, command.mount_generation))
-		reject_job(runner, frame->job, FAILURE_NO_DIRECTORY,
-		           "the mounts on the remote node have just changed; try again");
+		link_send_failure(&runner->link, frame->job, FAILURE_NO_DIRECTORY,
+		                  "the mounts on the remote node have just changed; try again");
 	else
 		job = job_start(frame, &command, &runner->pool, &runner->link);
 	if (job != NULL)

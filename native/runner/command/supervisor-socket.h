@@ -23,7 +23,7 @@ enum { MESSAGE_START_BYTES_MAX = 65536 };
 enum supervisor_message_type {
 	/* The command has started. `value` is its PID. */
 	MESSAGE_STARTED = 1,
-	/* The command could not be started. `value` is a failure_reason, and `text` is the error message. */
+	/* The command could not be started. `value` is a failure_reason, and `text` is the message with its NUL. */
 	MESSAGE_FAILED,
 	/* The command has been stopped, for example by ^Z. `value` is the signal. */
 	MESSAGE_STOPPED,

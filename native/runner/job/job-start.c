@@ -136,7 +136,7 @@ struct job *job_start(const struct frame *start_frame, const struct command *com
 		return job;
 	}
 	failure_set(&failure, FAILURE_SPAWN_FAILED, "%s: %s", command->arguments[0], strerror(errno));
-	link_send_failure(link, number, (uint8_t)failure.reason, failure.message, strlen(failure.message));
+	link_send_failure(link, number, (uint8_t)failure.reason, failure.message);
 	endpoints_close_command_side(&ends);
 	job_close(job);
 	free(job);

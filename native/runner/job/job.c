@@ -191,7 +191,7 @@ static void on_supervisor_message(struct job *job, const struct supervisor_messa
 		schedule_started_frame(job);
 		break;
 	case MESSAGE_FAILED:
-		link_send_failure(link, job->number, (uint8_t)value, message->text, message->text_length);
+		link_send_failure(link, job->number, (uint8_t)value, message->text);
 		job_close(job);
 		break;
 	case MESSAGE_STOPPED:

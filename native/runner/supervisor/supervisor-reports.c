@@ -54,7 +54,8 @@ void report_failure(struct supervisor *self, const struct failure *failure)
 {
 	self->has_failed_to_start = true;
 	release_resource_lock();
-	send_message(self, MESSAGE_FAILED, (int)failure->reason, failure->message, strlen(failure->message));
+	send_message(self, MESSAGE_FAILED, (int)failure->reason, failure->message,
+	             strlen(failure->message) + 1);
 }
 
 /*
