@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
-#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -62,11 +61,8 @@ static void exec_command(const struct local_command *command, struct outcome *ou
  */
 static void pass_agent_socket_to_command(int agent_socket)
 {
-	struct rlimit files;
-	int lowest = AGENT_SOCKET_DESCRIPTOR_MIN;
-	if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur <= AGENT_SOCKET_DESCRIPTOR_MIN)
-		lowest = STDERR_FILENO + 1;
-	if (fcntl(agent_socket, F_DUPFD, lowest) < 0)
+	/* The limit on open files may rule out such a high number. */
+	if (fcntl(agent_socket, F_DUPFD, AGENT_SOCKET_DESCRIPTOR_MIN) < 0)
 		fcntl(agent_socket, F_SETFD, 0);
 }
 
