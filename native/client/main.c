@@ -107,14 +107,12 @@ static void run(const struct options *options, struct progress *progress)
 	enum relay_result result =
 		options->should_measure_locally ? RELAY_RUN_LOCAL : run_via_agent(&relay, &request, outcome);
 	if (result == RELAY_RUN_LOCAL) {
-		struct local_command command = {options,  stdio.closed, &signals,
-		                                progress, &relay.link,  relay.is_placed_locally};
 		report_start(progress, relay.node, 0);
 		if (needs_local_runner(options, &stdio))
 			run_in_local_runner(&relay, &request, &stdio);
 		else
-			run_local(&command, outcome);
-		finish_local_command(&command, outcome);
+			run_local(&relay, outcome);
+		finish_local_command(&relay, outcome);
 	}
 	if (result != RELAY_FINISHED)
 		return;

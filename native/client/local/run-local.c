@@ -34,12 +34,12 @@ bool pass_build_hook(const struct build_context *build, const char *program)
 	return true;
 }
 
-static void exec_command(const struct local_command *command, struct outcome *outcome)
+static void exec_command(struct relay *relay, struct outcome *outcome)
 {
 	struct failure failure;
-	const struct options *options = command->options;
+	const struct options *options = relay->options;
 	for (int descriptor = 0; descriptor <= STDERR_FILENO; descriptor += 1)
-		if (descriptor_mask_has(command->closed, descriptor))
+		if (descriptor_mask_has(relay->stdio->closed, descriptor))
 			close(descriptor);
 	/* Close stdin first, so that /dev/null is opened as descriptor 0. */
 	if (options->has_null_stdin)
@@ -49,8 +49,8 @@ static void exec_command(const struct local_command *command, struct outcome *ou
 		return;
 	}
 	if (options->is_recipe)
-		pass_build_hook(command->progress->build, options->command[0]);
-	signals_unblock(command->signals);
+		pass_build_hook(relay->progress->build, options->command[0]);
+	signals_unblock(relay->signals);
 	exec_program(options->command, &failure);
 	outcome_exec_failed(outcome, &failure);
 }
@@ -68,7 +68,7 @@ static void pass_agent_socket_to_command(int agent_socket)
 
 /* The state of a command that dsh runs as its child. */
 struct supervision {
-	const struct local_command *command;
+	struct relay *relay;
 	struct process_tree tree;
 	/* SIGCHLD and the signals to forward. */
 	sigset_t signals;
@@ -109,7 +109,7 @@ static void terminate_tree(struct supervision *self)
 	const char *notice;
 	begin_termination(&self->tree);
 	while (continue_termination(&self->tree, &notice)) {
-		if (notice != NULL && !self->command->options->is_quiet)
+		if (notice != NULL && !self->relay->options->is_quiet)
 			print_diagnostic("%s", notice);
 		wait_for_signal(self, TERMINATION_POLL_MS);
 	}
@@ -127,12 +127,12 @@ static bool is_in_callers_group(void)
 /* Forks and executes the command. Returns false and sets `outcome` if the fork fails. */
 static bool spawn_command(struct supervision *self, struct outcome *outcome)
 {
-	const struct local_command *command = self->command;
+	struct relay *relay = self->relay;
 	struct process_tree *tree = &self->tree;
 	struct sigaction old_action, default_action = {.sa_handler = SIG_DFL};
 	/* If the caller ignores SIGCHLD, the kernel would reap the child before dsh could. */
 	sigaction(SIGCHLD, &default_action, &old_action);
-	self->signals = command->signals->watched;
+	self->signals = relay->signals->watched;
 	sigaddset(&self->signals, SIGCHLD);
 	sigprocmask(SIG_BLOCK, &self->signals, NULL);
 	/*
@@ -148,13 +148,13 @@ static bool spawn_command(struct supervision *self, struct outcome *outcome)
 		/* dsh cannot forward SIGKILL, so have the kernel kill the command when dsh dies. */
 		prctl(PR_SET_PDEATHSIG, SIGKILL);
 		sigaction(SIGCHLD, &old_action, NULL);
-		exec_command(command, outcome);
-		if (!command->options->is_recipe)
-			add_not_found_hint(command->options->command, outcome);
+		exec_command(relay, outcome);
+		if (!relay->options->is_recipe)
+			add_not_found_hint(relay->options->command, outcome);
 		outcome_exit(outcome);
 	}
 	if (tree->command_pid < 0) {
-		outcome_not_started(outcome, "%s: %s", command->options->command[0], strerror(errno));
+		outcome_not_started(outcome, "%s: %s", relay->options->command[0], strerror(errno));
 		return false;
 	}
 	/* A signal for dsh's process group reaches the command directly, and must not be forwarded too. */
@@ -164,19 +164,19 @@ static bool spawn_command(struct supervision *self, struct outcome *outcome)
 	 * Close inherited descriptors, so that a pipe's other end notices when the command closes its copy. The
 	 * recipe client saves that time, because make waits for its exit anyway. dsh needs stderr for its notice.
 	 */
-	for (int descriptor = 0; !command->options->is_recipe && descriptor < AGENT_SOCKET_DESCRIPTOR_MIN;
+	for (int descriptor = 0; !relay->options->is_recipe && descriptor < AGENT_SOCKET_DESCRIPTOR_MIN;
 	     descriptor += 1)
-		if (descriptor != command->link->input && descriptor != STDERR_FILENO)
+		if (descriptor != relay->link.input && descriptor != STDERR_FILENO)
 			close(descriptor);
 	/* Closing the descriptors also released the lock from lock_installation, so take that lock again. */
-	if (!command->options->is_recipe)
+	if (!relay->options->is_recipe)
 		lock_installation();
 	return true;
 }
 
-static void run_supervised(const struct local_command *command, struct outcome *outcome)
+static void run_supervised(struct relay *relay, struct outcome *outcome)
 {
-	struct supervision self = {.command = command, .tree.grace_ms = command->options->grace_ms};
+	struct supervision self = {.relay = relay, .tree.grace_ms = relay->options->grace_ms};
 	const struct process_tree *tree = &self.tree;
 	int64_t start_ms = now_ms();
 	if (!spawn_command(&self, outcome))
@@ -189,21 +189,21 @@ static void run_supervised(const struct local_command *command, struct outcome *
 	outcome->has_background_processes = !tree->is_childless;
 	outcome->kind = is_signaled ? OUTCOME_SIGNALED : OUTCOME_EXITED;
 	outcome->value = is_signaled ? WTERMSIG(tree->status) : WEXITSTATUS(tree->status);
-	report_usage(command->progress, usage_cpu_ms(&tree->usage), tree->usage.peak_memory_bytes);
+	report_usage(relay->progress, usage_cpu_ms(&tree->usage), tree->usage.peak_memory_bytes);
 	outcome->run_ms = clamp_ms((uint64_t)(now_ms() - start_ms));
 }
 
-void finish_local_command(const struct local_command *command, const struct outcome *outcome)
+void finish_local_command(struct relay *relay, const struct outcome *outcome)
 {
 	static const uint8_t types[] = {
 		[OUTCOME_EXITED] = FRAME_EXITED,
 		[OUTCOME_SIGNALED] = FRAME_SIGNALED,
 		[OUTCOME_NOT_STARTED] = FRAME_FAILED,
 	};
-	struct link *link = command->link;
+	struct link *link = &relay->link;
 	/* The daemon checks the lock as soon as it hears of the exit. */
 	release_resource_lock();
-	if (!command->is_placed || outcome->kind == OUTCOME_LOST)
+	if (!relay->is_placed_locally || outcome->kind == OUTCOME_LOST)
 		return;
 	if (outcome->kind == OUTCOME_TIMED_OUT)
 		link_send(link, CLIENT_JOB, FRAME_TIMED_OUT, NULL, 0);
@@ -212,16 +212,16 @@ void finish_local_command(const struct local_command *command, const struct outc
 	link_flush(link);
 }
 
-void run_local(const struct local_command *command, struct outcome *outcome)
+void run_local(struct relay *relay, struct outcome *outcome)
 {
 	/*
 	 * Supervising is preferable, because only a parent can report the exit status to the agent. But a command
 	 * from an interactive shell must lead its own process group, or programs such as timeout(1) lose the terminal.
 	 */
-	if (command->options->is_recipe || (command->is_placed && is_in_callers_group())) {
-		run_supervised(command, outcome);
+	if (relay->options->is_recipe || (relay->is_placed_locally && is_in_callers_group())) {
+		run_supervised(relay, outcome);
 		return;
 	}
-	pass_agent_socket_to_command(command->link->input);
-	exec_command(command, outcome);
+	pass_agent_socket_to_command(relay->link.input);
+	exec_command(relay, outcome);
 }
