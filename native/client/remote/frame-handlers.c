@@ -29,12 +29,6 @@ void handle_agent_loss(struct relay *relay, struct outcome *outcome, const char 
 		             relay->node, reason, relay->remote_pid);
 }
 
-static void copy_message(struct outcome *outcome, const uint8_t *text, size_t length)
-{
-	memcpy(outcome->message, text, length);
-	outcome->message[length] = '\0';
-}
-
 /*
  * Stores an exit status or a failure in `outcome`. Returns true if the frame is the job's final
  * frame, the one that reports how the command finished.
@@ -51,13 +45,12 @@ static bool decode_outcome(const struct frame *frame, struct outcome *outcome)
 		outcome->kind = OUTCOME_TIMED_OUT;
 		return true;
 	case FRAME_LOST:
-		outcome->kind = OUTCOME_LOST;
-		copy_message(outcome, frame->payload + LOST_FRAME_BYTES, frame->length - LOST_FRAME_BYTES);
+		outcome_lost(outcome, "%.*s", (int)frame->length - LOST_FRAME_BYTES,
+		             frame->payload + LOST_FRAME_BYTES);
 		return true;
 	case FRAME_FAILED:
-		outcome->kind = OUTCOME_NOT_STARTED;
+		outcome_not_started(outcome, "%.*s", (int)frame->length - 1, frame->payload + 1);
 		outcome->value = frame->payload[0];
-		copy_message(outcome, frame->payload + 1, frame->length - 1);
 		return true;
 	default:
 		return false;
