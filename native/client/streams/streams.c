@@ -47,6 +47,8 @@ void streams_open(struct streams *streams, const struct stdio_setup *stdio, stru
 		.output_watch_indexes = {-1, -1, -1},
 	};
 	open_input(streams);
+	for (uint8_t stream = 0; stream < STREAM_COUNT; stream += 1)
+		sink_init(&streams->outputs[stream], -1, CLIENT_JOB, stream);
 	descriptor_relay_open(&streams->inherited, &stdio->inherited, options);
 	keyboard_init(&streams->keyboard, stdio, terminal);
 }
@@ -61,18 +63,6 @@ static bool is_output(const struct streams *streams, uint8_t stream)
 	const uint8_t outputs = (1 << STDOUT_FILENO) | (1 << STDERR_FILENO);
 	return stream != STDIN_FILENO || (streams->stdio->terminals != 0 &&
 	                                  (streams->stdio->terminals & outputs) == 0 && isatty(STDIN_FILENO));
-}
-
-/*
- * Opens an output stream. This is deferred until the stream's first data arrives, because most commands print
- * nothing.
- */
-static void open_output(struct streams *streams, uint8_t stream)
-{
-	struct sink *output = &streams->outputs[stream];
-	sink_init(output, -1, CLIENT_JOB, stream);
-	output->descriptor = stdio_reopen(stream, &output->kind);
-	streams->is_output_open[stream] = true;
 }
 
 /*
@@ -127,8 +117,10 @@ static bool handle_data(struct streams *streams, struct link *link, uint8_t stre
 	static uint8_t stripped[DATA_BYTES_MAX];
 	if (stream >= STREAM_COUNT || !is_output(streams, stream))
 		return true;
-	if (!streams->is_output_open[stream])
-		open_output(streams, stream);
+	struct sink *output = &streams->outputs[stream];
+	/* An output is opened only for its first data, because most commands print nothing. */
+	if (output->descriptor < 0 && !output->is_broken)
+		output->descriptor = stdio_reopen(stream, &output->kind);
 	if (has_added_carriage_returns(streams, stream)) {
 		size_t stripped_length = strip_carriage_returns(bytes, length, stripped);
 		if (stripped_length < length)
@@ -136,7 +128,7 @@ static bool handle_data(struct streams *streams, struct link *link, uint8_t stre
 		bytes = stripped;
 		length = stripped_length;
 	}
-	bool is_within_window = sink_handle_data(&streams->outputs[stream], link, bytes, length);
+	bool is_within_window = sink_handle_data(output, link, bytes, length);
 	report_write_error(streams, stream);
 	return is_within_window;
 }

@@ -23,7 +23,6 @@ struct streams {
 	struct source input;
 	struct keyboard keyboard;
 	struct sink outputs[STREAM_COUNT];
-	bool is_output_open[STREAM_COUNT];
 	struct descriptor_relay inherited;
 	/*
 	 * True if reading the input or writing an output has failed. A write to a pipe that has no reader does
