@@ -63,17 +63,14 @@ void stdio_inspect(struct stdio_setup *stdio, const struct options *options)
 		else if (is_device(&status[descriptor], 1, 3))
 			stdio->null_devices |= bit;
 		else if (S_ISCHR(status[descriptor].st_mode) && isatty(descriptor)) {
-			stdio->terminals |= bit;
 			if (stdio->local_terminal < 0)
 				stdio->local_terminal = descriptor;
+			if (is_same_terminal(&status[descriptor], &status[stdio->local_terminal]))
+				stdio->terminals |= bit;
 		} else if (descriptor != STDIN_FILENO && !S_ISFIFO(status[descriptor].st_mode) &&
 		           !S_ISSOCK(status[descriptor].st_mode))
 			stdio->redirected |= bit;
 	}
-	for (int descriptor = 0; descriptor < STREAM_COUNT; descriptor += 1)
-		if (descriptor_mask_has(stdio->terminals, descriptor) &&
-		    !is_same_terminal(&status[descriptor], &status[stdio->local_terminal]))
-			stdio->terminals &= (uint8_t) ~(1 << descriptor);
 	if (options->terminal == TERMINAL_NEVER)
 		stdio->terminals = 0;
 	/* The mask 6 stands for stdout and stderr, and 7 for all three descriptors. */
