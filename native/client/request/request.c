@@ -159,14 +159,11 @@ static void encode_request(void *argument)
 		return;
 	put_request(request, directory);
 	size_t length = buffer_length(&request->payload);
-	if (length > FRAME_PAYLOAD_BYTES_MAX) {
+	if (length > FRAME_PAYLOAD_BYTES_MAX)
 		outcome_not_started(request->outcome,
 		                    "the arguments and the environment take %zu bytes; "
 		                    "at most %d can be sent",
 		                    length, FRAME_PAYLOAD_BYTES_MAX);
-		return;
-	}
-	request->is_complete = true;
 }
 
 bool build_request(struct request *request)
@@ -183,7 +180,7 @@ bool build_request(struct request *request)
 		 */
 		_exit(EXIT_INCOHERENT);
 	}
-	return request->is_complete;
+	return request->outcome->kind != OUTCOME_NOT_STARTED;
 }
 
 void build_submission(struct buffer *buffer, const struct options *options)

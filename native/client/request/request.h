@@ -26,8 +26,6 @@ struct request {
 	enum mount_kind cwd_mount_kind;
 	/* The payload of REQUEST. */
 	struct buffer payload;
-	/* True once `payload` is complete. */
-	bool is_complete;
 	/* True if the coherence barrier must run after the command. */
 	bool needs_barrier_after_command;
 };
