@@ -47,12 +47,9 @@ bool discard_pending_signal(int number)
 
 void signals_unblock(struct signals *signals)
 {
-	if (signals->descriptor < 0)
-		return;
 	/* A failed write may have raised SIGPIPE, and its error has already been handled. */
 	discard_pending_signal(SIGPIPE);
 	close(signals->descriptor);
-	signals->descriptor = -1;
 	sigprocmask(SIG_SETMASK, &signals->original_mask, NULL);
 }
 
