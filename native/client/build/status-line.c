@@ -34,11 +34,6 @@ struct winsize terminal_size(void)
 	return size;
 }
 
-static bool write_sequence(const char *sequence)
-{
-	return write(STDERR_FILENO, sequence, strlen(sequence)) >= 0;
-}
-
 /* A pager, an editor or `make menuconfig` turns line editing off, and needs the whole screen. */
 static bool has_interactive_program(void)
 {
@@ -74,7 +69,7 @@ void refresh_status_line(void)
 	bool has_row = size.ws_row == drawn_size.ws_row && size.ws_col == drawn_size.ws_col;
 	snprintf(sequence, sizeof sequence, "%s" DRAW_FORMAT, has_row ? "" : RESET_REGION CLEAR_BELOW,
 	         size.ws_row - 1, size.ws_row, current_text);
-	write_sequence(sequence);
+	fputs(sequence, stderr);
 	drawn_size = size;
 	needs_erasing = true;
 }
@@ -83,7 +78,7 @@ void hide_status_line(void)
 {
 	bool is_screen_taken = has_interactive_program() && is_in_foreground();
 	if (is_screen_taken && drawn_size.ws_row != 0) {
-		write_sequence(RESET_REGION);
+		fputs(RESET_REGION, stderr);
 		/* The program has drawn its first screen into the smaller region, so make it redraw. */
 		kill(0, SIGWINCH);
 	} else if (!is_screen_taken && needs_erasing) {
@@ -96,5 +91,5 @@ void hide_status_line(void)
 void restore_terminal(void)
 {
 	if (is_enabled())
-		write_sequence(RESET_REGION CLEAR_BELOW);
+		fputs(RESET_REGION CLEAR_BELOW, stderr);
 }
