@@ -113,7 +113,7 @@ bool join_namespace(const struct command *command, struct failure *failure)
 	return false;
 }
 
-void add_gpu_driver_paths(char **environment, size_t count)
+void add_gpu_driver_paths(char **environment, size_t count, struct arena *arena)
 {
 	static char library_path_variable[] = "LD_LIBRARY_PATH=/.dsh/gpu";
 	bool has_library_path = false;
@@ -125,7 +125,7 @@ void add_gpu_driver_paths(char **environment, size_t count)
 		if (!is_library_path && !has_same_variable_name(variable, "PATH"))
 			continue;
 		size_t length = strlen(variable);
-		environment[i] = allocate(1, length + sizeof gpu_driver_directory + 1);
+		environment[i] = arena_allocate(arena, 1, length + sizeof gpu_driver_directory + 1);
 		/* Avoid an empty element, which would mean the current directory. */
 		sprintf(environment[i], "%s%s%s", variable, variable[length - 1] == '=' ? "" : ":",
 		        gpu_driver_directory);

@@ -23,9 +23,9 @@ bool join_namespace(const struct command *command, struct failure *failure);
 bool is_remote_filesystem_alive(const struct command *command);
 
 /*
- * Appends the node's GPU driver directory to PATH and LD_LIBRARY_PATH, replacing those entries with allocated
- * copies. `environment` must have space for `count` + 1 entries.
+ * Appends the node's GPU driver directory to PATH and LD_LIBRARY_PATH, replacing those entries with copies
+ * in `arena`. `environment` must have space for `count` + 1 entries.
  */
-void add_gpu_driver_paths(char **environment, size_t count);
+void add_gpu_driver_paths(char **environment, size_t count, struct arena *arena);
 
 #endif

@@ -78,28 +78,17 @@ static void apply_limits(const struct command *command)
 	}
 }
 
-char **make_environment(const struct command *command)
+char **make_environment(const struct command *command, struct arena *arena)
 {
-	size_t count = command->environment_count, node_variable_count = 0;
-	while (environ[node_variable_count] != NULL)
-		node_variable_count += 1;
-	char **environment = allocate(count + node_variable_count + 2, sizeof(char *));
+	size_t count = command->environment_count;
+	char **environment = arena_allocate(arena, count + count_strings(environ) + 2, sizeof(char *));
 	memcpy(environment, command->environment, count * sizeof(char *));
 	for (char **each = environ; *each != NULL; each += 1)
 		if (is_session_variable(*each) && find_same_variable(command->environment, *each) == NULL)
 			environment[count++] = *each;
 	if (command->namespace_pid != 0)
-		add_gpu_driver_paths(environment, count);
+		add_gpu_driver_paths(environment, count, arena);
 	return environment;
-}
-
-void free_environment(char **environment, const struct command *command)
-{
-	/* Free the entries that add_gpu_driver_paths has replaced with allocated copies. */
-	for (size_t i = 0; i < command->environment_count; i += 1)
-		if (environment[i] != command->environment[i])
-			free(environment[i]);
-	free(environment);
 }
 
 /*

@@ -9,11 +9,9 @@
 
 /*
  * Returns the command's environment, extended with this node's session variables (environment.h). If
- * the command sets one of those variables itself, its value wins. Free the result with free_environment.
+ * the command sets one of those variables itself, its value wins. The result belongs to `arena`.
  */
-char **make_environment(const struct command *command);
-/* Frees the result of make_environment for the same command. */
-void free_environment(char **environment, const struct command *command);
+char **make_environment(const struct command *command, struct arena *arena);
 
 /*
  * Applies the command's attributes and execs its program with `environ`. A successful exec closes `exec_pipe`;

@@ -216,16 +216,17 @@ static bool spawn_command(struct supervisor *self, struct endpoints *ends)
 	const struct command *command = self->command;
 	pid_t supervisor = getpid();
 	char **saved_environment = environ;
+	struct arena arena = {0};
 	int exec_pipe[2];
 	if (pipe2(exec_pipe, O_CLOEXEC) < 0)
 		return false;
 	/* The child shares `environ`, and may replace it. */
-	char **environment = environ = make_environment(command);
+	environ = make_environment(command, &arena);
 	self->sample_at_ms = getenv("DSH_JOB_ID") != NULL ? now_ms() + USAGE_INTERVAL_MS : NEVER;
 	self->tree.command_pid = command->is_directory_check ? fork() : vfork();
 	if (self->tree.command_pid == 0)
 		launch(command, ends, self->supervisor_socket, exec_pipe[1], supervisor);
-	free_environment(environment, command);
+	arena_free(&arena);
 	environ = saved_environment;
 	if (self->tree.command_pid < 0)
 		return false;
