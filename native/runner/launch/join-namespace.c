@@ -25,19 +25,16 @@
 static const char node_root[] = NODE_ROOT;
 static const char gpu_driver_directory[] = "/.dsh/gpu";
 
-/* Returns true if `pid` still belongs to dsh-files. The kernel may have given the PID to another process. */
-static bool is_dsh_files_process(uint64_t pid)
+bool is_remote_filesystem_alive(const struct command *command)
 {
 	char path[64], program[PATH_MAX];
-	snprintf(path, sizeof path, "/proc/%ju/exe", (uintmax_t)pid);
+	if (command->namespace_pid == 0)
+		return true;
+	/* The kernel may have given the PID to another process. */
+	snprintf(path, sizeof path, "/proc/%ju/exe", (uintmax_t)command->namespace_pid);
 	read_symlink(AT_FDCWD, path, program, sizeof program);
 	const char *name = strrchr(program, '/');
 	return name != NULL && strncmp(name, "/dsh-files", 10) == 0;
-}
-
-bool is_remote_filesystem_alive(const struct command *command)
-{
-	return command->namespace_pid == 0 || is_dsh_files_process(command->namespace_pid);
 }
 
 /*
@@ -101,8 +98,8 @@ bool join_namespace(const struct command *command, struct failure *failure)
 	errno = ESRCH;
 	if (pid == 0)
 		return true;
-	if (is_dsh_files_process(pid) && join_user_and_mount_namespaces(pid) && intercept_syscalls(command) &&
-	    register_command(command->command_id)) {
+	if (is_remote_filesystem_alive(command) && join_user_and_mount_namespaces(pid) &&
+	    intercept_syscalls(command) && register_command(command->command_id)) {
 		/* This fails harmlessly if the user namespace maps only the caller's IDs. */
 		if (setgroups(command->group_count, command->groups) < 0)
 			errno = 0;
