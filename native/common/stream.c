@@ -185,10 +185,7 @@ static ssize_t write_once(const struct sink *sink, const uint8_t *bytes, size_t 
  */
 static size_t write_some(struct sink *sink, struct link *link, const uint8_t *bytes, size_t length)
 {
-	ssize_t written;
-	do
-		written = write_once(sink, bytes, length);
-	while (written < 0 && errno == EINTR);
+	ssize_t written = write_once(sink, bytes, length);
 	if (written > 0) {
 		grow_bulk_pipe(sink->descriptor, sink->written_bytes, (size_t)written);
 		sink->written_bytes += (size_t)written;
@@ -196,7 +193,7 @@ static size_t write_some(struct sink *sink, struct link *link, const uint8_t *by
 			link_send_credit(link, sink->job, sink->stream, (size_t)written);
 		return (size_t)written;
 	}
-	if (written < 0 && errno != EAGAIN)
+	if (written < 0 && errno != EAGAIN && errno != EINTR)
 		sink_mark_broken(sink, link, errno);
 	return 0;
 }

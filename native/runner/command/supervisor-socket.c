@@ -14,11 +14,7 @@ enum { HEADER_BYTES = offsetof(struct supervisor_message, text) };
 bool supervisor_socket_send(int socket, const struct supervisor_message *message)
 {
 	size_t length = HEADER_BYTES + message->text_length;
-	ssize_t sent;
-	do
-		sent = send(socket, message, length, MSG_NOSIGNAL);
-	while (sent < 0 && errno == EINTR);
-	return sent >= 0;
+	return send(socket, message, length, MSG_NOSIGNAL) >= 0;
 }
 
 enum receive_result supervisor_socket_receive(int socket, struct supervisor_message *message)
@@ -30,7 +26,7 @@ enum receive_result supervisor_socket_receive(int socket, struct supervisor_mess
 	 * ECONNRESET means that the peer closed its end without reading all messages. That error is reported
 	 * once, ahead of any messages that the peer had sent, so call recv again to get those messages.
 	 */
-	while (length < 0 && (errno == EINTR || errno == ECONNRESET));
+	while (length < 0 && errno == ECONNRESET);
 	if (length < 0 && errno == EAGAIN)
 		return RECEIVED_NOTHING;
 	if (length < HEADER_BYTES || (size_t)length != HEADER_BYTES + message->text_length)
