@@ -2,23 +2,12 @@
 #include "input-file.h"
 
 #include <fcntl.h>
-#include <linux/memfd.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
-/* Opens the file that `descriptor` refers to with other flags, at `offset`. Returns -1 on failure. */
-static int reopen_at(int descriptor, int flags, off_t offset)
-{
-	char path[32];
-	snprintf(path, sizeof path, "/proc/self/fd/%d", descriptor);
-	int opened = open(path, flags | O_CLOEXEC);
-	if (opened < 0 || lseek(opened, offset, SEEK_SET) == offset)
-		return opened;
-	close(opened);
-	return -1;
-}
+#include "descriptors.h"
 
 static struct timespec get_mtime(const struct input_file_status *file)
 {
@@ -62,12 +51,16 @@ static int open_by_path(const struct input_file_status *file, const char *path)
 /* The copy is sealed, so that a write fails instead of being lost, even one through /dev/stdin. */
 static int open_copy(const struct input_file_status *file, struct field_value content)
 {
-	int copy = (int)syscall(SYS_memfd_create, "stdin", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+	int copy = memfd_create("stdin", MFD_CLOEXEC | MFD_ALLOW_SEALING);
 	if (copy < 0)
 		return -1;
 	bool is_complete = write(copy, content.bytes, content.length) == (ssize_t)content.length &&
 	                   fcntl(copy, F_ADD_SEALS, F_SEAL_WRITE | F_SEAL_GROW | F_SEAL_SHRINK) == 0;
-	int opened = is_complete ? reopen_at(copy, O_RDONLY, (off_t)file->offset) : -1;
+	char path[32];
+	snprintf(path, sizeof path, "/proc/self/fd/%d", copy);
+	int opened = is_complete ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+	if (lseek(opened, (off_t)file->offset, SEEK_SET) < 0)
+		close_descriptor(&opened);
 	/* Programs such as gzip record these attributes. */
 	fchmod(copy, file->mode);
 	futimens(copy, (struct timespec[]){get_mtime(file), get_mtime(file)});
