@@ -18,7 +18,6 @@
 enum {
 	PATH_BYTES = 64,
 	CHUNK_BYTES = 1024,
-	INITIAL_CAPACITY = 64,
 };
 
 /*
@@ -79,10 +78,7 @@ static void add_pid(struct descendants *list, pid_t pid, const struct descendant
 	if (is_service || contains_pid(&filter->excluded, pid) ||
 	    (filter->session != 0 && getsid(pid) != filter->session))
 		return;
-	if (list->count == list->capacity) {
-		list->capacity = list->capacity > 0 ? list->capacity * 2 : INITIAL_CAPACITY;
-		list->pids = reallocate(list->pids, list->capacity, sizeof list->pids[0]);
-	}
+	list->pids = reallocate(list->pids, list->count + 1, sizeof list->pids[0]);
 	list->pids[list->count] = pid;
 	list->count += 1;
 	if (filter->sends_sigstop)

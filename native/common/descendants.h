@@ -25,7 +25,6 @@ enum { STATUS_BYTES = 4096 };
 struct descendants {
 	pid_t *pids;
 	size_t count;
-	size_t capacity;
 };
 
 /* Says which processes list_descendants skips, along with their own descendants. */
