@@ -43,13 +43,13 @@ void keyboard_init(struct job *job, const struct command *command)
 /* Schedules the next poll for a terminal reader after `delay_ms`, and resets the backoff. */
 static void restart_polling(struct keyboard *keyboard, int delay_ms)
 {
+	keyboard->has_keys_request = true;
 	keyboard->poll_interval_ms = POLL_INTERVAL_MIN_MS;
 	keyboard->next_poll_ms = now_ms() + delay_ms;
 }
 
 void keyboard_handle_input_available(struct keyboard *keyboard)
 {
-	keyboard->has_keys_request = true;
 	restart_polling(keyboard, 0);
 }
 
@@ -67,10 +67,8 @@ bool keyboard_write(struct job *job, struct link *link, const uint8_t *keystroke
 	 * Start polling without waiting for the client's next request, so that the next keystroke can be sent
 	 * without a round trip.
 	 */
-	if (job->terminal >= 0 && is_raw(job)) {
-		keyboard->has_keys_request = true;
+	if (is_raw(job))
 		restart_polling(keyboard, POLL_INTERVAL_MIN_MS);
-	}
 	return sink_handle_data(&keyboard->keystroke_sink, link, keystrokes, length);
 }
 
