@@ -112,17 +112,12 @@ static void run_barrier(void *argument)
 	}
 }
 
-static void restart_barrier_deadline(struct coherence_check *check)
-{
-	uint64_t limit_ms = check->command->coherence_ms;
-	check->barrier.deadline_ms = limit_ms == 0 ? NEVER : now_ms() + (int64_t)limit_ms;
-	check->barrier.current_path = check->command->directory;
-}
-
 bool coherence_check_start(struct coherence_check *check, const struct command *command)
 {
 	check->command = command;
-	restart_barrier_deadline(check);
+	check->barrier.deadline_ms =
+		command->coherence_ms == 0 ? NEVER : now_ms() + (int64_t)command->coherence_ms;
+	check->barrier.current_path = command->directory;
 	if (!change_tracker_open(&check->tracker) || !worker_start(&check->worker, run_barrier, check))
 		return false;
 	worker_set_timeout(&check->worker, command->coherence_ms);
@@ -145,7 +140,7 @@ bool coherence_check_stop_tracking(struct coherence_check *check)
 {
 	if (check->worker.done_eventfd < 0)
 		return false;
-	restart_barrier_deadline(check);
+	check->barrier.current_path = check->command->directory;
 	worker_set_timeout(&check->worker, check->command->coherence_ms);
 	eventfd_write(check->tracker.stop_eventfd, 1);
 	return true;
