@@ -30,7 +30,6 @@ static const char silly_rename_prefix[] = ".nfs";
 
 bool change_tracker_open(struct change_tracker *tracker)
 {
-	tracker->stop_eventfd = -1;
 	tracker->inotify = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
 	if (tracker->inotify < 0)
 		return false;
@@ -122,7 +121,7 @@ static void watch_new_directory(struct change_tracker *tracker, const char *dire
 	DIR *listing = opendir(directory);
 	if (listing == NULL)
 		return;
-	struct watched_directory new_directory = {.path = copy_string(directory)};
+	struct watched_directory new_directory = {.path = (char *)directory};
 	while ((entry = readdir(listing)) != NULL) {
 		struct stat status;
 		if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
@@ -136,7 +135,6 @@ static void watch_new_directory(struct change_tracker *tracker, const char *dire
 		tracker->directories[new_index].has_unlisted_changes = true;
 	tracker->has_unwatched_directories =
 		tracker->has_unwatched_directories || new_directory.has_unlisted_changes;
-	free(new_directory.path);
 	closedir(listing);
 }
 
@@ -187,26 +185,19 @@ void change_tracker_run(struct change_tracker *tracker)
 	}
 }
 
-/* Writes a report for one path. Returns its ctime, or 0 if the path is missing or inaccessible. */
-static uint64_t report_path(const char *path, struct barrier *barrier, struct buffer *reports)
-{
-	struct file_report report;
-	barrier_revalidate(barrier, path, AT_SYMLINK_NOFOLLOW, &report);
-	if (report.kind == REPORT_UNKNOWN)
-		return 0;
-	write_report(reports, &report);
-	return report.kind == REPORT_ABSENT ? 0 : report.ctime_ns;
-}
-
 uint64_t change_tracker_report(const struct change_tracker *tracker, struct barrier *barrier,
                                struct buffer *reports)
 {
 	uint64_t newest_ctime_ns = 0;
 	for (size_t i = 0; i < tracker->changed_count; i += 1) {
 		const char *path = tracker->changed[i];
-		uint64_t ctime_ns = report_path(path, barrier, reports);
-		if (path == tracker->last_written)
-			newest_ctime_ns = ctime_ns;
+		struct file_report report;
+		barrier_revalidate(barrier, path, AT_SYMLINK_NOFOLLOW, &report);
+		if (report.kind == REPORT_UNKNOWN)
+			continue;
+		write_report(reports, &report);
+		if (path == tracker->last_written && report.kind != REPORT_ABSENT)
+			newest_ctime_ns = report.ctime_ns;
 	}
 	for (size_t i = 0; i < tracker->directory_count; i += 1) {
 		const struct watched_directory *directory = &tracker->directories[i];
