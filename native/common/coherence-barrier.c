@@ -71,15 +71,14 @@ void barrier_revalidate_from_root(struct barrier *barrier, const char *path, str
 {
 	char prefix[REPORT_PATH_BYTES_MAX + 1];
 	size_t length = strlen(path);
-	struct file_report directory;
 	if (path[0] != '/')
-		stat_into_report(".", AT_STATX_FORCE_SYNC, &directory);
+		stat_into_report(".", AT_STATX_FORCE_SYNC, report);
 	for (size_t end = 1; end < length && length < sizeof prefix; end += 1) {
 		if (path[end] != '/')
 			continue;
 		memcpy(prefix, path, end);
 		prefix[end] = '\0';
-		stat_into_report(prefix, AT_STATX_FORCE_SYNC, &directory);
+		stat_into_report(prefix, AT_STATX_FORCE_SYNC, report);
 	}
 	barrier_revalidate(barrier, path, AT_SYMLINK_NOFOLLOW, report);
 }
@@ -149,9 +148,8 @@ static bool touch_parent_directory(const char *path)
 static void revalidate_with_parent(const char *path, struct file_report *seen)
 {
 	char parent[REPORT_PATH_BYTES_MAX + 1];
-	struct file_report directory;
 	if (parent_directory(path, parent))
-		stat_into_report(parent, AT_STATX_FORCE_SYNC, &directory);
+		stat_into_report(parent, AT_STATX_FORCE_SYNC, seen);
 	stat_into_report(path, AT_STATX_FORCE_SYNC | AT_SYMLINK_NOFOLLOW, seen);
 }
 
