@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -74,6 +75,14 @@ void close_descriptor(int *descriptor)
 int duplicate_above_stderr(int descriptor)
 {
 	return fcntl(descriptor, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+}
+
+int raise_file_limit(void)
+{
+	struct rlimit files = {0};
+	if (getrlimit(RLIMIT_NOFILE, &files) == 0)
+		setrlimit(RLIMIT_NOFILE, &(struct rlimit){files.rlim_max, files.rlim_max});
+	return files.rlim_max < INT_MAX ? (int)files.rlim_max : INT_MAX;
 }
 
 void set_nonblocking(int descriptor)

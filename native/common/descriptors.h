@@ -23,6 +23,8 @@ void close_descriptors_except(int *retained, size_t count);
 void close_descriptor(int *descriptor);
 /* Returns a close-on-exec duplicate whose number is above 2, or -1 with errno set. */
 int duplicate_above_stderr(int descriptor);
+/* Raises the soft RLIMIT_NOFILE to the hard limit, and returns it. */
+int raise_file_limit(void);
 /* Sets O_NONBLOCK, which affects every process that shares the open file description. */
 void set_nonblocking(int descriptor);
 /* Lets a Unix socket accept several full DATA frames at once, as far as net.core.wmem_max allows. */

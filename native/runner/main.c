@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
-#include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -34,18 +33,6 @@ static int set_signals(void)
 }
 
 /*
- * Raises the limit on open files. Each job needs five descriptors, so the usual limit of 1024 would allow only
- * about 200 jobs. Commands get their caller's limits, not the raised one.
- */
-static void raise_file_limit(void)
-{
-	struct rlimit files;
-	getrlimit(RLIMIT_NOFILE, &files);
-	files.rlim_cur = files.rlim_max;
-	setrlimit(RLIMIT_NOFILE, &files);
-}
-
-/*
  * Makes a descriptor non-blocking if it is a pipe or a socket. A terminal or a file is left alone, because it
  * may be shared with processes that expect it to block.
  */
@@ -63,6 +50,7 @@ static int serve(int input, int output)
 		return EXIT_NOT_STARTED;
 	}
 	lock_installation();
+	/* Each job needs five descriptors. Commands get their caller's limits, not the raised one. */
 	raise_file_limit();
 	set_nonblocking_if_pipe_or_socket(input);
 	set_nonblocking_if_pipe_or_socket(output);

@@ -136,15 +136,13 @@ int run_mount(struct caller_ids caller, bool is_for_recipes)
 {
 	/* Other threads use this until the process is gone, even if this function returns. */
 	static struct remote_fs fs;
-	struct rlimit files;
 	umask(022);
 	signal(SIGPIPE, SIG_IGN);
 	signal(SIGXFSZ, SIG_IGN);
 	/* A core dump would be written to the filesystem that this process itself serves. */
 	setrlimit(RLIMIT_CORE, &(struct rlimit){0});
 	/* Each command takes a descriptor here, and its connections and waiting calls take some in the broker. */
-	if (getrlimit(RLIMIT_NOFILE, &files) == 0)
-		setrlimit(RLIMIT_NOFILE, &(struct rlimit){files.rlim_max, files.rlim_max});
+	raise_file_limit();
 	init_layers(&fs, is_for_recipes);
 	if (!start_session(&fs, caller))
 		return 1;

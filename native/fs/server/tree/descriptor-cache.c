@@ -8,10 +8,10 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include "clock.h"
+#include "descriptors.h"
 #include "mounts.h"
 #include "server/commands/commands.h"
 #include "server/inodes/file-status.h"
@@ -34,13 +34,10 @@ enum { EXPECTED_DESCRIPTORS = 16384 };
 
 int raise_descriptor_limit(void)
 {
-	struct rlimit files = {0};
-	getrlimit(RLIMIT_NOFILE, &files);
-	files.rlim_cur = files.rlim_max;
-	setrlimit(RLIMIT_NOFILE, &files);
+	int limit = raise_file_limit();
 	/* Once there are threads, each doubling of the descriptor table waits for an RCU grace period. */
 	close(fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, EXPECTED_DESCRIPTORS - 1));
-	return files.rlim_max < INT_MAX ? (int)files.rlim_max : INT_MAX;
+	return limit;
 }
 
 bool is_short_of_descriptors(const struct filesystem *fs)
