@@ -94,7 +94,6 @@ void history_mark(struct history *history, enum history_state state)
 	int file = history_may_write() ? open(history->path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC) : -1;
 	if (file < 0)
 		return;
-	if (pwrite(file, &history->entry, sizeof history->entry, history->offset) < 0)
-		errno = 0;
+	(void)!pwrite(file, &history->entry, sizeof history->entry, history->offset);
 	close(file);
 }

@@ -84,7 +84,6 @@ int lock_local_slot(const char *history_path, enum slot_kind kind)
 void assign_local_slot(int slot, pid_t pid)
 {
 	struct holder holder = {pid, getsid(0), now_ms()};
-	if (write(slot, &holder, sizeof holder) < 0)
-		errno = 0;
+	(void)!write(slot, &holder, sizeof holder);
 	close(slot);
 }

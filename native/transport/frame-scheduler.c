@@ -162,5 +162,4 @@ void frame_scheduler_free(struct frame_scheduler *self)
 	}
 	buffer_free(&self->input);
 	buffer_free(&self->express);
-	self->queued_bytes = 0;
 }

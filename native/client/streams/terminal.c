@@ -8,8 +8,6 @@
 #include "frame.h"
 #include "process/signals.h"
 
-enum { CONTROL_D = 4 };
-
 /* The modes of a new pseudoterminal on Linux. */
 static const struct termios default_modes = {
 	.c_iflag = ICRNL | IXON,
@@ -46,7 +44,7 @@ void terminal_init(struct terminal *terminal, struct stdio_setup *stdio, enum te
 {
 	struct termios modes;
 	int local_terminal = stdio->local_terminal;
-	*terminal = (struct terminal){.descriptor = -1, .eof_char = CONTROL_D};
+	*terminal = (struct terminal){.descriptor = -1, .eof_char = default_modes.c_cc[VEOF]};
 	if (stdio->terminals == 0 || local_terminal < 0)
 		return;
 	if (tcgetattr(local_terminal, &modes) < 0 ||

@@ -301,8 +301,6 @@ bool job_handle_frame(struct job *job, const struct frame *frame, struct link *l
 		job->is_abandoned = true;
 		send_to_supervisor(job, MESSAGE_TERMINATE, ABANDON_GRACE_MS, 0);
 		break;
-	default:
-		break;
 	}
 	finish_if_complete(job, link);
 	return true;

@@ -101,8 +101,7 @@ bool join_namespace(const struct command *command, struct failure *failure)
 	if (is_remote_filesystem_alive(command) && join_user_and_mount_namespaces(pid) &&
 	    intercept_syscalls(command) && register_command(command->command_id)) {
 		/* This fails harmlessly if the user namespace maps only the caller's IDs. */
-		if (setgroups(command->group_count, command->groups) < 0)
-			errno = 0;
+		(void)!setgroups(command->group_count, command->groups);
 		return true;
 	}
 	failure_set(failure, FAILURE_NO_DIRECTORY,
