@@ -31,8 +31,6 @@ void descriptor_relay_open(struct descriptor_relay *relay, const struct descript
 			.entry = entry,
 			.stream = (uint8_t)(FIRST_INHERITED_STREAM + i),
 			.is_reading = (entry->directions & INHERITED_INPUT) != 0,
-			.input_watch_index = -1,
-			.output_watch_index = -1,
 		};
 		sink_init(&relay->list[i].output, -1, CLIENT_JOB, relay->list[i].stream);
 		/* Only the original may keep a pipe open. */

@@ -43,8 +43,6 @@ void streams_open(struct streams *streams, const struct stdio_setup *stdio, stru
 		.stdio = stdio,
 		.terminal = terminal,
 		.is_open = true,
-		.input_watch_index = -1,
-		.output_watch_indexes = {-1, -1, -1},
 	};
 	open_input(streams);
 	for (uint8_t stream = 0; stream < STREAM_COUNT; stream += 1)

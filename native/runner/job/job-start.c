@@ -38,8 +38,6 @@ static struct job *create_job(uint32_t number, const struct command *command, co
 			job->outputs[stream].is_terminal && client_does_line_editing(command);
 	}
 	keyboard_init(job, command);
-	job->socket_watch_index = job->input_watch_index = -1;
-	memset(job->output_watch_indexes, -1, sizeof job->output_watch_indexes);
 	return job;
 }
 

@@ -33,7 +33,6 @@ void keyboard_init(struct job *job, const struct command *command)
 	struct keyboard *keyboard = &job->keyboard;
 	int descriptor = job->terminal < 0 ? -1 : duplicate_above_stderr(job->terminal);
 	sink_init(&keyboard->keystroke_sink, descriptor, job->number, KEYBOARD_STREAM);
-	keyboard->sink_watch_index = -1;
 	keyboard->next_poll_ms = keyboard->restore_extproc_at_ms = NEVER;
 	keyboard->reader_wait_ms = POLL_INTERVAL_MAX_MS;
 	if (command->has_modes)
