@@ -24,9 +24,8 @@ void link_send(struct link *link, uint32_t job, uint8_t type, const void *payloa
 {
 	uint8_t *at = buffer_reserve(&link->queued, FRAME_HEADER_BYTES + length);
 	frame_write_header(at, job, type, length);
-	if (length > 0)
-		memcpy(at + FRAME_HEADER_BYTES, payload, length);
-	buffer_commit(&link->queued, FRAME_HEADER_BYTES + length);
+	buffer_commit(&link->queued, FRAME_HEADER_BYTES);
+	buffer_append(&link->queued, payload, length);
 }
 
 void link_send_byte(struct link *link, uint32_t job, uint8_t type, uint8_t value)
