@@ -18,8 +18,10 @@ static void touch_strings(char *const *strings)
 static void decode_command(const uint8_t *bytes, size_t length)
 {
 	struct command command;
-	if (command_decode(bytes, length, &command) != NULL)
+	if (command_decode(bytes, length, &command) != NULL) {
+		command_free(&command);
 		return;
+	}
 	touch_strings(command.arguments);
 	touch_strings(command.environment);
 	touch(command.input_copy.bytes, command.input_copy.length);

@@ -71,6 +71,7 @@ static void on_start(struct runner *runner, const struct frame *frame)
 	const char *error = command_decode(frame->payload, frame->length, &command);
 	if (error != NULL) {
 		link_send_failure(&runner->link, frame->job, FAILURE_BAD_REQUEST, error);
+		command_free(&command);
 		return;
 	}
 	if (!command.has_min_nice)

@@ -9,19 +9,6 @@
 #include "environment.h"
 #include "node-login.h"
 
-static const char *read_and_validate(const uint8_t *bytes, size_t length, struct command *command)
-{
-	struct field_reader reader;
-	if (!field_reader_init(&reader, bytes, length, &command->arena))
-		return "a field runs past the end of its frame";
-	read_command_fields(&reader, command);
-	if (command->argument_count == 0)
-		return "a command without arguments";
-	if (command->directory == NULL || command->directory[0] != '/')
-		return "a command whose directory is not an absolute path";
-	return reader.has_embedded_nul ? "an argument with a NUL byte" : NULL;
-}
-
 /* If the fields contradict each other, the order of precedence is: closed, /dev/null, a terminal, the others. */
 static void reconcile_standard_streams(struct command *command)
 {
@@ -66,11 +53,16 @@ static void apply_environment_overrides(struct command *command)
 const char *command_decode(const uint8_t *bytes, size_t length, struct command *command)
 {
 	*command = (struct command){0};
-	const char *reason = read_and_validate(bytes, length, command);
-	if (reason != NULL) {
-		command_free(command);
-		return reason;
-	}
+	struct field_reader reader;
+	if (!field_reader_init(&reader, bytes, length, &command->arena))
+		return "a field runs past the end of its frame";
+	read_command_fields(&reader, command);
+	if (command->argument_count == 0)
+		return "a command without arguments";
+	if (command->directory == NULL || command->directory[0] != '/')
+		return "a command whose directory is not an absolute path";
+	if (reader.has_embedded_nul)
+		return "an argument with a NUL byte";
 	reconcile_standard_streams(command);
 	drop_invalid_descriptors(command);
 	apply_environment_overrides(command);

@@ -12,8 +12,8 @@
 enum { COMMAND_ENDS_MAX = STREAM_COUNT + INHERITED_MAX };
 
 /*
- * Decodes the payload of a START frame. Returns NULL on success; free the command with command_free afterward.
- * Otherwise returns a static error message, and there is nothing to free.
+ * Decodes the payload of a START frame. Returns NULL on success, and otherwise a static error message.
+ * In both cases, free the command with command_free afterward.
  *
  * In the result, each standard stream has only one kind, `environment` includes the overrides, and `coherence_ms`
  * is the barrier's timeout even if the barrier is conditional.
