@@ -12,7 +12,6 @@
 #include <linux/filter.h>
 #include <stdbool.h>
 #include <stdint.h>
-#include <sys/ioctl.h>
 
 #include "kernel-abi.h"
 

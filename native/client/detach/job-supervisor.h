@@ -6,7 +6,6 @@
 #ifndef DSH_JOB_SUPERVISOR_H
 #define DSH_JOB_SUPERVISOR_H
 
-#include "constants.generated.h"
 #include "options/options.h"
 #include "process/progress.h"
 

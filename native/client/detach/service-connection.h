@@ -2,7 +2,6 @@
 #ifndef DSH_SERVICE_CONNECTION_H
 #define DSH_SERVICE_CONNECTION_H
 
-#include "constants.generated.h"
 #include "job-response.generated.h"
 #include "link.h"
 #include "private-directory.h"

@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "descriptors.h"
-#include "diagnostic.h"
 #include "installation.h"
 #include "memory.h"
 

@@ -10,7 +10,6 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "command/command.h"
 #include "frame.h"
 #include "inherited-streams.h"
 #include "keyboard.h"
