@@ -81,7 +81,7 @@ function checkBroadcastLine(
 /** Parses the fields of one line. Returns the node, or an error message. */
 function parseNode(fields: readonly string[]): ClusterNode | string {
   const name = fields[0]!;
-  if (!v.safeParse(nodeName, name).success) {
+  if (!isNodeName(name)) {
     return `node name '${name}': expected letters, digits, '.', '-', '_' or ':', and no leading '-'`;
   }
   const firstAttributeIndex = fields.findIndex((field, index) => index > 0 && field.includes('='));
@@ -89,12 +89,11 @@ function parseNode(fields: readonly string[]): ClusterNode | string {
   if (weights.length > 2) {
     return `'${weights[2]}': expected at most two weights, then key=value attributes`;
   }
-  const parsed = v.safeParse(v.array(positiveNumber), weights);
-  if (!parsed.success) {
-    const invalid = String(parsed.issues[0].path?.[0].value);
+  const invalid = weights.find((weight) => !isPositiveNumber(weight));
+  if (invalid !== undefined) {
     return `weight '${invalid}': expected a number above 0, as in 'node 2.0 1.0'`;
   }
-  const [loadWeight = 1, memoryWeight = 1] = parsed.output;
+  const [loadWeight = 1, memoryWeight = 1] = weights.map(Number);
   let node = { ...defaultNode(name), loadWeight, memoryWeight };
   const keys = new Set<string>();
   for (const field of firstAttributeIndex < 0 ? [] : fields.slice(firstAttributeIndex)) {
@@ -111,84 +110,56 @@ function parseNode(fields: readonly string[]): ClusterNode | string {
 type Attribute = Partial<ClusterNode>;
 
 /** A node name becomes an argument of ssh, so it must never look like an option. */
-const nodeName = v.pipe(
-  v.string(),
-  v.maxLength(NODE_NAME_CHARACTERS_MAX),
-  v.regex(/^[\p{L}\p{N}_.:][\p{L}\p{N}_.:-]*$/u),
-);
+function isNodeName(text: string): boolean {
+  return (
+    text.length <= NODE_NAME_CHARACTERS_MAX && /^[\p{L}\p{N}_.:][\p{L}\p{N}_.:-]*$/u.test(text)
+  );
+}
 
-/** A decimal number in (0, 1e6]. A larger one is assumed to be a typo. */
-const positiveNumber = v.pipe(
-  v.string(),
-  v.regex(/^\d*\.?\d+$|^\d+\.$/),
-  v.toNumber(),
-  v.gtValue(0),
-  v.maxValue(1e6),
-);
+/** Accepts a decimal number in (0, 1e6]. A larger one is assumed to be a typo. */
+function isPositiveNumber(text: string): boolean {
+  return /^\d*\.?\d+$|^\d+\.$/.test(text) && Number(text) > 0 && Number(text) <= 1e6;
+}
 
-const commaList = v.pipe(
-  v.string(),
-  v.nonEmpty(),
-  v.transform((text) => text.split(',')),
-);
+interface AttributeDefinition {
+  readonly expected: string;
+  /** Returns false if the value is invalid. */
+  parse(text: string): Attribute | false;
+}
 
-const attributeDefinitions: {
-  readonly [key: string]: { expected: string; schema: v.GenericSchema<string, Attribute> };
-} = {
+const attributeDefinitions: Readonly<Record<string, AttributeDefinition>> = {
   address: {
     expected: 'an IPv4 or IPv6 address, or several separated by commas',
-    schema: v.pipe(
-      commaList,
-      v.everyItem(isAddress),
-      v.transform(([address = '', ...otherAddresses]) =>
-        otherAddresses.length > 0 ? { address, otherAddresses } : { address },
-      ),
-    ),
+    parse(text) {
+      const [address = '', ...otherAddresses] = text.split(',');
+      if (![address, ...otherAddresses].every(isAddress)) return false;
+      return otherAddresses.length > 0 ? { address, otherAddresses } : { address };
+    },
   },
   ssh: {
     expected: "an ssh destination that does not start with '-'",
-    schema: v.pipe(
-      v.string(),
-      v.regex(/^[^-]/),
-      v.transform((destination) => ({ destination })),
-    ),
+    parse: (destination) => /^[^-]/.test(destination) && { destination },
   },
   cpus: {
     expected: 'a number above 0, or 0 for a submit-only node',
-    schema: v.pipe(
-      v.union([v.literal('0'), positiveNumber]),
-      v.transform((cpus): Attribute => (cpus === '0' ? { isSubmitOnly: true } : { cpus })),
-    ),
+    parse: (text) =>
+      text === '0' ? { isSubmitOnly: true } : isPositiveNumber(text) && { cpus: Number(text) },
   },
   speed: {
     expected: 'a number above 0',
-    schema: v.pipe(
-      positiveNumber,
-      v.transform((speed) => ({ speed })),
-    ),
+    parse: (text) => isPositiveNumber(text) && { speed: Number(text) },
   },
   tags: {
     expected: 'tags separated by commas',
-    schema: v.pipe(
-      commaList,
-      v.transform((tags) => ({ tags })),
-    ),
+    parse: (text) => text !== '' && { tags: text.split(',') },
   },
   nice: {
     expected: 'an integer from 0 to 19',
-    schema: v.pipe(
-      v.string(),
-      v.regex(/^1?\d$/),
-      v.transform((nice) => ({ nice: Number(nice) })),
-    ),
+    parse: (text) => /^1?\d$/.test(text) && { nice: Number(text) },
   },
   pool: {
     expected: 'at most 32 letters, digits, dots, hyphens and underscores',
-    schema: v.pipe(
-      v.string(),
-      v.regex(/^[\w.-]{1,32}$/),
-      v.transform((pool) => ({ pool })),
-    ),
+    parse: (pool) => /^[\w.-]{1,32}$/.test(pool) && { pool },
   },
 };
 
@@ -202,8 +173,7 @@ function parseAttribute(field: string): Attribute | string {
   const value = field.slice(separator + 1);
   const definition = attributeKeys.includes(key) && attributeDefinitions[key];
   if (!definition) return `attribute '${key}': expected one of ${attributeKeys.join(', ')}`;
-  const result = v.safeParse(definition.schema, value);
-  return result.success ? result.output : `${key} '${value}': expected ${definition.expected}`;
+  return definition.parse(value) || `${key} '${value}': expected ${definition.expected}`;
 }
 
 /**
