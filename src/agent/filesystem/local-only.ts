@@ -1,7 +1,6 @@
 /** Acts on the resources that keep a command local (`src/core/locality`), and explains them to the user. */
 import { normalize } from 'node:path';
 import { findNotablePlaceholders } from '../../core/locality/descriptors.ts';
-import type { LocalResource } from '../../core/locality/local-rules.ts';
 import type { Notifier } from '../notifier.ts';
 import type { JobRequest } from '../request.ts';
 import { isWithin, normalizePath } from '../../system/mounts/mount-table.ts';
@@ -10,25 +9,21 @@ import { type FilesystemSharing, isShared } from './mounts/shared-filesystems.ts
 /** Returns whether placement should choose the local node. Names a path only with -v. */
 export function checkLocalOnly(request: JobRequest, notifier: Notifier): boolean {
   const { only } = request;
-  const files = [
-    ...listResources(request, 'runtime-file'),
-    ...listResources(request, 'named-pipe'),
-  ];
-  const path = listResources(request, 'directory')[0] ?? findUnreachable(files, request);
-  const localDescriptor = listResources(request, 'descriptor').at(-1);
+  const { directory, runtimeFiles, namedPipes, descriptor } = request.locality;
+  const path = directory ?? findUnreachable([...runtimeFiles, ...namedPipes], request);
   if (path !== undefined && request.verbosity > 0 && only.length === 0)
     notifier.notify(`only the local node is eligible: ${path} cannot be forwarded`);
-  if (localDescriptor !== undefined && only.length === 0)
+  if (descriptor !== undefined && only.length === 0)
     notifier.notifyOncePerBuild(
-      `only the local node is eligible: ${explainDescriptor(localDescriptor)}`,
+      `only the local node is eligible: ${explainDescriptor(descriptor)}`,
     );
-  return (path ?? localDescriptor) !== undefined;
+  return (path ?? descriptor) !== undefined;
 }
 
 /** Returns an error message if a runner cannot provide a descriptor that the command needs. Warns of placeholders. */
 export function checkDescriptors(request: JobRequest, notifier: Notifier): string | undefined {
-  const localDescriptor = listResources(request, 'descriptor').at(-1);
-  if (localDescriptor !== undefined) return explainDescriptor(localDescriptor);
+  const { descriptor } = request.locality;
+  if (descriptor !== undefined) return explainDescriptor(descriptor);
   for (const name of findNotablePlaceholders(request.descriptors))
     notifier.notifyOncePerBuild(explainDescriptor(name));
   return undefined;
@@ -40,10 +35,10 @@ export function checkCommandPaths(
   { notifyOnce }: Notifier,
   sharing: FilesystemSharing,
 ): string | undefined {
-  const pipe = findUnreachable(listResources(request, 'named-pipe'), request);
+  const pipe = findUnreachable(request.locality.namedPipes, request);
   if (pipe !== undefined)
     return `${pipe} is a named pipe, which connects only the processes of one machine; redirect it with < or >, or run the command locally`;
-  const file = findUnreachable(listResources(request, 'runtime-file'), request, sharing);
+  const file = findUnreachable(request.locality.runtimeFiles, request, sharing);
   if (file !== undefined) {
     const directory = file.startsWith('/run') ? '/run' : '/dev/shm';
     return `${file} is node-local and cannot be forwarded; use another directory, run the command locally, or pass --node-dir ${directory} to use the node's`;
@@ -55,10 +50,6 @@ export function checkCommandPaths(
       `${entry} in PATH is node-local, so remote commands do not find your programs in it; move them to another directory`,
     );
   return undefined;
-}
-
-function listResources({ locality }: JobRequest, kind: LocalResource['kind']): string[] {
-  return locality.resources.filter((each) => each.kind === kind).map(({ name }) => name);
 }
 
 function explainDescriptor(name: string): string {

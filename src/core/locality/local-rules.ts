@@ -20,34 +20,25 @@ import {
   writesSystemDirectory,
 } from './recipe-text.ts';
 
-/** What the rules conclude about a command. */
+/** What the rules conclude about a command. It needs the listed resources, which dsh cannot forward. */
 export interface Locality {
   /** Why a recipe command runs locally, without being placed. */
   readonly recipeReason: LocalReason | undefined;
-  /** What the command needs and dsh cannot forward. */
-  readonly resources: readonly LocalResource[];
+  readonly directory: string | undefined;
+  readonly namedPipes: readonly string[];
+  readonly runtimeFiles: readonly string[];
+  /** A name like `3 (/tmp/a)`. */
+  readonly descriptor: string | undefined;
 }
 
-/** A path, or a descriptor with a name like `3 (/tmp/a)`. */
-export interface LocalResource {
-  readonly kind: 'directory' | 'runtime-file' | 'named-pipe' | 'descriptor';
-  readonly name: string;
+/** A precaution that applies only to recipe commands, whose author never asked for another node. */
+interface Rule {
+  readonly reason: LocalReason;
+  matches(recipe: Recipe, request: Request): boolean;
 }
-
-/**
- * A rule with a `kind` finds resources, and applies to every command. A rule with a `reason` is a
- * precaution, and applies only to recipe commands, whose author never asked for another node.
- */
-type Rule =
-  | { readonly kind: LocalResource['kind']; find(request: Request): readonly string[] }
-  | { readonly reason: LocalReason; matches(recipe: Recipe, request: Request): boolean };
 
 /** The first reason that matches is the one in the build's summary. */
 const rules: readonly Rule[] = [
-  { kind: 'directory', find: ({ directory }) => [directory].filter(isInRunOrDevShm) },
-  { kind: 'named-pipe', find: findNamedPipes },
-  { kind: 'runtime-file', find: findRuntimeFiles },
-  { kind: 'descriptor', find: findNeededDescriptors },
   { reason: 'sccache', matches: (_, { historyState }) => historyState === 'sccache' },
   { reason: 'new', matches: (_, { historyState }) => historyState === 'new' },
   { reason: 'pinned', matches: (_, { historyState }) => historyState === 'pinned' },
@@ -69,14 +60,13 @@ const rules: readonly Rule[] = [
 /** Applies all rules to a command. */
 export function applyLocalRules(request: Request): Locality {
   const recipe = request.isRecipe ? readRecipe(request) : undefined;
-  const resources: LocalResource[] = [];
-  for (const rule of rules) {
-    if ('kind' in rule) {
-      for (const name of rule.find(request)) resources.push({ kind: rule.kind, name });
-    } else if (recipe && rule.matches(recipe, request))
-      return { recipeReason: rule.reason, resources };
-  }
-  return { recipeReason: undefined, resources };
+  return {
+    recipeReason: recipe && rules.find((rule) => rule.matches(recipe, request))?.reason,
+    directory: isInRunOrDevShm(request.directory) ? request.directory : undefined,
+    namedPipes: findNamedPipes(request),
+    runtimeFiles: findRuntimeFiles(request),
+    descriptor: findNeededDescriptors(request).at(-1),
+  };
 }
 
 function readRecipe({ command, words, scripts, directory }: Request): Recipe {

@@ -59,7 +59,7 @@ test.each<[string | undefined, string, Facts]>([
   '%#: the reason is %s for the recipe %s, and none for an explicit command',
   (reason, text, facts) => {
     expect(apply(text, { ...facts, isRecipe: true }).recipeReason).toBe(reason);
-    expect(apply(text, facts)).toEqual({ recipeReason: undefined, resources: [] });
+    expect(apply(text, facts)).toEqual({ namedPipes: [], runtimeFiles: [] });
   },
 );
 
@@ -68,14 +68,14 @@ const writable = descriptor({ isPlaceholder: true, isWritableFile: true });
 test.each<[string, string, Facts]>([
   ['directory /dev/shm', 'ls', { directory: '/dev/shm', ...path({ text: 'a' }) }],
   ['', 'ls', { directory: '/run/media/disk' }],
-  ['runtime-file /run/a', 'ls', path({ target: '/home/a' })],
-  ['runtime-file /run/a', 'a', path({ source: pathSources.program })],
+  ['runtimeFiles /run/a', 'ls', path({ target: '/home/a' })],
+  ['runtimeFiles /run/a', 'a', path({ source: pathSources.program })],
   ['', 'a', path({ source: pathSources.program, target: '/bin/a' })],
   ['', 'cargo run', path({ text: 'run' })],
   ['', 'ls', path({ isSocket: true })],
   ['', 'psql', path({ hasDatabaseSocket: true })],
-  ['runtime-file /run/a', 'cp', path({ hasDatabaseSocket: true, target: '/dev/shm' })],
-  ['named-pipe /p', 'cat', path({ isPipe: true, entry: '', target: '/p' })],
+  ['runtimeFiles /run/a', 'cp', path({ hasDatabaseSocket: true, target: '/dev/shm' })],
+  ['namedPipes /p', 'cat', path({ isPipe: true, entry: '', target: '/p' })],
   ['', 'cat', path({ isPipe: true, entry: '', target: '/proc' })],
   ['descriptor 3 (/f)', 'ls', writable],
   ['', 'ls', { ...writable, only: ['h2'] }],
@@ -88,6 +88,6 @@ test.each<[string, string, Facts]>([
   ['', 'cat /dev/fd/3', descriptor({})],
   ['descriptor 3 (/f)', 'ls', descriptor({ isOmitted: true })],
 ])('%#: finds the local resource "%s" for %s', (expected, text, facts) => {
-  const { resources } = apply(text, facts);
-  expect(resources.map(({ kind, name }) => `${kind} ${name}`).join()).toBe(expected);
+  const resources = Object.entries(apply(text, facts)).filter(([, names]) => names?.length);
+  expect(resources.map((entry) => entry.join(' ')).join()).toBe(expected);
 });
