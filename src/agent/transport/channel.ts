@@ -1,4 +1,5 @@
 /** A channel: the stream of frames between the agent and one runner, which multiplexes many jobs. */
+import { succeedsWithin } from '../timeout.ts';
 import { IncompatibleRunnerError } from './login.ts';
 import { formatDuration } from '../../core/text/quantity.ts';
 import {
@@ -81,13 +82,10 @@ async function connect(
   const timeoutMs = context.timeoutMs + LOGIN_ROUND_TRIPS * Math.floor(target.rttMs ?? 0);
   const transport = await startTransport(target, { ...context, timeoutMs });
   const { channel, version } = createChannel(transport, idleLeaseMs);
-  const timer = setTimeout(
-    channel.close,
-    timeoutMs,
-    `no response within ${formatDuration(timeoutMs)}`,
-  );
-  const result = await Promise.race([version, channel.closed]);
-  clearTimeout(timer);
+  const greeting = Promise.race([version, channel.closed]);
+  if (!(await succeedsWithin(greeting, timeoutMs)))
+    channel.close(`no response within ${formatDuration(timeoutMs)}`);
+  const result = await greeting;
   if (result === PROTOCOL_VERSION) {
     // Without a daemon, nobody has measured this link.
     if (target.rttMs === undefined && isSsh(target.remoteShell, target.destination))

@@ -3,6 +3,7 @@
  * never logs in. By the next command, its ssh may have exited, or may wait on a TCP connection that
  * a sleep or a change of network has silently broken.
  */
+import { succeedsWithin } from '../timeout.ts';
 import { DORMANT_HEARTBEAT_MS, type HeartbeatMonitor } from './heartbeat.ts';
 import { SHORT_LEASE_MS } from './leases.ts';
 import type { Reconnector } from './login-set.ts';
@@ -78,22 +79,11 @@ async function awaitResponse(
   timeoutMs: number,
 ): Promise<boolean> {
   const oldDeadlineMs = performance.now() + timeoutMs;
-  if (transport.hasLogin() && (await resolvesWithin(response, LOGIN_DELAY_MS))) return true;
+  if (transport.hasLogin() && (await succeedsWithin(response, LOGIN_DELAY_MS))) return true;
   const failure = await Promise.race([response, transport.resume()]);
-  if (!failure) return resolvesWithin(response, timeoutMs);
+  if (!failure) return succeedsWithin(response, timeoutMs);
   if (failure.kind === 'gone' || failure.kind === 'other-host' || failure.hasTimedOut) return false;
-  if (transport.hasLogin() && (await resolvesWithin(response, oldDeadlineMs - performance.now())))
+  if (transport.hasLogin() && (await succeedsWithin(response, oldDeadlineMs - performance.now())))
     return true;
   throw new Error(failure.reason);
-}
-
-function resolvesWithin(promise: Promise<void>, timeoutMs: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    // If the agent itself was delayed, a frame may be waiting, so poll for input once more.
-    const timer = setTimeout(() => setImmediate(resolve, false), Math.max(timeoutMs, 0));
-    void promise.then(() => {
-      clearTimeout(timer);
-      resolve(true);
-    });
-  });
 }

@@ -6,6 +6,7 @@
  * itself was suspended does not count against the node.
  */
 import { type Frame, HEARTBEAT_MS } from '../../core/wire/frame.ts';
+import { succeedsWithin } from '../timeout.ts';
 import { TIME_SCALE } from './time-scale.ts';
 
 /** Monitors one channel's peer. */
@@ -92,16 +93,9 @@ export function createHeartbeatMonitor(handlers: HeartbeatHandlers): HeartbeatMo
     getElapsedMs: () => Date.now() - lastFrameMs,
     waitForFrame(timeoutMs, type) {
       if (isStopped) return Promise.resolve(false);
-      return new Promise((resolve) => {
-        // If the agent itself was delayed, the frame may be waiting, so poll for input once more.
-        const deadline = setTimeout(() => setImmediate(finish, false), timeoutMs);
-        function finish(hasFrame: boolean): void {
-          clearTimeout(deadline);
-          waiters.delete(finish);
-          resolve(hasFrame);
-        }
-        waiters.set(finish, type);
-      });
+      let waiter: (hasFrame: boolean) => void;
+      const arrival = new Promise<boolean>((resolve) => waiters.set((waiter = resolve), type));
+      return succeedsWithin(arrival, timeoutMs).finally(() => waiters.delete(waiter));
     },
     stop() {
       isStopped = true;

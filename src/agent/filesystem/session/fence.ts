@@ -5,6 +5,7 @@
 import { statSync } from 'node:fs';
 import type { Fence } from '../../../core/command/fence.ts';
 import type { Request } from '../../../core/wire/request.ts';
+import { succeedsWithin } from '../../timeout.ts';
 import type { FileEvent } from './file-server-process.ts';
 import { type Changes, parseJournal } from './journal.ts';
 
@@ -30,15 +31,9 @@ export async function awaitFence(
   events: readonly FileEvent[],
   timeoutMs: number,
 ): Promise<Fence<Changes>> {
-  const isComplete = await new Promise<boolean>((resolve) => {
-    // If this process has been stopped, the response may be waiting to be read.
-    const timer = setTimeout(() => setImmediate(resolve, false), timeoutMs);
-    // A rejection means that the file server has exited, so it cannot change anything either.
-    void response
-      .catch(() => '')
-      .then((error) => resolve(error === ''))
-      .finally(() => clearTimeout(timer));
-  });
+  const confirmation = response.then((error) => error === '');
+  // A rejection means that the file server has exited, so it cannot change anything either.
+  const isComplete = await succeedsWithin(confirmation, timeoutMs).catch(() => true);
   const openFiles = events.flatMap(({ kind, message }) => (kind === 'open-file' ? [message] : []));
   return {
     isComplete,

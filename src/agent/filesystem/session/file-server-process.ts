@@ -12,6 +12,7 @@ import { type BoundSocket, openSocketChannel } from '../../sockets/bound-socket.
 import { formatDuration } from '../../../core/text/quantity.ts';
 import { createLineSplitter } from '../../../system/line-splitter.ts';
 import { createLineWriter } from '../../../system/line-writer.ts';
+import { succeedsWithin } from '../../timeout.ts';
 import { trackLastLine, spawnWithPipes } from '../../transport/ssh.ts';
 
 /** Something that the file server reports about a command. */
@@ -103,15 +104,12 @@ export async function startFileServer(
 
   // A timeout is needed because mounting may hang on the node. The file server's first
   // line has the ID 0.
-  const greeting = await new Promise<string>((resolve, reject) => {
-    const timer = setTimeout(() => {
-      child.kill('SIGKILL');
-      reject(new Error(`no response within ${formatDuration(timeoutMs)}`));
-    }, timeoutMs);
-    const firstLine = awaitResponse(0).finally(() => clearTimeout(timer));
-    firstLine.then(resolve, reject);
-  });
-  const [namespacePid = '', mappedIdCount] = greeting.split(' ');
+  const greeting = awaitResponse(0);
+  if (!(await succeedsWithin(greeting, timeoutMs))) {
+    child.kill('SIGKILL');
+    throw new Error(`no response within ${formatDuration(timeoutMs)}`);
+  }
+  const [namespacePid = '', mappedIdCount] = (await greeting).split(' ');
 
   return {
     namespacePid,
