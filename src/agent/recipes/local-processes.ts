@@ -38,7 +38,7 @@ export async function findFileUsers(clientPid: number): Promise<FileUsers> {
   latestScan = queuedScan ??= latestScan.then(scanProcesses, scanProcesses);
   const processes = await queuedScan;
   const lineage = listLineage(clientPid);
-  const others = processes.filter(({ pid }) => !lineage.includes(pid));
+  const others = processes.filter(({ pid }) => !lineage.includes(Number(pid)));
   return {
     writtenPaths: collectPaths(processes, true),
     readPaths: collectPaths(others, false),
@@ -94,9 +94,9 @@ async function listRecipePaths(pid: string): Promise<string[]> {
 }
 
 /** Returns a process followed by its ancestors. */
-function listLineage(pid: number): string[] {
+export function listLineage(pid: number): number[] {
   const found = readProcess(pid);
-  return found ? [String(pid), ...listLineage(found.parent)] : [];
+  return found ? [pid, ...listLineage(found.parent)] : [];
 }
 
 /**
@@ -104,7 +104,7 @@ function listLineage(pid: number): string[] {
  * $(shell $(MAKE)). The output then goes to a pipe that a make process has created.
  */
 export function isOutputCaptured(clientPid: number): boolean {
-  const output = readProcessLink(String(clientPid), 'fd/1');
+  const output = readProcessLink(clientPid, 'fd/1');
   if (output?.startsWith('pipe:') === false) return false;
   const [, make, ...others] = listLineage(clientPid);
   if (output === undefined || make === undefined) return true;
@@ -112,14 +112,13 @@ export function isOutputCaptured(clientPid: number): boolean {
   return creator !== undefined && readProcessLink(creator, 'exe') === readProcessLink(make, 'exe');
 }
 
-function readProcessLink(pid: string, name: string): string | undefined {
+function readProcessLink(pid: number, name: string): string | undefined {
   return readLink(`/proc/${pid}/${name}`);
 }
 
 /** Returns the outermost build tool among a process's ancestors, or 0 if there is none. */
 export function findBuildPid(pid: number): number {
-  const parent = readProcess(pid)?.parent;
-  if (!parent) return 0;
-  const isBuildTool = /^(?:g?make|ninja|cargo|go)$/m.test(readText(`/proc/${parent}/comm`) ?? '');
-  return findBuildPid(parent) || (isBuildTool ? parent : 0);
+  const isBuildTool = (each: number): boolean =>
+    /^(?:g?make|ninja|cargo|go)$/m.test(readText(`/proc/${each}/comm`) ?? '');
+  return listLineage(pid).slice(1).findLast(isBuildTool) ?? 0;
 }

@@ -1,7 +1,7 @@
 /** Finds out who listens on a local TCP port, without connecting to it. */
 import { readFile } from 'node:fs/promises';
-import { readProcess } from '../../system/process-tree.ts';
 import { listNumericNames, readLink } from '../../system/read-files.ts';
+import { listLineage } from '../recipes/local-processes.ts';
 import type { JobRequest } from '../request.ts';
 import { isNamedPort } from './policy.ts';
 
@@ -81,9 +81,7 @@ function listHolderAndAncestors(inode: string): number[] {
       (fd) => readLink(`/proc/${pid}/fd/${fd}`) === `socket:[${inode}]`,
     ),
   );
-  const pids: number[] = [];
-  for (let pid = Number(holder ?? 0); pid > 0; pid = readProcess(pid)?.parent ?? 0) pids.push(pid);
-  return pids;
+  return listLineage(Number(holder ?? 0));
 }
 
 async function readJobId(pid: number): Promise<string | undefined> {
