@@ -2,29 +2,17 @@
 import { dirname } from 'node:path';
 import type { deniedActions } from '../../../core/wire/file-server.ts';
 
-interface Denial {
-  readonly action: (typeof deniedActions)[number];
-  readonly path: string;
-}
-
-/** Parses the `ACTION PATH` of a `denied` or `refused` event. */
-export function parseDenial(event: string): Denial {
-  const separator = event.indexOf(' ');
-  return {
-    action: event.slice(0, separator) as Denial['action'],
-    path: event.slice(separator + 1),
-  };
-}
-
-/** Says what was denied. */
-export function describeDenial({ action, path }: Denial): string {
-  return `remote commands may not ${action === 'set-id' ? 'set the setuid or setgid bit of' : action} ${path}`;
-}
-
-/** Says how the user can permit it. */
-export function describeDenialFix({ action, path }: Denial, isRecipe: boolean): string {
+/** Explains the `ACTION PATH` of a `denied` or `refused` event: what was denied, and how to permit it. */
+export function explainDenial(event: string, isRecipe: boolean) {
+  const action = event.slice(0, event.indexOf(' ')) as (typeof deniedActions)[number];
+  const path = event.slice(action.length + 1);
   const allowed = action === 'replace' ? dirname(path) : path;
-  if (isRecipe) return `set DSH_LOCAL=1 for the recipe, or add ${allowed} to DSH_ALLOW`;
   const quoted = /[ "$&()*;<>?[\\`|]/.test(path) ? `'${allowed}'` : allowed;
-  return `to permit it, pass --allow ${quoted} or add it to DSH_ALLOW`;
+  return {
+    problem: `remote commands may not ${action === 'set-id' ? 'set the setuid or setgid bit of' : action} ${path}`,
+    fix: isRecipe
+      ? `set DSH_LOCAL=1 for the recipe, or add ${allowed} to DSH_ALLOW`
+      : `to permit it, pass --allow ${quoted} or add it to DSH_ALLOW`,
+    unreadablePath: action === 'read' ? path : undefined,
+  };
 }

@@ -21,7 +21,7 @@ export interface FileEvent {
   /** One line for the user, the path of a file, or a line of the journal. */
   readonly message: string;
   /** For the notice about a denied read, the file. */
-  readonly unreadablePath?: string;
+  readonly unreadablePath?: string | undefined;
 }
 
 /** A running file server. */

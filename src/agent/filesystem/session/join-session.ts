@@ -1,5 +1,5 @@
 /** Manages one command's use of a file forwarding session, from its grants to its fence. */
-import { describeDenial, describeDenialFix, parseDenial } from './denials.ts';
+import { explainDenial } from './denials.ts';
 import type { Fence, SideEffect } from '../../../core/command/fence.ts';
 import type { LaunchParameters } from '../../../core/wire/command.ts';
 import type { FileEvent } from './file-server-process.ts';
@@ -195,7 +195,7 @@ function collectEvents(
     if (event.kind === 'used') events.usedPaths.push(event.message);
     else if (event.kind === 'connected' || event.kind === 'locked') events.sideEffect = event.kind;
     else if (event.kind === 'refused')
-      events.refusal.abort(describeDenial(parseDenial(event.message)));
+      events.refusal.abort(explainDenial(event.message, isRecipe).problem);
     else if (event.kind === 'denied') events.onOther?.(toDenialNotice(event, isRecipe));
     else if (['notice', 'advice', 'failure'].includes(event.kind)) events.onOther?.(event);
     else events.ofFence.push(event);
@@ -204,10 +204,6 @@ function collectEvents(
 }
 
 function toDenialNotice({ message }: FileEvent, isRecipe: boolean): FileEvent {
-  const denial = parseDenial(message);
-  return {
-    kind: 'notice',
-    message: `${describeDenial(denial)}; ${describeDenialFix(denial, isRecipe)}`,
-    ...(denial.action === 'read' && { unreadablePath: denial.path }),
-  };
+  const { problem, fix, unreadablePath } = explainDenial(message, isRecipe);
+  return { kind: 'notice', message: `${problem}; ${fix}`, unreadablePath };
 }
