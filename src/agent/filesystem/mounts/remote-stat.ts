@@ -2,6 +2,7 @@
  * Queries a remote node's directories and mounts. Each query is a _directory check_, a special
  * command that the runner executes itself (`native/runner/launch/directory-check.h`).
  */
+import type { BigIntStats } from 'node:fs';
 import { commandFields } from '../../../core/wire/command.ts';
 import { encodeFields } from '../../../core/wire/field-list.ts';
 import { encodeFileReport } from '../../../core/wire/file-report.ts';
@@ -9,10 +10,7 @@ import type { Channel } from '../../transport/channel.ts';
 import { SHORT_LEASE_MS } from '../../transport/leases.ts';
 
 /** A directory's device and inode numbers. Device numbers are meaningful only within one kernel. */
-export interface DirectoryId {
-  readonly device: bigint;
-  readonly inode: bigint;
-}
+export type DirectoryId = Pick<BigIntStats, 'dev' | 'ino'>;
 
 /** What a remote node reports about itself. */
 export interface RemoteNodeInfo {
@@ -46,7 +44,7 @@ export async function statRemote(
   sentinelName?: string,
 ): Promise<DirectoryId | undefined> {
   const numbers = /^(\d+) (\d+)\n/.exec(await runDirectoryCheck(channel, path, sentinelName));
-  return numbers ? { device: BigInt(numbers[1]!), inode: BigInt(numbers[2]!) } : undefined;
+  return numbers ? { dev: BigInt(numbers[1]!), ino: BigInt(numbers[2]!) } : undefined;
 }
 
 /**

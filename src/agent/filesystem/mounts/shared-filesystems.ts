@@ -206,10 +206,7 @@ function createSharingCheck(
 
   function statLocal(path: string): Promise<DirectoryId | undefined> {
     const device = findMount(localMounts, path)?.device ?? 0n;
-    return withDeviceLock(device, () => stat(path, { bigint: true })).then(
-      ({ dev, ino }) => ({ device: dev, inode: ino }),
-      () => undefined,
-    );
+    return withDeviceLock(device, () => stat(path, { bigint: true })).catch(() => undefined);
   }
 
   /**
@@ -234,17 +231,17 @@ function createSharingCheck(
     // If the home directory is on this filesystem, put the sentinel file there rather than in
     // `path`. Creating a file modifies its directory, and tar(1) reports an error if a directory
     // changes while being archived.
-    const containsLocalHome = (await statLocal(home))?.device === local.device;
+    const containsLocalHome = (await statLocal(home))?.dev === local.dev;
     const containsBothHomes =
-      containsLocalHome && (await statRemote(channel, home))?.device === remote.device;
+      containsLocalHome && (await statRemote(channel, home))?.dev === remote.dev;
     const isSeen =
-      (containsBothHomes && (await probeWithSentinel(home, local.device))) ||
-      (await probeWithSentinel(path, local.device));
+      (containsBothHomes && (await probeWithSentinel(home, local.dev))) ||
+      (await probeWithSentinel(path, local.dev));
     if (isSeen !== undefined) return isSeen;
     // No sentinel file can be created, so compare the mount sources or device numbers instead.
     const source = getNetworkSource(localMounts, path);
     return source === ''
-      ? isSameKernel && local.device === remote.device
+      ? isSameKernel && local.dev === remote.dev
       : source === getNetworkSource(remoteMounts, path);
   }
 
@@ -256,8 +253,8 @@ function createSharingCheck(
     const remote = await statRemote(channel, path);
     if (!remote) return false;
     // Some filesystem types assign different inode numbers on each node.
-    if (local.inode !== remote.inode) return (await probeWithSentinel(path, local.device)) ?? false;
-    const devicePair = `${local.device} ${remote.device}`;
+    if (local.ino !== remote.ino) return (await probeWithSentinel(path, local.dev)) ?? false;
+    const devicePair = `${local.dev} ${remote.dev}`;
     if (!resultsByDevicePair.has(devicePair))
       resultsByDevicePair.set(devicePair, isSameFilesystem(path, local, remote));
     return resultsByDevicePair.get(devicePair)!;
