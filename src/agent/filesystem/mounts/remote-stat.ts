@@ -2,7 +2,7 @@
  * Queries a remote node's directories and mounts. Each query is a _directory check_, a special
  * command that the runner executes itself (`native/runner/launch/directory-check.h`).
  */
-import type { BigIntStats } from 'node:fs';
+import { type BigIntStats, readFileSync } from 'node:fs';
 import { commandFields } from '../../../core/wire/command.ts';
 import { encodeFields } from '../../../core/wire/field-list.ts';
 import { encodeFileReport } from '../../../core/wire/file-report.ts';
@@ -16,12 +16,10 @@ export type DirectoryId = Pick<BigIntStats, 'dev' | 'ino'>;
 export interface RemoteNodeInfo {
   /** The CPU architecture, as `uname -m` prints it. */
   readonly architecture: string;
-  /** Equal on two nodes that share a kernel, such as containers on one host. */
-  readonly bootId: string;
+  /** Whether both nodes are the same machine, or containers on it. */
+  readonly isSameKernel: boolean;
   /** The directories that the node's administrator has declared node-local. */
   readonly nodeDirectories: readonly string[];
-  /** The contents of the node's /proc/self/mountinfo. */
-  readonly mountinfo: string;
 }
 
 const TIMEOUT_MS = 10_000;
@@ -48,17 +46,19 @@ export async function statRemote(
 }
 
 /**
- * Returns the remote node's architecture, boot ID, node-local directories and mounts.
+ * Returns the remote node's description, and the contents of its /proc/self/mountinfo.
  *
  * @throws If the connection is lost.
  */
-export async function readRemoteNodeInfo(channel: Channel): Promise<RemoteNodeInfo> {
+export async function readRemoteNodeInfo(
+  channel: Channel,
+): Promise<RemoteNodeInfo & { readonly mountinfo: string }> {
   const [, architecture = '', bootId = '', ...lines] = (
     await runDirectoryCheck(channel, '/', '')
   ).split('\n');
   return {
     architecture,
-    bootId,
+    isSameKernel: bootId === readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim(),
     nodeDirectories: lines.filter((line) => line.startsWith('/')).map((line) => line.trimEnd()),
     mountinfo: lines.filter((line) => /^\d/.test(line)).join('\n'),
   };

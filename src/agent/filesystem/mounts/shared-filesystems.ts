@@ -8,7 +8,6 @@
  * node. The result is cached until the channel closes or the mounts change on either side, so later
  * commands need no check.
  */
-import { readFileSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { isInRunOrDevShm } from '../../../core/locality/paths.ts';
 import { isInPersistentDirectory } from '../../../system/private-directory.ts';
@@ -38,18 +37,12 @@ import {
 export const MEDIA_DIRECTORY = '/run/media';
 
 /** The result of comparing the local mounts with those of a remote node. */
-export interface FilesystemSharing {
+export interface FilesystemSharing extends RemoteNodeInfo {
   /**
    * The sequence number of this comparison. Each command carries this number, so that the runner
    * can reject a command if the node's mounts have changed since the comparison.
    */
   readonly mountGeneration: number;
-  /** The remote node's architecture. */
-  readonly architecture: string;
-  /** Whether both nodes are the same machine, or containers on it. */
-  readonly isSameKernel: boolean;
-  /** The directories that the node's administrator has declared node-local. */
-  readonly nodeDirectories: readonly string[];
   /** Maps each local or remote mount point to whether both nodes have the same filesystem at it. */
   readonly isSharedByMountPoint: ReadonlyMap<string, boolean>;
   /** The mount points that are read-only on the remote node. */
@@ -141,8 +134,8 @@ async function compareMounts(
   mountGeneration: number,
   context: ComparisonContext,
 ): Promise<FilesystemSharing> {
-  const remoteNode = await readRemoteNodeInfo(channel);
-  const remoteMounts = parseMountTable(remoteNode.mountinfo);
+  const { mountinfo, ...remoteNode } = await readRemoteNodeInfo(channel);
+  const remoteMounts = parseMountTable(mountinfo);
   const { timedOut, withDeviceLock } = startInactivityTimeout(
     context.timeoutMs,
     context.withDeviceLock,
@@ -175,18 +168,12 @@ async function compareMounts(
   );
   return {
     mountGeneration,
-    architecture: remoteNode.architecture,
-    isSameKernel: isLocalKernel(remoteNode.bootId),
-    nodeDirectories: remoteNode.nodeDirectories,
+    ...remoteNode,
     isSharedByMountPoint,
     readOnlyMountPoints: [...isSharedByMountPoint.keys()].filter(
       (path) => findMount(remoteMounts, path)?.isReadOnly,
     ),
   };
-}
-
-function isLocalKernel(bootId: string): boolean {
-  return bootId === readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
 }
 
 /**
@@ -197,10 +184,9 @@ function createSharingCheck(
   channel: Channel,
   localMounts: MountTable,
   remoteMounts: MountTable,
-  { bootId }: RemoteNodeInfo,
+  { isSameKernel }: RemoteNodeInfo,
   { sentinels, withDeviceLock }: Omit<ComparisonContext, 'onSharedAfterTimeout'>,
 ): (path: string) => Promise<boolean | undefined> {
-  const isSameKernel = isLocalKernel(bootId);
   const resultsByDevicePair = new Map<string, Promise<boolean>>();
   const { home } = readUser();
 
