@@ -3,6 +3,7 @@
  *
  * @see proc(5).
  */
+import { parseIndices } from '../detached/array-indices.ts';
 
 /** The fields of /proc/loadavg that dsh uses. */
 export interface LoadAverage {
@@ -86,20 +87,7 @@ export function parseTaskStatus(text: string): TaskStatus | undefined {
 /** Returns how many CPUs a process may run on, given its /proc/PID/status. */
 export function parseAffinityCount(statusText: string): number | undefined {
   const list = /^Cpus_allowed_list:[ \t]*([\d,-]+)[ \t]*$/m.exec(statusText)?.[1];
-  return list === undefined ? undefined : countCpuList(list);
-}
-
-/**
- * Counts the members of a kernel list such as `0-3,8,10-11`, whose ranges are sorted and disjoint.
- */
-function countCpuList(list: string): number | undefined {
-  let count = 0;
-  for (const range of list.split(',')) {
-    const [, first, last = first] = /^(\d{1,6})(?:-(\d{1,6}))?$/.exec(range) ?? [];
-    if (Number(last) >= Number(first)) count += Number(last) - Number(first) + 1;
-    else return undefined;
-  }
-  return count;
+  return list === undefined ? undefined : parseIndices(list)?.length;
 }
 
 /** Parses an unsigned decimal number of up to 20 digits, which is enough for any 64-bit value. */
