@@ -8,8 +8,9 @@
  * longer its socket, stops accepting, and exits when its last client has disconnected. So no lock
  * or PID file is needed, and a killed agent leaves nothing that blocks the next one.
  */
+import { once } from 'node:events';
 import { chmodSync, lstatSync, renameSync, unlinkSync } from 'node:fs';
-import { createServer, type Server, type Socket } from 'node:net';
+import { createServer, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import { checkSocketPath } from '../../system/socket-path.ts';
 import { randomName } from '../../system/random-name.ts';
@@ -42,7 +43,9 @@ export async function listenAt(path: string, handlers: ListenerHandlers): Promis
   const checked = checkSocketPath(temporaryPath);
   if (!checked.ok) throw new Error(checked.reason);
   const server = createServer(handlers.onConnection);
-  await listen(server, temporaryPath, path);
+  await once(server.on('error', () => {}).listen(temporaryPath), 'listening').catch((error) => {
+    throw listenError(path, error);
+  });
   chmodSync(temporaryPath, 0o600);
   const identity = readSocketIdentity(temporaryPath);
   renameIntoPlace(path, temporaryPath);
@@ -89,13 +92,6 @@ function renameIntoPlace(path: string, temporaryPath: string): void {
 
 function listenError(path: string, { message }: Error): Error {
   return new Error(`cannot listen at ${path}: ${message}; set DSH_AGENT to another path`);
-}
-
-function listen(server: Server, temporaryPath: string, path: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once('error', (error) => reject(listenError(path, error)));
-    server.listen(temporaryPath, resolve);
-  });
 }
 
 /**
