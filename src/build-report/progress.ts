@@ -1,5 +1,5 @@
 /** Accumulates the events of the build log into the state of a build. */
-import { type BuildEvent, LOCAL_NODE, type LocalReason } from '../core/wire/build-log.ts';
+import { type BuildEvent, LOCAL_NODE } from '../core/wire/build-log.ts';
 
 /** What a build has done so far. */
 export interface Progress {
@@ -22,15 +22,12 @@ interface ActiveRecipe {
 }
 
 /** A command's last attempt. Times are on the clock of the build log. */
-export interface FinishedRecipe {
-  readonly command: string;
+export interface FinishedRecipe
+  extends Omit<ActiveRecipe, 'attempt'>,
+    Pick<Extract<BuildEvent, { type: 'finish' }>, 'cpuMs' | 'hasFailed' | 'reason'> {
   readonly node: string;
-  readonly submittedMs: number;
   readonly startMs: number;
   readonly endMs: number;
-  readonly cpuMs: number;
-  readonly hasFailed: boolean;
-  readonly reason: LocalReason;
 }
 
 /** A build that has ended. */

@@ -16,6 +16,7 @@ import {
   type ReservationTable,
   type Allocation,
 } from './load/reservation-table.ts';
+import type { MemoryCapacity } from './proc/cgroups.ts';
 import type { Route, ForeignJobs } from './wire/node-status.ts';
 import type { Policy } from './placement/cost.ts';
 import type { NodeSelection, StoredDecision, VirtualLoad } from './placement/placement-state.ts';
@@ -40,17 +41,13 @@ import type { JobLabel } from './wire/control-request.ts';
 import type { MountSupport } from './wire/load-report.ts';
 
 /** One sample of the local node's /proc files and cgroups. */
-export interface Measurement {
+export interface Measurement extends MemoryCapacity {
   /** Currently runnable processes, excluding the daemon itself. */
   readonly runnable: number;
   /** The kernel's one-minute load average. */
   readonly loadavg: number;
   /** CPUs that jobs may use. Fractional under a cgroup quota. */
   readonly cpus: number;
-  readonly freeBytes: number;
-  readonly totalBytes: number;
-  /** Fraction of time, from 0 to 1, in which all processes were stalled on memory (PSI `full`). */
-  readonly memoryPressure: number;
   /**
    * A local user has drained the node temporarily, with a drain file (`../system/drain-file.ts`).
    */
@@ -115,21 +112,16 @@ export interface Client {
 }
 
 /** Everything that a daemon remembers between two steps. */
-export interface DaemonState {
-  /** The daemon's start time, in milliseconds since 1970. Peers use it to detect restarts. */
-  readonly epoch: number;
+export interface DaemonState
+  extends Pick<DaemonOptions, 'epoch' | 'dropAfterTicks' | 'version' | 'routeOf'> {
   /** The daemon's start time on the monotonic clock. */
   readonly startedMs: number;
-  /** A node's load report is dropped after this many ticks without a newer one (`--max-loops`). */
-  readonly dropAfterTicks: number;
-  readonly version: VersionNumber;
   cluster: Cluster;
   roster: Roster;
   /** The local node's index in the roster. */
   selfIndex: number;
   policy: Policy;
   authenticator: Authenticator;
-  readonly routeOf?: DaemonOptions['routeOf'];
   /** Whether a `drain` request has drained the local node. See also `Measurement.isDrained`. */
   draining: boolean;
   measurement: Measurement;

@@ -12,7 +12,6 @@ export type Gpu = Infer<typeof gpuSchema>;
 export type LocalGpu = Gpu & { readonly id: string };
 /** A GPU, or a share of one, that is assigned to a job. */
 export type GrantedGpu = Infer<typeof grantedGpuSchema>;
-type GpuKind = Gpu['kind'];
 
 /** The states of a GPU. The order is part of the wire format (`wire/gpu-list.ts`). */
 export const gpuStates = [
@@ -75,14 +74,10 @@ export const grantedGpuSchema = v.object({
 export const MEBIBYTE = 2 ** 20;
 
 /** What the driver reports about a GPU. Values that it does not provide are absent. */
-export interface GpuReading {
-  readonly index: number;
-  readonly id: string;
-  readonly kind: GpuKind;
-  readonly model: string;
+export interface GpuReading
+  extends Pick<LocalGpu, 'index' | 'id' | 'kind' | 'model' | 'utilization'> {
   readonly totalBytes?: number;
   readonly usedBytes?: number;
-  readonly utilization?: number;
   readonly isUnusable: boolean;
   /** The driver has stopped responding, so the values are stale or absent. */
   readonly isUnresponsive?: boolean;

@@ -220,7 +220,8 @@ export function effectiveCpus(affinityCpus: number, quotaCpus: number): number {
   return Math.max(QUOTA_CPUS_MIN, Math.min(affinityCpus, quotaCpus));
 }
 
-interface MemoryCapacity {
+/** The memory that a process can use. */
+export interface MemoryCapacity {
   readonly totalBytes: number;
   readonly freeBytes: number;
   /**
