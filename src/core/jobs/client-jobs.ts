@@ -8,7 +8,7 @@ import { sendPacket } from '../gossip/send.ts';
 import { TICK_MS } from '../gossip/table.ts';
 import { markFinished, markStarted, toAllocation } from '../load/reservation-table.ts';
 import { addJobToHash, emptyDigest, type JobDigest } from '../load/reconcile.ts';
-import { recordPlacement } from '../placement/responses.ts';
+import { recordPlacement, refuse } from '../placement/responses.ts';
 import { endTurn } from '../queue/announcements.ts';
 import { withdrawJob } from '../queue/pending-jobs.ts';
 import type { ControlRequest, JobLabel } from '../wire/control-request.ts';
@@ -193,9 +193,7 @@ export function resumeJob(
   const { state, nowMs, effects } = context;
   const nodeIndex = state.roster.indexByName.get(name);
   if (nodeIndex === undefined) {
-    const reason = `${name} is no longer in the cluster file`;
-    effects.push({ type: 'reply', client, reply: { op: 'refused', id, reason } });
-    return;
+    return refuse(context, { client, id }, `${name} is no longer in the cluster file`);
   }
   state.lastJobId += 1;
   const job = state.lastJobId;
