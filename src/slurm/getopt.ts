@@ -34,59 +34,44 @@ export function getopt(
   const remainingArgs = [...args];
   const options: (readonly [string, string])[] = [];
   const operands: string[] = [];
-  for (
-    let arg = remainingArgs.shift();
-    arg !== undefined && arg !== '--';
-    arg = remainingArgs.shift()
-  ) {
-    if (arg.startsWith('--')) options.push(readLongOption(specs, arg, remainingArgs));
-    else if (/^-./s.test(arg))
-      options.push(...readShortOptions(specs, arg.slice(1), remainingArgs));
+
+  /** Reads `--name`, `--name=value` or `--name value`. An unambiguous prefix of the name suffices. */
+  function readLongOption(arg: string): void {
+    const [, name = '', attached] = /^--([^=]*)(?:=(.*))?$/s.exec(arg)!;
+    const matches = specs.filter((spec) => spec.name.startsWith(name));
+    const spec = matches.length === 1 ? matches[0] : matches.find((each) => each.name === name);
+    if (!spec) throw new Error(`${matches.length > 1 ? 'ambiguous' : 'unknown'} option --${name}`);
+    if (spec.value === 'none' && attached !== undefined) {
+      throw new Error(`option --${spec.name} takes no value`);
+    }
+    addOption(spec, attached);
+  }
+
+  /** Reads a group of short options such as `-vJname`, given without its dash. */
+  function readShortOptions(letters: string): void {
+    const spec = specs.find(({ short }) => short === letters[0]);
+    if (!spec) throw new Error(`unknown option -${letters[0]}`);
+    const rest = letters.slice(1);
+    if (spec.value !== 'none') return addOption(spec, rest || undefined);
+    addOption(spec, undefined);
+    if (rest !== '') readShortOptions(rest);
+  }
+
+  function addOption(spec: OptionSpec, attached: string | undefined): void {
+    const value = attached ?? (spec.value === 'required' ? remainingArgs.shift() : '');
+    if (value === undefined) throw new Error(`option --${spec.name} needs a value`);
+    options.push([spec.name, value]);
+  }
+
+  while (remainingArgs.length > 0) {
+    const arg = remainingArgs.shift()!;
+    if (arg === '--') break;
+    if (arg.startsWith('--')) readLongOption(arg);
+    else if (/^-./s.test(arg)) readShortOptions(arg.slice(1));
     else {
       operands.push(arg);
       if (stopsAtOperand) break;
     }
   }
   return { options, operands: [...operands, ...remainingArgs] };
-}
-
-/** Reads `--name`, `--name=value` or `--name value`. An unambiguous prefix of the name suffices. */
-function readLongOption(
-  specs: readonly OptionSpec[],
-  arg: string,
-  remainingArgs: string[],
-): [string, string] {
-  const [, name = '', attached] = /^--([^=]*)(?:=(.*))?$/s.exec(arg)!;
-  const matches = specs.filter((spec) => spec.name.startsWith(name));
-  const spec = matches.length === 1 ? matches[0] : matches.find((each) => each.name === name);
-  if (!spec) throw new Error(`${matches.length > 1 ? 'ambiguous' : 'unknown'} option --${name}`);
-  if (spec.value === 'none' && attached !== undefined) {
-    throw new Error(`option --${spec.name} takes no value`);
-  }
-  return [spec.name, readValue(spec, attached, remainingArgs)];
-}
-
-/** Reads a group of short options such as `-vJname`, given without its dash. */
-function readShortOptions(
-  specs: readonly OptionSpec[],
-  letters: string,
-  remainingArgs: string[],
-): [string, string][] {
-  if (letters === '') return [];
-  const spec = specs.find(({ short }) => short === letters[0]);
-  if (!spec) throw new Error(`unknown option -${letters[0]}`);
-  const rest = letters.slice(1);
-  if (spec.value === 'none')
-    return [[spec.name, ''], ...readShortOptions(specs, rest, remainingArgs)];
-  return [[spec.name, readValue(spec, rest || undefined, remainingArgs)]];
-}
-
-function readValue(
-  spec: OptionSpec,
-  attached: string | undefined,
-  remainingArgs: string[],
-): string {
-  const value = attached ?? (spec.value === 'required' ? remainingArgs.shift() : '');
-  if (value === undefined) throw new Error(`option --${spec.name} needs a value`);
-  return value;
 }
