@@ -150,11 +150,8 @@ function createServices(
     buildThrottle: createBuildThrottle(),
     localThrottle: createBuildThrottle(),
     channels: createChannelPool(connectTimeoutMs, idleTimeoutMs, records, unusableNodes.clear),
-    sharingDetector: createSharingDetector(
-      createSentinelFiles(socketPath),
-      options.sharingTimeoutMs,
-    ),
-    forwarding: createFileForwarding(connectTimeoutMs),
+    detectSharing: createSharingDetector(createSentinelFiles(socketPath), options.sharingTimeoutMs),
+    forwardFiles: createFileForwarding(connectTimeoutMs),
     unusableNodes,
     warmNodes,
     warmUps: createWarmUps(

@@ -20,8 +20,8 @@ import type { TransportRecords } from '../transport/orphans.ts';
 /** The agent-wide services that all commands share. */
 export interface Services {
   readonly channels: ChannelPool;
-  readonly sharingDetector: SharingDetector;
-  readonly forwarding: FileForwarding;
+  readonly detectSharing: SharingDetector;
+  readonly forwardFiles: FileForwarding;
   readonly unusableNodes: UnusableNodes;
   readonly warmNodes: WarmNodes;
   /** The base environment for a new ssh. The request's environment overrides it. */

@@ -41,7 +41,7 @@ export async function prepareFiles(
   sharing: FilesystemSharing,
 ): Promise<CommandFiles> {
   const { request, notifier, services } = invocation;
-  const { forwarding, unusableNodes } = services;
+  const { forwardFiles, unusableNodes } = services;
   const { directory, only } = request;
   if (sharing.architecture !== machine() && only.length === 0) {
     const reason = `the node has a different architecture, ${sharing.architecture}; use -H ${node} to run the command on it anyway`;
@@ -80,7 +80,7 @@ export async function prepareFiles(
     socketCommand: createSocketCommand(request, notifier, home, services.listCommands),
     hasJournal: isRerunnable && unobservedDirectory === undefined,
   };
-  const files = await forwarding.forward(sharing, options, channel).catch((error: Error) => {
+  const files = await forwardFiles(sharing, options, channel).catch((error: Error) => {
     const reason = explainFailure(error, sharing, mountOptions);
     // After the warm-up of `dshctl up`, the user's commands may well need no mount.
     const isSpeculative = request.isWarmUp && request.clientPid > 0;

@@ -85,7 +85,7 @@ export async function prepareRemoteNode(
   { placement, channel, sharing: stale }: Omit<PreparedNode, 'files'>,
 ): Promise<PreparedNode | StartFailure> {
   const { request, notifier, services } = invocation;
-  const sharing = await services.sharingDetector.compare(channel, stale).catch(returnError);
+  const sharing = await services.detectSharing(channel, stale).catch(returnError);
   if (sharing instanceof Error) return { kind: 'unreachable', reason: sharing.message };
   const reason = checkCommandPaths(request, notifier, sharing);
   if (reason !== undefined) return { kind: 'files-unavailable', reason };

@@ -49,16 +49,16 @@ export interface FilesystemSharing extends RemoteNodeInfo {
   readonly readOnlyMountPoints: readonly string[];
 }
 
-/** Compares mounts with remote nodes and caches the results. */
-export interface SharingDetector {
-  /**
-   * Returns the comparison for a channel's node.
-   *
-   * @param stale An earlier result that the runner rejected because the node's mounts have changed.
-   * @throws If the connection is lost.
-   */
-  compare(channel: Channel, stale?: FilesystemSharing): Promise<FilesystemSharing>;
-}
+/**
+ * Compares the local mounts with those of a channel's node, and caches the result.
+ *
+ * @param stale An earlier result that the runner rejected because the node's mounts have changed.
+ * @throws If the connection is lost.
+ */
+export type SharingDetector = (
+  channel: Channel,
+  stale?: FilesystemSharing,
+) => Promise<FilesystemSharing>;
 
 /** Returns whether `path`, which must not contain symbolic links, is on a shared filesystem. */
 export function isShared({ isSharedByMountPoint }: FilesystemSharing, path: string): boolean {
@@ -91,27 +91,25 @@ export function createSharingDetector(
   const withDeviceLock = createDeviceMutex();
   let lastGeneration = 0;
 
-  return {
-    async compare(channel, stale) {
-      const { mountinfo: localMountinfo, mounts } = readLocalMounts();
-      const cached = cache.get(channel);
-      // The runner may reject several commands because of the same stale result. The first of those
-      // commands starts a new comparison, and the others reuse that comparison.
-      if (cached?.localMountinfo === localMountinfo && (!stale || (await cached.result) !== stale))
-        return cached.result;
-      if (!cached) void channel.closed.then(() => cache.delete(channel));
-      lastGeneration += 1;
-      const invalidate = (): void => void cache.delete(channel);
-      const result = compareMounts(channel, mounts, lastGeneration, {
-        sentinels,
-        withDeviceLock,
-        timeoutMs: timeoutMs + SHARING_ROUND_TRIPS * channel.getRttMs(),
-        onSharedAfterTimeout: invalidate,
-      });
-      cache.set(channel, { localMountinfo, result });
-      result.catch(invalidate);
-      return result;
-    },
+  return async (channel, stale) => {
+    const { mountinfo: localMountinfo, mounts } = readLocalMounts();
+    const cached = cache.get(channel);
+    // The runner may reject several commands because of the same stale result. The first of those
+    // commands starts a new comparison, and the others reuse that comparison.
+    if (cached?.localMountinfo === localMountinfo && (!stale || (await cached.result) !== stale))
+      return cached.result;
+    if (!cached) void channel.closed.then(() => cache.delete(channel));
+    lastGeneration += 1;
+    const invalidate = (): void => void cache.delete(channel);
+    const result = compareMounts(channel, mounts, lastGeneration, {
+      sentinels,
+      withDeviceLock,
+      timeoutMs: timeoutMs + SHARING_ROUND_TRIPS * channel.getRttMs(),
+      onSharedAfterTimeout: invalidate,
+    });
+    cache.set(channel, { localMountinfo, result });
+    result.catch(invalidate);
+    return result;
   };
 }
 

@@ -23,18 +23,15 @@ import {
   startSession,
 } from './session.ts';
 
-/** The agent's file forwarding sessions on all nodes. A session ends with its channel. */
-export interface FileForwarding {
-  /**
-   * Prepares the mount namespace for a command on the channel's node, starting file forwarding if
-   * necessary. Rejects with the reason if that fails.
-   */
-  forward(
-    sharing: FilesystemSharing,
-    options: ForwardingOptions,
-    channel: Channel,
-  ): Promise<CommandFiles>;
-}
+/**
+ * Prepares the mount namespace for a command on the channel's node, starting a session if necessary.
+ * Rejects with the reason if that fails. A session ends with its channel.
+ */
+export type FileForwarding = (
+  sharing: FilesystemSharing,
+  options: ForwardingOptions,
+  channel: Channel,
+) => Promise<CommandFiles>;
 
 /**
  * The longest wait before retrying a session that failed to start, for example because the node's
@@ -100,17 +97,15 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
     return session;
   }
 
-  return {
-    async forward(sharing, options, channel) {
-      findRules ??= createRuleFinder(options.home);
-      const watchesMounts =
-        options.hasJournal && listUnobservedDirectories(sharing, options).length > 0;
-      const profile = findProfile(options.context);
-      const [session, rules] = await Promise.all([
-        getOrStartSession({ watchesMounts, sharing, ...options }, channel),
-        findRules(options.context, options.allowedPaths, getLocalMounts()),
-      ]);
-      return joinSession(session, sharing, options, { rules, profile });
-    },
+  return async (sharing, options, channel) => {
+    findRules ??= createRuleFinder(options.home);
+    const watchesMounts =
+      options.hasJournal && listUnobservedDirectories(sharing, options).length > 0;
+    const profile = findProfile(options.context);
+    const [session, rules] = await Promise.all([
+      getOrStartSession({ watchesMounts, sharing, ...options }, channel),
+      findRules(options.context, options.allowedPaths, getLocalMounts()),
+    ]);
+    return joinSession(session, sharing, options, { rules, profile });
   };
 }

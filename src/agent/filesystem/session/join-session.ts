@@ -32,7 +32,7 @@ export async function joinSession(
   let needsExport = false;
   const events = collectEvents(session, commandId, options.isRecipe);
   const sockets = registerSockets(session, commandId, options, events, () => !ending);
-  const namespaceUser = session.users.add(() => {
+  const namespaceUser = session.addUser(() => {
     withdrawRules();
     sockets.close().catch(() => {});
     // Ignore a failure: the session may have stopped, which also revokes the export.

@@ -9,14 +9,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 /**
  * A reference count of the _users_ of one mount namespace. These are commands and background
  * processes, not user accounts.
+ *
+ * A call registers a command. `revoke` withdraws the file access that the command was granted, and
+ * is called once all the command's processes have exited.
  */
-export interface NamespaceUsers {
-  /**
-   * Registers a command. `revoke` withdraws the file access that the command was granted, and is
-   * called once all the command's processes have exited.
-   */
-  add(revoke: () => void): NamespaceUser;
-}
+export type NamespaceUsers = (revoke: () => void) => NamespaceUser;
 
 interface NamespaceUser {
   /**
@@ -63,7 +60,7 @@ export function createNamespaceUsers({ isInUse, onIdle }: NamespaceUsersOptions)
     if (commandCount === 0) await onIdle();
   }
 
-  function add(revoke: () => void): NamespaceUser {
+  return (revoke) => {
     let onUnused: (() => void) | undefined;
     let isReleased = false;
     commandCount += 1;
@@ -80,7 +77,5 @@ export function createNamespaceUsers({ isInUse, onIdle }: NamespaceUsersOptions)
         if (commandCount === 0 && !polling) await onIdle();
       },
     };
-  }
-
-  return { add };
+  };
 }

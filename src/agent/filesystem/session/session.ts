@@ -53,8 +53,8 @@ export interface SessionOptions extends ForwardingOptions {
 
 /** One file server, and the mount namespace that it serves on a remote node. */
 export interface Session extends FileServer {
-  /** The commands and background processes that use the mount namespace. */
-  readonly users: NamespaceUsers;
+  /** Registers a command as a user of the mount namespace. */
+  readonly addUser: NamespaceUsers;
   /** Adds a command's rules to the export policy. */
   readonly applyRules: SessionRules;
   /** Aborted when the file server exits. Other sessions on the channel are not affected. */
@@ -108,7 +108,7 @@ export async function startSession(
   return {
     ...server,
     sockets,
-    users: createNamespaceUsers({
+    addUser: createNamespaceUsers({
       isInUse: async () => (await server.send('check-unused').catch(() => '')) !== '',
       onIdle: () => runControlCommand('release').catch(() => {}),
     }),
