@@ -172,7 +172,6 @@ export function dropExpired(table: Table, nowMs: number, timeoutMs: number): num
  * last-seen time.
  */
 export function dropNode(table: Table, nodeIndex: number): void {
-  if (table.known[nodeIndex] === 0) return;
   table.known[nodeIndex] = 0;
   table.versions[nodeIndex] = NO_VERSION;
 }

@@ -67,9 +67,8 @@ export const shortlistColumns: readonly TextColumn<ShortlistedNode>[] = [
 ];
 
 /** Where a node's load figures came from, as the table shows it. */
-const loadSources: { readonly [S in ShortlistedNode['source']]: string } = {
+const loadSources = {
   self: 'local node',
-  probe: 'responded',
   table: 'last load report',
   timeout: 'probe timed out',
 };

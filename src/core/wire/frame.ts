@@ -128,7 +128,6 @@ type Payload<Fields extends FrameLayout['fields']> = {
 
 /** The integer fields that have only a few valid values. */
 interface EnumFields {
-  stream: Stream;
   reason: FailureReason;
   isConnected: 0 | 1;
 }
