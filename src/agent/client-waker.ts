@@ -4,9 +4,10 @@
  * node, as when an administrator freezes a user's processes. A stopped client cannot read frames,
  * so it needs a signal.
  */
-import { readFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { type Frame, isFinalFrame } from '../core/wire/frame.ts';
+import { sendSignal } from '../system/process-tree.ts';
+import { readText } from '../system/read-files.ts';
 
 /** Follows the frames of one client. */
 export interface ClientWaker {
@@ -31,12 +32,9 @@ export function createClientWaker(pid: number): ClientWaker {
 
   // A signal sent before the client has stopped would be of no use, so wait for that state.
   function continueIfStopped(): void {
-    try {
-      if (/^State:\sT/m.test(readFileSync(`/proc/${pid}/status`, 'utf8')))
-        process.kill(pid, 'SIGCONT');
-    } catch {
-      cancel();
-    }
+    const status = readText(`/proc/${pid}/status`);
+    if (status === undefined) cancel();
+    else if (/^State:\sT/m.test(status)) sendSignal(pid, 'SIGCONT');
   }
 
   return {

@@ -1,7 +1,7 @@
 /** One command's use of socket forwarding: its policy, and what its user is told. */
 import { cleanText } from '../../core/text/clean-text.ts';
 import { quoteForShell } from '../../core/text/shell-command.ts';
-import { decodeCommandFields, type LaunchParameters } from '../../core/wire/command.ts';
+import { type LaunchParameters, readCommandText } from '../../core/wire/command.ts';
 import type { Notifier } from '../notifier.ts';
 import type { JobRequest } from '../request.ts';
 import { normalizePath } from '../../system/mounts/mount-table.ts';
@@ -122,14 +122,13 @@ function createPolicy(
   { localhost, directory, command, environment }: JobRequest,
   home: string,
 ): SocketPolicy {
-  const fields = decodeCommandFields(command);
-  const logicalPath = fields.ok && fields.value.directory;
+  const logicalPath = readCommandText(command).directory;
   const sshAgentPath = environment['SSH_AUTH_SOCK'];
   return {
     ...localhost,
     isRoot: process.getuid!() === 0,
     home,
-    directories: [directory, ...(logicalPath ? [Buffer.from(logicalPath).toString()] : [])],
+    directories: [directory, logicalPath || directory],
     sshAgentPath: sshAgentPath ? normalizePath(sshAgentPath) : undefined,
   };
 }
