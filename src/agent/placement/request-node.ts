@@ -24,7 +24,7 @@ import type { JobRequest } from '../request.ts';
 import type { PendingNotifier } from './pending-notice.ts';
 import { type ChosenNode, isRemote, type Placement } from '../../core/command/placement.ts';
 import type { WarmNodes } from './warm-nodes.ts';
-import { placeOnNamedHost, placeWithoutDaemon } from './without-daemon.ts';
+import { isQuery, placeOnNamedHost, placeWithoutDaemon } from './without-daemon.ts';
 
 /** The agent's interface to the daemon's placement service. */
 export interface Placer {
@@ -95,6 +95,9 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
       if (spare) return spare;
       const sendPlaceRequest = async (link: DaemonLink) => {
         await maintenance.prepare(link, request);
+        // A query of dshctl is no job, so it goes to its node without a reservation.
+        if (isQuery(request))
+          return { op: 'refused', reason: `cannot reach ${request.only[0]}` } as const;
         const localNode = isLocalOnly && request.only.length === 0 ? (await link.about()).node : '';
         const only = localNode === '' || excluded.has(localNode) ? request.only : [localNode];
         const constraints = { only, exclude: [...excluded], ...needs };

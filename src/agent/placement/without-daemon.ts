@@ -45,9 +45,9 @@ export function placeOnNamedHost(
     const feature = needsQueue(request) ? 'to queue for it' : 'to compare it with nodes';
     return { kind: 'refused', reason: `${reason} (${feature}, run dshctl up ${outsiders[0]})` };
   }
-  const name = only.find(
-    (each) => !excluded.has(each) && downStates.has(members.get(each)?.state ?? 'unknown'),
-  );
+  const isDirect = (each: string) =>
+    isQuery(request) || downStates.has(members.get(each)?.state ?? 'unknown');
+  const name = only.find((each) => !excluded.has(each) && isDirect(each));
   if (name === undefined || (wait && members.has(name)) || isWarmUp)
     return { kind: 'refused', reason };
   const member = members.get(name);
@@ -59,6 +59,11 @@ export function placeOnNamedHost(
     isLocal: false,
     similarNode: member ? undefined : findNearest(name, members.keys()),
   };
+}
+
+/** Returns whether the command is dshctl's own, on another node (`system/remote-dshctl.ts`). */
+export function isQuery({ environment, only }: JobRequest): boolean {
+  return environment['DSH_SHOW'] === 'internal' && only.length > 0;
 }
 
 function needsQueue({ wait, isQueueOptional }: JobRequest): boolean {

@@ -41,6 +41,7 @@ export async function fetchResults(id: string, into: string | undefined): Promis
 async function download(session: Session, fetch: Fetch): Promise<number> {
   const { record, target, staging } = fetch;
   const { known, changes } = await listChanges(session, record, target);
+  if (changes.length === 0) printDiagnostic(`${record.id} has no new files in its project`);
   mkdirSync(staging, 0o700);
   const names = changes.flatMap(({ name, kind }) =>
     kind === 'file' && !FORBIDDEN_NAME.test(name) ? name : [],

@@ -5,6 +5,8 @@
 import { existsSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import * as v from 'valibot';
+import { callJobService } from '../../system/job-client.ts';
+import { hasJobFile } from '../../system/job-service-startup.ts';
 import { HOME_STATE_DIRECTORY } from '../../system/private-directory.ts';
 import { listNames } from '../../system/read-files.ts';
 import type { Host } from '../remote-command.ts';
@@ -33,16 +35,31 @@ export type Transfer = Readonly<Record<'name' | 'version' | 'digest', string>>;
 const records = `${homedir()}/${HOME_STATE_DIRECTORY}/handovers`;
 
 /** Returns the IDs of all jobs that have a record. */
-export const listRecords = (): string[] => listNames(records);
+export const listRecords = (): string[] =>
+  listNames(records).filter((id) => existsSync(`${records}/${id}/record`));
+
+const readRecord = (id: string): HandoverRecord =>
+  JSON.parse(readFileSync(`${records}/${id}/record`, 'utf8'));
 
 /** Locks a job's record until this process exits, and reads it. Throws if there is none. */
 export function openRecord(id: string): HandoverRecord {
-  if (!listRecords().includes(id) || !existsSync(`${records}/${id}/record`))
+  if (!listRecords().includes(id))
     throw new Error(
       `job ${id} has no snapshot; expected an ID that dsh --detach=NODE has printed on this machine`,
     );
   runProgram('flock', ['0'], { stdio: [openSync(`${records}/${id}`, 'r'), 'ignore', 'pipe'] });
-  return JSON.parse(readFileSync(`${records}/${id}/record`, 'utf8'));
+  return readRecord(id);
+}
+
+/** Puts the recorded jobs back into the job list, after a tmp cleaner has removed the job store. */
+export async function followRecordedJobs(): Promise<void> {
+  if (hasJobFile('database')) return;
+  for (const name of listRecords()) {
+    const { host, root: directory, remoteShell } = readRecord(name);
+    const id = Number(name.split(':').at(-1));
+    if (!host.isLocal)
+      await callJobService({ op: 'follow', node: host.name, id, directory, remoteShell });
+  }
 }
 
 /** Creates or replaces a record atomically. */

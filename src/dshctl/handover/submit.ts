@@ -12,7 +12,7 @@ import { findNode, withDaemon } from '../daemon-client.ts';
 import { printDiagnostic, printLines } from '../output.ts';
 import { identify } from './paths.ts';
 import { describeIgnored } from './project.ts';
-import { writeRecord } from './records.ts';
+import { followRecordedJobs, writeRecord } from './records.ts';
 import { checkImports, checkReferences, listNodeDirectories } from './references.ts';
 import { type Session, withSession } from './session.ts';
 import { nameEnvironments, planSnapshot, type Snapshot } from './snapshot.ts';
@@ -39,7 +39,7 @@ export async function handOver(
   const target = { host: { name: node, destination, isLocal }, remoteShell };
   // All local preparation overlaps the login. Its errors surface where the results are needed.
   const planning = planSnapshot(request);
-  void Promise.allSettled([planning, startJobService()]);
+  void Promise.allSettled([planning, followRecordedJobs().then(startJobService)]);
   await withSession(target, notify, async (session) => {
     const probe = { remoteShell, only, exclude: isLocal ? exclude : [...exclude, self.name] };
     const snapshot = await planning;

@@ -21,6 +21,7 @@ import { readUser } from '../../system/user.ts';
 import type { RemoteShell } from '../remote-shell.ts';
 import { mapWithProgress, failureReason, runOnHost } from '../remote-command.ts';
 import { tryQueryDaemon } from '../daemon-client.ts';
+import { followRecordedJobs } from '../handover/records.ts';
 import { compareNames } from '../node-order.ts';
 import { printDiagnostic } from '../output.ts';
 import { type JobId, parseJobId } from './job-id.ts';
@@ -40,6 +41,7 @@ export async function listJobs(
   history: History,
 ): Promise<readonly JobReport[]> {
   const { name } = readUser();
+  await followRecordedJobs();
   const own = await callJobService({ op: 'list', pollWaitMs: POLL_WAIT_MS, ...history });
   const others =
     (await daemon?.jobs())?.filter((job) => isForeground(job) || job.user !== name) ?? [];

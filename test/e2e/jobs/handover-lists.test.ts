@@ -72,6 +72,21 @@ describe('a job that was handed over', {
     await expect.poll(list, patience).toEqual(unfinished);
   });
 
+  test('is the only job that its node counts', async () => {
+    const script = `dshctl logs -f h2:1_3 >~/log & until grep -qs task ~/log; do sleep 0.1; done
+      ssh h2 /var/tmp/dsh-$UID/bin/dshctl status --json; kill $!`;
+    expect(JSON.parse(await sh(script)).nodes).toContainEqual(
+      expect.objectContaining({ name: 'h2', jobs: 1 }),
+    );
+  });
+
+  test("is listed again after the laptop's job store is removed", async () => {
+    await sh(
+      'mv /var/tmp/dsh-$UID/jobs ~/old; rm -r ~/old; while pgrep dsh-job-service; do sleep 0.2; done',
+    );
+    await expect.poll(list, patience).toEqual(unfinished);
+  });
+
   test("is on the laptop's page, with its progress", { tags: ['chromium'] }, async () => {
     await sh('dshctl logs h2:1_2');
     // The page listens on the laptop's loopback interface.

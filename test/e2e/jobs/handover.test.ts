@@ -80,7 +80,7 @@ describe('dsh --detach=NODE', {
       submit() { follow .venv/bin/python -c 'import own, dependency'; }
       submit; first=$job; python -c 'import dependency' >&2
       echo 'print(2)' >src/own.py; submit; echo 'print(30)' >$site/dependency.py; submit
-      follow touch $site/new >&2 || dshctl logs -f $(dshctl rerun $first)`;
+      follow touch $site/new >&2 || follow touch .venv/new >&2 || dshctl logs -f $(dshctl rerun $first)`;
     expect((await check(PROJECT + VENV + script)).replaceAll('\n', ' ')).toBe(
       '1 1 2 1 2 30 1 1 1 1',
     );

@@ -1,5 +1,6 @@
 /** Finds the nodes that this one can log in to with its own credentials. */
 import { execFile } from 'node:child_process';
+import { hostname } from 'node:os';
 import pMap from 'p-map';
 import type { NodeStatus } from '../../../core/wire/node-status.ts';
 import type { Request } from '../../../core/wire/request.ts';
@@ -18,7 +19,9 @@ export async function probeNodes(request: Pick<Request, 'remoteShell' | 'only' |
       !exclude.includes(name) &&
       (only.length === 0 || only.includes(name));
     const reason = isWanted && !self && (await tryLogin(remoteShell, destination));
-    const problem = reason && `cannot reach ${name} without your ssh agent: ${reason}`;
+    const problem =
+      reason &&
+      `cannot reach ${name} without your ssh agent: ${reason} (on ${hostname()}, try ssh-copy-id ${destination})`;
     return { name, self, problem, isUsable: isWanted && !problem };
   }
   return pMap(await withDaemon((daemon) => daemon.nodes()), probe, {

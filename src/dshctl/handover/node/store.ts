@@ -71,6 +71,7 @@ export function installEnvironment({ path, staging }: Copy, relocation: Relocati
   chmodSync(staging, 0o755);
   try {
     renameSync(staging, path);
+    chmodSync(path, 0o555);
   } catch (error) {
     // A concurrent submission may have installed the same version.
     if (!existsSync(path)) throw error;
