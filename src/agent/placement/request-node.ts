@@ -97,7 +97,7 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
         await maintenance.prepare(link, request);
         // A query of dshctl is no job, so it goes to its node without a reservation.
         if (isQuery(request))
-          return { op: 'refused', reason: `cannot reach ${request.only[0]}` } as const;
+          return { op: 'refused', id: 0, reason: `cannot reach ${request.only[0]}` } as const;
         const localNode = isLocalOnly && request.only.length === 0 ? (await link.about()).node : '';
         const only = localNode === '' || excluded.has(localNode) ? request.only : [localNode];
         const constraints = { only, exclude: [...excluded], ...needs };

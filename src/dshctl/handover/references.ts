@@ -46,9 +46,8 @@ export async function checkReferences(session: Session, request: Request, snapsh
       : inPlace.has(path) || listNodeDirectories(request).some((each) => isWithin(path, each));
   const isInProject = (path: string): boolean => findName(project, path) !== undefined;
   const linked = environments.flatMap(({ links }) => links.map(([, target]) => target));
-  for (const path of [...code, ...data, ...linked.filter(findRealPath)].filter(
-    (each) => !isAvailable(each),
-  )) {
+  const needed = [...code, ...data, ...linked.filter(findRealPath)];
+  for (const path of needed.filter((each) => !isAvailable(each))) {
     if (!isInProject(path))
       throw new Error(
         `${path} is outside the project and the active environment, and ${session.node} does not share that path; move it into the project or onto shared storage`,
