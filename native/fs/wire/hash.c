@@ -79,3 +79,15 @@ void hash_bytes(const void *bytes, size_t length, uint8_t hash[HASH_BYTES])
 	compress(state, last, length, true);
 	memcpy(hash, state, HASH_BYTES);
 }
+
+const char *encode_hex(const void *bytes, size_t length, char *hex)
+{
+	static const char digits[] = "0123456789abcdef";
+	const uint8_t *input = bytes;
+	for (size_t i = 0; i < length; i += 1) {
+		hex[2 * i] = digits[input[i] >> 4];
+		hex[2 * i + 1] = digits[input[i] & 15];
+	}
+	hex[2 * length] = '\0';
+	return hex;
+}

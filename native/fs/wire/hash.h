@@ -10,5 +10,7 @@ enum { HASH_BYTES = 32 };
 
 /* Computes the 32-byte BLAKE2b digest of `bytes` (RFC 7693). */
 void hash_bytes(const void *bytes, size_t length, uint8_t hash[HASH_BYTES]);
+/* Writes bytes as a string of hexadecimal digits to `hex`, and returns it. */
+const char *encode_hex(const void *bytes, size_t length, char *hex);
 
 #endif

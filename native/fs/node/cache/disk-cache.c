@@ -40,14 +40,6 @@ void disk_cache_open(struct disk_cache *cache)
 	disk_cache_init_budget(&cache->space);
 }
 
-static const char *format_name(const uint8_t hash[HASH_BYTES], char name[CACHE_NAME_LENGTH + 1])
-{
-	for (size_t i = 0; i < CACHE_NAME_LENGTH; i += 1)
-		name[i] = "0123456789abcdef"[hash[i / 2] >> (i % 2 ? 0 : 4) & 15];
-	name[CACHE_NAME_LENGTH] = '\0';
-	return name;
-}
-
 static bool read_and_verify(int file, uint64_t offset, const uint8_t hash[HASH_BYTES], void *bytes,
                             size_t length)
 {
@@ -63,7 +55,7 @@ bool disk_cache_load(const struct disk_cache *cache, const uint8_t hash[HASH_BYT
 {
 	char name[CACHE_NAME_LENGTH + 1];
 	struct stat status;
-	int file = openat(cache->space.directory, format_name(hash, name),
+	int file = openat(cache->space.directory, encode_hex(hash, HASH_BYTES, name),
 	                  O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
 	if (file < 0)
 		return false;
@@ -102,7 +94,7 @@ static void write_cache_file(const struct disk_cache *cache, const uint8_t hash[
 {
 	char name[CACHE_NAME_LENGTH + 1];
 	/* Whatever has this name may be damaged. */
-	unlinkat(cache->space.directory, format_name(hash, name), 0);
+	unlinkat(cache->space.directory, encode_hex(hash, HASH_BYTES, name), 0);
 	int file = openat(cache->space.directory, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (file < 0)
 		return;
@@ -145,7 +137,7 @@ void disk_cache_store(struct disk_cache *cache, const void *bytes, size_t length
 void disk_cache_remove(const struct disk_cache *cache, const uint8_t hash[HASH_BYTES])
 {
 	char name[CACHE_NAME_LENGTH + 1];
-	unlinkat(cache->space.directory, format_name(hash, name), 0);
+	unlinkat(cache->space.directory, encode_hex(hash, HASH_BYTES, name), 0);
 }
 
 void disk_cache_flush(struct disk_cache *cache)

@@ -11,6 +11,7 @@
 #include <fcntl.h>
 #include <string.h>
 #include <sys/inotify.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "file-read.h"
@@ -42,11 +43,6 @@ struct shared_hash {
 	uint8_t hash[HASH_BYTES];
 	uint8_t checksum[HASH_BYTES];
 };
-
-static uint32_t limit_count(uint32_t count, uint64_t limit)
-{
-	return count < limit ? count : (uint32_t)limit;
-}
 
 struct message_label label_content(enum message_type type, uint32_t command, uint64_t nodeid,
                                    const struct fetch_in *in)
@@ -140,8 +136,7 @@ int send_blocks(struct filesystem *fs, struct inode *inode, int descriptor, cons
 	blocks.file_bytes = inode->status.stx_size;
 	blocks.first_block = in->first_block;
 	blocks.flags |= fs->is_system_mount ? BLOCKS_ON_SYSTEM_MOUNT : 0;
-	uint32_t count = limit_count(in->hash_count > in->content_count ? in->hash_count : in->content_count,
-	                             TURN_BLOCKS);
+	uint32_t count = MIN(MAX(in->hash_count, in->content_count), TURN_BLOCKS);
 	uint8_t hashes[TURN_BLOCKS * HASH_BYTES + PATH_MAX];
 	int version = get_shared_version(fs, inode);
 	for (size_t i = 0; i < count; i += 1) {
@@ -156,11 +151,11 @@ int send_blocks(struct filesystem *fs, struct inode *inode, int descriptor, cons
 			return error;
 	}
 	push_attributes_after_read(fs, inode, descriptor);
-	blocks.count = limit_count(in->hash_count, count);
+	blocks.count = MIN(in->hash_count, count);
 	if (blocks.count > 0 || count == 0)
 		send_hashes(fs, inode, &blocks, hashes);
 	blocks.count = 1;
-	for (size_t i = 0; i < limit_count(in->content_count, count); i += 1, blocks.first_block += 1)
+	for (size_t i = 0; i < MIN(in->content_count, count); i += 1, blocks.first_block += 1)
 		send_content(fs->server->output,
 		             label_content(MESSAGE_BLOCK, blocks.command, inode->nodeid, in), &blocks,
 		             sizeof blocks, (const uint8_t *)fs->response + i * BLOCK_BYTES,
@@ -172,16 +167,16 @@ void limit_to_file(struct fetch_in *in, uint64_t file_bytes)
 {
 	uint64_t count = count_file_blocks(file_bytes);
 	uint64_t remaining_count = in->first_block < count ? count - in->first_block : 0;
-	in->hash_count = limit_count(in->hash_count, remaining_count);
+	in->hash_count = (uint32_t)MIN(in->hash_count, remaining_count);
 	in->content_count =
-		file_bytes > in->file_bytes_max ? 0 : limit_count(in->content_count, remaining_count);
+		file_bytes > in->file_bytes_max ? 0 : (uint32_t)MIN(in->content_count, remaining_count);
 }
 
 bool advance_fetch(struct fetch_in *in)
 {
 	in->first_block += TURN_BLOCKS;
-	in->hash_count -= limit_count(in->hash_count, TURN_BLOCKS);
-	in->content_count -= limit_count(in->content_count, TURN_BLOCKS);
+	in->hash_count -= MIN(in->hash_count, TURN_BLOCKS);
+	in->content_count -= MIN(in->content_count, TURN_BLOCKS);
 	return in->hash_count > 0 || in->content_count > 0;
 }
 

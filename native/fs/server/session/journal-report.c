@@ -7,22 +7,10 @@
 #include "server/protocol/control.generated.h"
 #include "server/runtime/output.h"
 #include "server/tree/mount-points.h"
+#include "wire/hash.h"
 
 /* The content of one line for the agent. */
 enum { CHUNK_BYTES = 4000 };
-
-/* Writes bytes as a string of hexadecimal digits to `hex`, and returns it. */
-static const char *encode_hex(const void *bytes, size_t length, char *hex)
-{
-	static const char digits[] = "0123456789abcdef";
-	const uint8_t *input = bytes;
-	for (size_t i = 0; i < length; i += 1) {
-		hex[2 * i] = digits[input[i] >> 4];
-		hex[2 * i + 1] = digits[input[i] & 15];
-	}
-	hex[2 * length] = '\0';
-	return hex;
-}
 
 static void report_entry(uint32_t command, const struct journal_entry *entry)
 {
