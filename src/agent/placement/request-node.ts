@@ -95,11 +95,8 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
       if (spare) return spare;
       const sendPlaceRequest = async (link: DaemonLink) => {
         await maintenance.prepare(link, request);
-        // A query of dshctl is no job, so it goes to its node without a reservation.
-        if (isQuery(request))
-          return { op: 'refused', id: 0, reason: `cannot reach ${request.only[0]}` } as const;
-        const localNode = isLocalOnly && request.only.length === 0 ? (await link.about()).node : '';
-        const only = localNode === '' || excluded.has(localNode) ? request.only : [localNode];
+        if (isQuery(request)) return skipPlacement(request);
+        const only = isLocalOnly ? await keepLocal(link, request, excluded) : request.only;
         const constraints = { only, exclude: [...excluded], ...needs };
         const context = { label, warmNodes: warmNodes.list(), profile };
         if (!pendingNotifier) return link.place(constraints, context);
@@ -156,6 +153,18 @@ function getReuseKey(request: JobRequest, needs: unknown, profile: BuildProfile)
   if (request.wait || request.stragglerMs || request.verbosity >= 2) return undefined;
   // The daemon lists a command that takes over a reservation only if it has listed the previous one.
   return JSON.stringify([needs, request.only, request.isWarmUp, profile.stragglerNode]);
+}
+
+/** Returns the nodes for a command that should stay local. `-H` and exclusions take precedence. */
+async function keepLocal(link: DaemonLink, { only }: JobRequest, excluded: ReadonlySet<string>) {
+  if (only.length > 0) return only;
+  const { node } = await link.about();
+  return excluded.has(node) ? only : [node];
+}
+
+/** A query of dshctl is no job, so `handleRefusal` sends it to its node without a reservation. */
+function skipPlacement({ only }: JobRequest): PlaceReply {
+  return { op: 'refused', id: 0, reason: `cannot reach ${only[0]}` };
 }
 
 /** A detached job's age counts for its position in the queue, but not against its wait limit. */

@@ -107,7 +107,7 @@ function relocateLaunch(
 function createPlaceholders(directory: string, programs: readonly string[]): string {
   mkdirSync(directory, { recursive: true });
   writeFileSync(`${directory}.sh`, PLACEHOLDER_SCRIPT, { mode: 0o755 });
-  for (const name of programs.filter((each) => !/^dsh(?:ctl|-\w+)?$/.test(each)))
+  for (const name of programs.filter((each) => !/^dsh(?:ctl|d|exec|-\w+)?$/.test(each)))
     symlinkSync(`${directory}.sh`, `${directory}/${name}`);
   return directory;
 }
