@@ -136,8 +136,8 @@ describe('the remote filesystem', { tags: forwardingTags }, () => {
       [
         'stat a file that they and another process are writing',
         `dsh -H h2 python3 -c 'import os,subprocess; f=open("s","wb+",0); f.write(b"abc"); f.read(9); now=os.fstat(f.fileno())
-print(now.st_mtime_ns==os.stat("s").st_mtime_ns, now.st_size); subprocess.run(["sh","-c","until [ -s more ]; do sleep .01; done"]); print(f.read(9))' &
-         until [ -s s ]; do sleep .01; done; printf def >>s; echo >more; wait`,
+print(now.st_mtime_ns==os.stat("s").st_mtime_ns, now.st_size); subprocess.run(["sh","-c",": >has-read; until [ -s more ]; do sleep .01; done"]); print(f.read(9))' &
+         until [ -e has-read ]; do sleep .01; done; printf def >>s; echo >more; wait`,
         "True 3\nb'def'\n",
       ],
       [
