@@ -49,8 +49,8 @@ async function launchInBackground(options: DshdOptions): Promise<void> {
 
 async function runDaemon(options: DshdOptions): Promise<void> {
   keepHeapSmall();
-  // The heap is small enough to mark at once, and on a busy host, V8's marking task spins.
-  setFlagsFromString('--no-incremental-marking');
+  // On a busy host, V8's marking task spins. Allocations still drive incremental marking.
+  setFlagsFromString('--no-incremental-marking-task');
   setProcessTitle();
   const log = openLog(options.log);
   const daemon = await startDaemon(options, chooseSocketPath(options), log);
