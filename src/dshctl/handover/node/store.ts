@@ -30,7 +30,7 @@ import { runProgram } from '../../up/setup/processes.ts';
 import { type Entry, findRealPath, hashValue, listTree } from '../files.ts';
 import { type Relocation, relocateEnvironment } from './relocation.ts';
 
-/** Where a tree goes on the node. */
+/** The remote destination of a tree. */
 export interface Copy {
   readonly path: string;
   /** Where to upload it. This differs from `path` only for an environment that the node lacks. */
