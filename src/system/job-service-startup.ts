@@ -1,5 +1,6 @@
 /** Finds and starts the job service. The agent loads this file, so it must not import the protocol. */
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
 import { SERVICE_STARTER_NAME } from '../core/names.ts';
@@ -32,10 +33,8 @@ export async function startJobService(): Promise<void> {
     argv0: SERVICE_STARTER_NAME,
     stdio: ['ignore', 'ignore', 'pipe'],
   });
-  const message = await new Promise<string>((resolve, reject) => {
-    text(starter.on('error', reject).stderr).then(resolve, reject);
-  });
-  if (message) throw new Error(message.trim().replace(/^dsh: /, ''));
+  const [message, [status]] = await Promise.all([text(starter.stderr), once(starter, 'exit')]);
+  if (status !== 0) throw new Error(message.trim().replace(/^dsh: /, ''));
 }
 
 /**

@@ -87,7 +87,7 @@ const tunnelScript = `exec 3>&1; pause=1
 while :; do
   errors=$("$@" 2>&1 >&3 3>&-)
   case $?:$errors in
-    255:*denied* | 255:*verification* | 255:*uthentication*) exit ;;
+    255:*'Permission denied ('* | 255:*'verification failed'* | 255:*'uthentication fail'*) exit ;;
     0:*) pause=1 ;;
     255:*) pause=5 ;;
     *) pause=$((pause < 150 ? 2 * pause : 300)) ;;
