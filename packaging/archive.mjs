@@ -62,7 +62,7 @@ async function buildArchive(tarballDirectory) {
 }
 
 function copyPortableFiles() {
-  for (const file of [...installedPaths, 'LICENSE', 'CHANGELOG.md']) {
+  for (const file of [...installedPaths, 'LICENSE', 'README.md', 'CHANGELOG.md']) {
     cpSync(file, `${tree}/${file}`, {
       recursive: true,
       verbatimSymlinks: true,

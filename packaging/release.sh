@@ -1,34 +1,26 @@
 #!/bin/sh
-# Usage: release.sh KEY NODE_DIST
+# Usage: release.sh NODE_DIST
 #
-# Builds all release packages from a clean tree, tests them, and signs their checksums with an ssh
-# key. Users verify the signature with `ssh-keygen -Y verify`.
+# Implements `make release`: builds the archive and the npm package for all architectures, the Debian package for this
+# one, and their checksums, in build/release. It publishes nothing.
 set -eu
 cd "$(dirname "$0")/.."
-version=$(sed -n 's/^ *"version": "\(.*\)",$/\1/p' package.json)
-
-fail() {
-  echo "release: $1" >&2
+if [ ! -d "${1-}" ]; then
+  echo "release: '${1-}': expected a directory with the official Node.js tarballs: make release NODE_DIST=DIR" >&2
   exit 1
-}
+fi
+release=$PWD/build/release
+tree=$(mktemp -d)
+trap 'rm -rf "$tree"' EXIT
+rm -rf "$release"
+mkdir -p "$release"
 
-[ -f "${1-}" ] || fail "'${1-}': expected an ssh key file: make release KEY=~/.ssh/id_ed25519"
-[ -d "${2-}" ] || fail "'${2-}': expected a directory with the official Node.js tarballs: make release NODE_DIST=DIR"
-[ -z "$(git status --porcelain)" ] || fail 'the working tree has uncommitted changes'
-grep -q "^## $version " CHANGELOG.md || fail "CHANGELOG.md has no section for $version"
-# A release must tell people where to report vulnerabilities.
-grep -q '@' SECURITY.md || fail 'SECURITY.md has no address for vulnerability reports: add one'
+archive=$(node packaging/archive.mjs "$1")
+tar -xf "$archive" -C "$tree" --strip-components=1
+mv "$archive" "$release"
+npm pack --ignore-scripts --loglevel=error --pack-destination "$release" "$tree" >/dev/null
+sh packaging/deb/build.sh "$release" >/dev/null
 
-npm install --no-save --loglevel=error
-npm run --silent check
-npm run --silent build >/dev/null
-# Unset NODE_DIST, which make exports, so that the tests build single-architecture archives.
-env -u NODE_DIST npx vitest run test/e2e/install/packages.test.ts test/e2e/dshctl/up.test.ts test/e2e/install/runtime.test.ts
-archive=$(make -s archive NODE_DIST="$2")
-deb=$(make -s deb)
-npm=$(node packaging/npm.mjs "$archive")
-cd build
-sha256sum "${archive##*/}" "${deb##*/}" "${npm##*/}" >SHA256SUMS
-rm -f SHA256SUMS.sig
-ssh-keygen -q -Y sign -f "$1" -n file SHA256SUMS
+cd "$release"
+sha256sum dsh-* >SHA256SUMS
 cat SHA256SUMS

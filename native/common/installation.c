@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "constants.generated.h"
@@ -112,6 +113,8 @@ void exec_nodejs(char *const arguments[])
 	signal(SIGUSR1, SIG_IGN);
 	if (!build_installed_path_or_report(1, "node", nodejs))
 		return;
+	if (lstat(nodejs, &(struct stat){0}) < 0)
+		build_installed_path(3, "packaging/system-node", nodejs);
 	/*
 	 * The lock's descriptor must survive the exec. Node.js then marks it close-on-exec, so child processes
 	 * do not inherit the lock.

@@ -15,7 +15,7 @@
 #define PRELOAD_PREFIX "LD_PRELOAD="
 /* The argv[0] that makes the client run a recipe command. */
 #define RECIPE_CLIENT_NAME "dsh-recipe"
-/* bin/launch cannot set argv[0], so it passes the name dsh-make or dsh-build in this option. */
+/* The wrappers in bin/ pass the name dsh-make or dsh-build in this option. */
 #define BUILD_NAME_OPTION "--dsh-name="
 
 /* The context. Its strings contain no newline. */

@@ -1,11 +1,11 @@
 #!/bin/sh
-# Builds the Debian package build/dsh-cluster_VERSION_ARCHITECTURE.deb
+# Builds the Debian package dsh-cluster_VERSION_ARCHITECTURE.deb in the directory $1 (default: build)
 # from the output of `npm run build`. Needs dpkg-deb, but not root.
 set -eu
 cd "$(dirname "$0")/../.."
 version=$(sed -n 's/^ *"version": "\(.*\)",$/\1/p' package.json)
 architecture=$(dpkg --print-architecture)
-package=build/dsh-cluster_${version}_$architecture.deb
+package=${1:-build}/dsh-cluster_${version}_$architecture.deb
 stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
 umask 022

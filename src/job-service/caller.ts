@@ -64,10 +64,10 @@ function hasMorePrivileges(pid: number): boolean {
 
 /** Returns when a process's version of dsh was installed or built, or NaN if that is unknown. */
 function readInstallationTime(pid: number): number {
-  // Node.js may be a symbolic link out of the installation, but is started by its path in it.
-  const [name = ''] = readStrings(pid, 'cmdline').map(fromBytes);
-  const program = name.endsWith('/node') ? name : readlinkSync(`/proc/${pid}/exe`);
-  return statSync(`${dirname(program)}/../digest`, { throwIfNoEntry: false })?.ctimeMs ?? NaN;
+  // Node.js may be outside the installation, but its script, which follows one option, never is.
+  const [name = '', , script = ''] = readStrings(pid, 'cmdline').map(fromBytes);
+  const entry = name.endsWith('/node') ? script : dirname(readlinkSync(`/proc/${pid}/exe`));
+  return statSync(`${dirname(entry)}/digest`, { throwIfNoEntry: false })?.ctimeMs ?? NaN;
 }
 
 /** Gives a job that a remote node has submitted the credentials and sockets of the submitting job. */

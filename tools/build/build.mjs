@@ -18,9 +18,13 @@ export function ensureNpmPackages() {
   // npm writes node_modules/.package-lock.json when an installation is complete.
   const installedMs = modifiedMs('node_modules/.package-lock.json');
   if (installedMs >= modifiedMs('package-lock.json')) return;
-  const argv = ['npm', 'install', '--no-save', '--loglevel=error'];
+  const argv = ['npm', 'install', '--no-save', '--ignore-scripts', '--loglevel=error'];
+  // npm rejects the SQLite addon on other architectures, where dsh uses `node:sqlite` instead.
+  if (!['x64', 'arm64'].includes(process.arch)) argv.push('--force');
   log(`installing npm packages: ${argv.join(' ')}`);
-  if (!run(argv)) throw new Error('npm install failed');
+  // `npm pack` prints its result on stdout, and passes its options on in the environment.
+  const env = { ...process.env, npm_config_dry_run: 'false' };
+  if (!run(argv, { env, stdio: ['ignore', 2, 2] })) throw new Error('npm install failed');
 }
 
 /**
@@ -31,7 +35,9 @@ export function ensureBuild() {
   const builtMs = Math.min(
     ...['dist/dshd.js', 'dist/digest', 'build/tools/lab.js'].map(modifiedMs),
   );
-  const sources = ['bin', 'man', 'native', 'packaging', 'src', 'tools'].flatMap(listFiles);
+  const sources = ['bin', 'man', 'native', 'packaging', 'src', 'tools']
+    .flatMap(listFiles)
+    .concat('package.json');
   if (wasBuiltWithThisNodejs() && sources.every((file) => modifiedMs(file) <= builtMs)) return;
   if (!run(['node', 'tools/build/check-tools.cjs']))
     throw new Error('required build tools are missing');

@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <sched.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -147,6 +148,10 @@ static void filter_environment(void)
 {
 	static const char *const prefixes[] = {
 		"HOME=", "USER=", "LOGNAME=", "SHELL=", "LANG=", "LC_", "TZ=", "DSH_", NULL};
+	/* For packaging/system-node. */
+	const char *search_path = getenv("PATH");
+	if (search_path != NULL)
+		setenv("DSH_CALLER_PATH", search_path, 1);
 	char **next_retained = environ;
 	for (char **entry = environ; *entry != NULL; entry += 1)
 		if (has_any_prefix(*entry, prefixes))

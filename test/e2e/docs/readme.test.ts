@@ -1,15 +1,13 @@
 /**
  * Runs the commands in README.md as a new user would, on three hosts without a shared filesystem.
  */
-import { realpathSync } from 'node:fs';
-import { dirname } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { unpackSource } from '../../../tools/bench/source-tree.ts';
-import { runCommand } from '../../../tools/lab/run-command.ts';
-import { nativeProgramDirectory, projectDirectory } from '../../../tools/lab/project-paths.ts';
+import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { type FreshHosts, startFreshHosts } from '../../fixtures/fresh-hosts.ts';
+import { installNodeJs } from '../../fixtures/npm-package.ts';
 import { readDocSection } from '../../fixtures/doc-section.ts';
 
 const hosts = ['newton', 'kepler', 'curie'];
@@ -27,16 +25,16 @@ describe('an ordinary user who follows the README', {
     // curie runs a different Debian release and has no compiler.
     fresh = await startFreshHosts(hosts, { otherReleaseHost: 'curie' });
     await addProgram('kepler', 'nvidia-smi', fakeNvidiaSmi);
-    await provideNodeJs();
+    await installNodeJs(fresh, 'newton', '/usr/local');
     await provideClone();
     installOutput = await runScript(
-      `umask 077; cd '${CLONE}'\nmake && make install; PATH=~/.local/bin:$PATH\n${readBlocks('Quick start').join('')}`,
+      `umask 077; cd '${CLONE}'\nPATH=~/.local/bin:$PATH\n${readBlocks('Quick start').join('')}`,
     );
   });
   afterAll(async () => fresh.close());
 
   test('first runs commands without a cluster', () => {
-    expect(readBlocks('Quick start')[0]).toMatch(/^dsh -H /);
+    expect(readBlocks('Quick start')[0]).toMatch(/^dsh -H /m);
     expect(installOutput).toMatch(/^kepler\n[^]*^README\.md$[^]*no problems/m);
   });
 
@@ -115,18 +113,6 @@ async function runScript(
 
 function asRoot(host: string, script: string): Promise<string> {
   return runScript(script, 'root', host);
-}
-
-/** Installs Node.js and npm on newton, laid out as in the official tarball. */
-async function provideNodeJs(): Promise<void> {
-  const { stdout: npm } = await runCommand(['sh', '-c', 'command -v npm']);
-  const npmPackage = dirname(dirname(realpathSync(npm.trim())));
-  await execa('cp', ['-RL', `${nativeProgramDirectory}/node`, npmPackage, fresh.shared]);
-  await asRoot(
-    'newton',
-    `cd /usr/local; mv ${fresh.shared}/node bin; mv ${fresh.shared}/npm lib; chmod -R a+rX bin lib
-    ln -s ../lib/npm/bin/npm-cli.js bin/npm`,
-  );
 }
 
 /**

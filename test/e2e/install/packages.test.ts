@@ -18,6 +18,7 @@ import type { Lab } from '../../../tools/lab/cluster.ts';
 import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { type FreshHosts, makeArchive, startFreshHosts } from '../../fixtures/fresh-hosts.ts';
+import { packNpmPackage } from '../../fixtures/npm-package.ts';
 import { expectFullRelro, expectLicenses, nativePrograms } from '../../fixtures/release-checks.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
@@ -25,7 +26,16 @@ const directory = createTemporaryDirectory();
 const { version } = JSON.parse(readFileSync(`${projectDirectory}/package.json`, 'utf8')) as {
   version: string;
 };
-const programs = ['dsh', 'dsh-build', 'dsh-classic', 'dsh-make', 'dshctl', 'dshd', 'dshexec'];
+const programs = [
+  'dsh',
+  'dsh-build',
+  'dsh-classic',
+  'dsh-cluster',
+  'dsh-make',
+  'dshctl',
+  'dshd',
+  'dshexec',
+];
 const slurmCommands = ['sacct', 'sbatch', 'scancel', 'scontrol', 'sinfo', 'squeue', 'srun'];
 
 // Packages are large, and building one takes minutes on a busy host.
@@ -85,6 +95,14 @@ describe('an installation', { tags: ['openssh-server'] }, () => {
     expect(await run('find', prefix, '-not', '-type', 'd')).toBe(`${unrelated}\n`);
   });
 
+  test('from make install is not disturbed by warnings on stderr', async () => {
+    const prefix = `${directory}/warnings`;
+    // Node.js warns of the first variable, and the dynamic linker of the second, for every program.
+    const noise = ['NODE_EXTRA_CA_CERTS=/missing.pem', 'LD_PRELOAD=/missing.so'];
+    await run('env', ...noise, 'make', '-s', 'install', `PREFIX=${prefix}`);
+    await expectToWork(`${prefix}/bin`, `${prefix}/lib/dsh`);
+  });
+
   test('from the archive has the licenses and hardened programs', async () => {
     await run('tar', '-xf', await makeArchive(), '-C', directory);
     const dist = `${directory}/dsh-${version}/dist`;
@@ -93,9 +111,9 @@ describe('an installation', { tags: ['openssh-server'] }, () => {
   });
 
   test('from npm works without install scripts and uses the Node.js that installed it', async () => {
-    const packed = (await run('node', 'packaging/npm.mjs', await makeArchive())).trim();
+    const packed = await packNpmPackage(directory);
     const options = ['--ignore-scripts', '--prefer-offline', '--prefix', `${directory}/npm`];
-    await run('npm', 'install', '--silent', '--global', ...options, `./${packed}`);
+    await run('npm', 'install', '--silent', '--global', ...options, packed);
     expect(readdirSync(`${directory}/npm/bin`).toSorted()).toEqual(programs);
     const root = `${directory}/npm/lib/node_modules/dsh-cluster`;
     await expectToWork(`${directory}/npm/bin`, root);
@@ -103,8 +121,8 @@ describe('an installation', { tags: ['openssh-server'] }, () => {
     await run('node', '-e', '0', '-r', `${root}/dist/${machine()}/sqlite.node`);
     expect(existsSync(`${root}/node_modules`), 'the libraries are bundled').toBe(false);
     // Simulates nvm, which keeps Node.js in npm's prefix.
-    writeFileSync(`${directory}/npm/bin/node`, '#!/bin/sh\necho beside npm\n', { mode: 0o755 });
-    expect(await run(`${directory}/npm/bin/dshctl`)).toBe('beside npm\n');
+    writeFileSync(`${directory}/npm/bin/node`, '#!/bin/sh\necho v24.0.0\n', { mode: 0o755 });
+    expect(await run(`${directory}/npm/bin/dshctl`)).toBe('v24.0.0\n');
     rmSync(`${directory}/npm/bin/node`);
     await run('npm', 'uninstall', '--silent', '--global', ...options, 'dsh-cluster');
     expect(await run('find', `${directory}/npm`, '-not', '-type', 'd')).toBe('');

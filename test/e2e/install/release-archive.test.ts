@@ -1,5 +1,5 @@
 /**
- * Tests `make archive NODE_DIST=DIR` with fake Node.js tarballs, which have the official layout but
+ * Tests `make release NODE_DIST=DIR` with fake Node.js tarballs, which have the official layout but
  * a script as `node`.
  */
 import {
@@ -31,6 +31,7 @@ import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts'
 
 const root = createTemporaryDirectory();
 const inProject = execa({ cwd: projectDirectory });
+const inRelease = execa({ cwd: `${root}/release`, shell: true });
 const license = 'Copyright Node.js contributors, and those of its libraries\n';
 const [x64, arm64] = ['node-v24.1.0-linux-x64.tar.gz', 'node-v24.1.0-linux-arm64.tar.gz'];
 
@@ -89,16 +90,28 @@ test.each<[string, (directory: string) => void, string]>([
   });
 });
 
-describe('the release archive', { tags: ['gcc-aarch64-linux-gnu'] }, () => {
+describe('the release archive', { tags: ['gcc-aarch64-linux-gnu', 'dpkg'] }, () => {
   const dist = `${root}/arm/dist`;
   beforeAll(async () => {
-    const { stdout: archive } =
-      await inProject`make -s archive NODE_DIST=${await assembleTarballs()}`;
+    await inProject`make -s release NODE_DIST=${await assembleTarballs()}`;
+    // Move the files away, so that they cannot be mistaken for a real release.
+    await inProject`mv build/release ${root}`;
     mkdirSync(`${root}/arm`);
-    await inProject`tar -xf ${archive} -C ${root}/arm --strip-components=1`;
-    // Remove the archive, so that it cannot be mistaken for a real release.
-    rmSync(`${projectDirectory}/${archive}`);
+    await inRelease`tar -xf dsh-*-linux.tar -C ../arm --strip-components=1`;
   }, 600_000);
+
+  test('comes with both packages, and checksums for all three files', async () => {
+    const { stdout } = await inRelease`sha256sum -c SHA256SUMS`;
+    expect(stdout.match(/\w+(?=: OK$)/gm)?.toSorted()).toEqual(['deb', 'tar', 'tgz']);
+  });
+
+  test('yields an npm package for both architectures, without a runtime', async () => {
+    const { stdout } = await inRelease`tar -tf *.tgz`;
+    expect(stdout.match(/dist\/\w+\/(dsh|node.*)$/gm)?.toSorted()).toEqual([
+      'dist/aarch64/dsh',
+      'dist/x86_64/dsh',
+    ]);
+  });
 
   test('has the SQLite addon for each architecture', () => {
     expect(readElf('--file-header', `${dist}/x86_64/sqlite.node`)).toContain('X86-64');

@@ -1,0 +1,110 @@
+/** Installs the output of `npm pack` as an ordinary user, on hosts without a compiler or a registry. */
+import { copyFileSync, writeFileSync } from 'node:fs';
+import { execa } from 'execa';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { projectDirectory } from '../../../tools/lab/project-paths.ts';
+import { type FreshHosts, startFreshHosts } from '../../fixtures/fresh-hosts.ts';
+import { installNodeJs, packNpmPackage } from '../../fixtures/npm-package.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
+
+const directory = createTemporaryDirectory();
+const inProject = execa({ cwd: projectDirectory, preferLocal: true });
+let packed: string;
+beforeAll(async () => {
+  packed = await packNpmPackage(directory);
+});
+
+test.each([
+  ['publint', ['run', '--strict']],
+  ['attw', []],
+])('%s finds no problem', async (linter, args) => {
+  const { exitCode, all } = await inProject(linter, [...args, packed], {
+    all: true,
+    reject: false,
+  });
+  expect(exitCode, all).toBe(0);
+});
+
+const program = `import { run } from 'dsh-cluster';
+const { stdout } = await run('hostname', [], { host: 'h2' });
+console.log(stdout.trim());
+// @ts-expect-error
+export const misspelled = () => run('true', [], { hots: 'h2' });
+`;
+
+describe('on a bare host', {
+  tags: ['namespaces', 'openssh-server', 'iproute2', 'debian-root'],
+}, () => {
+  let fresh: FreshHosts;
+  beforeAll(async () => {
+    fresh = await startFreshHosts(['h1', 'h2'], { otherReleaseHost: 'h1' });
+    // As with nvm, only the user's PATH leads to Node.js.
+    await installNodeJs(fresh, 'h1', '/opt/node');
+    const tools = ['pnpm', 'typescript', '@typescript', '@types/node', 'undici-types'];
+    await inProject`cp -R --parents ${tools.map((name) => `node_modules/${name}`)} ${fresh.shared}`;
+    copyFileSync(packed, `${fresh.shared}/dsh.tgz`);
+    writeFileSync(`${fresh.shared}/main.mts`, program);
+    await execa`chmod -R a+rX ${fresh.shared}`;
+    expect((await fresh.run('h1', 'type -P cc gcc node')).stdout).toBe('');
+  });
+  afterAll(async () => fresh.close());
+
+  /** Runs a script in a new directory, with an agent of its own, and returns its stdout. */
+  async function run(script: string): Promise<string> {
+    const { status, stdout, stderr } = await fresh.run(
+      'h1',
+      `set -e; cd "$(mktemp -d ~/'a project.XXX')"; cp ${fresh.shared}/{dsh.tgz,main.mts} .
+      export PATH=/opt/node/bin:$PWD/bin:$PATH DSH_AGENT=$(mktemp -d)/agent
+      export npm_config_offline=true npm_config_audit=false npm_config_update_notifier=false
+      tools=${fresh.shared}/node_modules; pnpm() { node $tools/pnpm/bin/pnpm.cjs "$@"; }
+      ${script}`,
+      { user: 'anna' },
+    );
+    expect(status, stdout + stderr).toBe(0);
+    return stdout;
+  }
+
+  const installGlobally = 'npm install -g --prefix . ./dsh.tgz >&2';
+
+  test('npx runs a remote command', async () => {
+    expect(await run('npx --yes file:dsh.tgz -H h2 hostname')).toBe('h2\n');
+  });
+
+  test.each(['npm', 'pnpm'])(
+    '%s installs it for the shell and for strict TypeScript',
+    async (manager) => {
+      const output = await run(`echo {} >package.json; ${manager} add ./dsh.tgz >&2
+      node $tools/typescript/bin/tsc --strict --module nodenext --typeRoots $tools/@types --types node main.mts
+      node main.mjs
+      npx dsh-cluster -H h2 hostname
+      PATH=$PWD/node_modules/.bin:$PATH
+      dsh -H h2 ls main.mts
+      dsh-build --help | grep -om1 dsh-build
+      for name in dshctl dshd dshexec dsh-classic; do $name --version | cut -d' ' -f1; done`);
+      expect(output).toBe('h2\nh2\nmain.mts\ndsh-build\ndshctl\ndshd\ndshexec\ndsh-classic\n');
+    },
+  );
+
+  test('a global installation passes on variables that a shell would drop', async () => {
+    const variables = ['BASH_FUNC_module%%=() { :; }', 'a.b=1', 'SHELLOPTS=errexit', 'PS1=> '];
+    const output = await run(`${installGlobally}; env '${variables.join("' '")}' dsh -H h2 env`);
+    expect(output.split('\n')).toEqual(expect.arrayContaining(variables));
+  });
+
+  test('a Node.js that is too old gets one line', async () => {
+    const output = await run(`${installGlobally}
+      echo 'echo v18.19.1' >bin/node; chmod +x bin/node
+      PATH=$PWD/bin:/usr/bin dshctl status 2>&1 || echo $?`);
+    expect(output).toMatch(/^dsh: cannot find Node\.js 20\.19.*DSH_NODEJS.*\n125\n$/);
+  });
+
+  test('pnpm sets up a cluster that runs jobs, although every program prints a warning', async () => {
+    await run('cd; echo {} >package.json; pnpm add ~-/dsh.tgz');
+    for (const host of ['h1', 'h2']) await fresh.run(host, 'echo /missing.so >/etc/ld.so.preload');
+    const output = await run(`PATH=~/node_modules/.bin:~/node_modules/dsh-cluster/bin/slurm:$PATH
+      dshctl up h2 >&2
+      sbatch --wrap true >&2
+      dshctl wait $(dsh --detach --cpus 0 -H h2 sh -c 'hostname >out') >&2; cat out`);
+    expect(output).toBe('h2\n');
+  });
+});
