@@ -18,7 +18,7 @@ import {
 } from './load/reservation-table.ts';
 import type { MemoryCapacity } from './proc/cgroups.ts';
 import type { Route, ForeignJobs } from './wire/node-status.ts';
-import type { Policy } from './placement/cost.ts';
+import type { DaemonPolicy } from './placement/cost.ts';
 import type { NodeSelection, StoredDecision, VirtualLoad } from './placement/placement-state.ts';
 import type { Gpu, LocalGpu } from './gpus.ts';
 import { createTable, type Table } from './gossip/table.ts';
@@ -120,7 +120,7 @@ export interface DaemonState
   roster: Roster;
   /** The local node's index in the roster. */
   selfIndex: number;
-  policy: Policy;
+  policy: DaemonPolicy;
   authenticator: Authenticator;
   /** Whether a `drain` request has drained the local node. See also `Measurement.isDrained`. */
   draining: boolean;
@@ -243,7 +243,7 @@ export interface DaemonOptions {
   /** Job IDs start after this one. Default: 0. */
   readonly lastJobId?: number;
   readonly cluster: Cluster;
-  readonly policy: Policy;
+  readonly policy: DaemonPolicy;
   /** A node's load report is dropped after this many ticks without a newer one (`--max-loops`). */
   readonly dropAfterTicks: number;
   readonly measurement: Measurement;

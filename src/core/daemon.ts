@@ -42,7 +42,7 @@ import {
   expireLocks,
   updateLocks,
 } from './load/reservation-table.ts';
-import type { Policy } from './placement/cost.ts';
+import type { DaemonPolicy } from './placement/cost.ts';
 import { receive } from './gossip/receive.ts';
 import { createTable } from './gossip/table.ts';
 import { declineOffers } from './queue/offers.ts';
@@ -80,7 +80,7 @@ export type DaemonEvent =
   | {
       readonly type: 'configured';
       readonly cluster: Cluster;
-      readonly policy: Policy;
+      readonly policy: DaemonPolicy;
       /** Default: unchanged. */
       readonly authenticator?: Authenticator;
     };

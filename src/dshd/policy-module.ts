@@ -2,7 +2,7 @@
 import { isAbsolute } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import * as v from 'valibot';
-import { builtinPolicies, type Policy } from '../core/placement/cost.ts';
+import { builtinPolicies, type DaemonPolicy } from '../core/placement/cost.ts';
 import { orUndefined } from '../core/result.ts';
 import { validate } from '../core/schema.ts';
 import { describeError, type Log } from './log.ts';
@@ -13,7 +13,7 @@ import { describeError, type Log } from './log.ts';
  *
  * @throws If the name is unknown, or the module fails to load or has an invalid default export.
  */
-export async function loadPolicy(nameOrPath: string, log: Log): Promise<Policy> {
+export async function loadPolicy(nameOrPath: string, log: Log): Promise<DaemonPolicy> {
   const builtin = Object.hasOwn(builtinPolicies, nameOrPath) && builtinPolicies[nameOrPath];
   if (builtin) return builtin;
   if (!isAbsolute(nameOrPath)) {
@@ -39,7 +39,7 @@ const policySchema = v.object(
 
 type PolicyFunction = v.InferOutput<typeof policySchema>['cost'];
 
-function toPolicy(exported: unknown, path: string, log: Log): Policy {
+function toPolicy(exported: unknown, path: string, log: Log): DaemonPolicy {
   const input = typeof exported === 'function' ? { cost: exported } : exported;
   const result = validate(policySchema, input);
   if (!result.ok) throw new Error(`--policy '${path}': default export: ${result.reason}`);
@@ -56,7 +56,7 @@ function toPolicy(exported: unknown, path: string, log: Log): Policy {
  * Wraps a policy's `terms` function, which breaks a cost down into named terms. The components
  * are used only for display, so if `terms` throws, the wrapper returns no components.
  */
-function wrapTermsFunction(terms: PolicyFunction): NonNullable<Policy['terms']> {
+function wrapTermsFunction(terms: PolicyFunction): NonNullable<DaemonPolicy['terms']> {
   return (candidate, constraints) =>
     orUndefined(() => {
       const components = terms({ ...candidate }, { ...constraints });
@@ -73,7 +73,7 @@ function wrapTermsFunction(terms: PolicyFunction): NonNullable<Policy['terms']> 
 function wrapCostFunction(
   cost: PolicyFunction,
   logError: (message: string) => void,
-): Policy['cost'] {
+): DaemonPolicy['cost'] {
   let lastProblem = '';
   return (candidate, constraints) => {
     let problem: string;

@@ -13,7 +13,7 @@ import {
 import { type ClusterFile, parseClusterFile } from '../core/cluster/cluster-file.ts';
 import { isDescribable, SETTINGS_BYTES_MAX } from '../core/cluster/node-description.ts';
 import { describeError, type Log } from './log.ts';
-import type { Policy } from '../core/placement/cost.ts';
+import type { DaemonPolicy } from '../core/placement/cost.ts';
 import { formatCount } from '../core/text/quantity.ts';
 import type { Authenticator } from '../core/wire/packet.ts';
 import { DEFAULT_KEY_FILE, type Key, readKeys } from './key-file.ts';
@@ -32,7 +32,7 @@ export interface Settings {
   readonly cluster: Cluster;
   /** The broadcast address, if discovery is enabled. */
   readonly broadcast: string | undefined;
-  readonly policy: Policy;
+  readonly policy: DaemonPolicy;
   readonly authenticator: Authenticator;
   /** Whether to accept peers on non-loopback addresses. */
   readonly allowsNonLoopback: boolean;

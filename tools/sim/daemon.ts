@@ -7,7 +7,7 @@ import type { DaemonState, Effect, Measurement } from '../../src/core/daemon-sta
 import type { DaemonEvent } from '../../src/core/daemon.ts';
 import { type Authenticator, encodeVersion } from '../../src/core/wire/packet.ts';
 import type { ResourceLock } from '../../src/core/load/resource-locks.ts';
-import type { Policy } from '../../src/core/placement/cost.ts';
+import type { DaemonPolicy } from '../../src/core/placement/cost.ts';
 import type { ControlReply } from '../../src/core/wire/control.ts';
 import type { ControlRequest } from '../../src/core/wire/control-request.ts';
 import type { VirtualClock } from './clock.ts';
@@ -33,7 +33,7 @@ interface DaemonSetup {
   readonly cluster: Cluster;
   /** Offset of the daemon's monotonic clock from the virtual clock. */
   readonly clockOffsetMs: number;
-  readonly policy?: Policy;
+  readonly policy?: DaemonPolicy;
   readonly authenticator?: Authenticator | undefined;
   /** Measures the node's load and memory. */
   sample(): Measurement;

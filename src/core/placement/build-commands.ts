@@ -8,7 +8,8 @@ import type { BuildProfile } from '../wire/build-profile.ts';
 import { defaultConstraints } from '../wire/constraints.ts';
 import { EXTRA_SLOTS_PER_NODE } from './build-load.ts';
 import { byCost } from './candidates.ts';
-import type { Candidate, Policy } from './cost.ts';
+import type { DaemonPolicy } from './cost.ts';
+import type { Candidate } from './policy.ts';
 import type { Evaluation, Exclusion } from './placement-state.ts';
 
 /** A node with at least this RTT is _distant_. On a busy host, even loopback can show 2 or 3 ms. */
@@ -31,7 +32,7 @@ export function applyBuildRules(
   evaluations: readonly Evaluation[],
   self: Evaluation,
   profile: BuildProfile,
-  policy: Policy,
+  policy: DaemonPolicy,
 ): readonly Evaluation[] {
   if (self.cost === Infinity || self.lastResort !== undefined) return evaluations;
   const apply = (remote: Evaluation): Evaluation => {
@@ -93,7 +94,7 @@ function findExclusion(
  * Returns whether the policy or the cluster file favors a node for what it is, rather than for its
  * load or link. That is so if the local node would cost less under the other node's identity.
  */
-function isPreferredByPolicy(self: Evaluation, node: Candidate, policy: Policy): boolean {
+function isPreferredByPolicy(self: Evaluation, node: Candidate, policy: DaemonPolicy): boolean {
   const { name, tags, loadWeight } = node;
   const renamed = { ...self.node, name, tags, loadWeight, self: false };
   return policy.cost(renamed, defaultConstraints) < self.cost;

@@ -4,68 +4,27 @@
  * module.
  */
 import { FAST_RTT_MS } from '../gossip/round-trips.ts';
-import type { JobConstraints } from '../wire/constraints.ts';
+import type { Candidate, Cost, JobResources, Policy } from './policy.ts';
 
-/** A node as a policy sees it. `types/policy.d.ts` publishes the same type. */
-export interface Candidate {
+/** A policy as the daemon uses it, whether built in or loaded from a module. */
+export interface DaemonPolicy extends Policy {
   readonly name: string;
-  readonly tags: readonly string[];
-  /** Runnable processes, averaged over a second, including jobs that are about to start. */
-  readonly load: number;
-  /** The kernel's one-minute load average, plus the node's reservations. */
-  readonly loadavg: number;
-  readonly cpus: number;
-  /** The node's relative CPU speed, from the cluster file. */
-  readonly speed: number;
-  readonly freeBytes: number;
-  readonly totalBytes: number;
-  /** The number of free GPUs, or 0 if the job would take none of them. */
-  readonly freeGpus: number;
-  /** The number of dsh jobs on the node. */
-  readonly jobs: number;
-  /** From the cluster file. A weight of 2 means that jobs take twice as long. */
-  readonly loadWeight: number;
-  /** From the cluster file. It multiplies the node's free memory. */
-  readonly memoryWeight: number;
-  /** Time since the metrics were measured. */
-  readonly ageMs: number;
-  /**
-   * The round-trip time to the node: the minimum of the last few seconds. 0 for the local node, and
-   * for all nodes when the daemon responds on TCP port 8181 or 8282.
-   */
-  readonly rttMs: number;
-  /** Whether the job can start without a login or a mount. Always true for the local node. */
-  readonly isWarm: boolean;
-  /** True for the local node, whose daemon is placing the job. */
-  readonly self: boolean;
-}
-
-/** A rule that ranks the nodes for a job. */
-export interface Policy {
-  readonly name: string;
-  /** Returns the cost of one more job on the node. NaN or Infinity excludes the node. */
-  cost(candidate: Candidate, resources: JobResources): number;
-  /** Returns the named terms of the cost, to explain a decision. */
-  terms?(candidate: Candidate, resources: JobResources): { readonly [name: string]: number };
   /** Replaces `cost` for the TCP ports 8181 and 8282. */
-  readonly classicCost?: Policy['cost'];
+  readonly classicCost?: Cost;
 }
-
-/** The resources that a job requests, as a policy sees them. */
-export type JobResources = Pick<JobConstraints, 'cpus' | 'memoryBytes'>;
 
 /**
  * The built-in policies: `fresh` uses dsh's one-second load average, and `loadavg` uses the
  * kernel's.
  */
-export const builtinPolicies: { readonly [name: string]: Policy } = {
+export const builtinPolicies: { readonly [name: string]: DaemonPolicy } = {
   fresh: createPolicy('fresh', ({ load }) => load),
   loadavg: createPolicy('loadavg', ({ loadavg }) => loadavg),
 };
 
 /** Returns a policy whose cost is the sum of `computeTerms`, for the load including the link's. */
-function createPolicy(name: string, getLoad: (candidate: Candidate) => number): Policy {
-  const cost: Policy['cost'] = (candidate, resources) =>
+function createPolicy(name: string, getLoad: (candidate: Candidate) => number): DaemonPolicy {
+  const cost: Cost = (candidate, resources) =>
     sumTerms(computeTerms(candidate, resources, getLoad(candidate) + getLinkLoad(candidate)));
   return {
     name,

@@ -15,7 +15,7 @@ import {
 import type { JobConstraints } from '../wire/constraints.ts';
 import type { BuildActivity } from '../wire/build-profile.ts';
 import { addBuildLoad } from './build-load.ts';
-import type { Candidate, JobResources } from './cost.ts';
+import type { Candidate, JobResources } from './policy.ts';
 import {
   type Exclusion,
   exclusionNotes,

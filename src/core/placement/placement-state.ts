@@ -6,7 +6,7 @@ import type { DecisionReport } from '../wire/control-report.ts';
 import type { BuildProfile } from '../wire/build-profile.ts';
 import type { JobConstraints } from '../wire/constraints.ts';
 import type { JobLabel } from '../wire/control-request.ts';
-import type { Candidate, JobResources } from './cost.ts';
+import type { Candidate, JobResources } from './policy.ts';
 
 /** What the evaluation of a node depends on, apart from the daemon's own state. */
 export interface EvaluationRequest {
@@ -18,7 +18,7 @@ export interface EvaluationRequest {
   readonly profile?: BuildProfile | undefined;
   /**
    * Set for the clients of the TCP ports. They forward no files, so every round-trip time counts as
-   * 0, and they expect the ranking of the original dsh (`Policy.classicCost`).
+   * 0, and they expect the ranking of the original dsh (`DaemonPolicy.classicCost`).
    */
   readonly isClassic?: boolean;
 }

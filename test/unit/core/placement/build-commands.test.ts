@@ -1,7 +1,8 @@
 /** Tests which nodes the commands of a build avoid. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { builtinPolicies, type Candidate } from '../../../../src/core/placement/cost.ts';
+import { builtinPolicies } from '../../../../src/core/placement/cost.ts';
+import type { Candidate } from '../../../../src/core/placement/policy.ts';
 import type { Evaluation } from '../../../../src/core/placement/placement-state.ts';
 import { applyBuildRules } from '../../../../src/core/placement/build-commands.ts';
 import type { BuildProfile } from '../../../../src/core/wire/build-profile.ts';

@@ -1,7 +1,7 @@
 /** Tests that queued jobs are ranked like immediate ones. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { Policy } from '../../../../src/core/placement/cost.ts';
+import type { DaemonPolicy } from '../../../../src/core/placement/cost.ts';
 import type { JobConstraints } from '../../../../src/core/wire/constraints.ts';
 import type { ControlReply } from '../../../../src/core/wire/control.ts';
 import { createVirtualCluster, unconstrained } from '../../../fixtures/virtual-cluster.ts';
@@ -30,7 +30,7 @@ const ways = {
 } as const;
 
 /** Starts the nodes h0, h1 and so on. Jobs are submitted on h0. */
-function start(specs: readonly Node[], policy?: Policy) {
+function start(specs: readonly Node[], policy?: DaemonPolicy) {
   const nodes = specs.map((spec, index) => ({ name: `h${index}`, ...spec }));
   const linkRttsMs = Object.fromEntries(nodes.map(({ name, rttMs = 0 }) => [name, rttMs]));
   const cluster = createVirtualCluster({ nodes, linkRttsMs, ...(policy && { policy }) });
@@ -67,7 +67,10 @@ const clusters: fc.Arbitrary<Node[]> = fc.array(
   }),
   { minLength: 2, maxLength: 8 },
 );
-const contrary: Policy = { name: 'contrary', cost: ({ speed, cpus, jobs }) => speed * cpus + jobs };
+const contrary: DaemonPolicy = {
+  name: 'contrary',
+  cost: ({ speed, cpus, jobs }) => speed * cpus + jobs,
+};
 
 test('every way to submit a job picks a node of the lowest cost', () => {
   const property = fc.property(clusters, fc.option(fc.constant(contrary)), (nodes, policy) => {

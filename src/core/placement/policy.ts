@@ -1,15 +1,4 @@
-/**
- * The interface of a policy module for `dshd --policy FILE`. The module's default export is a
- * `Policy`, or just its `cost` function:
- *
- *     // @ts-check
- *     // Prefer the least loaded node, and use nodes tagged gpu only when nothing else is free.
- *     /** @type {import('dsh-cluster/types/policy.d.ts').Cost} *\/
- *     export default ({ load, cpus, tags }) => load / cpus + (tags.includes('gpu') ? 10 : 0);
- *
- * The function is called for up to several hundred nodes per placement, so it must be fast and
- * never block.
- */
+/** The interface of a placement policy, which the package publishes for `dshd --policy FILE`. */
 
 /** A node that could run the job. */
 export interface Candidate {
@@ -54,11 +43,12 @@ export interface JobResources {
 
 /**
  * Returns the cost of running the job on a node. The lowest cost wins, and ties are broken at
- * random. NaN or Infinity excludes the node.
+ * random. NaN or Infinity excludes the node. The function is called for up to several hundred nodes
+ * per placement, so it must be fast and never block.
  */
 export type Cost = (candidate: Candidate, resources: JobResources) => number;
 
-/** A cost function with an optional name and breakdown. */
+/** The default export of a policy module, which may also be just the `cost` function. */
 export interface Policy {
   /** Shown in messages and explanations. Default: the file name. */
   readonly name?: string;
