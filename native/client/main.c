@@ -1,6 +1,8 @@
 /* The dsh client: runs a command on the best node of the cluster as if it ran locally. */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -129,7 +131,16 @@ static _Noreturn void run_and_exit(const struct options *options, struct progres
 	if (options->is_recipe)
 		finish_recipe(options, progress);
 	add_not_found_hint(options->command, &progress->outcome);
-	outcome_exit(&progress->outcome);
+	report_and_exit(progress);
+}
+
+/* Returns the API's descriptor for the outcome, or 0. Hides it from the command, and so from a nested dsh. */
+static int take_outcome_channel(void)
+{
+	const char *number = getenv(OUTCOME_VARIABLE);
+	int channel = number != NULL ? atoi(number) : 0;
+	unsetenv(OUTCOME_VARIABLE);
+	return channel > STDERR_FILENO && fcntl(channel, F_SETFD, FD_CLOEXEC) == 0 ? channel : 0;
 }
 
 int main(int argc, char *argv[])
@@ -150,6 +161,7 @@ int main(int argc, char *argv[])
 		const struct options *options = supervise_job(argv[1], &shared);
 		run_and_exit(options, shared);
 	}
+	progress.outcome_channel = take_outcome_channel();
 	const struct options *options = read_options(argc, argv);
 	if (options->is_detached && !options->has_null_stdin)
 		warn_of_ignored_input(options);

@@ -45,6 +45,7 @@ enum {
 #define SERVICE_STARTER_NAME "dsh-start-job-service"
 #define ORPHAN_STOPPER_NAME "dsh-stop-orphans"
 #define INPUT_PROBE_NAME "dsh-probe-input"
+#define OUTCOME_VARIABLE "DSH_OUTCOME_FD"
 #define TUNNEL_SUFFIX ".ssh"
 #define OBSTACLE_SEPARATOR " obstacle="
 

@@ -46,3 +46,6 @@ export const SERVICE_STARTER_NAME = 'dsh-start-job-service';
 export const ORPHAN_STOPPER_NAME = 'dsh-stop-orphans';
 /** The `argv[0]` with which the client exits with the `input_state` of `native/client/streams/peek.h`. */
 export const INPUT_PROBE_NAME = 'dsh-probe-input';
+
+/** The variable that names the descriptor for the client's outcome (`wire/job-frames.ts`). */
+export const OUTCOME_VARIABLE = 'DSH_OUTCOME_FD';

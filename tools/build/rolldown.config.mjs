@@ -1,5 +1,6 @@
 /** Configures rolldown to bundle the programs into `dist` and the tools into `build/tools`. */
 import { readFileSync } from 'node:fs';
+import { apiFilesPlugin } from './api-files.mjs';
 import { bundledLicensesPlugin } from './licenses.mjs';
 import { projectDirectory } from './process.mjs';
 
@@ -94,6 +95,14 @@ const inspectNodejs = {
 // A build waits for its summary, so the reporter also gets the format that starts faster.
 const buildReport = { ...agent, input: { 'build-report': 'src/build-report/main.ts' } };
 
+// The API runs in the user's process, so it has no intro.
+const api = {
+  ...common,
+  input: 'src/api/index.ts',
+  plugins: [...common.plugins, apiFilesPlugin],
+  output: { dir: 'dist', format: 'esm' },
+};
+
 /** The bundles that `npm run build` produces. */
 export default [
   programs,
@@ -106,4 +115,5 @@ export default [
   upSetup,
   inspectNodejs,
   buildReport,
+  api,
 ];

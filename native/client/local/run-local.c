@@ -151,7 +151,7 @@ static bool spawn_command(struct supervision *self, struct outcome *outcome)
 		exec_command(relay, outcome);
 		if (!relay->options->is_recipe)
 			add_not_found_hint(relay->options->command, outcome);
-		outcome_exit(outcome);
+		report_and_exit(relay->progress);
 	}
 	if (tree->command_pid < 0) {
 		outcome_not_started(outcome, "%s: %s", relay->options->command[0], strerror(errno));
@@ -166,7 +166,8 @@ static bool spawn_command(struct supervision *self, struct outcome *outcome)
 	 */
 	for (int descriptor = 0; !relay->options->is_recipe && descriptor < AGENT_SOCKET_DESCRIPTOR_MIN;
 	     descriptor += 1)
-		if (descriptor != relay->link.input && descriptor != STDERR_FILENO)
+		if (descriptor != relay->link.input && descriptor != STDERR_FILENO &&
+		    (descriptor == 0 || descriptor != relay->progress->outcome_channel))
 			close(descriptor);
 	/* Closing the descriptors also released the lock from lock_installation, so take that lock again. */
 	if (!relay->options->is_recipe)
@@ -218,7 +219,8 @@ void run_local(struct relay *relay, struct outcome *outcome)
 	 * Supervising is preferable, because only a parent can report the exit status to the agent. But a command
 	 * from an interactive shell must lead its own process group, or programs such as timeout(1) lose the terminal.
 	 */
-	if (relay->options->is_recipe || (relay->is_placed_locally && is_in_callers_group())) {
+	if (relay->options->is_recipe || relay->progress->outcome_channel != 0 ||
+	    (relay->is_placed_locally && is_in_callers_group())) {
 		run_supervised(relay, outcome);
 		return;
 	}

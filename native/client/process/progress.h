@@ -1,4 +1,4 @@
-/* Records a command's progress, and publishes it to the supervisor of its job or to the log of its build. */
+/* Records a command's progress, and publishes it to its job's supervisor, its build's log or the API. */
 #ifndef DSH_PROGRESS_H
 #define DSH_PROGRESS_H
 
@@ -20,6 +20,8 @@ struct progress {
 	struct outcome outcome;
 	/* If not 0, the parent process, which shares this memory and gets SIGUSR1 after each change. */
 	pid_t supervisor;
+	/* If not 0, the descriptor from which the API reads the outcome (src/core/wire/job-frames.ts). */
+	int outcome_channel;
 	/* The build of a recipe command, or NULL. */
 	const struct build_context *build;
 	/* Why a recipe command runs locally if it does, as in src/core/wire/build-log.ts. */
@@ -32,6 +34,8 @@ void report_start(struct progress *progress, const char *node, uint32_t pid);
 void report_connection(struct progress *progress, bool is_connected);
 /* Reports the command's resource usage so far. */
 void report_usage(struct progress *progress, uint64_t cpu_ms, uint64_t peak_memory_bytes);
+/* Reports the outcome to the API, if that has started dsh, and calls outcome_exit. */
+_Noreturn void report_and_exit(const struct progress *progress);
 /* Returns whether the latest attempt has started on a remote node. */
 bool is_remote_attempt(const struct progress *progress);
 

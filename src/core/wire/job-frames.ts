@@ -8,6 +8,10 @@
  *
  * A client that loses its connection repeats its last frame. Supervisors outlive upgrades, so there
  * is no HELLO, and new fields must be optional.
+ *
+ * A client that the API has started writes a JOB_REPORT with its node and outcome to the descriptor
+ * in `OUTCOME_VARIABLE` before it exits. Only the first report counts, because a child that cannot
+ * execute the command reports that before its parent reports the child's exit.
  */
 import type { Result } from '../result.ts';
 import {
@@ -97,7 +101,12 @@ export function decodeJobReport(bytes: Uint8Array): Result<SupervisorReport> {
   return { ok: true, value: { ...fields.value, result: toResult(fields.value) } };
 }
 
-function toResult({ waitStatus, outcomeKind, message }: ReportFields): AttemptResult | undefined {
+/** Returns how a client has ended, or undefined while it runs. */
+export function toResult({
+  waitStatus,
+  outcomeKind,
+  message,
+}: Pick<ReportFields, 'waitStatus' | 'outcomeKind' | 'message'>): AttemptResult | undefined {
   if (waitStatus === undefined) return undefined;
   const signal = waitStatus & 0x7f;
   const status = waitStatus >> 8;

@@ -4,6 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { formatApiDefinitions } from '../../../tools/generate/api-definitions.ts';
 import { formatConstants, formatControlProtocol } from '../../../tools/generate/c-constants.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { formatFieldDecoder, formatFieldEncoders } from '../../../tools/generate/c-fields.ts';
@@ -26,6 +27,7 @@ const generators: Readonly<Record<string, (current: string) => string>> = {
   'native/runner/command/command.generated.h': () => formatFieldDecoder('command', commandFields),
   'native/common/job-response.generated.h': () =>
     formatFieldDecoder('jobResponse', jobResponseFields),
+  'src/api/definitions.generated.ts': () => formatApiDefinitions(dsh),
   'man/dsh.1': (page) => updateManual(page, dsh),
   'man/dshctl.1': (page) => updateManual(page, dshctl),
   'man/dshd.8': (page) => updateManual(page, dshd),

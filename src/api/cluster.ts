@@ -1,0 +1,68 @@
+/** Submits detached jobs through the dsh client, and queries jobs and nodes through dshctl. */
+import { parseJson } from '../core/schema.ts';
+import type { AttemptResult } from '../core/wire/job-service.ts';
+import { formatOptions } from './arguments.ts';
+import type { CommandOptions, JobOptions, NodeStatus } from './definitions.generated.ts';
+import { DshError, type Outcome } from './outcome.ts';
+import { type ProcessOptions, runProgram } from './programs.ts';
+
+/** The options of `submit`. */
+export interface SubmitOptions extends CommandOptions, JobOptions, ProcessOptions {}
+
+/** The options of `wait`. */
+export interface WaitOptions extends ProcessOptions {
+  /** If false, failed tasks resolve to their results too. */
+  readonly reject?: boolean | undefined;
+}
+
+/** A finished job, or one task of an array, whose ID looks like `41_4`. */
+export interface TaskResult extends Outcome {
+  readonly id: string;
+}
+
+/** Submits a detached job, which outlives this process, and returns its ID. */
+export async function submit(
+  command: string,
+  args: readonly string[] = [],
+  options: SubmitOptions = {},
+): Promise<string> {
+  const { cwd, env, signal, ...flags } = options;
+  const argv = ['--detach', ...formatOptions(flags), '--', command].concat(args);
+  const client = await runProgram('dsh', argv, { cwd, env, signal });
+  if (client.exitCode !== 0) throw new DshError('submit', { ...client, kind: 'request-failed' });
+  return client.stdout;
+}
+
+/**
+ * Waits for all tasks of the jobs, and returns them in order. An abort leaves them running.
+ * @throws A `DshError` for the first task that has failed.
+ */
+export async function wait(
+  jobs: string | readonly string[],
+  options: WaitOptions = {},
+): Promise<TaskResult[]> {
+  type Task = { id: string; state: AttemptResult['kind']; status: number; reason?: string };
+  const { reject = true, ...rest } = options;
+  const ids = [jobs].flat();
+  if (ids.length === 0) return [];
+  const response = (await queryDshctl('wait', ids, rest)) as { jobs: Task[] };
+  return response.jobs.map(({ id, state, status: exitCode, reason }) => {
+    const task: TaskResult = { id, kind: state === 'unknown' ? 'lost' : state, exitCode, reason };
+    if (reject && exitCode !== 0) throw new DshError(`job ${id}`, task);
+    return task;
+  });
+}
+
+/** Lists the nodes of the cluster. Throws a `DshError` with status 3 if there is no cluster. */
+export async function listNodes(options: ProcessOptions = {}): Promise<NodeStatus[]> {
+  return ((await queryDshctl('status', [], options)) as { nodes: NodeStatus[] }).nodes;
+}
+
+/** Returns the JSON of this build's dshctl. Its status may be a job's, so only the JSON counts. */
+async function queryDshctl(subcommand: string, args: readonly string[], options: ProcessOptions) {
+  const argv = [`${import.meta.dirname}/dshctl.js`, subcommand, '--json', '--', ...args];
+  const dshctl = await runProgram('dsh-node', argv, options);
+  const response = parseJson(dshctl.stdout);
+  if (!response) throw new DshError(`dshctl ${subcommand}`, { ...dshctl, kind: 'request-failed' });
+  return response;
+}

@@ -1,0 +1,37 @@
+/** Describes how a command has ended, as a value and as an error. */
+
+/** How a command has ended. */
+export interface Outcome {
+  /** A `lost` command may have done any part of its work. A `not-started` one is safe to retry. */
+  readonly kind: 'exited' | 'killed' | 'lost' | 'timed-out' | 'not-started';
+  /** The exit status as a shell reports it, so 128 plus the number of a fatal signal. */
+  readonly exitCode: number;
+  /** Why the command was lost or did not start. */
+  readonly reason?: string | undefined;
+}
+
+const STDERR_CHARACTERS_MAX = 2000;
+
+/** A command has failed, or dsh could not carry out a request. */
+export class DshError extends Error {
+  override readonly name = 'DshError';
+  /** `request-failed` describes `submit`, `wait` or `listNodes` itself, and not a job. */
+  readonly kind: Outcome['kind'] | 'request-failed';
+  readonly exitCode: number;
+  /** The buffered output. It is empty for a job, whose output is in `dshctl logs`. */
+  readonly stdout: string;
+  readonly stderr: string;
+
+  /** @internal */
+  constructor(subject: string, { kind, exitCode, reason, stdout = '', stderr = '' }: Failure) {
+    const details = reason || stderr.slice(-STDERR_CHARACTERS_MAX);
+    super(`${subject}: ${kind.replace('-', ' ')} (status ${exitCode})\n${details}`.trimEnd());
+    this.kind = kind;
+    this.exitCode = exitCode;
+    this.stdout = stdout;
+    this.stderr = stderr;
+  }
+}
+
+/** @internal */
+type Failure = Omit<Outcome, 'kind'> & Pick<DshError, 'kind'> & Partial<DshError>;

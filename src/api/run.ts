@@ -1,0 +1,74 @@
+/** Runs a command in the foreground, through the dsh client. */
+import type { Readable, Writable } from 'node:stream';
+import { OUTCOME_VARIABLE } from '../core/names.ts';
+import { exitStatuses } from '../core/outcome.ts';
+import { createFrameSplitter } from '../core/wire/frame-codec.ts';
+import { decodeJobReport, outcomeKinds, toResult } from '../core/wire/job-frames.ts';
+import { formatOptions } from './arguments.ts';
+import type { CommandOptions } from './definitions.generated.ts';
+import { DshError, type Outcome } from './outcome.ts';
+import { type ProcessOptions, runProgram } from './programs.ts';
+
+/** The options of `run`. */
+export interface RunOptions extends CommandOptions, ProcessOptions {
+  /** The command's standard input, which is empty by default. */
+  readonly input?: string | Uint8Array | Readable | undefined;
+  /** Receives the output instead of the result. A stream is ended, unless it is a standard one. */
+  readonly stdout?: Writable | 'inherit' | 'ignore' | undefined;
+  readonly stderr?: RunOptions['stdout'];
+  /** The most bytes to buffer from each of stdout and stderr. Default: 100 MB. */
+  readonly maxBuffer?: number | undefined;
+  /** If false, a failed command resolves to its result too. */
+  readonly reject?: boolean | undefined;
+}
+
+/** A finished command. Its output is decoded as UTF-8, without the final newline. */
+export interface RunResult extends Outcome {
+  readonly stdout: string;
+  readonly stderr: string;
+  /** The node that ran the command. Empty if none did, or if it ran locally without a cluster. */
+  readonly node: string;
+}
+
+/**
+ * Runs a command on the least busy node, without a shell.
+ * @throws A `DshError` unless the command exits with status 0.
+ */
+export async function run(
+  command: string,
+  args: readonly string[] = [],
+  options: RunOptions = {},
+): Promise<RunResult> {
+  const { cwd, env, signal, input, stdout, stderr, maxBuffer, reject = true, ...flags } = options;
+  if ('detach' in flags) throw new TypeError('unknown option detach; use submit');
+  const outputs = [stdout, stderr].map((to) => (typeof to === 'object' ? [to, 'pipe'] : to));
+  const client = await runProgram(
+    'dsh',
+    [...formatOptions(flags), '--', command].concat(args),
+    { cwd, signal, env: { ...env, [OUTCOME_VARIABLE]: '3' } },
+    {
+      input,
+      stdio: [input === undefined ? 'ignore' : 'pipe', ...outputs, 'pipe'],
+      buffer: { stdout: !stdout, stderr: !stderr },
+      maxBuffer: { all: maxBuffer },
+      stripFinalNewline: { fd3: false },
+    },
+  );
+  const report = decodeReport(client.report!, client.exitCode);
+  const waitStatus = report.waitStatus ?? (client.signalNumber || client.exitCode << 8);
+  const { kind, status, message } = toResult({ ...report, waitStatus })!;
+  const outcome = { kind, exitCode: status, reason: message || undefined } as Outcome;
+  const result = { ...outcome, node: report.node, stdout: client.stdout, stderr: client.stderr };
+  if (reject && (kind !== 'exited' || status !== 0)) throw new DshError(command, result);
+  return result;
+}
+
+/** Without a report, the status is the client's own, as after a usage error. */
+function decodeReport(bytes: Uint8Array, status: number) {
+  const frame = createFrameSplitter().push(bytes)[0]?.frame;
+  const report = frame?.type === 'job-report' ? decodeJobReport(frame.fields) : undefined;
+  if (report?.ok) return report.value;
+  const isRefused = status === exitStatuses.notStarted || status === exitStatuses.incoherent;
+  const outcomeKind = isRefused ? outcomeKinds.notStarted : outcomeKinds.lost;
+  return { outcomeKind, waitStatus: undefined, node: '', message: '' };
+}
