@@ -3,8 +3,8 @@ import { parseJson } from '../core/schema.ts';
 import type { AttemptResult } from '../core/wire/job-service.ts';
 import { formatOptions } from './arguments.ts';
 import type { CommandOptions, JobOptions, NodeStatus } from './definitions.generated.ts';
-import { DshError, type Outcome } from './outcome.ts';
-import { type ProcessOptions, runProgram } from './programs.ts';
+import { DshError, type Outcome, type ProcessOptions } from './types.ts';
+import { runProgram } from './programs.ts';
 
 /** The options of `submit`. */
 export interface SubmitOptions extends CommandOptions, JobOptions, ProcessOptions {}

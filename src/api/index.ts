@@ -2,7 +2,6 @@
 export { run, type RunOptions, type RunResult } from './run.ts';
 export { listNodes, submit, wait } from './cluster.ts';
 export type { SubmitOptions, TaskResult, WaitOptions } from './cluster.ts';
-export { DshError, type Outcome } from './outcome.ts';
-export type { ProcessOptions } from './programs.ts';
+export { DshError, type Outcome, type ProcessOptions } from './types.ts';
 export type * from './definitions.generated.ts';
 export type * from '../core/placement/policy.ts';

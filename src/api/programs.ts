@@ -1,20 +1,9 @@
 /** Runs the programs of this package, whatever is in PATH. */
 import { constants, machine } from 'node:os';
-import { execa, type Options } from 'execa';
+import type { Options } from 'execa';
+import type { ProcessOptions } from './types.ts';
 
-/** The options that every function accepts. */
-export interface ProcessOptions {
-  readonly cwd?: string | URL | undefined;
-  /** Extends `process.env`. */
-  readonly env?: NodeJS.ProcessEnv | undefined;
-  /** Stops the call, which then rejects with the signal's reason. */
-  readonly signal?: AbortSignal | undefined;
-}
-
-/**
- * Runs a program in `dist/ARCH`. Throws if it cannot start or is aborted, or if a stream fails.
- * @internal
- */
+/** Runs a program in `dist/ARCH`. Throws if it cannot start or is aborted, or if a stream fails. */
 export async function runProgram(
   name: string,
   args: readonly string[],
@@ -23,6 +12,8 @@ export async function runProgram(
 ) {
   for (const option of Object.keys(unknown)) throw new TypeError(`unknown option ${option}`);
   signal?.throwIfAborted();
+  // Loading execa makes stdin non-blocking, which merely importing the API must not do.
+  const { execa }: typeof import('execa') = require('execa');
   const options: Options = { ...streams, cwd, env, ...(signal && { cancelSignal: signal }) };
   const result = await execa(`${import.meta.dirname}/${machine()}/${name}`, args, {
     ...options,

@@ -6,8 +6,8 @@ import { createFrameSplitter } from '../core/wire/frame-codec.ts';
 import { decodeJobReport, outcomeKinds, toResult } from '../core/wire/job-frames.ts';
 import { formatOptions } from './arguments.ts';
 import type { CommandOptions } from './definitions.generated.ts';
-import { DshError, type Outcome } from './outcome.ts';
-import { type ProcessOptions, runProgram } from './programs.ts';
+import { DshError, type Outcome, type ProcessOptions } from './types.ts';
+import { runProgram } from './programs.ts';
 
 /** The options of `run`. */
 export interface RunOptions extends CommandOptions, ProcessOptions {
@@ -26,7 +26,7 @@ export interface RunOptions extends CommandOptions, ProcessOptions {
 export interface RunResult extends Outcome {
   readonly stdout: string;
   readonly stderr: string;
-  /** The node that ran the command. Empty if none did, or if it ran locally without a cluster. */
+  /** The node that ran the command, or empty if that is unknown. */
   readonly node: string;
 }
 

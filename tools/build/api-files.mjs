@@ -1,22 +1,25 @@
-/** Adds the type declarations and the CommonJS entry point to the API's bundle. */
+/** Adds the type declarations and the ES module entry point to the API's bundle. */
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { isolatedDeclarationSync } from 'rolldown/experimental';
 import { projectDirectory } from './process.mjs';
 
 /**
- * A rolldown plugin that emits `index.d.ts`, `index.cjs` and `index.d.cts`.
+ * A rolldown plugin that emits `index.js`, `index.d.ts` and `index.d.cts`.
  * @type {import('rolldown').Plugin}
  */
 export const apiFilesPlugin = {
   name: 'api-files',
-  generateBundle() {
+  generateBundle(_, bundle) {
+    const names = Object.values(bundle).flatMap((file) =>
+      file.type === 'chunk' ? file.exports : [],
+    );
     const declarations = bundleDeclarations(join(projectDirectory, 'src/api/index.ts'));
     for (const [fileName, source] of Object.entries({
       'index.d.ts': declarations,
       'index.d.cts': declarations,
-      // Every supported Node.js can require an ES module, so there is only one class DshError.
-      'index.cjs': "module.exports = require('./index.js');\n",
+      // With a second bundle, there would be two classes DshError.
+      'index.js': `export { ${names.join(', ')} } from './index.cjs';\n`,
     })) {
       this.emitFile({ type: 'asset', fileName, source });
     }

@@ -95,12 +95,12 @@ const inspectNodejs = {
 // A build waits for its summary, so the reporter also gets the format that starts faster.
 const buildReport = { ...agent, input: { 'build-report': 'src/build-report/main.ts' } };
 
-// The API runs in the user's process, so it has no intro.
+// The API runs in the user's process, so it has no intro. As CommonJS, it can load execa lazily.
 const api = {
   ...common,
   input: 'src/api/index.ts',
   plugins: [...common.plugins, apiFilesPlugin],
-  output: { dir: 'dist', format: 'esm' },
+  output: { dir: 'dist', format: 'cjs', strict: true, entryFileNames: '[name].cjs' },
 };
 
 /** The bundles that `npm run build` produces. */

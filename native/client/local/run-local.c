@@ -182,6 +182,7 @@ static void run_supervised(struct relay *relay, struct outcome *outcome)
 	int64_t start_ms = now_ms();
 	if (!spawn_command(&self, outcome))
 		return;
+	out_of_memory_status = EXIT_LOST;
 	while (!tree->has_exited && !tree->is_terminating)
 		wait_for_signal(&self, INT_MAX);
 	if (tree->is_terminating || has_exited_on_request(tree))

@@ -1,4 +1,13 @@
-/** Describes how a command has ended, as a value and as an error. */
+/** The options, the outcome and the error that the API's functions share. */
+
+/** The options that every function accepts. */
+export interface ProcessOptions {
+  readonly cwd?: string | URL | undefined;
+  /** Extends `process.env`. */
+  readonly env?: NodeJS.ProcessEnv | undefined;
+  /** Stops the call, which then rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+}
 
 /** How a command has ended. */
 export interface Outcome {
