@@ -3,6 +3,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type CommandResult, runCommand } from '../../../tools/lab/run-command.ts';
 import { type NetnsLab, startNetnsLab } from '../../../tools/lab/netns.ts';
+import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { startSlurm } from '../../../tools/lab/slurm.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { unpackSource } from '../../../tools/bench/source-tree.ts';
@@ -80,5 +81,18 @@ describe('inside a Slurm allocation', {
         return stdout === '';
       });
     }
+  });
+
+  test('examples/slurm-build.sh runs recipes on other nodes', async () => {
+    cpSync(`${projectDirectory}/examples/slurm-build.sh`, `${home}/slurm-build.sh`);
+    // The recipes keep the local CPUs busy until one of them has run on another node.
+    const recipe = 'hostname >$@; until grep -qv h1 *.node; do :; done';
+    writeFileSync(`${home}/Makefile`, `%.node:\n\t${recipe}\n`);
+    const submit = 'sbatch --wait -o built slurm-build.sh -s $(seq -f %g.node $(($(nproc) + 10)))';
+    const submitted = await runAsUser('h1', submit);
+    const printed = readFileSync(`${home}/built`, 'utf8');
+    expect(submitted, printed).toMatchObject({ status: 0 });
+    expect(printed).toContain('3 nodes, ');
+    expect((await runAsUser('h1', 'cat *.node')).stdout).toMatch(/^h[23]$/m);
   });
 });
