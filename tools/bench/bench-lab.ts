@@ -10,14 +10,7 @@ import type { Quota } from '../lab/cpu-quota.ts';
 import { destroyLab } from '../lab/teardown.ts';
 import { startLabWithoutSsh, startLoopbackLab } from '../lab/loopback.ts';
 import { startNetnsLab } from '../lab/netns.ts';
-import {
-  descendantsOf,
-  findByArguments,
-  listProcesses,
-  type ProcessIdentity,
-  signalProcess,
-  waitUntilExited,
-} from '../lab/process-table.ts';
+import { findByArguments, type ProcessIdentity } from '../lab/process-table.ts';
 import type { BenchContext } from './context.ts';
 
 /** Options of a benchmark's lab. */
@@ -89,29 +82,14 @@ export async function runOn(
 
 /**
  * Hides `directory` from the named hosts by mounting a tmpfs over it. This requires a lab with
- * network namespaces. Resolves to a function that makes the directory visible again.
+ * network namespaces.
  */
 export async function hideDirectoryOn(
   lab: Lab,
   names: readonly string[],
   directory: string,
-): Promise<() => Promise<void>> {
-  const runOnAll = async (argv: readonly string[]): Promise<void> => {
-    for (const name of names) await runOn(lab, name, argv);
-  };
-  await runOnAll(['mount', '-t', 'tmpfs', 'none', directory]);
-  return () => runOnAll(['umount', directory]);
-}
-
-/**
- * Kills a host's agents, and waits for their child processes. Those must exit by themselves, so that
- * they can tell the remote nodes, which would otherwise wait for a new login.
- */
-export async function killAgents(host: HostInfo): Promise<void> {
-  const agents = findAgents(host);
-  const processes = descendantsOf(listProcesses(), agents);
-  for (const agent of agents) signalProcess(agent, 'SIGKILL');
-  await waitUntilExited(processes);
+): Promise<void> {
+  for (const name of names) await runOn(lab, name, ['mount', '-t', 'tmpfs', 'none', directory]);
 }
 
 /** Returns the running agents of a host. */

@@ -24,10 +24,7 @@ const rootBuilder = { name: 'mmdebstrap', program: 'mmdebstrap' };
  * @type {Record<string, import('../provision/debian-packages.mjs').DebianPackage[]>}
  */
 const packagesByBenchmark = {
-  throughput: [
-    { name: 'parallel', program: 'parallel' },
-    { name: 'slurm-wlm', program: 'slurmd' },
-  ],
+  sweep: [{ name: 'parallel', program: 'parallel' }],
   jobs: [
     { name: 'slurm-wlm', program: 'slurmd' },
     { name: 'task-spooler', program: 'tsp' },
@@ -37,10 +34,9 @@ const packagesByBenchmark = {
   scaling: [sourceUnpacker, rootBuilder],
   // Checks that dsh-make produces the same files as make.
   same: [sourceUnpacker, rootBuilder],
-  links: [sourceUnpacker, rootBuilder],
+  links: [rootBuilder],
   localhost: [rootBuilder],
   nfs: nfsPackages,
-  outages: [{ name: 'nftables', program: 'nft' }, rootBuilder],
   setup: [{ name: 'nftables', program: 'nft' }, rootBuilder],
   // Compares the CPU usage of dsh with that of distcc.
   usage: [{ name: 'distcc', program: 'distccd' }],
@@ -53,7 +49,6 @@ const packagesByBenchmark = {
  */
 const sourcesByBenchmark = {
   build: ['lua5.4'],
-  links: ['lua5.4'],
   scaling: ['lua5.4'],
   same: 'bzip2 cmark dnsmasq fribidi gperf jansson json-c libuv1 libyaml pkgconf'.split(' '),
 };
@@ -91,7 +86,7 @@ async function listMissingRequirements(args) {
   });
   const missingPrivileges = process.getuid?.() === 0 ? [] : ['root'];
   const missingFilesystems =
-    !['outages', 'setup'].some(isSelected) || (await ensureDebianRoots()) ? [] : ['debian-root'];
+    !['handover', 'setup'].some(isSelected) || (await ensureDebianRoots()) ? [] : ['debian-root'];
   const needsWorkloadRoot = ['build', 'kernel', 'links', 'localhost', 'same', 'scaling'].some(
     isSelected,
   );

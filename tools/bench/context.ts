@@ -12,7 +12,7 @@ export interface BenchOptions {
    * Whether to do fewer and shorter runs (`--quick`). Such runs show only that the benchmark works.
    */
   readonly isQuick: boolean;
-  /** In the build and outage benchmarks, the only tool, configuration or part to measure. */
+  /** In the build benchmarks, the only tool or package to measure. */
   readonly only?: string | undefined;
   /** In the build benchmarks, the only value of `-j` to use. */
   readonly jobs?: number | undefined;

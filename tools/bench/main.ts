@@ -11,34 +11,34 @@ import { createProgram, formatExamples } from '../../src/cli/program.ts';
 import { integer } from '../../src/cli/option-values.ts';
 import { benchLinks } from './benchmarks/links.ts';
 import { LINKS, WORKLOADS } from './links/results.ts';
-import { formatLinkResults } from './links/tables.ts';
 import { benchLocalhost } from './benchmarks/localhost.ts';
 import { benchLuaBuild } from './benchmarks/lua-build.ts';
 import { benchCpuOverhead } from './benchmarks/cpu-overhead.ts';
 import { benchDaemon } from './benchmarks/daemon.ts';
 import { benchDispatch } from './benchmarks/dispatch.ts';
-import { benchFiles } from './benchmarks/file-forwarding.ts';
 import { benchHandover } from './benchmarks/handover.ts';
 import { benchJobs } from './benchmarks/jobs.ts';
 import { benchKernel } from './benchmarks/kernel-build.ts';
 import { writeReport } from './report.ts';
-import { formatTable, type RecordedRow, type ResultRow } from './result-row.ts';
+import {
+  type Conditions,
+  formatConditions,
+  formatTable,
+  type RecordedRun,
+  type ResultRow,
+} from './result-row.ts';
 import { type BenchOptions, createContext, type BenchContext } from './context.ts';
 import { benchNfs } from './benchmarks/nfs.ts';
-import { benchOutages } from './benchmarks/outages.ts';
 import { benchIdenticalBuilds } from './benchmarks/identical-builds.ts';
 import { benchScaling } from './benchmarks/scaling.ts';
 import { benchSetup } from './benchmarks/setup.ts';
 import { benchStream } from './benchmarks/stream.ts';
 import { benchSweep } from './benchmarks/sweep.ts';
-import { benchThroughput } from './benchmarks/throughput.ts';
-import { benchWorkloads } from './benchmarks/workloads.ts';
 
 const benchmarks: Readonly<
   Record<string, (context: BenchContext) => Promise<readonly ResultRow[]>>
 > = {
   dispatch: benchDispatch,
-  throughput: benchThroughput,
   jobs: benchJobs,
   handover: benchHandover,
   sweep: benchSweep,
@@ -47,16 +47,13 @@ const benchmarks: Readonly<
   scaling: benchScaling,
   // Checks that dsh-make produces the same files as make.
   same: benchIdenticalBuilds,
-  files: benchFiles,
   links: benchLinks,
   localhost: benchLocalhost,
   stream: benchStream,
   daemon: benchDaemon,
   nfs: benchNfs,
-  outages: benchOutages,
   setup: benchSetup,
   usage: benchCpuOverhead,
-  workloads: benchWorkloads,
 };
 
 const program = createProgram('bench')
@@ -66,8 +63,8 @@ const program = createProgram('bench')
   )
   .option('--json <file>', 'also write the results to this file')
   .option('--quick', 'only check that the benchmarks work; the results are meaningless')
-  .option('--only <name>', 'in kernel, build, same and outages, measure only this tool or part')
-  .option('--checkout <directory>', 'in outages and links, measure this built checkout')
+  .option('--only <name>', 'in kernel, build and same, measure only this tool or package')
+  .option('--checkout <directory>', 'on hosts that share nothing, install this built checkout')
   .addOption(
     new Option('--link <name...>', 'in links, kernel and localhost, use only these links').choices(
       LINKS,
@@ -102,9 +99,9 @@ const program = createProgram('bench')
 
 program
   .command('report')
-  .description('write result files into the tables of the documentation')
+  .description('store results in docs/benchmarks, and update the charts and tables')
   .argument('<file...>', 'files written by --json')
-  .action(writeReport);
+  .action((files) => writeReport(files));
 
 async function runBenchmarks(
   names: readonly string[],
@@ -121,28 +118,24 @@ async function runBenchmarks(
     ...(options.workloads ? ['--workload', ...options.workloads] : []),
     ...(options.limitSeconds ? ['--limit', String(options.limitSeconds)] : []),
   ];
-  const rowsByBenchmark = new Map<string, readonly RecordedRow[]>();
+  const runs = new Map<string, RecordedRun>();
   for (const name of names) {
     const run = describeRun([name, ...flags]);
     const saveRows = (rows: readonly ResultRow[]): void => {
-      rowsByBenchmark.set(
-        name,
-        rows.map((row) => ({ ...row, run })),
-      );
-      const allRows = [...rowsByBenchmark.values()].flat();
-      if (jsonFile !== undefined) writeFileSync(jsonFile, `${JSON.stringify(allRows, null, 2)}\n`);
+      runs.set(name, { ...run, rows });
+      const json = JSON.stringify([...runs.values()], null, 2);
+      if (jsonFile !== undefined) writeFileSync(jsonFile, `${json}\n`);
     };
     const results = await runBenchmark(name, { ...options, saveRows }).catch((error: Error) => {
       // Continue, because the other benchmarks may still work.
       process.stderr.write(`bench: ${name}: ${error.message}\n`);
       process.exitCode = 1;
-      return rowsByBenchmark.get(name) ?? [];
+      return runs.get(name)?.rows ?? [];
     });
-    const format = name === 'links' ? formatLinkResults : formatTable;
-    if (results.length > 0) process.stdout.write(`${format(results)}\n`);
+    if (results.length > 0)
+      process.stdout.write(`${formatTable(results)}\n${formatConditions(run)}\n`);
     saveRows(results);
   }
-  process.stdout.write(`${describeRun(process.argv.slice(2))}\n`);
 }
 
 async function runBenchmark(name: string, options: BenchOptions): Promise<readonly ResultRow[]> {
@@ -159,18 +152,15 @@ async function runBenchmark(name: string, options: BenchOptions): Promise<readon
   }
 }
 
-/**
- * Describes the conditions of a run: the command, the date, the hardware and the software versions.
- */
-function describeRun(args: readonly string[]): string {
+function describeRun(args: readonly string[]): Conditions {
   const processors = cpus();
   const memory = prettyBytes(totalmem(), { binary: true, maximumFractionDigits: 0 });
   const model = processors[0]?.model.trim() ?? 'unknown';
-  return [
-    `npm run bench -- ${args.join(' ')}`,
-    new Date().toISOString().slice(0, 10),
-    `${processors.length} x ${model}, ${memory}, Linux ${release()}, Node.js ${process.version}`,
-  ].join('; ');
+  return {
+    command: `npm run bench -- ${args.join(' ')}`,
+    date: new Date().toISOString().slice(0, 10),
+    system: `${processors.length} x ${model}, ${memory}, Linux ${release()}, Node.js ${process.version}`,
+  };
 }
 
 try {

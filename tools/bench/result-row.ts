@@ -13,8 +13,8 @@ export interface ResultRow {
   readonly name: string;
   readonly value: number;
   readonly unit: string;
-  /** The number of samples from which `value` was computed. */
-  readonly samples: number;
+  /** The number of samples from which `value` was computed, or null if it is unknown. */
+  readonly samples: number | null;
   /**
    * The same measurement for other tools or configurations, from the same run and in the same unit.
    */
@@ -25,10 +25,18 @@ export interface ResultRow {
   readonly baselineSpreads: Readonly<Record<string, Statistic['spread']>>;
 }
 
-/** A row as `--json` writes it. */
-export interface RecordedRow extends ResultRow {
-  /** The command, the date, the hardware and the software versions. */
-  readonly run: string;
+/** How, when and where a benchmark ran. */
+export interface Conditions {
+  readonly command: string;
+  /** YYYY-MM-DD. */
+  readonly date: string;
+  /** The hardware, and the versions of Linux and Node.js. */
+  readonly system: string;
+}
+
+/** One run of one benchmark. `--json` files and those in docs/benchmarks are lists of these. */
+export interface RecordedRun extends Conditions {
+  readonly rows: readonly ResultRow[];
 }
 
 /** Statistics to compare with, by name. */
@@ -94,7 +102,13 @@ export function formatTable(rows: readonly ResultRow[]): string {
   ]);
 }
 
-function formatResult({
+/** Formats the line that accompanies a run's results. */
+export function formatConditions({ command, date, system }: Conditions): string {
+  return `${command}; ${date}; ${system}`;
+}
+
+/** Formats a value with its unit and quartiles, as in `6.81 ms (6.25 to 7.44)`. */
+export function formatResult({
   value,
   unit,
   spread,

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { createContext } from '../../../tools/bench/context.ts';
 import { startScalingCluster } from '../../../tools/bench/scaling/cluster.ts';
-import type { RecordedRow } from '../../../tools/bench/result-row.ts';
+import type { RecordedRun } from '../../../tools/bench/result-row.ts';
 import { type CommandResult, runCommand } from '../../../tools/lab/run-command.ts';
 import { findByArguments } from '../../../tools/lab/process-table.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
@@ -40,7 +40,8 @@ describe('npm run bench', {
     const file = join(directory, 'rows.json');
     const result = await bench(['dispatch', '--quick', '--json', file]);
     expect(result).toMatchObject({ status: 0 });
-    const rows = JSON.parse(readFileSync(file, 'utf8')) as readonly RecordedRow[];
+    const [{ command, rows }] = JSON.parse(readFileSync(file, 'utf8')) as [RecordedRun];
+    expect(command).toBe('npm run bench -- dispatch --quick');
     const row = {
       bench: 'dispatch',
       name: expect.any(String),
@@ -54,7 +55,6 @@ describe('npm run bench', {
       },
       spread: expect.toSatisfy((spread) => spread === null || spread.length === 2),
       baselineSpreads: expect.any(Object),
-      run: expect.stringContaining('npm run bench -- dispatch --quick'),
     };
     const coherenceRow = { ...row, baselines: { '--coherence off': expect.any(Number) } };
     const localRow = { ...row, baselines: { 'no dispatch': expect.any(Number) } };

@@ -1,8 +1,4 @@
-/**
- * Builds the command lines of the ssh baselines: plain ssh, multiplexed ssh, and GNU parallel over
- * both.
- */
-import { mkdirSync, writeFileSync } from 'node:fs';
+/** Builds the command lines of the ssh baselines: plain and multiplexed ssh. */
 import type { Lab } from '../../lab/cluster.ts';
 import { runOn } from '../bench-lab.ts';
 
@@ -33,31 +29,4 @@ export async function openMasters(lab: Lab, from: string, hosts: readonly string
  */
 function controlPath(lab: Lab): string {
   return `${lab.directory}/%n.master`;
-}
-
-/**
- * Returns the shell code that invokes GNU parallel, with `concurrency` slots spread over the nodes.
- */
-export function parallelCommand(
-  lab: Lab,
-  nodes: readonly string[],
-  concurrency: number,
-  isMultiplexed: boolean,
-): string {
-  const home = `${lab.directory}/parallel`;
-  mkdirSync(home, { recursive: true });
-  // Without this file, GNU parallel prints its citation notice on every run.
-  writeFileSync(`${home}/will-cite`, '');
-  // GNU parallel starts the master connection without a shell, so the start fails if the ssh
-  // command has arguments. GNU parallel would then run without a master and print no warning. So
-  // put the arguments in a wrapper script.
-  const wrapperScript = `#!/bin/sh\nexec ssh -F ${lab.directory}/ssh_config "$@"\n`;
-  writeFileSync(`${home}/ssh`, wrapperScript, { mode: 0o755 });
-  const slotsPerNode = Math.ceil(concurrency / nodes.length);
-  return [
-    `PARALLEL_HOME=${home} parallel`,
-    `--ssh ${home}/ssh`,
-    isMultiplexed ? '--controlmaster' : '',
-    `-S ${nodes.map((node) => `${slotsPerNode}/${node}`).join(',')}`,
-  ].join(' ');
 }

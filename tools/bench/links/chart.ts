@@ -1,12 +1,11 @@
 /**
  * Draws the results of the `links` benchmark as a dot plot in SVG: one panel for each link, and one
- * row for each workload. The colors follow the reader's light or dark theme.
+ * row for each measured workload. The colors follow the reader's light or dark theme.
  */
 import { linkProfiles } from '../../lab/link.ts';
-import { workloads } from '../../lab/workloads.ts';
 import type { ResultRow } from '../result-row.ts';
 import { drawDocument, drawText } from '../svg-chart.ts';
-import { type Cell, findCell, LINKS, type Method } from './results.ts';
+import { type Cell, type CellRow, findCell, LINKS, type Method, WORKLOADS } from './results.ts';
 
 /** How a method is drawn. `lane` is its distance from the middle of the row, so marks stay apart. */
 interface Mark {
@@ -21,7 +20,6 @@ const marks: Readonly<Record<Method, Mark>> = {
   cold: { label: 'dsh -H, cold', shape: '<circle class="cold" r="3"/>', lane: -8 },
   rsync: { label: 'rsync; ssh; rsync', shape: '<path class="other" d="M-3-3h6v6h-6z"/>', lane: 8 },
   sshfs: { label: 'sshfs', shape: '<path class="sshfs" d="M0-4l4 7h-8z"/>', lane: 8 },
-  distcc: { label: 'distcc', shape: '<path class="other" d="M0-4l4 4-4 4-4-4z"/>', lane: 8 },
 };
 
 const STYLE = `.stripe { fill: var(--stripe) }
@@ -30,24 +28,25 @@ const STYLE = `.stripe { fill: var(--stripe) }
 .cold { fill: none; stroke: var(--host); stroke-width: 1.5 } .sshfs { fill: var(--sshfs) }
 .more { fill: none; stroke: var(--text) }`;
 
-const ROWS = [...Object.keys(workloads), 'lua'];
 const TICK_SECONDS = [0.01, 0.1, 1, 10, 100];
 const [SECONDS_MIN, SECONDS_MAX] = [0.001, 200];
 /** The layout, in pixels. */
 const [LEFT, TOP, ROW_HEIGHT, PANEL_WIDTH, PANEL_GAP] = [104, 76, 30, 250, 14];
 const WIDTH = LEFT + LINKS.length * (PANEL_WIDTH + PANEL_GAP);
-const BOTTOM = TOP + ROWS.length * ROW_HEIGHT;
-const HEIGHT = BOTTOM + 46;
 const MORE = '<path class="more" d="M6-3l3 3-3 3"/>';
 
 /** Returns the SVG document. */
 export function drawLinkChart(rows: readonly ResultRow[]): string {
   const caption = 'Seconds, on a logarithmic scale: further left is faster.';
-  return drawDocument([WIDTH, HEIGHT], STYLE, [
+  const workloads = WORKLOADS.filter((name) =>
+    (rows as readonly CellRow[]).some(({ workload }) => workload === name),
+  );
+  const height = TOP + workloads.length * ROW_HEIGHT + 46;
+  return drawDocument([WIDTH, height], STYLE, [
     ...drawLegend(),
-    ...ROWS.flatMap(drawRowLabel),
-    ...LINKS.flatMap((link, index) => drawPanel(rows, link, index)),
-    drawText(WIDTH / 2, HEIGHT - 10, caption),
+    ...workloads.flatMap(drawRowLabel),
+    ...LINKS.flatMap((link, index) => drawPanel(rows, workloads, link, index)),
+    drawText(WIDTH / 2, height - 10, caption),
   ]);
 }
 
@@ -64,21 +63,29 @@ function drawLegend(): string[] {
 function drawRowLabel(workload: string, index: number): string[] {
   const y = TOP + index * ROW_HEIGHT;
   const stripe = `<rect class="stripe" y="${y}" width="${WIDTH}" height="${ROW_HEIGHT}"/>`;
-  const label = workload === 'lua' ? 'Lua, dsh-make' : workload;
-  return [...(index % 2 ? [] : [stripe]), drawText(LEFT - 8, y + ROW_HEIGHT / 2 + 4, label, 'end')];
+  return [
+    ...(index % 2 ? [] : [stripe]),
+    drawText(LEFT - 8, y + ROW_HEIGHT / 2 + 4, workload, 'end'),
+  ];
 }
 
-function drawPanel(rows: readonly ResultRow[], link: Cell['link'], index: number): string[] {
+function drawPanel(
+  rows: readonly ResultRow[],
+  workloads: readonly string[],
+  link: Cell['link'],
+  index: number,
+): string[] {
+  const bottom = TOP + workloads.length * ROW_HEIGHT;
   const left = LEFT + index * (PANEL_WIDTH + PANEL_GAP);
   const toX = (seconds: number): number => {
     const fraction = Math.log(seconds / SECONDS_MIN) / Math.log(SECONDS_MAX / SECONDS_MIN);
     return Math.round(left + PANEL_WIDTH * Math.min(1, Math.max(0, fraction)));
   };
   const grid = TICK_SECONDS.flatMap((seconds) => [
-    `<path class="grid" d="M${toX(seconds)} ${TOP}V${BOTTOM}"/>`,
-    drawText(toX(seconds), BOTTOM + 15, `${seconds}`),
+    `<path class="grid" d="M${toX(seconds)} ${TOP}V${bottom}"/>`,
+    drawText(toX(seconds), bottom + 15, `${seconds}`),
   ]);
-  const dots = ROWS.flatMap((workload, rowIndex) =>
+  const dots = workloads.flatMap((workload, rowIndex) =>
     Object.entries(marks).flatMap(([method, { shape, lane }]) => {
       const row = findCell(rows, { link, workload, method: method as Method });
       if (row === undefined || row.outcome === 'failure') return [];
@@ -86,7 +93,7 @@ function drawPanel(rows: readonly ResultRow[], link: Cell['link'], index: number
       return [place(row.outcome === 'timeout' ? shape + MORE : shape, toX(row.value), y)];
     }),
   );
-  const frame = `<rect class="grid" x="${left}" y="${TOP}" width="${PANEL_WIDTH}" height="${BOTTOM - TOP}"/>`;
+  const frame = `<rect class="grid" x="${left}" y="${TOP}" width="${PANEL_WIDTH}" height="${bottom - TOP}"/>`;
   return [drawText(left + PANEL_WIDTH / 2, TOP - 12, describeLink(link)), frame, ...grid, ...dots];
 }
 

@@ -1,7 +1,7 @@
 /** Repeats the runs of the `links` benchmark, and collects their results. */
 import type { BenchContext } from '../context.ts';
 import { makeRow } from '../result-row.ts';
-import { median, percentile, singleSample, type Statistic } from '../statistics.ts';
+import { median, singleSample, type Statistic } from '../statistics.ts';
 import { type Cell, type CellRow, findCell, formatCell, LINKS } from './results.ts';
 
 /** Runs a workload once. Resolves to its seconds, or to `undefined` if it has reached the limit. */
@@ -16,13 +16,8 @@ export interface Recorder {
   once(cell: Cell, run: Run): Promise<void>;
   /** Records the median, for which short runs are repeated. */
   median(cell: Cell, run: Run): Promise<void>;
-  /** Records the median of three runs for each method. They alternate, because a host's speed drifts. */
-  interleave(cell: Omit<Cell, 'method'>, runs: Partial<Record<Cell['method'], Run>>): Promise<void>;
-  /** Records the slowest of at least two runs. They continue until `isDone` returns true. */
-  slowest(cell: Cell, run: Run, isDone: () => boolean): Promise<void>;
 }
 
-/** With these values, the whole benchmark takes about 40 minutes. */
 const LIMIT_SECONDS = 10;
 const SAMPLES_MAX = 3;
 const REPEAT_UNTIL_SECONDS = 1;
@@ -35,7 +30,7 @@ export function createRecorder(context: BenchContext): Recorder {
   async function record(cell: Cell, measure: () => Promise<Statistic | undefined>): Promise<void> {
     const name = `${cell.link}, ${cell.workload}, ${cell.method}`;
     const toRow = (outcome: CellRow['outcome'], statistic: Statistic): CellRow => ({
-      ...makeRow(['links', name], statistic, 's'),
+      ...makeRow(['links', outcome === 'success' ? name : `${name} (${outcome})`], statistic, 's'),
       ...cell,
       outcome,
     });
@@ -49,26 +44,14 @@ export function createRecorder(context: BenchContext): Recorder {
       process.exitCode = 1;
       rows.push(toRow('failure', singleSample(0)));
     }
-    context.log(`${name}: ${formatCell(rows.at(-1))}`);
+    context.log(`${name}: ${formatCell(rows.at(-1)!)}`);
   }
 
   return {
     rows,
     limit: `timeout ${limitSeconds}`,
-    once: (cell, run) => record(cell, () => repeat(run, () => true, median)),
-    median: (cell, run) => record(cell, () => repeat(run, hasEnough, median)),
-    async interleave(cell, runs) {
-      for (const [method, measure] of await runInterleaved(runs))
-        await record({ ...cell, method }, measure);
-    },
-    slowest: (cell, run, isDone) =>
-      record(cell, () =>
-        repeat(
-          run,
-          (samples) => samples.length >= 2 && isDone(),
-          (samples) => percentile(samples, 100),
-        ),
-      ),
+    once: (cell, run) => record(cell, () => repeat(run, () => true)),
+    median: (cell, run) => record(cell, () => repeat(run, hasEnough)),
   };
 }
 
@@ -78,36 +61,9 @@ function hasTimedOutBefore(rows: readonly CellRow[], cell: Cell): boolean {
   return betterLinks.some((link) => findCell(rows, { ...cell, link })?.outcome === 'timeout');
 }
 
-/** Makes all runs, and returns for each method a function that gives its median or throws its error. */
-async function runInterleaved(
-  runs: Partial<Record<Cell['method'], Run>>,
-): Promise<[Cell['method'], () => Promise<Statistic | undefined>][]> {
-  const turns = Object.entries(runs).map(([method, run]) => ({
-    method: method as Cell['method'],
-    run,
-    results: [] as ReturnType<Run>[],
-  }));
-  for (let round = 0; round < SAMPLES_MAX; round += 1) {
-    for (const { run, results } of turns) {
-      results.push(run());
-      await Promise.allSettled(results);
-    }
-  }
-  return turns.map(({ method, results }) => [
-    method,
-    () =>
-      repeat(
-        () => results.shift()!,
-        () => results.length === 0,
-        median,
-      ),
-  ]);
-}
-
 async function repeat(
   run: Run,
   isDone: (samples: readonly number[]) => boolean,
-  summarize: (samples: readonly number[]) => Statistic,
 ): Promise<Statistic | undefined> {
   const samples: number[] = [];
   do {
@@ -115,7 +71,7 @@ async function repeat(
     if (seconds === undefined) return undefined;
     samples.push(seconds);
   } while (!isDone(samples));
-  return summarize(samples);
+  return median(samples);
 }
 
 function hasEnough(samples: readonly number[]): boolean {

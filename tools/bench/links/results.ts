@@ -1,15 +1,15 @@
 /** The results of the `links` benchmark: one cell for each link, workload and way to run it. */
-import { workloads } from '../../lab/workloads.ts';
+import { type WorkloadName, workloads } from '../../lab/workloads.ts';
 import type { ResultRow } from '../result-row.ts';
 
 /** The link profiles, from the best to the worst in every respect. */
 export const LINKS = ['lan', 'wifi', 'vpn'] as const;
 
-/** The standard workloads, followed by the three scenarios in `builds.ts`. */
-export const WORKLOADS = [...Object.keys(workloads), 'lua', 'beside', 'cluster'];
+/** The names of the standard workloads. */
+export const WORKLOADS = Object.keys(workloads) as WorkloadName[];
 
-/** A way to run a workload. `cold` and `warm` use `dsh -H`, or `dsh-make` for a build. */
-export type Method = 'local' | 'cold' | 'warm' | 'rsync' | 'sshfs' | 'distcc';
+/** A way to run a workload. `cold` and `warm` use `dsh -H`. */
+export type Method = 'local' | 'cold' | 'warm' | 'rsync' | 'sshfs';
 
 /** What was measured. */
 export interface Cell {
@@ -31,9 +31,8 @@ export function findCell(rows: readonly ResultRow[], cell: Cell): CellRow | unde
   );
 }
 
-/** Formats a result in seconds, without the unit. A missing result is empty. */
-export function formatCell(row: CellRow | undefined): string {
-  if (row === undefined) return '';
+/** Formats a result in seconds, without the unit. */
+export function formatCell(row: CellRow): string {
   if (row.outcome === 'failure') return 'failed';
   if (row.outcome === 'timeout') return `>${row.value}`;
   return row.value.toFixed(row.value < 0.1 ? 3 : row.value < 10 ? 2 : 1);
