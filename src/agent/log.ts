@@ -1,6 +1,6 @@
 /**
  * The agent's log. Users attach it to bug reports, so a message must never contain a command's
- * arguments, its environment, its streams, or the ID of a transport. Decision 29 explains why no
+ * arguments, its environment, its streams, or the ID of a transport. Decision 8 explains why no
  * logging library is used.
  */
 import { closeSync, constants, fstatSync, openSync, renameSync, writeSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /*
  * Lists the descriptors above 2 that dsh has inherited, and describes them in the request.
- * docs/internals/decisions/0053-inherited-descriptors.md explains how each kind reaches a remote command.
+ * docs/internals/decisions/0016-input-on-demand.md explains how each kind reaches a remote command.
  */
 #ifndef DSH_DESCRIPTOR_TABLE_H
 #define DSH_DESCRIPTOR_TABLE_H

@@ -7,7 +7,7 @@
  * without a reservation is _foreign_: its job belongs to another cluster, or to a dispatcher that
  * is unreachable.
  *
- * @see docs/internals/decisions/0035-resource-locks.md
+ * @see docs/internals/decisions/0004-resource-locks.md
  */
 import * as v from 'valibot';
 import { RESOURCE_LOCK_PREFIX } from '../names.ts';

@@ -2,7 +2,7 @@
  * Keeps the commands of a build off the nodes where they would be slower than on the local node. The
  * policy then ranks the remaining nodes as usual. None of this applies to an explicit `dsh COMMAND`.
  *
- * @see docs/internals/decisions/0043-runtime-history.md
+ * @see docs/internals/decisions/0012-build-hook.md
  */
 import type { BuildProfile } from '../wire/build-profile.ts';
 import { defaultConstraints } from '../wire/constraints.ts';

@@ -21,8 +21,7 @@
  * If there is only one candidate, it is chosen without waiting for a reply. A queued job is ranked by
  * the same costs, but among the nodes that offer its resources (`../queue/offers.ts`).
  *
- * @see "How a node is chosen" in docs/internals/placement.md, for the measurements behind this
- *   rule.
+ * @see docs/internals/decisions/0001-probe-and-reserve.md
  */
 import type { Context } from '../daemon-state.ts';
 import { createNonce, sendPacket } from '../gossip/send.ts';

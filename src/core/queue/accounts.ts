@@ -2,7 +2,7 @@
  * The dispatcher's side of fair share: what each user holds, and the order of each user's own jobs.
  * Every user has two _accounts_, one for GPU jobs and one for CPU jobs.
  *
- * @see docs/internals/decisions/0051-fair-share.md
+ * @see docs/internals/decisions/0003-distributed-queue.md
  */
 import { nodeId } from '../cluster/cluster.ts';
 import type { Context, DaemonState } from '../daemon-state.ts';

@@ -1,7 +1,7 @@
 /**
  * The node's side of fair share: the order in which the entries of its queue get resources.
  *
- * @see docs/internals/decisions/0051-fair-share.md
+ * @see docs/internals/decisions/0003-distributed-queue.md
  */
 import { compareAccounts } from './accounts.ts';
 import { type FreeResources, tryFit } from './free-resources.ts';

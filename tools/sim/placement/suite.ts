@@ -1,8 +1,7 @@
 /**
  * The `placement` suite. It runs three strategies on every workload: dsh, random placement, and an
  * _oracle_ that knows true speeds and remaining work. The suite then checks dsh's results against fixed
- * limits, called _goals_. A label such as G1 at the start of a criterion's title refers to the
- * table of checks in docs/internals/placement.md.
+ * limits, called _goals_.
  */
 import { listSeeds, type SimOptions } from '../options.ts';
 import { type Goal, meanOf, pairedRatios, type Row, createRow } from '../report.ts';
@@ -83,27 +82,27 @@ const easyWorkloads = [
 
 const criteria: readonly Criterion[] = [
   {
-    title: 'G1 mean slowdown relative to the oracle',
+    title: 'mean slowdown relative to the oracle',
     unit: 'x',
     getValue: (run) => run.meanSlowdown,
     baseline: oracleBaseline,
     goals: workloads.map(({ name }) => [name, ['<=', easyWorkloads.includes(name) ? 1.02 : 1.15]]),
   },
   {
-    title: 'G2 p99 slowdown relative to the oracle',
+    title: 'p99 slowdown relative to the oracle',
     unit: 'x',
     getValue: (run) => run.p99Slowdown,
     baseline: oracleBaseline,
     goals: easyWorkloads.map((name) => [name, ['<=', 1.25]]),
   },
   {
-    title: 'G3 mean slowdown',
+    title: 'mean slowdown',
     unit: 'x',
     getValue: (run) => run.meanSlowdown,
     goals: [['fast-small-nodes-15', ['<=', 1.05]]],
   },
   {
-    title: 'G4 relative to random placement',
+    title: 'relative to random placement',
     unit: 'x',
     getValue: (run) => run.metric,
     baseline: (workload) => [workload, randomStrategy.name],
@@ -111,7 +110,7 @@ const criteria: readonly Criterion[] = [
     goals: workloads.map(({ name }) => [name, ['<=', name === 'idle-start-80' ? 1.1 : 1]]),
   },
   {
-    title: 'G6 makespan relative to the oracle',
+    title: 'makespan relative to the oracle',
     unit: 'x',
     getValue: (run) => run.metric,
     baseline: oracleBaseline,
@@ -121,7 +120,7 @@ const criteria: readonly Criterion[] = [
     ],
   },
   {
-    title: 'G7 mean slowdown relative to a run without faults',
+    title: 'mean slowdown relative to a run without faults',
     unit: 'x',
     getValue: (run) => run.meanSlowdown,
     baseline: () => ['short-jobs', dshStrategy.name],
@@ -132,7 +131,7 @@ const criteria: readonly Criterion[] = [
     ],
   },
   {
-    title: 'G8 mean slowdown relative to a run on a fast network',
+    title: 'mean slowdown relative to a run on a fast network',
     unit: 'x',
     getValue: (run) => run.meanSlowdown,
     baseline: () => ['short-jobs', dshStrategy.name],
@@ -143,7 +142,7 @@ const criteria: readonly Criterion[] = [
     ],
   },
   {
-    title: 'G9 connections to a node dead for over 4.5 s',
+    title: 'connections to a node dead for over 4.5 s',
     unit: 'attempts',
     getValue: (run) => run.attemptsOnDeadNodes,
     goals: [['node-crashes', ['<=', 0]]],
@@ -151,7 +150,7 @@ const criteria: readonly Criterion[] = [
   // The placement latency covers only network time. The benchmarks measure the processing time of
   // real daemons.
   {
-    title: 'G10 placement latency p50',
+    title: 'placement latency p50',
     unit: 'ms',
     getValue: (run) => run.latencyP50Ms,
     goals: [
@@ -162,7 +161,7 @@ const criteria: readonly Criterion[] = [
     ],
   },
   {
-    title: 'G10 placement latency p99',
+    title: 'placement latency p99',
     unit: 'ms',
     getValue: (run) => run.latencyP99Ms,
     goals: [
@@ -173,7 +172,7 @@ const criteria: readonly Criterion[] = [
   },
   // If jobs declare their memory use, no node runs out of memory.
   {
-    title: 'G11 nodes that thrash',
+    title: 'nodes that thrash',
     unit: 'times',
     getValue: (run) => run.thrashingCount,
     goals: [['memory-hungry-jobs', ['<=', 0]]],

@@ -2,7 +2,7 @@
  * Decides whether a request may run in the server's current state, runs it, and responds.
  *
  * Stops a recipe command when it is refused something that it could do on the local node, so that the agent can
- * rerun it there (decision 49). The exit status would not reveal that, because a recipe may ignore the error.
+ * rerun it there (decision 13). The exit status would not reveal that, because a recipe may ignore the error.
  */
 #include "dispatch.h"
 

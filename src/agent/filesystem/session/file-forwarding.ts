@@ -57,7 +57,7 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
    * session if they have the same --node-system, --node-dir and --allow settings, and agree on which
    * sockets are the node's and on the loopback aliases.
    * Watching a mount makes its first use wait for the local node, so that gets a session of its own.
-   * So do recipe commands, whose system directories are mounted differently (decision 49).
+   * So do recipe commands, whose system directories are mounted differently (decision 13).
    */
   function getOrStartSession(options: SessionOptions, channel: Channel): Promise<Session> {
     const channelSessions = sessionsByChannel.get(channel) ?? new Map<string, Promise<Session>>();
