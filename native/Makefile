@@ -10,7 +10,7 @@
 #   make -C native fuzz-frames      build one of the FUZZ_TARGETS, in build/native/san; `npm run fuzz`
 #                                   adds LIBFUZZER=1 CC=clang, and builds it in build/native/libfuzzer
 #
-# `npm run test:native` tests the programs with sanitizers and under valgrind.
+# `npm run test:all` tests the programs with sanitizers and under valgrind.
 
 CC ?= cc
 BUILD ?= ../build/native

@@ -1,7 +1,6 @@
 /**
- * The conformance suite (`npm run test:conformance`). Runs every case directly and through dsh, on
- * a remote node and on the local node, and requires equal results. Two environment variables
- * replace the programs under test:
+ * The conformance suite. Runs every case directly and through dsh, on a remote node and on the
+ * local node, and requires equal results. Two environment variables replace the programs under test:
  *
  *   DSH_TEST_CLIENT  the program to run as dsh
  *   DSH_TEST_RUNNER  the program that nodes run in place of `dshexec`

@@ -2,9 +2,6 @@
  * Checks the C programs against native/layers.json, which lists each program's folders from the
  * lowest layer to the highest. Dependencies are read from the compiled objects: their symbols, and
  * the headers that they include.
- *
- *     npm run check:layers               all programs
- *     npm run check:layers -- fs/node    only the sources under this path
  */
 import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -18,13 +15,11 @@ const nativeDirectory = `${projectDirectory}/native`;
 const objectDirectory = `${projectDirectory}/build/layers`;
 const make = execa({ cwd: nativeDirectory, lines: true, stderr: 'inherit' });
 
-const [prefix = ''] = process.argv.slice(2);
 const stacks = Object.values(JSON.parse(readFileSync(`${nativeDirectory}/layers.json`, 'utf8')));
 const problems = new Set();
 let longestCycle = 0;
 for (const line of (await make`make -s --no-print-directory list-sources`).stdout) {
-  const sources = line.split(' ').filter((source) => source.startsWith(prefix));
-  if (sources.length === 0) continue;
+  const sources = line.split(' ');
   const references = await readReferences(sources);
   const dependencies = [...references, ...sources.flatMap(readIncludes)];
   for (const { from, to, name } of findUpwardDependencies(dependencies, stacks))

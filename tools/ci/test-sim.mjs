@@ -1,5 +1,5 @@
 /**
- * Implements `npm run test:sim`. It simulates clusters with injected faults, and checks that the
+ * The `sim` step of `test.mjs`. It simulates clusters with injected faults, and checks that the
  * simulator detects deliberate bugs (mutations) in src/core. The random seeds are fixed, and a
  * failed simulation prints the command that replays it.
  */

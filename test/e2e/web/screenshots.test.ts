@@ -1,7 +1,7 @@
 /**
  * Takes the documentation's screenshots of a four-node cluster during a build. `DSH_SCREENSHOTS=1
- * npm run test:web` saves them, after collecting a few minutes of history. Otherwise, the test only
- * checks that they can be taken and are small.
+ * npx vitest run screenshots` saves them, after collecting a few minutes of history. Otherwise, the
+ * test only checks that they can be taken and are small.
  */
 import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

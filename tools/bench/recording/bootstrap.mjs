@@ -1,5 +1,5 @@
 /**
- * Entry point of `npm run record`: rebuilds if needed, checks the requirements, and runs
+ * Entry point of the recorder: rebuilds if needed, checks the requirements, and runs
  * `tools/bench/recording/main.ts`.
  */
 import { ensureBuild, runTool } from '../../build/build.mjs';

@@ -1,4 +1,4 @@
-/** `npm run record`: records the terminal session that the README shows, as docs/recording.svg. */
+/** Records the terminal session that the README shows, as docs/recording.svg. */
 import { writeFileSync } from 'node:fs';
 import { projectDirectory } from '../../lab/project-paths.ts';
 import { cleanUpOnSignal } from '../../lab/signal-cleanup.ts';
@@ -14,7 +14,13 @@ const BYTES_MAX = 150_000;
 const program = createProgram('record')
   .description('Record a build on one node and on five as docs/recording.svg. Needs root.')
   .option('--quick', 'record a shorter session as build/recording.svg')
-  .addHelpText('after', formatExamples(['Check that recording works', 'npm run record -- --quick']))
+  .addHelpText(
+    'after',
+    formatExamples([
+      'Check that recording works',
+      'node tools/bench/recording/bootstrap.mjs --quick',
+    ]),
+  )
   .action(({ quick = false }) => record(quick));
 
 async function record(isQuick: boolean): Promise<void> {

@@ -33,7 +33,7 @@ test('every packet type and frame type has a sample', () => {
 
 describe.each(protocols)('$file', (protocol) => {
   test('has every sample', () => {
-    expect(listMissing(protocol), 'run npm run generate:fixtures').toEqual([]);
+    expect(listMissing(protocol), 'run npm run generate').toEqual([]);
   });
 
   // A decoder may add fields, but must keep the stored ones.

@@ -1,4 +1,4 @@
-/** Tests the analysis behind `npm run check:layers`. */
+/** Tests the analysis behind `npm run check -- layers`. */
 import { expect, test } from 'vitest';
 import {
   findCycles,
