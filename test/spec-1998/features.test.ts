@@ -16,6 +16,7 @@ import { projectDirectory } from '../../tools/lab/project-paths.ts';
 import { waitUntil } from '../../tools/lab/wait.ts';
 import { requireSsh, startLab, transport } from '../fixtures/ssh-lab.ts';
 import { createTemporaryDirectory } from '../fixtures/temporary-directory.ts';
+import { shellQuote } from '../../tools/lab/configuration.ts';
 
 const root = createTemporaryDirectory();
 const work = `${root}/work`;
@@ -130,9 +131,7 @@ describe(`dsh 0.1.3 ${transport}`, () => {
     const script = 'echo $$ >pid; exec sleep 1000';
     const text = `trap : INT; (until [ -s pid ]; do sleep 0.1; done; kill -INT 0) &
       dsh-classic sh -c '${script}'; echo $?; while kill -0 $(cat pid); do sleep 0.1; done; rm pid`;
-    expect((await sh(`setsid sh -c '${text.replaceAll("'", String.raw`'\''`)}'`)).stdout).toBe(
-      '130\n',
-    );
+    expect((await sh(`setsid sh -c ${shellQuote(text)}`)).stdout).toBe('130\n');
   });
 
   describe('clustred compiling', { tags: ['gcc', 'libc6-dev', 'make'] }, () => {

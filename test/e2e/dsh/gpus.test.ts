@@ -7,6 +7,7 @@ import { startNetnsLab } from '../../../tools/lab/netns.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { gpuId, idleGpu, writeGpus, writeIdleGpus } from '../../fixtures/scripted-gpus.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
+import { shellQuote } from '../../../tools/lab/configuration.ts';
 
 const gpuCounts: Readonly<Record<string, number>> = { h1: 1, h2: 2, h3: 4 };
 
@@ -71,7 +72,7 @@ describe('dsh --gpus', { tags: ['root', 'iproute2', 'openssh-server', 'openssh-c
       for gpu in $(echo $CUDA_VISIBLE_DEVICES | tr , " "); do rmdir held/$(hostname)-$gpu; done
       echo done >>done'`;
     const { stderr } = await sh(`mkdir held; touch twice done
-      seq 40 | xargs -P40 -n1 sh -c '${job.replaceAll("'", `'"'"'`)}' sh`);
+      seq 40 | xargs -P40 -n1 sh -c ${shellQuote(job)} sh`);
     expect(stderr.replaceAll(/dsh: (waiting for|h\d, GPU).*\n/g, '')).toBe('');
     expect(readFileSync(`${directory}/twice`, 'utf8')).toBe('');
     expect(readFileSync(`${directory}/done`, 'utf8')).toBe('done\n'.repeat(40));

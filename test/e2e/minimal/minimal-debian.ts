@@ -3,13 +3,14 @@
  * of this project's HEAD.
  */
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, realpathSync, symlinkSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { type CommandResult, runCommand } from '../../../tools/lab/run-command.ts';
 import { shellQuote } from '../../../tools/lab/configuration.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { ensureDebianRoot } from '../../../tools/provision/debian-root.mjs';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
+import { writeWithParents } from '../../fixtures/write-file.ts';
 
 /** The configuration of a throwaway system. */
 export interface Variant {
@@ -104,7 +105,10 @@ function addNetworkSettings(extra: string, { isWithoutArchives }: Variant): void
   const settings = ['registry', 'proxy', 'https-proxy', 'cafile']
     .map((name) => [name, read('npm', 'config', 'get', name)] as const)
     .filter(([, value]) => value !== 'null');
-  write(`${extra}/usr/local/etc/npmrc`, settings.map((pair) => `${pair.join('=')}\n`).join(''));
+  writeWithParents(
+    `${extra}/usr/local/etc/npmrc`,
+    settings.map((pair) => `${pair.join('=')}\n`).join(''),
+  );
   const certificates = settings.find(([name]) => name === 'cafile')?.[1];
   for (const file of [
     '/etc/resolv.conf',
@@ -117,7 +121,7 @@ function addNetworkSettings(extra: string, { isWithoutArchives }: Variant): void
   const apt = isWithoutArchives
     ? 'Dir::Etc::sourcelist "/dev/null"; Dir::Etc::sourceparts "/dev/null";'
     : read('apt-config', 'dump', 'Acquire::http', 'Acquire::https');
-  write(`${extra}/etc/apt/apt.conf.d/99network`, `${apt}\n`);
+  writeWithParents(`${extra}/etc/apt/apt.conf.d/99network`, `${apt}\n`);
 }
 
 /**
@@ -125,7 +129,10 @@ function addNetworkSettings(extra: string, { isWithoutArchives }: Variant): void
  */
 function addClone(extra: string, image: string, variant: Variant): string {
   const accounts = read('cat', `${image}/etc/passwd`);
-  write(`${extra}/etc/passwd`, `${accounts}\nanna:x:${UID}:${UID}::/home/anna:/bin/bash\n`);
+  writeWithParents(
+    `${extra}/etc/passwd`,
+    `${accounts}\nanna:x:${UID}:${UID}::/home/anna:/bin/bash\n`,
+  );
   const home = homeOf(variant);
   const clone = variant.isPrivate ? `${home}/my projects/dsh` : `${home}/dsh`;
   mkdirSync(`${extra}${home}`, { recursive: true });
@@ -160,11 +167,6 @@ function homeOf({ user }: Variant): string {
 
 function umaskOf({ isPrivate }: Variant): string {
   return isPrivate ? '077' : '022';
-}
-
-function write(file: string, text: string): void {
-  mkdirSync(dirname(file), { recursive: true });
-  writeFileSync(file, text);
 }
 
 function read(program: string, ...args: readonly string[]): string {

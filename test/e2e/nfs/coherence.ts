@@ -4,6 +4,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import type { Hosts } from './fixtures/hosts.ts';
+import { shellQuote } from '../../../tools/lab/configuration.ts';
 
 interface Scenario {
   readonly title: string;
@@ -151,8 +152,6 @@ const largeScenarios: readonly Scenario[] = [
   },
 ];
 
-const quote = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
-
 /**
  * Registers the coherence tests for each direction: remote to local, local to remote, and remote to
  * remote.
@@ -184,7 +183,8 @@ export function testCoherence({ run }: Hosts): void {
   }
 
   // Use -q, because waiting for many files may take long enough to print a notice.
-  const runOn = (node: string, text: string): string => `dsh -q -H ${node} --sh ${quote(text)}`;
+  const runOn = (node: string, text: string): string =>
+    `dsh -q -H ${node} --sh ${shellQuote(text)}`;
 
   describeDirection(
     'the caller sees what a remote command changed',

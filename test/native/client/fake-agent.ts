@@ -1,12 +1,15 @@
 /**
  * A fake agent that exchanges frames with real clients over a Unix socket, as directed by the test.
  */
+import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
+import { afterEach, beforeEach, expect } from 'vitest';
 import { decodeRequest, type Request } from '../../../src/core/wire/request.ts';
 import { type Frame, PROTOCOL_VERSION } from '../../../src/core/wire/frame.ts';
 import { createFrameLink, type FrameLink } from '../../../src/system/frame-link.ts';
 import { type Command, decodeCommand } from '../../fixtures/wire/command-codec.ts';
+import { waitForExit } from './client.ts';
 
 /** The agent's side of the connection to one client. */
 export interface ClientConnection {
@@ -29,6 +32,25 @@ export interface FakeAgent {
   /** Waits for the next client whose request has arrived. */
   accept(): Promise<ClientConnection>;
   close(): Promise<void>;
+}
+
+/** Runs a new fake agent on the socket at `path` for each test of the file. */
+export function useFakeAgent(path: string) {
+  let agent: FakeAgent;
+  beforeEach(async () => {
+    agent = await startFakeAgent(path);
+  });
+  afterEach(() => agent.close());
+  return {
+    accept: () => agent.accept(),
+    /** Lets the one command that `child` submits succeed, and returns its connection. */
+    async capture(child: ChildProcess): Promise<ClientConnection> {
+      const client = await agent.accept();
+      client.send({ type: 'exited', status: 0 });
+      expect(await waitForExit(child)).toMatchObject({ status: 0, stderr: '' });
+      return client;
+    },
+  };
 }
 
 /** Starts a fake agent on the socket at `path`. It sends HELLO to each client by itself. */

@@ -1,21 +1,20 @@
 /** Finds and terminates the agents that a test has started. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { findByArguments, readArguments } from '../../../tools/lab/process-table.ts';
+
+/** Lists the running agents of all tests, with the paths of their sockets. */
+export function listAgents(): { readonly pid: number; readonly path: string }[] {
+  return findByArguments((argv) => argv.includes('--agent')).map(({ pid }) => {
+    const argv = readArguments(pid);
+    return { pid, path: argv[argv.indexOf('--agent') + 1] ?? '' };
+  });
+}
 
 /** Returns the pids of the agents that serve `socketPath`. */
 export function findAgents(socketPath: string): number[] {
-  return readdirSync('/proc')
-    .filter((entry) => /^[0-9]+$/.test(entry))
-    .filter((pid) => {
-      try {
-        const argv = readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0');
-        const path = argv[argv.indexOf('--agent') + 1]!;
-        // If an unprivileged user runs the tests under nice, the agent's socket path has a suffix.
-        return [path, path.replace(/-\w+$/, '')].includes(socketPath);
-      } catch {
-        return false;
-      }
-    })
-    .map(Number);
+  // If an unprivileged user runs the tests under nice, the agent's socket path has a suffix.
+  return listAgents()
+    .filter(({ path }) => [path, path.replace(/-\w+$/, '')].includes(socketPath))
+    .map(({ pid }) => pid);
 }
 
 /**

@@ -1,9 +1,10 @@
 /** Tests the measurer on a fake procfs and sysfs. */
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, unlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, unlinkSync } from 'node:fs';
 import { availableParallelism, tmpdir, totalmem } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { createMeasurer, type Measurer } from '../../../src/dshd/measure.ts';
+import { writeWithParents } from '../../fixtures/write-file.ts';
 
 const MIB = 1024 ** 2;
 let root: string;
@@ -17,8 +18,7 @@ beforeEach(() => {
 afterEach(() => rmSync(root, { recursive: true }));
 
 function write(path: string, text: string): void {
-  mkdirSync(dirname(join(root, path)), { recursive: true });
-  writeFileSync(join(root, path), text);
+  writeWithParents(join(root, path), text);
 }
 
 function writeMemory(availableMib: number): void {

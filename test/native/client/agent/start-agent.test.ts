@@ -1,7 +1,7 @@
 /**
  * Tests what an agent inherits from the client that starts it, and which agent later clients get.
  */
-import { chmodSync, readFileSync, readdirSync, rmSync } from 'node:fs';
+import { chmodSync, readFileSync, rmSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
@@ -9,14 +9,16 @@ import { waitForExit, prepareClient, niceSuffix } from '../client.ts';
 import { startFakeDaemon } from '../fake-daemon.ts';
 import { unprivileged } from '../../../fixtures/temporary-directory.ts';
 import { findNativeProgram } from '../../program.ts';
+import { listAgents } from '../running-agents.ts';
 
 describe('an agent', async () => {
   // Use the unsanitized build, because sanitizers need more memory than some tests allow.
   const dsh = await prepareClient(findNativeProgram('dsh', false));
   // An unprivileged user must be able to use the directory too.
   chmodSync(dsh.directory, 0o777);
+  const listOwnAgents = () => listAgents().filter(({ path }) => path.startsWith(dsh.agentPath));
   afterEach(() => {
-    for (const { pid, path } of findAgents(dsh.agentPath)) {
+    for (const { pid, path } of listOwnAgents()) {
       process.kill(pid, 'SIGKILL');
       rmSync(path, { force: true });
       for (const suffix of ['log', 'stderr']) rmSync(`${path}.${suffix}`, { force: true });
@@ -25,7 +27,7 @@ describe('an agent', async () => {
 
   /** Returns the socket suffixes of the running agents. */
   function socketSuffixes(): readonly string[] {
-    return findAgents(dsh.agentPath)
+    return listOwnAgents()
       .map(({ path }) => path.slice(dsh.agentPath.length))
       .toSorted();
   }
@@ -39,7 +41,7 @@ describe('an agent', async () => {
       dsh.shell(canRaisePriority ? `renice 5 $$; ${script}` : script),
     );
     expect(status).toBe(0);
-    const [agent] = findAgents(dsh.agentPath);
+    const [agent] = listOwnAgents();
     const limits = readFileSync(`/proc/${agent!.pid}/limits`, 'utf8');
     expect(limits).toMatch(/^Max cpu time +unlimited +unlimited/m);
     expect(limits).toMatch(/^Max address space +unlimited +unlimited/m);
@@ -102,19 +104,3 @@ describe('an agent', async () => {
     await Promise.all(daemons.map((daemon) => daemon.close()));
   });
 });
-
-/** Returns the agents whose socket path begins with `path`. */
-function findAgents(path: string): readonly { readonly pid: number; readonly path: string }[] {
-  return readdirSync('/proc').flatMap((entry) => {
-    try {
-      const argv = readFileSync(`/proc/${entry}/cmdline`, 'utf8').split('\0');
-      const socket = argv[argv.indexOf('--agent') + 1] ?? '';
-      return argv.includes('--agent') && socket.startsWith(path)
-        ? [{ pid: Number(entry), path: socket }]
-        : [];
-    } catch {
-      // The entry is not a process, or the process has exited since it was listed.
-      return [];
-    }
-  });
-}

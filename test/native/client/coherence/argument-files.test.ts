@@ -5,18 +5,14 @@
  */
 import { mkdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { decodeFileReports, type FileReport } from '../../../../src/core/wire/file-report.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 import { waitForExit, prepareClient } from '../client.ts';
-import { startFakeAgent, type FakeAgent } from '../fake-agent.ts';
+import { useFakeAgent } from '../fake-agent.ts';
 
 const dsh = await prepareClient();
-let agent: FakeAgent;
-beforeEach(async () => {
-  agent = await startFakeAgent(dsh.environment['DSH_AGENT']!);
-});
-afterEach(() => agent.close());
+const agent = useFakeAgent(dsh.agentPath);
 
 const directory = createTemporaryDirectory();
 mkdirSync(join(directory, 'sub'));

@@ -4,23 +4,18 @@
  */
 import { statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import {
   decodeFileReports,
   encodeFileReport,
   type FileReport,
 } from '../../../../src/core/wire/file-report.ts';
 import { waitForExit, prepareClient } from '../client.ts';
-import { type ClientConnection, startFakeAgent, type FakeAgent } from '../fake-agent.ts';
+import { type ClientConnection, useFakeAgent } from '../fake-agent.ts';
 
 const dsh = await prepareClient();
 const path = (name: string): string => join(dsh.directory, name);
-let agent: FakeAgent;
-
-beforeEach(async () => {
-  agent = await startFakeAgent(dsh.environment['DSH_AGENT']!);
-});
-afterEach(() => agent.close());
+const agent = useFakeAgent(dsh.agentPath);
 
 const absent: FileReport = {
   kind: 'absent',

@@ -1,17 +1,12 @@
 /** Tests how the client runs a command on the local node. */
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { type ClientResult, waitForExit, prepareClient } from '../client.ts';
-import { startFakeAgent, type FakeAgent } from '../fake-agent.ts';
+import { useFakeAgent } from '../fake-agent.ts';
 
 const dsh = await prepareClient();
-let agent: FakeAgent;
-
-beforeEach(async () => {
-  agent = await startFakeAgent(dsh.environment['DSH_AGENT']!);
-});
-afterEach(() => agent.close());
+const agent = useFakeAgent(dsh.agentPath);
 
 const isAlive = (pid: string): boolean => existsSync(`/proc/${pid}`);
 

@@ -2,32 +2,24 @@
  * Tests how the client turns options into a request to the agent, or into a one-line usage error.
  */
 import fc from 'fast-check';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { isVariableOn } from '../../../../src/core/text/boolean.ts';
 import { parseDurationMs, parseSizeBytes } from '../../../../src/core/text/quantity.ts';
 import type { Request } from '../../../../src/core/wire/request.ts';
 import { waitForExit, prepareClient } from '../client.ts';
 import { killAgents } from '../running-agents.ts';
-import { startFakeAgent, type FakeAgent } from '../fake-agent.ts';
+import { useFakeAgent } from '../fake-agent.ts';
 
 const dsh = await prepareClient();
 
-let agent: FakeAgent;
-beforeEach(async () => {
-  agent = await startFakeAgent(dsh.environment['DSH_AGENT']!);
-});
-afterEach(() => agent.close());
+const agent = useFakeAgent(dsh.agentPath);
 
 /** Returns the request that `dsh ARGS... ls` sends. */
 async function captureRequest(
   args: readonly string[],
   env: NodeJS.ProcessEnv = {},
 ): Promise<Request> {
-  const child = dsh.start([...args, 'ls'], { env });
-  const { request, send } = await agent.accept();
-  send({ type: 'exited', status: 0 });
-  expect(await waitForExit(child)).toMatchObject({ status: 0, stderr: '' });
-  return request;
+  return (await agent.capture(dsh.start([...args, 'ls'], { env }))).request;
 }
 
 test.each([

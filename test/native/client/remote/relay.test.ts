@@ -2,18 +2,13 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { waitForExit, prepareClient } from '../client.ts';
 import { DATA_BYTES_MAX, STREAM_WINDOW_BYTES } from '../../../../src/core/wire/frame.ts';
-import { type ClientConnection, startFakeAgent, type FakeAgent } from '../fake-agent.ts';
+import { type ClientConnection, useFakeAgent } from '../fake-agent.ts';
 
 const dsh = await prepareClient();
-let agent: FakeAgent;
-
-beforeEach(async () => {
-  agent = await startFakeAgent(dsh.environment['DSH_AGENT']!);
-});
-afterEach(() => agent.close());
+const agent = useFakeAgent(dsh.agentPath);
 
 const bytes = (text: string): Uint8Array => Buffer.from(text, 'latin1');
 

@@ -1,25 +1,11 @@
 /** Tests that a command inherits the caller's resource limits and nice value. */
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import type { Limit } from '../../../fixtures/wire/command-codec.ts';
 import { waitForExit, prepareClient } from '../client.ts';
-import { type ClientConnection, startFakeAgent, type FakeAgent } from '../fake-agent.ts';
+import { useFakeAgent } from '../fake-agent.ts';
 
 const dsh = await prepareClient();
-let agent: FakeAgent;
-
-beforeEach(async () => {
-  agent = await startFakeAgent(dsh.environment['DSH_AGENT']!);
-});
-afterEach(() => agent.close());
-
-/** Runs a script that calls dsh once, and returns the connection with its request. */
-async function captureRequest(script: string): Promise<ClientConnection> {
-  const child = dsh.shell(script);
-  const client = await agent.accept();
-  client.send({ type: 'exited', status: 0 });
-  expect(await waitForExit(child)).toMatchObject({ status: 0, stderr: '' });
-  return client;
-}
+const agent = useFakeAgent(dsh.agentPath);
 
 const CPU = 0;
 const CORE = 4;
@@ -30,8 +16,8 @@ function findLimit(limits: readonly Limit[], resource: number): Limit | undefine
 }
 
 test('sends the resource limits and the nice value', async () => {
-  const { command } = await captureRequest(
-    'ulimit -St 1000; ulimit -Sc 0; exec nice -n 19 $DSH ls',
+  const { command } = await agent.capture(
+    dsh.shell('ulimit -St 1000; ulimit -Sc 0; exec nice -n 19 $DSH ls'),
   );
   expect(findLimit(command.limits, CPU)).toMatchObject({ soft: 1000 });
   expect(findLimit(command.limits, CORE)).toMatchObject({ soft: 0 });
@@ -40,7 +26,7 @@ test('sends the resource limits and the nice value', async () => {
 });
 
 test('sends the caller’s open file limit', async () => {
-  const { command } = await captureRequest('ulimit -Sn 300; $DSH ls');
+  const { command } = await agent.capture(dsh.shell('ulimit -Sn 300; $DSH ls'));
   expect(findLimit(command.limits, OPEN_FILES)).toMatchObject({ soft: 300 });
 });
 

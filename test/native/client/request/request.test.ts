@@ -1,49 +1,33 @@
 /** Tests the contents of the request that the client sends to the agent. */
 import { mkdirSync, readFileSync, realpathSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { waitForExit, prepareClient } from '../client.ts';
-import { type ClientConnection, startFakeAgent, type FakeAgent } from '../fake-agent.ts';
+import { useFakeAgent } from '../fake-agent.ts';
 
 const dsh = await prepareClient();
-let agent: FakeAgent;
-
-beforeEach(async () => {
-  agent = await startFakeAgent(dsh.environment['DSH_AGENT']!);
-});
-afterEach(() => agent.close());
-
-/** Runs a script that calls dsh once, and returns the connection with its request. */
-async function captureRequest(
-  script: string,
-  env: NodeJS.ProcessEnv = {},
-): Promise<ClientConnection> {
-  const child = dsh.shell(script, { env });
-  const client = await agent.accept();
-  client.send({ type: 'exited', status: 0 });
-  expect(await waitForExit(child)).toMatchObject({ status: 0, stderr: '' });
-  return client;
-}
+const agent = useFakeAgent(dsh.agentPath);
 
 const latin1 = (list: readonly Uint8Array[]): string[] =>
   list.map((bytes) => Buffer.from(bytes).toString('latin1'));
 
 test('sends the arguments byte for byte', async () => {
-  const { command } = await captureRequest(
-    `$DSH -n printf "$(printf '\\377 \\001')" '' "a b" --help ''`,
+  const { command } = await agent.capture(
+    dsh.shell(`$DSH -n printf "$(printf '\\377 \\001')" '' "a b" --help ''`),
   );
   expect(latin1(command.arguments)).toEqual(['printf', '\xff \x01', '', 'a b', '--help', '']);
 });
 
 test('sends the script of --sh byte for byte', async () => {
-  const { command } = await captureRequest(`$DSH --sh "$(printf 'echo \\377')" x`);
+  const { command } = await agent.capture(dsh.shell(`$DSH --sh "$(printf 'echo \\377')" x`));
   expect(latin1(command.arguments)).toEqual(['/bin/sh', '-c', 'echo \xff', 'sh', 'x']);
 });
 
 test('sends the environment byte for byte, without host-specific variables', async () => {
-  const { command, request } = await captureRequest(
-    `STRANGE=$(printf '\\377=\\n'); export STRANGE; $DSH env`,
-    { SSH_AUTH_SOCK: '/keys', PATHS: '1', DSH_EXEC: '/x' },
+  const { command, request } = await agent.capture(
+    dsh.shell(`STRANGE=$(printf '\\377=\\n'); export STRANGE; $DSH env`, {
+      env: { SSH_AUTH_SOCK: '/keys', PATHS: '1', DSH_EXEC: '/x' },
+    }),
   );
   const variables = latin1(command.environment);
   expect(variables).toContain('STRANGE=\xff=');
@@ -59,7 +43,7 @@ test('sends the environment byte for byte, without host-specific variables', asy
 });
 
 test('sends the umask', async () => {
-  expect((await captureRequest('umask 027; $DSH ls')).command.umask).toBe(0o027);
+  expect((await agent.capture(dsh.shell('umask 027; $DSH ls'))).command.umask).toBe(0o027);
 });
 
 test('sends the logical directory from $PWD if it is valid', async () => {
@@ -68,7 +52,7 @@ test('sends the logical directory from $PWD if it is valid', async () => {
   mkdirSync(real);
   symlinkSync(real, link);
   const directory = async (script: string): Promise<string> =>
-    Buffer.from((await captureRequest(script)).command.directory).toString();
+    Buffer.from((await agent.capture(dsh.shell(script))).command.directory).toString();
   expect(await directory(`cd '${link}' && $DSH ls`)).toBe(link);
   // dsh ignores a PWD that is out of date or contains dots.
   expect(await directory(`cd '${link}' && PWD=/tmp $DSH ls`)).toBe(realpathSync(real));

@@ -1,16 +1,11 @@
 /** Tests how the client forwards the standard streams of a remote command. */
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { STREAM_WINDOW_BYTES } from '../../../../src/core/wire/frame.ts';
 import { waitForExit, prepareClient } from '../client.ts';
-import { startFakeAgent, type FakeAgent } from '../fake-agent.ts';
+import { useFakeAgent } from '../fake-agent.ts';
 
 const dsh = await prepareClient();
-let agent: FakeAgent;
-
-beforeEach(async () => {
-  agent = await startFakeAgent(dsh.environment['DSH_AGENT']!);
-});
-afterEach(() => agent.close());
+const agent = useFakeAgent(dsh.agentPath);
 
 const bytes = (text: string): Uint8Array => Buffer.from(text, 'latin1');
 

@@ -4,18 +4,14 @@
  */
 import type { ChildProcess } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { waitUntil } from '../../../../tools/lab/wait.ts';
 import { waitForExit, prepareClient } from '../client.ts';
-import { type ClientConnection, startFakeAgent, type FakeAgent } from '../fake-agent.ts';
+import { type ClientConnection, useFakeAgent } from '../fake-agent.ts';
+import { shellQuote } from '../../../../tools/lab/configuration.ts';
 
 const dsh = await prepareClient();
-let agent: FakeAgent;
-
-beforeEach(async () => {
-  agent = await startFakeAgent(dsh.environment['DSH_AGENT']!);
-});
-afterEach(() => agent.close());
+const agent = useFakeAgent(dsh.agentPath);
 
 const bytes = (text: string): Uint8Array => Buffer.from(text, 'latin1');
 const STDIN = 0b001;
@@ -26,11 +22,7 @@ const STDERR = 0b100;
  * Runs a shell command on a terminal. Text written to the child's stdin is typed on that terminal.
  */
 function atTerminal(script: string): ChildProcess {
-  return dsh.shell(`exec script -qec ${quote(script)} /dev/null`);
-}
-
-function quote(text: string): string {
-  return `'${text.replaceAll("'", String.raw`'\''`)}'`;
+  return dsh.shell(`exec script -qec ${shellQuote(script)} /dev/null`);
 }
 
 async function acceptAndStart(): Promise<ClientConnection> {
@@ -228,7 +220,7 @@ describe('during an outage', () => {
   /** Starts an editor in raw mode under a shell with job control, and then disconnects it. */
   async function disconnectEditor(rest: string) {
     const script = `set -m; trap : INT; stty -g >modes; $DSH vi; echo "status $?"; stty -g | cmp modes && echo same; ${rest}`;
-    const child = atTerminal(`exec sh -c ${quote(script)}`);
+    const child = atTerminal(`exec sh -c ${shellQuote(script)}`);
     const client = await acceptAndStart();
     // No flags and no control characters, except for VMIN.
     const modes = Buffer.from(client.command.modes!).fill(0, 0, 8).fill(0, 12).fill(1, 23, 24);

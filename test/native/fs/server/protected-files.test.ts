@@ -3,13 +3,11 @@ import {
   chmodSync,
   existsSync,
   linkSync,
-  mkdirSync,
   readdirSync,
   readFileSync,
   rmSync,
   statSync,
   symlinkSync,
-  writeFileSync,
 } from 'node:fs';
 import { constants } from 'node:os';
 import { basename, dirname, join } from 'node:path';
@@ -31,6 +29,7 @@ import {
 } from '../../../fixtures/malicious-node.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 import { findNativeProgram } from '../../program.ts';
+import { writeWithParents } from '../../../fixtures/write-file.ts';
 
 const { EACCES, EPERM, EXDEV } = constants.errno;
 const SETXATTR = 21;
@@ -57,8 +56,7 @@ const at = (name: string): string => join(attacker.home, name);
 const find = (name: string): Promise<bigint> => attacker.lookUpPath(at(name));
 
 function write(name: string, mode = 0o644, text = 'secret'): void {
-  mkdirSync(dirname(at(name)), { recursive: true });
-  writeFileSync(at(name), text, { mode });
+  writeWithParents(at(name), text, mode);
 }
 
 /** Sends a request about the entry `name`, and resolves to its errno. */

@@ -1,5 +1,5 @@
 /** Tests which rules the agent derives from a home directory and a command. */
-import { mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, symlinkSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
 import type { CommandContext } from '../../../../src/system/export-policy/command-grants.ts';
@@ -8,6 +8,7 @@ import { parseMountTable } from '../../../../src/system/mounts/mount-table.ts';
 import { applyMounts } from '../../../../src/system/export-policy/path-aliases.ts';
 import { createSessionRules } from '../../../../src/agent/filesystem/session/session-rules.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
+import { writeWithParents } from '../../../fixtures/write-file.ts';
 
 const parent = createTemporaryDirectory();
 let home: string;
@@ -31,8 +32,7 @@ beforeEach(() => {
 });
 
 function write(name: string, text = ''): void {
-  mkdirSync(dirname(`${home}/${name}`), { recursive: true });
-  writeFileSync(`${home}/${name}`, text);
+  writeWithParents(`${home}/${name}`, text);
 }
 
 function link(name: string, target: string): void {
