@@ -101,7 +101,6 @@ export const testPackages = [
   { name: 'qemu-user-static', program: 'qemu-aarch64-static' },
   { name: 'mmdebstrap', program: 'mmdebstrap' },
   { name: 'slurm-wlm', program: 'srun' },
-  { name: 'task-spooler', program: 'tsp' },
   { name: 'dpkg', program: 'dpkg-deb' },
   // Unpacks Debian's source packages.
   { name: 'dpkg-dev', program: 'dpkg-source' },

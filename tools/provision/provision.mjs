@@ -55,7 +55,7 @@ async function provisionTests() {
   return [
     // A package that does not exist for this release or architecture is not an error; its tests are
     // skipped.
-    ...install(testPackages).filter(isInstallable),
+    ...selectInstallable(install(testPackages)),
     ...ensureDebianSources().map((name) => `the source of ${name}`),
     ...ensureCondaEnvironments().map((name) => `conda:${name}`),
     ...((await roots).every(Boolean) ? [] : ['a minimal Debian']),
@@ -71,7 +71,7 @@ function install(packages) {
   if (names.length === 0) return [];
   log(`installing Debian packages: ${names.join(' ')}`);
   run(['apt-get', '-q', 'update']);
-  const installable = names.filter(isInstallable);
+  const installable = selectInstallable(names);
   // If one package cannot be fetched, apt-get installs none, so try them one by one.
   if (!installWithoutServices(installable))
     for (const name of installable) installWithoutServices([name]);
@@ -103,10 +103,13 @@ function installWithoutServices(names) {
 }
 
 /**
- * Returns whether apt has an installation candidate for the package.
- * @param {string} name
+ * Returns the packages for which apt has an installation candidate. One query covers them all,
+ * because apt in a container has no cache, and parses its package lists at every start.
+ * @param {readonly string[]} names
  */
-function isInstallable(name) {
-  const policy = readOutput(['env', 'LC_ALL=C', 'apt-cache', 'policy', name]) ?? '';
-  return /^ {2}Candidate: (?!\(none\))/m.test(policy);
+function selectInstallable(names) {
+  const policy = readOutput(['env', 'LC_ALL=C', 'apt-cache', 'policy', ...names]) ?? '';
+  /** @type {string[]} */
+  const available = policy.match(/^\S+(?=:\n.*\n {2}Candidate: (?!\(none\)))/gm) ?? [];
+  return names.filter((name) => available.includes(name));
 }
