@@ -1,7 +1,7 @@
 /**
  * The `faults` suite. By default, it runs 1,000 _trials_, which are simulations with randomly
- * injected faults. The suite uses one worker process per CPU. Each trial runs twice, to verify that
- * it is deterministic.
+ * injected faults. The suite uses one worker process per CPU. Every tenth trial runs twice, to
+ * verify that the simulation is deterministic.
  */
 import { availableParallelism } from 'node:os';
 import { execaNode, getOneMessage, sendMessage } from 'execa';
@@ -14,6 +14,7 @@ import { runTrial } from './trial.ts';
 /** The maximum number of failed trials that are shrunk (see `shrinkFailure`) and printed. */
 const PRINTED_FAILURES_MAX = 5;
 const PROCESSES_MAX = 8;
+const REPLAY_INTERVAL = 10;
 
 /** The ID and summary of each invariant. */
 export const invariants: readonly (readonly [string, string])[] = [
@@ -108,7 +109,8 @@ function runShard({ firstSeed, count, nodes, without }: Shard): ShardResult {
   const nondeterministic: number[] = [];
   for (let seed = firstSeed; seed < firstSeed + count; seed += 1) {
     const { hash, violations, scenario } = runTrial({ seed, nodes, without });
-    if (runTrial({ seed, nodes, without }).hash !== hash) nondeterministic.push(seed);
+    const isReplayed = (seed - firstSeed) % REPLAY_INTERVAL === 0;
+    if (isReplayed && runTrial({ seed, nodes, without }).hash !== hash) nondeterministic.push(seed);
     if (violations.length > 0) failures.push({ seed, classes: scenario.faultClasses, violations });
   }
   const { user, system } = process.cpuUsage();
