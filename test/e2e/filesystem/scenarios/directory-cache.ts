@@ -82,8 +82,7 @@ const scenarios: readonly Scenario[] = [
   },
   {
     title: 'a listed file that is replaced between its open and its first read keeps its content',
-    // A young file is held open anyway, in case another node delegates it.
-    script: `mount_tmpfs disk 8m; cd disk; echo old >f; echo new >g; sleep 11; $on test -e missed
+    script: `mount_tmpfs disk 8m; cd disk; echo old >f; echo new >g; $on test -e missed
       { wait_for test -e ready; mv g f; echo; } | $on sh -c 'exec 3<f; : >ready; read _; cat - f <&3'`,
     expected: 'old\nnew\n',
   },
