@@ -29,8 +29,8 @@ function startCommand(command: string, environment: NodeJS.ProcessEnv = {}) {
   return spawn(dshMake, ['-s'], { cwd: dsh.directory, env });
 }
 
-/** A command that uses about 50 ms of CPU time. */
-const work = 'i=0; while [ $i -lt 60000 ]; do i=$((i+1)); done';
+/** A command that uses 50 ms of CPU time on any machine: five ticks in fields 14 and 15 of proc(5). */
+const work = `until read -r ${'_ '.repeat(13)}u s _ </proc/self/stat; [ $((u+s)) -ge 5 ]; do :; done`;
 const busy = (name: string): string => `${work}; cat ${name}.c`;
 
 describe('a recipe command', () => {
