@@ -53,7 +53,9 @@ describe(`a build on four hosts ${transport}`, () => {
     },
   );
 
-  test('succeeds if sshd and dshd on a host are killed during the build', async ({ skip }) => {
+  test('succeeds if sshd and dshd on a host are killed during the build', {
+    tags: ['slow'],
+  }, async ({ skip }) => {
     requireSsh(skip);
     const { hanging, waitForHang, release } = hangingCompiler();
     const building = build(`dsh ${hanging}`);

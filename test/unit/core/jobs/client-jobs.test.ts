@@ -11,11 +11,12 @@ test.each([
   { tags: ['slow'] },
   (_, more) => {
     const cluster = createVirtualCluster({ nodes: [{ name: 'h1' }] });
-    const constraints = { ...unconstrained, cpus: 4, ...more };
     let last: ControlReply | undefined;
     cluster.onReply = (reply) => (last = reply);
     let count = 0;
     for (; last?.op !== 'refused'; count += 1) {
+      // Only the last hundred jobs may be pending, because each request scans the whole queue.
+      const constraints = { ...unconstrained, cpus: 4, ...(count >= 7900 && more) };
       cluster.send('h1', { op: 'place', id: count, constraints });
       expect(count).toBeLessThanOrEqual(10_000);
     }

@@ -40,6 +40,7 @@ describe('the load of a node', () => {
     const property = fc.property(fc.array(times, { maxLength: 8 }), (jobs) => {
       const reservations = createReservationTable();
       let estimate: LoadEstimate = { runnable: 0, sampledMs: 0 };
+      let largestError = 0;
       // Advance in steps of 1 ms. Like /proc, samples see only the running jobs.
       for (let nowMs = 0; nowMs <= 12_000; nowMs += 1) {
         let expected = 0;
@@ -58,9 +59,10 @@ describe('the load of a node', () => {
           decayReservations(reservations, nowMs);
         }
         const load = estimate.runnable + unmeasuredLoad(reservations, LOAD_TAU_MS);
-        // The remaining error comes from sampling: a job is seen up to one sample early or late.
-        expect(Math.abs(load - expected)).toBeLessThanOrEqual(0.19 * jobs.length + 1e-9);
+        largestError = Math.max(largestError, Math.abs(load - expected));
       }
+      // The remaining error comes from sampling: a job is seen up to one sample early or late.
+      expect(largestError).toBeLessThanOrEqual(0.19 * jobs.length + 1e-9);
     });
     fc.assert(property, { numRuns: 10 });
   });

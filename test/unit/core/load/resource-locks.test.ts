@@ -140,36 +140,40 @@ describe.each(['g1', 'g2'])('a job from %s', (from) => {
 test.each([
   ['CPUs', 3, 0],
   ['memory', 0, 5 * GIB],
-])('a job keeps its %s through an hour of partition and a restart', (_, cpus, memoryBytes) => {
-  const lab = createLab();
-  const { job, lockId } = lab.start('g1', cpus, memoryBytes);
-  const other = { id: 0, cpus: 0, memoryBytes: 7 * GIB, uid: 1001, user: 'bo' };
-  lab.hold({ id: lockId, cpus, memoryBytes }, other);
-  lab.run(2000);
-  lab.submit('g3', 2, cpus, memoryBytes);
-  lab.cluster.shouldDrop = (from, to) => from === 'g1' || to === 'g1';
-  lab.run(20_000);
-  lab.cluster.kill('g2');
-  lab.cluster.start('g2');
-  lab.cluster.run(3_600_000);
-  expect(lab.lastReply(2)).toMatchObject({ op: 'pending' });
-  expect(lab.status().foreignJobs).toContainEqual({
-    uid: 1000,
-    user: 'ann',
-    jobs: 1,
-    cpus,
-    memoryBytes,
-  });
-  lab.cluster.shouldDrop = () => false;
-  lab.run(60_000);
-  expect(lab.placed(2)).toBeUndefined();
-  expect(lab.status()).toMatchObject({ jobs: 2, foreignJobs: [{ user: 'bo' }] });
-  expect(lab.cluster.states.get('g1')!.registry.unfinished.has(job)).toBe(true);
-  lab.hold(other);
-  lab.send('g1', { op: 'finished', job });
-  lab.cluster.run(1);
-  expect(lab.placed(2)).toBeDefined();
-});
+])(
+  'a job keeps its %s through an hour of partition and a restart',
+  { tags: ['slow'] },
+  (_, cpus, memoryBytes) => {
+    const lab = createLab();
+    const { job, lockId } = lab.start('g1', cpus, memoryBytes);
+    const other = { id: 0, cpus: 0, memoryBytes: 7 * GIB, uid: 1001, user: 'bo' };
+    lab.hold({ id: lockId, cpus, memoryBytes }, other);
+    lab.run(2000);
+    lab.submit('g3', 2, cpus, memoryBytes);
+    lab.cluster.shouldDrop = (from, to) => from === 'g1' || to === 'g1';
+    lab.run(20_000);
+    lab.cluster.kill('g2');
+    lab.cluster.start('g2');
+    lab.cluster.run(3_600_000);
+    expect(lab.lastReply(2)).toMatchObject({ op: 'pending' });
+    expect(lab.status().foreignJobs).toContainEqual({
+      uid: 1000,
+      user: 'ann',
+      jobs: 1,
+      cpus,
+      memoryBytes,
+    });
+    lab.cluster.shouldDrop = () => false;
+    lab.run(60_000);
+    expect(lab.placed(2)).toBeUndefined();
+    expect(lab.status()).toMatchObject({ jobs: 2, foreignJobs: [{ user: 'bo' }] });
+    expect(lab.cluster.states.get('g1')!.registry.unfinished.has(job)).toBe(true);
+    lab.hold(other);
+    lab.send('g1', { op: 'finished', job });
+    lab.cluster.run(1);
+    expect(lab.placed(2)).toBeDefined();
+  },
+);
 
 test("the pending reason names the owner of another cluster's job", () => {
   const lab = createLab();

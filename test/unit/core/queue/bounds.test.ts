@@ -64,7 +64,7 @@ test('a job that waits for a GPU leaves the CPUs to others', () => {
   expect(settle(submit(4))).toHaveLength(4);
 });
 
-test("on a full node, nested jobs all run, within their parent's CPUs", () => {
+test("on a full node, nested jobs all run, within their parent's CPUs", { tags: ['slow'] }, () => {
   const sizes = fc.array(fc.constantFrom(0.5, 1, 2, 4), { minLength: 1, maxLength: 6 });
   const property = fc.property(fc.constantFrom(1, 2, 4), sizes, (parentCpus, childCpus) => {
     const { submit, settle, finish } = start();

@@ -35,7 +35,9 @@ describe.each([
   });
 });
 
-test("thousands of pending jobs in many classes do not hide another user's job", () => {
+test("thousands of pending jobs in many classes do not hide another user's job", {
+  tags: ['slow'],
+}, () => {
   const team = createQueueUsers([1, 0]);
   for (let size = 1; size <= 50; size += 1)
     team.submit('anna', 'g2', 40, { ...gpu, memoryBytes: size * 2 ** 20 });

@@ -72,7 +72,7 @@ const contrary: DaemonPolicy = {
   cost: ({ speed, cpus, jobs }) => speed * cpus + jobs,
 };
 
-test('every way to submit a job picks a node of the lowest cost', () => {
+test('every way to submit a job picks a node of the lowest cost', { tags: ['slow'] }, () => {
   const property = fc.property(clusters, fc.option(fc.constant(contrary)), (nodes, policy) => {
     for (const [name, way] of Object.entries(ways)) {
       const { submit, getCosts } = start(nodes, policy ?? undefined);

@@ -1,4 +1,8 @@
-/** Compares a simulated build under the build throttle with one that uses a well-chosen `-j`. */
+/**
+ * Compares a simulated build under the build throttle with one that uses a well-chosen `-j`.
+ *
+ * @module-tag slow
+ */
 import { expect, it } from 'vitest';
 import { builds, countSlots, runBuild } from '../../../../tools/sim/build-throttle.ts';
 
