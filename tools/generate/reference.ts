@@ -1,5 +1,7 @@
 /** Generates `docs/reference/cli.md`, the reference of all commands and options. */
+import { execaSync } from 'execa';
 import { type CommandSpec, flattenCommands } from '../../src/cli/command-spec.ts';
+import { projectDirectory } from '../lab/project-paths.ts';
 import {
   descriptionOf,
   type HelpEntry,
@@ -25,11 +27,17 @@ and \`dsh-build\` pass all options but [their own](../guide/builds.md) to the bu
 - A usage error prints one line. The [exit status](exit-status.md) is then 2, or 125 for \`dsh\`,
   \`dsh-classic\` and \`dshexec\`, which otherwise exit with the status of their command.`;
 
-/** Returns the complete page as Markdown. */
+/** Returns the complete page as Markdown, wrapped by the project's formatter. */
 export function formatReference(programs: readonly CommandSpec[]): string {
   const commands = programs.flatMap(flattenCommands);
   const links = commands.map(({ path }) => `[${path}](#${path.replaceAll(' ', '-')})`);
-  return `${[INTRODUCTION, links.join(' ·\n'), ...commands.flatMap(formatCommand)].join('\n\n')}\n`;
+  const blocks = [INTRODUCTION, links.join(' · '), ...commands.flatMap(formatCommand)];
+  return execaSync('biome', ['format', '--stdin-file-path=cli.md'], {
+    cwd: projectDirectory,
+    preferLocal: true,
+    input: blocks.join('\n\n'),
+    stripFinalNewline: false,
+  }).stdout;
 }
 
 function formatCommand(command: CommandSpec): string[] {
