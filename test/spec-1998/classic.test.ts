@@ -8,7 +8,6 @@ import type { Lab } from '../../tools/lab/cluster.ts';
 import type { CommandResult } from '../../tools/lab/run-command.ts';
 import { findByArguments } from '../../tools/lab/process-table.ts';
 import { waitUntil } from '../../tools/lab/wait.ts';
-import { readDocSection } from '../fixtures/doc-section.ts';
 import { startLab, transport } from '../fixtures/ssh-lab.ts';
 import { createTemporaryDirectory } from '../fixtures/temporary-directory.ts';
 
@@ -66,12 +65,9 @@ line' '*' 'é'`;
     expect(stderr).toMatch(message);
   });
 
-  test('chooses a node with the custom ranking example from the documentation', async () => {
-    const [, , block] = readDocSection(
-      'docs/guide/integrations.md',
-      'Custom placement policies',
-    ).blocks;
-    expect(await sh(block!.replace('./simulate', 'echo ran'))).toMatchObject({ stdout: 'ran\n' });
+  test('chooses a node with the custom ranking example from the manual', async () => {
+    const command = `dsh-classic -r "sort -rnk6 | cut -d' ' -f1 | head -1" echo ran`;
+    expect(await sh(command)).toMatchObject({ stdout: 'ran\n' });
   });
 
   test('does not wait for the lock file after the remote shell has failed', async () => {

@@ -1,5 +1,5 @@
 /**
- * Runs the documented recipes that submit commands through dsh, verbatim and with the real tools.
+ * Runs real tools that submit commands through dsh. Recipes that the guides print run verbatim.
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -66,9 +66,10 @@ describe('documented recipes', {
     readFileSync(`${directory}/log`, 'utf8').trim().split('\n').toSorted();
 
   test('make builds with dsh-make and with a CC override', async () => {
-    const builds = ['make', 'Compiler prefixes']
-      .flatMap((heading) => readDocSection('docs/guide/builds.md', heading).blocks)
-      .map((block) => `${block}./program\nrm program *.o\n`);
+    const builds = [
+      ...readDocSection('docs/guide/builds.md', 'Distribute a build').blocks,
+      'make -j16 CC="dsh gcc"\n',
+    ].map((block) => `${block}./program\nrm program *.o\n`);
     const printed = await run('make', builds.join(''));
     expect(builds).toHaveLength(2);
     expect(printed.split(PROGRAM_OUTPUT)).toHaveLength(3);
@@ -76,8 +77,12 @@ describe('documented recipes', {
   });
 
   test('a CI runner runs the tests through dsh', async () => {
-    const { blocks } = readDocSection('docs/guide/builds.md', 'CI runners');
-    await run('ci', `cp ${root}/bin/run-tests.sh .\n${blocks.join('')}`);
+    const { blocks } = readDocSection('docs/guide/integrations.md', 'CI runners');
+    const script = blocks[0]!.replace('/tmp/', `${root}/`);
+    await run(
+      'ci',
+      `export CI_JOB_ID=1 DSH_AGENT_IDLE=1; cp ${root}/bin/run-tests.sh .\n${script}`,
+    );
     expect(logged()).toEqual(['']);
   });
 
@@ -86,7 +91,7 @@ describe('documented recipes', {
       const files = { 'a.wav': '', 'b c.wav': '' };
       await run(
         'files',
-        readDocSection('docs/guide/jobs.md', 'Process many files').blocks.join(''),
+        readDocSection('docs/guide/integrations.md', 'Process many files').blocks.join(''),
         files,
       );
       expect(logged()).toEqual([
@@ -100,7 +105,7 @@ describe('documented recipes', {
 
   describe('ccache', { tags: ['ccache'] }, () => {
     test('sends cache misses through dsh, and recompiles everything after a compiler change', async () => {
-      const build = `${readDocSection('docs/guide/builds.md', 'ccache').blocks.join('')}ccache -s\n./program\nrm program *.o\n`;
+      const build = `CCACHE_PREFIX=dsh make -j16 CC="ccache gcc"\nccache -s\n./program\nrm program *.o\n`;
       const upgrade = `mkdir new; printf '#!/bin/sh\\nexec %s "$@"\\n' $(command -v gcc) >new/gcc
 chmod +x new/gcc; PATH=$PWD/new:$PATH\n`;
       const script = `export CCACHE_DIR=$PWD/.ccache\n${build}${build}${upgrade}${build}`;
@@ -123,15 +128,12 @@ enable_testing()
 add_test(NAME one COMMAND program)
 `;
     test.each(['', ' -G Ninja'])('builds and tests through dsh with cmake%s', async (generator) => {
-      const { blocks, spans } = readDocSection('docs/guide/builds.md', 'CMake launchers');
-      const build = blocks[0]!.replace('\n', `${generator}\n`);
-      const older = build.replace(
-        'CMAKE_TEST_LAUNCHER',
-        spans.find((span) => span.endsWith('_EMULATOR'))!,
-      );
-      const script = `if cmake --help-variable-list | grep -x CMAKE_TEST_LAUNCHER; then
-${build}else
-${older}fi
+      // CMAKE_TEST_LAUNCHER needs CMake 3.29.
+      const script = `launcher=$(cmake --help-variable-list | grep -x CMAKE_TEST_LAUNCHER) ||
+  launcher=CMAKE_CROSSCOMPILING_EMULATOR
+cmake -B build -DCMAKE_C_{COMPILER,LINKER}_LAUNCHER=dsh -D$launcher=dsh${generator}
+cmake --build build -j16
+ctest --test-dir build -j16
 build/program
 dshctl jobs --finished
 `;
@@ -154,7 +156,10 @@ foreach word : words
 endforeach
 test('one', executable('program', sources))
 `;
-      const script = `${readDocSection('docs/guide/builds.md', 'Meson wrappers').blocks.join('')}dshctl jobs --finished\n`;
+      const script = `CC="dsh gcc" meson setup build
+meson compile -C build -j16
+meson test -C build --wrapper dsh --num-processes 16
+dshctl jobs --finished\n`;
       const printed = await run('meson', script, { 'meson.build': project });
       expect(printed).toMatch(/Ok: +1/);
       expect(jobs(printed)).toContain('gcc -Iprogram.p');
@@ -180,28 +185,26 @@ rule one:
 
   describe('coding agents', { tags: ['python3-pytest'] }, () => {
     test('the suggested commands run as written', async () => {
-      const commands = readDocSection(
-        'docs/guide/coding-agents.md',
-        'Let coding agents call dsh',
-      ).spans.filter((span) => /^dsh -n ./.test(span));
+      const commands = readDocSection('docs/guide/integrations.md', 'Coding agents').spans.filter(
+        (span) => /^dsh -n ./.test(span),
+      );
       const printed = await run('agents', `${commands.join('\n')}\n`, projects);
-      expect(commands).toHaveLength(4);
+      expect(commands).toHaveLength(2);
       expect(printed).toContain('1 passed');
-      expect(printed).toContain('tested by npm');
       expect(printed).toContain(PROGRAM_OUTPUT);
     });
   });
 
   describe('Rust', { tags: ['cargo'] }, () => {
     test('compiles through dsh without warnings', async () => {
-      const [build] = readDocSection('docs/guide/builds.md', 'Rust and Go').blocks;
+      const build = 'RUSTC_WRAPPER=dsh cargo build -j16\n';
       const printed = await run('rust', `{ ${build}} 2>&1\ndshctl jobs --finished\n`, projects);
       expect(printed).not.toContain('warning');
       expect(jobs(printed)).toContain('rustc --crate-name sample');
     });
 
     test('runs tests through dsh', async () => {
-      const line = readDocSection('docs/guide/builds.md', 'Rust and Go').blocks[2];
+      const line = `cargo test --config 'target."cfg(unix)".runner="dsh"'\n`;
       const printed = await run('rust-tests', `${line}dshctl jobs --finished\n`, projects);
       expect(jobs(printed)).toContain('/rust-tests/target/debug/');
     });
@@ -210,7 +213,9 @@ rule one:
   describe('Python functions', { tags: ['python3-pytest-xdist'] }, () => {
     test('run through dsh and return their results', async () => {
       const files = {
-        'sum.py': readDocSection('docs/guide/integrations.md', 'Python functions').blocks[0]!,
+        'sum.py': `import execnet
+workers = execnet.Group(["popen//python=dsh python3"] * 2)
+print(workers.remote_exec("channel.send(sum(range(10**6)))").receive_each())`,
       };
       expect(await run('execnet', '/usr/bin/python3 sum.py', files)).toBe(
         '[499999500000, 499999500000]\n',
@@ -220,7 +225,7 @@ rule one:
 
   describe('Go', { tags: ['golang-go'] }, () => {
     test('compiles through dsh', async () => {
-      const [, build] = readDocSection('docs/guide/builds.md', 'Rust and Go').blocks;
+      const [build] = readDocSection('docs/guide/integrations.md', 'Compiler prefixes').blocks;
       const printed = await run('go', `rm *.c\n${build}dshctl jobs --finished\n`, projects);
       expect(jobs(printed)).toContain('/compile -o');
     });
@@ -229,7 +234,7 @@ rule one:
   for (const [requirement, tool, result, job] of distributedSuites) {
     describe(`distributing a test suite with ${tool}`, { tags: [requirement] }, () => {
       test('runs the tests through dsh', async () => {
-        const [block] = readDocSection('docs/guide/builds.md', 'Test suites').blocks;
+        const [block] = readDocSection('docs/guide/integrations.md', 'Test suites').blocks;
         const line = block!.split('\n').find((each) => each.startsWith(tool))!;
         // Debian's pytest has the xdist plugin, but another pytest in PATH may not. Sixteen workers
         // would be slow on a small host.
@@ -244,7 +249,7 @@ rule one:
   for (const [requirement, command, result] of suites) {
     describe(`offloading ${command}`, { tags: [requirement] }, () => {
       test('runs the whole suite as one job', async () => {
-        const { spans } = readDocSection('docs/guide/builds.md', 'Test suites');
+        const { spans } = readDocSection('docs/guide/integrations.md', 'Test suites');
         expect(spans).toContain(`dsh ${command}`);
         // Go rejects a directory that also contains C files.
         const script = `rm *.c\ndsh ${command}\ndshctl jobs --finished\n`;

@@ -1,5 +1,5 @@
 /**
- * Runs the documented recipes for tools that open their own ssh connections and get node names from
+ * Runs tools that open their own ssh connections and get node names from
  * `dsh-classic` or `dshctl status --names`.
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -78,10 +78,13 @@ exec /usr/bin/ssh -F ${home}/.ssh/config "$@"
   for (const name of ['bin', 'home/.ssh']) mkdirSync(`${root}/${name}`, { recursive: true });
   writeFileSync(`${root}/bin/ssh`, script, { mode: 0o755 });
   const labConfig = readFileSync(`${lab.directory}/ssh_config`, 'utf8');
-  const best = readDocSection('docs/guide/integrations.md', 'ssh and rsync').blocks.find((block) =>
-    block.startsWith('Host best\n'),
-  );
-  writeFileSync(`${home}/.ssh/config`, best! + labConfig);
+  const best = `Host best
+  ProxyCommand ssh -W localhost:22 "$(dsh-classic)"
+  StrictHostKeyChecking no
+  UserKnownHostsFile /dev/null
+  LogLevel ERROR
+`;
+  writeFileSync(`${home}/.ssh/config`, best + labConfig);
 }
 
 describe('recipes for tools that use ssh directly', {
@@ -95,8 +98,7 @@ describe('recipes for tools that use ssh directly', {
   afterAll(() => lab.close());
 
   test('ssh reaches the best node by name and through "Host best"', async () => {
-    const { blocks } = readDocSection('docs/guide/integrations.md', 'ssh and rsync');
-    expect(await output(`${blocks[0]!.trim()} echo remote`)).toBe('remote\n');
+    expect(await output(`${lineFor('dsh-classic')} echo remote`)).toBe('remote\n');
     const query = 'ssh best "echo \\$SSH_CONNECTION"';
     expect(nodesOf(await output(query))).toHaveLength(1);
     await sh('dshctl drain h1; dshctl drain h2');
@@ -109,10 +111,7 @@ describe('recipes for tools that use ssh directly', {
 
   describe('rsync', { tags: ['rsync'] }, () => {
     test('copies files to the best node', async () => {
-      const copy = readDocSection('docs/guide/integrations.md', 'ssh and rsync').blocks[2]!.replace(
-        '/scratch',
-        root,
-      );
+      const copy = `rsync -a results/ best:${root}/results/`;
       await output(`mkdir results; echo bread >results/data; ${copy}`);
       expect(readFileSync(`${root}/results/data`, 'utf8')).toBe('bread\n');
     });
@@ -123,9 +122,9 @@ describe('recipes for tools that use ssh directly', {
       // Without this file, each run of GNU parallel prints a request to cite it.
       writeFileSync(`${home}/will-cite`, '');
       const names = '$(seq -f "%g.log" 6)';
-      expect(await output(`touch ${names}; ${lineFor('parallel')}; ls *.log.gz | wc -l`)).toBe(
-        '6\n',
-      );
+      const compress =
+        'dshctl status --names >nodes; parallel -j8 --sshloginfile nodes --workdir . gzip ::: *.log';
+      expect(await output(`touch ${names}; ${compress}; ls *.log.gz | wc -l`)).toBe('6\n');
     });
   });
 
@@ -139,7 +138,9 @@ describe('recipes for tools that use ssh directly', {
 
   describe('distcc', { tags: ['distcc', 'gcc', 'libc6-dev', 'make'] }, () => {
     test('compiles over ssh', async () => {
-      const { status, stderr } = await sh(lineFor('distcc'));
+      const { status, stderr } = await sh(
+        `DISTCC_HOSTS="$(dshctl status --names | sed 's/^/@/')" make -j16 CC="distcc gcc"`,
+      );
       expect(stderr).toMatch(/compile eight\.c on @?(h[123]|localhost)\S* completed ok/);
       expect(status).toBe(0);
     });
@@ -147,7 +148,8 @@ describe('recipes for tools that use ssh directly', {
 
   describe('Ansible', { tags: ['ansible-core'] }, () => {
     test('reaches every node', async () => {
-      const ping = `export ANSIBLE_HOST_KEY_CHECKING=False; ${lineFor('ansible')}`;
+      const ping = `export ANSIBLE_HOST_KEY_CHECKING=False;
+        dshctl status --names >nodes; ansible -i nodes all -m ping`;
       expect((await output(ping)).match(/"ping": "pong"/g)).toHaveLength(3);
     });
   });

@@ -73,19 +73,21 @@ describe('two idle nodes with two CPUs each', { tags: [...batchTags, 'make'] }, 
     expect(findPeak(log)).toBeLessThanOrEqual(4);
   });
 
+  const readExample = (page: string, heading: string): string =>
+    readDocSection(`docs/guide/${page}.md`, heading).blocks[0]!;
   test.for([
-    ['jobs', 'Run a parameter sweep', 20],
-    ['jobs', 'Process many files', 40],
-    ['jobs', 'Use arrays, dependencies and retries', 201],
-    ['jobs', 'Rerun failed jobs', 200],
-    ['slurm', 'Run sbatch scripts without Slurm', 20],
+    ['resource requests', 20, 'seq 20 | xargs -P16 -I{} dsh --mem 4G --cpus 2 Rscript fit.R {};'],
+    ['xargs and parallel', 40, readExample('integrations', 'Process many files')],
+    ['an array', 201, readExample('jobs', 'Run a parameter sweep')],
+    ['a loop', 200, 'for n in $(seq 200); do dsh -q --detach --wait python3 fit.py $n; done;'],
+    ['sbatch', 20, readExample('slurm', 'Run sbatch scripts without Slurm')],
   ] as const)(
-    'the sweep in %s.md, "%s", runs all %d points',
+    'a sweep with %s runs all %d points',
     { tags: ['parallel'] },
-    async ([page, heading, count]) => {
+    async ([, count, script]) => {
       const output = await read(String.raw`mkdir bin; PATH=$PWD/bin:$PATH; touch {1..20}.wav
       printf '#!/bin/sh\necho "$@" >>log' | tee bin/{Rscript,flac} >bin/python3; chmod +x bin/*
-      { ${readDocSection(`docs/guide/${page}.md`, heading).blocks[0]} } >/dev/null
+      { ${script} } >/dev/null
       while [ "$(squeue -h)" ]; do sleep 2; done; sort -u log | wc -l`);
       expect(Number(output)).toBe(count);
     },

@@ -16,9 +16,9 @@ const notebook = {
 /** Defines the tests. */
 export function defineWebServerTests(lab: ApplicationLab): void {
   test('Jupyter runs a cell on the node, and is listed only on that node', async () => {
-    const [start, list] = readRecipes("Jupyter's server list");
+    const list = 'dsh -H kepler jupyter notebook list';
     await lab.write('a.ipynb', JSON.stringify(notebook));
-    await lab.start(start!);
+    await lab.start('dsh -H kepler jupyter notebook --no-browser');
     const files = await lab.openInBrowser(await lab.waitForOutput(/http:\/\/localhost:\S+/));
     const [page] = await Promise.all([
       files.waitForEvent('popup'),
@@ -32,9 +32,9 @@ export function defineWebServerTests(lab: ApplicationLab): void {
     await page.keyboard.press('Control+s');
     await lab.run("wait_for grep -q 'kepler 42' a.ipynb");
 
-    expect(await lab.run(list!)).toContain('http://localhost:8888/');
+    expect(await lab.run(list)).toContain('http://localhost:8888/');
     expect(await lab.run('jupyter notebook list')).not.toContain('http:');
-    expect(await lab.run(list!), 'the record is deleted').not.toContain('http:');
+    expect(await lab.run(list), 'the record is deleted').not.toContain('http:');
   });
 
   test('Jupyter moves to the next port if a local Jupyter is running', async () => {

@@ -1,4 +1,7 @@
-/** Runs the recipes of `docs/guide/workarounds.md`. Those for Vite and Jupyter are in `web-servers.ts`. */
+/**
+ * Runs the documented workarounds for programs that assume one machine. Those for Vite and Jupyter
+ * are in `web-servers.ts`.
+ */
 import { expect, test } from 'vitest';
 import { condaPrefix } from '../../../../tools/provision/conda-environments.mjs';
 import type { ApplicationLab } from '../../../fixtures/application-lab.ts';
@@ -25,12 +28,12 @@ export function defineWorkaroundTests(lab: ApplicationLab): void {
         dsh -H $node unshare --map-current-user --pid --fork sh job.sh; done)`);
     }
     expect(await runOnTwoNodes('part=/tmp/part.$$')).toBe('kepler\nkepler');
-    expect(await runOnTwoNodes(readRecipes('Temporary files')[0]!)).toBe('curie\nkepler');
+    expect(await runOnTwoNodes('part=$(mktemp)')).toBe('curie\nkepler');
   });
 
   test('flock excludes every other node', async () => {
     await lab.write('job.sh', '#!/bin/sh\ntouch started; until [ -e stop ]; do sleep 0.1; done');
-    const statuses = await lab.run(`${readRecipes('PID lock files')[0]} & wait_for test -e started
+    const statuses = await lab.run(`dsh flock job.lock ./job.sh & wait_for test -e started
       try() { for on in '' 'dsh -H '{curie,kepler}; do $on flock -n job.lock echo free || echo held; done; }
       try | xargs; touch stop; wait $!; try | xargs`);
     expect(statuses).toBe('held held held\nfree free free');
@@ -40,7 +43,7 @@ export function defineWorkaroundTests(lab: ApplicationLab): void {
     await lab.write('simulate', '#!/usr/bin/python3\ndata = b"a" * (100 << 20)');
     const measureKibibytes = async (command: string) =>
       Number(/Maximum resident set size \(kbytes\): (\d+)/.exec(await lab.run(command))![1]);
-    expect(await measureKibibytes(readRecipes('Resource usage')[0]!)).toBeGreaterThan(100 << 10);
+    expect(await measureKibibytes('dsh time -v ./simulate')).toBeGreaterThan(100 << 10);
     expect(await measureKibibytes('command time -v dsh ./simulate')).toBeLessThan(100 << 10);
   });
 
@@ -61,9 +64,11 @@ export function defineWorkaroundTests(lab: ApplicationLab): void {
   });
 }
 
-/** Returns the code blocks of one section of the guide. */
+/** Returns the code blocks of one section of the page on limitations. */
 export function readRecipes(heading: string): readonly string[] {
-  return readDocSection('docs/guide/workarounds.md', heading).blocks.map((block) => block.trim());
+  return readDocSection('docs/reference/limitations.md', heading).blocks.map((block) =>
+    block.trim(),
+  );
 }
 
 const server = `const text = 'first ' + require('os').hostname();

@@ -1,4 +1,4 @@
-/** Tests `--localhost` and the table of defaults in SECURITY.md. */
+/** Tests `--localhost` and the defaults that docs/guide/localhost.md describes. */
 import { expect, test } from 'vitest';
 import { parseLocalhost } from '../../../../src/agent/sockets/localhost-option.ts';
 import { mayConnectToPath, mayConnectToPort } from '../../../../src/agent/sockets/policy.ts';

@@ -12,7 +12,7 @@ it('docs/guide/troubleshooting.md lists all checks in order', () => {
     new URL('../../../../docs/guide/troubleshooting.md', import.meta.url),
     'utf8',
   );
-  const rows = [...text.matchAll(/^\| `(.+?)` +\| (.+?) +\|$/gm)];
+  const rows = [...text.matchAll(/^\| `(\S+)` +\| (.+?) +\|$/gm)];
   expect(rows.map(([, name, title]) => [name, title])).toEqual(Object.entries(checks));
   expect(text).toContain(`8 nodes, ${rows.length} checks`);
 });
