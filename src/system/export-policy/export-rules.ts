@@ -121,7 +121,7 @@ const otherStartupFiles = words(`.pam_environment .xprofile .xinitrc .xsession* 
 
 /** Start-up files that commands must be able to read, whatever their mode. */
 const neededStartupFiles = words(`bin .local/bin .gitconfig .config/git/config .cargo/env*
-  .local/lib/dsh`);
+  .local/lib/dsh .local/lib/node_modules/dsh-cluster`);
 
 const caches = words(`.cache .ccache .config/ccache .npm .yarn .pnpm-store .local/share/pnpm
   .m2/repository .m2/wrapper .gradle .ivy2 .sbt/boot .nuget/packages .nv .triton .keras .ipython
