@@ -94,7 +94,6 @@ describe('the content cache', { tags: forwardingTags }, () => {
     await read('mkdir tiny; seq 500 | split -l 1 - tiny/; dsh -H h2 cat tiny/*');
     const fileCount = Number(await runRemotely('ls /var/tmp/dsh-0/files | wc -l'));
     expect(fileCount).toBeGreaterThan(0);
-    // Writes continue during an eviction pass, so the limit can be exceeded by one write budget.
-    expect(fileCount).toBeLessThanOrEqual(50);
+    expect(fileCount).toBeLessThanOrEqual(40);
   });
 });

@@ -8,7 +8,6 @@
 
 #include <dirent.h>
 #include <fcntl.h>
-#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -39,7 +38,7 @@ struct cache_file {
 static int64_t update_limits(struct cache_space *space, int64_t used_bytes, size_t file_count)
 {
 	struct statvfs disk;
-	if (space->directory < 0 || fstatvfs(space->directory, &disk) < 0)
+	if (fstatvfs(space->directory, &disk) < 0)
 		return 0;
 	int64_t limit = MIN(((int64_t)(disk.f_bavail * disk.f_frsize) + used_bytes) / 10, bytes_max);
 	/* Some filesystems, such as Btrfs, have no inode limit and report 0. */
@@ -86,13 +85,12 @@ static int compare_last_use(const void *one, const void *other)
 }
 
 /*
- * Runs one eviction pass in a thread. It shrinks the cache to at most three quarters of its size limit, and the
- * last quarter becomes the new write budget. The user's other `dsh-files mount` processes on this node may be
- * evicting concurrently.
+ * Runs one eviction pass. It shrinks the cache to at most three quarters of its size limit, and the last quarter
+ * becomes the new write budget. The user's other `dsh-files mount` processes on this node may be evicting
+ * concurrently.
  */
-static void *evict_files(void *argument)
+static void evict_files(struct cache_space *space)
 {
-	struct cache_space *space = argument;
 	size_t count = 0;
 	int64_t used_bytes = 0;
 	struct cache_file *entries = list_cache_files(space->directory, &count, &used_bytes);
@@ -108,30 +106,12 @@ static void *evict_files(void *argument)
 			charged_bytes -= charge_for(space, entries[i].bytes);
 	free(entries);
 	space->budget_bytes = limit / 4;
-	space->budget_low_bytes = limit / 8;
-	space->is_evicting = false;
-	return NULL;
-}
-
-void disk_cache_init_budget(struct cache_space *space)
-{
-	/* Start at the low-water mark, so that the first write triggers an eviction pass. */
-	space->budget_low_bytes = update_limits(space, 0, 0) / 8;
-	space->budget_bytes = space->budget_low_bytes;
 }
 
 bool disk_cache_reserve(struct cache_space *space, size_t length)
 {
-	pthread_t thread;
-	int64_t charge = charge_for(space, (int64_t)length);
-	while (space->budget_bytes <= charge && space->is_evicting)
-		nanosleep(&(struct timespec){.tv_nsec = 1000 * 1000}, NULL);
-	bool has_budget = atomic_fetch_sub(&space->budget_bytes, charge) > charge;
-	if (space->budget_bytes >= space->budget_low_bytes || atomic_exchange(&space->is_evicting, true))
-		return has_budget;
-	if (pthread_create(&thread, NULL, evict_files, space) == 0)
-		pthread_detach(thread);
-	else
+	if (space->budget_bytes <= charge_for(space, (int64_t)length))
 		evict_files(space);
-	return has_budget;
+	space->budget_bytes -= charge_for(space, (int64_t)length);
+	return space->budget_bytes > 0;
 }

@@ -37,7 +37,6 @@ void disk_cache_open(struct disk_cache *cache)
 	 */
 	cache->space.directory =
 		open_private_directory(&private_directory, PRIVATE_PERSISTENT, "files", PRIVATE_CREATE);
-	disk_cache_init_budget(&cache->space);
 }
 
 static bool read_and_verify(int file, uint64_t offset, const uint8_t hash[HASH_BYTES], void *bytes,
