@@ -92,7 +92,8 @@ describe('on a bare host', {
   });
 
   test("a remote command cannot change the guide's installation", async () => {
-    const output = await run(`npm install -g --prefix ~/.local ./dsh.tgz >&2; cd ~/.local/lib/node_modules
+    const output =
+      await run(`npm install -g --prefix ~/.local ./dsh.tgz >&2; cd ~/.local/lib/node_modules
       ~/.local/bin/dsh -H h2 sh -c 'for each in . dsh-cluster/dist; do touch $each/new; echo $?; done'
       npm uninstall -g --prefix ~/.local dsh-cluster >&2`);
     expect(output).toBe('0\n1\n');

@@ -33,8 +33,12 @@ export function defineWebServerTests(lab: ApplicationLab): void {
     await lab.run("wait_for grep -q 'kepler 42' a.ipynb");
 
     expect(await lab.run(list)).toContain('http://localhost:8888/');
-    expect(await lab.run('jupyter notebook list')).not.toContain('http:');
-    expect(await lab.run(list), 'the record is deleted').not.toContain('http:');
+    // Jupyter deletes the record, unless a local process happens to have the server's process ID.
+    const { pid } = JSON.parse(await lab.run(`${list} --json`)) as { pid: number };
+    const local = await lab.run(
+      `kill -0 ${pid} 2>/dev/null && echo taken || jupyter notebook list`,
+    );
+    if (local.trim() !== 'taken') expect(await lab.run(list)).not.toContain('http:');
   });
 
   test('Jupyter moves to the next port if a local Jupyter is running', async () => {
