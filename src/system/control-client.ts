@@ -2,7 +2,6 @@
 import { connect, type Socket } from 'node:net';
 import { dirname } from 'node:path';
 import { DAEMON_SOCKET_NAME, SYSTEM_SOCKET } from '../core/names.ts';
-import { completeReport } from '../core/jobs/job-state.ts';
 import { formatDuration } from '../core/text/quantity.ts';
 import type { DaemonInfo, Counters, JobReport } from '../core/wire/control-report.ts';
 import {
@@ -156,7 +155,7 @@ function createDaemonLink(path: string, socket: Socket): DaemonLink {
     about: async () => (await request({ op: 'about' }, ['about'])).about,
     explain: (job) => request({ op: 'explain', job }, ['explained', 'refused']),
     counters: async () => (await request({ op: 'counters' }, ['counters'])).counters,
-    jobs: async () => (await request({ op: 'jobs' }, ['jobs'])).jobs.map(completeReport),
+    jobs: async () => (await request({ op: 'jobs' }, ['jobs'])).jobs,
     publish: (user, jobs, removed) => splitPublication(user, jobs, removed).forEach(notify),
     setDraining: (isDraining) =>
       request({ op: isDraining ? 'drain' : 'undrain' }, ['done', 'refused']),
@@ -182,7 +181,7 @@ function splitPublication(
     Array.from({ length: Math.ceil(items.length / size) }, (_, index) =>
       JSON.parse(JSON.stringify(items.slice(index * size, (index + 1) * size), truncate)),
     );
-  // With an `id`, the error response of an older daemon does not close the connection.
+  // With an `id`, an error response does not close the connection.
   const empty = { op: 'publish', id: 0, user, jobs: [], removed: [] } as const;
   return [
     ...split(removed).map((chunk) => ({ ...empty, removed: chunk })),

@@ -1,10 +1,7 @@
 /** Derives the ID and the state of a job, for the daemon and for every view of the job list. */
 import type { JobReport } from '../wire/control-report.ts';
 
-/**
- * Adds the ID and state of a foreground job to a report that has none. Reports from older daemons
- * lack both.
- */
+/** Adds the state to a report, and the ID of a foreground job if the report has none. */
 export function completeReport(report: Omit<JobReport, 'id' | 'state'>): JobReport {
   return { id: `f${report.job}`, state: deriveState(report), ...report };
 }

@@ -29,30 +29,13 @@ export interface HostMemory {
   readonly availableBytes: number;
 }
 
-/** Parses /proc/meminfo, estimating MemAvailable if it is missing. */
+/** Parses /proc/meminfo. */
 export function parseMeminfo(text: string): HostMemory | undefined {
   const total = findNamedNumber(text, 'MemTotal:');
-  const available = findNamedNumber(text, 'MemAvailable:') ?? estimateAvailable(text);
+  const available = findNamedNumber(text, 'MemAvailable:');
   if (!total || available === undefined) return undefined;
   // The file's "kB" means 1024 bytes.
   return { totalBytes: total * 1024, availableBytes: Math.min(total, available) * 1024 };
-}
-
-/**
- * Estimates MemAvailable, which Linux before 3.14 and some containers lack. The kernel can reclaim
- * the page cache and the reclaimable slab. Shared memory is subtracted, because it counts toward
- * Cached but cannot be reclaimed.
- */
-function estimateAvailable(text: string): number | undefined {
-  const free = findNamedNumber(text, 'MemFree:');
-  if (free === undefined) return undefined;
-  const [buffers = 0, cached = 0, slab = 0, shared = 0] = [
-    'Buffers:',
-    'Cached:',
-    'SReclaimable:',
-    'Shmem:',
-  ].map((name) => findNamedNumber(text, name));
-  return free + Math.max(0, buffers + cached + slab - shared);
 }
 
 /**

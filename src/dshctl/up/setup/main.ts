@@ -13,7 +13,7 @@ import { readText } from '../../../system/read-files.ts';
 import { isKilledAtLogout } from '../../doctor/logind.ts';
 import { readClusterState } from '../cluster-config.ts';
 import { chooseDirectories, findConfigs, findNode } from './directories.ts';
-import { removeClusterFiles, writeClusterFiles, writeMembership } from './files.ts';
+import { writeClusterFiles, writeMembership } from './files.ts';
 import { listUnfinishedJobs, listTransports } from './jobs.ts';
 import {
   type InspectRequest,
@@ -65,9 +65,6 @@ async function start(request: StartRequest): Promise<string> {
     claimSystemFiles();
     return filesSummary + startSystemDaemon(prefix);
   }
-  // Earlier versions kept the configuration in /tmp.
-  for (const each of findConfigs(cluster.id))
-    if (each.scope === 'temporary') removeClusterFiles(each);
   const summary = await startUserDaemon({
     ...request,
     ...directories,

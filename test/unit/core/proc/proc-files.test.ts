@@ -30,32 +30,12 @@ test.each([
   expect(parseLoadavg(text)).toBeUndefined();
 });
 
-const meminfoOldKernel = `\
-MemTotal:        8000000 kB
-MemFree:         1000000 kB
-Buffers:          200000 kB
-Cached:          3000000 kB
-SwapCached:       700000 kB
-Active:          4000000 kB
-SwapTotal:       2000000 kB
-Shmem:            500000 kB
-Slab:             900000 kB
-SReclaimable:     400000 kB
-`;
-
 test.each([
   [
     'a current kernel',
     'MemTotal:  24684084 kB\nMemFree:  1 kB\nMemAvailable: 24400240 kB\n',
     24684084,
     24400240,
-  ],
-  ['a kernel before 3.14, without MemAvailable', meminfoOldKernel, 8_000_000, 4_100_000],
-  [
-    'more shared memory than cache',
-    'MemTotal: 900 kB\nMemFree: 90 kB\nCached: 5 kB\nShmem: 9 kB\n',
-    900,
-    90,
   ],
   ['more available than total memory', 'MemTotal: 900 kB\nMemAvailable: 901 kB\n', 900, 900],
 ])('meminfo: parses the file of a host with %s', (_, text, totalKib, availableKib) => {
