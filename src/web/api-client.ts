@@ -1,41 +1,44 @@
-/** Hooks for dshd's HTTP API: the event stream, and single requests. */
+/** Hooks for dshd's HTTP API: the cluster's state, and single requests. */
 import { useEffect, useState } from 'preact/hooks';
 import type {
-  ClusterUpdate,
   ErrorResponse,
   ExplainResponse,
   HistoryResponse,
+  JobsResponse,
+  NodesResponse,
 } from '../core/wire/web-api.ts';
 import { type Model, updateModel } from './model.ts';
 
-const RETRY_MS = 5000;
+const POLL_MS = 1500;
+const TIMEOUT_MS = 30_000;
 
-/** Follows the event stream. `model` is undefined until the first snapshot arrives. */
+/** Polls the nodes and jobs while the page is visible. `model` is undefined until they arrive. */
 export function useCluster(): { model: Model | undefined; isLost: boolean } {
   const [model, setModel] = useState<Model>();
   const [isLost, setLost] = useState(false);
-  const [attempt, setAttempt] = useState(0);
-  useEffect(() => {
-    const source = new EventSource('api/v1/events');
-    for (const type of ['snapshot', 'change'] as const) {
-      source.addEventListener(type, ({ data }: MessageEvent<string>) => {
-        const update = JSON.parse(data) as ClusterUpdate;
-        setModel((before) => updateModel(before, type, update, performance.now()));
-        setLost(false);
-      });
-    }
-    source.addEventListener('error', () => {
-      setLost(true);
-      // The browser reconnects by itself, unless the server has rejected the request.
-      if (source.readyState === EventSource.CLOSED) setTimeout(setAttempt, RETRY_MS, attempt + 1);
-    });
-    return () => source.close();
-  }, [attempt]);
+  async function refresh(): Promise<void> {
+    const [nodes, jobs] = await Promise.all([fetchBody('nodes'), fetchBody('jobs')]);
+    setModel((before) => updateModel(before, { ...nodes, ...jobs }));
+    setLost(false);
+  }
+  async function poll(): Promise<void> {
+    if (!document.hidden) await refresh().catch(() => setLost(true));
+    setTimeout(() => void poll(), POLL_MS);
+  }
+  useEffect(() => void poll(), []);
   return { model, isLost };
+}
+
+async function fetchBody<Name extends keyof Bodies>(name: Name): Promise<Bodies[Name]> {
+  const response = await fetch(`api/v1/${name}`, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+  if (!response.ok) throw new Error(response.statusText);
+  return response.json();
 }
 
 /** The response bodies, by the first segment of their path. */
 interface Bodies {
+  nodes: NodesResponse;
+  jobs: JobsResponse;
   history: HistoryResponse;
   explain: ExplainResponse;
 }

@@ -1,5 +1,5 @@
 /**
- * The entry point of dshd's web page. It follows the event stream, and shows the view that the URL
+ * The entry point of dshd's web page. It polls the daemon, and shows the view that the URL
  * fragment selects.
  */
 import { render } from 'preact';
@@ -7,7 +7,7 @@ import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import { useCluster } from './api-client.ts';
 import { Heading } from './components.tsx';
 import { JobPage } from './job-page.tsx';
-import { advanceModel, type Model } from './model.ts';
+import { type Model } from './model.ts';
 import { NodePage } from './node-page.tsx';
 import { Overview } from './overview.tsx';
 import { parseRoute } from './route.ts';
@@ -17,7 +17,6 @@ render(<App />, document.querySelector('#app')!);
 function App() {
   const { model, isLost } = useCluster();
   const hash = useHash();
-  const nowMs = useClock(!isLost);
   return (
     <div data-connection={isLost ? 'lost' : 'live'}>
       <header>
@@ -34,7 +33,7 @@ function App() {
           {model?.announcement}
         </p>
       </header>
-      <main key={hash}>{model && renderView(advanceModel(model, nowMs), hash)}</main>
+      <main key={hash}>{model && renderView(model, hash)}</main>
     </div>
   );
 }
@@ -45,17 +44,6 @@ function useHash(): string {
   useEffect(() => addEventListener('hashchange', () => setHash(location.hash)), []);
   useLayoutEffect(() => document.querySelector('h1')?.focus(), [hash]);
   return hash;
-}
-
-/** Ticks once a second, because elapsed times change even without updates from the daemon. */
-function useClock(isRunning: boolean): number {
-  const [nowMs, setNowMs] = useState(0);
-  useEffect(() => {
-    const tick = () => isRunning && !document.hidden && setNowMs(performance.now());
-    const timer = setInterval(tick, 1000);
-    return () => clearInterval(timer);
-  }, [isRunning]);
-  return nowMs;
 }
 
 function renderView(model: Model, hash: string) {

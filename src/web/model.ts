@@ -1,50 +1,24 @@
 /** The page's data model: the latest state of each node and job. */
-import { orderJobs } from '../core/jobs/job-order.ts';
-import { ageReport, jobKey } from '../core/jobs/job-state.ts';
 import { downStates, type NodeStatus, type NodeState } from '../core/wire/node-status.ts';
-import type { ClusterUpdate } from '../core/wire/web-api.ts';
+import type { JobsResponse, NodesResponse } from '../core/wire/web-api.ts';
 
 /** The whole cluster. Nodes are sorted by name, and jobs by `orderJobs`. */
-export interface Model extends ClusterUpdate {
-  /** When the last update arrived, on the browser's clock. */
-  readonly receivedMs: number;
+export interface Model extends NodesResponse, JobsResponse {
   /** The latest message about nodes whose state changed. */
   readonly announcement: string | undefined;
 }
 
-/** Returns the model after an event of the stream. */
+/** Returns the model after a poll of the daemon. */
 export function updateModel(
   before: Model | undefined,
-  type: 'snapshot' | 'change',
-  update: ClusterUpdate,
-  receivedMs: number,
+  update: NodesResponse & JobsResponse,
 ): Model {
-  // Ages determine the order of jobs, so they follow the daemon's clock, which has no latency.
-  const known =
-    before && type === 'change'
-      ? ageModel(before, update.clockSeconds - before.clockSeconds)
-      : { nodes: [], jobs: [] };
-  const nodes = new Map([...known.nodes, ...update.nodes].map((node) => [node.name, node]));
-  const jobs = new Map([...known.jobs, ...update.jobs].map((job) => [jobKey(job), job]));
-  for (const key of update.removedJobs ?? []) jobs.delete(key);
   const changes = describeNodeStateChanges(before?.nodes ?? [], update.nodes).join('; ');
   return {
     ...update,
-    nodes: [...nodes.values()].toSorted((a, b) => compareNames(a.name, b.name)),
-    jobs: orderJobs([...jobs.values()]),
-    receivedMs,
+    nodes: update.nodes.toSorted((a, b) => compareNames(a.name, b.name)),
     announcement: changes ? `${new Date().toLocaleTimeString()} ${changes}` : before?.announcement,
   };
-}
-
-/** Returns the model for display at `nowMs` on the browser's clock. */
-export function advanceModel(model: Model, nowMs: number): Model {
-  return nowMs > model.receivedMs ? ageModel(model, (nowMs - model.receivedMs) / 1000) : model;
-}
-
-function ageModel(model: Model, seconds: number): Model {
-  const nodes = model.nodes.map((node) => ({ ...node, ageSeconds: node.ageSeconds + seconds }));
-  return { ...model, nodes, jobs: model.jobs.map((job) => ageReport(job, seconds)) };
 }
 
 /** Returns whether jobs can be placed on a node. */

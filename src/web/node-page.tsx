@@ -3,7 +3,7 @@ import type { NodeStatus } from '../core/wire/node-status.ts';
 import { Badge, Heading, Stats } from './components.tsx';
 import { formatBytes, formatCpus, formatLoad, formatSeconds } from './format.ts';
 import { HistoryCharts } from './history-charts.tsx';
-import { isUsable, type Model } from './model.ts';
+import { type Model } from './model.ts';
 import { Queue } from './queue.tsx';
 import { GpuSection } from './tables.tsx';
 
@@ -38,7 +38,6 @@ function listStats(node: NodeStatus) {
     'can mount files': node.mount,
     'ssh destination': node.destination,
     'dsh version': node.version,
-    // The daemon sends an update only when the metrics change, so a usable node's age is stale.
-    'last seen': isUsable(node) ? 'just now' : `${formatSeconds(node.ageSeconds)} ago`,
+    'last seen': `${formatSeconds(node.ageSeconds)} ago`,
   };
 }

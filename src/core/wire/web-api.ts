@@ -5,21 +5,15 @@
  */
 import * as v from 'valibot';
 import { type Infer, nonNegative } from '../schema.ts';
-import { countersSchema, decisionSchema, jobReportSchema } from './control-report.ts';
+import { decisionSchema, jobReportSchema } from './control-report.ts';
 import { nodeStatusSchema } from './node-status.ts';
 
 /** The ranked list of all nodes. */
 export type NodesResponse = Infer<typeof nodesResponseSchema>;
 /** The jobs that this daemon placed. */
 export type JobsResponse = Infer<typeof jobsResponseSchema>;
-/**
- * One message of the event stream. It lists either all nodes and jobs, or only those that changed.
- */
-export type ClusterUpdate = Infer<typeof clusterUpdateSchema>;
 /** The placement decision of one job. */
 export type ExplainResponse = Infer<typeof explainResponseSchema>;
-/** The daemon's packet and placement counters. */
-export type CountersResponse = Infer<typeof countersResponseSchema>;
 /** The last hour of load and memory use, for one node or the whole cluster. */
 export type HistoryResponse = Infer<typeof historyResponseSchema>;
 /** The body of an HTTP error. */
@@ -50,31 +44,10 @@ export const jobsResponseSchema = v.pipe(
   v.metadata({ ref: 'JobsResponse' }),
 );
 
-/** The schema of `ClusterUpdate`. */
-export const clusterUpdateSchema = v.pipe(
-  v.object({
-    self,
-    clockSeconds: v.pipe(nonNegative, v.description("The daemon's monotonic clock.")),
-    nodes: v.array(nodeStatusSchema),
-    jobs: v.array(jobReportSchema),
-    removedJobs: v.optional(
-      v.pipe(v.array(v.string()), v.description('Jobs that are no longer listed, as USER/ID.')),
-    ),
-  }),
-  v.description('A snapshot has all nodes and jobs; a change has only those that changed.'),
-  v.metadata({ ref: 'ClusterUpdate' }),
-);
-
 /** The schema of `ExplainResponse`. */
 export const explainResponseSchema = v.pipe(
   v.object({ decision: decisionSchema }),
   v.metadata({ ref: 'ExplainResponse' }),
-);
-
-/** The schema of `CountersResponse`. */
-export const countersResponseSchema = v.pipe(
-  v.object({ counters: countersSchema }),
-  v.metadata({ ref: 'CountersResponse' }),
 );
 
 const series = v.array(v.nullable(nonNegative));

@@ -4,8 +4,8 @@
  *
  * - A site can make its own name resolve to 127.0.0.1 (DNS rebinding), so that its page counts as
  *   same-origin. The Host header reveals this, so only loopback names and addresses are accepted.
- * - A cross-site page can request data, although it cannot read the response. That wastes CPU time
- *   and event streams, so requests that the browser marks as cross-site are rejected. Following a
+ * - A cross-site page can request data, although it cannot read the response. That wastes CPU time,
+ *   so requests that the browser marks as cross-site are rejected. Following a
  *   link is harmless.
  *
  * HTTP requests cannot change any state; that requires one of the daemon's Unix sockets.

@@ -14,8 +14,6 @@ interface MetricsInput {
   readonly version: string;
   readonly nodes: readonly NodeStatus[];
   readonly counters: Counters;
-  /** The number of open event streams. */
-  readonly streams: number;
 }
 
 /**
@@ -42,11 +40,10 @@ type AddGauge = (name: string, help: string, labelNames?: string[]) => Gauge;
 type AddCounter = (name: string, help: string, labelNames?: string[]) => Counter;
 
 function addDaemonMetrics(gauge: AddGauge, counter: AddCounter, input: MetricsInput): void {
-  const { self, version, streams } = input;
+  const { self, version } = input;
   gauge('dshd_info', 'Node name and version of this daemon.', ['node', 'version'])
     .labels(self, version)
     .set(1);
-  gauge('dshd_event_streams', 'Open event streams.').set(streams);
   // Avoid prom-client's collectDefaultMetrics: it monitors the event loop continuously, which would
   // wake an idle daemon.
   const { rss } = process.memoryUsage;

@@ -7,7 +7,6 @@ import { prometheusContentType } from 'prom-client';
 import * as v from 'valibot';
 import * as api from '../../core/wire/web-api.ts';
 import type { Engine } from '../engine.ts';
-import { createEventStreams, type EventStreams } from './events.ts';
 import { renderMetrics } from './metrics.ts';
 import { describeOperation } from './openapi.ts';
 import { errorResponse, jsonResponse, textResponse } from './responses.ts';
@@ -25,20 +24,11 @@ type Routes = Hono<{ Bindings: HttpBindings }>;
 /** Returns the routes for /api/v1, /metrics and /healthz. */
 export function createRoutes(sources: RouteSources): Routes {
   const routes: Routes = new Hono();
-  const streams = createEventStreams(() => readSnapshot(sources));
   addClusterStateRoutes(routes, sources);
   addExplainRoute(routes, sources);
   addHistoryRoute(routes, sources);
-  addEventsRoute(routes, streams);
-  addMonitoringRoutes(routes, sources, streams);
+  addMonitoringRoutes(routes, sources);
   return routes;
-}
-
-/** Returns all nodes and jobs. */
-function readSnapshot({ engine, self }: RouteSources): api.ClusterUpdate {
-  const clockSeconds = performance.now() / 1000;
-  const { jobs } = query(engine, 'jobs');
-  return { self, clockSeconds, nodes: query(engine, 'nodes').nodes, jobs };
 }
 
 function addClusterStateRoutes(routes: Routes, { engine, self }: RouteSources): void {
@@ -59,16 +49,6 @@ function addClusterStateRoutes(routes: Routes, { engine, self }: RouteSources): 
       schema: api.jobsResponseSchema,
     }),
     () => jsonResponse({ jobs: query(engine, 'jobs').jobs } satisfies api.JobsResponse),
-  );
-  routes.get(
-    '/api/v1/counters',
-    describeOperation({
-      operationId: 'getCounters',
-      summary: 'Packets and placements since the daemon started',
-      schema: api.countersResponseSchema,
-    }),
-    () =>
-      jsonResponse({ counters: query(engine, 'counters').counters } satisfies api.CountersResponse),
   );
 }
 
@@ -133,26 +113,7 @@ function addHistoryRoute(routes: Routes, { engine }: RouteSources): void {
   );
 }
 
-function addEventsRoute(routes: Routes, streams: EventStreams): void {
-  routes.get(
-    '/api/v1/events',
-    describeOperation({
-      operationId: 'getEvents',
-      summary: 'Server-sent events: a snapshot, then changes',
-      description: 'The events are named snapshot and change. The data of each is a ClusterUpdate.',
-      schema: api.clusterUpdateSchema,
-      mediaType: 'text/event-stream',
-      errors: { 503: 'Too many streams are open.' },
-    }),
-    // Hono passes HEAD to the GET handler and discards the body, which would leak the stream.
-    (c) =>
-      c.req.method === 'HEAD'
-        ? errorResponse(405, 'method HEAD: expected GET for an event stream', { Allow: 'GET' })
-        : streams.open(c),
-  );
-}
-
-function addMonitoringRoutes(routes: Routes, sources: RouteSources, streams: EventStreams): void {
+function addMonitoringRoutes(routes: Routes, sources: RouteSources): void {
   const { engine, self, version } = sources;
   const plainTextBody = { schema: v.string(), mediaType: 'text/plain' };
   routes.get(
@@ -165,7 +126,7 @@ function addMonitoringRoutes(routes: Routes, sources: RouteSources, streams: Eve
     async () => {
       const { nodes } = query(engine, 'nodes');
       const { counters } = query(engine, 'counters');
-      const input = { self, version, nodes, counters, streams: streams.count() };
+      const input = { self, version, nodes, counters };
       return textResponse(await renderMetrics(input), prometheusContentType);
     },
   );

@@ -19,10 +19,7 @@ const CONNECTIONS_MAX = 512;
 const HEADER_BYTES_MAX = 8192;
 /** A client that takes longer to send its request is disconnected. */
 const REQUEST_TIMEOUT_MS = 10_000;
-/**
- * A connection is closed if neither side sends anything for this long. Heartbeats keep event
- * streams open.
- */
+/** A connection is closed if neither side sends anything for this long. */
 const IDLE_TIMEOUT_MS = 30_000;
 
 interface HttpContext extends RouteSources {

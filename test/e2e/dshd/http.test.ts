@@ -3,10 +3,8 @@
  * clients and port conflicts.
  */
 import { once } from 'node:events';
-import { get, type IncomingMessage } from 'node:http';
 import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { runCommand } from '../../../tools/lab/run-command.ts';
@@ -49,7 +47,6 @@ describe('the API', () => {
       ['/api/v1/explain/1', '/api/v1/explain/{job}', 200],
       ['/api/v1/explain/99', '/api/v1/explain/{job}', 404],
       ['/api/v1/explain/one', '/api/v1/explain/{job}', 400],
-      ['/api/v1/counters', '/api/v1/counters', 200],
       ['/api/v1/history', '/api/v1/history', 200],
       ['/api/v1/history?node=h2', '/api/v1/history', 200],
       ['/api/v1/history?node=h3', '/api/v1/history', 404],
@@ -65,27 +62,8 @@ describe('the API', () => {
       });
     }
     const tried = new Set(paths.map(([, documented]) => documented));
-    const others = ['/api/v1/events', '/metrics', '/healthz'];
+    const others = ['/metrics', '/healthz'];
     expect([...tried, ...others].toSorted()).toEqual(Object.keys(openapi.paths).toSorted());
-  });
-
-  test('streams events as the OpenAPI document specifies', async () => {
-    const [response] = (await once(
-      get({ host: endpoint.address, port: endpoint.port, path: '/api/v1/events', agent: false }),
-      'response',
-    )) as [IncomingMessage];
-    expect(response.headers['content-type']).toBe('text/event-stream');
-    const names: string[] = [];
-    for await (const line of createInterface(response)) {
-      const [, field, value = ''] = /^(event|data): (.*)$/.exec(line) ?? [];
-      if (field === 'event') names.push(value);
-      if (field === 'data')
-        expect(findSchemaErrors('ClusterUpdate', JSON.parse(value))).toEqual([]);
-      // A second event always arrives, because the load of a host that runs tests keeps changing.
-      if (field === 'data' && names.length === 2) break;
-    }
-    expect(names).toEqual(['snapshot', 'change']);
-    response.destroy();
   });
 
   test('serves health checks and HEAD requests', async () => {
@@ -93,9 +71,6 @@ describe('the API', () => {
     const head = await requestHttp(endpoint, '/api/v1/nodes', { method: 'HEAD' });
     expect(head).toMatchObject({ status: 200, body: '' });
     expect(Number(head.headers['content-length'])).toBeGreaterThan(100);
-    expect(await requestHttp(endpoint, '/api/v1/events', { method: 'HEAD' })).toMatchObject({
-      status: 405,
-    });
   });
 });
 
@@ -173,7 +148,7 @@ describe('with untrusted clients, the server', () => {
     ['an oversized path', `GET /${'x'.repeat(20_000)} HTTP/1.1\r\nHost: localhost\r\n\r\n`, 431],
     [
       'a cross-site request',
-      'GET /api/v1/events HTTP/1.1\r\nHost: localhost\r\nSec-Fetch-Site: cross-site\r\nSec-Fetch-Mode: no-cors\r\n\r\n',
+      'GET /api/v1/nodes HTTP/1.1\r\nHost: localhost\r\nSec-Fetch-Site: cross-site\r\nSec-Fetch-Mode: no-cors\r\n\r\n',
       403,
     ],
   ];
@@ -205,25 +180,6 @@ describe('with untrusted clients, the server', () => {
       expect(headers['content-security-policy']).toMatch(/^default-src 'none'; .*frame-ancestors/);
       expect(headers['access-control-allow-origin']).toBeUndefined();
     }
-  });
-
-  test('rejects event streams beyond the first 128 and keeps serving other requests', async () => {
-    const request = 'GET /api/v1/events HTTP/1.1\r\nHost: localhost\r\n\r\n';
-    await waitUntil('the streams of earlier tests to close', async () =>
-      (await requestHttp(endpoint, '/metrics')).body.includes('dshd_event_streams 0'),
-    );
-    const firstLines = Array.from({ length: 300 }, async () => {
-      const [bytes] = (await once(open(request), 'data')) as [Buffer];
-      return bytes.toString().split('\r\n')[0]!;
-    });
-    const statuses = await Promise.all(firstLines);
-    expect(statuses.filter((line) => line.includes(' 200 '))).toHaveLength(128);
-    expect(statuses.filter((line) => line.includes(' 503 '))).toHaveLength(172);
-    expect((await requestHttp(endpoint, '/healthz')).status).toBe(200);
-    for (const socket of sockets.splice(0)) socket.destroy();
-    await waitUntil('the daemon to release the streams', async () =>
-      (await requestHttp(endpoint, '/metrics')).body.includes('dshd_event_streams 0'),
-    );
   });
 
   test('disconnects clients that never finish their request, without delaying others', async () => {

@@ -2,21 +2,14 @@
 import { describe, expect, it } from 'vitest';
 import { summarizeNodes } from '../../../src/web/format.ts';
 import { describeNodeStateChanges, updateModel } from '../../../src/web/model.ts';
-import { fakeJobReport, fakeNodeStatus } from '../../fixtures/fake-reports.ts';
+import { fakeNodeStatus } from '../../fixtures/fake-reports.ts';
 
 describe('the model', () => {
-  const empty = { self: 'n1', clockSeconds: 10, nodes: [], jobs: [] };
   const nodes = ['n10', 'n9', 'n1'].map((name) => fakeNodeStatus(name));
-  const jobs = [1, 2].map((job) => fakeJobReport(job, { node: '' }));
-  const model = updateModel(undefined, 'snapshot', { ...empty, nodes, jobs }, 0);
 
-  it('sorts nodes by name, and preserves that order across updates', () => {
-    const change = { ...empty, nodes: [fakeNodeStatus('n9', { load: 3 })] };
-    expect(updateModel(model, 'change', change, 0).nodes).toMatchObject([
-      { name: 'n1' },
-      { name: 'n9', load: 3 },
-      { name: 'n10' },
-    ]);
+  it('sorts nodes by name', () => {
+    const model = updateModel(undefined, { self: 'n1', nodes, jobs: [] });
+    expect(model.nodes.map(({ name }) => name)).toEqual(['n1', 'n9', 'n10']);
   });
 
   it('sums only usable nodes', () => {
@@ -25,17 +18,6 @@ describe('the model', () => {
       'usable nodes': '3 of 4',
       'running jobs': '0',
     });
-  });
-
-  it("removes jobs, renumbers the rest, and ages them by the daemon's clock", () => {
-    const change = { ...empty, clockSeconds: 13, removedJobs: ['ada/f1'] };
-    expect(updateModel(model, 'change', change, 9000).jobs).toMatchObject([
-      { id: 'f2', position: 1, placedSecondsAgo: 5 },
-    ]);
-  });
-
-  it('starts over with each snapshot', () => {
-    expect(updateModel(model, 'snapshot', empty, 0)).toMatchObject(empty);
   });
 });
 
