@@ -10,7 +10,7 @@ import {
   isInUse,
 } from '../core/daemon-state.ts';
 import { type DaemonEvent, knownNodes, needsLocks, nextWakeup, step } from '../core/daemon.ts';
-import { createHistory, type History, sampleHistory, getHistory } from '../core/history.ts';
+import { createHistory, sampleHistory, getHistory } from '../core/history.ts';
 import type { ResourceLock } from '../core/load/resource-locks.ts';
 import type { ControlReply } from '../core/wire/control.ts';
 import type { NodeStatus } from '../core/wire/node-status.ts';
@@ -40,7 +40,7 @@ export interface Engine {
    * request. No placement depends on the load of a submit-only node.
    */
   needsCurrentLoad(): boolean;
-  /** Records one tick of load history. The history starts with the first call. */
+  /** Records one point of load history. The history starts with the first call. */
   recordHistory(): void;
   /** Returns the history of a node or of the whole cluster, or undefined for an unknown node. */
   getHistory(node: string | undefined): HistoryResponse | undefined;
@@ -67,7 +67,7 @@ export function createEngine(engineOptions: EngineOptions): Engine {
   let wasInUse = false;
   let timer: NodeJS.Timeout | undefined;
   let timerDueMs = Infinity;
-  let currentHistory: History | undefined;
+  const history = createHistory(clock());
 
   function dispatch(event: DaemonEvent): ControlReply | undefined {
     const nowMs = clock();
@@ -110,16 +110,6 @@ export function createEngine(engineOptions: EngineOptions): Engine {
     timer = setTimeout(() => setImmediate(wake), Math.max(0, timerDueMs - clock()) + 1);
   }
 
-  /**
-   * Returns the load history. If the cluster file has changed, first rebuilds the history for the
-   * new list of nodes (`roster`).
-   */
-  function ensureHistory(): History {
-    if (currentHistory?.roster !== state.roster)
-      currentHistory = createHistory(state.roster, clock(), currentHistory);
-    return currentHistory;
-  }
-
   return {
     dispatch,
     receive(from, bytes) {
@@ -131,7 +121,10 @@ export function createEngine(engineOptions: EngineOptions): Engine {
       dispatch({ type: 'request', client: PORT_CLIENT, request: { ...request, id: 0 } })!,
     needsCurrentLoad: () => isInUse(state, clock()) && !state.cluster.self.isSubmitOnly,
     knownNodes: () => knownNodes(state, clock()),
-    recordHistory: () => sampleHistory(ensureHistory(), state, clock()),
-    getHistory: (node) => getHistory(ensureHistory(), node, clock()),
+    recordHistory: () => sampleHistory(history, state, clock()),
+    getHistory: (node) =>
+      node === undefined || state.roster.indexByName.has(node)
+        ? getHistory(history, node, clock())
+        : undefined,
   };
 }

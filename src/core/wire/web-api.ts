@@ -58,7 +58,7 @@ export const historyResponseSchema = v.pipe(
     node: v.pipe(v.nullable(v.string()), v.description('null for the whole cluster.')),
     stepSeconds: v.pipe(nonNegative, v.description('Time between two points.')),
     ageSeconds: v.pipe(nonNegative, v.description('Age of the newest point.')),
-    load: v.pipe(series, v.description('Runnable processes, averaged over the step.')),
+    load: v.pipe(series, v.description('Runnable processes.')),
     cpus: v.pipe(series, v.description('CPUs that jobs may use.')),
     memory: v.pipe(series, v.description('Fraction of memory in use, from 0 to 1.')),
   }),

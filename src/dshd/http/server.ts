@@ -5,7 +5,7 @@
  */
 import { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import { join } from 'node:path';
-import { TICK_MS } from '../../core/gossip/table.ts';
+import { HISTORY_STEP_MS } from '../../core/history.ts';
 import type { ErrorResponse } from '../../core/wire/web-api.ts';
 import { isLoopback } from '../address-resolver.ts';
 import type { Engine } from '../engine.ts';
@@ -50,7 +50,7 @@ async function openHttp(context: HttpContext, log: Log): Promise<Server> {
   const { httpPort, listen } = context.options;
   const server = createLimitedServer(withGuard(loadOnDemand(context, log)));
   await listenOn(server, httpPort, '--http-port', isLoopback(listen ?? '') ? listen : undefined);
-  setInterval(() => context.engine.recordHistory(), TICK_MS);
+  setInterval(() => context.engine.recordHistory(), HISTORY_STEP_MS);
   return server;
 }
 
