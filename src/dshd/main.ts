@@ -16,7 +16,7 @@ import { findNativeProgram } from '../system/native-programs.ts';
 import { generateKey } from './key-file.ts';
 import { describeError, openLog } from './log.ts';
 import { probeMountSupport } from './mount-monitor.ts';
-import { applyConfigFile, type DshdOptions, readOptions } from './options.ts';
+import { type DshdOptions, readOptions } from './options.ts';
 import { startDaemon } from './daemon.ts';
 
 const exitStatuses = { startupFailed: 1, crashed: 3 } as const;
@@ -31,7 +31,6 @@ async function main(): Promise<void> {
     if (process.argv[2] !== 'keygen') keygen.error('keygen does not accept daemon options');
     printOrExit('dshd', generateKey(file));
   });
-  dshd.on('option:config', (path: string) => applyConfigFile(dshd, path));
   dshd.action(async () => {
     const options = readOptions(dshd);
     if (options.probeMount) return printOrExit('dshd', `${await probeMountSupport()}\n`);

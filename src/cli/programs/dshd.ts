@@ -157,13 +157,6 @@ If startup fails, dshd prints the reason and exits with status 1.`,
 
 If the default directory is not writable, dshd uses the directory of its socket.`,
       absolutePath,
-    )
-    .option(
-      '--config <FILE>',
-      `read options from FILE, as lines of name = value
-
-The command line overrides the file. See dsh.conf(5).`,
-      nonEmpty,
     );
 }
 

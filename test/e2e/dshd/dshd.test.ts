@@ -63,10 +63,8 @@ describe('dshd with invalid input', () => {
     [['-f'], 2, /--file <FILE>' argument missing/],
     [['cluster'], 2, /too many arguments/],
     [['--listen', 'bogus'], 2, /--listen.*'bogus'.*: expected an IP address/],
-    [['--config', '/nonexistent'], 2, /cannot read configuration file \/nonexistent: no such file/],
     [['--socket', ''], 2, /--socket.*''.*: expected a value/],
     [['-f', '/dev/zero'], 1, /cannot read cluster file \/dev\/zero: longer than 16 MiB/],
-    [['--config', '/dev/zero'], 2, /configuration file \/dev\/zero: longer than 16 MiB/],
     [['-f', '/nonexistent'], 1, /cannot read cluster file \/nonexistent: no such file/],
     [['--policy', 'best'], 1, /--policy 'best': expected one of fresh, loadavg, or the path/],
     [['--policy', '/dev/null'], 1, /--policy '\/dev\/null': /],
@@ -90,22 +88,6 @@ describe('dshd with invalid input', () => {
     expect(result.stderr).toMatch(/^dshd: [^\n]*\n$/);
     expect(result.stderr).toMatch(message);
     expect(readdirSync(directory)).toEqual([]);
-  });
-
-  test.each([
-    ['status port 80', /line 4: 'status port 80': expected name = /],
-    ['udp-port = x', /line 4: 'udp-port = x': expected an integer/],
-    ['color = red', /line 4: 'color = red': unknown option/],
-    ['background = no', /line 4: 'background = no': expected no value/],
-    ['log', /line 4: 'log': expected a value/],
-    ['config = other', /line 4: 'config = other': allowed only on the command line/],
-    ['auth = none', /--auth.* cannot be used with option '--key/],
-  ])('rejects the configuration line "%s"', async (line, message) => {
-    const config = join(directory, 'dshd.conf');
-    writeFileSync(config, `# all\n\nkey = k\n${line}\n`);
-    const result = await dshd('--config', config);
-    expect(result.status).toBe(2);
-    expect(result.stderr).toMatch(message);
   });
 });
 
@@ -167,14 +149,6 @@ describe('dshd in the background', () => {
     const next = await dshd('-b', '-p');
     expect(next).toMatchObject({ status: 0, stderr: '' });
     await terminate(Number(next.stdout));
-  });
-
-  test('reads options from a configuration file, which the command line overrides', async () => {
-    const config = join(directory, 'dshd.conf');
-    writeFileSync(config, 'background\nprint-pid\nmax-loops = 7\n');
-    const started = await dshd('--config', config, '--max-loops', '9');
-    expect(started).toMatchObject({ status: 0, stderr: '' });
-    await terminate(Number(started.stdout));
   });
 });
 

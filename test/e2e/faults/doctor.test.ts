@@ -123,11 +123,8 @@ describe('dshctl doctor', { tags: ['root', 'openssh-server', 'gcc'] }, () => {
       'a daemon without a key',
       () =>
         writeFileSync(
-          fixture.file('h2', 'dshd.conf'),
-          readFileSync(fixture.file('h2', 'dshd.conf'), 'utf8').replace(
-            /^key = .*$/m,
-            'auth = none',
-          ),
+          fixture.file('h2', 'options'),
+          readFileSync(fixture.file('h2', 'options'), 'utf8').replace(/^--key=.*$/m, '--auth=none'),
         ),
       'key',
       /key differs from that of h1/,
@@ -135,14 +132,14 @@ describe('dshctl doctor', { tags: ['root', 'openssh-server', 'gcc'] }, () => {
     ],
     [
       'a different cluster name',
-      () => appendFileSync(fixture.file('h2', 'dshd.conf'), 'cluster-name = blue\n'),
+      () => appendFileSync(fixture.file('h2', 'options'), '--cluster-name=blue\n'),
       'key',
       /cluster name differs from that of h1/,
       /give it the cluster name of h1/,
     ],
     [
       'a different UDP port',
-      () => appendFileSync(fixture.file('h2', 'dshd.conf'), 'udp-port = 8191\n'),
+      () => appendFileSync(fixture.file('h2', 'options'), '--udp-port=8191\n'),
       'key',
       /UDP port differs from that of h1/,
       /give it the UDP port of h1/,
