@@ -21,7 +21,7 @@ import { createSharingDetector } from './filesystem/mounts/shared-filesystems.ts
 import { createFileForwarding } from './filesystem/session/file-forwarding.ts';
 import { createTransportRecords } from './transport/orphans.ts';
 import { listenAt, POLL_INTERVAL_MS } from './transport/listener.ts';
-import { createLifetime, LONG_IDLE_MS } from './lifetime.ts';
+import { checkInstallation, createLifetime, LONG_IDLE_MS } from './lifetime.ts';
 
 interface AgentOptions {
   readonly socketPath: string;
@@ -94,6 +94,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
       clients.add(client);
     },
     onPoll() {
+      checkInstallation(listener.close);
       if ([...clients].some((client) => client.getCommand()) || channels.isInUse())
         lastUsedMs = performance.now();
       const idleMs = performance.now() - lastUsedMs;

@@ -2,6 +2,7 @@
  * Decides how long an idle agent keeps running. Its connections and mounts make the next command
  * fast, so it stays for a working day, unless there is unlikely to be a next command for it.
  */
+import { access } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { readProgramOutput } from '../system/program-output.ts';
@@ -76,6 +77,11 @@ export function createObsolescenceCheck(
     (await firstDigest) !== (await readDigest()) ||
     (await isSandboxed(initMountsPath)) ||
     hasLoggedOut();
+}
+
+/** Calls `onRemoved` if the agent's installation is gone, as after `rm -r node_modules`. */
+export function checkInstallation(onRemoved: () => void): void {
+  access(process.argv[1]!, (error) => error?.code === 'ENOENT' && onRemoved());
 }
 
 /** Each sandbox, and each remote command that runs dsh, has an agent that would outlive it. */

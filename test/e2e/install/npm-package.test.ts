@@ -75,7 +75,7 @@ describe('on a bare host', {
     async (manager) => {
       const output = await run(`echo {} >package.json; ${manager} add ./dsh.tgz >&2
       node $tools/typescript/bin/tsc --strict --module nodenext --typeRoots $tools/@types --types node main.mts
-      node main.mjs
+      PATH=/usr/bin /opt/node/bin/node main.mjs
       npx dsh-cluster -H h2 hostname
       PATH=$PWD/node_modules/.bin:$PATH
       dsh -H h2 ls main.mts
@@ -97,6 +97,11 @@ describe('on a bare host', {
       ~/.local/bin/dsh -H h2 sh -c 'for each in . dsh-cluster/dist; do touch $each/new; echo $?; done'
       npm uninstall -g --prefix ~/.local dsh-cluster >&2`);
     expect(output).toBe('0\n1\n');
+  });
+
+  test('the agent makes way for another when its installation is removed', async () => {
+    await run(`${installGlobally}; dsh -H h2 true; test -e $DSH_AGENT; rm -r lib
+      while test -e $DSH_AGENT; do sleep 0.2; done`);
   });
 
   test('a Node.js that is too old gets one line', async () => {
