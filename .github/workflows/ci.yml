@@ -66,6 +66,8 @@ jobs:
             "https://nodejs.org/dist/$version/SHASUMS256.txt" \
             "https://nodejs.org/dist/$version/node-$version-linux-{x64,arm64}.tar.xz"
       - run: make release NODE_DIST=build/node-dist
+      - name: Check that the package runs
+        run: npm install -g ./build/release/*.tgz && dsh true && dshctl --version
       - uses: actions/upload-artifact@v6
         with:
           name: dsh-${{ github.ref_name }}

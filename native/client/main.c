@@ -1,9 +1,11 @@
 /* The dsh client: runs a command on the best node of the cluster as if it ran locally. */
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #include "agent/connect.h"
@@ -140,7 +142,13 @@ static int take_outcome_channel(void)
 	const char *number = getenv(OUTCOME_VARIABLE);
 	int channel = number != NULL ? atoi(number) : 0;
 	unsetenv(OUTCOME_VARIABLE);
-	return channel > STDERR_FILENO && fcntl(channel, F_SETFD, FD_CLOEXEC) == 0 ? channel : 0;
+	if (channel <= STDERR_FILENO || fcntl(channel, F_SETFD, FD_CLOEXEC) < 0)
+		return 0;
+	/* The command is canceled when the API's process exits, which it may have done already. */
+	prctl(PR_SET_PDEATHSIG, CANCEL_SIGNAL);
+	if (poll(&(struct pollfd){.fd = channel}, 1, 0) > 0)
+		_exit(EXIT_NOT_STARTED);
+	return channel;
 }
 
 int main(int argc, char *argv[])

@@ -1,34 +1,59 @@
 /** Runs the programs of this package, whatever is in PATH. */
+import { type ChildProcess, type IOType, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { realpathSync } from 'node:fs';
 import { constants, machine } from 'node:os';
-import type { Options } from 'execa';
-import type { ProcessOptions } from './types.ts';
+import { connectStreams } from './streams.ts';
+import type { ProcessOptions, StreamOptions } from './types.ts';
 
-/** Runs a program in `dist/ARCH`. Throws if it cannot start or is aborted, or if a stream fails. */
+/**
+ * Runs a program in `dist/ARCH`. After an abort or a stream error, stops the program and throws.
+ * @param streams Those of a foreground command, whose outcome is then read from descriptor 3.
+ */
 export async function runProgram(
   name: string,
   args: readonly string[],
-  { cwd = '.', env = {}, signal, ...unknown }: ProcessOptions,
-  streams: object = { stdin: 'ignore' },
+  { cwd, env, signal, ...unknown }: ProcessOptions,
+  streams?: StreamOptions,
 ) {
   for (const option of Object.keys(unknown)) throw new TypeError(`unknown option ${option}`);
+  if (args.some((each) => each == null)) throw new TypeError('an argument is null or undefined');
   signal?.throwIfAborted();
-  // Loading execa makes stdin non-blocking, which merely importing the API must not do.
-  const { execa }: typeof import('execa') = require('execa');
-  const options: Options = { ...streams, cwd, env, ...(signal && { cancelSignal: signal }) };
-  const result = await execa(`${import.meta.dirname}/${machine()}/${name}`, args, {
-    ...options,
-    encoding: 'buffer',
-    reject: false,
-    // dsh has its own grace period, and exits only when the command's processes are gone.
-    forceKillAfterDelay: false,
+  const defaults = { DSH_CALLER_NODEJS: process.execPath, ...(cwd && { PWD: realpathSync(cwd) }) };
+  const child = spawn(`${import.meta.dirname}/${machine()}/${name}`, args, {
+    cwd,
+    env: { ...process.env, ...defaults, ...env },
+    stdio: streams ? chooseStdio(streams) : ['ignore'],
   });
-  signal?.throwIfAborted();
-  if (result.isMaxBuffer) throw new RangeError('the output exceeds maxBuffer; use a stream');
-  if (result.cause) throw new Error(result.originalMessage, { cause: result.cause });
-  const signalNumber = result.signal ? constants.signals[result.signal] : 0;
-  const [, stdout, stderr, report] = result.stdio as (Uint8Array | undefined)[];
-  const exitCode = result.exitCode ?? 128 + signalNumber;
-  return { exitCode, signalNumber, stdout: decode(stdout), stderr: decode(stderr), report };
+  const exited = once(child, 'exit');
+  try {
+    const work = Promise.all([exited, connectStreams(child, streams ?? {})]);
+    const [, output] = await unlessAborted(work, signal);
+    const signalNumber = child.signalCode ? constants.signals[child.signalCode] : 0;
+    return { ...output, signalNumber, exitCode: child.exitCode ?? 128 + signalNumber };
+  } catch (error) {
+    stop(child, streams ? 'SIGSTKFLT' : 'SIGTERM');
+    await exited;
+    for (const pipe of child.stdio) pipe?.destroy();
+    throw error;
+  }
 }
 
-const decode = (bytes?: Uint8Array): string => Buffer.from(bytes ?? []).toString();
+function chooseStdio({ input, stdout, stderr }: StreamOptions): IOType[] {
+  const outputs = [stdout, stderr].map((to) => (typeof to === 'string' ? to : 'pipe'));
+  return [input === undefined ? 'ignore' : 'pipe', ...outputs, 'pipe'];
+}
+
+function unlessAborted<T>(work: Promise<T>, signal?: AbortSignal): Promise<T> {
+  // With a dependent signal, many calls can share `signal` without a warning about its listeners.
+  const dependent = AbortSignal.any(signal ? [signal] : []);
+  const settled = new AbortController();
+  const aborted = once(dependent, 'abort', settled).then(() => Promise.reject(signal?.reason));
+  return Promise.race([work, aborted]).finally(() => settled.abort());
+}
+
+/** SIGSTKFLT is CANCEL_SIGNAL. The pipes stay open, so that the command can still save its state. */
+function stop(child: ChildProcess, signal: NodeJS.Signals): void {
+  child.kill(signal);
+  for (const pipe of [child.stdout, child.stderr]) pipe?.unpipe().resume();
+}

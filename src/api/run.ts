@@ -1,23 +1,15 @@
 /** Runs a command in the foreground, through the dsh client. */
-import type { Readable, Writable } from 'node:stream';
 import { OUTCOME_VARIABLE } from '../core/names.ts';
 import { exitStatuses } from '../core/outcome.ts';
 import { createFrameSplitter } from '../core/wire/frame-codec.ts';
 import { decodeJobReport, outcomeKinds, toResult } from '../core/wire/job-frames.ts';
 import { formatOptions } from './arguments.ts';
 import type { CommandOptions } from './definitions.generated.ts';
-import { DshError, type Outcome, type ProcessOptions } from './types.ts';
+import { DshError, type Outcome, type ProcessOptions, type StreamOptions } from './types.ts';
 import { runProgram } from './programs.ts';
 
 /** The options of `run`. */
-export interface RunOptions extends CommandOptions, ProcessOptions {
-  /** The command's standard input, which is empty by default. */
-  readonly input?: string | Uint8Array | Readable | undefined;
-  /** Receives the output instead of the result. A stream is ended, unless it is a standard one. */
-  readonly stdout?: Writable | 'inherit' | 'ignore' | undefined;
-  readonly stderr?: RunOptions['stdout'];
-  /** The most bytes to buffer from each of stdout and stderr. Default: 100 MB. */
-  readonly maxBuffer?: number | undefined;
+export interface RunOptions extends CommandOptions, ProcessOptions, StreamOptions {
   /** If false, a failed command resolves to its result too. */
   readonly reject?: boolean | undefined;
 }
@@ -41,20 +33,13 @@ export async function run(
 ): Promise<RunResult> {
   const { cwd, env, signal, input, stdout, stderr, maxBuffer, reject = true, ...flags } = options;
   if ('detach' in flags) throw new TypeError('unknown option detach; use submit');
-  const outputs = [stdout, stderr].map((to) => (typeof to === 'object' ? [to, 'pipe'] : to));
   const client = await runProgram(
     'dsh',
     [...formatOptions(flags), '--', command].concat(args),
     { cwd, signal, env: { ...env, [OUTCOME_VARIABLE]: '3' } },
-    {
-      input,
-      stdio: [input === undefined ? 'ignore' : 'pipe', ...outputs, 'pipe'],
-      buffer: { stdout: !stdout, stderr: !stderr },
-      maxBuffer: { all: maxBuffer },
-      stripFinalNewline: { fd3: false },
-    },
+    { input, stdout, stderr, maxBuffer },
   );
-  const report = decodeReport(client.report!, client.exitCode);
+  const report = decodeReport(client.report, client.exitCode);
   const waitStatus = report.waitStatus ?? (client.signalNumber || client.exitCode << 8);
   const { kind, status, message } = toResult({ ...report, waitStatus })!;
   const outcome = { kind, exitCode: status, reason: message || undefined } as Outcome;

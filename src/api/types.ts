@@ -1,4 +1,5 @@
 /** The options, the outcome and the error that the API's functions share. */
+import type { Readable, Writable } from 'node:stream';
 
 /** The options that every function accepts. */
 export interface ProcessOptions {
@@ -7,6 +8,17 @@ export interface ProcessOptions {
   readonly env?: NodeJS.ProcessEnv | undefined;
   /** Stops the call, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
+}
+
+/** The streams of a foreground command. */
+export interface StreamOptions {
+  /** The command's standard input, which is empty by default. */
+  readonly input?: string | Uint8Array | Readable | undefined;
+  /** Receives the output instead of the result. A stream is ended, unless it is a standard one. */
+  readonly stdout?: Writable | 'inherit' | 'ignore' | undefined;
+  readonly stderr?: StreamOptions['stdout'];
+  /** The most bytes to buffer from each of stdout and stderr. Default: 100 MB. */
+  readonly maxBuffer?: number | undefined;
 }
 
 /** How a command has ended. */

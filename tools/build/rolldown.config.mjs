@@ -95,7 +95,7 @@ const inspectNodejs = {
 // A build waits for its summary, so the reporter also gets the format that starts faster.
 const buildReport = { ...agent, input: { 'build-report': 'src/build-report/main.ts' } };
 
-// The API runs in the user's process, so it has no intro. As CommonJS, it can load execa lazily.
+// The API runs in the user's process, so it has no intro. CommonJS serves `require` too.
 const api = {
   ...common,
   input: 'src/api/index.ts',

@@ -152,7 +152,7 @@ async function uninstallLocal(local: Target, removesPrograms: boolean): Promise<
 
 function explainUnremovablePrograms(): string | undefined {
   const prefix = installationPrefix();
-  if (prefix === '') return `remove ${installationRoot()} yourself, or with npm uninstall -g`;
+  if (prefix === '') return `remove ${installationRoot()} yourself, or with your package manager`;
   if (existsSync(`${prefix}/lib/dsh-cluster`))
     return 'to remove the programs, run apt-get purge dsh-cluster';
   return isWritable(`${prefix}/lib`) ? undefined : `only root can remove the programs in ${prefix}`;

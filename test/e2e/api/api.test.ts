@@ -112,7 +112,52 @@ describe('the API', { tags: ['openssh-server', 'openssh-client'] }, () => {
       expect(result.stdout).toBe('');
       expect((await received).equals(bytes)).toBe(true);
       await expect(sh('yes', { ...place, maxBuffer: 1000 })).rejects.toThrow(RangeError);
-      await expect(sh('echo 123 >&2', { ...place, maxBuffer: 2 })).rejects.toThrow(RangeError);
+      await expect(sh('echo 123 >&2; sleep 1000', { ...place, maxBuffer: 2 })).rejects.toThrow(
+        RangeError,
+      );
+    });
+
+    test('an abort kills a command that ignores SIGTERM, and whose output is not read', async () => {
+      const [controller, stdout] = [new AbortController(), new PassThrough()];
+      const options = {
+        stdout,
+        signal: controller.signal,
+        env: { ...place.env, DSH_GRACE: '0.1' },
+      };
+      const result = sh('trap "" TERM PIPE; yes; sleep 1000', { ...place, ...options });
+      await waitUntil('back pressure', () => stdout.writableLength > 0);
+      controller.abort('stop');
+      await expect(result).rejects.toBe('stop');
+    });
+
+    test.each([new Error('broken'), undefined])(
+      'never ends input that closes with %s',
+      async (error) => {
+        const [input, stdout] = [new PassThrough(), new PassThrough()];
+        const options = { ...place, input, stdout, env: { ...place.env, DSH_GRACE: '0.3' } };
+        const result = sh('trap "" TERM; cat && touch complete', options);
+        input.write('half');
+        await once(stdout, 'data');
+        input.destroy(error);
+        await expect(result).rejects.toThrow(error?.message ?? 'Premature close');
+        expect(existsSync(`${cwd}/complete`)).toBe(false);
+      },
+    );
+
+    test('stops the command when the calling process is killed', async () => {
+      const program = `const stdout = new stream.PassThrough().on('data', (pid) => {
+          fs.writeSync(1, pid);
+          process.kill(process.pid, 9);
+        });
+        require(process.argv[1]).run('sh', ['-c', 'echo $$; sleep 1000'], { stdout, ...${JSON.stringify(place)} })`;
+      const { stdout } = await lab.runFrom('h1', [
+        'node',
+        '-e',
+        program,
+        `${projectDirectory}/dist/index.cjs`,
+      ]);
+      expect(stdout).toMatch(/^\d+\n$/);
+      await waitUntil('the command to exit', () => !existsSync(`/proc/${Number(stdout)}`));
     });
 
     test('rejects after an abort only once the processes are gone', async () => {
@@ -128,6 +173,14 @@ describe('the API', { tags: ['openssh-server', 'openssh-client'] }, () => {
     await expect(sh('cat', { input: createReadStream(cwd) })).rejects.toThrow('EISDIR');
     await expect(sh('echo', { stdout: createWriteStream('/dev/full') })).rejects.toThrow('ENOSPC');
     await expect(sh('true', { cwd: '/missing' })).rejects.toThrow('/missing');
+  });
+
+  test('one stream takes both outputs of a call, but not those of a second call', async () => {
+    const log = new PassThrough();
+    await sh('echo a; exec >&-; sleep 0.1; echo a >&2', { stdout: log, stderr: log });
+    await expect(sh('echo b', { stdout: new PassThrough().end() })).rejects.toThrow('after end');
+    expect(String(await buffer(log))).toBe('a\na\n');
+    await expect(sh('echo b', { stdout: log })).rejects.toThrow('after end');
   });
 
   test('unknown options reject', async () => {
