@@ -10,11 +10,15 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "clock.h"
 #include "descriptors.h"
 #include "diagnostic.h"
 #include "environment.h"
 #include "fields.generated.h"
 #include "installation.h"
+
+/* Only an execve(2) on an unresponsive filesystem takes this long. */
+enum { START_TIMEOUT_MS = 5000 };
 
 bool needs_local_runner(const struct options *options, const struct stdio_setup *stdio)
 {
@@ -83,6 +87,7 @@ void run_in_local_runner(const struct relay *placed, struct request *request, st
 	relay = *placed;
 	relay.link = (struct link){.input = channel[0], .output = channel[0]};
 	relay.has_hello = true;
+	relay.start_deadline_ms = now_ms() + START_TIMEOUT_MS;
 	relay.is_placed_locally = relay.is_finished = false;
 	if (relay.node[0] == '\0')
 		snprintf(relay.node, sizeof relay.node, "%s", host_name());

@@ -46,8 +46,11 @@ static enum link_state poll_once(struct relay *relay, struct outcome *outcome)
 		watch_add(list, relay->listeners.entries[i].fd, 0);
 	short write_events = buffer_length(&link->queued) > 0 ? POLLOUT : 0;
 	int agent_index = watch_add(list, link->input, (short)(POLLIN | write_events));
-	int signals_index = watch_add(list, relay->signals->descriptor, POLLIN);
+	int hold_ms = relay->streams.is_open ? 0 : ms_until(relay->start_deadline_ms);
+	int signals_index = watch_add(list, relay->signals->descriptor, hold_ms > 0 ? 0 : POLLIN);
 	int wait_ms = streams_watch(&relay->streams, list, link);
+	if (hold_ms > 0)
+		wait_ms = min_timeout_ms(wait_ms, hold_ms);
 	if (!relay->has_hello)
 		wait_ms = ms_until(relay->connector->notice_ms);
 	if (relay->pong_deadline_ms != 0)

@@ -59,6 +59,11 @@ struct relay {
 	char node[MESSAGE_BYTES_MAX + 1];
 	/* The pid of the remote process, or 0 until it has started. */
 	uint32_t remote_pid;
+	/*
+	 * Until this time, signals wait for STARTED. A local command can write before that frame arrives, and a
+	 * signal in response to its output must reach it, instead of killing dsh.
+	 */
+	int64_t start_deadline_ms;
 	enum stop_state stop;
 	/* When SIGTSTP was last forwarded. */
 	int64_t stop_request_ms;
