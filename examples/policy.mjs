@@ -1,5 +1,5 @@
 // Uses nodes with `tags=desktop` in the cluster file only when the others have no CPU to spare.
-// Usage: dshd --policy "$PWD/policy.mjs"
+// Usage: cp policy.mjs ~/.config/dsh && dshctl up
 
 /** @type {import('dsh-cluster').Policy} */
 export default {

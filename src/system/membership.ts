@@ -54,7 +54,11 @@ export const membershipSchema = v.object({
 /** The content of `RUNTIME/started.json`. */
 type StartRecord = Infer<typeof startSchema>;
 
-const startSchema = v.object({ clusterId: clusterIdSchema, port: unsigned });
+const startSchema = v.object({
+  clusterId: clusterIdSchema,
+  port: unsigned,
+  policyModifiedMs: v.optional(v.number()),
+});
 
 /** Returns the membership of the cluster that `dsh` uses: the default, or that of DSH_SOCKET. */
 export function findMembership({ DSH_SOCKET }: NodeJS.ProcessEnv): Membership | undefined {

@@ -1,6 +1,6 @@
 /** Starts this host's daemon in a single-user cluster, which needs no root privileges. */
 import { spawn } from 'node:child_process';
-import { closeSync, mkdirSync, openSync, realpathSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, realpathSync, statSync } from 'node:fs';
 import { DAEMON_SOCKET_NAME } from '../../../core/names.ts';
 import { startInBackground } from '../../../system/daemonize.ts';
 import { type ClusterDirectories, readStartRecord } from '../../../system/membership.ts';
@@ -44,22 +44,35 @@ export async function startUserDaemon(settings: DaemonSettings): Promise<string>
   }
 }
 
-/** Returns whether a running daemon has the installed version and the requested port. */
-function isUpToDate(daemon: HostProcess, { prefix, port, runtime }: DaemonSettings): boolean {
+/** Returns whether a running daemon has the installed version, the requested port and the current policy. */
+function isUpToDate(
+  daemon: HostProcess,
+  { prefix, port, config, runtime }: DaemonSettings,
+): boolean {
+  const record = readStartRecord(runtime);
   return (
     findInstallationRoot(daemon) === realpathSync(`${prefix}/lib/dsh`) &&
-    readStartRecord(runtime)?.port === port
+    record?.port === port &&
+    record.policyModifiedMs === findPolicy(config)?.modifiedMs
   );
+}
+
+function findPolicy(config: string): { path: string; modifiedMs: number } | undefined {
+  const path = `${config}/policy.mjs`;
+  const status = statSync(path, { throwIfNoEntry: false });
+  return status && { path, modifiedMs: status.mtimeMs };
 }
 
 async function launchDaemon(settings: DaemonSettings): Promise<void> {
   const { clusterId, name, port, runtime } = settings;
+  const policy = findPolicy(settings.config);
   const pid = await startInBackground(
     `${settings.prefix}/bin/dshd`,
-    daemonArguments(settings),
+    daemonArguments(settings).concat(policy ? ['--policy', policy.path] : []),
     'dshctl up --port',
   );
-  updateFile(`${runtime}/started.json`, JSON.stringify({ clusterId, port }), 0o600);
+  const record = { clusterId, port, policyModifiedMs: policy?.modifiedMs };
+  updateFile(`${runtime}/started.json`, JSON.stringify(record), 0o600);
   const lockHolder = startLockHolder(privatePaths.temporary(), String(pid));
   // Slurm kills dshd when the job step that started dshd exits. In a Slurm job, this process is
   // that step, so it must live as long as dshd. It stays alive by waiting for its child
