@@ -2,6 +2,7 @@
 import { inspect } from 'node:util';
 import type { Option } from '@commander-js/extra-typings';
 import { createDsh } from '../cli/programs/dsh.ts';
+import type { CommandParameters } from './types.ts';
 
 /** The options that run no command, or that duplicate a parameter of the API. */
 export const omittedOptions = ['--help', '--version', '--sh', '--no-stdin'];
@@ -27,4 +28,14 @@ function formatValue(option: Option, value: unknown): string[] {
     throw new TypeError(`invalid option ${option.attributeName()}: ${inspect(value)}`);
   const items = flags.includes(',...') && value.length > 0 ? [value.join(',')] : value;
   return items.flatMap((each) => formatValue(option, each));
+}
+
+/** Returns the command line and the options of a call. Throws a TypeError for an invalid argument. */
+export function splitParameters<Options>(command: string, parameters: CommandParameters<Options>) {
+  const [args = [], options = {}] =
+    parameters.length > 1 || Array.isArray(parameters[0]) ? parameters : [[], parameters[0]];
+  const argv = [command, args].flat();
+  if (!argv.every((each) => ['string', 'number'].includes(typeof each)))
+    throw new TypeError(`expected strings as the command line: ${inspect(argv)}`);
+  return { argv: argv.map(String), options: options as Options };
 }

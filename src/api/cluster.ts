@@ -1,9 +1,9 @@
 /** Submits detached jobs through the dsh client, and queries jobs and nodes through dshctl. */
 import { parseJson } from '../core/schema.ts';
 import type { AttemptResult } from '../core/wire/job-service.ts';
-import { formatOptions } from './arguments.ts';
+import { formatOptions, splitParameters } from './arguments.ts';
 import type { CommandOptions, JobOptions, NodeStatus } from './definitions.generated.ts';
-import { DshError, type Outcome, type ProcessOptions } from './types.ts';
+import { type CommandParameters, DshError, type Outcome, type ProcessOptions } from './types.ts';
 import { runProgram } from './programs.ts';
 
 /** The options of `submit`. */
@@ -23,13 +23,14 @@ export interface TaskResult extends Outcome {
 /** Submits a detached job, which outlives this process, and returns its ID. */
 export async function submit(
   command: string,
-  args: readonly string[] = [],
-  options: SubmitOptions = {},
+  ...parameters: CommandParameters<SubmitOptions>
 ): Promise<string> {
+  const { argv, options } = splitParameters(command, parameters);
   const { cwd, env, signal, ...flags } = options;
-  const argv = ['--detach', ...formatOptions(flags), '--', command].concat(args);
-  const client = await runProgram('dsh', argv, { cwd, env, signal });
+  const args = ['--detach', ...formatOptions(flags), '--', ...argv];
+  const client = await runProgram('dsh', args, { cwd, env, signal });
   if (client.exitCode !== 0) throw new DshError('submit', { ...client, kind: 'request-failed' });
+  if (client.stderr) process.emitWarning(client.stderr, 'DshWarning');
   return client.stdout;
 }
 

@@ -17,7 +17,6 @@ export async function runProgram(
   streams?: StreamOptions,
 ) {
   for (const option of Object.keys(unknown)) throw new TypeError(`unknown option ${option}`);
-  if (args.some((each) => each == null)) throw new TypeError('an argument is null or undefined');
   signal?.throwIfAborted();
   const defaults = { DSH_CALLER_NODEJS: process.execPath, ...(cwd && { PWD: realpathSync(cwd) }) };
   const child = spawn(`${import.meta.dirname}/${machine()}/${name}`, args, {

@@ -3,9 +3,15 @@ import { OUTCOME_VARIABLE } from '../core/names.ts';
 import { exitStatuses } from '../core/outcome.ts';
 import { createFrameSplitter } from '../core/wire/frame-codec.ts';
 import { decodeJobReport, outcomeKinds, toResult } from '../core/wire/job-frames.ts';
-import { formatOptions } from './arguments.ts';
+import { formatOptions, splitParameters } from './arguments.ts';
 import type { CommandOptions } from './definitions.generated.ts';
-import { DshError, type Outcome, type ProcessOptions, type StreamOptions } from './types.ts';
+import {
+  type CommandParameters,
+  DshError,
+  type Outcome,
+  type ProcessOptions,
+  type StreamOptions,
+} from './types.ts';
 import { runProgram } from './programs.ts';
 
 /** The options of `run`. */
@@ -28,14 +34,14 @@ export interface RunResult extends Outcome {
  */
 export async function run(
   command: string,
-  args: readonly string[] = [],
-  options: RunOptions = {},
+  ...parameters: CommandParameters<RunOptions>
 ): Promise<RunResult> {
+  const { argv, options } = splitParameters(command, parameters);
   const { cwd, env, signal, input, stdout, stderr, maxBuffer, reject = true, ...flags } = options;
   if ('detach' in flags) throw new TypeError('unknown option detach; use submit');
   const client = await runProgram(
     'dsh',
-    [...formatOptions(flags), '--', command].concat(args),
+    [...formatOptions(flags), '--', ...argv],
     { cwd, signal, env: { ...env, [OUTCOME_VARIABLE]: '3' } },
     { input, stdout, stderr, maxBuffer },
   );

@@ -1,6 +1,11 @@
 /** The options, the outcome and the error that the API's functions share. */
 import type { Readable, Writable } from 'node:stream';
 
+/** What follows the command: its arguments, the options, or both. */
+export type CommandParameters<Options> =
+  | [options?: Options]
+  | [args: readonly string[], options?: Options];
+
 /** The options that every function accepts. */
 export interface ProcessOptions {
   readonly cwd?: string | URL | undefined;
