@@ -282,13 +282,14 @@ async function describeLab(state: LabState): Promise<string> {
   });
   const { name } = state.hosts[0]!;
   const [file, ...args] = backendOf(state, name).wrapCommand(['dshctl', 'status']);
-  const { all } = await execa(file!, args, {
+  const { all, exitCode } = await execa(file!, args, {
     env: commandEnvironment(state, name),
     stdin: 'ignore',
     all: true,
     reject: false,
   });
-  return `${rows.join('')}\n${all}\n`;
+  // Hosts that share nothing start without dsh.
+  return rows.join('') + (exitCode === 127 ? '' : `\n${all}\n`);
 }
 
 function commandEnvironment(state: LabState, name: string): Readonly<Record<string, string>> {

@@ -1,5 +1,5 @@
 /** Installs the output of `npm pack` as an ordinary user, on hosts without a compiler or a registry. */
-import { copyFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
@@ -25,8 +25,12 @@ test.each([
   expect(exitCode, all).toBe(0);
 });
 
+test('the source has no symbolic links, which npm would drop', async () => {
+  expect((await inProject`find bin man packaging -type l`).stdout).toBe('');
+});
+
 const program = `import { run } from 'dsh-cluster';
-const { stdout } = await run('hostname', [], { host: 'h2' });
+const { stdout } = await run('hostname', { host: 'h2' });
 console.log(stdout.trim());
 // @ts-expect-error
 export const misspelled = () => run('true', [], { hots: 'h2' });
@@ -119,5 +123,13 @@ describe('on a bare host', {
       sbatch --wrap true >&2
       dshctl wait $(dsh --detach --cpus 0 -H h2 sh -c 'hostname >out') >&2; cat out`);
     expect(output).toBe('h2\n');
+  });
+
+  test('that cluster loads the example policy as its usage line says', async () => {
+    const policy = readFileSync(`${projectDirectory}/examples/policy.mjs`, 'utf8');
+    writeFileSync(`${fresh.shared}/policy.mjs`, policy);
+    const output = await run(`PATH=~/node_modules/.bin:$PATH; cd ${fresh.shared}
+      ${/Usage: (.*)/.exec(policy)![1]}; cd; dsh -vv true 2>&1`);
+    expect(output).toMatch(/^2 nodes, [^]*spare-desktops/m);
   });
 });

@@ -107,7 +107,7 @@ describe('the release archive', { tags: ['gcc-aarch64-linux-gnu', 'dpkg'] }, () 
 
   test('yields an npm package for both architectures, without a runtime', async () => {
     const { stdout } = await inRelease`tar -tf *.tgz`;
-    expect(stdout.match(/dist\/\w+\/(dsh|node.*)$/gm)?.toSorted()).toEqual([
+    expect(stdout.match(/dist\/\w+\/(dsh|node|node\.gz)$/gm)?.toSorted()).toEqual([
       'dist/aarch64/dsh',
       'dist/x86_64/dsh',
     ]);

@@ -1,5 +1,6 @@
 /** Tests `dsh --detach=NODE` on hosts that share nothing. The tutorial's test covers conda. */
 import { describe, expect, test } from 'vitest';
+import { readDocSection } from '../../fixtures/doc-section.ts';
 import { useLaptop } from '../../fixtures/laptop.ts';
 
 const STORE = '/home/anna/.local/share/dsh-snapshots';
@@ -47,6 +48,24 @@ describe('dsh --detach=NODE', {
       'lib/.gitignore',
       'lib/e',
     ]);
+  });
+
+  test("runs the user's own Node.js with the guide's recipe", async () => {
+    const [recipe] = readDocSection('docs/guide/nodejs.md', 'Hand a job over').blocks;
+    const script = `mkdir -p node_modules/.bin; echo node_modules >.gitignore
+      echo 'console.log(process.execPath)' >train.js; PATH=$PATH:~/.local/lib/dsh/dist/$(uname -m)
+      job=$(${recipe!.replace('kepler', 'h2')}); dshctl logs -f $job`;
+    const { stdout, stderr } = await run(PROJECT + script);
+    expect(stdout, stderr).toMatch(/dsh-snapshots\/.*\/node_modules\/\.bin\/node\n$/);
+  });
+
+  test('the API reports what the snapshot lacks as a process warning', async () => {
+    const script = `echo data >.gitignore; touch data
+      ~/.local/lib/dsh/dist/*/node -e "const { submit, wait } = require('$HOME/.local/lib/dsh/dist/index.cjs');
+        submit('echo', ['data'], { detach: 'h2' }).then(wait).then(([task]) => console.log(task.kind))"`;
+    const { stdout, stderr } = await run(PROJECT + script);
+    expect(stderr).toMatch(/DshWarning: [^]*data is not in the snapshot/);
+    expect(stdout).toBe('exited\n');
   });
 
   test('leaves secrets at home, under any name', async () => {
