@@ -7,7 +7,7 @@ import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import { useCluster } from './api-client.ts';
 import { Heading } from './components.tsx';
 import { JobPage } from './job-page.tsx';
-import { type Model } from './model.ts';
+import type { Model } from './model.ts';
 import { NodePage } from './node-page.tsx';
 import { Overview } from './overview.tsx';
 import { parseRoute } from './route.ts';

@@ -3,7 +3,7 @@ import type { NodeStatus } from '../core/wire/node-status.ts';
 import { Badge, Heading, Stats } from './components.tsx';
 import { formatBytes, formatCpus, formatLoad, formatSeconds } from './format.ts';
 import { HistoryCharts } from './history-charts.tsx';
-import { type Model } from './model.ts';
+import type { Model } from './model.ts';
 import { Queue } from './queue.tsx';
 import { GpuSection } from './tables.tsx';
 
