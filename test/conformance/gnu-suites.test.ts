@@ -102,6 +102,7 @@ export built_programs=sed CC=gcc MAKE=make PERL=perl LC_ALL=C PATH="$PWD/sed:$PA
 ls testsuite/*.sh testsuite/*.pl | grep -vxE "$excluded" | xargs -P4 -n1 sh -c '
 case $0 in
 *.pl) set perl -w -Itestsuite -MCuSkip -MCoreutils -M"CuTmpdir qw($0)" ;;
+*/bsd-wrapper.sh) set env dsh_options=-q sh ;; # dsh would warn of its inherited files.
 *) set sh ;;
 esac
 SED_TEST_NAME=$(basename "$0") "$@" "$0" 9>&2 >"$0.log" 2>&1
@@ -111,6 +112,10 @@ echo "$0: $?"'`,
     {
       names: ['testsuite/help-version.sh'],
       reason: 'a remote command does not notice a full local disk (docs/internals/conformance.md)',
+    },
+    {
+      names: ['testsuite/panic-tests.sh'],
+      reason: 'dsh refuses a named pipe as an argument (docs/reference/limitations.md)',
     },
     {
       names: ['testsuite/unbuffered.sh'],
@@ -141,6 +146,10 @@ grep -a '' _*`,
       names: ['pid'],
       reason:
         'a remote command has a different PID from the process that the caller started (docs/internals/conformance.md)',
+    },
+    {
+      names: ['devfd', 'devfd1', 'devfd2'],
+      reason: 'a remote command cannot use inherited files (docs/internals/conformance.md)',
     },
     {
       names: ['clos1way2', 'clos1way3', 'clos1way4', 'clos1way6'],
@@ -246,7 +255,7 @@ function createWrapper(lab: Lab, suite: Suite, tree: string): string {
   return `#!/bin/sh
 echo >>${tree}/calls
 export DSH_SOCKET='${DSH_SOCKET}' DSH_AGENT='${DSH_AGENT}' DSH_RSH='${DSH_RSH}' DSH_EXEC='${DSH_EXEC}'
-exec ${nativeProgramDirectory}/dsh -H h2 -- ${tree}/exec-as ${realProgram(suite, tree)} ${suite.name} "$@"
+exec ${nativeProgramDirectory}/dsh -H h2 $dsh_options -- ${tree}/exec-as ${realProgram(suite, tree)} ${suite.name} "$@"
 `;
 }
 
