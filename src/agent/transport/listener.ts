@@ -64,12 +64,9 @@ export async function listenAt(path: string, handlers: ListenerHandlers): Promis
     isClosing = true;
     clearTimeout(timer);
     if (readSocketIdentity(path) === identity) unlinkSync(path);
-    // Clients that connected before the path was removed or replaced are in the accept queue, and
-    // closing now would reject them. One event loop iteration accepts the whole queue.
-    setImmediate(() => {
-      server.close();
-      handlers.onClose();
-    });
+    // This resets the connections in the accept queue. A client that gets no HELLO connects again.
+    server.close();
+    handlers.onClose();
   }
 
   return { close };

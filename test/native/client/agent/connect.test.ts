@@ -90,6 +90,21 @@ describe('without a running agent', () => {
     }
   });
 
+  test('starts one if the previous agent closes the connection before HELLO', async () => {
+    const socketPath = join(dsh.directory, 'closing.sock');
+    const server = createServer((socket) => {
+      server.close();
+      socket.destroy();
+    });
+    await once(server.listen(socketPath), 'listening');
+    const child = dsh.start(['-q', 'echo', 'ran'], { env: { DSH_AGENT: socketPath } });
+    try {
+      expect(await waitForExit(child)).toMatchObject({ status: 0, stdout: 'ran\n', stderr: '' });
+    } finally {
+      expect(killAgents(socketPath)).toBe(1);
+    }
+  });
+
   test('reports why an agent exited at startup', async () => {
     // The final path fits into a socket address, but the temporary path before the rename does not.
     const directory = join(dsh.directory, 'x'.repeat(105 - dsh.directory.length - 1));
