@@ -189,18 +189,6 @@ describe('the API', { tags: ['openssh-server', 'openssh-client'] }, () => {
       await expect(run('echo', [argument as string], { env })).rejects.toThrow(TypeError);
   });
 
-  test('a signal in response to the first output reaches a queued local command', async () => {
-    for (let round = 0; round < 20; round += 1) {
-      const controller = new AbortController();
-      const stdout = new PassThrough().on('data', () => controller.abort('stop'));
-      const script = `trap ': >saved${round}; exit' TERM; echo; while :; do sleep 0.1; done`;
-      await expect(
-        sh(script, { host: 'h1', cpus: 1, stdout, signal: controller.signal }),
-      ).rejects.toBe('stop');
-      expect(existsSync(`${cwd}/saved${round}`)).toBe(true);
-    }
-  });
-
   test('unknown options reject', async () => {
     await expect(sh('true', { detach: true } as object)).rejects.toThrow('unknown option detach');
     await expect(submitScript('true', { input: '' } as object)).rejects.toThrow('option input');

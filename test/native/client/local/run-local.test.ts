@@ -72,6 +72,19 @@ describe('a local command', () => {
     expect(await waitForExit(child)).toMatchObject({ status: null, signal: 'SIGTERM' });
   });
 
+  test('gets a signal that overtakes the STARTED frame of its runner', {
+    tags: ['strace'],
+  }, async () => {
+    // With each poll delayed, dsh finds the signal and the frame at once.
+    const strace = `strace -D -o /dev/null -e 'inject=/^p?poll$:delay_enter=300000'`;
+    const script = `trap "exit 7" TERM; kill $0; while sleep 0.1 & wait; do :; done`;
+    const child = dsh.shell(`exec ${strace} "$DSH" --timeout 60 sh -c '${script}' $$`, {
+      env: { ASAN_OPTIONS: 'detect_leaks=0' },
+    });
+    (await agent.accept()).send({ type: 'run-local', node: 'h1' });
+    expect(await waitForExit(child)).toMatchObject({ status: 7 });
+  });
+
   test.each([
     ['no-such-command', 127, 'dsh: no-such-command: command not found\n'],
     ['/etc/passwd', 126, 'dsh: /etc/passwd: Permission denied\n'],
