@@ -5,6 +5,7 @@
 #   make -C native                  build the programs in build/native
 #   make -C native STATIC=          link dynamically against the system's C library
 #   make -C native MUSL=            link the client against the same C library as the other programs
+#   make -C native CFLAGS=-g        add debug information, after `make -C native clean`
 #   make -C native SAN=1            build with AddressSanitizer and UBSan, in build/native/san
 #   make -C native DSH_WERROR=1     treat warnings as errors, as CI does
 #   make -C native fuzz-frames      build one of the FUZZ_TARGETS, in build/native/san; `npm run fuzz`
@@ -15,10 +16,9 @@
 CC ?= cc
 BUILD ?= ../build/native
 VERSION := $(shell sed -n 's/^ *"version": "\(.*\)",$$/\1/p' ../package.json)
-SANITIZE := -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer
+SANITIZE := -g -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer
 
 # The user's flags come last, so they can override any of these.
-CFLAGS ?= -g
 WARNINGS := -Wall -Wextra -Wshadow -Wconversion $(if $(filter 1,$(DSH_WERROR)),-Werror)
 OPTIONS := -O2 -std=c11 -pthread -iquote common -D_GNU_SOURCE -D_FILE_OFFSET_BITS=64 -DDSH_VERSION='"$(VERSION)"' $(WARNINGS)
 

@@ -35,7 +35,7 @@ END
 }
 # valgrind can replace malloc only in a dynamically linked program.
 dynamic=$build/dynamic/$(uname -m)
-make --no-print-directory -s -j "$(nproc)" -C native STATIC= BUILD="$dynamic"
+make --no-print-directory -s -j "$(nproc)" -C native STATIC= CFLAGS=-g BUILD="$dynamic"
 # Mimic an installation, with Node.js next to the client and the scripts one level up.
 ln -sf "$PWD/dist/$(uname -m)/node" "$dynamic"
 ln -sf "$PWD/dist/agent.cjs" "$build/dynamic"

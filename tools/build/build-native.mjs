@@ -30,7 +30,7 @@ for (const name of [
 ]) {
   // Copy and then rename, because a running executable cannot be overwritten.
   copyFileSync(`build/native/${name}`, `${target}/${name}.new`);
-  // These programs are sent to other hosts, so only those in build/native keep their debug information.
+  // These programs are sent to other hosts, so any debug information stays in build/native.
   await execa({ reject: false })`${process.env.STRIP || 'strip'} -g ${target}/${name}.new`;
   renameSync(`${target}/${name}.new`, `${target}/${name}`);
 }
