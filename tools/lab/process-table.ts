@@ -91,9 +91,10 @@ export function namespaceOf(pid: number, namespace: Namespace): string | undefin
 export function findInNamespace(namespace: Namespace, pid: number): readonly ProcessEntry[] {
   const wanted = namespaceOf(pid, namespace);
   if (wanted === undefined) return [];
-  return listProcesses().filter(
-    (each) => !each.isZombie && namespaceOf(each.pid, namespace) === wanted,
-  );
+  return listPids()
+    .filter((each) => namespaceOf(each, namespace) === wanted)
+    .flatMap((each) => readProcess(each) ?? [])
+    .filter(({ isZombie }) => !isZombie);
 }
 
 /**
@@ -196,7 +197,8 @@ function listPids(): readonly number[] {
  */
 function readProcessFile(pid: number, file: string): string | undefined {
   try {
-    return readFileSync(`/proc/${pid}/${file}`, 'latin1');
+    // For any other encoding, Node.js allocates a large buffer per file.
+    return readFileSync(`/proc/${pid}/${file}`, 'utf8');
   } catch {
     return undefined;
   }

@@ -15,8 +15,8 @@ test.each([
   ['cat; echo error >&2; exit 3', { status: 3, stdout: 'ä', stderr: 'error\n' }],
   ['exec 0<&-; echo enough', { status: 0, stdout: 'enough\n' }],
   [`printf '\\303'; sleep 0.2; printf '\\244'`, { status: 0, stdout: 'ä' }],
-  ['yes', { status: null, stderr: 'output exceeded 8MiB' }],
-  ['yes >&2', { status: null, stderr: 'output exceeded 8MiB' }],
+  ['yes $(seq 1000)', { status: null, stderr: 'output exceeded 8MiB' }],
+  ['yes $(seq 1000) >&2', { status: null, stderr: 'output exceeded 8MiB' }],
   ['kill -9 $$', { status: null, stderr: 'killed by SIGKILL' }],
 ])('reports the result of: %s', async (text, result) => {
   expect(await run(text, 60_000, 'ä')).toMatchObject(result);
