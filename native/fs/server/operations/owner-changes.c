@@ -165,7 +165,7 @@ static void inherit_ownership(struct filesystem *fs, const struct request *reque
 	}
 	/* The owner's permissions that were shown for another user's file are substitutes too (ownership.c). */
 	if (status.stx_mode == old.shown_mode && (old.mode ^ old.shown_mode) & S_IRWXU)
-		chmod(proc_fd_path(inode).text, (status.stx_mode & 077) | (old.mode & S_IRWXU));
+		chmod(proc_fd_path(inode).text, (status.stx_mode & 077u) | (old.mode & S_IRWXU));
 }
 
 static void inherit_from_backup(struct filesystem *fs, const struct request *request, struct inode *inode,
