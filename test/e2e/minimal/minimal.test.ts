@@ -29,7 +29,7 @@ describe('npm run demo and npm test pass and leave only caches outside the clone
     const report = stripVTControlCharacters(stdout);
     expect.soft(report).toMatch(/^ ✓ .*test\/e2e\/make\/build\.test\.ts \(\d+ tests/m);
     expect.soft(report.includes('skipped, needs ssh')).toBe(variant.isWithoutArchives ?? false);
-    expect.soft(/skipped, .*forwarded-build/.test(report)).toBe(variant.isConfined ?? false);
+    expect.soft(/^ ✓ .*forwarded-build\.test\.ts/m.test(report)).toBe(!variant.isConfined);
     expect.soft(report.split(' Test Files ')[1]?.split('\n').length).toBeLessThanOrEqual(24);
     // npm caches compiled code in /tmp, and a compiler leaves its temporary file behind when its
     // host is killed.

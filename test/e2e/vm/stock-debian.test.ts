@@ -108,9 +108,11 @@ function testUnit(): void {
   test('dshctl up restarts the unit only once, and dshctl down disables it', async () => {
     await run(`rm /etc/default/dsh; sed -i s/guest/h2/ /etc/dsh/cluster
       systemctl enable --now dshd; ${awaitDaemon}`);
-    expect(await run('dshctl up 2>&1')).toMatch(/; dshd was started by systemd$/m);
-    expect(await run('dshctl up 2>&1')).toMatch(/; dshd is running$/m);
-    expect(await run(`dshctl down >&2; ${showState}`)).toBe('inactive disabled');
+    // The emulated guest can be too slow for the default timeouts.
+    const up = 'dshctl up --timeout 5m 2>&1';
+    expect(await run(up)).toMatch(/; dshd was started by systemd$/m);
+    expect(await run(up)).toMatch(/; dshd is running$/m);
+    expect(await run(`dshctl down --timeout 5m >&2; ${showState}`)).toBe('inactive disabled');
   });
 }
 
