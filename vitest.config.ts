@@ -64,7 +64,7 @@ export default defineConfig({
     projects: [
       project('unit', ['test/unit/**/*.test.ts'], 5, { exclude: queueTests }),
       project('native', ['test/native/**/*.test.ts'], 5, { globalSetup: 'test/native/program.ts' }),
-      project('queues', queueTests, 5),
+      project('queues', queueTests, 20),
       project('build', [buildTests], 8),
       project('spec-1998', ['test/spec-1998/*.test.ts'], 8),
       project('e2e', ['test/e2e/**/*.test.ts'], 8, {
