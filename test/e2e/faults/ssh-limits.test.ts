@@ -6,7 +6,16 @@ import { execFileSync } from 'node:child_process';
 import { closeSync, mkdtempSync, openSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import {
+  afterAll,
+  afterEach,
+  beforeAll,
+  beforeEach,
+  describe,
+  expect,
+  onTestFinished,
+  test,
+} from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
 import {
@@ -19,7 +28,13 @@ import {
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { exitStatuses } from '../../../src/core/outcome.ts';
 import { HEARTBEAT_MS } from '../../../src/core/wire/frame.ts';
-import { type Invocation, startDsh, findComponent, type Component } from './fixtures/two-hosts.ts';
+import {
+  disableCompression,
+  type Invocation,
+  startDsh,
+  findComponent,
+  type Component,
+} from './fixtures/two-hosts.ts';
 
 /** The defaults in sshd_config(5) of OpenSSH 9.2. */
 const defaultLimits = ['MaxSessions 10', 'MaxStartups 10:30:100'];
@@ -37,6 +52,7 @@ describe('under the default limits of sshd', {
 }, () => {
   beforeAll(async () => {
     lab = await startLoopbackLab({ hosts: 3, sshdOptions: defaultLimits });
+    disableCompression(lab);
   });
   afterAll(() => lab.close());
   beforeEach(() => {
@@ -139,6 +155,8 @@ describe('under the default limits of sshd', {
 
     async function hangWhileRunning(options: readonly string[]): Promise<Invocation> {
       const invocation = startDsh(lab, [...options, '-H', 'h2', 'sh', '-c', 'echo up; cat']);
+      // After a failure, its lease would keep the channel open, and fail the later tests too.
+      onTestFinished(() => void invocation.child.kill('SIGKILL'));
       await waitUntil('the command to start', () => invocation.output() === 'up\n');
       hang();
       return invocation;
