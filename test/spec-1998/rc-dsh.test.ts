@@ -41,7 +41,6 @@ describe('rc.dsh', { tags: ['root', 'dpkg'] }, () => {
     expect(await runCommand(install)).toMatchObject({ status: 0 });
     const network = await reserveLoopbackNetwork(1);
     address = network.address(1);
-    await network.release();
     writeCluster(1);
     const settings = [
       `DSHD=${directory}/bin/dshd`,
@@ -49,6 +48,7 @@ describe('rc.dsh', { tags: ['root', 'dpkg'] }, () => {
       `DSHD_OPTIONS="--listen ${address} --name solo -f ${directory}/cluster"`,
     ];
     writeFileSync(`${directory}/defaults`, `${settings.join('\n')}\n`);
+    return () => network.release();
   });
   afterEach(async () => {
     await rc('stop');

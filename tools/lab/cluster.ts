@@ -100,17 +100,13 @@ export async function startLabWithDriver(driver: LabDriver, options: LabOptions)
   const directory = options.directory ?? join(tmpdir(), 'dsh-lab-XXXXXX');
   validateLabDirectory(directory, names);
   const network = await driver.reserveNetwork(names.length);
-  const lab = createLab(driver, options, names, network.address);
+  const lab = createLab(driver, options, names, network);
   try {
     await lab.start();
     return lab;
   } catch (error) {
     await lab.close();
     throw error;
-  } finally {
-    // The addresses no longer need to be reserved, because the hosts' listening sockets now occupy
-    // them. If a host is killed later, another lab is unlikely to reuse its address soon.
-    await network.release();
   }
 }
 
@@ -139,13 +135,13 @@ function createLab(
   driver: LabDriver,
   options: LabOptions,
   names: readonly string[],
-  addressOfHost: (hostNumber: number) => string,
+  network: Network,
 ): Lab & { start(): Promise<void> } {
   const directory = createLabDirectory(options.directory);
   const remoteShell = driver.remoteShell(directory);
   const hostInfos = names.map((name, index) => ({
     name,
-    address: addressOfHost(index + 1),
+    address: network.address(index + 1),
     directory: `${directory}/${name}`,
   }));
   const processes: RecordedProcess[] = [];
@@ -217,7 +213,7 @@ function createLab(
         environment: { ...environment(name), ...commandOptions.environment },
       }),
     start,
-    close: () => destroyLab(directory),
+    close: () => destroyLab(directory).finally(() => network.release()),
   };
 }
 

@@ -19,17 +19,15 @@ export const HOSTS_MAX = 200;
 export interface Network {
   /** Returns the address of a host. Hosts are numbered from 1. */
   address(hostNumber: number): string;
-  /**
-   * Releases the reservation. Call it once the hosts' sockets are bound, or after a failed start.
-   */
+  /** Releases the reservation. Call it once no server will bind the addresses again. Idempotent. */
   release(): Promise<void>;
 }
 
 /**
  * Reserves a loopback network that no other lab uses.
  *
- * The reservation is a listening socket on 127.K.0.1. It stays open while the lab checks the hosts'
- * addresses and starts their servers, so concurrent labs never choose the same network.
+ * The reservation is a listening socket on 127.K.0.1. It ends with this process, so the hosts' ports
+ * are checked too: a lab from `npm run lab -- up` outlives the process that started it.
  *
  * @throws If no network is free.
  */

@@ -10,7 +10,7 @@ import type { Lab, LabOptions } from '../../../tools/lab/cluster.ts';
 import { type CommandResult, runCommand } from '../../../tools/lab/run-command.ts';
 import { formatExports, LAB_VARIABLE } from '../../../tools/lab/configuration.ts';
 import { parseNodeNames } from '../../../tools/lab/dshd.ts';
-import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
+import { startLabWithoutSsh, startLoopbackLab } from '../../../tools/lab/loopback.ts';
 import {
   findByArguments,
   findByEnvironment,
@@ -83,6 +83,13 @@ describe('a loopback lab', { tags: ['openssh-server', 'openssh-client'] }, () =>
     const addresses = [...one.hosts, ...other.hosts].map(({ address }) => address);
     expect(new Set(addresses).size).toBe(4);
     expect((await ssh(other, 'h2', 'echo ok')).stdout).toBe('ok\n');
+  });
+
+  test('keeps its addresses while nothing listens on them', async () => {
+    const one = await startLabWithoutSsh({ hosts: 1, daemons: false });
+    labs.push(one);
+    const other = await start({ hosts: 1, daemons: false });
+    expect(other.host('h1').address).not.toBe(one.host('h1').address);
   });
 
   test("reports the daemon's error if it fails to start, and leaves nothing behind", async () => {
