@@ -3,12 +3,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { HEARTBEAT_MS } from '../../../../src/core/wire/frame.ts';
 import { waitUntilExited } from '../../../../tools/lab/process-table.ts';
-import { NO_COMPRESSION, type OutageLab } from '../../../fixtures/outage-lab.ts';
+import type { OutageLab } from '../../../fixtures/outage-lab.ts';
 
 /** Defines the tests. */
 export default function defineTests(lab: OutageLab): void {
   /** Prints a file and identifies the mount. A stale heartbeat would exceed the short lease. */
-  const command = `env ${NO_COMPRESSION} dsh --lease 5 -H h2 \
+  const command = `dsh --lease 5 -H h2 \
     sh -c 'cat file; readlink /proc/self/ns/mnt; pgrep -o dsh-files'`;
 
   async function warmUp(environment = ''): Promise<string> {

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { eventually } from '../../../fixtures/eventually.ts';
 import type { User } from '../../../fixtures/fresh-hosts.ts';
-import { NO_COMPRESSION, type OutageLab } from '../../../fixtures/outage-lab.ts';
+import type { OutageLab } from '../../../fixtures/outage-lab.ts';
 import { notices } from '../fixtures/workload.ts';
 
 /**
@@ -44,7 +44,7 @@ export default function defineTests(lab: OutageLab): void {
   }
 
   test('the old ssh carries on after a cut if the key is gone', async () => {
-    const finish = await startCommand(NO_COMPRESSION);
+    const finish = await startCommand();
     const { accepted } = lab.countLogins('h2');
     await spoilKey('rm ~/.ssh/id_ed25519');
     await lab.host('h2').cut();
@@ -70,7 +70,7 @@ export default function defineTests(lab: OutageLab): void {
   });
 
   test('refused logins back off, until one succeeds', async () => {
-    const finish = await startCommand(`${NO_COMPRESSION} DSH_TEST_TIME_SCALE=0.4`);
+    const finish = await startCommand('DSH_TEST_TIME_SCALE=0.4');
     const { refused } = lab.countLogins('h2');
     const countRefused = (): number => lab.countLogins('h2').refused - refused;
     await lab.refuseLogins('h2');

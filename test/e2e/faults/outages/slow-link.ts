@@ -32,6 +32,7 @@ export default function defineTests(lab: OutageLab): void {
   });
 
   async function slowDownLink(): Promise<void> {
+    await lab.allowCompression();
     await lab.host('h1').setLink('wifi');
     await expect.poll(readRttMs, { timeout: 60_000, interval: 500 }).toBeGreaterThan(4);
   }
