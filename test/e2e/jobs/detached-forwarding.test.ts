@@ -18,8 +18,10 @@ describe('detached jobs without a shared filesystem', {
 }, () => {
   let fresh: FreshHosts;
   const sh = (line: string): Promise<CommandResult> => fresh.run('h1', line, { user: 'anna' });
-  const waitForStart = (name: string): Promise<unknown> =>
-    sh(`until [ -s ${name}.checkpoint ]; do sleep 0.1; done`);
+  const waitForStart = async (pattern: string): Promise<void> => {
+    const { status } = await sh(`until grep -qs . ${pattern}.checkpoint; do sleep 0.1; done`);
+    expect(status, `the start of job ${pattern}`).toBe(0);
+  };
 
   beforeAll(async () => {
     fresh = await startFreshHosts(['h1', 'h2']);
@@ -38,7 +40,8 @@ describe('detached jobs without a shared filesystem', {
     expect(stdout).toContain(
       '\n2\r\ndsh: the job reads your live files, so edits affect it, and it pauses while h1 sleeps; --detach=NODE hands NODE a snapshot instead',
     );
-    await waitForStart('a');
+    // If the logout interrupts the first job's start, the second runs before that is retried.
+    await waitForStart('[ab]');
     const result = await sh(
       'touch a.enough b.enough; dshctl logs -f 1 2 >/dev/null && cat a.model b.model',
     );
