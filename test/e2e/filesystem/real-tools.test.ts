@@ -108,7 +108,8 @@ describe('real tools', { tags: scenarioLabTags, timeout: 900_000 }, () => {
   beforeAll(() => borrowTools(lab));
 
   describe.for(['022', '077'])('with umask %s', (umask) => {
-    test.for(tools)('$name', async ({ isAvailable, setup, use }, { skip }) => {
+    const tags = umask === '022' ? ['full-suite'] : [];
+    test.for(tools)('$name', { tags }, async ({ isAvailable, setup, use }, { skip }) => {
       skip(!isAvailable, 'the tool is not installed');
       const script = `set -e; umask ${umask}; mode=${umask === '022' ? 644 : 600}; PATH=/opt/rust/bin:$PATH
         clean() { find ~ -maxdepth 1 -name '.*' ! -name .ssh -exec rm -rf {} +; }

@@ -47,7 +47,9 @@ export function defineWorkaroundTests(lab: ApplicationLab): void {
     expect(await measureKibibytes('command time -v dsh ./simulate')).toBeLessThan(100 << 10);
   });
 
-  test('Gradle builds on a node during a local build', { tags: ['conda:gradle'] }, async () => {
+  test('Gradle builds on a node during a local build', {
+    tags: ['full-suite', 'conda:gradle'],
+  }, async () => {
     const prefix = condaPrefix('gradle');
     attachDirectory(lab.hosts.lab.host('newton'), prefix, prefix);
     const activate = `export PATH=$PATH:${prefix}/bin JAVA_HOME=${prefix}/lib/jvm`;
