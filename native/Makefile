@@ -1,10 +1,9 @@
 # Builds the native programs: the client (client/), the runner (runner/), the remote filesystem (fs/, broker/), the
 # transport (transport/), the Node.js launcher (launcher/) and the build hook (hook/), with their shared
-# code (common/, recipe/, musl/). They need gcc 10 or clang 14, glibc 2.28 or musl, and the headers of Linux 4.18.
+# code (common/, recipe/). They need gcc 10 or clang 14, glibc 2.28 or musl, and the headers of Linux 4.18.
 #
 #   make -C native                  build the programs in build/native
 #   make -C native STATIC=          link dynamically against the system's C library
-#   make -C native MUSL=            link the client against the same C library as the other programs
 #   make -C native CFLAGS=-g        add debug information, after `make -C native clean`
 #   make -C native SAN=1            build with AddressSanitizer and UBSan, in build/native/san
 #   make -C native DSH_WERROR=1     treat warnings as errors, as CI does
@@ -51,19 +50,6 @@ FORTIFY :=
 else ifneq ($(STATIC),)
 OPTIONS += -fPIE
 LINKING := $(STATIC)
-
-# Startup time matters for the client, which starts once per command, including the recipe
-# commands of a build. Of the 1.5 ms before main, glibc's initialization takes 0.7 ms, whereas musl's takes 0.1
-# ms (measured on a virtual machine with shadow page tables, 2026-12-22). So the client uses musl
-# if it is installed for this architecture (musl-tools on Debian). MUSL is the directory of musl's
-# libraries.
-MUSL ?= $(shell sed -n 's|.* "\(.*\)/musl-gcc.specs".*|\1|p' "$$(command -v musl-gcc)" /dev/null 2>/dev/null)
-# musl lacks the kernel headers, so the system's include directories are searched last.
-WITH_MUSL := -specs=$(MUSL)/musl-gcc.specs -idirafter /usr/include -idirafter /usr/include/$(shell $(CC) -dumpmachine)
-# musl's specs file does not support -static-pie, so these flags spell it out. They also give
-# threads the same stack size as glibc does.
-MUSL_START := -static -nostartfiles -Wl,-pie,--no-dynamic-linker,-z,text,-z,stack-size=8388608 $(MUSL)/rcrt1.o $(MUSL)/crti.o $(MUSL)/crtn.o
-HAS_MUSL := $(if $(MUSL),$(call can_link,$(WITH_MUSL) $(MUSL_START)))
 endif
 
 COMMON := $(wildcard common/*.c)
@@ -83,13 +69,7 @@ PROGRAMS := $(OUTPUT)/dsh $(OUTPUT)/dshexec-serve $(OUTPUT)/dsh-files $(OUTPUT)/
 
 all: $(PROGRAMS) $(OUTPUT)/dsh-hook.so $(OUTPUT)/dsh-addon.node
 
-ifeq ($(HAS_MUSL),yes)
-$(OUTPUT)/dsh: $(CLIENT:%.c=$(OUTPUT)/musl/%.o) $(OUTPUT)/musl/musl/hardening.o
-$(OUTPUT)/dsh: LINKING := $(WITH_MUSL) $(MUSL_START)
-$(OUTPUT)/musl/%.o: OPTIONS += $(WITH_MUSL) -include musl/fortify.h
-else
 $(OUTPUT)/dsh: $(CLIENT:%.c=$(OUTPUT)/%.o)
-endif
 $(OUTPUT)/dshexec-serve: $(RUNNER:%.c=$(OUTPUT)/%.o)
 $(OUTPUT)/dsh-files: $(REMOTE_FS:%.c=$(OUTPUT)/%.o)
 $(OUTPUT)/dsh-transport: $(TRANSPORT:%.c=$(OUTPUT)/%.o)
@@ -112,21 +92,14 @@ $(OUTPUT)/dsh-hook.so $(OUTPUT)/dsh-addon.node: $(wildcard common/*.h) Makefile
 
 $(OUTPUT)/fs/%.o $(OUTPUT)/broker/%.o: OPTIONS += -iquote fs -iquote .
 $(OUTPUT)/runner/%.o: OPTIONS += -iquote runner -iquote .
-$(OUTPUT)/client/%.o $(OUTPUT)/musl/client/%.o: OPTIONS += -iquote client -iquote .
-
-define COMPILE
-	@mkdir -p $(@D)
-	$(CC) $(OPTIONS) $(HARDENING) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
-endef
+$(OUTPUT)/client/%.o: OPTIONS += -iquote client -iquote .
 
 $(OUTPUT)/%.o: %.c Makefile
-	$(COMPILE)
-
-$(OUTPUT)/musl/%.o: %.c Makefile
-	$(COMPILE)
+	@mkdir -p $(@D)
+	$(CC) $(OPTIONS) $(HARDENING) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
 
 # These objects embed the version.
-$(OUTPUT)/client/options/option-values.o $(OUTPUT)/musl/client/options/option-values.o $(OUTPUT)/runner/main.o: ../package.json
+$(OUTPUT)/client/options/option-values.o $(OUTPUT)/runner/main.o: ../package.json
 
 # Builds the sanitized programs in $(BUILD)/san, so that tests need only one build directory.
 sanitized:

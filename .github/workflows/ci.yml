@@ -58,7 +58,7 @@ jobs:
           version=$(node -p 'require("./package.json").version')
           test "$GITHUB_REF_NAME" = "v$version"
           grep "^## $version ([0-9-]*)$" CHANGELOG.md
-      - run: apt-get update && apt-get install -y gcc-aarch64-linux-gnu musl-tools
+      - run: apt-get update && apt-get install -y gcc-aarch64-linux-gnu
       - name: Download the runtimes that the archive ships
         run: |
           version=$(node --version)

@@ -24,7 +24,7 @@ async function buildAndRun(compiler: string): Promise<void> {
   const hosts = await startFreshHosts(['h1', 'h2']);
   onTestFinished(() => hosts.close());
   const build = `${hosts.shared}/build`;
-  const settings = [`CC=${compiler}`, `BUILD=${build}`, 'MUSL=', 'DSH_WERROR=1'];
+  const settings = [`CC=${compiler}`, `BUILD=${build}`, 'DSH_WERROR=1'];
   await execa`make -s -j2 -C ${projectDirectory}/native ${settings}`;
   await hosts.install('h1');
   const replace = `cp ${build}/dsh* /usr/local/lib/dsh/dist/${machine()}/`;
