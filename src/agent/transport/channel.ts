@@ -87,10 +87,10 @@ async function connect(
     channel.close(`no response within ${formatDuration(timeoutMs)}`);
   const result = await greeting;
   if (result === PROTOCOL_VERSION) {
-    // Without a daemon, nobody has measured this link.
-    if (target.rttMs === undefined && isSsh(target.remoteShell, target.destination))
+    // There is no estimate without a daemon, and it is 0 until the daemon has a sample.
+    if (!target.rttMs && isSsh(target.remoteShell, target.destination))
       channel.updateTarget({ ...target, rttMs: await channel.measureRttMs() });
-    void transport.reviewCompression();
+    void transport.decideCompression();
     return channel;
   }
   if (typeof result === 'number') {

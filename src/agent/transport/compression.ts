@@ -1,6 +1,9 @@
 /**
  * Decides whether a transport's ssh compresses. That pays up to about 100 Mbit/s. A link's rate is
  * unknown until it is too late, so ssh compresses on any link with a high round-trip time.
+ *
+ * The decision is made once per transport, because changing it takes a login. The first login has
+ * to go by the daemon's estimate, since the kernel can only measure a connection that exists.
  */
 import { resolve } from 'node:path';
 import { FAST_RTT_MS } from '../../core/gossip/round-trips.ts';
@@ -9,22 +12,47 @@ import { isSsh } from '../../system/remote-shell.ts';
 import { readUser } from '../../system/user.ts';
 import type { SshTarget } from './ssh.ts';
 
-const QUERY_TIMEOUT_MS = 2000;
+/** The compression setting of one transport. */
+export interface Compression {
+  /** Resolves with whether a new login should compress. It does not wait for `decide`. */
+  isEnabled(): Promise<boolean>;
+  /** Checks the link of a connected ssh, and resolves with whether the setting has changed. */
+  decide(target: SshTarget, sshPid: number | undefined): Promise<boolean>;
+}
+
+/** Generous, because a query that times out on a busy host would change the decision. */
+const QUERY_TIMEOUT_MS = 30_000;
+
+/** Returns a setting that follows the target's estimate until `decide` has resolved. */
+export function createCompression(firstTarget: SshTarget): Compression {
+  const estimate = shouldCompress(firstTarget);
+  let decision: boolean | undefined;
+  return {
+    isEnabled: async () => decision ?? estimate,
+    async decide(target, sshPid) {
+      decision = await shouldCompress(target, sshPid);
+      return decision !== (await estimate);
+    },
+  };
+}
 
 /**
- * Resolves with whether ssh should compress.
+ * Resolves with whether ssh should compress. `target.rttMs` is dsh's smallest sample, which a busy
+ * CPU can only inflate. It decides unless the kernel has measured a faster link.
  *
- * @param sshPid An ssh that is connected to the target, to verify the target's round-trip time.
+ * @param sshPid An ssh that is connected to the target.
  */
-export async function shouldCompress(target: SshTarget, sshPid?: number): Promise<boolean> {
+async function shouldCompress(target: SshTarget, sshPid?: number): Promise<boolean> {
   const { remoteShell, destination, rttMs = 0 } = target;
   if (!isSsh(remoteShell, destination) || rttMs <= FAST_RTT_MS) return false;
-  return !(sshPid && (await hasFastConnection(sshPid))) && allowsCompression(target);
+  if (sshPid !== undefined && (await hasFastConnection(sshPid))) return false;
+  return allowsCompression(target);
 }
 
 /**
  * Asks the kernel for the round-trip time of a process's TCP connection. Unlike dsh's own samples,
- * that includes no wait for a CPU. It is unknown behind a proxy or a tunnel on localhost.
+ * that includes no wait for a CPU. It is unknown behind a proxy or a tunnel on localhost, and
+ * without ss(8).
  */
 async function hasFastConnection(pid: number): Promise<boolean> {
   const argv = ['ss', '-tinp', 'not dst 127.0.0.0/8 and not dst [::1]'];

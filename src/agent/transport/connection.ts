@@ -2,6 +2,7 @@
  * Keeps a transport connected for as long as any lease on it lasts: detects outages, reconnects,
  * informs the leases' holders, and expires their leases. `dormancy.ts` covers the time without leases.
  */
+import { FAST_RTT_MS } from '../../core/gossip/round-trips.ts';
 import type { Frame } from '../../core/wire/frame.ts';
 import { log } from '../log.ts';
 import { createDormancy, DORMANT_LEASE_MS } from './dormancy.ts';
@@ -42,9 +43,14 @@ export interface ConnectionControl {
   close(reason: string): void;
 }
 
-type MonitoredTransport = Omit<Transport, 'socket' | 'exited' | 'getStreamArgv' | 'updateTarget'>;
+type MonitoredTransport = Omit<
+  Transport,
+  'socket' | 'exited' | 'getStreamArgv' | 'updateTarget' | 'decideCompression'
+>;
 
-const RTT_SAMPLES = 3;
+const RTT_SAMPLES_MIN = 3;
+/** A wait for a CPU looks like a slightly slow link, where more samples cost little. */
+const RTT_SAMPLING_MS = 60;
 const RTT_MS_MAX = 3000;
 
 /**
@@ -135,7 +141,6 @@ function reportChange(transport: MonitoredTransport, isConnected: boolean, reaso
   if (!isConnected) return log.warn(`${transport.destination}: connection lost: ${reason}`);
   log.info(`${transport.destination}: reconnected`);
   transport.resetBackoff();
-  void transport.reviewCompression();
 }
 
 function createHeartbeat(leases: Leases, idleLeaseMs: number): Frame {
@@ -149,7 +154,7 @@ async function measureRttMs(
   heartbeat: HeartbeatMonitor,
 ): Promise<number> {
   let rttMs = RTT_MS_MAX;
-  for (let samples = 0; samples < RTT_SAMPLES; samples += 1) {
+  for (let samples = 0; needsSample(samples, rttMs); samples += 1) {
     const sentMs = performance.now();
     send({ type: 'ping' });
     // The echo of a heartbeat may arrive first, and would make the link look fast.
@@ -157,4 +162,9 @@ async function measureRttMs(
     rttMs = Math.min(rttMs, performance.now() - sentMs);
   }
   return rttMs;
+}
+
+function needsSample(samples: number, smallestMs: number): boolean {
+  if (smallestMs <= FAST_RTT_MS) return false;
+  return samples < RTT_SAMPLES_MIN || samples * smallestMs < RTT_SAMPLING_MS;
 }

@@ -1,7 +1,7 @@
 /** Manages the logins of one transport: the one that carries it, and those that are trying to. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { log } from '../log.ts';
-import { shouldCompress } from './compression.ts';
+import { createCompression } from './compression.ts';
 import {
   type Login,
   type LoginAction,
@@ -23,8 +23,6 @@ export interface Reconnector {
   reconnect(): void;
   /** Logs in again at once, for a new command. Resolves with the failure, if there is one. */
   resume(): Promise<LoginExit | undefined>;
-  /** Logs in once more if the current login has shown that its compression does not suit the link. */
-  reviewCompression(): Promise<void>;
   /** Records that the outage is over, so that the next one starts without backoff. */
   resetBackoff(): void;
   /** Makes later logins use this target's credentials, since those of an earlier caller may be gone. */
@@ -37,6 +35,11 @@ export interface LoginSet extends Reconnector {
   getTarget(): SshTarget;
   /** Starts a login. Resolves with undefined once it carries the transport, or with its failure. */
   logIn(action: LoginAction, mayPrompt?: boolean): Promise<LoginExit | undefined>;
+  /**
+   * Decides on compression for the rest of the transport's life, and logs in once more if the first
+   * login does not match. Call it once, after that login.
+   */
+  decideCompression(): Promise<void>;
   /**
    * Ends all logins. Resolves with whether the remote end is known to be gone.
    *
@@ -61,8 +64,8 @@ const CREDENTIAL_VARIABLES = ['SSH_AUTH_SOCK', 'KRB5CCNAME'];
 export function createLoginSet(id: string, firstTarget: SshTarget, timeoutMs: number): LoginSet {
   const schedule = createReconnectSchedule();
   const running = new Set<Login>();
+  const compression = createCompression(firstTarget);
   let target = firstTarget;
-  let isCompressed = shouldCompress(target);
   /** The login that has started the runner. With KillUserProcesses=yes, closing it kills the runner. */
   let first: Login | undefined;
   let current: Login | undefined;
@@ -75,7 +78,7 @@ export function createLoginSet(id: string, firstTarget: SshTarget, timeoutMs: nu
   const logIn = withEachMethod(getTarget, logInOnce);
 
   async function logInOnce(action: LoginAction, options: AttemptOptions): LoginResult {
-    const settings = { ...options, timeoutMs, isCompressed: await isCompressed };
+    const settings = { ...options, timeoutMs, isCompressed: await compression.isEnabled() };
     const starting = startLogin(getTarget(), action, id, settings);
     const login = await starting.catch((error: Error) => error);
     if (login instanceof Error) return { kind: 'failed', reason: login.message };
@@ -111,11 +114,11 @@ export function createLoginSet(id: string, firstTarget: SshTarget, timeoutMs: nu
       void logIn('resume').then((failure) => recordResult(schedule, failure));
     },
     resume: () => logIn('resume', true),
-    async reviewCompression() {
-      if (!current || current.usesMaster) return;
-      const wasCompressed = isCompressed;
-      isCompressed = shouldCompress(target, current.pid);
-      if ((await isCompressed) !== (await wasCompressed)) await logIn('resume');
+    async decideCompression() {
+      const hasChanged = await compression.decide(target, first?.pid);
+      if (hasChanged && !isClosed && !first?.usesMaster) await logIn('resume');
+      const verb = (await compression.isEnabled()) ? 'requested' : 'did not request';
+      log.info(`${target.destination}: ${verb} compression`);
     },
     resetBackoff() {
       rejectionCount = 0;

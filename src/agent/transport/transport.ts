@@ -10,12 +10,12 @@ import { findNativeProgram } from '../../system/native-programs.ts';
 import { randomName } from '../../system/random-name.ts';
 import { log } from '../log.ts';
 import { OUTAGE_SILENCE_MS } from './heartbeat.ts';
-import { CLOSE_GRACE_MS, createLoginSet, type Reconnector } from './login-set.ts';
+import { CLOSE_GRACE_MS, createLoginSet, type LoginSet, type Reconnector } from './login-set.ts';
 import type { TransportRecords } from './orphans.ts';
 import { type SshTarget, spawnWithPipes, trackLastLine, waitForExit } from './ssh.ts';
 
 /** A transport whose remote end has responded. */
-export interface Transport extends Reconnector {
+export interface Transport extends Reconnector, Pick<LoginSet, 'decideCompression'> {
   /** The node's ssh destination. */
   readonly destination: string;
   /** The stream to and from the runner. */

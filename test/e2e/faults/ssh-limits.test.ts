@@ -28,13 +28,7 @@ import {
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { exitStatuses } from '../../../src/core/outcome.ts';
 import { HEARTBEAT_MS } from '../../../src/core/wire/frame.ts';
-import {
-  disableCompression,
-  type Invocation,
-  startDsh,
-  findComponent,
-  type Component,
-} from './fixtures/two-hosts.ts';
+import { type Invocation, startDsh, findComponent, type Component } from './fixtures/two-hosts.ts';
 
 /** The defaults in sshd_config(5) of OpenSSH 9.2. */
 const defaultLimits = ['MaxSessions 10', 'MaxStartups 10:30:100'];
@@ -52,7 +46,6 @@ describe('under the default limits of sshd', {
 }, () => {
   beforeAll(async () => {
     lab = await startLoopbackLab({ hosts: 3, sshdOptions: defaultLimits });
-    disableCompression(lab);
   });
   afterAll(() => lab.close());
   beforeEach(() => {

@@ -152,7 +152,8 @@ describe('the first use of a host', { tags: bareHostsTags }, () => {
   test('does not compress on a fast link to a host that is slow to respond', async () => {
     const delay = `perl -e 'while (sysread STDIN, $_, 1e6) { select undef, undef, undef, 0.01; syswrite STDOUT, $_ }'`;
     await check(`cat >.bashrc <<'END'\nexec > >(${delay})\nEND`, 'h2');
-    await check(`dsh -H h2 true; if pgrep -f 'Compression[=]yes'; then false; fi`);
+    await check(`dsh -H h2 true; wait_for grep -rqs compression /tmp/dsh-$UID`);
+    await check(`if pgrep -f 'Compression[=]yes'; then false; fi`);
     expect(await sudo('h2', 'grep -c Accepted /var/log/sshd')).toBe('1');
   });
 
@@ -161,13 +162,22 @@ describe('the first use of a host', { tags: bareHostsTags }, () => {
     expect(await check('dsh -H h2 hostname; ssh h2 ls -A /var/tmp/dsh-1000')).toBe('h2');
   });
 
-  test('compresses on a slow link, although no daemon has measured it', {
-    tags: ['tap-devices'],
-  }, async ({ onTestFinished }) => {
-    await hosts.fresh.lab.host('h1').setLink('wifi');
-    onTestFinished(() => hosts.fresh.lab.host('h1').setLink('none'));
-    await check(`dsh -H h2 true; wait_for pgrep -f 'Compression[=]yes'`);
-    await check(`wait_for grep -rqs 'resume the transport succeeded' /tmp/dsh-$UID`);
-    expect(await check('dsh -H h2 true; pgrep -cx ssh'), 'the first login stays').toBe('2');
-  });
+  test.for([
+    ['no daemon has measured it', 'none'],
+    ['the kernel cannot see past a jump host', 'h3'],
+  ])(
+    'compresses on a slow link, although %s',
+    {
+      tags: ['tap-devices'],
+    },
+    async ([, jumpHost], { onTestFinished }) => {
+      await hosts.configureSsh(`Host h2\n ProxyJump ${jumpHost}`);
+      await hosts.fresh.lab.host('h2').setLink('wifi');
+      onTestFinished(() => hosts.fresh.lab.host('h2').setLink('none'));
+      await check(`dsh -H h2 true; wait_for pgrep -f 'Compression[=]yes'`);
+      await check(`wait_for grep -rqs 'resume the transport succeeded' /tmp/dsh-$UID`);
+      const logins = await check(`dsh -H h2 true; pgrep -cf '^ssh .*--transport'`);
+      expect(logins, 'the first login stays').toBe('2');
+    },
+  );
 });

@@ -23,7 +23,7 @@ describe('ssh setups', { tags: bareHostsTags }, () => {
 
   test('the first build after dshctl up needs no login and no mount', async () => {
     await configureSsh(
-      "Host a\n HostName h2\n Compression no\n ProxyCommand sh -c 'echo >>~/logins; exec ssh -W %h:22 %h'",
+      "Host a\n HostName h2\n ProxyCommand sh -c 'echo >>~/logins; exec ssh -W %h:22 %h'",
     );
     await check('dshctl up --submit-only a');
     const count = 'wc -l <logins; pgrep -x dsh-files';

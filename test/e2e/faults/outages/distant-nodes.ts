@@ -8,7 +8,6 @@ export default function defineTests(lab: OutageLab): void {
   const tags = ['tap-devices', 'make', 'gcc', 'libc6-dev'];
 
   beforeEach(async () => {
-    await lab.allowCompression();
     await lab.host('h1').setLink('wifi');
     const listRtts = async () => {
       const status = await lab.check('dshctl status --json');

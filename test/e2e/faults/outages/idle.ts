@@ -13,6 +13,7 @@ export default function defineTests(lab: OutageLab): void {
 
   async function warmUp(environment = ''): Promise<string> {
     const output = await lab.check(`echo old >file; ${environment} ${command}`);
+    await lab.waitForCompressionDecision();
     // The node learns from the next heartbeat that the channel is idle.
     await sleep(2 * HEARTBEAT_MS);
     return output.replace('old', 'new');

@@ -29,6 +29,7 @@ export default function defineTests(lab: OutageLab): void {
     const script = 'hostname >>runs; until [ -e stop ]; do sleep 0.2; done; echo done';
     const result = lab.run(`${environment} dsh -H h2 sh -c '${script}' 2>notices`);
     await lab.waitForFile('runs', 'h2');
+    await lab.waitForCompressionDecision();
     return async (stderr = new RegExp(`^${notices.lost}${notices.restored}$`)) => {
       await lab.check('touch stop');
       expect(await result).toMatchObject({ status: 0, stdout: 'done\n' });

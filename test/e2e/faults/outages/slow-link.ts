@@ -25,6 +25,23 @@ export default function defineTests(lab: OutageLab): void {
     expect(lab.host('h2').countLinkBytes().down - before).toBeLessThan(2e6);
   });
 
+  test('a reconnection takes one login, although the link now looks slow', async () => {
+    const result = lab.check(`dsh -H h2 sh -c 'touch up; until [ -e stop ]; do sleep 0.2; done'`);
+    await lab.waitForFile('up');
+    await lab.waitForCompressionDecision();
+    await slowDownLink();
+    // This gives the agent the daemon's new estimate.
+    await lab.check('dsh -H h2 true');
+    const { accepted } = lab.countLogins('h2');
+    lab.killSsh('h1');
+    await lab.check('touch stop');
+    await result;
+    const before = lab.host('h2').countLinkBytes().down;
+    await lab.check('head -c 20M /dev/zero | dsh -H h2 cksum');
+    expect(lab.host('h2').countLinkBytes().down - before).toBeGreaterThan(20e6);
+    expect(lab.countLogins('h2').accepted).toBe(accepted + 1);
+  });
+
   test('a bulk transfer of random data arrives intact', async () => {
     await slowDownLink();
     const sent = await lab.check(`dsh -H h2 sh -c 'head -c 100M /dev/urandom | tee data | cksum'`);
@@ -32,7 +49,6 @@ export default function defineTests(lab: OutageLab): void {
   });
 
   async function slowDownLink(): Promise<void> {
-    await lab.allowCompression();
     await lab.host('h1').setLink('wifi');
     await expect.poll(readRttMs, { timeout: 60_000, interval: 500 }).toBeGreaterThan(4);
   }

@@ -25,7 +25,6 @@ export default function defineTests(lab: OutageLab): void {
   test('commands survive random faults', { timeout: TIMEOUT_MS }, async ({ annotate }) => {
     const random = createRandom(testSeed, 'faults');
     const faults = Object.entries(defineFaults(lab, random));
-    await lab.allowCompression();
     const workload = await startWorkload(lab, KIB_PER_SECOND, TIMEOUT_MS);
     const peakBytes = watchMemory(lab);
     await workload.waitForRoundTrip();

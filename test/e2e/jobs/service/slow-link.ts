@@ -5,7 +5,6 @@ import type { ServiceLab } from '../fixtures/service-lab.ts';
 /** Defines the tests. */
 export default function defineTests(lab: ServiceLab): void {
   test('a nested sbatch survives an outage in which the service dies', async () => {
-    await lab.allowCompression();
     await lab.host('h2').setLink('vpn');
     await lab.check(`submit -w h2 -o outer --wrap 'sbatch -QHW -w h1 --wrap "exit 4"; echo $?'
       wait_for scontrol show job 2`);

@@ -1,7 +1,7 @@
 /** Tests when ssh is told to compress. */
 import { writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { shouldCompress } from '../../../../src/agent/transport/compression.ts';
+import { createCompression } from '../../../../src/agent/transport/compression.ts';
 import type { SshTarget } from '../../../../src/agent/transport/ssh.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 
@@ -21,6 +21,10 @@ describe('compression', { tags: ['openssh-client'] }, () => {
     ['is off if an option says so', {}, ['-o', 'Compression=no'], false],
     ['is off for another remote shell', { remoteShell: ['rsh'] }, [], false],
   ])('%s', async ([, overrides, options, isExpected]) => {
-    expect(await shouldCompress(createTarget(overrides, ...options))).toBe(isExpected);
+    const target = createTarget(overrides, ...options);
+    const compression = createCompression(target);
+    expect(await compression.isEnabled()).toBe(isExpected);
+    // This process has no connection that the kernel could measure.
+    expect(await compression.decide(target, process.pid), 'has changed').toBe(false);
   });
 });

@@ -27,7 +27,6 @@ beforeEach(() => {
     reconnect,
     resume,
     resetBackoff() {},
-    async reviewCompression() {},
     stop: () => void events.push('stop'),
   };
   connection = monitorConnection(transport, (frame) => sent.push(frame), IDLE_LEASE_MS);
@@ -101,16 +100,24 @@ test('the time for which the agent was suspended expires nothing, but calls for 
   expect({ isResponsive: await isResponsive, events }).toEqual({ isResponsive: true, events: [] });
 });
 
-test('the echo of a heartbeat does not shorten the measured round trip', async () => {
-  const rttMs = connection.measureRttMs();
-  for (const delayMs of [7, 5, 6]) {
-    echo();
-    await vi.advanceTimersByTimeAsync(delayMs);
-    connection.recordFrame({ type: 'pong' });
-    await vi.advanceTimersByTimeAsync(0);
-  }
-  expect(await rttMs).toBe(5);
-});
+test.for([
+  { link: 'a fast link', delaysMs: [1], expectedMs: 1 },
+  { link: 'a fast link to a busy host', delaysMs: [12, 8, 40, 4, 9, 16, 1], expectedMs: 1 },
+  { link: 'a slow link', delaysMs: [37, 30, 36], expectedMs: 30 },
+])(
+  'the round trip of $link is the smallest sample, despite echoes',
+  async ({ delaysMs, expectedMs }) => {
+    const rttMs = connection.measureRttMs();
+    for (const delayMs of delaysMs) {
+      echo();
+      await vi.advanceTimersByTimeAsync(delayMs);
+      connection.recordFrame({ type: 'pong' });
+      await vi.advanceTimersByTimeAsync(0);
+    }
+    expect(await rttMs).toBe(expectedMs);
+    expect(sent.filter(({ type }) => type === 'ping')).toHaveLength(delaysMs.length);
+  },
+);
 
 test('a channel is closed when its last lease expires', () => {
   acquire(SHORT_LEASE_MS);
