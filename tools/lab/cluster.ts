@@ -23,6 +23,7 @@ import { HOSTS_MAX, type Network } from './network.ts';
 import { nativeProgramDirectory, projectDirectory } from './project-paths.ts';
 import { type RecordedProcess, writeLabState } from './state-file.ts';
 import { settleAll, waitUntil } from './wait.ts';
+import { startWatchdog } from './watchdog.ts';
 
 /** Options that all kinds of lab accept. */
 export interface LabOptions extends DaemonOptions {
@@ -30,6 +31,8 @@ export interface LabOptions extends DaemonOptions {
   readonly hosts: number | readonly string[];
   /** The lab's directory, which must not exist yet. Default: a new temporary directory. */
   readonly directory?: string;
+  /** Whether the lab outlives this process. Default: false. */
+  readonly isPersistent?: boolean;
   /**
    * The load weights that dshd's cluster file gives to the hosts, in the order of `hosts`. A weight
    * of 2 marks a host as half as fast; see dsh-cluster(5).
@@ -102,6 +105,7 @@ export async function startLabWithDriver(driver: LabDriver, options: LabOptions)
   const network = await driver.reserveNetwork(names.length);
   const lab = createLab(driver, options, names, network);
   try {
+    if (!options.isPersistent) startWatchdog(lab.directory);
     await lab.start();
     return lab;
   } catch (error) {

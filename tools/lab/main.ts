@@ -45,7 +45,7 @@ const program = createProgram('lab')
   .hook('preAction', (_, command) => {
     // The state file in this directory names processes to kill and programs to run, so check that
     // the directory belongs to the current user.
-    if (command.name() !== 'demo') verifyPrivateDirectory(labDirectory);
+    if (!['demo', 'destroy'].includes(command.name())) verifyPrivateDirectory(labDirectory);
   })
   .addHelpText(
     'after',
@@ -163,6 +163,9 @@ program
 
 program.command('demo', { hidden: true }).action(runDemo);
 
+// For `watchdog.ts`.
+program.command('destroy', { hidden: true }).argument('<directory>').action(destroyLab);
+
 interface UpOptions {
   readonly hosts: number;
   readonly kind: 'loopback' | 'netns' | 'uml';
@@ -198,6 +201,7 @@ async function startLabAndPrintHints({
   const options = {
     hosts,
     directory: labDirectory,
+    isPersistent: true,
     quotaPercent,
     ...(hasSeparateRoots && separateRootOptions),
   };

@@ -4,9 +4,7 @@
  * NFS server. Use these labs to test behavior that only a real NFS client shows. Requires root
  * privileges, OpenSSH, and Debian's user-mode-linux, nfs-kernel-server, nfs-common and kmod.
  */
-import { spawn } from 'node:child_process';
 import { existsSync, mkdirSync } from 'node:fs';
-import type { Socket } from 'node:net';
 import { type Lab, type LabOptions, startLabWithDriver, type LabDriver } from './cluster.ts';
 import { type CommandResult, runCommand } from './run-command.ts';
 import { type HostInfo, LAB_VARIABLE } from './configuration.ts';
@@ -55,7 +53,6 @@ export async function startUmlLab(options: LabOptions): Promise<UmlLab> {
         return prepareSshd(directory, [...hostInfos, server], sshdOptions);
       },
       async boot(directory, hostInfos, registry) {
-        if (options.directory === undefined) destroyOnExit(directory);
         const booted = await bootKernels(directory, hostInfos, registry);
         nfsServerKernel = booted.server;
         return booted.backendOf;
@@ -69,26 +66,6 @@ export async function startUmlLab(options: LabOptions): Promise<UmlLab> {
       runCommand([`${nfsServerInfo(lab.directory).directory}/run`, ...argv]),
     pauseNfsServer: (isPaused) => setKernelPaused(nfsServerKernel!, isPaused),
   };
-}
-
-/**
- * Arranges for the lab to be destroyed when the current process exits for any reason, because
- * leaked kernels would continue to use memory. A background shell waits on a pipe from this
- * process. When the pipe closes, the shell kills the processes that the state file lists.
- */
-function destroyOnExit(directory: string): void {
-  const listPidsCommand = `sed -n 's/.*"pid": \\([0-9]*\\).*/\\1/p' ${directory}/lab.json`;
-  const shell = spawn(
-    'sh',
-    ['-c', `read line; kill -KILL $(${listPidsCommand}); rm -rf ${directory}`],
-    {
-      stdio: ['pipe', 'ignore', 'ignore'],
-      detached: true,
-      env: { ...process.env, [LAB_VARIABLE]: directory },
-    },
-  );
-  shell.unref();
-  (shell.stdin as Socket).unref();
 }
 
 /** Returns whether a lab's hosts are UML kernels. */
