@@ -74,6 +74,8 @@ $(OUTPUT)/dshexec-serve: $(RUNNER:%.c=$(OUTPUT)/%.o)
 $(OUTPUT)/dsh-files: $(REMOTE_FS:%.c=$(OUTPUT)/%.o)
 $(OUTPUT)/dsh-transport: $(TRANSPORT:%.c=$(OUTPUT)/%.o)
 $(OUTPUT)/dsh-node: $(LAUNCHER:%.c=$(OUTPUT)/%.o)
+$(PROGRAMS): $(if $(filter 1,$(SAN)),$(OUTPUT)/sanitizer-log.o)
+vpath sanitizer-log.c ../test/native
 
 $(PROGRAMS) $(FUZZ_TARGETS:%=$(OUTPUT)/%):
 	$(CC) -pthread $(LINKING) $(RELRO) $(LDFLAGS) -o $@ $^

@@ -25,7 +25,7 @@ const functions = String.raw`recipe() {
   }`;
 
 describe('recipes on two nodes', { tags: scenarioLabTags }, () => {
-  const lab = useScenarioLab(['h2', 'h3']);
+  const lab = useScenarioLab({ remoteHosts: ['h2', 'h3'] });
   const run = (script: string, options?: ScriptOptions): Promise<string> =>
     lab.runThroughDsh(`${functions}\n${script}`, options);
 

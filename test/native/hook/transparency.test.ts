@@ -29,11 +29,7 @@ inner:
 const cases: Readonly<Record<string, readonly [rules: string, script?: string]>> = {
   'variables and the environment': [inspection],
   'options and overrides': [inspection, '$M -ks X=1 SHELL=bash; $M -n; $M -v; $M -- --help'],
-  // Without that option, a sanitized client refuses to start.
-  "the user's LD_PRELOAD": [
-    inspection,
-    'ASAN_OPTIONS=verify_asan_link_order=0 LD_PRELOAD=libm.so.6 $M; LD_PRELOAD= $M',
-  ],
+  "the user's LD_PRELOAD": [inspection, 'LD_PRELOAD=libm.so.6 $M; LD_PRELOAD= $M'],
   'exported functions': ['SHELL = bash\nall: ; @f', 'f() { echo f; }; export -f f; $M'],
   'programs that cannot start': [
     'all:\n\t-missing\n\t-./Makefile\n\t-/\n\t-./orphan\n\t-kill -TERM $$$$',
