@@ -28,7 +28,7 @@ function project(
       // No module has state that could leak between test files, and reloading all modules is slow.
       // So tests must not use `vi.mock`, which would leak, and miss modules that are already loaded.
       isolate: false,
-      setupFiles: 'test/fixtures/seed.ts',
+      setupFiles: ['test/fixtures/seed.ts', 'test/fixtures/worker-exit.ts'],
       tags,
       ...overrides,
     },
@@ -45,6 +45,12 @@ const queueTests = [
   'test/unit/core/queue/scheduler.test.ts',
 ];
 
+// Each of these saturates the host on purpose, which would disturb the timers of other labs.
+const stressTests = [
+  'test/e2e/dsh/{gpu-stress,overload,thundering-herd}.test.ts',
+  'test/e2e/faults/ssh-limits.test.ts',
+];
+
 export default defineConfig({
   test: {
     globalSetup: 'test/fixtures/environment.ts',
@@ -58,9 +64,9 @@ export default defineConfig({
       reporter: ['text-summary', 'html'],
       reportsDirectory: 'build/coverage',
     },
-    // Four workers are more than a small host has CPUs, but many tests mostly wait for child
-    // processes.
-    maxWorkers: 4,
+    // dsh's heartbeats and leases run in real time. On two CPUs, more workers delay them enough to
+    // cause outages that no test has asked for.
+    maxWorkers: 3,
     projects: [
       project('unit', ['test/unit/**/*.test.ts'], 5, { exclude: queueTests }),
       project('native', ['test/native/**/*.test.ts'], 5, { globalSetup: 'test/native/program.ts' }),
@@ -68,16 +74,17 @@ export default defineConfig({
       project('build', [buildTests], 8),
       project('spec-1998', ['test/spec-1998/*.test.ts'], 8),
       project('e2e', ['test/e2e/**/*.test.ts'], 8, {
-        exclude: [buildTests, 'test/e2e/{faults,minimal,nfs,vm,web}/**'],
+        exclude: [buildTests, ...stressTests, 'test/e2e/{faults,minimal,nfs,vm,web}/**'],
       }),
       project('conformance', ['test/conformance/**/*.test.ts'], 5),
-      project('faults', ['test/e2e/faults/**/*.test.ts'], 8),
+      project('faults', ['test/e2e/faults/**/*.test.ts'], 8, { exclude: stressTests }),
       // Tests dshd's web page in a real browser.
       project('web', ['test/e2e/web/**/*.test.ts'], 4),
       // Runs after the projects above, because it boots four User-Mode Linux kernels (768 MB each),
       // which saturate a two-CPU host.
       project('nfs', ['test/e2e/nfs/**/*.test.ts'], 20, { sequence: { groupOrder: 1 } }),
       project('vm', ['test/e2e/vm/**/*.test.ts'], 20, { sequence: { groupOrder: 1 } }),
+      project('stress', stressTests, 8, { sequence: { groupOrder: 2 }, fileParallelism: false }),
       // Most of these tests run a complete `npm test`, so they run last, one at a time.
       project('minimal', ['test/e2e/minimal/**/*.test.ts'], 30, {
         sequence: { groupOrder: 2 },

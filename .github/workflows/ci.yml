@@ -37,11 +37,7 @@ jobs:
       - if: env.FULL_SUITE == 'false'
         run: .ci/run
       - if: env.FULL_SUITE == 'true'
-        run: |
-          make
-          npm run provision
-          npm run provision -- vm
-          npm run test:all
+        run: npm run test:all -- --provision
 
   artifacts:
     if: github.ref_type == 'tag'

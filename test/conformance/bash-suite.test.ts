@@ -100,24 +100,15 @@ describe('the bash test suite, with every bash invocation on a remote node', {
     rmSync(directory, { recursive: true });
   });
 
-  const deadline = { timeout: SUITE_TIMEOUT_MS };
-  test('produces identical output for every third script', deadline, () =>
-    compare((index) => index % 3 === 0),
-  );
-  test(
-    'produces identical output for the remaining scripts',
-    { ...deadline, tags: ['full-suite'] },
-    () => compare((index) => index % 3 !== 0),
-  );
+  test('produces identical output for every script', { timeout: SUITE_TIMEOUT_MS }, compare);
   reportExclusions('bash', exclusions);
 
-  async function compare(isSelected: (index: number) => boolean): Promise<void> {
+  async function compare(): Promise<void> {
     const excluded = exclusions.flatMap(({ names }) => names);
-    const all = readdirSync(tests).filter(
-      (name) => name.startsWith('run-') && !excluded.includes(name),
-    );
-    expect(all.length).toBeGreaterThan(70);
-    const names = all.toSorted().filter((_, index) => isSelected(index));
+    const names = readdirSync(tests)
+      .toSorted()
+      .filter((name) => name.startsWith('run-') && !excluded.includes(name));
+    expect(names.length).toBeGreaterThan(70);
     writeFileSync(callCounter, '');
     let passes = 0;
     for (const name of names) {

@@ -188,7 +188,7 @@ describe('GNU test suites, with every invocation of the tool on a remote node', 
   afterAll(() => lab.close());
 
   for (const suite of [make, sed, gawk]) {
-    const options = { timeout: TIMEOUT_MS, tags: suite === make ? [] : ['full-suite'] };
+    const options = { timeout: TIMEOUT_MS };
     test(
       `every test of ${suite.source} has the same outcome as in a direct run`,
       options,

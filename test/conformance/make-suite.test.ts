@@ -51,7 +51,6 @@ sed -E "s/[0-9]{4,}/N/g"`;
 
 describe("GNU make's test suite", {
   tags: [
-    'full-suite',
     'openssh-server',
     'openssh-client',
     'gcc',
@@ -72,9 +71,11 @@ describe("GNU make's test suite", {
   });
   afterAll(() => lab.close());
 
-  test.each(makeVersions)(
-    'has the same outcomes with and without dsh for $name',
-    async ({ pathPrefix }) => {
+  for (const { name, pathPrefix, tags } of makeVersions)
+    test(`has the same outcomes with and without dsh for ${name}`, {
+      tags,
+      timeout: TIMEOUT_MS,
+    }, async () => {
       const expected = await runSuite('exec make', pathPrefix);
       const results = expected.filter((line) => /^\w+\/\S+ \.\.\.+ /.test(line));
       expect(results.length).toBeGreaterThan(RESULTS_MIN);
@@ -85,9 +86,7 @@ describe("GNU make's test suite", {
         omitUnstableLines(expected),
       );
       rmSync(`${directory}/was-remote`);
-    },
-    TIMEOUT_MS,
-  );
+    });
 
   /** Returns a call of dsh-make in a build context whose recipe client sends everything to h2. */
   function createRemoteCommand(): string {

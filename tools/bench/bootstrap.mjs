@@ -10,7 +10,7 @@ import {
   listMissingPackages,
   nfsPackages,
 } from '../provision/debian-packages.mjs';
-import { ensureDebianRoots, ensureWorkloadRoot } from '../provision/debian-root.mjs';
+import { ensureDefaultRoot, ensureWorkloadRoot } from '../provision/debian-root.mjs';
 import { ensureDebianSources } from '../provision/debian-sources.mjs';
 import { exitWithError, log } from '../build/process.mjs';
 
@@ -86,7 +86,7 @@ async function listMissingRequirements(args) {
   });
   const missingPrivileges = process.getuid?.() === 0 ? [] : ['root'];
   const missingFilesystems =
-    !['handover', 'setup'].some(isSelected) || (await ensureDebianRoots()) ? [] : ['debian-root'];
+    !['handover', 'setup'].some(isSelected) || (await ensureDefaultRoot()) ? [] : ['debian-root'];
   const needsWorkloadRoot = ['build', 'kernel', 'links', 'localhost', 'same', 'scaling'].some(
     isSelected,
   );

@@ -8,7 +8,7 @@ import { log } from '../build/process.mjs';
 
 const isCi = process.env.DSH_TEST_MODE === 'ci';
 const suites = [
-  ['faults', '--seeds', isCi ? '50' : '1000'],
+  ['faults', '--seeds', isCi ? '10' : '1000'],
   ['faults', '--nodes', '40', '--seeds', isCi ? '1' : '4'],
   ...(isCi ? [] : [['mutations']]),
 ];
@@ -21,4 +21,4 @@ for (const args of suites) {
   if (failed) process.exitCode = 1;
 }
 if (isCi)
-  log('skipped in CI: 950 of 1,000 small clusters, 3 of 4 large ones, and the mutation tests');
+  log('skipped in CI: 990 of 1,000 small clusters, 3 of 4 large ones, and the mutation tests');

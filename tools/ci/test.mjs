@@ -1,46 +1,54 @@
 /**
- * Prepares the checkout, runs the steps of a test level, and names those that failed. It installs
- * nothing on the host, and writes only to the checkout and to temporary directories.
+ * Prepares the checkout, runs the steps of a test level, and names those that failed.
  *
  *     npm test            a quick check that takes two minutes
- *     npm run test:ci     everything except soaks and other runs of several minutes
+ *     npm run test:ci     the linters, and the tests of `test-list.mjs`
  *     npm run test:all    everything
  *
- * Arguments select a part of the level. They are either names of steps, or arguments for vitest:
+ * Arguments select steps, or areas: the directories of `test` and `test/e2e`. Any others are for
+ * vitest. Nothing is installed on the host, except with --provision.
  *
  *     npm run test:all -- sim valgrind
- *     npm run test:all -- --project nfs
+ *     npm run test:all -- --provision nfs
+ *     npm run test:all -- faults -t soak
  */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { ensureBuild, ensureNpmPackages } from '../build/build.mjs';
 import { ensureOpenSsh } from '../provision/openssh.mjs';
 import { exitWithError, run, log } from '../build/process.mjs';
 
-// All suites share one vitest run, so that tests that mostly wait overlap with CPU-bound ones. That
-// run comes last, so that the output ends with its summary.
-const ci = {
-  check: 'node tools/ci/check.mjs',
-  sim: 'node tools/ci/test-sim.mjs',
-  vitest: 'env DSH_TEST_SANITIZED=1 vitest run --maxWorkers 5',
-};
+/** @typedef {{ command: string, requirements?: string[] }} Step */
 
-/** @type {Record<string, Record<string, string>>} */
+const check = { command: 'node tools/ci/check.mjs', requirements: ['clang-format', 'shellcheck'] };
+const sim = { command: 'node tools/ci/test-sim.mjs' };
+
+/**
+ * vitest comes last, so that the output ends with its summary.
+ * @type {Record<string, Record<string, Step>>}
+ */
 const stepsByMode = {
   quick: {
-    vitest: 'vitest run --project unit --project native --project build --project spec-1998',
+    vitest: {
+      command: 'vitest run --project unit --project native --project build --project spec-1998',
+    },
   },
-  ci,
+  ci: { check, sim, vitest: { command: 'node tools/ci/test-listed.mjs' } },
   all: {
-    coverage: 'vitest run --project unit --project queues --coverage',
-    valgrind: 'sh native/check-valgrind.sh',
-    ...ci,
+    check,
+    sim,
+    coverage: { command: 'vitest run --project unit --project queues --coverage' },
+    valgrind: { command: 'sh native/check-valgrind.sh', requirements: ['valgrind'] },
+    nodejs: { command: 'sh tools/ci/test-newest-nodejs.sh', requirements: ['conda:nodejs'] },
+    vitest: { command: 'env DSH_TEST_SANITIZED=1 vitest run' },
   },
 };
 
-const [mode = 'quick', ...args] = process.argv.slice(2);
+const [mode = 'quick', ...args] = process.argv.slice(2).filter((each) => each !== '--provision');
 const steps = stepsByMode[mode] ?? exitWithError('test', `unknown mode ${mode}`);
-const selected = selectSteps();
+const { stepNames, vitestArguments } = parseSelection();
+const selected = Object.entries(steps).filter(([name]) => stepNames.includes(name));
+process.env.DSH_TEST_MODE = mode;
 
 try {
   // If a build tool is missing, fail instead of skipping the tests.
@@ -48,30 +56,46 @@ try {
   ensureNpmPackages();
   ensureOpenSsh();
   ensureBuild();
+  if (process.argv.includes('--provision') && !provision()) throw new Error('FAILED: provision');
 } catch (error) {
   exitWithError('test', error);
 }
 
 // Redirect the cache, because Biome would otherwise create a directory in ~/.cache.
 const cache = mkdtempSync(`${tmpdir()}/dsh-test-`);
-const env = { ...process.env, XDG_CACHE_HOME: cache, DSH_TEST_MODE: mode };
-const failed = selected.filter(({ name, argv }) => {
+const env = { ...process.env, XDG_CACHE_HOME: cache };
+const failed = selected.filter(([name, { command }]) => {
   log(`\n== ${name}`);
-  return !run(argv, { env });
+  return !run([...command.split(' '), ...(name === 'vitest' ? vitestArguments : [])], { env });
 });
 rmSync(cache, { recursive: true });
-if (failed.length > 0)
-  exitWithError('test', `FAILED: ${failed.map(({ name }) => name).join(', ')}`);
+if (failed.length > 0) exitWithError('test', `FAILED: ${failed.map(([name]) => name).join(', ')}`);
 log(`test: passed${mode === 'all' ? '' : '; `npm run test:all` runs more, see CONTRIBUTING.md'}`);
 
-/** Returns the name and command line of each step that the arguments select. */
-function selectSteps() {
+/** Splits the arguments. From the first option on, all of them go to vitest unchanged. */
+function parseSelection() {
   const names = Object.keys(steps);
-  const toStep = (/** @type {string} */ name) => ({ name, argv: steps[name]?.split(' ') ?? [] });
-  if (args[0] === undefined) return names.map(toStep);
-  if (!names.includes(args[0]))
-    return [{ name: 'vitest', argv: [...toStep('vitest').argv, ...args] }];
-  const unknown = args.find((name) => !names.includes(name));
-  if (unknown) exitWithError('test', `${unknown}: expected one of ${names.join(', ')}`);
-  return args.map(toStep);
+  if (args.length === 0) return { stepNames: names, vitestArguments: [] };
+  const optionIndex = args.findIndex((each) => each.startsWith('-'));
+  const operands = optionIndex < 0 ? args : args.slice(0, optionIndex);
+  const filters = operands.filter((each) => !names.includes(each)).map(expandArea);
+  const rest = [...filters, ...args.slice(operands.length)];
+  return { stepNames: rest.length > 0 ? [...operands, 'vitest'] : operands, vitestArguments: rest };
+}
+
+/**
+ * Replaces the name of an area with its directory, because vitest would match any part of a path.
+ * @param {string} name
+ */
+function expandArea(name) {
+  return [`test/e2e/${name}/`, `test/${name}/`].find((path) => existsSync(path)) ?? name;
+}
+
+/** Installs what the selected steps and tests need, and returns whether that succeeded. */
+function provision() {
+  log('\n== provision');
+  const names = selected.flatMap(([, { requirements = [] }]) => requirements);
+  if (names.length > 0 && !run(['node', 'tools/provision/provision.mjs', ...names])) return false;
+  if (!stepNames.includes('vitest')) return true;
+  return run(['node', 'tools/ci/provision-tests.mjs', ...vitestArguments]);
 }

@@ -8,7 +8,7 @@ import {
   labPackages,
   listMissingPackages,
 } from '../provision/debian-packages.mjs';
-import { ensureDebianRoots, ensureWorkloadRoot } from '../provision/debian-root.mjs';
+import { ensureDefaultRoot, ensureWorkloadRoot } from '../provision/debian-root.mjs';
 import { addOpenSshToPath, ensureOpenSsh } from '../provision/openssh.mjs';
 import { exitWithError } from '../build/process.mjs';
 
@@ -22,7 +22,7 @@ try {
       { name: 'mmdebstrap', program: 'mmdebstrap' },
     ]);
     if (missing.length > 0) throw new Error(formatMissingPackagesMessage(missing));
-    await (hasWorkloads ? ensureWorkloadRoot() : ensureDebianRoots());
+    await (hasWorkloads ? ensureWorkloadRoot() : ensureDefaultRoot());
   }
   if (process.argv[2] === 'up') ensureOpenSsh();
   addOpenSshToPath();

@@ -28,8 +28,8 @@ export const capabilityProbes = {
   'cgroup-v1': () =>
     ['cpu/cgroup.procs', 'memory/memory.limit_in_bytes'].every(isCgroupFileWritable),
   // The minimal Debian root filesystems for lab hosts (debian-root.mjs).
-  'debian-root': () =>
-    ['debian', 'debian-other'].every((name) => existsSync(`${projectDirectory}/build/${name}`)),
+  'debian-root': () => existsSync(`${projectDirectory}/build/debian`),
+  'other-debian-root': () => existsSync(`${projectDirectory}/build/debian-other`),
   'workload-root': () =>
     existsSync(`${projectDirectory}/build/debian-workloads/srv/node-project/node_modules`),
   'application-root': () => existsSync(`${projectDirectory}/build/debian-applications`),

@@ -28,8 +28,9 @@ export const condaNames = Object.keys(packagesByEnvironment);
 /**
  * Creates the environments that are missing or outdated, and returns the names of those that
  * failed. Without micromamba, it only prints a notice, and their tests are skipped.
+ * @param {readonly string[]} names
  */
-export function ensureCondaEnvironments(names = condaNames) {
+export function ensureCondaEnvironments(names) {
   const missing = names.filter((name) => !hasCondaEnvironment(name));
   if (missing.length === 0 || isOnPath('micromamba'))
     return missing.filter((name) => !createEnvironment(name));

@@ -46,16 +46,23 @@ export const vmPackages = [
   { name: 'qemu-utils', program: 'qemu-img' },
 ];
 
+/** The packages that are provisioned for any selection of tests, because shared fixtures use them. */
+export const basicPackages = [
+  ...labPackages,
+  { name: 'nftables', program: 'nft' },
+  { name: 'procps', program: 'ps' },
+  { name: 'python3', program: 'python3' },
+  { name: 'rsync', program: 'rsync' },
+];
+
 /** The packages that the tests need, apart from those of the virtual machine. */
 export const testPackages = [
-  ...labPackages,
+  ...basicPackages,
   ...nfsPackages,
   { name: 'rsh-redone-server', program: 'in.rshd' },
   { name: 'rsh-redone-client', program: 'rsh-redone-rsh' },
-  { name: 'nftables', program: 'nft' },
   { name: 'bindfs', program: 'bindfs' },
   { name: 'btrfs-progs', program: 'mkfs.btrfs' },
-  { name: 'rsync', program: 'rsync' },
   { name: 'acl', program: 'setfacl' },
   { name: 'parallel', program: 'parallel' },
   { name: 'pdsh', program: 'pdsh' },
@@ -78,8 +85,6 @@ export const testPackages = [
   { name: 'ccache', program: 'ccache' },
   { name: 'sccache', program: 'sccache' },
   { name: 'perl', program: 'prove' },
-  { name: 'procps', program: 'ps' },
-  { name: 'python3', program: 'python3' },
   { name: 'python3-pytest', file: '/usr/lib/python3/dist-packages/pytest' },
   { name: 'python3-pytest-xdist', file: '/usr/lib/python3/dist-packages/xdist' },
   { name: 'stress-ng', program: 'stress-ng' },

@@ -43,14 +43,15 @@ const applicationPackages = [
 /** Suffix of the file that records which packages a root filesystem was created with. */
 const PACKAGE_LIST_SUFFIX = '.packages';
 
-/** Creates both root filesystems concurrently if needed, and resolves to whether both exist. */
-export async function ensureDebianRoots() {
-  const otherRelease = readHostRelease() === 'trixie' ? 'bookworm' : 'trixie';
-  const results = await Promise.all([
-    ensureDebianRoot('debian', [...basePackages, ...buildPackages, ...developerTools]),
-    ensureDebianRoot('debian-other', [...basePackages, 'apparmor'], otherRelease),
-  ]);
-  return results.every(Boolean);
+/** Creates `build/debian` if needed, and resolves to whether it exists. */
+export function ensureDefaultRoot() {
+  return ensureDebianRoot('debian', [...basePackages, ...buildPackages, ...developerTools]);
+}
+
+/** Creates `build/debian-other` if needed, and resolves to whether it exists. */
+export function ensureOtherRoot() {
+  const release = readHostRelease() === 'trixie' ? 'bookworm' : 'trixie';
+  return ensureDebianRoot('debian-other', [...basePackages, 'apparmor'], release);
 }
 
 /** Creates `build/debian-applications` if needed, and resolves to whether it exists. */

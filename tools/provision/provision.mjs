@@ -2,17 +2,15 @@
  * Implements `npm run provision`, the only script in the project that modifies the host. It exits
  * with status 1 if anything is still missing, except that it skips conda-forge without micromamba.
  *
- *     npm run provision                   everything that the tests need, except the virtual machine
- *     npm run provision -- vm             QEMU, and the image of the lab's virtual machine
- *     npm run provision -- conda:NAME…    environments of `conda-environments.mjs`
- *     npm run provision -- PACKAGE…       Debian packages
+ *     npm run provision              everything that the tests need, except the virtual machine
+ *     npm run provision -- NAME…     Debian packages, or other names of `requirements.mjs`
  */
 import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { condaNames, ensureCondaEnvironments } from './conda-environments.mjs';
 import { listMissingPackages, testPackages, vmPackages } from './debian-packages.mjs';
-import { ensureApplicationRoot, ensureDebianRoots, ensureWorkloadRoot } from './debian-root.mjs';
-import { ensureDebianSources } from './debian-sources.mjs';
+import { ensureDebianSources, sourceNames } from './debian-sources.mjs';
+import { installableNames, rootFilesystems } from './requirements.mjs';
 import { ensureVmImage } from './vm-image.mjs';
 import { exitWithError, readOutput, run, log } from '../build/process.mjs';
 
@@ -23,43 +21,50 @@ if (process.getuid?.() !== 0 || !readOutput(['apt-get', '--version'])) {
 
 // Tests use the results as other users.
 process.umask(0o022);
-const requests = process.argv.slice(2);
-const unknown = requests.find(
-  (each) => /^(-|conda:)/.test(each) && !condaNames.some((name) => each === `conda:${name}`),
-);
+const args = process.argv.slice(2);
+const requests = args.length > 0 ? args : installableNames.filter((name) => name !== 'vm-image');
+const otherPackages = requests.filter((name) => !installableNames.includes(name));
+const unknown = otherPackages.find((name) => /^(-|conda:|source:)/.test(name));
 if (unknown)
   exitWithError(
     'provision',
-    `${unknown}: expected a Debian package, vm, or conda:{${condaNames.join()}}`,
+    `${unknown}: expected a Debian package, or a tag of npx vitest --list-tags`,
   );
-const missing = await (requests.length > 0 ? provisionRequests() : provisionTests());
-if (missing.length > 0) log(`provision: could not get ${missing.join(', ')}`);
-process.exit(missing.length > 0 ? 1 : 0);
+const missing = await provisionRequests();
+if (missing.length > 0) exitWithError('provision', `could not get ${missing.join(', ')}`);
 
-/** Installs what the arguments name, and returns the names of what is still missing. */
+/** Installs what is requested, and returns the names of what is still missing. */
 async function provisionRequests() {
+  // dpkg uses one CPU, so the root filesystems are created in the background meanwhile.
+  const missingRoots = createRootFilesystems();
+  const missingPackages = install([
+    ...testPackages.filter(({ name }) => requests.includes(name)),
+    ...otherPackages.map((name) => ({ name })),
+  ]);
+  const sources = sourceNames.filter((name) => requests.includes(`source:${name}`));
   const environments = condaNames.filter((name) => requests.includes(`conda:${name}`));
-  const packages = requests
-    .filter((request) => !request.startsWith('conda:'))
-    .flatMap((name) => (name === 'vm' ? vmPackages : [{ name }]));
-  const failed = [...install(packages), ...ensureCondaEnvironments(environments)];
-  if (requests.includes('vm') && !(await ensureVmImage())) failed.push('the virtual machine');
-  return failed;
+  return [
+    // Unless it was named, a package may be missing from this release or architecture.
+    ...(args.length > 0 ? missingPackages : selectInstallable(missingPackages)),
+    ...ensureDebianSources({ names: sources }).map((name) => `source:${name}`),
+    ...ensureCondaEnvironments(environments).map((name) => `conda:${name}`),
+    ...(await missingRoots),
+    ...(requests.includes('vm-image') ? await createVmImage() : []),
+  ];
 }
 
-/** Installs everything that the tests need, and returns the names of what is still missing. */
-async function provisionTests() {
-  // dpkg uses one CPU, so the root filesystems are created in the background meanwhile.
-  install([{ name: 'mmdebstrap', program: 'mmdebstrap' }]);
-  const roots = Promise.all([ensureDebianRoots(), ensureWorkloadRoot(), ensureApplicationRoot()]);
-  return [
-    // A package that does not exist for this release or architecture is not an error; its tests are
-    // skipped.
-    ...selectInstallable(install(testPackages)),
-    ...ensureDebianSources().map((name) => `the source of ${name}`),
-    ...ensureCondaEnvironments().map((name) => `conda:${name}`),
-    ...((await roots).every(Boolean) ? [] : ['a minimal Debian']),
-  ];
+/** Creates the requested root filesystems concurrently, and resolves to those that failed. */
+async function createRootFilesystems() {
+  const roots = Object.entries(rootFilesystems).filter(([name]) => requests.includes(name));
+  if (roots.length > 0) install([{ name: 'mmdebstrap', program: 'mmdebstrap' }]);
+  const failures = roots.map(async ([name, ensure]) => ((await ensure()) ? [] : [name]));
+  return (await Promise.all(failures)).flat();
+}
+
+/** Installs QEMU and creates the image, and resolves to what is still missing. */
+async function createVmImage() {
+  const missingPackages = install(vmPackages);
+  return (await ensureVmImage()) ? missingPackages : [...missingPackages, 'vm-image'];
 }
 
 /**

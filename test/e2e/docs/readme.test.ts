@@ -18,7 +18,15 @@ const readBlocks = (heading: string): readonly string[] =>
 let fresh: FreshHosts;
 
 describe('an ordinary user who follows the README', {
-  tags: ['namespaces', 'iproute2', 'openssh-server', 'debian-root', 'dpkg-dev', 'source:lua5.4'],
+  tags: [
+    'namespaces',
+    'iproute2',
+    'openssh-server',
+    'debian-root',
+    'other-debian-root',
+    'dpkg-dev',
+    'source:lua5.4',
+  ],
 }, () => {
   let installOutput: string;
   beforeAll(async () => {

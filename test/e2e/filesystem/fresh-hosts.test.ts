@@ -11,7 +11,15 @@ import { type FreshHosts, startFreshHosts } from '../../fixtures/fresh-hosts.ts'
 const ROUNDS = Number(process.env['DSH_FILES_ROUNDS'] ?? 1);
 
 describe('file forwarding on fresh hosts', {
-  tags: ['namespaces', 'iproute2', 'openssh-server', 'debian-root', 'dpkg-dev', 'source:lua5.4'],
+  tags: [
+    'namespaces',
+    'iproute2',
+    'openssh-server',
+    'debian-root',
+    'other-debian-root',
+    'dpkg-dev',
+    'source:lua5.4',
+  ],
 }, () => {
   const user = 'anna';
   let fresh: FreshHosts;

@@ -63,7 +63,7 @@ async function startCluster(): Promise<void> {
 }
 
 describe('nodes with limited abilities', {
-  tags: ['namespaces', 'iproute2', 'openssh-server', 'debian-root'],
+  tags: ['namespaces', 'iproute2', 'openssh-server', 'debian-root', 'other-debian-root'],
 }, () => {
   beforeAll(startCluster);
   afterAll(async () => fresh.close());

@@ -13,7 +13,9 @@ import { type ScenarioLab, scenarioLabTags, useScenarioLab } from '../../fixture
 
 interface Tool {
   readonly name: string;
-  readonly isAvailable: boolean;
+  readonly tags?: string[];
+  /** For a tool that `npm run provision` does not install. */
+  readonly isAvailable?: boolean;
   /** Runs locally, and creates the project and the user's settings. */
   readonly setup: string;
   /** Runs locally or remotely, and prints `ok`. */
@@ -34,20 +36,20 @@ const tools: readonly Tool[] = [
   },
   {
     name: 'ccache',
-    isAvailable: isOnPath('ccache'),
+    tags: ['ccache'],
     setup: `ccache -M 1G >/dev/null; echo 'int puts(); int main() { puts("ok"); }' >a.c`,
     use: 'ccache gcc -c a.c; gcc a.o; ./a.out; ccache -s >/dev/null',
   },
   {
     name: 'cargo',
-    isAvailable: isOnPath('cargo'),
+    tags: ['cargo'],
     setup: `mkdir -p ~/.cargo; printf '[net]\\noffline = true\\n' >~/.cargo/config.toml
       cargo init -q --vcs none --name hello; echo 'fn main() { println!("ok"); }' >src/main.rs`,
     use: 'cargo install -q --force --path . 2>/dev/null; ~/.cargo/bin/hello',
   },
   {
     name: 'go',
-    isAvailable: isOnPath('go'),
+    tags: ['golang-go'],
     setup: `go env -w GOPROXY=off; go mod init hello 2>/dev/null
       echo 'package main; func main() { println("ok") }' >a.go`,
     use: 'echo // >>a.go; go install; ~/go/bin/hello 2>&1',
@@ -94,7 +96,7 @@ const tools: readonly Tool[] = [
   },
   {
     name: 'Jupyter',
-    isAvailable: hasCondaEnvironment('jupyter'),
+    tags: ['conda:jupyter'],
     setup: `PATH=${jupyterPrefix}/bin:$PATH; jupyter --generate-config >/dev/null 2>&1 || true
       python -m ipykernel install --user --name own >/dev/null 2>&1
       python -c 'import nbformat as n; n.write(n.v4.new_notebook(cells=[n.v4.new_code_cell("print(chr(111) + chr(107))")]), "a.ipynb")'`,
@@ -108,17 +110,18 @@ describe('real tools', { tags: scenarioLabTags, timeout: 900_000 }, () => {
   beforeAll(() => borrowTools(lab));
 
   describe.for(['022', '077'])('with umask %s', (umask) => {
-    const tags = umask === '022' ? ['full-suite'] : [];
-    test.for(tools)('$name', { tags }, async ({ isAvailable, setup, use }, { skip }) => {
-      skip(!isAvailable, 'the tool is not installed');
-      const script = `set -e; umask ${umask}; mode=${umask === '022' ? 644 : 600}; PATH=/opt/rust/bin:$PATH
+    for (const { name, tags = [], isAvailable = true, setup, use } of tools) {
+      test(name, { tags }, async ({ skip }) => {
+        skip(!isAvailable, 'the tool is not installed');
+        const script = `set -e; umask ${umask}; mode=${umask === '022' ? 644 : 600}; PATH=/opt/rust/bin:$PATH
         clean() { find ~ -maxdepth 1 -name '.*' ! -name .ssh -exec rm -rf {} +; }
         cat >use <<'END'\n${use}\nEND
         clean; mkdir one two; cd one\n${setup}\n$on sh -e ../use; $on sh -e ../use; sh -e ../use
         cd ..; ! type deactivate >/dev/null 2>&1 || deactivate
         clean; cd two\n${setup}\nsh -e ../use; $on sh -e ../use`;
-      expect(await lab.runThroughDsh(script, { timeoutMs: 800_000 })).toBe('ok\n'.repeat(5));
-    });
+        expect(await lab.runThroughDsh(script, { timeoutMs: 800_000 })).toBe('ok\n'.repeat(5));
+      });
+    }
   });
 });
 

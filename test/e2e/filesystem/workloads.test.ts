@@ -59,7 +59,7 @@ add_test(NAME p COMMAND p)`;
     });
   });
 
-  describe('stress-ng', { tags: ['full-suite', 'stress-ng'] }, () => {
+  describe('stress-ng', { tags: ['stress-ng'] }, () => {
     // Stressors that do not test files.
     const excluded = 'binderfs,dup,eventfd,ioprio,procfs';
 

@@ -37,7 +37,7 @@ export const misspelled = () => run('true', [], { hots: 'h2' });
 `;
 
 describe('on a bare host', {
-  tags: ['namespaces', 'openssh-server', 'iproute2', 'debian-root'],
+  tags: ['namespaces', 'openssh-server', 'iproute2', 'debian-root', 'other-debian-root'],
 }, () => {
   let fresh: FreshHosts;
   beforeAll(async () => {

@@ -130,7 +130,7 @@ describe('an installation', { tags: ['openssh-server'] }, () => {
 });
 
 describe('on a fresh host', {
-  tags: ['namespaces', 'openssh-server', 'iproute2', 'debian-root'],
+  tags: ['namespaces', 'openssh-server', 'iproute2', 'debian-root', 'other-debian-root'],
 }, () => {
   let fresh: FreshHosts;
   beforeAll(async () => {

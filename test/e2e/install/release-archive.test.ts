@@ -90,7 +90,9 @@ test.each<[string, (directory: string) => void, string]>([
   });
 });
 
-describe('the release archive', { tags: ['gcc-aarch64-linux-gnu', 'dpkg'] }, () => {
+describe('the release archive', {
+  tags: ['gcc-aarch64-linux-gnu', 'libc6-dev-arm64-cross', 'dpkg'],
+}, () => {
   const dist = `${root}/arm/dist`;
   beforeAll(async () => {
     await inProject`make -s release NODE_DIST=${await assembleTarballs()}`;

@@ -9,7 +9,7 @@ import { startFreshHosts } from '../../fixtures/fresh-hosts.ts';
 import { functions, scenarioLabTags } from '../../fixtures/scenario-lab.ts';
 
 describe('dsh builds without warnings, and forwards files and localhost', {
-  tags: ['full-suite', ...scenarioLabTags],
+  tags: [...scenarioLabTags],
 }, () => {
   test(
     'with gcc 10, glibc 2.28 and the headers of Linux 4.18',

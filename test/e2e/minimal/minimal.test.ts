@@ -16,7 +16,7 @@ const variants: Readonly<Record<string, Variant>> = {
 };
 
 describe('npm run demo and npm test pass and leave only caches outside the clone', {
-  tags: ['full-suite', 'root', 'privileged-namespaces', 'mmdebstrap'],
+  tags: ['root', 'privileged-namespaces', 'mmdebstrap'],
 }, () => {
   test.each(Object.entries(variants))('%s', async (name, variant) => {
     const line = '! command -v ssh && ! [ -e /usr/sbin/sshd ] && npm run demo && npm test';

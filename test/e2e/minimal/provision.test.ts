@@ -5,7 +5,7 @@ import { runOnMinimalDebian } from './minimal-debian.ts';
 const provision = 'npm run provision -- openssh-server';
 
 describe('provisioning', {
-  tags: ['full-suite', 'root', 'privileged-namespaces', 'mmdebstrap'],
+  tags: ['root', 'privileged-namespaces', 'mmdebstrap'],
 }, () => {
   test('installs a server without starting it', async () => {
     // A fake init system that records any request to start a service.

@@ -1,4 +1,5 @@
 /** NFS tests for dsh's main use: repeated clean builds that run the compiler on all hosts. */
+import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, test } from 'vitest';
@@ -16,6 +17,7 @@ const COMPILER = 'gcc -std=gnu99';
 // Lua's default "ar rcu" warns that u has no effect. Compiling without optimization halves the
 // time.
 const target = 'linux AR="ar rc" MYCFLAGS=-O0';
+const make = `make -j6 ${target} CC="dsh -v ${COMPILER}"`;
 const digests = 'find . -name "*.o" -o -name "*.a" -o -name lua | sort | xargs sha256sum';
 
 /** Registers the build tests. */
@@ -25,7 +27,7 @@ export function testBuilds({ lab, read, run }: Hosts): void {
    * are in `../direct`.
    */
   async function prepare(): Promise<string> {
-    const source = `${await unpackSource('lua5.4', join(lab().directory, 'lua'))}/src`;
+    const source = `${await unpackSource('lua5.4', join(mkdtempSync(`${lab().directory}/source-`), 'lua'))}/src`;
     const tree = await read(`cp -r ${source} lua; cd lua; pwd`);
     // Run the direct build outside the UML kernels, where it takes a tenth of the time.
     const text = `make -j2 ${target} CC="${COMPILER}" >/dev/null && ${digests} >direct`;
@@ -54,6 +56,23 @@ export function testBuilds({ lab, read, run }: Hosts): void {
     expect(hasFinished).toBe(false);
   }
 
+  /** Checks the files of a finished build, and that a second make has nothing to do. */
+  async function expectComplete(tree: string): Promise<void> {
+    await read(`cd ${tree}; ${digests} | diff ../direct -`);
+    const again = await run(`cd ${tree}; ${make}`);
+    expect(again).toMatchObject({ status: 0, stderr: '' });
+    expect(again.stdout).toContain("Nothing to be done for 'all'");
+    expect(again.stdout).not.toContain(COMPILER);
+  }
+
+  test('produces the same files as a direct build', async () => {
+    const tree = await prepare();
+    const { status, stderr } = await run(`cd ${tree}; ${make}`);
+    expect(status, stderr).toBe(0);
+    expect(stderr).toMatch(/^dsh: h[23]$/m);
+    await expectComplete(tree);
+  });
+
   /** A build takes 20 s, or two minutes if the test host is busy. */
   const limits = { timeout: 120_000 + builds * 300_000 };
 
@@ -62,11 +81,9 @@ export function testBuilds({ lab, read, run }: Hosts): void {
     limits,
     async () => {
       const tree = await prepare();
-      // The runtime history could keep all builds but the first on the local node.
-      const make = `cd ${tree}; make -j6 ${target} CC="dsh -v ${COMPILER}"`;
       for (let count = 0; count < builds; count += 1) {
         const startMs = performance.now();
-        const building = run(make);
+        const building = run(`cd ${tree}; ${make}`);
         if (count === 0) await stallServer(tree, building);
         const { status, stderr } = await building;
         expect(status, stderr).toBe(0);
@@ -75,11 +92,7 @@ export function testBuilds({ lab, read, run }: Hosts): void {
         const expectedLines = count === 0 ? /^dsh: (h[123]$|waiting for )|^$/ : /^dsh: h[123]$|^$/;
         expect(stderr.split('\n').filter((line) => !expectedLines.test(line))).toEqual([]);
         console.log(`build ${count + 1}: ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
-        await read(`cd ${tree}; ${digests} | diff ../direct -`);
-        const again = await run(make);
-        expect(again).toMatchObject({ status: 0, stderr: '' });
-        expect(again.stdout).toContain("Nothing to be done for 'all'");
-        expect(again.stdout).not.toContain(COMPILER);
+        await expectComplete(tree);
         await read(`cd ${tree}; make -s clean`);
       }
     },

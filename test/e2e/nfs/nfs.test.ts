@@ -20,20 +20,20 @@ describe('in a directory that three hosts share over NFS', {
 }, () => {
   const hosts = prepareHosts();
   describe('coherence', () => testCoherence(hosts));
-  describe('dependent steps', { tags: ['full-suite'] }, () => testSteps(hosts));
+  describe('dependent steps', () => testSteps(hosts));
   describe(
     'building Lua with make -j6 CC="dsh gcc"',
-    { tags: ['full-suite', 'libc6-dev', 'make', 'dpkg-dev', 'xz-utils', 'source:lua5.4'] },
+    { tags: ['libc6-dev', 'make', 'dpkg-dev', 'xz-utils', 'source:lua5.4'] },
     () => testBuilds(hosts),
   );
   describe('dsh-classic', () => testClassic(hosts));
-  describe('a handover', { tags: ['full-suite', 'rsync'] }, () => testHandover(hosts));
-  describe('failures', { tags: ['full-suite'] }, () => testFailures(hosts));
+  describe('a handover', { tags: ['rsync'] }, () => testHandover(hosts));
+  describe('failures', () => testFailures(hosts));
   describe(
     'plain ssh, without dsh',
     { tags: ['python3', 'make', 'netcat-openbsd', 'iproute2'] },
     () => testSharedRisks(hosts),
   );
   // This must come last, because it changes a clock.
-  describe('clock skew', { tags: ['full-suite'] }, () => testClocks(hosts));
+  describe('clock skew', () => testClocks(hosts));
 });

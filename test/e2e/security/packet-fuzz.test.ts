@@ -112,7 +112,6 @@ function snapshot(state: DaemonState): Buffer {
 }
 
 test('a million random, modified, truncated, extended and replayed packets leave the daemon unchanged', {
-  tags: ['full-suite'],
   timeout: 300_000,
 }, () => {
   const random = createRandom(1, 'test');

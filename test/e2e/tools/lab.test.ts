@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import * as fc from 'fast-check';
 import { afterEach, describe, expect, test } from 'vitest';
 import type { Lab, LabOptions } from '../../../tools/lab/cluster.ts';
@@ -54,6 +55,28 @@ async function startSession(lab: Lab, host: string): Promise<ReturnType<typeof s
   return client;
 }
 
+/** Starts another vitest in its own process group, and resolves once its lab runs. */
+async function startEndlessTest(): Promise<{ pid: number; directory: string }> {
+  const options = {
+    config: false,
+    watch: false,
+    include: ['test/e2e/tools/fixtures/endless-lab.ts'],
+    setupFiles: 'test/fixtures/worker-exit.ts',
+    disableConsoleIntercept: true,
+  };
+  const script = `import('vitest/node').then((it) => it.startVitest('test', [], ${JSON.stringify(options)}))`;
+  const vitest = spawn(process.execPath, ['-e', script], {
+    cwd: projectDirectory,
+    detached: true,
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  for await (const line of createInterface(vitest.stdout)) {
+    const directory = /started (\S+)/.exec(line)?.[1];
+    if (directory) return { pid: vitest.pid!, directory };
+  }
+  throw new Error('vitest has exited without starting the lab');
+}
+
 describe('a loopback lab', { tags: ['openssh-server', 'openssh-client'] }, () => {
   test('makes its hosts reachable by name over ssh, and leaves nothing behind on close', async () => {
     const lab = await start({ hosts: 3 });
@@ -73,6 +96,18 @@ describe('a loopback lab', { tags: ['openssh-server', 'openssh-client'] }, () =>
     expect(processesOf(lab.directory)).toEqual([]);
     expect(existsSync(lab.directory)).toBe(false);
     await lab.close();
+  });
+
+  test.for([
+    { event: 'Ctrl-C', signal: 'SIGINT', isGroup: true },
+    { event: 'SIGKILL to its process group', signal: 'SIGKILL', isGroup: true },
+    { event: 'SIGKILL to vitest alone', signal: 'SIGKILL', isGroup: false },
+  ])('ends with the test run after $event', async ({ signal, isGroup }) => {
+    const { pid, directory } = await startEndlessTest();
+    expect(processesOf(directory).length).toBeGreaterThan(4);
+    process.kill(isGroup ? -pid : pid, signal);
+    await expect.poll(() => processesOf(directory), { timeout: 60_000, interval: 200 }).toEqual([]);
+    expect(existsSync(directory)).toBe(false);
   });
 
   test('gets different addresses from a concurrent lab', async () => {

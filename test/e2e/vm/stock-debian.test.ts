@@ -13,7 +13,7 @@ const awaitDaemon = 'until dshctl status &>/dev/null; do sleep 1; done';
 const showMount = `until dshctl status --json | grep -Po '"mount":"\\K(yes|no|root-only)'; do sleep 1; done`;
 let hosts: FreshHosts;
 
-describe('stock Debian', { tags: ['full-suite', 'vm-image', ...scenarioLabTags] }, () => {
+describe('stock Debian', { tags: ['vm-image', ...scenarioLabTags] }, () => {
   beforeAll(async () => {
     hosts = await startFreshHosts(['h1', 'h2'], { vmHost: 'h2' });
     await hosts.install('h1');

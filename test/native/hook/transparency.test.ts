@@ -42,7 +42,10 @@ const cases: Readonly<Record<string, readonly [rules: string, script?: string]>>
   'closed descriptors': ['all: ; @ls /proc/self/fd >&2', '$M <&- >&-'],
 };
 
-describe.each(makeVersions)('$name', ({ pathPrefix }) => {
+for (const { name, pathPrefix, tags } of makeVersions)
+  describe(name, { tags }, () => defineTests(pathPrefix));
+
+function defineTests(pathPrefix: string): void {
   /** The first run measures each command, and the second starts short commands directly. */
   async function expectSameResult(rules: string, script = '$M'): Promise<void> {
     writeFileSync(`${dsh.directory}/Makefile`, `${rules}\n`);
@@ -84,7 +87,7 @@ describe.each(makeVersions)('$name', ({ pathPrefix }) => {
       );
     },
   );
-});
+}
 
 test('the build hook depends on no version of the C library', () => {
   expect(readElf('--dyn-syms', `${programs}/dsh-hook.so`)).not.toMatch(

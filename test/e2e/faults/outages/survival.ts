@@ -64,12 +64,11 @@ export default function defineTests(lab: OutageLab): void {
     ).toBe('1\n2');
   });
 
-  test('commands survive outages of minutes', { tags: ['full-suite'] }, () =>
+  test('commands survive outages of minutes', () =>
     survive([
       ['a cut', 120],
       ['a suspended caller', 60],
-    ]),
-  );
+    ]));
 }
 
 function defineOutages(lab: OutageLab) {

@@ -67,7 +67,7 @@ export default function testStaleness(lab: ScenarioLab): void {
 
   test.for(['size=64k,nr_inodes=1000', 'size=100m,nr_inodes=8'])(
     'a tiny cache (%s) changes no result',
-    { ...options, tags: ['full-suite'] },
+    options,
     async (mountOptions) => {
       await mountCache(mountOptions);
       expect(await runSteps('check_cache_damage.py', 7)).toHaveProperty('fill_bytes');

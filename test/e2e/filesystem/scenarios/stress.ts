@@ -8,7 +8,7 @@ export default function testStress(lab: ScenarioLab): void {
     beforeAll(() => lab.addProgram('fio'));
     lab.compare(['psync', 'mmap', 'libaio --direct=1 --iodepth=8'].map(verifyWithFio));
   });
-  describe('stress-ng', { tags: ['full-suite', 'stress-ng', 'loop-devices'] }, () => {
+  describe('stress-ng', { tags: ['stress-ng', 'loop-devices'] }, () => {
     beforeAll(() => lab.addProgram('stress-ng'));
     lab.compare([allStressors]);
   });
@@ -50,7 +50,6 @@ function formatStressorRun(name: string): string {
 
 const millionFiles: Scenario = {
   title: 'a command examines a million files',
-  tags: ['full-suite'],
   hasBystander: true,
   timeoutMs: 420_000,
   setup: `mkdir tree; mount -t tmpfs -o nr_inodes=0 none tree; cd tree

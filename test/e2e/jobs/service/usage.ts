@@ -30,9 +30,7 @@ export default function defineTests(lab: ServiceLab): void {
   });
 
   // Until the link is mended, this blocks every scan of /proc/PID/stat, also in other tests.
-  test('a job that hangs in execve blocks neither its supervisor nor dshd', {
-    tags: ['full-suite'],
-  }, async () => {
+  test('a job that hangs in execve blocks neither its supervisor nor dshd', async () => {
     const h2 = { host: 'h2' } as const;
     const script = `open F, ">out"; syswrite F, "x"; sleep 1 until -e "/dev/shm/go";
       syswrite F, "y"; exec "/proc/self/exe", "-e0"`;

@@ -48,7 +48,7 @@ export function defineWorkaroundTests(lab: ApplicationLab): void {
   });
 
   test('Gradle builds on a node during a local build', {
-    tags: ['full-suite', 'conda:gradle'],
+    tags: ['conda:gradle'],
   }, async () => {
     const prefix = condaPrefix('gradle');
     attachDirectory(lab.hosts.lab.host('newton'), prefix, prefix);

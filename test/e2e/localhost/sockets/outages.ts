@@ -38,7 +38,7 @@ export default function defineTests(lab: SocketLab): void {
   }
 
   test('connections survive a short outage, in which new ones wait or time out', () => survive(5));
-  test('connections survive an outage of 45 s', { tags: ['full-suite'] }, () => survive(45));
+  test('connections survive an outage of 45 s', () => survive(45));
 
   test.for(['canceled in an outage', 'lost'])(
     'the connections of a command that is %s are reset',

@@ -54,9 +54,7 @@ test.each([0, 20])(
   },
 );
 
-test('a large job does not starve if the GPU that is set aside for it runs a job for days', {
-  tags: ['full-suite'],
-}, () => {
+test('a large job does not starve if the GPU that is set aside for it runs a job for days', () => {
   const longRunning = { from: 'g1', shareGib: 1, atMs: 0, runMs: 1e9 };
   const large: Job = { from: 'g2', shareGib: 0, atMs: 300_000, runMs: 1000 };
   simulate([longRunning, ...listSmall(700, 6500, 240_000), large]);
