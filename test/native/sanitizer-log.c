@@ -4,6 +4,7 @@
  * changed its root directory. A shared mapping needs neither a path nor a descriptor.
  */
 #include <fcntl.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -38,14 +39,13 @@ void __sanitizer_on_print(const char *text)
 	}
 }
 
-/* A build preloads its hook into the client, which AddressSanitizer would otherwise refuse. */
+/*
+ * A build preloads its hook into the client, which changes the link order. In a lab, LeakSanitizer lacks /proc and
+ * ptrace(2), and the remote filesystem would deadlock if it read symbols through its own mount. To resolve an
+ * offset in a report, run: addr2line -fe build/native/san/PROGRAM OFFSET
+ */
 const char *__asan_default_options(void)
 {
-	return "verify_asan_link_order=0";
-}
-
-/* LeakSanitizer needs /proc and ptrace(2), which the confined processes of a lab lack. */
-int __lsan_is_turned_off(void)
-{
-	return log_bytes != NULL;
+	bool is_in_lab = access(log_path, F_OK) == 0;
+	return is_in_lab ? "verify_asan_link_order=0:detect_leaks=0:symbolize=0" : "verify_asan_link_order=0";
 }

@@ -95,7 +95,12 @@ export const guides = {
     'e2e/docs/readme': ['builds Lua with dsh-make'],
     'e2e/make/build': ['the same files as a direct build'],
     'e2e/make/forwarded-build': ['builds the same files as a direct build'],
-    'e2e/make/dsh-make': ['behaves like make'],
+    'e2e/make/dsh-make': [
+      'a failing recipe',
+      '.DELETE_ON_ERROR',
+      'the stdin of a loop',
+      'a sub-make',
+    ],
   },
   cluster: {
     'e2e/docs/readme': ['gets a working cluster'],
