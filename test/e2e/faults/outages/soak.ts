@@ -19,6 +19,7 @@ const TIMEOUT_MS = 2 * DURATION_MS + 300_000;
 const KIB_PER_SECOND = 256;
 /** On h2, the copies of written files fill their 32 MiB within minutes (docs/internals/filesystem.md). */
 const RESIDENT_BYTES_MAX = { h1: 160 * 2 ** 20, h2: (80 + 32) * 2 ** 20 } as const;
+const SAMPLE_PAUSE_MS_MIN = 2000;
 
 /** Defines the test. */
 export default function defineTests(lab: OutageLab): void {
@@ -82,11 +83,16 @@ function defineFaults(lab: OutageLab, random: Random): Record<string, () => unkn
 /** Returns a record that tracks the peak resident memory of dsh's processes on each host. */
 function watchMemory(lab: OutageLab): { h1: number; h2: number } {
   const peakBytes = { h1: 0, h2: 0 };
-  const timer = setInterval(() => {
+  let timer = setTimeout(sample, SAMPLE_PAUSE_MS_MIN);
+  function sample(): void {
+    const startMs = performance.now();
     for (const host of ['h1', 'h2'] as const) {
       peakBytes[host] = Math.max(peakBytes[host], lab.measureMemory(host));
     }
-  }, 2000);
-  onTestFinished(() => clearInterval(timer));
+    // On a busy host, a scan of /proc blocks for seconds. At a fixed rate, it would starve the test.
+    const scanMs = performance.now() - startMs;
+    timer = setTimeout(sample, Math.max(SAMPLE_PAUSE_MS_MIN, 10 * scanMs));
+  }
+  onTestFinished(() => clearTimeout(timer));
   return peakBytes;
 }
