@@ -151,7 +151,7 @@ function createChannel(
     destination: transport.destination,
     getStreamArgv: transport.getStreamArgv,
     updateTarget(target) {
-      rttMs = target.rttMs ?? rttMs;
+      rttMs = target.rttMs || rttMs;
       transport.updateTarget({ ...target, rttMs });
     },
     getRttMs: () => rttMs,

@@ -20,13 +20,22 @@ export interface Compression {
   decide(target: SshTarget, sshPid: number | undefined): Promise<boolean>;
 }
 
-/** Generous, because a query that times out on a busy host would change the decision. */
-const QUERY_TIMEOUT_MS = 30_000;
+const CONFIG_TIMEOUT_MS = 5000;
+/** No command waits for this query, and it matters most on a host that is busy. */
+const KERNEL_TIMEOUT_MS = 30_000;
 
 /** Returns a setting that follows the target's estimate until `decide` has resolved. */
 export function createCompression(firstTarget: SshTarget): Compression {
-  const estimate = shouldCompress(firstTarget);
+  let isAllowed: Promise<boolean> | undefined;
   let decision: boolean | undefined;
+  const estimate = shouldCompress(firstTarget);
+
+  async function shouldCompress(target: SshTarget, sshPid?: number): Promise<boolean> {
+    if (!(await isDistant(target, sshPid))) return false;
+    isAllowed ??= allowsCompression(target);
+    return isAllowed;
+  }
+
   return {
     isEnabled: async () => decision ?? estimate,
     async decide(target, sshPid) {
@@ -37,16 +46,13 @@ export function createCompression(firstTarget: SshTarget): Compression {
 }
 
 /**
- * Resolves with whether ssh should compress. `target.rttMs` is dsh's smallest sample, which a busy
- * CPU can only inflate. It decides unless the kernel has measured a faster link.
- *
- * @param sshPid An ssh that is connected to the target.
+ * Resolves with whether ssh has a slow link to the target. `rttMs` is dsh's smallest sample, which
+ * a busy CPU can only inflate. It decides unless the kernel has measured a fast link.
  */
-async function shouldCompress(target: SshTarget, sshPid?: number): Promise<boolean> {
+async function isDistant(target: SshTarget, sshPid: number | undefined): Promise<boolean> {
   const { remoteShell, destination, rttMs = 0 } = target;
   if (!isSsh(remoteShell, destination) || rttMs <= FAST_RTT_MS) return false;
-  if (sshPid !== undefined && (await hasFastConnection(sshPid))) return false;
-  return allowsCompression(target);
+  return sshPid === undefined || !(await hasFastConnection(sshPid));
 }
 
 /**
@@ -56,7 +62,7 @@ async function shouldCompress(target: SshTarget, sshPid?: number): Promise<boole
  */
 async function hasFastConnection(pid: number): Promise<boolean> {
   const argv = ['ss', '-tinp', 'not dst 127.0.0.0/8 and not dst [::1]'];
-  const output = (await readProgramOutput(argv, { timeout: QUERY_TIMEOUT_MS })) ?? '';
+  const output = (await readProgramOutput(argv, { timeout: KERNEL_TIMEOUT_MS })) ?? '';
   return Number(new RegExp(`pid=${pid},.*\\n.* minrtt:(\\S+)`).exec(output)?.[1]) <= FAST_RTT_MS;
 }
 
@@ -72,7 +78,7 @@ async function allowsCompression(target: SshTarget): Promise<boolean> {
   const script = 'printf %s "$0" | "$@"';
   const ssh = [program, ...options, '-F', '/dev/stdin', '-G', '--', destination];
   const argv = ['/bin/sh', '-c', script, `${includes.join('')}Compression yes\n`, ...ssh];
-  const output = await readProgramOutput(argv, { env: environment, timeout: QUERY_TIMEOUT_MS });
+  const output = await readProgramOutput(argv, { env: environment, timeout: CONFIG_TIMEOUT_MS });
   return /^compression yes$/m.test(output ?? '');
 }
 

@@ -117,8 +117,8 @@ export function createLoginSet(id: string, firstTarget: SshTarget, timeoutMs: nu
     async decideCompression() {
       const hasChanged = await compression.decide(target, first?.pid);
       if (hasChanged && !isClosed && !first?.usesMaster) await logIn('resume');
-      const verb = (await compression.isEnabled()) ? 'requested' : 'did not request';
-      log.info(`${target.destination}: ${verb} compression`);
+      const choice = (await compression.isEnabled()) ? 'for' : 'against';
+      log.info(`${target.destination}: decided ${choice} compression`);
     },
     resetBackoff() {
       rejectionCount = 0;
