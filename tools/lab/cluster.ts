@@ -105,7 +105,6 @@ export async function startLabWithDriver(driver: LabDriver, options: LabOptions)
   const network = await driver.reserveNetwork(names.length);
   const lab = createLab(driver, options, names, network);
   try {
-    if (!options.isPersistent) startWatchdog(lab.directory);
     await lab.start();
     return lab;
   } catch (error) {
@@ -149,8 +148,9 @@ function createLab(
     directory: `${directory}/${name}`,
   }));
   const processes: RecordedProcess[] = [];
+  const watchdog = options.isPersistent ? undefined : startWatchdog(directory);
   const saveState = (): void =>
-    writeLabState(directory, { hosts: hostInfos, remoteShell, processes });
+    writeLabState(directory, { hosts: hostInfos, remoteShell, processes, watchdog });
   // Write the state file, which lists the lab's hosts and processes, before anything starts.
   // `destroyLab` needs it to find and kill the processes.
   saveState();

@@ -26,6 +26,8 @@ export interface LabState {
   /** The command that dsh uses to reach the lab's hosts, such as `ssh -F FILE`. */
   readonly remoteShell: string;
   readonly processes: readonly RecordedProcess[];
+  /** The process of `watchdog.ts`, unless the lab is persistent. */
+  readonly watchdog?: ProcessIdentity | undefined;
 }
 
 /** Reads the state of the lab in `directory`, or returns `undefined` if no lab exists. */

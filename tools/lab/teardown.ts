@@ -40,6 +40,9 @@ export async function destroyLab(directory: string): Promise<void> {
     rmSync(`/var/tmp/dsh-${process.getuid!()}/jobs-${store}`, { recursive: true, force: true });
   removeTransportRecords(`${directory}/`);
   rmSync(directory, { recursive: true, force: true });
+  // The watchdog goes last, so that it takes over if this process is interrupted.
+  if (state.watchdog && state.watchdog.pid !== process.pid)
+    await killProcessTrees([state.watchdog]);
 }
 
 /** Removes the records that killed agents have left, if their sockets' paths start with `prefix`. */

@@ -1,14 +1,14 @@
 /** Ends a lab with the process that started it, even if that process is killed with SIGKILL. */
 import { spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
-import { LAB_VARIABLE } from './configuration.ts';
+import { type ProcessIdentity, readProcess } from './process-table.ts';
 import { projectDirectory } from './project-paths.ts';
 
 /**
  * Starts a shell that destroys the lab in `directory` when a pipe from this process closes. It has
- * its own session, so Ctrl-C does not reach it. It belongs to the lab, so `destroyLab` kills it.
+ * its own session, so Ctrl-C does not reach it.
  */
-export function startWatchdog(directory: string): void {
+export function startWatchdog(directory: string): ProcessIdentity | undefined {
   const destroy = [
     process.execPath,
     `${projectDirectory}/build/tools/lab.js`,
@@ -19,8 +19,8 @@ export function startWatchdog(directory: string): void {
     cwd: '/',
     stdio: ['pipe', 'ignore', 'ignore'],
     detached: true,
-    env: { ...process.env, [LAB_VARIABLE]: directory },
   });
   shell.unref();
   (shell.stdin as Socket).unref();
+  return readProcess(shell.pid!);
 }
