@@ -1,17 +1,20 @@
 /** Asks vitest which tests exist and what they require, without running them. */
 import { existsSync, readFileSync } from 'node:fs';
 import { createVitest } from 'vitest/node';
+import { log } from '../build/process.mjs';
 import { listedTests } from './test-list.mjs';
 
 /**
  * Returns the tests of `test-list.mjs`, except for those that have already passed according to the
  * file DSH_TEST_PASSED (`test/fixtures/summary-reporter.ts`).
  *
- * @throws If an entry of the list matches no test.
+ * @param {string[]} filters Parts of the paths of the files to consider. If empty, all files match.
+ * @throws If a filter matches no entry of the list, or an entry matches no test.
  */
-export async function collectListedTests() {
-  const tests = await collectTests([...new Set(listedTests.map(({ file }) => file))]);
-  const listed = listedTests.flatMap(({ file, name }) => {
+export async function collectListedTests(filters) {
+  const entries = filters.length > 0 ? filters.flatMap(findEntries) : listedTests;
+  const tests = await collectTests([...new Set(entries.map(({ file }) => file))]);
+  const listed = entries.flatMap(({ file, name }) => {
     const matches = tests.filter(
       ({ module, fullName }) => module.relativeModuleId === file && fullName.includes(name),
     );
@@ -32,6 +35,7 @@ export async function collectListedTests() {
  * @throws If no file matches, or one cannot be loaded.
  */
 export async function collectTests(filters) {
+  log('collecting the tests');
   const vitest = await createVitest('test', { watch: false, reporters: [{}], maxWorkers: 1 });
   try {
     const { testModules } = await vitest.collect(filters);
@@ -44,6 +48,13 @@ export async function collectTests(filters) {
   } finally {
     await vitest.close();
   }
+}
+
+/** @param {string} filter */
+function findEntries(filter) {
+  const entries = listedTests.filter(({ file }) => file.includes(filter));
+  if (entries.length === 0) throw new Error(`${filter}: expected a file of tools/ci/test-list.mjs`);
+  return entries;
 }
 
 function readPassedTests() {

@@ -1,6 +1,6 @@
 /**
- * Implements `--provision` of `test.mjs`: installs what the tests declare with their tags. Outside
- * CI, the arguments select the tests as they do for vitest.
+ * Implements `--provision` of `test.mjs`: installs what the tests declare with their tags. The
+ * arguments select the tests as they do for vitest.
  */
 import { parseCLI } from 'vitest/node';
 import { exitWithError, run } from '../build/process.mjs';
@@ -11,7 +11,7 @@ import { collectListedTests, collectTests } from './collect-tests.mjs';
 // Loading vitest's configuration removes variables that a download may need.
 const env = { ...process.env };
 const { filter } = parseCLI(['vitest', 'run', ...process.argv.slice(2)]);
-const collection = env.DSH_TEST_MODE === 'ci' ? collectListedTests() : collectTests(filter);
+const collection = env.DSH_TEST_MODE === 'ci' ? collectListedTests(filter) : collectTests(filter);
 const tests = await collection.catch((error) => exitWithError('test', error));
 
 const needed = new Set([

@@ -33,10 +33,11 @@ export const guarantees = {
       'no stale size is seen if a stalled mount',
       'the next command resumes an idle mount',
     ],
-    'e2e/filesystem/file-forwarding': ['see a change that stdin announces'],
+    'e2e/filesystem/file-forwarding': ['that stdin announces', 'that a signal announces'],
   },
   'Its writes are in your files': {
     [SCENARIOS]: [
+      'a program gets the error of close',
       'fsync of a file reaches the disk',
       'no message overtakes a write',
       'output waits for a write to a frozen disk',
@@ -49,7 +50,11 @@ export const guarantees = {
       'can race to create the same files',
       'directory-locks > a remote lock excludes the caller',
     ],
-    'e2e/filesystem/file-forwarding': ['provides mutual exclusion', 'releases a lock when'],
+    'e2e/filesystem/file-forwarding': [
+      'provides mutual exclusion',
+      'releases a lock when',
+      'grants each name',
+    ],
   },
   'A lost write fails the command': {
     [SCENARIOS]: [
@@ -111,18 +116,14 @@ export const guides = {
     'e2e/filesystem/root-filesystem': ['a command run by anna'],
   },
   handover: {
-    'e2e/jobs/handover': [
-      'copies what git does not ignore',
-      'leaves secrets at home',
-      'virtualenv',
-    ],
+    'e2e/docs/handover': ['a sweep runs the submitted code'],
+    'e2e/jobs/handover': ['copies what git does not ignore', 'leaves secrets at home'],
     'e2e/jobs/fetch': [
       'works while the job runs',
       'loses nothing, whatever each side does',
       'writes nothing through links',
       'only clean --force deletes unfetched results',
     ],
-    [OUTAGES]: ['a job that was handed over saves checkpoints while the caller sleeps'],
   },
   install: {
     'e2e/docs/readme': ['first runs commands without a cluster'],
@@ -138,6 +139,7 @@ export const guides = {
     'e2e/dsh/gpus': ['assigns each GPU to one job at a time', 'shares one GPU between jobs'],
   },
   localhost: {
+    'e2e/localhost/applications': ["the servers' own clients", 'Jupyter runs a cell'],
     [SOCKETS]: [
       "loopback is the caller's",
       "a command's port exists from listen until close",

@@ -1,16 +1,16 @@
 /**
- * The `vitest` step of `npm run test:ci`. It runs the tests of `test-list.mjs`, and fails if this
- * host does not meet their requirements. Arguments select files by a part of their path.
+ * The `vitest` step of `npm run test:ci`. It runs the tests of `test-list.mjs`, and fails if one
+ * is skipped. Arguments select files by a part of their path.
  */
 import { createVitest } from 'vitest/node';
-import { exitWithError } from '../build/process.mjs';
+import { exitWithError, log } from '../build/process.mjs';
 import { collectListedTests } from './collect-tests.mjs';
 
-const filters = process.argv.slice(2);
-const listed = await collectListedTests().catch((error) => exitWithError('test', error));
-const tests = listed.filter(({ module }) => isSelected(module.relativeModuleId));
-if (tests.length === 0) exitWithError('test', `CI runs no file that matches ${filters.join(' ')}`);
+/** This file skips the cases that do not apply to root, or to a remote node. */
+const FILE_WITH_SKIPS = 'test/conformance/conformance.test.ts';
 
+const filters = process.argv.slice(2);
+const tests = await collectListedTests(filters).catch((error) => exitWithError('test', error));
 const unmet = [...new Set(tests.flatMap(listUnmetRequirements))];
 if (unmet.length > 0) {
   const fix = 'as root, run: npm run test:ci -- --provision';
@@ -18,17 +18,12 @@ if (unmet.length > 0) {
 }
 await runTests();
 
-/** @param {string} file */
-function isSelected(file) {
-  return filters.length === 0 || filters.some((filter) => file.includes(filter));
-}
-
 /** @param {import('vitest/node').TestCase} test */
 function listUnmetRequirements({ project, tags }) {
   return tags.filter((tag) => project.config.tags.some(({ name, skip }) => skip && name === tag));
 }
 
-/** Runs the tests. vitest sets the exit status. */
+/** Runs the tests. If one fails, vitest sets the exit status. */
 async function runTests() {
   const vitest = await createVitest('test', { watch: false });
   const specifications = [...new Set(tests.map(({ module }) => module))].map((module) => {
@@ -38,6 +33,18 @@ async function runTests() {
       .createSpecification(module.moduleId, { testIds });
   });
   await vitest.standalone();
-  await vitest.runTestSpecifications(specifications);
+  const { testModules } = await vitest.runTestSpecifications(specifications);
+  failOnSkippedTests(testModules);
   await vitest.exit();
+}
+
+/** @param {readonly import('vitest/node').TestModule[]} modules */
+function failOnSkippedTests(modules) {
+  const requiredIds = new Set(tests.map(({ id }) => id));
+  for (const { relativeModuleId: file, children } of modules) {
+    const skipped = [...children.allTests('skipped')].filter(({ id }) => requiredIds.has(id));
+    if (skipped.length === 0 || file === FILE_WITH_SKIPS) continue;
+    log(`test: ${file} skipped ${skipped.length} of the tests that CI requires`);
+    process.exitCode = 1;
+  }
 }

@@ -12,8 +12,9 @@
  *     npm run test:all -- --provision nfs
  *     npm run test:all -- faults -t soak
  */
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { resolve } from 'node:path';
 import { ensureBuild, ensureNpmPackages } from '../build/build.mjs';
 import { ensureOpenSsh } from '../provision/openssh.mjs';
 import { exitWithError, run, log } from '../build/process.mjs';
@@ -33,7 +34,7 @@ const stepsByMode = {
       command: 'vitest run --project unit --project native --project build --project spec-1998',
     },
   },
-  ci: { check, sim, vitest: { command: 'node tools/ci/test-listed.mjs' } },
+  ci: { check, sim, vitest: { command: 'env DSH_TEST_SANITIZED=1 node tools/ci/test-listed.mjs' } },
   all: {
     check,
     sim,
@@ -79,6 +80,7 @@ function parseSelection() {
   const optionIndex = args.findIndex((each) => each.startsWith('-'));
   const operands = optionIndex < 0 ? args : args.slice(0, optionIndex);
   const filters = operands.filter((each) => !names.includes(each)).map(expandArea);
+  for (const filter of filters) checkFilter(filter);
   const rest = [...filters, ...args.slice(operands.length)];
   return { stepNames: rest.length > 0 ? [...operands, 'vitest'] : operands, vitestArguments: rest };
 }
@@ -89,6 +91,18 @@ function parseSelection() {
  */
 function expandArea(name) {
   return [`test/e2e/${name}/`, `test/${name}/`].find((path) => existsSync(path)) ?? name;
+}
+
+/**
+ * Exits unless a filter matches a test file. vitest would ignore a misspelled area beside a valid one.
+ * @param {string} filter A part of a path, and optionally `:LINE`.
+ */
+function checkFilter(filter) {
+  const part = filter.replaceAll(/^\.\/|:\d+$/g, '');
+  const files = readdirSync('test', { recursive: true, encoding: 'utf8' });
+  if (files.some((file) => file.endsWith('.test.ts') && resolve('test', file).includes(part)))
+    return;
+  exitWithError('test', `${filter}: expected an area of CONTRIBUTING.md, or a test file`);
 }
 
 /** Installs what the selected steps and tests need, and returns whether that succeeded. */

@@ -9,6 +9,7 @@ import { waitUntil } from '../../../tools/lab/wait.ts';
 import { type FreshHosts, startFreshHosts } from '../../fixtures/fresh-hosts.ts';
 import { installNodeJs } from '../../fixtures/npm-package.ts';
 import { readDocSection } from '../../fixtures/doc-section.ts';
+import { idleNvidiaSmi } from '../../fixtures/scripted-gpus.ts';
 
 const hosts = ['newton', 'kepler', 'curie'];
 const CLONE = '/home/anna/my dsh';
@@ -32,7 +33,7 @@ describe('an ordinary user who follows the README', {
   beforeAll(async () => {
     // curie runs a different Debian release and has no compiler.
     fresh = await startFreshHosts(hosts, { otherReleaseHost: 'curie' });
-    await addProgram('kepler', 'nvidia-smi', fakeNvidiaSmi);
+    await addProgram('kepler', 'nvidia-smi', idleNvidiaSmi);
     await installNodeJs(fresh, 'newton', '/usr/local');
     await provideClone();
     installOutput = await runScript(
@@ -138,8 +139,3 @@ async function addProgram(host: string, name: string, text: string): Promise<voi
   const path = `/usr/local/bin/${name}`;
   await asRoot(host, `cat >${path} <<'END'\n#!/bin/sh\n${text}\nEND\nchmod 755 ${path}`);
 }
-
-/** A fake nvidia-smi that reports one idle GPU. */
-const fakeNvidiaSmi = `case $1 in --query-gpu=*)
-  while echo '0, GPU-1, NVIDIA H200, 143771, 0, 0'; do sleep 0.5; done ;;
-esac`;

@@ -35,6 +35,13 @@ describe('the remote filesystem', { tags: forwardingTags }, () => {
        until [ -s b/seen ]; do sleep .01; done
        pkill -STOP dsh-files; echo new >a; echo >&3; sleep .3; pkill -CONT dsh-files; wait`,
     ],
+    [
+      'see a change that a signal announces, however late its invalidation is',
+      `echo old >a; mkdir b
+       dsh -H h2 sh -c 'show() { read x <a; echo $x; exit; }; trap show USR1; read x <a; echo >b/seen; while :; do :; done' &
+       until [ -s b/seen ]; do sleep .01; done
+       pkill -STOP dsh-files; echo new >a; kill -USR1 $!; sleep .3; pkill -CONT dsh-files; wait`,
+    ],
   ])('lets a command %s', async (title, line) => {
     const directory = `'${title}'`;
     const result = await run(`mkdir ${directory}; cd ${directory}; ${line}`);
@@ -51,6 +58,17 @@ describe('the remote filesystem', { tags: forwardingTags }, () => {
       expect(await run(line)).toMatchObject({ stderr: '', stdout: `${3 * LOCKS}` });
     },
   );
+
+  test.each([
+    ['mkdir', 'mkdir $i.claimed'],
+    ['rename', 'mv $i $i.$1'],
+  ])('grants each name to one of three nodes with %s', async (call, claim) => {
+    const script = `ls >/dev/null; touch ready.$1; until cat ready.a ready.b ready.c; do sleep .01; done
+      for i in $(seq 50); do ! ${claim} || echo $i; done`;
+    const line = `mkdir ${call}; cd ${call}; touch $(seq 50); echo 'exec 2>/dev/null; ${script}' >claim
+      { sh claim a & dsh -H h2 sh claim b & dsh -H h3 sh claim c; wait; } | sort -n`;
+    expect(await read(line)).toBe(await read('seq 50'));
+  });
 
   test('makes a change visible no later than a sentinel file that is written after it', async () => {
     const remoteScript = `i=1; while [ $i -le ${ROUNDS} ]; do until [ -e ready$i ]; do :; done; read line <f
