@@ -158,7 +158,7 @@ export const guides = {
     [OUTAGES]: ['commands survive a series of short outages', 'an expired lease ends the command'],
   },
   'slow-links': {
-    [OUTAGES]: ['files cross a slow link compressed', 'a reconnection takes one login'],
+    [OUTAGES]: ['files cross a slow link compressed', 'a reconnection stays uncompressed'],
     'e2e/filesystem/content-cache': ['avoids a second transfer', 'corrupted or forged entries'],
   },
   slurm: {

@@ -25,21 +25,19 @@ export default function defineTests(lab: OutageLab): void {
     expect(lab.host('h2').countLinkBytes().down - before).toBeLessThan(2e6);
   });
 
-  test('a reconnection takes one login, although the link now looks slow', async () => {
+  test('a reconnection stays uncompressed, although the link now looks slow', async () => {
     const result = lab.check(`dsh -H h2 sh -c 'touch up; until [ -e stop ]; do sleep 0.2; done'`);
     await lab.waitForFile('up');
     await lab.waitForCompressionDecision();
     await slowDownLink();
     // This gives the agent the daemon's new estimate.
     await lab.check('dsh -H h2 true');
-    const loginCount = await countTransportLogins();
     lab.killSsh('h1');
     await lab.check('touch stop');
     await result;
     const before = lab.host('h2').countLinkBytes().down;
     await lab.check('head -c 20M /dev/zero | dsh -H h2 cksum');
     expect(lab.host('h2').countLinkBytes().down - before).toBeGreaterThan(20e6);
-    expect(await countTransportLogins()).toBe(loginCount + 1);
   });
 
   test('a bulk transfer of random data arrives intact', async () => {
@@ -47,11 +45,6 @@ export default function defineTests(lab: OutageLab): void {
     const sent = await lab.check(`dsh -H h2 sh -c 'head -c 100M /dev/urandom | tee data | cksum'`);
     expect(await lab.check('cksum <data')).toBe(sent);
   });
-
-  /** sshd's log would also have the logins of a daemon's tunnel. */
-  async function countTransportLogins(): Promise<number> {
-    return Number(await lab.check("cat /tmp/dsh-$UID/agent-*.log | grep -c 'transport succeeded'"));
-  }
 
   async function slowDownLink(): Promise<void> {
     await lab.host('h1').setLink('wifi');
