@@ -5,7 +5,7 @@
 import { access } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { readProgramOutput } from '../system/program-output.ts';
+import { readProgramOutput } from '../system/child-process.ts';
 
 /** The idle policy of one agent. */
 export interface Lifetime {

@@ -1,8 +1,10 @@
 /** Runs the programs of this package, whatever is in PATH. */
-import { type ChildProcess, type IOType, spawn } from 'node:child_process';
+import type { ChildProcess, IOType } from 'node:child_process';
 import { once } from 'node:events';
 import { realpathSync } from 'node:fs';
 import { constants, machine } from 'node:os';
+import { Stream } from 'node:stream';
+import { startProcess } from '../system/child-process.ts';
 import { connectStreams } from './streams.ts';
 import type { ProcessOptions, StreamOptions } from './types.ts';
 
@@ -19,13 +21,16 @@ export async function runProgram(
   for (const option of Object.keys(unknown)) throw new TypeError(`unknown option ${option}`);
   signal?.throwIfAborted();
   const defaults = { DSH_CALLER_NODEJS: process.execPath, ...(cwd && { PWD: realpathSync(cwd) }) };
-  const child = spawn(`${import.meta.dirname}/${machine()}/${name}`, args, {
+  // The input may fail before the program runs. `connectStreams` then reports that.
+  if (streams?.input instanceof Stream) streams.input.once('error', () => {});
+  const child = await startProcess([`${import.meta.dirname}/${machine()}/${name}`, ...args], {
     cwd,
     env: { ...process.env, ...defaults, ...env },
     stdio: streams ? chooseStdio(streams) : ['ignore'],
   });
   const exited = once(child, 'exit');
   try {
+    signal?.throwIfAborted();
     const work = Promise.all([exited, connectStreams(child, streams ?? {})]);
     const [, output] = await unlessAborted(work, signal);
     const signalNumber = child.signalCode ? constants.signals[child.signalCode] : 0;

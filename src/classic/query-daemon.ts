@@ -2,9 +2,9 @@
  * Requests a node from a daemon over one of its two plain-text TCP ports. On either port, the
  * daemon writes one line per node, in the format of `core/wire/status-line.ts`.
  */
-import { spawnSync } from 'node:child_process';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
+import { runProcessSync } from '../system/child-process.ts';
 import { connectDaemon } from '../system/control-client.ts';
 
 interface DaemonAddress {
@@ -82,9 +82,8 @@ function parseStatusLine(line: string): { readonly name: string; readonly destin
 }
 
 function runRankCommand(command: string, statusText: string): string {
-  const { status, stdout } = spawnSync('/bin/sh', ['-c', command], {
+  const { status, stdout } = runProcessSync(['/bin/sh', '-c', command], {
     input: statusText,
-    encoding: 'utf8',
     stdio: ['pipe', 'pipe', 'inherit'],
   });
   if (status !== 0) throw new Error(`--rank '${command}' failed`);

@@ -6,7 +6,7 @@
  * visible, runs the command and removes the lock file. Once the lock file has disappeared on the
  * local node, all files that the command wrote are visible there too.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
@@ -14,6 +14,7 @@ import { hostname } from 'node:os';
 import { basename, dirname } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { splitArguments } from '../core/text/shell-command.ts';
+import { startProcess } from '../system/child-process.ts';
 import { dshexecCommand } from '../system/remote-shell.ts';
 import { exitStatuses } from '../core/outcome.ts';
 
@@ -30,8 +31,7 @@ export async function runOnNode(
 ): Promise<number> {
   const shellArgv = splitArguments(remoteShell);
   if (!shellArgv.ok) throw new Error(`-e ${remoteShell}: ${shellArgv.reason}`);
-  const [program, ...options] = shellArgv.value;
-  const isRsh = basename(program!) === 'rsh';
+  const isRsh = basename(shellArgv.value[0]!) === 'rsh';
   const lockPath = `${getCurrentDirectory()}/.dsh-${hostname()}-${process.pid}`;
   // rsh does not return the exit status, so a shell on the node writes it to this file.
   const statusFile = `${lockPath}.status`;
@@ -44,7 +44,9 @@ export async function runOnNode(
   ]);
   writeFileSync(lockPath, '', { flag: 'wx' });
   try {
-    const child = spawn(program!, [...options, node, remoteCommand], { stdio: 'inherit' });
+    const child = await startProcess([...shellArgv.value, node, remoteCommand], {
+      stdio: 'inherit',
+    });
     const status = await waitForExit(child, lockPath);
     const hasLaunchFailed = isRsh ? status !== 0 : launchFailureStatuses.includes(status);
     if (hasLaunchFailed) return status;

@@ -1,8 +1,9 @@
 /** Writes the client's help, and suggests corrections for its command line (`native/client/options/hints.h`). */
-import { spawnSync } from 'node:child_process';
 import type { CommandUnknownOpts } from '@commander-js/extra-typings';
 import { createDsh } from '../cli/programs/dsh.ts';
+import { orUndefined } from '../core/result.ts';
 import { findNearest } from '../core/text/nearest.ts';
+import { runProcessSync } from '../system/child-process.ts';
 import { listCandidates } from './completion.ts';
 import { print } from './output.ts';
 
@@ -29,7 +30,9 @@ const durationPattern = /^[\d.]+(?:[smhd]|$)/;
 /** Prints the help of dsh, dsh-make or dsh-build. */
 export function printHelp(program: string): void {
   if (program === 'dsh') return createDsh().outputHelp();
-  if (program === 'dsh-make') spawnSync('make', ['--help'], { stdio: 'inherit' });
+  // dsh's part of the help is useful even if make is not installed.
+  if (program === 'dsh-make')
+    orUndefined(() => runProcessSync(['make', '--help'], { stdio: 'inherit' }));
   print(`${program === 'dsh-make' ? MAKE_USAGE : BUILD_USAGE}${BUILD_OPTIONS}`);
 }
 

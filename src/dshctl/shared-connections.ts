@@ -3,8 +3,9 @@
  * seconds, or a touch of a security key. Each connection is an ssh ControlMaster that ends with
  * dshctl, however dshctl exits.
  */
-import { spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { formatDuration } from '../core/text/quantity.ts';
+import { startProcess } from '../system/child-process.ts';
 import { privatePaths, verifyPrivateDirectory } from '../system/private-directory.ts';
 import { type LoginMethod, remoteArgv } from '../system/remote-shell.ts';
 import { extendTimeoutMs } from '../system/ssh-config.ts';
@@ -21,7 +22,7 @@ export async function withSharedConnections<Value>(
   use: (shell: RemoteShell) => Promise<Value>,
 ): Promise<Value> {
   const connections = new Map<string, Promise<SharedConnection>>();
-  const closers: (() => void)[] = [];
+  const masters: Promise<ChildProcess>[] = [];
   const connect: RemoteShell['connect'] = (destination, method) => {
     if (!connections.has(destination) && connections.size < SHARED_CONNECTIONS_MAX) {
       const directory = verifyPrivateDirectory(privatePaths.temporary(), { create: true });
@@ -29,47 +30,56 @@ export async function withSharedConnections<Value>(
         ...shell.argv,
         `-oControlPath=${directory}/ssh-${process.pid}-${connections.size}`,
       ];
-      const { connection, close } = startMaster({ ...shell, argv }, destination, method);
+      const master = startMaster(argv, destination, method);
+      const limitMs = extendTimeoutMs(shell.timeoutMs, method);
+      const connection = master.then(
+        (child) => waitUntilConnected(child, argv, limitMs),
+        ({ message }: Error) => ({ stdout: '', stderr: message, status: null }),
+      );
       connections.set(destination, connection);
-      closers.push(close);
+      masters.push(master);
     }
     return connections.get(destination);
   };
   try {
     return await use({ ...shell, connect });
   } finally {
-    for (const close of closers) close();
+    await Promise.allSettled(masters.map(async (master) => stopMaster(await master)));
   }
 }
 
-function startMaster({ argv, timeoutMs }: RemoteShell, destination: string, method: LoginMethod) {
+function startMaster(
+  argv: readonly string[],
+  destination: string,
+  method: LoginMethod,
+): Promise<ChildProcess> {
   const masterArgv = [...argv, '-oControlMaster=yes', '-oControlPersist=no'];
-  const [program, ...args] = remoteArgv(
-    masterArgv,
-    destination,
-    `sh -c 'echo ${READY_LINE.trim()}; exec cat'`,
-    method,
-  );
-  const child = spawn(program, args);
-  const limitMs = extendTimeoutMs(timeoutMs, method);
-  const connection = new Promise<SharedConnection>((resolve) => {
-    const fail = (stderr: string): void => resolve({ stdout: '', stderr, status: child.exitCode });
+  const command = `sh -c 'echo ${READY_LINE.trim()}; exec cat'`;
+  return startProcess(remoteArgv(masterArgv, destination, command, method));
+}
+
+function waitUntilConnected(
+  master: ChildProcess,
+  argv: readonly string[],
+  limitMs: number,
+): Promise<SharedConnection> {
+  return new Promise((resolve) => {
+    const fail = (stderr: string): void => resolve({ stdout: '', stderr, status: master.exitCode });
     let [output, errors] = ['', ''];
-    child.stderr.on(
-      'data',
-      (chunk: Buffer) => (errors = `${errors}${String(chunk)}`.slice(-TAIL_CHARACTERS)),
-    );
-    child.stdout.on('data', (chunk: Buffer) => {
+    master.stderr!.on('data', (chunk: Buffer) => {
+      errors = `${errors}${String(chunk)}`.slice(-TAIL_CHARACTERS);
+    });
+    master.stdout!.on('data', (chunk: Buffer) => {
       output = `${output.slice(-TAIL_CHARACTERS)}${String(chunk)}`;
       if (output.includes(READY_LINE)) resolve({ argv });
     });
-    child.on('error', ({ message }) => fail(message)).on('close', () => fail(errors));
+    master.on('close', () => fail(errors));
     setTimeout(fail, limitMs, `no response within ${formatDuration(limitMs)}`).unref();
   });
-  function close(): void {
-    child.kill();
-    // A ProxyCommand may outlive ssh, and hold these open.
-    for (const stream of child.stdio) stream?.destroy();
-  }
-  return { connection, close };
+}
+
+function stopMaster(master: ChildProcess): void {
+  master.kill();
+  // A ProxyCommand may outlive ssh, and hold these open.
+  for (const stream of master.stdio) stream?.destroy();
 }

@@ -9,7 +9,8 @@ import { constants, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { hasAccess, readText } from '../system/read-files.ts';
-import { describeError, type Log } from './log.ts';
+import { describeReason } from '../system/system-error.ts';
+import type { Log } from './log.ts';
 import { orUndefined } from '../core/result.ts';
 
 /** The system clocks from which `createClock` derives its time. */
@@ -111,7 +112,7 @@ export function loadEpochFile(location: EpochLocation, log: Log): EpochFile {
     } catch (error) {
       orUndefined(() => rmSync(`${path}.new`));
       log(
-        `cannot save the start time in ${path}: ${describeError(error)}; choose another directory with --state-dir`,
+        `cannot save the start time in ${path}: ${describeReason(error)}; choose another directory with --state-dir`,
       );
     }
   };

@@ -17,7 +17,8 @@ import {
   startHandshake,
 } from '../core/gossip/handshake.ts';
 import { ANY_NODE, type Handshake } from '../core/wire/handshake.ts';
-import { describeError, type Log } from './log.ts';
+import { describeReason } from '../system/system-error.ts';
+import type { Log } from './log.ts';
 import type { Settings } from './settings.ts';
 import type { DatagramPort } from './udp.ts';
 
@@ -89,7 +90,10 @@ function announce(state: DiscovererState): void {
     );
   }
   udp.enableBroadcast(broadcast, (error) =>
-    warnOnce(state, `cannot receive broadcasts to ${broadcast}: ${describeError(error)}; retrying`),
+    warnOnce(
+      state,
+      `cannot receive broadcasts to ${broadcast}: ${describeReason(error)}; retrying`,
+    ),
   );
   udp.sendTo(broadcast, startHandshake(state.getHandshakeContext(), ANY_NODE, state.description));
 }
@@ -101,7 +105,7 @@ function readSubnetAddresses(state: DiscovererState): readonly string[] {
       .filter(({ family }) => family === 'IPv4');
     return findSubnetAddresses(state.broadcast, interfaces, state.udp.boundAddress);
   } catch (error) {
-    warnOnce(state, `cannot list the network interfaces: ${describeError(error)}; retrying`);
+    warnOnce(state, `cannot list the network interfaces: ${describeReason(error)}; retrying`);
     return [];
   }
 }

@@ -8,7 +8,7 @@
  */
 import { randomBytes, randomInt } from 'node:crypto';
 import { closeSync, fstatSync, openSync, readFileSync, unlinkSync, writeSync } from 'node:fs';
-import { describeError } from './log.ts';
+import { describeReason } from '../system/system-error.ts';
 
 /** The key file that dshd uses without `--key`. */
 export const DEFAULT_KEY_FILE = '/etc/dsh/key';
@@ -37,7 +37,7 @@ export function readKeys(path: string | undefined): readonly Key[] {
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
     if (isMissing && path === undefined) return [];
     const fix = 'choose another with --key, or use none: --auth none';
-    throw new Error(`cannot read key file ${file}: ${describeError(error)}: ${fix}`, {
+    throw new Error(`cannot read key file ${file}: ${describeReason(error)}: ${fix}`, {
       cause: error,
     });
   }
@@ -103,9 +103,12 @@ export function generateKey(file: string | undefined): string {
   } catch (error) {
     const exists = (error as NodeJS.ErrnoException).code === 'EEXIST';
     const fix = `: to add a second key, dshd keygen >> ${file}`;
-    throw new Error(`cannot create key file ${file}: ${describeError(error)}${exists ? fix : ''}`, {
-      cause: error,
-    });
+    throw new Error(
+      `cannot create key file ${file}: ${describeReason(error)}${exists ? fix : ''}`,
+      {
+        cause: error,
+      },
+    );
   }
   return '';
 }

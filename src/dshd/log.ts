@@ -1,7 +1,7 @@
 /** Writes the daemon's log, and formats the system errors that prevent it from starting. */
 import { appendFileSync } from 'node:fs';
-import { getSystemErrorMap } from 'node:util';
 import { orUndefined } from '../core/result.ts';
+import { describeReason } from '../system/system-error.ts';
 
 /** Writes one line to the log. */
 export type Log = (message: string) => void;
@@ -23,22 +23,12 @@ export function openLog(path: string | undefined): Log {
   };
 }
 
-/**
- * Returns the text of a system error, such as `permission denied`, without the error code or the
- * name of the system call.
- */
-export function describeError(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  const { errno = 0 } = error as NodeJS.ErrnoException;
-  return getSystemErrorMap().get(errno)?.[1] ?? error.message;
-}
-
 /** Returns the result of `action`. If that throws, so does this, with `PROBLEM: REASON: FIX`. */
 export function explainErrors<T>(problem: string, action: () => T, fix?: string): T {
   try {
     return action();
   } catch (error) {
-    throw new Error(`${problem}: ${describeError(error)}${fix ? `: ${fix}` : ''}`, {
+    throw new Error(`${problem}: ${describeReason(error)}${fix ? `: ${fix}` : ''}`, {
       cause: error,
     });
   }
@@ -52,5 +42,5 @@ export function bindError(target: string, option: string, error: unknown): Error
     EADDRNOTAVAIL: 'choose another with --listen',
   };
   const fix = fixes[code ?? ''] ?? `choose another with ${option}`;
-  return new Error(`cannot use ${target}: ${describeError(error)}: ${fix}`, { cause: error });
+  return new Error(`cannot use ${target}: ${describeReason(error)}: ${fix}`, { cause: error });
 }

@@ -2,11 +2,11 @@
  * Finds out whether the local node can mount callers' files, by mounting a FUSE filesystem in
  * throwaway namespaces. When in doubt, the result is `unknown`, so that the node keeps taking jobs.
  */
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { statSync } from 'node:fs';
 import { NODE_DIRECTORIES_FILE } from '../core/names.ts';
 import { type MountSupport, mountSupports } from '../core/wire/load-report.ts';
+import { startProcess } from '../system/child-process.ts';
 import { findNativeProgram } from '../system/native-programs.ts';
 import { readText } from '../system/read-files.ts';
 import { isLoopback } from './address-resolver.ts';
@@ -68,7 +68,7 @@ async function runProbes(): Promise<MountSupport> {
 /** Runs the probe for a caller with this user ID. Rejects if the probe gives no result. */
 async function canMountFor(uid: number): Promise<boolean> {
   const options = { stdio: 'ignore', timeout: PROBE_TIMEOUT_MS } as const;
-  const probe = spawn(findNativeProgram('dsh-files'), ['probe', String(uid)], options);
+  const probe = await startProcess([findNativeProgram('dsh-files'), 'probe', String(uid)], options);
   await once(probe, 'exit');
   if (probe.exitCode !== 0 && probe.exitCode !== 1) throw new Error('no result');
   return probe.exitCode === 0;

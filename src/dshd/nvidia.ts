@@ -3,8 +3,9 @@
  * reading would initialize the GPUs each time, which takes seconds on some systems. nvidia-smi may
  * hang when a GPU has failed, and that must not block the daemon.
  */
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import type { ChildProcess, IOType } from 'node:child_process';
 import type { GpuProcess, GpuReading } from '../core/gpus.ts';
+import { readProgramOutput, startProcess } from '../system/child-process.ts';
 import { createLineSplitter } from '../system/line-splitter.ts';
 import { listNames, readText } from '../system/read-files.ts';
 
@@ -46,20 +47,16 @@ export function startNvidiaMonitor(environment: NodeJS.ProcessEnv, sysfs: string
   let hasNvidiaSmi = true;
   let backoffMs: number = BACKOFF_MS.min;
 
-  function start(): void {
+  async function start(): Promise<void> {
+    const argv = [PROGRAM, `--query-gpu=${gpuFields}`, FORMAT, '--loop=1'];
+    const stdio: IOType[] = ['ignore', 'pipe', 'ignore'];
+    child = await startProcess(argv, { env: environment, stdio }).catch(() => undefined);
+    hasNvidiaSmi = child !== undefined;
+    if (!child) return scheduleRestart();
+    if (isClosed) child.kill('SIGKILL');
     const splitter = createLineSplitter(LINE_BYTES_MAX);
-    const spawned = spawn(PROGRAM, [`--query-gpu=${gpuFields}`, FORMAT, '--loop=1'], {
-      env: environment,
-      stdio: ['ignore', 'pipe', 'ignore'],
-    });
-    child = spawned;
-    hasNvidiaSmi = true;
-    spawned.on('error', () => {
-      hasNvidiaSmi = false;
-      scheduleRestart();
-    });
-    spawned.on('close', () => scheduleRestart());
-    spawned.stdout.on('data', (chunk: Buffer) => {
+    child.on('close', scheduleRestart);
+    child.stdout!.on('data', (chunk: Buffer) => {
       for (const line of splitter.push(chunk)) recordReading(parseGpuRow(line));
     });
   }
@@ -68,25 +65,24 @@ export function startNvidiaMonitor(environment: NodeJS.ProcessEnv, sysfs: string
     if (!reading) return;
     backoffMs = BACKOFF_MS.min;
     readings.set(reading.id, { reading, atMs: performance.now() });
-    processPollTimer ??= setTimeout(readProcesses, 0);
+    processPollTimer ??= setTimeout(() => void readProcesses(), 0);
   }
 
-  function readProcesses(): void {
-    const args = [`--query-compute-apps=${processFields}`, FORMAT];
-    execFile(PROGRAM, args, { env: environment, timeout: STALE_MS }, (error, stdout) => {
-      if (!error) processes = parseGpuProcesses(stdout);
-      if (!isClosed) processPollTimer = setTimeout(readProcesses, PROCESS_POLL_INTERVAL_MS);
-    });
+  async function readProcesses(): Promise<void> {
+    const argv = [PROGRAM, `--query-compute-apps=${processFields}`, FORMAT];
+    const output = await readProgramOutput(argv, { env: environment, timeout: STALE_MS });
+    if (output !== undefined) processes = parseGpuProcesses(output);
+    if (isClosed) return;
+    processPollTimer = setTimeout(() => void readProcesses(), PROCESS_POLL_INTERVAL_MS);
   }
 
   function scheduleRestart(): void {
-    clearTimeout(restartTimer);
     if (isClosed) return;
-    restartTimer = setTimeout(start, backoffMs);
+    restartTimer = setTimeout(() => void start(), backoffMs);
     backoffMs = Math.min(BACKOFF_MS.max, 2 * backoffMs);
   }
 
-  start();
+  void start();
   return {
     readings() {
       if (readings.size === 0) return hasNvidiaSmi ? placeholderReadings : [];
@@ -100,9 +96,7 @@ export function startNvidiaMonitor(environment: NodeJS.ProcessEnv, sysfs: string
       isClosed = true;
       clearTimeout(restartTimer);
       clearTimeout(processPollTimer);
-      // Do not kill a child that failed to spawn. Node.js would send the signal to an arbitrary
-      // process, or to the whole process group.
-      if (child?.pid !== undefined) child.kill('SIGKILL');
+      child?.kill('SIGKILL');
     },
   };
 }

@@ -10,7 +10,7 @@ import { cleanText } from '../core/text/clean-text.ts';
 import { LABEL_USER_MAX } from '../core/wire/constraints.ts';
 import type { ControlReply } from '../core/wire/control.ts';
 import type { ControlRequest } from '../core/wire/control-request.ts';
-import { readProgramOutput } from '../system/program-output.ts';
+import { readProgramOutput } from '../system/child-process.ts';
 import { probeSocket } from '../system/socket-probe.ts';
 
 /** The user at the other end of a connection. A `trusted` one may claim any name. */

@@ -5,7 +5,8 @@ import * as v from 'valibot';
 import { builtinPolicies, type DaemonPolicy } from '../core/placement/cost.ts';
 import { orUndefined } from '../core/result.ts';
 import { validate } from '../core/schema.ts';
-import { describeError, type Log } from './log.ts';
+import { describeError } from '../system/system-error.ts';
+import type { Log } from './log.ts';
 
 /**
  * Returns the built-in policy that `nameOrPath` names. If `nameOrPath` is an absolute path, loads

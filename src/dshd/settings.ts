@@ -12,7 +12,8 @@ import {
 } from '../core/cluster/cluster.ts';
 import { type ClusterFile, parseClusterFile } from '../core/cluster/cluster-file.ts';
 import { isDescribable, SETTINGS_BYTES_MAX } from '../core/cluster/node-description.ts';
-import { describeError, type Log } from './log.ts';
+import { describeReason } from '../system/system-error.ts';
+import type { Log } from './log.ts';
 import type { DaemonPolicy } from '../core/placement/cost.ts';
 import { formatCount } from '../core/text/quantity.ts';
 import type { Authenticator } from '../core/wire/packet.ts';
@@ -158,7 +159,7 @@ function readClusterFile(clusterFile: string | undefined): ClusterFile {
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
     if (isMissing && clusterFile === undefined) return { nodes: [] };
-    throw new Error(`cannot read cluster file ${path}: ${describeError(error)}`, { cause: error });
+    throw new Error(`cannot read cluster file ${path}: ${describeReason(error)}`, { cause: error });
   }
   const parsed = parseClusterFile(text);
   if (parsed.ok) return parsed.value;

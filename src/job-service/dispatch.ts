@@ -9,6 +9,7 @@ import { finishTask, notStarted } from '../core/detached/transitions.ts';
 import { splitArguments } from '../core/text/shell-command.ts';
 import { createClusterMaintenance } from '../system/cluster-maintenance.ts';
 import type { DaemonLink, PlaceReply } from '../system/control-client.ts';
+import { describeError } from '../system/system-error.ts';
 import { readEnvironment } from './launch.ts';
 import { stopOrphans } from './orphans.ts';
 import { getDaemon, getPublicLabel } from './publish.ts';
@@ -143,10 +144,11 @@ async function place(
 }
 
 function startSupervisor(taskNumber: number, dispatch: Dispatch): void {
-  dispatch.state = 'launched';
-  dispatch.supervisorPid = assignSupervisor(taskNumber, (cause) => {
+  function fail(cause: unknown): void {
     dispatch.release?.();
     dispatch.state = 'refused';
-    dispatch.reason = `the job's supervisor has failed: ${String(cause)}`;
-  });
+    dispatch.reason = `the job's supervisor has failed: ${describeError(cause)}`;
+  }
+  dispatch.state = 'launched';
+  assignSupervisor(taskNumber, fail).then((pid) => (dispatch.supervisorPid = pid), fail);
 }

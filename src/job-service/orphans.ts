@@ -2,9 +2,9 @@
  * After a crash of the agent or of this node, remote commands may keep running as _orphans_. An agent
  * stops them when it gets a command, but pending jobs send it none, however long an orphan blocks them.
  */
-import { spawn } from 'node:child_process';
 import { ORPHAN_STOPPER_NAME } from '../core/names.ts';
 import type { Job } from '../core/detached/job.ts';
+import { startProcess } from '../system/child-process.ts';
 import { findNativeProgram } from '../system/native-programs.ts';
 import { privatePaths } from '../system/private-directory.ts';
 import { listNames } from '../system/read-files.ts';
@@ -20,5 +20,5 @@ export function stopOrphans(service: Service, job: Job, intervalMs: number): voi
   if (listNames(`${privatePaths.persistent()}/transports`).length === 0) return;
   const env = { ...readEnvironment(service, job), DSH_SHOW: 'internal' };
   const options = { argv0: ORPHAN_STOPPER_NAME, env, cwd: '/', stdio: 'ignore' } as const;
-  spawn(findNativeProgram('dsh'), ['--sh', ':'], options).on('error', () => {});
+  startProcess([findNativeProgram('dsh'), '--sh', ':'], options).catch(() => {});
 }

@@ -2,7 +2,7 @@
  * Runs a batch job's script on its node, and delivers signals to the script, to its steps or to
  * both.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync, writeSync } from 'node:fs';
 import { constants, hostname } from 'node:os';
@@ -12,6 +12,7 @@ import type { JobTask } from '../core/detached/job.ts';
 import { BATCH_GUARD_NAME } from '../core/names.ts';
 import { CANCEL_SIGNAL } from '../core/wire/frame.ts';
 import type { JobSignal } from '../core/wire/job-service.ts';
+import { startProcess } from '../system/child-process.ts';
 import { installationRoot } from '../system/installation.ts';
 import { privatePaths, verifyPrivateDirectory } from '../system/private-directory.ts';
 import {
@@ -53,7 +54,7 @@ export async function runBatchScript([attemptName = '']: readonly string[]): Pro
   if (!attemptName || !readFileSync(`/proc/${parentPid}/comm`, 'latin1').startsWith('dsh'))
     throw new Error('this internal command must be started by dsh');
   const umask = process.umask(0o077);
-  const directory = createJobDirectory(attemptName);
+  const directory = await createJobDirectory(attemptName);
   await serveChannel(`${directory}/socket`, deliverSignal);
   const { job, script } = await callService({ op: 'describe' });
   writeFileSync(`${directory}/script`, script, { encoding: 'latin1', mode: 0o700 });
@@ -75,10 +76,10 @@ export async function runBatchScript([attemptName = '']: readonly string[]): Pro
   process.exit(128 + constants.signals[outcome]);
 }
 
-function createJobDirectory(name: string): string {
+async function createJobDirectory(name: string): Promise<string> {
   const directory = `${verifyPrivateDirectory(privatePaths.temporary(), { create: true })}/${name}`;
   const guard = `printf ${BATCH_GUARD_NAME} >/proc/self/comm; read group; read _; [ -z "$group" ] || kill -KILL -$group; command -p rm -rf "$0"`;
-  guardShell = spawn('/bin/sh', ['-c', guard, directory], {
+  guardShell = await startProcess(['/bin/sh', '-c', guard, directory], {
     stdio: ['pipe', 'ignore', 'ignore'],
     detached: true,
   });
@@ -114,13 +115,13 @@ async function runScript({ job, task }: JobTask, path: string): Promise<number |
     command.slice(1),
   ].flat();
   // The script gets its own session, so that it receives no signal meant for this process.
-  const script = spawn(`${installationRoot()}/bin/slurm/dsh-slurm`, args, {
+  const script = await startProcess([`${installationRoot()}/bin/slurm/dsh-slurm`, ...args], {
     env,
     stdio,
     detached: true,
   });
   scriptPid = script.pid;
-  guardShell.stdin!.write(`${scriptPid ?? ''}\n`);
+  guardShell.stdin!.write(`${scriptPid}\n`);
   const [status, signal] = (await once(script, 'exit')) as [number | null, NodeJS.Signals];
   return status ?? signal;
 }

@@ -2,7 +2,7 @@
  * Runs a job step on the job's node. A step consists of the tasks that one srun starts, and uses
  * the job's allocation.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readlinkSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
@@ -10,6 +10,7 @@ import { constants, hostname } from 'node:os';
 import { createInterface } from 'node:readline';
 import type { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { startProcess } from '../system/child-process.ts';
 import { listProcessTree, terminateProcesses } from '../system/process-tree.ts';
 import { printLine, writeAll } from '../system/print.ts';
 import type { ParsedOptions } from './options.ts';
@@ -39,10 +40,13 @@ export async function runStep(options: ParsedOptions): Promise<number> {
   const streams = parseStreams(options);
   // Open all files first, so that none is truncated after a task has written to it.
   const taskDescriptors = environments.map((env) => openStreams(streams, env));
-  const tasks: ChildProcess[] = [];
-  forwardSignals(tasks, isJobTerminating);
-  tasks.push(...environments.map((env, rank) => startTask(options, env, taskDescriptors[rank]!)));
-  const inputs = tasks.flatMap(({ stdin }) => stdin?.on('error', () => {}) ?? []);
+  const children: ChildProcess[] = [];
+  forwardSignals(children, isJobTerminating);
+  const tasks = await Promise.all(
+    environments.map((env, rank) => startTask(options, env, taskDescriptors[rank]!)),
+  );
+  children.push(...tasks.filter((task) => typeof task !== 'number'));
+  const inputs = children.flatMap(({ stdin }) => stdin ?? []);
   // Ignore errors, because copying fails if the last task exits before the end of the input.
   if (inputs.length > 0) copyInput(inputs).catch(() => {});
   let termination: Promise<void> | undefined;
@@ -53,7 +57,7 @@ export async function runStep(options: ParsedOptions): Promise<number> {
     setTimeout(terminateAll, limitSeconds * 1000).unref();
   const statuses = await Promise.all(
     tasks.map(async (task, rank) => {
-      const status = await waitForExitStatus(task);
+      const status = typeof task === 'number' ? task : await waitForExitStatus(task);
       if (status === 0) return 0;
       printLine(2, `srun: error: ${hostname()}: task ${rank}: Exited with exit code ${status}`);
       if ((options.get('kill-on-bad-exit') ?? '0') !== '0') terminateAll();
@@ -166,11 +170,12 @@ function allocateStepId(): number {
   return stepId;
 }
 
-function startTask(
+/** Returns the task's process, or a shell's exit status if the program cannot be started. */
+async function startTask(
   options: ParsedOptions,
   env: NodeJS.ProcessEnv,
   [input, ...outputs]: readonly number[],
-): ChildProcess {
+): Promise<ChildProcess | number> {
   const [program, ...args] = options.operands;
   const copiesStdin =
     input === 0 && env['SLURM_NTASKS'] !== '1' && readlinkSync('/proc/self/fd/0') !== '/dev/null';
@@ -181,7 +186,10 @@ function startTask(
   // As in Slurm, a program that is not on PATH is also looked up in the current directory.
   const path =
     !program!.includes('/') && isOnlyInWorkingDirectory(program!, env) ? `./${program}` : program!;
-  const task = spawn(path, args, { env, stdio: [...stdio] });
+  const task = await startProcess([path, ...args], { env, stdio: [...stdio] }).catch(
+    (error: NodeJS.ErrnoException) => reportFailedStart(path, error),
+  );
+  if (typeof task === 'number') return task;
   for (const [index, stream] of [task.stdout, task.stderr].entries()) {
     if (!stream) continue;
     createInterface({ input: stream.setEncoding('latin1') }).on('line', (line) => {
@@ -190,6 +198,12 @@ function startTask(
     });
   }
   return task;
+}
+
+function reportFailedStart(program: string, { code }: NodeJS.ErrnoException): number {
+  const isMissing = code === 'ENOENT';
+  printLine(2, `srun: error: ${program}: ${isMissing ? 'command not found' : 'cannot execute'}`);
+  return isMissing ? 127 : 126;
 }
 
 /** Copies all of stdin to every task that is still running. */
@@ -229,20 +243,9 @@ export function forwardSignals(
   for (const signal of ['SIGINT', 'SIGQUIT'] as const) process.on(signal, () => {});
 }
 
-/**
- * Waits for a child and returns its exit status as a shell would: 128 plus the signal number if it
- * was killed, 127 if it was not found, and 126 if it could not be executed.
- */
-export async function waitForExitStatus(child: ChildProcess): Promise<number> {
-  try {
-    const [status, signal] = (await once(child, 'close')) as [number | null, NodeJS.Signals];
-    return status ?? 128 + constants.signals[signal];
-  } catch (error) {
-    const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
-    printLine(
-      2,
-      `srun: error: ${child.spawnfile}: ${isMissing ? 'command not found' : 'cannot execute'}`,
-    );
-    return isMissing ? 127 : 126;
-  }
+/** Waits for a child, and returns its exit status, or 128 plus the number of the signal that killed it. */
+export function waitForExitStatus(child: ChildProcess): Promise<number> {
+  return new Promise((resolve) => {
+    child.once('close', (status, signal) => resolve(status ?? 128 + constants.signals[signal!]));
+  });
 }

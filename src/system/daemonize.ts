@@ -4,11 +4,10 @@
  * The daemon starts as a child process in a new session. The parent exits only when the child has
  * reported readiness or a startup error, so that a script can rely on the exit status.
  */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { closeSync, openSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
+import { startProcess } from './child-process.ts';
 import { stdioWithoutInheritedDescriptors } from './inherited-descriptors.ts';
 import { writeAll } from './print.ts';
 
@@ -26,7 +25,7 @@ export async function startInBackground(
   portOption?: string,
 ): Promise<number> {
   const devNull = openSync('/dev/null', 'r');
-  const child = spawn(program, args, {
+  const child = await startProcess([program, ...args], {
     detached: true,
     env: {
       ...process.env,
@@ -41,11 +40,10 @@ export async function startInBackground(
       ...stdioWithoutInheritedDescriptors(REPORT_FD + 1, devNull),
     ],
   });
-  const spawnError = once(child, 'error').then(([error]) => String(error));
   const exitDescription = new Promise<string>((resolve) => {
     child.once('exit', (status, signal) => resolve(describeExit(status, signal)));
   });
-  const report = await Promise.race([text(child.stdio[REPORT_FD] as Socket), spawnError]);
+  const report = await text(child.stdio[REPORT_FD] as Socket);
   if (report !== READY) throw new Error(report || (await exitDescription));
   child.unref();
   return child.pid!;

@@ -1,9 +1,9 @@
 /** Finds and starts the job service. The agent loads this file, so it must not import the protocol. */
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
 import { SERVICE_STARTER_NAME } from '../core/names.ts';
+import { startProcess } from './child-process.ts';
 import { findNativeProgram } from './native-programs.ts';
 import { isInRemoteCommand, privatePaths, verifyPrivateDirectory } from './private-directory.ts';
 
@@ -29,11 +29,11 @@ export function hasJobFile(file: keyof typeof jobFiles): boolean {
 export async function startJobService(): Promise<void> {
   if (isInRemoteCommand())
     throw new Error('the filesystem is forwarded from another node; submit the job on that node');
-  const starter = spawn(findNativeProgram('dsh'), {
+  const starter = await startProcess([findNativeProgram('dsh')], {
     argv0: SERVICE_STARTER_NAME,
     stdio: ['ignore', 'ignore', 'pipe'],
   });
-  const [message, [status]] = await Promise.all([text(starter.stderr), once(starter, 'exit')]);
+  const [message, [status]] = await Promise.all([text(starter.stderr!), once(starter, 'exit')]);
   if (status !== 0) throw new Error(message.trim().replace(/^dsh: /, ''));
 }
 

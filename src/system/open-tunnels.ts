@@ -3,7 +3,7 @@
  * daemon cannot open the tunnels itself, because it has no ssh credentials. `core/wire/tunnel.ts`
  * defines the protocol.
  */
-import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { connect } from 'node:net';
 import { SYSTEM_SOCKET } from '../core/names.ts';
 import {
@@ -12,6 +12,7 @@ import {
   TUNNEL_LINE_BYTES_MAX,
   TUNNEL_SUFFIX,
 } from '../core/wire/tunnel.ts';
+import { startProcess } from './child-process.ts';
 import { createLineSplitter } from './line-splitter.ts';
 import { dshexecCommand, remoteArgv } from './remote-shell.ts';
 import { listLoginMethods } from './ssh-config.ts';
@@ -113,25 +114,28 @@ async function runTunnel(
   }
 }
 
-function runRelay(
+/** Resolves when the relay exits, or has failed to start. */
+async function runRelay(
   tunnelSocketPath: string,
   login: string,
   argv: readonly string[],
   environment: NodeJS.ProcessEnv,
 ): Promise<void> {
-  return new Promise((resolve) => {
-    const done = (): void => resolve();
-    const socket = connect(tunnelSocketPath, () => {
-      socket.write(encodeTunnelLine('login', login));
-      const child = spawn('/bin/sh', ['-c', tunnelScript, 'dsh-tunnel', ...argv], {
-        stdio: [socket, socket, 'ignore'],
-        env: environment,
-        cwd: '/',
-        detached: true,
-      });
-      child.on('error', done).on('exit', done).unref();
-      socket.destroy();
+  const socket = connect(tunnelSocketPath).on('error', () => {});
+  try {
+    await once(socket, 'connect');
+    socket.write(encodeTunnelLine('login', login));
+    const child = await startProcess(['/bin/sh', '-c', tunnelScript, 'dsh-tunnel', ...argv], {
+      stdio: [socket, socket, 'ignore'],
+      env: environment,
+      cwd: '/',
+      detached: true,
     });
-    socket.on('error', done);
-  });
+    socket.destroy();
+    child.unref();
+    await once(child, 'exit');
+  } catch {
+    // The daemon requests the tunnel again.
+    socket.destroy();
+  }
 }

@@ -3,7 +3,6 @@
  * it. Daemons have no ssh credentials, so the user's own commands do this. The agent may exit between
  * commands, so the latest attempt for each ssh destination is kept in a file.
  */
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { DAEMON_SOCKET_NAME } from '../core/names.ts';
@@ -15,6 +14,7 @@ import {
 import { orUndefined } from '../core/result.ts';
 import type { NodeStatus } from '../core/wire/node-status.ts';
 import { encodeVersion } from '../core/wire/packet.ts';
+import { startProcess } from './child-process.ts';
 import { connectDaemon, type DaemonLink, daemonSocketPaths } from './control-client.ts';
 import { installationRoot } from './installation.ts';
 import { findMembership, mayRestartDaemon, type Membership } from './membership.ts';
@@ -120,7 +120,7 @@ async function runRepair(
     writeAttempt(destination, { rejections: 0, ...readAttempt(destination), ...common });
   const destinations = Object.fromEntries(nodes.map((node) => [node.name, node.destination]));
   const args = ['__repair', JSON.stringify(context.shell), JSON.stringify(destinations)];
-  const child = spawn(`${installationRoot()}/bin/dshctl`, args, {
+  const child = await startProcess([`${installationRoot()}/bin/dshctl`, ...args], {
     // Without a terminal and an askpass program, not even the ssh to a jump host can prompt.
     detached: true,
     env: { ...context.environment, SSH_ASKPASS_REQUIRE: 'never' },

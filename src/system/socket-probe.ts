@@ -1,8 +1,7 @@
 /** Inspects Unix sockets through `dsh-files`, because Node.js lacks the system calls. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
+import { startProcess } from './child-process.ts';
 import { findNativeProgram } from './native-programs.ts';
 
 /**
@@ -25,10 +24,9 @@ export function probeSocket(probe: Probe, target: Socket | number): Promise<stri
 
 /** Passes the target as descriptor 3, because `spawn` makes descriptors 0 to 2 blocking. */
 async function runProbe(probe: Probe, target: Socket | number): Promise<string | undefined> {
-  const child = spawn(findNativeProgram('dsh-files'), [probe], {
+  const child = await startProcess([findNativeProgram('dsh-files'), probe], {
     stdio: ['ignore', 'pipe', 'ignore', target],
     timeout: PROBE_TIMEOUT_MS,
   });
-  await once(child, 'spawn');
   return (await text(child.stdout!)).replace(/\n$/, '') || undefined;
 }

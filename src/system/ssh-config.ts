@@ -2,7 +2,7 @@
  * Decides how to log in to a host, from the user's ssh configuration. ssh itself evaluates that
  * configuration (`ssh -G`), so `Include`, `Match` and command-line options all count.
  */
-import { readProgramOutput } from './program-output.ts';
+import { readProgramOutput } from './child-process.ts';
 import { DEFAULT_CONNECT_TIMEOUT_MS, isSsh, type LoginMethod } from './remote-shell.ts';
 
 /** A proxy may have to authenticate, or to wake the host. */

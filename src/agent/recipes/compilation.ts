@@ -8,7 +8,7 @@ import {
   toDependencyListing,
 } from '../../core/text/compiler-command.ts';
 import { readCommandText } from '../../core/wire/command.ts';
-import { readProgramOutput } from '../../system/program-output.ts';
+import { readProgramOutput } from '../../system/child-process.ts';
 import { withMountLock } from '../../system/mounts/local-mounts.ts';
 import type { JobRequest } from '../request.ts';
 

@@ -7,7 +7,7 @@
  */
 import { resolve } from 'node:path';
 import { FAST_RTT_MS } from '../../core/gossip/round-trips.ts';
-import { readProgramOutput } from '../../system/program-output.ts';
+import { readProgramOutput } from '../../system/child-process.ts';
 import { isSsh } from '../../system/remote-shell.ts';
 import { readUser } from '../../system/user.ts';
 import type { SshTarget } from './ssh.ts';

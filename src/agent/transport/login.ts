@@ -183,7 +183,7 @@ async function spawnSsh(target: SshTarget, action: LoginAction, id: string, opti
   const argv = sshArgv(target, buildCommand(target, action, id), { ...method, extraOptions });
   const wrapper = action === 'stop' ? [] : [findNativeProgram('dsh-transport'), 'login', id];
   const env = { ...target.environment, ...(!mayPrompt && { SSH_ASKPASS_REQUIRE: 'never' }) };
-  const child = await spawnWithPipes([...wrapper, ...argv] as typeof argv, env, 'pipe');
+  const child = await spawnWithPipes([...wrapper, ...argv], env, 'pipe');
   return { child, program: argv[0], usesMaster: method.usesMaster };
 }
 

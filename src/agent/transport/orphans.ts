@@ -7,10 +7,10 @@
  * is an orphan. Unlike a PID, the lock means the same in every container and sandbox. All of this is
  * best effort and happens in the background, so a full or slow disk affects no command.
  */
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { type FileHandle, mkdir, open, readdir, rm } from 'node:fs/promises';
 import pMap from 'p-map';
+import { startProcess } from '../../system/child-process.ts';
 import { findNativeProgram } from '../../system/native-programs.ts';
 import {
   isInRemoteCommand,
@@ -144,7 +144,7 @@ async function listRecords(): Promise<[directory: string, ids: string[]]> {
 
 /** Locks a file until it is closed. Node.js has no flock(2), so a child locks the shared descriptor. */
 async function tryLock(file: FileHandle): Promise<boolean> {
-  const child = spawn(findNativeProgram('dsh-transport'), ['lock'], {
+  const child = await startProcess([findNativeProgram('dsh-transport'), 'lock'], {
     stdio: [file.fd, 'ignore', 'ignore'],
   });
   const [status] = await once(child, 'exit');

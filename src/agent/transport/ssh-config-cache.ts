@@ -3,10 +3,9 @@
  * names the files that it reads. They are watched rather than polled, because a stat(2) on a dead
  * mount would block the agent.
  */
-import { execFile } from 'node:child_process';
 import { type FSWatcher, watch } from 'node:fs';
 import { dirname } from 'node:path';
-import { promisify } from 'node:util';
+import { runProcess } from '../../system/child-process.ts';
 import { readText } from '../../system/read-files.ts';
 import { isSsh } from '../../system/remote-shell.ts';
 import { readUser } from '../../system/user.ts';
@@ -48,9 +47,10 @@ export function createSshConfigCache(onChange: () => void): (target: SshTarget) 
 
   async function query(key: string, target: SshTarget): Promise<string> {
     const [program = 'ssh', ...options] = target.remoteShell;
-    const args = [...options, '-v', '-G', '--', target.destination];
+    const argv = [program, ...options, '-v', '-G', '--', target.destination];
     const settings = { env: target.environment, timeout: QUERY_TIMEOUT_MS };
-    const output = await promisify(execFile)(program, args, settings).catch(() => undefined);
+    const result = await runProcess(argv, settings).catch(() => undefined);
+    const output = result?.status === 0 ? result : undefined;
     const { stdout = '', stderr = '' } = output ?? {};
     const paths = ['~/.ssh/config', ...(stderr.match(PATH_PATTERN) ?? [])];
     const files = paths.map((path) => path.replace(/^~/, () => readUser().home));

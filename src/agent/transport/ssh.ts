@@ -1,6 +1,7 @@
 /** The command line of the remote shell that runs dshexec on a node, and helpers for child processes. */
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import type { Readable } from 'node:stream';
+import { startProcess } from '../../system/child-process.ts';
 import { type LoginMethod, remoteArgv } from '../../system/remote-shell.ts';
 
 /** How to reach a node with the remote shell. */
@@ -55,25 +56,13 @@ const STDERR_GRACE_MS = 200;
  * @param extra The program's descriptors from 3 on.
  * @throws A one-line error if the program cannot be started.
  */
-export function spawnWithPipes(
-  [program, ...args]: readonly [string, ...string[]],
-  environment: NodeJS.ProcessEnv,
+export async function spawnWithPipes(
+  argv: readonly string[],
+  env: NodeJS.ProcessEnv,
   ...extra: ('pipe' | 'ignore' | number)[]
 ): Promise<ChildProcessWithoutNullStreams> {
-  return new Promise((resolve, reject) => {
-    // Do not touch the child's pipes before the `spawn` event. If no file descriptors are left, the
-    // pipes do not exist.
-    const child = spawn(program, args, {
-      env: environment,
-      stdio: ['pipe', 'pipe', 'pipe', ...extra],
-    }) as ChildProcessWithoutNullStreams;
-    child.once('spawn', () => {
-      // A write to an exiting process fails with EPIPE. The exit is reported separately.
-      child.stdin.on('error', () => {});
-      resolve(child);
-    });
-    child.once('error', (error) => reject(new Error(`cannot run ${program}: ${error.message}`)));
-  });
+  const child = await startProcess(argv, { env, stdio: ['pipe', 'pipe', 'pipe', ...extra] });
+  return child as ChildProcessWithoutNullStreams;
 }
 
 const TAIL_BYTES = 4096;

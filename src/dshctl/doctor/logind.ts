@@ -2,7 +2,7 @@
  * Finds out whether systemd-logind kills a user's processes at logout; see logind.conf(5). The
  * default differs between distributions, so only logind itself knows.
  */
-import { readProgramOutput } from '../../system/program-output.ts';
+import { readProgramOutput } from '../../system/child-process.ts';
 import { readText } from '../../system/read-files.ts';
 import { readUser } from '../../system/user.ts';
 

@@ -3,11 +3,11 @@
  * --probe` on each node, so that it works with any installed version of dsh. It changes nothing,
  * apart from writing one file to the directory under test.
  */
-import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { NODE_DIRECTORIES_FILE } from '../../core/names.ts';
+import { runProcessSync } from '../../system/child-process.ts';
 import { connectDaemon, type DaemonLink, daemonSocketPaths } from '../../system/control-client.ts';
 import { readUser } from '../../system/user.ts';
 import type { CommandResult } from '../remote-shell.ts';
@@ -87,15 +87,14 @@ async function waitForPeers(daemon: DaemonLink): Promise<DaemonFacts['nodes']> {
   return nodes;
 }
 
-function runTool([file, ...rest]: readonly string[]): CommandResult {
-  // stdin is empty so that `dshexec --files` (see `checkForwarding`) exits once it has set up the
-  // mount namespace.
-  const { status, stdout, stderr } = spawnSync(file!, rest, {
-    encoding: 'utf8',
-    input: '',
-    timeout: TOOL_TIMEOUT_MS,
-  });
-  return { status, stdout: stdout ?? '', stderr: stderr ?? '' };
+function runTool(argv: readonly string[]): CommandResult {
+  try {
+    // stdin is empty so that `dshexec --files` (see `checkForwarding`) exits once it has set up the
+    // mount namespace.
+    return runProcessSync(argv, { input: '', timeout: TOOL_TIMEOUT_MS });
+  } catch (error) {
+    return { status: null, stdout: '', stderr: (error as Error).message };
+  }
 }
 
 /**

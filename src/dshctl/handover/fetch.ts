@@ -5,10 +5,10 @@
 import { mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
 import { cleanText } from '../../core/text/clean-text.ts';
+import { runProgram } from '../../system/child-process.ts';
 import { type AccessCheck, loadPolicy } from '../../system/export-policy/path-access.ts';
 import { exitStatuses } from '../exit-status.ts';
 import { printDiagnostic, printLines, reportError } from '../output.ts';
-import { runProgram } from '../up/setup/processes.ts';
 import { type Entry, findRealPath, hashValue, readDigest, readEntry } from './files.ts';
 import { type HandoverRecord, listChanges, openRecord, writeRecord } from './records.ts';
 import { type Session, withSession } from './session.ts';

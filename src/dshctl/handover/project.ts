@@ -1,9 +1,9 @@
 /** Finds the project, and selects the files of its snapshot. */
 import { existsSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
+import { runProgram } from '../../system/child-process.ts';
 import { isWithin } from '../../system/mounts/mount-table.ts';
 import { listNames } from '../../system/read-files.ts';
-import { runProgram } from '../up/setup/processes.ts';
 import { type Entry, findRealPath, listTree, readEntry } from './files.ts';
 import { requireProgram } from './paths.ts';
 

@@ -5,13 +5,13 @@
 import { existsSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import * as v from 'valibot';
+import { runProgram } from '../../system/child-process.ts';
 import { callJobService } from '../../system/job-client.ts';
 import { hasJobFile } from '../../system/job-service-startup.ts';
 import { HOME_STATE_DIRECTORY } from '../../system/private-directory.ts';
 import { listNames } from '../../system/read-files.ts';
 import type { Host } from '../remote-command.ts';
 import { updateFile } from '../up/setup/files.ts';
-import { runProgram } from '../up/setup/processes.ts';
 import { entrySchema } from './files.ts';
 import type { Session } from './session.ts';
 

@@ -1,10 +1,10 @@
 /** One login to the node of a handed-over job, for requests (`node/serve.ts`) and for rsync. */
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { isatty } from 'node:tty';
 import { quoteForShell } from '../../core/text/shell-command.ts';
+import { startProcess } from '../../system/child-process.ts';
 import { installationRoot } from '../../system/installation.ts';
 import { dshctlCommand } from '../../system/remote-dshctl.ts';
 import { failureReason, type Host, prepareLogin } from '../remote-command.ts';
@@ -43,7 +43,7 @@ export function withSession<Value>(
     const login = host.isLocal ? { argv: ['sh', '-c'] } : await prepareLogin(host, shell);
     if ('status' in login) throw new Error(`${host.name}: ${failureReason(login)}`);
     const env = { ...process.env, DSH_LOGIN: login.argv.map(quoteForShell).join(' ') };
-    const { call, close } = startServer(host, env);
+    const { call, close } = await startServer(host, env);
     const progress = notify && isatty(2) ? ['--info=progress2', '--human-readable'] : [];
     const copy: Session['copy'] = (names, args) =>
       runRsync(host, names, [...progress, ...args], env);
@@ -51,15 +51,17 @@ export function withSession<Value>(
   });
 }
 
-function startServer({ name, isLocal }: Host, env: NodeJS.ProcessEnv) {
+async function startServer({ name, isLocal }: Host, env: NodeJS.ProcessEnv) {
   const dshctl = isLocal ? quoteForShell(`${installationRoot()}/bin/dshctl`) : dshctlCommand([]);
-  const server = spawn('sh', ['-c', LOGIN_SCRIPT, 'sh', 'node', dshctl, '__handover'], { env });
+  const server = await startProcess(
+    ['sh', '-c', LOGIN_SCRIPT, 'sh', 'node', dshctl, '__handover'],
+    { env },
+  );
   const exited = once(server, 'exit');
-  const errors = text(server.stderr);
-  const responses = createInterface(server.stdout)[Symbol.asyncIterator]();
-  server.stdin.on('error', () => {});
+  const errors = text(server.stderr!);
+  const responses = createInterface(server.stdout!)[Symbol.asyncIterator]();
   const call: Session['call'] = async (op, ...args) => {
-    server.stdin.write(`${JSON.stringify({ op, args })}\n`);
+    server.stdin!.write(`${JSON.stringify({ op, args })}\n`);
     const { value: line } = await responses.next();
     if (line) return JSON.parse(line).value;
     const stderr = (await errors).replace(/.*__handover.*/s, 'its dsh is outdated; run dshctl up');
@@ -67,7 +69,7 @@ function startServer({ name, isLocal }: Host, env: NodeJS.ProcessEnv) {
       `${name}: ${failureReason({ stdout: '', stderr: stderr || 'connection lost', status: 1 })}`,
     );
   };
-  return { call, close: () => server.stdin.end() && exited };
+  return { call, close: () => server.stdin!.end() && exited };
 }
 
 /** rsync's exit status if files were deleted after they were listed. */
@@ -89,14 +91,14 @@ async function runRsync(
     '--files-from=-',
   ];
   const shell = ['--blocking-io', `--rsh=sh -c '${LOGIN_SCRIPT}' sh`];
-  const rsync = spawn(requireProgram('rsync'), [...common, ...shell, ...args], {
+  const rsync = await startProcess([requireProgram('rsync'), ...common, ...shell, ...args], {
     env,
     stdio: ['pipe', 2, 'pipe'],
   });
   const stop = (): boolean => rsync.kill();
   process.on('SIGINT', stop).on('SIGTERM', stop).on('SIGHUP', stop);
   // Without the prefix, rsync would take a name that starts with # for a comment.
-  rsync.stdin!.on('error', () => {}).end(names.map((name) => `./${name}\0`).join(''));
+  rsync.stdin!.end(names.map((name) => `./${name}\0`).join(''));
   const [errors, [status]] = await Promise.all([text(rsync.stderr!), once(rsync, 'exit')]);
   process.off('SIGINT', stop).off('SIGTERM', stop).off('SIGHUP', stop);
   if (rsync.killed) throw new Error('interrupted');

@@ -16,6 +16,7 @@ import { cleanText } from '../../core/text/clean-text.ts';
 import { LABEL_USER_MAX } from '../../core/wire/constraints.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
 import { CANCEL_SIGNAL } from '../../core/wire/frame.ts';
+import { readProgramOutput } from '../../system/child-process.ts';
 import { callJobService } from '../../system/job-client.ts';
 import {
   getGraceMs,
@@ -24,7 +25,6 @@ import {
   terminateProcesses,
   type ProcessIdentity,
 } from '../../system/process-tree.ts';
-import { readProgramOutput } from '../../system/program-output.ts';
 import { readLink } from '../../system/read-files.ts';
 import { exitStatuses } from '../exit-status.ts';
 import { withDaemon } from '../daemon-client.ts';

@@ -1,10 +1,11 @@
 /** Implements `dshctl logs`, which prints the output of detached jobs. */
-import { spawnSync } from 'node:child_process';
 import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { stripVTControlCharacters } from 'node:util';
 import { formatTaskId, isFinished, type JobTask } from '../../core/detached/job.ts';
+import { orUndefined } from '../../core/result.ts';
 import { formatSize } from '../../core/text/quantity.ts';
+import { runProcessSync } from '../../system/child-process.ts';
 import { getLogDirectory, listLogSegments } from '../../system/job-log.ts';
 import { writeAll } from '../../system/print.ts';
 import { exitStatuses } from '../exit-status.ts';
@@ -106,7 +107,8 @@ function printBytes(bytes: string, position: Position): void {
 export function readLogTail({ task: { number, outputPath = '' } }: JobTask): string[] {
   const segments = listLogSegments(number).map((each) => `${getLogDirectory(number)}/${each}`);
   const args = ['-qc', String(TAIL_BYTES), '--', ...[...segments, outputPath].filter(isFile)];
-  const text = stripVTControlCharacters(spawnSync('tail', args, { encoding: 'utf8' }).stdout ?? '');
+  const tail = orUndefined(() => runProcessSync(['tail', ...args]));
+  const text = stripVTControlCharacters(tail?.stdout ?? '');
   const end = text.slice(-TAIL_BYTES).replaceAll('\t', '  ');
   return (end.match(/.+(?=\r*(?:\n|$))/g) ?? []).slice(-TAIL_LINES);
 }

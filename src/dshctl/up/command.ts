@@ -5,6 +5,7 @@ import { execa } from 'execa';
 import { parseNodes } from '../../core/cluster/cluster-edits.ts';
 import { WARM_UP_NAME } from '../../core/names.ts';
 import { formatCount } from '../../core/text/quantity.ts';
+import { runProgram } from '../../system/child-process.ts';
 import { resumeJobService } from '../../system/job-service-startup.ts';
 import { findMembership } from '../../system/membership.ts';
 import { findNativeProgram } from '../../system/native-programs.ts';
@@ -19,7 +20,6 @@ import { withSharedConnections } from '../shared-connections.ts';
 import { type ClusterConfig, createClusterConfig, readClusterConfig } from './cluster-config.ts';
 import { formatResults } from './host-steps.ts';
 import { listMembers } from './members.ts';
-import { runProgram } from './setup/processes.ts';
 import { findSlurmJob } from './slurm.ts';
 import { bringUp } from './steps.ts';
 

@@ -7,9 +7,10 @@ import { createServer, type RequestListener, type Server, type ServerResponse } 
 import { join } from 'node:path';
 import { HISTORY_STEP_MS } from '../../core/history.ts';
 import type { ErrorResponse } from '../../core/wire/web-api.ts';
+import { describeError } from '../../system/system-error.ts';
 import { isLoopback } from '../address-resolver.ts';
 import type { Engine } from '../engine.ts';
-import { describeError, type Log } from '../log.ts';
+import type { Log } from '../log.ts';
 import type { DshdOptions } from '../options.ts';
 import { listenOn } from '../tcp-ports.ts';
 import { checkRequest, type Rejection, securityHeaders } from './guard.ts';

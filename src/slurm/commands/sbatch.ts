@@ -1,9 +1,9 @@
 /** Implements sbatch, which reads a script and its options, and submits them. */
-import { spawnSync } from 'node:child_process';
 import { existsSync, fstatSync, readFileSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { INPUT_PROBE_NAME } from '../../core/names.ts';
 import { splitArguments } from '../../core/text/shell-command.ts';
+import { runProcessSync } from '../../system/child-process.ts';
 import { findNativeProgram } from '../../system/native-programs.ts';
 import { printLine } from '../../system/print.ts';
 import { callService, getExitCode } from '../job.ts';
@@ -60,7 +60,7 @@ async function readScript({ get, operands: [path] }: ParsedOptions): Promise<Buf
 /** Asks the client, because Node.js cannot examine a pipe without consuming its data. */
 function hasUnreadInput(): boolean {
   const options = { argv0: INPUT_PROBE_NAME, stdio: 'inherit' } as const;
-  const { status } = spawnSync(findNativeProgram('dsh'), options);
+  const { status } = runProcessSync([findNativeProgram('dsh')], options);
   // Workflow managers leave an idle pipe on stdin, and some parse stderr along with the job ID.
   const isParsed = !process.stderr.isTTY && fstatSync(1).ino === fstatSync(2).ino;
   return status === inputStates.present || (status === inputStates.possible && !isParsed);

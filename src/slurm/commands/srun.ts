@@ -1,7 +1,7 @@
 /** Implements srun, which runs a step. Outside a job, it first submits an allocation (`../allocation.ts`). */
-import { spawn } from 'node:child_process';
 import { hostname } from 'node:os';
 import { formatAttemptName, type JobTask, listTasks } from '../../core/detached/job.ts';
+import { startProcess } from '../../system/child-process.ts';
 import { installationRoot } from '../../system/installation.ts';
 import { findNativeProgram } from '../../system/native-programs.ts';
 import { printLine } from '../../system/print.ts';
@@ -58,7 +58,7 @@ async function allocate(options: ParsedOptions): Promise<JobTask> {
 async function runInAllocation({ job, task }: JobTask, args: readonly string[]): Promise<number> {
   const id = String(job.id);
   const step = [`${installationRoot()}/bin/slurm/dsh-slurm`, '--run', 'step', ...args];
-  const dsh = spawn(findNativeProgram('dsh'), ['-H', task.node!, ...step], {
+  const dsh = await startProcess([findNativeProgram('dsh'), '-H', task.node!, ...step], {
     env: { ...process.env, DSH_SLURM_JOB: formatAttemptName({ job, task }), DSH_PARENT_JOB: id },
     stdio: 'inherit',
   });

@@ -1,9 +1,9 @@
 /** Finds the nodes that this one can log in to with its own credentials. */
-import { execFile } from 'node:child_process';
 import { hostname } from 'node:os';
 import pMap from 'p-map';
 import type { NodeStatus } from '../../../core/wire/node-status.ts';
 import type { Request } from '../../../core/wire/request.ts';
+import { runProcess } from '../../../system/child-process.ts';
 import { CONNECTIONS_MAX, remoteArgv } from '../../../system/remote-shell.ts';
 import { listLoginMethods } from '../../../system/ssh-config.ts';
 import { withDaemon } from '../../daemon-client.ts';
@@ -33,10 +33,13 @@ export async function probeNodes(request: Pick<Request, 'remoteShell' | 'only' |
 async function tryLogin(remoteShell: string, destination: string): Promise<string> {
   const shell = splitRemoteShellCommand(remoteShell);
   const [{ connectTimeoutMs }] = await listLoginMethods(shell, destination, process.env);
-  const [program, ...args] = remoteArgv(shell, destination, 'true', { connectTimeoutMs });
-  return new Promise((resolve) => {
-    execFile(program, args, { timeout: 3 * connectTimeoutMs }, (error, stdout, stderr) =>
-      resolve(error ? failureReason({ stdout, stderr: stderr || 'no response', status: 1 }) : ''),
-    );
-  });
+  const argv = remoteArgv(shell, destination, 'true', { connectTimeoutMs });
+  try {
+    const { status, stdout, stderr } = await runProcess(argv, { timeout: 3 * connectTimeoutMs });
+    return status === 0
+      ? ''
+      : failureReason({ stdout, stderr: stderr || 'no response', status: 1 });
+  } catch (error) {
+    return (error as Error).message;
+  }
 }

@@ -2,9 +2,9 @@
  * Rewrites the caller's paths to those of their copies. For environments, this does what conda-pack
  * does. That tool rejects editable packages and virtualenvs, and its archives defeat rsync.
  */
-import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { runProcessSync } from '../../../system/child-process.ts';
 import { fromBytes, toBytes } from '../../../system/process-attributes.ts';
 import type { Tree } from '../snapshot.ts';
 
@@ -52,8 +52,7 @@ export function relocateEnvironment(staging: string, relocation: Relocation): vo
   createLinks(staging, links, moves);
   const pythonMoves = [...moves, ...importedRoots.map((root) => [root, '\0'] as const)];
   const args = ['-rlFZ', '--exclude=*.pyc', pythonMoves.map(([from]) => from).join('\n'), staging];
-  const { status, stdout, stderr } = spawnSync('grep', args, {
-    encoding: 'utf8',
+  const { status, stdout, stderr } = runProcessSync(['grep', ...args], {
     maxBuffer: Infinity,
   });
   if (status !== 0 && status !== 1) throw new Error(`cannot search the environment: ${stderr}`);

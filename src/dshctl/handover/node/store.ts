@@ -9,7 +9,6 @@
  *
  * SOURCE is a hash of the caller's path, by which a transfer finds an earlier copy to build on.
  */
-import { spawnSync } from 'node:child_process';
 import {
   chmodSync,
   existsSync,
@@ -24,9 +23,10 @@ import {
 } from 'node:fs';
 import { homedir } from 'node:os';
 import { basename, join, relative } from 'node:path';
+import { orUndefined } from '../../../core/result.ts';
+import { runProcessSync, runProgram } from '../../../system/child-process.ts';
 import { HOME_SNAPSHOT_DIRECTORY } from '../../../system/private-directory.ts';
 import { listNames } from '../../../system/read-files.ts';
-import { runProgram } from '../../up/setup/processes.ts';
 import { type Entry, findRealPath, hashValue, listTree } from '../files.ts';
 import { type Relocation, relocateEnvironment } from './relocation.ts';
 
@@ -120,7 +120,7 @@ function lock(mode: string): boolean {
     mkdirSync(`${store}/${name}`, { recursive: true, mode: 0o700 });
   store = findRealPath(store)!;
   lockFile ??= openSync(`${store}/lock`, 'a+');
-  return spawnSync('flock', [mode, '0'], { stdio: [lockFile] }).status === 0;
+  return runProcessSync(['flock', mode, '0'], { stdio: [lockFile] }).status === 0;
 }
 
 function listPaths(kind: string): string[] {
@@ -136,7 +136,10 @@ function findLatest(kind: string, source: string): string | undefined {
 
 /** Only directories are made writable, because files may be hard links into other environments. */
 function removeTree(path: string): void {
-  spawnSync('find', [path, '-type', 'd', '-exec', 'chmod', 'u+rwx', '{}', '+']);
+  // If this fails, the removal reports any directory that is still read-only.
+  orUndefined(() =>
+    runProcessSync(['find', path, '-type', 'd', '-exec', 'chmod', 'u+rwx', '{}', '+']),
+  );
   // An interrupted rsync may still be adding files.
   rmSync(path, { recursive: true, force: true, maxRetries: 10 });
 }

@@ -11,7 +11,6 @@ import {
 } from 'node:fs';
 import { hostname } from 'node:os';
 import { dirname } from 'node:path';
-import { getSystemErrorMap } from 'node:util';
 import {
   listLinesExcept,
   mergeClusterFile,
@@ -26,6 +25,7 @@ import {
   readMemberships,
 } from '../../../system/membership.ts';
 import { readText } from '../../../system/read-files.ts';
+import { describeReason } from '../../../system/system-error.ts';
 import { type ClusterState, readClusterState, readIfExists } from '../cluster-config.ts';
 import type { StartRequest } from './protocol.ts';
 
@@ -126,8 +126,6 @@ function replaceFile(path: string, text: string, mode: number): void {
   } catch (error) {
     // The file may not exist, and the first error is the one to report.
     orUndefined(() => rmSync(temporary));
-    const { errno = 0, message } = error as NodeJS.ErrnoException;
-    const reason = getSystemErrorMap().get(errno)?.[1] ?? message;
-    throw new Error(`cannot write ${path}: ${reason}`, { cause: error });
+    throw new Error(`cannot write ${path}: ${describeReason(error)}`, { cause: error });
   }
 }

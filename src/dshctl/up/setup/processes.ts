@@ -1,9 +1,8 @@
 /**
- * Finds, runs and stops processes on this host. Processes are identified by the files that they
+ * Finds and stops processes on this host. Processes are identified by the files that they
  * hold open. A pid file is unreliable, because another program may have that PID after a crash. A
  * command line is unreliable too, because unrelated commands may mention dsh.
  */
-import { spawnSync, type SpawnSyncOptions } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readProcess, sendSignal } from '../../../system/process-tree.ts';
 import { listNumericNames, readLink, readText } from '../../../system/read-files.ts';
@@ -87,20 +86,3 @@ export async function terminate(
 
 const EXIT_TIMEOUT_MS = 5000;
 const POLL_MS = 20;
-
-/**
- * Runs a program to completion and returns its stdout. This does not use the execa library, because
- * the setup program is sent to every host, and execa would make it ten times larger.
- *
- * @throws With the last line of the program's stderr, if the program fails.
- */
-export function runProgram(
-  program: string,
-  args: readonly string[],
-  options?: SpawnSyncOptions,
-): string {
-  const { status, stdout, stderr, error } = spawnSync(program, args, options);
-  if (status === 0) return String(stdout).trim();
-  const reason = error?.message ?? String(stderr).trim().split('\n').at(-1);
-  throw new Error(reason || `${program} exited with status ${status}`);
-}

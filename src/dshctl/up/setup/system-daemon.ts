@@ -5,10 +5,11 @@
 import { createHash } from 'node:crypto';
 import { appendFileSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { SYSTEM_SOCKET } from '../../../core/names.ts';
+import { runProgram } from '../../../system/child-process.ts';
 import { hasSystemd } from '../../../system/membership.ts';
 import { readText } from '../../../system/read-files.ts';
 import { updateFile } from './files.ts';
-import { findListeners, findInstallationRoot, runProgram, terminate } from './processes.ts';
+import { findListeners, findInstallationRoot, terminate } from './processes.ts';
 import { ALREADY_RUNNING } from './protocol.ts';
 
 const UNIT_FILE = '/etc/systemd/system/dshd.service';

@@ -1,19 +1,14 @@
 /** Starts this host's daemon in a single-user cluster, which needs no root privileges. */
-import { spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, realpathSync, statSync } from 'node:fs';
 import { DAEMON_SOCKET_NAME } from '../../../core/names.ts';
+import { runProgram, startProcess } from '../../../system/child-process.ts';
 import { startInBackground } from '../../../system/daemonize.ts';
 import { type ClusterDirectories, readStartRecord } from '../../../system/membership.ts';
 import { verifyPrivateDirectory, privatePaths } from '../../../system/private-directory.ts';
 import { sendSignal } from '../../../system/process-tree.ts';
 import { updateFile } from './files.ts';
-import {
-  findInstallationRoot,
-  findListeners,
-  type HostProcess,
-  runProgram,
-  terminate,
-} from './processes.ts';
+import { findInstallationRoot, findListeners, type HostProcess, terminate } from './processes.ts';
 import { ALREADY_RUNNING, type StartRequest } from './protocol.ts';
 import { listAllocationTransports, stopUserCluster } from './stop-user-cluster.ts';
 
@@ -73,7 +68,7 @@ async function launchDaemon(settings: DaemonSettings): Promise<void> {
   );
   const record = { clusterId, port, policyModifiedMs: policy?.modifiedMs };
   updateFile(`${runtime}/started.json`, JSON.stringify(record), 0o600);
-  const lockHolder = startLockHolder(privatePaths.temporary(), String(pid));
+  const lockHolder = await startLockHolder(privatePaths.temporary(), String(pid));
   // Slurm kills dshd when the job step that started dshd exits. In a Slurm job, this process is
   // that step, so it must live as long as dshd. It stays alive by waiting for its child
   // `lockHolder`, which exits when dshd does. When the Slurm job finishes, Slurm sends SIGTERM
@@ -107,7 +102,7 @@ function daemonArguments({ name, port, config, runtime }: DaemonSettings): reado
  * systemd-tmpfiles removes files in /tmp that nobody has read for ten days, but skips a locked
  * directory.
  */
-function startLockHolder(directory: string, daemonPid: string): ReturnType<typeof spawn> {
+async function startLockHolder(directory: string, daemonPid: string): Promise<ChildProcess> {
   const descriptor = openSync(directory, 'r');
   try {
     runProgram('flock', ['--shared', '0'], { stdio: [descriptor, 'ignore', 'pipe'] });
@@ -115,7 +110,7 @@ function startLockHolder(directory: string, daemonPid: string): ReturnType<typeo
     // signal, because the setup program stays alive only while this child does. If the lock holder
     // exited first, the setup program could exit before handling its own SIGTERM.
     const script = 'trap "" TERM; exec tail --pid="$0" -f /dev/null';
-    return spawn('sh', ['-c', script, daemonPid], {
+    return await startProcess(['sh', '-c', script, daemonPid], {
       detached: true,
       cwd: '/',
       stdio: [descriptor, 'ignore', 'ignore'],
