@@ -14,6 +14,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "clock.h"
@@ -51,10 +52,19 @@ static pid_t runner_pid;
 /* If the login is gone before this time, SIGTERM has gone to its whole session. */
 static _Atomic int64_t session_stop_deadline_ms;
 
+/* The kernel reaps the runner, and may then give its PID to a process that is not a child of this one. */
+static void signal_runner(int number)
+{
+	int saved_errno = errno;
+	if (waitid(P_PID, (id_t)runner_pid, &(siginfo_t){0}, WEXITED | WNOHANG | WNOWAIT) == 0)
+		kill(runner_pid, number);
+	errno = saved_errno;
+}
+
 static void forward_to_runner(int number)
 {
 	session_stop_deadline_ms = now_ms() + SESSION_STOP_MS;
-	kill(runner_pid, number);
+	signal_runner(number);
 }
 
 _Noreturn static void exec_program(const char *dshexec, const struct packet *open, int socket, int errors)
@@ -186,7 +196,7 @@ static bool poll_once(struct remote_end *self, int listener, const char *id)
 	/* systemd sends this signal itself, but other init systems do not. */
 	if (transport->input < 0 && now_ms() < session_stop_deadline_ms) {
 		session_stop_deadline_ms = 0;
-		kill(runner_pid, SIGHUP);
+		signal_runner(SIGHUP);
 	}
 	handle_pending_logins(self);
 	if (watch_is_ready(&transport->list, listener_index) && control_accept(listener, id, &request))

@@ -5,9 +5,9 @@
  * so it needs a signal.
  */
 import { constants } from 'node:os';
+import { orUndefined } from '../core/result.ts';
 import { type Frame, isFinalFrame } from '../core/wire/frame.ts';
-import { sendSignal } from '../system/process-tree.ts';
-import { readText } from '../system/read-files.ts';
+import { readProcess, signalProcess } from '../system/process-tree.ts';
 
 /** Follows the frames of one client. */
 export interface ClientWaker {
@@ -32,9 +32,8 @@ export function createClientWaker(pid: number): ClientWaker {
 
   // A signal sent before the client has stopped would be of no use, so wait for that state.
   function continueIfStopped(): void {
-    const status = readText(`/proc/${pid}/status`);
-    if (status === undefined) cancel();
-    else if (/^State:\sT/m.test(status)) sendSignal(pid, 'SIGCONT');
+    const client = orUndefined(() => readProcess(pid));
+    if (client?.state === 'T') orUndefined(() => signalProcess(client, 'SIGCONT'));
   }
 
   return {

@@ -51,9 +51,10 @@ async function runDaemon(options: DshdOptions): Promise<void> {
   keepHeapSmall();
   // On a busy host, V8's marking task spins. Allocations still drive incremental marking.
   setFlagsFromString('--no-incremental-marking-task');
-  setProcessTitle();
+  const socketPath = chooseSocketPath(options);
+  setProcessTitle(options.socket === undefined ? ['--socket', socketPath] : []);
   const log = openLog(options.log);
-  const daemon = await startDaemon(options, chooseSocketPath(options), log);
+  const daemon = await startDaemon(options, socketPath, log);
   const shutDown = (): void => {
     daemon.close();
     process.exit(0);
@@ -71,9 +72,12 @@ async function runDaemon(options: DshdOptions): Promise<void> {
   reportReadiness?.();
 }
 
-/** Makes `ps` and `pgrep` show dshd and its options instead of Node.js. */
-function setProcessTitle(): void {
-  process.title = ['dshd', ...process.argv.slice(2)].join(' ');
+/**
+ * Makes `ps` and `pgrep` show dshd and its options instead of Node.js. dshctl finds a daemon by the
+ * socket in its title.
+ */
+function setProcessTitle(impliedOptions: readonly string[]): void {
+  process.title = ['dshd', ...process.argv.slice(2), ...impliedOptions].join(' ');
   // The title has also set the short name, to its first 15 characters.
   setProcessName('dshd');
 }

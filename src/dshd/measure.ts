@@ -33,6 +33,7 @@ import {
   parseTaskStatus,
   type TaskStatus,
 } from '../core/proc/proc-files.ts';
+import { orUndefined } from '../core/result.ts';
 import { listNumericNames, readLink, readText } from '../system/read-files.ts';
 import { explainErrors } from './log.ts';
 
@@ -197,7 +198,7 @@ function* readThreads(procfs: string): Generator<TaskStatus> {
   // Not process.pid, because procfs may belong to another PID namespace, in which this process has
   // a different PID.
   const self = readLink(`${procfs}/self`);
-  for (const pid of listNumericNames(procfs).reverse()) {
+  for (const pid of listTasks(procfs).reverse()) {
     const leader = pid === self ? undefined : readThread(`${procfs}/${pid}`);
     if (!leader) continue;
     yield leader;
@@ -206,10 +207,14 @@ function* readThreads(procfs: string): Generator<TaskStatus> {
 }
 
 function* readOtherThreads(procfs: string, pid: string): Generator<TaskStatus> {
-  for (const thread of listNumericNames(`${procfs}/${pid}/task`)) {
+  for (const thread of listTasks(`${procfs}/${pid}/task`)) {
     const stat = thread === pid ? undefined : readThread(`${procfs}/${pid}/task/${thread}`);
     if (stat) yield stat;
   }
+}
+
+function listTasks(directory: string): string[] {
+  return orUndefined(() => listNumericNames(directory)) ?? [];
 }
 
 function readThread(directory: string): TaskStatus | undefined {

@@ -1,5 +1,5 @@
 /**
- * Identifies the user of a control connection, so that nobody can queue, take over or publish jobs
+ * Identifies the user of a control connection, so that nobody can place, take over or publish jobs
  * under another name. That takes a child process, because Node.js cannot read SO_PEERCRED.
  */
 import { statSync } from 'node:fs';
@@ -13,8 +13,12 @@ import type { ControlRequest } from '../core/wire/control-request.ts';
 import { readProgramOutput } from '../system/child-process.ts';
 import { probeSocket } from '../system/socket-probe.ts';
 
-/** The user at the other end of a connection. A `trusted` one may claim any name. */
-type PeerUser = 'trusted' | { readonly name: string };
+/** The user at the other end of a connection. */
+interface PeerUser {
+  readonly uid: number;
+  /** Missing for root and the daemon's own user, who may claim any name. */
+  readonly name?: string;
+}
 
 const UNIDENTIFIED = 'dshd cannot run dsh-files to identify you: check its installation';
 const LOOKUP_TIMEOUT_MS = 10_000;
@@ -44,7 +48,7 @@ export function createUserVerifier(
     peer = await identifyPeer(socket, path);
     isBusy = false;
     if (socket.destroyed) return;
-    if (peer) handlers.forward(applyPeerUser(request, peer));
+    if (peer || !needsAccount(request)) handlers.forward(applyPeerUser(request, peer));
     else if ('id' in request)
       handlers.reply({ op: 'refused', id: request.id, reason: UNIDENTIFIED });
     else socket.destroy();
@@ -53,7 +57,7 @@ export function createUserVerifier(
 
   return {
     submit(request) {
-      if (!peer && needsPeerUser(request)) void identifyAndForward(request);
+      if (!peer && namesUser(request)) void identifyAndForward(request);
       else handlers.forward(applyPeerUser(request, peer));
     },
     isBusy: () => isBusy,
@@ -66,28 +70,36 @@ function identifyPeer(socket: Socket, path: string): Promise<PeerUser | undefine
   return lastLookup;
 }
 
-/** Returns whether a decision depends on the request's user. Plain commands need no lookup. */
-function needsPeerUser(request: ControlRequest): boolean {
-  if (request.op === 'place') return isAccounted(request);
-  return request.op === 'resume' || request.op === 'publish';
+/** Returns whether only the daemon's own user can reach its socket, as in a single-user cluster. */
+export function isSingleUser(socketPath: string): boolean {
+  const directory = statSync(dirname(socketPath));
+  return directory.uid === process.getuid!() && (directory.mode & 0o077) === 0;
 }
 
-/** Replaces the user that a request claims with the connection's user, if that is known. */
+function namesUser({ op }: ControlRequest): boolean {
+  return op === 'place' || op === 'resume' || op === 'reused' || op === 'publish';
+}
+
+/** Returns whether a decision depends on the request's user. Other jobs may run anonymously. */
+function needsAccount(request: ControlRequest): boolean {
+  return request.op === 'place' ? isAccounted(request) : request.op !== 'reused';
+}
+
+/** Replaces the user that a request claims with the connection's user, or with none. */
 function applyPeerUser(request: ControlRequest, peer: PeerUser | undefined): ControlRequest {
-  if (peer === undefined || peer === 'trusted') return request;
-  if (request.op === 'publish') return { ...request, user: peer.name };
+  const getName = (claimed = ''): string => (peer ? (peer.name ?? claimed) : '');
+  if (request.op === 'publish') return { ...request, user: getName(request.user) };
   if (request.op !== 'place' && request.op !== 'resume' && request.op !== 'reused') return request;
-  return { ...request, label: { command: '', ...request.label, user: peer.name } };
+  const user = getName(request.label?.user);
+  return { ...request, label: { command: '', ...request.label, user, clientUid: peer?.uid } };
 }
 
 async function lookUpPeer(socket: Socket, path: string): Promise<PeerUser | undefined> {
-  // No other user can reach the socket of a single-user cluster.
-  const directory = statSync(dirname(path));
-  if (directory.uid === process.getuid!() && (directory.mode & 0o077) === 0) return 'trusted';
+  if (isSingleUser(path)) return { uid: process.getuid!() };
   const uid = await probeSocket('peer', socket);
   if (uid === undefined) return undefined;
-  if (uid === '0' || Number(uid) === process.getuid!()) return 'trusted';
+  if (uid === '0' || Number(uid) === process.getuid!()) return { uid: Number(uid) };
   // Unlike /etc/passwd, `id` also knows the users of a directory service.
   const name = await readProgramOutput(['id', '-nu', uid], { timeout: LOOKUP_TIMEOUT_MS });
-  return { name: cleanText(name?.trim() || uid, LABEL_USER_MAX) };
+  return { uid: Number(uid), name: cleanText(name?.trim() || uid, LABEL_USER_MAX) };
 }

@@ -30,6 +30,7 @@ import {
   identifyProcess,
   isAlive,
   killTree,
+  type ProcessIdentity,
   readProcess,
   signalProcess,
 } from '../system/process-tree.ts';
@@ -88,11 +89,19 @@ function applyReport(
 ): Task {
   return {
     ...task,
-    client: task.client ?? (clientPid > 0 ? identifyProcess(clientPid) : undefined),
+    client: task.client ?? identifyClient(task, clientPid),
     disconnectedMs: isDisconnected ? (task.disconnectedMs ?? Date.now()) : undefined,
     ...(isLogIncomplete && { isLogIncomplete }),
     ...(node && { state: 'running', node, pid, startedMs: task.startedMs ?? Date.now() }),
   };
+}
+
+/** A client that has exited since the report has left its process ID to others. */
+function identifyClient({ supervisor }: Task, pid: number): ProcessIdentity | undefined {
+  const found = pid > 0 ? readProcess(pid) : undefined;
+  return found && found.parent === supervisor!.pid
+    ? { pid, startTicks: found.startTicks }
+    : undefined;
 }
 
 function finish(service: Service, { job, task }: JobTask, result: AttemptResult): void {
@@ -161,10 +170,10 @@ function sendSignal({ channels }: Service, { job, task }: JobTask, signal: JobSi
 }
 
 /** The client forwards the signal to the command. */
-function signalClient({ client }: Task, signal: number): boolean {
-  if (!client) return false;
+function signalClient({ client, supervisor }: Task, signal: number): boolean {
+  if (!client || supervisor?.bootId !== bootId) return false;
   if (signal !== SIGKILL) signalProcess(client, signal);
-  else if (isAlive(client)) killTree(client.pid);
+  else killTree(client);
   return true;
 }
 

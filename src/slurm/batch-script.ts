@@ -16,12 +16,13 @@ import { startProcess } from '../system/child-process.ts';
 import { installationRoot } from '../system/installation.ts';
 import { privatePaths, verifyPrivateDirectory } from '../system/private-directory.ts';
 import {
+  identifyProcess,
+  isAlive,
   listProcessTree,
+  type ProcessIdentity,
   readProcess,
-  sendSignal,
   signalProcess,
   terminateProcesses,
-  type ProcessIdentity,
 } from '../system/process-tree.ts';
 import { readText } from '../system/read-files.ts';
 import { holdAllocation } from './allocation.ts';
@@ -37,13 +38,13 @@ import { formatTimestamp } from './value-formats.ts';
 
 const POLL_INTERVAL_MS = 100;
 
-/** The PID of this process's parent, a dsh process that adopts the job's orphaned processes. */
-const parentPid = process.ppid;
+/** This process's parent, a dsh process that adopts the job's orphaned processes. */
+const parent = readProcess(process.ppid);
 /** A shell that kills the script and removes its directory if this process is killed. */
 let guardShell: ChildProcess;
 let scriptPid: number | undefined;
 /** The dsh process that supervises the step of an allocation. */
-let stepParentPid: number | undefined;
+let stepParent: ProcessIdentity | undefined;
 /** Set by SIGTERM. Resolves once the output file says why. */
 let termination: Promise<void> | undefined;
 
@@ -51,7 +52,7 @@ let termination: Promise<void> | undefined;
 export async function runBatchScript([attemptName = '']: readonly string[]): Promise<never> {
   // Cleaning up after the job kills all descendants of this process's parent. If the parent were
   // not dsh, those descendants would include unrelated processes.
-  if (!attemptName || !readFileSync(`/proc/${parentPid}/comm`, 'latin1').startsWith('dsh'))
+  if (!attemptName || !parent?.name.startsWith('dsh'))
     throw new Error('this internal command must be started by dsh');
   const umask = process.umask(0o077);
   const directory = await createJobDirectory(attemptName);
@@ -128,17 +129,16 @@ async function runScript({ job, task }: JobTask, path: string): Promise<number |
 
 async function runAllocation(jobTask: JobTask): Promise<number | NodeJS.Signals> {
   const status = await holdAllocation(jobEnvironment(jobTask), (pid) => {
-    stepParentPid = readProcess(pid)?.parent;
+    stepParent = identifyProcess(readProcess(pid)?.parent ?? 0);
     handleSigterm(2);
   });
-  if (!termination) stepParentPid = undefined;
+  if (!termination) stepParent = undefined;
   return status ?? 'SIGKILL';
 }
 
 function handleSigterm(errorDescriptor: number): void {
   process.on('SIGTERM', () => {
-    if (process.ppid === parentPid) sendSignal(parentPid, CANCEL_SIGNAL);
-    if (stepParentPid) sendSignal(stepParentPid, CANCEL_SIGNAL);
+    for (const each of [parent, stepParent]) if (each) signalProcess(each, CANCEL_SIGNAL);
     // An outage or a full disk must not cut short the time in which the script writes a checkpoint.
     termination ??= writeCancellationNotice(errorDescriptor).catch(() => {});
   });
@@ -164,7 +164,8 @@ function deliverSignal({ signal, target }: JobSignal): void {
 }
 
 function listJobProcesses(): readonly ProcessIdentity[] {
-  const root = stepParentPid ?? (process.ppid === parentPid ? parentPid : process.pid);
+  if (stepParent && !isAlive(stepParent)) return [];
+  const root = stepParent?.pid ?? (process.ppid === parent!.pid ? process.ppid : process.pid);
   return listProcessTree(root).filter(
     ({ pid }) => ![root, process.pid, guardShell.pid].includes(pid),
   );

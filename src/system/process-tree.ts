@@ -1,8 +1,11 @@
 /**
  * Finds and signals a process and all its descendants, including those in other process groups and
  * sessions.
+ *
+ * A process that has exited, or that /proc hides from this user, counts as absent. Any other failure
+ * to read /proc throws, because it says nothing about the process.
  */
-import { writeFileSync } from 'node:fs';
+import { readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SERVICE_NAMES } from '../core/names.ts';
 import { findNamedNumber } from '../core/proc/proc-files.ts';
@@ -10,6 +13,7 @@ import { orUndefined } from '../core/result.ts';
 import { parseDurationMs } from '../core/text/quantity.ts';
 import { DEFAULT_GRACE_MS } from '../core/wire/frame.ts';
 import { listNumericNames, readText } from './read-files.ts';
+import { ignoreHidden } from './system-error.ts';
 
 /** Identifies a process even if its process ID is later reused. */
 export interface ProcessIdentity {
@@ -25,7 +29,7 @@ export interface ProcessIdentity {
 export function listProcessTree(pid: number): ProcessIdentity[] {
   // Unlike `stat`, the `status` of an unrelated process never blocks on a hung filesystem.
   const parents = listNumericNames('/proc').map((each) => {
-    const status = readText(`/proc/${each}/status`) ?? '';
+    const status = readProcessFile(Number(each), 'status') ?? '';
     const isService = SERVICE_NAMES.includes(`\n${/^Name:\t(.*)/.exec(status)?.[1]}\n`);
     return [Number(each), isService ? undefined : findNamedNumber(status, 'PPid:')] as const;
   });
@@ -42,8 +46,10 @@ export function listProcessTree(pid: number): ProcessIdentity[] {
  * This misses an orphaned descendant, because init has adopted it. The runner, which kills remote
  * commands, does find orphans, because it is a subreaper.
  */
-export function killTree(pid: number): void {
-  let tree = listProcessTree(pid);
+export function killTree(root: ProcessIdentity): void {
+  const { pid } = root;
+  let tree = isAlive(root) ? listProcessTree(pid) : [];
+  if (tree.length === 0) return;
   // If two scans find the same number of processes, all were stopped before the second scan.
   for (
     let scans = 0, previousSize = -1;
@@ -75,7 +81,7 @@ export async function terminateProcesses(
   for (const signal of ['SIGTERM', 'SIGCONT'] as const)
     for (const each of signaled) signalProcess(each, signal);
   while (listAlive().length > 0 && performance.now() < deadlineMs) await sleep(POLL_INTERVAL_MS);
-  for (const { pid } of listAlive()) killTree(pid);
+  for (const each of listAlive()) killTree(each);
 }
 
 const POLL_INTERVAL_MS = 100;
@@ -102,38 +108,64 @@ export function isAlive({ pid, startTicks }: ProcessIdentity): boolean {
   return identifyProcess(pid)?.startTicks === startTicks;
 }
 
-/** Sends a signal to a process, unless it has exited or its process ID has been reused. */
+/**
+ * Sends a signal to a process. Returns false if the process has exited, its ID has been reused, or
+ * it belongs to another user.
+ */
 export function signalProcess(
   { pid, startTicks }: ProcessIdentity,
   signal: NodeJS.Signals | number,
-): void {
-  if (readProcess(pid)?.startTicks === startTicks) sendSignal(pid, signal);
-}
-
-/** Signals a process. Returns false if it no longer exists, or belongs to another user. */
-export function sendSignal(pid: number, signal: NodeJS.Signals | number): boolean {
+): boolean {
+  if (readProcess(pid)?.startTicks !== startTicks) return false;
   return orUndefined(() => process.kill(pid, signal)) ?? false;
 }
 
-interface ProcessStatus extends ProcessIdentity {
+/** The fields of /proc/PID/stat that dsh uses. */
+export interface ProcessStatus extends ProcessIdentity {
+  /** The name that `ps` shows. The process chooses it. */
+  readonly name: string;
   /** A letter, such as T for stopped or Z for a zombie. */
   readonly state: string;
   readonly parent: number;
+  readonly group: number;
   readonly schedulingPolicy: number;
 }
 
 /** Reads /proc/PID/stat (see proc(5)). Returns undefined if the process does not exist. */
 export function readProcess(pid: number): ProcessStatus | undefined {
   // The name may contain any character.
-  const [, rest] = /\(.*\) (.*)/s.exec(readText(`/proc/${pid}/stat`) ?? '') ?? [];
+  const [, name = '', rest] = /\((.*)\) (.*)/s.exec(readProcessFile(pid, 'stat') ?? '') ?? [];
   if (rest === undefined) return undefined;
   const fields = rest.split(' ');
   const field = (number: number): string => fields[number - 3]!;
   return {
     pid,
+    name,
     state: field(3),
     parent: Number(field(4)),
+    group: Number(field(5)),
     startTicks: field(22),
     schedulingPolicy: Number(field(41)),
   };
+}
+
+/** Returns the real user ID of a process, or undefined if the process does not exist. */
+export function readProcessOwner(pid: number): number | undefined {
+  return findNamedNumber(readProcessFile(pid, 'status') ?? '', 'Uid:');
+}
+
+/** Returns the targets of a process's file descriptors: paths, or names such as `socket:[123]`. */
+export function listOpenFiles(pid: number): string[] {
+  const descriptors = orUndefined(() => listNumericNames(`/proc/${pid}/fd`), ignoreHidden) ?? [];
+  return descriptors.flatMap((descriptor) => readProcessLink(pid, `fd/${descriptor}`) ?? []);
+}
+
+/** Reads a file in /proc/PID. */
+export function readProcessFile(pid: number, name: string): string | undefined {
+  return orUndefined(() => readFileSync(`/proc/${pid}/${name}`, 'utf8'), ignoreHidden);
+}
+
+/** Reads a symbolic link in /proc/PID. */
+export function readProcessLink(pid: number, name: string): string | undefined {
+  return orUndefined(() => readlinkSync(`/proc/${pid}/${name}`), ignoreHidden);
 }

@@ -18,6 +18,7 @@ import {
 } from 'node:fs';
 import * as v from 'valibot';
 import { orUndefined } from '../core/result.ts';
+import { ignoreMissing } from './system-error.ts';
 
 /** Returns a file's contents as UTF-8, or undefined on any error. */
 export function readText(path: string): string | undefined {
@@ -39,15 +40,20 @@ export function readLink(path: string): string | undefined {
 
 /**
  * Returns the all-digit names in a directory, such as the process IDs in /proc. This function does
- * not sort them, but /proc lists processes in ascending order.
+ * not sort them, but /proc lists processes in ascending order. Throws as `listIfExists` does.
  */
 export function listNumericNames(directory: string): string[] {
-  return listNames(directory).filter((name) => /^\d+$/.test(name));
+  return listIfExists(directory).filter((name) => /^\d+$/.test(name));
 }
 
 /** Returns a directory's entries, or none on any error. */
 export function listNames(directory: string): string[] {
   return orUndefined(() => readdirSync(directory)) ?? [];
+}
+
+/** Returns a directory's entries, or none if it does not exist. Throws on any other error. */
+export function listIfExists(directory: string): string[] {
+  return orUndefined(() => readdirSync(directory), ignoreMissing) ?? [];
 }
 
 /** Returns whether this process may write to a file, or create files in a directory. */

@@ -20,3 +20,22 @@ export function describeReason(error: unknown): string {
   const { errno = 0 } = error as NodeJS.ErrnoException;
   return getSystemErrorMap().get(errno)?.[1] ?? error.message;
 }
+
+const MISSING_CODES = ['ENOENT', 'ENOTDIR', 'ESRCH'];
+/** The kernel reports no path for an open file that is nested too deeply. */
+const HIDDEN_CODES = [...MISSING_CODES, 'EACCES', 'EPERM', 'ENAMETOOLONG'];
+
+/** Returns whether an error has one of these codes, such as `ENOENT`. */
+export function hasCode(error: unknown, ...codes: readonly string[]): boolean {
+  return codes.includes((error as NodeJS.ErrnoException).code ?? '');
+}
+
+/** An error handler that ignores only that a file does not exist. */
+export function ignoreMissing(error: unknown): undefined {
+  if (!hasCode(error, ...MISSING_CODES)) throw error;
+}
+
+/** An error handler for /proc/PID that ignores only that the process has exited or is another user's. */
+export function ignoreHidden(error: unknown): undefined {
+  if (!hasCode(error, ...HIDDEN_CODES)) throw error;
+}

@@ -24,7 +24,6 @@
 
 static struct {
 	struct build_context build;
-	pid_t tool_pid;
 	/* The entries of the signature, and of this very command. */
 	struct history history, straggler;
 } recipe;
@@ -112,7 +111,6 @@ const struct options *prepare_recipe(char *argv[], struct progress *progress)
 		fcntl(build->ninja_stderr, F_SETFD, FD_CLOEXEC);
 	struct options *options = read_recipe_options(argv);
 	progress->build = build;
-	recipe.tool_pid = getppid();
 	log_submission(argv);
 	build->enclosing_recipe = recipe_key(build, argv, environ);
 	history_open_at(history, build->history_path, build->enclosing_recipe, true);
@@ -148,6 +146,14 @@ static void report_outcome(const struct progress *progress, const char *local_re
 		print_diagnostic("recipe failed on %s: %s", progress->node, strsignal(outcome->value));
 }
 
+/* If ninja has died, this process has been adopted by another, such as the user's systemd. */
+static bool is_ninja(pid_t pid)
+{
+	char path[32];
+	snprintf(path, sizeof path, "/proc/%d/exe", pid);
+	return inspect_executable(path).kind == PROGRAM_NINJA;
+}
+
 _Noreturn void finish_recipe(const struct options *options, const struct progress *progress)
 {
 	const struct outcome *outcome = &progress->outcome;
@@ -165,11 +171,12 @@ _Noreturn void finish_recipe(const struct options *options, const struct progres
 	 * by a signal, because only then does `make` remove the target. ninja does so only if it is
 	 * interrupted itself, and then discards the command's output.
 	 */
-	bool is_under_ninja = recipe.build.ninja_stderr > 0 && getppid() == recipe.tool_pid;
+	pid_t parent = getppid();
+	bool is_under_ninja = recipe.build.ninja_stderr > 0 && is_ninja(parent);
 	if (is_under_ninja)
 		dup2(recipe.build.ninja_stderr, STDERR_FILENO);
 	print_diagnostic("%s", outcome->message);
 	if (is_under_ninja)
-		kill(recipe.tool_pid, SIGTERM);
+		kill(parent, SIGTERM);
 	die_by_signal(SIGHUP);
 }

@@ -3,6 +3,7 @@ import { availableParallelism, loadavg } from 'node:os';
 import { toAllocation } from '../../core/load/reservation-table.ts';
 import { formatResourceLock } from '../../core/load/resource-locks.ts';
 import { needsWarmUp } from '../../core/placement/build-commands.ts';
+import { orUndefined } from '../../core/result.ts';
 import type { BuildProfile } from '../../core/wire/build-profile.ts';
 import { LABEL_COMMAND_MAX, type QueueOptions } from '../../core/wire/constraints.ts';
 import type { Placement as PlacedReply } from '../../core/wire/control.ts';
@@ -12,7 +13,9 @@ import { peekArguments } from '../../core/wire/command.ts';
 import { createClusterMaintenance } from '../../system/cluster-maintenance.ts';
 import type { DaemonLink, PlaceReply } from '../../system/control-client.ts';
 import { getMountNeed } from '../../system/mount-need.ts';
+import { identifyProcess } from '../../system/process-tree.ts';
 import { readUser } from '../../system/user.ts';
+import { getWatchablePid } from '../filesystem/session/fence.ts';
 import {
   createDaemonConnection,
   type DaemonConnection,
@@ -200,7 +203,8 @@ function measureLocalLoad(): NodeLoad {
  * arguments, and `program` reveals only the program name. dsh's own commands use `internal`.
  */
 function createLabel(request: JobRequest): JobLabel {
-  const { command, environment, clientPid, detached, isWarmUp } = request;
+  const { command, environment, detached, isWarmUp } = request;
+  const client = orUndefined(() => identifyProcess(getWatchablePid(request)));
   const visibility = environment['DSH_SHOW'] || 'command';
   // An unknown value hides the whole command, so that a typo reveals nothing.
   const argsMax = visibility === 'command' ? Infinity : visibility === 'program' ? 1 : 0;
@@ -210,7 +214,7 @@ function createLabel(request: JobRequest): JobLabel {
     user: (userName ??= readUser().name),
     command: text.slice(0, LABEL_COMMAND_MAX),
     ...((isWarmUp || visibility === 'internal') && { isInternal: true }),
-    ...(clientPid > 0 && { clientPid }),
+    ...(client && { clientPid: client.pid, clientStartTicks: Number(client.startTicks) }),
     ...(detached !== undefined && { detached }),
   };
 }

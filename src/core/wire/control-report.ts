@@ -48,7 +48,7 @@ export const jobReportSchema = v.pipe(
       v.description('finished: a foreground command whose outcome is unknown.'),
     ),
     node: v.pipe(v.string(), v.description('The node that runs the job; empty while pending.')),
-    user: v.pipe(v.string(), v.description('User name as dsh reports it; empty if hidden.')),
+    user: v.pipe(v.string(), v.description('Name of the submitter; empty if unknown.')),
     command: v.pipe(v.string(), v.description('Start of the command line; empty if hidden.')),
     name: optionalField(v.string(), 'Name that the user gave the job.'),
     reason: optionalField(v.string(), 'Why the job is pending.'),
@@ -57,6 +57,8 @@ export const jobReportSchema = v.pipe(
     taskCount: optionalField(unsigned, 'Number of pending array tasks that this row represents.'),
     progress: optionalField(progressSchema, 'Number of tasks of the whole array, by state.'),
     clientPid: optionalField(unsigned, 'Process ID of dsh on the submitting node.'),
+    clientStartTicks: optionalField(unsigned, 'Start time of that process, in ticks since boot.'),
+    clientUid: optionalField(unsigned, 'User ID of the submitter, as the kernel reports it.'),
     cpus: v.pipe(nonNegative, v.description('CPUs reserved for the job.')),
     gpus: optionalField(nonNegative, 'GPUs reserved for the job.'),
     placedSecondsAgo: v.pipe(

@@ -47,8 +47,8 @@ export type ControlRequest =
   | { readonly op: 'best'; readonly id: number; readonly constraints: JobConstraints };
 
 /**
- * Who started a job and what it runs. The client supplies these values. dshd verifies only `user`,
- * and only where a decision depends on it (`dshd/peer-user.ts`).
+ * Who started a job and what it runs. The client supplies these values, except for `user` and
+ * `clientUid`, which dshd takes from the kernel (`dshd/peer-user.ts`).
  */
 export type JobLabel = Infer<typeof labelSchema>;
 
@@ -69,6 +69,10 @@ const labelSchema = v.object({
    * since have replaced itself with the command (exec).
    */
   clientPid: pid,
+  /** When that process started, in clock ticks since boot. This tells it from a later one. */
+  clientStartTicks: ignoreIfInvalid(unsigned),
+  /** The user ID of the connection on which the job was requested. */
+  clientUid: ignoreIfInvalid(unsigned),
   /** The ID of a detached job, such as `41_4`. */
   detached: ignoreIfInvalid(displayText(LABEL_USER_MAX)),
   /** Marks one of dsh's own commands, which no job list shows. */
@@ -92,7 +96,8 @@ const warmNodes = v.optional(v.pipe(v.array(v.string()), v.maxLength(WARM_NODES_
 
 const publishedText = displayText(LABEL_COMMAND_MAX);
 const publishedJob = v.object({
-  ...jobReportSchema.entries,
+  ...v.omit(v.object(jobReportSchema.entries), ['clientPid', 'clientStartTicks', 'clientUid'])
+    .entries,
   id: v.pipe(publishedText, v.regex(/^(?:.+:)?\d/)),
   node: publishedText,
   command: publishedText,

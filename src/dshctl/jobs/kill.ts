@@ -5,27 +5,24 @@
  * kernel checks permissions, and neither the daemon nor the agent needs a kill request. If SIGKILL
  * kills a client, its agent notices and kills the remote command.
  *
- * PIDs are reused, so dshctl first verifies the target. A process cannot be the job's client if it
- * started after the job was placed, or if it belongs to another user.
+ * A client can report any PID, and PIDs are reused. So dshctl signals a process only if it has the
+ * reported start time, and belongs to the user who, according to the kernel, has submitted the job.
  */
-import { statSync } from 'node:fs';
-import { constants, uptime } from 'node:os';
+import { constants } from 'node:os';
 import { formatTaskId } from '../../core/detached/job.ts';
 import { isFinished, isForeground } from '../../core/jobs/job-state.ts';
-import { cleanText } from '../../core/text/clean-text.ts';
-import { LABEL_USER_MAX } from '../../core/wire/constraints.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
 import { CANCEL_SIGNAL } from '../../core/wire/frame.ts';
-import { readProgramOutput } from '../../system/child-process.ts';
 import { callJobService } from '../../system/job-client.ts';
 import {
   getGraceMs,
   listProcessTree,
+  type ProcessIdentity,
+  readProcessLink,
+  readProcessOwner,
   signalProcess,
   terminateProcesses,
-  type ProcessIdentity,
 } from '../../system/process-tree.ts';
-import { readLink } from '../../system/read-files.ts';
 import { exitStatuses } from '../exit-status.ts';
 import { withDaemon } from '../daemon-client.ts';
 import { printDiagnostic } from '../output.ts';
@@ -62,10 +59,9 @@ export async function terminateForegroundJobsOn(nodes: readonly string[]): Promi
 
 /** The process that currently has the PID of a job's client. */
 export interface KillTarget {
-  readonly ageSeconds: number;
-  /** The user ID of the process. */
-  readonly owner: number | undefined;
-  readonly ownerName: string | undefined;
+  readonly startTicks: string;
+  /** Its real user ID. */
+  readonly uid: number | undefined;
 }
 
 /** Returns why `target` must not be signaled for the job, or undefined if signaling it is safe. */
@@ -74,18 +70,14 @@ export function validateKillTarget(
   target: KillTarget | undefined,
   ownUid: number,
 ): string | undefined {
-  const { clientPid, placedSecondsAgo, user } = job;
+  const { clientPid, clientStartTicks, clientUid, user } = job;
   if (isFinished(job)) return 'already finished';
-  if (clientPid === undefined) return 'its client did not report a process to signal';
-  if (!target || target.ageSeconds < placedSecondsAgo - CLOCK_TICK_SECONDS) {
+  if (clientUid === undefined) return 'dshd has not identified its user; signal its dsh yourself';
+  if (ownUid !== 0 && clientUid !== ownUid) return `it belongs to ${user}`;
+  if (clientStartTicks === undefined) return 'its client did not report a process to signal';
+  if (target?.startTicks !== String(clientStartTicks))
     return `its process ${clientPid} is gone, or runs in another container`;
-  }
-  if (ownUid !== 0 && target.owner !== ownUid) return `it belongs to ${user}`;
-  // The daemon does not verify the PID that a client reports, so a user could forge a job. Root
-  // must not be tricked into signaling another user's process that way.
-  if (ownUid === 0 && target.ownerName !== user) {
-    return `its process ${clientPid} belongs to ${target.ownerName}, not to ${user}`;
-  }
+  if (target.uid !== clientUid) return `its process ${clientPid} does not belong to ${user}`;
   return undefined;
 }
 
@@ -98,8 +90,8 @@ async function killForegroundJob(
   const job = jobs.find((each) => each.id === id);
   if (!job) return 'no such job; see dshctl jobs --all';
   const tree = job.clientPid === undefined ? [] : listProcessTree(job.clientPid);
-  const killTarget = tree[0] && (await readKillTarget(tree[0]));
-  const reason = validateKillTarget(job, killTarget, process.getuid!());
+  const client = tree[0] && { ...tree[0], uid: readProcessOwner(tree[0].pid) };
+  const reason = validateKillTarget(job, client, process.getuid!());
   if (reason !== undefined) return reason;
   // SIGKILL kills the whole process tree, as it does on a remote node.
   const targets = signal === 'SIGKILL' ? tree : tree.slice(0, 1);
@@ -111,7 +103,7 @@ async function killForegroundJob(
 /** A client that has replaced itself with a local command cannot run the termination sequence. */
 async function cancelTree(tree: readonly ProcessIdentity[]): Promise<void> {
   const client = tree[0]!;
-  if (!/\/dsh(?: \(deleted\))?$/.test(readLink(`/proc/${client.pid}/exe`) ?? ''))
+  if (!/\/dsh(?: \(deleted\))?$/.test(readProcessLink(client.pid, 'exe') ?? ''))
     return terminateProcesses(() => tree, getGraceMs(client.pid));
   signalProcess(client, CANCEL_SIGNAL);
   signalProcess(client, 'SIGCONT');
@@ -132,18 +124,4 @@ async function findUnsignaledReason(
   const tasks = await findOwnTasks(id);
   if (tasks.some((each) => signaled.has(formatTaskId(each)))) return undefined;
   return tasks.every(({ task }) => task.finishedMs) ? 'already finished' : 'still pending';
-}
-
-/**
- * Linux reports process start times in hundredths of a second since boot, regardless of the
- * kernel's HZ setting.
- */
-const CLOCK_TICK_SECONDS = 0.01;
-
-async function readKillTarget({ pid, startTicks }: ProcessIdentity): Promise<KillTarget> {
-  const ageSeconds = uptime() - Number(startTicks) * CLOCK_TICK_SECONDS;
-  const owner = statSync(`/proc/${pid}`, { throwIfNoEntry: false })?.uid;
-  // dsh reports a user without a name by the numeric ID.
-  const name = (await readProgramOutput(['id', '-nu', `${owner}`], {})) ?? `${owner}`;
-  return { ageSeconds, owner, ownerName: cleanText(name.trim(), LABEL_USER_MAX) };
 }

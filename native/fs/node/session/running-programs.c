@@ -13,19 +13,27 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/sysmacros.h>
+#include <unistd.h>
 
 #include "clock.h"
+#include "descriptors.h"
 #include "memory.h"
 
 /* How long the main thread waits for a search. Reading a process's mappings can wait for that very thread. */
 enum { SEARCH_TIMEOUT_MS = 250 };
+
+/* A search can take long, so each process is identified by its directory in /proc, which dies with it. */
+struct found_process {
+	pid_t pid;
+	int directory;
+};
 
 struct program_search {
 	uint64_t inode_number;
 	/* The device numbers of the file's two connections, or 0. */
 	dev_t devices[2];
 	/* The result. */
-	pid_t *processes;
+	struct found_process *processes;
 	size_t process_count;
 	char path[PATH_MAX];
 };
@@ -42,12 +50,11 @@ static bool is_executable_mapping(const char *line, const struct program_search 
 	       (device == search->devices[0] || device == search->devices[1]);
 }
 
-static bool runs_program(int proc, pid_t pid, const struct program_search *search)
+static bool runs_program(int directory, const struct program_search *search)
 {
-	char name[32], *line = NULL;
+	char *line = NULL;
 	size_t capacity = 0;
-	snprintf(name, sizeof name, "%d/maps", pid);
-	FILE *mappings = fdopen(openat(proc, name, O_RDONLY | O_CLOEXEC), "r");
+	FILE *mappings = fdopen(openat(directory, "maps", O_RDONLY | O_CLOEXEC), "r");
 	if (mappings == NULL)
 		return false;
 	bool is_found = false;
@@ -68,10 +75,15 @@ static void search_for_program(void *context, void *data)
 		return;
 	for (const struct dirent *each; (each = readdir(entries)) != NULL;) {
 		pid_t pid = atoi(each->d_name);
-		if (pid <= 0 || !runs_program(proc, pid, search))
+		if (pid <= 0)
 			continue;
-		search->processes = reallocate(search->processes, search->process_count + 1, sizeof pid);
-		search->processes[search->process_count++] = pid;
+		struct found_process found = {pid, openat(proc, each->d_name, O_PATH | O_CLOEXEC)};
+		if (!runs_program(found.directory, search)) {
+			close_descriptor(&found.directory);
+			continue;
+		}
+		search->processes = reallocate(search->processes, search->process_count + 1, sizeof found);
+		search->processes[search->process_count++] = found;
 	}
 	closedir(entries);
 }
@@ -84,14 +96,18 @@ static void finish_program_search(void *context, void *data)
 	struct map commands = {0};
 	/* Find all commands first, because killing a process changes the parent of its children. */
 	for (size_t i = 0; i < search->process_count; i += 1) {
-		uint32_t command = find_origin(searcher->commands, search->processes[i]).command;
+		uint32_t command = find_origin(searcher->commands, search->processes[i].pid).command;
 		if (map_get(&commands, command) == NULL)
 			wire_send(searcher->wire, MESSAGE_PROGRAM_KILLED, &command, sizeof command,
 			          search->path, strlen(search->path));
 		map_put(&commands, command, search);
 	}
-	for (size_t i = 0; i < search->process_count; i += 1)
-		kill(search->processes[i], SIGKILL);
+	for (size_t i = 0; i < search->process_count; i += 1) {
+		struct found_process *found = &search->processes[i];
+		if (faccessat(found->directory, "maps", F_OK, 0) == 0)
+			kill(found->pid, SIGKILL);
+		close_descriptor(&found->directory);
+	}
 	wire_send(searcher->wire, MESSAGE_PROGRAM_KILLED, NULL, 0, NULL, 0);
 	searcher->search_count -= 1;
 	map_clear(&commands);

@@ -4,7 +4,7 @@
  */
 import { readdir, readlink, rm, symlink, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { sendSignal } from '../../../system/process-tree.ts';
+import { readProcess } from '../../../system/process-tree.ts';
 import { randomName } from '../../../system/random-name.ts';
 
 /**
@@ -54,7 +54,7 @@ export async function removeStaleSentinels(socketPath: string): Promise<void> {
   for (const name of names) {
     const suffix = name.startsWith(basename(socketPath)) && name.slice(basename(socketPath).length);
     const pid = /^\.dsh-[0-9a-f]{16}\.(\d+)$/.exec(suffix || '')?.[1];
-    if (pid === undefined || sendSignal(Number(pid), 0)) continue;
+    if (pid === undefined || readProcess(Number(pid))) continue;
     const link = join(dirname(socketPath), name);
     await succeeds(readlink(link, 'buffer').then((sentinel) => rm(sentinel, { force: true })));
     await succeeds(rm(link, { force: true }));

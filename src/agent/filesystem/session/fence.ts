@@ -9,7 +9,7 @@ import { succeedsWithin } from '../../timeout.ts';
 import type { FileEvent } from './file-server-process.ts';
 import { type Changes, parseJournal } from './journal.ts';
 
-const pidNamespace = statSync('/proc/self/ns/pid', { throwIfNoEntry: false })?.ino ?? 0;
+const pidNamespace = statSync('/proc/self/ns/pid', { throwIfNoEntry: false })?.ino ?? NaN;
 
 /**
  * Returns the PID with which the file server can watch the client, or 0. The file server notices a

@@ -14,7 +14,7 @@ import {
 } from '../../../system/membership.ts';
 import { isWritable, listNames } from '../../../system/read-files.ts';
 import { hasClusterFiles, readClusterState } from '../cluster-config.ts';
-import { findListeners } from './processes.ts';
+import { findDaemons } from './processes.ts';
 import type { StartRequest } from './protocol.ts';
 
 /**
@@ -83,6 +83,6 @@ function isAvailable({ config, runtime }: ClusterDirectories, clusterId: string)
     return false;
   const owner = findRuntimeOwner(runtime);
   return owner === undefined
-    ? findListeners(`${runtime}/${DAEMON_SOCKET_NAME}`).length === 0
+    ? findDaemons(`${runtime}/${DAEMON_SOCKET_NAME}`).length === 0
     : owner === clusterId;
 }

@@ -1,59 +1,77 @@
 /**
- * Finds and stops processes on this host. Processes are identified by the files that they
- * hold open. A pid file is unreliable, because another program may have that PID after a crash. A
- * command line is unreliable too, because unrelated commands may mention dsh.
+ * Finds and stops processes on this host. The kernel says who owns a process, and only the owner
+ * can influence the rest: its name, its arguments and the files that it holds open. A pid file is
+ * unreliable, because another program may have that PID after a crash. So is /proc/net/unix, in which
+ * any user can forge a row, with a newline in the name of a socket.
  */
+import { readlinkSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readProcess, sendSignal } from '../../../system/process-tree.ts';
-import { listNumericNames, readLink, readText } from '../../../system/read-files.ts';
+import { SYSTEM_SOCKET } from '../../../core/names.ts';
+import {
+  isAlive,
+  listOpenFiles,
+  type ProcessIdentity,
+  type ProcessStatus,
+  readProcess,
+  readProcessFile,
+  readProcessLink,
+  readProcessOwner,
+  signalProcess,
+} from '../../../system/process-tree.ts';
+import { listNumericNames } from '../../../system/read-files.ts';
 
 /** A process as seen in /proc. */
-export interface HostProcess {
-  readonly pid: number;
+export interface HostProcess extends ProcessStatus {
   readonly argv: readonly string[];
-  /** The targets of its file descriptors: paths, or names such as `socket:[123]`. */
+  /** The targets of its file descriptors. */
   readonly openFiles: readonly string[];
 }
 
-/** Lists the user's own processes, except the calling process and its parent. */
-export function listProcesses(): readonly HostProcess[] {
-  const pattern = new RegExp(`^Uid:\\s${process.getuid!()}\\s`, 'm');
-  return listVisibleProcesses().filter(({ pid }) =>
-    pattern.test(readText(`/proc/${pid}/status`) ?? ''),
-  );
-}
+const NOBODY_UID = 65_534;
+const EXIT_TIMEOUT_MS = 5000;
+const POLL_MS = 20;
 
-/** Lists the processes in this PID namespace that the user may inspect, which for root is all. */
-function listVisibleProcesses(): readonly HostProcess[] {
-  const namespace = readLink('/proc/self/ns/pid');
+/**
+ * Lists the processes in this PID namespace that this user may inspect, except the calling process
+ * and its parent.
+ *
+ * @param isOwner Selects them by their real user ID. By default, only the user's own are listed.
+ */
+export function listProcesses(
+  isOwner = (uid: number | undefined) => uid === process.getuid!(),
+): readonly HostProcess[] {
   return listNumericNames('/proc')
     .map(Number)
     .filter((pid) => pid !== process.pid && pid !== process.ppid)
-    .filter((pid) => readLink(`/proc/${pid}/ns/pid`) === namespace)
-    .map((pid) => ({
-      pid,
-      argv: readText(`/proc/${pid}/cmdline`)?.split('\0').slice(0, -1) ?? [],
-      openFiles: listNumericNames(`/proc/${pid}/fd`).flatMap(
-        (fd) => readLink(`/proc/${pid}/fd/${fd}`) ?? [],
-      ),
+    .filter((pid) => isOwner(readProcessOwner(pid)) && sharesNamespace(pid, 'pid'))
+    .flatMap((pid) => readProcess(pid) ?? [])
+    .map((status) => ({
+      ...status,
+      argv: readProcessFile(status.pid, 'cmdline')?.split('\0').slice(0, -1) ?? [],
+      openFiles: listOpenFiles(status.pid),
     }));
 }
 
-/** Returns the processes that listen on a Unix socket, even if its file has been removed. */
-export function findListeners(socketPath: string): readonly HostProcess[] {
-  const sockets = (readText('/proc/net/unix') ?? '')
-    .split('\n')
-    .map((line) => line.split(/ +/))
-    .filter((columns) => columns[3] === LISTENING_FLAG && columns.slice(7).join(' ') === socketPath)
-    .map((columns) => `socket:[${columns[6]}]`);
-  if (sockets.length === 0) return [];
-  return listVisibleProcesses().filter(({ openFiles }) =>
-    sockets.some((id) => openFiles.includes(id)),
-  );
+function sharesNamespace(pid: number, kind: 'pid' | 'net'): boolean {
+  return readProcessLink(pid, `ns/${kind}`) === readlinkSync(`/proc/self/ns/${kind}`);
 }
 
-/** `__SO_ACCEPTCON` in the Flags column of /proc/net/unix. */
-const LISTENING_FLAG = '00010000';
+/**
+ * Returns the daemons that serve a socket, even if its file has been removed. Each names its socket
+ * in its title (`src/dshd/main.ts`).
+ */
+export function findDaemons(socketPath: string): readonly HostProcess[] {
+  const owners = [process.getuid!()];
+  if (socketPath === SYSTEM_SOCKET)
+    owners.push(statSync(dirname(socketPath), { throwIfNoEntry: false })?.uid ?? NOBODY_UID);
+  return listProcesses((uid) => owners.includes(uid!)).filter(
+    ({ pid, name, argv }) =>
+      name === 'dshd' &&
+      /.* --socket[ =](\S+)/.exec(argv.join(' '))?.[1] === socketPath &&
+      sharesNamespace(pid, 'net'),
+  );
+}
 
 /**
  * Returns the directory of the dsh installation from which a process runs, or undefined if it is
@@ -66,23 +84,24 @@ export function findInstallationRoot({ openFiles }: HostProcess): string | undef
     .find(Boolean);
 }
 
-/** Sends a signal, then SIGKILL to any survivor after `graceMs` and 5 s. A negative PID is a process group. */
+/** Sends a signal, then SIGKILL to any survivor after `graceMs` and 5 s. */
 export async function terminate(
-  pids: readonly number[],
+  processes: readonly ProcessIdentity[],
   signal: NodeJS.Signals = 'SIGTERM',
   graceMs = 0,
 ): Promise<void> {
-  let alive = pids.filter((pid) => sendSignal(pid, signal));
-  for (
-    let waitedMs = 0;
-    alive.length > 0 && waitedMs < graceMs + EXIT_TIMEOUT_MS;
-    waitedMs += POLL_MS
-  ) {
-    await sleep(POLL_MS);
-    alive = alive.filter((pid) => sendSignal(pid, 0) && readProcess(pid)?.state !== 'Z');
-  }
-  for (const pid of alive) sendSignal(pid, 'SIGKILL');
+  const deadlineMs = performance.now() + graceMs + EXIT_TIMEOUT_MS;
+  const signaled = processes.filter((each) => signalProcess(each, signal));
+  while (signaled.some(isAlive) && performance.now() < deadlineMs) await sleep(POLL_MS);
+  for (const each of signaled) signalProcess(each, 'SIGKILL');
 }
 
-const EXIT_TIMEOUT_MS = 5000;
-const POLL_MS = 20;
+/** Terminates the leaders of process groups, and then the other members. */
+export async function terminateGroups(
+  leaders: readonly ProcessIdentity[],
+  signal?: NodeJS.Signals,
+): Promise<void> {
+  await terminate(leaders, signal);
+  const members = listProcesses().filter(({ group }) => leaders.some(({ pid }) => pid === group));
+  await terminate(members, signal);
+}

@@ -10,17 +10,23 @@ import {
   privatePaths,
   verifyPrivateDirectory,
 } from '../../../system/private-directory.ts';
-import { getGraceMs, killTree, sendSignal } from '../../../system/process-tree.ts';
+import {
+  getGraceMs,
+  killTree,
+  readProcessFile,
+  signalProcess,
+} from '../../../system/process-tree.ts';
 import { listNames, readLink, readText } from '../../../system/read-files.ts';
 import { findConfigs, findRuntimeOwner } from './directories.ts';
 import { removeClusterFiles, removeEntries } from './files.ts';
 import { cancelJobs } from './jobs.ts';
 import {
   findInstallationRoot,
-  findListeners,
+  findDaemons,
   type HostProcess,
   listProcesses,
   terminate,
+  terminateGroups,
 } from './processes.ts';
 import type { SetupResponse, StopRequest } from './protocol.ts';
 
@@ -35,11 +41,11 @@ export async function stopUserCluster(request: Omit<StopRequest, 'op'>): Promise
   // From now on, nobody restarts the daemon.
   for (const { config } of configs) rmSync(`${config}/nodes/${name}`, { force: true });
   if (isDefault) await stopCommands();
-  const remoteEnds = findPids((each) => transports.includes(getTransportId(each) ?? ''));
-  await terminate(findListeners(`${runtime}/${DAEMON_SOCKET_NAME}`).map(({ pid }) => pid));
+  const remoteEnds = findProcesses((each) => transports.includes(getTransportId(each) ?? ''));
+  await terminate(findDaemons(`${runtime}/${DAEMON_SOCKET_NAME}`));
   // A runner takes this signal for a shutdown, and lets its commands save their state.
   await terminate(remoteEnds, 'SIGHUP', getGraceMs());
-  for (const pid of findPids(isObsoleteLockHolder)) sendSignal(pid, 'SIGKILL');
+  for (const each of findProcesses(isObsoleteLockHolder)) signalProcess(each, 'SIGKILL');
   const keptFile = keepsConfig ? undefined : configs.map(removeClusterFiles).find(Boolean);
   const runtimeFiles = listNames(runtime).filter((each) =>
     /^(?:dshd|start|repairs)|epoch/.test(each),
@@ -68,19 +74,18 @@ export function ownsJobs(clusterId: string): boolean {
 /** Stops the user's agents and detached jobs on this host, and whatever would start new ones. */
 export async function stopCommands(): Promise<void> {
   await cancelJobs();
-  for (const pid of findPids(isJobSupervisor)) killTree(pid);
+  for (const each of findProcesses(isJobSupervisor)) killTree(each);
   // The service's process group includes its polls, which would start another agent.
-  const serviceGroups = findPids(isJobService).map((pid) => -pid);
-  await terminate(serviceGroups, 'SIGINT');
-  await terminate(findPids(isAgent), 'SIGINT');
-  await terminate(findPids(isRepair).map((pid) => -pid));
+  await terminateGroups(findProcesses(isJobService), 'SIGINT');
+  await terminate(findProcesses(isAgent), 'SIGINT');
+  await terminateGroups(findProcesses(isRepair));
 }
 
 /** Returns whether any cluster, agent or remote caller uses this account on this host. */
 export function isStillInUse(): boolean {
   return (
     listMemberships().length > 0 ||
-    findListeners(`${privatePaths.temporary()}/${DAEMON_SOCKET_NAME}`).length > 0 ||
+    findDaemons(`${privatePaths.temporary()}/${DAEMON_SOCKET_NAME}`).length > 0 ||
     listProcesses().some((each) => isAgent(each) || getTransportId(each) !== undefined)
   );
 }
@@ -90,7 +95,7 @@ async function removeSharedFiles(retained: RegExp): Promise<void> {
   const prefixes = [privatePaths.temporary(), privatePaths.persistent(), privatePaths.home()]
     .map(findPrivateDirectory)
     .flatMap((each) => (each ? realpathSync(each) : []));
-  await terminate(findPids((each) => runsFrom(prefixes, each)));
+  await terminate(findProcesses((each) => runsFrom(prefixes, each)));
   for (const prefix of prefixes)
     removeEntries(
       prefix,
@@ -98,8 +103,8 @@ async function removeSharedFiles(retained: RegExp): Promise<void> {
     );
 }
 
-function findPids(matches: (candidate: HostProcess) => boolean): number[] {
-  return listProcesses().flatMap((each) => (matches(each) ? each.pid : []));
+function findProcesses(matches: (candidate: HostProcess) => boolean): HostProcess[] {
+  return listProcesses().filter(matches);
 }
 
 function isJobSupervisor(candidate: HostProcess): boolean {
@@ -139,6 +144,6 @@ function isObsoleteLockHolder({ pid, argv: [program, option = ''] }: HostProcess
   return (
     program === 'tail' &&
     readLink(`/proc/${pid}/fd/0`) === realpathSync(privatePaths.temporary()) &&
-    !readText(`/proc/${option.replace('--pid=', '')}/cmdline`)
+    !readProcessFile(Number(option.replace('--pid=', '')), 'cmdline')
   );
 }

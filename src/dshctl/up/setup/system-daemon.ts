@@ -9,7 +9,7 @@ import { runProgram } from '../../../system/child-process.ts';
 import { hasSystemd } from '../../../system/membership.ts';
 import { readText } from '../../../system/read-files.ts';
 import { updateFile } from './files.ts';
-import { findListeners, findInstallationRoot, terminate } from './processes.ts';
+import { findDaemons, findInstallationRoot, terminate } from './processes.ts';
 import { ALREADY_RUNNING } from './protocol.ts';
 
 const UNIT_FILE = '/etc/systemd/system/dshd.service';
@@ -28,7 +28,7 @@ export function claimSystemFiles(): void {
 /** Starts, restarts or reloads dshd. Returns a one-line summary. */
 export function startSystemDaemon(prefix: string): string {
   const installationRoot = realpathSync(`${prefix}/lib/dsh`);
-  const isRunningInstalledVersion = findListeners(SYSTEM_SOCKET).some(
+  const isRunningInstalledVersion = findDaemons(SYSTEM_SOCKET).some(
     (daemon) => findInstallationRoot(daemon) === installationRoot,
   );
   return (hasSystemd() ? startWithSystemd : startWithRcScript)(prefix, isRunningInstalledVersion);
@@ -38,7 +38,7 @@ export function startSystemDaemon(prefix: string): string {
 export async function stopSystemDaemon(): Promise<void> {
   rmSync('/etc/dsh/nodes', { recursive: true, force: true });
   if (hasSystemd()) runProgram('systemctl', ['disable', '--quiet', '--now', 'dshd']);
-  else await terminate(findListeners(SYSTEM_SOCKET).map(({ pid }) => pid));
+  else await terminate(findDaemons(SYSTEM_SOCKET));
 }
 
 function recordChecksum(path: string): void {

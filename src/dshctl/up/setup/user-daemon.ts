@@ -6,9 +6,9 @@ import { runProgram, startProcess } from '../../../system/child-process.ts';
 import { startInBackground } from '../../../system/daemonize.ts';
 import { type ClusterDirectories, readStartRecord } from '../../../system/membership.ts';
 import { verifyPrivateDirectory, privatePaths } from '../../../system/private-directory.ts';
-import { sendSignal } from '../../../system/process-tree.ts';
+import { signalProcess } from '../../../system/process-tree.ts';
 import { updateFile } from './files.ts';
-import { findInstallationRoot, findListeners, type HostProcess, terminate } from './processes.ts';
+import { findInstallationRoot, findDaemons, type HostProcess, terminate } from './processes.ts';
 import { ALREADY_RUNNING, type StartRequest } from './protocol.ts';
 import { listAllocationTransports, stopUserCluster } from './stop-user-cluster.ts';
 
@@ -28,10 +28,10 @@ export async function startUserDaemon(settings: DaemonSettings): Promise<string>
   const lock = openSync(`${runtime}/start.lock`, 'w');
   try {
     runProgram('flock', ['0'], { stdio: [lock, 'ignore', 'pipe'] });
-    const daemons = findListeners(`${runtime}/${DAEMON_SOCKET_NAME}`);
+    const daemons = findDaemons(`${runtime}/${DAEMON_SOCKET_NAME}`);
     const current = daemons.find((daemon) => isUpToDate(daemon, settings));
-    if (current && sendSignal(current.pid, 'SIGHUP')) return ALREADY_RUNNING;
-    await terminate(daemons.map(({ pid }) => pid));
+    if (current && signalProcess(current, 'SIGHUP')) return ALREADY_RUNNING;
+    await terminate(daemons);
     await launchDaemon(settings);
     return 'dshd was started';
   } finally {

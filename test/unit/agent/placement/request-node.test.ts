@@ -44,14 +44,25 @@ describe('the command in a job label', () => {
     harness = await startHarness(programs, ['h2']);
     const client = harness.run('true', {
       remoteShellEnvironment: [`DSH_SHOW=${show}`],
-      clientPid: 4711,
+      clientPid: process.pid,
+      clientPidNamespace: statSync('/proc/self/ns/pid').ino,
     });
     await client.takeFinalFrame();
     const request = await harness.daemon.placementRequests.take(
       ({ op }) => op === 'place',
       'place',
     );
-    expect(request).toMatchObject({ label: { user, command, clientPid: 4711 } });
+    expect(request).toMatchObject({ label: { user, command, clientPid: process.pid } });
+  });
+
+  test('has no process ID if that is from another PID namespace', async () => {
+    harness = await startHarness(programs, ['h2']);
+    await harness.run('true', { clientPid: process.pid, clientPidNamespace: 1 }).takeFinalFrame();
+    const request = await harness.daemon.placementRequests.take(
+      ({ op }) => op === 'place',
+      'place',
+    );
+    expect(request).not.toHaveProperty('label.clientPid');
   });
 
   test('is truncated if it is long', async () => {
