@@ -35,7 +35,10 @@ export function ignoreMissing(error: unknown): undefined {
   if (!hasCode(error, ...MISSING_CODES)) throw error;
 }
 
-/** An error handler for /proc/PID that ignores only that the process has exited or is another user's. */
+/**
+ * An error handler that ignores only that a file does not exist, or is closed to this user. That is
+ * so in /proc/PID if the process has exited, or is another user's.
+ */
 export function ignoreHidden(error: unknown): undefined {
   if (!hasCode(error, ...HIDDEN_CODES)) throw error;
 }

@@ -37,19 +37,38 @@ export function readCommandContext(command: Uint8Array, directory: string): Comm
     if (treeVariable.test(name) || otherVariable.test(name) || Object.hasOwn(relocations, name))
       variables[name] = entry.slice(name.length + 1);
   }
-  const words = argv.slice(0, 4).map((each) => Buffer.from(each).toString());
+  const words = argv.slice(0, LAUNCHER_WORDS_MAX).map((each) => Buffer.from(each).toString());
   return {
     directory,
     argv,
     variables,
     programDirectory: words[0]?.includes('/') ? dirname(resolve(directory, words[0])) : undefined,
-    isJupyter: words.some((each) => each.includes('jupyter')),
+    isJupyter: JUPYTER.test(findProgramName(words)),
     hasPrivateUmask: (umask & 0o044) === 0o044,
   };
 }
 
 const noFields = { arguments: [], environment: [], umask: 0 };
 const utf8Decoder = new TextDecoder();
+
+const LAUNCHER_WORDS_MAX = 16;
+/** The programs and modules that start a Jupyter server. */
+const JUPYTER = /^jupyter(?:lab|[-_](?:lab|notebook|nbclassic|server))?$/;
+const UV_OPTION_WITH_VALUE =
+  /^(?:-[pw]|--(?:with(?:-editable|-requirements)?|python|project|directory|extra|group|package|env-file))$/;
+
+/** Returns the program or Python module that a command runs, also through `uv run` and the like. */
+function findProgramName([program = '', ...args]: readonly string[]): string {
+  const name = basename(program);
+  if (/^python[\d.]*$/.test(name)) {
+    const [option, module = ''] = args.filter((each) => !/^-[BEIOPSsu]+$/.test(each));
+    return option === '-m' ? module : name;
+  }
+  if (!['uv', 'pixi', 'poetry'].includes(name) || args[0] !== 'run') return name;
+  let start = 1;
+  while (args[start]?.startsWith('-')) start += UV_OPTION_WITH_VALUE.test(args[start]!) ? 2 : 1;
+  return findProgramName(args.slice(start));
+}
 
 /**
  * Returns a command's grants.

@@ -5,22 +5,29 @@
  */
 import { lstat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { withMountLock } from '../mounts/local-mounts.ts';
 import { type CommandContext, listGrants } from './command-grants.ts';
 import { covers, relocations, type Rule, shellFiles, toolState, toRules } from './export-rules.ts';
-import { createSurveyor, type Survey, type Surveyor, withFileTimeout } from './home-survey.ts';
+import {
+  isClosedByOtherUser,
+  type Probe,
+  probeFile,
+  resolveLinks,
+  SHORT_TIMEOUT_MS,
+} from './file-probes.ts';
+import { createSurveyor, type Survey, type Surveyor, toRefusal } from './home-survey.ts';
 import { isWithin } from '../mounts/mount-table.ts';
 import { applyAliases, isRestriction } from './path-aliases.ts';
-import { type Alias, resolveLinks } from './protected-paths.ts';
+import type { Alias } from './protected-paths.ts';
 
 /** A command's rules, each as `KIND PATTERN`. Similar commands usually get the same array. */
 export type CommandRules = readonly string[];
 
 /**
- * Returns a command's rules. Never rejects.
+ * Returns a command's rules.
  *
  * @param allowedPaths The paths given with --allow.
  * @param mountState Any object that is replaced when the local mounts change.
+ * @throws A one-line error if the protected files cannot be located.
  */
 export type RuleFinder = (
   context: CommandContext,
@@ -44,16 +51,21 @@ interface ResolvedPaths {
 }
 
 const CACHED_CONTEXTS_MAX = 200;
+const FILE_TIMEOUT_MS = 30_000;
 
-/** Creates the finder for a home directory, whose path must be free of symbolic links. */
-export function createRuleFinder(home: string): RuleFinder {
+/**
+ * Creates the finder for a home directory, whose path must be free of symbolic links.
+ *
+ * @param timeoutMs How long a filesystem that may hold protected files can take to respond.
+ */
+export function createRuleFinder(home: string, timeoutMs = FILE_TIMEOUT_MS): RuleFinder {
   const surveyors = new Map<string, Surveyor>();
   const cache = new Map<string, CacheEntry>();
 
   function getSurveyor(context: CommandContext): Surveyor {
     const relocated = listRelocations(context, home);
     const key = JSON.stringify(relocated);
-    if (!surveyors.has(key)) surveyors.set(key, createSurveyor(home, relocated));
+    if (!surveyors.has(key)) surveyors.set(key, createSurveyor({ home, relocated, timeoutMs }));
     return surveyors.get(key)!;
   }
 
@@ -64,7 +76,11 @@ export function createRuleFinder(home: string): RuleFinder {
     const entry = cache.get(key) ?? { surveyor: getSurveyor(context) };
     cache.set(key, entry);
     const survey = await entry.surveyor(mountState);
-    const paths = await resolveCommandPaths(context, allowedPaths, home, survey);
+    const paths: ResolvedPaths = {
+      workingTree: await findWorkingTree(context.directory, survey),
+      restrictions: await listNamedRestrictions(context, timeoutMs),
+      allowRules: await findAllowRules(allowedPaths, home),
+    };
     const pathsKey = JSON.stringify(paths);
     if (entry.survey !== survey || entry.pathsKey !== pathsKey)
       Object.assign(entry, { survey, pathsKey, rules: deriveRules(context, home, survey, paths) });
@@ -91,22 +107,6 @@ function listRelocations({ variables, directory }: CommandContext, home: string)
   ].filter(({ from, to }) => from !== to);
 }
 
-async function resolveCommandPaths(
-  context: CommandContext,
-  allowedPaths: readonly string[],
-  home: string,
-  survey: Survey,
-): Promise<ResolvedPaths> {
-  const { directory } = context;
-  return {
-    workingTree: isPrivate(survey, directory)
-      ? await withFileTimeout(findWorkingTree(directory, survey), directory)
-      : directory,
-    restrictions: await listNamedRestrictions(context),
-    allowRules: await findAllowRules(allowedPaths, home),
-  };
-}
-
 function isPrivate({ rules }: Survey, path: string): boolean {
   return rules.some((rule) => rule.kind === 'private' && covers(rule.path, path));
 }
@@ -118,11 +118,7 @@ function deriveRules(
   { workingTree, restrictions, allowRules }: ResolvedPaths,
 ): CommandRules {
   const readable = context.hasPrivateUmask
-    ? [
-        ...toRules('readable', shellFiles, home),
-        ...toRules('readable', survey.harmlessSettings),
-        ...toRules('usable', toolState, home),
-      ]
+    ? [...toRules('readable', shellFiles, home), ...toRules('usable', toolState, home)]
     : [];
   const wanted = [...listGrants(context, home, workingTree), ...readable];
   const grants = applyAliases(wanted, survey.aliases, home).filter(({ path }) =>
@@ -134,28 +130,44 @@ function deriveRules(
 /** Returns the enclosing repository. It matters only as far as it lies in a private tree. */
 async function findWorkingTree(directory: string, survey: Survey): Promise<string> {
   for (let path = directory; isPrivate(survey, path); path = dirname(path))
-    if (await withMountLock(path, () => lstat(`${path}/.git`)).catch(() => false)) return path;
+    if (await probeForGrant(`${path}/.git`, lstat)) return path;
   return directory;
 }
 
+/** A failure only leaves a grant narrower, so it need not fail or delay the command. */
+const probeForGrant: Probe = (path, operation) =>
+  probeFile(path, operation, SHORT_TIMEOUT_MS).catch(() => undefined);
+
 /** Returns the rules for protected files that only an environment variable points to. */
-async function listNamedRestrictions({ variables }: CommandContext): Promise<Rule[]> {
+async function listNamedRestrictions(
+  { variables }: CommandContext,
+  timeoutMs: number,
+): Promise<Rule[]> {
   const below = (name: string, rest: string): string =>
     variables[name] ? join(variables[name], rest) : '';
   const tickets = variables['KRB5CCNAME']?.replace(/^(?:FILE|DIR)::?/, '');
-  const secrets = await resolvePaths([tickets, below('XDG_RUNTIME_DIR', 'dsh')]);
+  const probe: Probe = (path, read) =>
+    probeFile(path, read, timeoutMs).catch(async (error: unknown) => {
+      if (await isClosedByOtherUser(error)) return undefined;
+      throw toRefusal(path, error);
+    });
+  const secrets = await resolvePaths([tickets, below('XDG_RUNTIME_DIR', 'dsh')], probe);
   const startupFiles = await resolvePaths(
     shellFiles.filter((name) => name.startsWith('.z')).map((name) => below('ZDOTDIR', name)),
+    probe,
   );
   return [...toRules('secret', secrets), ...toRules('read-only', startupFiles)];
 }
 
 /** Resolves the symbolic links in those of `paths` that are absolute, and omits the others. */
-async function resolvePaths(paths: readonly (string | undefined)[]): Promise<string[]> {
+async function resolvePaths(
+  paths: readonly (string | undefined)[],
+  probe: Probe,
+): Promise<string[]> {
   const resolved: string[] = [];
   for (const path of paths) {
     if (!path?.startsWith('/')) continue;
-    resolved.push((await withFileTimeout(resolveLinks(path), { target: path, links: [] })).target);
+    resolved.push((await resolveLinks(path, probe)).target);
   }
   return resolved;
 }
@@ -163,7 +175,8 @@ async function resolvePaths(paths: readonly (string | undefined)[]): Promise<str
 /** Returns the rules for the paths of --allow, in which `~` is the home directory. */
 async function findAllowRules(paths: readonly string[], home: string): Promise<string[]> {
   const expanded = paths.map((path) => join(path.replace(/^~(?=\/|$)/, home), '.'));
-  const all = [...expanded, ...(await resolvePaths(expanded))].filter((path) => path[0] === '/');
+  const resolved = await resolvePaths(expanded, probeForGrant);
+  const all = [...expanded, ...resolved].filter((path) => path[0] === '/');
   return formatRules(all.map((path) => ({ kind: 'allow', path: path === '/' ? '/*' : path })));
 }
 

@@ -36,6 +36,7 @@ export function listSystemRules(isRoot: boolean): Rule[] {
   const ownDirectories = [privatePaths.temporary(), privatePaths.persistent()];
   const everyone = [
     ...toRules('secret', ['krb5cc*', '/etc/dsh/key']),
+    ...toRules('private', ['x509up_u*']),
     ...toRules(
       'secret',
       ownDirectories.map((path) => path.replace(/\d+$/, '#')),
@@ -90,11 +91,11 @@ function words(text: string): readonly string[] {
 }
 
 /**
- * The places in which programs keep their state. Directories that hold the state of many programs
+ * The places in which programs keep their state, and browsers save keys. Directories that hold the state of many programs
  * have their own patterns, so that neither their mode nor working in them affects what they hold.
  */
 const dotNames = words(`.* .config/* .local/* .local/share/* .local/state/*
-  .local/share/jupyter/runtime/* .gradle/gradle.properties`);
+  .local/share/jupyter/runtime/* .gradle/gradle.properties snap/* Downloads`);
 
 /** Files that hold credentials, whatever their mode, and the records of batch jobs. */
 const secrets = words(`.ssh .gnupg .aws .azure .config/gcloud .config/gh .config/op .config/rclone
@@ -121,7 +122,7 @@ const otherStartupFiles = words(`.pam_environment .xprofile .xinitrc .xsession* 
 
 /** Start-up files that commands must be able to read, whatever their mode. */
 const neededStartupFiles = words(`bin .local/bin .gitconfig .config/git/config .cargo/env*
-  .local/lib/dsh .local/lib/node_modules/dsh-cluster`);
+  .local/lib/dsh .local/lib/dsh-* .local/lib/node_modules/dsh-cluster`);
 
 const caches = words(`.cache .ccache .config/ccache .npm .yarn .pnpm-store .local/share/pnpm
   .m2/repository .m2/wrapper .gradle .ivy2 .sbt/boot .nuget/packages .nv .triton .keras .ipython
@@ -132,7 +133,7 @@ const toolchains = words(`.cargo .rustup .conda .mamba .local/share/mamba .pixi 
   .local/share/pipx .local/lib .local/lib64 .local/include .nvm .volta .bun .sdkman .jdks .rbenv
   .asdf .local/share/mise .ghcup .opam .elan .julia/artifacts .julia/compiled .julia/packages`);
 
-/** The settings of build tools. They may hold credentials, but usually do not. */
+/** The settings of build tools, which may hold credentials. The scan follows their links too. */
 export const toolSettings = words(`.npmrc .yarnrc .yarnrc.yml .condarc .mambarc .config/pip/pip.conf
   .pip/pip.conf .config/uv/uv.toml .m2/settings.xml .m2/toolchains.xml .mavenrc
   .gradle/gradle.properties .jupyter/jupyter_config.py .jupyter/jupyter_config.json

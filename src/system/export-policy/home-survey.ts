@@ -6,81 +6,113 @@ import { type FSWatcher, watch } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readLocalMounts } from '../mounts/local-mounts.ts';
+import { findMount, isWithin, type MountTable } from '../mounts/mount-table.ts';
+import { describeError } from '../system-error.ts';
 import { listHomeRules, listSystemRules, type Rule } from './export-rules.ts';
-import { findMount, type MountTable } from '../mounts/mount-table.ts';
+import { SHORT_TIMEOUT_MS } from './file-probes.ts';
 import { applyAliases, applyMounts } from './path-aliases.ts';
-import { type Alias, type Findings, isScannedName, scanHome } from './protected-paths.ts';
+import {
+  type Alias,
+  type Findings,
+  isScannedName,
+  scanHome,
+  type ScanOptions,
+} from './protected-paths.ts';
 
 /** The result of a scan. `rules` includes the defaults, and their copies for other paths. */
-export type Survey = Findings;
+export interface Survey {
+  readonly aliases: readonly Alias[];
+  readonly rules: readonly Rule[];
+}
 
 /**
- * Returns the current survey, which is the same object for as long as nothing changes.
+ * Returns the current survey, which is the same object for as long as nothing changes. It waits for
+ * the first scan. Whatever a later one cannot examine in time keeps its last known protection.
  *
  * @param mountState Any object that is replaced when the local mounts change.
+ * @throws A one-line error if no scan has succeeded yet. The next call tries again.
  */
 export type Surveyor = (mountState: object) => Promise<Survey>;
 
 /** How often the scan is repeated in the background, for the changes that inotify misses. */
 const SCAN_INTERVAL_MS = 10_000;
-const FILE_TIMEOUT_MS = 2000;
 
 /** Creates the surveyor for a home directory and the parts of it that have been relocated. */
-export function createSurveyor(home: string, relocated: readonly Alias[]): Surveyor {
+export function createSurveyor(options: ScanOptions): Surveyor {
+  const { home } = options;
   const seenMountStates = new WeakSet<object>();
-  let latest: { survey: Survey; key: string } | undefined;
+  let latest: { survey: Survey; findings: Findings; key: string } | undefined;
   let watchers: FSWatcher[] = [];
-  let pending: Promise<void> | undefined;
-  let background: Promise<void> | undefined;
-  let isScanning = false;
+  /** The scan that is under way. `brief` resolves when it has ended or taken too long. */
+  let current: { done: Promise<void>; brief: Promise<unknown>; isUrgent: boolean } | undefined;
   let isOutdated = true;
   let dueMs = 0;
 
   async function scan(): Promise<void> {
-    const { mountinfo, mounts } = readLocalMounts();
-    const findings: Findings = { aliases: [], rules: [], harmlessSettings: [] };
-    function publish(): void {
-      const key = JSON.stringify(findings) + mountinfo;
-      if (latest?.key !== key) latest = { survey: addRules(findings, home, mounts), key };
-    }
+    const { mounts } = readLocalMounts();
     const oldWatchers = watchers;
     watchers = [];
-    isScanning = true;
-    isOutdated = false;
-    const onDirectory = (directory: Alias): void =>
-      void watchers.push(...watchDirectory(directory, home, mounts, () => (isOutdated = true)));
-    const finished = scanHome(home, relocated, findings, onDirectory).then(() => {
-      for (const watcher of oldWatchers) watcher.close();
-      publish();
-      isScanning = false;
-      dueMs = performance.now() + SCAN_INTERVAL_MS;
+    const findings = await scanHome(options, (directory) => {
+      watchers.push(...watchDirectory(directory, home, mounts, () => (isOutdated = true)));
     });
-    await withFileTimeout(finished, undefined);
-    if (!latest) publish();
+    for (const watcher of oldWatchers) watcher.close();
+    dueMs = performance.now() + SCAN_INTERVAL_MS;
+    publish(fillGaps(findings, latest?.findings));
+  }
+
+  function publish(findings: Findings): void {
+    const { mountinfo, mounts } = readLocalMounts();
+    const key = JSON.stringify(findings) + mountinfo;
+    if (latest?.key !== key) latest = { survey: addRules(findings, home, mounts), findings, key };
+  }
+
+  function startScan(): NonNullable<typeof current> {
+    const isUrgent = isOutdated;
+    isOutdated = false;
+    const done = scan().finally(() => (current = undefined));
+    const timeout = sleep(SHORT_TIMEOUT_MS, undefined, { ref: false });
+    return { done, brief: Promise.race([done.catch(() => {}), timeout]), isUrgent };
   }
 
   return async (mountState) => {
-    isOutdated ||= !seenMountStates.has(mountState);
+    const hasNewMounts = !seenMountStates.has(mountState);
     seenMountStates.add(mountState);
-    await pending;
-    if (isOutdated) await background;
-    // Only one scan runs at a time, so a dead mount ties up only one thread.
-    if (!isScanning && isOutdated) pending = scan();
-    else if (!isScanning && performance.now() >= dueMs) background = scan();
-    await pending;
+    isOutdated ||= hasNewMounts;
+    if (latest && hasNewMounts) publish(latest.findings);
+    // A scan that is under way may already have passed the change.
+    if (isOutdated) await current?.brief;
+    if (!latest || isOutdated || performance.now() >= dueMs) current ??= startScan();
+    if (!latest) await current!.done;
+    else if (current?.isUrgent) await current.brief;
     return latest!.survey;
   };
 }
 
-/** Resolves to `fallback` if a file operation takes so long that it may be stuck on a dead mount. */
-export function withFileTimeout<T>(operation: Promise<T>, fallback: T): Promise<T> {
-  return Promise.race([operation, sleep(FILE_TIMEOUT_MS, fallback, { ref: false })]);
+/** Adds what the previous scan has found in the places that this one could not examine. */
+function fillGaps({ aliases, rules, gaps }: Findings, previous: Findings | undefined): Findings {
+  const obstacle = gaps.find(({ isTolerable }) => !isTolerable);
+  if (obstacle && !previous) throw toRefusal(obstacle.from, obstacle.error);
+  function merge<Found extends { from: string }>(found: Found[], earlier: Found[] = []): Found[] {
+    const kept = earlier.filter(({ from }) => gaps.some((gap) => isWithin(from, gap.from)));
+    return [...new Map([...found, ...kept].map((each) => [JSON.stringify(each), each])).values()];
+  }
+  return {
+    aliases: merge(aliases, previous?.aliases),
+    rules: merge(rules, previous?.rules),
+    gaps: [],
+  };
 }
 
-function addRules(findings: Findings, home: string, mounts: MountTable): Survey {
+/** Returns the error with which a command is refused, because `path` could not be examined. */
+export function toRefusal(path: string, cause: unknown): Error {
+  const problem = `cannot check ${path} for links to protected files: ${describeError(cause)}`;
+  return new Error(`${problem}; make it accessible, or run the command locally`, { cause });
+}
+
+function addRules({ aliases, rules }: Findings, home: string, mounts: MountTable): Survey {
   const defaults = [...listHomeRules(home), ...listSystemRules(process.getuid!() === 0)];
-  const rules: Rule[] = [...applyAliases(defaults, findings.aliases, home), ...findings.rules];
-  return { ...structuredClone(findings), rules: applyMounts(rules, mounts) };
+  const all = [...applyAliases(defaults, aliases, home), ...rules];
+  return { aliases, rules: applyMounts(all, mounts) };
 }
 
 /** Network filesystems are not watched, because adding a watch could block the event loop. */

@@ -4,11 +4,13 @@
  * a link to the other. The same holds for bind mounts, hard links and variables such as
  * XDG_CONFIG_HOME.
  *
- * A dead mount can block any file operation for good. So the scan runs one operation at a time,
- * and publishes its results as it goes.
+ * The scan runs one file operation at a time, so that a dead mount ties up only one thread.
  */
-import { lstat, readdir, readFile, readlink } from 'node:fs/promises';
-import { basename, dirname, join, relative } from 'node:path';
+import type { Dirent, Stats } from 'node:fs';
+import { lstat, readdir, readFile } from 'node:fs/promises';
+import { basename, join, relative } from 'node:path';
+import { isWithin } from '../mounts/mount-table.ts';
+import { hasCode } from '../system-error.ts';
 import {
   covers,
   liesBelow,
@@ -18,8 +20,13 @@ import {
   toolSettings,
   toRules,
 } from './export-rules.ts';
-import { isWithin } from '../mounts/mount-table.ts';
-import { withMountLock } from '../mounts/local-mounts.ts';
+import {
+  findDevice,
+  isClosedByOtherUser,
+  probeFile,
+  resolveLinks,
+  SHORT_TIMEOUT_MS,
+} from './file-probes.ts';
 
 /** Says that the files which rules call `from` are really at `to`. */
 export interface Alias {
@@ -30,37 +37,60 @@ export interface Alias {
 /** What a scan has found. */
 export interface Findings {
   readonly aliases: Alias[];
-  /** Rules for links that lead to protected files, and for files that a start-up file runs. */
-  readonly rules: Rule[];
-  /** The files of `toolSettings` that hold no credentials. */
-  readonly harmlessSettings: string[];
+  /** Rules for links and for sourced files, each with the protected file that has led to it. */
+  readonly rules: (Rule & { readonly from: string })[];
+  readonly gaps: Gap[];
 }
 
-const LINKS_MAX = 40;
+/** A protected file or directory that a scan could not examine completely. */
+export interface Gap {
+  readonly from: string;
+  readonly error: unknown;
+  /** Whether commands may run although no earlier scan has examined it either. */
+  readonly isTolerable: boolean;
+}
+
+/** Where and how to scan. */
+export interface ScanOptions {
+  readonly home: string;
+  /** The parts of the home directory that environment variables have moved. */
+  readonly relocated: readonly Alias[];
+  /** How long a filesystem may take to respond. */
+  readonly timeoutMs: number;
+}
+
+interface Scan extends ScanOptions {
+  /** The paths of interest. */
+  readonly rules: readonly Rule[];
+  readonly findings: Findings;
+  /** The paths that are yet to be read. */
+  readonly directories: Alias[];
+  readonly links: Alias[];
+}
+
 const DEPTH_MAX = 6;
 const FILE_BYTES_MAX = 256 * 1024;
 
 /**
- * Scans a home directory, and adds to `findings`. Never rejects.
+ * Scans a home directory. A failed file operation becomes a gap.
  *
- * @param relocated The parts of the home directory that environment variables have moved.
  * @param onDirectory Called before each directory is read.
  */
 export async function scanHome(
-  home: string,
-  relocated: readonly Alias[],
-  findings: Findings,
+  options: ScanOptions,
   onDirectory: (directory: Alias) => void,
-): Promise<void> {
+): Promise<Findings> {
+  const { home, relocated } = options;
   const rules = [...listHomeRules(home), ...toRules('private', toolSettings, home)];
+  const findings: Findings = { aliases: [...relocated], rules: [], gaps: [] };
   const directories = [{ from: home, to: home }];
-  const scan = { home, rules, findings, directories, links: [...relocated] };
-  findings.aliases.push(...relocated);
+  const scan = { ...options, rules, findings, directories, links: [...relocated] };
   while (directories.length + scan.links.length > 0) {
     const directory = directories.shift();
     if (directory) onDirectory(directory);
     await (directory ? scanDirectory(scan, directory) : followLink(scan, scan.links.shift()!));
   }
+  return findings;
 }
 
 /**
@@ -70,35 +100,71 @@ export async function scanHome(
  */
 export function isScannedName(home: string, path: string, needsContent: boolean): boolean {
   const name = relative(home, path);
-  if (!needsContent) return /^(?:\.|(?:bin|snap)(?:\/|$))/.test(name);
-  return toolSettings.includes(name) || isShellFile(name);
-}
-
-function isShellFile(name: string): boolean {
+  if (!needsContent) return /^(?:\.|(?:bin|snap|Downloads)(?:\/|$))/.test(name);
   return !name.includes('/') && shellFiles.some((each) => covers(each, name));
 }
 
-interface Scan {
-  readonly home: string;
-  /** The paths of interest. */
-  readonly rules: readonly Rule[];
-  readonly findings: Findings;
-  /** The paths that are yet to be read. Links come last, because they may lead to dead mounts. */
-  readonly directories: Alias[];
-  readonly links: Alias[];
+/**
+ * Runs a file operation for the protected path `from`, and records a failure as a gap.
+ *
+ * A link to another filesystem, such as a file server that is down, must not stop every command. Its
+ * target is protected as far as the link spells it out, which has to do unless secrets or start-up
+ * files may lie behind further links.
+ */
+async function probe<T>(
+  scan: Scan,
+  { from, to }: Alias,
+  operation: (path: string) => Promise<T>,
+): Promise<T | undefined> {
+  const isOptional =
+    findDevice(to) !== findDevice(scan.home) &&
+    !scan.rules.some(
+      (rule) => isUnchangeable(rule) && (covers(rule.path, from) || liesBelow(rule.path, from)),
+    );
+  try {
+    return await probeFile(to, operation, isOptional ? SHORT_TIMEOUT_MS : scan.timeoutMs);
+  } catch (error) {
+    const isTolerable = isOptional || (await isClosedByOtherUser(error));
+    scan.findings.gaps.push({ from, error, isTolerable });
+    return undefined;
+  }
+}
+
+function isUnchangeable({ kind }: Rule): boolean {
+  return kind === 'secret' || kind === 'read-only';
 }
 
 async function scanDirectory(scan: Scan, directory: Alias): Promise<void> {
-  const entries = await readdir(directory.to, { withFileTypes: true }).catch(() => []);
   const rules = scan.rules.filter(
     ({ path }) => liesBelow(path, directory.from) || covers(path, directory.from),
   );
-  for (const entry of entries) {
-    const alias = { from: join(directory.from, entry.name), to: join(directory.to, entry.name) };
+  for (const [name, type] of await listEntries(scan, directory, rules)) {
+    const alias = toEntry(directory, name);
     if (!isScannedName(scan.home, alias.from, false)) continue;
-    if (!entry.isSymbolicLink()) await scanEntry(scan, alias, entry.isDirectory(), rules);
+    if (!type.isSymbolicLink()) await scanEntry(scan, alias, type.isDirectory(), rules);
     else if (!isUnprotected(alias.from, rules)) scan.links.push(alias);
   }
+}
+
+/** A directory that cannot be listed may still be searchable, for the names that rules spell out. */
+async function listEntries(
+  scan: Scan,
+  directory: Alias,
+  rules: readonly Rule[],
+): Promise<Map<string, Dirent | Stats>> {
+  const listing = await probe(scan, directory, (path) => readdir(path, { withFileTypes: true }));
+  if (listing) return new Map(listing.map((entry) => [entry.name, entry]));
+  const depth = directory.from.split('/').length;
+  const entries = new Map<string, Stats>();
+  for (const name of new Set(rules.flatMap(({ path }) => path.split('/')[depth] ?? []))) {
+    const stats = await probe(scan, toEntry(directory, name), (path) => lstat(path));
+    if (stats) entries.set(name, stats);
+  }
+  return entries;
+}
+
+function toEntry({ from, to }: Alias, name: string): Alias {
+  return { from: join(from, name), to: join(to, name) };
 }
 
 /** Returns whether `path` lies in a cache or the like, and no restriction is more specific. */
@@ -120,26 +186,27 @@ async function scanEntry(
     if (rules.some((rule) => shouldDescend(rule, alias.from))) scan.directories.push(alias);
     return;
   }
-  const name = relative(scan.home, alias.from);
-  const isSetting = toolSettings.includes(name);
-  const rule = rules.find(
-    ({ kind, path }) => (kind === 'secret' || kind === 'read-only') && covers(path, alias.from),
-  );
-  const stats = (rule || isSetting) && (await lstat(alias.to, { bigint: true }).catch(() => {}));
-  if (!stats || !stats.isFile()) return;
+  const { from } = alias;
+  const rule = rules.find((each) => isUnchangeable(each) && covers(each.path, from));
+  const stats = rule && (await probe(scan, alias, (path) => lstat(path, { bigint: true })));
+  if (!stats?.isFile()) return;
   // The file server matches a file with several names by its inode, too.
-  const isReadable = rules.some(
-    ({ kind, path }) => kind === 'readable' && covers(path, alias.from),
-  );
-  if (rule && stats.nlink > 1n) {
-    const kind = isReadable ? 'read-only' : rule.kind;
-    scan.findings.rules.push({ kind, path: `/proc/inode/${stats.dev}/${stats.ino}` });
+  if (stats.nlink > 1n) {
+    const isReadable = rules.some(({ kind, path }) => kind === 'readable' && covers(path, from));
+    const kind = isReadable ? 'read-only' : rule!.kind;
+    scan.findings.rules.push({ kind, path: `/proc/inode/${stats.dev}/${stats.ino}`, from });
   }
-  if (stats.size > FILE_BYTES_MAX || !isScannedName(scan.home, alias.from, true)) return;
-  const text = await readFile(alias.to, 'utf8').catch(() => undefined);
-  if (text === undefined) return;
-  if (!isSetting) protectSourcedFiles(scan, text);
-  else if (isHarmless(text)) scan.findings.harmlessSettings.push(alias.from);
+  if (stats.size > FILE_BYTES_MAX || !isScannedName(scan.home, from, true)) return;
+  const text = await probe(scan, alias, readStartupFile);
+  if (text !== undefined) protectSourcedFiles(scan, from, text);
+}
+
+/** A file that the user may not read is not run by their shell either. */
+function readStartupFile(path: string): Promise<string> {
+  return readFile(path, 'utf8').catch((error: unknown) => {
+    if (hasCode(error, 'EACCES')) return '';
+    throw error;
+  });
 }
 
 /**
@@ -158,52 +225,32 @@ function shouldDescend({ kind, path }: Rule, directory: string): boolean {
 }
 
 async function followLink(scan: Scan, { from, to }: Alias): Promise<void> {
-  const { target, links } = await resolveLinks(to);
+  const { target, links } = await resolveLinks(to, (path, read) =>
+    probe(scan, { from, to: path }, read),
+  );
   // A link to one of these is a shortcut, and does not make all of it a protected file.
   if (isWithin(scan.home, target) || /^\/(?:tmp|var\/tmp|dev\/.*)$/.test(target)) return;
   if (links.length === 0 && from === to) return;
   if (links.length > 0) scan.findings.aliases.push({ from, to: target });
   // Without the links, the next scan would not find the target.
-  scan.findings.rules.push(...toRules('read-only', links));
-  const stats = await lstat(target).catch(() => {});
+  scan.findings.rules.push(...toRules('read-only', links).map((rule) => ({ ...rule, from })));
+  const stats = await probe(scan, { from, to: target }, (path) => lstat(path));
   // Links can form a cycle, so the depth is limited.
   if (stats && from.split('/').length < scan.home.split('/').length + DEPTH_MAX)
     await scanEntry(scan, { from, to: target }, stats.isDirectory(), scan.rules);
 }
 
-/** Like realpath(3), but the target need not exist. Also returns the links on the way. */
-export async function resolveLinks(path: string): Promise<{ target: string; links: string[] }> {
-  const links: string[] = [];
-  const names = path.split('/');
-  let target = '/';
-  while (names.length > 0) {
-    const next = join(target, names.shift()!);
-    const text =
-      links.length < LINKS_MAX && (await withMountLock(next, () => readlink(next)).catch(() => ''));
-    if (text) {
-      links.push(next);
-      names.unshift(...text.split('/'));
-    }
-    target = text ? (text.startsWith('/') ? '/' : dirname(next)) : next;
-  }
-  return { target, links };
-}
-
-/** Protects the files in the home directory that a shell's start-up file runs with `source`. */
-function protectSourcedFiles({ home, findings, links }: Scan, text: string): void {
+/**
+ * Protects the files in the home directory that a shell's start-up file runs with `source`. This is
+ * best effort: it finds only literal paths, and does not read the sourced files in turn.
+ */
+function protectSourcedFiles({ home, findings, links }: Scan, from: string, text: string): void {
   const pattern = /^[^#\n]*?(?:^|[\s;])\\?(?:\.|source)\s+["']?([^\s;&|]+)/gm;
   for (const [, word] of text.matchAll(pattern)) {
     const path = word!.replaceAll(/["']/g, '').replace(/^(?:~|\$HOME|\$\{HOME\})(?=\/)/, home);
     if (!isWithin(path, home) || /[$`]/.test(path)) continue;
     if (findings.rules.some((rule) => rule.path === path)) continue;
-    findings.rules.push({ kind: 'read-only', path });
+    findings.rules.push({ kind: 'read-only', path, from });
     if (!basename(path).includes('*')) links.push({ from: path, to: path });
   }
-}
-
-/** Returns whether a file consists of settings, none of which looks like a credential. */
-function isHarmless(text: string): boolean {
-  const settings = text.replaceAll(/<!--.*?-->|^\s*[#;][^\n]*/gms, '').trim();
-  const credential = /auth|token|passw|passphrase|secret|key|header|:\/\/[^/\s]*@|\/t\//i;
-  return settings === '' || (/[=:<{]/.test(settings) && !credential.test(settings));
 }

@@ -110,11 +110,42 @@ static bool has_set_id_bit(mode_t mode)
 	return !S_ISDIR(mode) && (mode & (S_ISUID | S_ISGID)) != 0;
 }
 
+/* Returns true if protected paths lead through this one, so that moving or replacing it would affect them. */
+static bool is_protected_ancestor(const struct access *access)
+{
+	return (access->match.kinds_below & RESTRICTING_KINDS) != 0 && !access->is_allowed;
+}
+
+/*
+ * The agent must be able to search a directory above a protected path for links, and no other account may get to
+ * read or replace what is below.
+ */
+static bool has_fixed_access(const struct subject *subject)
+{
+	return S_ISDIR(subject->status.stx_mode) && is_protected_ancestor(&subject->access);
+}
+
+int check_access_change(struct filesystem *fs, const struct inode *inode)
+{
+	struct subject subject;
+	examine(fs, inode, &subject);
+	return has_fixed_access(&subject) ? refuse(fs->refusal, EACCES, ACTION_CHANGE, subject.path) : 0;
+}
+
+/* `install -d` and `cp -a` create a directory first, and then give it a mode such as 0755. */
+static bool is_initial_mode(const struct filesystem *fs, const struct statx *status, mode_t mode)
+{
+	return is_created_remotely(fs, status) && (mode & (S_IRWXU | S_IWOTH)) == S_IRWXU;
+}
+
 int check_mode_change(struct filesystem *fs, const struct inode *inode, mode_t mode)
 {
 	struct subject subject;
 	examine(fs, inode, &subject);
 	mode_t old_mode = subject.status.stx_mode;
+	if (has_fixed_access(&subject) && ((mode ^ old_mode) & 01777) != 0 &&
+	    !is_initial_mode(fs, &subject.status, mode))
+		return refuse(fs->refusal, EACCES, ACTION_CHANGE, subject.path);
 	if ((mode & ~old_mode & 06077) == 0 || subject.access.is_allowed)
 		return 0;
 	if (has_set_id_bit((old_mode & S_IFMT) | (mode & 07777)))
@@ -122,12 +153,6 @@ int check_mode_change(struct filesystem *fs, const struct inode *inode, mode_t m
 	return subject.access.is_private && (mode & ~old_mode & 077) != 0
 	               ? refuse(fs->refusal, EACCES, ACTION_CHANGE, subject.path)
 	               : 0;
-}
-
-/* Returns true if protected paths lead through this one, so that moving or replacing it would affect them. */
-static bool is_protected_ancestor(const struct access *access)
-{
-	return (access->match.kinds_below & RESTRICTING_KINDS) != 0 && !access->is_allowed;
 }
 
 int check_entry_change(struct filesystem *fs, const struct inode *directory, const char *name)

@@ -4,7 +4,7 @@
  * request:
  *
  * - The agent's rules (path-rules.h) protect secrets, start-up files and owner-only files. A protected file is
- *   listed and has attributes like any other.
+ *   listed and has attributes like any other. The directories above it keep their mode, owner and ACLs.
  * - System directories such as /usr are read-only, except for the local user's working directories.
  * - If the local user is root, a file that is in a system directory or belongs to another user can be
  *   read only if it is world-readable. Working directories, /tmp and files that remote commands created are
@@ -31,6 +31,8 @@ int check_directory_access(struct filesystem *fs, const struct inode *directory,
 int check_write(struct filesystem *fs, const struct inode *inode);
 /* Checks that an inode may get this mode, or an ACL that grants as much. */
 int check_mode_change(struct filesystem *fs, const struct inode *inode, mode_t mode);
+/* Checks that an inode may get another owner, group or ACL. */
+int check_access_change(struct filesystem *fs, const struct inode *inode);
 /* Checks that `name` in `directory` may be created, removed or replaced. */
 int check_entry_change(struct filesystem *fs, const struct inode *directory, const char *name);
 /* Checks, after check_entry_change, that the new entry may have this type and mode. */

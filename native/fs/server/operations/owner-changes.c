@@ -16,6 +16,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "server/access/export-policy.h"
 #include "server/inodes/file-status.h"
 #include "server/protocol/control.generated.h"
 #include "server/protocol/id-map.h"
@@ -56,6 +57,12 @@ void chown_to_creator(struct filesystem *fs, const struct request *request, int 
 	change_owner(descriptor, name, user, group);
 }
 
+static bool changes_ids(const struct statx *status, uint32_t user, uint32_t group)
+{
+	return (user != UNCHANGED && user != status->stx_uid) ||
+	       (group != UNCHANGED && group != status->stx_gid);
+}
+
 /*
  * Handles a chown to the single UID or GID, which may be meant literally or stand for any other ID. So the file
  * keeps its IDs, and the user is told. A request that would change just one ID fails. Returns 0 or an errno value.
@@ -65,8 +72,7 @@ static int check_ambiguous_chown(struct id_map *ids, const struct request *reque
 {
 	const struct statx *status = &request->inode->status;
 	bool sets_both_ids = user != UNCHANGED && group != UNCHANGED;
-	bool is_change = (user != UNCHANGED && user != status->stx_uid) ||
-	                 (group != UNCHANGED && group != status->stx_gid);
+	bool is_change = changes_ids(status, user, group);
 	bool may_be_change = group != UNCHANGED && ids->has_shown_other_group;
 	/* If a file that is being written, or its source, has a substitute, then opening it has caused a notice. */
 	bool is_being_written = request->inode->origin.is_remote && request->inode->handles != NULL;
@@ -101,7 +107,10 @@ int set_owner(struct filesystem *fs, const struct request *request, const struct
 		/* The call still updates the ctime, and clears the setuid and setgid bits. */
 		user = group = UNCHANGED;
 	}
-	return BLOCKING_CALL(fs, change_owner(descriptor, "", user, group));
+	int error = changes_ids(&request->inode->status, user, group)
+	                    ? check_access_change(fs, request->inode)
+	                    : 0;
+	return error != 0 ? error : BLOCKING_CALL(fs, change_owner(descriptor, "", user, group));
 }
 
 void notify_about_ownership(const struct request *request, const struct inode *inode, const char *action)

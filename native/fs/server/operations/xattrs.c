@@ -22,6 +22,9 @@
 _Static_assert(XATTR_SIZE_MAX <= DATA_BYTES_MAX && XATTR_LIST_MAX <= DATA_BYTES_MAX,
                "a response holds any xattr");
 
+/* An ACL with only the three base entries says no more than a mode. */
+enum { ACL_HEADER_BYTES = 4, ACL_ENTRY_BYTES = 8, BASE_ACL_BYTES = ACL_HEADER_BYTES + 3 * ACL_ENTRY_BYTES };
+
 /* Opens the inode, if the attribute is exported. Returns 0 or an errno value. */
 static int open_for_xattr(struct filesystem *fs, struct inode *inode, const char *name)
 {
@@ -93,23 +96,32 @@ static int write_value(struct filesystem *fs, struct request *request, const str
  */
 static int check_acl_change(struct filesystem *fs, const struct request *request, const struct xattr_args *in)
 {
-	enum { HEADER_BYTES = 4, ENTRY_BYTES = 8 };
 	struct statx status;
 	int error = stat_file(request->inode->descriptor, "", &status);
 	if (error != 0)
 		return error;
 	mode_t mode = status.stx_mode & 07000;
-	for (size_t at = HEADER_BYTES; at + ENTRY_BYTES <= in->size; at += ENTRY_BYTES) {
+	for (size_t at = ACL_HEADER_BYTES; at + ACL_ENTRY_BYTES <= in->size; at += ACL_ENTRY_BYTES) {
 		uint8_t tag = in->value[at];
 		mode_t permissions = in->value[at + 2] & 07;
 		if (tag == ACL_GROUP_OBJ || tag == ACL_MASK)
 			mode |= permissions << 3;
 		else if (tag == ACL_OTHER)
 			mode |= permissions;
-		else if (tag != ACL_USER_OBJ)
+		else if (tag == ACL_USER_OBJ)
+			mode |= permissions << 6;
+		else
 			mode |= permissions << 3 | permissions;
 	}
 	return check_mode_change(fs, request->inode, mode);
+}
+
+/* Returns whether a request creates, changes or removes an ACL, as opposed to only setting a mode. */
+static bool changes_acl(const struct inode *inode, const struct xattr_args *in)
+{
+	size_t empty_bytes = strcmp(in->name, ACCESS_ACL_NAME) == 0 ? BASE_ACL_BYTES : ACL_HEADER_BYTES;
+	return is_acl_xattr(in->name) && ((in->value != NULL && in->size > empty_bytes) ||
+	                                  getxattr(proc_fd_path(inode).text, in->name, NULL, 0) > 0);
 }
 
 int do_change_xattr(struct filesystem *fs, struct request *request, const struct xattr_args *in)
@@ -119,6 +131,8 @@ int do_change_xattr(struct filesystem *fs, struct request *request, const struct
 	int error = open_for_xattr(fs, request->inode, name);
 	if (error == 0)
 		error = check_write(fs, inode);
+	if (error == 0 && changes_acl(inode, in))
+		error = check_access_change(fs, inode);
 	if (error == 0 && strcmp(name, ACCESS_ACL_NAME) == 0 && in->value != NULL)
 		error = check_acl_change(fs, request, in);
 	if (error != 0)

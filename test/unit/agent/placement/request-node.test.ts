@@ -1,4 +1,5 @@
 /** Tests how the agent requests nodes from the daemon, and what it does without one. */
+import { statSync } from 'node:fs';
 import { hostname, userInfo } from 'node:os';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { startFakeDaemon } from '../fixtures/fake-daemon.ts';
