@@ -5,11 +5,13 @@
 import type { Socket } from 'node:net';
 import type { Result } from '../core/result.ts';
 import { CLIENT_JOB, type Frame, isFinalFrame, PROTOCOL_VERSION } from '../core/wire/frame.ts';
+import { describeError } from '../system/system-error.ts';
 import { type ClientWaker, createClientWaker } from './client-waker.ts';
 import { getWatchablePid } from './filesystem/session/fence.ts';
 import { type Command, startCommand } from './command/command.ts';
 import type { Services } from './command/invocation.ts';
 import { createFrameLink } from '../system/frame-link.ts';
+import { logUnexpectedError } from './log.ts';
 import { type JobRequest, parseRequest } from './request.ts';
 
 /** A connected `dsh` client. */
@@ -141,10 +143,14 @@ function toRejection(message: string): Frame {
 }
 
 function readRequest(job: number, frame: Frame, socket: Socket): Result<JobRequest> {
-  if (frame.type === 'request' && job === CLIENT_JOB)
+  if (frame.type !== 'request' || job !== CLIENT_JOB) {
+    const reason = `expected REQUEST for job ${CLIENT_JOB}, not ${frame.type} for ${job}`;
+    return { ok: false, reason };
+  }
+  try {
     return parseRequest(frame.fields.slice(), socket);
-  return {
-    ok: false,
-    reason: `expected REQUEST for job ${CLIENT_JOB}, not ${frame.type} for ${job}`,
-  };
+  } catch (error) {
+    logUnexpectedError(error);
+    return { ok: false, reason: describeError(error) };
+  }
 }

@@ -15,6 +15,11 @@ export const log = {
   debug: (message: string) => write('debug', message),
 };
 
+/** Logs an error that nothing has anticipated, with its stack. */
+export function logUnexpectedError(error: unknown): void {
+  for (const line of ((error as Error).stack ?? String(error)).split('\n')) log.error(line);
+}
+
 const LEVELS = ['error', 'warn', 'info', 'debug'];
 const FILE_BYTES_MAX = 1 << 20;
 const MESSAGE_LENGTH_MAX = 2000;

@@ -12,7 +12,7 @@ import { resumeJobService } from '../system/job-service-startup.ts';
 import { setProcessName } from '../system/process-tree.ts';
 import { keepHeapSmall } from '../system/small-heap.ts';
 import { runAgent } from './agent.ts';
-import { log, openLog } from './log.ts';
+import { log, logUnexpectedError, openLog } from './log.ts';
 
 function fail(message: string): never {
   log.error(message);
@@ -31,9 +31,9 @@ run(socketPath).catch((error: Error) => fail(error.message));
 
 async function run(path: string): Promise<void> {
   openLog(`${path}.log`, process.env['DSH_LOG_LEVEL'] || 'info');
-  process.on('uncaughtExceptionMonitor', (error) => {
-    for (const line of (error.stack ?? String(error)).split('\n')) log.error(line);
-  });
+  process.on('uncaughtExceptionMonitor', logUnexpectedError);
+  // A task in the background has failed, which is no reason to lose all commands.
+  process.on('unhandledRejection', logUnexpectedError);
   log.info(`agent ${process.pid} started: dsh ${DSH_VERSION}, Node.js ${process.version}`);
   process.on('exit', (status) => log.info(`agent ${process.pid} stopped with status ${status}`));
   await runAgent({ socketPath: path, environment: process.env });

@@ -59,6 +59,7 @@ async function runDaemon(options: DshdOptions): Promise<void> {
     daemon.close();
     process.exit(0);
   };
+  process.on('unhandledRejection', (error) => log(`a task has failed: ${describeError(error)}`));
   // An uncaught error may have broken one component while the others continue, so exit. A restart
   // restores a consistent state, because each user's agent reports its jobs to the new daemon.
   process.on('uncaughtException', (error) => {

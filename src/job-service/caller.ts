@@ -10,8 +10,7 @@ import {
   readStatusField,
   readStrings,
 } from '../system/process-attributes.ts';
-import { readProcess } from '../system/process-tree.ts';
-import { readLink } from '../system/read-files.ts';
+import { readProcess, readProcessLink } from '../system/process-tree.ts';
 import type { Service } from './service-state.ts';
 
 const SCHED_IDLE = 5;
@@ -40,7 +39,8 @@ export function checkCaller(
 }
 
 function readContext(pid: number): string {
-  const links = ['ns/mnt', 'ns/net', 'root'].map((name) => readLink(`/proc/${pid}/${name}`));
+  // A link that cannot be read differs from any that can, such as those of this process.
+  const links = ['ns/mnt', 'ns/net', 'root'].map((name) => readProcessLink(pid, name));
   return [...links, readStatusField(pid, 'Gid')].join();
 }
 

@@ -84,7 +84,10 @@ function advance(service: Service, candidate: JobTask): void {
     startSupervisor(task.number, dispatch);
   else if (isOverdue(candidate, dispatch))
     giveUp(service, candidate, `--wait has expired: ${dispatch.reason}`, 'failed');
-  else if (dispatch.state === 'new') void requestNode(service, candidate, dispatch);
+  else if (dispatch.state === 'new')
+    requestNode(service, candidate, dispatch).catch((error: unknown) => {
+      Object.assign(dispatch, { state: 'refused', reason: describeError(error) });
+    });
 }
 
 function isOverdue({ job, task }: JobTask, { sinceMs }: Dispatch): boolean {

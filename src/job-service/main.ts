@@ -33,8 +33,10 @@ const POLL_TICKS = 8;
 const CLEANUP_TICKS = 60;
 const PUBLISH_DELAY_MS = 250;
 const DEFAULT_RETRY_DELAY_MS = 5000;
+const LOGGED_ERRORS_MAX = 1000;
 
 const clients = new Set<Socket>();
+const loggedErrors = new Set<string>();
 let isCycleDue = false;
 let planningMs = 0;
 let publishTimer: NodeJS.Timeout | undefined;
@@ -76,14 +78,14 @@ function runCycle(): void {
   const jobs = service.store.listUnfinished();
   service.schedule = planSchedule(jobs, service.store.find, Date.now());
   planningMs = performance.now() - startMs;
-  updateDispatches(service);
+  runStep(() => updateDispatches(service));
   service.commitError = catchError(() => service.store.commit());
   // A signal follows the commit, so that a crash cannot turn a canceled job into a failed one.
-  sendDueSignals(service, jobs);
-  for (const waiter of service.waiters) waiter();
+  runStep(() => sendDueSignals(service, jobs));
+  for (const waiter of service.waiters) runStep(waiter);
   if (jobs.length > 0 || clients.size > 0 || service.commitError) lastBusyTick = ticks;
   publishTimer ??= setTimeout(
-    () => void publishJobs(service).then(() => (publishTimer = undefined)),
+    () => void publishJobs(service).finally(() => (publishTimer = undefined)),
     PUBLISH_DELAY_MS + 100 * planningMs,
   );
 }
@@ -97,13 +99,13 @@ function tick(): void {
     lastBusyTick = ticks;
   const isIdle = ticks > lastBusyTick + IDLE_TICKS && clients.size === 0 && !isCycleDue;
   if (isIdle || ticks % CLEANUP_TICKS === 0)
-    catchError(() => removeExpired(service.store, Date.now()));
+    runStep(() => removeExpired(service.store, Date.now()));
   if (isIdle) {
     rmSync(JOB_FRAME_SOCKET);
     rmSync(jobFiles.socket);
     process.exit(0);
   }
-  checkProcesses(service);
+  runStep(() => checkProcesses(service));
   retryRefusedDispatches(service);
   wake();
 }
@@ -111,6 +113,23 @@ function tick(): void {
 /** A job that was stored in a deleted database would be lost. */
 function exitIfDeleted(): void {
   if (![jobFiles.socket, JOB_FRAME_SOCKET, jobFiles.database].every(existsSync)) process.exit(1);
+}
+
+/** Logs a failure, and leaves it to the next tick to try the step again. */
+function runStep(step: () => void): void {
+  try {
+    step();
+  } catch (error) {
+    logError(error);
+  }
+}
+
+function logError(error: unknown): void {
+  const text = (error as Error).stack ?? String(error);
+  // A lasting failure would otherwise grow the log with each tick.
+  if (loggedErrors.has(text) || loggedErrors.size >= LOGGED_ERRORS_MAX) return;
+  loggedErrors.add(text);
+  catchError(() => appendFileSync(jobFiles.log, `${new Date().toISOString()} ${text}\n`));
 }
 
 function catchError(action: () => void): string | undefined {
@@ -132,9 +151,11 @@ async function listen(path: string, serve: (socket: Socket) => void): Promise<vo
   await once(server.listen({ path, backlog: 4096 }), 'listening');
 }
 
-process.on('uncaughtException', ({ message, stack }) => {
-  catchError(() => appendFileSync(jobFiles.log, `${new Date().toISOString()} ${stack}\n`));
-  writeAll(2, Buffer.from(`dsh: ${message}\n`));
+process.on('unhandledRejection', logError);
+// The state in memory may be inconsistent now. A supervisor or a client starts the next service.
+process.on('uncaughtException', (error) => {
+  logError(error);
+  writeAll(2, Buffer.from(`dsh: ${error.message}\n`));
   process.exit(1);
 });
 // Nobody reads stderr after the start.

@@ -1,5 +1,5 @@
 /** Follows running attempts through their supervisors' reports, and signals them. */
-import { statSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import type { Writable } from 'node:stream';
 import {
   findTasks,
@@ -16,6 +16,7 @@ import {
   terminate,
 } from '../core/detached/transitions.ts';
 import { exitStatuses } from '../core/outcome.ts';
+import { orUndefined } from '../core/result.ts';
 import { CANCEL_SIGNAL, SIGTERM } from '../core/wire/frame.ts';
 import type { JobResponse, SupervisorReport } from '../core/wire/job-frames.ts';
 import {
@@ -34,7 +35,7 @@ import {
   readProcess,
   signalProcess,
 } from '../system/process-tree.ts';
-import { readText } from '../system/read-files.ts';
+import { ignoreHidden } from '../system/system-error.ts';
 import { endDispatch } from './dispatch.ts';
 import { buildLaunch } from './launch.ts';
 import { stopOrphans } from './orphans.ts';
@@ -44,7 +45,11 @@ import { waitForNextTask } from './supervisor-pool.ts';
 
 const SIGKILL = 9;
 /** Tells this boot's process IDs from those of earlier ones. */
-export const bootId = readText('/proc/sys/kernel/random/boot_id')?.trim() ?? '';
+export const bootId =
+  orUndefined(
+    () => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8'),
+    ignoreHidden,
+  )?.trim() ?? '';
 
 /**
  * Records a supervisor's report, and returns the response if one is due. A response follows the
@@ -106,9 +111,8 @@ function identifyClient({ supervisor }: Task, pid: number): ProcessIdentity | un
 
 function finish(service: Service, { job, task }: JobTask, result: AttemptResult): void {
   const { number } = task;
-  const logBytes = listLogSegments(number)
-    .map((segment) => statSync(`${getLogDirectory(number)}/${segment}`, { throwIfNoEntry: false }))
-    .reduce((sum, stats) => sum + (stats?.size ?? 0), 0);
+  // An unreadable log must not cost the result.
+  const logBytes = orUndefined(() => measureLog(number)) ?? 0;
   service.store.update(job, {
     ...finishAttempt({ job, task }, result, Date.now(), service.retryDelayMs),
     logBytes,
@@ -117,6 +121,12 @@ function finish(service: Service, { job, task }: JobTask, result: AttemptResult)
   endDispatch(service, number);
   service.channels.get(number)?.destroy();
   service.channels.delete(number);
+}
+
+function measureLog(number: number): number {
+  return listLogSegments(number)
+    .map((segment) => statSync(`${getLogDirectory(number)}/${segment}`, { throwIfNoEntry: false }))
+    .reduce((sum, stats) => sum + (stats?.size ?? 0), 0);
 }
 
 /** Ends the attempts whose supervisor has died, and cancels the jobs whose srun has. */

@@ -4,7 +4,17 @@
  * other users' single-user clusters and daemons that start later.
  */
 import { randomUUID } from 'node:crypto';
-import { closeSync, futimesSync, lstatSync, opendirSync, openSync, rmSync } from 'node:fs';
+import {
+  closeSync,
+  futimesSync,
+  lstatSync,
+  opendirSync,
+  openSync,
+  rmSync,
+  type Stats,
+} from 'node:fs';
+import { orUndefined } from '../core/result.ts';
+import { ignoreMissing } from './system-error.ts';
 
 /**
  * The directory of the drain files. It is not /tmp, because a systemd service may have a private
@@ -30,28 +40,29 @@ export function hasActiveDrainFile(): boolean {
 
 /** Returns the paths of the active drain files. */
 export function listActiveDrainFiles(): readonly string[] {
-  return listAllDrainFiles().filter(isActive);
+  return orUndefined(listAllDrainFiles)?.filter(isActive) ?? [];
 }
 
 function listAllDrainFiles(): readonly string[] {
-  try {
-    const directory = opendirSync(DIRECTORY);
-    const paths: string[] = [];
-    for (let count = 0; count < ENTRIES_MAX; count += 1) {
-      const entry = directory.readSync();
-      if (!entry) break;
-      if (entry.name.startsWith(PREFIX)) paths.push(`${DIRECTORY}/${entry.name}`);
-    }
-    directory.closeSync();
-    return paths;
-  } catch {
-    return [];
+  const directory = orUndefined(() => opendirSync(DIRECTORY), ignoreMissing);
+  const paths: string[] = [];
+  for (let count = 0; count < ENTRIES_MAX; count += 1) {
+    const entry = directory?.readSync();
+    if (!entry) break;
+    if (entry.name.startsWith(PREFIX)) paths.push(`${DIRECTORY}/${entry.name}`);
   }
+  directory?.closeSync();
+  return paths;
 }
 
 function isActive(path: string): boolean {
-  const { mtimeMs = 0, ctimeMs = 0 } = lstatSync(path, { throwIfNoEntry: false }) ?? {};
+  const { mtimeMs = 0, ctimeMs = 0 } = readStats(path) ?? {};
   return Date.now() < Math.min(mtimeMs, ctimeMs + DRAIN_MS_MAX);
+}
+
+/** Any user can create a name that is too long once Node.js has replaced its invalid UTF-8. */
+function readStats(path: string): Stats | undefined {
+  return orUndefined(() => lstatSync(path));
 }
 
 /**
@@ -60,7 +71,7 @@ function isActive(path: string): boolean {
  */
 export function drainFor(durationMs: number): void {
   for (const path of listAllDrainFiles()) {
-    if (lstatSync(path, { throwIfNoEntry: false })?.uid === process.getuid!()) rmSync(path);
+    if (readStats(path)?.uid === process.getuid!()) rmSync(path);
   }
   if (durationMs === 0) return;
   // The name is random because another user could create a predictable one first.

@@ -8,6 +8,7 @@ import { hasJobFile, jobFiles, startJobService } from './job-service-startup.ts'
 import { createLineSplitter } from './line-splitter.ts';
 import { privatePaths } from './private-directory.ts';
 import { isCredential, toEnvironmentEntries } from './process-attributes.ts';
+import { describeReason } from './system-error.ts';
 
 interface Responses {
   submit: number;
@@ -65,20 +66,23 @@ async function deliver(line: string, { socketPath, signal }: CallOptions): Promi
     const response =
       socketPath || hasJobFile('socket') ? await exchange(path, line, signal) : undefined;
     signal?.throwIfAborted();
-    if (response !== undefined) return response;
-    if (socketPath) break;
+    if (typeof response === 'string') return response;
+    if (socketPath)
+      throw new Error(`cannot reach the job service at ${path}: ${describeReason(response)}`, {
+        cause: response,
+      });
     if (attempt > 0) await sleep(CONNECT_PAUSE_MS);
     await startJobService();
   }
   throw new Error(`the job service does not respond at ${path}`);
 }
 
-/** Like `deliver`, but resolves to undefined if nothing listens. */
+/** Like `deliver`, but resolves to the error if it cannot connect. */
 function exchange(
   path: string,
   line: string,
   signal: AbortSignal | undefined,
-): Promise<string | undefined> {
+): Promise<string | Error> {
   return new Promise((resolve) => {
     const splitter = createLineSplitter(Infinity);
     let response: string | undefined;
@@ -87,7 +91,8 @@ function exchange(
       [response = ''] = splitter.push(chunk);
       if (response) socket.destroy();
     });
-    socket.on('error', () => {}).on('close', () => resolve(response));
+    socket.on('error', (error) => resolve(response ?? error));
+    socket.on('close', () => resolve(response ?? ''));
     socket.write(`${line}\n`);
   });
 }

@@ -4,7 +4,7 @@ import { homedir } from 'node:os';
 import * as v from 'valibot';
 import type { Infer } from '../core/schema.ts';
 import { HOME_STATE_DIRECTORY } from './private-directory.ts';
-import { listNames, readJson } from './read-files.ts';
+import { listIfExists, readJson } from './read-files.ts';
 
 /** A host, and how dsh last reached it. */
 export type UsedHost = Infer<typeof usedHostSchema>;
@@ -30,10 +30,10 @@ export async function recordUsedHost(host: UsedHost): Promise<void> {
   }
 }
 
-/** Returns the recorded hosts. */
+/** Returns the recorded hosts, or throws if the records cannot be listed. */
 export function listUsedHosts(): readonly UsedHost[] {
   const directory = getDirectory();
-  return listNames(directory).flatMap(
+  return listIfExists(directory).flatMap(
     (name) => readJson(usedHostSchema, `${directory}/${name}`) ?? [],
   );
 }

@@ -15,7 +15,10 @@
 #include "descriptors.h"
 #include "private-directory.h"
 
-enum { NAMESPACE_ID_COUNT = 3 };
+/* What decides which hosts a process reaches, and which files it sees. The first three are inode numbers. */
+struct namespace_ids {
+	unsigned long network, mounts, root, root_device;
+};
 
 /*
  * Copies `full_path` to `path`. Rejects a path that is too long, because a truncated path would name a
@@ -64,56 +67,75 @@ bool append_socket_suffix(char path[SOCKET_PATH_BYTES], const char *suffix, stru
 	return copy_socket_path(path, full_path, outcome);
 }
 
-/*
- * Reads the inode numbers of a process's network namespace, mount namespace and root directory. `process` is
- * the name of its directory in /proc: a pid or "self".
- */
-static void read_namespace_ids(const char *process, unsigned long ids[NAMESPACE_ID_COUNT])
+/* `process` is the name of a directory in /proc: a pid or "self". Returns false if that is unreadable. */
+static bool read_namespace_ids(const char *process, struct namespace_ids *ids)
 {
-	static const char *const parts[NAMESPACE_ID_COUNT] = {"ns/net", "ns/mnt", "root"};
-	char path[64];
-	for (int i = 0; i < NAMESPACE_ID_COUNT; i += 1) {
-		struct stat status;
+	static const char *const parts[] = {"ns/net", "ns/mnt", "root"};
+	struct stat status[3];
+	for (size_t i = 0; i < 3; i += 1) {
+		char path[64];
 		snprintf(path, sizeof path, "/proc/%s/%s", process, parts[i]);
-		ids[i] = stat(path, &status) == 0 ? status.st_ino : 0;
+		if (stat(path, &status[i]) < 0)
+			return false;
 	}
+	*ids = (struct namespace_ids){status[0].st_ino, status[1].st_ino, status[2].st_ino, status[2].st_dev};
+	return true;
+}
+
+static void format_namespace_ids(const struct namespace_ids *ids, char suffix[SOCKET_SUFFIX_BYTES])
+{
+	snprintf(suffix, SOCKET_SUFFIX_BYTES, "net%lx-%lx-%lx-%lx", ids->network, ids->mounts, ids->root,
+	         ids->root_device);
 }
 
 void format_namespace_suffix(char suffix[SOCKET_SUFFIX_BYTES])
 {
-	unsigned long ids[NAMESPACE_ID_COUNT];
-	read_namespace_ids("self", ids);
-	snprintf(suffix, SOCKET_SUFFIX_BYTES, "net%lu-%lu-%lu", ids[0], ids[1], ids[2]);
+	struct namespace_ids ids = {0};
+	read_namespace_ids("self", &ids);
+	format_namespace_ids(&ids, suffix);
 }
 
+enum comparison { SAME, DIFFERENT, UNKNOWN };
+
 /*
- * Returns whether the peer has a different network namespace, mount namespace or root directory. If so, it
- * might reach different hosts or see different files than this process does.
+ * Compares the namespaces of the agent at `path` with those of this process. A sandbox may not read them. But the
+ * kernel reuses no ID while an agent holds it, so a socket that is named after the IDs is proof too.
  */
-static bool is_in_other_namespace(pid_t peer)
+static enum comparison compare_namespaces(const struct namespace_ids *own, const char *path, pid_t peer)
 {
-	char process[16];
-	unsigned long self_ids[NAMESPACE_ID_COUNT], peer_ids[NAMESPACE_ID_COUNT];
-	snprintf(process, sizeof process, "%d", peer);
-	read_namespace_ids("self", self_ids);
-	read_namespace_ids(process, peer_ids);
+	char process[16], suffix[SOCKET_SUFFIX_BYTES];
+	struct namespace_ids theirs;
 	/* The pid of a process in another PID namespace is reported as 0. */
-	return peer == 0 || (peer_ids[0] != 0 && memcmp(self_ids, peer_ids, sizeof self_ids) != 0);
+	if (peer == 0)
+		return DIFFERENT;
+	format_namespace_ids(own, suffix);
+	const char *found = strstr(path, suffix);
+	if (found != NULL && strchr("-", found[strlen(suffix)]) != NULL)
+		return SAME;
+	snprintf(process, sizeof process, "%d", peer);
+	if (!read_namespace_ids(process, &theirs))
+		return UNKNOWN;
+	return memcmp(own, &theirs, sizeof theirs) == 0 ? SAME : DIFFERENT;
 }
 
 /* Checks the peer's credentials. Another user's agent must not see the command and its environment. */
-static enum agent_connect_result check_peer(int descriptor)
+static enum agent_connect_result check_peer(int descriptor, const char *path)
 {
 	struct ucred peer;
+	struct namespace_ids own;
 	socklen_t length = sizeof peer;
 	if (getsockopt(descriptor, SOL_SOCKET, SO_PEERCRED, &peer, &length) < 0)
 		return AGENT_UNREACHABLE;
 	errno = EADDRINUSE;
 	if (peer.uid != getuid())
 		return AGENT_UNREACHABLE;
-	if (is_in_other_namespace(peer.pid))
-		return AGENT_IN_OTHER_NAMESPACE;
-	return has_other_credentials(descriptor, &peer) ? AGENT_HAS_OTHER_CREDENTIALS : AGENT_CONNECTED;
+	if (!read_namespace_ids("self", &own))
+		return AGENT_UNVERIFIABLE;
+	enum comparison namespaces = compare_namespaces(&own, path, peer.pid);
+	/* Other credentials are enough to make the namespaces unreadable. */
+	if (namespaces != DIFFERENT && has_other_credentials(descriptor, &peer))
+		return AGENT_HAS_OTHER_CREDENTIALS;
+	return namespaces == SAME ? AGENT_CONNECTED : AGENT_IN_OTHER_NAMESPACE;
 }
 
 /* Classifies the errno of a failed connect(2). */
@@ -136,7 +158,7 @@ enum agent_connect_result connect_to_agent(const char *path, int *descriptor)
 {
 	*descriptor = connect_unix_socket(path, SOCK_STREAM | SOCK_NONBLOCK);
 	enum agent_connect_result result =
-		*descriptor >= 0 ? check_peer(*descriptor) : classify_connect_error(path);
+		*descriptor >= 0 ? check_peer(*descriptor, path) : classify_connect_error(path);
 	if (result != AGENT_CONNECTED)
 		close_descriptor(descriptor);
 	return result;

@@ -41,9 +41,11 @@ enum agent_connect_result {
 	/*
 	 * The agent cannot serve this client. Either it runs in another network namespace, where a node's
 	 * address may belong to a different host, or it has another mount namespace or root directory, so it
-	 * would forward the wrong files.
+	 * would forward the wrong files. This includes an agent whose namespaces cannot be read.
 	 */
 	AGENT_IN_OTHER_NAMESPACE,
+	/* This process cannot read its own namespaces, as in a chroot without /proc. */
+	AGENT_UNVERIFIABLE,
 	/* The agent has other groups or capabilities, so it would access files with the wrong permissions. */
 	AGENT_HAS_OTHER_CREDENTIALS,
 	/* Any other error, including a socket on which another user's process listens. */
@@ -52,7 +54,7 @@ enum agent_connect_result {
 
 /*
  * Makes one non-blocking connection attempt. For AGENT_CONNECTED, stores the socket in `*descriptor`. For
- * AGENT_UNREACHABLE, sets errno.
+ * AGENT_UNREACHABLE and AGENT_UNVERIFIABLE, sets errno.
  */
 enum agent_connect_result connect_to_agent(const char *path, int *descriptor);
 /*

@@ -137,6 +137,12 @@ int agent_connect(struct agent_connector *connector, struct outcome *outcome)
 			outcome_not_started(outcome, "cannot connect to the agent at %s: %s",
 			                    connector->socket_path, strerror(errno));
 			return -1;
+		case AGENT_UNVERIFIABLE:
+			outcome_not_started(
+				outcome,
+				"cannot tell whether the agent sees your files: /proc/self: %s; mount /proc",
+				strerror(errno));
+			return -1;
 		case AGENT_IN_OTHER_NAMESPACE:
 			if (!switch_agent(connector, format_namespace_suffix, outcome))
 				return -1;

@@ -1,4 +1,5 @@
 /** What all attempts to run a command share, apart from its state. */
+import { orUndefined } from '../../core/result.ts';
 import type { Frame } from '../../core/wire/frame.ts';
 import { getWatchablePid } from '../filesystem/session/fence.ts';
 import type { FileForwarding } from '../filesystem/session/file-forwarding.ts';
@@ -64,7 +65,7 @@ export function createInvocation(
       ? createRecipeOutput(
           sendToClient,
           (bytes) => sendToCommand({ type: 'credit', stream: 1, bytes }),
-          () => isOutputCaptured(request.clientPid),
+          () => orUndefined(() => isOutputCaptured(request.clientPid)) ?? true,
           (request.redirected & 0b10) !== 0,
         )
       : undefined;
@@ -87,7 +88,7 @@ function createNotifier(
 
   function notifyOncePerBuild(message: string): void {
     if (!request.isRecipe && !request.isUnderMake) return notify(message);
-    notifyOnce(`${findBuildPid(getWatchablePid(request))} ${message}`, message);
+    notifyOnce(`${orUndefined(() => findBuildPid(getWatchablePid(request)))} ${message}`, message);
   }
 
   return { notify, notifyOnce, notifyOncePerBuild };

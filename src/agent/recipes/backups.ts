@@ -2,6 +2,7 @@
 import { constants } from 'node:fs';
 import { type FileHandle, lstat, open, rename, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { ignoreMissing } from '../../system/system-error.ts';
 import type { Backup } from '../filesystem/session/journal.ts';
 import { randomName } from '../../system/random-name.ts';
 import { formatPath, withPinnedParent } from './pinned-paths.ts';
@@ -64,7 +65,7 @@ export function restoreInPlace(backup: Backup, inode: bigint): Promise<boolean> 
 /** Throws if another process has taken the name of a file that the command has removed. */
 export function expectVacant(backup: Backup): Promise<void> {
   return inOriginalDirectory(backup, async (path) => {
-    if (await lstat(path).catch(() => undefined))
+    if (await lstat(path).catch(ignoreMissing))
       throw new Error(`another process has changed ${formatPath(backup)}`);
   });
 }

@@ -5,8 +5,8 @@
 import { constants } from 'node:fs';
 import { lstat, readdir, readFile, readlink } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { readProcess } from '../../system/process-tree.ts';
-import { readLink, readText } from '../../system/read-files.ts';
+import { readProcess, readProcessFile, readProcessLink } from '../../system/process-tree.ts';
+import { ignoreHidden } from '../../system/system-error.ts';
 
 /** The files that other processes depend on. Paths have one character for each byte. */
 export interface FileUsers {
@@ -55,16 +55,16 @@ async function scanProcesses(): Promise<ScannedProcess[]> {
   queuedScan = undefined;
   const processes: ScannedProcess[] = [];
   for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {
-    // A process may exit at any time, or belong to another user.
-    const openFiles = await listOpenFiles(pid).catch(() => []);
-    processes.push({ pid, openFiles, recipePaths: await listRecipePaths(pid).catch(() => []) });
+    const openFiles = (await listOpenFiles(pid).catch(ignoreHidden)) ?? [];
+    const recipePaths = (await listRecipePaths(pid).catch(ignoreHidden)) ?? [];
+    processes.push({ pid, openFiles, recipePaths });
   }
   return processes;
 }
 
 async function listOpenFiles(pid: string): Promise<OpenFile[]> {
   // A file server also keeps descriptors that no command uses.
-  const isFileServer = readText(`/proc/${pid}/comm`) === 'dsh-files\n';
+  const isFileServer = readProcessFile(Number(pid), 'comm') === 'dsh-files\n';
   async function inspect(descriptor: string): Promise<OpenFile[]> {
     const link = `/proc/${pid}/fd/${descriptor}`;
     // The link's mode is the descriptor's access mode.
@@ -75,11 +75,14 @@ async function listOpenFiles(pid: string): Promise<OpenFile[]> {
     return isUsed ? [{ path: await readlink(link, 'latin1'), isWritable }] : [];
   }
   const descriptors = await readdir(`/proc/${pid}/fd`);
-  return (await Promise.all(descriptors.map((each) => inspect(each).catch(() => [])))).flat();
+  const files = await Promise.all(descriptors.map((each) => inspect(each).catch(ignoreHidden)));
+  return files.flatMap((each) => each ?? []);
 }
 
 function hasLock(pid: string, descriptor: string): boolean {
-  return /^lock:.* (?:FLOCK|OFDLCK) /m.test(readText(`/proc/${pid}/fdinfo/${descriptor}`) ?? '');
+  return /^lock:.* (?:FLOCK|OFDLCK) /m.test(
+    readProcessFile(Number(pid), `fdinfo/${descriptor}`) ?? '',
+  );
 }
 
 async function listRecipePaths(pid: string): Promise<string[]> {
@@ -112,13 +115,9 @@ export function isOutputCaptured(clientPid: number): boolean {
   return creator !== undefined && readProcessLink(creator, 'exe') === readProcessLink(make, 'exe');
 }
 
-function readProcessLink(pid: number, name: string): string | undefined {
-  return readLink(`/proc/${pid}/${name}`);
-}
-
 /** Returns the outermost build tool among a process's ancestors, or 0 if there is none. */
 export function findBuildPid(pid: number): number {
   const isBuildTool = (each: number): boolean =>
-    /^(?:g?make|ninja|cargo|go)$/m.test(readText(`/proc/${each}/comm`) ?? '');
+    /^(?:g?make|ninja|cargo|go)$/m.test(readProcessFile(each, 'comm') ?? '');
   return listLineage(pid).slice(1).findLast(isBuildTool) ?? 0;
 }

@@ -1,6 +1,9 @@
 /** Finds out who listens on a local TCP port, without connecting to it. */
 import { readFile } from 'node:fs/promises';
-import { listNumericNames, readLink } from '../../system/read-files.ts';
+import { listOpenFiles } from '../../system/process-tree.ts';
+import { listNumericNames } from '../../system/read-files.ts';
+import { ignoreHidden } from '../../system/system-error.ts';
+import { listTcpSockets, type TcpSocket } from '../../system/tcp-sockets.ts';
 import { listLineage } from '../recipes/local-processes.ts';
 import type { JobRequest } from '../request.ts';
 import { isNamedPort } from './policy.ts';
@@ -15,21 +18,12 @@ export interface PortOwner {
 /** `private` is another job's unpublished port, and `shared` any other on which something listens. */
 export type PortUse = 'free' | 'shared' | 'private';
 
-/** TCP_LISTEN, as `/proc/net/tcp` prints it. */
-const LISTEN_STATE = '0A';
-
 /** Lower UIDs belong to system services (login.defs(5)). */
 const UID_MIN = 1000;
 
 /** Returns the sockets that listen on a port, at any address. */
-export async function listListeners(port: number): Promise<{ uid: number; inode: string }[]> {
-  const tables = await Promise.all(['tcp', 'tcp6'].map(readSocketTable));
-  const suffix = `:${port.toString(16).toUpperCase().padStart(4, '0')}`;
-  return tables
-    .flatMap((table) => table.split('\n').filter((line) => line.includes(suffix)))
-    .map((line) => line.trim().split(/ +/))
-    .filter(([, address, , state]) => address!.endsWith(suffix) && state === LISTEN_STATE)
-    .map((fields) => ({ uid: Number(fields[7]), inode: fields[9]! }));
+export async function listListeners(port: number): Promise<TcpSocket[]> {
+  return (await listTcpSockets(port)).filter(({ isListening }) => isListening);
 }
 
 /** Returns the detached or batch job that a command is part of, if any. */
@@ -44,7 +38,7 @@ export function createPortClassifier(
   notify: (message: string) => void,
 ): (port: number) => Promise<PortUse> {
   // Finding a socket's owner takes a scan of all processes, so the verdicts are cached by inode.
-  const verdicts = new Map<string, Promise<boolean>>();
+  const verdicts = new Map<string, boolean>();
 
   async function isPrivate(inode: string, port: number): Promise<boolean> {
     const pids = listHolderAndAncestors(inode);
@@ -67,8 +61,8 @@ export function createPortClassifier(
         notify(
           `port ${port} on the local node belongs to another user, possibly to a job; pass --localhost=${port} if this job should use it, or else --localhost=node`,
         );
-      if (!verdicts.has(inode)) verdicts.set(inode, isPrivate(inode, port));
-      if (await verdicts.get(inode)) return 'private';
+      if (!verdicts.has(inode)) verdicts.set(inode, await isPrivate(inode, port));
+      if (verdicts.get(inode)) return 'private';
     }
     return listeners.length > 0 ? 'shared' : 'free';
   };
@@ -76,19 +70,13 @@ export function createPortClassifier(
 
 /** Returns no PIDs for another user's socket. */
 function listHolderAndAncestors(inode: string): number[] {
-  const holder = listNumericNames('/proc').find((pid) =>
-    listNumericNames(`/proc/${pid}/fd`).some(
-      (fd) => readLink(`/proc/${pid}/fd/${fd}`) === `socket:[${inode}]`,
-    ),
-  );
-  return listLineage(Number(holder ?? 0));
+  const holder = listNumericNames('/proc')
+    .map(Number)
+    .find((pid) => listOpenFiles(pid).includes(`socket:[${inode}]`));
+  return listLineage(holder ?? 0);
 }
 
 async function readJobId(pid: number): Promise<string | undefined> {
-  const environment = await readFile(`/proc/${pid}/environ`, 'latin1').catch(() => '');
+  const environment = await readFile(`/proc/${pid}/environ`, 'latin1').catch(ignoreHidden);
   return /\0DSH_JOB_ID=([^\0]+)/.exec(`\0${environment}`)?.[1];
-}
-
-function readSocketTable(name: string): Promise<string> {
-  return readFile(`/proc/net/${name}`, 'latin1').catch(() => '');
 }

@@ -1,9 +1,9 @@
 /** Finds the project, and selects the files of its snapshot. */
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
+import { orUndefined } from '../../core/result.ts';
 import { runProgram } from '../../system/child-process.ts';
 import { isWithin } from '../../system/mounts/mount-table.ts';
-import { listNames } from '../../system/read-files.ts';
 import { type Entry, findRealPath, listTree, readEntry } from './files.ts';
 import { requireProgram } from './paths.ts';
 
@@ -50,7 +50,7 @@ function listUnignored(root: string, directory: string): Entry[] {
   if (!existsSync(`${cwd}/.git`)) return listTree(root, directory, SKIPPED);
   // git omits empty directories, but jobs write their results there.
   const empty = listGitFiles(cwd, '--directory').filter(
-    (name) => name.endsWith('/') && listNames(`${cwd}/${name}`).length === 0,
+    (name) => name.endsWith('/') && orUndefined(() => readdirSync(`${cwd}/${name}`))?.length === 0,
   );
   return [...listGitFiles(cwd, '--cached', '--exclude-standard'), ...empty].flatMap((each) => {
     const name = join(directory, each, '.');

@@ -9,7 +9,7 @@ import { runProgram } from '../../system/child-process.ts';
 import { callJobService } from '../../system/job-client.ts';
 import { hasJobFile } from '../../system/job-service-startup.ts';
 import { HOME_STATE_DIRECTORY } from '../../system/private-directory.ts';
-import { listNames } from '../../system/read-files.ts';
+import { listIfExists } from '../../system/read-files.ts';
 import type { Host } from '../remote-command.ts';
 import { updateFile } from '../up/setup/files.ts';
 import { entrySchema } from './files.ts';
@@ -36,7 +36,7 @@ const records = `${homedir()}/${HOME_STATE_DIRECTORY}/handovers`;
 
 /** Returns the IDs of all jobs that have a record. */
 export const listRecords = (): string[] =>
-  listNames(records).filter((id) => existsSync(`${records}/${id}/record`));
+  listIfExists(records).filter((id) => listIfExists(`${records}/${id}`).includes('record'));
 
 const readRecord = (id: string): HandoverRecord =>
   JSON.parse(readFileSync(`${records}/${id}/record`, 'utf8'));

@@ -26,7 +26,7 @@ import { basename, join, relative } from 'node:path';
 import { orUndefined } from '../../../core/result.ts';
 import { runProcessSync, runProgram } from '../../../system/child-process.ts';
 import { HOME_SNAPSHOT_DIRECTORY } from '../../../system/private-directory.ts';
-import { listNames } from '../../../system/read-files.ts';
+import { listIfExists } from '../../../system/read-files.ts';
 import { type Entry, findRealPath, hashValue, listTree } from '../files.ts';
 import { type Relocation, relocateEnvironment } from './relocation.ts';
 
@@ -124,7 +124,7 @@ function lock(mode: string): boolean {
 }
 
 function listPaths(kind: string): string[] {
-  const names = listNames(`${store}/${kind}`).filter((name) => /^[\da-f]{12}-/.test(name));
+  const names = listIfExists(`${store}/${kind}`).filter((name) => /^[\da-f]{12}-/.test(name));
   return names.map((name) => `${store}/${kind}/${name}`);
 }
 

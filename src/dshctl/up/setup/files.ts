@@ -22,10 +22,9 @@ import {
   type Membership,
   type MembershipRecord,
   readMachineId,
-  readMemberships,
 } from '../../../system/membership.ts';
-import { readText } from '../../../system/read-files.ts';
-import { describeReason } from '../../../system/system-error.ts';
+import { listIfExists, readText } from '../../../system/read-files.ts';
+import { describeReason, ignoreMissing } from '../../../system/system-error.ts';
 import { type ClusterState, readClusterState, readIfExists } from '../cluster-config.ts';
 import type { StartRequest } from './protocol.ts';
 
@@ -88,7 +87,8 @@ export function writeMembership({
  */
 export function removeClusterFiles(directories: ClusterDirectories): string | undefined {
   const { config, scope, isDefault } = directories;
-  if (readMemberships(directories).length > 0) return undefined;
+  // A record that cannot be read still stands for a member. Dot-names are temporary files.
+  if (listIfExists(`${config}/nodes`).some((name) => !name.startsWith('.'))) return undefined;
   if (scope === 'home' && listHandWrittenLines(config).length > 0) return `${config}/cluster`;
   removeEntries(config, ['nodes', 'cluster', 'key', 'up.json']);
   if (!isDefault)
@@ -112,7 +112,11 @@ export function removeEntries(directory: string, names: readonly string[]): void
 export function updateFile(path: string, text: string, mode: number): boolean {
   const isChanged = readText(path)?.trimEnd() !== text.trimEnd();
   if (isChanged)
-    replaceFile(orUndefined(() => realpathSync(path)) ?? path, `${text.trimEnd()}\n`, mode);
+    replaceFile(
+      orUndefined(() => realpathSync(path), ignoreMissing) ?? path,
+      `${text.trimEnd()}\n`,
+      mode,
+    );
   chmodSync(path, mode);
   return isChanged;
 }

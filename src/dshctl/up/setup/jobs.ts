@@ -3,7 +3,8 @@ import { callJobService } from '../../../system/job-client.ts';
 import { jobFiles } from '../../../system/job-service-startup.ts';
 import { findPrivateDirectory, privatePaths } from '../../../system/private-directory.ts';
 import { getGraceMs } from '../../../system/process-tree.ts';
-import { listNames } from '../../../system/read-files.ts';
+import { listIfExists } from '../../../system/read-files.ts';
+import { hasCode } from '../../../system/system-error.ts';
 
 const TIMEOUT_MS = 5000;
 
@@ -15,7 +16,8 @@ export async function listUnfinishedJobs(): Promise<readonly string[]> {
 /** Cancels all detached jobs, and waits for them to exit. */
 export async function cancelJobs(): Promise<void> {
   for (const socketPath of listServiceSockets()) {
-    const ids = await listJobIds(socketPath);
+    // The jobs of a service that does not respond are killed afterward.
+    const ids = await listJobIds(socketPath).catch(() => []);
     const options = { socketPath, signal: AbortSignal.timeout(getGraceMs() + TIMEOUT_MS) };
     await callJobService({ op: 'change', ids, change: 'cancel' }, options)
       .then(() => callJobService({ op: 'wait', ids, until: 'finished' }, options))
@@ -25,13 +27,16 @@ export async function cancelJobs(): Promise<void> {
 
 function listServiceSockets(): readonly string[] {
   const directory = findPrivateDirectory(privatePaths.persistent());
-  const stores = directory ? listNames(directory).filter((name) => name.startsWith('jobs')) : [];
+  const stores = directory ? listIfExists(directory).filter((name) => name.startsWith('jobs')) : [];
   return stores.map((name) => `${directory}/${name}/${jobFiles.socket}`);
 }
 
 /** A service that is not running has no running jobs. */
 async function listJobIds(socketPath: string): Promise<string[]> {
-  const jobs = await callJobService({ op: 'list' }, { socketPath }).catch(() => []);
+  const jobs = await callJobService({ op: 'list' }, { socketPath }).catch((error: Error) => {
+    if (error.cause && hasCode(error.cause, 'ENOENT', 'ENOTDIR', 'ECONNREFUSED')) return [];
+    throw error;
+  });
   return jobs.map(({ id }) => String(id));
 }
 
@@ -41,5 +46,5 @@ async function listJobIds(socketPath: string): Promise<string[]> {
  */
 export function listTransports(): readonly string[] {
   const directory = findPrivateDirectory(privatePaths.persistent());
-  return directory === undefined ? [] : listNames(`${directory}/transports`);
+  return directory === undefined ? [] : listIfExists(`${directory}/transports`);
 }

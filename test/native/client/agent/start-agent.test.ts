@@ -84,7 +84,7 @@ describe('an agent', async () => {
   }, async () => {
     const script = 'unshare --net $DSH -q true; $DSH -q true; $DSH -q true';
     expect(await waitForExit(dsh.shell(script))).toMatchObject({ status: 0, stderr: '' });
-    expect(socketSuffixes()).toEqual(['', expect.stringMatching(/^-net\d+-\d+-\d+$/)]);
+    expect(socketSuffixes()).toEqual(['', expect.stringMatching(/^-net(?:[\da-f]+-){3}[\da-f]+$/)]);
   });
 
   test('queries the daemon that each client names in DSH_SOCKET', async () => {
