@@ -43,6 +43,15 @@ bool build_installed_path(int levels_up, const char *name, char path[PATH_MAX])
 	return true;
 }
 
+int64_t read_installation_time_ms(void)
+{
+	char path[PATH_MAX];
+	struct stat status;
+	if (!build_installed_path(2, "digest", path) || stat(path, &status) < 0)
+		return 0;
+	return (int64_t)status.st_ctim.tv_sec * 1000 + status.st_ctim.tv_nsec / 1000000;
+}
+
 static int open_installation_lock(void)
 {
 	char path[PATH_MAX];

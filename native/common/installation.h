@@ -7,6 +7,7 @@
 
 #include <limits.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 /*
  * Builds the path of the installed file `name`, starting from this program's real path (not from a symbolic
@@ -14,6 +15,12 @@
  * for a file in dist. Does not check that the file exists.
  */
 bool build_installed_path(int levels_up, const char *name, char path[PATH_MAX]);
+
+/*
+ * Returns when this version was installed or built, in milliseconds since 1970, or 0 if it has been removed. That is
+ * the ctime of dist/digest, because npm and tar preserve or falsify the mtime.
+ */
+int64_t read_installation_time_ms(void);
 
 /*
  * Marks this installation as in use, so that an upgrade does not remove it. The mark is a shared flock(2) on

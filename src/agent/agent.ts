@@ -5,6 +5,7 @@
  *
  * A command enters through `client-connection.ts`, and `command/command.ts` drives its life cycle.
  */
+import { readInstallationTimeMs } from '../system/installation.ts';
 import { shutdown } from '../system/signals.ts';
 import { createChannelPool } from './transport/channel-pool.ts';
 import { type Client, serveClient } from './client-connection.ts';
@@ -21,7 +22,7 @@ import { createSharingDetector } from './filesystem/mounts/shared-filesystems.ts
 import { createFileForwarding } from './filesystem/session/file-forwarding.ts';
 import { createTransportRecords } from './transport/orphans.ts';
 import { listenAt, POLL_INTERVAL_MS } from './transport/listener.ts';
-import { checkInstallation, createLifetime, LONG_IDLE_MS } from './lifetime.ts';
+import { checkInstallation, createLifetime, LONG_IDLE_MS, watchInstallation } from './lifetime.ts';
 
 interface AgentOptions {
   readonly socketPath: string;
@@ -84,7 +85,11 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     resolveStopped = resolve;
   });
 
+  // A client of a later installation sees this, and starts an agent of its own in place of this one.
+  // The extra millisecond makes up for rounding.
+  const modifiedMs = readInstallationTimeMs() + 1;
   const listener = await listenAt(socketPath, {
+    modifiedMs,
     onConnection(socket) {
       const client = serveClient(socket, services, () => {
         clients.delete(client);
@@ -112,6 +117,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     },
   });
 
+  const installationWatcher = watchInstallation(listener.close);
+  void stopped.then(() => installationWatcher?.close());
   void removeStaleSentinels(socketPath);
 
   /**

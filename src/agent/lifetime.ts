@@ -2,9 +2,10 @@
  * Decides how long an idle agent keeps running. Its connections and mounts make the next command
  * fast, so it stays for a working day, unless there is unlikely to be a next command for it.
  */
-import { access } from 'node:fs';
+import { access, type FSWatcher, watch } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { orUndefined } from '../core/result.ts';
 import { readProgramOutput } from '../system/child-process.ts';
 
 /** The idle policy of one agent. */
@@ -82,6 +83,14 @@ export function createObsolescenceCheck(
 /** Calls `onRemoved` if the agent's installation is gone, as after `rm -r node_modules`. */
 export function checkInstallation(onRemoved: () => void): void {
   access(process.argv[1]!, (error) => error?.code === 'ENOENT' && onRemoved());
+}
+
+/** Runs `checkInstallation` as soon as the agent's program changes, if inotify can report that. */
+export function watchInstallation(onRemoved: () => void): FSWatcher | undefined {
+  const check = (): void => checkInstallation(onRemoved);
+  return orUndefined(() =>
+    watch(process.argv[1]!, { persistent: false }, check).on('error', check),
+  );
 }
 
 /** Each sandbox, and each remote command that runs dsh, has an agent that would outlive it. */

@@ -1,8 +1,10 @@
 /** Inspects the process that submits a job, so that the job runs as if that process had started it. */
-import { readlinkSync, statSync } from 'node:fs';
+import { existsSync, readlinkSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { isSessionVariable } from '../core/session-variables.ts';
 import type { JobRequest, Launch } from '../core/wire/job-service.ts';
+import { readInstallationTimeMs } from '../system/installation.ts';
+import { findNativeProgram } from '../system/native-programs.ts';
 import {
   describeCaller,
   fromBytes,
@@ -14,7 +16,9 @@ import { readProcess, readProcessLink } from '../system/process-tree.ts';
 import type { Service } from './service-state.ts';
 
 const SCHED_IDLE = 5;
-const installedMs = readInstallationTime(process.pid);
+const installedMs = readInstallationTimeMs();
+
+type Caller = JobRequest<'submit'>['caller'];
 
 /**
  * Jobs are children of the service, and inherit what it cannot change about itself. If the caller's
@@ -22,20 +26,37 @@ const installedMs = readInstallationTime(process.pid);
  *
  * @throws If the caller and the unfinished jobs need different services.
  */
-export function checkCaller(
-  { store }: Service,
-  { pid, pidNamespace }: JobRequest<'submit'>['caller'],
-): void {
-  const isCompatible =
-    pidNamespace === describeCaller().pidNamespace && readContext(pid) === readContext(process.pid);
-  if (!isCompatible && store.listUnfinished().length > 0) {
+export function checkCaller(service: Service, caller: Caller): void {
+  if (!isCompatible(caller) && service.store.listUnfinished().length > 0) {
     throw new Error(
       'your unfinished jobs were submitted with another primary group or from another sandbox; set DSH_JOB_STORE to any name to use a separate job store',
     );
   }
-  if (isCompatible && !hasMorePrivileges(pid) && !(readInstallationTime(pid) > installedMs)) return;
+  const { pid } = caller;
+  if (
+    !isCompatible(caller) ||
+    hasMorePrivileges(pid) ||
+    readCallerInstallationTimeMs(pid) > installedMs
+  )
+    giveWay(service);
+  giveWayIfDeleted(service, caller);
+}
+
+/** Without its programs, the service can start no job. So any caller that has its own may replace it. */
+export function giveWayIfDeleted(service: Service, caller: Caller): void {
+  if (existsSync(findNativeProgram('dsh'))) return;
+  if (isCompatible(caller) && readCallerInstallationTimeMs(caller.pid) > 0) giveWay(service);
+}
+
+function giveWay({ store }: Service): never {
   store.commit();
   process.exit(0);
+}
+
+function isCompatible({ pid, pidNamespace }: Caller): boolean {
+  return (
+    pidNamespace === describeCaller().pidNamespace && readContext(pid) === readContext(process.pid)
+  );
 }
 
 function readContext(pid: number): string {
@@ -63,11 +84,11 @@ function hasMorePrivileges(pid: number): boolean {
 }
 
 /** Returns when a process's version of dsh was installed or built, or NaN if that is unknown. */
-function readInstallationTime(pid: number): number {
+function readCallerInstallationTimeMs(pid: number): number {
   // Node.js may be outside the installation, but its script, which follows one option, never is.
   const [name = '', , script = ''] = readStrings(pid, 'cmdline').map(fromBytes);
   const entry = name.endsWith('/node') ? script : dirname(readlinkSync(`/proc/${pid}/exe`));
-  return statSync(`${dirname(entry)}/digest`, { throwIfNoEntry: false })?.ctimeMs ?? NaN;
+  return readInstallationTimeMs(dirname(entry));
 }
 
 /** Gives a job that a remote node has submitted the credentials and sockets of the submitting job. */

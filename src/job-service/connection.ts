@@ -17,7 +17,7 @@ import {
   requestSchema,
 } from '../core/wire/job-service.ts';
 import { createLineSplitter } from '../system/line-splitter.ts';
-import { checkCaller, inheritSessionVariables } from './caller.ts';
+import { checkCaller, giveWayIfDeleted, inheritSessionVariables } from './caller.ts';
 import { followJob, listActiveCopies, pollNodes } from './follow.ts';
 import { listJobs, waitForJobs } from './queries.ts';
 import { type Service, waitForCycle } from './service-state.ts';
@@ -41,9 +41,10 @@ export function serveConnection(
     // After a restart, a channel may begin with the rest of a line.
     const envelope = v.safeParse(envelopeSchema, value);
     if (!envelope.success) return;
-    const { key, credentials } = envelope.output;
+    const { key, credentials, caller } = envelope.output;
     if (!channelTask && credentials.length > 0) service.credentials = credentials;
     try {
+      if (!channelTask && caller) giveWayIfDeleted(service, caller);
       const request = validate(requestSchema, value);
       if (!request.ok) throw new Error(`invalid request to the job service: ${request.reason}`);
       const body = await (channelTask

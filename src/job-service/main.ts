@@ -4,16 +4,18 @@
  * directory, and has locked that directory.
  */
 import { once } from 'node:events';
-import { appendFileSync, existsSync, rmSync } from 'node:fs';
+import { appendFileSync, existsSync, rmSync, statSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { resolve } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { JOB_SERVICE_NAME } from '../core/names.ts';
 import { planSchedule } from '../core/detached/schedule.ts';
+import { orUndefined } from '../core/result.ts';
 import { parseDurationMs } from '../core/text/quantity.ts';
 import { JOB_FRAME_SOCKET } from '../core/wire/job-frames.ts';
 import { jobFiles } from '../system/job-service-startup.ts';
 import { writeAll } from '../system/print.ts';
+import { privatePaths } from '../system/private-directory.ts';
 import { setProcessName } from '../system/process-tree.ts';
 import { keepHeapSmall } from '../system/small-heap.ts';
 import { serveConnection } from './connection.ts';
@@ -35,6 +37,7 @@ const PUBLISH_DELAY_MS = 250;
 const DEFAULT_RETRY_DELAY_MS = 5000;
 const LOGGED_ERRORS_MAX = 1000;
 
+const directory = privatePaths.jobs();
 const clients = new Set<Socket>();
 const loggedErrors = new Set<string>();
 let isCycleDue = false;
@@ -110,9 +113,11 @@ function tick(): void {
   wake();
 }
 
-/** A job that was stored in a deleted database would be lost. */
+/** A job that was stored in a deleted or moved database would be lost. */
 function exitIfDeleted(): void {
-  if (![jobFiles.socket, JOB_FRAME_SOCKET, jobFiles.database].every(existsSync)) process.exit(1);
+  const isInPlace = orUndefined(() => statSync(directory).ino === statSync('.').ino);
+  const files = [jobFiles.socket, JOB_FRAME_SOCKET, jobFiles.database];
+  if (!isInPlace || !files.every(existsSync)) process.exit(1);
 }
 
 /** Logs a failure, and leaves it to the next tick to try the step again. */

@@ -1,5 +1,5 @@
 /** Locates the files of the running dsh installation. */
-import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { PRIVATE_DIRECTORY_FUNCTION } from '../core/text/private-directory-shell.ts';
 import { quoteForShell } from '../core/text/shell-command.ts';
@@ -19,6 +19,14 @@ export function installationPrefix(): string {
  */
 export function installationDigest(): string {
   return readFileSync(`${installationRoot()}/dist/digest`, 'latin1').trim();
+}
+
+/**
+ * Returns when the version in a `dist` directory was installed or built, in milliseconds since 1970,
+ * or NaN if it has been removed. The counterpart is in native/common/installation.h.
+ */
+export function readInstallationTimeMs(directory = dirname(process.argv[1]!)): number {
+  return statSync(`${directory}/digest`, { throwIfNoEntry: false })?.ctimeMs ?? NaN;
 }
 
 /**

@@ -7,7 +7,7 @@ import { decodeResponse, type JobRequest } from '../core/wire/job-service.ts';
 import { hasJobFile, jobFiles, startJobService } from './job-service-startup.ts';
 import { createLineSplitter } from './line-splitter.ts';
 import { privatePaths } from './private-directory.ts';
-import { isCredential, toEnvironmentEntries } from './process-attributes.ts';
+import { describeCaller, isCredential, toEnvironmentEntries } from './process-attributes.ts';
 import { describeReason } from './system-error.ts';
 
 interface Responses {
@@ -48,7 +48,8 @@ export async function callJobService<Op extends keyof Responses>(
   const key = `${process.pid}-${Date.now().toString(36)}-${Math.random().toString(36).slice(2)}`;
   const credentials = toEnvironmentEntries(process.env).filter(isCredential);
   const environment = request.op === 'follow' ? toEnvironmentEntries(process.env) : undefined;
-  const line = JSON.stringify({ ...request, key, credentials, environment });
+  const caller = socketPath ? undefined : describeCaller();
+  const line = JSON.stringify({ caller, ...request, key, credentials, environment });
   for (let count = 0; count < REQUESTS_MAX || request.op === 'wait'; count += 1) {
     const response = decodeResponse(await deliver(line, { socketPath, signal }));
     if (response.key && !response.isOk) throw new Error(response.body);

@@ -154,11 +154,26 @@ static enum agent_connect_result classify_connect_error(const char *path)
 	return error == EAGAIN ? AGENT_BUSY : AGENT_UNREACHABLE;
 }
 
-enum agent_connect_result connect_to_agent(const char *path, int *descriptor)
+/* An agent sets the mtime of its socket to the time at which its version was installed (src/agent/agent.ts). */
+static bool is_outdated(const char *path, int64_t installed_ms)
 {
+	struct stat status;
+	if (stat(path, &status) < 0)
+		return false;
+	/* Some filesystems store only whole seconds. */
+	int64_t fraction_ms = status.st_mtim.tv_nsec == 0 ? 999 : status.st_mtim.tv_nsec / 1000000;
+	return (int64_t)status.st_mtim.tv_sec * 1000 + fraction_ms < installed_ms;
+}
+
+enum agent_connect_result connect_to_agent(const char *path, int64_t installed_ms, int *descriptor)
+{
+	/* This comes first, because a newer agent may take over the path at any time. */
+	bool needs_replacement = is_outdated(path, installed_ms);
 	*descriptor = connect_unix_socket(path, SOCK_STREAM | SOCK_NONBLOCK);
 	enum agent_connect_result result =
 		*descriptor >= 0 ? check_peer(*descriptor, path) : classify_connect_error(path);
+	if (result == AGENT_CONNECTED && needs_replacement)
+		result = AGENT_ABSENT;
 	if (result != AGENT_CONNECTED)
 		close_descriptor(descriptor);
 	return result;

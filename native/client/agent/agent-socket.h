@@ -3,6 +3,7 @@
 #define DSH_AGENT_SOCKET_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "process/outcome.h"
 
@@ -34,7 +35,10 @@ bool append_socket_suffix(char path[SOCKET_PATH_BYTES], const char *suffix, stru
 /* The result of a connection attempt. */
 enum agent_connect_result {
 	AGENT_CONNECTED,
-	/* No process is listening. */
+	/*
+	 * No process is listening, or only an agent of an earlier installation. A new agent takes over the socket,
+	 * and the old one finishes its commands.
+	 */
 	AGENT_ABSENT,
 	/* An agent is listening, but its connection backlog is full. */
 	AGENT_BUSY,
@@ -54,9 +58,9 @@ enum agent_connect_result {
 
 /*
  * Makes one non-blocking connection attempt. For AGENT_CONNECTED, stores the socket in `*descriptor`. For
- * AGENT_UNREACHABLE and AGENT_UNVERIFIABLE, sets errno.
+ * AGENT_UNREACHABLE and AGENT_UNVERIFIABLE, sets errno. `installed_ms` is from read_installation_time_ms.
  */
-enum agent_connect_result connect_to_agent(const char *path, int *descriptor);
+enum agent_connect_result connect_to_agent(const char *path, int64_t installed_ms, int *descriptor);
 /*
  * Formats the socket suffix that identifies this process's network namespace, mount namespace and root
  * directory.

@@ -16,6 +16,7 @@
 #include "credentials.h"
 #include "descriptors.h"
 #include "diagnostic.h"
+#include "installation.h"
 #include "signal-set.h"
 #include "start-agent.h"
 
@@ -55,6 +56,7 @@ bool agent_connector_init(struct agent_connector *connector, bool is_quiet, stru
 {
 	*connector = (struct agent_connector){.locked_log = -1, .start_ms = now_ms()};
 	connector->notice_ms = is_quiet ? NEVER : connector->start_ms + NOTICE_DELAY_MS;
+	connector->installed_ms = read_installation_time_ms();
 	return find_agent_socket(connector->socket_path, outcome);
 }
 
@@ -130,7 +132,7 @@ int agent_connect(struct agent_connector *connector, struct outcome *outcome)
 	for (;;) {
 		agent_report_delay(connector);
 		bool had_lock = connector->locked_log >= 0;
-		switch (connect_to_agent(connector->socket_path, &descriptor)) {
+		switch (connect_to_agent(connector->socket_path, connector->installed_ms, &descriptor)) {
 		case AGENT_CONNECTED:
 			return descriptor;
 		case AGENT_UNREACHABLE:

@@ -5,7 +5,6 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
-#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -66,10 +65,8 @@ static void send_report(void)
 
 static void reconnect(void)
 {
-	struct stat directory;
 	/* A service that started during a shutdown would start pending jobs, only to lose them. */
-	bool may_start =
-		!is_shutting_down && fstat(job_log.directory, &directory) == 0 && directory.st_nlink > 0;
+	bool may_start = !is_shutting_down && is_job_directory_in_place();
 	if (!connect_to_job_service(&service) && may_start && start_job_service(&(struct outcome){0}))
 		connect_to_job_service(&service);
 	if (service.input < 0 && !may_start && (client == 0 || has_client_exited))

@@ -9,17 +9,20 @@
 #include <sys/file.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "agent/start-agent.h"
 #include "descriptors.h"
 #include "installation.h"
+#include "memory.h"
 #include "options/option-values.h"
 
 enum { STORE_NAME_BYTES_MAX = 32, SERVICE_FILES_MIN = 128 };
 
 static int job_directory;
+static char *job_directory_path;
 
 int open_job_directory(enum missing_directory_action if_missing)
 {
@@ -33,7 +36,15 @@ int open_job_directory(enum missing_directory_action if_missing)
 	job_directory = open_private_directory(&directory, PRIVATE_PERSISTENT, name, if_missing);
 	if (job_directory < 0)
 		usage_error("%s", directory.problem);
+	job_directory_path = copy_bytes(directory.path, strlen(directory.path) + 1);
 	return job_directory;
+}
+
+bool is_job_directory_in_place(void)
+{
+	struct stat opened, named;
+	return fstat(job_directory, &opened) == 0 && stat(job_directory_path, &named) == 0 &&
+	       opened.st_dev == named.st_dev && opened.st_ino == named.st_ino;
 }
 
 /* The lock on the directory admits only one service, and also keeps systemd-tmpfiles out. */

@@ -9,6 +9,8 @@
 
 /* Opens the user's job directory, or exits with an error. Call it before the functions below. */
 int open_job_directory(enum missing_directory_action if_missing);
+/* Returns false if that directory has since been deleted or moved. */
+bool is_job_directory_in_place(void);
 /* Starts the service unless it is running. Returns false and sets `outcome` on failure. */
 bool start_job_service(struct outcome *outcome);
 /* Opens a blocking connection. Returns false if the service is not listening. */

@@ -9,7 +9,7 @@
  * or PID file is needed, and a killed agent leaves nothing that blocks the next one.
  */
 import { once } from 'node:events';
-import { chmodSync, lstatSync, renameSync, unlinkSync } from 'node:fs';
+import { chmodSync, lstatSync, renameSync, unlinkSync, utimesSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import { checkSocketPath } from '../../system/socket-path.ts';
@@ -20,7 +20,9 @@ interface Listener {
   close(): void;
 }
 
-interface ListenerHandlers {
+interface ListenerOptions {
+  /** The mtime to give the socket, in milliseconds since 1970. With NaN, it is the current time. */
+  readonly modifiedMs: number;
   onConnection(socket: Socket): void;
   /** Returns the time until the next call, or undefined if the listener should close. */
   onPoll(): number | undefined;
@@ -37,16 +39,17 @@ export const POLL_INTERVAL_MS = 3000;
  *
  * @throws A one-line error if the socket cannot be created.
  */
-export async function listenAt(path: string, handlers: ListenerHandlers): Promise<Listener> {
+export async function listenAt(path: string, options: ListenerOptions): Promise<Listener> {
   const temporaryPath = join(dirname(path), `.${randomName(3)}`);
   // An overlong path would be truncated, and the socket bound under the shorter name.
   const checked = checkSocketPath(temporaryPath);
   if (!checked.ok) throw new Error(checked.reason);
-  const server = createServer(handlers.onConnection);
+  const server = createServer(options.onConnection);
   await once(server.on('error', () => {}).listen(temporaryPath), 'listening').catch((error) => {
     throw listenError(path, error);
   });
   chmodSync(temporaryPath, 0o600);
+  if (options.modifiedMs > 0) utimesSync(temporaryPath, new Date(), new Date(options.modifiedMs));
   const identity = readSocketIdentity(temporaryPath);
   renameIntoPlace(path, temporaryPath);
 
@@ -54,7 +57,7 @@ export async function listenAt(path: string, handlers: ListenerHandlers): Promis
   let timer = setTimeout(poll, POLL_INTERVAL_MS);
 
   function poll(): void {
-    const delayMs = readSocketIdentity(path) === identity ? handlers.onPoll() : undefined;
+    const delayMs = readSocketIdentity(path) === identity ? options.onPoll() : undefined;
     if (delayMs === undefined) close();
     else timer = setTimeout(poll, delayMs);
   }
@@ -66,7 +69,7 @@ export async function listenAt(path: string, handlers: ListenerHandlers): Promis
     if (readSocketIdentity(path) === identity) unlinkSync(path);
     // This resets the connections in the accept queue. A client that gets no HELLO connects again.
     server.close();
-    handlers.onClose();
+    options.onClose();
   }
 
   return { close };
@@ -92,12 +95,11 @@ function listenError(path: string, { message }: Error): Error {
 }
 
 /**
- * Returns a string that distinguishes the socket at `path` from every earlier or later one, or an
+ * Returns a string that distinguishes the socket at `path` from all others that are bound, or an
  * empty string if there is none.
  */
 function readSocketIdentity(path: string): string {
   const stats = lstatSync(path, { bigint: true, throwIfNoEntry: false });
-  // The filesystem soon reuses a freed inode number, but the new file then has a different
-  // modification time.
-  return stats ? `${stats.dev} ${stats.ino} ${stats.mtimeNs}` : '';
+  // A bound socket keeps its inode number in use, even after its file has been removed.
+  return stats ? `${stats.dev} ${stats.ino}` : '';
 }

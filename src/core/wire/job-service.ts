@@ -99,6 +99,8 @@ export const envelopeSchema = v.object({
   key: v.pipe(v.string(), v.regex(/^[\w-]{1,40}$/)),
   /** The `NAME=value` entries that locate the ssh credentials of the client's login. */
   credentials: v.optional(v.array(bytes), []),
+  /** The client, if it would start another service should this one exit. */
+  caller: v.optional(caller),
 });
 
 /** Validates a `JobRequest`. */

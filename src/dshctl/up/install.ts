@@ -5,6 +5,7 @@ import { expectSuccess, type Host, runOnHost } from '../remote-command.ts';
 import type { RemoteShell } from '../remote-shell.ts';
 import { getArchive } from './archive.ts';
 import type { InstallPlan } from './preflight.ts';
+import { drainAgents } from './setup/stop-user-cluster.ts';
 
 /**
  * Carries out a plan, unless dsh is already installed.
@@ -33,4 +34,5 @@ export async function installOnHost(
   ].join('; ');
   const archive = await getArchive(architecture, nodejsPath === undefined);
   expectSuccess(await runOnHost(host, shell, script, archive));
+  if (plan.isUpgrade && !host.isLocal) drainAgents();
 }

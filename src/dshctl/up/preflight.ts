@@ -43,6 +43,8 @@ export type InstallPlan =
       readonly architecture: string;
       /** The host's own Node.js, or undefined if the local one must be sent. */
       readonly nodejsPath: string | undefined;
+      /** Whether the host has another version, which agents may be connected to. */
+      readonly isUpgrade: boolean;
     };
 
 /**
@@ -134,7 +136,8 @@ function planNewInstall(facts: ProbedHost['facts']): InstallPlan {
   });
   const [kind, rest] = splitFirstWord(first(nodejsPath ? 'target' : 'target_with_nodejs'));
   if (kind === 'none') throw new Error(rest);
-  return { isInstalled: false, prefix: rest, kind, architecture, nodejsPath };
+  const isUpgrade = facts('installed').length > 0;
+  return { isInstalled: false, prefix: rest, kind, architecture, nodejsPath, isUpgrade };
 }
 
 function splitFirstWord(line: string): readonly [string, string] {

@@ -81,6 +81,15 @@ export async function stopCommands(): Promise<void> {
   await terminateGroups(findProcesses(isRepair));
 }
 
+/**
+ * Lets the running agents finish their commands, and leaves new commands to new agents. These log in
+ * again, and so use the programs that the nodes have now. Root does this for all users.
+ */
+export function drainAgents(): void {
+  const processes = process.getuid!() === 0 ? listProcesses(() => true) : listProcesses();
+  for (const agent of processes.filter(isAgent)) signalProcess(agent, 'SIGHUP');
+}
+
 /** Returns whether any cluster, agent or remote caller uses this account on this host. */
 export function isStillInUse(): boolean {
   return (

@@ -6,7 +6,7 @@ import { listenAt } from '../../../../src/agent/transport/listener.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 
 const directory = createTemporaryDirectory();
-const handlers = { onConnection: () => {}, onPoll: () => 1000, onClose: () => {} };
+const handlers = { modifiedMs: NaN, onConnection: () => {}, onPoll: () => 1000, onClose: () => {} };
 
 test('an existing socket is replaced, and closing removes only the current one', async () => {
   const path = join(directory, 'agent.sock');
