@@ -15,6 +15,13 @@ import type { PrefetchProfile } from './prefetch-profiles.ts';
 import type { ForwardingOptions, Session } from './session.ts';
 import { useWorkingDisk } from './working-disks.ts';
 
+interface Participant {
+  readonly rules: CommandRules;
+  readonly profile: PrefetchProfile;
+  /** Called once the command and its background processes have finished with the session. */
+  readonly onLeave: () => void;
+}
+
 /**
  * Registers a command with the session, and grants the remote node access to the command's working
  * directory.
@@ -23,7 +30,7 @@ export async function joinSession(
   session: Session,
   sharing: FilesystemSharing,
   options: ForwardingOptions,
-  { rules, profile }: { rules: CommandRules; profile: PrefetchProfile },
+  { rules, profile, onLeave }: Participant,
 ): Promise<CommandFiles> {
   const { listeners, runControlCommand } = session;
   const commandId = session.nextCommandId();
@@ -34,7 +41,10 @@ export async function joinSession(
   const sockets = registerSockets(session, commandId, options, events, () => !ending);
   const namespaceUser = session.addUser(() => {
     withdrawRules();
-    sockets.close().catch(() => {});
+    sockets
+      .close()
+      .finally(() => ending)
+      .then(onLeave, onLeave);
     // Ignore a failure: the session may have stopped, which also revokes the export.
     if (needsExport) runControlCommand(`unexport ${options.directory}`).catch(() => {});
   });

@@ -55,6 +55,8 @@ export interface SessionOptions extends ForwardingOptions {
 export interface Session extends FileServer {
   /** Registers a command as a user of the mount namespace. */
   readonly addUser: NamespaceUsers;
+  /** Asks the node whether any process uses the mount namespace. Never rejects. */
+  isInUse(): Promise<boolean>;
   /** Adds a command's rules to the export policy. */
   readonly applyRules: SessionRules;
   /** Aborted when the file server exits. Other sessions on the channel are not affected. */
@@ -105,11 +107,14 @@ export async function startSession(
     server.stop();
     throw error;
   }
+  // A rejection means that the file server has exited.
+  const isInUse = async () => (await server.send('check-unused').catch(() => '')) !== '';
   return {
     ...server,
     sockets,
+    isInUse,
     addUser: createNamespaceUsers({
-      isInUse: async () => (await server.send('check-unused').catch(() => '')) !== '',
+      isInUse,
       onIdle: () => runControlCommand('release').catch(() => {}),
     }),
     // A failure means that the session has stopped, which the command's other steps report.

@@ -1,0 +1,109 @@
+/** The file forwarding sessions of one channel. It starts them on demand, and retires idle ones. */
+import { log } from '../../log.ts';
+import { listNodeExceptions } from '../../sockets/policy.ts';
+import type { Channel } from '../../transport/channel.ts';
+import { type Session, type SessionOptions, startSession } from './session.ts';
+
+/**
+ * Reserves the session for a command, starting one if necessary. Call `release` once, when neither
+ * the command nor its background processes need the session any more.
+ */
+export type SessionPool = (options: SessionOptions) => {
+  readonly session: Promise<Session>;
+  readonly release: () => void;
+};
+
+interface Entry {
+  readonly session: Promise<Session>;
+  userCount: number;
+}
+
+/** Each session takes a local process with a thousand descriptors, and four processes on the node. */
+const IDLE_SESSIONS_MAX = 4;
+/**
+ * The longest wait before retrying a session that failed to start, for example because the node's
+ * kernel lacks FUSE. The delay applies per channel, so a new channel to the same node tries again
+ * at once.
+ */
+const RETRY_AFTER_MS = 60_000;
+/** The wait is this multiple of the failed attempt's duration, so that a fix takes effect soon. */
+const RETRY_FACTOR = 10;
+
+/**
+ * Creates an empty pool. Its sessions end with the channel.
+ *
+ * @param timeoutMs How long the node may take to mount the remote filesystem.
+ */
+export function createSessionPool(channel: Channel, timeoutMs: number): SessionPool {
+  /** The least recently used entry comes first. */
+  const entries = new Map<string, Entry>();
+
+  /** Returns false if the entry has already been removed. */
+  function remove(key: string, entry: Entry): boolean {
+    return entries.get(key) === entry && entries.delete(key);
+  }
+
+  function start(key: string, options: SessionOptions): Entry {
+    const entry = { session: startSession(options, channel, timeoutMs), userCount: 0 };
+    const startMs = performance.now();
+    entries.set(key, entry);
+    entry.session.then(
+      ({ stopSignal }) => {
+        log.info(`${channel.destination}: mounted the local files`);
+        stopSignal.addEventListener('abort', () => {
+          const isRetired = !remove(key, entry);
+          if (isRetired || channel.isClosed())
+            log.info(`${channel.destination}: unmounted the local files`);
+          else log.error(`${channel.destination}: ${stopSignal.reason}`);
+        });
+      },
+      (error: Error) => {
+        log.error(`${channel.destination}: ${error.message}`);
+        // Cache the failure, because otherwise each of many commands would wait for the same error.
+        const retryMs = Math.min(RETRY_AFTER_MS, RETRY_FACTOR * (performance.now() - startMs));
+        setTimeout(remove, channel.isConnected() ? retryMs : 0, key, entry).unref();
+      },
+    );
+    return entry;
+  }
+
+  function release(key: string, entry: Entry): void {
+    entry.userCount -= 1;
+    if (remove(key, entry)) entries.set(key, entry);
+    const idle = [...entries].filter(([, { userCount }]) => userCount === 0);
+    for (const surplus of idle.slice(0, -IDLE_SESSIONS_MAX)) void retire(...surplus);
+  }
+
+  /** Asks the node first, because a killed command may have left processes that nobody has reported. */
+  async function retire(key: string, entry: Entry): Promise<void> {
+    const session = await entry.session.catch(() => undefined);
+    if (!session || (await session.isInUse())) return;
+    if (entry.userCount === 0 && remove(key, entry)) session.stop();
+  }
+
+  return (options) => {
+    const key = formatKey(options);
+    const entry = entries.get(key) ?? start(key, options);
+    entry.userCount += 1;
+    return { session: entry.session, release: () => release(key, entry) };
+  };
+}
+
+/**
+ * Commands share a session if they have the same --node-system, --node-dir and --allow settings, and
+ * agree on which sockets are the node's and on the loopback aliases. Watching a mount makes its
+ * first use wait for the local node, so that gets a session of its own. So do recipe commands, whose
+ * system directories are mounted differently (decision 13).
+ */
+function formatKey(options: SessionOptions): string {
+  const { option, aliases } = options.socketCommand;
+  return JSON.stringify([
+    options.usesNodeSystem,
+    options.nodeDirectories,
+    options.allowedPaths,
+    options.watchesMounts,
+    options.isRecipe,
+    option.mode === 'node' || listNodeExceptions(option),
+    aliases,
+  ]);
+}
