@@ -35,7 +35,8 @@ export function openJobDatabase(path: string): Database {
   const database = openDatabase(path);
   // In exclusive mode, SQLite needs no shared memory file, and so can read on a full disk.
   database.exec(`PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;
-    PRAGMA wal_autocheckpoint = 128; PRAGMA temp_store = MEMORY; PRAGMA foreign_keys = ON`);
+    PRAGMA wal_autocheckpoint = 128; PRAGMA temp_store = MEMORY; PRAGMA foreign_keys = ON;
+    PRAGMA secure_delete = ON`);
   const version = readPragma(database, 'user_version');
   if (version > migrations.length) throw new Error('a newer version of dsh has written it');
   for (let next = version; next < migrations.length; next += 1)
@@ -69,6 +70,17 @@ export function reserveSpace(database: Database, path: string): void {
   transact(database, () =>
     database.exec(`INSERT INTO reserve VALUES (zeroblob(${RESERVE_BYTES})); DELETE FROM reserve`),
   );
+}
+
+/**
+ * Discards the old versions of pages, which hold deleted rows. In the database itself,
+ * `secure_delete` has overwritten those.
+ *
+ * @throws If the disk is full.
+ */
+export function eraseWriteAheadLog(database: Database, path: string): void {
+  database.exec('PRAGMA wal_checkpoint(TRUNCATE)');
+  reserveSpace(database, path);
 }
 
 function readPragma(database: Database, name: string): number {

@@ -7,11 +7,13 @@ import type { JobStore } from './store.ts';
 
 const RETENTION_MS = 30 * 86_400_000;
 const LOG_BYTES_MAX = 4 * 2 ** 30;
+/** A few verbose jobs must not displace the many short logs that hold results. */
+const LARGE_LOG_BYTES = 2 ** 20;
 
-/** Deletes the jobs that finished 30 days ago and have no dependents, and all but the newest logs. */
+/** Deletes the jobs that finished 30 days ago and have no dependents, and the logs that exceed the limit. */
 export function removeExpired(store: JobStore, nowMs: number): void {
   store.commit();
-  for (const number of store.listLogsBeyond(LOG_BYTES_MAX)) {
+  for (const number of store.listLogsBeyond(LOG_BYTES_MAX, LARGE_LOG_BYTES)) {
     const { job, task } = findTasks(String(number), store.find)[0]!;
     removeLog(number);
     store.update(job, { ...task, logBytes: 0, isLogIncomplete: true });
@@ -27,6 +29,7 @@ export function removeExpired(store: JobStore, nowMs: number): void {
   for (const job of store.copies.values())
     if (job.copiedMs! < nowMs - RETENTION_MS) store.removeCopy(job);
   store.evictFinished();
+  store.eraseDeleted();
 }
 
 /** Deletes jobs and their logs. */

@@ -6,7 +6,7 @@ import { dirname } from 'node:path';
 import { formatId, isFinished, type Job, type Task } from '../core/detached/job.ts';
 import type { Launch } from '../core/wire/job-service.ts';
 import { listNumericNames } from '../system/read-files.ts';
-import { openJobDatabase, reserveSpace, transact } from './database.ts';
+import { eraseWriteAheadLog, openJobDatabase, reserveSpace, transact } from './database.ts';
 import type { Database } from './sqlite.ts';
 
 /** The jobs of one user on one submitting node. */
@@ -21,6 +21,7 @@ export class JobStore {
   readonly #unfinished: Set<Job>;
   /** The job of each task whose change is not committed, by task number. */
   readonly #dirty = new Map<number, Job>();
+  #hasDeletions = false;
 
   constructor(path: string) {
     this.#path = path;
@@ -63,11 +64,18 @@ export class JobStore {
     return jobs.filter(({ tasks }) => tasks.every(({ finishedMs = ms }) => finishedMs < ms));
   }
 
-  /** Returns the numbers of the finished tasks whose logs are not among the newest `bytes`. */
-  listLogsBeyond(bytes: number): number[] {
-    const totals = `SELECT number, sum(log_bytes) OVER (ORDER BY finished_ms DESC, number) - log_bytes AS newer
-      FROM tasks WHERE log_bytes > 0 AND finished_ms IS NOT NULL`;
-    return this.#select(`SELECT number FROM (${totals}) WHERE newer >= ?`, bytes);
+  /**
+   * Returns the numbers of the finished tasks whose logs must go, so that about `totalBytes` remain.
+   * Logs above `largeBytes` go first, except for the newest of them. In each class, the oldest go first.
+   */
+  listLogsBeyond(totalBytes: number, largeBytes: number): number[] {
+    const logs = 'FROM tasks WHERE log_bytes > 0 AND finished_ms IS NOT NULL';
+    const newestFirst = 'finished_ms DESC, number DESC';
+    const ranked = `SELECT number,
+      sum(log_bytes) OVER (ORDER BY log_bytes > ?, ${newestFirst}) - log_bytes AS ahead ${logs}`;
+    const spared = `SELECT number ${logs} AND log_bytes > ? ORDER BY ${newestFirst} LIMIT 1`;
+    const sql = `SELECT number FROM (${ranked}) WHERE ahead >= ? AND number NOT IN (${spared})`;
+    return this.#select(sql, largeBytes, totalBytes, largeBytes);
   }
 
   readLaunch({ id }: Job): Launch {
@@ -123,6 +131,7 @@ export class JobStore {
     transact(this.#database, () => {
       for (const { id } of jobs) this.#prepare('DELETE FROM jobs WHERE id = ?').run(id);
     });
+    this.#hasDeletions ||= jobs.length > 0;
     for (const job of jobs) {
       this.#cache.delete(job.id);
       this.#unfinished.delete(job);
@@ -138,6 +147,13 @@ export class JobStore {
   removeCopy(job: Job): void {
     this.copies.delete(formatId(job));
     this.#prepare('DELETE FROM copies WHERE id = ?').run(formatId(job));
+    this.#hasDeletions = true;
+  }
+
+  /** Erases what remains on disk of the deleted jobs, because their environments may hold secrets. */
+  eraseDeleted(): void {
+    if (this.#hasDeletions) eraseWriteAheadLog(this.#database, this.#path);
+    this.#hasDeletions = false;
   }
 
   /** Evicts finished jobs from the cache. So do not hold a `Job` across an `await`. */
