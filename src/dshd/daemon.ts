@@ -8,6 +8,7 @@ import { encodeVersion } from '../core/wire/packet.ts';
 import { formatStatusLine } from '../core/wire/status-line.ts';
 import { classicConstraints } from '../core/wire/constraints.ts';
 import { hasActiveDrainFile } from '../system/drain-file.ts';
+import { isSingleUser } from './peer-user.ts';
 import { createPidFile } from './pid-file.ts';
 import { loadEpochFile } from './clock.ts';
 import { createEngine, type Engine } from './engine.ts';
@@ -122,7 +123,8 @@ async function assemble(
   peers.configure();
   register(await openStatusPort(options, engine));
   register(await openBestPort(options, engine));
-  register(await startHttp({ options, engine, self: nodeName, version: DSH_VERSION }, log));
+  const identity = { self: nodeName, version: DSH_VERSION, isSingleUser: isSingleUser(socketPath) };
+  register(await startHttp({ options, engine, ...identity }, log));
 
   sampleSoon();
   pidFile.write();

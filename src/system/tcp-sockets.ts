@@ -4,7 +4,7 @@ import { ignoreMissing } from './system-error.ts';
 
 /** A TCP socket in this network namespace. */
 export interface TcpSocket {
-  /** `ADDRESS:PORT`, as `formatEndpoint` returns it for IPv4. */
+  /** `ADDRESS:PORT`, as `formatEndpoint` returns it. */
   readonly local: string;
   readonly remote: string;
   readonly isListening: boolean;
@@ -47,9 +47,13 @@ function parseRow(line: string): TcpSocket {
   };
 }
 
-/** Formats an IPv4 address and a port as the tables do. */
+/** Formats a port and an IPv4 address, or ::1, as the tables do. */
 export function formatEndpoint(address: string, port: number): string {
-  return `${formatAddress(address)}:${formatHex(port, 4)}`;
+  const digits =
+    address === '::1'
+      ? formatAddress('0.0.0.1').padStart(32, '0')
+      : formatAddress(address.replace('::ffff:', ''));
+  return `${digits}:${formatHex(port, 4)}`;
 }
 
 /** The kernel prints the four bytes as one number, in the host's byte order. */

@@ -7,6 +7,7 @@ import { prometheusContentType } from 'prom-client';
 import * as v from 'valibot';
 import * as api from '../../core/wire/web-api.ts';
 import type { Engine } from '../engine.ts';
+import { hideCommand, isOwnConnection } from './command-visibility.ts';
 import { renderMetrics } from './metrics.ts';
 import { describeOperation } from './openapi.ts';
 import { errorResponse, jsonResponse, textResponse } from './responses.ts';
@@ -16,6 +17,8 @@ export interface RouteSources {
   /** The local node's name. */
   readonly self: string;
   readonly version: string;
+  /** Whether only the daemon's own user may see command lines. */
+  readonly isSingleUser: boolean;
   readonly engine: Pick<Engine, 'request' | 'getHistory'>;
 }
 
@@ -31,7 +34,7 @@ export function createRoutes(sources: RouteSources): Routes {
   return routes;
 }
 
-function addClusterStateRoutes(routes: Routes, { engine, self }: RouteSources): void {
+function addClusterStateRoutes(routes: Routes, { engine, self, isSingleUser }: RouteSources): void {
   routes.get(
     '/api/v1/nodes',
     describeOperation({
@@ -48,7 +51,13 @@ function addClusterStateRoutes(routes: Routes, { engine, self }: RouteSources): 
       summary: 'Pending, running and recent jobs that were submitted on this node',
       schema: api.jobsResponseSchema,
     }),
-    () => jsonResponse({ jobs: query(engine, 'jobs').jobs } satisfies api.JobsResponse),
+    async (c) => {
+      const showsCommands = !isSingleUser || (await isOwnConnection(c.env.incoming.socket));
+      const { jobs } = query(engine, 'jobs');
+      return jsonResponse({
+        jobs: showsCommands ? jobs : jobs.map(hideCommand),
+      } satisfies api.JobsResponse);
+    },
   );
 }
 
