@@ -32,11 +32,10 @@ export async function joinSession(
   options: ForwardingOptions,
   { rules, profile, onLeave }: Participant,
 ): Promise<CommandFiles> {
-  const { listeners, runControlCommand } = session;
   const commandId = session.nextCommandId();
   const withdrawRules = session.applyRules(rules);
   const leaveDisk = useWorkingDisk(session, sharing, options);
-  let needsExport = false;
+  const directoryExport = createExport(session, options.directory);
   const events = collectEvents(session, commandId, options.isRecipe);
   const sockets = registerSockets(session, commandId, options, events, () => !ending);
   const namespaceUser = session.addUser(() => {
@@ -45,8 +44,7 @@ export async function joinSession(
       .close()
       .finally(() => ending)
       .then(onLeave, onLeave);
-    // Ignore a failure: the session may have stopped, which also revokes the export.
-    if (needsExport) runControlCommand(`unexport ${options.directory}`).catch(() => {});
+    directoryExport.revoke();
   });
   let hasBackgroundProcesses = false;
   let ending: Promise<void> | undefined;
@@ -63,14 +61,11 @@ export async function joinSession(
       hasBackgroundProcesses || sockets.close(),
     ])
       .then(() => profile.record(events.usedPaths, options.context.argv))
-      .finally(() => listeners.delete(commandId));
+      .finally(() => session.listeners.delete(commandId));
     return ending;
   }
 
-  const exportDirectory = (): Promise<void> => {
-    needsExport = true;
-    return runControlCommand(`export ${options.directory}`);
-  };
+  const exportDirectory = directoryExport.grant;
   const [fileParameters, socketParameters] = await Promise.all([
     beginCommand(session, sharing, options, { commandId, profile, exportDirectory }),
     sockets.getLaunchParameters(),
@@ -101,6 +96,20 @@ export async function joinSession(
       end().catch(() => {});
     },
     close: end,
+  };
+}
+
+function createExport({ runControlCommand }: Session, directory: string) {
+  let isGranted = false;
+  return {
+    grant(): Promise<void> {
+      isGranted = true;
+      return runControlCommand(`export ${directory}`);
+    },
+    revoke(): void {
+      // Ignore a failure: the session may have stopped, which also revokes the export.
+      if (isGranted) runControlCommand(`unexport ${directory}`).catch(() => {});
+    },
   };
 }
 
