@@ -73,6 +73,14 @@ export function reserveSpace(database: Database, path: string): void {
 }
 
 /**
+ * Returns the JSON of a value that holds secrets. SQLite moves the first part of a row between pages,
+ * and can leave copies that even `secure_delete` misses. So that part is filled with spaces.
+ */
+export function toErasableJson(value: unknown): string {
+  return ' '.repeat(PAGE_BYTES) + JSON.stringify(value);
+}
+
+/**
  * Discards the old versions of pages, which hold deleted rows. In the database itself,
  * `secure_delete` has overwritten those.
  *

@@ -6,7 +6,13 @@ import { dirname } from 'node:path';
 import { formatId, isFinished, type Job, type Task } from '../core/detached/job.ts';
 import type { Launch } from '../core/wire/job-service.ts';
 import { listNumericNames } from '../system/read-files.ts';
-import { eraseWriteAheadLog, openJobDatabase, reserveSpace, transact } from './database.ts';
+import {
+  eraseWriteAheadLog,
+  openJobDatabase,
+  reserveSpace,
+  toErasableJson,
+  transact,
+} from './database.ts';
 import type { Database } from './sqlite.ts';
 
 /** The jobs of one user on one submitting node. */
@@ -100,7 +106,7 @@ export class JobStore {
         job.id,
         job.key,
         JSON.stringify(record),
-        JSON.stringify(launch),
+        toErasableJson(launch),
       );
       for (const task of tasks) this.#write(job, task);
     });
@@ -141,7 +147,7 @@ export class JobStore {
   /** Adds or replaces the copy of another node's job durably, or throws. */
   saveCopy(job: Job): void {
     this.copies.set(formatId(job), job);
-    this.#prepare('REPLACE INTO copies VALUES (?, ?)').run(formatId(job), JSON.stringify(job));
+    this.#prepare('REPLACE INTO copies VALUES (?, ?)').run(formatId(job), toErasableJson(job));
   }
 
   removeCopy(job: Job): void {

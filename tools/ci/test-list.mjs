@@ -13,6 +13,7 @@ const ALL = [''];
 
 const OUTAGES = 'e2e/faults/outages';
 const SCENARIOS = 'e2e/filesystem/scenarios';
+const SHARED_HOSTS = 'e2e/security/shared-hosts';
 const SOCKETS = 'e2e/localhost/sockets';
 
 /**
@@ -214,9 +215,24 @@ const risks = {
     'native/transport/simulations': ALL,
     'e2e/faults/orphans': ['the command has daemonized', 'SIGKILL of the runner'],
     'e2e/tools/lab': ['ends with the test run'],
+    [SHARED_HOSTS]: [
+      'the API rejects the calls',
+      'under bubblewrap',
+      'idle file servers are retired',
+    ],
   },
   'A node or another user gains access': {
-    'native/fs/server/protected-files': ['agrees with the policy for snapshots and fetches'],
+    'native/fs/server/protected-files': [
+      'agrees with the policy for snapshots and fetches',
+      'cannot change who can access',
+    ],
+    [SHARED_HOSTS]: [
+      'a forged socket does not make dshctl down',
+      'a forged job does not make dshctl kill',
+      'shows commands only to its user',
+      'a directory that was never readable refuses',
+      'the first command after an upgrade',
+    ],
     'native/fs/server/decoder': ALL,
     'native/runner/fuzz': ALL,
     'native/transport/malicious-node': ALL,

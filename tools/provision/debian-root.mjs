@@ -45,7 +45,12 @@ const PACKAGE_LIST_SUFFIX = '.packages';
 
 /** Creates `build/debian` if needed, and resolves to whether it exists. */
 export function ensureDefaultRoot() {
-  return ensureDebianRoot('debian', [...basePackages, ...buildPackages, ...developerTools]);
+  return ensureDebianRoot('debian', [
+    ...basePackages,
+    ...buildPackages,
+    ...developerTools,
+    'bubblewrap',
+  ]);
 }
 
 /** Creates `build/debian-other` if needed, and resolves to whether it exists. */

@@ -57,6 +57,8 @@ export function createSurveyor(options: ScanOptions): Surveyor {
     });
     for (const watcher of oldWatchers) watcher.close();
     dueMs = performance.now() + SCAN_INTERVAL_MS;
+    // No watcher reports when such a gap closes.
+    isOutdated ||= findings.gaps.some(({ isTolerable }) => !isTolerable);
     publish(fillGaps(findings, latest?.findings));
   }
 

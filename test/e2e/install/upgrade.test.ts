@@ -6,13 +6,14 @@ import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
+import { machine } from 'node:os';
 import { basename } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { daemonArguments } from '../../../tools/lab/configuration.ts';
 import { startLabWithoutSsh } from '../../../tools/lab/loopback.ts';
 import { writeProcfs } from '../../../tools/lab/procfs.ts';
-import { nativeProgramDirectory, projectDirectory } from '../../../tools/lab/project-paths.ts';
+import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { killAgents } from '../../native/client/running-agents.ts';
 import { prepareInstallation } from '../../fixtures/installation.ts';
@@ -78,7 +79,9 @@ test('an upgrade retains the version of a client whose agent has another version
     await once(client.stdout, 'data');
     return client;
   }
-  await start(`${nativeProgramDirectory}/dsh`);
+  // The agent must be of a later installation, or the client would replace it.
+  const other = prepareInstallation();
+  await start(`${other.directory}/source/dist/${machine()}/dsh`);
   const client = await start(`${prefix}/bin/dsh`);
   await expectRetainedUntil(() => client.stdin.end());
 });

@@ -1,5 +1,6 @@
 /** Tests the job store on real databases: stored schema versions, IDs and retention. */
 import { copyFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
+import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { listTasks } from '../../../src/core/detached/job.ts';
 import { validate } from '../../../src/core/schema.ts';
@@ -88,4 +89,61 @@ test('retains the newest 4 GiB of logs, and jobs for 30 days or while others dep
   expect(ids.filter((id) => store.find(id))).toEqual([2, 3, 4, 5]);
   expect(ids.filter((id) => existsSync(getLogDirectory(id)))).toEqual([4, 5]);
   expect(store.find(3)!.tasks[0]!.isLogIncomplete).toBe(true);
+});
+
+test.for([
+  ['large ones, oldest first', [14, 2 ** 31, 2 ** 31, 2 ** 20, 2 ** 31], [2]],
+  ['any but the newest large one', [2 ** 21, 2 ** 33, 14], [1]],
+  ['small ones last', [2 ** 21, ...Array<number>(4098).fill(2 ** 20)], [2, 3]],
+] as const)('evicts logs: %s', ([name, sizes, evicted]) => {
+  const store = openStore(name);
+  const job = createJob(
+    1,
+    sizes.map(() => 'succeeded'),
+  );
+  const tasks = job.tasks.map((task, index) => ({
+    ...task,
+    finishedMs: index + 1,
+    logBytes: sizes[index]!,
+  }));
+  store.add({ ...job, tasks }, launch);
+  const numbers = store.listLogsBeyond(2 ** 32, 2 ** 20);
+  expect(tasks.flatMap(({ number }, index) => (numbers.includes(number) ? index + 1 : []))).toEqual(
+    evicted,
+  );
+});
+
+test('erases the environment of a deleted job, wherever SQLite has moved it', {
+  tags: ['slow'],
+}, () => {
+  const jobs = fc.array(
+    fc.record({ bytes: fc.oneof(fc.nat(600), fc.nat(6000)), round: fc.nat(5) }),
+    {
+      minLength: 100,
+      maxLength: 200,
+    },
+  );
+  let run = 0;
+  const property = fc.property(jobs, (all) => {
+    const path = `${directory}/erased-${(run += 1)}`;
+    const store = new JobStore(path);
+    for (const [index, { bytes }] of all.entries()) {
+      const environment = [
+        `TOKEN=secret-${index}.`,
+        `PADDING=${'x'.repeat(bytes)}`,
+        `KEY=secret-${index}.`,
+      ];
+      store.add(createJob(index + 1, ['succeeded']), { ...launch, environment });
+    }
+    for (let round = 0; round <= 5; round += 1) {
+      store.remove(
+        all.flatMap((job, index) => (job.round === round ? store.find(index + 1)! : [])),
+      );
+      store.eraseDeleted();
+      const text = readFileSync(path, 'latin1') + readFileSync(`${path}-wal`, 'latin1');
+      const found = [...text.matchAll(/secret-(\d+)\./g)].map(([, index]) => Number(index));
+      expect(found.filter((index) => all[index]!.round <= round)).toEqual([]);
+    }
+  });
+  fc.assert(property, { numRuns: 30, endOnFailure: true });
 });

@@ -33,6 +33,8 @@ import { writeWithParents } from '../../../fixtures/write-file.ts';
 
 const { EACCES, EPERM, EXDEV } = constants.errno;
 const SETXATTR = 21;
+/** FATTR_UID and FATTR_GID. */
+const CHOWN = 6;
 const TMPFILE = 51;
 const program = findNativeProgram('dsh-files');
 const parent = createTemporaryDirectory();
@@ -92,8 +94,27 @@ const chmod = async (name: string, mode: number): Promise<number> =>
     encodeStruct(1, ...Array<number>(21).fill(mode)),
   );
 
+/** Each entry is two numbers: the permissions and the tag, and an ID. */
+async function setAcl(name: string, kind: string, ...entries: number[]): Promise<number> {
+  const acl = encodeStruct(2, ...entries);
+  const body = Buffer.concat([
+    encodeStruct(acl.length, 0),
+    encodeNames(`system.posix_acl_${kind}`),
+    acl,
+  ]);
+  return attacker.errnoOf(SETXATTR, await find(name), body);
+}
+
 test('lists protected files, but reveals neither their content nor their hash', async () => {
-  const ownerOnly = ['.npmrc', '.tool/token', '.config/tool/a/token', '.local/share/tool/key'];
+  const ownerOnly = [
+    '.npmrc',
+    '.tool/token',
+    '.config/tool/a/token',
+    '.local/share/tool/key',
+    'Downloads/aws.pem',
+    'snap/thunderbird/key4.db',
+    'work/x509up_u1000',
+  ];
   const others = [
     '.netrc',
     '.AWS/config',
@@ -129,14 +150,8 @@ test('lists protected files, but reveals neither their content nor their hash', 
   }
   expect(await chmod('.mail', 0o755)).toBe(EACCES);
   expect(await chmod('.mail', 0o700)).toBe(0);
-  const acl = encodeStruct(2, 0x70001, 0, 0x00004, 0, 0x50020, 0);
-  const setAcl = Buffer.concat([
-    encodeStruct(acl.length, 0),
-    encodeNames('system.posix_acl_access'),
-    acl,
-  ]);
   for (const name of ['.mail', '.npmrc'])
-    expect(await attacker.errnoOf(SETXATTR, await find(name), setAcl), name).toBe(EACCES);
+    expect(await setAcl(name, 'access', 0x70001, 0, 0x00004, 0, 0x50020, 0), name).toBe(EACCES);
   expect(pushed).not.toContain('secret');
 });
 
@@ -223,6 +238,31 @@ test('cannot move, replace or redirect the ancestors of protected files', async 
   expect(errors).toEqual(errors.map(() => EACCES));
   expect([await rename('.tool', 'other'), await rename('.tool', '.npm')]).toEqual([EXDEV, EXDEV]);
   expect(existsSync(at('.local'))).toBe(false);
+});
+
+test.for(['.', '.config', 'settings'])(
+  'cannot change who can access the ancestor %s',
+  async (name) => {
+    chmodSync(at(name), 0o750);
+    const chown = encodeStruct(CHOWN, ...Array<number>(21).fill(1));
+    const errors = [
+      ...(await Promise.all(
+        [0o350, 0o650, 0o700, 0o755, 0o770, 0o1750].map((mode) => chmod(name, mode)),
+      )),
+      await setAcl(name, 'access', 0x30001, 0, 0x50004, 0, 0x00020, 0),
+      await setAcl(name, 'access', 0x70001, 0, 0x50002, 0, 0x50004, 0, 0x50010, 0, 0x00020, 0),
+      await setAcl(name, 'default', 0x70001, 0, 0x70004, 0, 0x70020, 0),
+    ];
+    expect(errors).toEqual(errors.map(() => EACCES));
+    expect(await attacker.errnoOf(opcodes.setattr, await find(name), chown)).not.toBe(0);
+    expect(await chmod(name, 0o750)).toBe(0);
+    expect(statSync(at(name))).toMatchObject({ mode: 0o40750, uid: process.getuid!() });
+  },
+);
+
+test('can give an ordinary mode to an ancestor that it has created', async () => {
+  expect([await mkdir('.local'), await chmod('.local', 0o755)]).toEqual([0, 0]);
+  expect([await chmod('.local', 0o355), await chmod('.local', 0o777)]).toEqual([EACCES, EACCES]);
 });
 
 test('protects the targets of links, and the other names of hard links', async () => {

@@ -2,7 +2,12 @@
 import { mkdirSync, mkdtempSync, symlinkSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
-import type { CommandContext } from '../../../../src/system/export-policy/command-grants.ts';
+import { commandFields } from '../../../../src/core/wire/command.ts';
+import { encodeFields } from '../../../../src/core/wire/field-list.ts';
+import {
+  type CommandContext,
+  readCommandContext,
+} from '../../../../src/system/export-policy/command-grants.ts';
 import { createRuleFinder } from '../../../../src/system/export-policy/export-policy.ts';
 import { parseMountTable } from '../../../../src/system/mounts/mount-table.ts';
 import { applyMounts } from '../../../../src/system/export-policy/path-aliases.ts';
@@ -93,13 +98,32 @@ test('grants the repository and the toolchains, but not the files next to bin', 
   expect(rules).not.toContain('usable ~/.tool');
 });
 
-test('lets a user with umask 077 use settings that hold no credentials', async () => {
-  write('.m2/settings.xml', '<settings><!-- <password> --><offline/></settings>');
-  write('.npmrc', '//registry/:_authToken=x');
-  expect(await findRules()).not.toContain('readable ~/.m2/settings.xml');
+test('keeps the settings of tools private with umask 077, also behind links', async () => {
+  write('.m2/settings.xml', '<settings><offline/></settings>');
+  link('.config/pip/pip.conf', '../../dotfiles/pip.conf');
+  link('Downloads', 'elsewhere');
   const rules = await findRules({ hasPrivateUmask: true });
-  expect(rules).toContain('readable ~/.m2/settings.xml');
-  expect(rules).not.toContain('readable ~/.npmrc');
+  expect(rules).toEqual(
+    expect.arrayContaining(['private ~/dotfiles/pip.conf', 'private ~/elsewhere']),
+  );
+  expect(rules).not.toContain('readable ~/.m2/settings.xml');
+});
+
+test.for([
+  ['jupyter lab', true],
+  ['/opt/env/bin/jupyter-notebook', true],
+  ['python3.12 -u -m jupyterlab', true],
+  ['uv run jupyter lab', true],
+  ['uv run --with jupyter python -m jupyter lab', true],
+  ['uv run --with jupyter python train.py', false],
+  ['cat jupyter', false],
+  ['python jupyter_to_pdf.py', false],
+  ['python train.py -m jupyter', false],
+  ['./jupyter/build.sh', false],
+  ['jupyter-helper.sh', false],
+] as const)('whether %s is Jupyter: %s', ([line, isJupyter]) => {
+  const command = encodeFields(commandFields, { arguments: line.split(' ') });
+  expect(readCommandContext(command, '/').isJupyter).toBe(isJupyter);
 });
 
 test('follows relocations, except into a scratch directory', async () => {

@@ -1,6 +1,6 @@
 /** Tests that the agent's operations on a dead mount leave threads for other commands. */
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import { build } from 'rolldown';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 
-const input = fileURLToPath(new URL('../../../fixtures/use-dead-mount.ts', import.meta.url));
+const fixtures = fileURLToPath(new URL('../../../fixtures', import.meta.url));
 
 /** Runs its arguments with a FUSE filesystem whose server never responds. */
 const withDeadMount = `mkdir -p hung; exec 3<>/dev/fuse
@@ -19,17 +19,44 @@ describe('on a dead mount', { tags: ['root', 'fuse', 'privileged-namespaces'] },
   let cwd: string;
   beforeAll(async () => {
     cwd = mkdtempSync(join(tmpdir(), 'dsh-dead-mount-'));
-    await build({ input, platform: 'node', output: { file: join(cwd, 'program.mjs') } });
+    for (const name of ['use-dead-mount', 'scan-with-dead-mount']) {
+      const output = { file: join(cwd, `${name}.mjs`) };
+      await build({ input: `${fixtures}/${name}.ts`, platform: 'node', output });
+    }
   });
   afterAll(() => rmSync(cwd, { recursive: true }));
+
+  async function run(...argv: string[]): Promise<string> {
+    const args = ['--mount', 'sh', '-ec', withDeadMount, 'sh', process.execPath, ...argv];
+    return (await promisify(execFile)('unshare', args, { cwd })).stdout;
+  }
+
+  /** The link to the dead mount comes first, and another one follows it. */
+  function scanWithLink(name: string): Promise<string> {
+    rmSync(`${cwd}/home`, { recursive: true, force: true });
+    mkdirSync(`${cwd}/home`);
+    symlinkSync('../hung/linked', `${cwd}/home/${name}`);
+    symlinkSync('dotfiles/netrc', `${cwd}/home/.netrc`);
+    return run('scan-with-dead-mount.mjs');
+  }
+
+  test('a link to it leaves its own target and all others protected', async () => {
+    const rules = (await scanWithLink('.data')).split('\n');
+    expect(rules).toEqual(
+      expect.arrayContaining(['private /hung/linked', 'secret /home/dotfiles/netrc']),
+    );
+  });
+
+  test('a link that may hide secrets refuses the command', async () => {
+    const refusal =
+      'cannot check /home/.config for links to protected files: the filesystem of /hung.* does not respond; .*\n';
+    expect(await scanWithLink('.config')).toMatch(new RegExp(`^(?:${refusal}){2}$`));
+  });
 
   test.for(['connect', 'listen', 'rollback', 'warm-up'])(
     'a %s does not block other file operations',
     async (operation) => {
-      const program = [process.execPath, 'program.mjs', operation];
-      const args = ['--mount', 'sh', '-ec', withDeadMount, 'sh', ...program];
-      const { stdout } = await promisify(execFile)('unshare', args, { cwd });
-      expect(stdout).toBe('responsive\n');
+      expect(await run('use-dead-mount.mjs', operation)).toBe('responsive\n');
     },
   );
 });

@@ -17,5 +17,5 @@ test('running out of file descriptors fails the start without crashing the agent
   }
   const started = startFileServer(['sleep', '1000'], 60_000);
   for (const file of files) closeSync(file);
-  await expect(started).rejects.toThrow(/^cannot run sleep: spawn sleep EMFILE$/);
+  await expect(started).rejects.toThrow(/^cannot run sleep: too many open files$/);
 });
