@@ -192,7 +192,7 @@ function addFileOptions(dsh: Command): void {
       '--allow <PATH>',
       `let the remote node read and change a protected PATH
 
-By default, a remote node cannot read your credentials or change your start-up files. This option lifts that protection for a file, or for a directory and everything in it. It may be repeated, and applies in addition to the paths in \`DSH_ALLOW\`.`,
+By default, a remote node cannot read well-known credentials or change your start-up files. That guards against accidents, not against a hostile node. This option lifts the protection for a file, or for a directory and everything in it. It may be repeated, and applies in addition to the paths in \`DSH_ALLOW\`.`,
     )
     .option(
       '--localhost <LIST>',
