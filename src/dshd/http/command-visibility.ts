@@ -10,11 +10,11 @@ import { formatEndpoint, listTcpSockets } from '../../system/tcp-sockets.ts';
 /** The user ID at the other end of each connection, because a page polls over the same one. */
 const peerUids = new WeakMap<Socket, number>();
 
-/** Returns whether the other end of a connection is known to belong to the daemon's own user. */
-export async function isOwnConnection(socket: Socket): Promise<boolean> {
+/** Returns whether the other end of a connection is known to belong to the daemon's own user, or to root. */
+export async function isTrustedConnection(socket: Socket): Promise<boolean> {
   const uid = peerUids.get(socket) ?? (await findPeerUid(socket).catch(() => undefined));
   if (uid !== undefined) peerUids.set(socket, uid);
-  return uid === process.getuid!();
+  return uid === process.getuid!() || uid === 0;
 }
 
 async function findPeerUid(socket: Socket): Promise<number | undefined> {

@@ -7,7 +7,7 @@ import { prometheusContentType } from 'prom-client';
 import * as v from 'valibot';
 import * as api from '../../core/wire/web-api.ts';
 import type { Engine } from '../engine.ts';
-import { hideCommand, isOwnConnection } from './command-visibility.ts';
+import { hideCommand, isTrustedConnection } from './command-visibility.ts';
 import { renderMetrics } from './metrics.ts';
 import { describeOperation } from './openapi.ts';
 import { errorResponse, jsonResponse, textResponse } from './responses.ts';
@@ -52,7 +52,7 @@ function addClusterStateRoutes(routes: Routes, { engine, self, isSingleUser }: R
       schema: api.jobsResponseSchema,
     }),
     async (c) => {
-      const showsCommands = !isSingleUser || (await isOwnConnection(c.env.incoming.socket));
+      const showsCommands = !isSingleUser || (await isTrustedConnection(c.env.incoming.socket));
       const { jobs } = query(engine, 'jobs');
       return jsonResponse({
         jobs: showsCommands ? jobs : jobs.map(hideCommand),

@@ -36,8 +36,7 @@ export default function testBounds(hosts: BareHosts): void {
       wait_for eval '[ ${countServers} = 4 ]'
       dsh -H h2 --node-dir /scratch/run1 hostname`);
     expect(output).toBe('command\ndaemon\nh2');
-    const countNamespaces =
-      'grep -ls fuse.dsh /proc/[0-9]*/mounts | sed s,mounts,ns/mnt, | xargs readlink | sort -u | wc -l';
-    await hosts.sudo('h2', `wait_for eval '[ $(${countNamespaces}) = 4 ]'`);
+    const countMounts = '$(ps -o mntns= $(pgrep -f "dsh-files moun[t]") | sort -u | wc -l)';
+    await hosts.sudo('h2', `wait_for eval '[ ${countMounts} = 4 ]'`);
   });
 }
