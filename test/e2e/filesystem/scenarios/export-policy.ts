@@ -10,7 +10,8 @@ export default function testExportPolicy(lab: ScenarioLab): void {
   test("leaves no owner-only file on the node's disk", async () => {
     const script = `for i in $(seq 20); do echo "print('public-marker')" >$i.py; done
       (umask 077; echo unopened-marker >.env; echo opened-marker >key)
-      $on grep -rl --include='*.py' nothing .; $on cat key`;
+      $on grep -rl --include='*.py' nothing .; $on cat key
+      $on sh -c 'umask 077; yes written-marker | head -c 4M >written; cksum written >/dev/null'`;
     expect(await lab.runThroughDsh(script, { user: 'ben' })).toBe('opened-marker\n');
     const search = "cat /var/tmp/dsh-$(id -u ben)/files/* | grep -ao '[a-z]*-marker' | sort -u";
     expect(await lab.runAsRoot('h2', search)).toBe('public-marker');
@@ -135,6 +136,13 @@ const refused: readonly Scenario[] = [
 ];
 
 const asRoot: readonly Scenario[] = [
+  {
+    title: 'keeps the owner and group of a directory above a protected path',
+    script: `mkdir -p ~/.docker d; $on sh -c 'chown ben d ~/.docker; chgrp ben d ~/.docker' 2>/dev/null
+      stat -c %U:%G d ~/.docker; rmdir ~/.docker`,
+    expected: 'ben:ben\nben:ben\n',
+    expectedThroughDsh: 'ben:ben\nroot:root\n',
+  },
   {
     title: "protects root's secrets in /etc, and sets no setuid bit",
     script: `cp /bin/true t; here=$PWD; cd /etc

@@ -14,6 +14,8 @@ export default function defineTests(lab: SocketLab): void {
     expect(await ask('7002 ::1:7002')).toBe('ECONNREFUSED ECONNREFUSED');
     expect(await ask('127.0.0.53:7001 h2:7001')).toBe('h2 h2');
     expect(await lab.check('dsh --localhost=node -H h2 peer ask 7001 7002')).toBe('h2 h2');
+    await lab.serve('7003', { prefix: 'dsh --localhost=node -H h2' });
+    expect(await lab.check('peer ask 7003')).toBe('ECONNREFUSED');
     await lab.serve('53', { host: 'h2', user: 'root' });
     expect(await ask('53')).toBe('h2');
   });

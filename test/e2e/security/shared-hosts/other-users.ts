@@ -94,11 +94,27 @@ export default function testOtherUsers(hosts: BareHosts): void {
     const daemon = await hosts.sudo('h1', 'pgrep -x dshd');
     // This name is too long once its bytes are replaced with U+FFFD.
     const longName = String.raw`/dev/shm/dsh-drain$(printf '\377%.0s' {1..200})`;
-    const { stdout } = await asBen(`cat /etc/dsh/key; dshctl down >&2; touch ${longName}
+    const { stdout } =
+      await asBen(`cat /etc/dsh/key; dshctl down >&2; kill ${daemon}; touch ${longName}
+      python3 -c "import socket; socket.socket(1).connect('/run/dsh/dshd.sock.admin'); print('admin')"
       dshctl drain >&2; until dshctl status | grep -q drain; do sleep 0.1; done; dshctl resume >&2
       rm ${longName}`);
     expect(stdout).toBe('');
     expect(await hosts.sudo('h1', 'pgrep -x dshd')).toBe(daemon);
+  });
+
+  test("a shared daemon's page obeys DSH_SHOW, and no port is open to other hosts", async () => {
+    await startSystemDaemon();
+    const jobs = fetchPage('http://localhost:8383/api/v1/jobs');
+    await hosts.check(`DSH_SHOW=nothing dsh true secret
+      dshctl wait $(DSH_SHOW=nothing dsh --detach --name secret true secret)
+      dshctl wait $(dsh --detach --name public true); wait_for eval '${jobs} | grep -q public'`);
+    const { stdout } = await asBen(jobs);
+    expect([JSON.parse(stdout).jobs.length, stdout.includes('secret')]).toEqual([3, false]);
+    const listOpen = (host: string) =>
+      `for port in 8181 8282 8383; do ! (: </dev/tcp/${host}/$port) 2>/dev/null || echo $port; done`;
+    expect(await hosts.check(listOpen('127.0.0.1'))).toBe('8181\n8282\n8383');
+    expect(await hosts.check(listOpen('h1'), 'h2')).toBe('');
   });
 
   test("a single-user cluster's page shows commands only to its user, also through ssh -L", async () => {

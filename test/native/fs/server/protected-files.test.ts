@@ -33,8 +33,6 @@ import { writeWithParents } from '../../../fixtures/write-file.ts';
 
 const { EACCES, EPERM, EXDEV } = constants.errno;
 const SETXATTR = 21;
-/** FATTR_UID and FATTR_GID. */
-const CHOWN = 6;
 const TMPFILE = 51;
 const program = findNativeProgram('dsh-files');
 const parent = createTemporaryDirectory();
@@ -122,6 +120,9 @@ test('lists protected files, but reveals neither their content nor their hash', 
     'settings/kube/config',
     'work/krb5cc_1',
     '.mail/p/key',
+    '.gnupg/key',
+    '.mozilla/key',
+    '.config/google-chrome/key',
   ];
   for (const name of ownerOnly) write(name, 0o600);
   for (const name of others) write(name);
@@ -205,6 +206,7 @@ test.for(['.', '/'])(
       'bin',
       '.local/bin',
       '.config/systemd',
+      '.config/autostart',
     ]) {
       const errors = [
         await create(name),
@@ -244,7 +246,6 @@ test.for(['.', '.config', 'settings'])(
   'cannot change who can access the ancestor %s',
   async (name) => {
     chmodSync(at(name), 0o750);
-    const chown = encodeStruct(CHOWN, ...Array<number>(21).fill(1));
     const errors = [
       ...(await Promise.all(
         [0o350, 0o650, 0o700, 0o755, 0o770, 0o1750].map((mode) => chmod(name, mode)),
@@ -254,9 +255,8 @@ test.for(['.', '.config', 'settings'])(
       await setAcl(name, 'default', 0x70001, 0, 0x70004, 0, 0x70020, 0),
     ];
     expect(errors).toEqual(errors.map(() => EACCES));
-    expect(await attacker.errnoOf(opcodes.setattr, await find(name), chown)).not.toBe(0);
     expect(await chmod(name, 0o750)).toBe(0);
-    expect(statSync(at(name))).toMatchObject({ mode: 0o40750, uid: process.getuid!() });
+    expect(statSync(at(name)).mode).toBe(0o40750);
   },
 );
 

@@ -109,3 +109,17 @@ describe('two nodes of which only one lists the other', () => {
     expect(n2.counters.refused['wrong-source']).toBeGreaterThan(0);
   });
 });
+
+describe('a node that only a peer lists', () => {
+  it('is not added, although that peer relays its reports', () => {
+    const cluster = createVirtualCluster({ nodes: names(120) });
+    const {
+      cluster: { self, peers },
+      policy,
+    } = cluster.states.get('n1')!;
+    const listed = peers.filter(({ name }) => name !== 'n120');
+    cluster.feed('n1', { type: 'configured', cluster: { self, peers: listed }, policy });
+    cluster.run(10 * TICK_MS);
+    expect([knownTo(cluster, 'n1'), knownTo(cluster, 'n2')]).toEqual([119, 120]);
+  });
+});

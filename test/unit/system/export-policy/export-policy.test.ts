@@ -131,6 +131,11 @@ test('follows relocations, except into a scratch directory', async () => {
   const rules = await findRules({ variables });
   expect(rules).toContain('read-only /nonexistent/config/systemd');
   expect(rules.join()).not.toContain('/tmp/scratch');
+  expect(
+    await findRules({ variables: { HOME: '/nonexistent/home', ZDOTDIR: '/nonexistent/zsh' } }),
+  ).toEqual(
+    expect.arrayContaining(['secret /nonexistent/home/.ssh', 'read-only /nonexistent/zsh/.zshrc*']),
+  );
 });
 
 test('repeats rules for other mounts of the same directories', () => {
