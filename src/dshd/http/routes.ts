@@ -34,7 +34,8 @@ export function createRoutes(sources: RouteSources): Routes {
   return routes;
 }
 
-function addClusterStateRoutes(routes: Routes, { engine, self, isSingleUser }: RouteSources): void {
+function addClusterStateRoutes(routes: Routes, sources: RouteSources): void {
+  const { engine, self } = sources;
   routes.get(
     '/api/v1/nodes',
     describeOperation({
@@ -52,7 +53,7 @@ function addClusterStateRoutes(routes: Routes, { engine, self, isSingleUser }: R
       schema: api.jobsResponseSchema,
     }),
     async (c) => {
-      const showsCommands = !isSingleUser || (await isTrustedConnection(c.env.incoming.socket));
+      const showsCommands = await mayShowCommands(sources, c.env);
       const { jobs } = query(engine, 'jobs');
       return jsonResponse({
         jobs: showsCommands ? jobs : jobs.map(hideCommand),
@@ -72,7 +73,7 @@ const explainParameters = v.object({
   ),
 });
 
-function addExplainRoute(routes: Routes, { engine }: RouteSources): void {
+function addExplainRoute(routes: Routes, sources: RouteSources): void {
   routes.get(
     '/api/v1/explain/:job',
     describeOperation({
@@ -82,9 +83,17 @@ function addExplainRoute(routes: Routes, { engine }: RouteSources): void {
       errors: { 400: 'The job ID is not a number.', 404: 'The job is unknown or too old.' },
     }),
     validator('param', explainParameters, throwIfInvalid),
-    (c) => {
-      const reply = engine.request({ op: 'explain', job: c.req.valid('param').job });
-      if (reply.op === 'refused') return errorResponse(404, reply.reason);
+    async (c) => {
+      const { job } = c.req.valid('param');
+      const reply = sources.engine.request({ op: 'explain', job });
+      if (reply.op === 'refused') {
+        // For a pending job, the reason quotes the commands that it is waiting for.
+        const showsReason = await mayShowCommands(sources, c.env);
+        return errorResponse(
+          404,
+          showsReason ? reply.reason : `job ${job}: no placement to explain`,
+        );
+      }
       const { decision } = reply as Reply<'explained'>;
       return jsonResponse({ decision } satisfies api.ExplainResponse);
     },
@@ -148,6 +157,13 @@ function addMonitoringRoutes(routes: Routes, sources: RouteSources): void {
     }),
     () => textResponse('ok\n', 'text/plain; charset=utf-8'),
   );
+}
+
+async function mayShowCommands(
+  { isSingleUser }: RouteSources,
+  { incoming }: HttpBindings,
+): Promise<boolean> {
+  return !isSingleUser || isTrustedConnection(incoming.socket);
 }
 
 type Reply<Op> = Extract<ReturnType<Engine['request']>, { op: Op }>;

@@ -117,6 +117,16 @@ export default function testOtherUsers(hosts: BareHosts): void {
     expect(await hosts.check(listOpen('h1'), 'h2')).toBe('');
   });
 
+  test('the explanation of a pending job shows another user no command', async () => {
+    const url = /web page: (\S+?)\/?$/m.exec(await hosts.check('dshctl up'))![1]!;
+    const explainAll = `for job in $(seq 9); do exec 3<>/dev/tcp/127.0.0.1/${new URL(url).port}
+      printf 'GET /api/v1/explain/%s HTTP/1.0\\r\\nHost: localhost\\r\\n\\r\\n' $job >&3; cat <&3; done`;
+    await hosts.check(`for _ in 1 2; do setsid -f dsh --cpus $(nproc) sh -c 'sleep 900' secret &>/dev/null; done
+      explain_all() { ${explainAll}; }; wait_for eval 'explain_all | grep -q secret'`);
+    const { stdout } = await asBen(explainAll);
+    expect([stdout.includes('404'), stdout.includes('secret')]).toEqual([true, false]);
+  });
+
   test("a single-user cluster's page shows commands only to its user, also through ssh -L", async () => {
     const url = /web page: (\S+?)\/?$/m.exec(await hosts.check('dshctl up'))![1]!;
     await hosts.check(`dsh echo secret-argument
