@@ -1,5 +1,5 @@
 /** Opens the job database, migrates its schema, and reserves the space that a full disk would deny. */
-import { statSync } from 'node:fs';
+import { existsSync, rmSync, statfsSync, statSync, writeFileSync } from 'node:fs';
 import { orUndefined } from '../core/result.ts';
 import { type Database, openDatabase } from './sqlite.ts';
 
@@ -25,6 +25,7 @@ export const migrations = [
 /** Half of this is enough to record the outcomes of several thousand tasks. */
 const RESERVE_BYTES = 4 * 1024 * 1024;
 const PAGE_BYTES = 4096;
+const ERASURE_SUFFIX = '-erase';
 
 /**
  * Opens or creates the database.
@@ -80,15 +81,23 @@ export function toErasableJson(value: unknown): string {
   return ' '.repeat(PAGE_BYTES) + JSON.stringify(value);
 }
 
+/** Call it before deleting secrets. The request is a sentinel file, so that it outlasts a crash. */
+export function requestErasure(path: string): void {
+  writeFileSync(path + ERASURE_SUFFIX, '');
+}
+
 /**
- * Discards the old versions of pages, which hold deleted rows. In the database itself,
- * `secure_delete` has overwritten those.
- *
- * @throws If the disk is full.
+ * Discards the write-ahead log, whose old versions of pages hold deleted rows. In the database
+ * itself, `secure_delete` has overwritten those. This waits while the disk is nearly full, because
+ * the log's reserve could not be restored.
  */
-export function eraseWriteAheadLog(database: Database, path: string): void {
+export function eraseIfRequested(database: Database, path: string): void {
+  const { bsize, bavail, blocks } = statfsSync(path);
+  const isNearlyFull = blocks > 0 && bavail * bsize < 3 * RESERVE_BYTES;
+  if (isNearlyFull || !existsSync(path + ERASURE_SUFFIX)) return;
   database.exec('PRAGMA wal_checkpoint(TRUNCATE)');
   reserveSpace(database, path);
+  rmSync(path + ERASURE_SUFFIX);
 }
 
 function readPragma(database: Database, name: string): number {

@@ -7,8 +7,9 @@ import { formatId, isFinished, type Job, type Task } from '../core/detached/job.
 import type { Launch } from '../core/wire/job-service.ts';
 import { listNumericNames } from '../system/read-files.ts';
 import {
-  eraseWriteAheadLog,
+  eraseIfRequested,
   openJobDatabase,
+  requestErasure,
   reserveSpace,
   toErasableJson,
   transact,
@@ -27,7 +28,6 @@ export class JobStore {
   readonly #unfinished: Set<Job>;
   /** The job of each task whose change is not committed, by task number. */
   readonly #dirty = new Map<number, Job>();
-  #hasDeletions = false;
 
   constructor(path: string) {
     this.#path = path;
@@ -134,10 +134,10 @@ export class JobStore {
   /** Deletes jobs with their tasks. */
   remove(jobs: readonly Job[]): void {
     this.commit();
+    if (jobs.length > 0) requestErasure(this.#path);
     transact(this.#database, () => {
       for (const { id } of jobs) this.#prepare('DELETE FROM jobs WHERE id = ?').run(id);
     });
-    this.#hasDeletions ||= jobs.length > 0;
     for (const job of jobs) {
       this.#cache.delete(job.id);
       this.#unfinished.delete(job);
@@ -151,15 +151,14 @@ export class JobStore {
   }
 
   removeCopy(job: Job): void {
+    requestErasure(this.#path);
     this.copies.delete(formatId(job));
     this.#prepare('DELETE FROM copies WHERE id = ?').run(formatId(job));
-    this.#hasDeletions = true;
   }
 
   /** Erases what remains on disk of the deleted jobs, because their environments may hold secrets. */
   eraseDeleted(): void {
-    if (this.#hasDeletions) eraseWriteAheadLog(this.#database, this.#path);
-    this.#hasDeletions = false;
+    eraseIfRequested(this.#database, this.#path);
   }
 
   /** Evicts finished jobs from the cache. So do not hold a `Job` across an `await`. */

@@ -1,7 +1,15 @@
 /** Tests the job store on real databases: stored schema versions, IDs and retention. */
-import { copyFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  writeFileSync,
+} from 'node:fs';
 import fc from 'fast-check';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { listTasks } from '../../../src/core/detached/job.ts';
 import { validate } from '../../../src/core/schema.ts';
 import { requestSchema } from '../../../src/core/wire/job-service.ts';
@@ -146,4 +154,38 @@ test('erases the environment of a deleted job, wherever SQLite has moved it', {
     }
   });
   fc.assert(property, { numRuns: 30, endOnFailure: true });
+});
+
+test('the next service erases what a killed one has deleted', () => {
+  const store = openStore('killed');
+  store.add(createJob(1, ['succeeded']), { ...launch, environment: ['TOKEN=secret'] });
+  store.remove([store.find(1)!]);
+  for (const name of readdirSync(directory).filter((each) => each.startsWith('killed')))
+    copyFileSync(`${directory}/${name}`, `${directory}/next-${name}`);
+  const hasSecret = () =>
+    ['', '-wal'].some((suffix) =>
+      readFileSync(`${directory}/next-killed${suffix}`).includes('secret'),
+    );
+  expect(hasSecret()).toBe(true);
+  new JobStore(`${directory}/next-killed`).eraseDeleted();
+  expect(hasSecret()).toBe(false);
+});
+
+test('erasing on a full disk keeps the reserve', {
+  tags: ['root', 'privileged-namespaces'],
+}, () => {
+  const disk = `${directory}/disk`;
+  mkdirSync(disk);
+  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=16M', 'none', disk]);
+  onTestFinished(() => void execFileSync('umount', ['--lazy', disk]));
+  const store = new JobStore(`${disk}/jobs.db`);
+  for (let id = 1; id <= 100; id += 1) store.add(createJob(id, ['running']), launch);
+  expect(() => writeFileSync(`${disk}/filler`, Buffer.alloc(16 << 20))).toThrow('ENOSPC');
+  store.remove([store.find(1)!]);
+  store.eraseDeleted();
+  for (const job of store.listUnfinished()) {
+    store.update(job, { ...job.tasks[0]!, state: 'succeeded', finishedMs: 1 });
+    store.commit();
+  }
+  expect(store.listFinished(0)).toHaveLength(99);
 });
