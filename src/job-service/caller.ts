@@ -1,6 +1,7 @@
 /** Inspects the process that submits a job, so that the job runs as if that process had started it. */
 import { existsSync, readlinkSync } from 'node:fs';
 import { dirname } from 'node:path';
+import type { Job } from '../core/detached/job.ts';
 import { isSessionVariable } from '../core/session-variables.ts';
 import type { JobRequest, Launch } from '../core/wire/job-service.ts';
 import { readInstallationTimeMs } from '../system/installation.ts';
@@ -13,6 +14,7 @@ import {
   readStrings,
 } from '../system/process-attributes.ts';
 import { readProcess, readProcessLink } from '../system/process-tree.ts';
+import { sandbox } from './sandbox.ts';
 import type { Service } from './service-state.ts';
 
 const SCHED_IDLE = 5;
@@ -27,7 +29,7 @@ type Caller = JobRequest<'submit'>['caller'];
  * @throws If the caller and the unfinished jobs need different services.
  */
 export function checkCaller(service: Service, caller: Caller): void {
-  if (!isCompatible(caller) && service.store.listUnfinished().length > 0) {
+  if (!isCompatible(caller) && service.store.listUnfinished().some(belongsHere)) {
     throw new Error(
       'your unfinished jobs were submitted with another primary group or from another sandbox; set DSH_JOB_STORE to any name to use a separate job store',
     );
@@ -39,13 +41,23 @@ export function checkCaller(service: Service, caller: Caller): void {
     readCallerInstallationTimeMs(pid) > installedMs
   )
     giveWay(service);
-  giveWayIfDeleted(service, caller);
+  giveWayIfStuck(service, caller);
 }
 
-/** Without its programs, the service can start no job. So any caller that has its own may replace it. */
-export function giveWayIfDeleted(service: Service, caller: Caller): void {
+/**
+ * Exits if the service can start none of its jobs, but one that the caller starts might: because
+ * its programs have been deleted, or because the jobs are from another sandbox.
+ */
+export function giveWayIfStuck(service: Service, caller: Caller): void {
+  const jobs = service.store.listUnfinished();
+  const isMisplaced = jobs.length > 0 && !jobs.some(belongsHere);
+  if (isMisplaced && !isCompatible(caller)) giveWay(service);
   if (existsSync(findNativeProgram('dsh'))) return;
   if (isCompatible(caller) && readCallerInstallationTimeMs(caller.pid) > 0) giveWay(service);
+}
+
+function belongsHere(job: Job): boolean {
+  return job.sandbox === sandbox;
 }
 
 function giveWay({ store }: Service): never {

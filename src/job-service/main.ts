@@ -24,6 +24,7 @@ import { listActiveCopies, pollNodes } from './follow.ts';
 import { serveFrames } from './frame-connection.ts';
 import { getDaemon, publishJobs } from './publish.ts';
 import { removeExpired } from './retention.ts';
+import { sandbox } from './sandbox.ts';
 import type { Service } from './service-state.ts';
 import { JobStore } from './store.ts';
 import { checkProcesses, sendDueSignals } from './supervision.ts';
@@ -79,7 +80,7 @@ function runCycle(): void {
   isCycleDue = false;
   const startMs = performance.now();
   const jobs = service.store.listUnfinished();
-  service.schedule = planSchedule(jobs, service.store.find, Date.now());
+  service.schedule = planSchedule(jobs, service.store.find, Date.now(), sandbox);
   planningMs = performance.now() - startMs;
   runStep(() => updateDispatches(service));
   service.commitError = catchError(() => service.store.commit());

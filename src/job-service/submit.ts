@@ -10,6 +10,7 @@ import { isCredential } from '../system/process-attributes.ts';
 import { findDiskProblem } from './dispatch.ts';
 import { getLogLimit, getVariable } from './launch.ts';
 import { removeJobs } from './retention.ts';
+import { sandbox } from './sandbox.ts';
 import { type Service, waitForCycle } from './service-state.ts';
 import { claimSharedIds } from './shared-ids.ts';
 import { changeTasks } from './supervision.ts';
@@ -69,6 +70,7 @@ async function addJob(service: Service, key: string, { submission, launch }: New
     concurrencyLimit,
     daemonSocket: getVariable(launch, 'DSH_SOCKET'),
     visibility: getVariable(launch, 'DSH_SHOW'),
+    sandbox,
     tasks: indices?.map((index, at): Task => ({ number: id + 1 + at, index, ...task })) ?? [
       { number: id, ...task },
     ],

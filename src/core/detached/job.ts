@@ -19,6 +19,8 @@ export interface Job extends Submission {
   /** The submitter's DSH_SOCKET and DSH_SHOW, or empty. */
   readonly daemonSocket: string;
   readonly visibility: string;
+  /** Identifies the submitter's sandbox, if it had one (`job-service/sandbox.ts`). */
+  readonly sandbox?: string | undefined;
   readonly tasks: Task[];
   /** Present in the copy of a job that was handed over to another node. */
   readonly source?: JobRequest<'follow'> | undefined;

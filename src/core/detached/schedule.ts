@@ -19,9 +19,19 @@ const CANDIDATES_PER_CLASS = 32;
 /** Beyond this many candidates, each further class gets only one. */
 const CANDIDATES_MAX = 512;
 
-/** Plans which tasks to start next. `jobs` are the unfinished jobs, oldest first. */
-export function planSchedule(jobs: readonly Job[], findJob: JobFinder, nowMs: number): Schedule {
-  const findBlocker = createBlockerLookup(jobs, findJob, nowMs);
+/**
+ * Plans which tasks to start next.
+ *
+ * @param jobs The unfinished jobs, oldest first.
+ * @param sandbox The sandbox in which they would start, as in `Job`.
+ */
+export function planSchedule(
+  jobs: readonly Job[],
+  findJob: JobFinder,
+  nowMs: number,
+  sandbox?: string,
+): Schedule {
+  const findBlocker = createBlockerLookup(jobs, findJob, nowMs, sandbox);
   const candidates: JobTask[] = [];
   const unsatisfiable: JobTask[] = [];
   const classSizes = new Map<string, number>();
@@ -55,10 +65,17 @@ export function planSchedule(jobs: readonly Job[], findJob: JobFinder, nowMs: nu
   return { candidates, unsatisfiable, explain };
 }
 
-function createBlockerLookup(jobs: readonly Job[], findJob: JobFinder, nowMs: number) {
+function createBlockerLookup(
+  jobs: readonly Job[],
+  findJob: JobFinder,
+  nowMs: number,
+  sandbox?: string,
+) {
   const checkDependency = createDependencyCheck(jobs, findJob);
   return (job: Job, task: Task): PendingReason | undefined => {
     if (task.isHeld) return { kind: 'held', text: 'held' };
+    if (job.sandbox !== sandbox)
+      return { kind: 'held', text: 'submitted from another sandbox; run dshctl jobs there' };
     if ((job.beginMs ?? 0) > nowMs) return { kind: 'begin', text: 'waiting for its begin time' };
     if (task.retry && task.retry.atMs > nowMs)
       return { kind: 'error', text: `will retry: ${task.retry.cause.message}` };

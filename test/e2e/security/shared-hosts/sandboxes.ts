@@ -24,6 +24,41 @@ export default function testSandboxes(hosts: BareHosts): void {
     },
   );
 
+  test('a pending job waits for a service in its own sandbox, or outside', async () => {
+    const killService = `pkill -KILL -fu anna 'job-servic[e].js'
+      wait_for eval '! pgrep -fu anna "job-servic[e].js" >/dev/null'`;
+    const submit =
+      "/usr/local/lib/dsh/bin/slurm/sbatch -Q --hold -o /dev/null --wrap 'rm file' >/dev/null";
+    const release = (id: number) => `/usr/local/lib/dsh/bin/slurm/scontrol release ${id}`;
+    const inside = sandboxes.bubblewrap;
+    const first = await hosts.check(`${prepare}; dshctl up >/dev/null; ${inside} ${submit}
+      ${killService}; ${release(1)}; dshctl jobs`);
+    expect(first).toContain('submitted from another sandbox');
+    await hosts.check(`${inside} dshctl wait 1; test ! -e copy/file; test -e real/file`);
+    const second = await hosts.check(`touch copy/file; (cd real; ${submit})
+      ${killService}; ${inside} sh -c '${release(2)}; dshctl jobs'`);
+    expect(second).toContain('submitted from another sandbox');
+    await hosts.check('dshctl wait 2; test -e copy/file; test ! -e real/file');
+  });
+
+  test('dshctl down fails if it cannot inspect the daemon', async () => {
+    await hosts.check(`${prepare}; dshctl up`);
+    const { status, stdout } = await hosts.run(`${sandboxes.bubblewrap} dshctl down`);
+    expect([status, stdout]).toEqual([1, expect.stringContaining('cannot inspect dshd')]);
+    await hosts.check('dshctl status; dshctl down');
+  });
+
+  test('a chroot into a bind mount of / gets an agent of its own', async () => {
+    await hosts.check(prepare);
+    const output = await hosts.sudo(
+      'h1',
+      `mount --rbind / /mnt; trap 'umount --lazy /mnt' EXIT
+      mount --make-rprivate /mnt; mount --bind ~anna/copy /mnt/home/anna/real
+      chroot /mnt su anna -c 'cd; dsh -H h2 cat real/file || :'`,
+    );
+    expect(output).toBe('copy');
+  });
+
   test('without /proc, the command is refused', async () => {
     const { status, stderr } = await hosts.run(
       `${prepare}; ${sandboxes.bubblewrap} --tmpfs /proc dsh -H h2 rm file`,
