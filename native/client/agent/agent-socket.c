@@ -2,22 +2,27 @@
 #include "agent-socket.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "constants.generated.h"
 #include "credentials.h"
 #include "descriptors.h"
+#include "kernel-abi.h"
 #include "private-directory.h"
 
 /* What decides which hosts a process reaches, and which files it sees. The first three are inode numbers. */
 struct namespace_ids {
-	unsigned long network, mounts, root, root_device;
+	unsigned long network, mounts, root;
+	/* The mount ID of the root directory, or before Linux 5.8, its device. */
+	unsigned long root_mount;
 };
 
 /*
@@ -71,21 +76,24 @@ bool append_socket_suffix(char path[SOCKET_PATH_BYTES], const char *suffix, stru
 static bool read_namespace_ids(const char *process, struct namespace_ids *ids)
 {
 	static const char *const parts[] = {"ns/net", "ns/mnt", "root"};
-	struct stat status[3];
+	struct statx status[3];
 	for (size_t i = 0; i < 3; i += 1) {
 		char path[64];
 		snprintf(path, sizeof path, "/proc/%s/%s", process, parts[i]);
-		if (stat(path, &status[i]) < 0)
+		if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_INO | STATX_MNT_ID, &status[i]) < 0)
 			return false;
 	}
-	*ids = (struct namespace_ids){status[0].st_ino, status[1].st_ino, status[2].st_ino, status[2].st_dev};
+	const struct statx *root = &status[2];
+	uint64_t mount = mount_id_of(root) != 0 ? mount_id_of(root)
+	                                        : makedev(root->stx_dev_major, root->stx_dev_minor);
+	*ids = (struct namespace_ids){status[0].stx_ino, status[1].stx_ino, root->stx_ino, mount};
 	return true;
 }
 
 static void format_namespace_ids(const struct namespace_ids *ids, char suffix[SOCKET_SUFFIX_BYTES])
 {
 	snprintf(suffix, SOCKET_SUFFIX_BYTES, "net%lx-%lx-%lx-%lx", ids->network, ids->mounts, ids->root,
-	         ids->root_device);
+	         ids->root_mount);
 }
 
 void format_namespace_suffix(char suffix[SOCKET_SUFFIX_BYTES])

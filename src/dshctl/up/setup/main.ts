@@ -15,6 +15,7 @@ import { readClusterState } from '../cluster-config.ts';
 import { chooseDirectories, findConfigs, findNode } from './directories.ts';
 import { writeClusterFiles, writeMembership } from './files.ts';
 import { listUnfinishedJobs, listTransports } from './jobs.ts';
+import { expectInspectableDaemons } from './processes.ts';
 import {
   type InspectRequest,
   RESPONSE_PREFIX,
@@ -46,6 +47,7 @@ async function handle(request: SetupRequest): Promise<SetupResponse> {
     case 'restart':
       return { summary: await restart(request) };
     case 'inspect':
+      expectInspectableDaemons();
       return inspect(request);
     case 'stop':
       if (!findConfigs(request.clusterId).some(({ scope }) => scope === 'system'))

@@ -74,6 +74,24 @@ export function findDaemons(socketPath: string): readonly HostProcess[] {
 }
 
 /**
+ * Throws if one of the user's daemons would be missing from `listProcesses`. The kernel hides a
+ * process's namespaces from a sandbox, and from a login with another primary group.
+ */
+export function expectInspectableDaemons(): void {
+  for (const pid of listNumericNames('/proc').map(Number)) {
+    if (readProcessOwner(pid) !== process.getuid!() || readProcessLink(pid, 'ns/pid')) continue;
+    // A zombie has already stopped, and a container's process has several IDs.
+    if (
+      !/^Name:\tdshd\n.*^State:\t[^Z].*^NSpid:\t\d+$/ms.test(readProcessFile(pid, 'status') ?? '')
+    )
+      continue;
+    throw new Error(
+      `cannot inspect dshd (process ${pid}) from this sandbox or group; use an ordinary login`,
+    );
+  }
+}
+
+/**
  * Returns the directory of the dsh installation from which a process runs, or undefined if it is
  * not a dsh process. Every dsh process keeps its installation's `dist/digest` file open
  * (native/common/installation.h).
