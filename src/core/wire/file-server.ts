@@ -109,5 +109,5 @@ export const eventKinds = [
 /** The kinds of rule in the export policy, which path-rules.h describes. */
 export const ruleKinds = ['secret', 'read-only', 'private', 'usable', 'readable', 'allow'] as const;
 
-/** What the export policy can deny. `replace` concerns a protected path's ancestor. */
-export const deniedActions = ['read', 'change', 'replace', 'set-id'] as const;
+/** What the export policy can deny. `replace` and `change-access` concern a protected path's ancestor. */
+export const deniedActions = ['read', 'change', 'replace', 'set-id', 'change-access'] as const;

@@ -107,8 +107,8 @@ export function isScannedName(home: string, path: string, needsContent: boolean)
 /**
  * Runs a file operation for the protected path `from`, and records a failure as a gap.
  *
- * A link to another filesystem, such as a file server that is down, must not stop every command. Its
- * target is protected as far as the link spells it out, which has to do unless secrets or start-up
+ * A link to a file server that is down, or into a closed directory, must not stop every command. Its
+ * target is protected as far as the link spells it out. That is enough unless secrets or start-up
  * files may lie behind further links.
  */
 async function probe<T>(
@@ -116,15 +116,17 @@ async function probe<T>(
   { from, to }: Alias,
   operation: (path: string) => Promise<T>,
 ): Promise<T | undefined> {
-  const isOptional =
-    findDevice(to) !== findDevice(scan.home) &&
-    !scan.rules.some(
-      (rule) => isUnchangeable(rule) && (covers(rule.path, from) || liesBelow(rule.path, from)),
-    );
+  const mayHideSecrets = scan.rules.some(
+    (rule) => isUnchangeable(rule) && (covers(rule.path, from) || liesBelow(rule.path, from)),
+  );
+  const isOptional = !mayHideSecrets && findDevice(to) !== findDevice(scan.home);
   try {
     return await probeFile(to, operation, isOptional ? SHORT_TIMEOUT_MS : scan.timeoutMs);
   } catch (error) {
-    const isTolerable = isOptional || (await isClosedByOtherUser(error));
+    const isTolerable =
+      isOptional ||
+      (!mayHideSecrets && hasCode(error, 'EACCES')) ||
+      (await isClosedByOtherUser(error));
     scan.findings.gaps.push({ from, error, isTolerable });
     return undefined;
   }

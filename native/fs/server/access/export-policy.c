@@ -129,7 +129,8 @@ int check_access_change(struct filesystem *fs, const struct inode *inode)
 {
 	struct subject subject;
 	examine(fs, inode, &subject);
-	return has_fixed_access(&subject) ? refuse(fs->refusal, EACCES, ACTION_CHANGE, subject.path) : 0;
+	return has_fixed_access(&subject) ? refuse(fs->refusal, EACCES, ACTION_CHANGE_ACCESS, subject.path)
+	                                  : 0;
 }
 
 /* `install -d` and `cp -a` create a directory first, and then give it a mode such as 0755. */
@@ -145,7 +146,7 @@ int check_mode_change(struct filesystem *fs, const struct inode *inode, mode_t m
 	mode_t old_mode = subject.status.stx_mode;
 	if (has_fixed_access(&subject) && ((mode ^ old_mode) & 01777) != 0 &&
 	    !is_initial_mode(fs, &subject.status, mode))
-		return refuse(fs->refusal, EACCES, ACTION_CHANGE, subject.path);
+		return refuse(fs->refusal, EACCES, ACTION_CHANGE_ACCESS, subject.path);
 	if ((mode & ~old_mode & 06077) == 0 || subject.access.is_allowed)
 		return 0;
 	if (has_set_id_bit((old_mode & S_IFMT) | (mode & 07777)))

@@ -16,6 +16,9 @@ export default function testUnreadableHome(hosts: BareHosts): void {
       stat -c %a ~ ~/dotfiles; ${readCredentials}
       dsh -q -H h2 sh -c 'echo >>~/.local/lib/dsh/dist/agent.cjs' 2>/dev/null || echo $?`);
     expect(output).toBe('750\n755\n1\n2');
+    expect((await hosts.run('dsh -H h2 chmod 755 ~')).stderr).toContain(
+      'dsh: remote commands may not change the permissions of /home/anna, which holds protected files; change them locally\n',
+    );
   });
 
   test('a directory that becomes unreadable keeps its last known protection', async () => {
@@ -32,6 +35,11 @@ export default function testUnreadableHome(hosts: BareHosts): void {
     expect([status, stdout]).toEqual([125, '']);
     expect(stderr).toContain('cannot check /home/anna for links to protected files');
     expect(await hosts.check(`chmod u+r ~; ${readCredentials}; dsh -H h2 hostname`)).toBe('1\nh2');
+  });
+
+  test('a closed directory that can hide no secrets stops no command', async () => {
+    const script = 'mkdir -m 0 .m2 closed; ln -s closed/tool .tool; dsh -q -H h2 hostname';
+    expect(await hosts.check(script)).toBe('h2');
   });
 
   test.for(['700', '711'])("root's ~/.docker with mode %s stops no command", async (mode) => {
