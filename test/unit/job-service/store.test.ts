@@ -172,7 +172,7 @@ test('the next service erases what a killed one has deleted', () => {
 });
 
 test('erasing on a full disk keeps the reserve', {
-  tags: ['root', 'privileged-namespaces'],
+  tags: ['root', 'privileged-namespaces', 'slow'],
 }, () => {
   const disk = `${directory}/disk`;
   mkdirSync(disk);

@@ -50,5 +50,6 @@
 #define ACTION_CHANGE "change"
 #define ACTION_REPLACE "replace"
 #define ACTION_SET_ID "set-id"
+#define ACTION_CHANGE_ACCESS "change-access"
 
 #endif
