@@ -37,7 +37,7 @@ describe('on a dead mount', { tags: ['root', 'fuse', 'privileged-namespaces'] },
     mkdirSync(`${cwd}/home`);
     symlinkSync('../hung/linked', `${cwd}/home/${name}`);
     symlinkSync('dotfiles/netrc', `${cwd}/home/.netrc`);
-    return run('scan-with-dead-mount.mjs');
+    return run('scan-with-dead-mount.mjs', '3000');
   }
 
   test('a link to it leaves its own target and all others protected', async () => {
@@ -51,6 +51,19 @@ describe('on a dead mount', { tags: ['root', 'fuse', 'privileged-namespaces'] },
     const refusal =
       'cannot check /home/.config for links to protected files: the filesystem of /hung.* does not respond; .*\n';
     expect(await scanWithLink('.config')).toMatch(new RegExp(`^(?:${refusal}){2}$`));
+  });
+
+  test('a home directory that is only slow is waited for', {
+    tags: ['bindfs', 'slow'],
+  }, async () => {
+    const script = `mkdir -p slow home; ln -s dotfiles/aws slow/.aws
+      bindfs -f slow home & server=$!; until mountpoint -q home; do sleep 0.05; done
+      kill -STOP $server; (sleep 4; kill -CONT $server) &
+      "$0" scan-with-dead-mount.mjs 60000 3</dev/null; umount home`;
+    const args = ['--mount', 'sh', '-ec', script, process.execPath];
+    rmSync(`${cwd}/home`, { recursive: true, force: true });
+    const { stdout } = await promisify(execFile)('unshare', args, { cwd });
+    expect(stdout.match(/^secret \/home\/dotfiles\/aws$/gm)).toHaveLength(2);
   });
 
   test.for(['connect', 'listen', 'rollback', 'warm-up'])(
