@@ -13,27 +13,19 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/sysmacros.h>
-#include <unistd.h>
 
 #include "clock.h"
-#include "descriptors.h"
 #include "memory.h"
 
 /* How long the main thread waits for a search. Reading a process's mappings can wait for that very thread. */
 enum { SEARCH_TIMEOUT_MS = 250 };
-
-/* A search can take long, so each process is identified by its directory in /proc, which dies with it. */
-struct found_process {
-	pid_t pid;
-	int directory;
-};
 
 struct program_search {
 	uint64_t inode_number;
 	/* The device numbers of the file's two connections, or 0. */
 	dev_t devices[2];
 	/* The result. */
-	struct found_process *processes;
+	pid_t *processes;
 	size_t process_count;
 	char path[PATH_MAX];
 };
@@ -50,11 +42,12 @@ static bool is_executable_mapping(const char *line, const struct program_search 
 	       (device == search->devices[0] || device == search->devices[1]);
 }
 
-static bool runs_program(int directory, const struct program_search *search)
+static bool runs_program(int proc, pid_t pid, const struct program_search *search)
 {
-	char *line = NULL;
+	char name[32], *line = NULL;
 	size_t capacity = 0;
-	FILE *mappings = fdopen(openat(directory, "maps", O_RDONLY | O_CLOEXEC), "r");
+	snprintf(name, sizeof name, "%d/maps", pid);
+	FILE *mappings = fdopen(openat(proc, name, O_RDONLY | O_CLOEXEC), "r");
 	if (mappings == NULL)
 		return false;
 	bool is_found = false;
@@ -75,17 +68,18 @@ static void search_for_program(void *context, void *data)
 		return;
 	for (const struct dirent *each; (each = readdir(entries)) != NULL;) {
 		pid_t pid = atoi(each->d_name);
-		if (pid <= 0)
+		if (pid <= 0 || !runs_program(proc, pid, search))
 			continue;
-		struct found_process found = {pid, openat(proc, each->d_name, O_PATH | O_CLOEXEC)};
-		if (!runs_program(found.directory, search)) {
-			close_descriptor(&found.directory);
-			continue;
-		}
-		search->processes = reallocate(search->processes, search->process_count + 1, sizeof found);
-		search->processes[search->process_count++] = found;
+		search->processes = reallocate(search->processes, search->process_count + 1, sizeof pid);
+		search->processes[search->process_count++] = pid;
 	}
 	closedir(entries);
+	/* The scan may have been blocked for long enough that a process has exited, and another has its PID. */
+	size_t confirmed_count = 0;
+	for (size_t i = 0; i < search->process_count; i += 1)
+		if (runs_program(proc, search->processes[i], search))
+			search->processes[confirmed_count++] = search->processes[i];
+	search->process_count = confirmed_count;
 }
 
 /* Kills the processes that a search has found, and reports them to the file server. */
@@ -96,18 +90,14 @@ static void finish_program_search(void *context, void *data)
 	struct map commands = {0};
 	/* Find all commands first, because killing a process changes the parent of its children. */
 	for (size_t i = 0; i < search->process_count; i += 1) {
-		uint32_t command = find_origin(searcher->commands, search->processes[i].pid).command;
+		uint32_t command = find_origin(searcher->commands, search->processes[i]).command;
 		if (map_get(&commands, command) == NULL)
 			wire_send(searcher->wire, MESSAGE_PROGRAM_KILLED, &command, sizeof command,
 			          search->path, strlen(search->path));
 		map_put(&commands, command, search);
 	}
-	for (size_t i = 0; i < search->process_count; i += 1) {
-		struct found_process *found = &search->processes[i];
-		if (faccessat(found->directory, "maps", F_OK, 0) == 0)
-			kill(found->pid, SIGKILL);
-		close_descriptor(&found->directory);
-	}
+	for (size_t i = 0; i < search->process_count; i += 1)
+		kill(search->processes[i], SIGKILL);
 	wire_send(searcher->wire, MESSAGE_PROGRAM_KILLED, NULL, 0, NULL, 0);
 	searcher->search_count -= 1;
 	map_clear(&commands);
