@@ -159,6 +159,11 @@ grep -a '' _*`,
       names: ['strftime'],
       reason: 'gawk reads a clock that lags that of `date` by up to a tick',
     },
+    {
+      names: ['sigpipe1'],
+      reason:
+        'flaky without dsh too: `yes | true` may exit before gawk writes to it (8 of 3,000 runs on busy cores)',
+    },
     { names: ['timeout'], reason: 'allows a shell only 0.4 s to start' },
   ],
   result: /^(?:_\S+:.*|\w+)$/gm,
