@@ -103,12 +103,8 @@ export function generateKey(file: string | undefined): string {
   } catch (error) {
     const exists = (error as NodeJS.ErrnoException).code === 'EEXIST';
     const fix = `: to add a second key, dshd keygen >> ${file}`;
-    throw new Error(
-      `cannot create key file ${file}: ${describeReason(error)}${exists ? fix : ''}`,
-      {
-        cause: error,
-      },
-    );
+    const problem = `cannot create key file ${file}: ${describeReason(error)}`;
+    throw new Error(`${problem}${exists ? fix : ''}`, { cause: error });
   }
   return '';
 }

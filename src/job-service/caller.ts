@@ -29,38 +29,36 @@ type Caller = JobRequest<'submit'>['caller'];
  * @throws If the caller and the unfinished jobs need different services.
  */
 export function checkCaller(service: Service, caller: Caller): void {
-  if (!isCompatible(caller) && service.store.listUnfinished().some(belongsHere)) {
+  const isIncompatible = !isCompatible(caller);
+  if (isIncompatible && service.store.listUnfinished().some(isFromThisSandbox)) {
     throw new Error(
       'your unfinished jobs were submitted with another primary group or from another sandbox; set DSH_JOB_STORE to any name to use a separate job store',
     );
   }
   const { pid } = caller;
-  if (
-    !isCompatible(caller) ||
-    hasMorePrivileges(pid) ||
-    readCallerInstallationTimeMs(pid) > installedMs
-  )
-    giveWay(service);
-  giveWayIfStuck(service, caller);
+  if (isIncompatible || hasMorePrivileges(pid) || readCallerInstallationTimeMs(pid) > installedMs)
+    commitAndExit(service);
+  exitIfUnableToStartJobs(service, caller);
 }
 
 /**
  * Exits if the service can start none of its jobs, but one that the caller starts might: because
  * its programs have been deleted, or because the jobs are from another sandbox.
  */
-export function giveWayIfStuck(service: Service, caller: Caller): void {
+export function exitIfUnableToStartJobs(service: Service, caller: Caller): void {
   const jobs = service.store.listUnfinished();
-  const isMisplaced = jobs.length > 0 && !jobs.some(belongsHere);
-  if (isMisplaced && !isCompatible(caller)) giveWay(service);
+  const hasOnlyOtherSandboxJobs = jobs.length > 0 && !jobs.some(isFromThisSandbox);
+  if (hasOnlyOtherSandboxJobs && !isCompatible(caller)) commitAndExit(service);
   if (existsSync(findNativeProgram('dsh'))) return;
-  if (isCompatible(caller) && readCallerInstallationTimeMs(caller.pid) > 0) giveWay(service);
+  if (isCompatible(caller) && readCallerInstallationTimeMs(caller.pid) > 0) commitAndExit(service);
 }
 
-function belongsHere(job: Job): boolean {
+function isFromThisSandbox(job: Job): boolean {
   return job.sandbox === sandbox;
 }
 
-function giveWay({ store }: Service): never {
+/** The client then starts another service, and repeats its request. */
+function commitAndExit({ store }: Service): never {
   store.commit();
   process.exit(0);
 }

@@ -17,7 +17,7 @@ import {
   requestSchema,
 } from '../core/wire/job-service.ts';
 import { createLineSplitter } from '../system/line-splitter.ts';
-import { checkCaller, giveWayIfStuck, inheritSessionVariables } from './caller.ts';
+import { checkCaller, exitIfUnableToStartJobs, inheritSessionVariables } from './caller.ts';
 import { followJob, listActiveCopies, pollNodes } from './follow.ts';
 import { listJobs, waitForJobs } from './queries.ts';
 import { type Service, waitForCycle } from './service-state.ts';
@@ -44,7 +44,7 @@ export function serveConnection(
     const { key, credentials, caller } = envelope.output;
     if (!channelTask && credentials.length > 0) service.credentials = credentials;
     try {
-      if (!channelTask && caller) giveWayIfStuck(service, caller);
+      if (!channelTask && caller) exitIfUnableToStartJobs(service, caller);
       const request = validate(requestSchema, value);
       if (!request.ok) throw new Error(`invalid request to the job service: ${request.reason}`);
       const body = await (channelTask

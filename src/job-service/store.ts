@@ -71,7 +71,7 @@ export class JobStore {
   }
 
   /**
-   * Returns the numbers of the finished tasks whose logs must go, so that about `totalBytes` remain.
+   * Returns the numbers of the finished tasks whose logs to evict, so that about `totalBytes` remain.
    * Logs above `largeBytes` go first, except for the newest of them. In each class, the oldest go first.
    */
   listLogsBeyond(totalBytes: number, largeBytes: number): number[] {

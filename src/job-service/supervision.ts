@@ -35,7 +35,7 @@ import {
   readProcess,
   signalProcess,
 } from '../system/process-tree.ts';
-import { ignoreHidden } from '../system/system-error.ts';
+import { ignoreInaccessible } from '../system/system-error.ts';
 import { endDispatch } from './dispatch.ts';
 import { buildLaunch } from './launch.ts';
 import { stopOrphans } from './orphans.ts';
@@ -48,7 +48,7 @@ const SIGKILL = 9;
 export const bootId =
   orUndefined(
     () => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8'),
-    ignoreHidden,
+    ignoreInaccessible,
   )?.trim() ?? '';
 
 /**

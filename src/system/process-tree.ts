@@ -13,7 +13,7 @@ import { orUndefined } from '../core/result.ts';
 import { parseDurationMs } from '../core/text/quantity.ts';
 import { DEFAULT_GRACE_MS } from '../core/wire/frame.ts';
 import { listNumericNames, readText } from './read-files.ts';
-import { ignoreHidden } from './system-error.ts';
+import { ignoreInaccessible } from './system-error.ts';
 
 /** Identifies a process even if its process ID is later reused. */
 export interface ProcessIdentity {
@@ -156,16 +156,17 @@ export function readProcessOwner(pid: number): number | undefined {
 
 /** Returns the targets of a process's file descriptors: paths, or names such as `socket:[123]`. */
 export function listOpenFiles(pid: number): string[] {
-  const descriptors = orUndefined(() => listNumericNames(`/proc/${pid}/fd`), ignoreHidden) ?? [];
+  const descriptors =
+    orUndefined(() => listNumericNames(`/proc/${pid}/fd`), ignoreInaccessible) ?? [];
   return descriptors.flatMap((descriptor) => readProcessLink(pid, `fd/${descriptor}`) ?? []);
 }
 
 /** Reads a file in /proc/PID. */
 export function readProcessFile(pid: number, name: string): string | undefined {
-  return orUndefined(() => readFileSync(`/proc/${pid}/${name}`, 'utf8'), ignoreHidden);
+  return orUndefined(() => readFileSync(`/proc/${pid}/${name}`, 'utf8'), ignoreInaccessible);
 }
 
 /** Reads a symbolic link in /proc/PID. */
 export function readProcessLink(pid: number, name: string): string | undefined {
-  return orUndefined(() => readlinkSync(`/proc/${pid}/${name}`), ignoreHidden);
+  return orUndefined(() => readlinkSync(`/proc/${pid}/${name}`), ignoreInaccessible);
 }

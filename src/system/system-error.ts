@@ -23,7 +23,7 @@ export function describeReason(error: unknown): string {
 
 const MISSING_CODES = ['ENOENT', 'ENOTDIR', 'ESRCH'];
 /** The kernel reports no path for an open file that is nested too deeply. */
-const HIDDEN_CODES = [...MISSING_CODES, 'EACCES', 'EPERM', 'ENAMETOOLONG'];
+const INACCESSIBLE_CODES = [...MISSING_CODES, 'EACCES', 'EPERM', 'ENAMETOOLONG'];
 
 /** Returns whether an error has one of these codes, such as `ENOENT`. */
 export function hasCode(error: unknown, ...codes: readonly string[]): boolean {
@@ -36,9 +36,9 @@ export function ignoreMissing(error: unknown): undefined {
 }
 
 /**
- * An error handler that ignores only that a file does not exist, or is closed to this user. That is
- * so in /proc/PID if the process has exited, or is another user's.
+ * An error handler that ignores only that a file does not exist, or that access is denied. In
+ * /proc/PID, that means that the process has exited, or is another user's.
  */
-export function ignoreHidden(error: unknown): undefined {
-  if (!hasCode(error, ...HIDDEN_CODES)) throw error;
+export function ignoreInaccessible(error: unknown): undefined {
+  if (!hasCode(error, ...INACCESSIBLE_CODES)) throw error;
 }

@@ -6,7 +6,7 @@ import { constants } from 'node:fs';
 import { lstat, readdir, readFile, readlink } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { readProcess, readProcessFile, readProcessLink } from '../../system/process-tree.ts';
-import { ignoreHidden } from '../../system/system-error.ts';
+import { ignoreInaccessible } from '../../system/system-error.ts';
 
 /** The files that other processes depend on. Paths have one character for each byte. */
 export interface FileUsers {
@@ -55,8 +55,8 @@ async function scanProcesses(): Promise<ScannedProcess[]> {
   queuedScan = undefined;
   const processes: ScannedProcess[] = [];
   for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {
-    const openFiles = (await listOpenFiles(pid).catch(ignoreHidden)) ?? [];
-    const recipePaths = (await listRecipePaths(pid).catch(ignoreHidden)) ?? [];
+    const openFiles = (await listOpenFiles(pid).catch(ignoreInaccessible)) ?? [];
+    const recipePaths = (await listRecipePaths(pid).catch(ignoreInaccessible)) ?? [];
     processes.push({ pid, openFiles, recipePaths });
   }
   return processes;
@@ -75,7 +75,9 @@ async function listOpenFiles(pid: string): Promise<OpenFile[]> {
     return isUsed ? [{ path: await readlink(link, 'latin1'), isWritable }] : [];
   }
   const descriptors = await readdir(`/proc/${pid}/fd`);
-  const files = await Promise.all(descriptors.map((each) => inspect(each).catch(ignoreHidden)));
+  const files = await Promise.all(
+    descriptors.map((each) => inspect(each).catch(ignoreInaccessible)),
+  );
   return files.flatMap((each) => each ?? []);
 }
 

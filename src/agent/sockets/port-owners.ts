@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { listOpenFiles } from '../../system/process-tree.ts';
 import { listNumericNames } from '../../system/read-files.ts';
-import { ignoreHidden } from '../../system/system-error.ts';
+import { ignoreInaccessible } from '../../system/system-error.ts';
 import { listTcpSockets, type TcpSocket } from '../../system/tcp-sockets.ts';
 import { listLineage } from '../recipes/local-processes.ts';
 import type { JobRequest } from '../request.ts';
@@ -77,6 +77,6 @@ function listHolderAndAncestors(inode: string): number[] {
 }
 
 async function readJobId(pid: number): Promise<string | undefined> {
-  const environment = await readFile(`/proc/${pid}/environ`, 'latin1').catch(ignoreHidden);
-  return /\0DSH_JOB_ID=([^\0]+)/.exec(`\0${environment}`)?.[1];
+  const environment = await readFile(`/proc/${pid}/environ`, 'latin1').catch(ignoreInaccessible);
+  return /\0DSH_JOB_ID=([^\0]+)/.exec(`\0${environment ?? ''}`)?.[1];
 }

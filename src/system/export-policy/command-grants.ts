@@ -54,7 +54,7 @@ const utf8Decoder = new TextDecoder();
 const LAUNCHER_WORDS_MAX = 16;
 /** The programs and modules that start a Jupyter server. */
 const JUPYTER = /^jupyter(?:lab|[-_](?:lab|notebook|nbclassic|server))?$/;
-const UV_OPTION_WITH_VALUE =
+const LAUNCHER_OPTION_WITH_VALUE =
   /^(?:-[pw]|--(?:with(?:-editable|-requirements)?|python|project|directory|extra|group|package|env-file))$/;
 
 /** Returns the program or Python module that a command runs, also through `uv run` and the like. */
@@ -66,7 +66,8 @@ function findProgramName([program = '', ...args]: readonly string[]): string {
   }
   if (!['uv', 'pixi', 'poetry'].includes(name) || args[0] !== 'run') return name;
   let start = 1;
-  while (args[start]?.startsWith('-')) start += UV_OPTION_WITH_VALUE.test(args[start]!) ? 2 : 1;
+  while (args[start]?.startsWith('-'))
+    start += LAUNCHER_OPTION_WITH_VALUE.test(args[start]!) ? 2 : 1;
   return findProgramName(args.slice(start));
 }
 

@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { type CommandContext, listGrants } from './command-grants.ts';
 import { covers, relocations, type Rule, shellFiles, toolState, toRules } from './export-rules.ts';
 import {
-  isClosedByOtherUser,
+  isDeniedByOtherUser,
   type Probe,
   probeFile,
   resolveLinks,
@@ -148,7 +148,7 @@ async function listNamedRestrictions(
   const tickets = variables['KRB5CCNAME']?.replace(/^(?:FILE|DIR)::?/, '');
   const probe: Probe = (path, read) =>
     probeFile(path, read, timeoutMs).catch(async (error: unknown) => {
-      if (await isClosedByOtherUser(error)) return undefined;
+      if (await isDeniedByOtherUser(error)) return undefined;
       throw toRefusal(path, error);
     });
   const secrets = await resolvePaths([tickets, below('XDG_RUNTIME_DIR', 'dsh')], probe);

@@ -91,8 +91,9 @@ function words(text: string): readonly string[] {
 }
 
 /**
- * The places in which programs keep their state, and browsers save keys. Directories that hold the state of many programs
- * have their own patterns, so that neither their mode nor working in them affects what they hold.
+ * The places in which programs keep their state, and browsers save keys. Directories that hold the
+ * state of many programs have their own patterns, so that neither their mode nor working in them
+ * affects what they hold.
  */
 const dotNames = words(`.* .config/* .local/* .local/share/* .local/state/*
   .local/share/jupyter/runtime/* .gradle/gradle.properties snap/* Downloads`);

@@ -55,14 +55,14 @@ export function findDevice(path: string): bigint | undefined {
 }
 
 /**
- * Returns whether an error says that another user's directory is closed to this user, as ~/.docker
- * is after `sudo docker login`. No check will ever succeed there, and no node can have closed it.
+ * Returns whether an error says that another user's directory denies access, as ~/.docker does after
+ * `sudo docker login`. No check will ever succeed there, and no node can have caused that.
  */
-export async function isClosedByOtherUser(error: unknown): Promise<boolean> {
+export async function isDeniedByOtherUser(error: unknown): Promise<boolean> {
   if (!hasCode(error, 'EACCES')) return false;
   const { syscall, path = '' } = error as NodeJS.ErrnoException;
   const directory = syscall === 'scandir' ? path : dirname(path);
-  return lstat(directory).then(({ uid }) => uid !== process.getuid!(), isClosedByOtherUser);
+  return lstat(directory).then(({ uid }) => uid !== process.getuid!(), isDeniedByOtherUser);
 }
 
 /** Like realpath(3), but the target need not exist. Also returns the links on the way. */

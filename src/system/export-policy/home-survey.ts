@@ -43,8 +43,10 @@ export function createSurveyor(options: ScanOptions): Surveyor {
   const seenMountStates = new WeakSet<object>();
   let latest: { survey: Survey; findings: Findings; key: string } | undefined;
   let watchers: FSWatcher[] = [];
-  /** The scan that is under way. `brief` resolves when it has ended or taken too long. */
-  let current: { done: Promise<void>; brief: Promise<unknown>; isUrgent: boolean } | undefined;
+  /** The scan that is under way. */
+  let current:
+    | { done: Promise<void>; doneOrOverdue: Promise<unknown>; isUrgent: boolean }
+    | undefined;
   let isOutdated = true;
   let dueMs = 0;
 
@@ -73,7 +75,7 @@ export function createSurveyor(options: ScanOptions): Surveyor {
     isOutdated = false;
     const done = scan().finally(() => (current = undefined));
     const timeout = sleep(SHORT_TIMEOUT_MS, undefined, { ref: false });
-    return { done, brief: Promise.race([done.catch(() => {}), timeout]), isUrgent };
+    return { done, doneOrOverdue: Promise.race([done.catch(() => {}), timeout]), isUrgent };
   }
 
   return async (mountState) => {
@@ -82,18 +84,18 @@ export function createSurveyor(options: ScanOptions): Surveyor {
     isOutdated ||= hasNewMounts;
     if (latest && hasNewMounts) publish(latest.findings);
     // A scan that is under way may already have passed the change.
-    if (isOutdated) await current?.brief;
+    if (isOutdated) await current?.doneOrOverdue;
     if (!latest || isOutdated || performance.now() >= dueMs) current ??= startScan();
     if (!latest) await current!.done;
-    else if (current?.isUrgent) await current.brief;
+    else if (current?.isUrgent) await current.doneOrOverdue;
     return latest!.survey;
   };
 }
 
 /** Adds what the previous scan has found in the places that this one could not examine. */
 function fillGaps({ aliases, rules, gaps }: Findings, previous: Findings | undefined): Findings {
-  const obstacle = gaps.find(({ isTolerable }) => !isTolerable);
-  if (obstacle && !previous) throw toRefusal(obstacle.from, obstacle.error);
+  const fatalGap = gaps.find(({ isTolerable }) => !isTolerable);
+  if (fatalGap && !previous) throw toRefusal(fatalGap.from, fatalGap.error);
   function merge<Found extends { from: string }>(found: Found[], earlier: Found[] = []): Found[] {
     const kept = earlier.filter(({ from }) => gaps.some((gap) => isWithin(from, gap.from)));
     return [...new Map([...found, ...kept].map((each) => [JSON.stringify(each), each])).values()];

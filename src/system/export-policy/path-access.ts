@@ -7,7 +7,7 @@ import { resolve } from 'node:path';
 import { orUndefined } from '../../core/result.ts';
 import { commandFields } from '../../core/wire/command.ts';
 import { encodeFields } from '../../core/wire/field-list.ts';
-import { ignoreHidden } from '../system-error.ts';
+import { ignoreInaccessible } from '../system-error.ts';
 import { readUser } from '../user.ts';
 import { readCommandContext } from './command-grants.ts';
 import { createRuleFinder } from './export-policy.ts';
@@ -46,7 +46,7 @@ function normalize(path: string): string {
 }
 
 function isPermitted(rules: readonly Rule[], path: string, action: string): boolean {
-  const stats = orUndefined(() => lstatSync(path, { bigint: true }), ignoreHidden);
+  const stats = orUndefined(() => lstatSync(path, { bigint: true }), ignoreInaccessible);
   const normalized = normalize(path);
   const aliases = [normalized, `/PROC/INODE/${stats?.dev}/${stats?.ino}`, ...normalized.split('/')];
   const matching = rules.filter((rule) =>

@@ -22,7 +22,7 @@ import {
 } from './export-rules.ts';
 import {
   findDevice,
-  isClosedByOtherUser,
+  isDeniedByOtherUser,
   probeFile,
   resolveLinks,
   SHORT_TIMEOUT_MS,
@@ -107,7 +107,7 @@ export function isScannedName(home: string, path: string, needsContent: boolean)
 /**
  * Runs a file operation for the protected path `from`, and records a failure as a gap.
  *
- * A link to a file server that is down, or into a closed directory, must not stop every command. Its
+ * A link to a file server that is down, or into an unreadable directory, must not stop every command. Its
  * target is protected as far as the link spells it out. That is enough unless secrets or start-up
  * files may lie behind further links.
  */
@@ -126,7 +126,7 @@ async function probe<T>(
     const isTolerable =
       isOptional ||
       (!mayHideSecrets && hasCode(error, 'EACCES')) ||
-      (await isClosedByOtherUser(error));
+      (await isDeniedByOtherUser(error));
     scan.findings.gaps.push({ from, error, isTolerable });
     return undefined;
   }

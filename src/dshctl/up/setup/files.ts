@@ -111,12 +111,10 @@ export function removeEntries(directory: string, names: readonly string[]): void
  */
 export function updateFile(path: string, text: string, mode: number): boolean {
   const isChanged = readText(path)?.trimEnd() !== text.trimEnd();
-  if (isChanged)
-    replaceFile(
-      orUndefined(() => realpathSync(path), ignoreMissing) ?? path,
-      `${text.trimEnd()}\n`,
-      mode,
-    );
+  if (isChanged) {
+    const target = orUndefined(() => realpathSync(path), ignoreMissing) ?? path;
+    replaceFile(target, `${text.trimEnd()}\n`, mode);
+  }
   chmodSync(path, mode);
   return isChanged;
 }
