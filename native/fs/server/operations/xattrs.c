@@ -120,8 +120,13 @@ static int check_acl_change(struct filesystem *fs, const struct request *request
 static bool changes_acl(const struct inode *inode, const struct xattr_args *in)
 {
 	size_t empty_bytes = strcmp(in->name, ACCESS_ACL_NAME) == 0 ? BASE_ACL_BYTES : ACL_HEADER_BYTES;
-	return is_acl_xattr(in->name) && ((in->value != NULL && in->size > empty_bytes) ||
-	                                  getxattr(proc_fd_path(inode).text, in->name, NULL, 0) > 0);
+	if (!is_acl_xattr(in->name))
+		return false;
+	if (in->value != NULL && in->size > empty_bytes)
+		return true;
+	/* An ACL that cannot be read may exist. */
+	ssize_t size = getxattr(proc_fd_path(inode).text, in->name, NULL, 0);
+	return size > 0 || (size < 0 && errno != ENODATA && errno != ENOTSUP);
 }
 
 int do_change_xattr(struct filesystem *fs, struct request *request, const struct xattr_args *in)
