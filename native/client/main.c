@@ -18,6 +18,7 @@
 #include "detach/submit.h"
 #include "installation.h"
 #include "local/run-local.h"
+#include "local/terminator.h"
 #include "options/hints.h"
 #include "options/options.h"
 #include "process/outcome.h"
@@ -159,6 +160,10 @@ int main(int argc, char *argv[])
 		run_and_exit(prepare_recipe(argv + 1, &progress), &progress);
 	if (strcmp(argv[0], INPUT_PROBE_NAME) == 0)
 		return (int)probe_input();
+	if (argc == 4 && strcmp(argv[0], TERMINATOR_NAME) == 0) {
+		terminate_unsupervised(argv + 1);
+		return 0;
+	}
 	if (strcmp(argv[0], SERVICE_STARTER_NAME) == 0) {
 		open_job_directory(PRIVATE_CREATE);
 		start_job_service(&progress.outcome);

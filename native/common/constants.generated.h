@@ -24,7 +24,7 @@ enum {
 	SIZE_BYTES_MIN = 1048576,
 };
 
-#define AGENT_SOCKET_NAME "agent-17.sock"
+#define AGENT_SOCKET_NAME "agent-18.sock"
 #define HIDDEN_VARIABLE_PREFIX "DSH_HIDDEN_"
 #define DAEMON_SOCKET_NAME "dshd.sock"
 #define SYSTEM_SOCKET "/run/dsh/dshd.sock"
@@ -37,6 +37,7 @@ enum {
 #define WARM_UP_NAME "dsh-warm-up"
 #define AGENT_NAME "dsh-agent"
 #define BATCH_GUARD_NAME "dsh-batch-guard"
+#define SLURM_PROCESS_NAME "dsh-slurm"
 #define WITNESS_NAME "signal-witness"
 #define LOCAL_RUNNER_NAME "dsh-runner"
 #define SERVICE_NAMES "\ndsh-agent\ndsh-job-service\ndsh-batch-guard\nsignal-witness\ndsh-runner\ndshd\n"
@@ -44,10 +45,12 @@ enum {
 #define JOB_SUPERVISOR_NAME "dsh-job"
 #define SERVICE_STARTER_NAME "dsh-start-job-service"
 #define ORPHAN_STOPPER_NAME "dsh-stop-orphans"
+#define TERMINATOR_NAME "dsh-terminate"
 #define INPUT_PROBE_NAME "dsh-probe-input"
 #define OUTCOME_VARIABLE "DSH_OUTCOME_FD"
 #define TUNNEL_SUFFIX ".ssh"
 #define OBSTACLE_SEPARATOR " obstacle="
+#define LEFTOVERS_MESSAGE "terminating the processes that the command has left running; to let them finish, end the script with wait"
 
 #define OBSTACLE_DEVICE_DENIED "device-denied"
 #define OBSTACLE_CONTAINER "container"

@@ -68,6 +68,13 @@ pid_t read_status_pid(int proc, pid_t pid, const char *label)
 	return atoi(read_status_field(proc, pid, label, text));
 }
 
+void append_pid(struct descendants *list, pid_t pid)
+{
+	list->pids = reallocate(list->pids, list->count + 1, sizeof list->pids[0]);
+	list->pids[list->count] = pid;
+	list->count += 1;
+}
+
 static void add_pid(struct descendants *list, pid_t pid, const struct descendant_filter *filter)
 {
 	char name[1 + CHUNK_BYTES] = "\n";
@@ -78,9 +85,7 @@ static void add_pid(struct descendants *list, pid_t pid, const struct descendant
 	if (is_service || contains_pid(&filter->excluded, pid) ||
 	    (filter->session != 0 && getsid(pid) != filter->session))
 		return;
-	list->pids = reallocate(list->pids, list->count + 1, sizeof list->pids[0]);
-	list->pids[list->count] = pid;
-	list->count += 1;
+	append_pid(list, pid);
 	if (filter->sends_sigstop)
 		kill(pid, SIGSTOP);
 }

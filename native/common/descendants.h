@@ -16,7 +16,14 @@
 #include <sys/types.h>
 
 /* Fields of /proc/PID/stat, numbered as in proc(5). */
-enum { STAT_PARENT = 4, STAT_UTIME = 14, STAT_CSTIME = 17, STAT_RSS = 24, STAT_FIELD_COUNT };
+enum {
+	STAT_PARENT = 4,
+	STAT_UTIME = 14,
+	STAT_CSTIME = 17,
+	STAT_START_TIME = 22,
+	STAT_RSS = 24,
+	STAT_FIELD_COUNT
+};
 
 /* How much of a thread's `status` file is read. */
 enum { STATUS_BYTES = 4096 };
@@ -39,10 +46,12 @@ struct descendant_filter {
 };
 
 /*
- * Fills `list` with the descendants of `root`. Always skips dsh's own services, which do not belong to the command
+ * Fills `list` with the descendants of `root`, parents first. Always skips dsh's own services, which do not belong to the command
  * that happened to start them. The caller frees `list->pids`.
  */
 void list_descendants(struct descendants *list, pid_t root, const struct descendant_filter *filter);
+/* Adds `pid` to the end of the list. */
+void append_pid(struct descendants *list, pid_t pid);
 /* Returns whether `pid` is in the list. */
 bool contains_pid(const struct descendants *list, pid_t pid);
 /* Reads the fields of /proc/PID/stat from STAT_PARENT on. They are 0 if the process has exited. */

@@ -8,7 +8,7 @@
 /* The files in src/core/wire describe these definitions. */
 
 enum {
-	PROTOCOL_VERSION = 17,
+	PROTOCOL_VERSION = 18,
 	CANCEL_SIGNAL = 16,
 	CLIENT_JOB = 1,
 	DEFAULT_GRACE_MS = 30000,
@@ -144,6 +144,11 @@ enum { CREDIT_FRAME_BYTES = 5 };
 static inline struct credit_frame decode_credit_frame(const uint8_t *at) { return (struct credit_frame){at[0], read_u32(at + 1)}; }
 static inline void encode_credit_frame(uint8_t *at, struct credit_frame value) { at[0] = value.stream; write_u32(at + 1, value.bytes); }
 
+struct signal_frame { uint8_t signal; uint8_t is_for_group; };
+enum { SIGNAL_FRAME_BYTES = 2 };
+static inline struct signal_frame decode_signal_frame(const uint8_t *at) { return (struct signal_frame){at[0], at[1]}; }
+static inline void encode_signal_frame(uint8_t *at, struct signal_frame value) { at[0] = value.signal; at[1] = value.is_for_group; }
+
 struct resize_frame { uint16_t rows; uint16_t columns; };
 enum { RESIZE_FRAME_BYTES = 4 };
 static inline struct resize_frame decode_resize_frame(const uint8_t *at) { return (struct resize_frame){read_u16(at + 0), read_u16(at + 2)}; }
@@ -209,7 +214,7 @@ static inline void encode_write_barrier_frame(uint8_t *at, struct write_barrier_
 	[FRAME_EOF] = {"eof", 1, 1, true}, \
 	[FRAME_BROKEN] = {"broken", 1, 1, true}, \
 	[FRAME_CREDIT] = {"credit", 5, 5, true}, \
-	[FRAME_SIGNAL] = {"signal", 1, 1, false}, \
+	[FRAME_SIGNAL] = {"signal", 2, 2, false}, \
 	[FRAME_RESIZE] = {"resize", 4, 4, false}, \
 	[FRAME_ABANDON] = {"abandon", 0, 0, false}, \
 	[FRAME_NOTICE] = {"notice", 0, 4096, false}, \

@@ -2,7 +2,6 @@
 #include "process-tree.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/wait.h>
@@ -42,16 +41,14 @@ int reap_children(struct process_tree *tree)
 	return 0;
 }
 
-static uint64_t signal_bit(int number)
+void forward_to_group(struct process_tree *tree, int number, pid_t group)
 {
-	return UINT64_C(1) << ((number - 1) & 63);
-}
-
-/* Once the command has been reaped, the kernel may give its PID to an unrelated process. */
-static void signal_command(const struct process_tree *tree, int number)
-{
-	if (!tree->has_exited)
-		kill(tree->has_own_group ? -tree->command_pid : tree->command_pid, number);
+	/* Once the command has been reaped, the kernel may give its PID to an unrelated process. */
+	if (group == 0 && !tree->has_exited)
+		group = tree->command_pid;
+	if (group != 0)
+		kill(-group, number);
+	forward_to_tree(tree, number, group);
 }
 
 void forward_to_tree(struct process_tree *tree, int number, pid_t reached_group)
@@ -64,10 +61,8 @@ void forward_to_tree(struct process_tree *tree, int number, pid_t reached_group)
 		return;
 	}
 	tree->forwarded_signals |= signal_bit(number);
-	if (reached_group == 0 && !tree->has_exited) {
-		signal_command(tree, number);
-		reached_group = tree->has_own_group ? tree->command_pid : 0;
-	}
+	if (reached_group == 0 && !tree->has_exited)
+		kill(tree->command_pid, number);
 	if (reached_group != 0 && (is_interrupt || number == SIGTERM || number == SIGHUP))
 		tree->delivered =
 			(struct delivery){number, reached_group, now_ms() + (int64_t)tree->grace_ms};
@@ -89,11 +84,7 @@ static bool was_told_to_stop(const struct process_tree *tree, pid_t pid)
 	/* A shell's background jobs ignore both keyboard signals. A handler may ignore its own while it runs. */
 	uint64_t mask =
 		signal_bit(delivered->signal) | (delivered->signal == SIGINT ? signal_bit(SIGQUIT) : 0);
-	char text[STATUS_BYTES];
-	int proc = open("/proc", O_PATH | O_CLOEXEC);
-	uint64_t ignored = strtoull(read_status_field(proc, pid, "\nSigIgn:", text), NULL, 16);
-	close(proc);
-	return (ignored & mask) != mask;
+	return (read_process_status(pid).ignored & mask) != mask;
 }
 
 /* Skips the scan if it can, because /proc is slow to read. The caller frees `pids`. */
@@ -102,31 +93,34 @@ static struct descendants list_members(const struct process_tree *tree)
 	struct descendants list = {0};
 	if (!tree->is_childless)
 		list_descendants(&list, getpid(), &tree->filter);
+	/* The scan misses a command that has the name of one of dsh's services, or that /proc hides. */
+	if (!tree->has_exited && !contains_pid(&list, tree->command_pid))
+		append_pid(&list, tree->command_pid);
 	return list;
+}
+
+static void scan_members(struct process_tree *tree)
+{
+	struct descendants list = list_members(tree);
+	update_members(&tree->order, &list);
+	free(list.pids);
 }
 
 void begin_termination(struct process_tree *tree)
 {
+	struct sigterm_order *order = &tree->order;
 	if (tree->is_terminating)
 		return;
 	tree->is_terminating = true;
 	tree->termination_start_ms = now_ms();
-	/* List first, so that the programs which a handler starts are not signaled. */
-	struct descendants list = list_members(tree);
-	bool signals_command = !tree->has_exited && !was_told_to_stop(tree, tree->command_pid);
-	if (signals_command)
-		signal_command(tree, SIGTERM);
-	for (size_t i = 0; i < list.count; i += 1) {
-		pid_t pid = list.pids[i], leader = tree->has_own_group ? getpgid(pid) : pid;
-		if (!(signals_command && leader == tree->command_pid) && !was_told_to_stop(tree, pid))
-			sigqueue(pid, SIGTERM, (union sigval){.sival_int = ALL_GROUPS});
-		/* A stopped process handles a signal only after it is continued. */
-		kill(pid, SIGCONT);
-	}
-	free(list.pids);
+	scan_members(tree);
+	for (size_t i = 0; i < order->count; i += 1)
+		if (was_told_to_stop(tree, order->members[i].pid))
+			mark_as_stopping(order, &order->members[i]);
+	send_due_sigterms(order, tree->termination_start_ms, tree->grace_ms);
 }
 
-static bool is_empty(const struct process_tree *tree)
+bool is_tree_empty(const struct process_tree *tree)
 {
 	if (!tree->has_exited)
 		return false;
@@ -140,12 +134,14 @@ bool continue_termination(struct process_tree *tree, const char **notice)
 	static char text[128];
 	uint64_t waited_ms = (uint64_t)(now_ms() - tree->termination_start_ms);
 	*notice = NULL;
-	if (is_empty(tree))
+	scan_members(tree);
+	if (tree->has_exited && tree->order.count == 0)
 		return false;
 	if (waited_ms >= tree->grace_ms) {
 		kill_tree(tree);
 		return false;
 	}
+	send_due_sigterms(&tree->order, tree->termination_start_ms, tree->grace_ms);
 	if (tree->has_exited && !tree->has_shown_notice && waited_ms >= NOTICE_DELAY_MS) {
 		snprintf(
 			text, sizeof text,
@@ -158,19 +154,17 @@ bool continue_termination(struct process_tree *tree, const char **notice)
 }
 
 /*
- * Stops all processes, so that none can fork and escape, and then sends them SIGKILL.
- *
  * Each scan of /proc sends SIGSTOP to the processes that it finds. Scanning continues until two consecutive
  * scans find the same number of processes, which means that all were stopped before the second scan. A process
  * that is about to stop cannot fork, because the kernel restarts a fork if a signal is pending.
  */
-static void freeze_and_kill(struct descendant_filter filter)
+void kill_descendants(pid_t root, struct descendant_filter filter)
 {
 	size_t previous_count = 0;
 	filter.sends_sigstop = true;
 	for (int scan = 1;; scan += 1) {
 		struct descendants list;
-		list_descendants(&list, getpid(), &filter);
+		list_descendants(&list, root, &filter);
 		bool is_complete = list.count == previous_count || scan == SCANS_MAX;
 		previous_count = list.count;
 		for (size_t i = 0; is_complete && i < list.count; i += 1)
@@ -184,9 +178,11 @@ static void freeze_and_kill(struct descendant_filter filter)
 void kill_tree(struct process_tree *tree)
 {
 	flag_command(COMMAND_CANCELED);
-	signal_command(tree, SIGKILL);
-	for (int64_t deadline_ms = now_ms() + KILL_TIMEOUT_MS; !is_empty(tree) && now_ms() < deadline_ms;) {
-		freeze_and_kill(tree->filter);
+	if (!tree->has_exited)
+		kill(tree->has_own_group ? -tree->command_pid : tree->command_pid, SIGKILL);
+	for (int64_t deadline_ms = now_ms() + KILL_TIMEOUT_MS;
+	     !is_tree_empty(tree) && now_ms() < deadline_ms;) {
+		kill_descendants(getpid(), tree->filter);
 		sigtimedwait(SIGNAL_SET(SIGCHLD), NULL,
 		             &(struct timespec){.tv_nsec = TERMINATION_POLL_MS * 1000000L});
 		while (reap_children(tree) != 0)

@@ -30,6 +30,8 @@ export const WARM_UP_NAME = 'dsh-warm-up';
 export const AGENT_NAME = 'dsh-agent';
 /** The process name of the shell that cleans up after a batch job. */
 export const BATCH_GUARD_NAME = 'dsh-batch-guard';
+/** The process name of the programs that run a batch script or a step. */
+export const SLURM_PROCESS_NAME = 'dsh-slurm';
 /** The process name of the helper in `native/client/process/group-signals.c`. */
 export const WITNESS_NAME = 'signal-witness';
 /** The process name of a client's own runner. Only that client may stop its command. */
@@ -44,6 +46,8 @@ export const JOB_SUPERVISOR_NAME = 'dsh-job';
 export const SERVICE_STARTER_NAME = 'dsh-start-job-service';
 /** The `argv[0]` of the client that `src/job-service/orphans.ts` runs. */
 export const ORPHAN_STOPPER_NAME = 'dsh-stop-orphans';
+/** The `argv[0]` with which the client runs `native/client/local/terminator.h`. */
+export const TERMINATOR_NAME = 'dsh-terminate';
 /** The `argv[0]` with which the client exits with the `input_state` of `native/client/streams/peek.h`. */
 export const INPUT_PROBE_NAME = 'dsh-probe-input';
 

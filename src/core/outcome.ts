@@ -36,3 +36,7 @@ export const failureReasons = {
 } as const;
 /** Why a command did not start. */
 export type FailureReason = keyof typeof failureReasons;
+
+/** What a job's log says when dsh terminates the processes that have outlived its command. */
+export const LEFTOVERS_MESSAGE =
+  'terminating the processes that the command has left running; to let them finish, end the script with wait';

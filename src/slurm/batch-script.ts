@@ -9,11 +9,14 @@ import { constants, hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { JobTask } from '../core/detached/job.ts';
-import { BATCH_GUARD_NAME } from '../core/names.ts';
+import { BATCH_GUARD_NAME, SLURM_PROCESS_NAME } from '../core/names.ts';
+import { LEFTOVERS_MESSAGE } from '../core/outcome.ts';
+import { orUndefined } from '../core/result.ts';
 import { CANCEL_SIGNAL } from '../core/wire/frame.ts';
 import type { JobSignal } from '../core/wire/job-service.ts';
 import { startProcess } from '../system/child-process.ts';
 import { installationRoot } from '../system/installation.ts';
+import { printLine } from '../system/print.ts';
 import { privatePaths, verifyPrivateDirectory } from '../system/private-directory.ts';
 import {
   identifyProcess,
@@ -21,6 +24,7 @@ import {
   listProcessTree,
   type ProcessIdentity,
   readProcess,
+  setProcessName,
   signalProcess,
   terminateProcesses,
 } from '../system/process-tree.ts';
@@ -43,6 +47,8 @@ const parent = readProcess(process.ppid);
 /** A shell that kills the script and removes its directory if this process is killed. */
 let guardShell: ChildProcess;
 let scriptPid: number | undefined;
+/** The job's standard error. */
+let errorDescriptor = 2;
 /** The dsh process that supervises the step of an allocation. */
 let stepParent: ProcessIdentity | undefined;
 /** Set by SIGTERM. Resolves once the output file says why. */
@@ -54,6 +60,7 @@ export async function runBatchScript([attemptName = '']: readonly string[]): Pro
   // not dsh, those descendants would include unrelated processes.
   if (!attemptName || !parent?.name.startsWith('dsh'))
     throw new Error('this internal command must be started by dsh');
+  setProcessName(SLURM_PROCESS_NAME);
   const umask = process.umask(0o077);
   const directory = await createJobDirectory(attemptName);
   await serveChannel(`${directory}/socket`, deliverSignal);
@@ -106,7 +113,8 @@ async function runScript({ job, task }: JobTask, path: string): Promise<number |
     );
     return 1;
   }
-  handleSigterm(stdio[2]);
+  errorDescriptor = stdio[2];
+  handleSigterm();
   const args = [
     '--exec',
     openFilesLimit,
@@ -130,13 +138,13 @@ async function runScript({ job, task }: JobTask, path: string): Promise<number |
 async function runAllocation(jobTask: JobTask): Promise<number | NodeJS.Signals> {
   const status = await holdAllocation(jobEnvironment(jobTask), (pid) => {
     stepParent = identifyProcess(readProcess(pid)?.parent ?? 0);
-    handleSigterm(2);
+    handleSigterm();
   });
   if (!termination) stepParent = undefined;
   return status ?? 'SIGKILL';
 }
 
-function handleSigterm(errorDescriptor: number): void {
+function handleSigterm(): void {
   process.on('SIGTERM', () => {
     for (const each of [parent, stepParent]) if (each) signalProcess(each, CANCEL_SIGNAL);
     // An outage or a full disk must not cut short the time in which the script writes a checkpoint.
@@ -155,10 +163,10 @@ async function writeCancellationNotice(descriptor: number): Promise<void> {
 }
 
 function deliverSignal({ signal, target }: JobSignal): void {
+  const isForScript = target === 'script' || (target === 'command' && scriptPid !== undefined);
   for (const candidate of listJobProcesses()) {
     const isTarget =
-      target === 'all' ||
-      (target === 'script' ? candidate.pid === scriptPid : belongsToStep(candidate));
+      target === 'all' || (isForScript ? candidate.pid === scriptPid : belongsToStep(candidate));
     if (isTarget) signalProcess(candidate, signal);
   }
 }
@@ -179,6 +187,11 @@ function belongsToStep({ pid }: ProcessIdentity): boolean {
 async function terminateLeftovers(): Promise<void> {
   if (listJobProcesses().length === 0) return;
   // The script's exit may be noticed before this process's own SIGTERM.
-  if (!(await isJobTerminating()) && !termination) return terminateProcesses(listJobProcesses);
+  if (!(await isJobTerminating()) && !termination) {
+    // A full disk must not change the job's exit status.
+    if (listJobProcesses().some(isAlive))
+      orUndefined(() => printLine(errorDescriptor, `dsh: ${LEFTOVERS_MESSAGE}`));
+    return terminateProcesses(listJobProcesses);
+  }
   while (listJobProcesses().length > 0) await sleep(POLL_INTERVAL_MS);
 }

@@ -10,8 +10,9 @@ import { constants, hostname } from 'node:os';
 import { createInterface } from 'node:readline';
 import type { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { SLURM_PROCESS_NAME } from '../core/names.ts';
 import { startProcess } from '../system/child-process.ts';
-import { listProcessTree, terminateProcesses } from '../system/process-tree.ts';
+import { listProcessTree, setProcessName, terminateProcesses } from '../system/process-tree.ts';
 import { printLine, writeAll } from '../system/print.ts';
 import type { ParsedOptions } from './options.ts';
 import { parseResources } from './resources.ts';
@@ -31,6 +32,7 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 
 /** Runs the step's tasks and returns their highest exit status. */
 export async function runStep(options: ParsedOptions): Promise<number> {
+  setProcessName(SLURM_PROCESS_NAME);
   const limitSeconds = options.read('time', parseTimeLimit, 'a time such as 30 or 1-12:00:00');
   if (options.has('chdir')) {
     process.chdir(options.get('chdir')!);

@@ -67,14 +67,11 @@ export function killTree(root: ProcessIdentity): void {
 const SCANS_MAX = 30;
 
 /**
- * Applies the termination sequence (`native/common/process-tree.h`) to processes that have no
- * supervisor to do so. Resolves once they have exited or been killed.
+ * Sends SIGTERM to all the processes at once, as Slurm does at the end of a step, and SIGKILL after
+ * the grace period. Resolves once they have exited or been killed.
  */
-export async function terminateProcesses(
-  list: () => readonly ProcessIdentity[],
-  graceMs = getGraceMs(),
-): Promise<void> {
-  const deadlineMs = performance.now() + graceMs;
+export async function terminateProcesses(list: () => readonly ProcessIdentity[]): Promise<void> {
+  const deadlineMs = performance.now() + getGraceMs();
   const signaled = list();
   // A process leaves the tree when its parent exits.
   const listAlive = () => [...signaled, ...list()].filter(isAlive);

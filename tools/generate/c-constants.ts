@@ -7,7 +7,7 @@ import { CPUS_MAX, MILLICPUS_PER_CPU } from '../../src/core/wire/constraints.ts'
 import { GPUS_MAX } from '../../src/core/wire/gpu-list.ts';
 import { TUNNEL_SUFFIX } from '../../src/core/wire/tunnel.ts';
 import * as names from '../../src/core/names.ts';
-import { exitStatuses } from '../../src/core/outcome.ts';
+import { exitStatuses, LEFTOVERS_MESSAGE } from '../../src/core/outcome.ts';
 import { sessionVariables } from '../../src/core/session-variables.ts';
 import { programDirectories, systemDirectories } from '../../src/core/system-directories.ts';
 import {
@@ -27,7 +27,7 @@ export function formatConstants(): string {
     '/* tools/generate/c-constants.ts leads to the description of each definition. */',
     formatEnum(exitStatuses, '', 'EXIT_'),
     formatEnum({ CPUS_MAX, MILLICPUS_PER_CPU, GPUS_MAX, DURATION_MS_MAX, SIZE_BYTES_MIN }),
-    formatStrings({ ...names, TUNNEL_SUFFIX, OBSTACLE_SEPARATOR }),
+    formatStrings({ ...names, TUNNEL_SUFFIX, OBSTACLE_SEPARATOR, LEFTOVERS_MESSAGE }),
     formatKeywords([...mountObstacles.keys()], 'OBSTACLE_'),
     formatKeywords(buildEventTypes, 'BUILD_EVENT_'),
     formatKeywords(localReasons, 'LOCAL_REASON_'),

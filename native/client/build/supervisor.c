@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "clock.h"
+#include "frame.h"
 #include "installation.h"
 #include "options/option-values.h"
 #include "process/group-signals.h"
@@ -31,7 +32,9 @@ static void handle_signals(pid_t tool)
 	for (int number; (number = signals_next(&signals)) != 0;) {
 		if (number == SIGWINCH)
 			refresh_status_line();
-		if (number != SIGCHLD && !was_sent_to_group(number))
+		if (number == CANCEL_SIGNAL)
+			kill(tool, SIGTERM);
+		else if (number != SIGCHLD && !was_sent_to_group(number))
 			kill(tool, number);
 	}
 }
@@ -71,7 +74,9 @@ static _Noreturn void supervise(pid_t tool, const struct build_options *options)
 	sigaddset(&signals.watched, SIGCHLD);
 	sigprocmask(SIG_BLOCK, &signals.watched, NULL);
 	signalfd(signals.descriptor, &signals.watched, 0);
-	start_signal_witness(options->name, restore_terminal);
+	/* This process forwards SIGTERM, so the termination sequence must not take it for a client. */
+	prctl(PR_SET_NAME, options->name);
+	start_signal_witness(restore_terminal);
 	int status = wait_for_tool(tool, &usage);
 	stop_signal_witness();
 	/* The signal that has ended the build must not suppress the summary, but another one may. */

@@ -81,7 +81,7 @@ static void forward_signal(struct process_tree *tree, const siginfo_t *info)
 	bool is_terminal_signal =
 		number == SIGINT || number == SIGQUIT || number == SIGTSTP || number == SIGWINCH;
 	pid_t reached_group = is_terminal_signal && info->si_code == SI_KERNEL ? getpgrp() : 0;
-	if (info->si_code == SI_QUEUE && info->si_value.sival_int == ALL_GROUPS)
+	if (info->si_code == SI_QUEUE && info->si_value.sival_int == TERMINATION_SIGNAL_VALUE)
 		reached_group = ALL_GROUPS;
 	forward_to_tree(tree, number, reached_group);
 	/*

@@ -4,7 +4,10 @@
  */
 #include "group-signals.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
@@ -27,17 +30,30 @@ static void serve_requests(int socket)
 	}
 }
 
-void start_signal_witness(const char *name, void (*on_orphaned)(void))
+/* `pkill dsh` and `pkill -f train.py` must not look like signals for the group. */
+static void rename_process(void)
+{
+	char chunk[4096];
+	size_t length = 0;
+	int file = open("/proc/self/cmdline", O_RDONLY | O_CLOEXEC);
+	for (ssize_t count; (count = read(file, chunk, sizeof chunk)) > 0;)
+		length += (size_t)count;
+	close_descriptor(&file);
+	memset(program_invocation_name, 0, length);
+	snprintf(program_invocation_name, length, "%s", WITNESS_NAME);
+	prctl(PR_SET_NAME, WITNESS_NAME);
+}
+
+void start_signal_witness(void (*on_orphaned)(void))
 {
 	int sockets[2];
-	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, sockets) < 0)
+	if (witness_pid != 0 || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, sockets) < 0)
 		return;
 	if ((witness_pid = fork()) == 0) {
-		/* `pkill dsh-make` must not look like a signal for the group. */
-		prctl(PR_SET_NAME, WITNESS_NAME);
-		memset((char *)name, '-', strlen(name));
+		rename_process();
 		serve_requests(sockets[1]);
-		on_orphaned();
+		if (on_orphaned != NULL)
+			on_orphaned();
 		_exit(0);
 	}
 	close(sockets[1]);
@@ -47,15 +63,25 @@ void start_signal_witness(const char *name, void (*on_orphaned)(void))
 bool was_sent_to_group(int number)
 {
 	bool is_pending = false;
-	/* A second SIGCONT is harmless, and a stopped witness would not respond. */
-	if (number == SIGCONT && witness_pid > 0)
-		return kill(witness_pid, SIGCONT) < 0;
+	/* A stopped witness would not respond. But SIGCONT discards a pending SIGTSTP. */
+	if (witness_pid > 0 && number != SIGTSTP)
+		kill(witness_pid, SIGCONT);
+	/* A second SIGCONT is harmless. */
+	if (number == SIGCONT)
+		return false;
 	return send(witness_socket, &number, sizeof number, MSG_NOSIGNAL) > 0 &&
 	       read(witness_socket, &is_pending, sizeof is_pending) > 0 && is_pending;
+}
+
+bool has_signal_witness(void)
+{
+	return witness_pid > 0;
 }
 
 void stop_signal_witness(void)
 {
 	if (witness_pid > 0 && kill(witness_pid, SIGKILL) == 0)
 		waitpid(witness_pid, NULL, 0);
+	witness_pid = 0;
+	close_descriptor(&witness_socket);
 }

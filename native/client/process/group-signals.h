@@ -1,6 +1,6 @@
 /*
- * Tells a signal for this process from a signal for its process group. The command is in that group, and must not
- * get a signal twice, because the second one may abort its cleanup, as it does for make.
+ * Tells a signal for this process from a signal for its process group. A remote command's children must get only
+ * the latter. A build tool is in that group itself, and must not get a signal twice, which would abort its cleanup.
  */
 #ifndef DSH_GROUP_SIGNALS_H
 #define DSH_GROUP_SIGNALS_H
@@ -8,12 +8,14 @@
 #include <stdbool.h>
 
 /*
- * Starts the witness. The signals must be blocked. `name` is the program's name within its own arguments.
- * The witness calls `on_orphaned` if this process is killed.
+ * Starts the witness, unless it is running. The signals must be blocked. If this process is killed, the witness
+ * calls `on_orphaned`, which may be NULL.
  */
-void start_signal_witness(const char *name, void (*on_orphaned)(void));
+void start_signal_witness(void (*on_orphaned)(void));
 /* Returns whether a signal that this process has just received went to its whole group. */
 bool was_sent_to_group(int number);
+/* Returns whether the witness has been started. */
+bool has_signal_witness(void);
 /* Stops and reaps the witness. */
 void stop_signal_witness(void);
 

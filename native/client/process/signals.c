@@ -7,7 +7,9 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "frame.h"
 #include "signal-set.h"
+#include "sigterm-order.h"
 
 static const int watched_signals[] = {
 	SIGHUP,  SIGINT,  SIGQUIT, SIGTRAP,   SIGABRT, SIGUSR1,  SIGUSR2, SIGALRM, SIGTERM, SIGTSTP,
@@ -37,7 +39,12 @@ bool signals_block(struct signals *signals)
 int signals_next(const struct signals *signals)
 {
 	struct signalfd_siginfo info;
-	return read(signals->descriptor, &info, sizeof info) == sizeof info ? (int)info.ssi_signo : 0;
+	if (read(signals->descriptor, &info, sizeof info) != sizeof info)
+		return 0;
+	if (info.ssi_signo == SIGTERM && info.ssi_code == SI_QUEUE &&
+	    info.ssi_int == TERMINATION_SIGNAL_VALUE)
+		return CANCEL_SIGNAL;
+	return (int)info.ssi_signo;
 }
 
 bool discard_pending_signal(int number)

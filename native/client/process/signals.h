@@ -29,7 +29,10 @@ struct signals {
  * signalfd cannot be created.
  */
 bool signals_block(struct signals *signals);
-/* Dequeues and returns the next pending signal, or 0 if there is none. */
+/*
+ * Dequeues and returns the next pending signal, or 0 if there is none. The SIGTERM with which another dsh
+ * terminates the enclosing job is returned as CANCEL_SIGNAL.
+ */
 int signals_next(const struct signals *signals);
 /* Restores the caller's signal mask. Pending signals take effect now, except SIGPIPE. */
 void signals_unblock(struct signals *signals);

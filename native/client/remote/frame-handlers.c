@@ -145,6 +145,7 @@ static bool handle_frame(struct relay *relay, const struct frame *frame)
 	case FRAME_PLACED:
 		out_of_memory_status = EXIT_LOST;
 		relay->has_exited = false;
+		watch_group_signals(relay);
 		/* A retry ends the outage of the previous attempt. */
 		terminal_set_disconnected(relay->terminal, false);
 		record_node(relay, frame);

@@ -16,6 +16,7 @@
 #include "environment.h"
 #include "fields.generated.h"
 #include "installation.h"
+#include "signal-handlers.h"
 
 /* Only an execve(2) on an unresponsive filesystem takes this long. */
 enum { START_TIMEOUT_MS = 5000 };
@@ -96,5 +97,6 @@ void run_in_local_runner(const struct relay *placed, struct request *request, st
 	put_command_is_local(&start, true);
 	put_command_min_nice(&start, 0);
 	link_send(&relay.link, CLIENT_JOB, FRAME_START, buffer_front(&start), buffer_length(&start));
+	watch_group_signals(&relay);
 	relay_command(&relay, request->outcome);
 }

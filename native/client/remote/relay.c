@@ -8,6 +8,7 @@
 #include "clock.h"
 #include "diagnostic.h"
 #include "frame-handlers.h"
+#include "process/group-signals.h"
 #include "signal-handlers.h"
 
 /*
@@ -94,6 +95,7 @@ enum relay_result relay_command(struct relay *relay, struct outcome *outcome)
 	enum link_state state = LINK_OPEN;
 	while (state == LINK_OPEN && !relay->is_finished && !relay->is_placed_locally)
 		state = poll_once(relay, outcome);
+	stop_signal_witness();
 	if (relay->is_placed_locally)
 		return RELAY_RUN_LOCAL;
 	if (!relay->is_finished && !relay->has_hello)

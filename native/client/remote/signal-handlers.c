@@ -2,6 +2,7 @@
 #include "signal-handlers.h"
 
 #include "clock.h"
+#include "process/group-signals.h"
 
 enum {
 	/* Longer than an agent on a busy node takes to respond, but shorter than a user would wait. */
@@ -10,13 +11,38 @@ enum {
 	OUTAGE_DETECTION_MS = 6000,
 };
 
+void watch_group_signals(const struct relay *relay)
+{
+	/* A detached job's client is alone in its group, and a build cannot afford a process for each recipe. */
+	if (!relay->options->is_detached && !relay->options->is_recipe)
+		start_signal_witness(NULL);
+}
+
+/* Returns whether a signal is for the command's whole process group, as those of the terminal are. */
+static bool is_for_group(const struct relay *relay, int number)
+{
+	/* The workers of a stopped command must not keep running. */
+	if (number == SIGTSTP || number == SIGCONT)
+		return true;
+	if (number == CANCEL_SIGNAL || relay->options->is_detached)
+		return false;
+	return !has_signal_witness() || was_sent_to_group(number);
+}
+
+static void send_signal(struct relay *relay, int number)
+{
+	uint8_t payload[SIGNAL_FRAME_BYTES];
+	encode_signal_frame(payload, (struct signal_frame){(uint8_t)number, is_for_group(relay, number)});
+	link_send(&relay->link, CLIENT_JOB, FRAME_SIGNAL, payload, sizeof payload);
+}
+
 /* Resumes the command after dsh itself was stopped and continued. */
 static void continue_command(struct relay *relay)
 {
 	if (relay->stop == STOP_REQUESTED)
 		relay->stop = STOP_CANCELED;
 	streams_send_window_size(&relay->streams, &relay->link);
-	link_send_byte(&relay->link, CLIENT_JOB, FRAME_SIGNAL, SIGCONT);
+	send_signal(relay, SIGCONT);
 }
 
 void handle_stopped(struct relay *relay, int number)
@@ -79,7 +105,7 @@ static void forward_signal(struct relay *relay, int received, struct outcome *ou
 		relay->is_finished = true;
 		return;
 	}
-	link_send_byte(&relay->link, CLIENT_JOB, FRAME_SIGNAL, (uint8_t)received);
+	send_signal(relay, received);
 	if (number == SIGINT || number == SIGQUIT || number == SIGTERM || number == SIGHUP)
 		send_ping(relay);
 	if (number != SIGTSTP)

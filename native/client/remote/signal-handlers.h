@@ -4,6 +4,8 @@
 
 #include "relay.h"
 
+/* Starts to tell signals for dsh from those for its process group. Call it before the command starts. */
+void watch_group_signals(const struct relay *relay);
 /* Acts on the signals that have arrived. Sets `outcome` if one of them finishes the relay. */
 void handle_signals(struct relay *relay, struct outcome *outcome);
 /* Stops dsh, because signal `number` has stopped the command. Returns when dsh is continued. */

@@ -19,6 +19,9 @@
 /* The largest START payload that can be sent to an idle supervisor. */
 enum { MESSAGE_START_BYTES_MAX = 65536 };
 
+/* The `target` of a signal that is not for a process group. */
+enum { COMMAND_ONLY = -2 };
+
 /* The message types: first those from the supervisor, then those from the runner. */
 enum supervisor_message_type {
 	/* The command has started. `value` is its PID. */
@@ -29,7 +32,10 @@ enum supervisor_message_type {
 	MESSAGE_STOPPED,
 	/* The command has exited, on its own or after MESSAGE_TERMINATE. `value` is its wait(2) status. */
 	MESSAGE_EXITED,
-	/* The command has reached its time limit, and all of its processes have exited. */
+	/*
+	 * The command has reached its time limit, and all of its processes have exited. With --until-eof, it can
+	 * also follow MESSAGE_EXITED, and then says that the remaining processes are about to be terminated.
+	 */
 	MESSAGE_TIMED_OUT,
 	/*
 	 * A frame that the runner only passes on. `value` is its type, and `text` is its payload. It must precede
@@ -42,13 +48,13 @@ enum supervisor_message_type {
 	MESSAGE_USAGE,
 
 	/*
-	 * Send the signal `value` to the process group `target`, or to the command's own group if `target` is
-	 * 0. With CANCEL_SIGNAL, ALL_GROUPS means that a shutdown may have signaled the processes already.
+	 * Send the signal `value` to the process group `target`, to the command's own group if that is 0, or to the
+	 * COMMAND_ONLY. With CANCEL_SIGNAL, ALL_GROUPS means that a shutdown may have signaled the processes already.
 	 */
 	MESSAGE_SIGNAL,
 	/*
-	 * The client has abandoned the job, or its lease has expired. The supervisor sends SIGTERM to all of the job's
-	 * processes and SIGKILL after `value` milliseconds, and then exits.
+	 * The client has abandoned the job, or its lease has expired. The supervisor runs the termination sequence with a
+	 * grace period of `value` milliseconds, and then exits.
 	 */
 	MESSAGE_TERMINATE,
 	/*

@@ -222,6 +222,8 @@ static void on_supervisor_message(struct job *job, const struct supervisor_messa
 	case MESSAGE_TIMED_OUT:
 		send_usage(job, message, link);
 		set_outcome(job, FRAME_TIMED_OUT, 0, link);
+		/* This overrides the status of a command that has exited, but whose output was still open. */
+		job->outcome.type = FRAME_TIMED_OUT;
 		break;
 	}
 }
@@ -258,6 +260,13 @@ static void close_broken_output(struct job *job, int stream)
 	source_close(output);
 }
 
+static void forward_signal(struct job *job, struct signal_frame frame)
+{
+	pid_t target = frame.is_for_group ? signal_target_group(job->terminal, frame.signal) : COMMAND_ONLY;
+	keyboard_handle_signal(&job->keyboard, frame.signal);
+	send_to_supervisor(job, MESSAGE_SIGNAL, frame.signal, target);
+}
+
 bool job_handle_frame(struct job *job, const struct frame *frame, struct link *link)
 {
 	const uint8_t *payload = frame->payload;
@@ -289,9 +298,7 @@ bool job_handle_frame(struct job *job, const struct frame *frame, struct link *l
 			close_broken_output(job, payload[0]);
 		break;
 	case FRAME_SIGNAL:
-		keyboard_handle_signal(&job->keyboard, payload[0]);
-		send_to_supervisor(job, MESSAGE_SIGNAL, payload[0],
-		                   signal_target_group(job->terminal, payload[0]));
+		forward_signal(job, decode_signal_frame(payload));
 		break;
 	case FRAME_RESIZE:
 		terminal_resize(job->terminal, decode_resize_frame(payload).rows,

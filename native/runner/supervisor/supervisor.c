@@ -63,8 +63,8 @@ static void on_signals(struct supervisor *self)
 		int number = (int)information.ssi_signo;
 		/* The kernel signals only the session leader when the terminal hangs up. */
 		if (number == SIGHUP && information.ssi_code == SI_KERNEL) {
-			forward_to_tree(&self->tree, SIGHUP, 0);
-			forward_to_tree(&self->tree, SIGCONT, 0);
+			forward_to_group(&self->tree, SIGHUP, 0);
+			forward_to_group(&self->tree, SIGCONT, 0);
 		}
 		/* The supervisor is in the terminal's foreground while the report of the exit is delayed. */
 		if (number == SIGINT && self->is_finished)
@@ -98,10 +98,10 @@ static void on_runner_message(struct supervisor *self)
 		on_signals(self);
 		if (message.value == CANCEL_SIGNAL && message.target != ALL_GROUPS)
 			self->tree.delivered.expiry_ms = 0;
-		pid_t group = message.target > 1 && !self->is_finished ? message.target : 0;
-		if (group != 0)
-			kill(-group, message.value);
-		forward_to_tree(&self->tree, message.value, group);
+		if (message.value == CANCEL_SIGNAL || message.target == COMMAND_ONLY || self->is_finished)
+			forward_to_tree(&self->tree, message.value, 0);
+		else
+			forward_to_group(&self->tree, message.value, message.target > 1 ? message.target : 0);
 	} else if (message.type == MESSAGE_TERMINATE) {
 		self->is_abandoned = true;
 		self->tree.grace_ms = (uint64_t)message.value;
@@ -110,8 +110,7 @@ static void on_runner_message(struct supervisor *self)
 		begin_termination(&self->tree);
 		flag_command(COMMAND_CANCELED);
 	} else if (message.type == MESSAGE_RELEASE) {
-		if (!self->command->is_local)
-			terminate_leftovers(&self->tree);
+		terminate_leftovers(self);
 		_exit(0);
 	}
 }
@@ -222,7 +221,8 @@ static bool spawn_command(struct supervisor *self, struct endpoints *ends)
 		return false;
 	/* The child shares `environ`, and may replace it. */
 	environ = make_environment(command, &arena);
-	self->sample_at_ms = getenv("DSH_JOB_ID") != NULL ? now_ms() + USAGE_INTERVAL_MS : NEVER;
+	self->is_detached = getenv("DSH_JOB_ID") != NULL;
+	self->sample_at_ms = self->is_detached ? now_ms() + USAGE_INTERVAL_MS : NEVER;
 	self->tree.command_pid = command->is_directory_check ? fork() : vfork();
 	if (self->tree.command_pid == 0)
 		launch(command, ends, self->supervisor_socket, exec_pipe[1], supervisor);

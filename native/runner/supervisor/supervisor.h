@@ -50,6 +50,8 @@ struct supervisor {
 	 * run another command.
 	 */
 	bool is_reusable;
+	/* True if the command is a detached job, or a part of one. */
+	bool is_detached;
 	/* When to report the usage next. NEVER unless a detached job is running. */
 	int64_t sample_at_ms;
 	/* Two reasons for a termination: MESSAGE_TERMINATE, and the time limit. */

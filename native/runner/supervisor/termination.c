@@ -9,6 +9,7 @@
 
 #include "clock.h"
 #include "command-registry.h"
+#include "constants.generated.h"
 #include "descriptors.h"
 #include "launch/join-namespace.h"
 #include "launch/launch.h"
@@ -17,20 +18,39 @@
 /* In daemon(3), the parent exits before the child has created its own session. */
 enum { DAEMONIZE_WAIT_MS = 100 };
 
+/* Tells a job's log if processes remain in the session. They are terminated, so their results will be missing. */
+static void report_leftovers(const struct supervisor *self)
+{
+	if (!self->is_detached || self->tree.is_childless)
+		return;
+	struct descendants list;
+	bool has_leftovers = false;
+	poll(NULL, 0, DAEMONIZE_WAIT_MS);
+	list_descendants(&list, getpid(), &(struct descendant_filter){.session = getpid()});
+	for (size_t i = 0; i < list.count; i += 1)
+		has_leftovers |= !read_process_status(list.pids[i]).is_zombie;
+	free(list.pids);
+	if (has_leftovers)
+		send_notice(self, LEFTOVERS_MESSAGE);
+}
+
 /* If a signal has killed the command, its children get the chance to save their state before the job ends. */
 static void on_command_exit(struct supervisor *self)
 {
 	struct process_tree *tree = &self->tree;
 	report_start(self);
-	self->deadline_ms = NEVER;
+	if (!self->command->waits_for_eof)
+		self->deadline_ms = NEVER;
 	if (tree->is_terminating || !(WIFSIGNALED(tree->status) || has_exited_on_request(tree)))
 		return;
 	/* The remote terminal sends this signal to the whole group, without the supervisor. */
 	if (self->terminal >= 0 && WTERMSIG(tree->status) == SIGINT)
 		forward_to_tree(tree, SIGINT, tree->command_pid);
 	/* A crash or a broken pipe is no reason to stop a daemon. */
-	if (!has_exited_on_request(tree))
+	if (!has_exited_on_request(tree)) {
+		report_leftovers(self);
 		tree->filter.session = getpid();
+	}
 	begin_termination(tree);
 }
 
@@ -50,6 +70,8 @@ static void finish_job(struct supervisor *self)
 		remove_compiler_directory(self->command);
 	if (self->has_failed_to_start || !(self->is_abandoned || is_remote_filesystem_alive(self->command)))
 		return;
+	if (!self->command->is_local && !self->tree.is_terminating && !self->command->waits_for_eof)
+		report_leftovers(self);
 	self->is_reusable = self->tree.is_childless && !self->tree.is_terminating && !has_terminal &&
 	                    !self->tree.usage.is_sampling && self->coherence == NULL &&
 	                    self->command->gpu_count == 0;
@@ -92,6 +114,18 @@ static bool awaits_output_files(const struct supervisor *self)
 	return false;
 }
 
+static void enforce_time_limit(struct supervisor *self)
+{
+	self->deadline_ms = NEVER;
+	if (is_tree_empty(&self->tree))
+		return;
+	self->is_timed_out = true;
+	/* With --until-eof, the runner must know this before it sees the end of the output. */
+	if (self->is_finished)
+		send_to_runner(self, MESSAGE_TIMED_OUT, 0);
+	begin_termination(&self->tree);
+}
+
 void update_process_tree(struct supervisor *self)
 {
 	struct process_tree *tree = &self->tree;
@@ -108,10 +142,8 @@ void update_process_tree(struct supervisor *self)
 		set_tree_stopped(self, false);
 	if (tree->has_exited && !had_exited)
 		on_command_exit(self);
-	if (!tree->is_terminating && now_ms() >= self->deadline_ms) {
-		self->is_timed_out = true;
-		begin_termination(tree);
-	}
+	if (!tree->is_terminating && now_ms() >= self->deadline_ms)
+		enforce_time_limit(self);
 	if (tree->is_terminating && continue_termination(tree, &notice)) {
 		if (notice != NULL)
 			send_notice(self, notice);
@@ -123,14 +155,17 @@ void update_process_tree(struct supervisor *self)
 		_exit(0);
 }
 
-void terminate_leftovers(struct process_tree *tree)
+void terminate_leftovers(struct supervisor *self)
 {
+	struct process_tree *tree = &self->tree;
 	const char *notice;
-	if (tree->is_childless)
-		return;
-	poll(NULL, 0, DAEMONIZE_WAIT_MS);
-	tree->filter.session = getpid();
-	begin_termination(tree);
+	if (!tree->is_terminating) {
+		if (tree->is_childless || self->command->is_local)
+			return;
+		poll(NULL, 0, DAEMONIZE_WAIT_MS);
+		tree->filter.session = getpid();
+		begin_termination(tree);
+	}
 	while (reap_children(tree) != 0 || continue_termination(tree, &notice))
 		poll(NULL, 0, TERMINATION_POLL_MS);
 }

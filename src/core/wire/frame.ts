@@ -70,7 +70,7 @@ import type { FailureReason } from '../outcome.ts';
  * also part of the name of the agent's socket, so incrementing it keeps new clients from using an
  * agent that was started before an upgrade.
  */
-export const PROTOCOL_VERSION = 17;
+export const PROTOCOL_VERSION = 18;
 /** The size of a frame's length, job and type. */
 export const FRAME_HEADER_BYTES = 9;
 /**
@@ -175,7 +175,8 @@ export const frameTypes = {
   eof: { code: 12, fields: { stream: 1 } },
   broken: { code: 13, fields: { stream: 1 } },
   credit: { code: 14, fields: { stream: 1, bytes: 4 } },
-  signal: { code: 15, fields: { signal: 1 } },
+  /** A signal for the command, or if `isForGroup` is 1, for its process group. */
+  signal: { code: 15, fields: { signal: 1, isForGroup: 1 } },
   resize: { code: 16, fields: { rows: 2, columns: 2 } },
   /**
    * Tells the runner to kill the command and all its processes, because the client is gone. Nobody

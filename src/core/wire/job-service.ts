@@ -42,8 +42,11 @@ const caller = v.object({ pid: unsigned, pidNamespace: unsigned });
 
 const signalSchema = v.object({
   signal: v.pipe(unsigned, v.minValue(1), v.maxValue(31)),
-  /** The batch script's shell, the steps that srun has started, or all processes. */
-  target: v.picklist(['script', 'steps', 'all']),
+  /**
+   * The batch script's shell, the steps that srun has started, or all processes. `command` is the
+   * script, or the step of a job that has none.
+   */
+  target: v.picklist(['script', 'steps', 'all', 'command']),
 });
 
 const submissionSchema = v.object({

@@ -146,7 +146,7 @@ export function defineKill(program: Command): void {
     .addOption(
       new Option(
         '-s, --signal <SIGNAL>',
-        'signal to send, by name or number\n\nTERM and KILL reach all processes of the job. KILL follows TERM after the grace period ($DSH_GRACE of the job, or 30s).',
+        'signal to send, by name or number\n\nTERM and KILL end all processes of the job, and KILL follows TERM after the grace period ($DSH_GRACE of the job, or 30s). Other signals reach only the command, as with kill(1). Those that dsh cannot forward, such as STOP, are refused.',
       )
         .argParser(parseSignalArgument)
         .default('SIGTERM' as const, 'TERM'),
@@ -207,8 +207,12 @@ function collectJobArguments(text: string, previous: readonly JobId[] = []): rea
   return [...previous, parseJobArgument(text)];
 }
 
+/** These would act on a job's client instead of its command; see `native/client/process/signals.h`. */
+const UNFORWARDED_SIGNALS = /^SIG(?:STOP|TTIN|TTOU|CHLD|URG|PIPE|WINCH|SEGV|BUS|FPE|ILL)$/;
+
 function parseSignalArgument(text: string): NodeJS.Signals {
   const name = parseSignal(text);
-  if (name) return name;
-  throw new InvalidArgumentError('expected a signal such as TERM, KILL or 15');
+  if (!name) throw new InvalidArgumentError('expected a signal such as TERM, KILL or 15');
+  if (!UNFORWARDED_SIGNALS.test(name)) return name;
+  throw new InvalidArgumentError('dsh cannot forward this signal; use one such as TERM or USR1');
 }

@@ -8,12 +8,16 @@
  * A client can report any PID, and PIDs are reused. So dshctl signals a process only if it has the
  * reported start time, and belongs to the user who, according to the kernel, has submitted the job.
  */
+import { once } from 'node:events';
 import { constants } from 'node:os';
 import { formatTaskId } from '../../core/detached/job.ts';
 import { isFinished, isForeground } from '../../core/jobs/job-state.ts';
+import { TERMINATOR_NAME } from '../../core/names.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
 import { CANCEL_SIGNAL } from '../../core/wire/frame.ts';
+import { startProcess } from '../../system/child-process.ts';
 import { callJobService } from '../../system/job-client.ts';
+import { findNativeProgram } from '../../system/native-programs.ts';
 import {
   getGraceMs,
   listProcessTree,
@@ -21,7 +25,6 @@ import {
   readProcessLink,
   readProcessOwner,
   signalProcess,
-  terminateProcesses,
 } from '../../system/process-tree.ts';
 import { exitStatuses } from '../exit-status.ts';
 import { withDaemon } from '../daemon-client.ts';
@@ -95,24 +98,31 @@ async function killForegroundJob(
   if (reason !== undefined) return reason;
   // SIGKILL kills the whole process tree, as it does on a remote node.
   const targets = signal === 'SIGKILL' ? tree : tree.slice(0, 1);
-  if (signal === 'SIGTERM') await cancelTree(tree);
+  if (signal === 'SIGTERM') await cancelCommand(tree[0]!);
   else for (const target of targets) signalProcess(target, signal);
   return undefined;
 }
 
-/** A client that has replaced itself with a local command cannot run the termination sequence. */
-async function cancelTree(tree: readonly ProcessIdentity[]): Promise<void> {
-  const client = tree[0]!;
-  if (!/\/dsh(?: \(deleted\))?$/.test(readProcessLink(client.pid, 'exe') ?? ''))
-    return terminateProcesses(() => tree, getGraceMs(client.pid));
-  signalProcess(client, CANCEL_SIGNAL);
-  signalProcess(client, 'SIGCONT');
+/** Starts the termination sequence, or runs it if the client has replaced itself with a local command. */
+async function cancelCommand(client: ProcessIdentity): Promise<void> {
+  if (/\/dsh(?: \(deleted\))?$/.test(readProcessLink(client.pid, 'exe') ?? '')) {
+    signalProcess(client, CANCEL_SIGNAL);
+    signalProcess(client, 'SIGCONT');
+    return;
+  }
+  const args = [client.pid, client.startTicks, getGraceMs(client.pid)].map(String);
+  // The sequence must reach its end even if dshctl is interrupted.
+  const options = { argv0: TERMINATOR_NAME, stdio: 'ignore', detached: true } as const;
+  const terminator = await startProcess([findNativeProgram('dsh'), ...args], options);
+  const [status] = await once(terminator, 'exit');
+  if (status !== 0) throw new Error(`${TERMINATOR_NAME} has failed; run dshctl kill again`);
 }
 
 /** Signals detached jobs, and returns the IDs of the tasks that got the signal or were canceled. */
 async function signalTasks(ids: readonly string[], signal: NodeJS.Signals): Promise<Set<string>> {
   const cancels = ['SIGINT', 'SIGTERM', 'SIGKILL'].includes(signal);
-  const change = { signal: constants.signals[signal], target: 'all', cancels } as const;
+  const target = cancels ? 'all' : 'command';
+  const change = { signal: constants.signals[signal], target, cancels } as const;
   return new Set(ids.length === 0 ? [] : await callJobService({ op: 'change', ids, change }));
 }
 

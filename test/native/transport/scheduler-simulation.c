@@ -76,7 +76,8 @@ static void feed(struct frame_scheduler *scheduler, struct link *source, size_t 
 
 static void send_signal(struct frame_scheduler *scheduler, struct link *source, struct link *sink)
 {
-	link_send_byte(source, (uint32_t)random_below(JOB_COUNT), FRAME_SIGNAL, 15);
+	link_send(source, (uint32_t)random_below(JOB_COUNT), FRAME_SIGNAL, (uint8_t[]){15, 0},
+	          SIGNAL_FRAME_BYTES);
 	feed(scheduler, source, buffer_length(&source->queued));
 	drain(scheduler, sink, 0, true);
 	while (drain(scheduler, sink, random_size(CAPACITY_MAX), true))

@@ -45,7 +45,7 @@ test('a client with a different protocol version is rejected', async () => {
 test('a client whose first frame is not a request gets an error', async () => {
   harness = await startHarness(programs, ['h2']);
   const client = connectClient(harness.socketPath);
-  client.send({ type: 'signal', signal: 2 });
+  client.send({ type: 'signal', signal: 2, isForGroup: 0 });
   expect(await client.takeFinalFrame()).toMatchObject({ type: 'failed', reason: 'bad-request' });
   await client.closed;
 });

@@ -178,7 +178,7 @@ describe('the local terminal', () => {
     client.send({ type: 'data', stream: 1, bytes: bytes('up\n') });
     await waitForOutput(child, 'up\r\n');
     child.stdin!.write('\x03');
-    expect(await client.expect('signal')).toEqual({ type: 'signal', signal: 2 });
+    expect(await client.expect('signal')).toEqual({ type: 'signal', signal: 2, isForGroup: 1 });
     child.stdin!.write('\x04');
     await client.expect('eof');
     client.send({ type: 'exited', status: 0 });
@@ -206,11 +206,11 @@ describe('job control', () => {
       child.stdout!.once('data', (chunk: Buffer) => resolve(String(chunk).split('\n')));
     });
     process.kill(Number(pid), 'SIGTSTP');
-    expect(await client.expect('signal')).toEqual({ type: 'signal', signal: 20 });
+    expect(await client.expect('signal')).toEqual({ type: 'signal', signal: 20, isForGroup: 1 });
     client.send({ type: 'stopped', signal: 19 });
     await waitForState(Number(pid), 'T');
     process.kill(Number(pid), 'SIGCONT');
-    expect(await client.expect('signal')).toEqual({ type: 'signal', signal: 18 });
+    expect(await client.expect('signal')).toEqual({ type: 'signal', signal: 18, isForGroup: 1 });
     client.send({ type: 'exited', status: 0 });
     await waitForExit(child);
   });
@@ -234,7 +234,7 @@ describe('during an outage', () => {
   test('^C is a signal even in raw mode', async () => {
     const { child, client } = await disconnectEditor('');
     child.stdin!.write('\x03');
-    expect(await client.expect('signal')).toEqual({ type: 'signal', signal: 2 });
+    expect(await client.expect('signal')).toEqual({ type: 'signal', signal: 2, isForGroup: 1 });
     client.send({ type: 'signaled', signal: 2 });
     expect((await waitForExit(child)).stdout).toContain('status 130\r\nsame\r\n');
   });
@@ -243,8 +243,8 @@ describe('during an outage', () => {
     const { child, client } = await disconnectEditor('fg');
     child.stdin!.write('\x1a');
     await waitForOutput(child, 'status 148\r\nsame\r\n');
-    expect(await client.expect('signal')).toEqual({ type: 'signal', signal: 20 });
-    expect(await client.expect('signal')).toEqual({ type: 'signal', signal: 18 });
+    expect(await client.expect('signal')).toEqual({ type: 'signal', signal: 20, isForGroup: 1 });
+    expect(await client.expect('signal')).toEqual({ type: 'signal', signal: 18, isForGroup: 1 });
     child.stdin!.write('typed');
     await client.expect('keys');
     client.send({ type: 'connection', isConnected: 1 });

@@ -75,7 +75,7 @@ describe('a command', () => {
     job.send({ type: 'data', stream: 0, bytes: randomBytes(1000) });
     await job.finalFrame();
     job.send({ type: 'data', stream: 0, bytes: randomBytes(1000) });
-    job.send({ type: 'signal', signal: 15 });
+    job.send({ type: 'signal', signal: 15, isForGroup: 0 });
     job.send({ type: 'abandon' });
     runner.channel.send({ type: 'ping' });
     await runner.channel.frame('pong');
@@ -219,11 +219,11 @@ describe('a leftover process', () => {
 });
 
 describe('signals', () => {
-  it('are sent to the whole process group', async () => {
+  it('for the process group reach all of it', async () => {
     const lifeline = createLivenessPipe(tempDirectory);
     const job = runShell(`trap 'exit 5' USR1; sleep 1000 >${lifeline.path} & wait`);
     await lifeline.opened;
-    job.send({ type: 'signal', signal: constants.signals.SIGUSR1 });
+    job.send({ type: 'signal', signal: constants.signals.SIGUSR1, isForGroup: 1 });
     expect(await job.finalFrame()).toEqual({ type: 'exited', status: 5 });
     await lifeline.closed;
   });
@@ -231,7 +231,7 @@ describe('signals', () => {
   it('with an unknown number are ignored', async () => {
     const job = runner.start({ arguments: toBytes('cat') });
     await job.frame('started');
-    job.send({ type: 'signal', signal: 200 });
+    job.send({ type: 'signal', signal: 200, isForGroup: 0 });
     job.send({ type: 'eof', stream: 0 });
     expect(await job.finalFrame()).toEqual({ type: 'exited', status: 0 });
   });

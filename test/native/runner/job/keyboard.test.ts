@@ -138,7 +138,7 @@ describe("a terminal that mirrors the client's", () => {
   it('reports unchanged modes again after SIGCONT, because the shell has reset them', async () => {
     const job = run('stty -echo; trap "stty -echo; exit" CONT; echo ready; while :; do wait; done');
     await job.waitForText(1, 'ready');
-    job.send({ type: 'signal', signal: constants.signals.SIGCONT });
+    job.send({ type: 'signal', signal: constants.signals.SIGCONT, isForGroup: 1 });
     await job.finalFrame();
     expect(transcript(job)).toEqual(['no echo', 'ready\r\n', 'no echo']);
   });

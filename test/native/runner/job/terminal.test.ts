@@ -94,7 +94,7 @@ describe('a terminal', () => {
       type: 'stopped',
       signal: constants.signals.SIGTSTP,
     });
-    job.send({ type: 'signal', signal: constants.signals.SIGCONT });
+    job.send({ type: 'signal', signal: constants.signals.SIGCONT, isForGroup: 1 });
     type(job, 'again\r\u0004');
     expect(await job.finalFrame()).toEqual({ type: 'exited', status: 0 });
     expect(job.output(1).toString()).toContain('again\r\nagain\r\n');
@@ -131,7 +131,7 @@ describe('a terminal', () => {
     const foreground = `trap 'echo job; kill $!; exit 3' INT; sleep 1000 & echo ready; wait`;
     const job = onTerminal('set -m; trap "echo shell" INT; sh -c "$0"; echo $?', {}, foreground);
     await job.waitForText(1, 'ready');
-    job.send({ type: 'signal', signal: constants.signals.SIGINT });
+    job.send({ type: 'signal', signal: constants.signals.SIGINT, isForGroup: 1 });
     expect(await job.finalFrame()).toEqual({ type: 'exited', status: 0 });
     expect(job.output(1).toString()).toBe('ready\r\njob\r\n3\r\n');
   });

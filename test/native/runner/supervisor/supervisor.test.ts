@@ -213,11 +213,11 @@ describe('a job', () => {
     async (signal) => {
       const job = runner.start({ arguments: toBytes('cat') });
       await job.frame('started');
-      job.send({ type: 'signal', signal });
+      job.send({ type: 'signal', signal, isForGroup: 0 });
       expect(await job.frame('stopped')).toEqual({ type: 'stopped', signal });
       job.send({ type: 'data', stream: 0, bytes: Buffer.from('later') });
       job.send({ type: 'eof', stream: 0 });
-      job.send({ type: 'signal', signal: SIGCONT });
+      job.send({ type: 'signal', signal: SIGCONT, isForGroup: 0 });
       expect(await job.finalFrame()).toEqual({ type: 'exited', status: 0 });
       expect(job.output(1).toString()).toBe('later');
     },
@@ -226,9 +226,9 @@ describe('a job', () => {
   it('ignores invalid signals, and delivers a valid one to the command, not the supervisor', async () => {
     const job = runner.start({ arguments: toBytes('sleep', '1000') });
     await job.frame('started');
-    job.send({ type: 'signal', signal: 0 });
-    job.send({ type: 'signal', signal: 65 });
-    job.send({ type: 'signal', signal: SIGTERM });
+    job.send({ type: 'signal', signal: 0, isForGroup: 0 });
+    job.send({ type: 'signal', signal: 65, isForGroup: 0 });
+    job.send({ type: 'signal', signal: SIGTERM, isForGroup: 0 });
     expect(await job.finalFrame()).toEqual({ type: 'signaled', signal: SIGTERM });
   });
 });

@@ -50,7 +50,7 @@ describe('a command that is placed on a remote node', () => {
     await client.take('started');
     client.send({ type: 'data', stream: 0, bytes: Buffer.from('bread\n') });
     await client.takeOutput('got bread');
-    client.send({ type: 'signal', signal: 9 });
+    client.send({ type: 'signal', signal: 9, isForGroup: 0 });
     expect(await client.takeFinalFrame()).toMatchObject({ type: 'signaled', signal: 9 });
     const finished = await harness.daemon.notifications.take(
       ({ op }) => op === 'finished',
@@ -132,7 +132,7 @@ describe('an unreachable node', () => {
     ['nologin', 'nologin: This account is currently not available.'],
     [
       'speaks-version-99',
-      'speaks-version-99: its dshexec uses protocol version 99, but the local dsh uses 17;',
+      'speaks-version-99: its dshexec uses protocol version 99, but the local dsh uses 18;',
     ],
     ['flooding', 'flooding: received unexpected output instead of a response from dshexec'],
   ])('fails with an explanation: %s', async (node, message) => {
@@ -216,7 +216,7 @@ describe('a lost channel', () => {
   test.each([
     ['dies-after-output', 'output was forwarded', undefined],
     ['dies-on-input', 'input was consumed', { type: 'data', stream: 0, bytes: Buffer.from('x') }],
-    ['dies-on-signal', 'a signal was delivered', { type: 'signal', signal: 15 }],
+    ['dies-on-signal', 'a signal was delivered', { type: 'signal', signal: 15, isForGroup: 0 }],
   ] as const)('causes no retry after %s: %s', async (node, _why, clientFrame) => {
     harness = await startHarness(programs, [node, 'h2']);
     const client = harness.run('true', { retries: 3 });

@@ -100,7 +100,7 @@ export const events = {
     kind,
     reason: 'no',
   }),
-  signal: (signal: number): CommandEvent => ({ type: 'signal', signal }),
+  signal: (signal: number): CommandEvent => ({ type: 'signal', signal, isForGroup: 0 }),
   ended: (frame: FinalFrame): CommandEvent => ({ type: 'ended', frame }),
   exited: (status: number): CommandEvent => ({ type: 'ended', frame: { type: 'exited', status } }),
   fenced: (fence?: Partial<Fence>): CommandEvent => ({

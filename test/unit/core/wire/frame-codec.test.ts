@@ -35,8 +35,9 @@ const frame: fc.Arbitrary<Frame> = fc.oneof(
     message: text,
   }),
   fc.record({ type: of('exited'), status: u8 }),
+  fc.record({ type: of('signal'), signal: u8, isForGroup: u8 }),
   fc.record({
-    type: fc.constantFrom('signaled' as const, 'signal' as const, 'stopped' as const),
+    type: fc.constantFrom('signaled' as const, 'stopped' as const),
     signal: u8,
   }),
   fc.record({ type: of('lost'), pid: u32, message: text }),

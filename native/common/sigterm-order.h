@@ -1,0 +1,58 @@
+/*
+ * Decides when each process of a terminating tree gets its SIGTERM. A program that saves its state on that signal
+ * still needs its workers and the readers of its output, so they cannot all be signaled at once. The rules are:
+ *
+ * - The signal descends from the top of the tree, and stops at each process that handles it.
+ * - The children of such a process are signaled when it exits, or after half of its remaining time, because it
+ *   may be a wrapper that only waits for them. In a Slurm job, a wrapper causes no delay.
+ * - A worker is exempt from that time limit. It is a child that runs its parent's program, while that parent is
+ *   not just waiting for a child.
+ * - A process is spared while one that outlives the signal can write to its standard input.
+ * - All delays end when a tenth of the grace period remains.
+ * - No process is signaled twice, and those that a handler has started are never signaled.
+ */
+#ifndef DSH_SIGTERM_ORDER_H
+#define DSH_SIGTERM_ORDER_H
+
+#include "descendants.h"
+#include "process-status.h"
+
+/* Accompanies each SIGTERM (see sigqueue(3)), so that a nested dsh knows that its whole job is terminating. */
+enum { TERMINATION_SIGNAL_VALUE = -1 };
+
+/* A process of the tree. */
+struct member {
+	pid_t pid;
+	/* NULL at the top of the tree. */
+	struct member *parent;
+	/* As of the signal, because a handler often changes the disposition. */
+	enum disposition disposition;
+	/* When the process was told to stop, or NEVER. */
+	int64_t signaled_ms;
+	/* Until when it may read the rest of its input. */
+	int64_t drain_deadline_ms;
+	/* Whether it is one of dsh's own programs, which leave their children to the sequence. */
+	bool is_dsh;
+	bool is_in_slurm_job;
+	bool is_started_by_handler;
+	bool is_stopped, has_children;
+	/* Whether send_due_sigterms is about to signal it. */
+	bool is_due;
+};
+
+/* The progress of the signal through a tree. A zeroed struct is the initial state. */
+struct sigterm_order {
+	/* Parents precede their children. */
+	struct member *members;
+	size_t count;
+	bool has_reached_handler;
+};
+
+/* Records the current processes of the tree. In `list`, parents must precede their children. */
+void update_members(struct sigterm_order *order, const struct descendants *list);
+/* Records that a member may be handling an earlier signal, which SIGTERM would interrupt. */
+void mark_as_stopping(struct sigterm_order *order, struct member *member);
+/* Signals the members whose turn has come, in a grace period from `start_ms`. Call it right after update_members. */
+void send_due_sigterms(struct sigterm_order *order, int64_t start_ms, uint64_t grace_ms);
+
+#endif
