@@ -17,7 +17,7 @@ const serverSetup = `cd /usr/local/bin
 
 describe('the handover guide', { tags: [...scenarioLabTags, 'nftables'] }, () => {
   const { check, getHosts } = useLaptop(['newton', 'kepler'], (hosts) =>
-    hosts.run('kepler', serverSetup, { input: idleNvidiaSmi }),
+    hosts.run('kepler', serverSetup, { input: idleNvidiaSmi() }),
   );
 
   test('a sweep runs the submitted code while the laptop is away', async () => {

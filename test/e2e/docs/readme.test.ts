@@ -33,7 +33,7 @@ describe('an ordinary user who follows the README', {
   beforeAll(async () => {
     // curie runs a different Debian release and has no compiler.
     fresh = await startFreshHosts(hosts, { otherReleaseHost: 'curie' });
-    await addProgram('kepler', 'nvidia-smi', idleNvidiaSmi);
+    await addProgram('kepler', 'nvidia-smi', idleNvidiaSmi());
     await installNodeJs(fresh, 'newton', '/usr/local');
     await provideClone();
     installOutput = await runScript(

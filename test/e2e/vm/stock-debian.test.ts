@@ -5,12 +5,21 @@ import { waitUntil } from '../../../tools/lab/wait.ts';
 import { forwardingCheck } from '../../fixtures/forwarding-check.ts';
 import { type FreshHosts, startFreshHosts, type User } from '../../fixtures/fresh-hosts.ts';
 import { functions, scenarioLabTags } from '../../fixtures/scenario-lab.ts';
+import { idleNvidiaSmi } from '../../fixtures/scripted-gpus.ts';
 import { createTrainer } from '../../fixtures/trainer.ts';
 
 const showState = 'echo $(systemctl is-active dshd) $(systemctl is-enabled dshd)';
 const showPid = 'systemctl show --property=MainPID --value dshd';
 const awaitDaemon = 'until dshctl status &>/dev/null; do sleep 1; done';
 const showMount = `until dshctl status --json | grep -Po '"mount":"\\K(yes|no|root-only)'; do sleep 1; done`;
+/** As with the real driver, a setuid helper creates the device when nvidia-smi first runs. */
+const installDriver = `install -m 4755 /bin/mknod /usr/bin/nvidia-modprobe
+cat >/usr/bin/nvidia-smi <<'END'
+#!/bin/sh
+[ -e /dev/nvidiactl ] || nvidia-modprobe -m 666 /dev/nvidiactl c 195 255
+${idleNvidiaSmi('/dev/nvidiactl')}
+END
+chmod 755 /usr/bin/nvidia-smi`;
 let hosts: FreshHosts;
 
 describe('stock Debian', { tags: ['vm-image', ...scenarioLabTags] }, () => {
@@ -63,6 +72,7 @@ function testNode(): void {
 function testUnit(): void {
   beforeAll(async () => {
     await hosts.install('h2');
+    await run(installDriver);
     await run(`mkdir -p /etc/dsh; echo guest address=127.0.0.1 >/etc/dsh/cluster
       echo 'DSHD_OPTIONS="--name guest"' >/etc/default/dsh
       cp /usr/local/lib/dsh/packaging/init/dshd.service /etc/systemd/system; systemctl enable dshd`);
@@ -76,6 +86,18 @@ function testUnit(): void {
 
   test('dshd identifies the user of a reservation from inside its sandbox', async () => {
     expect(await run('dsh --fallback=fail --cpus 1 id -nu', 'h2', 'anna')).toBe('anna');
+  });
+
+  test("an ordinary user's job gets a GPU", async () => {
+    const script = `wait_for eval 'dshctl status --json | grep -q H200'
+      dsh --gpus 1 --wait=2m printenv NVIDIA_VISIBLE_DEVICES`;
+    expect(await run(script, 'h2', 'anna')).toBe('GPU-1');
+  });
+
+  test('dshd can open no other device', async () => {
+    const script = `echo $$ >/sys/fs/cgroup/system.slice/dshd.service/cgroup.procs
+      head -c0 /dev/fuse 2>&1 || :`;
+    expect(await run(script)).toContain('Operation not permitted');
   });
 
   test('dshd is restarted if killed, and probes mount support outside its sandbox', async () => {
