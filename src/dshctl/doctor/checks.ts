@@ -12,6 +12,7 @@ import type { DaemonInfo } from '../../core/wire/control-report.ts';
 import { encodeVersion } from '../../core/wire/packet.ts';
 import type { Host } from '../remote-command.ts';
 import type { NodeFacts } from './facts.ts';
+import { checkGpus, type JobGpus } from './gpus.ts';
 
 /**
  * Maps each check to a description of the healthy state. The checks are listed in the order in
@@ -28,7 +29,7 @@ export const checks = {
   key: 'all nodes have the same key, cluster name and port',
   firewall: 'packets pass between all nodes',
   clock: 'the clocks agree',
-  gpus: 'all GPU drivers respond',
+  gpus: 'all GPUs respond, both to dshd and to jobs',
   files: 'commands on all nodes can use your files',
   localhost: 'commands on all nodes reach your localhost',
   user: 'you have the same user ID on nodes that share your files',
@@ -55,6 +56,7 @@ export interface ExaminedNode extends Host {
    * larger in magnitude, but not smaller.
    */
   readonly skewMs: number;
+  readonly jobGpus?: JobGpus | undefined;
 }
 
 /**
@@ -89,7 +91,7 @@ export function findProblems(
     ),
     ...run('firewall', (node) => checkFirewall(node, nodes)),
     ...run('clock', checkClock),
-    ...run('gpus', checkGpus),
+    ...run('gpus', ({ name, facts, jobGpus }) => checkGpus(name, facts, jobGpus)),
     ...run('files', (node) => checkFiles(node, directory, localUid)),
     ...run('localhost', checkLocalhost),
     ...run(
@@ -224,14 +226,6 @@ function checkClock({ skewMs }: ExaminedNode): Diagnosis {
     problem: `its clock is ${describeSkew(skewMs)} the local clock, so make may rebuild too much or too little`,
     fix: 'synchronize it with NTP: apt-get install chrony, or timedatectl set-ntp true',
   };
-}
-
-function checkGpus({ facts }: ExaminedNode): Diagnosis {
-  const ownStatus = facts.daemon.nodes?.find(({ self }) => self);
-  const unresponsive = ownStatus?.gpus?.filter(({ state }) => state === 'unresponsive') ?? [];
-  if (unresponsive.length === 0) return undefined;
-  const problem = `no response from GPU ${unresponsive.map(({ index }) => index).join(', ')}`;
-  return { problem, fix: 'run nvidia-smi on that node for details' };
 }
 
 function checkFiles(

@@ -27,7 +27,10 @@ export async function doctor(nodes: readonly string[], options: DoctorOptions): 
   const shell = resolveRemoteShell(options);
   const firstStatuses = await queryDaemonNodes();
   const hosts = findHosts(nodes, firstStatuses);
-  const findings = await diagnose(hosts, shell, options.directory);
+  const findings = await diagnose(hosts, shell, {
+    directory: options.directory,
+    comparesGpus: true,
+  });
   const names = hosts.map(({ name }) => name);
   // Ask the daemon again, because `diagnose` may have opened tunnels.
   const statuses = (firstStatuses && (await queryDaemonNodes(await queryWarmNodes()))) ?? [];

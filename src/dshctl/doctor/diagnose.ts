@@ -26,20 +26,28 @@ import {
   type ProbeRequest,
   readRootDirectoryId,
 } from './facts.ts';
+import { queryJobGpus } from './gpus.ts';
 import { diagnoseSshFailure } from './ssh-failure.ts';
+
+interface DiagnoseOptions {
+  /**
+   * The directory that all nodes should be able to use. The default is the current directory, or
+   * the home directory if the current one is not writable. If neither is, none is checked.
+   */
+  readonly directory?: string | undefined;
+  /** Whether to run nvidia-smi in a job. A daemon that has just started would not agree with it yet. */
+  readonly comparesGpus?: boolean;
+}
 
 /**
  * Probes the hosts and returns all findings.
  *
- * @param directory The directory that all nodes should be able to use. The default is the current
- *   directory, or the home directory if the current one is not writable. If neither is writable, no
- *   directory is checked.
  * @throws A usage error if the directory is not writable on the local node.
  */
 export async function diagnose(
   hosts: readonly Host[],
   shell: RemoteShell,
-  directory = findWritableDirectory(),
+  { directory = findWritableDirectory(), comparesGpus = false }: DiagnoseOptions = {},
 ): Promise<readonly Finding[]> {
   const daemon = await connectDaemon();
   daemon?.close();
@@ -47,8 +55,14 @@ export async function diagnose(
   if (daemon) await openTunnels(daemon.path, tunnelOptions);
   const sentinel = directory && createSentinelDirectory(directory);
   try {
-    const results = await mapWithProgress('checking nodes', hosts, (host) =>
-      probeNode(host, shell, sentinel),
+    const results = await mapWithProgress(
+      'checking nodes',
+      hosts,
+      async (host): Promise<ExaminedNode | Finding> => {
+        const node = await probeNode(host, shell, sentinel);
+        if ('fix' in node || !comparesGpus) return node;
+        return { ...node, jobGpus: await queryJobGpus(node.name, node.facts, shell) };
+      },
     );
     const failures = results.filter((result) => 'fix' in result);
     const examined = results.filter((result) => 'facts' in result);

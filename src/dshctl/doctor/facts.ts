@@ -54,7 +54,9 @@ const nodeSchema = v.object({
   self: v.boolean(),
   state: v.string(),
   route: v.exactOptional(v.string()),
-  gpus: v.exactOptional(v.array(v.object({ index: unsigned, state: v.string() }))),
+  gpus: v.exactOptional(
+    v.array(v.object({ index: unsigned, kind: v.exactOptional(v.string()), state: v.string() })),
+  ),
 });
 
 /** Validates the probe's output. */
@@ -83,6 +85,8 @@ export const nodeFactsSchema = v.object({
   forwardingError: v.string(),
   /** Why the node cannot forward sockets. Empty if it can. */
   socketObstacle: v.string(),
+  /** Whether nvidia-smi is in the PATH of a login. */
+  hasNvidiaSmi: v.boolean(),
   /** Whether systemd-logind kills the processes of this login when it ends. */
   isKilledAtLogout: v.boolean(),
   /** The node's wall clock when the probe finished, and the probe's run time. */

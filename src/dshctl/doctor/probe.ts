@@ -50,6 +50,7 @@ async function probe({
         : runTool(['sh', '-c', `${dshexec} --sockets probe`]).stdout.trim(),
     forwardingError:
       hasSameSystemFiles && directoryError !== 'ENOENT' ? '' : checkForwarding(dshexec, callerIds),
+    hasNvidiaSmi: runTool(['sh', '-c', 'command -v nvidia-smi']).status === 0,
     isKilledAtLogout: await isKilledAtLogout(),
     clockMs: Date.now(),
     elapsedMs: performance.now(),

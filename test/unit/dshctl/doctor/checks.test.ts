@@ -33,6 +33,7 @@ function examined(name: string, change: Partial<NodeFacts> = {}, more = {}): Exa
   const others = {
     forwardingError: '',
     socketObstacle: '',
+    hasNvidiaSmi: false,
     isKilledAtLogout: false,
     clockMs: 0,
     elapsedMs: 0,
@@ -58,6 +59,7 @@ const withPeerState = (state: string, name: string, more = {}): Partial<NodeFact
   );
   return { daemon: { ...daemon, nodes } };
 };
+const withGpu = withPeerState('ok', 'h2', { gpus: [{ index: 0, kind: 'nvidia', state: 'free' }] });
 
 test.each<[string, ExaminedNode, string[]]>([
   ['a healthy cluster', examined('h2'), []],
@@ -94,6 +96,17 @@ test.each<[string, ExaminedNode, string[]]>([
     examined('h2', withPeerState('ok', 'h2', { gpus: [{ index: 0, state: 'unresponsive' }] })),
     ['h2 gpus: no response from GPU 0'],
   ],
+  [
+    'a GPU that dshd and jobs see',
+    examined('h2', withGpu, { jobGpus: { count: 1, error: '' } }),
+    [],
+  ],
+  [
+    'a GPU that only dshd sees',
+    examined('h2', withGpu, { jobGpus: { count: 0, error: 'version mismatch' } }),
+    ['h2 gpus: dshd sees 1 GPU, but in a job nvidia-smi fails: version mismatch'],
+  ],
+  ['nvidia-smi without a GPU', examined('h2', {}, { jobGpus: { count: 0, error: 'none' } }), []],
   ['working file forwarding', examined('h2', { directoryError: 'ENOENT', uid: 1001 }), []],
   [
     'unavailable file forwarding',
