@@ -30,6 +30,7 @@ enum {
 #define SYSTEM_SOCKET "/run/dsh/dshd.sock"
 #define NODE_DIRECTORIES_FILE "/etc/dsh/directories"
 #define NODE_ROOT "/.dsh/node"
+#define DRIVER_LINK_DIRECTORY "/.dsh/gpu"
 #define GPU_LOCK_PREFIX "dsh-gpu/"
 #define RESOURCE_LOCK_PREFIX "dsh-job/"
 #define TRANSPORT_SOCKET_PREFIX "dsh-transport/"
@@ -85,6 +86,10 @@ static const char *const network_filesystem_types[] = {"nfs", "nfs4", "cifs", "s
 static const char *const system_directories[] = {"bin", "boot", "etc", "gnu", "lib", "lib32", "lib64", "libx32", "nix", "opt", "sbin", "snap", "usr", "var", NULL};
 
 static const char *const program_directories[] = {"bin", "gnu", "lib", "lib32", "lib64", "libx32", "nix", "sbin", "snap", "usr", NULL};
+
+static const char *const driver_directories[] = {"/usr/lib/x86_64-linux-gnu", "/usr/lib/aarch64-linux-gnu", "/usr/lib64", "/usr/lib64/nvidia", "/usr/lib", "/usr/lib/wsl/lib", "/usr/local/nvidia/lib64", "/run/opengl-driver/lib", "/usr/local/nvidia/bin", "/usr/local/bin", "/usr/bin", NULL};
+
+static const char *const driver_prefixes[] = {"libcuda.so", "libcudadebugger.so", "libnvidia-", "libnvcuvid.so", "libnvoptix.so", "libGLX_nvidia.so", "libEGL_nvidia.so", "nvidia-smi", NULL};
 
 static const char *const request_variable_prefixes[] = {"SSH_", "KRB5", "AWS_", NULL};
 

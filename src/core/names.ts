@@ -16,6 +16,8 @@ export const SYSTEM_SOCKET = `/run/dsh/${DAEMON_SOCKET_NAME}`;
 export const NODE_DIRECTORIES_FILE = '/etc/dsh/directories';
 /** Where a remote command finds its node's own root directory. */
 export const NODE_ROOT = '/.dsh/node';
+/** Where a remote command finds a link to each file of its node's GPU driver. */
+export const DRIVER_LINK_DIRECTORY = '/.dsh/gpu';
 /** Starts the abstract socket name that advertises a GPU lock. */
 export const GPU_LOCK_PREFIX = 'dsh-gpu/';
 /** Starts the abstract socket name that advertises a resource lock. */

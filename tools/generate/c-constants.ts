@@ -6,6 +6,7 @@ import { DURATION_MS_MAX, SIZE_BYTES_MIN } from '../../src/core/text/quantity.ts
 import { CPUS_MAX, MILLICPUS_PER_CPU } from '../../src/core/wire/constraints.ts';
 import { GPUS_MAX } from '../../src/core/wire/gpu-list.ts';
 import { TUNNEL_SUFFIX } from '../../src/core/wire/tunnel.ts';
+import { driverDirectories, driverPrefixes } from '../../src/core/gpu-driver-files.ts';
 import * as names from '../../src/core/names.ts';
 import { exitStatuses, LEFTOVERS_MESSAGE } from '../../src/core/outcome.ts';
 import { sessionVariables } from '../../src/core/session-variables.ts';
@@ -34,6 +35,8 @@ export function formatConstants(): string {
     `static const char *const network_filesystem_types[] = ${formatList(networkFilesystemTypes)};`,
     `static const char *const system_directories[] = ${formatList(systemDirectories)};`,
     `static const char *const program_directories[] = ${formatList(programDirectories)};`,
+    `static const char *const driver_directories[] = ${formatList(driverDirectories)};`,
+    `static const char *const driver_prefixes[] = ${formatList(driverPrefixes)};`,
     `static const char *const request_variable_prefixes[] = ${formatList(requestVariablePrefixes)};`,
     `static char *const request_variables[] = ${formatList(requestVariables)};`,
     `static char *const session_variables[] = ${formatList(sessionVariables)};`,

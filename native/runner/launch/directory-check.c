@@ -4,15 +4,19 @@
  */
 #include "directory-check.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
 #include "constants.generated.h"
+#include "environment.h"
 
 static bool print_file_contents(const char *path)
 {
@@ -23,6 +27,23 @@ static bool print_file_contents(const char *path)
 		fwrite(bytes, 1, (size_t)length, stdout);
 	close(file);
 	return file >= 0 && length == 0;
+}
+
+/* The paths are resolved, because in the mount namespace an absolute link would lead to the caller's files. */
+static void print_driver_files(const char *directory)
+{
+	char path[PATH_MAX], resolved[PATH_MAX];
+	DIR *entries = opendir(directory);
+	if (entries == NULL)
+		return;
+	for (const struct dirent *entry; (entry = readdir(entries)) != NULL;) {
+		if (!has_any_prefix(entry->d_name, driver_prefixes))
+			continue;
+		snprintf(path, sizeof path, "%s/%s", directory, entry->d_name);
+		if (realpath(path, resolved) != NULL)
+			printf("driver %s %s\n", entry->d_name, resolved);
+	}
+	closedir(entries);
 }
 
 static bool print_node_info(void)
@@ -44,6 +65,8 @@ static bool print_node_info(void)
 	 */
 	if (print_file_contents(NODE_DIRECTORIES_FILE))
 		puts("");
+	for (const char *const *each = driver_directories; *each != NULL; each += 1)
+		print_driver_files(*each);
 	return has_boot_id && print_file_contents("/proc/self/mountinfo");
 }
 
@@ -60,10 +83,22 @@ int describe_directory(char *const arguments[])
 	return is_printed && fflush(stdout) == 0 ? 0 : 1;
 }
 
+/* Returns true if ldconfig(8) has run since the previous call, as it does when a GPU driver is installed. */
+static bool have_libraries_changed(struct mount_tracker *mount_tracker)
+{
+	struct stat cache;
+	struct timespec previous = mount_tracker->library_cache_ctime;
+	if (stat("/etc/ld.so.cache", &cache) < 0)
+		return false;
+	mount_tracker->library_cache_ctime = cache.st_ctim;
+	return cache.st_ctim.tv_sec != previous.tv_sec || cache.st_ctim.tv_nsec != previous.tv_nsec;
+}
+
 void mount_tracker_open(struct mount_tracker *mount_tracker)
 {
 	*mount_tracker =
 		(struct mount_tracker){.mountinfo = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC)};
+	have_libraries_changed(mount_tracker);
 }
 
 /*
@@ -78,7 +113,8 @@ static bool have_mounts_changed(int mountinfo)
 
 bool record_and_check_generation(struct mount_tracker *mount_tracker, uint64_t mount_generation)
 {
-	if (have_mounts_changed(mount_tracker->mountinfo))
+	bool has_new_libraries = have_libraries_changed(mount_tracker);
+	if (have_mounts_changed(mount_tracker->mountinfo) || has_new_libraries)
 		mount_tracker->oldest_valid_generation = mount_tracker->newest_generation + 1;
 	if (mount_generation > mount_tracker->newest_generation)
 		mount_tracker->newest_generation = mount_generation;

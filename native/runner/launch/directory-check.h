@@ -14,6 +14,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <time.h>
 
 /*
  * Runs a directory check: prints the device and inode numbers of the directory `arguments[0]`, and returns an
@@ -21,17 +22,18 @@
  *
  * If `arguments[1]` names a sentinel file, the check fails unless that file exists. The check removes the file,
  * so that no command sees it. If `arguments[1]` is the empty string, the check also prints the architecture,
- * the boot ID, the node-local paths and the mount table.
+ * the boot ID, the node-local paths, the files of the GPU driver and the mount table.
  */
 int describe_directory(char *const arguments[]);
 
 /*
  * Tracks which mount generations are still valid. After a mount or unmount on this node, a path may lead to a
- * different filesystem, so all earlier generations expire.
+ * different filesystem, so all earlier generations expire. So they do when the GPU driver may have changed.
  */
 struct mount_tracker {
 	/* A descriptor for /proc/self/mountinfo, on which poll(2) reports mounts and unmounts. */
 	int mountinfo;
+	struct timespec library_cache_ctime;
 	/* The newest generation that any command has carried. */
 	uint64_t newest_generation;
 	/* The oldest generation that is still valid. */

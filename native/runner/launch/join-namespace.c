@@ -21,9 +21,8 @@
 #include "memory.h"
 #include "syscall-filter.h"
 
-/* The paths at which this node's own root directory and its GPU drivers appear inside the mount namespace. */
+/* The path at which this node's own root directory appears inside the mount namespace. */
 static const char node_root[] = NODE_ROOT;
-static const char gpu_driver_directory[] = "/.dsh/gpu";
 
 bool is_remote_filesystem_alive(const struct command *command)
 {
@@ -109,24 +108,16 @@ bool join_namespace(const struct command *command, struct failure *failure)
 	return false;
 }
 
-void add_gpu_driver_paths(char **environment, size_t count, struct arena *arena)
+void add_driver_library_path(char **environment, struct arena *arena)
 {
-	static char library_path_variable[] = "LD_LIBRARY_PATH=/.dsh/gpu";
-	bool has_library_path = false;
-	if (access(gpu_driver_directory, F_OK) < 0)
+	static const char empty[] = "LD_LIBRARY_PATH=";
+	if (access(DRIVER_LINK_DIRECTORY, F_OK) < 0)
 		return;
-	for (size_t i = 0; i < count; i += 1) {
-		char *variable = environment[i];
-		bool is_library_path = has_same_variable_name(variable, library_path_variable);
-		if (!is_library_path && !has_same_variable_name(variable, "PATH"))
-			continue;
-		size_t length = strlen(variable);
-		environment[i] = arena_allocate(arena, 1, length + sizeof gpu_driver_directory + 1);
-		/* Avoid an empty element, which would mean the current directory. */
-		sprintf(environment[i], "%s%s%s", variable, variable[length - 1] == '=' ? "" : ":",
-		        gpu_driver_directory);
-		has_library_path = has_library_path || is_library_path;
-	}
-	if (!has_library_path)
-		environment[count] = library_path_variable;
+	while (*environment != NULL && !has_same_variable_name(*environment, empty))
+		environment += 1;
+	const char *variable = *environment != NULL ? *environment : empty;
+	*environment = arena_allocate(arena, 1, strlen(variable) + sizeof ":" DRIVER_LINK_DIRECTORY);
+	/* Avoid an empty element, which would mean the current directory. */
+	sprintf(*environment, "%s%s" DRIVER_LINK_DIRECTORY, variable,
+	        strcmp(variable, empty) == 0 ? "" : ":");
 }

@@ -23,9 +23,10 @@ bool join_namespace(const struct command *command, struct failure *failure);
 bool is_remote_filesystem_alive(const struct command *command);
 
 /*
- * Appends the node's GPU driver directory to PATH and LD_LIBRARY_PATH, replacing those entries with copies
- * in `arena`. `environment` must have space for `count` + 1 entries.
+ * Appends the node's GPU driver to LD_LIBRARY_PATH, in a copy from `arena`. The dynamic linker finds the driver
+ * anyway, but Triton searches only this variable and `ldconfig -p`, which lists the caller's libraries.
+ * `environment` must have space for one more entry.
  */
-void add_gpu_driver_paths(char **environment, size_t count, struct arena *arena);
+void add_driver_library_path(char **environment, struct arena *arena);
 
 #endif

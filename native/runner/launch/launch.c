@@ -87,7 +87,7 @@ char **make_environment(const struct command *command, struct arena *arena)
 		if (is_session_variable(*each) && find_same_variable(command->environment, *each) == NULL)
 			environment[count++] = *each;
 	if (command->namespace_pid != 0)
-		add_gpu_driver_paths(environment, count, arena);
+		add_driver_library_path(environment, arena);
 	return environment;
 }
 

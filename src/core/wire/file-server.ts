@@ -13,6 +13,8 @@
  *   ID mount node-file PATH   the same for a file
  *   ID mount node-system      the same for all system directories (/usr, /etc and so on)
  *   ID mount alias LINE       add a line to the namespace's copy of the node's /etc/hosts, before that is mounted
+ *   ID mount driver NAME PATH make NAME in DRIVER_LINK_DIRECTORY a link to the remote node's PATH
+ *   ID link TARGET PATH       show a symbolic link at PATH, whatever the local node has there
  *   ID check-unused           fail if, and only if, a remote process uses the namespace
  *   ID export PATH            add a command's working directory to the export policy
  *   ID unexport PATH          remove that directory again, because the command has exited
@@ -67,6 +69,7 @@
 /** The first word of each control command. */
 export const controlNames = [
   'mount',
+  'link',
   'watch-mounts',
   'check-unused',
   'export',

@@ -28,7 +28,6 @@
 #include "command-registry.h"
 #include "constants.generated.h"
 #include "descriptors.h"
-#include "gpu-drivers.h"
 #include "private-directory.h"
 #include "staging.h"
 #include "wire/wire.h"
@@ -168,7 +167,6 @@ int namespace_pivot_root(void)
 		error = bind_from_tree("node", node_local_paths[i], node_local_paths[i]);
 	if (error == 0 && has_private_directory)
 		error = bind_private_directory();
-	link_gpu_drivers();
 	/* Hide the name service cache daemon, which would resolve names to this node's users. */
 	if (mount("dsh", "/run/nscd", "tmpfs", MS_RDONLY | MS_NOSUID | MS_NODEV, "size=4k") < 0) {
 		/* Most nodes do not run nscd. */
@@ -197,6 +195,20 @@ static int add_host_alias(const char *line)
 	return error;
 }
 
+/* Handles `driver NAME PATH`. Running commands may use the link, so it is replaced atomically. */
+static int link_driver_file(const char *arguments)
+{
+	static const char temporary[] = DRIVER_LINK_DIRECTORY ".new";
+	char link[PATH_MAX], target[PATH_MAX];
+	const char *path = strstr(arguments, " /");
+	if (path == NULL)
+		return EINVAL;
+	snprintf(link, sizeof link, DRIVER_LINK_DIRECTORY "/%.*s", (int)(path - arguments), arguments);
+	snprintf(target, sizeof target, NODE_ROOT "%s", path + 1);
+	mkdir(DRIVER_LINK_DIRECTORY, 0755);
+	return symlink(target, temporary) == 0 && rename(temporary, link) == 0 ? 0 : errno;
+}
+
 int namespace_run_control_command(const struct connections *connections, const char *command)
 {
 	char tree[16] = "";
@@ -204,6 +216,8 @@ int namespace_run_control_command(const struct connections *connections, const c
 		return prune_connections(connections);
 	if (strcmp(command, "node-system") == 0)
 		return bind_node_system();
+	if (strncmp(command, "driver ", 7) == 0)
+		return link_driver_file(command + 7);
 	if (strncmp(command, "alias ", 6) == 0)
 		return add_host_alias(command + 6);
 	if (strcmp(command, "node-file /etc/hosts") == 0 && access("hosts", F_OK) == 0)

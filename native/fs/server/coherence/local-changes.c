@@ -214,8 +214,13 @@ static struct dentry *walk_dentries(struct filesystem *fs, struct inode *inode, 
 		snprintf(name, sizeof name, "%.*s", (int)length, path + 1);
 		path += 1 + length;
 		entry = dentry_find(fs->inodes, inode, name);
-		if (entry == NULL)
+		bool is_new_leaf =
+			*path == '\0' && (entry == NULL || (entry->inode == NULL && entry->mount == NULL));
+		if (entry == NULL || is_new_leaf)
 			report_name_change(fs, inode, name, NAME_CREATED_LOCALLY);
+		/* The kernel caches listings too, and a synthetic link must appear in them. */
+		if (is_new_leaf)
+			invalidate_inode(fs, inode);
 		inode = entry == NULL ? NULL : entry->inode;
 	}
 	/* The rest of the path is another worker's concern. */

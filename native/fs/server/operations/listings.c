@@ -149,7 +149,7 @@ static void write_entry(struct listing_writer *writer, const char *name, const s
 	                               dentry_find(fs->inodes, writer->directory, name) == NULL);
 	struct inode *inode =
 		is_name_only ? NULL : lookup_ahead(fs, writer->directory, name, found->type, &entry.lookup);
-	if (inode != NULL && S_ISLNK(inode->status.stx_mode)) {
+	if (inode != NULL && S_ISLNK(inode->status.stx_mode) && inode->mount_point == NULL) {
 		ssize_t length = readlinkat(inode->descriptor, "", target, sizeof target);
 		entry.target_length = length > 0 ? (uint16_t)length : 0;
 	}

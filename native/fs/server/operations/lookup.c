@@ -34,6 +34,7 @@ static void lookup_mount_point(struct filesystem *fs, struct mount_point *mount_
 			.stx_ino = UINT64_MAX - fs->inodes->last_nodeid,
 			.stx_mode = (uint16_t)mount_point->mode,
 			.stx_nlink = S_ISDIR(mount_point->mode) ? 2 : 1,
+			.stx_size = mount_point->link_target != NULL ? strlen(mount_point->link_target) : 0,
 		};
 		inode = inode_add(fs->inodes, 0, &status);
 		inode->mount_point = mount_point;
@@ -76,6 +77,7 @@ static int lookup_media_directory(struct filesystem *fs, struct fuse_entry_out *
 int handle_mount_point_request(struct filesystem *fs, struct request *request, const char *name)
 {
 	struct fuse_attr_out *attributes = request->out;
+	const char *link_target = request->inode->mount_point->link_target;
 	struct mount_point *mount_point;
 	switch (request->header->opcode) {
 	case FUSE_LOOKUP:
@@ -92,6 +94,15 @@ int handle_mount_point_request(struct filesystem *fs, struct request *request, c
 		to_fuse_attributes(fs, NULL, &request->inode->status, &attributes->attr);
 		request->out_length = sizeof *attributes;
 		return 0;
+	case FUSE_READLINK:
+		if (link_target == NULL)
+			return EINVAL;
+		memcpy(init_response(request, strlen(link_target)), link_target, strlen(link_target));
+		return 0;
+	case FUSE_GETXATTR:
+		return ENODATA;
+	case FUSE_LISTXATTR:
+		return EOPNOTSUPP;
 	case FUSE_READ:
 	case FUSE_READDIR:
 	case FUSE_READDIRPLUS:

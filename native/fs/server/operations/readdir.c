@@ -5,13 +5,34 @@
 #include "readdir.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "lookup.h"
 #include "server/access/export-policy.h"
 #include "server/cache/invalidation.h"
 #include "server/cache/watches.h"
+#include "server/inodes/paths.h"
+#include "server/tree/mount-points.h"
 #include "server/tree/open-inode.h"
+
+/* Unlike other synthetic entries, links are listed, because programs search for a GPU driver with patterns. */
+static void add_synthetic_links(struct filesystem *fs, const struct inode *directory,
+                                struct snapshot *snapshot)
+{
+	char path[PATH_MAX];
+	const struct mount_point *cursor = NULL;
+	if (!inode_path(directory, path))
+		return;
+	for (const char *name;
+	     (name = next_mount_point_name(fs->server->mount_points, path, &cursor)) != NULL;) {
+		if (cursor->link_target == NULL || snapshot_contains(snapshot, name))
+			continue;
+		struct dirent entry = {.d_ino = UINT32_MAX, .d_type = DT_LNK};
+		snprintf(entry.d_name, sizeof entry.d_name, "%s", name);
+		snapshot_add(snapshot, &entry);
+	}
+}
 
 int refresh_snapshot(struct filesystem *fs, struct inode *directory, size_t names_max)
 {
@@ -26,6 +47,7 @@ int refresh_snapshot(struct filesystem *fs, struct inode *directory, size_t name
 		snapshot_add(&fresh, found);
 	int error = fresh.count > names_max ? EFBIG : errno;
 	closedir(stream);
+	add_synthetic_links(fs, directory, &fresh);
 	if (error == 0)
 		snapshot_replace(&directory->listing, &fresh);
 	else

@@ -6,6 +6,7 @@
 /* src/core/wire/file-server.ts describes these definitions. */
 
 #define CONTROL_MOUNT "mount"
+#define CONTROL_LINK "link"
 #define CONTROL_WATCH_MOUNTS "watch-mounts"
 #define CONTROL_CHECK_UNUSED "check-unused"
 #define CONTROL_EXPORT "export"

@@ -119,6 +119,18 @@ static void mount_on_node(struct control *control, uint32_t id, const char *argu
 	add_barrier(control, id, BARRIER_CHANGES, arguments);
 }
 
+/* Handles `link TARGET PATH`. */
+static void add_link(struct control *control, uint32_t id, const char *arguments)
+{
+	char target[PATH_MAX];
+	const char *path = strstr(arguments, " /");
+	if (path != NULL) {
+		snprintf(target, sizeof target, "%.*s", (int)(path - arguments), arguments);
+		add_synthetic_link(control->server, path + 1, target);
+	}
+	send_to_agent(id, "%s", path != NULL ? "" : strerror(EINVAL));
+}
+
 static void await_end(struct control *control, uint32_t id, const char *arguments)
 {
 	char *rest;
@@ -213,6 +225,8 @@ static void on_control_command(struct control *control, char *line)
 		                      : "unknown rule");
 	} else if (strcmp(name, CONTROL_MOUNT) == 0) {
 		mount_on_node(control, id, arguments);
+	} else if (strcmp(name, CONTROL_LINK) == 0) {
+		add_link(control, id, arguments);
 	} else if (strcmp(name, CONTROL_PREFETCH) == 0 && strchr(arguments, '/') != NULL) {
 		queue_prefetch(server, strchr(arguments, '/'), strncmp(arguments, "system ", 7) == 0);
 	} else if (strcmp(name, CONTROL_WATCH_MOUNTS) == 0) {

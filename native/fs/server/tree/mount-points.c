@@ -28,19 +28,21 @@ static const char *last_component(const char *path)
 }
 
 static void insert_mount_point(struct mount_points *mount_points, const char *path, mode_t mode,
-                               bool is_ancestor)
+                               bool is_ancestor, const char *link_target)
 {
 	struct mount_point *mount_point = mount_points->first;
 	while (mount_point != NULL && strcmp(mount_point->path, path) != 0)
 		mount_point = mount_point->next;
 	if (mount_point == NULL) {
 		mount_point = allocate(1, sizeof *mount_point);
-		*mount_point = (struct mount_point){.next = mount_points->first,
-		                                    .path = copy_string(path),
-		                                    .mode = mode,
-		                                    .is_ancestor = is_ancestor};
+		*mount_point = (struct mount_point){
+			.next = mount_points->first,
+			.path = copy_string(path),
+			.mode = mode,
+			.link_target = link_target != NULL ? copy_string(link_target) : NULL,
+			.is_ancestor = is_ancestor};
 		mount_points->first = mount_point;
-	} else if (mount_point->is_ancestor) {
+	} else if (mount_point->is_ancestor && link_target == NULL) {
 		mount_point->mode = mode;
 		mount_point->is_ancestor = is_ancestor;
 	}
@@ -55,8 +57,8 @@ void add_mount_point(struct server *server, const char *path, bool is_directory)
 		bool is_ancestor = *at == '/';
 		snprintf(prefix, sizeof prefix, "%.*s", (int)(at - path), path);
 		insert_mount_point(server->mount_points, prefix,
-		                   is_ancestor || is_directory ? S_IFDIR | 0755 : S_IFREG | 0644,
-		                   is_ancestor);
+		                   is_ancestor || is_directory ? S_IFDIR | 0755 : S_IFREG | 0644, is_ancestor,
+		                   NULL);
 	}
 	queue_path_event(server->mounts, path, PATH_COVERED);
 	pthread_mutex_unlock(&server->lock);
@@ -68,6 +70,14 @@ void add_watched_mount_point(struct server *server, const char *path)
 	for (struct mount_point *each = server->mount_points->first; each != NULL; each = each->next)
 		if (strcmp(each->path, path) == 0)
 			each->is_watched = true;
+}
+
+void add_synthetic_link(struct server *server, const char *path, const char *target)
+{
+	pthread_mutex_lock(&server->lock);
+	insert_mount_point(server->mount_points, path, S_IFLNK | 0777, false, target);
+	queue_path_event(server->mounts, path, PATH_COVERED);
+	pthread_mutex_unlock(&server->lock);
 }
 
 void add_default_mount_points(struct server *server)

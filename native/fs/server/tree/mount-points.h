@@ -10,6 +10,8 @@ struct mount_point {
 	struct mount_point *next;
 	char *path;
 	_Atomic mode_t mode;
+	/* If not NULL, nothing is mounted, and the path is a symbolic link to a node-local file instead. */
+	char *link_target;
 	/*
 	 * True if the path is only an ancestor of a mount point. An ancestor is synthesized only if the local
 	 * node lacks that directory.
@@ -35,6 +37,8 @@ struct mount_points {
 void add_mount_point(struct server *server, const char *path, bool is_directory);
 /* Adds a mount point for a directory whose first use the journals must reflect. */
 void add_watched_mount_point(struct server *server, const char *path);
+/* Makes `path` appear as a symbolic link, unless it is synthetic already. Its directory must exist. */
+void add_synthetic_link(struct server *server, const char *path, const char *target);
 /* Adds the mount points for the paths that are always node-local, such as /proc. */
 void add_default_mount_points(struct server *server);
 /* Adds mount points for the system directories that the local node lacks. */

@@ -8,6 +8,7 @@ import { encodeFields } from '../../../core/wire/field-list.ts';
 import { encodeFileReport } from '../../../core/wire/file-report.ts';
 import type { Channel } from '../../transport/channel.ts';
 import { SHORT_LEASE_MS } from '../../transport/leases.ts';
+import { type DriverFiles, parseDriverFiles } from './gpu-driver.ts';
 
 /** A directory's device and inode numbers. Device numbers are meaningful only within one kernel. */
 export type DirectoryId = Pick<BigIntStats, 'dev' | 'ino'>;
@@ -20,6 +21,7 @@ export interface RemoteNodeInfo {
   readonly isSameKernel: boolean;
   /** The directories that the node's administrator has declared node-local. */
   readonly nodeDirectories: readonly string[];
+  readonly driverFiles: DriverFiles;
 }
 
 const TIMEOUT_MS = 10_000;
@@ -60,6 +62,7 @@ export async function readRemoteNodeInfo(
     architecture,
     isSameKernel: bootId === readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim(),
     nodeDirectories: lines.filter((line) => line.startsWith('/')).map((line) => line.trimEnd()),
+    driverFiles: parseDriverFiles(lines),
     mountinfo: lines.filter((line) => /^\d/.test(line)).join('\n'),
   };
 }

@@ -17,6 +17,7 @@ import { type FileServer, startFileServer } from './file-server-process.ts';
 import type { CommandContext } from '../../../system/export-policy/command-grants.ts';
 import { createSessionRules, type SessionRules } from './session-rules.ts';
 import { isWithin } from '../../../system/mounts/mount-table.ts';
+import { listDriverCommands } from '../mounts/gpu-driver.ts';
 import type { FilesystemSharing } from '../mounts/shared-filesystems.ts';
 import {
   listUnobservedDirectories,
@@ -126,19 +127,7 @@ export async function startSession(
     async applyMountPlan(sharing) {
       if (applied?.sharing !== sharing) {
         const plan = planMounts(sharing, options);
-        const removed = [...(applied?.plan.keys() ?? [])].filter((path) => !plan.has(path));
-        const watched = options.watchesMounts ? listUnobservedDirectories(sharing, options) : [];
-        const commands = [
-          ...removed.map((path) => `mount caller ${path}` as const),
-          ...[...plan].map(([path, source]) => {
-            const isWatched = source === 'node' && watched.some((each) => isWithin(each, path));
-            return `mount ${isWatched ? 'watched' : source} ${path}` as const;
-          }),
-        ];
-        const mounted = Promise.all(commands.map(runControlCommand));
-        const done = mounted.then(() =>
-          options.watchesMounts ? runControlCommand('watch-mounts') : undefined,
-        );
+        const done = applyMounts(runControlCommand, { ...options, sharing }, plan, applied?.plan);
         applied = { sharing, plan, done };
       }
       const { plan, done } = applied;
@@ -163,6 +152,28 @@ function mountOnNode(
     [program, 'serve', ...mode, options.home, ...streamArgv],
     timeoutMs + MOUNT_ROUND_TRIPS * Math.floor(channel.getRttMs()),
   );
+}
+
+async function applyMounts(
+  run: Session['runControlCommand'],
+  options: SessionOptions,
+  plan: MountPlan,
+  previousPlan: MountPlan = new Map(),
+): Promise<void> {
+  const { sharing, watchesMounts, usesNodeSystem } = options;
+  const removed = [...previousPlan.keys()].filter((path) => !plan.has(path));
+  const watched = watchesMounts ? listUnobservedDirectories(sharing, options) : [];
+  const commands = [
+    ...removed.map((path) => `mount caller ${path}` as const),
+    ...[...plan].map(([path, source]) => {
+      const isWatched = source === 'node' && watched.some((each) => isWithin(each, path));
+      return `mount ${isWatched ? 'watched' : source} ${path}` as const;
+    }),
+  ];
+  const runAll = (all: readonly ControlCommand[]) => Promise.all(all.map(run));
+  const driverFiles = usesNodeSystem ? new Map<string, string>() : sharing.driverFiles;
+  await Promise.all([runAll(commands), listDriverCommands(driverFiles).then(runAll)]);
+  if (watchesMounts) await run('watch-mounts');
 }
 
 function listAliasCommands({ aliases }: SocketCommand): ControlCommand[] {

@@ -23,6 +23,7 @@ function share(
     isSameKernel: false,
     architecture: 'x86_64',
     nodeDirectories,
+    driverFiles: new Map(),
     readOnlyMountPoints: [],
     isSharedByMountPoint: new Map(Object.entries(isSharedByMountPoint)),
   };

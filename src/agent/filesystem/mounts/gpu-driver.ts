@@ -1,0 +1,87 @@
+/**
+ * Puts a remote node's GPU driver at the caller's standard paths, so that commands find it whatever
+ * their environment. The file server shows links there, which lead through DRIVER_LINK_DIRECTORY to
+ * the node's files. Unlike bind mounts, links cost no round trip until they are used.
+ */
+import { open, readFile, realpath } from 'node:fs/promises';
+import { machine } from 'node:os';
+import { basename, dirname } from 'node:path';
+import { driverDirectories, isDriverName } from '../../../core/gpu-driver-files.ts';
+import { DRIVER_LINK_DIRECTORY } from '../../../core/names.ts';
+import type { ControlCommand } from '../../../core/wire/file-server.ts';
+import { ignoreInaccessible } from '../../../system/system-error.ts';
+
+/** Maps the name of each file of a node's driver to its resolved path on that node. */
+export type DriverFiles = ReadonlyMap<string, string>;
+
+/** A complete driver has fewer than a hundred. */
+const DRIVER_FILES_MAX = 512;
+
+/** Returns the control commands that give a mount namespace the node's driver. */
+export async function listDriverCommands(files: DriverFiles): Promise<ControlCommand[]> {
+  if (files.size === 0) return [];
+  const directories = await resolveExisting([
+    ...driverDirectories,
+    ...(await listCachedDirectories()),
+  ]);
+  // The dynamic linker searches this directory even for a library that its cache lacks.
+  const [libraryDirectory] = await resolveExisting([
+    `/usr/lib/${machine()}-linux-gnu`,
+    '/usr/lib64',
+    '/usr/lib',
+  ]);
+  const [programDirectory] = await resolveExisting(['/usr/bin']);
+  const commands: ControlCommand[] = [];
+  // The first link at a path wins, and the shortest name is the likeliest to outlast an upgrade.
+  for (const name of [...files.keys()].toSorted()) {
+    const paths = new Set(await findLocalCopies(name, directories));
+    const directory = name.startsWith('lib') ? libraryDirectory : programDirectory;
+    if (directory !== undefined) paths.add(`${directory}/${name}`);
+    commands.push(`mount driver ${name} ${files.get(name)}`);
+    for (const path of paths) commands.push(`link ${DRIVER_LINK_DIRECTORY}/${name} ${path}`);
+  }
+  return commands;
+}
+
+/** Parses the `driver NAME PATH` lines of a node's description, and skips all others. */
+export function parseDriverFiles(lines: readonly string[]): DriverFiles {
+  const files = new Map<string, string>();
+  for (const line of lines) {
+    const [, name = '', path = ''] = /^driver (\S+) (\/[ -~]{1,1024})$/.exec(line) ?? [];
+    if (isDriverName(name) && !files.has(name) && files.size < DRIVER_FILES_MAX)
+      files.set(name, path);
+  }
+  return files;
+}
+
+/** Returns the directories in which the dynamic linker's cache lists a file of the caller's driver. */
+async function listCachedDirectories(): Promise<string[]> {
+  const cache = await readFile('/etc/ld.so.cache', 'utf8').catch(ignoreInaccessible);
+  const paths = cache?.split('\0').filter((text) => /^\/.*$/.test(text)) ?? [];
+  return paths.filter((path) => isDriverName(basename(path))).map((path) => dirname(path));
+}
+
+/** Returns the paths of the caller's own file `name`, and of what it links to, which other links reach too. */
+async function findLocalCopies(name: string, directories: readonly string[]): Promise<string[]> {
+  const copies: string[] = [];
+  for (const directory of directories) {
+    const [target] = await resolveExisting([`${directory}/${name}`]);
+    if (target === undefined || (await is32Bit(target))) continue;
+    copies.push(`${directory}/${name}`);
+    if (isDriverName(basename(target))) copies.push(target);
+  }
+  return copies;
+}
+
+/** Resolves symbolic links, and omits duplicates and the paths that a command could not reach either. */
+async function resolveExisting(paths: readonly string[]): Promise<string[]> {
+  const resolved = await Promise.all(paths.map((path) => realpath(path).catch(() => [])));
+  return [...new Set(resolved.flat())].filter((path) => !path.includes('\n'));
+}
+
+async function is32Bit(path: string): Promise<boolean> {
+  const header = Buffer.alloc(5);
+  const file = await open(path).catch(ignoreInaccessible);
+  await file?.read(header).finally(() => file.close());
+  return header.toString('latin1') === '\x7fELF\x01';
+}
