@@ -20,6 +20,7 @@ const packagesByEnvironment = {
   jupyter: 'python=3.12 nbconvert-core=7 ipykernel',
   gradle: 'gradle',
   research: 'python=3.12 pip setuptools',
+  pytorch: 'python=3.12 pytorch-cpu numpy',
 };
 
 /** The names of all environments. A test declares that it needs one with the tag `conda:NAME`. */
