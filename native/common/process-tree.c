@@ -113,8 +113,10 @@ void begin_termination(struct process_tree *tree)
 		return;
 	tree->is_terminating = true;
 	tree->termination_start_ms = now_ms();
+	/* One scan can miss a process, which would later look as if a handler had started it. */
 	scan_members(tree);
-	for (size_t i = 0; i < order->count; i += 1)
+	scan_members(tree);
+	for (size_t i = 0; i < order->known_count; i += 1)
 		if (was_told_to_stop(tree, order->members[i].pid))
 			mark_as_stopping(order, &order->members[i]);
 	send_due_sigterms(order, tree->termination_start_ms, tree->grace_ms);

@@ -38,14 +38,29 @@ static struct member create_member(const struct sigterm_order *order, pid_t pid,
 	return member;
 }
 
+/* A scan can miss a process whose parent exits meanwhile. The next scan must not take it for a new one. */
+static void replace_members(struct sigterm_order *order, struct member *members, size_t count)
+{
+	size_t known_count = count;
+	for (size_t i = 0; i < order->known_count; i += 1) {
+		const struct member *old = &order->members[i];
+		if (find_member(members, count, old->pid) == NULL && kill(old->pid, 0) == 0)
+			members[known_count++] = *old;
+	}
+	free(order->members);
+	order->members = members;
+	order->count = count;
+	order->known_count = known_count;
+}
+
 void update_members(struct sigterm_order *order, const struct descendants *list)
 {
-	struct member *members = allocate(list->count + 1, sizeof *members);
+	struct member *members = allocate(list->count + order->known_count + 1, sizeof *members);
 	for (size_t i = 0; i < list->count; i += 1) {
 		pid_t pid = list->pids[i];
 		struct process_status status = read_process_status(pid);
 		struct member *member = &members[i], *parent = find_member(members, i, status.parent);
-		const struct member *known = find_member(order->members, order->count, pid);
+		const struct member *known = find_member(order->members, order->known_count, pid);
 		bool is_slurm = strcmp(status.name, SLURM_PROCESS_NAME) == 0;
 		*member = known != NULL ? *known : create_member(order, pid, parent);
 		member->parent = parent;
@@ -58,9 +73,7 @@ void update_members(struct sigterm_order *order, const struct descendants *list)
 		if (!is_signaled(member))
 			member->disposition = get_disposition(&status, SIGTERM);
 	}
-	free(order->members);
-	order->members = members;
-	order->count = list->count;
+	replace_members(order, members, list->count);
 }
 
 static void record_signal(struct sigterm_order *order, struct member *member)

@@ -45,6 +45,8 @@ struct sigterm_order {
 	/* Parents precede their children. */
 	struct member *members;
 	size_t count;
+	/* Also counts the members after `count`, which the latest scan has missed. They are not signaled. */
+	size_t known_count;
 	bool has_reached_handler;
 };
 

@@ -24,10 +24,7 @@ const fatalSignals = [
  */
 const unforwardedSignals = ['SIGPIPE', 'SIGWINCH', 'SIGURG', 'SIGCHLD'] as const;
 
-/**
- * Returns a script that runs `prepare` in Perl, prints `ready`, and then runs `then`. The command
- * must be a single process, because dsh forwards a signal to the command's whole process group.
- */
+/** Returns a script that runs `prepare` in Perl, prints `ready`, and then runs `then`. */
 function perl(prepare: string, then = 'sleep 30'): string {
   return `exec $dsh perl -e '$| = 1; ${prepare}; print "ready\\n"; ${then}'`;
 }

@@ -1,6 +1,8 @@
 /** Checks that every way to stop a job takes the termination sequence, and harms no other job. */
-import { expect, test } from 'vitest';
-import { createTrainer } from '../../../fixtures/trainer.ts';
+import { execSync } from 'node:child_process';
+import { beforeAll, expect, test } from 'vitest';
+import { attachDirectory } from '../../../fixtures/attach-directory.ts';
+import { createTrainer, createWorkerTrainer } from '../../../fixtures/trainer.ts';
 import type { ServiceLab } from '../fixtures/service-lab.ts';
 
 const ready = 'wait_for has $name old';
@@ -20,8 +22,8 @@ const ways = {
   'dshctl kill': inForeground(`dshctl kill ${findId}`),
   'dshctl kill, with job control': `set -m; ${inForeground(`dshctl kill ${findId}`)}`,
   'dshctl kill, detached': detached('detach -H $node $command', 'dshctl kill $job'),
-  '--timeout': inForeground(':', '--timeout 8'),
-  '--timeout, detached': detached('detach -H $node --timeout 8 $command', ':'),
+  '--timeout': inForeground(':', '--timeout 12'),
+  '--timeout, detached': detached('detach -H $node --timeout 12 $command', ':'),
   scancel: detached('submit -w $node --wrap "exec $command"', 'scancel $job'),
   'scancel, with a step': detached('submit -w $node --wrap "srun $command"', 'scancel $job'),
   'scancel, of srun': `srun -J $name -w $node $command & ${ready}; scancel -n $name; wait $!`,
@@ -30,24 +32,78 @@ const ways = {
     'dshctl kill $job',
   ),
 };
-const cases = ['h1-train', 'h1-wrapper', 'h2-train', 'h2-wrapper'];
+type Way = keyof typeof ways;
+
+/** Scripts around `fit`, which needs its workers. Each is followed by a line that must not run. */
+const wrappers = {
+  workers: 'exec ./fit $1',
+  pipeline: './fit $1 2>&1 | tee $1.log',
+  exit_trap: 'trap "echo cleanup" EXIT; ./fit $1 | tee $1.log',
+  term_trap: 'trap "exit 1" TERM; ./fit $1 | tee $1.log',
+  forwarder: `trap 'kill $!; wait; exit' TERM; ./fit $1 & wait`,
+  npm_run: 'exec node /opt/npm/bin/npm-cli.js run --no-update-notifier fit $1',
+  // Three quarters of the default grace period.
+  slow_save: './fit $1 22.5 | tee $1.log',
+};
+const createWrappers = [
+  `echo '{ "scripts": { "fit": "./fit" } }' >package.json`,
+  ...Object.entries(wrappers).map(
+    ([name, line]) =>
+      `cat >${name} <<'END'\n#!/bin/bash\n${line}\necho next >>$1\nEND\nchmod +x ${name}`,
+  ),
+].join('\n');
+
+const allWrappersExcept = (...names: string[]) =>
+  Object.keys(wrappers).filter((each) => !names.includes(each));
+
+/** The other ways signal the whole process group, which kills the workers without dsh too. */
+const wrappersByWay: [Way, string[]][] = [
+  // As without dsh, bash runs no trap while it waits for a foreground command.
+  ['SIGTERM', allWrappersExcept('term_trap')],
+  ['dshctl kill', allWrappersExcept()],
+  ['dshctl kill, with job control', allWrappersExcept()],
+  ['dshctl kill, detached', allWrappersExcept()],
+  ['dshctl kill, nested', allWrappersExcept()],
+  ['--timeout', allWrappersExcept()],
+  // As in Slurm, a program below a wrapper is signaled directly, and so would get two signals.
+  ['scancel', ['workers', 'term_trap']],
+  ['scancel, with a step', ['workers', 'pipeline']],
+];
 
 /** Defines the tests. */
 export default function defineTests(lab: ServiceLab): void {
-  test.for(Object.entries(ways))('%s lets a job save its state', async ([, script]) => {
-    const { stdout, stderr } = await lab.run(`${createTrainer}
-      dsh -H h2 --cpus 0 --sh ': >started; until [ -e stop ]; do sleep 0.2; done' & bystander=$!
-      wait_for test -e started
-      (for name in ${cases.join(' ')}; do
-        node=\${name%-*} command="./\${name#*-} $name"
-        { (${script}) >&2; echo $name $(cat $name); } &
-      done; wait) | sort
-      touch stop; wait $bystander; echo bystander $?`);
-    expect(stdout, stderr).toBe(`${cases.map((name) => `${name} new\n`).join('')}bystander 0\n`);
-    expect(listTrainers(lab)).toEqual([]);
+  beforeAll(() => {
+    const npm = execSync('realpath "$(command -v npm)"', { encoding: 'utf8' });
+    attachDirectory(lab.host('h1'), npm.replace(/\/bin\/[^/]*$/, ''), '/opt/npm');
   });
 
+  test.for(Object.keys(ways) as Way[])('%s lets a job save its state', (way) =>
+    expectSaves(lab, way, ['train', 'wrapper']),
+  );
+
+  test.for(wrappersByWay)('%s leaves a job its workers and its pipeline', ([way, programs]) =>
+    expectSaves(lab, way, programs),
+  );
+
   for (const node of ['h1', 'h2']) defineGraceTests(lab, node);
+}
+
+/** Runs each program on the local and on a remote node, beside another job, and stops it. */
+async function expectSaves(lab: ServiceLab, way: Way, programs: readonly string[]): Promise<void> {
+  const cases = ['h1', 'h2']
+    .flatMap((node) => programs.map((each) => `${node}-${each}`))
+    .toSorted();
+  const { stdout, stderr } =
+    await lab.run(`${createTrainer}; ${createWorkerTrainer}; ${createWrappers}
+    dsh -H h2 --cpus 0 --sh ': >started; until [ -e stop ]; do sleep 0.2; done' & bystander=$!
+    wait_for test -e started
+    (for name in ${cases.join(' ')}; do
+      node=\${name%-*} command="./\${name#*-} $name"
+      { (${ways[way]}) >&2; echo $name $(cat $name); } &
+    done; wait) | sort
+    touch stop; wait $bystander; echo bystander $?`);
+  expect(stdout, stderr).toBe(`${cases.map((name) => `${name} new\n`).join('')}bystander 0\n`);
+  expect(listTrainers(lab)).toEqual([]);
 }
 
 function defineGraceTests(lab: ServiceLab, node: string): void {
@@ -81,5 +137,7 @@ function defineGraceTests(lab: ServiceLab, node: string): void {
 }
 
 function listTrainers(lab: ServiceLab): string[] {
-  return ['h1', 'h2'].flatMap(lab.listLeftovers).filter((each) => /\.\/(train|wrapper)/.test(each));
+  return ['h1', 'h2']
+    .flatMap(lab.listLeftovers)
+    .filter((each) => /\.\/(train|wrapper|fit)/.test(each));
 }
