@@ -41,7 +41,7 @@ export function jobEnvironment({ job, task }: JobTask): Environment {
   const { indices } = parseArray(job.array ?? '') ?? {};
   const [first = 0, second = first + 1] = indices ?? [];
   return {
-    ...withThreadCount(applyExport(process.env, exported), cpus),
+    ...withThreadCount(applyExport(withoutThreadCount(process.env), exported), cpus),
     ...jobIdentityEnvironment({ job, task }),
     ...taskEnvironment(0),
     ...withSlurmPrefix({
@@ -68,6 +68,12 @@ export function withThreadCount(environment: Environment, cpus: number): Environ
   const { OMP_NUM_THREADS: current, DSH_THREADS: own } = environment;
   if (current && current !== own) return environment;
   return { ...environment, OMP_NUM_THREADS: String(cpus), DSH_THREADS: String(cpus) };
+}
+
+/** Removes dsh's own thread count, so that an equal one from --export counts as the user's. */
+function withoutThreadCount(environment: Environment): Environment {
+  const { OMP_NUM_THREADS: current, DSH_THREADS: own, ...others } = environment;
+  return current === own ? others : environment;
 }
 
 /** Returns the variables that identify a job in filename patterns. */

@@ -187,6 +187,28 @@ static bool exchange_parent_variable(void)
 	return parent != NULL && !parsed.is_detached;
 }
 
+/*
+ * Keeps numerical libraries within the job's CPUs, unless the user has chosen a thread count. DSH_THREADS marks a
+ * value as dsh's own, as in src/slurm/environment.ts, so that a nested job does not inherit it.
+ */
+static void set_thread_count(void)
+{
+	char count[32];
+	const char *current = getenv_nonempty("OMP_NUM_THREADS"), *own = getenv("DSH_THREADS");
+	if (current != NULL && (own == NULL || strcmp(current, own) != 0))
+		return;
+	bool has_cpu_count = is_given[OPTION_CPUS] || (given.array != NULL && !needs_gpu());
+	if (has_cpu_count && given.millicpus > 0) {
+		snprintf(count, sizeof count, "%" PRIu64,
+		         (given.millicpus + MILLICPUS_PER_CPU - 1) / MILLICPUS_PER_CPU);
+		setenv("OMP_NUM_THREADS", count, true);
+		setenv("DSH_THREADS", count, true);
+	} else if (current != NULL) {
+		unsetenv("OMP_NUM_THREADS");
+		unsetenv("DSH_THREADS");
+	}
+}
+
 static void put_resource_request(struct buffer *fields)
 {
 	if (is_given[OPTION_CPUS])
@@ -204,6 +226,8 @@ static void configure_queueing(void)
 	                      needs_gpu() || given.array != NULL;
 	if (parsed.should_queue)
 		put_resource_request(&parsed.fields);
+	if (parsed.should_queue || parsed.is_detached)
+		set_thread_count();
 	bool is_nested = exchange_parent_variable();
 	/* Without a queue, only %N can keep all tasks from starting at once. */
 	bool is_unlimited_array =

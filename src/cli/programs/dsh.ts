@@ -84,7 +84,7 @@ function addResourceOptions(dsh: Command): void {
       '--cpus <N>',
       `queue for N CPUs, such as 4 or 0.5 (default for a queued job: 1)
 
-The job holds the CPUs until it exits, even while it is idle, but dsh does not stop it from using more. Use a fraction or 0 for jobs that mostly wait. A GPU job waits for CPUs only if this option is given. If the command runs queued dsh commands itself, they borrow its CPUs, so they cannot deadlock on them.`,
+The job holds the CPUs until it exits, even while it is idle, but dsh does not stop it from using more. It only sets \`OMP_NUM_THREADS\` to N, rounded up, unless you have set it. Use a fraction or 0 for jobs that mostly wait. A GPU job waits for CPUs only if this option is given. If the command runs queued dsh commands itself, they borrow its CPUs, so they cannot deadlock on them.`,
     )
     .option('--mem <SIZE>', 'queue for SIZE of free memory, such as 512M or 1.5G')
     .option(

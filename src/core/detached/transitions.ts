@@ -80,6 +80,7 @@ export function applyChange(
 ): Task | undefined {
   if (job.batch?.owner && typeof change === 'string' && change !== 'cancel') return undefined;
   if (change === 'rerun-failed') return task.state === 'failed' ? resetToPending(task) : undefined;
+  if (change === 'resume') return resume(task);
   if (isFinished(task))
     return change === 'rerun' || change === 'requeue'
       ? resetToPending({ ...task, isHeld: false })
@@ -93,6 +94,14 @@ export function applyChange(
     return finishTask(task, 'canceled', { kind: 'killed', status: 128 + signal }, nowMs);
   if (change === 'cancel') return terminate(task, 'cancel');
   return { ...task, termination: { cause: 'cancel', signal } };
+}
+
+/** Makes a failed or canceled task pending. One that is still in its grace period exits first. */
+function resume(task: Task): Task | undefined {
+  if (task.state === 'succeeded') return undefined;
+  if (isFinished(task)) return resetToPending({ ...task, isHeld: false });
+  if (task.termination?.cause !== 'cancel') return undefined;
+  return { ...task, termination: { ...task.termination, cause: 'requeue' } };
 }
 
 /** Schedules the termination sequence. */

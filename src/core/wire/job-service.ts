@@ -140,7 +140,7 @@ export const requestSchema = v.variant('op', [
     op: v.literal('change'),
     ids,
     change: v.union([
-      v.picklist(['cancel', 'requeue', 'rerun', 'rerun-failed', 'hold', 'release']),
+      v.picklist(['cancel', 'requeue', 'rerun', 'rerun-failed', 'resume', 'hold', 'release']),
       /** With `cancels`, the task also counts as canceled, whenever it exits. */
       v.object({ ...signalSchema.entries, cancels: v.optional(v.boolean()) }),
     ]),

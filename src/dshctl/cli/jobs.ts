@@ -177,14 +177,15 @@ export function defineRerun(program: Command): void {
     .argument('[JOB...]', DETACHED_ID_HELP, collectJobArguments)
     .option(
       '--failed',
-      'rerun only the failed tasks of each JOB; without JOB, all failed jobs started in or below ' +
-        'the current directory\n\nJobs that you have killed are skipped.',
+      'rerun only the failed and canceled tasks of each JOB; without JOB, all failed jobs started ' +
+        'in or below the current directory\n\nA job that you have killed is rerun only if you name it.',
     )
+    .addOption(new Option('--skip-canceled').hideHelp())
     .addOption(jsonOption('{"jobs": [{"id": ...}]}'))
     .addHelpText(
       'after',
       formatExamples([
-        'Retry the failed tasks of an array, and wait for them',
+        'Resume an array without repeating its successful tasks, and wait for it',
         'dshctl rerun --failed 41 && dshctl wait 41',
       ]),
     )

@@ -7,12 +7,26 @@ import { formatJobId, type JobId } from './job-id.ts';
 import { findOwnTasks, POLL_WAIT_MS } from './list.ts';
 import { findLocalNodeName, queryJobsOn } from './submitting-node.ts';
 
+/** The options that select each kind of rerun for a given job. */
+const optionsByChange = {
+  rerun: [],
+  resume: ['--failed'],
+  'rerun-failed': ['--failed', '--skip-canceled'],
+} as const;
+
+type RerunChange = keyof typeof optionsByChange;
+
 /**
- * Reruns the given jobs, or with `failed` only their failed tasks. Without IDs, reruns all failed
- * tasks that were submitted in or below the current directory.
+ * Reruns the given jobs, or with `failed` only their failed and canceled tasks. Without IDs, reruns
+ * the failed tasks that were submitted in or below the current directory, but no canceled ones.
  * If one job cannot be rerun, the others still are.
  */
-export async function rerun(jobs: readonly JobId[], { failed = false, json = false }) {
+export async function rerun(
+  jobs: readonly JobId[],
+  { failed = false, skipCanceled = false, json = false },
+) {
+  const partialChange = skipCanceled || jobs.length === 0 ? 'rerun-failed' : 'resume';
+  const change = failed ? partialChange : 'rerun';
   const ids = jobs.length > 0 ? jobs : await listFailedJobs();
   const localNode = await findLocalNodeName(ids);
   const started: string[] = [];
@@ -20,7 +34,7 @@ export async function rerun(jobs: readonly JobId[], { failed = false, json = fal
   for (const { node, job } of ids) {
     try {
       const isRemote = node && node !== localNode;
-      const tasks = await (isRemote ? rerunRemote(node, job, failed) : rerunLocal(job, failed));
+      const tasks = await (isRemote ? rerunRemote(node, job, change) : rerunLocal(job, change));
       started.push(...tasks.map((id) => formatJobId({ node, job: id })));
     } catch (error) {
       status = reportError(error);
@@ -42,8 +56,8 @@ async function listFailedJobs(): Promise<JobId[]> {
   return ids.toSorted((a, b) => (a.node ?? '').localeCompare(b.node ?? ''));
 }
 
-async function rerunRemote(node: string, job: string, isFailedOnly: boolean): Promise<string[]> {
-  const args = ['rerun', ...(isFailedOnly ? ['--failed'] : []), job];
+async function rerunRemote(node: string, job: string, change: RerunChange): Promise<string[]> {
+  const args = ['rerun', ...optionsByChange[change], job];
   const started = await queryJobsOn(node, args, v.object({ id: v.string() }));
   // The service does not poll for a job that it has seen finish.
   for (const { source } of await callJobService({ op: 'list', sinceMs: 0, pollWaitMs: 0 }))
@@ -51,14 +65,13 @@ async function rerunRemote(node: string, job: string, isFailedOnly: boolean): Pr
   return started.map(({ id }) => id);
 }
 
-async function rerunLocal(id: string, isFailedOnly: boolean): Promise<readonly string[]> {
-  const change = isFailedOnly ? 'rerun-failed' : 'rerun';
+async function rerunLocal(id: string, change: RerunChange): Promise<readonly string[]> {
   const started = await callJobService({ op: 'change', ids: [id], change });
   if (started.length > 0) return started;
   const { job, task } = (await findOwnTasks(id))[0]!;
   if (job.batch?.owner)
     throw new Error(`job ${id}: it needs the terminal of its srun; run srun again`);
-  if (!isFailedOnly) throw new Error(`job ${id}: still ${task.state}`);
+  if (change === 'rerun') throw new Error(`job ${id}: still ${task.state}`);
   printDiagnostic(`job ${id}: no task has failed`);
   return [];
 }
