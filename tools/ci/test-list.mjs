@@ -136,7 +136,16 @@ export const guides = {
   jobs: {
     'e2e/docs/readme': ['runs the examples'],
     'e2e/jobs/detached': ['returns immediately', 'runs each task of an --array once', '--after'],
-    'e2e/jobs/service': ['dshctl kill, detached lets a job save', 'each job runs exactly once'],
+    'e2e/jobs/service': [
+      'dshctl kill, detached leaves a job its workers',
+      "reaches the children of 'dsh -H h2 COMMAND'",
+      "a job's log says when its leftover",
+      'h2: --timeout holds with --until-eof',
+      "a caller with Debian's layout",
+      'reports a GPU that only jobs see',
+      '> sweeps >',
+      'each job runs exactly once',
+    ],
     'e2e/dsh/gpus': ['assigns each GPU to one job at a time', 'shares one GPU between jobs'],
   },
   localhost: {
