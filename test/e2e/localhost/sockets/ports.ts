@@ -76,9 +76,12 @@ export default function defineTests(lab: SocketLab): void {
     const batch =
       'PATH=~/.local/lib/dsh/bin/slurm:$PATH; dshctl logs $(sbatch --parsable -W -w h2 -o out) 2>&1';
     expect(await lab.check(batch, { input })).toContain('port 7001 is also in use');
-    expect(lab.readFile('out')).toBe(
-      'h1 h3 h1\nECONNREFUSED ECONNREFUSED ECONNREFUSED ECONNREFUSED\nh2 h2 h2\n',
-    );
+    expect(lab.readFile('out').trimEnd().split('\n')).toEqual([
+      'h1 h3 h1',
+      'ECONNREFUSED ECONNREFUSED ECONNREFUSED ECONNREFUSED',
+      'h2 h2 h2',
+      expect.stringContaining('terminating the processes that the command has left running'),
+    ]);
 
     await lab.check(
       `dsh --detach -H h1 bash -c 'read < <(peer serve 7008); dsh -H h2 peer ask 7008 7005 >own'`,
