@@ -100,7 +100,7 @@ describe('batch jobs', { tags: batchTags }, () => {
     const job =
       'echo run $SLURM_RESTART_COUNT; setsid sleep 7777 & [ "$SLURM_RESTART_COUNT" ] || scontrol requeue $SLURM_JOB_ID';
     const { stdout } = await sh(
-      `sbatch -QW -w h1 -o o --wrap '${job}'; echo $?; grep run o; pgrep -fx 'sleep 7777'`,
+      `sbatch -QW -w h1 -o o --wrap '${job}'; echo $?; grep ^run o; pgrep -fx 'sleep 7777'`,
     );
     expect(stdout).toBe('0\nrun\nrun 1\n');
   });

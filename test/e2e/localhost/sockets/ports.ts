@@ -76,7 +76,7 @@ export default function defineTests(lab: SocketLab): void {
     const batch =
       'PATH=~/.local/lib/dsh/bin/slurm:$PATH; dshctl logs $(sbatch --parsable -W -w h2 -o out) 2>&1';
     expect(await lab.check(batch, { input })).toContain('port 7001 is also in use');
-    expect(lab.readFile('out').trimEnd().split('\n')).toEqual([
+    expect(lab.readFile('out')?.trimEnd().split('\n')).toEqual([
       'h1 h3 h1',
       'ECONNREFUSED ECONNREFUSED ECONNREFUSED ECONNREFUSED',
       'h2 h2 h2',
