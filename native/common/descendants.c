@@ -82,7 +82,7 @@ static void add_pid(struct descendants *list, pid_t pid, const struct descendant
 		*read_process_file(pid, "comm", name + 1) != '\0' && strstr(SERVICE_NAMES, name) != NULL;
 	if (filter->drains_agent && strcmp(name + 1, AGENT_NAME "\n") == 0)
 		kill(pid, SIGTERM);
-	if (is_service || contains_pid(&filter->excluded, pid) ||
+	if ((is_service && !filter->includes_services) || contains_pid(&filter->excluded, pid) ||
 	    (filter->session != 0 && getsid(pid) != filter->session))
 		return;
 	append_pid(list, pid);

@@ -43,12 +43,11 @@ struct descendant_filter {
 	bool sends_sigstop;
 	/* Whether to send SIGTERM to a skipped agent, which then exits after its last command. */
 	bool drains_agent;
+	/* Whether to list dsh's own services, which do not belong to the command that happened to start them. */
+	bool includes_services;
 };
 
-/*
- * Fills `list` with the descendants of `root`, parents first. Always skips dsh's own services, which do not belong to the command
- * that happened to start them. The caller frees `list->pids`.
- */
+/* Fills `list` with the descendants of `root`, parents first. The caller frees `list->pids`. */
 void list_descendants(struct descendants *list, pid_t root, const struct descendant_filter *filter);
 /* Adds `pid` to the end of the list. */
 void append_pid(struct descendants *list, pid_t pid);

@@ -43,13 +43,16 @@ struct process_status read_process_status(pid_t pid)
 	return status;
 }
 
-enum disposition get_disposition(const struct process_status *status, int number)
+enum disposition read_disposition(pid_t pid, const struct process_status *status, int number)
 {
 	if (status->caught & signal_bit(number))
 		return SIGNAL_CAUGHT;
 	if (status->ignored & signal_bit(number))
 		return SIGNAL_IGNORED;
-	return status->blocked & signal_bit(number) ? SIGNAL_BLOCKED : SIGNAL_DEFAULT;
+	/* During sigwait(3), the kernel unblocks the awaited signals. */
+	if (status->blocked & signal_bit(number) || read_wait_reason(pid) == WAIT_FOR_SIGNAL)
+		return SIGNAL_BLOCKED;
+	return SIGNAL_DEFAULT;
 }
 
 static const char *read_process_link(pid_t pid, const char *name, char target[PATH_MAX])
@@ -58,19 +61,22 @@ static const char *read_process_link(pid_t pid, const char *name, char target[PA
 	return read_symlink(AT_FDCWD, format_proc_path(pid, name, path), target, PATH_MAX);
 }
 
-bool has_same_program(pid_t one, pid_t other)
+bool has_same_link(pid_t one, pid_t other, const char *name)
 {
-	char program[PATH_MAX], other_program[PATH_MAX];
-	read_process_link(one, "exe", program);
-	read_process_link(other, "exe", other_program);
-	return program[0] != '\0' && strcmp(program, other_program) == 0;
+	char target[PATH_MAX], other_target[PATH_MAX];
+	read_process_link(one, name, target);
+	read_process_link(other, name, other_target);
+	return target[0] != '\0' && strcmp(target, other_target) == 0;
 }
 
-bool is_waiting_for_child(pid_t pid)
+enum wait_reason read_wait_reason(pid_t pid)
 {
 	char path[PATH_BYTES], function[128];
 	read_small_file(AT_FDCWD, format_proc_path(pid, "wchan", path), function, sizeof function);
-	return strcmp(function, "do_wait") == 0 || strstr(function, "sigsuspend") != NULL;
+	/* Some shells wait for their children in sigsuspend(2). */
+	if (strcmp(function, "do_wait") == 0 || strstr(function, "sigsuspend") != NULL)
+		return WAIT_FOR_CHILD;
+	return strstr(function, "sigtimedwait") != NULL ? WAIT_FOR_SIGNAL : WAIT_OTHER;
 }
 
 bool read_input_name(pid_t pid, char name[PATH_MAX])
@@ -79,7 +85,7 @@ bool read_input_name(pid_t pid, char name[PATH_MAX])
 	return name[0] != '\0' && strncmp(name, "/dev/", strlen("/dev/")) != 0;
 }
 
-static void list_outputs(pid_t pid, struct buffer *names)
+void list_outputs(pid_t pid, struct buffer *names)
 {
 	char path[PATH_BYTES], name[PATH_MAX];
 	DIR *directory = opendir(format_proc_path(pid, "fd", path));
@@ -97,13 +103,10 @@ static void list_outputs(pid_t pid, struct buffer *names)
 	closedir(directory);
 }
 
-bool has_output(struct output_list *cache, pid_t pid, const char *name)
+bool contains_name(const struct buffer *names, const char *name)
 {
-	if (!cache->is_loaded)
-		list_outputs(pid, &cache->names);
-	cache->is_loaded = true;
-	for (size_t offset = 0; offset < buffer_length(&cache->names);) {
-		const char *each = (const char *)buffer_front(&cache->names) + offset;
+	for (size_t offset = 0; offset < buffer_length(names);) {
+		const char *each = (const char *)buffer_front(names) + offset;
 		if (strcmp(each, name) == 0)
 			return true;
 		offset += strlen(each) + 1;

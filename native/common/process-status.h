@@ -21,24 +21,22 @@ struct process_status {
 	uint64_t blocked, ignored, caught;
 };
 
-/* Caches the names of the files that one process has open only for writing. A zeroed struct is empty. */
-struct output_list {
-	bool is_loaded;
-	/* A NUL follows each name. */
-	struct buffer names;
-};
+/* What a process is sleeping for. */
+enum wait_reason { WAIT_OTHER, WAIT_FOR_CHILD, WAIT_FOR_SIGNAL };
 
 /* Returns the status of a process. All fields are 0 if it is gone. */
 struct process_status read_process_status(pid_t pid);
 /* Returns the disposition of the signal `number`. */
-enum disposition get_disposition(const struct process_status *status, int number);
-/* Returns whether two processes are known to run the same executable. */
-bool has_same_program(pid_t one, pid_t other);
-/* Returns whether a process sleeps in wait(2), or in sigsuspend(2), which some shells use instead. */
-bool is_waiting_for_child(pid_t pid);
+enum disposition read_disposition(pid_t pid, const struct process_status *status, int number);
+/* Returns whether a link in /proc/PID, such as `exe`, is known to have the same target for two processes. */
+bool has_same_link(pid_t one, pid_t other, const char *name);
+/* Returns why a process sleeps, or WAIT_OTHER if it is running or the kernel does not say. */
+enum wait_reason read_wait_reason(pid_t pid);
 /* Reads the name of a process's standard input, such as `pipe:[123]`. Returns false for none, or for a device. */
 bool read_input_name(pid_t pid, char name[PATH_MAX]);
-/* Returns whether a process writes to the file `name`. The caller frees `cache->names`. */
-bool has_output(struct output_list *cache, pid_t pid, const char *name);
+/* Appends the names of the files that a process has open only for writing, each with its NUL. */
+void list_outputs(pid_t pid, struct buffer *names);
+/* Returns whether a result of list_outputs includes `name`. */
+bool contains_name(const struct buffer *names, const char *name);
 
 #endif

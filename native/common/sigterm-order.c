@@ -13,6 +13,12 @@
 /* How long a reader is spared after its writer has exited. Most exit by themselves at the end of their input. */
 enum { DRAIN_MS = 2000 };
 
+/* Caches the result of list_outputs for one member. */
+struct output_list {
+	bool is_loaded;
+	struct buffer names;
+};
+
 static struct member *find_member(struct member *members, size_t count, pid_t pid)
 {
 	for (size_t i = 0; i < count; i += 1)
@@ -71,7 +77,7 @@ void update_members(struct sigterm_order *order, const struct descendants *list)
 		if (parent != NULL)
 			parent->has_children = true;
 		if (!is_signaled(member))
-			member->disposition = get_disposition(&status, SIGTERM);
+			member->disposition = read_disposition(pid, &status, SIGTERM);
 	}
 	replace_members(order, members, list->count);
 }
@@ -98,6 +104,13 @@ static bool is_spared(const struct member *member)
 	return !is_signaled(member) && !member->is_due;
 }
 
+static bool is_worker(const struct member *member)
+{
+	pid_t parent = member->parent->pid;
+	return has_same_link(member->pid, parent, "exe") && has_same_link(member->pid, parent, "fd/1") &&
+	       read_wait_reason(parent) != WAIT_FOR_CHILD;
+}
+
 static bool is_needed_by_parent(const struct member *member, int64_t deadline_ms)
 {
 	const struct member *parent = member->parent;
@@ -110,7 +123,7 @@ static bool is_needed_by_parent(const struct member *member, int64_t deadline_ms
 	bool is_past_half = is_signaled(parent) && now_ms() - parent->signaled_ms >= deadline_ms - now_ms();
 	if (!is_past_half && !parent->is_in_slurm_job)
 		return true;
-	return has_same_program(member->pid, parent->pid) && !is_waiting_for_child(parent->pid);
+	return is_worker(member);
 }
 
 static bool is_at_or_below(const struct member *member, const struct member *ancestor)
@@ -127,6 +140,25 @@ static void spare_subtree(struct sigterm_order *order, const struct member *root
 			order->members[i].is_due = false;
 }
 
+/* A nested client leaves its output to its local runner, whose processes are not members. */
+static const struct buffer *load_outputs(const struct sigterm_order *order, const struct member *writer,
+                                         struct output_list *cache)
+{
+	struct descendants list = {0};
+	if (cache->is_loaded)
+		return &cache->names;
+	if (writer->is_dsh)
+		list_descendants(&list, writer->pid, &(struct descendant_filter){.includes_services = true});
+	append_pid(&list, writer->pid);
+	for (size_t i = 0; i < list.count; i += 1)
+		if (list.pids[i] == writer->pid ||
+		    find_member(order->members, order->count, list.pids[i]) == NULL)
+			list_outputs(list.pids[i], &cache->names);
+	free(list.pids);
+	cache->is_loaded = true;
+	return &cache->names;
+}
+
 /*
  * Returns whether a process that outlives the signal can write to the reader's input. The reader's own descendants
  * do not count, because they are signaled only after it.
@@ -140,7 +172,7 @@ static bool has_surviving_writer(const struct sigterm_order *order, const struct
 	for (size_t i = 0; i < order->count; i += 1) {
 		const struct member *writer = &order->members[i];
 		if ((handles_sigterm(writer) || is_spared(writer)) && !is_at_or_below(writer, reader) &&
-		    has_output(&outputs[i], writer->pid, input))
+		    contains_name(load_outputs(order, writer, &outputs[i]), input))
 			return true;
 	}
 	return false;
@@ -165,6 +197,23 @@ static void spare_readers(struct sigterm_order *order)
 	for (size_t i = 0; i < order->count; i += 1)
 		buffer_free(&outputs[i].names);
 	free(outputs);
+}
+
+static bool may_be_saving(const struct member *member)
+{
+	return handles_sigterm(member) && !is_spared(member) && !member->is_dsh && !member->is_in_slurm_job;
+}
+
+static void spare_helpers(struct sigterm_order *order)
+{
+	bool is_any_saving = false;
+	for (size_t i = 0; i < order->count; i += 1)
+		is_any_saving |= may_be_saving(&order->members[i]);
+	for (size_t i = 0; is_any_saving && i < order->count; i += 1) {
+		struct member *member = &order->members[i];
+		if (!handles_sigterm(member) && !member->has_children)
+			member->is_due = false;
+	}
 }
 
 static void send_sigterm(struct sigterm_order *order, struct member *member)
@@ -203,5 +252,7 @@ void send_due_sigterms(struct sigterm_order *order, int64_t start_ms, uint64_t g
 	}
 	if (may_delay)
 		spare_readers(order);
+	if (now_ms() - start_ms < deadline_ms - now_ms())
+		spare_helpers(order);
 	signal_due_members(order);
 }

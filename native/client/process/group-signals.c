@@ -69,13 +69,15 @@ bool was_sent_to_group(int number)
 	/* A second SIGCONT is harmless. */
 	if (number == SIGCONT)
 		return false;
-	return send(witness_socket, &number, sizeof number, MSG_NOSIGNAL) > 0 &&
-	       read(witness_socket, &is_pending, sizeof is_pending) > 0 && is_pending;
+	if (send(witness_socket, &number, sizeof number, MSG_NOSIGNAL) <= 0 ||
+	    read(witness_socket, &is_pending, sizeof is_pending) <= 0)
+		close_descriptor(&witness_socket);
+	return is_pending;
 }
 
 bool has_signal_witness(void)
 {
-	return witness_pid > 0;
+	return witness_pid > 0 && witness_socket >= 0;
 }
 
 void stop_signal_witness(void)

@@ -14,7 +14,7 @@
 void start_signal_witness(void (*on_orphaned)(void));
 /* Returns whether a signal that this process has just received went to its whole group. */
 bool was_sent_to_group(int number);
-/* Returns whether the witness has been started. */
+/* Returns whether the witness has been started, and has responded so far. */
 bool has_signal_witness(void);
 /* Stops and reaps the witness. */
 void stop_signal_witness(void);

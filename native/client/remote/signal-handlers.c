@@ -26,7 +26,7 @@ static bool is_for_group(const struct relay *relay, int number)
 		return true;
 	if (number == CANCEL_SIGNAL || relay->options->is_detached)
 		return false;
-	return !has_signal_witness() || was_sent_to_group(number);
+	return was_sent_to_group(number) || !has_signal_witness();
 }
 
 static void send_signal(struct relay *relay, int number)

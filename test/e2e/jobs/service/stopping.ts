@@ -40,6 +40,8 @@ const wrappers = {
   pipeline: './fit $1 2>&1 | tee $1.log',
   exit_trap: 'trap "echo cleanup" EXIT; ./fit $1 | tee $1.log',
   term_trap: 'trap "exit 1" TERM; ./fit $1 | tee $1.log',
+  capturer: 'trap "exit 1" TERM; output=$(./fit $1 4 >/dev/null; :)',
+  nested_pipeline: 'dsh -H $(hostname) --timeout 1h ./fit $1 3 | tee $1.log',
   forwarder: `trap 'kill $!; wait; exit' TERM; ./fit $1 & wait`,
   npm_run: 'exec node /opt/npm/bin/npm-cli.js run --no-update-notifier fit $1',
   // Three quarters of the default grace period.
@@ -59,7 +61,7 @@ const allWrappersExcept = (...names: string[]) =>
 /** The other ways signal the whole process group, which kills the workers without dsh too. */
 const wrappersByWay: [Way, string[]][] = [
   // As without dsh, bash runs no trap while it waits for a foreground command.
-  ['SIGTERM', allWrappersExcept('term_trap')],
+  ['SIGTERM', allWrappersExcept('term_trap', 'capturer')],
   ['dshctl kill', allWrappersExcept()],
   ['dshctl kill, with job control', allWrappersExcept()],
   ['dshctl kill, detached', allWrappersExcept()],

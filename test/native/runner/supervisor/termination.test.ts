@@ -54,6 +54,24 @@ describe('a cancellation', { tags: ['slow'] }, () => {
     expect(await cancel(script)).toEqual({ output: 'ready\n', files: [] });
   });
 
+  test.for([
+    ['the writer of its input', 'yes | bash -c "$0"', '[ $(head -c 1M | wc -c) = 1048576 ]'],
+    ['a daemon', 'pid=$(sleep 1000 >/dev/null & echo $!) bash -c "$0"', 'kill -0 $pid'],
+  ] as const)('leaves a handler %s', async ([, wrapper, check]) => {
+    const handler = `trap 'sleep 0.3; ${check} && >saved; exit' TERM
+      echo ready; while :; do sleep 0.1; done`;
+    expect(await cancel(wrap(handler, wrapper))).toEqual({ output: 'ready\n', files: ['saved'] });
+  });
+
+  test('spares the children of a process in sigwait', { tags: ['python3'] }, async () => {
+    const script = `exec python3 -c 'if True:
+      import signal, subprocess, time
+      child = subprocess.Popen(["sh", "-c", "sleep 0.3; echo ready; sleep 1000"])
+      signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+      signal.sigwait([signal.SIGTERM]); time.sleep(0.3); print(child.poll())'`;
+    expect(await cancel(script)).toEqual({ output: 'ready\nNone\n', files: [] });
+  });
+
   test('spares what a handler starts in the background', async () => {
     const script = 'trap "(sleep 0.5 && >saved) & exit" TERM; echo ready; read';
     expect(await cancel(script)).toEqual({ output: 'ready\n', files: ['saved'] });
