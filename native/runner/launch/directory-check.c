@@ -11,6 +11,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <sys/utsname.h>
 #include <unistd.h>
@@ -40,7 +41,7 @@ static void print_driver_files(const char *directory)
 		if (!has_any_prefix(entry->d_name, driver_prefixes))
 			continue;
 		snprintf(path, sizeof path, "%s/%s", directory, entry->d_name);
-		if (realpath(path, resolved) != NULL)
+		if (realpath(path, resolved) != NULL && !strchr(path, '\n') && !strchr(resolved, '\n'))
 			printf("driver %s %s\n", entry->d_name, resolved);
 	}
 	closedir(entries);

@@ -3,6 +3,7 @@
  * their environment. The file server shows links there, which lead through DRIVER_LINK_DIRECTORY to
  * the node's files. Unlike bind mounts, links cost no round trip until they are used.
  */
+import { statSync } from 'node:fs';
 import { open, readFile, realpath } from 'node:fs/promises';
 import { machine } from 'node:os';
 import { basename, dirname } from 'node:path';
@@ -16,6 +17,7 @@ export type DriverFiles = ReadonlyMap<string, string>;
 
 /** A complete driver has fewer than a hundred. */
 const DRIVER_FILES_MAX = 512;
+const LINKER_CACHE = '/etc/ld.so.cache';
 
 /** Returns the control commands that give a mount namespace the node's driver. */
 export async function listDriverCommands(files: DriverFiles): Promise<ControlCommand[]> {
@@ -43,6 +45,11 @@ export async function listDriverCommands(files: DriverFiles): Promise<ControlCom
   return commands;
 }
 
+/** Returns a value that changes when the caller installs libraries that `files` may have to cover. */
+export function readLibraryStamp(files: DriverFiles): number | undefined {
+  return files.size > 0 ? statSync(LINKER_CACHE, { throwIfNoEntry: false })?.ctimeMs : undefined;
+}
+
 /** Parses the `driver NAME PATH` lines of a node's description, and skips all others. */
 export function parseDriverFiles(lines: readonly string[]): DriverFiles {
   const files = new Map<string, string>();
@@ -56,7 +63,7 @@ export function parseDriverFiles(lines: readonly string[]): DriverFiles {
 
 /** Returns the directories in which the dynamic linker's cache lists a file of the caller's driver. */
 async function listCachedDirectories(): Promise<string[]> {
-  const cache = await readFile('/etc/ld.so.cache', 'utf8').catch(ignoreInaccessible);
+  const cache = await readFile(LINKER_CACHE, 'utf8').catch(ignoreInaccessible);
   const paths = cache?.split('\0').filter((text) => /^\/.*$/.test(text)) ?? [];
   return paths.filter((path) => isDriverName(basename(path))).map((path) => dirname(path));
 }

@@ -17,7 +17,7 @@ import { type FileServer, startFileServer } from './file-server-process.ts';
 import type { CommandContext } from '../../../system/export-policy/command-grants.ts';
 import { createSessionRules, type SessionRules } from './session-rules.ts';
 import { isWithin } from '../../../system/mounts/mount-table.ts';
-import { listDriverCommands } from '../mounts/gpu-driver.ts';
+import { listDriverCommands, readLibraryStamp } from '../mounts/gpu-driver.ts';
 import type { FilesystemSharing } from '../mounts/shared-filesystems.ts';
 import {
   listUnobservedDirectories,
@@ -79,6 +79,14 @@ export interface Session extends FileServer {
 /** More than a mount takes. */
 const MOUNT_ROUND_TRIPS = 40;
 
+/** The latest mount plan, and the inputs for which it is valid. */
+interface AppliedPlan {
+  readonly sharing: FilesystemSharing;
+  readonly libraryStamp: number | undefined;
+  readonly plan: MountPlan;
+  readonly done: Promise<void>;
+}
+
 /** Starts a session. Rejects with the reason if the node has not mounted within about `timeoutMs`. */
 export async function startSession(
   options: SessionOptions,
@@ -96,7 +104,7 @@ export async function startSession(
     if (reason !== '') throw new Error(`cannot mount the remote filesystem: ${command}: ${reason}`);
   }
 
-  let applied: { sharing: FilesystemSharing; plan: MountPlan; done: Promise<unknown> } | undefined;
+  let applied: AppliedPlan | undefined;
   let lastCommandId = 0;
   let sockets: SocketForwarding | undefined;
   try {
@@ -125,10 +133,11 @@ export async function startSession(
     runControlCommand,
     prefetch: createPrefetcher(server.post),
     async applyMountPlan(sharing) {
-      if (applied?.sharing !== sharing) {
+      const libraryStamp = readLibraryStamp(sharing.driverFiles);
+      if (applied?.sharing !== sharing || applied.libraryStamp !== libraryStamp) {
         const plan = planMounts(sharing, options);
         const done = applyMounts(runControlCommand, { ...options, sharing }, plan, applied?.plan);
-        applied = { sharing, plan, done };
+        applied = { sharing, libraryStamp, plan, done };
       }
       const { plan, done } = applied;
       await done;

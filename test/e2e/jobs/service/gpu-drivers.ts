@@ -56,8 +56,10 @@ export default function defineTests(lab: ServiceLab): void {
     await lab.check("dsh -H h2 --sh 'ls -l /usr/lib/*-gnu /usr/bin; ! nvidia-smi'");
     await install('h2', "NVIDIA's layout", 535);
     expect(await lab.check(showVersions)).toBe('535');
-    await install('h1', "Debian's layout", 470);
-    expect(await lab.check(showVersions)).toBe('535');
+    for (const layout of ["Debian's layout", 'a directory in ld.so.conf'] as const) {
+      await install('h1', layout, 470);
+      expect(await lab.check(showVersions)).toBe('535');
+    }
     await install('h2', "NVIDIA's layout", 550);
     expect(await lab.check('dsh -H h2 nvidia-smi')).toBe('550');
     const load = 'import ctypes; print(ctypes.CDLL("libcuda.so.1").cuVersion())';
