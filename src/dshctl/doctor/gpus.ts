@@ -36,9 +36,15 @@ export function checkGpus(node: string, facts: NodeFacts, job: JobGpus | undefin
     };
   }
   const unresponsive = gpus.filter(({ state }) => state === 'unresponsive');
-  if (unresponsive.length === 0) return undefined;
-  const problem = `no response from GPU ${unresponsive.map(({ index }) => index).join(', ')}`;
-  return { problem, fix: 'run nvidia-smi on that node for details' };
+  if (unresponsive.length > 0) {
+    const problem = `no response from GPU ${unresponsive.map(({ index }) => index).join(', ')}`;
+    return { problem, fix: 'run nvidia-smi on that node for details' };
+  }
+  if (!job?.error) return undefined;
+  return {
+    problem: `nvidia-smi is installed, but lists no GPU: ${job.error}`,
+    fix: 'repair the driver, or reboot if it was upgraded; on a node without GPUs, uninstall it',
+  };
 }
 
 /** Runs nvidia-smi through dsh. Returns undefined for a node that has no sign of a GPU, or takes no jobs. */

@@ -106,7 +106,11 @@ test.each<[string, ExaminedNode, string[]]>([
     examined('h2', withGpu, { jobGpus: { count: 0, error: 'version mismatch' } }),
     ['h2 gpus: dshd sees 1 GPU, but in a job nvidia-smi fails: version mismatch'],
   ],
-  ['nvidia-smi without a GPU', examined('h2', {}, { jobGpus: { count: 0, error: 'none' } }), []],
+  [
+    'a broken driver',
+    examined('h2', {}, { jobGpus: { count: 0, error: 'version mismatch' } }),
+    ['h2 gpus: nvidia-smi is installed, but lists no GPU: version mismatch'],
+  ],
   ['working file forwarding', examined('h2', { directoryError: 'ENOENT', uid: 1001 }), []],
   [
     'unavailable file forwarding',
