@@ -63,6 +63,13 @@ describe('dsh --gpus', { tags: ['root', 'iproute2', 'openssh-server', 'openssh-c
     expect({ status, stdout }, stderr).toEqual({ status: 0, stdout: '2\n1\nran\n' });
   });
 
+  test('sets no thread count for an array task with a GPU', async () => {
+    const { stdout } =
+      await sh(`job=$(dsh --detach --gpus 1 --array 1-1 sh -c 'echo \${OMP_NUM_THREADS-unset} >threads')
+      dshctl wait $job >&2; cat threads`);
+    expect(stdout).toBe('unset\n');
+  });
+
   test('assigns each GPU to one job at a time', async () => {
     const job = `dsh --gpus $((1 + $1 % 4)) sh -c '
       for gpu in $(echo $CUDA_VISIBLE_DEVICES | tr , " "); do
