@@ -130,6 +130,8 @@ async function runScript({ job, task }: JobTask, path: string): Promise<number |
     detached: true,
   });
   scriptPid = script.pid;
+  // `dshctl kill -s INT` cancels the job, so it arrives as a signal and not through the channel.
+  process.on('SIGINT', () => script.kill('SIGINT'));
   guardShell.stdin!.write(`${scriptPid}\n`);
   const [status, signal] = (await once(script, 'exit')) as [number | null, NodeJS.Signals];
   return status ?? signal;

@@ -146,7 +146,7 @@ export function defineKill(program: Command): void {
     .addOption(
       new Option(
         '-s, --signal <SIGNAL>',
-        'signal to send, by name or number\n\nTERM and KILL end all processes of the job, and KILL follows TERM after the grace period ($DSH_GRACE of the job, or 30s). Other signals reach only the command, as with kill(1). Those that dsh cannot forward, such as STOP, are refused.',
+        'signal to send, by name or number\n\nTERM and KILL end all processes of the job, and KILL follows TERM after the grace period ($DSH_GRACE of the job, or 30s). Other signals reach only the command, as with kill(1), so a shell script defers INT until its current program exits. Those that dsh cannot forward, such as STOP, are refused.',
       )
         .argParser(parseSignalArgument)
         .default('SIGTERM' as const, 'TERM'),
@@ -180,7 +180,7 @@ export function defineRerun(program: Command): void {
       'rerun only the failed and canceled tasks of each JOB; without JOB, all failed jobs started ' +
         'in or below the current directory\n\nA job that you have killed is rerun only if you name it.',
     )
-    .addOption(new Option('--skip-canceled').hideHelp())
+    .addOption(new Option('--skip-canceled').implies({ failed: true }).hideHelp())
     .addOption(jsonOption('{"jobs": [{"id": ...}]}'))
     .addHelpText(
       'after',
@@ -209,7 +209,7 @@ function collectJobArguments(text: string, previous: readonly JobId[] = []): rea
 }
 
 /** These would act on a job's client instead of its command; see `native/client/process/signals.h`. */
-const UNFORWARDED_SIGNALS = /^SIG(?:STOP|TTIN|TTOU|CHLD|URG|PIPE|WINCH|SEGV|BUS|FPE|ILL)$/;
+const UNFORWARDED_SIGNALS = /^SIG(?:STOP|TTIN|TTOU|CHLD|URG|PIPE|WINCH|SEGV|BUS|FPE|ILL|STKFLT)$/;
 
 function parseSignalArgument(text: string): NodeJS.Signals {
   const name = parseSignal(text);

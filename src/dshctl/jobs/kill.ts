@@ -121,8 +121,7 @@ async function cancelCommand(client: ProcessIdentity): Promise<void> {
 /** Signals detached jobs, and returns the IDs of the tasks that got the signal or were canceled. */
 async function signalTasks(ids: readonly string[], signal: NodeJS.Signals): Promise<Set<string>> {
   const cancels = ['SIGINT', 'SIGTERM', 'SIGKILL'].includes(signal);
-  const target = cancels ? 'all' : 'command';
-  const change = { signal: constants.signals[signal], target, cancels } as const;
+  const change = { signal: constants.signals[signal], target: 'command', cancels } as const;
   return new Set(ids.length === 0 ? [] : await callJobService({ op: 'change', ids, change }));
 }
 

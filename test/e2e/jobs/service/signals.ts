@@ -42,8 +42,9 @@ export default function defineTests(lab: ServiceLab): void {
       const { stdout, stderr } = await lab.run(`${createFamily}; job=$(${submit} ./family)
         wait_for test -e child; wait_for eval 'dshctl jobs | grep -q running'
         dshctl kill -s STOP $job; echo $?; dshctl kill -s USR1 $job; wait_for test -s parent
+        dshctl kill -s INT $job; wait_for grep -q INT parent
         touch stop; dshctl wait $job; echo $(cat parent) / $(cat child)`);
-      expect(stdout).toBe('2\nUSR1 /\n');
+      expect(stdout).toBe('2\nUSR1 INT /\n');
       expect(stderr).toContain('dsh cannot forward this signal');
     },
   );
