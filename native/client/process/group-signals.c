@@ -50,6 +50,8 @@ void start_signal_witness(void (*on_orphaned)(void))
 	if (witness_pid != 0 || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, sockets) < 0)
 		return;
 	if ((witness_pid = fork()) == 0) {
+		/* A stopped witness would never notice that it is orphaned. */
+		prctl(PR_SET_PDEATHSIG, SIGCONT);
 		rename_process();
 		serve_requests(sockets[1]);
 		if (on_orphaned != NULL)

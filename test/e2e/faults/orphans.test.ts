@@ -7,6 +7,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import type { NetnsLab } from '../../../tools/lab/netns.ts';
 import {
+  childrenOf,
   findByEnvironment,
   type ProcessIdentity,
   readArguments,
@@ -86,8 +87,10 @@ async function startScript(script: string, options: readonly string[] = []): Pro
 
 /** Returns the job's processes on its node, including reparented ones. */
 function processesOf({ invocation, variable }: Job): readonly ProcessIdentity[] {
-  const client = [invocation.child.pid, invocation.client()?.pid];
-  return findByEnvironment(variable).filter(({ pid }) => !client.includes(pid));
+  const client = invocation.client();
+  // The client's child is its signal witness, which counts as a leftover only if it is orphaned.
+  const local = [invocation.child, ...(client ? [client, ...childrenOf(client)] : [])];
+  return findByEnvironment(variable).filter(({ pid }) => !local.some((each) => each.pid === pid));
 }
 
 /** Returns every process that has appeared on h2 since the test began. */
@@ -154,6 +157,19 @@ describe('no process of a job survives', {
       await expectCleanup(job);
       job.invocation.resume();
       expect(await job.invocation.result).toMatchObject({ signal: 'SIGKILL', stderr: '' });
+    });
+
+    test('when its signal witness is stopped', async () => {
+      const job = await startJob('sleeps');
+      const client = job.invocation.client();
+      const witness = childrenOf(client)[0]!;
+      await waitUntil(
+        'the witness to start',
+        () => readArguments(witness.pid)[0] === 'signal-witness',
+      );
+      signalProcess(witness, 'SIGSTOP');
+      signalProcess(client, 'SIGKILL');
+      await expectCleanup(job);
     });
   });
 
