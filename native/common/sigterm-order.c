@@ -147,12 +147,11 @@ static const struct buffer *load_outputs(const struct sigterm_order *order, cons
 	struct descendants list = {0};
 	if (cache->is_loaded)
 		return &cache->names;
+	list_outputs(writer->pid, &cache->names);
 	if (writer->is_dsh)
 		list_descendants(&list, writer->pid, &(struct descendant_filter){.includes_services = true});
-	append_pid(&list, writer->pid);
 	for (size_t i = 0; i < list.count; i += 1)
-		if (list.pids[i] == writer->pid ||
-		    find_member(order->members, order->count, list.pids[i]) == NULL)
+		if (find_member(order->members, order->count, list.pids[i]) == NULL)
 			list_outputs(list.pids[i], &cache->names);
 	free(list.pids);
 	cache->is_loaded = true;
