@@ -85,5 +85,7 @@ static inline size_t get_block_length(uint64_t file_bytes, uint64_t index)
 
 /* The `len` in the invalidation of a file that has probably not changed. To the kernel, it means the whole file. */
 enum { EXPIRY_LENGTH = -1 };
+/* The `off` in an invalidation that leaves the file's content cached. */
+enum { ATTRIBUTES_ONLY_OFFSET = -1 };
 
 #endif

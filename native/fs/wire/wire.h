@@ -255,6 +255,8 @@ enum inode_hint {
 	HINT_PRIVATE = 1 << 2,
 	/* The node must send MESSAGE_PREFETCH_OPENED for each open, as it does for each execve(2). */
 	HINT_REPORT_OPEN = 1 << 3,
+	/* The file has lost its watch, so its cached content must not be used yet (node/cache/open-files.h). */
+	HINT_NEEDS_REVALIDATION = 1 << 4,
 	/* The file may have extended attributes (xattr-names.h). Otherwise the node reports that it has none. */
 	HINT_HAS_XATTRS = 1 << 8,
 };

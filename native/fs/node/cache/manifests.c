@@ -158,14 +158,13 @@ static void drop_manifest(struct manifests *manifests, struct manifest *manifest
 	manifest->outcome = OUTCOME_MISS;
 }
 
-void invalidate_manifest(struct manifests *manifests, const struct fuse_notify_inval_inode_out *invalidation)
+void invalidate_manifest(struct manifests *manifests, uint64_t nodeid, enum outcome expected)
 {
-	struct manifest *manifest = map_get(&manifests->by_nodeid, invalidation->ino);
+	struct manifest *manifest = map_get(&manifests->by_nodeid, nodeid);
 	if (manifest == NULL)
 		return;
 	drop_manifest(manifests, manifest);
-	if (invalidation->len == EXPIRY_LENGTH)
-		manifest->outcome = OUTCOME_HIT;
+	manifest->outcome = expected;
 }
 
 /* A write within the file leaves its other blocks valid, which matters to databases. */

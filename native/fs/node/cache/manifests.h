@@ -137,8 +137,8 @@ bool load_block(struct manifests *manifests, struct manifest *manifest, struct b
 void record_served_bytes(struct manifests *manifests, struct block *block, size_t length);
 /* Frees the buffers if none has been added for a while. Returns the poll(2) timeout until the next call. */
 int expire_buffers(struct manifests *manifests);
-/* Discards a file's blocks after an invalidation, which may only mean that the file is no longer watched. */
-void invalidate_manifest(struct manifests *manifests, const struct fuse_notify_inval_inode_out *invalidation);
+/* Discards a file's blocks. `expected` predicts whether the node will have those of the current content. */
+void invalidate_manifest(struct manifests *manifests, uint64_t nodeid, enum outcome expected);
 /* Discards what a request that changes content makes obsolete. */
 void drop_changed_blocks(struct manifests *manifests, const struct fuse_in_header *request);
 /* Frees a file's manifest, because the kernel has evicted its inode. */

@@ -50,10 +50,7 @@ void broadcast_invalidation(const struct connections *connections, const struct 
 
 void queue_inode_invalidation(struct task_queue *notifier, uint64_t nodeid)
 {
-	struct {
-		struct fuse_out_header header;
-		struct fuse_notify_inval_inode_out body;
-	} message = {{sizeof message, FUSE_NOTIFY_INVAL_INODE, 0}, {.ino = nodeid}};
+	struct inode_invalidation message = {{sizeof message, FUSE_NOTIFY_INVAL_INODE, 0}, {.ino = nodeid}};
 	queue_notification(notifier, &message.header);
 }
 

@@ -10,6 +10,12 @@
 #include "connections.h"
 #include "kernel-abi.h"
 
+/* A FUSE_NOTIFY_INVAL_INODE. */
+struct inode_invalidation {
+	struct fuse_out_header header;
+	struct fuse_notify_inval_inode_out body;
+};
+
 /* A FUSE notification that invalidates a dentry. */
 struct dentry_invalidation {
 	struct fuse_out_header header;

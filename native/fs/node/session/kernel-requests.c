@@ -50,6 +50,9 @@ static void handle_request(struct remote_fs *fs, struct connection *connection, 
 	    try_staging_request(&fs->submounts.mounters, connection, header))
 		return;
 	inspect_request(connection, header);
+	open_files_record_request(&fs->open_files, header);
+	if (header->opcode == FUSE_OPEN && is_file_unverified(&fs->open_files, header->nodeid))
+		invalidate_manifest(&fs->manifests, header->nodeid, OUTCOME_HIT);
 	/* The kernel caches no pages of a foreign inode. */
 	if (connection->system_bit == 0 && !is_foreign(connection, header))
 		twins_record_request(&fs->twins, header);

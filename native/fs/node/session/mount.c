@@ -36,6 +36,7 @@ static void init_layers(struct remote_fs *fs, bool is_for_recipes)
 	                        .server = &fs->server,
 	                        .commands = &fs->commands},
 		.manifests = {.server = &fs->server, .inodes = &fs->inodes, .disk_cache = &fs->disk_cache},
+		.open_files = {.connections = &fs->connections},
 		.twins = {.connections = &fs->connections},
 		.written = {.wire = wire,
 	                    .pending = &fs->pending,

@@ -5,6 +5,7 @@
 #include "event-replay.h"
 #include "node/cache/directory-cache.h"
 #include "node/cache/manifests.h"
+#include "node/cache/open-files.h"
 #include "node/kernel/recent-responses.h"
 #include "node/namespace/submounts.h"
 #include "node/requests/file-handles.h"
@@ -33,6 +34,7 @@ struct remote_fs {
 	struct directory_cache directories;
 	struct disk_cache disk_cache;
 	struct manifests manifests;
+	struct open_files open_files;
 
 	struct twins twins;
 	struct written_files written;

@@ -120,6 +120,8 @@ static void route_response(struct remote_fs *fs, const struct fuse_out_header *h
 	recent_record_response(&fs->recent, header, body);
 	struct create_response changed;
 	body = twins_record_response(&fs->twins, header, body, &changed);
+	struct fuse_open_out opened;
+	body = open_files_record_response(&fs->open_files, header, body, &opened);
 	struct fuse_in_header *request = map_remove(&connection->inspected_requests, header->unique);
 	if (request == NULL) {
 		kernel_send(connection, *header, body);

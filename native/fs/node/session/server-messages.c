@@ -135,21 +135,39 @@ static void on_response(struct remote_fs *fs, const struct fuse_out_header *resp
 		forget_manifest(&fs->manifests, manifest->nodeid);
 }
 
-static void on_invalidate(struct remote_fs *fs, const struct fuse_out_header *header)
+static void on_inode_invalidation(struct remote_fs *fs, const struct fuse_out_header *header)
 {
-	/* Both kinds of invalidation start with a nodeid. */
+	struct inode_invalidation message = *(const struct inode_invalidation *)header;
+	uint64_t nodeid = message.body.ino;
+	/* A process that has the file open would not revalidate it. */
+	if (is_file_open(&fs->open_files, nodeid))
+		message.body.off = 0;
+	if (message.body.off != ATTRIBUTES_ONLY_OFFSET)
+		invalidate_manifest(&fs->manifests, nodeid,
+		                    message.body.len == EXPIRY_LENGTH ? OUTCOME_HIT : OUTCOME_MISS);
+	drop_pushed_attributes(&fs->inodes, nodeid);
+	drop_written_file(&fs->written, nodeid);
+	invalidate_listed_inode(&fs->directories, nodeid);
+	broadcast_invalidation(&fs->connections, &message.header);
+	repeat_overtaking_invalidation(&fs->recent, &fs->connections, &message.header);
+}
+
+static void on_dentry_invalidation(struct remote_fs *fs, const struct fuse_out_header *header)
+{
 	const struct fuse_notify_inval_entry_out *body = (const void *)(header + 1);
-	if (header->error == FUSE_NOTIFY_INVAL_INODE) {
-		drop_pushed_attributes(&fs->inodes, body->parent);
-		drop_written_file(&fs->written, body->parent);
-		invalidate_manifest(&fs->manifests, (const void *)body);
-		invalidate_listed_inode(&fs->directories, body->parent);
-	} else {
-		change_name(&fs->directories, body->parent, (const char *)(body + 1), NAME_CREATED_LOCALLY);
-	}
+	change_name(&fs->directories, body->parent, (const char *)(body + 1), NAME_CREATED_LOCALLY);
 	broadcast_invalidation(&fs->connections, header);
-	if (header->error == FUSE_NOTIFY_INVAL_INODE)
-		repeat_overtaking_invalidation(&fs->recent, &fs->connections, header);
+}
+
+static bool on_invalidate(struct remote_fs *fs, const struct fuse_out_header *header)
+{
+	if (header->error != FUSE_NOTIFY_INVAL_INODE)
+		on_dentry_invalidation(fs, header);
+	else if (header->len == sizeof(struct inode_invalidation))
+		on_inode_invalidation(fs, header);
+	else
+		return false;
+	return true;
 }
 
 static void on_blocks(struct remote_fs *fs, const struct message *message, const struct file_blocks *blocks)
@@ -170,6 +188,12 @@ static bool on_name_changed(struct remote_fs *fs, const struct changed_name *mes
 
 static void on_hints(struct remote_fs *fs, const struct inode_hints *message)
 {
+	bool was_unverified = has_hint(&fs->inodes, message->nodeid, HINT_NEEDS_REVALIDATION);
+	bool is_unverified = (message->hints & HINT_NEEDS_REVALIDATION) != 0;
+	if (is_unverified && !was_unverified)
+		mark_unverified(&fs->open_files, message->nodeid);
+	else if (was_unverified && !is_unverified)
+		mark_verified(&fs->open_files, message->nodeid);
 	map_put(&fs->inodes.hints, message->nodeid, (void *)(uintptr_t)message->hints);
 }
 
@@ -218,8 +242,7 @@ bool handle_server_message(void *receiver, const struct message *message, const 
 		                 body);
 		return true;
 	case MESSAGE_INVALIDATE:
-		on_invalidate(fs, body);
-		return true;
+		return on_invalidate(fs, body);
 	case MESSAGE_ATTRIBUTES:
 		update_listed_attributes(&fs->directories, body);
 		if (cache_pushed_attributes(&fs->inodes, body))

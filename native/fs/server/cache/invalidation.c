@@ -40,7 +40,18 @@ static void expire_permissions(struct filesystem *fs, struct inode *inode)
 			invalidate_inode(fs, entry->inode);
 }
 
-static void send_inode_invalidation(struct filesystem *fs, struct inode *inode, int64_t length)
+static void send_inode_invalidation(struct filesystem *fs, struct inode *inode, int64_t offset,
+                                    int64_t length)
+{
+	expire_permissions(fs, inode);
+	expedite_content(fs->server->output, inode->nodeid);
+	struct fuse_notify_inval_inode_out body = {.ino = inode->nodeid, .off = offset, .len = length};
+	struct fuse_out_header header = {.len = sizeof header + sizeof body,
+	                                 .error = FUSE_NOTIFY_INVAL_INODE};
+	send_message(fs->server->output, MESSAGE_INVALIDATE, &header, sizeof header, &body, sizeof body);
+}
+
+static void drop_remote_copy(struct filesystem *fs, struct inode *inode, int64_t length)
 {
 	/*
 	 * Skip an inode that has already been invalidated. A second invalidation could arrive right after a
@@ -50,23 +61,36 @@ static void send_inode_invalidation(struct filesystem *fs, struct inode *inode, 
 		return;
 	inode->remote.is_cached = inode->program.is_change_reported = false;
 	inode->remote.has_content = inode->remote.is_racy = false;
-	expire_permissions(fs, inode);
-	expedite_content(fs->server->output, inode->nodeid);
-	struct fuse_notify_inval_inode_out body = {.ino = inode->nodeid, .len = length};
-	struct fuse_out_header header = {.len = sizeof header + sizeof body,
-	                                 .error = FUSE_NOTIFY_INVAL_INODE};
-	send_message(fs->server->output, MESSAGE_INVALIDATE, &header, sizeof header, &body, sizeof body);
+	send_inode_invalidation(fs, inode, 0, length);
 }
 
 void invalidate_inode(struct filesystem *fs, struct inode *inode)
 {
 	/* A length of 0 invalidates the whole file. */
-	send_inode_invalidation(fs, inode, 0);
+	drop_remote_copy(fs, inode, 0);
 }
 
 void expire_inode(struct filesystem *fs, struct inode *inode)
 {
-	send_inode_invalidation(fs, inode, EXPIRY_LENGTH);
+	drop_remote_copy(fs, inode, EXPIRY_LENGTH);
+}
+
+void require_revalidation(struct filesystem *fs, struct inode *inode)
+{
+	set_inode_hints(fs, inode, inode->remote.hints | HINT_NEEDS_REVALIDATION);
+	send_inode_invalidation(fs, inode, ATTRIBUTES_ONLY_OFFSET, EXPIRY_LENGTH);
+}
+
+bool needs_revalidation(const struct inode *inode)
+{
+	return (inode->remote.hints & HINT_NEEDS_REVALIDATION) != 0;
+}
+
+void finish_revalidation(struct filesystem *fs, struct inode *inode, bool is_verified)
+{
+	if (!is_verified)
+		expire_inode(fs, inode);
+	set_inode_hints(fs, inode, inode->remote.hints & ~(uint32_t)HINT_NEEDS_REVALIDATION);
 }
 
 void drop_refused_data(struct filesystem *fs, struct inode *inode)

@@ -15,6 +15,12 @@ void invalidate_dentry(struct filesystem *fs, const struct inode *directory, con
 void invalidate_inode(struct filesystem *fs, struct inode *inode);
 /* Like invalidate_inode, for a file that is not known to have changed. The node then expects to have its content. */
 void expire_inode(struct filesystem *fs, struct inode *inode);
+/* Invalidates only the attributes. The node keeps the content, but does not use it until finish_revalidation. */
+void require_revalidation(struct filesystem *fs, struct inode *inode);
+/* Returns true between require_revalidation and finish_revalidation. */
+bool needs_revalidation(const struct inode *inode);
+/* Lets the node use the content that it has kept, or makes it drop that content unless `is_verified`. */
+void finish_revalidation(struct filesystem *fs, struct inode *inode, bool is_verified);
 /* Makes the node drop the data that it has cached for writes that will never be performed. */
 void drop_refused_data(struct filesystem *fs, struct inode *inode);
 /*

@@ -5,7 +5,7 @@
  * A server's "limit" is what the others leave of three quarters of the share, but at least an equal part of it.
  * The last quarter lets a new server start at once, while the others shrink to their new limits.
  *
- * Near its limit, a server drops its oldest file watches. It cannot drop the watch of a directory, because it
+ * Near its limit, a server drops some of its file watches. It cannot drop the watch of a directory, because it
  * would have to invalidate the entries, which detaches mounts and breaks getcwd(3). Instead the remote kernel
  * evicts the dentries that no process uses, and the watches go with the inodes. Whatever gets no watch is served
  * without caching.
@@ -228,6 +228,14 @@ bool has_spare_watches(struct watch_budget *budget)
 	bool has_spare = budget->count + MAX(budget->limit / 2, DEMAND_WATCHES_MIN) < budget->limit;
 	pthread_mutex_unlock(&budget->lock);
 	return has_spare;
+}
+
+size_t count_file_watches(struct watch_budget *budget)
+{
+	pthread_mutex_lock(&budget->lock);
+	size_t count = budget->count - budget->directory_count;
+	pthread_mutex_unlock(&budget->lock);
+	return count;
 }
 
 void release_watch(struct watch_budget *budget, bool is_directory)

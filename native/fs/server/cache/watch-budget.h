@@ -38,7 +38,7 @@ struct watch_budget {
 
 /* What the server must do to stay within its budget. */
 struct watch_pressure {
-	/* Drop the oldest file watches. */
+	/* Drop some file watches. */
 	bool should_evict;
 	/* Make the remote kernel evict its unused directories. */
 	bool should_prune;
@@ -54,6 +54,8 @@ bool update_watch_budget(struct watch_budget *budget, struct watch_pressure *pre
 bool reserve_watch(struct watch_budget *budget, bool is_directory, struct watch_pressure *pressure);
 /* Returns true if at least half of the watches are free, and plenty, so that files may be watched before they are needed. */
 bool has_spare_watches(struct watch_budget *budget);
+/* Returns the number of this server's watches on anything but directories. */
+size_t count_file_watches(struct watch_budget *budget);
 /* Undoes a successful reserve_watch. */
 void release_watch(struct watch_budget *budget, bool is_directory);
 

@@ -57,26 +57,12 @@ static int add_watch(struct filesystem *fs, const char *path, bool reports_opens
 	return is_new ? watch : -1;
 }
 
-/* Drops the oldest quarter of a filesystem's file watches. The kernel numbers watches in order of creation. */
-static void run_eviction(struct filesystem *fs, void *unused)
-{
-	(void)unused;
-	size_t retained_count = fs->watches->file_count - fs->watches->file_count / 4;
-	while (fs->watches->file_count > retained_count) {
-		struct inode *inode = map_get(&fs->watches->inodes, (uint64_t)fs->watches->oldest_file);
-		if (inode != NULL && !S_ISDIR(inode->status.stx_mode))
-			evict_file_watch(fs, inode);
-		fs->watches->oldest_file = (fs->watches->oldest_file + 1) & INT32_MAX;
-	}
-	fs->watches->is_evicting = false;
-}
-
 /* Eviction is a task of its own, because a request in progress relies on the watches that it has seen. */
 static void free_watches(struct server *server, struct watch_pressure pressure)
 {
 	for (struct filesystem *fs = server->filesystems; pressure.should_evict && fs != NULL; fs = fs->next)
 		if (fs->mailbox->is_used && !atomic_exchange(&fs->watches->is_evicting, true))
-			post_call(fs, run_eviction, "", 0);
+			post_call(fs, fs->watches->run_eviction, "", 0);
 	if (pressure.should_prune)
 		send_control(server->output, CONTROL_ID_IGNORED, "prune");
 }
@@ -117,8 +103,7 @@ static bool add_inode_watch(struct filesystem *fs, struct inode *inode, bool rep
 		return false;
 	}
 	map_put(&fs->watches->inodes, (uint64_t)inode->watch.id, inode);
-	if (!is_directory && fs->watches->file_count++ == 0)
-		fs->watches->oldest_file = inode->watch.id;
+	fs->watches->file_count += !is_directory;
 	return true;
 }
 
@@ -154,6 +139,7 @@ void unwatch_inode(struct filesystem *fs, struct inode *inode)
 	map_remove(&fs->watches->inodes, (uint64_t)inode->watch.id);
 	/* The kernel may have removed the watch already. */
 	inotify_rm_watch(fs->server->inotify->descriptor, inode->watch.id);
+	fs->watches->removal_count += 1;
 	pthread_mutex_lock(&fs->server->lock);
 	map_remove(&fs->server->inotify->owners, (uint64_t)inode->watch.id);
 	fs->events->watch_count -= 1;
@@ -197,6 +183,8 @@ bool needs_own_watch(const struct inode *inode, const struct statx *status)
 
 bool is_change_detectable(const struct inode *inode, const struct statx *status)
 {
+	if (needs_revalidation(inode))
+		return false;
 	return inode->watch.id >= 0 || (inode->dentries != NULL && !needs_own_watch(inode, status) &&
 	                                inode->dentries->directory->watch.id >= 0);
 }

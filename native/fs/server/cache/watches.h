@@ -4,6 +4,7 @@
 
 #include "server/inodes/inode.h"
 #include "server/runtime/filesystem.h"
+#include "server/runtime/mailbox.h"
 
 /* The watches of one filesystem. */
 struct watch_set {
@@ -11,10 +12,12 @@ struct watch_set {
 	struct map inodes;
 	/* The watched files that other processes may have open for writing, keyed by nodeid. */
 	struct map suspects;
-	/* The number of watches on anything but directories, and a watch descriptor that is not above theirs. */
+	/* The number of watches on anything but directories. */
 	size_t file_count;
-	int oldest_file;
-	/* True while a task to drop file watches is queued. */
+	/* The number of removed watches whose IN_IGNORED may still be in the kernel's queue. */
+	size_t removal_count;
+	/* The task that drops file watches (coherence/watch-eviction.h), and whether it is queued. */
+	worker_function *run_eviction;
 	atomic_bool is_evicting;
 };
 

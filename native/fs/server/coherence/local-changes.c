@@ -56,8 +56,7 @@ static void invalidate_after_event(struct filesystem *fs, struct inode *inode, c
 		return;
 	}
 	report_if_overwritten(fs, inode, current, mask);
-	inode->status = *current;
-	invalidate_inode(fs, inode);
+	invalidate_with_status(fs, inode, current);
 }
 
 /* What is below an unsearchable directory counts as changed, because it may become reachable again. */

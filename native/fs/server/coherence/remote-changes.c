@@ -32,6 +32,9 @@ void push_attributes(struct filesystem *fs, struct inode *inode)
 
 void record_remote_change(struct filesystem *fs, struct inode *inode)
 {
+	/* The new ctime would hide an earlier local change. */
+	if (needs_revalidation(inode))
+		finish_revalidation(fs, inode, false);
 	inode->epochs.remote_change = fs->epochs->last_remote_change = fs->epochs->current;
 	inode->remote.is_cached = true;
 	expedite_content(fs->server->output, inode->nodeid);

@@ -22,8 +22,19 @@ void invalidate_if_changed(struct filesystem *fs, struct inode *inode, const str
 	if (S_ISREG(current->stx_mode) && is_owner_only(current->stx_mode) &&
 	    !(inode->remote.hints & HINT_PRIVATE))
 		set_inode_hints(fs, inode, inode->remote.hints | HINT_PROTECTED | HINT_PRIVATE);
+	invalidate_with_status(fs, inode, current);
+}
+
+void invalidate_with_status(struct filesystem *fs, struct inode *inode, const struct statx *current)
+{
+	/* After chmod(2), link(2) or lost events, the node should look in its disk cache before it asks for content. */
+	bool is_probably_same = !has_young_ctime(inode) && inode->status.stx_size == current->stx_size &&
+	                        is_same_time(&inode->status.stx_mtime, &current->stx_mtime);
 	inode->status = *current;
-	invalidate_inode(fs, inode);
+	if (is_probably_same)
+		expire_inode(fs, inode);
+	else
+		invalidate_inode(fs, inode);
 }
 
 void record_sent_attributes(struct filesystem *fs, struct inode *inode, const struct statx *status)

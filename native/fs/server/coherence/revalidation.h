@@ -7,6 +7,8 @@
 
 /* Invalidates the inode if its current status differs from the cached one. */
 void invalidate_if_changed(struct filesystem *fs, struct inode *inode, const struct statx *current);
+/* Replaces the cached status, and invalidates the inode even if that status is the same. */
+void invalidate_with_status(struct filesystem *fs, struct inode *inode, const struct statx *current);
 /* Records the status that a response is about to send to the kernel, invalidating stale content first. */
 void record_sent_attributes(struct filesystem *fs, struct inode *inode, const struct statx *status);
 

@@ -8,14 +8,17 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "fetch.h"
 #include "owner-changes.h"
 #include "server/access/export-policy.h"
 #include "server/access/ownership.h"
+#include "server/cache/invalidation.h"
 #include "server/cache/watches.h"
 #include "server/coherence/local-changes.h"
 #include "server/coherence/other-writers.h"
 #include "server/coherence/remote-changes.h"
 #include "server/coherence/revalidation.h"
+#include "server/coherence/watch-eviction.h"
 #include "server/inodes/file-status.h"
 #include "server/runtime/blocking-call.h"
 #include "server/state/failed-writes.h"
@@ -48,10 +51,22 @@ static void flush_handles(struct filesystem *fs, const struct inode *inode)
 		flush_handle(fs, each);
 }
 
+/* This request takes the place of the fetch that would follow the open, so it pushes the same. */
+static void revalidate_for_open(struct filesystem *fs, const struct request *request)
+{
+	revalidate_content(fs, request->inode);
+	if (!request->inode->remote.has_content)
+		return;
+	push_attributes(fs, request->inode);
+	push_readahead(fs, request->inode, request->header->pid, false);
+}
+
 int do_getattr(struct filesystem *fs, struct request *request, const struct fuse_getattr_in *in)
 {
 	flush_handles(fs, request->inode);
 	int lost_error = find_lost_write(fs->server->failed_writes, request->command, request->inode);
+	if (lost_error == 0 && needs_revalidation(request->inode))
+		revalidate_for_open(fs, request);
 	if (lost_error == 0)
 		return respond_with_attributes(fs, request);
 	/*

@@ -8,6 +8,8 @@
  *
  * Compilers, git and shell patterns go through a directory in another order. Content would then often be wasted,
  * but hashes are small. So if the node expects to have the content, it gets the hashes of a file's neighbors.
+ *
+ * Each pushed file takes a watch. Once none are spare, only access that has proven sequential gets readahead.
  */
 #include "fetch.h"
 
@@ -16,6 +18,10 @@
 
 #include "file-blocks.h"
 #include "file-read.h"
+#include "server/cache/invalidation.h"
+#include "server/cache/watch-budget.h"
+#include "server/coherence/remote-changes.h"
+#include "server/coherence/watch-eviction.h"
 #include "server/inodes/inode.h"
 #include "server/runtime/output.h"
 
@@ -44,8 +50,11 @@ static struct dentry *next_listed(const struct dentry *entry)
 
 static bool is_worth_pushing(const struct inode *inode)
 {
-	return inode != NULL && S_ISREG(inode->status.stx_mode) && inode->status.stx_size > 0 &&
-	       !(inode->remote.hints & HINT_PRIVATE) && !inode->remote.has_content && inode->handles == NULL;
+	if (inode == NULL || !S_ISREG(inode->status.stx_mode) || inode->handles != NULL)
+		return false;
+	if (inode->remote.has_content)
+		return needs_revalidation(inode);
+	return inode->status.stx_size > 0 && !(inode->remote.hints & HINT_PRIVATE);
 }
 
 /* Returns true if no unread file comes shortly before this one in listing order. */
@@ -57,6 +66,26 @@ static bool is_first_unread(const struct dentry *entry)
 	return true;
 }
 
+/* Returns the next file in listing order that is worth pushing, or NULL if there is none nearby. */
+static const struct dentry *find_next_unread(const struct dentry *entry)
+{
+	for (unsigned i = 0; i < NEIGHBOR_DISTANCE_MAX && (entry = next_listed(entry)) != NULL; i += 1)
+		if (is_worth_pushing(entry->inode))
+			return entry;
+	return NULL;
+}
+
+/* Sends what the node needs in order to read a small file without a request. Returns false on failure. */
+static bool push_or_revalidate(struct filesystem *fs, struct inode *inode, uint32_t command,
+                               enum push_kind kind)
+{
+	revalidate_content(fs, inode);
+	if (!inode->remote.has_content)
+		return push_small_file(fs, inode, command, kind);
+	push_attributes(fs, inode);
+	return true;
+}
+
 static void push_window(struct filesystem *fs, const struct dentry *entry, uint32_t command,
                         enum push_kind kind)
 {
@@ -64,13 +93,11 @@ static void push_window(struct filesystem *fs, const struct dentry *entry, uint3
 	uint64_t bytes_left = (uint64_t)directory->readahead.window * BYTES_PER_FILE;
 	if (bytes_left > WINDOW_BYTES_MAX)
 		bytes_left = WINDOW_BYTES_MAX;
-	for (unsigned pushed_count = 0; (entry = next_listed(entry)) != NULL;) {
+	for (unsigned pushed_count = 0; (entry = find_next_unread(entry)) != NULL;) {
 		struct inode *next = entry->inode;
-		if (!is_worth_pushing(next))
-			continue;
 		uint64_t size = next->status.stx_size;
 		if (pushed_count == directory->readahead.window || size > bytes_left ||
-		    !push_small_file(fs, next, command, kind)) {
+		    !push_or_revalidate(fs, next, command, kind)) {
 			directory->readahead.next = next->nodeid;
 			return;
 		}
@@ -92,14 +119,12 @@ static void push_neighbors(struct filesystem *fs, const struct dentry *entry, ui
 		struct inode *inode = *side == NULL ? NULL : (*side)->inode;
 		if (!is_worth_pushing(inode) || inode->status.stx_size > NEIGHBOR_BYTES_MAX)
 			continue;
-		push_small_file(fs, inode, command, PUSH_HASHES);
+		push_or_revalidate(fs, inode, command, PUSH_HASHES);
 		pushed_count += 1;
 	}
 }
 
-/* Pushes the files that may be read after `inode`. `has_content` says that the node has asked for its content too. */
-static void push_readahead(struct filesystem *fs, const struct inode *inode, uint32_t command,
-                           bool has_content)
+void push_readahead(struct filesystem *fs, const struct inode *inode, uint32_t command, bool has_content)
 {
 	/* Only a file with a watch is pushed. */
 	if (inode->dentries == NULL || inode->watch.id < 0)
@@ -114,6 +139,11 @@ static void push_readahead(struct filesystem *fs, const struct inode *inode, uin
 		fs->readahead->window = 0;
 	directory->readahead.window = window < WINDOW_FILES_MAX ? window : WINDOW_FILES_MAX;
 	directory->readahead.next = 0;
+	if (!is_sequential && !has_spare_watches(fs->server->watch_budget)) {
+		const struct dentry *next = find_next_unread(inode->dentries);
+		directory->readahead.next = next != NULL ? next->inode->nodeid : 0;
+		return;
+	}
 	if (!is_sequential && !has_content &&
 	    ++directory->readahead.scattered_hit_count >= SCATTERED_HITS_MIN)
 		push_neighbors(fs, inode->dentries, command);

@@ -12,6 +12,11 @@ struct readahead {
 	uint32_t command;
 };
 
+/*
+ * Pushes the files that may be read after `inode`. `has_content` says that the node has asked for its content too.
+ * Overwrites the response buffer.
+ */
+void push_readahead(struct filesystem *fs, const struct inode *inode, uint32_t command, bool has_content);
 /* Handles OPCODE_FETCH. Each turn changes `in` to what remains. */
 int do_fetch(struct filesystem *fs, struct request *request, struct fetch_in *in);
 

@@ -14,6 +14,7 @@
 #include "server/coherence/program-changes.h"
 #include "server/coherence/remote-changes.h"
 #include "server/coherence/revalidation.h"
+#include "server/coherence/watch-eviction.h"
 #include "server/inodes/file-status.h"
 #include "server/protocol/control.generated.h"
 #include "server/state/failed-writes.h"
@@ -66,6 +67,7 @@ int begin_read(struct filesystem *fs, const struct request *request, uint64_t ha
 	}
 	if (descriptor < 0)
 		return -1;
+	revalidate_content(fs, inode);
 	/*
 	 * Put an inotify watch on the file itself. The file may have a hard link in an unwatched directory, and
 	 * a write through that link would go unnoticed. Without a watch, the kernel must stop trusting the cached

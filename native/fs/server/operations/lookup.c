@@ -11,11 +11,13 @@
 #include "server/access/export-policy.h"
 #include "server/access/ownership.h"
 #include "server/access/path-access.h"
+#include "server/cache/invalidation.h"
 #include "server/cache/watch-budget.h"
 #include "server/cache/watches.h"
 #include "server/coherence/eviction.h"
 #include "server/coherence/local-changes.h"
 #include "server/coherence/revalidation.h"
+#include "server/coherence/watch-eviction.h"
 #include "server/inodes/file-status.h"
 #include "server/inodes/inode-table.h"
 #include "server/tree/mount-crossing.h"
@@ -199,6 +201,11 @@ int lookup_entry(struct filesystem *fs, struct inode *directory, const char *nam
 	 * replaced it.
 	 */
 	bool is_open = open_inode(fs, inode) == 0;
+	if (needs_revalidation(inode)) {
+		revalidate_content(fs, inode);
+		/* The file may have changed before its watch was restored. */
+		is_watched = is_watched && is_open && stat_file(inode->descriptor, "", &status) == 0;
+	}
 	bool may_be_linked = may_gain_links(fs, inode);
 	if (is_watched && (needs_own_watch(inode, &status) || (may_be_linked && S_ISLNK(status.stx_mode))) &&
 	    inode->watch.id < 0)

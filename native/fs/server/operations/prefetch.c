@@ -10,6 +10,7 @@
 
 #include "file-blocks.h"
 #include "listings.h"
+#include "server/cache/watch-budget.h"
 #include "server/coherence/local-changes.h"
 #include "server/inodes/inode-table.h"
 #include "server/tree/mounts.h"
@@ -72,6 +73,8 @@ static void prefetch_file(struct filesystem *fs, struct inode *inode)
 	uint64_t size = inode->status.stx_size;
 	if (inode->remote.is_read || inode->prefetch.is_prefetched ||
 	    size > BUDGET_BYTES - fs->prefetch->bytes)
+		return;
+	if (inode->watch.id < 0 && !has_spare_watches(fs->server->watch_budget))
 		return;
 	inode->prefetch.is_prefetched = true;
 	fs->prefetch->bytes += size;

@@ -12,6 +12,7 @@
 #include "server/coherence/local-changes.h"
 #include "server/coherence/remote-changes.h"
 #include "server/coherence/writer-checks.h"
+#include "server/coherence/watch-eviction.h"
 #include "server/inodes/inode-table.h"
 #include "server/operations/directory-flock.h"
 #include "server/operations/fetch.h"
@@ -60,6 +61,7 @@ static void *run_worker(void *argument)
 		 */
 		if (task == NULL || fs->epochs->last_remote_change == fs->epochs->current)
 			handle_local_changes(fs);
+		drain_removal_events(fs);
 		retry_locks(fs);
 		evict_descriptors(fs);
 		release_if_unused(fs);
@@ -96,6 +98,7 @@ struct filesystem *create_filesystem(struct server *server, uint64_t number)
 	init_mailbox(fs->mailbox, run_worker);
 	pthread_mutex_init(&fs->blocking_call->lock, NULL);
 	fs->inodes->last_nodeid = (number << FILESYSTEM_SHIFT) + ROOT_NODEID - 1;
+	fs->watches->run_eviction = run_watch_eviction;
 	fs->epochs->current = 1;
 	return fs;
 }
