@@ -189,7 +189,8 @@ struct pushed_attributes {
 struct list_in {
 	/* The file server ignores the request if the directory has more names, or more than LISTING_NAMES_MAX. */
 	uint32_t names_max;
-	uint32_t padding;
+	/* 1 if a process is reading the directory, or 0 if it has only looked names up. */
+	uint32_t is_being_read;
 };
 
 /* The start of MESSAGE_LISTING. */

@@ -21,7 +21,7 @@ enum {
 static void request_listing(struct directory_cache *cache, const struct fuse_in_header *cause,
                             uint32_t names_max)
 {
-	struct list_in in = {.names_max = names_max};
+	struct list_in in = {.names_max = names_max, .is_being_read = cause->opcode != FUSE_LOOKUP};
 	struct fuse_in_header header = {.len = sizeof header + sizeof in,
 	                                .opcode = OPCODE_LIST,
 	                                .unique = cause->unique & SYSTEM_MOUNT_BIT,

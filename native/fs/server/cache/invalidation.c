@@ -143,6 +143,12 @@ void revoke_listing(struct filesystem *fs, struct inode *directory)
 	fs->server->output->invalidation_count += 1;
 }
 
+void request_prune(struct server *server)
+{
+	server->last_prune_ms = now_ms();
+	send_control(server->output, CONTROL_ID_IGNORED, "prune");
+}
+
 void set_inode_hints(struct filesystem *fs, struct inode *inode, uint32_t hints)
 {
 	if (inode->remote.hints == hints)

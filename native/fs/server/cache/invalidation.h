@@ -33,6 +33,8 @@ void report_name_change(struct filesystem *fs, struct inode *directory, const ch
                         enum name_change change);
 /* Makes the node drop its listing of a directory, if it has one, because changes to it may go unnoticed. */
 void revoke_listing(struct filesystem *fs, struct inode *directory);
+/* Makes the node evict all dentries that no process uses. Any thread may call this function. */
+void request_prune(struct server *server);
 /* Sets the inode's mask of `enum inode_hint`, and tells the remote node if it has changed. */
 void set_inode_hints(struct filesystem *fs, struct inode *inode, uint32_t hints);
 /* Records that the node is about to get content, or has written some, while the file has its cached status. */

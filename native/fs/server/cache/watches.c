@@ -64,7 +64,7 @@ static void free_watches(struct server *server, struct watch_pressure pressure)
 		if (fs->mailbox->is_used && !atomic_exchange(&fs->watches->is_evicting, true))
 			post_call(fs, fs->watches->run_eviction, "", 0);
 	if (pressure.should_prune)
-		send_control(server->output, CONTROL_ID_IGNORED, "prune");
+		request_prune(server);
 }
 
 /*

@@ -1,18 +1,21 @@
 /* Evicts dentries, and frees the inodes that the remote kernel has forgotten. */
 #include "eviction.h"
 
+#include <sys/param.h>
+
+#include "clock.h"
 #include "server/access/path-access.h"
 #include "server/cache/invalidation.h"
 #include "server/cache/watches.h"
 
 enum {
-	/* Above this count, unused dentries are evicted. Each costs half a kilobyte, including its inode. */
-	DENTRIES_SOFT_LIMIT = 250 * 1000,
+	/* How long a prune counts as evidence that the files in use do not fit. */
+	PRUNE_MEMORY_MS = 10 * 60 * 1000,
 	/*
 	 * A hard limit, so that a remote node that never evicts dentries cannot exhaust the local node's
 	 * memory.
 	 */
-	DENTRIES_HARD_LIMIT = 4 * DENTRIES_SOFT_LIMIT,
+	DENTRIES_HARD_LIMIT = 1000 * 1000,
 };
 
 /*
@@ -38,18 +41,18 @@ static void evict_negative_dentries(struct filesystem *fs)
  */
 void limit_dentries(struct filesystem *fs)
 {
-	size_t count = fs->inodes->dentry_count;
-	if (count < DENTRIES_SOFT_LIMIT)
-		fs->inodes->dentry_threshold = DENTRIES_SOFT_LIMIT;
+	size_t count = fs->inodes->dentry_count, limit = fs->inodes->dentry_limit;
+	if (count < limit)
+		fs->inodes->dentry_threshold = limit;
 	if (count < fs->inodes->dentry_threshold)
 		return;
 	/*
 	 * Raise the threshold, because the count will not fall at once: FORGETs take a while to arrive, and
 	 * dentries that are in use are never evicted.
 	 */
-	fs->inodes->dentry_threshold = count + DENTRIES_SOFT_LIMIT / 4;
+	fs->inodes->dentry_threshold = count + limit / 4;
 	evict_negative_dentries(fs);
-	send_control(fs->server->output, CONTROL_ID_IGNORED, "prune");
+	request_prune(fs->server);
 }
 
 void forget_inode(struct filesystem *fs, struct inode *inode, uint64_t nlookup)
@@ -67,9 +70,14 @@ void forget_inode(struct filesystem *fs, struct inode *inode, uint64_t nlookup)
 	inode_free(fs->inodes, inode);
 }
 
-bool has_room_for_dentries(const struct inode_table *inodes, size_t count)
+size_t count_listable_names(const struct filesystem *fs, bool is_speculative)
 {
-	return inodes->dentry_count + count < DENTRIES_SOFT_LIMIT;
+	int64_t prune_ms = fs->server->last_prune_ms;
+	if (is_speculative && prune_ms != 0 && now_ms() < prune_ms + PRUNE_MEMORY_MS)
+		return 0;
+	size_t limit = is_speculative ? fs->inodes->dentry_limit / 2 : fs->inodes->dentry_limit;
+	size_t count = MAX(fs->inodes->dentry_count, fs->inodes->listed_name_count);
+	return count < limit ? limit - count : 0;
 }
 
 bool can_add_dentry(const struct inode_table *inodes)

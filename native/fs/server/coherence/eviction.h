@@ -9,8 +9,11 @@
 void limit_dentries(struct filesystem *fs);
 /* Handles FORGET: subtracts `nlookup` from the lookup count, and frees the inode when the count reaches 0. */
 void forget_inode(struct filesystem *fs, struct inode *inode, uint64_t nlookup);
-/* Returns true if `count` more dentries would not cause an eviction. */
-bool has_room_for_dentries(const struct inode_table *inodes, size_t count);
+/*
+ * Returns how many names a listing may have now. Speculative listings, of directories that no process is reading,
+ * stop at half of the limit and pause after a prune. Otherwise they would cause the next prune, and then start again.
+ */
+size_t count_listable_names(const struct filesystem *fs, bool is_speculative);
 /*
  * Returns false if the dentry count has reached its hard limit, which means that the remote node ignores
  * requests to evict. Lookups of new names must then fail.

@@ -62,6 +62,7 @@ void inode_free(struct inode_table *table, struct inode *inode)
 		dentry_remove(table, inode->children);
 	lru_move(inode, NULL);
 	inode_close_descriptor(table, &inode->descriptor);
+	table->listed_name_count -= inode->listing.count;
 	snapshot_free(&inode->listing);
 	map_remove(&table->by_nodeid, inode->nodeid);
 	map_clear(&inode->watch.watchers);

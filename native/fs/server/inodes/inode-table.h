@@ -15,7 +15,10 @@ struct inode_table {
 	/* The dentries, keyed by a hash of directory and name. */
 	struct map dentries;
 	size_t dentry_count;
-	/* The number of dentries that triggers the next eviction (coherence/eviction.h). */
+	/* The number of names in all directory snapshots. A listed name need not have a dentry. */
+	size_t listed_name_count;
+	/* The soft limit on dentries, and the number that triggers the next eviction (coherence/eviction.h). */
+	size_t dentry_limit;
 	size_t dentry_threshold;
 	/* Atomic, because other workers take nodeids for the roots of mounts. */
 	_Atomic uint64_t last_nodeid;

@@ -9,7 +9,7 @@
  * Compilers, git and shell patterns go through a directory in another order. Content would then often be wasted,
  * but hashes are small. So if the node expects to have the content, it gets the hashes of a file's neighbors.
  *
- * Each pushed file takes a watch. Once none are spare, only access that has proven sequential gets readahead.
+ * Once watches or dentries run short, only access that has proven sequential gets readahead.
  */
 #include "fetch.h"
 
@@ -20,6 +20,7 @@
 #include "file-read.h"
 #include "server/cache/invalidation.h"
 #include "server/cache/watch-budget.h"
+#include "server/coherence/eviction.h"
 #include "server/coherence/remote-changes.h"
 #include "server/coherence/watch-eviction.h"
 #include "server/inodes/inode.h"
@@ -124,6 +125,11 @@ static void push_neighbors(struct filesystem *fs, const struct dentry *entry, ui
 	}
 }
 
+static bool has_spare_capacity(const struct filesystem *fs)
+{
+	return has_spare_watches(fs->server->watch_budget) && count_listable_names(fs, true) > 0;
+}
+
 void push_readahead(struct filesystem *fs, const struct inode *inode, uint32_t command, bool has_content)
 {
 	/* Only a file with a watch is pushed. */
@@ -139,7 +145,7 @@ void push_readahead(struct filesystem *fs, const struct inode *inode, uint32_t c
 		fs->readahead->window = 0;
 	directory->readahead.window = window < WINDOW_FILES_MAX ? window : WINDOW_FILES_MAX;
 	directory->readahead.next = 0;
-	if (!is_sequential && !has_spare_watches(fs->server->watch_budget)) {
+	if (!is_sequential && !has_spare_capacity(fs)) {
 		const struct dentry *next = find_next_unread(inode->dentries);
 		directory->readahead.next = next != NULL ? next->inode->nodeid : 0;
 		return;

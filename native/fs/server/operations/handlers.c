@@ -38,7 +38,7 @@ int run_handler(struct filesystem *fs, struct request *request, struct decoded_r
 	switch (in->header.opcode) {
 	case FUSE_LOOKUP:
 		if (is_listed_by_name_only(fs, request->inode, in->name))
-			send_listing(fs, request->inode, LISTING_NAMES_MAX, false);
+			send_listing(fs, request->inode, LISTING_NAMES_MAX, LIST_AHEAD);
 		return do_lookup(fs, request, in->name);
 	case FUSE_GETATTR:
 		return do_getattr(fs, request, &in->getattr);

@@ -10,13 +10,16 @@
  */
 #include "listings.h"
 
+#include <fcntl.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "file-read.h"
 #include "lookup.h"
 #include "readdir.h"
 #include "server/access/export-policy.h"
+#include "server/cache/invalidation.h"
 #include "server/cache/watch-budget.h"
 #include "server/cache/watches.h"
 #include "server/coherence/eviction.h"
@@ -81,7 +84,7 @@ static void send_subtree(struct filesystem *fs, uint32_t command, struct inode *
 			struct inode *child = entry == NULL ? NULL : entry->inode;
 			if (child == NULL || !S_ISDIR(child->status.stx_mode) || is_listed(fs, child))
 				continue;
-			if (!send_listing(fs, child, names_left, false)) {
+			if (!send_listing(fs, child, names_left, LIST_AHEAD)) {
 				/* Finding that a directory is too large has a cost too. */
 				names_left /= 2;
 				continue;
@@ -98,7 +101,8 @@ int do_list(struct filesystem *fs, struct request *request, const struct list_in
 	struct inode *directory = request->inode;
 	bool is_new = !is_listed(fs, directory);
 	directory->remote.is_in_directory_cache = true;
-	if (!send_listing(fs, directory, in->names_max, false) || !is_new)
+	enum listing_kind kind = in->is_being_read ? LIST_ON_DEMAND : LIST_AHEAD;
+	if (!send_listing(fs, directory, in->names_max, kind) || !is_new)
 		return NO_RESPONSE;
 	report_use(fs, directory, request->command->id);
 	if (count_path_components(directory) >= SUBTREE_DEPTH_MIN)
@@ -115,6 +119,20 @@ static void send_part(struct listing_writer *writer, uint32_t flags)
 	buffer_free(&writer->entries);
 }
 
+/* Returns false if looking the name up in an open directory adds no watch. */
+static bool may_take_watch(struct filesystem *fs, const struct inode *directory, const char *name,
+                           uint32_t type)
+{
+	struct statx status;
+	if (type != DT_REG ||
+	    stat_file_with_flags(directory->descriptor, name, AT_STATX_DONT_SYNC, &status) != 0)
+		return true;
+	const struct inode *inode = inode_find_by_status(fs->inodes, &status);
+	if (inode == NULL)
+		return status.stx_nlink > 1;
+	return inode->watch.id < 0 && (needs_own_watch(inode, &status) || needs_revalidation(inode));
+}
+
 /*
  * Looks a name up that no process has asked for. Such a lookup must not use up the watches and descriptors that
  * requested files need. Leaves `out` zeroed if the node has to ask, and returns the inode, if there is one.
@@ -122,9 +140,10 @@ static void send_part(struct listing_writer *writer, uint32_t flags)
 static struct inode *lookup_ahead(struct filesystem *fs, struct inode *directory, const char *name,
                                   uint32_t type, struct fuse_entry_out *out)
 {
-	if ((type != DT_REG && !has_spare_watches(fs->server->watch_budget)) ||
-	    is_watched_mount_point(fs->server->mount_points, directory, name) ||
-	    open_inode(fs, directory) != 0 || lookup_entry(fs, directory, name, out) != 0)
+	if (is_watched_mount_point(fs->server->mount_points, directory, name) ||
+	    open_inode(fs, directory) != 0 ||
+	    (!has_spare_watches(fs->server->watch_budget) && may_take_watch(fs, directory, name, type)) ||
+	    lookup_entry(fs, directory, name, out) != 0)
 		*out = (struct fuse_entry_out){0};
 	struct inode *inode = inode_find(fs->inodes, out->nodeid);
 	if (inode == NULL)
@@ -188,18 +207,20 @@ static bool read_directory(struct filesystem *fs, struct inode *directory, size_
 		return false;
 	/* Without search permission, a missing name gives EACCES, not ENOENT. */
 	if (stat_file(directory->descriptor, ".", &status) != 0 ||
-	    refresh_snapshot(fs, directory, names_max) != 0 ||
-	    !has_room_for_dentries(fs->inodes, directory->listing.count))
+	    refresh_snapshot(fs, directory, names_max) != 0)
 		return false;
 	invalidate_if_changed(fs, directory, &status);
 	directory->remote.is_cached = true;
 	return true;
 }
 
-bool send_listing(struct filesystem *fs, struct inode *directory, size_t names_max, bool is_sparse)
+bool send_listing(struct filesystem *fs, struct inode *directory, size_t names_max, enum listing_kind kind)
 {
-	if (!read_directory(fs, directory, names_max < LISTING_NAMES_MAX ? names_max : LISTING_NAMES_MAX))
+	size_t listable_count = count_listable_names(fs, kind != LIST_ON_DEMAND);
+	names_max = MIN(names_max, MIN(listable_count, LISTING_NAMES_MAX));
+	if (names_max == 0 || !read_directory(fs, directory, names_max))
 		return false;
+	bool is_sparse = kind == LIST_AHEAD_SPARSELY;
 	const struct snapshot *names = &directory->listing;
 	struct listing_writer writer = {fs, directory, {directory->nodeid, LISTING_FIRST, 0}, {0}, is_sparse};
 	for (size_t i = 0; i < names->count; i += 1)

@@ -91,8 +91,8 @@ static void prefetch_path(struct filesystem *fs, const struct prefetch_item *ite
 		/* Commands reach even the system directories through the main mount's `/`. */
 		fs->is_system_mount = item->is_system_mount && inode->nodeid != ROOT_NODEID;
 		/* A profile lacks the files that were only looked up, but a compiler reads what it finds. */
-		bool is_sparse = fs->server->is_for_recipes;
-		if (!is_listed(fs, inode) && !send_listing(fs, inode, SMALL_LISTING_NAMES_MAX, is_sparse) &&
+		enum listing_kind kind = fs->server->is_for_recipes ? LIST_AHEAD_SPARSELY : LIST_AHEAD;
+		if (!is_listed(fs, inode) && !send_listing(fs, inode, SMALL_LISTING_NAMES_MAX, kind) &&
 		    inode->children == NULL)
 			return;
 		size_t length = *rest == '/' ? strcspn(rest + 1, "/") : 0;

@@ -12,6 +12,7 @@
 #include "server/access/export-policy.h"
 #include "server/cache/invalidation.h"
 #include "server/cache/watches.h"
+#include "server/inodes/inode-table.h"
 #include "server/inodes/paths.h"
 #include "server/tree/mount-points.h"
 #include "server/tree/open-inode.h"
@@ -48,11 +49,14 @@ int refresh_snapshot(struct filesystem *fs, struct inode *directory, size_t name
 	int error = fresh.count > names_max ? EFBIG : errno;
 	closedir(stream);
 	add_synthetic_links(fs, directory, &fresh);
-	if (error == 0)
-		snapshot_replace(&directory->listing, &fresh);
-	else
+	if (error != 0) {
 		snapshot_free(&fresh);
-	return error;
+		return error;
+	}
+	fs->inodes->listed_name_count -= directory->listing.count;
+	fs->inodes->listed_name_count += fresh.count;
+	snapshot_replace(&directory->listing, &fresh);
+	return 0;
 }
 
 /*

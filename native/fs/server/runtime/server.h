@@ -20,6 +20,8 @@ struct server {
 	atomic_bool has_barriers;
 	/* The number of MESSAGE_PROGRAM_CHANGED that the remote node has yet to respond to. */
 	atomic_uint pending_program_changes;
+	/* When the node was last told to evict its unused dentries, or 0. */
+	_Atomic int64_t last_prune_ms;
 	/* An eventfd(2) that wakes the main thread. */
 	int wakeup;
 	/* The number of filesystems that have been used, and the total size of their unfinished tasks. */

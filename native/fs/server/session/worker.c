@@ -24,6 +24,7 @@
 #include "server/state/handles.h"
 #include "server/state/write-credit.h"
 #include "server/tree/descriptor-cache.h"
+#include "wire/cache-limit.h"
 
 static void release_fenced_files(struct filesystem *fs)
 {
@@ -98,6 +99,7 @@ struct filesystem *create_filesystem(struct server *server, uint64_t number)
 	init_mailbox(fs->mailbox, run_worker);
 	pthread_mutex_init(&fs->blocking_call->lock, NULL);
 	fs->inodes->last_nodeid = (number << FILESYSTEM_SHIFT) + ROOT_NODEID - 1;
+	fs->inodes->dentry_limit = read_cached_names_max();
 	fs->watches->run_eviction = run_watch_eviction;
 	fs->epochs->current = 1;
 	return fs;
