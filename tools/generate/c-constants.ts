@@ -16,6 +16,7 @@ import {
   deniedActions,
   eventKinds,
   ruleKinds,
+  USED_PATHS_MAX,
 } from '../../src/core/wire/file-server.ts';
 import { mountObstacles, OBSTACLE_SEPARATOR } from '../../src/core/wire/forwarding-error.ts';
 import { formatEnum, formatHeaderFile, formatList, formatStrings } from './c-syntax.ts';
@@ -52,6 +53,7 @@ export function formatControlProtocol(): string {
     formatKeywords(eventKinds, 'EVENT_'),
     formatKeywords(ruleKinds, 'RULE_NAME_'),
     formatKeywords(deniedActions, 'ACTION_'),
+    formatEnum({ USED_PATHS_MAX }),
   );
 }
 

@@ -114,3 +114,6 @@ export const ruleKinds = ['secret', 'read-only', 'private', 'usable', 'readable'
 
 /** What the export policy can deny. `replace` and `change-access` concern a protected path's ancestor. */
 export const deniedActions = ['read', 'change', 'replace', 'set-id', 'change-access'] as const;
+
+/** The most `used` events that one command causes, and the most paths in a prefetch profile. */
+export const USED_PATHS_MAX = 8192;

@@ -58,6 +58,8 @@ struct command {
 	_Atomic enum fence { FENCE_NONE, FENCE_KEEPING_FILES, FENCE_CLOSING_FILES } fence;
 	/* The number of open files that the agent has been told about. */
 	atomic_uint reported_file_count;
+	/* The number of used paths that it has been told about (file-read.c). */
+	atomic_uint used_path_count;
 	/* The dsh process that waits for the command, or 0, and a pidfd for that process, or -1. */
 	pid_t client;
 	int client_pidfd;

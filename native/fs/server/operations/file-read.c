@@ -137,11 +137,21 @@ int do_lseek(struct filesystem *fs, struct request *request, const struct fuse_l
 	return error;
 }
 
+/* Returns false once the agent has as many of the command's paths as a prefetch profile holds. */
+static bool reserve_used_path(struct server *server, uint32_t command_id)
+{
+	struct command *command = acquire_command(server->commands, command_id);
+	bool has_room = command->used_path_count < USED_PATHS_MAX;
+	command->used_path_count += has_room;
+	release_command(command);
+	return has_room;
+}
+
 void report_use(struct filesystem *fs, struct inode *inode, uint32_t command)
 {
 	char path[PATH_MAX + 1];
 	if (inode->prefetch.is_use_reported || command == 0 || inode->origin.is_remote ||
-	    open_inode(fs, inode) != 0 || !inode_path(inode, path))
+	    !reserve_used_path(fs->server, command) || open_inode(fs, inode) != 0 || !inode_path(inode, path))
 		return;
 	inode->prefetch.is_use_reported = true;
 	if (S_ISDIR(inode->status.stx_mode) && inode->nodeid != ROOT_NODEID)

@@ -53,4 +53,8 @@
 #define ACTION_SET_ID "set-id"
 #define ACTION_CHANGE_ACCESS "change-access"
 
+enum {
+	USED_PATHS_MAX = 8192,
+};
+
 #endif

@@ -9,7 +9,7 @@ import { createHash } from 'node:crypto';
 import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { ControlCommand } from '../../../core/wire/file-server.ts';
+import { type ControlCommand, USED_PATHS_MAX } from '../../../core/wire/file-server.ts';
 import {
   isInRemoteCommand,
   privatePaths,
@@ -43,7 +43,6 @@ type PathAges = Map<string, number>;
 
 /** Longer paths do not fit in a control command. */
 const PATH_BYTES_MAX = 4096;
-const PATHS_MAX = 8192;
 const PROFILES_MAX = 256;
 /** Directories are exempt, because the node does not report that it has used a prefetched listing. */
 const FILE_AGE_MAX = 3;
@@ -120,18 +119,18 @@ async function readProfile(parent: string, name: string): Promise<PathAges> {
   const path = `${parent}/profiles/${name}`;
   // Reading a FIFO or a device might never end, and the agent could then not even exit.
   const status = await stat(path);
-  if (!status.isFile() || status.size > PATHS_MAX * PATH_BYTES_MAX) return new Map();
+  if (!status.isFile() || status.size > USED_PATHS_MAX * PATH_BYTES_MAX) return new Map();
   const text = await readFile(path, 'utf8');
   const entries = [...text.matchAll(/^(\d) (\/.*)$/gm)].map(
     ([, age, used]) => [used!, used!.endsWith('/') ? 0 : Number(age) + 1] as const,
   );
-  return new Map(entries.filter(([, age]) => age <= FILE_AGE_MAX).slice(0, PATHS_MAX));
+  return new Map(entries.filter(([, age]) => age <= FILE_AGE_MAX).slice(0, USED_PATHS_MAX));
 }
 
 /** Adds paths at the end, and drops the earliest ones if there are too many. */
 function addPaths(ages: PathAges, paths: readonly string[]): PathAges {
-  for (const path of paths.slice(0, PATHS_MAX)) ages.set(path, 0);
-  for (const path of ages.keys()) if (ages.size > PATHS_MAX) ages.delete(path);
+  for (const path of paths) ages.set(path, 0);
+  for (const path of ages.keys()) if (ages.size > USED_PATHS_MAX) ages.delete(path);
   return ages;
 }
 
