@@ -121,11 +121,13 @@ static void fetch_window(struct manifests *manifests, struct manifest *manifest,
 {
 	uint64_t file_bytes_max = guess_file_bytes_max(manifests, manifest, reader);
 	uint64_t block_count = count_file_blocks(manifest->file_bytes);
-	bool is_first = manifest->blocks == NULL, expects_hits = file_bytes_max != UINT64_MAX;
-	bool is_whole = !is_first && expects_hits &&
+	bool is_first = !manifest->has_size, expects_hits = file_bytes_max != UINT64_MAX;
+	bool has_room = has_room_for_hashes(manifests);
+	uint64_t window = has_room ? WINDOW_BLOCKS : GUESSED_BYTES_MAX / BLOCK_BYTES;
+	bool is_whole = has_room && !is_first && expects_hits &&
 	                block_count <= ++manifest->pattern.window_count * WHOLE_FILE_BLOCKS &&
 	                block_count <= FETCH_BLOCKS_MAX;
-	uint64_t limit = is_whole ? block_count : first + (is_first || expects_hits ? WINDOW_BLOCKS : 0);
+	uint64_t limit = is_whole ? block_count : first + (is_first || expects_hits ? window : 0);
 	uint64_t hashed_end = end;
 	while (hashed_end < limit && is_unrequested(manifest, hashed_end))
 		hashed_end += 1;
@@ -154,10 +156,11 @@ void fetch_on_demand(struct manifests *manifests, struct manifest *manifest, str
 void fetch_ahead(struct manifests *manifests, struct manifest *manifest, struct reader reader)
 {
 	struct access_pattern *pattern = &manifest->pattern;
-	if (manifest->blocks == NULL || manifest->bypass_count > 0 || pattern->run_bytes < BLOCK_BYTES)
+	if (!manifest->has_size || manifest->bypass_count > 0 || pattern->run_bytes < BLOCK_BYTES)
 		return;
 	uint64_t position = count_file_blocks(pattern->next_offset);
-	uint64_t ahead = MIN(HASHES_AHEAD_FACTOR * pattern->run_bytes / BLOCK_BYTES, HASHES_AHEAD_MAX);
+	uint64_t factor = has_room_for_hashes(manifests) ? HASHES_AHEAD_FACTOR : CONTENT_AHEAD_FACTOR;
+	uint64_t ahead = MIN(factor * pattern->run_bytes / BLOCK_BYTES, HASHES_AHEAD_MAX);
 	/* The windows are refilled in batches, so that there are few requests. */
 	pattern->hashed_end = MAX(pattern->hashed_end, position);
 	while (pattern->hashed_end < position + ahead / 3 && !is_unrequested(manifest, pattern->hashed_end))

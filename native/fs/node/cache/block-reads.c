@@ -49,7 +49,7 @@ struct reader get_reader(const struct waiting_read *read)
 static uint64_t find_end(const struct manifest *manifest, const struct fuse_read_in *in)
 {
 	uint64_t end = in->offset + in->size;
-	if (manifest->blocks != NULL && end > manifest->file_bytes)
+	if (manifest->has_size && end > manifest->file_bytes)
 		end = manifest->file_bytes;
 	return end > in->offset ? end : in->offset;
 }
@@ -88,14 +88,18 @@ static bool gather_data(struct manifests *manifests, struct manifest *manifest,
  * Small READs all over a file, as from a database, are not worth a block each. A block takes about as long as a round
  * trip, so blocks are fetched once the round trips have cost as much as the whole file would have.
  */
-static bool is_worth_fetching(struct manifest *manifest, const struct fuse_read_in *in, bool is_volatile)
+static bool is_worth_fetching(const struct manifests *manifests, struct manifest *manifest,
+                              const struct fuse_read_in *in, bool is_volatile)
 {
 	uint64_t block_count =
-		manifest->blocks == NULL ? ASSUMED_BLOCK_COUNT : count_file_blocks(manifest->file_bytes);
+		manifest->has_size ? count_file_blocks(manifest->file_bytes) : ASSUMED_BLOCK_COUNT;
 	if (in->size >= LARGE_READ_BYTES || manifest->pattern.run_bytes >= SEQUENCE_SLACK_BYTES)
 		return true;
+	if (in->offset > 0 && !has_room_for_hashes(manifests))
+		return false;
 	/* If the node has the blocks, only their hashes travel. That is in vain if the file changes, though. */
-	bool is_cheap = manifest->outcome == OUTCOME_HIT && block_count <= WHOLE_FILE_BLOCKS;
+	bool is_cheap = manifest->outcome == OUTCOME_HIT && block_count <= WHOLE_FILE_BLOCKS &&
+	                find_block(manifest, in->offset / BLOCK_BYTES) == NULL;
 	return ((in->offset == 0 || is_cheap) && !is_volatile) ||
 	       ++manifest->pattern.scattered_count >= block_count;
 }
@@ -114,7 +118,7 @@ enum read_result read_from_blocks(struct manifests *manifests, struct manifest *
 	}
 	if (!is_being_fetched(manifest, lacking)) {
 		if (read.fetch_count == FETCHES_PER_READ_MAX ||
-		    (read.fetch_count == 0 && !is_worth_fetching(manifest, &read.in, is_volatile)))
+		    (read.fetch_count == 0 && !is_worth_fetching(manifests, manifest, &read.in, is_volatile)))
 			return READ_UNCACHED;
 		read.fetch_count += 1;
 		fetch_on_demand(manifests, manifest, get_reader(&read), lacking,
@@ -144,7 +148,7 @@ struct manifest *receive_blocks(struct manifests *manifests, const struct messag
 	if (has_changed_since(manifests->inodes, body->nodeid, body->request_count))
 		return NULL;
 	struct manifest *manifest = get_manifest(manifests, body->nodeid);
-	manifest->is_unreported |= body->flags & BLOCKS_PUSHED && manifest->blocks == NULL;
+	manifest->is_unreported |= body->flags & BLOCKS_PUSHED && !manifest->has_size;
 	if (message->type == MESSAGE_BLOCK)
 		add_block(manifests, manifest, body);
 	else

@@ -52,39 +52,73 @@ static uint8_t *add_buffer(struct manifests *manifests, struct block *block, siz
 	return buffer->bytes;
 }
 
+static void free_block(struct manifests *manifests, struct block *block)
+{
+	free_buffer(manifests, block);
+	*(block->older == NULL ? &manifests->oldest_block : &block->older->newer) = block->newer;
+	*(block->newer == NULL ? &manifests->newest_block : &block->newer->older) = block->older;
+	manifests->block_count -= 1;
+	free(block);
+}
+
 static void free_blocks(struct manifests *manifests, struct manifest *manifest)
 {
-	for (size_t i = 0; i < manifest->capacity; i += 1)
-		free_buffer(manifests, &manifest->blocks[i]);
-	free(manifest->blocks);
-	manifest->blocks = NULL;
-	manifest->capacity = 0;
+	MAP_FOR_EACH (struct block, block, &manifest->blocks)
+		free_block(manifests, block);
+	map_clear(&manifest->blocks);
+	manifest->has_size = false;
+}
+
+static void remove_block(struct manifests *manifests, struct manifest *manifest, uint64_t index)
+{
+	struct block *block = map_remove(&manifest->blocks, index);
+	if (block != NULL)
+		free_block(manifests, block);
+	/* A map never shrinks by itself. */
+	if (manifest->blocks.count == 0)
+		map_clear(&manifest->blocks);
+}
+
+/* Adds or replaces an entry, at the expense of the oldest one. */
+static void set_block(struct manifests *manifests, struct manifest *manifest, uint64_t index,
+                      const uint8_t hash[HASH_BYTES])
+{
+	remove_block(manifests, manifest, index);
+	if (manifests->block_count == manifests->blocks_max)
+		remove_block(manifests, manifests->oldest_block->manifest, manifests->oldest_block->index);
+	struct block *block = allocate(1, sizeof *block);
+	*block = (struct block){.older = manifests->newest_block, .manifest = manifest, .index = index};
+	memcpy(block->hash, hash, HASH_BYTES);
+	*(block->older == NULL ? &manifests->oldest_block : &block->older->newer) = block;
+	manifests->newest_block = block;
+	manifests->block_count += 1;
+	map_put(&manifest->blocks, index, block);
 }
 
 void add_hashes(struct manifests *manifests, struct manifest *manifest, const struct file_blocks *message)
 {
 	const uint8_t *hash = (const uint8_t *)(message + 1);
-	if (manifest->blocks == NULL || manifest->file_bytes != message->file_bytes) {
-		uint64_t count = count_file_blocks(message->file_bytes);
+	if (manifest->file_bytes != message->file_bytes)
 		free_blocks(manifests, manifest);
-		manifest->capacity = count == 0 ? 1 : count < FETCH_BLOCKS_MAX ? count : FETCH_BLOCKS_MAX;
-		manifest->blocks = allocate(manifest->capacity, sizeof *manifest->blocks);
-		manifest->file_bytes = message->file_bytes;
-	}
+	manifest->has_size = true;
+	manifest->file_bytes = message->file_bytes;
 	for (uint64_t index = message->first_block; index < message->first_block + message->count;
 	     index += 1, hash += HASH_BYTES) {
-		struct block *block = &manifest->blocks[index % manifest->capacity];
-		if (find_block(manifest, index) != NULL && memcmp(block->hash, hash, HASH_BYTES) == 0)
+		const struct block *known = find_block(manifest, index);
+		if (known != NULL && memcmp(known->hash, hash, HASH_BYTES) == 0)
 			continue;
-		free_buffer(manifests, block);
-		*block = (struct block){.index = index, .state = BLOCK_HASHED};
-		memcpy(block->hash, hash, HASH_BYTES);
+		set_block(manifests, manifest, index, hash);
 		/* The block may have been cached while the file's mode was less strict. */
 		if (has_hint(manifests->inodes, manifest->nodeid, HINT_PRIVATE))
 			disk_cache_remove(manifests->disk_cache, hash);
 	}
 	free(manifest->path);
 	manifest->path = copy_string((const char *)hash);
+}
+
+bool has_room_for_hashes(const struct manifests *manifests)
+{
+	return manifests->block_count < manifests->blocks_max / 8 * 7;
 }
 
 void add_block(struct manifests *manifests, struct manifest *manifest, const struct file_blocks *message)
@@ -96,15 +130,14 @@ void add_block(struct manifests *manifests, struct manifest *manifest, const str
 		return;
 	size_t length = get_block_length(manifest->file_bytes, block->index);
 	memcpy(add_buffer(manifests, block, length), message + 1, length);
-	block->state = BLOCK_HASHED;
+	block->state = BLOCK_PRESENT;
 	if (!has_hint(manifests->inodes, manifest->nodeid, HINT_PRIVATE))
 		disk_cache_store(manifests->disk_cache, message + 1, length, block->hash);
 }
 
 struct block *find_block(const struct manifest *manifest, uint64_t index)
 {
-	struct block *block = manifest->blocks == NULL ? NULL : &manifest->blocks[index % manifest->capacity];
-	return block != NULL && block->state != BLOCK_UNKNOWN && block->index == index ? block : NULL;
+	return map_get(&manifest->blocks, index);
 }
 
 bool load_block(struct manifests *manifests, struct manifest *manifest, struct block *block)
@@ -117,10 +150,12 @@ bool load_block(struct manifests *manifests, struct manifest *manifest, struct b
 	              load_from_node_file(manifests->disk_cache, manifest->path, block->index * BLOCK_BYTES,
 	                                  block->hash, bytes, length);
 	manifest->outcome = is_hit ? OUTCOME_HIT : OUTCOME_MISS;
-	if (!is_hit) {
+	if (!is_hit)
 		free_buffer(manifests, block);
-		block->state = BLOCK_MISSING;
-	}
+	/* The file does not fit in the caches, so fetching whole blocks for small reads does not pay. */
+	if (!is_hit && block->state == BLOCK_PRESENT)
+		manifest->pattern.scattered_count = 0;
+	block->state = is_hit ? BLOCK_PRESENT : BLOCK_MISSING;
 	return is_hit;
 }
 
@@ -174,20 +209,15 @@ void drop_changed_blocks(struct manifests *manifests, const struct fuse_in_heade
 	struct manifest *manifest = map_get(&manifests->by_nodeid, request->nodeid);
 	if (manifest == NULL)
 		return;
-	if (request->opcode != FUSE_WRITE || manifest->blocks == NULL || in->flags & O_APPEND ||
+	if (request->opcode != FUSE_WRITE || !manifest->has_size || in->flags & O_APPEND ||
 	    in->offset + in->size > manifest->file_bytes) {
 		drop_manifest(manifests, manifest);
 		return;
 	}
 	record_change(manifest);
 	for (uint64_t index = in->offset / BLOCK_BYTES; index * BLOCK_BYTES < in->offset + in->size;
-	     index += 1) {
-		struct block *block = find_block(manifest, index);
-		if (block == NULL)
-			continue;
-		free_buffer(manifests, block);
-		block->state = BLOCK_UNKNOWN;
-	}
+	     index += 1)
+		remove_block(manifests, manifest, index);
 }
 
 void forget_manifest(struct manifests *manifests, uint64_t nodeid)

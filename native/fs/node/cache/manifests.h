@@ -13,6 +13,8 @@
 #include "node/requests/server-link.h"
 
 enum {
+	/* For each name that the node may cache (cache-limit.h). By default, the hashes cover 61 GiB. */
+	BLOCKS_PER_CACHED_NAME = 2,
 	/* How many READs are forwarded as they are after a fetch has failed, or the file has changed during one. */
 	BYPASS_COUNT = 16,
 	/* A file that is read out of order, as a program is, is hashed entirely after one fetch per this many blocks. */
@@ -33,9 +35,13 @@ struct block_buffer {
 
 /* An entry of a manifest. */
 struct block {
+	/* The neighbors in the list of all blocks. */
+	struct block *older;
+	struct block *newer;
+	struct manifest *manifest;
 	uint64_t index;
-	/* BLOCK_MISSING means that the node has looked for the hash in vain. */
-	enum { BLOCK_UNKNOWN, BLOCK_HASHED, BLOCK_MISSING } state;
+	/* Whether the node had the content when it last looked for it. BLOCK_HASHED means that it has not looked. */
+	enum { BLOCK_HASHED, BLOCK_PRESENT, BLOCK_MISSING } state;
 	uint8_t hash[HASH_BYTES];
 	struct block_buffer *buffer;
 };
@@ -69,7 +75,7 @@ struct access_pattern {
 	/* The blocks up to which hashes and content have been requested ahead of that run. */
 	uint64_t hashed_end;
 	uint64_t streamed_end;
-	/* The number of small READs that have been forwarded as they are. */
+	/* The number of small READs that have been forwarded as they are, since the node last lost a block. */
 	uint64_t scattered_count;
 	/* The number of fetches of hashes that READs have waited for. */
 	uint64_t window_count;
@@ -80,12 +86,10 @@ struct access_pattern {
 /* A file's manifest, and the state of its reads. */
 struct manifest {
 	uint64_t nodeid;
-	/*
-	 * The entries, or NULL while nothing is known about the content. A block's place is its index modulo
-	 * `capacity`, so that a huge file takes no more memory than a large one.
-	 */
-	struct block *blocks;
-	size_t capacity;
+	/* The entries, keyed by index. */
+	struct map blocks;
+	/* False while nothing is known about the content. */
+	bool has_size;
 	uint64_t file_bytes;
 	/* The file's path on the local node, or NULL. */
 	char *path;
@@ -110,6 +114,11 @@ struct manifests {
 	/* The manifest for the ID of each fetch, and the number of fetches so far. */
 	struct map by_fetch;
 	uint64_t fetch_count;
+	/* The entries of all manifests. Beyond `blocks_max`, the oldest are evicted. */
+	struct block *oldest_block;
+	struct block *newest_block;
+	size_t block_count;
+	size_t blocks_max;
 	struct block_buffer *oldest_buffer;
 	struct block_buffer *newest_buffer;
 	size_t buffer_bytes;
@@ -127,6 +136,8 @@ struct manifests {
 struct manifest *get_manifest(struct manifests *manifests, uint64_t nodeid);
 /* Records the hashes of a MESSAGE_HASHES, and its path. */
 void add_hashes(struct manifests *manifests, struct manifest *manifest, const struct file_blocks *message);
+/* Returns false if more hashes would soon evict others, so that they should not be requested on a guess. */
+bool has_room_for_hashes(const struct manifests *manifests);
 /* Keeps the content of a MESSAGE_BLOCK in memory, and stores it in the disk cache. */
 void add_block(struct manifests *manifests, struct manifest *manifest, const struct file_blocks *message);
 /* Returns the entry for a block, or NULL if its hash is unknown. */

@@ -20,6 +20,7 @@
 #include "passthrough.h"
 #include "responses.h"
 #include "server-messages.h"
+#include "wire/cache-limit.h"
 
 /* Gives each part the lower ones that it uses, and opens the node's own files before the namespace hides them. */
 static void init_layers(struct remote_fs *fs, bool is_for_recipes)
@@ -51,6 +52,7 @@ static void init_layers(struct remote_fs *fs, bool is_for_recipes)
 	/* The default would split each batch into several packets, even on a fast link. */
 	if (is_for_recipes)
 		wire->quantum.bytes = BATCH_BYTES_MAX;
+	fs->manifests.blocks_max = BLOCKS_PER_CACHED_NAME * read_cached_names_max();
 	disk_cache_open(&fs->disk_cache);
 	copy_store_open(&fs->twins.store, fs->disk_cache.space.directory);
 	copy_store_open(&fs->written.store, fs->disk_cache.space.directory);
