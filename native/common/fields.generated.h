@@ -176,6 +176,7 @@ enum request_tag {
 	REQUEST_TAG_NODE_DIRECTORIES_VARIABLE = 97,
 	REQUEST_TAG_ALLOW_VARIABLE = 98,
 	REQUEST_TAG_LOCALHOST_VARIABLE = 99,
+	REQUEST_TAG_CACHE_SIZE_VARIABLE = 115,
 	REQUEST_TAG_JOB_NAME = 100,
 	REQUEST_TAG_ARRAY = 101,
 	REQUEST_TAG_AFTER = 102,
@@ -188,7 +189,7 @@ enum request_tag {
 	REQUEST_TAG_ALLOWS_DEGRADED = 111,
 	REQUEST_TAG_IS_NODE_GRANTED = 112,
 	REQUEST_TAG_INCLUDED_PATHS = 114,
-	REQUEST_TAG_COUNT = 115,
+	REQUEST_TAG_COUNT = 116,
 };
 
 static inline void put_request_command(struct buffer *to, const void *value, size_t length) { put_bytes(to, 32, value, length); }
@@ -238,6 +239,7 @@ static inline void put_request_history_state(struct buffer *to, const char *valu
 static inline void put_request_node_directories_variable(struct buffer *to, const char *value) { put_text(to, 97, value); }
 static inline void put_request_allow_variable(struct buffer *to, const char *value) { put_text(to, 98, value); }
 static inline void put_request_localhost_variable(struct buffer *to, const char *value) { put_text(to, 99, value); }
+static inline void put_request_cache_size_variable(struct buffer *to, const char *value) { put_text(to, 115, value); }
 static inline void put_request_job_name(struct buffer *to, const char *value) { put_text(to, 100, value); }
 static inline void put_request_array(struct buffer *to, const char *value) { put_text(to, 101, value); }
 static inline void put_request_after(struct buffer *to, const char *value) { put_text(to, 102, value); }

@@ -5,6 +5,7 @@ import { applyLocalRules, type Locality } from '../core/locality/local-rules.ts'
 import type { Result } from '../core/result.ts';
 import { deriveDryCompilation } from '../core/text/compiler-command.ts';
 import { withoutJobserver } from '../core/text/make-flags.ts';
+import { parseSizeBytes } from '../core/text/quantity.ts';
 import { splitArguments } from '../core/text/shell-command.ts';
 import {
   appendLaunchParameters,
@@ -34,6 +35,8 @@ export interface JobRequest
   /** The paths from `--allow` and DSH_ALLOW. Each starts with `/` or `~`. */
   readonly allowedPaths: readonly string[];
   readonly localhost: LocalhostOption;
+  /** From DSH_CACHE_SIZE. */
+  readonly cacheSizeBytes?: number | undefined;
   /** The remote shell program and its arguments. */
   readonly remoteShell: readonly string[];
   /**
@@ -58,6 +61,8 @@ export function parseRequest(fields: Uint8Array, clientSocket?: Socket): Result<
   const inheritedLists = localhostVariable ? [localhostVariable] : [];
   const localhost = parseLocalhost([...inheritedLists, ...localhostLists], request.value.directory);
   if (!localhost.ok) return localhost;
+  const cacheSize = parseCacheSize(request.value.cacheSizeVariable);
+  if (!cacheSize.ok) return cacheSize;
   const argv = splitArguments(remoteShell);
   if (!argv.ok) return { ok: false, reason: `-e ${remoteShell}: ${argv.reason}` };
   if (basename(argv.value[0]!) === 'rsh') {
@@ -84,8 +89,17 @@ export function parseRequest(fields: Uint8Array, clientSocket?: Socket): Result<
       remoteShell: argv.value,
       environment,
       localhost: localhost.value,
+      cacheSizeBytes: cacheSize.value,
     }),
   };
+}
+
+function parseCacheSize(text: string): Result<number | undefined> {
+  if (text === '') return { ok: true, value: undefined };
+  const bytes = parseSizeBytes(text);
+  return bytes === undefined
+    ? { ok: false, reason: 'DSH_CACHE_SIZE: expected a size such as 200G, or 0' }
+    : { ok: true, value: bytes };
 }
 
 /** Hides make's jobserver from a remote command. Most commands have none, and stay undecoded. */

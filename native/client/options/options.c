@@ -124,6 +124,7 @@ static void apply_defaults(void)
 	put_request_node_directories_variable(fields, getenv("DSH_NODE_DIRS"));
 	put_request_allow_variable(fields, getenv("DSH_ALLOW"));
 	put_request_localhost_variable(fields, getenv("DSH_LOCALHOST"));
+	put_request_cache_size_variable(fields, getenv("DSH_CACHE_SIZE"));
 	put_request_allows_degraded(fields, getenv_boolean("DSH_ALLOW_DEGRADED"));
 	put_request_enclosing_job(fields, getenv_nonempty("DSH_JOB_ID"));
 	/* srun sets this variable for dsh alone. */

@@ -72,6 +72,7 @@ export async function prepareFiles(
   const options = {
     ...mountOptions,
     allowedPaths: request.allowedPaths,
+    cacheSizeBytes: request.cacheSizeBytes,
     context,
     likelyPaths: request.dryCompilation && (await predictInputs(request, request.dryCompilation)),
     outputFiles: request.outputFiles,

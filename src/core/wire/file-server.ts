@@ -14,6 +14,7 @@
  *   ID mount node-system      the same for all system directories (/usr, /etc and so on)
  *   ID mount alias LINE       add a line to the namespace's copy of the node's /etc/hosts, before that is mounted
  *   ID mount driver NAME PATH make NAME in DRIVER_LINK_DIRECTORY a link to the remote node's PATH
+ *   ID mount cache-size BYTES limit the node's disk cache to this size, instead of a share of the free space
  *   ID link TARGET PATH       show a symbolic link at PATH, whatever the local node has there
  *   ID check-unused           fail if, and only if, a remote process uses the namespace
  *   ID export PATH            add a command's working directory to the export policy

@@ -116,10 +116,11 @@ export const requestFields = {
   hasUnreadStdin: { tag: 95, type: 'flag' },
   /** What the runtime history says of a recipe command, if that is `new`, `pinned` or `sccache`. */
   historyState: { tag: 96, type: 'text' },
-  /** The values of DSH_NODE_DIRS, DSH_ALLOW and DSH_LOCALHOST. */
+  /** The values of DSH_NODE_DIRS, DSH_ALLOW, DSH_LOCALHOST and DSH_CACHE_SIZE. */
   nodeDirectoriesVariable: { tag: 97, type: 'text', default: '' },
   allowVariable: { tag: 98, type: 'text', default: '' },
   localhostVariable: { tag: 99, type: 'text', default: '' },
+  cacheSizeVariable: { tag: 115, type: 'text', default: '' },
   /** `--name`. This field and the next four are for the job service. */
   jobName: { tag: 100, type: 'text' },
   /** `--array`. */

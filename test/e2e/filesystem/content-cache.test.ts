@@ -65,8 +65,8 @@ describe('the content cache', { tags: forwardingTags }, () => {
 
   test('detects corrupted or forged entries and fetches them again', async () => {
     await runRemotely(`cd /var/tmp/dsh-0/files
-      for f in 0*; do echo forged | dd of=$f conv=notrunc status=none; done
-      for f in 1*; do rm $f; mkfifo $f; done`);
+      for f in 0*/*; do echo forged | dd of=$f conv=notrunc status=none; done
+      for f in 1*/*; do rm $f; mkfifo $f; done`);
     expect(await measureReading()).toBeLessThan(6 * MB);
     expect(await measureReading()).toBeLessThan(0.01 * 21 * MB);
   });
@@ -80,7 +80,7 @@ describe('the content cache', { tags: forwardingTags }, () => {
   test('limits its size to the free disk space, and tolerates a full disk', async () => {
     const cacheBytes = async (): Promise<number> =>
       1024 * Number.parseInt(await runRemotely('du -sk /var/tmp/dsh-0/files'), 10);
-    await runRemotely('umount -l /var/tmp; mount -t tmpfs -o size=100m none /var/tmp');
+    await runRemotely('umount -l /var/tmp; mount -t tmpfs -o size=40m none /var/tmp');
     await measureReading();
     expect(await cacheBytes()).toBeGreaterThan(MB);
     expect(await cacheBytes()).toBeLessThan(11 * MB);
@@ -88,12 +88,12 @@ describe('the content cache', { tags: forwardingTags }, () => {
     await measureReading();
   });
 
-  test('limits its number of files to a tenth of the free inodes', async () => {
+  test('limits its number of files to a quarter of the free inodes', async () => {
     await runRemotely('umount -l /var/tmp; mount -t tmpfs -o size=1G,nr_inodes=400 none /var/tmp');
     await remount();
     await read('mkdir tiny; seq 500 | split -l 1 - tiny/; dsh -H h2 cat tiny/*');
-    const fileCount = Number(await runRemotely('ls /var/tmp/dsh-0/files | wc -l'));
+    const fileCount = Number(await runRemotely('find /var/tmp/dsh-0/files -mindepth 1 | wc -l'));
     expect(fileCount).toBeGreaterThan(0);
-    expect(fileCount).toBeLessThanOrEqual(40);
+    expect(fileCount).toBeLessThanOrEqual(104);
   });
 });

@@ -1,13 +1,15 @@
 /*
- * Bounds the size of the disk cache by evicting the least recently used files. Each eviction pass grants a
- * "write budget": the number of bytes that this process may add to the cache until the next pass.
+ * Bounds the size of the disk cache by evicting the least recently used files.
  *
- * Small files are charged a minimum size, so that the same budget also bounds the number of files.
+ * Hashes spread the files evenly over the shards, so a few shards are a fair sample of a large cache. An eviction
+ * pass reads such a sample, estimates the size of the whole cache from it, and evicts only within it. So the cache
+ * needs no index, and the user's other mounts on this node can write and evict at the same time.
  */
 #include "cache-eviction.h"
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -18,64 +20,125 @@
 
 #include "memory.h"
 
-/*
- * The size limit of the cache is this many bytes, or a tenth of the disk space that would be free without the
- * cache, whichever is smaller.
- */
-static const int64_t bytes_max = INT64_C(20) << 30;
-/* The limit on the number of files is this, or a tenth of the free inodes, whichever is smaller. */
-enum { FILES_MAX = 250 * 1000 };
-/* A cache file that has not been used for this long is evicted even if the cache is not full. */
-enum { UNUSED_SECONDS_MAX = 30 * 24 * 3600 };
+enum {
+	SHARD_COUNT = 256,
+	/* A pass reads shards until it has this many files, which gives an estimate within a few percent. */
+	SAMPLE_FILES_MIN = 2048,
+	/* What a small file takes on most filesystems. The next pass corrects any error. */
+	DISK_BLOCK_BYTES = 4096,
+	/* This keeps a shard small enough to read in a moment. */
+	FILES_MAX = 16 * 1000 * 1000,
+	/* While it fills the cache, a process makes this many passes, in order to notice what others have added. */
+	PASSES_PER_FILL = 32,
+	/* A cache file that has not been used for this long is evicted even if the cache is not full. */
+	UNUSED_SECONDS_MAX = 30 * 24 * 3600,
+};
+
+/* Shares of the space that would be free without the cache. Even DSH_CACHE_SIZE must not fill the disk. */
+static const double default_share = 0.25, share_max = 0.8;
+/* The share of its limit to which a full cache is reduced. */
+static const double retained_share = 0.875;
 
 struct cache_file {
 	time_t last_used;
 	int64_t bytes;
-	char name[CACHE_NAME_LENGTH + 1];
+	char path[CACHE_PATH_BYTES];
 };
 
-/* Returns the size limit and updates the minimum charge, given what the cache currently holds. */
-static int64_t update_limits(struct cache_space *space, int64_t used_bytes, size_t file_count)
+/* The files of consecutive shards. `usage` includes the directories. */
+struct sample {
+	struct cache_file *files;
+	size_t file_count;
+	unsigned shard_count;
+	struct disk_usage usage;
+};
+
+static struct disk_usage add_usage(struct disk_usage one, struct disk_usage other)
+{
+	return (struct disk_usage){one.bytes + other.bytes, one.inodes + other.inodes};
+}
+
+static struct disk_usage scale_usage(struct disk_usage usage, double factor)
+{
+	return (struct disk_usage){(int64_t)((double)usage.bytes * factor),
+	                           (int64_t)((double)usage.inodes * factor)};
+}
+
+static bool exceeds(struct disk_usage usage, struct disk_usage limit)
+{
+	return usage.bytes > limit.bytes || usage.inodes > limit.inodes;
+}
+
+/* Returns the limit for a cache that now takes `used`, given the current free space. */
+static struct disk_usage read_limit(const struct cache_space *space, struct disk_usage used)
 {
 	struct statvfs disk;
 	if (fstatvfs(space->directory, &disk) < 0)
-		return 0;
-	int64_t limit = MIN(((int64_t)(disk.f_bavail * disk.f_frsize) + used_bytes) / 10, bytes_max);
+		return (struct disk_usage){0};
+	struct disk_usage unused = {(int64_t)(disk.f_bavail * disk.f_frsize),
+	                            (int64_t)MIN(disk.f_favail, INT32_MAX)};
+	bool is_configured = space->configured_bytes >= 0;
+	struct disk_usage limit =
+		scale_usage(add_usage(unused, used), is_configured ? share_max : default_share);
+	if (is_configured)
+		limit.bytes = MIN(limit.bytes, space->configured_bytes);
 	/* Some filesystems, such as Btrfs, have no inode limit and report 0. */
-	int64_t files_limit =
-		disk.f_files == 0 ? FILES_MAX : MIN((int64_t)((disk.f_favail + file_count) / 10), FILES_MAX);
-	space->charge_min_bytes = limit / (files_limit + 1) + 1;
+	limit.inodes = disk.f_files == 0 ? FILES_MAX : MIN(limit.inodes, FILES_MAX);
 	return limit;
 }
 
-static int64_t charge_for(const struct cache_space *space, int64_t bytes)
+static DIR *open_listing(int directory, const char *name)
 {
-	int64_t min_bytes = space->charge_min_bytes;
-	return bytes > min_bytes ? bytes : min_bytes;
+	int descriptor = openat(directory, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	return descriptor < 0 ? NULL : fdopendir(descriptor);
 }
 
-static struct cache_file *list_cache_files(int directory, size_t *count, int64_t *used_bytes)
+/* Removes the files beside the shards, which no pass would ever evict. */
+static void remove_stray_files(int directory)
 {
-	struct cache_file *entries = NULL;
+	DIR *listing = open_listing(directory, ".");
+	if (listing == NULL)
+		return;
+	for (const struct dirent *each; (each = readdir(listing)) != NULL;)
+		if (each->d_type != DT_DIR)
+			unlinkat(directory, each->d_name, 0);
+	closedir(listing);
+}
+
+static void add_to_sample(struct sample *sample, int directory, const char *shard, const char *name)
+{
+	struct cache_file file;
 	struct stat status;
-	int descriptor = openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	DIR *listing = descriptor < 0 ? NULL : fdopendir(descriptor);
-	for (const struct dirent *each; listing != NULL && (each = readdir(listing)) != NULL;) {
-		if (strlen(each->d_name) >= sizeof entries->name ||
-		    fstatat(directory, each->d_name, &status, AT_SYMLINK_NOFOLLOW) < 0 ||
-		    !S_ISREG(status.st_mode))
+	if (snprintf(file.path, sizeof file.path, "%s/%s", shard, name) >= (int)sizeof file.path ||
+	    fstatat(directory, file.path, &status, AT_SYMLINK_NOFOLLOW) < 0)
+		return;
+	file.last_used = status.st_mtime;
+	file.bytes = status.st_blocks * 512;
+	sample->usage = add_usage(sample->usage, (struct disk_usage){file.bytes, 1});
+	if (S_ISDIR(status.st_mode))
+		return;
+	/* Double the capacity when the count is 0, 1, 3, 7 and so on. */
+	if ((sample->file_count & (sample->file_count + 1)) == 0)
+		sample->files = reallocate(sample->files, 2 * sample->file_count + 2, sizeof file);
+	sample->files[sample->file_count++] = file;
+}
+
+static struct sample read_sample(struct cache_space *space)
+{
+	struct sample sample = {0};
+	while (sample.file_count < SAMPLE_FILES_MIN && sample.shard_count < SHARD_COUNT) {
+		char shard[SHARD_NAME_LENGTH + 1];
+		DIR *listing = open_listing(space->directory, encode_hex(&space->next_shard, 1, shard));
+		space->next_shard += 1;
+		sample.shard_count += 1;
+		if (listing == NULL)
 			continue;
-		/* Double the capacity when the count is 0, 1, 3, 7 and so on. */
-		if ((*count & (*count + 1)) == 0)
-			entries = reallocate(entries, 2 * *count + 2, sizeof *entries);
-		struct cache_file *entry = &entries[(*count)++];
-		*entry = (struct cache_file){status.st_mtime, status.st_blocks * 512, ""};
-		strcpy(entry->name, each->d_name);
-		*used_bytes += entry->bytes;
-	}
-	if (listing != NULL)
+		for (const struct dirent *each; (each = readdir(listing)) != NULL;)
+			if (strcmp(each->d_name, "..") != 0)
+				add_to_sample(&sample, space->directory, shard, each->d_name);
 		closedir(listing);
-	return entries;
+	}
+	return sample;
 }
 
 static int compare_last_use(const void *one, const void *other)
@@ -84,34 +147,75 @@ static int compare_last_use(const void *one, const void *other)
 	return (first->last_used > second->last_used) - (first->last_used < second->last_used);
 }
 
-/*
- * Runs one eviction pass. It shrinks the cache to at most three quarters of its size limit, and the last quarter
- * becomes the new write budget. The user's other `dsh-files mount` processes on this node may be evicting
- * concurrently.
- */
-static void evict_files(struct cache_space *space)
+/* Evicts the expired files of a sample, and as many others as `limit` requires. Returns true if there were any. */
+static bool evict_files(int directory, struct sample *sample, struct disk_usage limit)
 {
-	size_t count = 0;
-	int64_t used_bytes = 0;
-	struct cache_file *entries = list_cache_files(space->directory, &count, &used_bytes);
-	int64_t limit = update_limits(space, used_bytes, count), charged_bytes = 0;
-	for (size_t i = 0; i < count; i += 1)
-		charged_bytes += charge_for(space, entries[i].bytes);
 	time_t expiry_cutoff = time(NULL) - UNUSED_SECONDS_MAX;
-	if (count > 0)
-		qsort(entries, count, sizeof *entries, compare_last_use);
-	for (size_t i = 0;
-	     i < count && (charged_bytes > limit - limit / 4 || entries[i].last_used < expiry_cutoff); i += 1)
-		if (unlinkat(space->directory, entries[i].name, 0) == 0)
-			charged_bytes -= charge_for(space, entries[i].bytes);
-	free(entries);
-	space->budget_bytes = limit / 4;
+	bool has_evicted = false;
+	if (sample->file_count > 0)
+		qsort(sample->files, sample->file_count, sizeof *sample->files, compare_last_use);
+	for (size_t i = 0; i < sample->file_count; i += 1) {
+		struct cache_file *file = &sample->files[i];
+		if (!exceeds(sample->usage, limit) && file->last_used >= expiry_cutoff)
+			break;
+		has_evicted |= unlinkat(directory, file->path, 0) == 0;
+		sample->usage = add_usage(sample->usage, (struct disk_usage){-file->bytes, -1});
+		/* This removes the shard if it is empty, which matters on a tiny disk. */
+		file->path[SHARD_NAME_LENGTH] = '\0';
+		unlinkat(directory, file->path, AT_REMOVEDIR);
+	}
+	return has_evicted;
+}
+
+/* Renews the estimate, and evicts if the cache has no room for `block`. Returns true if it has evicted a file. */
+static bool run_eviction_pass(struct cache_space *space, struct disk_usage block)
+{
+	struct sample sample = read_sample(space);
+	double sampled_share = (double)sample.shard_count / SHARD_COUNT;
+	space->estimated = scale_usage(sample.usage, 1 / sampled_share);
+	space->added = (struct disk_usage){0};
+	struct disk_usage limit = read_limit(space, space->estimated);
+	bool is_full = exceeds(add_usage(space->estimated, block), limit);
+	struct disk_usage retained =
+		is_full ? scale_usage(limit, sampled_share * retained_share) : sample.usage;
+	bool has_evicted = evict_files(space->directory, &sample, retained);
+	free(sample.files);
+	return has_evicted;
+}
+
+/* Returns true if the estimate is recent, and leaves room for the block. */
+static bool has_room(const struct cache_space *space, struct disk_usage block)
+{
+	struct disk_usage used = add_usage(space->estimated, space->added);
+	struct disk_usage limit = read_limit(space, used);
+	return space->has_estimate && !exceeds(add_usage(used, block), limit) &&
+	       !exceeds(scale_usage(space->added, PASSES_PER_FILL), limit);
+}
+
+/* Makes passes until one finds nothing to evict. The bound only matters if others write faster than that. */
+static void make_room(struct cache_space *space, struct disk_usage block)
+{
+	if (!space->has_estimate) {
+		remove_stray_files(space->directory);
+		/* Brief mounts must not all sample the same shards. */
+		space->next_shard = (uint8_t)(getpid() + time(NULL));
+		space->has_estimate = true;
+	}
+	for (unsigned i = 0; i < SHARD_COUNT && run_eviction_pass(space, block); i += 1)
+		continue;
 }
 
 bool disk_cache_reserve(struct cache_space *space, size_t length)
 {
-	if (space->budget_bytes <= charge_for(space, (int64_t)length))
-		evict_files(space);
-	space->budget_bytes -= charge_for(space, (int64_t)length);
-	return space->budget_bytes > 0;
+	struct disk_usage block = {roundup((int64_t)length, DISK_BLOCK_BYTES), 1};
+	if (!has_room(space, block)) {
+		/* If the cache is turned off or the disk is full, each block would cause a pass in vain. */
+		bool is_empty = space->has_estimate && space->estimated.inodes + space->added.inodes == 0;
+		if (!is_empty)
+			make_room(space, block);
+		if (!has_room(space, block))
+			return false;
+	}
+	space->added = add_usage(space->added, block);
+	return true;
 }

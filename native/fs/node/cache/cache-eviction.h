@@ -1,4 +1,4 @@
-/* The size limit of the disk cache (disk-cache.h). */
+/* The layout and the size limit of the disk cache (disk-cache.h). */
 #ifndef DSH_CACHE_EVICTION_H
 #define DSH_CACHE_EVICTION_H
 
@@ -6,22 +6,35 @@
 
 #include "wire/hash.h"
 
-/* The length of a cache file's name, which is a hash in hexadecimal. */
-enum { CACHE_NAME_LENGTH = 2 * HASH_BYTES };
+enum {
+	/* A block's path is its hash in hexadecimal, with a slash after the digits that name its "shard". */
+	SHARD_NAME_LENGTH = 2,
+	CACHE_PATH_BYTES = 2 * HASH_BYTES + sizeof "/",
+};
 
-/* The cache's directory, and how much may be added to it. */
+/* An amount of disk space. */
+struct disk_usage {
+	int64_t bytes;
+	int64_t inodes;
+};
+
+/* The cache's directory, and what this process knows about its size. */
 struct cache_space {
 	/* A descriptor for the directory, or -1. */
 	int directory;
-	/* The write budget. It starts at 0, so the first write triggers an eviction pass. */
-	int64_t budget_bytes;
-	/* The least that a file or a write counts against the budget. */
-	int64_t charge_min_bytes;
+	/* The value of DSH_CACHE_SIZE, or -1. */
+	_Atomic int64_t configured_bytes;
+	/* Whether there has been an eviction pass, and the shard at which the next one starts. */
+	bool has_estimate;
+	uint8_t next_shard;
+	/* The size of the cache as the latest pass has estimated it, and what this process has added since. */
+	struct disk_usage estimated;
+	struct disk_usage added;
 };
 
 /*
- * Deducts `length` bytes from the write budget, after an eviction pass if the budget is used up. Returns false if
- * the bytes must not be written. Only the cache's writer thread may call it.
+ * Accounts for a new block of `length` bytes, and evicts others if necessary. Returns false if the block must not be
+ * written. Only the cache's writer thread may call it.
  */
 bool disk_cache_reserve(struct cache_space *space, size_t length);
 

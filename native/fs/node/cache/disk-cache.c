@@ -30,6 +30,7 @@ struct queued_block {
 void disk_cache_open(struct disk_cache *cache)
 {
 	struct private_directory private_directory;
+	cache->space.configured_bytes = -1;
 	cache->root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
 	/*
 	 * Opening the cache directory fails if the disk is full, or if another user has already created a
@@ -37,6 +38,14 @@ void disk_cache_open(struct disk_cache *cache)
 	 */
 	cache->space.directory =
 		open_private_directory(&private_directory, PRIVATE_PERSISTENT, "files", PRIVATE_CREATE);
+}
+
+static const char *format_cache_path(const uint8_t hash[HASH_BYTES], char path[CACHE_PATH_BYTES])
+{
+	encode_hex(hash, 1, path);
+	path[SHARD_NAME_LENGTH] = '/';
+	encode_hex(hash + 1, HASH_BYTES - 1, path + SHARD_NAME_LENGTH + 1);
+	return path;
 }
 
 static bool read_and_verify(int file, uint64_t offset, const uint8_t hash[HASH_BYTES], void *bytes,
@@ -52,9 +61,9 @@ static bool read_and_verify(int file, uint64_t offset, const uint8_t hash[HASH_B
 bool disk_cache_load(const struct disk_cache *cache, const uint8_t hash[HASH_BYTES], void *bytes,
                      size_t length)
 {
-	char name[CACHE_NAME_LENGTH + 1];
+	char path[CACHE_PATH_BYTES];
 	struct stat status;
-	int file = openat(cache->space.directory, encode_hex(hash, HASH_BYTES, name),
+	int file = openat(cache->space.directory, format_cache_path(hash, path),
 	                  O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
 	if (file < 0)
 		return false;
@@ -91,14 +100,15 @@ bool load_from_node_file(const struct disk_cache *cache, const char *path, uint6
 static void write_cache_file(const struct disk_cache *cache, const uint8_t hash[HASH_BYTES],
                              const void *bytes, size_t length)
 {
-	char name[CACHE_NAME_LENGTH + 1];
+	char path[CACHE_PATH_BYTES];
+	mkdirat(cache->space.directory, encode_hex(hash, 1, path), 0700);
 	/* Whatever has this name may be damaged. */
-	unlinkat(cache->space.directory, encode_hex(hash, HASH_BYTES, name), 0);
-	int file = openat(cache->space.directory, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	unlinkat(cache->space.directory, format_cache_path(hash, path), 0);
+	int file = openat(cache->space.directory, path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (file < 0)
 		return;
 	if (write(file, bytes, length) != (ssize_t)length)
-		unlinkat(cache->space.directory, name, 0);
+		unlinkat(cache->space.directory, path, 0);
 	close(file);
 }
 
@@ -135,8 +145,8 @@ void disk_cache_store(struct disk_cache *cache, const void *bytes, size_t length
 
 void disk_cache_remove(const struct disk_cache *cache, const uint8_t hash[HASH_BYTES])
 {
-	char name[CACHE_NAME_LENGTH + 1];
-	unlinkat(cache->space.directory, encode_hex(hash, HASH_BYTES, name), 0);
+	char path[CACHE_PATH_BYTES];
+	unlinkat(cache->space.directory, format_cache_path(hash, path), 0);
 }
 
 void disk_cache_flush(struct disk_cache *cache)

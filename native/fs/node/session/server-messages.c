@@ -5,6 +5,8 @@
 #include "server-messages.h"
 
 #include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "command-registry.h"
@@ -70,6 +72,12 @@ void queue_control_command(struct remote_fs *fs, uint32_t id, const char *text)
 	if (strcmp(text, "unused") == 0) {
 		bool is_in_use = is_namespace_in_use(&fs->connections, fs->commands.proc);
 		send_result(fs, &(struct control_result){id, is_in_use ? EBUSY : 0});
+		return;
+	}
+	int64_t cache_bytes;
+	if (sscanf(text, "cache-size %" SCNd64, &cache_bytes) == 1) {
+		fs->disk_cache.space.configured_bytes = cache_bytes;
+		send_result(fs, &(struct control_result){id, 0});
 		return;
 	}
 	if (strcmp(text, "prune") == 0)

@@ -31,7 +31,7 @@ void copy_store_open(struct copy_store *store, int directory)
 	struct statvfs disk;
 	*store = (struct copy_store){.spill_file =
 	                                     openat(directory, ".", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600)};
-	/* Like the disk cache, use at most a tenth of the free space. */
+	/* Use at most a tenth of the free space. */
 	if (store->spill_file >= 0 && fstatvfs(store->spill_file, &disk) == 0)
 		store->spill_bytes_max = (uint64_t)disk.f_bavail * disk.f_frsize / 10;
 }

@@ -90,8 +90,8 @@ export function createSessionPool(channel: Channel, timeoutMs: number): SessionP
 }
 
 /**
- * Commands share a session if they have the same --node-system, --node-dir and --allow settings, and
- * agree on which sockets are the node's and on the loopback aliases. Watching a mount makes its
+ * Commands share a session if they have the same --node-system, --node-dir, --allow and cache size,
+ * and agree on which sockets are the node's and on the loopback aliases. Watching a mount makes its
  * first use wait for the local node, so that gets a session of its own. So do recipe commands, whose
  * system directories are mounted differently (decision 13).
  */
@@ -101,6 +101,7 @@ function formatKey(options: SessionOptions): string {
     options.usesNodeSystem,
     options.nodeDirectories,
     options.allowedPaths,
+    options.cacheSizeBytes,
     options.watchesMounts,
     options.isRecipe,
     option.mode === 'node' || listNodeExceptions(option),

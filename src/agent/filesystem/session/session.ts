@@ -32,6 +32,8 @@ import { createNamespaceUsers, type NamespaceUsers } from './namespace-users.ts'
 export interface ForwardingOptions extends MountOptions {
   /** The paths given with --allow. */
   readonly allowedPaths: readonly string[];
+  /** The limit of the node's disk cache, unless it is the default. */
+  readonly cacheSizeBytes?: number | undefined;
   readonly context: CommandContext;
   /** If the command compiles, the files to prefetch besides its profile. */
   readonly likelyPaths: readonly string[] | undefined;
@@ -111,7 +113,7 @@ export async function startSession(
     sockets = await forwardSockets(server, channel, options);
     await runControlCommand(`export ${options.home}`);
     if (options.usesNodeSystem) await runControlCommand('mount node-system');
-    await Promise.all(listAliasCommands(options.socketCommand).map(runControlCommand));
+    await Promise.all(listSetupCommands(options).map(runControlCommand));
   } catch (error) {
     server.stop();
     throw error;
@@ -183,6 +185,12 @@ async function applyMounts(
   const driverFiles = usesNodeSystem ? new Map<string, string>() : sharing.driverFiles;
   await Promise.all([runAll(commands), listDriverCommands(driverFiles).then(runAll)]);
   if (watchesMounts) await run('watch-mounts');
+}
+
+function listSetupCommands({ socketCommand, cacheSizeBytes }: SessionOptions): ControlCommand[] {
+  const commands = listAliasCommands(socketCommand);
+  if (cacheSizeBytes !== undefined) commands.push(`mount cache-size ${cacheSizeBytes}`);
+  return commands;
 }
 
 function listAliasCommands({ aliases }: SocketCommand): ControlCommand[] {

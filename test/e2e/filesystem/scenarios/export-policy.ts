@@ -13,7 +13,7 @@ export default function testExportPolicy(lab: ScenarioLab): void {
       $on grep -rl --include='*.py' nothing .; $on cat key
       $on sh -c 'umask 077; yes written-marker | head -c 4M >written; cksum written >/dev/null'`;
     expect(await lab.runThroughDsh(script, { user: 'ben' })).toBe('opened-marker\n');
-    const search = "cat /var/tmp/dsh-$(id -u ben)/files/* | grep -ao '[a-z]*-marker' | sort -u";
+    const search = "cat /var/tmp/dsh-$(id -u ben)/files/*/* | grep -ao '[a-z]*-marker' | sort -u";
     expect(await lab.runAsRoot('h2', search)).toBe('public-marker');
   });
 
