@@ -79,13 +79,21 @@ static void remove_block(struct manifests *manifests, struct manifest *manifest,
 		map_clear(&manifest->blocks);
 }
 
+static void evict_oldest_block(struct manifests *manifests)
+{
+	const struct block *block = manifests->oldest_block;
+	/* The misses of the first epoch do not predict the second. */
+	block->manifest->outcome = OUTCOME_NONE;
+	remove_block(manifests, block->manifest, block->index);
+}
+
 /* Adds or replaces an entry, at the expense of the oldest one. */
 static void set_block(struct manifests *manifests, struct manifest *manifest, uint64_t index,
                       const uint8_t hash[HASH_BYTES])
 {
 	remove_block(manifests, manifest, index);
 	if (manifests->block_count == manifests->blocks_max)
-		remove_block(manifests, manifests->oldest_block->manifest, manifests->oldest_block->index);
+		evict_oldest_block(manifests);
 	struct block *block = allocate(1, sizeof *block);
 	*block = (struct block){.older = manifests->newest_block, .manifest = manifest, .index = index};
 	memcpy(block->hash, hash, HASH_BYTES);
