@@ -84,10 +84,6 @@ for i in range(200):
  */
 const functions = String.raw`install -d -m 700 /tmp/dsh-$UID
 via() { DSH_AGENT=/tmp/dsh-$UID/agent-$1 $on "${'$'}{@:2}"; }
-find_own() { for each in $(grep -lszP "$1" /proc/[0-9]*/cmdline); do
-  grep -qs "^Uid:.$UID\s" $(dirname $each)/status && echo $each | cut -d/ -f3; done; }
-servers() { find_own '^serve$'; }
-stop_agents() { kill $(find_own '/agent[.]cjs$') 2>/dev/null; while [ -n "$(servers)" ]; do sleep 0.05; done; }
 instances() { for pid in $(servers); do as_root find /proc/$pid/fd -lname '*inotify' ! -name 5 2>/dev/null; done; }
 watches() { as_root grep -hs ^inotify /dev/null $(instances | sed s/fd/fdinfo/); }
 inode_of() { printf ' ino:%x \n' $(stat -c %i "$@"); }
