@@ -8,7 +8,7 @@ import { existsSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { condaPrefix, hasCondaEnvironment } from '../../../tools/provision/conda-environments.mjs';
 import { isOnPath } from '../../../tools/provision/debian-packages.mjs';
-import { attachDirectory } from '../../fixtures/attach-directory.ts';
+import { attachDirectory } from '../../../tools/lab/attach-directory.ts';
 import { type ScenarioLab, scenarioLabTags, useScenarioLab } from '../../fixtures/scenario-lab.ts';
 
 interface Tool {

@@ -1,7 +1,7 @@
 /** Checks that every way to stop a job takes the termination sequence, and harms no other job. */
 import { execSync } from 'node:child_process';
 import { beforeAll, expect, test } from 'vitest';
-import { attachDirectory } from '../../../fixtures/attach-directory.ts';
+import { attachDirectory } from '../../../../tools/lab/attach-directory.ts';
 import { createTrainer, createWorkerTrainer } from '../../../fixtures/trainer.ts';
 import type { ServiceLab } from '../fixtures/service-lab.ts';
 

@@ -3,7 +3,7 @@ import { cpSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { projectDirectory } from '../../../../tools/lab/project-paths.ts';
 import { condaPrefix } from '../../../../tools/provision/conda-environments.mjs';
-import { attachDirectory } from '../../../fixtures/attach-directory.ts';
+import { attachDirectory } from '../../../../tools/lab/attach-directory.ts';
 import type { ServiceLab } from '../fixtures/service-lab.ts';
 
 const RUNS = Number(process.env['DSH_TEST_TRAINING_RUNS'] ?? 2);

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { projectDirectory } from '../../../../tools/lab/project-paths.ts';
 import type { ApplicationLab } from '../../../fixtures/application-lab.ts';
-import { attachDirectory } from '../../../fixtures/attach-directory.ts';
+import { attachDirectory } from '../../../../tools/lab/attach-directory.ts';
 import { readDocSection } from '../../../fixtures/doc-section.ts';
 import { readRecipes } from './workarounds.ts';
 

@@ -5,7 +5,7 @@
 import { expect, test } from 'vitest';
 import { condaPrefix } from '../../../../tools/provision/conda-environments.mjs';
 import type { ApplicationLab } from '../../../fixtures/application-lab.ts';
-import { attachDirectory } from '../../../fixtures/attach-directory.ts';
+import { attachDirectory } from '../../../../tools/lab/attach-directory.ts';
 import { readDocSection } from '../../../fixtures/doc-section.ts';
 
 /** Defines the tests. */
