@@ -18,8 +18,11 @@ export const WORKING_DIRECTORY = `/home/${USER}/work`;
 /** The prefix that runs a command as the user. */
 export const asUser = ['setpriv', `--reuid=${USER}`, `--regid=${USER}`, '--init-groups'];
 
-/** Creates the user on all hosts. */
-export async function startUserSession(lab: NetnsLab): Promise<UserSession> {
+/** Creates the user on all hosts. Each script is killed after `timeoutMs`. */
+export async function startUserSession(
+  lab: NetnsLab,
+  timeoutMs = TIMEOUT_MS,
+): Promise<UserSession> {
   const setup = `useradd -m -s /bin/bash -p '*' ${USER}; chmod 755 ${lab.directory}; cd /home/${USER}
     mkdir .ssh work; cp ${lab.directory}/key .ssh
     sed 's|IdentityFile .*|IdentityFile ~/.ssh/key|' ${lab.directory}/ssh_config >.ssh/config
@@ -32,7 +35,7 @@ export async function startUserSession(lab: NetnsLab): Promise<UserSession> {
       lab.runFrom(host, [...asUser, 'bash', '-c', script], {
         directory: WORKING_DIRECTORY,
         environment: { HOME: `/home/${USER}` },
-        timeoutMs: TIMEOUT_MS,
+        timeoutMs,
       }),
   };
 }

@@ -1,6 +1,6 @@
 /**
  * Runs workloads (`tools/lab/workloads.ts`) as an ordinary user, on hosts that share nothing but
- * have the same software. h1 is the caller. The `links` benchmark and the round-trip tests use it.
+ * have the same software. h1 is the caller. Benchmarks and the round-trip tests use it.
  */
 import { shellQuote } from '../lab/configuration.ts';
 import type { NetnsLab } from '../lab/netns.ts';
@@ -48,6 +48,8 @@ export interface WorkloadLabOptions {
   readonly quotaPercent?: number;
   /** Only installs dsh on each host, so that the user can create the cluster instead of root. */
   readonly isBare?: boolean;
+  /** The time after which a script is killed. Default: six minutes. */
+  readonly scriptTimeoutMs?: number;
 }
 
 /** The daemons' estimate of the RTT follows a slower link within 12 s. */
@@ -65,7 +67,7 @@ export async function startWorkloadLab(
 ): Promise<WorkloadLab> {
   const lab = await startLabWithSeparateRoots(context, { ...options, rootfs: 'debian-workloads' });
   if (options.isBare) await copyInstallation(lab);
-  const session = await startUserSession(lab);
+  const session = await startUserSession(lab, options.scriptTimeoutMs);
   const added = new Map<string, Workload>();
   return {
     lab,

@@ -53,20 +53,22 @@ export async function measureCommand(
     const script = `${RSYNC} ./ ${copy} && ${remote} && ${RSYNC} ${copy} ./`;
     return lab.time(workload, `${limit} sh -c ${shellQuote(script)}`);
   });
-  await recorder.once(cell('sshfs'), () => timeOnSshfs(lab, workload, `${limit} ${command}`));
+  // Each run gets a new mount, because sshfs would not notice the workload's reset for a while.
+  const onSshfs = time(`${SSH} h2 ${shellQuote(`cd sshfs && ${limit} ${command}`)}`);
+  await recorder.once(cell('sshfs'), () => withSshfs(lab, workload, onSshfs));
 }
 
-/** Each run gets a new mount, because sshfs would not notice the workload's reset for a while. */
-async function timeOnSshfs(
+/** Runs `task` while `~/work/DIRECTORY` of h1 is mounted at `~/sshfs` on h2. */
+export async function withSshfs<T>(
   lab: WorkloadLab,
-  workload: string,
-  command: string,
-): Promise<number | undefined> {
-  const mount = `sshfs -o sftp_server=/usr/lib/openssh/sftp-server h1:work/${workload} ~/sshfs`;
+  directory: string,
+  task: () => Promise<T>,
+): Promise<T> {
+  const mount = `sshfs -o sftp_server=/usr/lib/openssh/sftp-server h1:work/${directory} ~/sshfs`;
   // The background process would keep a pipe open.
   await lab.run(`${mount} >log 2>&1 || { cat log; false; }`, 'h2');
   try {
-    return await lab.time(workload, `${SSH} h2 ${shellQuote(`cd sshfs && ${command}`)}`);
+    return await task();
   } finally {
     await lab.run('fusermount3 -uz ~/sshfs', 'h2');
   }
