@@ -4,6 +4,7 @@
  * environment variable DSH_BENCH_MISSING, so that the benchmarks that need them are skipped.
  */
 import { ensureBuild, runTool } from '../build/build.mjs';
+import { hasCondaEnvironment } from '../provision/conda-environments.mjs';
 import {
   formatMissingPackagesMessage,
   labPackages,
@@ -35,6 +36,7 @@ const packagesByBenchmark = {
   // Checks that dsh-make produces the same files as make.
   same: [sourceUnpacker, rootBuilder],
   links: [rootBuilder],
+  datasets: [rootBuilder],
   localhost: [rootBuilder],
   nfs: nfsPackages,
   setup: [{ name: 'nftables', program: 'nft' }, rootBuilder],
@@ -67,6 +69,7 @@ await runTool('bench');
  *   - `root`, if the current user is not the superuser
  *   - `debian-root`, if the minimal Debian root filesystems for lab hosts cannot be created
  *   - `workload-root`, if the root filesystem for builds and slow links cannot be created
+ *   - `conda:pytorch`, if that environment has not been provisioned
  *   - the name of a Debian package that is not installed
  *   - `source:NAME`, for a Debian source package that cannot be downloaded
  *
@@ -87,13 +90,20 @@ async function listMissingRequirements(args) {
   const missingPrivileges = process.getuid?.() === 0 ? [] : ['root'];
   const missingFilesystems =
     !['handover', 'setup'].some(isSelected) || (await ensureDefaultRoot()) ? [] : ['debian-root'];
-  const needsWorkloadRoot = ['build', 'kernel', 'links', 'localhost', 'same', 'scaling'].some(
-    isSelected,
-  );
+  const needsWorkloadRoot = [
+    'build',
+    'datasets',
+    'kernel',
+    'links',
+    'localhost',
+    'same',
+    'scaling',
+  ].some(isSelected);
   return [
     ...missingPrivileges,
     ...missingFilesystems,
     ...(!needsWorkloadRoot || (await ensureWorkloadRoot()) ? [] : ['workload-root']),
+    ...(hasCondaEnvironment('pytorch') ? [] : ['conda:pytorch']),
     ...missingPackages,
     ...missingSources.map((name) => `source:${name}`),
   ];

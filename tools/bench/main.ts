@@ -15,6 +15,7 @@ import { benchLocalhost } from './benchmarks/localhost.ts';
 import { benchLuaBuild } from './benchmarks/lua-build.ts';
 import { benchCpuOverhead } from './benchmarks/cpu-overhead.ts';
 import { benchDaemon } from './benchmarks/daemon.ts';
+import { benchDatasets } from './benchmarks/datasets.ts';
 import { benchDispatch } from './benchmarks/dispatch.ts';
 import { benchHandover } from './benchmarks/handover.ts';
 import { benchJobs } from './benchmarks/jobs.ts';
@@ -48,6 +49,7 @@ const benchmarks: Readonly<
   // Checks that dsh-make produces the same files as make.
   same: benchIdenticalBuilds,
   links: benchLinks,
+  datasets: benchDatasets,
   localhost: benchLocalhost,
   stream: benchStream,
   daemon: benchDaemon,

@@ -1,4 +1,4 @@
-/** Reads the CPU time, wake-ups and memory of a process from /proc. */
+/** Reads the CPU time, wake-ups, input and memory of a process from /proc. */
 import { readdirSync, readFileSync } from 'node:fs';
 
 /**
@@ -45,6 +45,16 @@ function unlessExited<T>(read: () => T[]): T[] {
 /** Returns a process's RSS: all its resident pages, including those shared with other processes. */
 export function readResidentMebibytes(pid: number): number {
   return readKibibytes(`/proc/${pid}/status`, 'VmRSS') / 1024;
+}
+
+/** Returns the highest RSS that a process has had. */
+export function readPeakMebibytes(pid: number): number {
+  return readKibibytes(`/proc/${pid}/status`, 'VmHWM') / 1024;
+}
+
+/** Returns the bytes that a process has got from read(2) and its variants, from any kind of file. */
+export function readInputBytes(pid: number): number {
+  return Number(/^rchar: (\d+)$/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))![1]);
 }
 
 /**

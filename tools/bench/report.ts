@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { projectDirectory } from '../lab/project-paths.ts';
 import { drawBuildChart } from './builds/chart.ts';
+import { drawDatasetChart } from './datasets/chart.ts';
 import { drawLinkChart } from './links/chart.ts';
 import { formatConditions, formatResult, type RecordedRun, type ResultRow } from './result-row.ts';
 import { drawScalingChart } from './scaling/chart.ts';
@@ -20,6 +21,7 @@ const charts = new Map([
   ['kernel', { file: 'kernel-build.svg', title: 'The time to build Linux', draw: drawBuildChart }],
   ['scaling', { file: 'scaling.svg', title: 'The cost per compile', draw: drawScalingChart }],
   ['links', { file: 'links.svg', title: 'Command times on three links', draw: drawLinkChart }],
+  ['datasets', { file: 'datasets.svg', title: 'The cost per read', draw: drawDatasetChart }],
 ]);
 
 /** Updates the data files, charts and tables of the benchmarks that have results in `files`. */

@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { createContext } from '../../../tools/bench/context.ts';
+import { createDataset, startDatasetLab } from '../../../tools/bench/datasets/dataset-lab.ts';
+import { compareEpochs } from '../../../tools/bench/datasets/epochs.ts';
 import { startScalingCluster } from '../../../tools/bench/scaling/cluster.ts';
 import type { RecordedRun } from '../../../tools/bench/result-row.ts';
 import { type CommandResult, runCommand } from '../../../tools/lab/run-command.ts';
@@ -83,6 +85,23 @@ describe('npm run bench', {
       expect(distcc.cpuMsByRole[role], role).toBe(0);
     }
     expect(distcc.wakeUps).toBeGreaterThan(0);
+  });
+
+  test('datasets counts the content that crosses the link in each epoch', {
+    tags: ['namespaces', 'iproute2', 'fuse', 'cpu-quota', 'workload-root'],
+  }, async () => {
+    const context = { ...createContext({ isQuick: true }, []), log: () => {} };
+    onTestFinished(context.close);
+    const lab = await startDatasetLab(context);
+    const dataset = { name: 'samples', files: 200, fileBytes: 4096 };
+    await createDataset(context, lab, dataset);
+    const { dsh, sshfs } = await compareEpochs(context, lab, dataset);
+    for (const epoch of [dsh.first, sshfs.first, sshfs.second]) {
+      expect(epoch.contentBytes).toBeGreaterThan(0.95 * 200 * 4096);
+      expect(epoch.sentBytes).toBeGreaterThan(epoch.contentBytes);
+      expect(epoch.serverInputBytes).toBeGreaterThan(epoch.contentBytes);
+    }
+    expect(dsh.second.contentBytes).toBe(0);
   });
 
   test('rejects an unknown benchmark and lists the valid ones', async () => {
