@@ -36,7 +36,7 @@ const packagesByBenchmark = {
   // Checks that dsh-make produces the same files as make.
   same: [sourceUnpacker, rootBuilder],
   links: [rootBuilder],
-  datasets: [rootBuilder],
+  datasets: [{ name: 'e2fsprogs', program: 'mkfs.ext4' }, rootBuilder],
   localhost: [rootBuilder],
   nfs: nfsPackages,
   setup: [{ name: 'nftables', program: 'nft' }, rootBuilder],

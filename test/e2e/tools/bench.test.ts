@@ -88,7 +88,7 @@ describe('npm run bench', {
   });
 
   test('datasets counts the content that crosses the link in each epoch', {
-    tags: ['namespaces', 'iproute2', 'fuse', 'cpu-quota', 'workload-root'],
+    tags: ['namespaces', 'iproute2', 'fuse', 'cpu-quota', 'workload-root', 'loop-devices'],
   }, async () => {
     const context = { ...createContext({ isQuick: true }, []), log: () => {} };
     onTestFinished(context.close);

@@ -14,7 +14,7 @@ const WATCH_LIMIT_FILE = '/proc/sys/fs/inotify/max_user_watches';
 
 /** Runs the measurements that docs/benchmarks.md describes, the longest ones last. */
 export async function benchDatasets(context: BenchContext): Promise<readonly ResultRow[]> {
-  if (!context.hasRequirements('datasets', ['root', 'workload-root'])) return [];
+  if (!context.hasRequirements('datasets', ['root', 'e2fsprogs', 'workload-root'])) return [];
   const rows: ResultRow[] = [];
   function record(newRows: readonly ResultRow[]): void {
     for (const row of newRows) context.log(describeRow(row));

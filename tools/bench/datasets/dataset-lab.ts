@@ -1,7 +1,7 @@
 /** The lab of the `datasets` benchmark: h1 has the data in `~/work/disk`, and h2 reads it. */
 import { mkdirSync, readFileSync, statfsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { execa } from 'execa';
+import { execaSync } from 'execa';
 import { attachDirectory } from '../../lab/attach-directory.ts';
 import { projectDirectory } from '../../lab/project-paths.ts';
 import { runOn } from '../bench-lab.ts';
@@ -24,22 +24,19 @@ const SCRIPT_TIMEOUT_MS = 3_600_000;
 /** dsh does not rely on the timestamps of a file that has just changed. */
 const FILE_AGE_MS = 5_000;
 const COUNTER_FILE = '/run/content-bytes';
+/** The images are sparse. Each has about eight million inodes. */
+const DISK_SIZE = '128G';
 const TMPFS_MAGIC = 0x01021994;
 
 /** Starts the lab. The lab and its data are removed when the context closes. */
 export async function startDatasetLab(context: BenchContext): Promise<WorkloadLab> {
   if (!context.isQuick && statfsSync(context.directory).type === TMPFS_MAGIC)
     throw new Error(`${context.directory} is in memory: set TMPDIR to a directory on a disk`);
-  const disks = { h1: `${context.directory}/caller`, h2: `${context.directory}/node` };
-  context.defer(async () => {
-    context.log('removing the data');
-    await Promise.all(Object.values(disks).map((disk) => execa`rm -rf ${disk}`));
-  });
   // The quota is only there to measure CPU time.
   const options = { hosts: 2, quotaPercent: 200, isBare: true, scriptTimeoutMs: SCRIPT_TIMEOUT_MS };
   const lab = await startWorkloadLab(context, options);
-  await attachDisk(lab, 'h1', disks.h1, `${WORKING_DIRECTORY}/disk`);
-  await attachDisk(lab, 'h2', disks.h2, '/var/tmp');
+  await attachDisk(context, lab, 'h1', `${WORKING_DIRECTORY}/disk`);
+  await attachDisk(context, lab, 'h2', '/var/tmp');
   await installContentCounter(lab);
   await lab.run(`cat >disk/loader.py <<'END'\n${readSource('loader.py')}END`);
   for (const { name } of lab.lab.hosts) await lab.run('echo Compression no >>~/.ssh/config', name);
@@ -70,15 +67,30 @@ export function countContentBytes({ lab }: WorkloadLab): number {
   return Number(counter.readBigUInt64LE());
 }
 
-/** A host's own root filesystem is in memory. */
+/**
+ * Gives a host a disk, because its root filesystem is in memory. An image is removed at once, whereas
+ * a million files can take half an hour on a filesystem that is mounted with `discard`.
+ */
 async function attachDisk(
+  context: BenchContext,
   { lab }: WorkloadLab,
   host: string,
-  source: string,
   target: string,
 ): Promise<void> {
-  mkdirSync(source);
-  attachDirectory(lab.host(host), source, target);
+  const directory = `${context.directory}/${host}-disk`;
+  const image = `${directory}.img`;
+  mkdirSync(directory);
+  // These calls are synchronous, so that the cleanup after a signal never finds the image mounted.
+  execaSync('mkfs.ext4', ['-q', '-E', 'lazy_itable_init,lazy_journal_init', image, DISK_SIZE]);
+  execaSync('mount', ['-o', 'loop,noinit_itable', image, directory]);
+  try {
+    const { stdout: device } = execaSync('findmnt', ['-no', 'SOURCE', directory]);
+    // Otherwise, the page cache would hold everything twice.
+    execaSync('losetup', ['--direct-io=on', device]);
+    attachDirectory(lab.host(host), directory, target);
+  } finally {
+    execaSync('umount', [directory]);
+  }
   await runOn(lab, host, ['sh', '-ec', 'mount -o remount,bind,rw $0; chmod 1777 $0', target]);
 }
 
