@@ -79,7 +79,8 @@ enum command_tag {
 	COMMAND_TAG_REDIRECTED = 42,
 	COMMAND_TAG_HAS_COMPILER_DIRECTORY = 45,
 	COMMAND_TAG_HAS_INPUT_ENDED = 46,
-	COMMAND_TAG_COUNT = 47,
+	COMMAND_TAG_STORAGE_LOCKS = 47,
+	COMMAND_TAG_COUNT = 48,
 };
 
 static inline void put_command_arguments(struct buffer *to, const char *value) { put_text(to, 1, value); }
@@ -125,6 +126,7 @@ static inline void put_command_grace_ms(struct buffer *to, uint64_t value) { if 
 static inline void put_command_redirected(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 42, value); }
 static inline void put_command_has_compiler_directory(struct buffer *to, bool value) { if (value) put_number(to, 45, 1); }
 static inline void put_command_has_input_ended(struct buffer *to, bool value) { if (value) put_number(to, 46, 1); }
+static inline void put_command_storage_locks(struct buffer *to, const char *value) { put_text(to, 47, value); }
 
 /* The fields of `requestFields` in src/core/wire, where they are described. */
 

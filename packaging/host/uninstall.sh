@@ -28,6 +28,9 @@ main() {
   fi
   [ -z "$prefix" ] || [ ! -e "$prefix/lib/dsh" ] || PREFIX=$prefix "$prefix/lib/dsh/packaging/install" --remove || exit 1
   rmdir "$config/clusters" "$config" "$state/programs" "$state/slurm" "$state/handovers" "$state" 2>/dev/null
+  storage=${XDG_DATA_HOME:-$HOME/.local/share}/dsh-storage
+  rmdir "$storage"/* "$storage" 2>/dev/null
+  [ ! -d "$storage" ] || summary="$summary; kept the storage in $storage"
   echo "dsh-summary $summary"
 }
 

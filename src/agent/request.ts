@@ -32,6 +32,8 @@ export interface JobRequest
   readonly locality: Locality;
   /** The absolute paths from `--node-dir` and DSH_NODE_DIRS. */
   readonly nodeDirectories: readonly string[];
+  /** Those from `--node-dir` alone. */
+  readonly explicitNodeDirectories: readonly string[];
   /** The paths from `--allow` and DSH_ALLOW. Each starts with `/` or `~`. */
   readonly allowedPaths: readonly string[];
   readonly localhost: LocalhostOption;
@@ -85,6 +87,7 @@ export function parseRequest(fields: Uint8Array, clientSocket?: Socket): Result<
       isRecipe: request.value.isRecipe || request.value.isWarmUp,
       isLocalOnly: request.value.isLocalOnly || locality.recipeReason !== undefined,
       nodeDirectories: listNodeDirectories(request.value),
+      explicitNodeDirectories: resolvePaths(request.value, request.value.nodeDirectories),
       allowedPaths: listAllowedPaths(request.value),
       remoteShell: argv.value,
       environment,
@@ -122,7 +125,11 @@ function findDryCompilation({ command }: Request): string[] | undefined {
 
 function listNodeDirectories(request: Request): string[] {
   const inherited = request.nodeDirectoriesVariable.split(':').filter((path) => path[0] === '/');
-  return [...request.nodeDirectories, ...inherited].map((path) =>
+  return resolvePaths(request, [...request.nodeDirectories, ...inherited]);
+}
+
+function resolvePaths(request: Request, paths: readonly string[]): string[] {
+  return paths.map((path) =>
     resolve('/', request.directory || readCommandText(request.command).directory, path),
   );
 }

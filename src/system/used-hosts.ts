@@ -14,6 +14,8 @@ const usedHostSchema = v.object({
   remoteShell: v.array(v.string()),
   /** Set for a node that an earlier `dshctl uninstall` could not reach, and whose cluster is gone. */
   node: v.exactOptional(v.object({ name: v.string(), clusterId: v.string() })),
+  /** Set in an additional record for each storage on the host (`node-storage.ts`). `path` is local. */
+  storage: v.exactOptional(v.object({ path: v.string(), directory: v.string() })),
 });
 
 /** Records a host. Never rejects, because a full or read-only home must not stop a command. */
@@ -38,15 +40,20 @@ export function listUsedHosts(): readonly UsedHost[] {
   );
 }
 
+/** Removes one record. */
+export function removeUsedHost(host: UsedHost): Promise<void> {
+  return rm(getRecordPath(host), { force: true });
+}
+
 /** Removes all records. */
 export function clearUsedHosts(): Promise<void> {
   return rm(getDirectory(), { recursive: true, force: true });
 }
 
 /** One destination can stand for several hosts, as with `-e 'ssh -p PORT'`. */
-function getRecordPath({ destination, remoteShell, node }: UsedHost): string {
+function getRecordPath({ destination, remoteShell, node, storage }: UsedHost): string {
   const { createHash } = process.getBuiltinModule('node:crypto');
-  const key = JSON.stringify([destination, remoteShell, node]);
+  const key = JSON.stringify([destination, remoteShell, storage?.directory ?? node]);
   return `${getDirectory()}/${createHash('sha256').update(key).digest('hex').slice(0, 16)}`;
 }
 

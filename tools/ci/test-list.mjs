@@ -168,6 +168,7 @@ export const guides = {
     [OUTAGES]: ['commands survive a series of short outages', 'an expired lease ends the command'],
   },
   'slow-links': {
+    'e2e/filesystem/node-storage': ['is created on first use', 'is deleted only by name'],
     [OUTAGES]: ['files cross a slow link compressed', 'a reconnection stays uncompressed'],
     'e2e/filesystem/content-cache': ['avoids a second transfer', 'corrupted or forged entries'],
   },

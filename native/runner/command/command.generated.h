@@ -50,6 +50,7 @@ struct command {
 	int redirected;
 	bool has_compiler_directory;
 	bool has_input_ended;
+	char **storage_locks; size_t storage_lock_count;
 	/* Owns the strings and arrays. */
 	struct arena arena;
 };
@@ -66,6 +67,7 @@ static inline void read_command_fields(struct field_reader *from, struct command
 	to->inherited = arena_allocate(&to->arena, from->counts[39] + 1, sizeof *to->inherited);
 	to->groups = arena_allocate(&to->arena, from->counts[40] + 1, sizeof *to->groups);
 	to->grace_ms = 30000;
+	to->storage_locks = arena_allocate(&to->arena, from->counts[47] + 1, sizeof *to->storage_locks);
 	while (read_field(from)) switch (from->tag) {
 	case 1: to->arguments[to->argument_count++] = get_field_string(from); break;
 	case 2: to->environment[to->environment_count++] = get_field_string(from); break;
@@ -110,6 +112,7 @@ static inline void read_command_fields(struct field_reader *from, struct command
 	case 42: if (is_number_field(from, 7)) { to->redirected = (int)read_u64(from->value.bytes); } break;
 	case 45: if (is_number_field(from, UINT64_MAX)) { to->has_compiler_directory = read_u64(from->value.bytes) == 1; } break;
 	case 46: if (is_number_field(from, UINT64_MAX)) { to->has_input_ended = read_u64(from->value.bytes) == 1; } break;
+	case 47: to->storage_locks[to->storage_lock_count++] = get_field_string(from); break;
 	}
 }
 

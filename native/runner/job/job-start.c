@@ -68,7 +68,8 @@ static bool reuse_supervisor(struct job *job, const struct frame *start_frame, c
                              const struct endpoints *ends, struct supervisor_pool *pool)
 {
 	bool can_reuse = command->terminals == 0 && command->gpu_count == 0 &&
-	                 command->resource_lock == NULL && start_frame->length <= MESSAGE_START_BYTES_MAX;
+	                 command->storage_lock_count == 0 && command->resource_lock == NULL &&
+	                 start_frame->length <= MESSAGE_START_BYTES_MAX;
 	for (size_t i = pool->count; can_reuse && i-- > 0;) {
 		struct supervisor_handle idle = pool->list[i];
 		if ((idle.namespace_pid != 0 && idle.namespace_pid != command->namespace_pid) ||

@@ -11,6 +11,8 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
 
 #include "constants.generated.h"
 #include "node-locks.h"
@@ -42,8 +44,22 @@ static bool lock_gpu(const char *gpu)
 	       pass_to_command(advertise_lock(name));
 }
 
+/* Keeps `dshctl clean` from deleting a storage. Fails if that has come first, and has moved the file away. */
+static bool lock_storage(const char *path)
+{
+	int file = open(path, O_RDONLY | O_CLOEXEC);
+	return pass_to_command(file) && flock(file, LOCK_SH) == 0 && access(path, F_OK) == 0;
+}
+
 bool acquire_locks(const struct command *command, struct failure *failure)
 {
+	for (size_t i = 0; i < command->storage_lock_count; i += 1) {
+		if (lock_storage(command->storage_locks[i]))
+			continue;
+		failure_set(failure, FAILURE_NO_DIRECTORY, "cannot lock %s: %s", command->storage_locks[i],
+		            strerror(errno));
+		return false;
+	}
 	if (command->resource_lock != NULL && !acquire_resource_lock(command->resource_lock)) {
 		failure_set(failure, FAILURE_NO_NODE, "other jobs hold the requested CPUs or memory");
 		return false;

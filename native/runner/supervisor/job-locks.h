@@ -5,7 +5,7 @@
 #include "command/supervisor-socket.h"
 
 /*
- * Acquires the command's resource lock and GPU locks; the command inherits the latter. Returns false and sets
+ * Acquires the command's resource, storage and GPU locks; it inherits the last two. Returns false and sets
  * `failure` if another job has locked what the command needs. The supervisor must then exit, to release any
  * GPU locks that it has already acquired.
  */

@@ -74,7 +74,7 @@ static void finish_job(struct supervisor *self)
 		report_leftovers(self);
 	self->is_reusable = self->tree.is_childless && !self->tree.is_terminating && !has_terminal &&
 	                    !self->tree.usage.is_sampling && self->coherence == NULL &&
-	                    self->command->gpu_count == 0;
+	                    self->command->gpu_count == 0 && self->command->storage_lock_count == 0;
 	/* Processes that the command has left running may still need its mount namespace. */
 	if (!self->tree.is_childless && self->command->namespace_pid != 0) {
 		flag_command(COMMAND_EXITED);

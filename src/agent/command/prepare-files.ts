@@ -26,6 +26,7 @@ import {
   type MountOptions,
   needsForwarding,
 } from '../filesystem/mounts/mount-plan.ts';
+import { addStorage } from '../filesystem/mounts/node-directories.ts';
 import { type FilesystemSharing, isShared } from '../filesystem/mounts/shared-filesystems.ts';
 
 const home = findHome();
@@ -48,7 +49,12 @@ export async function prepareFiles(
     unusableNodes.recordFailure(node, reason);
     throw new Error(reason);
   }
-  const mountOptions = chooseMountOptions(request, sharing);
+  const mountOptions = await addStorage(chooseMountOptions(request, sharing), {
+    request,
+    channel,
+    sharing,
+    notify: (message) => notifier.notifyOncePerBuild(`${node}: ${message}`),
+  });
   const input = planInputFile(request, (path) => isCallerPath(sharing, mountOptions, path));
   const isRerunnable = request.isRecipe && request.retries > 0;
   const unobservedDirectory = isRerunnable

@@ -204,7 +204,7 @@ By default, \`localhost\` in a remote command is the local node, but the command
       '--node-dir <DIR>',
       `use the remote node's own DIR, such as /scratch
 
-By default, the command sees the local node's DIR. This option may be repeated, and applies in addition to the directories in \`DSH_NODE_DIRS\`.`,
+By default, the command sees the local node's DIR. If the remote node lacks DIR, and DIR is below the working directory, dsh creates storage for it on that node, which lasts until \`dshctl clean\` names it. Any other missing DIR appears empty, with a notice. This option may be repeated, and applies in addition to the directories in \`DSH_NODE_DIRS\`.`,
     )
     .option(
       '--node-system',

@@ -8,6 +8,7 @@
  *   ID mount caller PATH      mount the local node's PATH at the same path in the mount namespace
  *   ID mount system PATH      the same, read-only
  *   ID mount node PATH        mount the remote node's PATH at the same path
+ *   ID mount source DIR/PATH  make later mounts of the node's PATH use its DIR. Both are absolute, so `//` divides them
  *   ID mount watched PATH     the same, and let the journals reflect whether it is used (mount-points.c)
  *   ID watch-mounts           count such uses from now on. Send it after the mounts, which use the paths too
  *   ID mount node-file PATH   the same for a file

@@ -20,9 +20,12 @@ export function defineHandover(program: Command): void {
     });
   program
     .command('clean')
-    .summary('delete the snapshots of handed-over jobs')
-    .description('Delete the snapshots of finished jobs whose results have all been fetched.')
-    .argument('[JOB...]', 'job ID, such as kepler:41 (default: all)')
+    .summary('delete the snapshots of handed-over jobs, or storage')
+    .description(
+      'Delete the snapshots of finished jobs whose results have all been fetched. ' +
+        'The storage of dsh --node-dir is deleted only if you name it as HOST:PATH, and no command is using it. Without arguments, its names are listed.',
+    )
+    .argument('[JOB...]', 'job ID, such as kepler:41, or HOST:PATH (default: all jobs)')
     .option('--force', 'also delete results that have not been fetched')
     .addHelpText(
       'after',

@@ -1,14 +1,18 @@
-/** Implements `dshctl clean`, which is the only way in which a submitted snapshot is deleted. */
+/** Implements `dshctl clean`, which is the only way in which a snapshot or storage is deleted. */
 import { exitStatuses } from '../exit-status.ts';
 import { printLines, reportError } from '../output.ts';
+import { printKeptStorage, removeStorage } from '../storage.ts';
 import { listChanges, listRecords, openRecord, removeRecord } from './records.ts';
 import { withSession } from './session.ts';
 
-/** Deletes the snapshots of the given jobs, or of all. Returns 1 if any was kept. */
+/** Deletes the named snapshots and storage, or else all snapshots. Returns 1 if any was kept. */
 export async function clean(ids: readonly string[], { force = false }): Promise<number> {
   let status: number = exitStatuses.success;
-  for (const id of new Set(ids.length > 0 ? ids : listRecords()))
-    await removeSnapshot(id, force).catch((error: unknown) => (status = reportError(error)));
+  for (const id of new Set(ids.length > 0 ? ids : listRecords())) {
+    const removal = id.includes(':/') ? removeStorage(id) : removeSnapshot(id, force);
+    await removal.catch((error: unknown) => (status = reportError(error)));
+  }
+  if (ids.length === 0) printKeptStorage();
   return status;
 }
 

@@ -75,11 +75,13 @@ export async function uninstall(options: UninstallOptions): Promise<number> {
 function listTargets(options: ShellOptions): readonly [Target, ...Target[]] {
   const shell = resolveRemoteShell(options);
   const { id, text, path } = readClusterConfig();
-  const used = listUsedHosts().map(({ destination, remoteShell, node }) => ({
-    host: { name: node?.name ?? destination, destination, isLocal: false },
-    shell: options.rsh === undefined ? { ...shell, argv: remoteShell } : shell,
-    clusterId: node?.clusterId,
-  }));
+  const used = listUsedHosts()
+    .filter(({ storage }) => !storage)
+    .map(({ destination, remoteShell, node }) => ({
+      host: { name: node?.name ?? destination, destination, isLocal: false },
+      shell: options.rsh === undefined ? { ...shell, argv: remoteShell } : shell,
+      clusterId: node?.clusterId,
+    }));
   const members = listMembers(parseNodes(text, path)).map((host) => {
     const known = used.filter((each) => each.host.destination === host.destination);
     return {

@@ -41,7 +41,7 @@ describe('the remote filesystem', { tags: scenarioLabTags }, () => {
       ['it is killed', 'h2', `kill -KILL $(${listMounts(user)} | sort -n | head -1)`],
     ])('dsh-files exits if %s', (_, host, kill) => {
       test.each([
-        ['while it mounts a directory', '$on --node-dir /srv/hung/x true'],
+        ['while it mounts a directory', 'DSH_NODE_DIRS=/srv/hung/x $on true'],
         [
           'while it invalidates a name in a locked directory',
           // rmdir(2) only looks the hung directory up. rename(2) locks /srv, and then checks that

@@ -132,8 +132,16 @@ describe('shared directory detection', { tags: requirements }, () => {
     const variable = `DSH_NODE_DIRS=/none:${mountPoint} dsh -H h2 cat own/x`;
     expect((await runOn('h1', shared, variable)).stdout).toBe('scratch\n');
     expect(
-      (await runOn('h1', shared, `dsh -H h2 --node-dir ${mountPoint}x cat own/x`)).stdout,
+      (await runOn('h1', shared, `DSH_NODE_DIRS=${mountPoint}x dsh -H h2 cat own/x`)).stdout,
     ).toBe('local\n');
+  });
+
+  test('creates no storage for --node-dir on a shared filesystem', async () => {
+    const line = 'dsh -H h2 --node-system --node-dir new mkdir new && ls -d new';
+    expect(await runOn('h1', shared, line)).toMatchObject({
+      stdout: 'new\n',
+      stderr: expect.stringContaining('has no effect, because the node shares that filesystem'),
+    });
   });
 
   test('notices mounts that change later', async () => {

@@ -28,6 +28,7 @@
 #include "command-registry.h"
 #include "constants.generated.h"
 #include "descriptors.h"
+#include "memory.h"
 #include "private-directory.h"
 #include "staging.h"
 #include "wire/wire.h"
@@ -49,6 +50,13 @@ static uid_t outer_uid;
  * so that one user cannot lock out another.
  */
 static bool has_private_directory;
+
+/* A node-local path whose files are in another directory of the node. It is never freed. */
+struct source {
+	const struct source *next;
+	const char *directory, *path;
+};
+static const struct source *sources;
 
 /* Pivots to the hidden root. Later mounts on the node propagate into its `node` directory. */
 static bool enter_hidden_root(void)
@@ -209,6 +217,21 @@ static int link_driver_file(const char *arguments)
 	return symlink(target, temporary) == 0 && rename(temporary, link) == 0 ? 0 : errno;
 }
 
+/* Handles `source DIRECTORY/PATH`. */
+static int add_source(const char *arguments)
+{
+	const char *separator = strstr(arguments, "//");
+	if (separator == NULL)
+		return EINVAL;
+	char *directory = copy_string(arguments);
+	directory[separator - arguments] = '\0';
+	struct source *source = allocate(1, sizeof *source);
+	*source =
+		(struct source){.next = sources, .directory = directory, .path = copy_string(separator + 1)};
+	sources = source;
+	return 0;
+}
+
 int namespace_run_control_command(const struct connections *connections, const char *command)
 {
 	char tree[16] = "";
@@ -218,6 +241,8 @@ int namespace_run_control_command(const struct connections *connections, const c
 		return bind_node_system();
 	if (strncmp(command, "driver ", 7) == 0)
 		return link_driver_file(command + 7);
+	if (strncmp(command, "source ", 7) == 0)
+		return add_source(command + 7);
 	if (strncmp(command, "alias ", 6) == 0)
 		return add_host_alias(command + 6);
 	if (strcmp(command, "node-file /etc/hosts") == 0 && access("hosts", F_OK) == 0)
@@ -231,6 +256,9 @@ int namespace_run_control_command(const struct connections *connections, const c
 	if (length == 0 || length >= sizeof tree)
 		return EINVAL;
 	memcpy(tree, command, length);
+	for (const struct source *each = sources; each != NULL; each = each->next)
+		if (strcmp(tree, "node") == 0 && strcmp(each->path, path) == 0)
+			return bind_from_tree(tree, each->directory, path);
 	int error = bind_from_tree(tree, path, path);
 	/* A directory from --node-dir or /etc/dsh/directories need not exist on the node, and /run/media may be gone. */
 	return error == ENOENT && (strcmp(tree, "node") == 0 || strncmp(path, "/run/media", 10) == 0) ? 0

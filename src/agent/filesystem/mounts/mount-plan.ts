@@ -3,6 +3,7 @@
  * node-local paths. These are fixed paths such as /proc, plus any directories that the user or the
  * node's administrator has declared node-local.
  */
+import { dirname } from 'node:path';
 import { isInRunOrDevShm } from '../../../core/locality/paths.ts';
 import { programDirectories, systemDirectories } from '../../../core/system-directories.ts';
 import { findMountPoint, isWithin } from '../../../system/mounts/mount-table.ts';
@@ -20,6 +21,11 @@ export interface MountOptions {
   readonly home: string;
   /** The directories given with --node-dir. */
   readonly nodeDirectories: readonly string[];
+  /**
+   * Those of them whose files are in the node's storage (`node-storage.ts`), at `source`. Undefined
+   * if the command line has no --node-dir.
+   */
+  readonly storage?: readonly Record<'path' | 'source' | 'lock', string>[];
   /**
    * Whether to use the remote node's system directories (/usr, /etc and so on), as with
    * --node-system.
@@ -133,6 +139,19 @@ export function findForwardedMount(
   if (isWritable || !systemPathPattern.test(path)) return 'caller';
   if (options.usesNodeSystem) return undefined;
   return programPathPattern.test(path) ? 'system' : 'caller';
+}
+
+/** Returns whether the file server provides the parent of `path`, and so can add a mount point there. */
+export function hasForwardedParent(
+  sharing: FilesystemSharing,
+  options: MountOptions,
+  path: string,
+): boolean {
+  if (options.usesNodeSystem && systemPathPattern.test(path)) return false;
+  return (
+    needsForwarding(sharing, options) &&
+    findForwardedMount(planMounts(sharing, options), options, dirname(path)) !== undefined
+  );
 }
 
 const programPathPattern = new RegExp(`^/(?:${programDirectories.join('|')})/`);

@@ -1,9 +1,9 @@
 /**
- * Queries a remote node's directories and mounts. Each query is a _directory check_, a special
+ * Queries a remote node's directories and mounts. Most queries are a _directory check_, a special
  * command that the runner executes itself (`native/runner/launch/directory-check.h`).
  */
 import { type BigIntStats, readFileSync } from 'node:fs';
-import { commandFields } from '../../../core/wire/command.ts';
+import { commandFields, type LaunchParameters } from '../../../core/wire/command.ts';
 import { encodeFields } from '../../../core/wire/field-list.ts';
 import { encodeFileReport } from '../../../core/wire/file-report.ts';
 import type { Channel } from '../../transport/channel.ts';
@@ -74,7 +74,7 @@ export async function readRemoteNodeInfo(
  * @param sentinelName An empty string requests the node's description (`RemoteNodeInfo`) instead of
  *   a search for a sentinel file.
  */
-function runDirectoryCheck(
+async function runDirectoryCheck(
   channel: Channel,
   path: string,
   sentinelName: string | undefined,
@@ -87,23 +87,32 @@ function runDirectoryCheck(
     ctimeNs: 0n,
     path: sentinelPath,
   } as const;
-  const command = encodeFields(commandFields, {
+  const { isSuccess, output } = await runQuery(channel, {
     arguments: sentinelName === undefined ? [path] : [path, sentinelName],
-    directory: '/',
     nullDevices: 0b101, // stdin and stderr
     timeoutMs: TIMEOUT_MS,
     coherenceMs: sentinelName ? VISIBILITY_TIMEOUT_MS : undefined,
     argumentFiles: sentinelName ? [encodeFileReport(expectedFile)] : [],
     isDirectoryCheck: true,
   });
+  return isSuccess ? output : '';
+}
+
+/** Runs a command with little output in the node's own `/`. Rejects if the connection is lost. */
+export function runQuery(
+  channel: Channel,
+  fields: LaunchParameters,
+): Promise<{ readonly isSuccess: boolean; readonly output: string }> {
+  const command = encodeFields(commandFields, { directory: '/', ...fields });
   return new Promise((resolve, reject) => {
     let output = '';
     const onLost = (): void => reject(new Error('the connection was lost'));
     const job = channel.start(command, SHORT_LEASE_MS, {
       onFrame(frame) {
         if (frame.type === 'data') output += Buffer.from(frame.bytes).toString();
-        if (frame.type === 'exited') resolve(frame.status === 0 ? output : '');
-        else if (frame.type === 'failed' || frame.type === 'timed-out') resolve('');
+        if (frame.type === 'exited') resolve({ isSuccess: frame.status === 0, output });
+        else if (frame.type === 'failed' || frame.type === 'timed-out')
+          resolve({ isSuccess: false, output });
         else if (frame.type === 'signaled' || frame.type === 'lost') onLost();
       },
       onLost,

@@ -165,6 +165,7 @@ async function beginCommand(
     commandId,
     syncPoint: Number(syncPoint) || undefined,
     mountGeneration: sharing.mountGeneration,
+    storageLocks: options.storage?.map(({ lock }) => lock) ?? [],
     hasCompilerDirectory: options.isRecipe || options.likelyPaths !== undefined,
     reportsConnections: options.isRecipe && (await session.sockets?.obstacle) === undefined,
   };

@@ -100,6 +100,8 @@ function formatKey(options: SessionOptions): string {
   return JSON.stringify([
     options.usesNodeSystem,
     options.nodeDirectories,
+    // The name of the lock keeps commands away from a mount of storage that has been deleted.
+    options.storage,
     options.allowedPaths,
     options.cacheSizeBytes,
     options.watchesMounts,

@@ -136,7 +136,12 @@ export async function startSession(
     prefetch: createPrefetcher(server.post),
     async applyMountPlan(sharing) {
       const libraryStamp = readLibraryStamp(sharing.driverFiles);
-      if (applied?.sharing !== sharing || applied.libraryStamp !== libraryStamp) {
+      // A --node-dir may have been created on the node, or have lost its mount along with its parent.
+      if (
+        options.storage ||
+        applied?.sharing !== sharing ||
+        applied.libraryStamp !== libraryStamp
+      ) {
         const plan = planMounts(sharing, options);
         const done = applyMounts(runControlCommand, { ...options, sharing }, plan, applied?.plan);
         applied = { sharing, libraryStamp, plan, done };
@@ -187,8 +192,10 @@ async function applyMounts(
   if (watchesMounts) await run('watch-mounts');
 }
 
-function listSetupCommands({ socketCommand, cacheSizeBytes }: SessionOptions): ControlCommand[] {
+function listSetupCommands(options: SessionOptions): ControlCommand[] {
+  const { socketCommand, storage = [], cacheSizeBytes } = options;
   const commands = listAliasCommands(socketCommand);
+  for (const { source, path } of storage) commands.push(`mount source ${source}/${path}`);
   if (cacheSizeBytes !== undefined) commands.push(`mount cache-size ${cacheSizeBytes}`);
   return commands;
 }

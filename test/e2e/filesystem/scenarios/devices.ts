@@ -108,7 +108,7 @@ near is not a mountpoint
   {
     title: 'a node-local directory can lie below or on a mount',
     script: `mount_tmpfs disk 1m; mount_tmpfs disk/inner 1m; mkdir disk/plain; touch disk/{f,inner/f,plain/f}
-      \${on:+$on --node-dir $PWD/disk/plain --node-dir $PWD/disk/inner} sh -c 'find dis? -type f | sort'`,
+      \${on:+$on -q --node-dir $PWD/disk/plain --node-dir $PWD/disk/inner} sh -c 'find dis? -type f | sort'`,
     expected: 'disk/f\ndisk/inner/f\ndisk/plain/f\n',
     expectedThroughDsh: 'disk/f\n',
   },

@@ -27,14 +27,14 @@ export default function testBounds(hosts: BareHosts): void {
     const waiter = (name: string) =>
       `sh -c 'touch ${name}-began; until [ -e go ]; do sleep 0.1; done; echo ${name} >${name}'`;
     const output = await hosts.check(`dsh -q -H h2 true
-      dsh -H h2 --node-dir /scratch/a ${waiter('command')} &
-      dsh -H h2 --node-dir /scratch/b sh -c "setsid -f ${waiter('daemon')} <&- >&- 2>&-"
+      dsh -q -H h2 --node-dir /scratch/a ${waiter('command')} &
+      dsh -q -H h2 --node-dir /scratch/b sh -c "setsid -f ${waiter('daemon')} <&- >&- 2>&-"
       wait_for test -e command-began -a -e daemon-began
-      for i in $(seq 12); do dsh -H h2 --node-dir /scratch/run$i true; done
+      for i in $(seq 12); do dsh -q -H h2 --node-dir /scratch/run$i true; done
       wait_for eval '[ ${countServers} = 6 ]'
       touch go; wait $!; wait_for test -s daemon; cat command daemon
       wait_for eval '[ ${countServers} = 4 ]'
-      dsh -H h2 --node-dir /scratch/run1 hostname`);
+      dsh -q -H h2 --node-dir /scratch/run1 hostname`);
     expect(output).toBe('command\ndaemon\nh2');
     const countMounts = '$(ps -o mntns= $(pgrep -f "dsh-files moun[t]") | sort -u | wc -l)';
     await hosts.sudo('h2', `wait_for eval '[ ${countMounts} = 4 ]'`);

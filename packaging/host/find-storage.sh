@@ -1,0 +1,31 @@
+# shellcheck shell=sh
+# Looks up the directories of --node-dir on a node, which may have no Node.js. src/system/node-storage.ts describes
+# the storage. Each directory takes three arguments: its path, its storage ID, and `true` if storage may be created.
+# For each, prints `present`, `missing` or `created`, and then the path of its storage's lock file, if it has storage.
+
+set -e
+case ${XDG_DATA_HOME-} in /*) ;; *) XDG_DATA_HOME=$HOME/.local/share ;; esac
+root=$XDG_DATA_HOME/dsh-storage/$(uname -n)
+
+# The rename is atomic, so concurrent commands agree on one directory.
+create_storage() {
+  (umask 077 && mkdir -p "$root")
+  draft=$(mktemp -d "$root/.new.XXXXXX")
+  trap 'rm -rf "$draft"' EXIT
+  mkdir "$draft/files"
+  mktemp "$draft/lock.XXXXXX" >/dev/null
+  ln -s "$1" "$draft/origin"
+  if mv -T "$draft" "$storage" 2>/dev/null; then state=created; else rm -r "$draft"; fi
+}
+
+while [ $# -gt 0 ]; do
+  storage=$root/$2 state=missing lock=
+  if [ -e "$1" ]; then
+    state=present
+  elif [ "$3" = true ] && [ ! -e "$storage" ]; then
+    create_storage "$1"
+  fi
+  [ ! -e "$storage" ] || lock=$storage/$(cd "$storage" && echo lock.*)
+  printf '%s %s\n' "$state" "$lock"
+  shift 3
+done

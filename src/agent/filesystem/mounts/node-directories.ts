@@ -1,0 +1,114 @@
+/** Checks the directories of --node-dir on a node, and provides storage for those that it lacks. */
+import { realpath } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { cleanText } from '../../../core/text/clean-text.ts';
+import { buildHostScript } from '../../../system/installation.ts';
+import { isWithin } from '../../../system/mounts/mount-table.ts';
+import { deriveStorageId, describeRemoval } from '../../../system/node-storage.ts';
+import { TEXT_LENGTH_MAX } from '../../../system/remote-dshctl.ts';
+import { recordUsedHost } from '../../../system/used-hosts.ts';
+import type { JobRequest } from '../../request.ts';
+import type { Channel } from '../../transport/channel.ts';
+import { hasForwardedParent, type MountOptions } from './mount-plan.ts';
+import { runQuery } from './remote-stat.ts';
+import { type FilesystemSharing, isShared } from './shared-filesystems.ts';
+
+interface Context {
+  readonly request: JobRequest;
+  readonly channel: Channel;
+  readonly sharing: FilesystemSharing;
+  notify(message: string): void;
+}
+
+type Candidate = Awaited<ReturnType<typeof toCandidate>>;
+type Finding = Awaited<ReturnType<typeof findOnNode>>[number];
+
+/**
+ * Returns `options` with the storage to mount. Takes a round trip if the command has --node-dir.
+ * Rejects with the reason if storage cannot be created or used.
+ */
+export async function addStorage(options: MountOptions, context: Context): Promise<MountOptions> {
+  const { request, channel, sharing } = context;
+  const paths = [...new Set(request.explicitNodeDirectories)];
+  if (paths.length === 0 || request.environment['DSH_SHOW'] === 'internal') return options;
+  const candidates = await Promise.all(paths.map((path) => toCandidate(path, sharing, options)));
+  const findings = await findOnNode(channel, candidates);
+  const stored = findings.filter(({ lock }) => lock !== '');
+  for (const { path, lock } of stored) {
+    const { remoteShell } = request;
+    const storage = { path, directory: dirname(lock) };
+    await recordUsedHost({ destination: channel.destination, remoteShell, storage });
+  }
+  for (const each of findings) {
+    if (each.lock !== '') reportStorage(each, context);
+    else if (!stored.some(({ path }) => isWithin(each.path, path))) reportMissing(each, context);
+  }
+  return {
+    ...options,
+    nodeDirectories: options.nodeDirectories.map(
+      (path) => stored.find(({ givenPath }) => givenPath === path)?.path ?? path,
+    ),
+    storage: stored.map(({ path, lock }) => ({ path, lock, source: join(lock, '../files') })),
+  };
+}
+
+async function toCandidate(givenPath: string, sharing: FilesystemSharing, options: MountOptions) {
+  const path = await resolveParent(givenPath);
+  // The file server reads one control command per line.
+  if (path.includes('\n')) throw new Error('the path of --node-dir contains a newline');
+  const isMountable = hasForwardedParent(sharing, options, path);
+  const isInside = path !== options.directory && isWithin(path, options.directory);
+  return { givenPath, path, isMountable, mayCreate: isMountable && isInside };
+}
+
+/** Resolves the symbolic links above `path`, as far as its ancestors exist. */
+async function resolveParent(path: string): Promise<string> {
+  if (path === '/') return path;
+  const parent = await realpath(dirname(path)).catch(() => resolveParent(dirname(path)));
+  return join(parent, basename(path));
+}
+
+/** packaging/host/find-storage.sh explains `state` and `lock`. */
+async function findOnNode(channel: Channel, candidates: readonly Candidate[]) {
+  const operands = candidates.flatMap(({ givenPath, path, mayCreate }) => [
+    givenPath,
+    deriveStorageId(path),
+    String(mayCreate),
+  ]);
+  const { isSuccess, output } = await runQuery(channel, {
+    arguments: ['/bin/sh', '-c', buildHostScript(['find-storage'], {}), 'sh', ...operands],
+    nullDevices: 0b001, // stdin
+    hasMergedOutput: true,
+    usesNodeLogin: true,
+  });
+  const lines = [...output.matchAll(/^(present|missing|created) (\/.*\/lock\.\w+)?$/gm)];
+  if (!isSuccess || lines.length !== candidates.length) {
+    const reason = cleanText(output.trim().split('\n').at(-1)!, TEXT_LENGTH_MAX);
+    throw new Error(
+      `cannot provide storage for --node-dir: ${reason}; fix that, or set XDG_DATA_HOME on the node`,
+    );
+  }
+  return lines.map(([, state, lock = ''], index) => ({ ...candidates[index]!, state, lock }));
+}
+
+/** Throws if the command would not see the stored files. */
+function reportStorage({ path, state, lock, isMountable }: Finding, context: Context): void {
+  const removal = cleanText(describeRemoval(context.channel.destination, dirname(lock)), Infinity);
+  if (!isMountable)
+    throw new Error(
+      `cannot mount the storage for ${path} inside a shared or node-local directory; ${removal}`,
+    );
+  if (state === 'created') context.notify(`created storage for ${path}; ${removal}`);
+  if (state === 'present')
+    context.notify(`the storage for ${path} hides the node's own directory; ${removal}`);
+}
+
+function reportMissing(finding: Finding, { sharing, notify }: Context): void {
+  const { givenPath, path, state, isMountable } = finding;
+  if (state === 'present') return;
+  const problem = `--node-dir ${givenPath} does not exist on the node`;
+  if (isMountable) notify(`${problem}, so it appears empty and read-only; create it there`);
+  else if (isShared(sharing, path))
+    notify(`--node-dir ${givenPath} has no effect, because the node shares that filesystem`);
+  else notify(problem);
+}

@@ -1,0 +1,43 @@
+/** Lists and deletes the storage on nodes (`node-storage.ts`) for `dshctl clean`. Needs no cluster. */
+import { cleanText } from '../core/text/clean-text.ts';
+import { buildHostScript } from '../system/installation.ts';
+import { describeRemoval, parseStorageName } from '../system/node-storage.ts';
+import { listUsedHosts, removeUsedHost } from '../system/used-hosts.ts';
+import { printLines } from './output.ts';
+import { failureReason, runOnHost } from './remote-command.ts';
+import { splitRemoteShellCommand } from './remote-shell.ts';
+
+/** Deleting millions of files takes a while. */
+const TIMEOUT_MS = 3_600_000;
+
+/** Deletes the storage `DESTINATION:DIRECTORY`. Throws if it is in use, or does not exist. */
+export async function removeStorage(name: string): Promise<void> {
+  const parsed = parseStorageName(name);
+  if (!parsed) throw new Error(`${name} is not dsh's storage; dshctl clean lists the valid names`);
+  const { destination, directory } = parsed;
+  const records = listUsedHosts().filter(
+    (each) => each.destination === destination && each.storage?.directory === directory,
+  );
+  // $DSH_RSH comes first, because the way to the host may have changed.
+  const recordedShell = process.env['DSH_RSH'] ? undefined : records[0]?.remoteShell;
+  const result = await runOnHost(
+    { name: destination, destination, isLocal: false },
+    { argv: recordedShell ?? splitRemoteShellCommand(), timeoutMs: TIMEOUT_MS },
+    'exec sh -s',
+    buildHostScript(['remove-storage'], { storage: directory }),
+  );
+  if (result.status !== 0) throw new Error(`cannot delete ${name}: ${failureReason(result)}`);
+  await Promise.all(records.map(removeUsedHost));
+  if (!/^dsh-deleted$/m.test(result.stdout)) throw new Error(`${name} does not exist`);
+  printLines([`deleted ${name}`]);
+}
+
+/** Names each storage that this machine has used, without contacting any node. */
+export function printKeptStorage(): void {
+  const lines = listUsedHosts().flatMap(({ destination, storage }) =>
+    storage
+      ? `kept the storage for ${storage.path}; ${describeRemoval(destination, storage.directory)}`
+      : [],
+  );
+  for (const line of new Set(lines.sort())) printLines([cleanText(line, Infinity)]);
+}
