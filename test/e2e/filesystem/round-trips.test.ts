@@ -2,6 +2,9 @@
  * Bounds the round trips and the bytes that everyday commands need. On a slow link, these decide a
  * command's time, and unlike that time they hardly depend on the load of this system.
  */
+import { cpSync, realpathSync } from 'node:fs';
+import { join } from 'node:path';
+import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { runOn } from '../../../tools/bench/bench-lab.ts';
 import { createContext } from '../../../tools/bench/context.ts';
@@ -15,6 +18,7 @@ import {
   summarizeRequests,
 } from '../../../tools/lab/round-trips.ts';
 import { type WorkloadName, workloads } from '../../../tools/lab/workloads.ts';
+import { readDocSection } from '../../fixtures/doc-section.ts';
 
 const tags = ['namespaces', 'iproute2', 'openssh-server', 'fuse', 'tap-devices', 'workload-root'];
 const MEGABYTE = 1_000_000;
@@ -62,6 +66,37 @@ describe('on hosts that share nothing', { tags }, () => {
     const requests = await record(name, 'wifi');
     console.log(`${name}, ${state}: ${summarizeRequests(requests)}`);
     expect(countRoundTrips(requests)).toBeLessThanOrEqual(bound);
+  });
+
+  describe('with its outputs on the node', () => {
+    const { blocks } = readDocSection('docs/guide/slow-links.md', 'Keep outputs on the node');
+    const [cargo, npm] = blocks[0]!.replaceAll('kepler', 'h2').split('\n');
+    const run = (script: string) => lab.run(`cd outputs; ${script}`);
+
+    beforeAll(async () => {
+      const npmProgram = realpathSync((await execa`sh -c ${'command -v npm'}`).stdout);
+      const root = `/proc/${lab.lab.host('h1').pid('sshd')}/root`;
+      cpSync(join(npmProgram, '../..'), `${root}/opt/npm`, { recursive: true });
+      await runOn(lab.lab, 'h1', ['ln', '-s', '/opt/npm/bin/npm-cli.js', '/usr/local/bin/npm']);
+      await lab.add('outputs', workloads.cargo);
+      await run(`mkdir package; seq 400 | split -l 1 - package/
+        echo '{"name":"e","version":"1.0.0"}' >package/package.json; tar czf e.tgz package
+        echo '{"dependencies":{"e":"file:e.tgz"}}' >package.json
+        echo offline=true audit=false update-notifier=false | xargs -n1 >.npmrc
+        npm install --package-lock-only; ${ageFiles}`);
+      await lab.lab.host('h1').setLink('wifi');
+    });
+
+    test.for([
+      ['cargo build', cargo!, 'target target/debug/a', 'a\n'],
+      ['npm ci', npm!, 'node_modules cat node_modules/e/aa', '1\n'],
+    ] as const)('a second %s takes few round trips', async ([name, command, check, expected]) => {
+      await run(`${command}; echo >>src/main.rs`);
+      const requests = await recordRequests(lab.lab.host('h2'), () => run(command));
+      console.log(`${name}: ${summarizeRequests(requests)}`);
+      expect(countRoundTrips(requests)).toBeLessThanOrEqual(50);
+      expect(await run(`dsh -H h2 --node-dir ${check}`)).toBe(expected);
+    });
   });
 
   describe('a source file with 500 headers', () => {
