@@ -115,7 +115,7 @@ export const guides = {
   },
   filesystem: {
     'e2e/filesystem/root-filesystem': ['a command run by anna'],
-    'e2e/filesystem/scenarios': ['beyond the watch budget', 'has lost its watch is never stale'],
+    [SCENARIOS]: ['beyond the watch budget', 'has lost its watch is never stale'],
   },
   handover: {
     'e2e/docs/handover': ['a sweep runs the submitted code'],

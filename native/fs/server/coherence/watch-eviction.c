@@ -1,6 +1,6 @@
 /*
  * Losing a watch costs a revalidation, not the content. The node drops only the file's attributes, so its kernel
- * requests them before the next open. A change in the meantime is noticed in one of three ways:
+ * requests them before the next open. If the file has no writer at first, any change in the meantime is noticed:
  *
  *   - The watch on the directory reports writes through the file's only name, and the close of a mapping.
  *   - A change through another name requires a new hard link, which changes the ctime.
@@ -86,9 +86,18 @@ static bool can_keep_content(const struct inode *inode)
 	return is_covered_by_directory && !inode->remote.is_racy && !has_young_ctime(inode);
 }
 
+/* Returns false if a watched file certainly has no writer, or if that cannot be tested for (can_detect_writers). */
+static bool may_be_written(struct filesystem *fs, struct inode *inode)
+{
+	/* Opening the file makes the test. */
+	if (inode->watch.may_have_writer && open_inode(fs, inode) == 0)
+		close(open_file(fs, inode, O_RDONLY));
+	return inode->watch.may_have_writer;
+}
+
 static void drop_watch(struct filesystem *fs, struct inode *inode)
 {
-	if (!can_keep_content(inode)) {
+	if (!can_keep_content(inode) || may_be_written(fs, inode)) {
 		evict_file_watch(fs, inode);
 		return;
 	}
@@ -123,23 +132,14 @@ void drain_removal_events(struct filesystem *fs)
 	distribute_events(fs->server);
 }
 
-/* Watches a file, and then reads its status. Returns false if either fails, or if the file has a writer. */
-static bool watch_and_inspect(struct filesystem *fs, struct inode *inode, struct statx *status)
-{
-	if (open_inode(fs, inode) != 0 || !watch_inode(fs, inode))
-		return false;
-	/* Opening the file tests for a writer. */
-	if (inode->watch.may_have_writer)
-		close(open_file(fs, inode, O_RDONLY));
-	return !inode->watch.may_have_writer && stat_file(inode->descriptor, "", status) == 0;
-}
-
 void revalidate_content(struct filesystem *fs, struct inode *inode)
 {
 	struct statx status;
 	if (!needs_revalidation(inode))
 		return;
-	bool is_verified = watch_and_inspect(fs, inode, &status);
+	/* The watch comes first, so that it reports whatever the other two steps miss. */
+	bool is_verified = open_inode(fs, inode) == 0 && watch_inode(fs, inode) &&
+	                   !may_be_written(fs, inode) && stat_file(inode->descriptor, "", &status) == 0;
 	if (is_verified)
 		invalidate_if_changed(fs, inode, &status);
 	finish_revalidation(fs, inode, is_verified);
