@@ -52,6 +52,11 @@ enum blocks_flag {
 	BLOCKS_LIKELY = 1 << 1,
 	/* The file is expected to be read through a system mount (SYSTEM_MOUNT_BIT). */
 	BLOCKS_ON_SYSTEM_MOUNT = 1 << 2,
+	/*
+	 * The hashes will probably be evicted soon, so more should not be requested on a guess. A fetch for which a
+	 * process is waiting gets only those that its `content_count` covers.
+	 */
+	BLOCKS_SHORT_LIVED = 1 << 3,
 };
 
 /*

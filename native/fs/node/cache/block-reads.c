@@ -98,7 +98,8 @@ static bool is_worth_fetching(const struct manifests *manifests, struct manifest
 	if (in->offset > 0 && !has_room_for_hashes(manifests))
 		return false;
 	/* If the node has the blocks, only their hashes travel. That is in vain if the file changes, though. */
-	bool is_cheap = manifest->outcome == OUTCOME_HIT && block_count <= WHOLE_FILE_BLOCKS &&
+	bool is_cheap = manifest->outcome == OUTCOME_HIT && !manifest->is_short_lived &&
+	                block_count <= WHOLE_FILE_BLOCKS &&
 	                find_block(manifest, in->offset / BLOCK_BYTES) == NULL;
 	return ((in->offset == 0 || is_cheap) && !is_volatile) ||
 	       ++manifest->pattern.scattered_count >= block_count;

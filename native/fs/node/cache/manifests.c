@@ -108,6 +108,7 @@ void add_hashes(struct manifests *manifests, struct manifest *manifest, const st
 	const uint8_t *hash = (const uint8_t *)(message + 1);
 	if (manifest->file_bytes != message->file_bytes)
 		free_blocks(manifests, manifest);
+	manifest->is_short_lived = (message->flags & BLOCKS_SHORT_LIVED) != 0;
 	manifest->has_size = true;
 	manifest->file_bytes = message->file_bytes;
 	for (uint64_t index = message->first_block; index < message->first_block + message->count;

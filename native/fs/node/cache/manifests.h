@@ -95,6 +95,8 @@ struct manifest {
 	char *path;
 	/* True if the file server has pushed the file, and does not know of any reader. */
 	bool is_unreported;
+	/* True if the latest hashes have come with BLOCKS_SHORT_LIVED. */
+	bool is_short_lived;
 	enum outcome outcome;
 	struct access_pattern pattern;
 	/* What remains of BYPASS_COUNT. */

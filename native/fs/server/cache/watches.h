@@ -16,6 +16,8 @@ struct watch_set {
 	size_t file_count;
 	/* The number of removed watches whose IN_IGNORED may still be in the kernel's queue. */
 	size_t removal_count;
+	/* When a file with cached content last lost its watch to the budget, or 0. */
+	int64_t last_eviction_ms;
 	/* The task that drops file watches (coherence/watch-eviction.h), and whether it is queued. */
 	worker_function *run_eviction;
 	atomic_bool is_evicting;

@@ -9,8 +9,8 @@
 #include "server/cache/watches.h"
 
 enum {
-	/* How long a prune counts as evidence that the files in use do not fit. */
-	PRUNE_MEMORY_MS = 10 * 60 * 1000,
+	/* How long an eviction counts as evidence that the files in use do not fit. */
+	RECENT_EVICTION_MS = 10 * 60 * 1000,
 	/*
 	 * A hard limit, so that a remote node that never evicts dentries cannot exhaust the local node's
 	 * memory.
@@ -70,10 +70,19 @@ void forget_inode(struct filesystem *fs, struct inode *inode, uint64_t nlookup)
 	inode_free(fs->inodes, inode);
 }
 
+static bool is_recent(int64_t eviction_ms)
+{
+	return eviction_ms != 0 && now_ms() < eviction_ms + RECENT_EVICTION_MS;
+}
+
+bool has_evicted_recently(const struct filesystem *fs)
+{
+	return is_recent(fs->server->last_prune_ms) || is_recent(fs->watches->last_eviction_ms);
+}
+
 size_t count_listable_names(const struct filesystem *fs, bool is_speculative)
 {
-	int64_t prune_ms = fs->server->last_prune_ms;
-	if (is_speculative && prune_ms != 0 && now_ms() < prune_ms + PRUNE_MEMORY_MS)
+	if (is_speculative && is_recent(fs->server->last_prune_ms))
 		return 0;
 	size_t limit = is_speculative ? fs->inodes->dentry_limit / 2 : fs->inodes->dentry_limit;
 	size_t count = MAX(fs->inodes->dentry_count, fs->inodes->listed_name_count);

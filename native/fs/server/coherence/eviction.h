@@ -9,6 +9,8 @@
 void limit_dentries(struct filesystem *fs);
 /* Handles FORGET: subtracts `nlookup` from the lookup count, and frees the inode when the count reaches 0. */
 void forget_inode(struct filesystem *fs, struct inode *inode, uint64_t nlookup);
+/* Returns true if the node has lately had to give up names, or the watches of files that it has read. */
+bool has_evicted_recently(const struct filesystem *fs);
 /*
  * Returns how many names a listing may have now. Speculative listings, of directories that no process is reading,
  * stop at half of the limit and pause after a prune. Otherwise they would cause the next prune, and then start again.

@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "clock.h"
 #include "inotify-reader.h"
 #include "local-changes.h"
 #include "memory.h"
@@ -97,6 +98,8 @@ static bool may_be_written(struct filesystem *fs, struct inode *inode)
 
 static void drop_watch(struct filesystem *fs, struct inode *inode)
 {
+	if (inode->remote.has_content)
+		fs->watches->last_eviction_ms = now_ms();
 	if (!can_keep_content(inode) || may_be_written(fs, inode)) {
 		evict_file_watch(fs, inode);
 		return;

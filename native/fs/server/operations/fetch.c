@@ -14,6 +14,7 @@
 #include "fetch.h"
 
 #include <errno.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "file-blocks.h"
@@ -173,11 +174,16 @@ int do_fetch(struct filesystem *fs, struct request *request, struct fetch_in *in
 	                                               : begin_read(fs, request, 0);
 	if (descriptor < 0)
 		return errno;
+	bool is_short_lived = !fs->is_system_mount && has_evicted_recently(fs);
+	if (is_short_lived && in->flags == 0 && in->content_count > 0)
+		in->hash_count = MIN(in->hash_count, in->content_count);
+	struct file_blocks blocks = {.command = header->pid,
+	                             .flags = is_short_lived ? BLOCKS_SHORT_LIVED : 0};
 	limit_to_file(in, inode->status.stx_size);
 	/* The next files go first, or the reader would ask for them while they are on their way. */
 	if (in->first_block == 0 && in->hash_count > 0 && in->flags == 0)
 		push_readahead(fs, inode, header->pid, in->content_count > 0);
-	int error = send_blocks(fs, inode, descriptor, in, (struct file_blocks){.command = header->pid});
+	int error = send_blocks(fs, inode, descriptor, in, blocks);
 	close(descriptor);
 	if (error != 0)
 		return error;

@@ -110,6 +110,12 @@ function records(recordBytes: number, count: number) {
   };
 }
 
+/** A read costs at least one block, so that is the unit here. */
+const headers = {
+  prepare: `dataset make 1 500 ${4 * KIB}; truncate -s 2M data/0/*; cp -al data copy`,
+  epoch: 'headers 500',
+  epochBytes: 500 * 128 * KIB,
+};
 const images = shuffled(10, 200, 16 * KIB);
 /** The three costs, in increasing order. Requests and responses count as read and sent too. */
 const revalidated = { readMax: 0.2, sentMax: 0.1 };
@@ -172,6 +178,13 @@ const cases: readonly Epochs[] = [
     prepare: `dataset make 1 2000 ${16 * KIB}; seq -f data/0/_%g 64000 | xargs touch`,
     ...revalidated,
   },
+  {
+    title: 'for the headers of large files without watches',
+    watches: 800,
+    ...headers,
+    ...hashedAgain,
+  },
+  { title: 'for the headers of too many large files', names: 400, ...headers, ...hashedAgain },
   { title: 'with few descriptors', descriptors: 128, ...images, ...revalidated },
   {
     title: 'after an inotify overflow',
