@@ -60,6 +60,8 @@ struct command {
 	atomic_uint reported_file_count;
 	/* The number of used paths that it has been told about (file-read.c). */
 	atomic_uint used_path_count;
+	/* The number of names that have been listed against its allowance (listings.c). */
+	atomic_size_t used_listing_allowance;
 	/* The dsh process that waits for the command, or 0, and a pidfd for that process, or -1. */
 	pid_t client;
 	int client_pidfd;

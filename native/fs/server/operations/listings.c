@@ -40,6 +40,9 @@ enum {
 	SUBTREE_DEPTH_MIN = 3,
 	/* A listing is revoked once it has had this many changes more than it has names. */
 	EXTRA_CHANGES_MAX = 1024,
+	/* By default, an allowance is about 8,000 names, in directories of up to 500. */
+	ALLOWANCES_PER_TABLE = 32,
+	LISTINGS_PER_ALLOWANCE_MIN = 16,
 };
 
 /* A listing that is being sent. */
@@ -96,13 +99,33 @@ static void send_subtree(struct filesystem *fs, uint32_t command, struct inode *
 	}
 }
 
+/*
+ * Once speculative listings have stopped, each command still has an allowance for small directories. Otherwise a data
+ * set would make the commands that follow it look up every header and module on its own.
+ */
+static bool send_requested_listing(struct filesystem *fs, const struct request *request,
+                                   const struct list_in *in)
+{
+	struct inode *directory = request->inode;
+	size_t allowance = fs->inodes->dentry_limit / ALLOWANCES_PER_TABLE;
+	size_t small_names_max = allowance / LISTINGS_PER_ALLOWANCE_MIN;
+	if (in->is_being_read)
+		return send_listing(fs, directory, in->names_max, LIST_ON_DEMAND);
+	if (count_listable_names(fs, true) > small_names_max)
+		return send_listing(fs, directory, in->names_max, LIST_AHEAD);
+	if (request->command->used_listing_allowance >= allowance ||
+	    !send_listing(fs, directory, MIN(in->names_max, small_names_max), LIST_ON_DEMAND))
+		return false;
+	request->command->used_listing_allowance += directory->listing.count;
+	return true;
+}
+
 int do_list(struct filesystem *fs, struct request *request, const struct list_in *in)
 {
 	struct inode *directory = request->inode;
 	bool is_new = !is_listed(fs, directory);
 	directory->remote.is_in_directory_cache = true;
-	enum listing_kind kind = in->is_being_read ? LIST_ON_DEMAND : LIST_AHEAD;
-	if (!send_listing(fs, directory, in->names_max, kind) || !is_new)
+	if (!send_requested_listing(fs, request, in) || !is_new)
 		return NO_RESPONSE;
 	report_use(fs, directory, request->command->id);
 	if (count_path_components(directory) >= SUBTREE_DEPTH_MIN)

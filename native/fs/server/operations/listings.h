@@ -5,7 +5,7 @@
 #include "request.h"
 #include "wire/wire.h"
 
-/* Whether a process is reading the directory. A sparse listing has only the names of regular files. */
+/* A listing ahead is speculative (count_listable_names). A sparse listing has only the names of regular files. */
 enum listing_kind { LIST_ON_DEMAND, LIST_AHEAD, LIST_AHEAD_SPARSELY };
 
 /* Returns true if the node holds the directory's listing for the mount of the current request. */

@@ -61,6 +61,13 @@ export default function testDatasets(lab: ScenarioLab): void {
     expect(await run(script, { watches: 1200 })).toBe('[]\n');
   });
 
+  test('a command that follows a data set still gets small listings', async () => {
+    const script = `dataset make 10 20 0; mkdir large; seq -f large/%g 12000 | xargs touch
+      $on ls -l large >/dev/null; measure $on ls -l data/*/* | tail -1`;
+    const [, , packets] = (await run(script, { names: 24_000 })).split(' ');
+    expect(Number(packets)).toBeLessThan(100);
+  });
+
   test('memory does not grow with the number of reads', async () => {
     const script = `dataset make 30 200 4096; epoch shuffle 30 200; memory_kib
       epoch shuffle 30 200; epoch shuffle 30 200; memory_kib`;
