@@ -1,4 +1,5 @@
 /** Lists and deletes the storage on nodes (`node-storage.ts`) for `dshctl clean`. Needs no cluster. */
+import { resolve } from 'node:path';
 import { cleanText } from '../core/text/clean-text.ts';
 import { buildHostScript } from '../system/installation.ts';
 import { describeRemoval, parseStorageName } from '../system/node-storage.ts';
@@ -9,6 +10,21 @@ import { splitRemoteShellCommand } from './remote-shell.ts';
 
 /** Deleting millions of files takes a while. */
 const TIMEOUT_MS = 3_600_000;
+
+/**
+ * Returns the full name of the storage that an argument of `dshctl clean` means, or undefined for a
+ * job ID. `HOST:DIR` may have the DIR of --node-dir, unless that is ambiguous.
+ */
+export function resolveStorageName(argument: string): string | undefined {
+  if (/:\d+$/.test(argument)) return undefined;
+  const names = listUsedHosts().flatMap(({ destination, storage }) => {
+    const prefix = `${destination}:`;
+    const path = argument.startsWith(prefix) && argument.slice(prefix.length);
+    return path && storage?.path === resolve(path) ? prefix + storage.directory : [];
+  });
+  if (new Set(names).size === 1) return names[0];
+  return argument.includes(':/') ? argument : undefined;
+}
 
 /** Deletes the storage `DESTINATION:DIRECTORY`. Throws if it is in use, or does not exist. */
 export async function removeStorage(name: string): Promise<void> {

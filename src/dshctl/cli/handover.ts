@@ -23,17 +23,22 @@ export function defineHandover(program: Command): void {
     .summary('delete the snapshots of handed-over jobs, or storage')
     .description(
       'Delete the snapshots of finished jobs whose results have all been fetched. ' +
-        'The storage of dsh --node-dir is deleted only if you name it as HOST:PATH, and no command is using it. Without arguments, its names are listed.',
+        'The storage of dsh --node-dir DIR is deleted only if you name it as HOST:DIR, and no command is using it. Without arguments, its names are listed.',
     )
-    .argument('[JOB...]', 'job ID, such as kepler:41, or HOST:PATH (default: all jobs)')
+    .argument('[JOB...]', 'job ID, such as kepler:41, or HOST:DIR (default: all jobs)')
     .option('--force', 'also delete results that have not been fetched')
     .addHelpText(
       'after',
-      formatExamples(['Discard a failed run', 'dshctl clean --force kepler:41']),
+      formatExamples(
+        ['Discard a failed run', 'dshctl clean --force kepler:41'],
+        ['Delete the storage of --node-dir target', 'dshctl clean kepler:target'],
+      ),
     )
     .action(async (jobs, options) => {
       const { clean } = await import('../handover/clean.ts');
       process.exitCode = await clean(jobs, options);
+      const { printKeptStorage } = await import('../storage.ts');
+      if (jobs.length === 0) printKeptStorage();
     });
   program.command('__handover', { hidden: true }).action(async () => {
     const { serve } = await import('../handover/node/serve.ts');

@@ -28,10 +28,10 @@ describe('a missing --node-dir', { tags: bareHostsTags }, () => {
   });
 
   test('need not exist locally, and survives a new checkout', async () => {
-    const lines = await run(`on a/b -q --sh 'echo x >a/b/x'; ls
-      mkdir -p a/b; on a/b cat a/b/x
+    const lines = await run(`on a/b -q --sh 'echo x >a/b/x; touch a/y; find . -name x'
+      find . -type f; on a/b cat a/b/x
       cd; rm -r p; mkdir p; cd p; on a/b cat a/b/x`);
-    expect(lines).toEqual(['x', 'x']);
+    expect(lines).toEqual(['./a/b/x', './a/y', 'x', 'x']);
   });
 
   test('is created once for concurrent commands', async () => {
@@ -53,7 +53,7 @@ describe('a missing --node-dir', { tags: bareHostsTags }, () => {
     const lines = await run(
       'cd /opt/p; on b -q touch b/x y; on b ls b; ls; on b --node-system ls b || :',
     );
-    expect(lines).toEqual(['x', 'y', expect.stringContaining('cannot mount the storage')]);
+    expect(lines).toEqual(['x', 'b', 'y', expect.stringContaining('cannot mount the storage')]);
   });
 
   test('is part of an enclosing one, which must not hide its storage', async () => {
@@ -110,7 +110,7 @@ describe('a missing --node-dir', { tags: bareHostsTags }, () => {
   test('is deleted only by name, and then starts afresh', async () => {
     const lines = await run(`on build -q --sh 'mkdir -p build/a/b; chmod 500 build/a'
       dshctl clean --force; dshctl clean h2:/home/anna || on build ls build
-      clean_storage; dshctl clean; ssh h2 ls -A ${ROOT}/h2
+      dshctl clean h2:build/; dshctl clean; ssh h2 ls -A ${ROOT}/h2
       on build --sh 'touch build/new; ls build'`);
     expect(lines).toEqual([
       `kept the storage for /home/anna/p/build; ${REMOVAL}`,

@@ -1,5 +1,5 @@
 /** Checks the directories of --node-dir on a node, and provides storage for those that it lacks. */
-import { realpath } from 'node:fs/promises';
+import { chmod, mkdir, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { cleanText } from '../../../core/text/clean-text.ts';
 import { buildHostScript } from '../../../system/installation.ts';
@@ -38,6 +38,7 @@ export async function addStorage(options: MountOptions, context: Context): Promi
     const { remoteShell } = request;
     const storage = { path, directory: dirname(lock) };
     await recordUsedHost({ destination: channel.destination, remoteShell, storage });
+    await createMountPoint(path);
   }
   for (const each of findings) {
     if (each.lock !== '') reportStorage(each, context);
@@ -58,7 +59,11 @@ async function toCandidate(givenPath: string, sharing: FilesystemSharing, option
   if (path.includes('\n')) throw new Error('the path of --node-dir contains a newline');
   const isMountable = hasForwardedParent(sharing, options, path);
   const isInside = path !== options.directory && isWithin(path, options.directory);
-  return { givenPath, path, isMountable, mayCreate: isMountable && isInside };
+  const isFile = await stat(path).then(
+    (status) => !status.isDirectory(),
+    () => false,
+  );
+  return { givenPath, path, isMountable, mayCreate: isMountable && isInside && !isFile };
 }
 
 /** Resolves the symbolic links above `path`, as far as its ancestors exist. */
@@ -89,6 +94,20 @@ async function findOnNode(channel: Channel, candidates: readonly Candidate[]) {
     );
   }
   return lines.map(([, state, lock = ''], index) => ({ ...candidates[index]!, state, lock }));
+}
+
+/**
+ * Creates a missing local directory and its ancestors. A synthetic mount point would be absent from
+ * listings, so tar would omit the storage. It has to do in a read-only project, though.
+ */
+async function createMountPoint(path: string): Promise<void> {
+  if (await stat(path).catch(() => undefined)) return;
+  await createMountPoint(dirname(path));
+  try {
+    await mkdir(path);
+    // The agent's umask is not the user's.
+    await chmod(path, (await stat(dirname(path))).mode & 0o2775);
+  } catch {}
 }
 
 /** Throws if the command would not see the stored files. */
