@@ -82,6 +82,10 @@ int do_getattr(struct filesystem *fs, struct request *request, const struct fuse
 
 static int set_mode(struct filesystem *fs, struct inode *inode, mode_t mode)
 {
+	/* The new mode may forbid reopening an evicted handle. */
+	for (struct handle *each = inode->handles; each != NULL; each = each->next)
+		if (each->command->is_running)
+			get_handle_descriptor(fs, each);
 	if (!(mode & S_IRUSR))
 		retain_read_access(fs, inode);
 	return BLOCKING_CALL(fs, chmod(proc_fd_path(inode).text, mode));

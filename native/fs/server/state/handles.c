@@ -95,6 +95,12 @@ void remove_handle(struct filesystem *fs, struct handle *handle)
 	free(handle);
 }
 
+static bool can_reopen(const struct inode *inode)
+{
+	mode_t mode = inode->status.stx_mode;
+	return inode->dentries != NULL && mode & S_IRUSR && mode & S_IWUSR;
+}
+
 /* Closes the descriptor of the next handle in turn. Returns false if all are closed. */
 static bool evict_handle(struct filesystem *fs)
 {
@@ -102,9 +108,9 @@ static bool evict_handle(struct filesystem *fs)
 		struct handle *handle = map_next(&fs->handles->by_id, &fs->handles->eviction_cursor);
 		if (handle == NULL)
 			fs->handles->eviction_cursor = 0;
-		/* The inodes that are still open were used last, and a file without a name cannot be reopened. */
+		/* The inodes that are still open were used last. */
 		if (handle == NULL || handle->descriptor < 0 || handle->inode->lru.list != NULL ||
-		    handle->inode->dentries == NULL)
+		    !can_reopen(handle->inode))
 			continue;
 		close_handle_descriptor(fs, handle);
 		return true;

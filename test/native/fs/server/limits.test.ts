@@ -145,6 +145,19 @@ test('a file that is being written survives descriptor eviction and a local rena
   expect(fs.readFileSync(join(remote.home, 'rotated'), 'utf8')).toBe('one two ');
 });
 
+test('a file that is being written keeps its descriptor once it is read-only', async () => {
+  remote = await startMaliciousNode(program, tempDirectory, { launcher: 'ulimit -n 64; exec' });
+  const work = await remote.lookUpPath(join(remote.home, 'work'));
+  for (let i = 0; i < 200; i += 1) {
+    const mode = i === 0 ? 0o444 : 0o644;
+    const request = Buffer.concat([encodeStruct(0, mode, 0, 0), encodeNames(`${i}`)]);
+    expect(await remote.errnoOf(opcodes.create, work, request)).toBe(0);
+  }
+  const descriptors = `/proc/${remote.node.pid}/fd`;
+  const paths = fs.readdirSync(descriptors).map((name) => readLink(`${descriptors}/${name}`));
+  expect(paths).toContain(join(remote.home, 'work/0'));
+});
+
 const step = fc.oneof(
   fc.record({ read: fc.nat(2) }),
   fc.record({ toggle: fc.uniqueArray(fc.nat(59), { maxLength: 20 }) }),
