@@ -26,9 +26,10 @@
  */
 enum { DESCRIPTORS_RESERVED = 24 };
 /*
- * This many of the most recently used inodes are never closed, because one request may use all of them at once.
+ * This many of the most recently used inodes are never closed, because one request may use all of them at once. A
+ * rename uses four, and reopening each of them also uses an ancestor.
  */
-enum { PINNED_INODES = 4 };
+enum { PINNED_INODES = 8 };
 /* The listings of the usual system directories need several thousand. */
 enum { EXPECTED_DESCRIPTORS = 16384 };
 
