@@ -68,8 +68,8 @@ export default function testDatasets(lab: ScenarioLab): void {
     expect(Number(packets)).toBeLessThan(100);
   });
 
-  // AddressSanitizer holds on to freed memory.
-  test.skipIf(lab.isSanitized)('memory does not grow with the number of reads', async () => {
+  test('memory does not grow with the number of reads', async (context) => {
+    if (lab.isSanitized) context.skip('AddressSanitizer holds on to freed memory');
     const script = `dataset make 30 200 4096; epoch shuffle 30 200; memory_kib
       epoch shuffle 30 200; epoch shuffle 30 200; memory_kib`;
     const output = await run(script, { watches: 1200, names: 1000, cacheSize: '0' });
