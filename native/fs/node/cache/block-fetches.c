@@ -116,7 +116,7 @@ static uint64_t guess_file_bytes_max(struct manifests *manifests, const struct m
 }
 
 /* Hashes that no READ needs yet pay off only if they stay. */
-static bool may_hash_on_guess(const struct manifests *manifests, const struct manifest *manifest)
+static bool may_prefetch_hashes(const struct manifests *manifests, const struct manifest *manifest)
 {
 	return has_room_for_hashes(manifests) && !manifest->is_short_lived;
 }
@@ -128,9 +128,9 @@ static void fetch_window(struct manifests *manifests, struct manifest *manifest,
 	uint64_t file_bytes_max = guess_file_bytes_max(manifests, manifest, reader);
 	uint64_t block_count = count_file_blocks(manifest->file_bytes);
 	bool is_first = !manifest->has_size, expects_hits = file_bytes_max != UINT64_MAX;
-	bool may_guess = may_hash_on_guess(manifests, manifest);
-	uint64_t window = may_guess ? WINDOW_BLOCKS : GUESSED_BYTES_MAX / BLOCK_BYTES;
-	bool is_whole = may_guess && !is_first && expects_hits &&
+	bool may_prefetch = may_prefetch_hashes(manifests, manifest);
+	uint64_t window = may_prefetch ? WINDOW_BLOCKS : GUESSED_BYTES_MAX / BLOCK_BYTES;
+	bool is_whole = may_prefetch && !is_first && expects_hits &&
 	                block_count <= ++manifest->pattern.window_count * WHOLE_FILE_BLOCKS &&
 	                block_count <= FETCH_BLOCKS_MAX;
 	uint64_t limit = is_whole ? block_count : first + (is_first || expects_hits ? window : 0);
@@ -165,7 +165,8 @@ void fetch_ahead(struct manifests *manifests, struct manifest *manifest, struct 
 	if (!manifest->has_size || manifest->bypass_count > 0 || pattern->run_bytes < BLOCK_BYTES)
 		return;
 	uint64_t position = count_file_blocks(pattern->next_offset);
-	uint64_t factor = may_hash_on_guess(manifests, manifest) ? HASHES_AHEAD_FACTOR : CONTENT_AHEAD_FACTOR;
+	uint64_t factor =
+		may_prefetch_hashes(manifests, manifest) ? HASHES_AHEAD_FACTOR : CONTENT_AHEAD_FACTOR;
 	uint64_t ahead = MIN(factor * pattern->run_bytes / BLOCK_BYTES, HASHES_AHEAD_MAX);
 	/* The windows are refilled in batches, so that there are few requests. */
 	pattern->hashed_end = MAX(pattern->hashed_end, position);

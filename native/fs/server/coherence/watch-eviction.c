@@ -90,7 +90,7 @@ static bool can_keep_content(const struct inode *inode)
 /* Returns false if a watched file certainly has no writer, or if that cannot be tested for (can_detect_writers). */
 static bool may_be_written(struct filesystem *fs, struct inode *inode)
 {
-	/* Opening the file makes the test. */
+	/* open_file tests for a writer, and updates the flag. */
 	if (inode->watch.may_have_writer && open_inode(fs, inode) == 0)
 		close(open_file(fs, inode, O_RDONLY));
 	return inode->watch.may_have_writer;

@@ -98,7 +98,7 @@ async function findOnNode(channel: Channel, candidates: readonly Candidate[]) {
 
 /**
  * Creates a missing local directory and its ancestors. A synthetic mount point would be absent from
- * listings, so tar would omit the storage. It has to do in a read-only project, though.
+ * listings, so tar would omit the storage. A read-only project still gets a synthetic one.
  */
 async function createMountPoint(path: string): Promise<void> {
   if (await stat(path).catch(() => undefined)) return;
