@@ -158,6 +158,24 @@ test('a file that is being written keeps its descriptor once it is read-only', a
   expect(paths).toContain(join(remote.home, 'work/0'));
 });
 
+// The agent keeps these paths until the command ends.
+test('the agent learns at most 8,192 paths per command', async () => {
+  remote = await startMaliciousNode(program, tempDirectory);
+  const names = Array.from({ length: 8300 }, (_, index) => `${index}`);
+  for (const name of names) fs.writeFileSync(join(remote.home, 'work', name), '');
+  const work = await remote.lookUpPath(join(remote.home, 'work'));
+  async function countReportedPaths(command: number): Promise<number> {
+    await remote.node.sendControlCommand(`begin ${command}`);
+    remote.node.command = command;
+    const files = await Promise.all(names.map((name) => remote.lookUp(work, name)));
+    await Promise.all(files.map((file) => remote.errnoOf(opcodes.read, file, listRequest(0n, 1))));
+    await remote.node.sendControlCommand(`end ${command}`);
+    return remote.node.usedEvents.splice(0).length;
+  }
+  expect(await countReportedPaths(1)).toBe(8192);
+  expect(await countReportedPaths(2)).toBe(8300 - 8192);
+});
+
 const step = fc.oneof(
   fc.record({ read: fc.nat(2) }),
   fc.record({ toggle: fc.uniqueArray(fc.nat(59), { maxLength: 20 }) }),
