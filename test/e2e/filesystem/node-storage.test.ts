@@ -34,6 +34,16 @@ describe('a missing --node-dir', { tags: bareHostsTags }, () => {
     expect(lines).toEqual(['./a/b/x', './a/y', 'x', 'x']);
   });
 
+  test('is listed in its parent, or else has a notice', async () => {
+    const lines = await run(`ssh h2 'mkdir -p p/own/a; touch p/own/a/x'; on own/a find . -name x
+      chmod 555 .; on build -q touch build/y; on build ls . build; chmod 755 .`);
+    expect(lines).toEqual([
+      './own/a/x',
+      'dsh: h2: listings omit /home/anna/p/build, which cannot be created locally: permission denied',
+      ...['.:', 'own', '', 'build:', 'y'],
+    ]);
+  });
+
   test('is created once for concurrent commands', async () => {
     const lines = await run(`for i in {1..8}; do on build touch build/$i & done; wait
       on build ls build | xargs; ssh h2 ls -A ${ROOT}/h2; dshctl clean | wc -l`);

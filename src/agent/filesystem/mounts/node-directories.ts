@@ -1,11 +1,12 @@
 /** Checks the directories of --node-dir on a node, and provides storage for those that it lacks. */
-import { chmod, mkdir, realpath, stat } from 'node:fs/promises';
+import { chmod, lstat, mkdir, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { cleanText } from '../../../core/text/clean-text.ts';
 import { buildHostScript } from '../../../system/installation.ts';
 import { isWithin } from '../../../system/mounts/mount-table.ts';
 import { deriveStorageId, describeRemoval } from '../../../system/node-storage.ts';
 import { TEXT_LENGTH_MAX } from '../../../system/remote-dshctl.ts';
+import { describeReason, ignoreMissing } from '../../../system/system-error.ts';
 import { recordUsedHost } from '../../../system/used-hosts.ts';
 import type { JobRequest } from '../../request.ts';
 import type { Channel } from '../../transport/channel.ts';
@@ -38,11 +39,11 @@ export async function addStorage(options: MountOptions, context: Context): Promi
     const { remoteShell } = request;
     const storage = { path, directory: dirname(lock) };
     await recordUsedHost({ destination: channel.destination, remoteShell, storage });
-    await createMountPoint(path);
   }
   for (const each of findings) {
     if (each.lock !== '') reportStorage(each, context);
     else if (!stored.some(({ path }) => isWithin(each.path, path))) reportMissing(each, context);
+    if (each.lock !== '' || each.mayCreate) await provideMountPoint(each.path, context);
   }
   return {
     ...options,
@@ -97,17 +98,24 @@ async function findOnNode(channel: Channel, candidates: readonly Candidate[]) {
 }
 
 /**
- * Creates a missing local directory and its ancestors. A synthetic mount point would be absent from
- * listings, so tar would omit the storage. A read-only project still gets a synthetic one.
+ * Creates a missing local directory to mount on. Otherwise the file server provides a synthetic one,
+ * which is absent from listings, so tar would omit the node's files.
  */
-async function createMountPoint(path: string): Promise<void> {
-  if (await stat(path).catch(() => undefined)) return;
-  await createMountPoint(dirname(path));
+async function provideMountPoint(path: string, { notify }: Context): Promise<void> {
   try {
-    await mkdir(path);
-    // The agent's umask is not the user's.
-    await chmod(path, (await stat(dirname(path))).mode & 0o2775);
-  } catch {}
+    await createDirectory(path);
+  } catch (error) {
+    notify(`listings omit ${path}, which cannot be created locally: ${describeReason(error)}`);
+  }
+}
+
+/** Creates a directory and its ancestors, each with its parent's mode: the agent's umask is not the user's. */
+async function createDirectory(path: string): Promise<void> {
+  if (await lstat(path).catch(ignoreMissing)) return;
+  await createDirectory(dirname(path));
+  // Unlike a plain mkdir, this succeeds if a concurrent command comes first.
+  await mkdir(path, { recursive: true });
+  await chmod(path, (await stat(dirname(path))).mode & 0o2775);
 }
 
 /** Throws if the command would not see the stored files. */
