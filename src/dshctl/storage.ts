@@ -11,23 +11,17 @@ import { splitRemoteShellCommand } from './remote-shell.ts';
 /** Deleting millions of files takes a while. */
 const TIMEOUT_MS = 3_600_000;
 
-/**
- * Returns the full name of the storage that an argument of `dshctl clean` means, or undefined for a
- * job ID. `HOST:DIR` may have the DIR of --node-dir, unless that is ambiguous.
- */
-export function resolveStorageName(argument: string): string | undefined {
-  if (/:\d+$/.test(argument)) return undefined;
-  const names = listUsedHosts().flatMap(({ destination, storage }) => {
-    const prefix = `${destination}:`;
-    const path = argument.startsWith(prefix) && argument.slice(prefix.length);
-    return path && storage?.path === resolve(path) ? prefix + storage.directory : [];
-  });
-  if (new Set(names).size === 1) return names[0];
-  return argument.includes(':/') ? argument : undefined;
+/** Returns whether an argument of `dshctl clean` means storage rather than a job. */
+export function isStorageName(argument: string): boolean {
+  return argument.includes(':') && !/:[\d_]+$/.test(argument);
 }
 
-/** Deletes the storage `DESTINATION:DIRECTORY`. Throws if it is in use, or does not exist. */
-export async function removeStorage(name: string): Promise<void> {
+/**
+ * Deletes storage. `HOST:DIR` has the storage's own directory, or else the DIR of --node-dir if that
+ * is unambiguous. Throws if the storage is in use, or does not exist.
+ */
+export async function removeStorage(argument: string): Promise<void> {
+  const name = resolveStorageName(argument);
   const parsed = parseStorageName(name);
   if (!parsed) throw new Error(`${name} is not dsh's storage; dshctl clean lists the valid names`);
   const { destination, directory } = parsed;
@@ -46,6 +40,15 @@ export async function removeStorage(name: string): Promise<void> {
   await Promise.all(records.map(removeUsedHost));
   if (!/^dsh-deleted$/m.test(result.stdout)) throw new Error(`${name} does not exist`);
   printLines([`deleted ${name}`]);
+}
+
+function resolveStorageName(argument: string): string {
+  const names = listUsedHosts().flatMap(({ destination, storage }) => {
+    const prefix = `${destination}:`;
+    const path = argument.startsWith(prefix) && argument.slice(prefix.length);
+    return path && storage?.path === resolve(path) ? prefix + storage.directory : [];
+  });
+  return new Set(names).size === 1 ? names[0]! : argument;
 }
 
 /** Names each storage that this machine has used, without contacting any node. */

@@ -1,7 +1,7 @@
 /** Implements `dshctl clean`, which is the only way in which a snapshot or storage is deleted. */
 import { exitStatuses } from '../exit-status.ts';
 import { printLines, reportError } from '../output.ts';
-import { removeStorage, resolveStorageName } from '../storage.ts';
+import { isStorageName, removeStorage } from '../storage.ts';
 import { listChanges, listRecords, openRecord, removeRecord } from './records.ts';
 import { withSession } from './session.ts';
 
@@ -9,8 +9,7 @@ import { withSession } from './session.ts';
 export async function clean(ids: readonly string[], { force = false }): Promise<number> {
   let status: number = exitStatuses.success;
   for (const id of new Set(ids.length > 0 ? ids : listRecords())) {
-    const storage = resolveStorageName(id);
-    const removal = storage ? removeStorage(storage) : removeSnapshot(id, force);
+    const removal = isStorageName(id) ? removeStorage(id) : removeSnapshot(id, force);
     await removal.catch((error: unknown) => (status = reportError(error)));
   }
   return status;
