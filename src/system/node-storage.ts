@@ -11,6 +11,15 @@
 import { hostname } from 'node:os';
 import { quoteForShell } from '../core/text/shell-command.ts';
 import { readMachineId } from './membership.ts';
+import { isWithin } from './mounts/mount-table.ts';
+
+/**
+ * Returns whether a --node-dir gets storage on a node that lacks it: only if it is below the working
+ * directory. `workingDirectory` is empty if it is unknown.
+ */
+export function mayHaveStorage(path: string, workingDirectory: string): boolean {
+  return workingDirectory !== '' && path !== workingDirectory && isWithin(path, workingDirectory);
+}
 
 /** Returns the ID of this caller's storage for an absolute local path. */
 export function deriveStorageId(path: string): string {

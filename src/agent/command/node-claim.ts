@@ -1,8 +1,9 @@
 /** Obtains and holds a command's slot in the build throttle, and its reservation on a node. */
-import type { ChosenNode } from '../../core/command/placement.ts';
+import { type ChosenNode, isRemote } from '../../core/command/placement.ts';
 import type { CommandEffect, CommandEvent, JobOutcome } from '../../core/command/transition.ts';
 import type { BuildProfile } from '../../core/wire/build-profile.ts';
 import { checkLocalOnly } from '../filesystem/local-only.ts';
+import { createLocalDirectories } from '../filesystem/mounts/node-directories.ts';
 import { noReservation, type Reservation } from '../placement/daemon-connection.ts';
 import { createPendingNotifier } from '../placement/pending-notice.ts';
 import type { RecipeSlot } from '../recipes/build-throttle.ts';
@@ -65,6 +66,7 @@ export function createNodeClaim(invocation: Invocation, isFinished: () => boolea
         pending?.onPlaced(placement);
         if (nodesToWarm?.length) warmUps.start(nodesToWarm, request, services.countClients());
         for (const line of explanation) notifier.notify(line);
+        if (!isRemote(placement)) await createLocalDirectories(request, notifier.notify);
       }
       return { type: 'placed', placement };
     },

@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { readCommandText } from '../../core/wire/command.ts';
 import type { Request } from '../../core/wire/request.ts';
 import { isWithin } from '../../system/mounts/mount-table.ts';
+import { mayHaveStorage } from '../../system/node-storage.ts';
 import { listNames } from '../../system/read-files.ts';
 import { findRealPath } from './files.ts';
 import { isShared, isSystemPath, listExecutables, searchPath } from './paths.ts';
@@ -82,6 +83,15 @@ export function checkImports({ project, environments, python }: Snapshot): strin
     ? 'activate its environment, or for ~/.local, set PYTHONNOUSERSITE=1'
     : `install that editable package without -e, or from ${project.root}`;
   throw new Error(`Python imports from ${missing}, which is not in the snapshot; ${fix}`);
+}
+
+/** Throws for a `--node-dir` that may have storage, which neither a snapshot nor a fetch includes. */
+export function checkNodeDirectories({ nodeDirectories }: Request): void {
+  const path = nodeDirectories.find((each) => mayHaveStorage(resolve(each), process.cwd()));
+  if (path === undefined) return;
+  throw new Error(
+    `--node-dir ${path} is inside the project, and a handed-over job has no storage; omit the option, or use --detach with -H`,
+  );
 }
 
 /** Returns the paths of `--node-dir` and DSH_NODE_DIRS. */

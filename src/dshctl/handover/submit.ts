@@ -13,7 +13,12 @@ import { printDiagnostic, printLines } from '../output.ts';
 import { identify } from './paths.ts';
 import { describeIgnored } from './project.ts';
 import { followRecordedJobs, writeRecord } from './records.ts';
-import { checkImports, checkReferences, listNodeDirectories } from './references.ts';
+import {
+  checkImports,
+  checkNodeDirectories,
+  checkReferences,
+  listNodeDirectories,
+} from './references.ts';
 import { type Session, withSession } from './session.ts';
 import { nameEnvironments, planSnapshot, type Snapshot } from './snapshot.ts';
 import { uploadEnvironment, uploadProject } from './upload.ts';
@@ -30,6 +35,7 @@ export async function handOver(
   notify: Session['notify'],
 ): Promise<void> {
   validateRequest(request);
+  checkNodeDirectories(request);
   const [self, { destination, self: isLocal }] = await withDaemon(async (daemon) => [
     await findNode(daemon, undefined),
     await findNode(daemon, node),

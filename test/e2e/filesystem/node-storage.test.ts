@@ -44,6 +44,17 @@ describe('a missing --node-dir', { tags: bareHostsTags }, () => {
     ]);
   });
 
+  test('is an ordinary directory on the local node', async () => {
+    const lines = await run(`dsh --node-dir a/b --node-dir ../q touch a/b/x
+      dsh --timeout 1h --node-dir c touch c/y; find . -type f | sort; test ! -e ../q`);
+    expect(lines.slice(-2)).toEqual(['./a/b/x', './c/y']);
+  });
+
+  test('is refused in a handover, whose job would not see the stored files', async () => {
+    const lines = await run('dsh --detach=h2 --node-dir build true || echo $?');
+    expect(lines).toEqual([expect.stringContaining('a handed-over job has no storage'), '125']);
+  });
+
   test('is created once for concurrent commands', async () => {
     const lines = await run(`for i in {1..8}; do on build touch build/$i & done; wait
       on build ls build | xargs; ssh h2 ls -A ${ROOT}/h2; dshctl clean | wc -l`);
@@ -120,13 +131,14 @@ describe('a missing --node-dir', { tags: bareHostsTags }, () => {
   test('is deleted only by name, and then starts afresh', async () => {
     const lines = await run(`on build -q --sh 'mkdir -p build/a/b; chmod 500 build/a'
       dshctl clean --force; dshctl clean h2:/home/anna || on build ls build
-      dshctl clean h2:build/; dshctl clean; ssh h2 ls -A ${ROOT}/h2
+      dshctl clean h2:build/; dshctl clean; ssh h2 ls -A ${ROOT}/h2; dshctl clean h2:build || :
       on build --sh 'touch build/new; ls build'`);
     expect(lines).toEqual([
       `kept the storage for /home/anna/p/build; ${REMOVAL}`,
       expect.stringContaining("is not dsh's storage"),
       'a',
       `deleted h2:${ROOT}/h2/ID`,
+      "dshctl: h2:build is not dsh's storage; dshctl clean lists the valid names",
       CREATED,
       'new',
     ]);

@@ -4,7 +4,7 @@ import { basename, dirname, join } from 'node:path';
 import { cleanText } from '../../../core/text/clean-text.ts';
 import { buildHostScript } from '../../../system/installation.ts';
 import { isWithin } from '../../../system/mounts/mount-table.ts';
-import { deriveStorageId, describeRemoval } from '../../../system/node-storage.ts';
+import { deriveStorageId, describeRemoval, mayHaveStorage } from '../../../system/node-storage.ts';
 import { TEXT_LENGTH_MAX } from '../../../system/remote-dshctl.ts';
 import { describeReason, ignoreMissing } from '../../../system/system-error.ts';
 import { recordUsedHost } from '../../../system/used-hosts.ts';
@@ -54,12 +54,29 @@ export async function addStorage(options: MountOptions, context: Context): Promi
   };
 }
 
+/**
+ * Creates the missing directories of --node-dir below the working directory, for a command that runs
+ * locally. They take the place of storage, so that the option works wherever the command is placed.
+ */
+export async function createLocalDirectories(
+  request: JobRequest,
+  notify: Context['notify'],
+): Promise<void> {
+  for (const givenPath of request.explicitNodeDirectories) {
+    const path = await resolveParent(givenPath);
+    if (!mayHaveStorage(path, request.directory)) continue;
+    await createDirectory(path).catch((error: unknown) =>
+      notify(`cannot create --node-dir ${givenPath}: ${describeReason(error)}`),
+    );
+  }
+}
+
 async function toCandidate(givenPath: string, sharing: FilesystemSharing, options: MountOptions) {
   const path = await resolveParent(givenPath);
   // The file server reads one control command per line.
   if (path.includes('\n')) throw new Error('the path of --node-dir contains a newline');
   const isMountable = hasForwardedParent(sharing, options, path);
-  const isInside = path !== options.directory && isWithin(path, options.directory);
+  const isInside = mayHaveStorage(path, options.directory);
   const isFile = await stat(path).then(
     (status) => !status.isDirectory(),
     () => false,
