@@ -1,7 +1,8 @@
 # shellcheck shell=sh
 # Looks up the directories of --node-dir on a node, which may have no Node.js. src/system/node-storage.ts describes
 # the storage. Each directory takes three arguments: its path, its storage ID, and `true` if storage may be created.
-# For each, prints `present`, `missing` or `created`, and then the path of its storage's lock file, if it has storage.
+# For each, prints `present`, `untrusted`, `missing` or `created`, and then the path of its storage's lock file, if it
+# has storage.
 
 set -e
 case ${XDG_DATA_HOME-} in /*) ;; *) XDG_DATA_HOME=$HOME/.local/share ;; esac
@@ -18,10 +19,24 @@ create_storage() {
   if mv -T "$draft" "$storage" 2>/dev/null; then state=created; else rm -r "$draft"; fi
 }
 
+# Succeeds if another user owns a component of the path in a directory that anyone can write, such as /tmp.
+is_untrusted() (
+  entry=$1
+  while [ -n "$entry" ]; do
+    parent=${entry%/*}
+    if [ -n "$(find "$parent/" -prune -perm -002)" ]; then
+      [ -n "$(find "$entry" -prune \( -user 0 -o -user "$(id -u)" \))" ] || return 0
+    fi
+    entry=$parent
+  done
+  return 1
+)
+
 while [ $# -gt 0 ]; do
   storage=$root/$2 state=missing lock=
   if [ -e "$1" ]; then
     state=present
+    if [ "$3" = true ] && [ ! -e "$storage" ] && is_untrusted "$1"; then state=untrusted; fi
   elif [ "$3" = true ] && [ ! -e "$storage" ]; then
     create_storage "$1"
   fi

@@ -108,6 +108,17 @@ describe('a missing --node-dir', { tags: bareHostsTags }, () => {
     expect(await run(`${use} ls b; dsh -q -H h3 --node-dir b ls b`)).toEqual(['x']);
   });
 
+  test.each([
+    ['a parent', 'mkdir -p /tmp/p/b; chown ben /tmp/p'],
+    ['a link', 'install -d -m 1777 /tmp/p; ln -s ~anna /tmp/p/b; chown -h ben /tmp/p/b'],
+  ])('is refused if another user has planted %s', async (_, plant) => {
+    await hosts.sudo('h2', `${plant}; install -d -o anna /tmp/own /tmp/own/b`);
+    const lines =
+      await run(`mkdir /tmp/p /tmp/own; cd /tmp/own; on b touch b/x; ssh h2 ls /tmp/own/b
+      cd /tmp/p; on b true || echo $?`);
+    expect(lines).toEqual(['x', expect.stringContaining('another user of the node'), '125']);
+  });
+
   test("is below the node's XDG_DATA_HOME", async () => {
     await hosts.check(
       `ln -s /tmp 'my data'; echo 'export XDG_DATA_HOME=~/"my data/"' >.bashrc`,

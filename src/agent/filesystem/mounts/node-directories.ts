@@ -41,6 +41,7 @@ export async function addStorage(options: MountOptions, context: Context): Promi
     await recordUsedHost({ destination: channel.destination, remoteShell, storage });
   }
   for (const each of findings) {
+    checkTrusted(each);
     if (each.lock !== '') reportStorage(each, context);
     else if (!stored.some(({ path }) => isWithin(each.path, path))) reportMissing(each, context);
     if (each.lock !== '' || each.mayCreate) await provideMountPoint(each.path, context);
@@ -104,7 +105,7 @@ async function findOnNode(channel: Channel, candidates: readonly Candidate[]) {
     hasMergedOutput: true,
     usesNodeLogin: true,
   });
-  const lines = [...output.matchAll(/^(present|missing|created) (\/.*\/lock\.\w+)?$/gm)];
+  const lines = [...output.matchAll(/^(present|untrusted|missing|created) (\/.*\/lock\.\w+)?$/gm)];
   if (!isSuccess || lines.length !== candidates.length) {
     const reason = cleanText(output.trim().split('\n').at(-1)!, TEXT_LENGTH_MAX);
     throw new Error(
@@ -112,6 +113,14 @@ async function findOnNode(channel: Channel, candidates: readonly Candidate[]) {
     );
   }
   return lines.map(([, state, lock = ''], index) => ({ ...candidates[index]!, state, lock }));
+}
+
+/** Throws if another user may have planted a directory where the user expects private storage. */
+function checkTrusted({ givenPath, state }: Finding): void {
+  if (state !== 'untrusted') return;
+  throw new Error(
+    `another user of the node controls the path of --node-dir ${givenPath}; move the project, or if you trust that user, list the path in DSH_NODE_DIRS instead`,
+  );
 }
 
 /**
