@@ -24,9 +24,10 @@ is_untrusted() (
   entry=$1
   while [ -n "$entry" ]; do
     parent=${entry%/*}
-    if [ -n "$(find "$parent/" -prune -perm -002)" ]; then
-      [ -n "$(find "$entry" -prune \( -user 0 -o -user "$(id -u)" \))" ] || return 0
-    fi
+    case $(stat -c %A "$parent/"):$(stat -c %u "$entry") in
+      d???????-?:* | *:0 | *:"$(id -u)") ;;
+      *) return 0 ;;
+    esac
     entry=$parent
   done
   return 1

@@ -40,13 +40,18 @@ describe('a missing --node-dir', { tags: bareHostsTags }, () => {
     expect(lines).toEqual([
       './own/a/x',
       'dsh: h2: listings omit /home/anna/p/build, which cannot be created locally: permission denied',
-      ...['.:', 'own', '', 'build:', 'y'],
+      '.:',
+      'own',
+      '',
+      'build:',
+      'y',
     ]);
   });
 
   test('is an ordinary directory on the local node', async () => {
     const lines = await run(`dsh --node-dir a/b --node-dir ../q touch a/b/x
       dsh --timeout 1h --node-dir c touch c/y; find . -type f | sort; test ! -e ../q`);
+    expect(lines).toContain('dsh: created /home/anna/p/a/b, because the command runs locally');
     expect(lines.slice(-2)).toEqual(['./a/b/x', './c/y']);
   });
 

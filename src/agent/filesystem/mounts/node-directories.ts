@@ -66,9 +66,12 @@ export async function createLocalDirectories(
   for (const givenPath of request.explicitNodeDirectories) {
     const path = await resolveParent(givenPath);
     if (!mayHaveStorage(path, request.directory)) continue;
-    await createDirectory(path).catch((error: unknown) =>
-      notify(`cannot create --node-dir ${givenPath}: ${describeReason(error)}`),
-    );
+    try {
+      const isNew = await createDirectory(path);
+      if (isNew) notify(`created ${path}, because the command runs locally`);
+    } catch (error) {
+      notify(`cannot create --node-dir ${givenPath}: ${describeReason(error)}`);
+    }
   }
 }
 
@@ -135,13 +138,15 @@ async function provideMountPoint(path: string, { notify }: Context): Promise<voi
   }
 }
 
-/** Creates a directory and its ancestors, each with its parent's mode: the agent's umask is not the user's. */
-async function createDirectory(path: string): Promise<void> {
-  if (await lstat(path).catch(ignoreMissing)) return;
+/** Creates a directory and its ancestors. Returns false if the path exists. */
+async function createDirectory(path: string): Promise<boolean> {
+  if (await lstat(path).catch(ignoreMissing)) return false;
   await createDirectory(dirname(path));
   // Unlike a plain mkdir, this succeeds if a concurrent command comes first.
   await mkdir(path, { recursive: true });
+  // The agent's umask is not the user's.
   await chmod(path, (await stat(dirname(path))).mode & 0o2775);
+  return true;
 }
 
 /** Throws if the command would not see the stored files. */
