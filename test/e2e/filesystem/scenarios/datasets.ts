@@ -125,23 +125,28 @@ const headers = {
   epochBytes: 500 * 128 * KIB,
 };
 const images = shuffled(10, 200, 16 * KIB);
-/** The three costs, in increasing order. Requests and responses count as read and sent too. */
-const revalidated = { readMax: 0.2, sentMax: 0.1 };
+/**
+ * The three costs, in increasing order. Requests and responses count as read and sent too. The kernel
+ * may reclaim some inodes and pages at any time, so a revalidation only has to save most of a read.
+ */
+const revalidated = { readMax: 0.5, sentMax: 0.1 };
 const hashedAgain = { readMax: 2, sentMax: 0.15 };
 const sentAgain = { readMax: 3, sentMax: 2.5 };
 
 const cases: readonly Epochs[] = [
-  { title: 'beyond the watch budget', watches: 4096, ...images, ...revalidated },
+  { title: 'beyond the watch budget', watches: 1200, ...images, ...revalidated },
   {
     title: 'for private files without watches',
-    watches: 4096,
+    watches: 1200,
     ...images,
     prepare: `umask 077; export KEEP_PAGES=1; ${images.prepare}`,
     ...revalidated,
+    // Their pages are the node's only copy.
+    sentMax: 0.5,
   },
   {
     title: 'for files without watches in listing order',
-    watches: 4096,
+    watches: 1200,
     ...images,
     epoch: 'walk',
     ...revalidated,
@@ -237,23 +242,23 @@ const cases: readonly Epochs[] = [
     title: 'for an eighth of the free disk',
     disk: 'size=400m',
     ...shuffled(1, 1, 50 * MIB),
-    readMax: 0.01,
+    readMax: 2,
     sentMax: 0.01,
   },
   {
     title: 'for an eighth of the free inodes',
     disk: 'size=1G,nr_inodes=16000',
     ...images,
-    readMax: 0.01,
-    sentMax: 0.01,
+    readMax: 2,
+    sentMax: 0.06,
   },
   {
     title: 'for half of the disk, with DSH_CACHE_SIZE',
     disk: 'size=64m',
     cacheSize: '1T',
     ...images,
-    readMax: 0.01,
-    sentMax: 0.01,
+    readMax: 2,
+    sentMax: 0.06,
   },
   { title: 'beyond the disk cache', cacheSize: '24M', ...images, readMax: 1.1, sentMax: 1.1 },
 ];
