@@ -1,4 +1,4 @@
-/** Checks the directories of --node-dir on a node, and provides storage for those that it lacks. */
+/** Checks the directories of --node-dir, and creates missing ones: locally, or as storage on a node. */
 import { chmod, lstat, mkdir, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { cleanText } from '../../../core/text/clean-text.ts';
@@ -67,7 +67,7 @@ export async function createLocalDirectories(
     const path = await resolveParent(givenPath);
     if (!mayHaveStorage(path, request.directory)) continue;
     try {
-      const isNew = await createDirectory(path);
+      const isNew = await createIfMissing(path);
       if (isNew) notify(`created ${path}, because the command runs locally`);
     } catch (error) {
       notify(`cannot create --node-dir ${givenPath}: ${describeReason(error)}`);
@@ -132,16 +132,16 @@ function checkTrusted({ givenPath, state }: Finding): void {
  */
 async function provideMountPoint(path: string, { notify }: Context): Promise<void> {
   try {
-    await createDirectory(path);
+    await createIfMissing(path);
   } catch (error) {
     notify(`listings omit ${path}, which cannot be created locally: ${describeReason(error)}`);
   }
 }
 
 /** Creates a directory and its ancestors. Returns false if the path exists. */
-async function createDirectory(path: string): Promise<boolean> {
+async function createIfMissing(path: string): Promise<boolean> {
   if (await lstat(path).catch(ignoreMissing)) return false;
-  await createDirectory(dirname(path));
+  await createIfMissing(dirname(path));
   // Unlike a plain mkdir, this succeeds if a concurrent command comes first.
   await mkdir(path, { recursive: true });
   // The agent's umask is not the user's.
