@@ -101,7 +101,7 @@ static void print_exec_error(const char *nodejs)
 
 /*
  * Renames the environment variables that configure Node.js and its libraries, because they are meant for the
- * user's programs. src/system/hidden-variables.ts restores them.
+ * user's programs. src/os/processes/hidden-variables.ts restores them.
  */
 static void hide_nodejs_variables(void)
 {

@@ -1,7 +1,7 @@
 /*
  * Opens the per-user private directories safely. Their names are predictable and their parents are
  * world-writable, so each one is checked in case another user created it first. No other C file contains these
- * paths. src/system/private-directory.ts is the TypeScript counterpart.
+ * paths. src/installation/private-directory.ts is the TypeScript counterpart.
  */
 #ifndef DSH_PRIVATE_DIRECTORY_H
 #define DSH_PRIVATE_DIRECTORY_H

@@ -14,7 +14,7 @@
  *       Prints why this node cannot forward sockets, if it cannot. `dshctl doctor` runs it.
  *   dsh-files peer | peer-name | bound
  *       Prints the user ID or the name of the peer of the Unix socket on descriptor 3, or the result of
- *       probe_socket_file for the file on that descriptor (src/system/socket-probe.ts).
+ *       probe_socket_file for the file on that descriptor (src/os/sockets/socket-probe.ts).
  *
  * With --recipes, the file server rather than the remote kernel refuses changes to system directories.
  */

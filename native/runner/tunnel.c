@@ -17,7 +17,7 @@
 enum { CHUNK_BYTES = 16384 };
 
 /*
- * Finds the daemon's tunnel socket. Tries the same daemons in the same order as src/system/control-client.ts:
+ * Finds the daemon's tunnel socket. Tries the same daemons in the same order as src/clients/daemon/control-client.ts:
  * the one at $DSH_SOCKET, the user's own (in a single-user cluster), and the system-wide one.
  */
 static void find_socket(bool prefers_user_daemon, char *path, size_t size)

@@ -1,6 +1,6 @@
 # shellcheck shell=sh disable=SC2154
 # Chooses the private directory into which dsh installs its programs on a host. Like all scripts in this directory, it
-# is piped to the host after the function `find_private_directory`, which sets $private (src/system/installation.ts).
+# is piped to the host after the function `find_private_directory`, which sets $private (src/installation/installation.ts).
 
 # choose_prefix KIB: sets $kind and $private to the first private directory that can run programs
 # and has KIB free. Creates none of them. If there is none, fails and sets $obstacles to a message.

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Looks up the directories of --node-dir on a node, which may have no Node.js. src/system/node-storage.ts describes
+# Looks up the directories of --node-dir on a node, which may have no Node.js. src/installation/node-storage.ts describes
 # the storage. Each directory takes three arguments: its path, its storage ID, and `true` if storage may be created.
 # For each, prints `present`, `untrusted`, `missing` or `created`, and then the path of its storage's lock file, if it
 # has storage.

@@ -40,7 +40,7 @@ check_private_directory() {
   fi
 }
 
-# Reports this node's membership record below the directory $1 (src/system/membership.ts).
+# Reports this node's membership record below the directory $1 (src/installation/membership.ts).
 report_membership() {
   record=$(grep -hsF "$cluster_id" "$1/nodes/$name" "$1/clusters/$cluster_id/nodes/$name")
   [ -z "$record" ] || report membership "$record"

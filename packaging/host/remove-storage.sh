@@ -1,5 +1,5 @@
 # shellcheck shell=sh disable=SC2154
-# Deletes the directory $storage (src/system/node-storage.ts), unless a command uses it. Prints `dsh-deleted` if
+# Deletes the directory $storage (src/installation/node-storage.ts), unless a command uses it. Prints `dsh-deleted` if
 # there was something to delete.
 
 set -e

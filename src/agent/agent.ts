@@ -5,8 +5,8 @@
  *
  * A command enters through `client-connection.ts`, and `command/command.ts` drives its life cycle.
  */
-import { readInstallationTimeMs } from '../system/installation.ts';
-import { shutdown } from '../system/signals.ts';
+import { readInstallationTimeMs } from '../installation/installation.ts';
+import { shutdown } from '../os/processes/signals.ts';
 import { createChannelPool } from './transport/channel-pool.ts';
 import { type Client, serveClient } from './client-connection.ts';
 import { startCommand } from './command/command.ts';

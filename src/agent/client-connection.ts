@@ -5,12 +5,12 @@
 import type { Socket } from 'node:net';
 import type { Result } from '../core/result.ts';
 import { CLIENT_JOB, type Frame, isFinalFrame, PROTOCOL_VERSION } from '../core/wire/frame.ts';
-import { describeError } from '../system/system-error.ts';
+import { describeError } from '../os/system-error.ts';
 import { type ClientWaker, createClientWaker } from './client-waker.ts';
 import { getWatchablePid } from './filesystem/session/fence.ts';
 import { type Command, startCommand } from './command/command.ts';
 import type { Services } from './command/invocation.ts';
-import { createFrameLink } from '../system/frame-link.ts';
+import { createFrameLink } from '../os/streams/frame-link.ts';
 import { logUnexpectedError } from './log.ts';
 import { type JobRequest, parseRequest } from './request.ts';
 

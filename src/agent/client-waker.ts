@@ -7,7 +7,7 @@
 import { constants } from 'node:os';
 import { orUndefined } from '../core/result.ts';
 import { type Frame, isFinalFrame } from '../core/wire/frame.ts';
-import { readProcess, signalProcess } from '../system/process-tree.ts';
+import { readProcess, signalProcess } from '../os/processes/process-tree.ts';
 
 /** Follows the frames of one client. */
 export interface ClientWaker {

@@ -6,7 +6,7 @@ import { access, type FSWatcher, watch } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { orUndefined } from '../core/result.ts';
-import { readProgramOutput } from '../system/child-process.ts';
+import { readProgramOutput } from '../os/processes/child-process.ts';
 
 /** The idle policy of one agent. */
 export interface Lifetime {

@@ -8,9 +8,9 @@ import { writeSync } from 'node:fs';
 import { setFlagsFromString } from 'node:v8';
 import { AGENT_NAME } from '../core/names.ts';
 import { exitStatuses } from '../core/outcome.ts';
-import { resumeJobService } from '../system/job-service-startup.ts';
-import { setProcessName } from '../system/process-tree.ts';
-import { keepHeapSmall } from '../system/small-heap.ts';
+import { resumeJobService } from '../clients/jobs/job-service-startup.ts';
+import { setProcessName } from '../os/processes/process-tree.ts';
+import { keepHeapSmall } from '../os/processes/small-heap.ts';
 import { runAgent } from './agent.ts';
 import { log, logUnexpectedError, openLog } from './log.ts';
 

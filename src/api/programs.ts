@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { realpathSync } from 'node:fs';
 import { constants, machine } from 'node:os';
 import { Stream } from 'node:stream';
-import { startProcess } from '../system/child-process.ts';
+import { startProcess } from '../os/processes/child-process.ts';
 import { connectStreams } from './streams.ts';
 import type { ProcessOptions, StreamOptions } from './types.ts';
 

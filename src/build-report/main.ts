@@ -13,7 +13,7 @@
 import { closeSync, fstatSync, readSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { decodeBuildEvent } from '../core/wire/build-log.ts';
-import { connectDaemon } from '../system/control-client.ts';
+import { connectDaemon } from '../clients/daemon/control-client.ts';
 import { applyEvent, countFinished, createProgress, type FinishedBuild } from './progress.ts';
 import { formatStatusLine } from './status-line.ts';
 import { explainLocalBuild, formatSummary, isMostlyLocal } from './summary.ts';

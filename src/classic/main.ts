@@ -5,7 +5,7 @@
 import { writeSync } from 'node:fs';
 import { createDshClassic } from '../cli/programs/dsh-classic.ts';
 import { exitStatuses } from '../core/outcome.ts';
-import { restoreHiddenVariables } from '../system/hidden-variables.ts';
+import { restoreHiddenVariables } from '../os/processes/hidden-variables.ts';
 import { chooseNode } from './query-daemon.ts';
 import { runOnNode } from './remote-command.ts';
 

@@ -4,8 +4,8 @@
  */
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { runProcessSync } from '../system/child-process.ts';
-import { connectDaemon } from '../system/control-client.ts';
+import { runProcessSync } from '../os/processes/child-process.ts';
+import { connectDaemon } from '../clients/daemon/control-client.ts';
 
 interface DaemonAddress {
   readonly host: string;

@@ -14,8 +14,8 @@ import { hostname } from 'node:os';
 import { basename, dirname } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { splitArguments } from '../core/text/shell-command.ts';
-import { startProcess } from '../system/child-process.ts';
-import { dshexecCommand } from '../system/remote-shell.ts';
+import { startProcess } from '../os/processes/child-process.ts';
+import { dshexecCommand } from '../ssh/remote-shell.ts';
 import { exitStatuses } from '../core/outcome.ts';
 
 /**

@@ -2,7 +2,7 @@
  * Implements the command-line conventions that all programs share: help, version and usage errors.
  */
 import { Command, type CommandUnknownOpts, type ErrorOptions } from '@commander-js/extra-typings';
-import { printLine, writeAll } from '../system/print.ts';
+import { printLine, writeAll } from '../os/streams/print.ts';
 import { helpLayout } from './help.ts';
 
 /**

@@ -49,7 +49,7 @@ export interface Measurement extends MemoryCapacity {
   /** CPUs that jobs may use. Fractional under a cgroup quota. */
   readonly cpus: number;
   /**
-   * A local user has drained the node temporarily, with a drain file (`../system/drain-file.ts`).
+   * A local user has drained the node temporarily, with a drain file (`../installation/drain-file.ts`).
    */
   readonly isDrained?: boolean;
   /** The result of the last mount probe. Default: `unknown`. */

@@ -1,5 +1,5 @@
 /** Lists the node names and job IDs that the completion scripts request. */
-import { connectDaemon } from '../system/control-client.ts';
+import { connectDaemon } from '../clients/daemon/control-client.ts';
 
 /** A user is waiting at the prompt, so a stalled daemon must not block for long. */
 const CANDIDATES_TIMEOUT_MS = 2000;

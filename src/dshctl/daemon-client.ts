@@ -1,10 +1,14 @@
 /** Connects dshctl to the local daemon. */
 import { explainUnknownNode } from '../core/cluster/cluster.ts';
 import type { NodeStatus } from '../core/wire/node-status.ts';
-import { connectDaemon, type DaemonLink, daemonSocketPaths } from '../system/control-client.ts';
-import { openTunnels } from '../system/open-tunnels.ts';
-import { verifyPrivateDirectory, privatePaths } from '../system/private-directory.ts';
-import { connectOrStartDaemon } from '../system/repairs.ts';
+import {
+  connectDaemon,
+  type DaemonLink,
+  daemonSocketPaths,
+} from '../clients/daemon/control-client.ts';
+import { openTunnels } from '../clients/daemon/open-tunnels.ts';
+import { verifyPrivateDirectory, privatePaths } from '../installation/private-directory.ts';
+import { connectOrStartDaemon } from '../clients/daemon/repairs.ts';
 import { exitError, exitStatuses } from './exit-status.ts';
 import { splitRemoteShellCommand } from './remote-shell.ts';
 

@@ -9,8 +9,12 @@
  */
 import { hostname } from 'node:os';
 import { formatDuration } from '../core/text/quantity.ts';
-import { connectAdminSocket, connectDaemon, type DaemonLink } from '../system/control-client.ts';
-import { drainFor, listActiveDrainFiles } from '../system/drain-file.ts';
+import {
+  connectAdminSocket,
+  connectDaemon,
+  type DaemonLink,
+} from '../clients/daemon/control-client.ts';
+import { drainFor, listActiveDrainFiles } from '../installation/drain-file.ts';
 import { exitStatuses } from './exit-status.ts';
 import { findNode, withDaemon } from './daemon-client.ts';
 import { runDshctlOn } from './remote-command.ts';

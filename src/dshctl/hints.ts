@@ -3,7 +3,7 @@ import type { CommandUnknownOpts } from '@commander-js/extra-typings';
 import { createDsh } from '../cli/programs/dsh.ts';
 import { orUndefined } from '../core/result.ts';
 import { findNearest } from '../core/text/nearest.ts';
-import { runProcessSync } from '../system/child-process.ts';
+import { runProcessSync } from '../os/processes/child-process.ts';
 import { listCandidates } from './completion.ts';
 import { print } from './output.ts';
 

@@ -1,5 +1,5 @@
 /** The entry point of dshctl, which sets up, monitors and manages a cluster. */
-import { restoreHiddenVariables } from '../system/hidden-variables.ts';
+import { restoreHiddenVariables } from '../os/processes/hidden-variables.ts';
 import { reportError } from './output.ts';
 import { createDshctl } from './program.ts';
 

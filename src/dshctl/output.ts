@@ -1,6 +1,6 @@
 /** Prints results to stdout, and dshctl's own messages to stderr, one line each. */
 import { cleanText } from '../core/text/clean-text.ts';
-import { writeAll } from '../system/print.ts';
+import { writeAll } from '../os/streams/print.ts';
 import { exitStatuses, ReportedFailure } from './exit-status.ts';
 import { clearSpinner } from './progress.ts';
 

@@ -10,10 +10,10 @@ import pMap from 'p-map';
 import { formatDuration, formatSize } from '../core/text/quantity.ts';
 import { quoteForShell } from '../core/text/shell-command.ts';
 import { cleanText } from '../core/text/clean-text.ts';
-import { CONNECTIONS_MAX, isSsh, remoteArgv } from '../system/remote-shell.ts';
-import { buildDshctlCall, TEXT_LENGTH_MAX } from '../system/remote-dshctl.ts';
-import { clearAttempt } from '../system/repairs.ts';
-import { extendTimeoutMs, listLoginMethods } from '../system/ssh-config.ts';
+import { CONNECTIONS_MAX, isSsh, remoteArgv } from '../ssh/remote-shell.ts';
+import { buildDshctlCall, TEXT_LENGTH_MAX } from '../ssh/remote-dshctl.ts';
+import { clearAttempt } from '../clients/daemon/repairs.ts';
+import { extendTimeoutMs, listLoginMethods } from '../ssh/ssh-config.ts';
 import type { CommandResult, RemoteShell } from './remote-shell.ts';
 import { startSpinner } from './progress.ts';
 

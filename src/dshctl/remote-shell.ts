@@ -1,6 +1,6 @@
 /** Selects the remote shell from `--rsh`, `$DSH_RSH` and `--timeout`. */
 import { splitArguments } from '../core/text/shell-command.ts';
-import type { LoginMethod } from '../system/remote-shell.ts';
+import type { LoginMethod } from '../ssh/remote-shell.ts';
 import { exitError, exitStatuses } from './exit-status.ts';
 
 /** The ssh-compatible command with which dshctl reaches other hosts. */

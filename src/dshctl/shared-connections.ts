@@ -5,10 +5,10 @@
  */
 import type { ChildProcess } from 'node:child_process';
 import { formatDuration } from '../core/text/quantity.ts';
-import { startProcess } from '../system/child-process.ts';
-import { privatePaths, verifyPrivateDirectory } from '../system/private-directory.ts';
-import { type LoginMethod, remoteArgv } from '../system/remote-shell.ts';
-import { extendTimeoutMs } from '../system/ssh-config.ts';
+import { startProcess } from '../os/processes/child-process.ts';
+import { privatePaths, verifyPrivateDirectory } from '../installation/private-directory.ts';
+import { type LoginMethod, remoteArgv } from '../ssh/remote-shell.ts';
+import { extendTimeoutMs } from '../ssh/ssh-config.ts';
 import type { RemoteShell, SharedConnection } from './remote-shell.ts';
 
 /** Each connection is a process. Further hosts get one login per step. */

@@ -2,8 +2,8 @@
 import { cleanText } from '../core/text/clean-text.ts';
 import type { NodeStatus } from '../core/wire/node-status.ts';
 import { encodeVersion } from '../core/wire/packet.ts';
-import { needsRepair, readAttempt } from '../system/repairs.ts';
-import { resumeJobService } from '../system/job-service-startup.ts';
+import { needsRepair, readAttempt } from '../clients/daemon/repairs.ts';
+import { resumeJobService } from '../clients/jobs/job-service-startup.ts';
 import { tryQueryDaemon, withDaemon } from './daemon-client.ts';
 import { compareBy, type SortField } from './node-order.ts';
 import { formatForeignJobs, formatGpus, formatNodes, summarizeNodes } from './node-table.ts';

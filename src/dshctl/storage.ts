@@ -1,9 +1,9 @@
 /** Lists and deletes the storage on nodes (`node-storage.ts`) for `dshctl clean`. Needs no cluster. */
 import { resolve } from 'node:path';
 import { cleanText } from '../core/text/clean-text.ts';
-import { buildHostScript } from '../system/installation.ts';
-import { describeRemoval, parseStorageName } from '../system/node-storage.ts';
-import { listUsedHosts, removeUsedHost } from '../system/used-hosts.ts';
+import { buildHostScript } from '../installation/installation.ts';
+import { describeRemoval, parseStorageName } from '../installation/node-storage.ts';
+import { listUsedHosts, removeUsedHost } from '../installation/used-hosts.ts';
 import { printLines } from './output.ts';
 import { failureReason, runOnHost } from './remote-command.ts';
 import { splitRemoteShellCommand } from './remote-shell.ts';

@@ -4,7 +4,7 @@ import { resolve as resolvePath } from 'node:path';
 import { AGENT_SOCKET_NAME } from '../core/names.ts';
 import { PROTOCOL_VERSION } from '../core/wire/frame.ts';
 import { createFrameSplitter, encodeFrame } from '../core/wire/frame-codec.ts';
-import { privatePaths, findPrivateDirectory } from '../system/private-directory.ts';
+import { privatePaths, findPrivateDirectory } from '../installation/private-directory.ts';
 
 /** A stopped agent must not block `dshctl status`. */
 const TIMEOUT_MS = 2000;

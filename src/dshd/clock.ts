@@ -8,8 +8,8 @@
 import { constants, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
-import { hasAccess, readText } from '../system/read-files.ts';
-import { describeReason } from '../system/system-error.ts';
+import { hasAccess, readText } from '../os/read-files.ts';
+import { describeReason } from '../os/system-error.ts';
 import type { Log } from './log.ts';
 import { orUndefined } from '../core/result.ts';
 

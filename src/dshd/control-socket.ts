@@ -15,8 +15,8 @@ import {
   type ControlReply,
 } from '../core/wire/control.ts';
 import { type ControlRequest, decodeControlRequest } from '../core/wire/control-request.ts';
-import { createLineSplitter } from '../system/line-splitter.ts';
-import { checkSocketPath } from '../system/socket-path.ts';
+import { createLineSplitter } from '../os/streams/line-splitter.ts';
+import { checkSocketPath } from '../os/sockets/socket-path.ts';
 import { bindError, explainErrors } from './log.ts';
 import { createUserVerifier } from './peer-user.ts';
 import type { DaemonInfo } from '../core/wire/control-report.ts';

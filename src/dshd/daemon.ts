@@ -7,7 +7,7 @@ import type { NodeStatus } from '../core/wire/node-status.ts';
 import { encodeVersion } from '../core/wire/packet.ts';
 import { formatStatusLine } from '../core/wire/status-line.ts';
 import { classicConstraints } from '../core/wire/constraints.ts';
-import { hasActiveDrainFile } from '../system/drain-file.ts';
+import { hasActiveDrainFile } from '../installation/drain-file.ts';
 import { isSingleUser } from './peer-user.ts';
 import { createPidFile } from './pid-file.ts';
 import { loadEpochFile } from './clock.ts';

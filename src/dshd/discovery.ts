@@ -17,7 +17,7 @@ import {
   startHandshake,
 } from '../core/gossip/handshake.ts';
 import { ANY_NODE, type Handshake } from '../core/wire/handshake.ts';
-import { describeReason } from '../system/system-error.ts';
+import { describeReason } from '../os/system-error.ts';
 import type { Log } from './log.ts';
 import type { Settings } from './settings.ts';
 import type { DatagramPort } from './udp.ts';

@@ -12,7 +12,7 @@ import {
 } from '../core/gpus.ts';
 import { startNvidiaMonitor } from './nvidia.ts';
 import type { DshdOptions } from './options.ts';
-import { listNames, readLink, readText } from '../system/read-files.ts';
+import { listNames, readLink, readText } from '../os/read-files.ts';
 import { getProcessOwner, getUserName } from './user-names.ts';
 
 /** A source of the current state of all local GPUs. */

@@ -8,7 +8,7 @@
  */
 import { randomBytes, randomInt } from 'node:crypto';
 import { closeSync, fstatSync, openSync, readFileSync, unlinkSync, writeSync } from 'node:fs';
-import { describeReason } from '../system/system-error.ts';
+import { describeReason } from '../os/system-error.ts';
 
 /** The key file that dshd uses without `--key`. */
 export const DEFAULT_KEY_FILE = '/etc/dsh/key';

@@ -1,7 +1,7 @@
 /** Writes the daemon's log, and formats the system errors that prevent it from starting. */
 import { appendFileSync } from 'node:fs';
 import { orUndefined } from '../core/result.ts';
-import { describeReason } from '../system/system-error.ts';
+import { describeReason } from '../os/system-error.ts';
 
 /** Writes one line to the log. */
 export type Log = (message: string) => void;

@@ -34,7 +34,7 @@ import {
   type TaskStatus,
 } from '../core/proc/proc-files.ts';
 import { orUndefined } from '../core/result.ts';
-import { listNumericNames, readLink, readText } from '../system/read-files.ts';
+import { listNumericNames, readLink, readText } from '../os/read-files.ts';
 import { explainErrors } from './log.ts';
 
 /** A source of load and memory samples. */

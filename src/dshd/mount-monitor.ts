@@ -6,9 +6,9 @@ import { once } from 'node:events';
 import { statSync } from 'node:fs';
 import { NODE_DIRECTORIES_FILE } from '../core/names.ts';
 import { type MountSupport, mountSupports } from '../core/wire/load-report.ts';
-import { startProcess } from '../system/child-process.ts';
-import { findNativeProgram } from '../system/native-programs.ts';
-import { readText } from '../system/read-files.ts';
+import { startProcess } from '../os/processes/child-process.ts';
+import { findNativeProgram } from '../os/native-programs.ts';
+import { readText } from '../os/read-files.ts';
 import { isLoopback } from './address-resolver.ts';
 import type { DshdOptions } from './options.ts';
 

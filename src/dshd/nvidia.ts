@@ -5,9 +5,9 @@
  */
 import type { ChildProcess, IOType } from 'node:child_process';
 import type { GpuProcess, GpuReading } from '../core/gpus.ts';
-import { readProgramOutput, startProcess } from '../system/child-process.ts';
-import { createLineSplitter } from '../system/line-splitter.ts';
-import { listNames, readText } from '../system/read-files.ts';
+import { readProgramOutput, startProcess } from '../os/processes/child-process.ts';
+import { createLineSplitter } from '../os/streams/line-splitter.ts';
+import { listNames, readText } from '../os/read-files.ts';
 
 /** A source of the latest readings from nvidia-smi. Its methods never block. */
 export interface NvidiaMonitor {

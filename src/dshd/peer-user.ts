@@ -10,8 +10,8 @@ import { cleanText } from '../core/text/clean-text.ts';
 import { LABEL_USER_MAX } from '../core/wire/constraints.ts';
 import type { ControlReply } from '../core/wire/control.ts';
 import type { ControlRequest } from '../core/wire/control-request.ts';
-import { readProgramOutput } from '../system/child-process.ts';
-import { probeSocket } from '../system/socket-probe.ts';
+import { readProgramOutput } from '../os/processes/child-process.ts';
+import { probeSocket } from '../os/sockets/socket-probe.ts';
 
 /** The user at the other end of a connection. */
 interface PeerUser {

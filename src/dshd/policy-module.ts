@@ -5,7 +5,7 @@ import * as v from 'valibot';
 import { builtinPolicies, type DaemonPolicy } from '../core/placement/cost.ts';
 import { orUndefined } from '../core/result.ts';
 import { validate } from '../core/schema.ts';
-import { describeError } from '../system/system-error.ts';
+import { describeError } from '../os/system-error.ts';
 import type { Log } from './log.ts';
 
 /**

@@ -12,7 +12,7 @@ import {
 } from '../core/cluster/cluster.ts';
 import { type ClusterFile, parseClusterFile } from '../core/cluster/cluster-file.ts';
 import { isDescribable, SETTINGS_BYTES_MAX } from '../core/cluster/node-description.ts';
-import { describeReason } from '../system/system-error.ts';
+import { describeReason } from '../os/system-error.ts';
 import type { Log } from './log.ts';
 import type { DaemonPolicy } from '../core/placement/cost.ts';
 import { formatCount } from '../core/text/quantity.ts';
@@ -21,8 +21,8 @@ import { DEFAULT_KEY_FILE, type Key, readKeys } from './key-file.ts';
 import { createAuthenticator } from './authenticator.ts';
 import type { DshdOptions } from './options.ts';
 import { loadPolicy } from './policy-module.ts';
-import { getClusterDirectories, readMemberships } from '../system/membership.ts';
-import { readConfigurationFile } from '../system/read-files.ts';
+import { getClusterDirectories, readMemberships } from '../installation/membership.ts';
+import { readConfigurationFile } from '../os/read-files.ts';
 import type { DaemonInfo } from '../core/wire/control-report.ts';
 
 const DEFAULT_CLUSTER_FILE = '/etc/dsh/cluster';

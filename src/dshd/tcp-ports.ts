@@ -6,7 +6,7 @@
  */
 import { createServer, type Server, type Socket } from 'node:net';
 import { once } from 'node:events';
-import { PORT_OPTION_VARIABLE } from '../system/daemonize.ts';
+import { PORT_OPTION_VARIABLE } from '../os/processes/daemonize.ts';
 import { bindError } from './log.ts';
 
 const CONNECTIONS_MAX = 4096;

@@ -18,7 +18,7 @@ import {
   TUNNEL_LINE_BYTES_MAX,
   TUNNEL_SUFFIX,
 } from '../core/wire/tunnel.ts';
-import { createLineSplitter } from '../system/line-splitter.ts';
+import { createLineSplitter } from '../os/streams/line-splitter.ts';
 import { PUBLIC_SOCKET_MODE, listenOnUnixSocket } from './control-socket.ts';
 
 /** The configuration and callbacks of the tunnel server. */

@@ -4,7 +4,7 @@
 import { createSocket, type RemoteInfo, type Socket, type SocketOptions } from 'node:dgram';
 import { once } from 'node:events';
 import { isIPv6 } from 'node:net';
-import { PORT_OPTION_VARIABLE } from '../system/daemonize.ts';
+import { PORT_OPTION_VARIABLE } from '../os/processes/daemonize.ts';
 import { readU32 } from '../core/wire/bytes.ts';
 import { packetOffsets } from '../core/wire/packet.ts';
 import { bindError } from './log.ts';

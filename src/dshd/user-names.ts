@@ -1,5 +1,5 @@
 /** Looks up the names of local users, for display. */
-import { readText } from '../system/read-files.ts';
+import { readText } from '../os/read-files.ts';
 import { cacheFor } from './measure.ts';
 
 /** How long /etc/passwd is cached. */

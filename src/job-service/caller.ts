@@ -4,16 +4,16 @@ import { dirname } from 'node:path';
 import type { Job } from '../core/detached/job.ts';
 import { isSessionVariable } from '../core/session-variables.ts';
 import type { JobRequest, Launch } from '../core/wire/job-service.ts';
-import { readInstallationTimeMs } from '../system/installation.ts';
-import { findNativeProgram } from '../system/native-programs.ts';
+import { readInstallationTimeMs } from '../installation/installation.ts';
+import { findNativeProgram } from '../os/native-programs.ts';
 import {
   describeCaller,
   fromBytes,
   readAttributes,
   readStatusField,
   readStrings,
-} from '../system/process-attributes.ts';
-import { readProcess, readProcessLink } from '../system/process-tree.ts';
+} from '../os/processes/process-attributes.ts';
+import { readProcess, readProcessLink } from '../os/processes/process-tree.ts';
 import { sandbox } from './sandbox.ts';
 import type { Service } from './service-state.ts';
 

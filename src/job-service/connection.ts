@@ -16,7 +16,7 @@ import {
   RESET_KEY,
   requestSchema,
 } from '../core/wire/job-service.ts';
-import { createLineSplitter } from '../system/line-splitter.ts';
+import { createLineSplitter } from '../os/streams/line-splitter.ts';
 import { checkCaller, exitIfUnableToStartJobs, inheritSessionVariables } from './caller.ts';
 import { followJob, listActiveCopies, pollNodes } from './follow.ts';
 import { listJobs, waitForJobs } from './queries.ts';

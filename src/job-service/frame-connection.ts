@@ -5,7 +5,7 @@ import { encodeFields } from '../core/wire/field-list.ts';
 import type { Frame } from '../core/wire/frame.ts';
 import { decodeJobReport, type JobResponse, jobResponseFields } from '../core/wire/job-frames.ts';
 import { decodeRequest } from '../core/wire/request.ts';
-import { createFrameLink } from '../system/frame-link.ts';
+import { createFrameLink } from '../os/streams/frame-link.ts';
 import { describeRejection, openChannel } from './connection.ts';
 import { submitDetachedJob } from './detach.ts';
 import type { Service } from './service-state.ts';

@@ -5,14 +5,14 @@ import { parseSizeBytes } from '../core/text/quantity.ts';
 import { findVariable, NICE_OFFSET } from '../core/wire/command.ts';
 import type { JobResponse } from '../core/wire/job-frames.ts';
 import type { Launch } from '../core/wire/job-service.ts';
-import { installationRoot } from '../system/installation.ts';
-import { listLogSegments } from '../system/job-log.ts';
+import { installationRoot } from '../installation/installation.ts';
+import { listLogSegments } from '../clients/jobs/job-log.ts';
 import {
   fromBytes,
   fromEnvironmentEntries,
   isCredential,
   toBytes,
-} from '../system/process-attributes.ts';
+} from '../os/processes/process-attributes.ts';
 import type { Service } from './service-state.ts';
 
 /** Returns the response to a new supervisor. */

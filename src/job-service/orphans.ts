@@ -4,10 +4,10 @@
  */
 import { ORPHAN_STOPPER_NAME } from '../core/names.ts';
 import type { Job } from '../core/detached/job.ts';
-import { startProcess } from '../system/child-process.ts';
-import { findNativeProgram } from '../system/native-programs.ts';
-import { privatePaths } from '../system/private-directory.ts';
-import { listNames } from '../system/read-files.ts';
+import { startProcess } from '../os/processes/child-process.ts';
+import { findNativeProgram } from '../os/native-programs.ts';
+import { privatePaths } from '../installation/private-directory.ts';
+import { listNames } from '../os/read-files.ts';
 import { readEnvironment } from './launch.ts';
 import type { Service } from './service-state.ts';
 

@@ -2,10 +2,10 @@
 import { formatTaskId, type Job, listTasks } from '../core/detached/job.ts';
 import { LABEL_COMMAND_MAX } from '../core/wire/constraints.ts';
 import type { JobReport } from '../core/wire/control-report.ts';
-import { type DaemonLink, daemonSocketPaths } from '../system/control-client.ts';
-import { formatRowId, type JobRow, toJobReport, toRows } from '../system/job-reports.ts';
-import { createReconnectingLink } from '../system/reconnecting-link.ts';
-import { readUser } from '../system/user.ts';
+import { type DaemonLink, daemonSocketPaths } from '../clients/daemon/control-client.ts';
+import { formatRowId, type JobRow, toJobReport, toRows } from '../clients/jobs/job-reports.ts';
+import { createReconnectingLink } from '../clients/daemon/reconnecting-link.ts';
+import { readUser } from '../os/user.ts';
 import { readEnvironment } from './launch.ts';
 import { listJobs } from './queries.ts';
 import type { Daemon, Service } from './service-state.ts';

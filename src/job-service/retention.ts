@@ -2,7 +2,7 @@
 import { rmSync } from 'node:fs';
 import { parseDependency } from '../core/detached/dependencies.ts';
 import { findTasks, type Job, listTasks } from '../core/detached/job.ts';
-import { getLogDirectory } from '../system/job-log.ts';
+import { getLogDirectory } from '../clients/jobs/job-log.ts';
 import type { JobStore } from './store.ts';
 
 const RETENTION_MS = 30 * 86_400_000;

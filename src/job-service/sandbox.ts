@@ -6,8 +6,8 @@
  * Namespace IDs would not do, because they change when the host or its container restarts.
  */
 import { createHash } from 'node:crypto';
-import { readLocalMounts } from '../system/mounts/local-mounts.ts';
-import { readProcessFile } from '../system/process-tree.ts';
+import { readLocalMounts } from '../os/mounts/local-mounts.ts';
+import { readProcessFile } from '../os/processes/process-tree.ts';
 
 /** A digest of the sandbox's mounts, or undefined outside a sandbox. */
 export const sandbox = identifySandbox();

@@ -2,8 +2,8 @@
 import type { Writable } from 'node:stream';
 import type { Task } from '../core/detached/job.ts';
 import type { Schedule } from '../core/detached/schedule.ts';
-import type { DaemonLink } from '../system/control-client.ts';
-import type { ReconnectingLink } from '../system/reconnecting-link.ts';
+import type { DaemonLink } from '../clients/daemon/control-client.ts';
+import type { ReconnectingLink } from '../clients/daemon/reconnecting-link.ts';
 import type { JobStore } from './store.ts';
 
 /** A running job service. */

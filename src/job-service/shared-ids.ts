@@ -5,7 +5,7 @@
  */
 import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { HOME_STATE_DIRECTORY } from '../system/private-directory.ts';
+import { HOME_STATE_DIRECTORY } from '../installation/private-directory.ts';
 
 /**
  * Claims `count` consecutive IDs from `minimum` up, and returns the first. Returns `minimum` if the

@@ -1,7 +1,7 @@
 /** Opens SQLite databases with `node:sqlite`, or with a compatible addon before Node.js 22.13. */
 import { createRequire } from 'node:module';
 import type { DatabaseSyncInstance, SqliteModule } from '@photostructure/sqlite';
-import { findNativeProgram } from '../system/native-programs.ts';
+import { findNativeProgram } from '../os/native-programs.ts';
 
 /** An open database, limited to the methods that every supported Node.js has. */
 export type Database = Pick<DatabaseSyncInstance, 'exec' | 'prepare' | 'close'>;

@@ -5,7 +5,7 @@
 import { dirname } from 'node:path';
 import { formatId, isFinished, type Job, type Task } from '../core/detached/job.ts';
 import type { Launch } from '../core/wire/job-service.ts';
-import { listNumericNames } from '../system/read-files.ts';
+import { listNumericNames } from '../os/read-files.ts';
 import {
   eraseIfRequested,
   openJobDatabase,

@@ -6,7 +6,7 @@ import { findTasks, type Job, type Task } from '../core/detached/job.ts';
 import { getClassKey } from '../core/detached/schedule.ts';
 import { notStarted } from '../core/detached/transitions.ts';
 import type { AttemptResult, JobRequest } from '../core/wire/job-service.ts';
-import { isCredential } from '../system/process-attributes.ts';
+import { isCredential } from '../os/processes/process-attributes.ts';
 import { findDiskProblem } from './dispatch.ts';
 import { getLogLimit, getVariable } from './launch.ts';
 import { removeJobs } from './retention.ts';

@@ -26,7 +26,7 @@ import {
   type JobSignal,
   SIGNAL_KEY,
 } from '../core/wire/job-service.ts';
-import { getLogDirectory, listLogSegments } from '../system/job-log.ts';
+import { getLogDirectory, listLogSegments } from '../clients/jobs/job-log.ts';
 import {
   identifyProcess,
   isAlive,
@@ -34,8 +34,8 @@ import {
   type ProcessIdentity,
   readProcess,
   signalProcess,
-} from '../system/process-tree.ts';
-import { ignoreInaccessible } from '../system/system-error.ts';
+} from '../os/processes/process-tree.ts';
+import { ignoreInaccessible } from '../os/system-error.ts';
 import { endDispatch } from './dispatch.ts';
 import { buildLaunch } from './launch.ts';
 import { stopOrphans } from './orphans.ts';

@@ -3,8 +3,8 @@
  * whose result is stored waits briefly for another task.
  */
 import { JOB_SUPERVISOR_NAME } from '../core/names.ts';
-import { startProcess } from '../system/child-process.ts';
-import { findNativeProgram } from '../system/native-programs.ts';
+import { startProcess } from '../os/processes/child-process.ts';
+import { findNativeProgram } from '../os/native-programs.ts';
 
 const IDLE_MS = 200;
 

@@ -8,7 +8,7 @@ import { existsSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { listProcessTree, signalProcess } from '../system/process-tree.ts';
+import { listProcessTree, signalProcess } from '../os/processes/process-tree.ts';
 import { findJobDirectory } from './job.ts';
 
 const POLL_INTERVAL_MS = 20;

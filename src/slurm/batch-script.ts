@@ -14,10 +14,10 @@ import { LEFTOVERS_MESSAGE } from '../core/outcome.ts';
 import { orUndefined } from '../core/result.ts';
 import { CANCEL_SIGNAL } from '../core/wire/frame.ts';
 import type { JobSignal } from '../core/wire/job-service.ts';
-import { startProcess } from '../system/child-process.ts';
-import { installationRoot } from '../system/installation.ts';
-import { printLine } from '../system/print.ts';
-import { privatePaths, verifyPrivateDirectory } from '../system/private-directory.ts';
+import { startProcess } from '../os/processes/child-process.ts';
+import { installationRoot } from '../installation/installation.ts';
+import { printLine } from '../os/streams/print.ts';
+import { privatePaths, verifyPrivateDirectory } from '../installation/private-directory.ts';
 import {
   identifyProcess,
   isAlive,
@@ -27,8 +27,8 @@ import {
   setProcessName,
   signalProcess,
   terminateProcesses,
-} from '../system/process-tree.ts';
-import { readText } from '../system/read-files.ts';
+} from '../os/processes/process-tree.ts';
+import { readText } from '../os/read-files.ts';
 import { holdAllocation } from './allocation.ts';
 import { serveChannel } from './channel.ts';
 import {

@@ -4,7 +4,7 @@ import { hostname } from 'node:os';
 import { dirname } from 'node:path';
 import { parseArray } from '../core/detached/array-indices.ts';
 import type { JobTask } from '../core/detached/job.ts';
-import { readUser } from '../system/user.ts';
+import { readUser } from '../os/user.ts';
 import { getBatchOptions, type Streams } from './job.ts';
 import type { ParsedOptions } from './options.ts';
 import { jobVariables } from './job-variables.ts';

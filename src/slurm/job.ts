@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs';
 import type { Job, Task } from '../core/detached/job.ts';
 import { getOutcome, isLost } from '../core/detached/transitions.ts';
-import { callJobService } from '../system/job-client.ts';
-import { findPrivateDirectory, privatePaths } from '../system/private-directory.ts';
+import { callJobService } from '../clients/jobs/job-client.ts';
+import { findPrivateDirectory, privatePaths } from '../installation/private-directory.ts';
 
 /** What the job service stores for the Slurm commands, in `Submission.batch.options`. */
 export interface BatchOptions {

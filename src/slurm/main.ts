@@ -2,8 +2,8 @@
  * The entry point of the Slurm-compatible commands, which translate between Slurm's syntax and the
  * job service (docs/internals/jobs.md). `batch` and `step` are internal, and run on the job's node.
  */
-import { restoreHiddenVariables } from '../system/hidden-variables.ts';
-import { printLine } from '../system/print.ts';
+import { restoreHiddenVariables } from '../os/processes/hidden-variables.ts';
+import { printLine } from '../os/streams/print.ts';
 import { runBatchScript } from './batch-script.ts';
 import { sacct } from './commands/sacct.ts';
 import { sbatch } from './commands/sbatch.ts';

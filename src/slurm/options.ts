@@ -1,5 +1,5 @@
 /** Parses the options of a Slurm-compatible command from a compact table, and prints its help. */
-import { printLine } from '../system/print.ts';
+import { printLine } from '../os/streams/print.ts';
 import { getopt, type OptionSpec, type ParsedArguments } from './getopt.ts';
 
 /**

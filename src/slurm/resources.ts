@@ -2,8 +2,8 @@
 import { MEBIBYTE } from '../core/gpus.ts';
 import { type JobConstraints, parseParent, toQueueOptions } from '../core/wire/constraints.ts';
 import type { NodeStatus } from '../core/wire/node-status.ts';
-import { getMountNeed } from '../system/mount-need.ts';
-import { connectOrStartDaemon } from '../system/repairs.ts';
+import { getMountNeed } from '../clients/daemon/mount-need.ts';
+import { connectOrStartDaemon } from '../clients/daemon/repairs.ts';
 import type { ParsedOptions, OptionTable } from './options.ts';
 import { parseCount, parseHosts, parseMemoryMebibytes } from './value-formats.ts';
 

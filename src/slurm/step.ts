@@ -11,9 +11,13 @@ import { createInterface } from 'node:readline';
 import type { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SLURM_PROCESS_NAME } from '../core/names.ts';
-import { startProcess } from '../system/child-process.ts';
-import { listProcessTree, setProcessName, terminateProcesses } from '../system/process-tree.ts';
-import { printLine, writeAll } from '../system/print.ts';
+import { startProcess } from '../os/processes/child-process.ts';
+import {
+  listProcessTree,
+  setProcessName,
+  terminateProcesses,
+} from '../os/processes/process-tree.ts';
+import { printLine, writeAll } from '../os/streams/print.ts';
 import type { ParsedOptions } from './options.ts';
 import { parseResources } from './resources.ts';
 import { findJobDirectory, isJobTerminating } from './job.ts';

@@ -11,9 +11,9 @@ import {
   readAttributes,
   toBytes,
   toEnvironmentEntries,
-} from '../system/process-attributes.ts';
-import { identifyProcess } from '../system/process-tree.ts';
-import { parseSignal } from '../system/signals.ts';
+} from '../os/processes/process-attributes.ts';
+import { identifyProcess } from '../os/processes/process-tree.ts';
+import { parseSignal } from '../os/processes/signals.ts';
 import { openFilesLimit, parseStreams, submissionEnvironment } from './environment.ts';
 import { type BatchOptions, callService } from './job.ts';
 import type { ParsedOptions } from './options.ts';

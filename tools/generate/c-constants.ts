@@ -1,7 +1,7 @@
 /** Generates the numbers, names and lists that the C programs share with TypeScript. */
 import { buildEventTypes, localReasons } from '../../src/core/wire/build-log.ts';
 import { requestVariablePrefixes, requestVariables } from '../../src/core/wire/request.ts';
-import { networkFilesystemTypes } from '../../src/system/mounts/mount-table.ts';
+import { networkFilesystemTypes } from '../../src/os/mounts/mount-table.ts';
 import { DURATION_MS_MAX, SIZE_BYTES_MIN } from '../../src/core/text/quantity.ts';
 import { CPUS_MAX, MILLICPUS_PER_CPU } from '../../src/core/wire/constraints.ts';
 import { GPUS_MAX } from '../../src/core/wire/gpu-list.ts';

@@ -9,7 +9,7 @@ import { execa } from 'execa';
 import prettyBytes from 'pretty-bytes';
 import { createProgram, formatExamples } from '../../src/cli/program.ts';
 import { integer } from '../../src/cli/option-values.ts';
-import { verifyPrivateDirectory, privatePaths } from '../../src/system/private-directory.ts';
+import { verifyPrivateDirectory, privatePaths } from '../../src/installation/private-directory.ts';
 import { formatExports, type HostInfo, hostEnvironment, LAB_VARIABLE } from './configuration.ts';
 import { runDemo } from './demo.ts';
 import { destroyLab } from './teardown.ts';

@@ -3,8 +3,8 @@
  * started, and for a lab whose startup failed halfway.
  */
 import { rmSync } from 'node:fs';
-import { privatePaths } from '../../src/system/private-directory.ts';
-import { listNames, readText } from '../../src/system/read-files.ts';
+import { privatePaths } from '../../src/installation/private-directory.ts';
+import { listNames, readText } from '../../src/os/read-files.ts';
 import { jobStoreName, LAB_VARIABLE } from './configuration.ts';
 import {
   descendantsOf,

@@ -1,6 +1,6 @@
 /*
  * Writes a job's log as the numbered segments logs/TASK/0, 1, 2 and so on. Only the first segment and the last
- * three are retained. src/system/job-log.ts reads them.
+ * three are retained. src/clients/jobs/job-log.ts reads them.
  */
 #ifndef DSH_JOB_LOG_H
 #define DSH_JOB_LOG_H

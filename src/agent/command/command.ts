@@ -5,7 +5,7 @@
 import { createCommandState, step } from '../../core/command/life-cycle.ts';
 import type { CommandEvent } from '../../core/command/transition.ts';
 import type { Frame } from '../../core/wire/frame.ts';
-import { readProcess } from '../../system/process-tree.ts';
+import { readProcess } from '../../os/processes/process-tree.ts';
 import { getWatchablePid } from '../filesystem/session/fence.ts';
 import { log } from '../log.ts';
 import type { JobRequest } from '../request.ts';

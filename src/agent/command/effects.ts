@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { RunnerPlacement } from '../../core/command/placement.ts';
 import type { CommandEffect, CommandEvent, Observations } from '../../core/command/transition.ts';
 import type { Frame } from '../../core/wire/frame.ts';
-import { shutdown } from '../../system/signals.ts';
+import { shutdown } from '../../os/processes/signals.ts';
 import { type Attempt, createAttempt } from './attempt.ts';
 import type { Invocation } from './invocation.ts';
 import { createNodeClaim, type NodeClaim } from './node-claim.ts';

@@ -7,7 +7,7 @@ import {
   describeDegradedNode,
   ForwardingError,
 } from '../../core/wire/forwarding-error.ts';
-import { readUser } from '../../system/user.ts';
+import { readUser } from '../../os/user.ts';
 import type { Invocation } from './invocation.ts';
 import type { CommandFiles } from '../filesystem/session/command-files.ts';
 import { isDegradedAccepted } from '../placement/unusable-nodes.ts';
@@ -16,7 +16,7 @@ import type { JobRequest } from '../request.ts';
 import { createSocketCommand } from '../sockets/command-sockets.ts';
 import { isForwardingRequested } from '../sockets/localhost-option.ts';
 import type { Channel } from '../transport/channel.ts';
-import { readCommandContext } from '../../system/export-policy/command-grants.ts';
+import { readCommandContext } from '../../export-policy/command-grants.ts';
 import { needsIdMap } from '../filesystem/mounts/directory-group.ts';
 import { getWatchablePid } from '../filesystem/session/fence.ts';
 import { planInputFile } from '../filesystem/input-file.ts';

@@ -2,7 +2,7 @@
 import { dirname, join } from 'node:path';
 import type { StartFailure } from '../../core/command/command-state.ts';
 import { quoteForShell } from '../../core/text/shell-command.ts';
-import { readLink } from '../../system/read-files.ts';
+import { readLink } from '../../os/read-files.ts';
 import type { Channel } from '../transport/channel.ts';
 import { SHORT_LEASE_MS } from '../transport/leases.ts';
 import type { RunnerPlacement } from '../../core/command/placement.ts';

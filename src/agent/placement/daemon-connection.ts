@@ -15,9 +15,12 @@ import {
   type DaemonLink,
   daemonSocketPaths,
   type RunningJob,
-} from '../../system/control-client.ts';
-import { createReconnectingLink, type ReconnectingLink } from '../../system/reconnecting-link.ts';
-import { signalName } from '../../system/signals.ts';
+} from '../../clients/daemon/control-client.ts';
+import {
+  createReconnectingLink,
+  type ReconnectingLink,
+} from '../../clients/daemon/reconnecting-link.ts';
+import { signalName } from '../../os/processes/signals.ts';
 
 /** A connection to the local daemon that also tracks the reservations made through it. */
 export interface DaemonConnection extends ReconnectingLink {

@@ -10,11 +10,11 @@ import type { Placement as PlacedReply } from '../../core/wire/control.ts';
 import type { NodeStatus } from '../../core/wire/node-status.ts';
 import type { JobLabel } from '../../core/wire/control-request.ts';
 import { peekArguments } from '../../core/wire/command.ts';
-import { createClusterMaintenance } from '../../system/cluster-maintenance.ts';
-import type { DaemonLink, PlaceReply } from '../../system/control-client.ts';
-import { getMountNeed } from '../../system/mount-need.ts';
-import { identifyProcess } from '../../system/process-tree.ts';
-import { readUser } from '../../system/user.ts';
+import { createClusterMaintenance } from '../../clients/daemon/cluster-maintenance.ts';
+import type { DaemonLink, PlaceReply } from '../../clients/daemon/control-client.ts';
+import { getMountNeed } from '../../clients/daemon/mount-need.ts';
+import { identifyProcess } from '../../os/processes/process-tree.ts';
+import { readUser } from '../../os/user.ts';
 import { getWatchablePid } from '../filesystem/session/fence.ts';
 import {
   createDaemonConnection,

@@ -4,7 +4,7 @@ import { DEFAULT_POOL } from '../../core/cluster/cluster.ts';
 import { formatResourceLock } from '../../core/load/resource-locks.ts';
 import { findNearest } from '../../core/text/nearest.ts';
 import { downStates, type NodeStatus } from '../../core/wire/node-status.ts';
-import { findMembership } from '../../system/membership.ts';
+import { findMembership } from '../../installation/membership.ts';
 import type { JobRequest } from '../request.ts';
 import type { ChosenNode, Placement } from '../../core/command/placement.ts';
 
@@ -61,7 +61,7 @@ export function placeOnNamedHost(
   };
 }
 
-/** Returns whether the command is dshctl's own, on another node (`system/remote-dshctl.ts`). */
+/** Returns whether the command is dshctl's own, on another node (`ssh/remote-dshctl.ts`). */
 export function isQuery({ environment, only }: JobRequest): boolean {
   return environment['DSH_SHOW'] === 'internal' && only.length > 0;
 }

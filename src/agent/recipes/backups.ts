@@ -2,9 +2,9 @@
 import { constants } from 'node:fs';
 import { type FileHandle, lstat, open, rename, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { ignoreMissing } from '../../system/system-error.ts';
+import { ignoreMissing } from '../../os/system-error.ts';
 import type { Backup } from '../filesystem/session/journal.ts';
-import { randomName } from '../../system/random-name.ts';
+import { randomName } from '../../os/random-name.ts';
 import { formatPath, withPinnedParent } from './pinned-paths.ts';
 
 const READ_FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;

@@ -8,8 +8,8 @@ import {
   toDependencyListing,
 } from '../../core/text/compiler-command.ts';
 import { readCommandText } from '../../core/wire/command.ts';
-import { readProgramOutput } from '../../system/child-process.ts';
-import { withMountLock } from '../../system/mounts/local-mounts.ts';
+import { readProgramOutput } from '../../os/processes/child-process.ts';
+import { withMountLock } from '../../os/mounts/local-mounts.ts';
 import type { JobRequest } from '../request.ts';
 
 /** Commands wait for the list of headers, which saves them a few hundred round trips. */

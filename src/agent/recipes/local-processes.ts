@@ -5,8 +5,8 @@
 import { constants } from 'node:fs';
 import { lstat, readdir, readFile, readlink } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { readProcess, readProcessFile, readProcessLink } from '../../system/process-tree.ts';
-import { ignoreInaccessible } from '../../system/system-error.ts';
+import { readProcess, readProcessFile, readProcessLink } from '../../os/processes/process-tree.ts';
+import { ignoreInaccessible } from '../../os/system-error.ts';
 
 /** The files that other processes depend on. Paths have one character for each byte. */
 export interface FileUsers {

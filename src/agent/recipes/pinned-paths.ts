@@ -5,7 +5,7 @@
 import { constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
-import { withMountLock } from '../../system/mounts/local-mounts.ts';
+import { withMountLock } from '../../os/mounts/local-mounts.ts';
 
 interface NamedFile {
   readonly path: string;

@@ -5,8 +5,8 @@
 import { type BigIntStats, constants } from 'node:fs';
 import { access, lstat, readdir, rmdir, unlink } from 'node:fs/promises';
 import type { Backup, Changes, CreatedFile } from '../filesystem/session/journal.ts';
-import { withMountLock } from '../../system/mounts/local-mounts.ts';
-import { isWithin } from '../../system/mounts/mount-table.ts';
+import { withMountLock } from '../../os/mounts/local-mounts.ts';
+import { isWithin } from '../../os/mounts/mount-table.ts';
 import {
   commitBackup,
   expectVacant,

@@ -4,7 +4,7 @@ import { quoteForShell } from '../../core/text/shell-command.ts';
 import { type LaunchParameters, readCommandText } from '../../core/wire/command.ts';
 import type { Notifier } from '../notifier.ts';
 import type { JobRequest } from '../request.ts';
-import { normalizePath } from '../../system/mounts/mount-table.ts';
+import { normalizePath } from '../../os/mounts/mount-table.ts';
 import { listLoopbackAliases } from './loopback-aliases.ts';
 import type { SocketPolicy } from './policy.ts';
 import { createPortClassifier, getJobId, type PortOwner } from './port-owners.ts';

@@ -6,9 +6,9 @@ import { connect, type NetConnectOpts, type Socket } from 'node:net';
 import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { endpointFlags, type SocketRequest } from '../../core/wire/sockets.ts';
-import { probeSocket } from '../../system/socket-probe.ts';
-import { withMountLock } from '../../system/mounts/local-mounts.ts';
-import { isWithin, normalizePath } from '../../system/mounts/mount-table.ts';
+import { probeSocket } from '../../os/sockets/socket-probe.ts';
+import { withMountLock } from '../../os/mounts/local-mounts.ts';
+import { isWithin, normalizePath } from '../../os/mounts/mount-table.ts';
 import { MEDIA_DIRECTORY } from '../filesystem/mounts/shared-filesystems.ts';
 import { chooseIpv4Address } from './loopback-aliases.ts';
 import {

@@ -1,8 +1,8 @@
 /** Parses `--localhost` and DSH_LOCALHOST. */
 import { resolve } from 'node:path';
 import type { Result } from '../../core/result.ts';
-import { readUser } from '../../system/user.ts';
-import { normalizePath } from '../../system/mounts/mount-table.ts';
+import { readUser } from '../../os/user.ts';
+import { normalizePath } from '../../os/mounts/mount-table.ts';
 
 /** What the user has chosen for a command. */
 export interface LocalhostOption {

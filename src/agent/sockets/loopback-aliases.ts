@@ -3,7 +3,7 @@ import { statSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import { orUndefined } from '../../core/result.ts';
-import { readText } from '../../system/read-files.ts';
+import { readText } from '../../os/read-files.ts';
 
 /** A name that remote commands must resolve too, and an address that must be forwarded. */
 export interface LoopbackAlias {

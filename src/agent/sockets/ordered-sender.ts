@@ -3,7 +3,7 @@
  * program may change a file, and then tell a remote command over a socket to read it.
  */
 import type { Frame } from '../../core/wire/frame.ts';
-import type { FrameLink } from '../../system/frame-link.ts';
+import type { FrameLink } from '../../os/streams/frame-link.ts';
 
 /** Sends frames in order, each after the invalidations for all earlier local changes. */
 export interface OrderedSender extends Pick<FrameLink, 'send'> {

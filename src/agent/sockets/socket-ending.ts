@@ -8,7 +8,7 @@
 import { readSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { orUndefined } from '../../core/result.ts';
-import { getDescriptor } from '../../system/frame-link.ts';
+import { getDescriptor } from '../../os/streams/frame-link.ts';
 import { getErrorCode } from './request-context.ts';
 
 /** How a connection is ending. */

@@ -9,8 +9,8 @@ import { stat } from 'node:fs/promises';
 import { createServer, type Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import type { SocketRequest } from '../../core/wire/sockets.ts';
-import { probeSocket } from '../../system/socket-probe.ts';
-import { withMountLock } from '../../system/mounts/local-mounts.ts';
+import { probeSocket } from '../../os/sockets/socket-probe.ts';
+import { withMountLock } from '../../os/mounts/local-mounts.ts';
 import type { BoundSocket } from './bound-socket.ts';
 import { createSystemError, type RequestContext, socketOptions } from './request-context.ts';
 

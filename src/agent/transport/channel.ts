@@ -9,9 +9,9 @@ import {
   PROTOCOL_VERSION,
 } from '../../core/wire/frame.ts';
 import { appendLaunchParameters } from '../../core/wire/command.ts';
-import { isSsh } from '../../system/remote-shell.ts';
+import { isSsh } from '../../ssh/remote-shell.ts';
 import { type Connection, monitorConnection } from './connection.ts';
-import { createFrameLink } from '../../system/frame-link.ts';
+import { createFrameLink } from '../../os/streams/frame-link.ts';
 import type { LeaseHolder } from './leases.ts';
 import type { SshTarget } from './ssh.ts';
 import { startTransport, type Transport, type TransportContext } from './transport.ts';

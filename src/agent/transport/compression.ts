@@ -7,9 +7,9 @@
  */
 import { resolve } from 'node:path';
 import { FAST_RTT_MS } from '../../core/gossip/round-trips.ts';
-import { readProgramOutput } from '../../system/child-process.ts';
-import { isSsh } from '../../system/remote-shell.ts';
-import { readUser } from '../../system/user.ts';
+import { readProgramOutput } from '../../os/processes/child-process.ts';
+import { isSsh } from '../../ssh/remote-shell.ts';
+import { readUser } from '../../os/user.ts';
 import type { SshTarget } from './ssh.ts';
 
 /** The compression setting of one transport. */

@@ -7,8 +7,8 @@ import {
   checkPlatform,
   installationDigest,
   installationRoot,
-} from '../../system/installation.ts';
-import { recordUsedHost } from '../../system/used-hosts.ts';
+} from '../../installation/installation.ts';
+import { recordUsedHost } from '../../installation/used-hosts.ts';
 import type { SshTarget } from './ssh.ts';
 
 /**

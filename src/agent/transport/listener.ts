@@ -12,8 +12,8 @@ import { once } from 'node:events';
 import { chmodSync, lstatSync, renameSync, unlinkSync, utimesSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
-import { checkSocketPath } from '../../system/socket-path.ts';
-import { randomName } from '../../system/random-name.ts';
+import { checkSocketPath } from '../../os/sockets/socket-path.ts';
+import { randomName } from '../../os/random-name.ts';
 
 interface Listener {
   /** Stops accepting connections, and removes the socket unless another agent has replaced it. */

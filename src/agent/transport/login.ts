@@ -10,12 +10,12 @@ import {
   runnerCommand,
 } from '../../core/text/remote-programs.ts';
 import { rejectionPattern } from '../../core/text/ssh-errors.ts';
-import { installationDigest } from '../../system/installation.ts';
-import { findClusterId } from '../../system/membership.ts';
-import { findNativeProgram } from '../../system/native-programs.ts';
-import type { LoginMethod } from '../../system/remote-shell.ts';
-import { clearAttempt } from '../../system/repairs.ts';
-import { extendTimeoutMs, listLoginMethods } from '../../system/ssh-config.ts';
+import { installationDigest } from '../../installation/installation.ts';
+import { findClusterId } from '../../installation/membership.ts';
+import { findNativeProgram } from '../../os/native-programs.ts';
+import type { LoginMethod } from '../../ssh/remote-shell.ts';
+import { clearAttempt } from '../../clients/daemon/repairs.ts';
+import { extendTimeoutMs, listLoginMethods } from '../../ssh/ssh-config.ts';
 import { prepareInstaller } from './install-runner.ts';
 import {
   lastLineOf,

@@ -10,14 +10,14 @@
 import { once } from 'node:events';
 import { type FileHandle, mkdir, open, readdir, rm } from 'node:fs/promises';
 import pMap from 'p-map';
-import { startProcess } from '../../system/child-process.ts';
-import { findNativeProgram } from '../../system/native-programs.ts';
+import { startProcess } from '../../os/processes/child-process.ts';
+import { findNativeProgram } from '../../os/native-programs.ts';
 import {
   isInRemoteCommand,
   privatePaths,
   verifyPrivateDirectory,
-} from '../../system/private-directory.ts';
-import { recordUsedHost } from '../../system/used-hosts.ts';
+} from '../../installation/private-directory.ts';
+import { recordUsedHost } from '../../installation/used-hosts.ts';
 import { type LoginExit, listMethods, startLogin } from './login.ts';
 import type { SshTarget } from './ssh.ts';
 

@@ -5,10 +5,10 @@
  */
 import { type FSWatcher, watch } from 'node:fs';
 import { dirname } from 'node:path';
-import { runProcess } from '../../system/child-process.ts';
-import { readText } from '../../system/read-files.ts';
-import { isSsh } from '../../system/remote-shell.ts';
-import { readUser } from '../../system/user.ts';
+import { runProcess } from '../../os/processes/child-process.ts';
+import { readText } from '../../os/read-files.ts';
+import { isSsh } from '../../ssh/remote-shell.ts';
+import { readUser } from '../../os/user.ts';
 import type { SshTarget } from './ssh.ts';
 
 /** For the changes that inotify misses, such as an edit on another NFS client, or a `Match exec`. */

@@ -1,8 +1,8 @@
 /** The command line of the remote shell that runs dshexec on a node, and helpers for child processes. */
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import type { Readable } from 'node:stream';
-import { startProcess } from '../../system/child-process.ts';
-import { type LoginMethod, remoteArgv } from '../../system/remote-shell.ts';
+import { startProcess } from '../../os/processes/child-process.ts';
+import { type LoginMethod, remoteArgv } from '../../ssh/remote-shell.ts';
 
 /** How to reach a node with the remote shell. */
 export interface SshTarget {

@@ -1,6 +1,6 @@
 /**
  * Shell code that finds the user's _private directory_, where dsh keeps that user's files on a
- * host. The code does the same as `src/system/private-directory.ts`, but also works on hosts where
+ * host. The code does the same as `src/installation/private-directory.ts`, but also works on hosts where
  * dsh is not installed. No other shell script hard-codes these paths.
  */
 

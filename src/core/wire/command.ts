@@ -152,7 +152,7 @@ export const commandFields = {
   hasCompilerDirectory: { tag: 45, type: 'flag' },
   /** Stdin is an empty pipe without a writer, as under `make -j`, so it needs no relay. */
   hasInputEnded: { tag: 46, type: 'flag' },
-  /** The lock files of the storage that the command uses (`src/system/node-storage.ts`). */
+  /** The lock files of the storage that the command uses (`src/installation/node-storage.ts`). */
   storageLocks: { tag: 47, type: 'text', isRepeated: true },
 } as const satisfies FieldTable;
 

@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from '@commander-js/extra-typings';
 import { formatExamples } from '../../cli/program.ts';
 import { durationMs, integer } from '../../cli/option-values.ts';
-import { parseSignal } from '../../system/signals.ts';
+import { parseSignal } from '../../os/processes/signals.ts';
 import { type JobId, parseJobId } from '../jobs/job-id.ts';
 import { printJson } from '../output.ts';
 import { hostTimeoutOption, jsonOption, rshOption } from './options.ts';
@@ -64,7 +64,7 @@ export function defineJobs(program: Command): void {
     });
   // Other nodes poll this for the jobs that they have handed over.
   program.command('__records <ID...>', { hidden: true }).action(async (ids) => {
-    const { callJobService } = await import('../../system/job-client.ts');
+    const { callJobService } = await import('../../clients/jobs/job-client.ts');
     printJson(await callJobService({ op: 'list', ids }));
   });
 }

@@ -8,16 +8,16 @@ import { homedir } from 'node:os';
 import { isVariableOn } from '../../core/text/boolean.ts';
 import { validate } from '../../core/schema.ts';
 import { quoteForShell } from '../../core/text/shell-command.ts';
-import { isWritable } from '../../system/read-files.ts';
-import { dshexecCommand } from '../../system/remote-shell.ts';
-import { connectDaemon } from '../../system/control-client.ts';
-import { openTunnels } from '../../system/open-tunnels.ts';
+import { isWritable } from '../../os/read-files.ts';
+import { dshexecCommand } from '../../ssh/remote-shell.ts';
+import { connectDaemon } from '../../clients/daemon/control-client.ts';
+import { openTunnels } from '../../clients/daemon/open-tunnels.ts';
 import { exitError, exitStatuses } from '../exit-status.ts';
 import type { RemoteShell } from '../remote-shell.ts';
-import { parseRemoteJson } from '../../system/remote-dshctl.ts';
+import { parseRemoteJson } from '../../ssh/remote-dshctl.ts';
 import { mapWithProgress, type Host, runOnHost } from '../remote-command.ts';
 import { formatCount } from '../../core/text/quantity.ts';
-import { installationRoot } from '../../system/installation.ts';
+import { installationRoot } from '../../installation/installation.ts';
 import { checks, type ExaminedNode, type Finding, findProblems } from './checks.ts';
 import {
   FACTS_PREFIX,

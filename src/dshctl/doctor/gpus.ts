@@ -3,9 +3,9 @@ import { cleanText } from '../../core/text/clean-text.ts';
 import { formatCount } from '../../core/text/quantity.ts';
 import { quoteForShell } from '../../core/text/shell-command.ts';
 import { GPUS_MAX } from '../../core/wire/gpu-list.ts';
-import { runProcess } from '../../system/child-process.ts';
-import { findNativeProgram } from '../../system/native-programs.ts';
-import { TEXT_LENGTH_MAX } from '../../system/remote-dshctl.ts';
+import { runProcess } from '../../os/processes/child-process.ts';
+import { findNativeProgram } from '../../os/native-programs.ts';
+import { TEXT_LENGTH_MAX } from '../../ssh/remote-dshctl.ts';
 import type { RemoteShell } from '../remote-shell.ts';
 import type { NodeFacts } from './facts.ts';
 

@@ -2,9 +2,9 @@
  * Finds out whether systemd-logind kills a user's processes at logout; see logind.conf(5). The
  * default differs between distributions, so only logind itself knows.
  */
-import { readProgramOutput } from '../../system/child-process.ts';
-import { readText } from '../../system/read-files.ts';
-import { readUser } from '../../system/user.ts';
+import { readProgramOutput } from '../../os/processes/child-process.ts';
+import { readText } from '../../os/read-files.ts';
+import { readUser } from '../../os/user.ts';
 
 /** The command that prints the settings, one per line, as in `b true`, `as 0` and `as 1 "root"`. */
 const LOGIND_QUERY = [

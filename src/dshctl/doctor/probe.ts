@@ -7,9 +7,13 @@ import { writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { NODE_DIRECTORIES_FILE } from '../../core/names.ts';
-import { runProcessSync } from '../../system/child-process.ts';
-import { connectDaemon, type DaemonLink, daemonSocketPaths } from '../../system/control-client.ts';
-import { readUser } from '../../system/user.ts';
+import { runProcessSync } from '../../os/processes/child-process.ts';
+import {
+  connectDaemon,
+  type DaemonLink,
+  daemonSocketPaths,
+} from '../../clients/daemon/control-client.ts';
+import { readUser } from '../../os/user.ts';
 import type { CommandResult } from '../remote-shell.ts';
 import {
   type DaemonFacts,

@@ -5,8 +5,8 @@
 import { mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
 import { cleanText } from '../../core/text/clean-text.ts';
-import { runProgram } from '../../system/child-process.ts';
-import { type AccessCheck, loadPolicy } from '../../system/export-policy/path-access.ts';
+import { runProgram } from '../../os/processes/child-process.ts';
+import { type AccessCheck, loadPolicy } from '../../export-policy/path-access.ts';
 import { exitStatuses } from '../exit-status.ts';
 import { printDiagnostic, printLines, reportError } from '../output.ts';
 import { type Entry, findRealPath, hashValue, readDigest, readEntry } from './files.ts';

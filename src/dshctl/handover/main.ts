@@ -6,9 +6,9 @@ import { readFileSync } from 'node:fs';
 import { exitStatuses } from '../../core/outcome.ts';
 import { cleanText } from '../../core/text/clean-text.ts';
 import { decodeRequest } from '../../core/wire/request.ts';
-import { restoreHiddenVariables } from '../../system/hidden-variables.ts';
-import { printLine } from '../../system/print.ts';
-import { readLaunch } from '../../system/process-attributes.ts';
+import { restoreHiddenVariables } from '../../os/processes/hidden-variables.ts';
+import { printLine } from '../../os/streams/print.ts';
+import { readLaunch } from '../../os/processes/process-attributes.ts';
 import { handOver } from './submit.ts';
 
 const [node = '', quiet, ...args] = process.argv.slice(2);

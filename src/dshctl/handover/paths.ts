@@ -3,9 +3,9 @@ import { closeSync, constants, existsSync, openSync, readSync, statSync } from '
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { systemDirectories } from '../../core/system-directories.ts';
-import { getLocalMounts } from '../../system/mounts/local-mounts.ts';
-import { findMount } from '../../system/mounts/mount-table.ts';
-import { hasAccess, isWritable } from '../../system/read-files.ts';
+import { getLocalMounts } from '../../os/mounts/local-mounts.ts';
+import { findMount } from '../../os/mounts/mount-table.ts';
+import { hasAccess, isWritable } from '../../os/read-files.ts';
 import { findRealPath } from './files.ts';
 
 /** The directories in PATH. */

@@ -2,8 +2,8 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { orUndefined } from '../../core/result.ts';
-import { runProgram } from '../../system/child-process.ts';
-import { isWithin } from '../../system/mounts/mount-table.ts';
+import { runProgram } from '../../os/processes/child-process.ts';
+import { isWithin } from '../../os/mounts/mount-table.ts';
 import { type Entry, findRealPath, listTree, readEntry } from './files.ts';
 import { requireProgram } from './paths.ts';
 

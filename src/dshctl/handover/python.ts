@@ -1,6 +1,6 @@
 /** Asks a Python interpreter where its code comes from. */
 import type { SpawnSyncOptions } from 'node:child_process';
-import { runProgram } from '../../system/child-process.ts';
+import { runProgram } from '../../os/processes/child-process.ts';
 
 /** What an interpreter reports about itself. */
 export interface Python {

@@ -5,11 +5,11 @@
 import { existsSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import * as v from 'valibot';
-import { runProgram } from '../../system/child-process.ts';
-import { callJobService } from '../../system/job-client.ts';
-import { hasJobFile } from '../../system/job-service-startup.ts';
-import { HOME_STATE_DIRECTORY } from '../../system/private-directory.ts';
-import { listIfExists } from '../../system/read-files.ts';
+import { runProgram } from '../../os/processes/child-process.ts';
+import { callJobService } from '../../clients/jobs/job-client.ts';
+import { hasJobFile } from '../../clients/jobs/job-service-startup.ts';
+import { HOME_STATE_DIRECTORY } from '../../installation/private-directory.ts';
+import { listIfExists } from '../../os/read-files.ts';
 import type { Host } from '../remote-command.ts';
 import { updateFile } from '../up/setup/files.ts';
 import { entrySchema } from './files.ts';

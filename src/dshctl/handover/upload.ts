@@ -1,6 +1,6 @@
 /** Copies the trees of a snapshot to the node, subject to the export policy. */
 import { formatSize } from '../../core/text/quantity.ts';
-import type { AccessCheck } from '../../system/export-policy/path-access.ts';
+import type { AccessCheck } from '../../export-policy/path-access.ts';
 import { type Entry, findRealPath, hashValue, listTree, readDigest } from './files.ts';
 import type { Copy } from './node/store.ts';
 import type { Session } from './session.ts';

@@ -15,9 +15,9 @@ import { isFinished, isForeground } from '../../core/jobs/job-state.ts';
 import { TERMINATOR_NAME } from '../../core/names.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
 import { CANCEL_SIGNAL } from '../../core/wire/frame.ts';
-import { startProcess } from '../../system/child-process.ts';
-import { callJobService } from '../../system/job-client.ts';
-import { findNativeProgram } from '../../system/native-programs.ts';
+import { startProcess } from '../../os/processes/child-process.ts';
+import { callJobService } from '../../clients/jobs/job-client.ts';
+import { findNativeProgram } from '../../os/native-programs.ts';
 import {
   getGraceMs,
   listProcessTree,
@@ -25,7 +25,7 @@ import {
   readProcessLink,
   readProcessOwner,
   signalProcess,
-} from '../../system/process-tree.ts';
+} from '../../os/processes/process-tree.ts';
 import { exitStatuses } from '../exit-status.ts';
 import { withDaemon } from '../daemon-client.ts';
 import { printDiagnostic } from '../output.ts';

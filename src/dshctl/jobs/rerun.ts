@@ -1,6 +1,6 @@
 /** Implements `dshctl rerun`, which makes finished jobs pending again under their old IDs. */
 import * as v from 'valibot';
-import { callJobService } from '../../system/job-client.ts';
+import { callJobService } from '../../clients/jobs/job-client.ts';
 import { exitStatuses } from '../exit-status.ts';
 import { printJson, printLines, reportError, printDiagnostic } from '../output.ts';
 import { formatJobId, type JobId } from './job-id.ts';

@@ -2,7 +2,7 @@
 import { hostname } from 'node:os';
 import * as v from 'valibot';
 import { validate } from '../../core/schema.ts';
-import { parseRemoteJson } from '../../system/remote-dshctl.ts';
+import { parseRemoteJson } from '../../ssh/remote-dshctl.ts';
 import { tryQueryDaemon } from '../daemon-client.ts';
 import { ReportedFailure } from '../exit-status.ts';
 import { runDshctlOn } from '../remote-command.ts';

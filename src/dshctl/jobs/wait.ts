@@ -6,7 +6,7 @@ import { describeArrays } from '../../core/jobs/array-progress.ts';
 import { exitStatuses as dshStatuses } from '../../core/outcome.ts';
 import { type Infer, unsigned } from '../../core/schema.ts';
 import { progressSchema } from '../../core/wire/control-report.ts';
-import { callJobService } from '../../system/job-client.ts';
+import { callJobService } from '../../clients/jobs/job-client.ts';
 import { ReportedFailure } from '../exit-status.ts';
 import { printJson, printDiagnostic } from '../output.ts';
 import { startSpinner } from '../progress.ts';

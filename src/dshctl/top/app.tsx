@@ -2,7 +2,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { type Key, useApp, useInput, useStdout } from 'ink';
 import { useEffect, useState } from 'react';
-import { readUser } from '../../system/user.ts';
+import { readUser } from '../../os/user.ts';
 import { withDaemon } from '../daemon-client.ts';
 import type { SortField } from '../node-order.ts';
 import { formatTimeOfDay } from '../output.ts';

@@ -1,7 +1,7 @@
 /**
  * Implements `dshctl top`, which shows the cluster and refreshes the display until the user quits.
  */
-import { resumeJobService } from '../../system/job-service-startup.ts';
+import { resumeJobService } from '../../clients/jobs/job-service-startup.ts';
 import { exitStatuses, exitError } from '../exit-status.ts';
 import { withDaemon } from '../daemon-client.ts';
 import type { SortField } from '../node-order.ts';

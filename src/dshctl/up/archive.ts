@@ -7,13 +7,13 @@ import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { execa } from 'execa';
 import { isSelfContained } from '../../core/nodejs-version.ts';
-import { installationDigest, installationRoot } from '../../system/installation.ts';
+import { installationDigest, installationRoot } from '../../installation/installation.ts';
 import {
   findPrivateDirectory,
   privatePaths,
   verifyPrivateDirectory,
-} from '../../system/private-directory.ts';
-import { listNames } from '../../system/read-files.ts';
+} from '../../installation/private-directory.ts';
+import { listNames } from '../../os/read-files.ts';
 
 /** Returns whether there is a Node.js that can be copied to a host of that architecture. */
 export function canSendNodejs(architecture: string): boolean {

@@ -1,4 +1,4 @@
-/** Reads the configuration of the cluster that `dshctl up` manages (`src/system/membership.ts`). */
+/** Reads the configuration of the cluster that `dshctl up` manages (`src/installation/membership.ts`). */
 import { createHash, randomBytes, randomInt } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import * as v from 'valibot';
@@ -7,9 +7,9 @@ import {
   clusterIdSchema,
   findMembership,
   listClusterDirectories,
-} from '../../system/membership.ts';
-import { verifyPrivateDirectory, privatePaths } from '../../system/private-directory.ts';
-import { readJson, readText } from '../../system/read-files.ts';
+} from '../../installation/membership.ts';
+import { verifyPrivateDirectory, privatePaths } from '../../installation/private-directory.ts';
+import { readJson, readText } from '../../os/read-files.ts';
 
 /** What all nodes of a cluster have in common. */
 export interface ClusterConfig {

@@ -2,7 +2,7 @@
 import pMap from 'p-map';
 import { cleanText } from '../../core/text/clean-text.ts';
 import { startSpinner } from '../progress.ts';
-import { CONNECTIONS_MAX } from '../../system/remote-shell.ts';
+import { CONNECTIONS_MAX } from '../../ssh/remote-shell.ts';
 import type { Host } from '../remote-command.ts';
 
 /** The outcome of a command for one host. */

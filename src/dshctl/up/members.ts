@@ -1,7 +1,7 @@
 /** Lists the hosts of a cluster, and names the new ones. */
 import { hostname } from 'node:os';
 import type { ClusterNode } from '../../core/cluster/cluster.ts';
-import { findMembership } from '../../system/membership.ts';
+import { findMembership } from '../../installation/membership.ts';
 import { exitError, exitStatuses } from '../exit-status.ts';
 import type { Host } from '../remote-command.ts';
 

@@ -9,8 +9,8 @@ import {
   installationDigest,
   installationPrefix,
   installationRoot,
-} from '../../system/installation.ts';
-import { type MembershipRecord, membershipSchema } from '../../system/membership.ts';
+} from '../../installation/installation.ts';
+import { type MembershipRecord, membershipSchema } from '../../installation/membership.ts';
 import { diagnoseSshFailure } from '../doctor/ssh-failure.ts';
 import { type Host, runOnHost } from '../remote-command.ts';
 import type { RemoteShell } from '../remote-shell.ts';

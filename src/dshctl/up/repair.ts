@@ -1,15 +1,15 @@
 /**
- * Implements `dshctl __repair`, which `src/system/repairs.ts` runs for nodes whose daemon is down or
+ * Implements `dshctl __repair`, which `src/clients/daemon/repairs.ts` runs for nodes whose daemon is down or
  * outdated. Unlike `dshctl up`, it never adds a host to the cluster or changes its cluster file.
  */
 import type { RepairAttempt } from '../../core/cluster/repair-schedule.ts';
 import { DAEMON_SOCKET_NAME } from '../../core/names.ts';
 import { explainSshError, rejectionPattern } from '../../core/text/ssh-errors.ts';
-import { resumeJobService } from '../../system/job-service-startup.ts';
-import { findMembership, type Membership } from '../../system/membership.ts';
-import { openTunnels } from '../../system/open-tunnels.ts';
-import { isSsh } from '../../system/remote-shell.ts';
-import { readAttempt, updateAttempt } from '../../system/repairs.ts';
+import { resumeJobService } from '../../clients/jobs/job-service-startup.ts';
+import { findMembership, type Membership } from '../../installation/membership.ts';
+import { openTunnels } from '../../clients/daemon/open-tunnels.ts';
+import { isSsh } from '../../ssh/remote-shell.ts';
+import { readAttempt, updateAttempt } from '../../clients/daemon/repairs.ts';
 import type { Host } from '../remote-command.ts';
 import type { RemoteShell } from '../remote-shell.ts';
 import { installOnHost } from './install.ts';

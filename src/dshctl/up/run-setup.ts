@@ -2,11 +2,11 @@
 import { readFileSync } from 'node:fs';
 import { validate } from '../../core/schema.ts';
 import { quoteForShell } from '../../core/text/shell-command.ts';
-import { dshexecCommand } from '../../system/remote-shell.ts';
+import { dshexecCommand } from '../../ssh/remote-shell.ts';
 import type { RemoteShell } from '../remote-shell.ts';
-import { parseRemoteJson } from '../../system/remote-dshctl.ts';
+import { parseRemoteJson } from '../../ssh/remote-dshctl.ts';
 import { expectSuccess, type Host, runOnHost } from '../remote-command.ts';
-import { installationRoot } from '../../system/installation.ts';
+import { installationRoot } from '../../installation/installation.ts';
 import { installOnHost } from './install.ts';
 import { planInstall, probeHost } from './preflight.ts';
 import {

@@ -2,7 +2,7 @@
 import { hostname } from 'node:os';
 import { execa } from 'execa';
 import { formatDuration } from '../../core/text/quantity.ts';
-import { remoteArgv } from '../../system/remote-shell.ts';
+import { remoteArgv } from '../../ssh/remote-shell.ts';
 import { exitError, exitStatuses } from '../exit-status.ts';
 import type { RemoteShell } from '../remote-shell.ts';
 import type { Host } from '../remote-command.ts';

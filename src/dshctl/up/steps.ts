@@ -7,7 +7,7 @@
  */
 import { networkInterfaces } from 'node:os';
 import { addNodes, makeSubmitOnly, parseNodes } from '../../core/cluster/cluster-edits.ts';
-import { recordUsedHost } from '../../system/used-hosts.ts';
+import { recordUsedHost } from '../../installation/used-hosts.ts';
 import type { Host } from '../remote-command.ts';
 import type { RemoteShell } from '../remote-shell.ts';
 import { assignAddresses } from './addresses.ts';

@@ -5,19 +5,19 @@ import {
   buildHostScript,
   installationPrefix,
   installationRoot,
-} from '../../system/installation.ts';
+} from '../../installation/installation.ts';
 import {
   HOME_CONFIG_DIRECTORY,
   HOME_SNAPSHOT_DIRECTORY,
   HOME_STATE_DIRECTORY,
-} from '../../system/private-directory.ts';
-import { isWritable } from '../../system/read-files.ts';
+} from '../../installation/private-directory.ts';
+import { isWritable } from '../../os/read-files.ts';
 import {
   clearUsedHosts,
   listUsedHosts,
   recordUsedHost,
   type UsedHost,
-} from '../../system/used-hosts.ts';
+} from '../../installation/used-hosts.ts';
 import { diagnoseSshFailure } from '../doctor/ssh-failure.ts';
 import { exitStatuses } from '../exit-status.ts';
 import { clean } from '../handover/clean.ts';

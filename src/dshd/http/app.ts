@@ -3,7 +3,7 @@ import type { RequestListener } from 'node:http';
 import { getRequestListener, RequestError } from '@hono/node-server';
 import { Hono } from 'hono';
 import { HTTPException } from 'hono/http-exception';
-import { describeError } from '../../system/system-error.ts';
+import { describeError } from '../../os/system-error.ts';
 import type { Log } from '../log.ts';
 import { createStaticRoutes } from './static-files.ts';
 import { errorResponse } from './responses.ts';

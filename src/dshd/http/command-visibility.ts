@@ -5,7 +5,7 @@
  */
 import type { Socket } from 'node:net';
 import type { JobReport } from '../../core/wire/control-report.ts';
-import { formatEndpoint, listTcpSockets } from '../../system/tcp-sockets.ts';
+import { formatEndpoint, listTcpSockets } from '../../os/sockets/tcp-sockets.ts';
 
 /** The user ID at the other end of each connection, because a page polls over the same one. */
 const peerUids = new WeakMap<Socket, number>();

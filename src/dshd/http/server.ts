@@ -7,7 +7,7 @@ import { createServer, type RequestListener, type Server, type ServerResponse } 
 import { join } from 'node:path';
 import { HISTORY_STEP_MS } from '../../core/history.ts';
 import type { ErrorResponse } from '../../core/wire/web-api.ts';
-import { describeError } from '../../system/system-error.ts';
+import { describeError } from '../../os/system-error.ts';
 import { isLoopback } from '../address-resolver.ts';
 import type { Engine } from '../engine.ts';
 import type { Log } from '../log.ts';

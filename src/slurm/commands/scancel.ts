@@ -1,7 +1,7 @@
 /** Implements scancel, which cancels or signals jobs. */
 import { constants } from 'node:os';
 import { listTasks } from '../../core/detached/job.ts';
-import { parseSignal } from '../../system/signals.ts';
+import { parseSignal } from '../../os/processes/signals.ts';
 import { selectJobs } from '../job-listing.ts';
 import { callService } from '../job.ts';
 import { type OptionTable, parseOptions } from '../options.ts';

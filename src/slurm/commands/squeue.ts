@@ -1,7 +1,7 @@
 /** Implements squeue, which lists pending and running jobs in the order of `dshctl jobs`. */
 import { listTasks } from '../../core/detached/job.ts';
 import { orderJobs } from '../../core/jobs/job-order.ts';
-import { toJobReport, toRows } from '../../system/job-reports.ts';
+import { toJobReport, toRows } from '../../clients/jobs/job-reports.ts';
 import { describeRow, type JobFields, selectJobs } from '../job-listing.ts';
 import { type OptionTable, parseOptions } from '../options.ts';
 import { type Field, createRowFormatter } from '../output-format.ts';

@@ -1,11 +1,11 @@
 /** Implements srun, which runs a step. Outside a job, it first submits an allocation (`../allocation.ts`). */
 import { hostname } from 'node:os';
 import { formatAttemptName, type JobTask, listTasks } from '../../core/detached/job.ts';
-import { startProcess } from '../../system/child-process.ts';
-import { installationRoot } from '../../system/installation.ts';
-import { findNativeProgram } from '../../system/native-programs.ts';
-import { printLine } from '../../system/print.ts';
-import { listProcessTree, readProcess } from '../../system/process-tree.ts';
+import { startProcess } from '../../os/processes/child-process.ts';
+import { installationRoot } from '../../installation/installation.ts';
+import { findNativeProgram } from '../../os/native-programs.ts';
+import { printLine } from '../../os/streams/print.ts';
+import { listProcessTree, readProcess } from '../../os/processes/process-tree.ts';
 import { joinAllocation } from '../allocation.ts';
 import { callService, findJobDirectory } from '../job.ts';
 import { type ParsedOptions, type OptionTable, parseOptions } from '../options.ts';

@@ -1,6 +1,6 @@
 /** Tests where commands run in a cluster of a laptop and unequal servers. */
 import { describe, expect, test } from 'vitest';
-import { connectDaemon, daemonSocketPaths } from '../../../src/system/control-client.ts';
+import { connectDaemon, daemonSocketPaths } from '../../../src/clients/daemon/control-client.ts';
 import { batchTags } from '../../fixtures/batch-lab.ts';
 import { useSimulatedCluster } from '../../fixtures/simulated-cluster.ts';
 

@@ -4,7 +4,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { privatePaths } from '../../../src/system/private-directory.ts';
+import { privatePaths } from '../../../src/installation/private-directory.ts';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { shellQuote } from '../../../tools/lab/configuration.ts';
 import { writeProgram } from '../../../tools/lab/demo-program.ts';

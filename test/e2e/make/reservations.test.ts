@@ -9,7 +9,7 @@ import type { BuildProfile } from '../../../src/core/wire/build-profile.ts';
 import { commandFields } from '../../../src/core/wire/command.ts';
 import { defaultConstraints } from '../../../src/core/wire/constraints.ts';
 import { encodeFields } from '../../../src/core/wire/field-list.ts';
-import { connectAdminSocket, type DaemonLink } from '../../../src/system/control-client.ts';
+import { connectAdminSocket, type DaemonLink } from '../../../src/clients/daemon/control-client.ts';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { startLabWithoutSsh } from '../../../tools/lab/loopback.ts';
 import { writeProcfs } from '../../../tools/lab/procfs.ts';

@@ -15,7 +15,7 @@ import type { Lab } from '../../../tools/lab/cluster.ts';
 import { startLabWithoutSsh } from '../../../tools/lab/loopback.ts';
 import type { ControlReply } from '../../../src/core/wire/control.ts';
 import { defaultConstraints } from '../../../src/core/wire/constraints.ts';
-import { createLineSplitter } from '../../../src/system/line-splitter.ts';
+import { createLineSplitter } from '../../../src/os/streams/line-splitter.ts';
 import { createRequestFuzzer } from '../../../tools/sim/faults/request-fuzzer.ts';
 import { sendControlRequest } from '../../fixtures/control-socket.ts';
 import { createRandom } from '../../../tools/sim/random.ts';

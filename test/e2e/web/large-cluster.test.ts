@@ -1,7 +1,7 @@
 /** Tests the web page of a daemon that knows 1,000 nodes. */
 import type { Browser } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { connectDaemon } from '../../../src/system/control-client.ts';
+import { connectDaemon } from '../../../src/clients/daemon/control-client.ts';
 import { findAccessibilityViolations } from './fixtures/axe.ts';
 import { openPage, startBrowser, takeScreenshot } from './fixtures/browser.ts';
 import { type LargeCluster, startLargeCluster } from './fixtures/large-cluster.ts';

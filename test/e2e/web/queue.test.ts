@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { connectDaemon, type DaemonLink } from '../../../src/system/control-client.ts';
+import { connectDaemon, type DaemonLink } from '../../../src/clients/daemon/control-client.ts';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { startLabWithoutSsh } from '../../../tools/lab/loopback.ts';
 import { ports } from '../../../tools/lab/network.ts';

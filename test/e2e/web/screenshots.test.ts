@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { isVariableOn } from '../../../src/core/text/boolean.ts';
-import { connectDaemon } from '../../../src/system/control-client.ts';
+import { connectDaemon } from '../../../src/clients/daemon/control-client.ts';
 import { renderAnimation } from '../../../tools/bench/recording/svg-animation.ts';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { startLabWithoutSsh } from '../../../tools/lab/loopback.ts';

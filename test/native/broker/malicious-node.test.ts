@@ -7,7 +7,7 @@ import { dirname } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { SocketPolicy } from '../../../src/agent/sockets/policy.ts';
 import { startSocketForwarding } from '../../../src/agent/sockets/socket-forwarding.ts';
-import { createFrameLink } from '../../../src/system/frame-link.ts';
+import { createFrameLink } from '../../../src/os/streams/frame-link.ts';
 import { DATA_BYTES_MAX, type Frame } from '../../../src/core/wire/frame.ts';
 import { endpointFlags, type SocketRequest } from '../../../src/core/wire/sockets.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';

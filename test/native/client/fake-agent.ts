@@ -7,7 +7,7 @@ import { createServer, type Socket } from 'node:net';
 import { afterEach, beforeEach, expect } from 'vitest';
 import { decodeRequest, type Request } from '../../../src/core/wire/request.ts';
 import { type Frame, PROTOCOL_VERSION } from '../../../src/core/wire/frame.ts';
-import { createFrameLink, type FrameLink } from '../../../src/system/frame-link.ts';
+import { createFrameLink, type FrameLink } from '../../../src/os/streams/frame-link.ts';
 import { type Command, decodeCommand } from '../../fixtures/wire/command-codec.ts';
 import { waitForExit } from './client.ts';
 

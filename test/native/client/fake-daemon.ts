@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import type { ControlReply } from '../../../src/core/wire/control.ts';
 import type { ControlRequest } from '../../../src/core/wire/control-request.ts';
-import { createLineSplitter } from '../../../src/system/line-splitter.ts';
+import { createLineSplitter } from '../../../src/os/streams/line-splitter.ts';
 
 /** A listening fake daemon. */
 export interface FakeDaemon {

@@ -7,7 +7,7 @@ import { spawn } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { DATA_BYTES_MAX, isFinalFrame, STREAM_WINDOW_BYTES } from '../../../src/core/wire/frame.ts';
-import { createFrameLink } from '../../../src/system/frame-link.ts';
+import { createFrameLink } from '../../../src/os/streams/frame-link.ts';
 import { startRunner, type TestRunner, toBytes } from '../../fixtures/runner.ts';
 import { commandDefaults, encodeCommand } from '../../fixtures/wire/command-codec.ts';
 import { childrenOf, peakMemoryBytes } from '../processes.ts';

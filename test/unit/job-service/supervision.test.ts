@@ -6,7 +6,7 @@ import { planSchedule } from '../../../src/core/detached/schedule.ts';
 import type { Service } from '../../../src/job-service/service-state.ts';
 import { JobStore } from '../../../src/job-service/store.ts';
 import { handleReport } from '../../../src/job-service/supervision.ts';
-import { identifyProcess } from '../../../src/system/process-tree.ts';
+import { identifyProcess } from '../../../src/os/processes/process-tree.ts';
 import { createJob } from '../../fixtures/fake-jobs.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 

@@ -27,6 +27,6 @@ test('only one file per language contains the paths of the private directories',
   expect(sources.filter((path) => privatePathPattern.test(readCode(path))).toSorted()).toEqual([
     'native/common/private-directory.c',
     'src/core/text/private-directory-shell.ts',
-    'src/system/private-directory.ts',
+    'src/installation/private-directory.ts',
   ]);
 });

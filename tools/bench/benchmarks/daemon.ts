@@ -7,7 +7,7 @@ import type { Lab } from '../../lab/cluster.ts';
 import { ports, readPort } from '../../lab/network.ts';
 import { writeProcfs } from '../../lab/procfs.ts';
 import type { JobConstraints } from '../../../src/core/wire/constraints.ts';
-import { connectDaemon } from '../../../src/system/control-client.ts';
+import { connectDaemon } from '../../../src/clients/daemon/control-client.ts';
 import { startBenchLab } from '../bench-lab.ts';
 import { type Statistic, median, percentile, singleSample } from '../statistics.ts';
 import { makeRow, type ResultRow } from '../result-row.ts';

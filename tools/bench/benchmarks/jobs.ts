@@ -1,5 +1,5 @@
 /** The `jobs` benchmark: the job service with a long queue, and with many short jobs. */
-import { readLink } from '../../../src/system/read-files.ts';
+import { readLink } from '../../../src/os/read-files.ts';
 import type { Lab } from '../../lab/cluster.ts';
 import { findByArguments } from '../../lab/process-table.ts';
 import { projectDirectory, slurmDirectory } from '../../lab/project-paths.ts';

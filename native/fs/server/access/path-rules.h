@@ -1,6 +1,6 @@
 /*
  * The rules of the export policy, stored as a tree of path components. The agent supplies them
- * (src/system/export-policy/export-rules.ts), and export-policy.c decides what they permit.
+ * (src/export-policy/export-rules.ts), and export-policy.c decides what they permit.
  *
  * A rule covers the paths that match its pattern, and everything below them. In a pattern, a component may
  * contain one `*` for any text, or end in `#` for a number. A pattern without a leading slash is a single name

@@ -4,7 +4,7 @@
  */
 import { stat } from 'node:fs/promises';
 import type { JobRequest } from '../../request.ts';
-import { withMountLock } from '../../../system/mounts/local-mounts.ts';
+import { withMountLock } from '../../../os/mounts/local-mounts.ts';
 
 const SETGID_BIT = 0o2000;
 

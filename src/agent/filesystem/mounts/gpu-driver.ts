@@ -10,7 +10,7 @@ import { basename, dirname } from 'node:path';
 import { driverDirectories, isDriverName } from '../../../core/gpu-driver-files.ts';
 import { DRIVER_LINK_DIRECTORY } from '../../../core/names.ts';
 import type { ControlCommand } from '../../../core/wire/file-server.ts';
-import { ignoreInaccessible } from '../../../system/system-error.ts';
+import { ignoreInaccessible } from '../../../os/system-error.ts';
 
 /** Maps the name of each file of a node's driver to its resolved path on that node. */
 export type DriverFiles = ReadonlyMap<string, string>;

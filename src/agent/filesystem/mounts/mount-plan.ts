@@ -6,7 +6,7 @@
 import { dirname } from 'node:path';
 import { isInRunOrDevShm } from '../../../core/locality/paths.ts';
 import { programDirectories, systemDirectories } from '../../../core/system-directories.ts';
-import { findMountPoint, isWithin } from '../../../system/mounts/mount-table.ts';
+import { findMountPoint, isWithin } from '../../../os/mounts/mount-table.ts';
 import {
   isNodeLocalPath,
   isShared,

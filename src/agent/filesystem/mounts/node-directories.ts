@@ -2,12 +2,16 @@
 import { chmod, lstat, mkdir, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { cleanText } from '../../../core/text/clean-text.ts';
-import { buildHostScript } from '../../../system/installation.ts';
-import { isWithin } from '../../../system/mounts/mount-table.ts';
-import { deriveStorageId, describeRemoval, mayHaveStorage } from '../../../system/node-storage.ts';
-import { TEXT_LENGTH_MAX } from '../../../system/remote-dshctl.ts';
-import { describeReason, ignoreMissing } from '../../../system/system-error.ts';
-import { recordUsedHost } from '../../../system/used-hosts.ts';
+import { buildHostScript } from '../../../installation/installation.ts';
+import { isWithin } from '../../../os/mounts/mount-table.ts';
+import {
+  deriveStorageId,
+  describeRemoval,
+  mayHaveStorage,
+} from '../../../installation/node-storage.ts';
+import { TEXT_LENGTH_MAX } from '../../../ssh/remote-dshctl.ts';
+import { describeReason, ignoreMissing } from '../../../os/system-error.ts';
+import { recordUsedHost } from '../../../installation/used-hosts.ts';
 import type { JobRequest } from '../../request.ts';
 import type { Channel } from '../../transport/channel.ts';
 import { hasForwardedParent, type MountOptions } from './mount-plan.ts';

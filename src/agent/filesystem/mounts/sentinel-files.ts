@@ -4,8 +4,8 @@
  */
 import { readdir, readlink, rm, symlink, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { readProcess } from '../../../system/process-tree.ts';
-import { randomName } from '../../../system/random-name.ts';
+import { readProcess } from '../../../os/processes/process-tree.ts';
+import { randomName } from '../../../os/random-name.ts';
 
 /**
  * Manages sentinel files, which have random names and exist only briefly.

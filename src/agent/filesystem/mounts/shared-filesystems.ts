@@ -10,8 +10,8 @@
  */
 import { stat } from 'node:fs/promises';
 import { isInRunOrDevShm } from '../../../core/locality/paths.ts';
-import { isInPersistentDirectory } from '../../../system/private-directory.ts';
-import { readUser } from '../../../system/user.ts';
+import { isInPersistentDirectory } from '../../../installation/private-directory.ts';
+import { readUser } from '../../../os/user.ts';
 import type { Channel } from '../../transport/channel.ts';
 import {
   type DirectoryId,
@@ -19,19 +19,19 @@ import {
   type RemoteNodeInfo,
   readRemoteNodeInfo,
 } from './remote-stat.ts';
-import { readLocalMounts } from '../../../system/mounts/local-mounts.ts';
+import { readLocalMounts } from '../../../os/mounts/local-mounts.ts';
 import {
   createDeviceMutex,
   type DeviceMutex,
   startInactivityTimeout,
-} from '../../../system/mounts/device-mutex.ts';
+} from '../../../os/mounts/device-mutex.ts';
 import type { SentinelFiles } from './sentinel-files.ts';
 import {
   findMount,
   findMountPoint,
   type MountTable,
   parseMountTable,
-} from '../../../system/mounts/mount-table.ts';
+} from '../../../os/mounts/mount-table.ts';
 
 /** Where desktops mount removable disks. Unlike the rest of /run, it is forwarded. */
 export const MEDIA_DIRECTORY = '/run/media';

@@ -7,10 +7,10 @@
  * mount namespace that `dsh-files mount` creates.
  */
 import type { Channel } from '../../transport/channel.ts';
-import { createRuleFinder, type RuleFinder } from '../../../system/export-policy/export-policy.ts';
+import { createRuleFinder, type RuleFinder } from '../../../export-policy/export-policy.ts';
 import type { CommandFiles } from './command-files.ts';
 import type { FilesystemSharing } from '../mounts/shared-filesystems.ts';
-import { getLocalMounts } from '../../../system/mounts/local-mounts.ts';
+import { getLocalMounts } from '../../../os/mounts/local-mounts.ts';
 import { listUnobservedDirectories } from '../mounts/mount-plan.ts';
 import { createPrefetchProfiles } from './prefetch-profiles.ts';
 import { joinSession } from './join-session.ts';

@@ -14,9 +14,9 @@ import {
   isInRemoteCommand,
   privatePaths,
   verifyPrivateDirectory,
-} from '../../../system/private-directory.ts';
-import { readText } from '../../../system/read-files.ts';
-import type { CommandContext } from '../../../system/export-policy/command-grants.ts';
+} from '../../../installation/private-directory.ts';
+import { readText } from '../../../os/read-files.ts';
+import type { CommandContext } from '../../../export-policy/command-grants.ts';
 import { findForwardedMount, type MountOptions, planMounts } from '../mounts/mount-plan.ts';
 import type { FilesystemSharing } from '../mounts/shared-filesystems.ts';
 

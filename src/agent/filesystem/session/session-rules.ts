@@ -1,6 +1,6 @@
 /** Keeps the rules of one file server in step with the commands that use it. */
 import type { ControlCommand } from '../../../core/wire/file-server.ts';
-import type { CommandRules } from '../../../system/export-policy/export-policy.ts';
+import type { CommandRules } from '../../../export-policy/export-policy.ts';
 
 /**
  * Applies a command's rules, and returns a function that withdraws them. Call that function once

@@ -8,15 +8,15 @@
  */
 import { setMaxListeners } from 'node:events';
 import type { ControlCommand } from '../../../core/wire/file-server.ts';
-import { findNativeProgram } from '../../../system/native-programs.ts';
+import { findNativeProgram } from '../../../os/native-programs.ts';
 import { listNodePatterns } from '../../sockets/policy.ts';
 import type { SocketCommand } from '../../sockets/request-context.ts';
 import { type SocketForwarding, startSocketForwarding } from '../../sockets/socket-forwarding.ts';
 import type { Channel } from '../../transport/channel.ts';
 import { type FileServer, startFileServer } from './file-server-process.ts';
-import type { CommandContext } from '../../../system/export-policy/command-grants.ts';
+import type { CommandContext } from '../../../export-policy/command-grants.ts';
 import { createSessionRules, type SessionRules } from './session-rules.ts';
-import { isWithin } from '../../../system/mounts/mount-table.ts';
+import { isWithin } from '../../../os/mounts/mount-table.ts';
 import { listDriverCommands, readLibraryStamp } from '../mounts/gpu-driver.ts';
 import type { FilesystemSharing } from '../mounts/shared-filesystems.ts';
 import {

@@ -5,7 +5,7 @@
  * (`native/fs/server/coherence/writer-checks.c`).
  */
 import type { MountOptions } from '../mounts/mount-plan.ts';
-import { findMountPoint, isWithin } from '../../../system/mounts/mount-table.ts';
+import { findMountPoint, isWithin } from '../../../os/mounts/mount-table.ts';
 import type { FilesystemSharing } from '../mounts/shared-filesystems.ts';
 import type { FileServer } from './file-server-process.ts';
 

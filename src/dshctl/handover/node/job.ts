@@ -5,8 +5,8 @@ import { HIDDEN_VARIABLE_PREFIX } from '../../../core/names.ts';
 import { orUndefined } from '../../../core/result.ts';
 import { isSessionVariable } from '../../../core/session-variables.ts';
 import type { Launch, Submission } from '../../../core/wire/job-service.ts';
-import { installationPrefix, installationRoot } from '../../../system/installation.ts';
-import { callJobService } from '../../../system/job-client.ts';
+import { installationPrefix, installationRoot } from '../../../installation/installation.ts';
+import { callJobService } from '../../../clients/jobs/job-client.ts';
 import {
   describeCaller,
   fromBytes,
@@ -14,7 +14,7 @@ import {
   readAttributes,
   toBytes,
   toEnvironmentEntries,
-} from '../../../system/process-attributes.ts';
+} from '../../../os/processes/process-attributes.ts';
 import { inspectPython, type Python } from '../python.ts';
 import type { probeNodes } from './reachability.ts';
 import { type Moves, relocate, relocatePath } from './relocation.ts';

@@ -4,8 +4,8 @@
  */
 import { mkdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { runProcessSync } from '../../../system/child-process.ts';
-import { fromBytes, toBytes } from '../../../system/process-attributes.ts';
+import { runProcessSync } from '../../../os/processes/child-process.ts';
+import { fromBytes, toBytes } from '../../../os/processes/process-attributes.ts';
 import type { Tree } from '../snapshot.ts';
 
 /** Directories of the caller, and their copies. */

@@ -4,10 +4,10 @@
  */
 import { machine } from 'node:os';
 import { createInterface } from 'node:readline';
-import { callJobService } from '../../../system/job-client.ts';
-import { startJobService } from '../../../system/job-service-startup.ts';
-import { isWithin } from '../../../system/mounts/mount-table.ts';
-import { printLine } from '../../../system/print.ts';
+import { callJobService } from '../../../clients/jobs/job-client.ts';
+import { startJobService } from '../../../clients/jobs/job-service-startup.ts';
+import { isWithin } from '../../../os/mounts/mount-table.ts';
+import { printLine } from '../../../os/streams/print.ts';
 import { printJson } from '../../output.ts';
 import { listTree, readDigest } from '../files.ts';
 import { identify, requireProgram } from '../paths.ts';

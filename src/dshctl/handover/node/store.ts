@@ -24,9 +24,9 @@ import {
 import { homedir } from 'node:os';
 import { basename, join, relative } from 'node:path';
 import { orUndefined } from '../../../core/result.ts';
-import { runProcessSync, runProgram } from '../../../system/child-process.ts';
-import { HOME_SNAPSHOT_DIRECTORY } from '../../../system/private-directory.ts';
-import { listIfExists } from '../../../system/read-files.ts';
+import { runProcessSync, runProgram } from '../../../os/processes/child-process.ts';
+import { HOME_SNAPSHOT_DIRECTORY } from '../../../installation/private-directory.ts';
+import { listIfExists } from '../../../os/read-files.ts';
 import { type Entry, findRealPath, hashValue, listTree } from '../files.ts';
 import { type Relocation, relocateEnvironment } from './relocation.ts';
 

@@ -11,8 +11,8 @@ import {
   type Membership,
   readMemberships,
   readStartRecord,
-} from '../../../system/membership.ts';
-import { isWritable, listNames } from '../../../system/read-files.ts';
+} from '../../../installation/membership.ts';
+import { isWritable, listNames } from '../../../os/read-files.ts';
 import { hasClusterFiles, readClusterState } from '../cluster-config.ts';
 import { findDaemons } from './processes.ts';
 import type { StartRequest } from './protocol.ts';

@@ -1,4 +1,4 @@
-/** Writes and removes a cluster's configuration on this host (`src/system/membership.ts`). */
+/** Writes and removes a cluster's configuration on this host (`src/installation/membership.ts`). */
 import { randomUUID } from 'node:crypto';
 import {
   chmodSync,
@@ -22,9 +22,9 @@ import {
   type Membership,
   type MembershipRecord,
   readMachineId,
-} from '../../../system/membership.ts';
-import { listIfExists, readText } from '../../../system/read-files.ts';
-import { describeReason, ignoreMissing } from '../../../system/system-error.ts';
+} from '../../../installation/membership.ts';
+import { listIfExists, readText } from '../../../os/read-files.ts';
+import { describeReason, ignoreMissing } from '../../../os/system-error.ts';
 import { type ClusterState, readClusterState, readIfExists } from '../cluster-config.ts';
 import type { StartRequest } from './protocol.ts';
 

@@ -1,10 +1,10 @@
 /** Finds and cancels what the user has started from this host. */
-import { callJobService } from '../../../system/job-client.ts';
-import { jobFiles } from '../../../system/job-service-startup.ts';
-import { findPrivateDirectory, privatePaths } from '../../../system/private-directory.ts';
-import { getGraceMs } from '../../../system/process-tree.ts';
-import { listIfExists } from '../../../system/read-files.ts';
-import { hasCode } from '../../../system/system-error.ts';
+import { callJobService } from '../../../clients/jobs/job-client.ts';
+import { jobFiles } from '../../../clients/jobs/job-service-startup.ts';
+import { findPrivateDirectory, privatePaths } from '../../../installation/private-directory.ts';
+import { getGraceMs } from '../../../os/processes/process-tree.ts';
+import { listIfExists } from '../../../os/read-files.ts';
+import { hasCode } from '../../../os/system-error.ts';
 
 const TIMEOUT_MS = 5000;
 

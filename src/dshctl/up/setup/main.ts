@@ -7,9 +7,9 @@
  * never appears in a command line. On failure, the program prints one line and exits with status 1.
  */
 import { nameInLine } from '../../../core/cluster/cluster-edits.ts';
-import { mayRestartDaemon } from '../../../system/membership.ts';
-import { privatePaths, verifyPrivateDirectory } from '../../../system/private-directory.ts';
-import { readText } from '../../../system/read-files.ts';
+import { mayRestartDaemon } from '../../../installation/membership.ts';
+import { privatePaths, verifyPrivateDirectory } from '../../../installation/private-directory.ts';
+import { readText } from '../../../os/read-files.ts';
 import { isKilledAtLogout } from '../../doctor/logind.ts';
 import { readClusterState } from '../cluster-config.ts';
 import { chooseDirectories, findConfigs, findNode } from './directories.ts';

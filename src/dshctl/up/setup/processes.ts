@@ -18,8 +18,8 @@ import {
   readProcessLink,
   readProcessOwner,
   signalProcess,
-} from '../../../system/process-tree.ts';
-import { listNumericNames } from '../../../system/read-files.ts';
+} from '../../../os/processes/process-tree.ts';
+import { listNumericNames } from '../../../os/read-files.ts';
 
 /** A process as seen in /proc. */
 export interface HostProcess extends ProcessStatus {

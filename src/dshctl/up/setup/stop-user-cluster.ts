@@ -4,19 +4,19 @@
  */
 import { realpathSync, rmSync } from 'node:fs';
 import { DAEMON_SOCKET_NAME, JOB_SUPERVISOR_NAME } from '../../../core/names.ts';
-import { getClusterDirectories, listMemberships } from '../../../system/membership.ts';
+import { getClusterDirectories, listMemberships } from '../../../installation/membership.ts';
 import {
   findPrivateDirectory,
   privatePaths,
   verifyPrivateDirectory,
-} from '../../../system/private-directory.ts';
+} from '../../../installation/private-directory.ts';
 import {
   getGraceMs,
   killTree,
   readProcessFile,
   signalProcess,
-} from '../../../system/process-tree.ts';
-import { listNames, readLink, readText } from '../../../system/read-files.ts';
+} from '../../../os/processes/process-tree.ts';
+import { listNames, readLink, readText } from '../../../os/read-files.ts';
 import { findConfigs, findRuntimeOwner } from './directories.ts';
 import { removeClusterFiles, removeEntries } from './files.ts';
 import { cancelJobs } from './jobs.ts';

@@ -5,9 +5,9 @@
 import { createHash } from 'node:crypto';
 import { appendFileSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { SYSTEM_SOCKET } from '../../../core/names.ts';
-import { runProgram } from '../../../system/child-process.ts';
-import { hasSystemd } from '../../../system/membership.ts';
-import { readText } from '../../../system/read-files.ts';
+import { runProgram } from '../../../os/processes/child-process.ts';
+import { hasSystemd } from '../../../installation/membership.ts';
+import { readText } from '../../../os/read-files.ts';
 import { updateFile } from './files.ts';
 import { findDaemons, findInstallationRoot, terminate } from './processes.ts';
 import { ALREADY_RUNNING } from './protocol.ts';

@@ -2,11 +2,11 @@
 import type { ChildProcess } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, realpathSync, statSync } from 'node:fs';
 import { DAEMON_SOCKET_NAME } from '../../../core/names.ts';
-import { runProgram, startProcess } from '../../../system/child-process.ts';
-import { startInBackground } from '../../../system/daemonize.ts';
-import { type ClusterDirectories, readStartRecord } from '../../../system/membership.ts';
-import { verifyPrivateDirectory, privatePaths } from '../../../system/private-directory.ts';
-import { signalProcess } from '../../../system/process-tree.ts';
+import { runProgram, startProcess } from '../../../os/processes/child-process.ts';
+import { startInBackground } from '../../../os/processes/daemonize.ts';
+import { type ClusterDirectories, readStartRecord } from '../../../installation/membership.ts';
+import { verifyPrivateDirectory, privatePaths } from '../../../installation/private-directory.ts';
+import { signalProcess } from '../../../os/processes/process-tree.ts';
 import { updateFile } from './files.ts';
 import { findInstallationRoot, findDaemons, type HostProcess, terminate } from './processes.ts';
 import { ALREADY_RUNNING, type StartRequest } from './protocol.ts';

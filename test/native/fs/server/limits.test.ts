@@ -9,7 +9,7 @@ import { constants } from 'node:os';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { afterEach, expect, test } from 'vitest';
-import { readLink } from '../../../../src/system/read-files.ts';
+import { readLink } from '../../../../src/os/read-files.ts';
 import { waitUntil } from '../../../../tools/lab/wait.ts';
 import { type MaliciousNode, startMaliciousNode } from '../../../fixtures/malicious-node.ts';
 import {

@@ -12,7 +12,7 @@ import {
 import { constants } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { loadPolicy } from '../../../../src/system/export-policy/path-access.ts';
+import { loadPolicy } from '../../../../src/export-policy/path-access.ts';
 import {
   encodeFetch,
   encodeNames,

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
-import { createFrameLink } from '../../../../src/system/frame-link.ts';
+import { createFrameLink } from '../../../../src/os/streams/frame-link.ts';
 import type { LoginExit } from '../../../../src/agent/transport/login.ts';
 import { startTransport } from '../../../../src/agent/transport/transport.ts';
 import { PROTOCOL_VERSION } from '../../../../src/core/wire/frame.ts';

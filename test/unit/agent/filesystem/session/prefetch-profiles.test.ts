@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { chmodSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { beforeEach, expect, test } from 'vitest';
-import type { CommandContext } from '../../../../../src/system/export-policy/command-grants.ts';
+import type { CommandContext } from '../../../../../src/export-policy/command-grants.ts';
 import {
   createPrefetchProfiles,
   type PrefetchProfile,

@@ -1,0 +1,103 @@
+/** The client of the job service. `core/wire/job-service.ts` defines the protocol. */
+import { connect } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Job } from '../../core/detached/job.ts';
+import { parseJson } from '../../core/schema.ts';
+import { decodeResponse, type JobRequest } from '../../core/wire/job-service.ts';
+import { hasJobFile, jobFiles, startJobService } from './job-service-startup.ts';
+import { createLineSplitter } from '../../os/streams/line-splitter.ts';
+import { privatePaths } from '../../installation/private-directory.ts';
+import {
+  describeCaller,
+  isCredential,
+  toEnvironmentEntries,
+} from '../../os/processes/process-attributes.ts';
+import { describeReason } from '../../os/system-error.ts';
+
+interface Responses {
+  submit: number;
+  list: readonly Job[];
+  wait: readonly Job[];
+  change: readonly string[];
+  follow: null;
+  unfollow: null;
+  output: null;
+  describe: { readonly job: Job; readonly script: string };
+}
+
+interface CallOptions {
+  /** A socket that leads to the service. With it, the service is not started. */
+  readonly socketPath?: string | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+const CONNECT_ATTEMPTS_MAX = 500;
+const CONNECT_PAUSE_MS = 20;
+const REQUESTS_MAX = 20;
+/** A service may exit in order to be replaced by a submitter, who must get to start the new one. */
+const RECONNECT_DELAY_MS = 300;
+
+/**
+ * Sends a request and returns the response. Starts the service if necessary, and repeats the request
+ * if the service exits.
+ *
+ * @throws A one-line error if the request is rejected, or `signal` is aborted.
+ */
+export async function callJobService<Op extends keyof Responses>(
+  request: JobRequest & { readonly op: Op },
+  { socketPath, signal }: CallOptions = {},
+): Promise<Responses[Op]> {
+  const addsJob = request.op === 'submit' || request.op === 'follow';
+  if (!socketPath && !addsJob && !hasJobFile('database')) return [] as never;
+  const key = `${process.pid}-${Date.now().toString(36)}-${Math.random().toString(36).slice(2)}`;
+  const credentials = toEnvironmentEntries(process.env).filter(isCredential);
+  const environment = request.op === 'follow' ? toEnvironmentEntries(process.env) : undefined;
+  const caller = socketPath ? undefined : describeCaller();
+  const line = JSON.stringify({ caller, ...request, key, credentials, environment });
+  for (let count = 0; count < REQUESTS_MAX || request.op === 'wait'; count += 1) {
+    const response = decodeResponse(await deliver(line, { socketPath, signal }));
+    if (response.key && !response.isOk) throw new Error(response.body);
+    const body = parseJson(response.body);
+    if (body !== undefined) return body as Responses[Op];
+    if (request.op !== 'submit') await sleep(RECONNECT_DELAY_MS);
+  }
+  throw new Error(`the job service keeps exiting; see ${privatePaths.jobs()}/${jobFiles.log}`);
+}
+
+/** Resolves to the response line, or to an empty string if the connection was lost. */
+async function deliver(line: string, { socketPath, signal }: CallOptions): Promise<string> {
+  const path = socketPath ?? `${privatePaths.jobs()}/${jobFiles.socket}`;
+  for (let attempt = 0; attempt < CONNECT_ATTEMPTS_MAX; attempt += 1) {
+    const response =
+      socketPath || hasJobFile('socket') ? await exchange(path, line, signal) : undefined;
+    signal?.throwIfAborted();
+    if (typeof response === 'string') return response;
+    if (socketPath)
+      throw new Error(`cannot reach the job service at ${path}: ${describeReason(response)}`, {
+        cause: response,
+      });
+    if (attempt > 0) await sleep(CONNECT_PAUSE_MS);
+    await startJobService();
+  }
+  throw new Error(`the job service does not respond at ${path}`);
+}
+
+/** Like `deliver`, but resolves to the error if it cannot connect. */
+function exchange(
+  path: string,
+  line: string,
+  signal: AbortSignal | undefined,
+): Promise<string | Error> {
+  return new Promise((resolve) => {
+    const splitter = createLineSplitter(Infinity);
+    let response: string | undefined;
+    const socket = connect({ path, ...(signal && { signal }) }, () => (response = ''));
+    socket.on('data', (chunk) => {
+      [response = ''] = splitter.push(chunk);
+      if (response) socket.destroy();
+    });
+    socket.on('error', (error) => resolve(response ?? error));
+    socket.on('close', () => resolve(response ?? ''));
+    socket.write(`${line}\n`);
+  });
+}

@@ -1,0 +1,15 @@
+/** Locates the segments of a task's log, which `native/client/detach/job-log.h` describes. */
+import { privatePaths } from '../../installation/private-directory.ts';
+import { listNumericNames } from '../../os/read-files.ts';
+
+/** Returns the directory of a task's log. It exists only once the task has printed something. */
+export function getLogDirectory(taskNumber: number): string {
+  return `${privatePaths.jobs()}/logs/${taskNumber}`;
+}
+
+/** Returns the numbers of the retained segments, in order. */
+export function listLogSegments(taskNumber: number): number[] {
+  return listNumericNames(getLogDirectory(taskNumber))
+    .map(Number)
+    .toSorted((a, b) => a - b);
+}

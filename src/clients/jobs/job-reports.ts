@@ -1,0 +1,92 @@
+/** Turns the job service's records into the rows that all job lists show. */
+import { formatIndices } from '../../core/detached/array-indices.ts';
+import {
+  formatId,
+  formatTaskId,
+  type Job,
+  type JobTask,
+  listTasks,
+  type Task,
+} from '../../core/detached/job.ts';
+import { getOutcome } from '../../core/detached/transitions.ts';
+import { cleanText } from '../../core/text/clean-text.ts';
+import type { JobReport } from '../../core/wire/control-report.ts';
+import { signalName } from '../../os/processes/signals.ts';
+import { readUser } from '../../os/user.ts';
+
+/** One task, or all pending tasks of an array, represented by the one that is next. */
+export interface JobRow extends JobTask {
+  readonly group?: { readonly indices: string; readonly size: number };
+}
+
+const INDICES_CHARACTERS_MAX = 32;
+const TEXT_CHARACTERS_MAX = 1000;
+const user = readUser().name;
+
+/** Returns the rows of a job. */
+export function toRows(job: Job): JobRow[] {
+  const pending = job.tasks.filter(({ state }) => state === 'pending');
+  if (pending.length < 2) return listTasks([job]);
+  const all = formatIndices(pending.map(({ index }) => index!));
+  const shown =
+    all.length > INDICES_CHARACTERS_MAX
+      ? all.slice(0, INDICES_CHARACTERS_MAX).replace(/[^,]*$/, '...')
+      : all;
+  const indices = job.concurrencyLimit > 0 ? `${shown}%${job.concurrencyLimit}` : shown;
+  const next =
+    pending.find((task) => task.pendingReason?.kind === 'resources') ??
+    pending.find((task) => !task.isHeld);
+  return [
+    ...job.tasks.filter(({ state }) => state !== 'pending').map((task) => ({ job, task })),
+    { job, task: next ?? pending[0]!, group: { indices, size: pending.length } },
+  ];
+}
+
+/** Returns a row's ID, such as `17`, `17_3` or `17_[4-9%2]`. */
+export function formatRowId(row: JobRow): string {
+  return row.group ? `${formatId(row.job)}_[${row.group.indices}]` : formatTaskId(row);
+}
+
+/** Describes a row as of `nowMs`. */
+export function toJobReport(row: JobRow, nowMs: number): JobReport {
+  const { job, task } = row;
+  const { state, pendingReason, result, usage, startedMs, disconnectedMs, finishedMs, pid } = task;
+  const secondsAgo = (ms: number): number => Math.max(0, nowMs - ms) / 1000;
+  const clean = (text: string | undefined) => text && cleanText(text, TEXT_CHARACTERS_MAX);
+  return {
+    id: formatRowId(row),
+    job: 0,
+    user,
+    state,
+    // Slurm's default name for `sbatch --wrap` says less than the command.
+    name: job.batch && job.name === 'wrap' ? undefined : clean(job.name),
+    command: clean(job.command)!,
+    node: task.node ?? '',
+    cpus: task.grant?.cpus ?? job.constraints.cpus,
+    gpus: job.constraints.wait?.gpus || undefined,
+    taskCount: row.group?.size,
+    progress: job.progress,
+    reason: clean(pendingReason?.text ?? result?.message),
+    isBlocked: pendingReason && !['resources', 'priority'].includes(pendingReason.kind),
+    attempts: task.earlierAttempts.length + (task.node ? 1 : 0),
+    placedSecondsAgo: secondsAgo(job.submittedMs),
+    ...(pid && { pid }),
+    ...(startedMs && { startedSecondsAgo: secondsAgo(startedMs) }),
+    ...(disconnectedMs && { disconnectedSecondsAgo: secondsAgo(disconnectedMs) }),
+    ...(finishedMs && { finishedSecondsAgo: secondsAgo(finishedMs), outcome: formatOutcome(task) }),
+    // The step of an srun is not among the processes of its allocation.
+    ...(usage &&
+      !job.batch?.owner && {
+        cpuSeconds: usage.cpuMs / 1000,
+        peakMemoryBytes: usage.peakMemoryBytes,
+      }),
+  };
+}
+
+function formatOutcome(task: Task): string {
+  const { kind, status } = getOutcome(task)!;
+  if (task.state === 'canceled') return 'canceled';
+  if (kind === 'exited') return String(status);
+  if (kind === 'killed') return signalName(status - 128);
+  return kind === 'unknown' ? 'lost' : kind.replace('-', ' ');
+}

@@ -1,0 +1,56 @@
+/** Finds and starts the job service. The agent loads this file, so it must not import the protocol. */
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { text } from 'node:stream/consumers';
+import { SERVICE_STARTER_NAME } from '../../core/names.ts';
+import { startProcess } from '../../os/processes/child-process.ts';
+import { findNativeProgram } from '../../os/native-programs.ts';
+import {
+  isInRemoteCommand,
+  privatePaths,
+  verifyPrivateDirectory,
+} from '../../installation/private-directory.ts';
+
+/** The names of the service's files in the job directory. */
+export const jobFiles = {
+  socket: 'service.sock',
+  database: 'jobs.db',
+  log: 'service.log',
+} as const;
+
+/**
+ * Returns whether one of the service's files exists.
+ *
+ * @throws If the job directory is not private.
+ */
+export function hasJobFile(file: keyof typeof jobFiles): boolean {
+  const parent = !isInRemoteCommand() && verifyPrivateDirectory(privatePaths.persistent());
+  const directory = parent && verifyPrivateDirectory(privatePaths.jobs());
+  return Boolean(directory) && existsSync(`${directory}/${jobFiles[file]}`);
+}
+
+/** Starts the service unless it is running, or throws a one-line error. */
+export async function startJobService(): Promise<void> {
+  if (isInRemoteCommand())
+    throw new Error('the filesystem is forwarded from another node; submit the job on that node');
+  const starter = await startProcess([findNativeProgram('dsh')], {
+    argv0: SERVICE_STARTER_NAME,
+    stdio: ['ignore', 'ignore', 'pipe'],
+  });
+  const [message, [status]] = await Promise.all([text(starter.stderr!), once(starter, 'exit')]);
+  if (status !== 0) throw new Error(message.trim().replace(/^dsh: /, ''));
+}
+
+/**
+ * Restarts a service that had work left when it stopped, as in a reboot. Only such a service leaves
+ * its socket behind. Never rejects.
+ *
+ * @param file `database` also starts a service without work, so that a new daemon gets the finished jobs.
+ */
+export async function resumeJobService(file: 'socket' | 'database' = 'socket'): Promise<void> {
+  try {
+    if (hasJobFile(file)) await startJobService();
+  } catch {
+    // The next command that needs the service reports the problem.
+  }
+}

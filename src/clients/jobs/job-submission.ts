@@ -1,0 +1,58 @@
+/** Validates the request of `dsh --detach`, and converts it for the job service. */
+import { checkDetachable } from '../../core/locality/descriptors.ts';
+import { exitStatuses } from '../../core/outcome.ts';
+import { readCommandText } from '../../core/wire/command.ts';
+import type { Launch, Submission } from '../../core/wire/job-service.ts';
+import type { Request } from '../../core/wire/request.ts';
+import { getMountNeed } from '../daemon/mount-need.ts';
+import { fromBytes, fromEnvironmentEntries } from '../../os/processes/process-attributes.ts';
+import { connectOrStartDaemon } from '../daemon/repairs.ts';
+
+/** Throws if the job cannot work, so that the user learns of a typo now and not after hours in the queue. */
+export function validateRequest(request: Request): void {
+  const refusal = checkDetachable(request);
+  if (refusal) throw new Error(refusal);
+  const { usesNodeSystem, skipsMount, nodeDirectories, nodeDirectoriesVariable } = request;
+  const mayUseNodePrograms =
+    usesNodeSystem || skipsMount || nodeDirectories.length > 0 || nodeDirectoriesVariable !== '';
+  if (request.missingProgram && !mayUseNodePrograms)
+    throw Object.assign(new Error(request.missingProgram), { status: exitStatuses.notFound });
+  // A script passes an empty ID if an earlier submission has failed.
+  if (request.after.some((list) => list.split(',').includes('')))
+    throw new Error('--after: a job ID is empty');
+}
+
+/** Returns the job that a request describes. Its dependencies may have the prefix `node:`. */
+export async function toSubmission(
+  request: Request,
+  launch: Launch,
+  node = '',
+): Promise<Submission> {
+  const { only, exclude, cpus, memoryBytes, wait, remoteShell, array, retries } = request;
+  const { argv } = readCommandText(request.command);
+  const skipsQueue = request.isQueueOptional && !(await hasQueue(only, launch));
+  const queueing = wait && !skipsQueue && { wait: { ...wait, waitedMs: 0 } };
+  return {
+    name: request.jobName,
+    command: (request.isShellScript ? [argv[2], ...argv.slice(4)] : argv).join(' '),
+    directory: fromBytes(launch.directory),
+    constraints: { only, exclude, cpus, memoryBytes, ...getMountNeed(request), ...queueing },
+    remoteShell,
+    array,
+    dependency: toDependency(request.after.join(), node),
+    ifUnsatisfiable: 'failed',
+    retries,
+  };
+}
+
+/** Returns false without a daemon, and if `-H` names only hosts outside the cluster. */
+async function hasQueue(only: readonly string[], { environment }: Launch): Promise<boolean> {
+  const daemon = await connectOrStartDaemon(fromEnvironmentEntries(environment));
+  const nodes = (await daemon?.nodes().finally(daemon.close)) ?? [];
+  return nodes.some(({ name }) => only.length === 0 || only.includes(name));
+}
+
+function toDependency(after: string, node: string): string {
+  const parts = after.split(/(?<=[,?:])/).filter((part) => !node || part !== `${node}:`);
+  return parts.join('').replaceAll(/(?<=^|[,?])(?=\d)/g, 'afterok:');
+}

@@ -1,0 +1,41 @@
+/**
+ * Names the storage in which a node keeps files for a caller. Each is a directory
+ * `$XDG_DATA_HOME/dsh-storage/HOSTNAME/ID` on the node, because nodes may share their home. It holds:
+ *
+ *     files        the data
+ *     origin       a symbolic link that tells a person which path the data belongs to
+ *     lock.RANDOM  locked by each command that uses the data. A recreated storage gets another name
+ *
+ * The scripts in packaging/host create and delete it.
+ */
+import { hostname } from 'node:os';
+import { quoteForShell } from '../core/text/shell-command.ts';
+import { readMachineId } from './membership.ts';
+import { isWithin } from '../os/mounts/mount-table.ts';
+
+/**
+ * Returns whether a --node-dir gets storage on a node that lacks it: only if it is below the working
+ * directory. `workingDirectory` is empty if it is unknown.
+ */
+export function mayHaveStorage(path: string, workingDirectory: string): boolean {
+  return workingDirectory !== '' && path !== workingDirectory && isWithin(path, workingDirectory);
+}
+
+/** Returns the ID of this caller's storage for an absolute local path. */
+export function deriveStorageId(path: string): string {
+  const { createHash } = process.getBuiltinModule('node:crypto');
+  // Clones share a machine ID, and unrelated laptops may share a name.
+  const key = JSON.stringify([readMachineId(), hostname(), process.getuid!(), path]);
+  return createHash('sha256').update(key).digest('hex').slice(0, 16);
+}
+
+/** Returns the advice on how to delete a storage, which also says where it is. */
+export function describeRemoval(destination: string, directory: string): string {
+  return `to delete it, run dshctl clean ${quoteForShell(`${destination}:${directory}`)}`;
+}
+
+/** Parses `DESTINATION:DIRECTORY`. Returns undefined unless DIRECTORY has the form of a storage. */
+export function parseStorageName(name: string) {
+  const match = /^([^-].*?):(?=\/[^/])(.*\/dsh-storage\/[^/]+\/[0-9a-f]{16})$/.exec(name);
+  return match ? { destination: match[1]!, directory: match[2]! } : undefined;
+}

@@ -1,0 +1,62 @@
+/** Remembers the hosts on which dsh has left files, so that `dshctl uninstall` can find them. */
+import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import * as v from 'valibot';
+import type { Infer } from '../core/schema.ts';
+import { HOME_STATE_DIRECTORY } from './private-directory.ts';
+import { listIfExists, readJson } from '../os/read-files.ts';
+
+/** A host, and how dsh last reached it. */
+export type UsedHost = Infer<typeof usedHostSchema>;
+
+const usedHostSchema = v.object({
+  destination: v.pipe(v.string(), v.regex(/^[^-]/)),
+  remoteShell: v.array(v.string()),
+  /** Set for a node that an earlier `dshctl uninstall` could not reach, and whose cluster is gone. */
+  node: v.exactOptional(v.object({ name: v.string(), clusterId: v.string() })),
+  /** Set in an additional record for each storage on the host (`node-storage.ts`). `path` is local. */
+  storage: v.exactOptional(v.object({ path: v.string(), directory: v.string() })),
+});
+
+/** Records a host. Never rejects, because a full or read-only home must not stop a command. */
+export async function recordUsedHost(host: UsedHost): Promise<void> {
+  if (host.destination.startsWith('slurm:')) return;
+  const path = getRecordPath(host);
+  const temporary = `${path}.new-${process.pid}`;
+  try {
+    await mkdir(getDirectory(), { recursive: true, mode: 0o700 });
+    await writeFile(temporary, JSON.stringify(host));
+    await rename(temporary, path);
+  } catch {
+    await rm(temporary, { force: true }).catch(() => {});
+  }
+}
+
+/** Returns the recorded hosts, or throws if the records cannot be listed. */
+export function listUsedHosts(): readonly UsedHost[] {
+  const directory = getDirectory();
+  return listIfExists(directory).flatMap(
+    (name) => readJson(usedHostSchema, `${directory}/${name}`) ?? [],
+  );
+}
+
+/** Removes one record. */
+export function removeUsedHost(host: UsedHost): Promise<void> {
+  return rm(getRecordPath(host), { force: true });
+}
+
+/** Removes all records. */
+export function clearUsedHosts(): Promise<void> {
+  return rm(getDirectory(), { recursive: true, force: true });
+}
+
+/** One destination can stand for several hosts, as with `-e 'ssh -p PORT'`. */
+function getRecordPath({ destination, remoteShell, node, storage }: UsedHost): string {
+  const { createHash } = process.getBuiltinModule('node:crypto');
+  const key = JSON.stringify([destination, remoteShell, storage?.directory ?? node]);
+  return `${getDirectory()}/${createHash('sha256').update(key).digest('hex').slice(0, 16)}`;
+}
+
+function getDirectory(): string {
+  return `${homedir()}/${HOME_STATE_DIRECTORY}/hosts`;
+}

@@ -1,0 +1,35 @@
+/** Builds the commands that run dshctl on other nodes, and parses their output. */
+import { realpathSync } from 'node:fs';
+import { orUndefined } from '../core/result.ts';
+import { cleanText } from '../core/text/clean-text.ts';
+import { remoteProgramCommand } from '../core/text/remote-programs.ts';
+import { quoteForShell } from '../core/text/shell-command.ts';
+import { findClusterId } from '../installation/membership.ts';
+import { findNativeProgram } from '../os/native-programs.ts';
+import { readUser } from '../os/user.ts';
+
+/** Returns the process that runs `dshctl ARGS` on a node through dsh, unseen in job lists. */
+export function buildDshctlCall(node: string, args: readonly string[], env = process.env) {
+  const { home } = readUser();
+  const realHome = orUndefined(() => realpathSync(home)) ?? home;
+  // The node records its detached jobs in its own filesystem, so nothing may be forwarded.
+  const flags = ['--localhost=node', '--node-system', '--node-dir', realHome, '-H', node];
+  const argv = [findNativeProgram('dsh'), ...flags, '--sh', dshctlCommand(args, env)];
+  // The root directory exists on every node.
+  return { argv, options: { cwd: '/', env: { ...env, DSH_SHOW: 'internal' } } };
+}
+
+/** Returns the shell command that runs `dshctl ARGS` on another host. */
+export function dshctlCommand(args: readonly string[], env = process.env): string {
+  return [remoteProgramCommand('dshctl', findClusterId(env)), ...args.map(quoteForShell)].join(' ');
+}
+
+/** The limit on a text from another host: enough for a message that ends with a command to copy. */
+export const TEXT_LENGTH_MAX = 600;
+
+/** Parses JSON from another host and sanitizes its strings. Returns undefined if it is invalid. */
+export function parseRemoteJson(text: string): unknown {
+  const clean = (_key: string, value: unknown): unknown =>
+    typeof value === 'string' ? cleanText(value, TEXT_LENGTH_MAX) : value;
+  return orUndefined<unknown>(() => JSON.parse(text, clean));
+}

@@ -1,0 +1,61 @@
+/**
+ * Decides how to log in to a host, from the user's ssh configuration. ssh itself evaluates that
+ * configuration (`ssh -G`), so `Include`, `Match` and command-line options all count.
+ */
+import { readProgramOutput } from '../os/processes/child-process.ts';
+import { DEFAULT_CONNECT_TIMEOUT_MS, isSsh, type LoginMethod } from './remote-shell.ts';
+
+/** A proxy may have to authenticate, or to wake the host. */
+const PROXY_TIMEOUT_MS = 60_000;
+const CONNECT_TIMEOUT_MS_MAX = 3_600_000;
+const QUERY_TIMEOUT_MS = 5000;
+const ROUTE_PATTERN =
+  /^(?:hostname|port|user|proxy\w+|controlpath|hostkeyalias|stricthost\w+|\w+file) .*/gm;
+
+/**
+ * Returns the ways to log in, in the order in which to try them. Assumes ssh's defaults if the remote
+ * shell is not ssh, or if it fails.
+ *
+ * @param prefersMaster Whether the user's running ControlMaster precedes a new connection. By default,
+ *   only a persistent one does. Any other is somebody's interactive ssh, which a long-lived login
+ *   would keep from exiting when its user logs out.
+ */
+export async function listLoginMethods(
+  shell: readonly string[],
+  destination: string,
+  env: NodeJS.ProcessEnv,
+  prefersMaster?: boolean,
+): Promise<readonly [LoginMethod, ...LoginMethod[]]> {
+  const [program = 'ssh', ...options] = shell;
+  const query = (...flags: string[]): Promise<string | undefined> =>
+    readProgramOutput([program, ...options, ...flags, '--', destination], {
+      env,
+      timeout: QUERY_TIMEOUT_MS,
+    });
+  const text = (isSsh(shell, destination) && (await query('-G'))) || '';
+  const configuredMs = 1000 * Number(/^connecttimeout (\d+)$/m.exec(text)?.[1]);
+  const defaultMs = /^proxy(?:command|jump) /m.test(text)
+    ? PROXY_TIMEOUT_MS
+    : DEFAULT_CONNECT_TIMEOUT_MS;
+  const hasMaster = /^controlpath /m.test(text) && (await query('-O', 'check')) !== undefined;
+  const connectTimeoutMs = Math.min(configuredMs || defaultMs, CONNECT_TIMEOUT_MS_MAX);
+  const route = listRouteOptions(text);
+  const method = (usesMaster: boolean): LoginMethod => ({ connectTimeoutMs, usesMaster, route });
+  const isMasterFirst = prefersMaster ?? !/^controlpersist no$/m.test(text);
+  return hasMaster ? [method(isMasterFirst), method(!isMasterFirst)] : [method(false)];
+}
+
+/** Turns the output of `ssh -G` back into options. It has no quotes, and expands only some tokens. */
+function listRouteOptions(text: string): readonly string[] {
+  const lines = text
+    .replaceAll(/^(?:hostname|controlpath) .*/gm, (line) => line.replaceAll('%', '%%'))
+    .replaceAll(/^(user|controlpath|identityfile|certificatefile) (.*)/gm, '$1 "$2"')
+    .match(ROUTE_PATTERN);
+  // The first proxy option wins.
+  return [...(lines ?? []), 'proxycommand none'].map((line) => `-o${line}`);
+}
+
+/** Extends a timeout that includes a login, if the host may take unusually long to connect. */
+export function extendTimeoutMs(timeoutMs: number, { connectTimeoutMs }: LoginMethod): number {
+  return timeoutMs + Math.max(0, connectTimeoutMs - DEFAULT_CONNECT_TIMEOUT_MS);
+}

@@ -1,0 +1,23 @@
+/** Tests that slow file operations are told apart from a hung filesystem. */
+import { expect, test, vi } from 'vitest';
+import {
+  createDeviceMutex,
+  startInactivityTimeout,
+} from '../../../../src/os/mounts/device-mutex.ts';
+
+test('the timeout expires only when no operation completes', async ({ onTestFinished }) => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const events: string[] = [];
+  const { timedOut, withDeviceLock } = startInactivityTimeout(1000, createDeviceMutex());
+  void timedOut.then((event) => events.push(event));
+  for (const delayMs of [600, 700, 800, 5000]) {
+    const operation = withDeviceLock(
+      1n,
+      () => new Promise((resolve) => setTimeout(resolve, delayMs)),
+    );
+    void operation.then(() => events.push(`${delayMs} ms`));
+  }
+  await vi.runAllTimersAsync();
+  expect(events).toEqual(['600 ms', '700 ms', '800 ms', 'timed-out', '5000 ms']);
+});
