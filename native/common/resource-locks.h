@@ -1,5 +1,5 @@
 /*
- * The resource lock of a job: its dedicated CPUs and reserved memory (src/core/load/resource-locks.ts). A
+ * The resource lock of a job: its dedicated CPUs and reserved memory (src/core/state/resource-locks.ts). A
  * process holds at most one.
  *
  * Unlike a GPU lock, it stays with the supervisor. Otherwise a server that a build leaves behind, such as a

@@ -4,4 +4,4 @@ export { listNodes, submit, wait } from './cluster.ts';
 export type { SubmitOptions, TaskResult, WaitOptions } from './cluster.ts';
 export { DshError, type Outcome, type ProcessOptions } from './types.ts';
 export type * from './definitions.generated.ts';
-export type * from '../core/placement/policy.ts';
+export type * from '../core/placement-policy.ts';

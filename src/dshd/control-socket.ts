@@ -39,7 +39,7 @@ interface ControlSocketHandlers {
   onRequest(client: number, request: ControlRequest): void;
   onClose(client: number): void;
   /**
-   * Handles the `about` request. The daemon's state machine (`core/daemon.ts`) cannot handle this
+   * Handles the `about` request. The daemon's state machine (`core/daemon/daemon.ts`) cannot handle this
    * request, because the state machine does not know how the daemon was configured.
    */
   describe(): DaemonInfo;

@@ -1,6 +1,6 @@
 /** Assembles the daemon: opens its components in order, and connects them. */
 import { randomInt } from 'node:crypto';
-import type { Effect } from '../core/daemon-state.ts';
+import type { Effect } from '../core/state/daemon-state.ts';
 import type { HandshakeContext } from '../core/gossip/handshake.ts';
 import type { MountSupport } from '../core/wire/load-report.ts';
 import type { NodeStatus } from '../core/wire/node-status.ts';

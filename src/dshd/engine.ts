@@ -1,5 +1,5 @@
 /**
- * Drives the daemon's state machine (`core/daemon.ts`, "the core"): feeds it one event at a time,
+ * Drives the daemon's state machine (`core/daemon/daemon.ts`, "the core"): feeds it one event at a time,
  * performs the resulting effects immediately, and maintains its single wakeup timer.
  */
 import { poolOf } from '../core/cluster/cluster.ts';
@@ -8,10 +8,16 @@ import {
   type DaemonOptions,
   type Effect,
   isInUse,
-} from '../core/daemon-state.ts';
-import { type DaemonEvent, knownNodes, needsLocks, nextWakeup, step } from '../core/daemon.ts';
-import { createHistory, sampleHistory, getHistory } from '../core/history.ts';
-import type { ResourceLock } from '../core/load/resource-locks.ts';
+} from '../core/state/daemon-state.ts';
+import {
+  type DaemonEvent,
+  knownNodes,
+  needsLocks,
+  nextWakeup,
+  step,
+} from '../core/daemon/daemon.ts';
+import { createHistory, sampleHistory, getHistory } from '../core/daemon/history.ts';
+import type { ResourceLock } from '../core/state/resource-locks.ts';
 import type { ControlReply } from '../core/wire/control.ts';
 import type { NodeStatus } from '../core/wire/node-status.ts';
 import type { HistoryResponse } from '../core/wire/web-api.ts';

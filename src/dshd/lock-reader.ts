@@ -1,6 +1,6 @@
 /** Reads the resource locks that the jobs of all users and clusters hold on the local node. */
 import { uptime } from 'node:os';
-import { parseResourceLocks, type ResourceLock } from '../core/load/resource-locks.ts';
+import { parseResourceLocks, type ResourceLock } from '../core/state/resource-locks.ts';
 import { readText } from '../os/read-files.ts';
 import { getUserName } from './user-names.ts';
 

@@ -14,7 +14,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { availableParallelism, freemem, totalmem } from 'node:os';
-import type { Measurement } from '../core/daemon-state.ts';
+import type { Measurement } from '../core/state/daemon-state.ts';
 import {
   effectiveCpus,
   effectiveMemory,

@@ -17,7 +17,7 @@ import {
   recordHandshake,
   type Routes,
 } from '../core/gossip/routes.ts';
-import { TICK_MS } from '../core/gossip/table.ts';
+import { TICK_MS } from '../core/state/report-table.ts';
 import type { Route } from '../core/wire/node-status.ts';
 import { decodeHandshake, type Handshake, LAST_STEP } from '../core/wire/handshake.ts';
 import { acceptTunnels, type TunnelOptions } from './tunnels.ts';

@@ -5,7 +5,7 @@
 import { statSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { dirname } from 'node:path';
-import { isAccounted } from '../core/queue/accounts.ts';
+import { isAccounted } from '../core/admission/accounts.ts';
 import { cleanText } from '../core/text/clean-text.ts';
 import { LABEL_USER_MAX } from '../core/wire/constraints.ts';
 import type { ControlReply } from '../core/wire/control.ts';

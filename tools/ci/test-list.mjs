@@ -255,7 +255,7 @@ const risks = {
     [OUTAGES]: ['another user cannot resume or stop a transport'],
   },
   'The scheduler overcommits a node, or picks the wrong one': {
-    'unit/core/load/resource-locks': ALL,
+    'unit/core/state/resource-locks': ALL,
     'unit/core/queue/bounds': ALL,
     'unit/core/queue/ranking': ALL,
   },

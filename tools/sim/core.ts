@@ -3,6 +3,6 @@
  * simulation runs on either this module or a patched copy of it. To create such a copy,
  * `patched-core.ts` replaces source lines in `src/core`, which injects a bug or varies a constant.
  */
-export { createDaemonState, isInUse } from '../../src/core/daemon-state.ts';
-export { needsLocks, nextWakeup, step } from '../../src/core/daemon.ts';
+export { createDaemonState, isInUse } from '../../src/core/state/daemon-state.ts';
+export { needsLocks, nextWakeup, step } from '../../src/core/daemon/daemon.ts';
 export { builtinPolicies } from '../../src/core/placement/cost.ts';

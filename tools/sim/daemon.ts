@@ -3,10 +3,10 @@
  * clients. The daemon can be killed, restarted, or stalled as it would be on an overloaded node.
  */
 import type { Cluster } from '../../src/core/cluster/cluster.ts';
-import type { DaemonState, Effect, Measurement } from '../../src/core/daemon-state.ts';
-import type { DaemonEvent } from '../../src/core/daemon.ts';
+import type { DaemonState, Effect, Measurement } from '../../src/core/state/daemon-state.ts';
+import type { DaemonEvent } from '../../src/core/daemon/daemon.ts';
 import { type Authenticator, encodeVersion } from '../../src/core/wire/packet.ts';
-import type { ResourceLock } from '../../src/core/load/resource-locks.ts';
+import type { ResourceLock } from '../../src/core/state/resource-locks.ts';
 import type { DaemonPolicy } from '../../src/core/placement/cost.ts';
 import type { ControlReply } from '../../src/core/wire/control.ts';
 import type { ControlRequest } from '../../src/core/wire/control-request.ts';

@@ -5,7 +5,7 @@
  */
 import prettyBytes from 'pretty-bytes';
 import prettyMs from 'pretty-ms';
-import { ageOf } from '../../src/core/gossip/table.ts';
+import { ageOf } from '../../src/core/state/report-table.ts';
 import { type Goal, meanOf, quantileOf, type Row, createRow } from './report.ts';
 import { listSeeds, type SimOptions } from './options.ts';
 import { createWorld, type WorldNode } from './world.ts';

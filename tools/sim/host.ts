@@ -3,7 +3,7 @@
  * report. All runnable threads share the CPUs equally (processor sharing). While the jobs need more
  * memory than the host has, the host thrashes and runs ten times slower.
  */
-import type { Measurement } from '../../src/core/daemon-state.ts';
+import type { Measurement } from '../../src/core/state/daemon-state.ts';
 import type { VirtualClock } from './clock.ts';
 
 /** The hardware of a simulated host. */

@@ -1,5 +1,5 @@
 /** Reads a daemon's gossip table, for checks and tests. */
-import { ageOf, type Table } from '../../src/core/gossip/table.ts';
+import { ageOf, type Table } from '../../src/core/state/report-table.ts';
 import {
   decodeLoadReport,
   LOAD_REPORT_BYTES,

@@ -3,9 +3,9 @@
  * node has a daemon and a model of its hardware (`host.ts`).
  */
 import { type ClusterNode, createRoster, defaultNode } from '../../src/core/cluster/cluster.ts';
-import type { Measurement } from '../../src/core/daemon-state.ts';
+import type { Measurement } from '../../src/core/state/daemon-state.ts';
 import type { LocalGpu } from '../../src/core/gpus.ts';
-import type { ResourceLock } from '../../src/core/load/resource-locks.ts';
+import type { ResourceLock } from '../../src/core/state/resource-locks.ts';
 import { type VirtualClock, createVirtualClock } from './clock.ts';
 import * as unmodifiedCore from './core.ts';
 import { type Core, createDaemon, type Daemon, type StepObserver } from './daemon.ts';

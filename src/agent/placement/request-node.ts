@@ -1,7 +1,7 @@
 /** Requests a node for a command from dshd. `without-daemon.ts` covers what dshd cannot place. */
 import { availableParallelism, loadavg } from 'node:os';
-import { toAllocation } from '../../core/load/reservation-table.ts';
-import { formatResourceLock } from '../../core/load/resource-locks.ts';
+import { toAllocation } from '../../core/state/reservation-table.ts';
+import { formatResourceLock } from '../../core/state/resource-locks.ts';
 import { needsWarmUp } from '../../core/placement/build-commands.ts';
 import { orUndefined } from '../../core/result.ts';
 import type { BuildProfile } from '../../core/wire/build-profile.ts';

@@ -1,7 +1,7 @@
 /** Places the commands that no daemon can place: on a host that the user has named, or locally. */
 import { hostname } from 'node:os';
 import { DEFAULT_POOL } from '../../core/cluster/cluster.ts';
-import { formatResourceLock } from '../../core/load/resource-locks.ts';
+import { formatResourceLock } from '../../core/state/resource-locks.ts';
 import { findNearest } from '../../core/text/nearest.ts';
 import { downStates, type NodeStatus } from '../../core/wire/node-status.ts';
 import { findMembership } from '../../installation/membership.ts';

@@ -2,7 +2,7 @@
  * Keeps a transport connected for as long as any lease on it lasts: detects outages, reconnects,
  * informs the leases' holders, and expires their leases. `dormancy.ts` covers the time without leases.
  */
-import { FAST_RTT_MS } from '../../core/gossip/round-trips.ts';
+import { FAST_RTT_MS } from '../../core/state/round-trips.ts';
 import type { Frame } from '../../core/wire/frame.ts';
 import { log } from '../log.ts';
 import { createDormancy, DORMANT_LEASE_MS } from './dormancy.ts';

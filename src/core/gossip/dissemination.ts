@@ -6,12 +6,18 @@
  * extra report, called a push. Failures are detected by timeout alone: no message announces that a
  * node is down.
  */
-import { buildDigests } from '../jobs/client-jobs.ts';
-import { type Context, isInUse } from '../daemon-state.ts';
-import { packReports, dropExpired, mergeReport, mergeRelayed, TICK_MS } from './table.ts';
+import { buildDigests } from '../daemon/client-jobs.ts';
+import { type Context, isInUse } from '../state/daemon-state.ts';
+import {
+  packReports,
+  dropExpired,
+  mergeReport,
+  mergeRelayed,
+  TICK_MS,
+} from '../state/report-table.ts';
 import { requestPeerTable } from './hello.ts';
 import { listForeignJobs } from '../load/foreign-jobs.ts';
-import { countReservedCpus, releaseDispatcherReservations } from '../load/reservation-table.ts';
+import { countReservedCpus, releaseDispatcherReservations } from '../state/reservation-table.ts';
 import { advanceSequence, localLoad, localReport } from '../load/local-load.ts';
 import { emptyDigest, reconcile } from '../load/reconcile.ts';
 import {
@@ -22,9 +28,9 @@ import {
   pickReportsToRelay,
   relayCount,
 } from './peers.ts';
-import { expireRoundTrips } from './round-trips.ts';
+import { expireRoundTrips } from '../state/round-trips.ts';
 import { sendPacket } from './send.ts';
-import { localGpus } from '../queue/free-resources.ts';
+import { localGpus } from '../load/free-resources.ts';
 import { encodeForeignJobs } from '../wire/foreign-job-list.ts';
 import { encodeGpus } from '../wire/gpu-list.ts';
 import type { StateBody } from '../wire/packet.ts';
@@ -73,7 +79,7 @@ export function disseminate(context: Context): void {
 
 /**
  * Schedules a push if the local load has changed enough since the last report. If it has not,
- * cancels any scheduled push. Call this at the end of every step of the daemon (`../daemon.ts`).
+ * cancels any scheduled push. Call this at the end of every step of the daemon (`../daemon/daemon.ts`).
  */
 export function schedulePush({ state, nowMs }: Context): void {
   if (Math.abs(countReservedCpus(state.reservations) - state.lastSentReservedCpus) >= PUSH_CPUS) {

@@ -3,8 +3,8 @@
  * for their report tables (the load reports that they hold), page by page. A daemon that cannot
  * tell whether a packet is new or replayed challenges the sender to echo a nonce.
  */
-import type { Context, DaemonState } from '../daemon-state.ts';
-import { ageOf, packReports, mergeRelayed, TICK_MS } from './table.ts';
+import type { Context, DaemonState } from '../state/daemon-state.ts';
+import { ageOf, packReports, mergeRelayed, TICK_MS } from '../state/report-table.ts';
 import { drawPeers, dropTimeoutMs } from './peers.ts';
 import { createNonce, sendPacket } from './send.ts';
 import { type PacketBody, WELCOME_REPORTS_MAX } from '../wire/packet.ts';

@@ -10,8 +10,8 @@
  * With up to 33 nodes, every node sends to all others, as in the original dsh. Above a few hundred
  * nodes, the cost per node is constant: 21 packets and 29 kB per second.
  */
-import type { DaemonState, PeerRotation } from '../daemon-state.ts';
-import { ageOf, type Table, TICK_MS } from './table.ts';
+import type { DaemonState, PeerRotation } from '../state/daemon-state.ts';
+import { ageOf, type Table, TICK_MS } from '../state/report-table.ts';
 import { RELAYED_REPORTS_MAX } from '../wire/packet.ts';
 import { AGE_MS_MAX } from '../wire/load-report.ts';
 

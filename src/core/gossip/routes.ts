@@ -2,7 +2,7 @@
 import type { ClusterNode } from '../cluster/cluster.ts';
 import type { Route } from '../wire/node-status.ts';
 import { FAN_OUT_MAX, USABLE_TICKS } from './peers.ts';
-import { TICK_MS } from './table.ts';
+import { TICK_MS } from '../state/report-table.ts';
 
 /**
  * Tunnels are used only if there are at most this many peers, for two reasons. Each peer needs its

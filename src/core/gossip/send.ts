@@ -1,8 +1,8 @@
 /** Builds outgoing packets. */
-import type { Context } from '../daemon-state.ts';
+import type { Context } from '../state/daemon-state.ts';
 import type { PacketBody } from '../wire/packet.ts';
 import { encodePacket } from '../wire/packet-codec.ts';
-import { createTimestamps } from './round-trips.ts';
+import { createTimestamps } from '../state/round-trips.ts';
 
 /**
  * Adds the header to a packet body, authenticates the packet, and appends it to `effects`, the I/O
@@ -10,7 +10,7 @@ import { createTimestamps } from './round-trips.ts';
  */
 export function sendPacket({ state, nowMs, effects }: Context, to: number, body: PacketBody): void {
   // The counter follows the clock, so that a recipient that has just started can recognize old
-  // packets (`replay-protection.ts`).
+  // packets (`../state/replay-protection.ts`).
   const elapsedMs = Math.floor(nowMs - state.startedMs);
   state.packetCounter = Math.max(state.packetCounter + 1, elapsedMs);
   const { timestamp, echo } = createTimestamps(state.roundTrips, to, nowMs);

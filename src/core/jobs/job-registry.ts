@@ -1,12 +1,12 @@
 /**
  * The registry of running and recently finished jobs that this daemon placed. It is for display
- * only and costs one object per job. Reservations are in `../load/reservation-table.ts`.
+ * only and costs one object per job. Reservations are in `../state/reservation-table.ts`.
  */
 import type { JobReport } from '../wire/control-report.ts';
 import type { JobLabel } from '../wire/control-request.ts';
 import { completeReport } from './job-state.ts';
 
-/** The placements, from which `job-list.ts` builds the job list. */
+/** The placements, from which `../daemon/job-list.ts` builds the job list. */
 export interface JobRegistry {
   /** Running and pending jobs, by job ID. */
   readonly unfinished: Map<number, RegisteredJob>;

@@ -1,13 +1,13 @@
 /**
  * Summarizes _foreign jobs_ by owner, for display. A job is foreign if it holds a resource lock on
- * a node that has no reservation for it (`resource-locks.ts`).
+ * a node that has no reservation for it (`../state/resource-locks.ts`).
  */
-import type { DaemonState } from '../daemon-state.ts';
+import type { DaemonState } from '../state/daemon-state.ts';
 import { addCpus } from '../wire/constraints.ts';
 import { formatCount, formatSize } from '../text/quantity.ts';
 import { HAS_FOREIGN_JOBS, LOAD_REPORT_BYTES, readFlags } from '../wire/load-report.ts';
 import type { ForeignJobs } from '../wire/node-status.ts';
-import type { ResourceLock } from './resource-locks.ts';
+import type { ResourceLock } from '../state/resource-locks.ts';
 
 /** Returns a node's foreign jobs, as last reported. The largest holder comes first. */
 export function listForeignJobs(state: DaemonState, nodeIndex: number): readonly ForeignJobs[] {

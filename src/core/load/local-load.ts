@@ -1,13 +1,13 @@
 /** Builds the local node's load report from its last measurement and its reservation table. */
-import type { Context, DaemonState } from '../daemon-state.ts';
+import type { Context, DaemonState } from '../state/daemon-state.ts';
 import type { LoadReport } from '../wire/load-report.ts';
-import { LOAD_TAU_MS, LOADAVG_TAU_MS, unmeasuredLoad } from './load-estimate.ts';
+import { LOAD_TAU_MS, LOADAVG_TAU_MS, unmeasuredLoad } from '../state/load-estimate.ts';
 import {
   countDedicatedCpus,
   countLiveJobs,
   countReservedCpus,
   availableMemoryBytes,
-} from './reservation-table.ts';
+} from '../state/reservation-table.ts';
 
 /**
  * If processes are stalled on memory for more than this fraction of the time (PSI `full`), further

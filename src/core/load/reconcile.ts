@@ -9,7 +9,7 @@ import {
   markFinished,
   markStarted,
   reserve,
-} from './reservation-table.ts';
+} from '../state/reservation-table.ts';
 
 /** A summary of one dispatcher's jobs on one node: their count, and a 16-bit hash of their IDs. */
 export interface JobDigest {

@@ -1,6 +1,6 @@
 /** Corrects a node's measured load with what the build throttle knows about the running builds. */
 import type { BuildActivity } from '../wire/build-profile.ts';
-import type { Candidate } from './policy.ts';
+import type { Candidate } from '../placement-policy.ts';
 
 /** A node's CPU count, which may be fractional, and its load. */
 export interface NodeLoad {

@@ -8,7 +8,7 @@
  * "usable".
  */
 import { type EvaluationContext, evaluateNode } from './evaluate.ts';
-import type { Evaluation } from './placement-state.ts';
+import type { Evaluation } from '../state/placement-state.ts';
 
 /**
  * In a large cluster, each placement evaluates a new sample of at least this many nodes. The best

@@ -23,10 +23,10 @@
  *
  * @see docs/internals/decisions/0001-probe-and-reserve.md
  */
-import type { Context } from '../daemon-state.ts';
+import type { Context } from '../state/daemon-state.ts';
 import { createNonce, sendPacket } from '../gossip/send.ts';
-import { requestReservation } from '../jobs/reservations.ts';
-import { markFinished } from '../load/reservation-table.ts';
+import { requestReservation } from './reservations.ts';
+import { markFinished } from '../state/reservation-table.ts';
 import { recordPlacement, refuseWithoutNode } from './responses.ts';
 import {
   drawShortlist,
@@ -48,7 +48,7 @@ import {
 } from './deadlines.ts';
 import { recordSelection } from './explain.ts';
 import { createEvaluationContext, createEvaluator, hasFreeCpu, evaluateNode } from './evaluate.ts';
-import type { Evaluation, NodeSelection, PlacementRequest } from './placement-state.ts';
+import type { Evaluation, NodeSelection, PlacementRequest } from '../state/placement-state.ts';
 import { applyBuildRules, listNodesToWarm } from './build-commands.ts';
 
 /** A build reacts to a drain, or to the load of other users, at most this much later. */

@@ -3,8 +3,8 @@
  * wins, and ties are broken at random. `dshd --policy` selects a built-in policy or a user's
  * module.
  */
-import { FAST_RTT_MS } from '../gossip/round-trips.ts';
-import type { Candidate, Cost, JobResources, Policy } from './policy.ts';
+import { FAST_RTT_MS } from '../state/round-trips.ts';
+import type { Candidate, Cost, JobResources, Policy } from '../placement-policy.ts';
 
 /** A policy as the daemon uses it, whether built in or loaded from a module. */
 export interface DaemonPolicy extends Policy {

@@ -2,11 +2,11 @@
  * Decides how long a selection (`choose-node.ts`) waits for which nodes. The timeouts are those of
  * a fast link, and each node gets the delay of its own link in addition.
  */
-import type { Context } from '../daemon-state.ts';
-import { linkDelayMs } from '../gossip/round-trips.ts';
+import type { Context } from '../state/daemon-state.ts';
+import { linkDelayMs } from '../state/round-trips.ts';
 import type { JobConstraints } from '../wire/constraints.ts';
 import { createEvaluator } from './evaluate.ts';
-import type { Evaluation, NodeSelection } from './placement-state.ts';
+import type { Evaluation, NodeSelection } from '../state/placement-state.ts';
 
 /**
  * The daemon first contacts only the cheapest node on the shortlist. That node has this long to

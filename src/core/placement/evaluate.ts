@@ -1,10 +1,10 @@
 /** Evaluates a node for one more job: computes its cost, or determines why it is excluded. */
-import type { Context, DaemonState } from '../daemon-state.ts';
-import { ageOf, msSinceLastSeen, type Table } from '../gossip/table.ts';
+import type { Context, DaemonState } from '../state/daemon-state.ts';
+import { ageOf, msSinceLastSeen, type Table } from '../state/report-table.ts';
 import { usableAgeMs } from '../gossip/peers.ts';
-import { estimateRttMs } from '../gossip/round-trips.ts';
+import { estimateRttMs } from '../state/round-trips.ts';
 import { localReport } from '../load/local-load.ts';
-import { countFreeGpus } from '../queue/free-resources.ts';
+import { countFreeGpus } from '../load/free-resources.ts';
 import { formatDuration } from '../text/quantity.ts';
 import {
   decodeLoadReport,
@@ -15,7 +15,7 @@ import {
 import type { JobConstraints } from '../wire/constraints.ts';
 import type { BuildActivity } from '../wire/build-profile.ts';
 import { addBuildLoad } from './build-load.ts';
-import type { Candidate, JobResources } from './policy.ts';
+import type { Candidate, JobResources } from '../placement-policy.ts';
 import {
   type Exclusion,
   exclusionNotes,
@@ -24,7 +24,7 @@ import {
   type LastResort,
   lastResortNotes,
   type NodeSelection,
-} from './placement-state.ts';
+} from '../state/placement-state.ts';
 import { findRestriction } from './restrictions.ts';
 
 /**

@@ -6,9 +6,9 @@ import prettyMilliseconds from 'pretty-ms';
 import { listPlacements } from '../jobs/job-registry.ts';
 import { computeJobClass } from '../queue/capacity.ts';
 import { listHolders } from '../queue/pending-reasons.ts';
-import { toResourceRequest } from '../queue/resource-request.ts';
-import type { PendingJob } from '../queue/queue-state.ts';
-import type { Context } from '../daemon-state.ts';
+import { toResourceRequest } from '../wire/resource-request.ts';
+import type { PendingJob } from '../state/queue-state.ts';
+import type { Context } from '../state/daemon-state.ts';
 import { formatRtt, formatSize } from '../text/quantity.ts';
 import type { TextColumn } from '../text/text-table.ts';
 import type { ControlReply } from '../wire/control.ts';
@@ -22,7 +22,7 @@ import {
   evaluateNode,
   summarizeExclusion,
 } from './evaluate.ts';
-import type { NodeSelection, Evaluation, StoredDecision } from './placement-state.ts';
+import type { NodeSelection, Evaluation, StoredDecision } from '../state/placement-state.ts';
 
 /** How many decisions are retained. */
 const DECISIONS_MAX = 256;

@@ -1,9 +1,9 @@
 /** Finds out whether a job stays on the local node for lack of any other. */
-import type { Context } from '../daemon-state.ts';
+import type { Context } from '../state/daemon-state.ts';
 import { usableAgeMs } from '../gossip/peers.ts';
-import { ageOf } from '../gossip/table.ts';
+import { ageOf } from '../state/report-table.ts';
 import type { JobConstraints } from '../wire/constraints.ts';
-import type { Evaluation } from './placement-state.ts';
+import type { Evaluation } from '../state/placement-state.ts';
 import { findRestriction } from './restrictions.ts';
 
 /** Returns the reason if there are other nodes for a client's job, but none of them is usable. */

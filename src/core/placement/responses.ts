@@ -2,16 +2,16 @@
  * Builds the responses to placement requests: a job's placement, the best node, the ranked node
  * list, and refusals.
  */
-import type { Context, DaemonState } from '../daemon-state.ts';
-import { estimateRttMs } from '../gossip/round-trips.ts';
+import type { Context, DaemonState } from '../state/daemon-state.ts';
+import { estimateRttMs } from '../state/round-trips.ts';
 import { createNonce } from '../gossip/send.ts';
 import { registerJob } from '../jobs/job-registry.ts';
-import { assignLockId, grantLock } from '../jobs/reservations.ts';
+import { assignLockId, grantLock } from './reservations.ts';
 import { listForeignJobs } from '../load/foreign-jobs.ts';
-import { countReservedCpus } from '../load/reservation-table.ts';
-import { countGpus, getAccountId, isAccounted } from '../queue/accounts.ts';
-import { listReportedGpus } from '../queue/free-resources.ts';
-import { getLender } from '../queue/resource-request.ts';
+import { countReservedCpus } from '../state/reservation-table.ts';
+import { countGpus, getAccountId, isAccounted } from '../admission/accounts.ts';
+import { listReportedGpus } from '../load/free-resources.ts';
+import { getLender } from '../wire/resource-request.ts';
 import type { Placement } from '../wire/control.ts';
 import type { NodeStatus, NodeState } from '../wire/node-status.ts';
 import { decodeVersion } from '../wire/packet.ts';
@@ -27,7 +27,7 @@ import {
   type Evaluation,
   type EvaluationRequest,
   type PlacementRequest,
-} from './placement-state.ts';
+} from '../state/placement-state.ts';
 import { explainIsolation, isDown } from './reachability.ts';
 import { getMountSupport } from './restrictions.ts';
 

@@ -1,5 +1,5 @@
 /** Applies what a node advertises about the jobs that it can take, whatever its load. */
-import type { DaemonState } from '../daemon-state.ts';
+import type { DaemonState } from '../state/daemon-state.ts';
 import type { JobConstraints } from '../wire/constraints.ts';
 import {
   LOAD_REPORT_BYTES,

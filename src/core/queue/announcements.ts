@@ -1,15 +1,20 @@
 /** Decides which pending requests a dispatcher announces to which nodes, in PENDING packets. */
-import type { Context, PlacedJob } from '../daemon-state.ts';
+import type { Context, PlacedJob } from '../state/daemon-state.ts';
 import { sendPacket } from '../gossip/send.ts';
 import { evaluateNodes, findCheapest } from '../placement/candidates.ts';
 import { PROBE_TIMEOUT_MS } from '../placement/deadlines.ts';
 import { createEvaluationContext, evaluateNode } from '../placement/evaluate.ts';
 import { encodePendingRequests, PENDING_REQUESTS_MAX } from '../wire/queue-packets.ts';
-import { listAccounts } from './accounts.ts';
+import { listAccounts } from '../admission/accounts.ts';
 import { canServe, getJobClass, type JobClassCache, resolveConstraints } from './capacity.ts';
-import { receivePendingRequests } from './node-queue.ts';
-import type { Account, PendingJob } from './queue-state.ts';
-import { getLender, isLarge, type PendingRequest, toResourceRequest } from './resource-request.ts';
+import { receivePendingRequests } from '../admission/node-queue.ts';
+import type { Account, PendingJob } from '../state/queue-state.ts';
+import {
+  getLender,
+  isLarge,
+  type PendingRequest,
+  toResourceRequest,
+} from '../wire/resource-request.ts';
 
 /**
  * In a large cluster, the pending requests of each _job class_ (jobs with the same client and

@@ -2,8 +2,8 @@
  * Determines which nodes have the capacity for a resource request, whether or not that capacity is
  * free now.
  */
-import type { Context, DaemonState } from '../daemon-state.ts';
-import { TICK_MS } from '../gossip/table.ts';
+import type { Context, DaemonState } from '../state/daemon-state.ts';
+import { TICK_MS } from '../state/report-table.ts';
 import type { Gpu } from '../gpus.ts';
 import { byCost } from '../placement/candidates.ts';
 import { explainRefusal } from '../placement/responses.ts';
@@ -11,7 +11,7 @@ import {
   type Evaluation,
   exclusionNotes,
   type PlacementRequest,
-} from '../placement/placement-state.ts';
+} from '../state/placement-state.ts';
 import { findRestriction } from '../placement/restrictions.ts';
 import { createEvaluationContext, findUserExclusion, evaluateNode } from '../placement/evaluate.ts';
 import type { Result } from '../result.ts';
@@ -22,9 +22,9 @@ import {
   describeAvailability,
   describeForeignHolders,
 } from './pending-reasons.ts';
-import { getCapacity, listEmptiestSharedGpus, listNodeGpus } from './free-resources.ts';
-import { getLender, type ResourceRequest, toResourceRequest } from './resource-request.ts';
-import type { PendingJob } from './queue-state.ts';
+import { getCapacity, listEmptiestSharedGpus, listNodeGpus } from '../load/free-resources.ts';
+import { getLender, type ResourceRequest, toResourceRequest } from '../wire/resource-request.ts';
+import type { PendingJob } from '../state/queue-state.ts';
 
 /** A daemon that has just started knows the cluster's GPUs after this many ticks. */
 const GPU_DISCOVERY_TICKS = 3;

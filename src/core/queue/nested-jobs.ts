@@ -3,10 +3,10 @@
  * make's jobserver. Otherwise parents could hold all CPUs while they wait for their children. The
  * children that the loan does not cover queue like any other job, so their number stays bounded.
  */
-import type { Context } from '../daemon-state.ts';
+import type { Context } from '../state/daemon-state.ts';
 import { addCpus } from '../wire/constraints.ts';
 import { sendPendingRequests } from './announcements.ts';
-import { getLender } from './resource-request.ts';
+import { getLender } from '../wire/resource-request.ts';
 
 /** Lends each parent's CPUs to its oldest pending children. Children that need more start one at a time. */
 export function lendParentCpus(context: Context): void {

@@ -5,22 +5,22 @@
  * nothing. So the dispatcher probes every better node that has made no offer. A node sends its offers
  * before it replies, so a reply alone means that it has no room for the job.
  */
-import type { Context, DaemonState } from '../daemon-state.ts';
+import type { Context, DaemonState } from '../state/daemon-state.ts';
 import { createNonce, sendPacket } from '../gossip/send.ts';
 import type { GrantedGpu } from '../gpus.ts';
-import { requestReservation } from '../jobs/reservations.ts';
+import { requestReservation } from '../placement/reservations.ts';
 import { evaluateNodes, findCheapest, ranksBefore } from '../placement/candidates.ts';
 import { createEvaluationContext, evaluateNode, hasFreeCpu } from '../placement/evaluate.ts';
 import { recordOfferChoice } from '../placement/explain.ts';
-import type { Evaluation } from '../placement/placement-state.ts';
+import type { Evaluation } from '../state/placement-state.ts';
 import { recordPlacement } from '../placement/responses.ts';
 import { addCpus } from '../wire/constraints.ts';
 import { giveHeadStart, sendPendingRequests, sendPendingRequestsTo } from './announcements.ts';
 import { resolveConstraints } from './capacity.ts';
-import { applyGrant } from './free-resources.ts';
-import { removeOffer } from './node-queue.ts';
-import type { PendingJob } from './queue-state.ts';
-import { getLender } from './resource-request.ts';
+import { applyGrant } from '../load/free-resources.ts';
+import { removeOffer } from '../admission/node-queue.ts';
+import type { PendingJob } from '../state/queue-state.ts';
+import { getLender } from '../wire/resource-request.ts';
 
 /**
  * The longest wait for better nodes, which is half the lifetime of an offer. A node that misses it is

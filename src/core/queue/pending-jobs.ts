@@ -6,17 +6,17 @@
  * dispatcher accepts the best of the resulting offers (`offers.ts`).
  */
 import { formatDuration } from '../text/quantity.ts';
-import type { Context } from '../daemon-state.ts';
+import type { Context } from '../state/daemon-state.ts';
 import { registerFinish, registerJob } from '../jobs/job-registry.ts';
 import { refuse } from '../placement/responses.ts';
-import type { PlacementRequest } from '../placement/placement-state.ts';
+import type { PlacementRequest } from '../state/placement-state.ts';
 import { computeJobClass, checkSatisfiable, getJobClass, type JobClassCache } from './capacity.ts';
 import { declineOffers } from './offers.ts';
-import { getAccountId, resolveSubmissionTime } from './accounts.ts';
+import { getAccountId, resolveSubmissionTime } from '../admission/accounts.ts';
 import { announceJob, sendPendingRequests } from './announcements.ts';
 import { describeResources } from './pending-reasons.ts';
-import { toResourceRequest } from './resource-request.ts';
-import type { PendingJob } from './queue-state.ts';
+import { toResourceRequest } from '../wire/resource-request.ts';
+import type { PendingJob } from '../state/queue-state.ts';
 
 /**
  * For this long after startup, the daemon trusts what clients say about how long their jobs have

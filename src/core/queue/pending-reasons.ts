@@ -1,10 +1,10 @@
 /** Formats pending reasons: the text that tells users why a job has not started. */
-import type { Context, DaemonState } from '../daemon-state.ts';
+import type { Context, DaemonState } from '../state/daemon-state.ts';
 import { type Gpu, shareableBytes } from '../gpus.ts';
 import { describeForeignJobs, listForeignJobs } from '../load/foreign-jobs.ts';
 import { formatCount, formatDuration, formatSize } from '../text/quantity.ts';
-import { listNodeGpus } from './free-resources.ts';
-import type { ResourceRequest } from './resource-request.ts';
+import { listNodeGpus } from '../load/free-resources.ts';
+import type { ResourceRequest } from '../wire/resource-request.ts';
 
 const LISTED_NODES_MAX = 3;
 const LISTED_HOLDERS_MAX = 64;

@@ -1,16 +1,16 @@
 /**
  * Drives the daemon's two roles in queueing. As a node, it has a queue of requests for its
- * resources (`node-queue.ts`). As a dispatcher, it has the pending jobs that its own clients
+ * resources (`../admission/node-queue.ts`). As a dispatcher, it has the pending jobs that its own clients
  * submitted (`pending-jobs.ts`).
  */
-import type { Context } from '../daemon-state.ts';
+import type { Context } from '../state/daemon-state.ts';
 import { sendPacket } from '../gossip/send.ts';
 import { advanceSequence, localReport } from '../load/local-load.ts';
 import { encodeLoadReport } from '../wire/load-report.ts';
 import { encodeOffer } from '../wire/queue-packets.ts';
 import { sendPendingRequests } from './announcements.ts';
 import { lendParentCpus } from './nested-jobs.ts';
-import { expireQueue, makeOffers } from './node-queue.ts';
+import { expireQueue, makeOffers } from '../admission/node-queue.ts';
 import { placeNextJob, receiveOffer } from './offers.ts';
 import { expirePendingJobs } from './pending-jobs.ts';
 

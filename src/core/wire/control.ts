@@ -13,7 +13,7 @@
  */
 import * as v from 'valibot';
 import { grantedGpuSchema } from '../gpus.ts';
-import { lockGrantSchema } from '../load/resource-locks.ts';
+import { lockGrantSchema } from '../state/resource-locks.ts';
 import { type Infer, nonNegative, parseJson, unsigned } from '../schema.ts';
 import type { DaemonInfo, Counters, DecisionReport, JobReport } from './control-report.ts';
 import type { ControlRequest } from './control-request.ts';

@@ -42,7 +42,7 @@
  * and UDP headers (122 with IPv6). One with 65 reports is 1,354 bytes.
  */
 import type { LoadReport } from './load-report.ts';
-import type { Allocation } from '../load/reservation-table.ts';
+import type { Allocation } from '../state/reservation-table.ts';
 
 /**
  * The version of the datagram protocol.
@@ -112,7 +112,7 @@ export interface PacketHeader {
   readonly counter: number;
 }
 
-/** The header fields that measure the round-trip time (`../gossip/round-trips.ts`). */
+/** The header fields that measure the round-trip time (`../state/round-trips.ts`). */
 export interface PacketTimestamps {
   readonly timestamp: number;
   readonly echo: number;

@@ -25,7 +25,7 @@
  *     id        1  length, followed by the text
  */
 import { type GrantedGpu, MEBIBYTE } from '../gpus.ts';
-import { HELD_SCALE, type PendingRequest } from '../queue/resource-request.ts';
+import { HELD_SCALE, type PendingRequest } from './resource-request.ts';
 import { createReader, createWriter } from './bytes.ts';
 import { MILLICPUS_PER_CPU, toMillicpus } from './constraints.ts';
 import { decodeMemory, encodeMemory, LOAD_REPORT_BYTES } from './load-report.ts';

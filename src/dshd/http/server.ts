@@ -5,7 +5,7 @@
  */
 import { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import { join } from 'node:path';
-import { HISTORY_STEP_MS } from '../../core/history.ts';
+import { HISTORY_STEP_MS } from '../../core/daemon/history.ts';
 import type { ErrorResponse } from '../../core/wire/web-api.ts';
 import { describeError } from '../../os/system-error.ts';
 import { isLoopback } from '../address-resolver.ts';

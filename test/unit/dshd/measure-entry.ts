@@ -8,7 +8,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Measurement } from '../../../src/core/daemon-state.ts';
+import type { Measurement } from '../../../src/core/state/daemon-state.ts';
 import { createMeasurer } from '../../../src/dshd/measure.ts';
 
 const WAIT_MS = 10_000;

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { rolldown } from 'rolldown';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Measurement } from '../../../src/core/daemon-state.ts';
+import type { Measurement } from '../../../src/core/state/daemon-state.ts';
 
 const MIB = 1024 ** 2;
 const LIMIT_BYTES = 512 * MIB;

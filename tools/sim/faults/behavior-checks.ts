@@ -2,8 +2,8 @@
  * Checks invariants I5 to I10, which concern how daemons handle packets and requests. `suite.ts`
  * lists all invariants, and `CheckHooks` in `scenario.ts` says when each callback runs.
  */
-import type { DaemonState } from '../../../src/core/daemon-state.ts';
-import { linkDelayMs } from '../../../src/core/gossip/round-trips.ts';
+import type { DaemonState } from '../../../src/core/state/daemon-state.ts';
+import { linkDelayMs } from '../../../src/core/state/round-trips.ts';
 import { packetOffsets, packetTypes } from '../../../src/core/wire/packet.ts';
 import { AGENT_CLIENT_ID } from '../daemon.ts';
 import type { Check } from './scenario.ts';

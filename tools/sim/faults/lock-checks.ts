@@ -1,5 +1,5 @@
 /** Checks invariant I11, which concerns the jobs of `resource-users.ts`. */
-import type { Offer } from '../../../src/core/queue/queue-state.ts';
+import type { Offer } from '../../../src/core/state/queue-state.ts';
 import type { WorldNode } from '../world.ts';
 import { sumResources } from './resource-users.ts';
 import type { Check } from './scenario.ts';

@@ -60,12 +60,12 @@ export const mutations: readonly Mutation[] = [
     invariant: 'I1',
     patches: [
       {
-        file: 'gossip/table.ts',
+        file: 'state/report-table.ts',
         find: 'if (isLatest && (stored - sequence) >>> 0 > TICK_SEQUENCES) return true;',
         replace: '',
       },
       {
-        file: 'gossip/table.ts',
+        file: 'state/report-table.ts',
         find: 'return sequence !== stored && (sequence - stored) >>> 0 < 0x80000000;',
         replace: 'return sequence > stored;',
       },
@@ -77,7 +77,7 @@ export const mutations: readonly Mutation[] = [
     invariant: 'I1',
     patches: [
       {
-        file: 'gossip/table.ts',
+        file: 'state/report-table.ts',
         find: 'if (isLatest && (stored - sequence) >>> 0 > TICK_SEQUENCES) return true;',
         replace: '',
       },
@@ -88,7 +88,7 @@ export const mutations: readonly Mutation[] = [
     invariant: 'I1',
     patches: [
       {
-        file: 'gossip/table.ts',
+        file: 'state/report-table.ts',
         find: 'if (isKnown && !isNewer(sequence, readSequence(table.reports, row), isLatest)) return false;',
         replace: 'if (isKnown) return false;',
       },
@@ -110,7 +110,7 @@ export const mutations: readonly Mutation[] = [
     invariant: 'I2',
     patches: [
       {
-        file: 'gossip/table.ts',
+        file: 'state/report-table.ts',
         find: 'writeAge(packed, at, ageOf(table, nodeIndex, nowMs));',
         replace: 'writeAge(packed, at, 0);',
       },
@@ -121,7 +121,7 @@ export const mutations: readonly Mutation[] = [
     invariant: 'I2',
     patches: [
       {
-        file: 'gossip/table.ts',
+        file: 'state/report-table.ts',
         find: 'table.measuredMs[nodeIndex] = Math.floor(nowMs - readAgeMs(bytes, at));',
         replace: 'table.measuredMs[nodeIndex] = Math.floor(nowMs);',
       },
@@ -155,7 +155,7 @@ export const mutations: readonly Mutation[] = [
     invariant: 'I4',
     patches: [
       {
-        file: 'load/reservation-table.ts',
+        file: 'state/reservation-table.ts',
         find: 'else queueImpulse(reservations, -entry.cpus, nowMs);',
         replace: 'else reservations.startingCpus -= entry.cpus;',
       },
@@ -166,7 +166,7 @@ export const mutations: readonly Mutation[] = [
     invariant: 'I4',
     patches: [
       {
-        file: 'load/load-estimate.ts',
+        file: 'state/load-estimate.ts',
         find: '* decaySince(correction.sampledMs);',
         replace: '* 1;',
       },
@@ -177,7 +177,7 @@ export const mutations: readonly Mutation[] = [
     invariant: 'I5',
     patches: [
       {
-        file: 'gossip/replay-protection.ts',
+        file: 'state/replay-protection.ts',
         find: "if (counter <= stateCounters[nodeIndex]!) return 'replayed';",
         replace: '',
       },
@@ -188,7 +188,7 @@ export const mutations: readonly Mutation[] = [
     invariant: 'I5',
     patches: [
       {
-        file: 'gossip/replay-protection.ts',
+        file: 'state/replay-protection.ts',
         find: "if (window[predecessorIndex] === counter) return 'replayed';",
         replace: '',
       },
@@ -197,7 +197,7 @@ export const mutations: readonly Mutation[] = [
   {
     description: 'a daemon accepts a packet whose message authentication code is wrong',
     invariant: 'I5',
-    patches: [{ file: 'gossip/receive.ts', find: 'if (refusal) return refusal;', replace: '' }],
+    patches: [{ file: 'daemon/receive.ts', find: 'if (refusal) return refusal;', replace: '' }],
   },
   {
     // This mutation needs two patches, because either one alone does not violate the invariant.
@@ -232,7 +232,7 @@ export const mutations: readonly Mutation[] = [
     invariant: 'I7',
     patches: [
       {
-        file: 'jobs/client-jobs.ts',
+        file: 'daemon/client-jobs.ts',
         find: 'for (const job of jobs) finishJob(context, client, job);',
         replace: 'void jobs;',
       },
@@ -282,7 +282,7 @@ export const mutations: readonly Mutation[] = [
     invariant: 'I11',
     patches: [
       {
-        file: 'load/reservation-table.ts',
+        file: 'state/reservation-table.ts',
         find: 'return dedicatedCpus + foreignCpus;',
         replace: 'return dedicatedCpus;',
       },
@@ -293,7 +293,7 @@ export const mutations: readonly Mutation[] = [
     invariant: 'I11',
     patches: [
       {
-        file: 'load/reservation-table.ts',
+        file: 'state/reservation-table.ts',
         find: 'reservations.hasStaleLocks = true;',
         replace: '',
       },
@@ -304,7 +304,7 @@ export const mutations: readonly Mutation[] = [
     invariant: 'I11',
     patches: [
       {
-        file: 'jobs/reservations.ts',
+        file: 'placement/reservations.ts',
         find: 'allocation.lockId !== undefined || ',
         replace: '!allocation.lockId && ',
       },

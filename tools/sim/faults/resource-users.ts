@@ -4,8 +4,8 @@
  * daemon. Some commands belong to another cluster, so that no daemon has a reservation for them.
  */
 import { nodeId } from '../../../src/core/cluster/cluster.ts';
-import type { DaemonState } from '../../../src/core/daemon-state.ts';
-import type { ResourceLock } from '../../../src/core/load/resource-locks.ts';
+import type { DaemonState } from '../../../src/core/state/daemon-state.ts';
+import type { ResourceLock } from '../../../src/core/state/resource-locks.ts';
 import { defaultConstraints } from '../../../src/core/wire/constraints.ts';
 import type { ControlReply } from '../../../src/core/wire/control.ts';
 import { exponential, pick, type Random } from '../random.ts';

@@ -3,10 +3,10 @@
  * its reservations and its own load. `suite.ts` lists all invariants, and `CheckHooks` in
  * `scenario.ts` says when each callback runs.
  */
-import type { DaemonState } from '../../../src/core/daemon-state.ts';
+import type { DaemonState } from '../../../src/core/state/daemon-state.ts';
 import { FAN_OUT_MAX, USABLE_TICKS } from '../../../src/core/gossip/peers.ts';
-import { TICK_MS } from '../../../src/core/gossip/table.ts';
-import { LOAD_TAU_MS, unmeasuredLoad } from '../../../src/core/load/load-estimate.ts';
+import { TICK_MS } from '../../../src/core/state/report-table.ts';
+import { LOAD_TAU_MS, unmeasuredLoad } from '../../../src/core/state/load-estimate.ts';
 import { localLoad } from '../../../src/core/load/local-load.ts';
 import { decodePacket } from '../../../src/core/wire/packet-codec.ts';
 import { getReport } from '../table-report.ts';

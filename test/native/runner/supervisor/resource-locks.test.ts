@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { parseResourceLocks } from '../../../../src/core/load/resource-locks.ts';
+import { parseResourceLocks } from '../../../../src/core/state/resource-locks.ts';
 import { startRunner, toBytes } from '../../../fixtures/runner.ts';
 import { nativeRunner } from '../../program.ts';
 

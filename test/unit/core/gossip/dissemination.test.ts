@@ -6,8 +6,8 @@
  */
 import { describe, expect, it } from 'vitest';
 import { nodeId } from '../../../../src/core/cluster/cluster.ts';
-import { knownNodes } from '../../../../src/core/daemon.ts';
-import { ageOf } from '../../../../src/core/gossip/table.ts';
+import { knownNodes } from '../../../../src/core/daemon/daemon.ts';
+import { ageOf } from '../../../../src/core/state/report-table.ts';
 import { createVirtualCluster, type VirtualCluster } from '../../../fixtures/virtual-cluster.ts';
 
 const TICK_MS = 1500;

@@ -3,7 +3,7 @@
  * its peers down.
  */
 import { describe, expect, it } from 'vitest';
-import { knownNodes } from '../../../../src/core/daemon.ts';
+import { knownNodes } from '../../../../src/core/daemon/daemon.ts';
 import type { NodeStatus } from '../../../../src/core/wire/node-status.ts';
 import {
   LATENESS_MAX,

@@ -2,8 +2,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { builtinPolicies } from '../../../../src/core/placement/cost.ts';
-import type { Candidate } from '../../../../src/core/placement/policy.ts';
-import type { Evaluation } from '../../../../src/core/placement/placement-state.ts';
+import type { Candidate } from '../../../../src/core/placement-policy.ts';
+import type { Evaluation } from '../../../../src/core/state/placement-state.ts';
 import { applyBuildRules } from '../../../../src/core/placement/build-commands.ts';
 import type { BuildProfile } from '../../../../src/core/wire/build-profile.ts';
 import { createVirtualCluster, unconstrained } from '../../../fixtures/virtual-cluster.ts';

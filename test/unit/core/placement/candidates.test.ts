@@ -5,7 +5,7 @@ import {
   drawWeighted,
   ranksBefore,
 } from '../../../../src/core/placement/candidates.ts';
-import type { Evaluation } from '../../../../src/core/placement/placement-state.ts';
+import type { Evaluation } from '../../../../src/core/state/placement-state.ts';
 import { createRandom } from '../../../../tools/sim/random.ts';
 
 function createNodes(count: number, costOf: (nodeIndex: number) => number = () => 0): Evaluation[] {

@@ -2,7 +2,7 @@
  * Tests node selection, which saves a round trip by reserving the node that it expects to be best.
  */
 import { describe, expect, it } from 'vitest';
-import { countLiveJobs } from '../../../../src/core/load/reservation-table.ts';
+import { countLiveJobs } from '../../../../src/core/state/reservation-table.ts';
 import type { ControlReply } from '../../../../src/core/wire/control.ts';
 import { decodePacket } from '../../../../src/core/wire/packet-codec.ts';
 import {

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { builtinPolicies } from '../../../../src/core/placement/cost.ts';
-import type { Candidate } from '../../../../src/core/placement/policy.ts';
+import type { Candidate } from '../../../../src/core/placement-policy.ts';
 
 const between = (min: number, max: number) => fc.double({ min, max, noNaN: true });
 const job = { cpus: 1, memoryBytes: 0 };

@@ -1,9 +1,9 @@
 /** Tests placement over slow links and with cold nodes, in virtual time. */
 import { describe, expect, it } from 'vitest';
-import { createRoundTrips } from '../../../../src/core/gossip/round-trips.ts';
-import { mergeReport } from '../../../../src/core/gossip/table.ts';
+import { createRoundTrips } from '../../../../src/core/state/round-trips.ts';
+import { mergeReport } from '../../../../src/core/state/report-table.ts';
 import { LOAD_REPORT_BYTES } from '../../../../src/core/wire/load-report.ts';
-import { countLiveJobs } from '../../../../src/core/load/reservation-table.ts';
+import { countLiveJobs } from '../../../../src/core/state/reservation-table.ts';
 import type { BuildProfile } from '../../../../src/core/wire/build-profile.ts';
 import type { JobConstraints } from '../../../../src/core/wire/constraints.ts';
 import type { ControlReply } from '../../../../src/core/wire/control.ts';

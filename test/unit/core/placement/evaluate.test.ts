@@ -1,7 +1,7 @@
 /** Tests how a node's report, the jobs sent to it and its failures add up to its status. */
 import { assert, expect, test } from 'vitest';
 import { createRoster, defaultNode } from '../../../../src/core/cluster/cluster.ts';
-import type { Measurement } from '../../../../src/core/daemon-state.ts';
+import type { Measurement } from '../../../../src/core/state/daemon-state.ts';
 import { evaluateNodes } from '../../../../src/core/placement/candidates.ts';
 import {
   createEvaluationContext,

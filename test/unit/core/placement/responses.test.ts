@@ -1,6 +1,6 @@
 /** Tests the responses to `place`, and to `best`, whose client will not report the job's progress. */
 import { expect, test } from 'vitest';
-import { knownNodes } from '../../../../src/core/daemon.ts';
+import { knownNodes } from '../../../../src/core/daemon/daemon.ts';
 import { countChoices, createVirtualCluster } from '../../../fixtures/virtual-cluster.ts';
 
 const names = ['h1', 'h2', 'h3', 'h4'];

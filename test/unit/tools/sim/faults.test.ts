@@ -61,7 +61,7 @@ describe('mutations', () => {
   });
 
   it('that do not match the core are rejected', async () => {
-    const patch = { file: 'gossip/table.ts', find: 'no such line', replace: '' };
+    const patch = { file: 'state/report-table.ts', find: 'no such line', replace: '' };
     await expect(loadPatchedCore([patch])).rejects.toThrow("0 occurrences of 'no such line'");
   });
 });

@@ -1,6 +1,6 @@
 /** Tests how clients resume their running jobs after the daemon restarts. */
 import { expect, test } from 'vitest';
-import { countLiveJobs } from '../../../../src/core/load/reservation-table.ts';
+import { countLiveJobs } from '../../../../src/core/state/reservation-table.ts';
 import { createVirtualCluster } from '../../../fixtures/virtual-cluster.ts';
 
 const GIB = 2 ** 30;

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { nodeId } from '../../../../src/core/cluster/cluster.ts';
-import { isInUse } from '../../../../src/core/daemon-state.ts';
+import { isInUse } from '../../../../src/core/state/daemon-state.ts';
 import {
   createRoundTrips,
   createTimestamps,
@@ -10,8 +10,8 @@ import {
   expireRoundTrips,
   FAST_RTT_MS,
   recordTimestamps,
-} from '../../../../src/core/gossip/round-trips.ts';
-import { TICK_MS } from '../../../../src/core/gossip/table.ts';
+} from '../../../../src/core/state/round-trips.ts';
+import { TICK_MS } from '../../../../src/core/state/report-table.ts';
 import { packetOffsets, packetTypes } from '../../../../src/core/wire/packet.ts';
 import { createVirtualCluster, type VirtualCluster } from '../../../fixtures/virtual-cluster.ts';
 

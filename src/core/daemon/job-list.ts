@@ -1,10 +1,10 @@
 /** Builds the daemon's job list from its own placements and the published detached jobs. */
-import type { DaemonState } from '../daemon-state.ts';
+import type { DaemonState } from '../state/daemon-state.ts';
 import type { JobReport } from '../wire/control-report.ts';
-import { orderJobs } from './job-order.ts';
-import { listPlacements } from './job-registry.ts';
-import { isForeground, jobKey } from './job-state.ts';
-import { listPublishedJobs } from './published-jobs.ts';
+import { orderJobs } from '../jobs/job-order.ts';
+import { listPlacements } from '../jobs/job-registry.ts';
+import { isForeground, jobKey } from '../jobs/job-state.ts';
+import { listPublishedJobs } from '../jobs/published-jobs.ts';
 
 /** Returns the pending, running and recent jobs of all users, in the order of `orderJobs`. */
 export function listJobs(state: DaemonState, nowMs: number): JobReport[] {

@@ -2,19 +2,19 @@
  * The lifecycle of the jobs that this daemon placed: handles the starts and exits that clients
  * report, and notifies each job's node.
  */
-import type { Backoff, Client, Context, PlacedJob } from '../daemon-state.ts';
-import { estimateRttMs } from '../gossip/round-trips.ts';
+import type { Backoff, Client, Context, PlacedJob } from '../state/daemon-state.ts';
+import { estimateRttMs } from '../state/round-trips.ts';
 import { sendPacket } from '../gossip/send.ts';
-import { TICK_MS } from '../gossip/table.ts';
-import { markFinished, markStarted, toAllocation } from '../load/reservation-table.ts';
+import { TICK_MS } from '../state/report-table.ts';
+import { markFinished, markStarted, toAllocation } from '../state/reservation-table.ts';
 import { addJobToHash, emptyDigest, type JobDigest } from '../load/reconcile.ts';
 import { recordPlacement, refuse } from '../placement/responses.ts';
 import { endTurn } from '../queue/announcements.ts';
 import { withdrawJob } from '../queue/pending-jobs.ts';
 import type { ControlRequest, JobLabel } from '../wire/control-request.ts';
 import { defaultConstraints } from '../wire/constraints.ts';
-import { registerFinish, registerJob, registerStart } from './job-registry.ts';
-import { requestReservation } from './reservations.ts';
+import { registerFinish, registerJob, registerStart } from '../jobs/job-registry.ts';
+import { requestReservation } from '../placement/reservations.ts';
 
 /** Registers a new connection to the control socket. */
 export function openClient({ state }: Context, client: number): void {

@@ -2,12 +2,12 @@
  * Hands a _provisional_ placement over to the client that runs the job. The job service waits for
  * resources on behalf of a detached job, so that a pending job needs no process of its own.
  */
-import type { Context, PlacedJob } from '../daemon-state.ts';
+import type { Context, PlacedJob } from '../state/daemon-state.ts';
 import { findUserExclusion } from '../placement/evaluate.ts';
-import type { PlacementRequest } from '../placement/placement-state.ts';
-import { toResourceRequest } from '../queue/resource-request.ts';
+import type { PlacementRequest } from '../state/placement-state.ts';
+import { toResourceRequest } from '../wire/resource-request.ts';
 import { finishJob } from './client-jobs.ts';
-import { registerJob } from './job-registry.ts';
+import { registerJob } from '../jobs/job-registry.ts';
 
 /**
  * Responds to a request with the provisional placement of the same detached job. Returns false if

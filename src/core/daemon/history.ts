@@ -1,10 +1,10 @@
 /** Time series of every node's load and memory use over the last hour, at about 4 kB per node. */
-import type { DaemonState } from './daemon-state.ts';
-import { ageOf } from './gossip/table.ts';
-import { localReport } from './load/local-load.ts';
-import { usableAgeMs } from './gossip/peers.ts';
-import type { HistoryResponse } from './wire/web-api.ts';
-import { LOAD_REPORT_BYTES, decodeLoadReport, type LoadReport } from './wire/load-report.ts';
+import type { DaemonState } from '../state/daemon-state.ts';
+import { ageOf } from '../state/report-table.ts';
+import { localReport } from '../load/local-load.ts';
+import { usableAgeMs } from '../gossip/peers.ts';
+import type { HistoryResponse } from '../wire/web-api.ts';
+import { LOAD_REPORT_BYTES, decodeLoadReport, type LoadReport } from '../wire/load-report.ts';
 
 /** The time between two points. */
 export const HISTORY_STEP_MS = 10_000;

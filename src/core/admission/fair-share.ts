@@ -4,8 +4,8 @@
  * @see docs/internals/decisions/0003-distributed-queue.md
  */
 import { compareAccounts } from './accounts.ts';
-import { type FreeResources, tryFit } from './free-resources.ts';
-import type { Account, QueueEntry } from './queue-state.ts';
+import { type FreeResources, tryFit } from '../load/free-resources.ts';
+import type { Account, QueueEntry } from '../state/queue-state.ts';
 
 /** Smaller jobs may overtake a large one for this long. The large job is then _overdue_. */
 const OVERTAKING_MS = 600_000;

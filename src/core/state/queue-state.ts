@@ -1,7 +1,7 @@
 /** The state of queueing: the local node's queue, and the pending jobs of local clients. */
 import type { GrantedGpu } from '../gpus.ts';
-import type { PlacementRequest } from '../placement/placement-state.ts';
-import type { PendingRequest, ResourceRequest } from './resource-request.ts';
+import type { PlacementRequest } from './placement-state.ts';
+import type { PendingRequest, ResourceRequest } from '../wire/resource-request.ts';
 
 /** The local node's queue: the jobs that are waiting for its resources, from all dispatchers. */
 export interface Queue {

@@ -2,13 +2,13 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { defaultNode, poolOf } from '../../../../src/core/cluster/cluster.ts';
-import { knownNodes } from '../../../../src/core/daemon.ts';
+import { knownNodes } from '../../../../src/core/daemon/daemon.ts';
 import {
   formatResourceLock,
   LOCKS_MAX,
   parseResourceLocks,
   type ResourceLock,
-} from '../../../../src/core/load/resource-locks.ts';
+} from '../../../../src/core/state/resource-locks.ts';
 import { createGpuCluster } from '../../../fixtures/gpu-cluster.ts';
 import { unconstrained } from '../../../fixtures/virtual-cluster.ts';
 

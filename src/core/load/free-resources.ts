@@ -1,5 +1,5 @@
 /** Computes a node's free CPUs, memory and GPUs, and fits resource requests into them. */
-import type { DaemonState } from '../daemon-state.ts';
+import type { DaemonState } from '../state/daemon-state.ts';
 import {
   type Gpu,
   type GrantedGpu,
@@ -8,11 +8,11 @@ import {
   type LocalGpu,
   shareableBytes,
 } from '../gpus.ts';
-import { localReport, runnableLoad } from '../load/local-load.ts';
-import { countDedicatedCpus } from '../load/reservation-table.ts';
+import { localReport, runnableLoad } from './local-load.ts';
+import { countDedicatedCpus } from '../state/reservation-table.ts';
 import { addCpus, type JobConstraints } from '../wire/constraints.ts';
 import { LOAD_REPORT_BYTES, readCpus, readTotalBytes } from '../wire/load-report.ts';
-import type { ResourceRequest } from './resource-request.ts';
+import type { ResourceRequest } from '../wire/resource-request.ts';
 
 /** This much load from outside the queue is ignored, so that one busy process blocks no job. */
 const TOLERATED_LOAD = 1;

@@ -6,7 +6,7 @@ import {
   LOAD_TAU_MS,
   type LoadEstimate,
   unmeasuredLoad,
-} from '../../../../src/core/load/load-estimate.ts';
+} from '../../../../src/core/state/load-estimate.ts';
 import {
   countLiveJobs,
   createReservationTable,
@@ -16,7 +16,7 @@ import {
   markStarted,
   reserve,
   availableMemoryBytes,
-} from '../../../../src/core/load/reservation-table.ts';
+} from '../../../../src/core/state/reservation-table.ts';
 import { addJobToHash, emptyDigest, reconcile } from '../../../../src/core/load/reconcile.ts';
 
 const SAMPLE_MS = 200;

@@ -12,7 +12,7 @@
  * @see RFC 9616, in which the Babel routing protocol measures RTTs in the same way.
  */
 import type { Packet, PacketTimestamps } from '../wire/packet.ts';
-import { TICK_MS } from './table.ts';
+import { TICK_MS } from './report-table.ts';
 
 /** What a daemon knows about the delay to its peers. */
 export interface RoundTrips {

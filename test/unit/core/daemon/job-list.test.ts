@@ -1,6 +1,6 @@
 /** Tests how a daemon lists published jobs together with its own placements. */
 import { assert, beforeEach, expect, test } from 'vitest';
-import { listJobs } from '../../../../src/core/jobs/job-list.ts';
+import { listJobs } from '../../../../src/core/daemon/job-list.ts';
 import { FINISHED_JOBS_MAX } from '../../../../src/core/jobs/job-registry.ts';
 import { defaultConstraints } from '../../../../src/core/wire/constraints.ts';
 import type { JobReport } from '../../../../src/core/wire/control-report.ts';

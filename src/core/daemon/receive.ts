@@ -4,28 +4,33 @@
  * A packet is accepted if it comes from an address of the sender named in its header, is
  * authenticated with the cluster key, and is not a replay. Refused packets are counted by reason
  * and get no response, with one exception: if the sender may have restarted, it is challenged to
- * prove that its packet is new (`hello.ts`).
+ * prove that its packet is new (`../gossip/hello.ts`).
  */
-import { type Context, type DaemonState, wallClockMs } from '../daemon-state.ts';
+import { type Context, type DaemonState, wallClockMs } from '../state/daemon-state.ts';
 import { receiveReply } from '../placement/choose-node.ts';
-import { receiveState, sendForeignJobs, sendGpus } from './dissemination.ts';
+import { receiveState, sendForeignJobs, sendGpus } from '../gossip/dissemination.ts';
 import {
   adoptEpoch,
   checkEpoch,
   acceptNonStateCounter,
   acceptStateCounter,
-} from './replay-protection.ts';
-import { handleHello, sendChallenge, isChallengeResponse, receiveWelcome } from './hello.ts';
+} from '../state/replay-protection.ts';
+import {
+  handleHello,
+  sendChallenge,
+  isChallengeResponse,
+  receiveWelcome,
+} from '../gossip/hello.ts';
 import {
   releaseDispatcherReservations,
   markFinished,
   markStarted,
   toAllocation,
-} from '../load/reservation-table.ts';
+} from '../state/reservation-table.ts';
 import { advanceSequence, localReport } from '../load/local-load.ts';
-import { recordTimestamps, takeVerificationProbe } from './round-trips.ts';
-import { sendPacket } from './send.ts';
-import { dropNode, mergeReport } from './table.ts';
+import { recordTimestamps, takeVerificationProbe } from '../state/round-trips.ts';
+import { sendPacket } from '../gossip/send.ts';
+import { dropNode, mergeReport } from '../state/report-table.ts';
 import type { Packet, RefusalKind, ReserveBody } from '../wire/packet.ts';
 import { decodePacket, checkPacketHeader } from '../wire/packet-codec.ts';
 import {
@@ -33,7 +38,7 @@ import {
   removeOffer,
   removeDispatcherFromQueue,
   receivePendingRequests,
-} from '../queue/node-queue.ts';
+} from '../admission/node-queue.ts';
 import { receiveOffer, receiveProbeReply } from '../queue/offers.ts';
 import { decodeForeignJobs } from '../wire/foreign-job-list.ts';
 import { decodeGpus } from '../wire/gpu-list.ts';
@@ -88,7 +93,7 @@ function readPacket(
 
 /**
  * Handles a packet unless it may be a replay. Returns the reason for refusing the packet, or
- * undefined if it was handled. `replay-protection.ts` explains the packet's epoch (the sending
+ * undefined if it was handled. `../state/replay-protection.ts` explains the packet's epoch (the sending
  * daemon's start time) and counter.
  */
 function receiveIfNew(

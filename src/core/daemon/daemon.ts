@@ -12,47 +12,47 @@ import {
   reuseJob,
   markJobConnection,
   markJobStarted,
-} from './jobs/client-jobs.ts';
-import { type Cluster, explainUnknownNode, rosterOf } from './cluster/cluster.ts';
+} from './client-jobs.ts';
+import { type Cluster, explainUnknownNode, rosterOf } from '../cluster/cluster.ts';
 import {
   type Context,
   createPeerRotation,
   type DaemonState,
   type Effect,
   type Measurement,
-} from './daemon-state.ts';
-import { listNodes, respondWithBestNode, refuse } from './placement/responses.ts';
+} from '../state/daemon-state.ts';
+import { listNodes, respondWithBestNode, refuse } from '../placement/responses.ts';
 import {
   beginSelection,
   cancelSelections,
   handleSelectionTimeouts,
-} from './placement/choose-node.ts';
-import { explainJob } from './placement/explain.ts';
-import { disseminate, sendStateTo, schedulePush } from './gossip/dissemination.ts';
-import { remapReplayState } from './gossip/replay-protection.ts';
-import { tryHandover } from './jobs/handover.ts';
-import { renewReservations } from './jobs/reservations.ts';
-import type { ResourceLock } from './load/resource-locks.ts';
-import { listJobs } from './jobs/job-list.ts';
-import { publishJobs } from './jobs/published-jobs.ts';
-import { updateLoadEstimate } from './load/load-estimate.ts';
+} from '../placement/choose-node.ts';
+import { explainJob } from '../placement/explain.ts';
+import { disseminate, sendStateTo, schedulePush } from '../gossip/dissemination.ts';
+import { remapReplayState } from '../state/replay-protection.ts';
+import { tryHandover } from './provisional-jobs.ts';
+import { renewReservations } from '../placement/reservations.ts';
+import type { ResourceLock } from '../state/resource-locks.ts';
+import { listJobs } from './job-list.ts';
+import { publishJobs } from '../jobs/published-jobs.ts';
+import { updateLoadEstimate } from '../state/load-estimate.ts';
 import {
   releaseDispatcherReservations,
   decayReservations,
   expireLocks,
   updateLocks,
-} from './load/reservation-table.ts';
-import type { DaemonPolicy } from './placement/cost.ts';
-import { receive } from './gossip/receive.ts';
-import { createTable } from './gossip/table.ts';
-import { declineOffers } from './queue/offers.ts';
-import { removeDispatcherFromQueue } from './queue/node-queue.ts';
-import { enqueueJob, refreshPendingJobs } from './queue/pending-jobs.ts';
-import { runScheduler } from './queue/scheduler.ts';
-import type { Authenticator } from './wire/packet.ts';
-import type { NodeStatus } from './wire/node-status.ts';
-import type { ControlRequest } from './wire/control-request.ts';
-import { classicConstraints, defaultConstraints } from './wire/constraints.ts';
+} from '../state/reservation-table.ts';
+import type { DaemonPolicy } from '../placement/cost.ts';
+import { receive } from './receive.ts';
+import { createTable } from '../state/report-table.ts';
+import { declineOffers } from '../queue/offers.ts';
+import { removeDispatcherFromQueue } from '../admission/node-queue.ts';
+import { enqueueJob, refreshPendingJobs } from '../queue/pending-jobs.ts';
+import { runScheduler } from '../queue/scheduler.ts';
+import type { Authenticator } from '../wire/packet.ts';
+import type { NodeStatus } from '../wire/node-status.ts';
+import type { ControlRequest } from '../wire/control-request.ts';
+import { classicConstraints, defaultConstraints } from '../wire/constraints.ts';
 
 /** An input to `step`. */
 export type DaemonEvent =

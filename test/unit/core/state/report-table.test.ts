@@ -9,7 +9,7 @@ import {
   mergeReport,
   msSinceLastSeen,
   type Table,
-} from '../../../../src/core/gossip/table.ts';
+} from '../../../../src/core/state/report-table.ts';
 import { encodeLoadReport } from '../../../../src/core/wire/load-report.ts';
 import { getReport } from '../../../../tools/sim/table-report.ts';
 

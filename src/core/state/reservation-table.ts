@@ -81,7 +81,7 @@ export interface ReservationTable extends LoadCorrection {
   hasStaleLocks: boolean;
   /**
    * Counts down from 0 to assign IDs to placeholder entries, which represent jobs whose RESERVE
-   * packet was lost (`reconcile.ts`).
+   * packet was lost (`../load/reconcile.ts`).
    */
   lastPlaceholderId: number;
 }

@@ -6,7 +6,7 @@ import type { DecisionReport } from '../wire/control-report.ts';
 import type { BuildProfile } from '../wire/build-profile.ts';
 import type { JobConstraints } from '../wire/constraints.ts';
 import type { JobLabel } from '../wire/control-request.ts';
-import type { Candidate, JobResources } from './policy.ts';
+import type { Candidate, JobResources } from '../placement-policy.ts';
 
 /** What the evaluation of a node depends on, apart from the daemon's own state. */
 export interface EvaluationRequest {
@@ -32,7 +32,7 @@ export interface PlacementRequest extends EvaluationRequest {
 }
 
 /**
- * The state of a _selection_: a placement in progress (`choose-node.ts`). Nodes are identified by
+ * The state of a _selection_: a placement in progress (`../placement/choose-node.ts`). Nodes are identified by
  * their index.
  */
 export interface NodeSelection {
@@ -59,7 +59,7 @@ export interface NodeSelection {
   sentMs: number;
   /** How long the probes were held back by waiting for a distant node. 0 on a fast link. */
   probeLagMs: number;
-  /** The time that a node on a fast link has to reply in the current step (`deadlines.ts`). */
+  /** The time that a node on a fast link has to reply in the current step (`../placement/deadlines.ts`). */
   timeoutMs: number;
   deadlineMs: number;
   reservation: SelectionReservation | undefined;

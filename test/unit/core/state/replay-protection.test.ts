@@ -1,6 +1,6 @@
 /** Tests which replayed packets a daemon accepts, above all when it has just started. */
 import { describe, expect, it } from 'vitest';
-import { knownNodes } from '../../../../src/core/daemon.ts';
+import { knownNodes } from '../../../../src/core/daemon/daemon.ts';
 import { nodeId } from '../../../../src/core/cluster/cluster.ts';
 import {
   acceptStateCounter,
@@ -8,7 +8,7 @@ import {
   createReplayState,
   type EpochVerdict,
   checkEpoch,
-} from '../../../../src/core/gossip/replay-protection.ts';
+} from '../../../../src/core/state/replay-protection.ts';
 import type { PacketHeader } from '../../../../src/core/wire/packet.ts';
 import { createVirtualCluster, type VirtualCluster } from '../../../fixtures/virtual-cluster.ts';
 

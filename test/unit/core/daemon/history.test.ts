@@ -1,8 +1,8 @@
 /** Tests the load and memory history of nodes and of the whole cluster. */
 import { describe, expect, it } from 'vitest';
-import { defaultNode } from '../../../src/core/cluster/cluster.ts';
-import { createHistory, sampleHistory, getHistory } from '../../../src/core/history.ts';
-import { createVirtualCluster } from '../../fixtures/virtual-cluster.ts';
+import { defaultNode } from '../../../../src/core/cluster/cluster.ts';
+import { createHistory, sampleHistory, getHistory } from '../../../../src/core/daemon/history.ts';
+import { createVirtualCluster } from '../../../fixtures/virtual-cluster.ts';
 
 const STEP_MS = 10_000;
 

@@ -1,44 +1,39 @@
 /**
  * The complete state of a daemon, and the context that its modules share during a step, which is
- * the handling of one event (`daemon.ts`).
+ * the handling of one event (`../daemon/daemon.ts`).
  *
  * A daemon has two roles. As a dispatcher, it places the jobs of its local clients. As the daemon
  * of a node that runs jobs, it stores the reservations that any dispatcher makes on that node.
  */
-import { type Cluster, type Roster, rosterOf } from './cluster/cluster.ts';
-import { createReplayState, type ReplayState } from './gossip/replay-protection.ts';
-import { createRoundTrips, type RoundTrips } from './gossip/round-trips.ts';
-import { createJobRegistry, type JobRegistry } from './jobs/job-registry.ts';
-import type { PublishedJobs } from './jobs/published-jobs.ts';
-import { updateLoadEstimate, type LoadEstimate } from './load/load-estimate.ts';
+import { type Cluster, type Roster, rosterOf } from '../cluster/cluster.ts';
+import { createReplayState, type ReplayState } from './replay-protection.ts';
+import { createRoundTrips, type RoundTrips } from './round-trips.ts';
+import { createJobRegistry, type JobRegistry } from '../jobs/job-registry.ts';
+import type { PublishedJobs } from '../jobs/published-jobs.ts';
+import { updateLoadEstimate, type LoadEstimate } from './load-estimate.ts';
 import {
   createReservationTable,
   type ReservationTable,
   type Allocation,
-} from './load/reservation-table.ts';
-import type { MemoryCapacity } from './proc/cgroups.ts';
-import type { Route, ForeignJobs } from './wire/node-status.ts';
-import type { DaemonPolicy } from './placement/cost.ts';
-import type { NodeSelection, StoredDecision, VirtualLoad } from './placement/placement-state.ts';
-import type { Gpu, LocalGpu } from './gpus.ts';
-import { createTable, type Table } from './gossip/table.ts';
-import {
-  type Announcement,
-  createQueue,
-  type Queue,
-  type PendingJob,
-} from './queue/queue-state.ts';
+} from './reservation-table.ts';
+import type { MemoryCapacity } from '../proc/cgroups.ts';
+import type { Route, ForeignJobs } from '../wire/node-status.ts';
+import type { DaemonPolicy } from '../placement/cost.ts';
+import type { NodeSelection, StoredDecision, VirtualLoad } from './placement-state.ts';
+import type { Gpu, LocalGpu } from '../gpus.ts';
+import { createTable, type Table } from './report-table.ts';
+import { type Announcement, createQueue, type Queue, type PendingJob } from './queue-state.ts';
 import {
   type Authenticator,
   refusalKinds,
   type VersionNumber,
   nullAuthenticator,
-} from './wire/packet.ts';
-import type { JobConstraints } from './wire/constraints.ts';
-import type { ControlReply, Placement } from './wire/control.ts';
-import type { Counters } from './wire/control-report.ts';
-import type { JobLabel } from './wire/control-request.ts';
-import type { MountSupport } from './wire/load-report.ts';
+} from '../wire/packet.ts';
+import type { JobConstraints } from '../wire/constraints.ts';
+import type { ControlReply, Placement } from '../wire/control.ts';
+import type { Counters } from '../wire/control-report.ts';
+import type { JobLabel } from '../wire/control-request.ts';
+import type { MountSupport } from '../wire/load-report.ts';
 
 /** One sample of the local node's /proc files and cgroups. */
 export interface Measurement extends MemoryCapacity {
@@ -49,7 +44,7 @@ export interface Measurement extends MemoryCapacity {
   /** CPUs that jobs may use. Fractional under a cgroup quota. */
   readonly cpus: number;
   /**
-   * A local user has drained the node temporarily, with a drain file (`../installation/drain-file.ts`).
+   * A local user has drained the node temporarily, with a drain file (`../../installation/drain-file.ts`).
    */
   readonly isDrained?: boolean;
   /** The result of the last mount probe. Default: `unknown`. */
@@ -66,11 +61,11 @@ export interface PlacedJob extends Allocation {
   readonly node: number;
   /** When the job entered the queue. Undefined if it was placed without queueing. */
   readonly queuedMs: number | undefined;
-  /** The ID of the job's fair-share account, if it has one (`queue/accounts.ts`). */
+  /** The ID of the job's fair-share account, if it has one (`../admission/accounts.ts`). */
   readonly account: number | undefined;
   /** The job's GPUs, or its CPUs if it has none. */
   readonly held: number;
-  /** Set until the detached job with this label takes the placement over (`jobs/handover.ts`). */
+  /** Set until the detached job with this label takes the placement over (`../daemon/provisional-jobs.ts`). */
   readonly provisional:
     | {
         readonly label: JobLabel;
@@ -78,7 +73,7 @@ export interface PlacedJob extends Allocation {
         readonly placement: Placement;
       }
     | undefined;
-  /** The loan from which the job has borrowed its CPUs (`queue/nested-jobs.ts`). */
+  /** The loan from which the job has borrowed its CPUs (`../queue/nested-jobs.ts`). */
   readonly lender: string | undefined;
   isStarted: boolean;
 }

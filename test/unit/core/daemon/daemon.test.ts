@@ -3,18 +3,18 @@
  * reconfiguration.
  */
 import { describe, expect, it } from 'vitest';
-import { nodeId } from '../../../src/core/cluster/cluster.ts';
-import { knownNodes } from '../../../src/core/daemon.ts';
-import type { Table } from '../../../src/core/gossip/table.ts';
-import { listNodes } from '../../../src/core/placement/responses.ts';
-import { countLiveJobs } from '../../../src/core/load/reservation-table.ts';
-import { getReport } from '../../../tools/sim/table-report.ts';
+import { nodeId } from '../../../../src/core/cluster/cluster.ts';
+import { knownNodes } from '../../../../src/core/daemon/daemon.ts';
+import type { Table } from '../../../../src/core/state/report-table.ts';
+import { listNodes } from '../../../../src/core/placement/responses.ts';
+import { countLiveJobs } from '../../../../src/core/state/reservation-table.ts';
+import { getReport } from '../../../../tools/sim/table-report.ts';
 import {
   unconstrained,
   countChoices,
   createVirtualCluster,
   idle,
-} from '../../fixtures/virtual-cluster.ts';
+} from '../../../fixtures/virtual-cluster.ts';
 
 const four = [{ name: 'h1' }, { name: 'h2' }, { name: 'h3' }, { name: 'h4' }];
 const TICK_MS = 1500;

@@ -1,5 +1,5 @@
 /** Resource requests, and the pending requests that represent jobs in a node's queue. */
-import type { JobConstraints } from '../wire/constraints.ts';
+import type { JobConstraints } from './constraints.ts';
 
 /** The resources that a job needs from one node, all at the same time. */
 export interface ResourceRequest extends Pick<JobConstraints, 'cpus' | 'memoryBytes'> {
@@ -29,7 +29,7 @@ export interface PendingRequest {
    * set their resources aside until this job fits.
    */
   readonly hasClaim: boolean;
-  /** The ID of the job's account (`accounts.ts`). */
+  /** The ID of the job's account (`../admission/accounts.ts`). */
   readonly account: number;
   /** The GPUs or CPUs that the account holds through this dispatcher, on all nodes. */
   readonly held: number;
@@ -67,7 +67,7 @@ export function isLarge({ cpus, memoryBytes, gpus, isExclusive }: ResourceReques
 }
 
 /**
- * Identifies the loan from which a job has borrowed its CPUs, if it has (`nested-jobs.ts`). Each parent
+ * Identifies the loan from which a job has borrowed its CPUs, if it has (`../queue/nested-jobs.ts`). Each parent
  * has its own. The children that are larger than their parents share one for each depth of nesting.
  */
 export function getLender({ cpus, wait }: JobConstraints): string | undefined {

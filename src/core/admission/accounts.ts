@@ -5,11 +5,11 @@
  * @see docs/internals/decisions/0003-distributed-queue.md
  */
 import { nodeId } from '../cluster/cluster.ts';
-import type { Context, DaemonState } from '../daemon-state.ts';
+import type { Context, DaemonState } from '../state/daemon-state.ts';
 import type { GrantedGpu } from '../gpus.ts';
-import type { PlacementRequest } from '../placement/placement-state.ts';
-import type { Account, PendingJob } from './queue-state.ts';
-import { HELD_SCALE } from './resource-request.ts';
+import type { PlacementRequest } from '../state/placement-state.ts';
+import type { Account, PendingJob } from '../state/queue-state.ts';
+import { HELD_SCALE } from '../wire/resource-request.ts';
 
 /** The longest that a request is assumed to take from the job service to the daemon. */
 const JITTER_MS = 5000;

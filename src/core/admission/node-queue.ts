@@ -6,20 +6,25 @@
  * briefly. The job's dispatcher accepts with a RESERVE packet, or declines with RELEASE if another
  * node is better. An open offer does not count as load, because that would distort this comparison.
  */
-import type { Context, DaemonState } from '../daemon-state.ts';
-import { linkDelayMs } from '../gossip/round-trips.ts';
-import { type Reservation, reserve } from '../load/reservation-table.ts';
+import type { Context, DaemonState } from '../state/daemon-state.ts';
+import { linkDelayMs } from '../state/round-trips.ts';
+import { type Reservation, reserve } from '../state/reservation-table.ts';
 import { localReport } from '../load/local-load.ts';
-import { isLarge, type PendingRequest } from './resource-request.ts';
-import type { Offer, Queue, QueueEntry } from './queue-state.ts';
+import { isLarge, type PendingRequest } from '../wire/resource-request.ts';
+import type { Offer, Queue, QueueEntry } from '../state/queue-state.ts';
 import { countGpus } from './accounts.ts';
 import { markOvertaken, takeTurns, type Turn } from './fair-share.ts';
-import { closeSharedGpus, tryFit, getFreeResources, subtractRequest } from './free-resources.ts';
+import {
+  closeSharedGpus,
+  tryFit,
+  getFreeResources,
+  subtractRequest,
+} from '../load/free-resources.ts';
 
 /**
  * How long a dispatcher has to accept or decline an offer. That takes under 1 ms on a LAN, but a
  * busy dispatcher may need longer. A distant one gets the delay of its link twice in addition: for
- * the round trip, and for collecting other offers (`offers.ts`).
+ * the round trip, and for collecting other offers (`../queue/offers.ts`).
  */
 const OFFER_TIMEOUT_MS = 1000;
 /**

@@ -1,12 +1,12 @@
 /** The dispatcher's side of reservations: makes and renews them, and assigns their resource locks. */
 import { poolOf } from '../cluster/cluster.ts';
-import type { Context, DaemonState } from '../daemon-state.ts';
+import type { Context, DaemonState } from '../state/daemon-state.ts';
 import { sendPacket } from '../gossip/send.ts';
-import { TICK_MS } from '../gossip/table.ts';
-import { type Allocation, toAllocation } from '../load/reservation-table.ts';
-import type { LockGrant } from '../load/resource-locks.ts';
-import { getCapacity } from '../queue/free-resources.ts';
-import { admitJob } from '../queue/node-queue.ts';
+import { TICK_MS } from '../state/report-table.ts';
+import { type Allocation, toAllocation } from '../state/reservation-table.ts';
+import type { LockGrant } from '../state/resource-locks.ts';
+import { getCapacity } from '../load/free-resources.ts';
+import { admitJob } from '../admission/node-queue.ts';
 import type { JobConstraints } from '../wire/constraints.ts';
 
 type ReservationRequest = Allocation & Pick<JobConstraints, 'wait'>;
