@@ -19,7 +19,7 @@ import {
   requestVariablePrefixes,
   requestVariables,
 } from '../core/wire/request.ts';
-import { type LocalhostOption, parseLocalhost } from './sockets/localhost-option.ts';
+import { type LocalhostOption, parseLocalhost } from './localhost-option.ts';
 
 /** Only this much of a command is searched for a compiler. */
 const COMMAND_BYTES_MAX = 16_384;

@@ -5,7 +5,7 @@ import { orUndefined } from '../core/result.ts';
 import { findNearest } from '../core/text/nearest.ts';
 import { runProcessSync } from '../os/processes/child-process.ts';
 import { listCandidates } from './completion.ts';
-import { print } from './output.ts';
+import { print } from '../cli/output.ts';
 
 const BUILD_USAGE = `Usage: dsh-build [OPTION...] COMMAND [ARGUMENT...]
 

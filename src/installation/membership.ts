@@ -2,7 +2,7 @@
  * Finds the clusters to which `dshctl up` has added this account on this host.
  *
  *     CONFIG/cluster, CONFIG/key   read by dshd
- *     CONFIG/up.json               the cluster's ID and port (`src/dshctl/up/cluster-config.ts`)
+ *     CONFIG/up.json               the cluster's ID and port (`src/dshctl/setup/cluster-config.ts`)
  *     CONFIG/nodes/NAME            one membership record for each host that shares CONFIG
  *     RUNTIME/started.json         which cluster's daemon was started, and on which port
  *

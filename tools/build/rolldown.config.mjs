@@ -57,11 +57,11 @@ const programs = createBundleConfig('dist', {
 // otherwise share with dshctl.
 const daemon = createBundleConfig('dist', { dshd: 'src/dshd/main.ts' });
 const jobService = createBundleConfig('dist', { 'job-service': 'src/job-service/main.ts' });
-const handover = createBundleConfig('dist', { handover: 'src/dshctl/handover/main.ts' });
+const handover = createBundleConfig('dist', { handover: 'src/handover/main.ts' });
 
 // These two scripts are sent to remote hosts over ssh, so each must be a single file.
 const doctorProbe = createBundleConfig('dist', { 'doctor-probe': 'src/dshctl/doctor/probe.ts' });
-const upSetup = createBundleConfig('dist', { 'up-setup': 'src/dshctl/up/setup/main.ts' });
+const upSetup = createBundleConfig('dist', { 'up-setup': 'src/dshctl/setup/main.ts' });
 
 // Development tools, which are not installed.
 const tools = createBundleConfig('build/tools', {

@@ -42,7 +42,7 @@ void warn_of_ignored_input(const struct options *options)
 		                 "or pass -n if it needs none");
 }
 
-/* Becomes src/dshctl/handover/main.ts, which reads the request from stdin. */
+/* Becomes src/handover/main.ts, which reads the request from stdin. */
 _Noreturn static void exec_handover(const struct options *options, const struct buffer *request, char *argv[])
 {
 	char *prefix[] = {options->detach_node, options->is_quiet ? "quiet" : ""};

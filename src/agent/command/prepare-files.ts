@@ -14,7 +14,7 @@ import { isDegradedAccepted } from '../placement/unusable-nodes.ts';
 import { predictInputs } from '../recipes/compilation.ts';
 import type { JobRequest } from '../request.ts';
 import { createSocketCommand } from '../sockets/command-sockets.ts';
-import { isForwardingRequested } from '../sockets/localhost-option.ts';
+import { isForwardingRequested } from '../localhost-option.ts';
 import type { Channel } from '../transport/channel.ts';
 import { readCommandContext } from '../../export-policy/command-grants.ts';
 import { needsIdMap } from '../filesystem/mounts/directory-group.ts';

@@ -11,7 +11,7 @@ import {
 } from '../../core/wire/frame.ts';
 import { createOutageTimeout } from './outage-timeout.ts';
 import type { CommandFiles } from '../filesystem/session/command-files.ts';
-import { orderAfterWrites } from '../filesystem/session/write-barriers.ts';
+import { orderAfterWrites } from '../transport/write-barriers.ts';
 import type { Channel, RemoteJob, RemoteJobHandlers } from '../transport/channel.ts';
 
 interface Launch {

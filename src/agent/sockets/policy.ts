@@ -1,7 +1,7 @@
 /** Decides which local ports and Unix sockets a remote command may reach. See SECURITY.md. */
 import { privatePaths } from '../../installation/private-directory.ts';
 import { isWithin } from '../../os/mounts/mount-table.ts';
-import { type LocalhostOption, NODE_PORTS, type PortRange } from './localhost-option.ts';
+import { type LocalhostOption, NODE_PORTS, type PortRange } from '../localhost-option.ts';
 import type { LoopbackAlias } from './loopback-aliases.ts';
 
 /** The properties of a command that its access depends on. */

@@ -1,7 +1,7 @@
 /** What the handlers of CONNECT and LISTEN share. They report a failure by throwing a system error. */
 import type { Socket } from 'node:net';
 import { constants } from 'node:os';
-import type { LocalhostOption } from './localhost-option.ts';
+import type { LocalhostOption } from '../localhost-option.ts';
 import type { LoopbackAlias } from './loopback-aliases.ts';
 import type { SocketPolicy } from './policy.ts';
 import type { PortUse } from './port-owners.ts';

@@ -5,7 +5,7 @@ import type { Frame } from '../../core/wire/frame.ts';
 import { encodeSocketRules } from '../../core/wire/sockets.ts';
 import { readLink, readText } from '../../os/read-files.ts';
 import { createFrameLink, type FrameLink } from '../../os/streams/frame-link.ts';
-import { type AwaitWrites, orderAfterWrites } from '../filesystem/session/write-barriers.ts';
+import { type AwaitWrites, orderAfterWrites } from '../transport/write-barriers.ts';
 import { spawnWithPipes, trackLastLine } from '../transport/ssh.ts';
 import { createOrderedSender } from './ordered-sender.ts';
 

@@ -1,7 +1,7 @@
 /** Defines `dshctl completion`, and the hidden commands that its scripts and dsh call. */
 import { Argument, type Command } from '@commander-js/extra-typings';
 import { formatExamples } from '../../cli/program.ts';
-import { print, printLines } from '../output.ts';
+import { print, printLines } from '../../cli/output.ts';
 
 /** Adds `dshctl completion` and the hidden commands to the program. */
 export function defineCompletion(program: Command): void {

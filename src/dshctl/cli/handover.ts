@@ -15,7 +15,7 @@ export function defineHandover(program: Command): void {
     .option('--into <DIR>', 'copy into DIR instead of the project')
     .addHelpText('after', formatExamples(['Avoid conflicts', 'dshctl fetch --into run1 kepler:41']))
     .action(async (job, { into }) => {
-      const { fetchResults } = await import('../handover/fetch.ts');
+      const { fetchResults } = await import('../results/fetch.ts');
       process.exitCode = await fetchResults(job, into);
     });
   program
@@ -35,13 +35,13 @@ export function defineHandover(program: Command): void {
       ),
     )
     .action(async (jobs, options) => {
-      const { clean } = await import('../handover/clean.ts');
+      const { clean } = await import('../results/clean.ts');
       process.exitCode = await clean(jobs, options);
-      const { printKeptStorage } = await import('../storage.ts');
+      const { printKeptStorage } = await import('../results/storage.ts');
       if (jobs.length === 0) printKeptStorage();
     });
   program.command('__handover', { hidden: true }).action(async () => {
-    const { serve } = await import('../handover/node/serve.ts');
+    const { serve } = await import('../../handover/node/serve.ts');
     await serve();
   });
 }

@@ -4,7 +4,7 @@ import { formatExamples } from '../../cli/program.ts';
 import { durationMs, integer } from '../../cli/option-values.ts';
 import { parseSignal } from '../../os/processes/signals.ts';
 import { type JobId, parseJobId } from '../jobs/job-id.ts';
-import { printJson } from '../output.ts';
+import { printJson } from '../../cli/output.ts';
 import { hostTimeoutOption, jsonOption, rshOption } from './options.ts';
 
 /** Adds `dshctl jobs` to the program. */

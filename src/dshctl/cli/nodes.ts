@@ -1,7 +1,7 @@
 /** Defines the commands that show and drain nodes. */
 import { type Command, Option } from '@commander-js/extra-typings';
 import { formatExamples } from '../../cli/program.ts';
-import { type SortField, sortFields } from '../node-order.ts';
+import { type SortField, sortFields } from '../nodes/node-order.ts';
 import { durationBetween, jsonOption } from './options.ts';
 
 /** Adds `dshctl status` to the program. */
@@ -35,7 +35,7 @@ export function defineStatus(program: Command): void {
       ),
     )
     .action(async (options) => {
-      const { status } = await import('../status.ts');
+      const { status } = await import('../nodes/status.ts');
       await status(options);
     });
 }
@@ -95,7 +95,7 @@ export function defineDrain(program: Command): void {
       ),
     )
     .action(async (node, options) => {
-      const { drain } = await import('../drain.ts');
+      const { drain } = await import('../nodes/drain.ts');
       process.exitCode = await drain(node, options.for);
     });
 }
@@ -112,7 +112,7 @@ export function defineResume(program: Command): void {
     .argument('[NODE]', 'node to resume (default: the local node)')
     .addHelpText('after', formatExamples(['Return a node to service', 'dshctl resume kepler']))
     .action(async (node) => {
-      const { resume } = await import('../drain.ts');
+      const { resume } = await import('../nodes/drain.ts');
       process.exitCode = await resume(node);
     });
 }

@@ -10,7 +10,7 @@ import {
 import { describeSkew } from '../../core/text/quantity.ts';
 import type { DaemonInfo } from '../../core/wire/control-report.ts';
 import { encodeVersion } from '../../core/wire/packet.ts';
-import type { Host } from '../remote-command.ts';
+import type { Host } from '../../ssh/remote-command.ts';
 import type { NodeFacts } from './facts.ts';
 import { checkGpus, type JobGpus } from './gpus.ts';
 

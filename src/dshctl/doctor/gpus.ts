@@ -6,7 +6,7 @@ import { GPUS_MAX } from '../../core/wire/gpu-list.ts';
 import { runProcess } from '../../os/processes/child-process.ts';
 import { findNativeProgram } from '../../os/native-programs.ts';
 import { TEXT_LENGTH_MAX } from '../../ssh/remote-dshctl.ts';
-import type { RemoteShell } from '../remote-shell.ts';
+import type { RemoteShell } from '../../ssh/shell-options.ts';
 import type { NodeFacts } from './facts.ts';
 
 /** What nvidia-smi has shown in a job. */

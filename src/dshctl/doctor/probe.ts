@@ -14,7 +14,7 @@ import {
   daemonSocketPaths,
 } from '../../clients/daemon/control-client.ts';
 import { readUser } from '../../os/user.ts';
-import type { CommandResult } from '../remote-shell.ts';
+import type { CommandResult } from '../../ssh/shell-options.ts';
 import {
   type DaemonFacts,
   FACTS_PREFIX,
@@ -22,7 +22,7 @@ import {
   type ProbeRequest,
   readRootDirectoryId,
 } from './facts.ts';
-import { isKilledAtLogout } from './logind.ts';
+import { isKilledAtLogout } from '../../os/logind.ts';
 
 const PEER_WAIT_MS = 4500;
 const POLL_INTERVAL_MS = 250;

@@ -1,7 +1,7 @@
 /** Turns the failure of a remote command into a finding. */
 import { explainSshError } from '../../core/text/ssh-errors.ts';
-import { type Host, failureReason } from '../remote-command.ts';
-import type { CommandResult } from '../remote-shell.ts';
+import { type Host, failureReason } from '../../ssh/remote-command.ts';
+import type { CommandResult } from '../../ssh/shell-options.ts';
 import type { Finding } from './checks.ts';
 
 /** Returns the problem and its fix for a remote command that did not produce its expected output. */

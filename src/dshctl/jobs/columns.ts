@@ -3,7 +3,7 @@ import { elapsedSeconds } from '../../core/jobs/job-state.ts';
 import { formatCpus, formatSeconds, formatSize } from '../../core/text/quantity.ts';
 import { type Color, type TextColumn, truncateText } from '../../core/text/text-table.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
-import { formatTimeOfDay } from '../output.ts';
+import { formatTimeOfDay } from '../../cli/output.ts';
 
 /** The column for the node from which a job was submitted. */
 export const fromColumn: TextColumn<JobReport & { readonly from?: string }> = {

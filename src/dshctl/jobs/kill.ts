@@ -26,9 +26,9 @@ import {
   readProcessOwner,
   signalProcess,
 } from '../../os/processes/process-tree.ts';
-import { exitStatuses } from '../exit-status.ts';
-import { withDaemon } from '../daemon-client.ts';
-import { printDiagnostic } from '../output.ts';
+import { exitStatuses } from '../../cli/exit-status.ts';
+import { withDaemon } from '../../clients/daemon/daemon-client.ts';
+import { printDiagnostic } from '../../cli/output.ts';
 import type { JobId } from './job-id.ts';
 import { findOwnTasks, listOwnJobIds } from './list.ts';
 import { runOnSubmittingNodes } from './submitting-node.ts';

@@ -18,12 +18,12 @@ import { callJobService } from '../../clients/jobs/job-client.ts';
 import { toJobReport, toRows } from '../../clients/jobs/job-reports.ts';
 import { dshctlCommand, parseRemoteJson } from '../../ssh/remote-dshctl.ts';
 import { readUser } from '../../os/user.ts';
-import type { RemoteShell } from '../remote-shell.ts';
-import { mapWithProgress, failureReason, runOnHost } from '../remote-command.ts';
-import { tryQueryDaemon } from '../daemon-client.ts';
-import { followRecordedJobs } from '../handover/records.ts';
-import { compareNames } from '../node-order.ts';
-import { printDiagnostic } from '../output.ts';
+import type { RemoteShell } from '../../ssh/shell-options.ts';
+import { mapWithProgress, failureReason, runOnHost } from '../../ssh/remote-command.ts';
+import { tryQueryDaemon } from '../../clients/daemon/daemon-client.ts';
+import { followRecordedJobs } from '../../handover/caller/records.ts';
+import { compareNames } from '../nodes/node-order.ts';
+import { printDiagnostic } from '../../cli/output.ts';
 import { type JobId, parseJobId } from './job-id.ts';
 
 /** How long a listing waits for the nodes to which jobs were handed over. */

@@ -1,8 +1,8 @@
 /** Implements `dshctl rerun`, which makes finished jobs pending again under their old IDs. */
 import * as v from 'valibot';
 import { callJobService } from '../../clients/jobs/job-client.ts';
-import { exitStatuses } from '../exit-status.ts';
-import { printJson, printLines, reportError, printDiagnostic } from '../output.ts';
+import { exitStatuses } from '../../cli/exit-status.ts';
+import { printJson, printLines, reportError, printDiagnostic } from '../../cli/output.ts';
 import { formatJobId, type JobId } from './job-id.ts';
 import { findOwnTasks, POLL_WAIT_MS } from './list.ts';
 import { findLocalNodeName, queryJobsOn } from './submitting-node.ts';

@@ -3,9 +3,9 @@ import { hostname } from 'node:os';
 import * as v from 'valibot';
 import { validate } from '../../core/schema.ts';
 import { parseRemoteJson } from '../../ssh/remote-dshctl.ts';
-import { tryQueryDaemon } from '../daemon-client.ts';
-import { ReportedFailure } from '../exit-status.ts';
-import { runDshctlOn } from '../remote-command.ts';
+import { tryQueryDaemon } from '../../clients/daemon/daemon-client.ts';
+import { ReportedFailure } from '../../cli/exit-status.ts';
+import { runDshctlOn } from '../../ssh/remote-command.ts';
 import type { JobId } from './job-id.ts';
 
 /**

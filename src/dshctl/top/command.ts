@@ -2,9 +2,9 @@
  * Implements `dshctl top`, which shows the cluster and refreshes the display until the user quits.
  */
 import { resumeJobService } from '../../clients/jobs/job-service-startup.ts';
-import { exitStatuses, exitError } from '../exit-status.ts';
-import { withDaemon } from '../daemon-client.ts';
-import type { SortField } from '../node-order.ts';
+import { exitStatuses, exitError } from '../../cli/exit-status.ts';
+import { withDaemon } from '../../clients/daemon/daemon-client.ts';
+import type { SortField } from '../nodes/node-order.ts';
 
 interface TopOptions {
   /** In milliseconds. */

@@ -4,7 +4,7 @@
 import type { NodeStatus } from '../../core/wire/node-status.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
 import { isFinished } from '../../core/jobs/job-state.ts';
-import { compareBy, loadPerCpu, type SortField, sortFields } from '../node-order.ts';
+import { compareBy, loadPerCpu, type SortField, sortFields } from '../nodes/node-order.ts';
 
 /** Everything that `dshctl top` displays, and its current modes. */
 export interface TopState {

@@ -4,7 +4,7 @@ import { countJobs } from '../../core/jobs/job-state.ts';
 import { formatTable, type TextColumn } from '../../core/text/text-table.ts';
 import type { NodeStatus } from '../../core/wire/node-status.ts';
 import { unfinishedColumns } from '../jobs/columns.ts';
-import { formatGpus, formatNodes, summarizeNodes } from '../node-table.ts';
+import { formatGpus, formatNodes, summarizeNodes } from '../nodes/node-table.ts';
 import { formatCount } from '../../core/text/quantity.ts';
 import type { Screen } from '../screen.ts';
 import { listVisibleJobs, listVisibleNodes, type TopState } from './state.ts';

@@ -10,16 +10,24 @@ import { resumeJobService } from '../../clients/jobs/job-service-startup.ts';
 import { findMembership } from '../../installation/membership.ts';
 import { findNativeProgram } from '../../os/native-programs.ts';
 import { privatePaths, verifyPrivateDirectory } from '../../installation/private-directory.ts';
-import { tryQueryDaemon } from '../daemon-client.ts';
+import { tryQueryDaemon } from '../../clients/daemon/daemon-client.ts';
 import { formatFindings, diagnose } from '../doctor/diagnose.ts';
-import { exitError, exitStatuses } from '../exit-status.ts';
-import { print, printJson } from '../output.ts';
-import { type Host, mapWithProgress } from '../remote-command.ts';
-import { type RemoteShell, resolveRemoteShell, type ShellOptions } from '../remote-shell.ts';
-import { withSharedConnections } from '../shared-connections.ts';
-import { type ClusterConfig, createClusterConfig, readClusterConfig } from './cluster-config.ts';
+import { exitError, exitStatuses } from '../../cli/exit-status.ts';
+import { print, printJson } from '../../cli/output.ts';
+import { type Host, mapWithProgress } from '../../ssh/remote-command.ts';
+import {
+  type RemoteShell,
+  resolveRemoteShell,
+  type ShellOptions,
+} from '../../ssh/shell-options.ts';
+import { withSharedConnections } from '../../ssh/shared-connections.ts';
+import {
+  type ClusterConfig,
+  createClusterConfig,
+  readClusterConfig,
+} from '../setup/cluster-config.ts';
 import { formatResults } from './host-steps.ts';
-import { listMembers } from './members.ts';
+import { listMembers } from '../nodes/members.ts';
 import { findSlurmJob } from './slurm.ts';
 import { bringUp } from './steps.ts';
 

@@ -7,18 +7,22 @@ import { callJobService } from '../../clients/jobs/job-client.ts';
 import { hasJobFile, resumeJobService } from '../../clients/jobs/job-service-startup.ts';
 import { findMembership } from '../../installation/membership.ts';
 import { recordUsedHost } from '../../installation/used-hosts.ts';
-import { exitError, exitStatuses } from '../exit-status.ts';
-import { type RemoteShell, resolveRemoteShell, type ShellOptions } from '../remote-shell.ts';
-import { mapWithProgress, type Host } from '../remote-command.ts';
+import { exitError, exitStatuses } from '../../cli/exit-status.ts';
+import {
+  type RemoteShell,
+  resolveRemoteShell,
+  type ShellOptions,
+} from '../../ssh/shell-options.ts';
+import { mapWithProgress, type Host } from '../../ssh/remote-command.ts';
 import { formatCount } from '../../core/text/quantity.ts';
 import { terminateForegroundJobsOn } from '../jobs/kill.ts';
-import { print, printLines } from '../output.ts';
-import { readClusterConfig, type ClusterConfig } from './cluster-config.ts';
+import { print, printLines } from '../../cli/output.ts';
+import { readClusterConfig, type ClusterConfig } from '../setup/cluster-config.ts';
 import { formatResults } from './host-steps.ts';
-import { listMembers } from './members.ts';
-import { updateFile } from './setup/files.ts';
+import { listMembers } from '../nodes/members.ts';
+import { updateFile } from '../setup/files.ts';
 import { sendInspectOrStop } from './run-setup.ts';
-import type { InspectRequest, SetupResponse, StopRequest } from './setup/protocol.ts';
+import type { InspectRequest, SetupResponse, StopRequest } from '../setup/protocol.ts';
 import { bringUp } from './steps.ts';
 
 interface DownOptions extends ShellOptions {

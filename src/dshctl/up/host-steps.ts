@@ -1,9 +1,9 @@
 /** Runs steps on many hosts concurrently, shows each host's progress, and collects the failures. */
 import pMap from 'p-map';
 import { cleanText } from '../../core/text/clean-text.ts';
-import { startSpinner } from '../progress.ts';
+import { startSpinner } from '../../cli/progress.ts';
 import { CONNECTIONS_MAX } from '../../ssh/remote-shell.ts';
-import type { Host } from '../remote-command.ts';
+import type { Host } from '../../ssh/remote-command.ts';
 
 /** The outcome of a command for one host. */
 export interface HostResult {

@@ -1,11 +1,11 @@
 /** Installs all of dsh on a host, by sending it an archive and running packaging/install. */
 import { PRIVATE_DIRECTORY_FUNCTION } from '../../core/text/private-directory-shell.ts';
 import { quoteForShell } from '../../core/text/shell-command.ts';
-import { expectSuccess, type Host, runOnHost } from '../remote-command.ts';
-import type { RemoteShell } from '../remote-shell.ts';
+import { expectSuccess, type Host, runOnHost } from '../../ssh/remote-command.ts';
+import type { RemoteShell } from '../../ssh/shell-options.ts';
 import { getArchive } from './archive.ts';
 import type { InstallPlan } from './preflight.ts';
-import { drainAgents } from './setup/stop-user-cluster.ts';
+import { drainAgents } from '../setup/stop-user-cluster.ts';
 
 /**
  * Carries out a plan, unless dsh is already installed.

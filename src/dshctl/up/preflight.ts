@@ -12,10 +12,10 @@ import {
 } from '../../installation/installation.ts';
 import { type MembershipRecord, membershipSchema } from '../../installation/membership.ts';
 import { diagnoseSshFailure } from '../doctor/ssh-failure.ts';
-import { type Host, runOnHost } from '../remote-command.ts';
-import type { RemoteShell } from '../remote-shell.ts';
+import { type Host, runOnHost } from '../../ssh/remote-command.ts';
+import type { RemoteShell } from '../../ssh/shell-options.ts';
 import { canSendNodejs } from './archive.ts';
-import type { ClusterConfig } from './cluster-config.ts';
+import type { ClusterConfig } from '../setup/cluster-config.ts';
 import { chooseNodejs } from './runtime.ts';
 
 /** What packaging/host/probe.sh has found out. */

@@ -1,11 +1,11 @@
-/** Runs the setup program (`setup/main.ts`) on a host, to start or stop the host's dshd. */
+/** Runs the setup program (`../setup/main.ts`) on a host, to start or stop the host's dshd. */
 import { readFileSync } from 'node:fs';
 import { validate } from '../../core/schema.ts';
 import { quoteForShell } from '../../core/text/shell-command.ts';
 import { dshexecCommand } from '../../ssh/remote-shell.ts';
-import type { RemoteShell } from '../remote-shell.ts';
+import type { RemoteShell } from '../../ssh/shell-options.ts';
 import { parseRemoteJson } from '../../ssh/remote-dshctl.ts';
-import { expectSuccess, type Host, runOnHost } from '../remote-command.ts';
+import { expectSuccess, type Host, runOnHost } from '../../ssh/remote-command.ts';
 import { installationRoot } from '../../installation/installation.ts';
 import { installOnHost } from './install.ts';
 import { planInstall, probeHost } from './preflight.ts';
@@ -18,7 +18,7 @@ import {
   type SetupRequest,
   type SetupResponse,
   type StartRequest,
-} from './setup/protocol.ts';
+} from '../setup/protocol.ts';
 import { startSlurmStep } from './slurm.ts';
 
 /**

@@ -3,10 +3,10 @@ import { hostname } from 'node:os';
 import { execa } from 'execa';
 import { formatDuration } from '../../core/text/quantity.ts';
 import { remoteArgv } from '../../ssh/remote-shell.ts';
-import { exitError, exitStatuses } from '../exit-status.ts';
-import type { RemoteShell } from '../remote-shell.ts';
-import type { Host } from '../remote-command.ts';
-import { RESPONSE_PREFIX } from './setup/protocol.ts';
+import { exitError, exitStatuses } from '../../cli/exit-status.ts';
+import type { RemoteShell } from '../../ssh/shell-options.ts';
+import type { Host } from '../../ssh/remote-command.ts';
+import { RESPONSE_PREFIX } from '../setup/protocol.ts';
 
 interface SlurmJob {
   /** The local node's name. */
@@ -42,7 +42,7 @@ export async function findSlurmJob(environment: NodeJS.ProcessEnv): Promise<Slur
 }
 
 /**
- * Runs the setup program (`setup/main.ts`) as a Slurm job step, and returns the step's output as
+ * Runs the setup program (`../setup/main.ts`) as a Slurm job step, and returns the step's output as
  * soon as the output contains the response. The step then keeps running, because Slurm kills dshd
  * when the step that started dshd exits. The local node also uses a job step.
  *

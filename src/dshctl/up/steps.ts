@@ -8,10 +8,10 @@
 import { networkInterfaces } from 'node:os';
 import { addNodes, makeSubmitOnly, parseNodes } from '../../core/cluster/cluster-edits.ts';
 import { recordUsedHost } from '../../installation/used-hosts.ts';
-import type { Host } from '../remote-command.ts';
-import type { RemoteShell } from '../remote-shell.ts';
+import type { Host } from '../../ssh/remote-command.ts';
+import type { RemoteShell } from '../../ssh/shell-options.ts';
 import { assignAddresses } from './addresses.ts';
-import type { ClusterConfig } from './cluster-config.ts';
+import type { ClusterConfig } from '../setup/cluster-config.ts';
 import { type HostResult, type RunStep, withHostSteps } from './host-steps.ts';
 import { installOnHost } from './install.ts';
 import { type InstallPlan, planInstall, type ProbedHost, probeHost } from './preflight.ts';

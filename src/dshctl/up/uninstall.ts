@@ -19,19 +19,23 @@ import {
   type UsedHost,
 } from '../../installation/used-hosts.ts';
 import { diagnoseSshFailure } from '../doctor/ssh-failure.ts';
-import { exitStatuses } from '../exit-status.ts';
-import { clean } from '../handover/clean.ts';
-import { print } from '../output.ts';
-import { failureReason, type Host, runOnHost } from '../remote-command.ts';
-import { type RemoteShell, resolveRemoteShell, type ShellOptions } from '../remote-shell.ts';
-import { readClusterConfig } from './cluster-config.ts';
+import { exitStatuses } from '../../cli/exit-status.ts';
+import { clean } from '../results/clean.ts';
+import { print } from '../../cli/output.ts';
+import { failureReason, type Host, runOnHost } from '../../ssh/remote-command.ts';
+import {
+  type RemoteShell,
+  resolveRemoteShell,
+  type ShellOptions,
+} from '../../ssh/shell-options.ts';
+import { readClusterConfig } from '../setup/cluster-config.ts';
 import { refuseToKillJobs } from './down.ts';
 import { formatResults, type HostResult, type RunStep, withHostSteps } from './host-steps.ts';
-import { listMembers } from './members.ts';
+import { listMembers } from '../nodes/members.ts';
 import { sendInspectOrStop } from './run-setup.ts';
-import { listUnfinishedJobs, listTransports } from './setup/jobs.ts';
-import type { SetupResponse } from './setup/protocol.ts';
-import { stopCommands } from './setup/stop-user-cluster.ts';
+import { listUnfinishedJobs, listTransports } from '../setup/jobs.ts';
+import type { SetupResponse } from '../setup/protocol.ts';
+import { stopCommands } from '../setup/stop-user-cluster.ts';
 
 interface UninstallOptions extends ShellOptions {
   readonly force?: boolean;

@@ -3,7 +3,7 @@ import type { Fence, SideEffect } from '../../../core/command/fence.ts';
 import type { LaunchParameters } from '../../../core/wire/command.ts';
 import type { Changes } from './journal.ts';
 import type { FileEvent } from './file-server-process.ts';
-import type { AwaitWrites } from './write-barriers.ts';
+import type { AwaitWrites } from '../../transport/write-barriers.ts';
 
 /**
  * How a command accesses the caller's files on its node. The optional members are present only with

@@ -5,7 +5,7 @@ import { createServer } from 'node:net';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { createWarmNodes } from '../../../../src/agent/placement/warm-nodes.ts';
 import type { Channel } from '../../../../src/agent/transport/channel.ts';
-import { queryWarmNodes } from '../../../../src/dshctl/warm-nodes.ts';
+import { queryWarmNodes } from '../../../../src/dshctl/nodes/warm-nodes.ts';
 import { createPrograms, type Programs, startHarness } from '../fixtures/harness.ts';
 
 let programs: Programs;

@@ -1,6 +1,6 @@
 /** Tests `--localhost` and the defaults that docs/guide/localhost.md describes. */
 import { expect, test } from 'vitest';
-import { parseLocalhost } from '../../../../src/agent/sockets/localhost-option.ts';
+import { parseLocalhost } from '../../../../src/agent/localhost-option.ts';
 import { mayConnectToPath, mayConnectToPort } from '../../../../src/agent/sockets/policy.ts';
 
 function mayConnect(

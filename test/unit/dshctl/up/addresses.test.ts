@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { addNodes, parseNodes } from '../../../../src/core/cluster/cluster-edits.ts';
 import { assignAddresses } from '../../../../src/dshctl/up/addresses.ts';
-import { listMembers } from '../../../../src/dshctl/up/members.ts';
+import { listMembers } from '../../../../src/dshctl/nodes/members.ts';
 
 test('whatever sshd reports, the cluster file is valid, and only the local node has a local address', () => {
   const address = fc.constantFrom(

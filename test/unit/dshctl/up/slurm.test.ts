@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
 import { projectDirectory } from '../../../../tools/lab/project-paths.ts';
-import { createClusterConfig } from '../../../../src/dshctl/up/cluster-config.ts';
+import { createClusterConfig } from '../../../../src/dshctl/setup/cluster-config.ts';
 import { startDaemon } from '../../../../src/dshctl/up/run-setup.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 

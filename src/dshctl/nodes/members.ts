@@ -1,0 +1,52 @@
+/** Lists the hosts of a cluster, and names the new ones. */
+import { hostname } from 'node:os';
+import type { ClusterNode } from '../../core/cluster/cluster.ts';
+import { findMembership } from '../../installation/membership.ts';
+import { exitError, exitStatuses } from '../../cli/exit-status.ts';
+import type { Host } from '../../ssh/remote-command.ts';
+
+/**
+ * Returns the local host, then the hosts of the given ssh destinations, then the remaining `nodes`.
+ *
+ * @throws A usage error if a destination is malformed.
+ */
+export function listMembers(
+  nodes: readonly ClusterNode[],
+  destinations: readonly string[] = [],
+  localName = findLocalName(nodes),
+): readonly Host[] {
+  const named = destinations.map((destination) => {
+    if (/^-|^$|[\s#]|@-|@$/.test(destination))
+      throw exitError(`'${destination}': expected HOST or USER@HOST`, exitStatuses.usage);
+    const known = nodes.find(
+      (node) => node.name === destination || node.destination === destination,
+    );
+    return known ?? { name: nameOf(destination), destination };
+  });
+  const all = [...named, ...nodes];
+  const local = all.find(({ name }) => name === localName) ?? {
+    name: localName,
+    destination: localName,
+  };
+  const members = new Map<string, Host>();
+  for (const { name, destination } of [local, ...all])
+    if (!members.has(name)) members.set(name, { name, destination, isLocal: name === localName });
+  return [...members.values()];
+}
+
+/** Derives a node name from a destination, such as `gate-2201` from `ssh://ann@gate:2201`. */
+function nameOf(destination: string): string {
+  const host = destination.replace(/^.*@|^ssh:\/\//, '');
+  const name = destination.startsWith('ssh://') ? host.replace(/:(\d+)\/?$/, '-$1') : host;
+  return name.replaceAll(/[[\]]/g, '').replaceAll(/[^\p{L}\p{N}_.:-]/gu, '_');
+}
+
+/** Returns the local node's name in the cluster, or else the host name. */
+function findLocalName(nodes: readonly ClusterNode[]): string {
+  const withoutDomain = (name: string): string => name.split('.')[0]!;
+  const known =
+    findMembership(process.env) ??
+    nodes.find(({ name }) => name === hostname()) ??
+    nodes.find(({ name }) => withoutDomain(name) === withoutDomain(hostname()));
+  return known?.name ?? hostname();
+}

@@ -1,0 +1,60 @@
+/** Implements `dshctl status`, which lists all nodes of the cluster. */
+import { cleanText } from '../../core/text/clean-text.ts';
+import type { NodeStatus } from '../../core/wire/node-status.ts';
+import { encodeVersion } from '../../core/wire/packet.ts';
+import { needsRepair, readAttempt } from '../../clients/daemon/repairs.ts';
+import { resumeJobService } from '../../clients/jobs/job-service-startup.ts';
+import { tryQueryDaemon, withDaemon } from '../../clients/daemon/daemon-client.ts';
+import { compareBy, type SortField } from './node-order.ts';
+import { formatForeignJobs, formatGpus, formatNodes, summarizeNodes } from './node-table.ts';
+import { printJson, printLines } from '../../cli/output.ts';
+import { detectScreen } from '../screen.ts';
+import { queryWarmNodes } from './warm-nodes.ts';
+
+interface StatusOptions {
+  readonly sort: SortField;
+  readonly names?: boolean;
+  readonly json?: boolean;
+}
+
+/** Prints the nodes as a table, as ssh destinations or as JSON. */
+export async function status({ sort, names, json }: StatusOptions): Promise<void> {
+  const warmNodes = await queryWarmNodes();
+  const nodes = (await withDaemon((daemon) => daemon.nodes(warmNodes))).toSorted(compareBy(sort));
+  await resumeJobService();
+  if (json) printJson({ nodes });
+  else printLines(names ? listActiveDestinations(nodes) : await formatStatus(nodes));
+}
+
+/** Returns the ssh destinations of the nodes that are up and not draining. */
+function listActiveDestinations(nodes: readonly NodeStatus[]): string[] {
+  const active = nodes.filter(({ state }) => state === 'ok' || state === 'low-memory');
+  if (active.length === 0) throw new Error('no node is currently usable; see dshctl status');
+  return active.map(({ destination }) => destination);
+}
+
+async function formatStatus(nodes: readonly NodeStatus[]): Promise<string[]> {
+  const screen = detectScreen();
+  const gpus = formatGpus(nodes, screen);
+  const about = screen.isTerminal ? await tryQueryDaemon((daemon) => daemon.about()) : undefined;
+  return [
+    ...formatNodes(nodes, screen),
+    screen.paint('dim', summarizeNodes(nodes)),
+    ...(about?.webPage ? [screen.paint('dim', `web page: ${about.webPage}`)] : []),
+    ...formatForeignJobs(nodes),
+    ...nodes.flatMap(describeProblem),
+    ...(gpus.length > 0 ? ['', ...gpus] : []),
+  ];
+}
+
+/** Returns a line for a node that dsh could not repair, or that runs another version. */
+function describeProblem(node: NodeStatus): string[] {
+  const { name, version = DSH_VERSION } = node;
+  const problem = needsRepair(node) && readAttempt(node.destination)?.problem;
+  if (problem) return [cleanText(`${name}: ${problem}`, Infinity)];
+  const lead = encodeVersion(version) - encodeVersion(DSH_VERSION);
+  const fix = lead > 0 ? `install ${version} locally, then run dshctl up` : 'run dshctl up';
+  return lead === 0
+    ? []
+    : [`${name}: its dshd is ${version}, but dshctl is ${DSH_VERSION}; ${fix}`];
+}

@@ -1,0 +1,129 @@
+/** Writes and removes a cluster's configuration on this host (`src/installation/membership.ts`). */
+import { randomUUID } from 'node:crypto';
+import {
+  chmodSync,
+  mkdirSync,
+  realpathSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { hostname } from 'node:os';
+import { dirname } from 'node:path';
+import { listLinesExcept, mergeClusterFile, nameInLine } from '../../core/cluster/cluster-edits.ts';
+import { orUndefined } from '../../core/result.ts';
+import {
+  type ClusterDirectories,
+  type Membership,
+  type MembershipRecord,
+  readMachineId,
+} from '../../installation/membership.ts';
+import { listIfExists, readText } from '../../os/read-files.ts';
+import { describeReason, ignoreMissing } from '../../os/system-error.ts';
+import { type ClusterState, readClusterState, readIfExists } from './cluster-config.ts';
+import type { StartRequest } from './protocol.ts';
+
+/**
+ * Writes the cluster file, the key and the membership record. Returns the beginning of the summary
+ * that `dshctl up` prints, such as `wrote key; `, or '' if nothing changed.
+ */
+export function writeClusterFiles(directories: ClusterDirectories, request: StartRequest): string {
+  const { config, scope } = directories;
+  const { cluster, isLocal, removedNames } = request;
+  mkdirSync(`${config}/nodes`, { recursive: true, mode: scope === 'system' ? 0o755 : 0o700 });
+  const handWritten = listHandWrittenLines(config);
+  // The request has the local node's own file, with the changes that the user has asked for.
+  const text = isLocal ? cluster.text : mergeClusterFile(cluster.text, handWritten, removedNames);
+  const handWrittenNames = handWritten.map(nameInLine).filter(Boolean);
+  const generatedLines = listLinesExcept(text, handWritten).filter(
+    (line) => !handWrittenNames.includes(nameInLine(line)),
+  );
+  const isKeyChanged = updateFile(`${config}/key`, cluster.key, 0o600);
+  const isTextChanged = updateFile(`${config}/cluster`, text, 0o644);
+  const state: ClusterState = { id: cluster.id, port: cluster.port, generatedLines };
+  updateFile(`${config}/up.json`, JSON.stringify(state), 0o644);
+  writeMembership({ ...request, config, clusterId: cluster.id });
+  const written = [isTextChanged && 'cluster', isKeyChanged && 'key'].filter(Boolean);
+  const kept = listLinesExcept(text, cluster.text.split('\n')).map(nameInLine).filter(Boolean);
+  return (
+    (written.length > 0 ? `wrote ${written.join(', ')}; ` : '') +
+    (kept.length > 0 ? `kept its hand-written settings for ${kept.join(', ')}; ` : '')
+  );
+}
+
+function listHandWrittenLines(config: string): readonly string[] {
+  return listLinesExcept(
+    readIfExists(`${config}/cluster`),
+    readClusterState(config)?.generatedLines ?? [],
+  );
+}
+
+/** Writes this host's membership record. */
+export function writeMembership({
+  config,
+  name,
+  clusterId,
+  prefix,
+  isInSlurmJob,
+}: Pick<Membership, 'config' | 'name' | 'clusterId' | 'prefix' | 'isInSlurmJob'>): void {
+  const record: MembershipRecord = {
+    clusterId,
+    hostname: hostname(),
+    machineId: readMachineId(),
+    prefix,
+    isInSlurmJob,
+  };
+  updateFile(`${config}/nodes/${name}`, JSON.stringify(record), 0o644);
+}
+
+/**
+ * Removes a cluster's configuration, unless a host that shares it is still a member, or the cluster
+ * file has hand-written lines. Returns the path of that file in the latter case.
+ */
+export function removeClusterFiles(directories: ClusterDirectories): string | undefined {
+  const { config, scope, isDefault } = directories;
+  // A record that cannot be read still stands for a member. Dot-names are temporary files.
+  if (listIfExists(`${config}/nodes`).some((name) => !name.startsWith('.'))) return undefined;
+  if (scope === 'home' && listHandWrittenLines(config).length > 0) return `${config}/cluster`;
+  removeEntries(config, ['nodes', 'cluster', 'key', 'up.json']);
+  if (!isDefault)
+    for (const parent of [dirname(config), dirname(dirname(config))]) removeEntries(parent, []);
+  return undefined;
+}
+
+/** Removes the named entries of a directory, and then the directory if it is empty. */
+export function removeEntries(directory: string, names: readonly string[]): void {
+  // A process that is exiting may still create a file.
+  for (const name of names)
+    rmSync(`${directory}/${name}`, { recursive: true, force: true, maxRetries: 3 });
+  orUndefined(() => rmdirSync(directory));
+}
+
+/**
+ * Writes a file unless it already contains `text`, and returns whether the contents changed. The
+ * file is replaced atomically, so that neither dshd nor a reboot finds a partial file. A symbolic
+ * link, as into a repository of dotfiles, is preserved.
+ */
+export function updateFile(path: string, text: string, mode: number): boolean {
+  const isChanged = readText(path)?.trimEnd() !== text.trimEnd();
+  if (isChanged) {
+    const target = orUndefined(() => realpathSync(path), ignoreMissing) ?? path;
+    replaceFile(target, `${text.trimEnd()}\n`, mode);
+  }
+  chmodSync(path, mode);
+  return isChanged;
+}
+
+function replaceFile(path: string, text: string, mode: number): void {
+  const temporary = `${dirname(path)}/.dsh-${randomUUID()}`;
+  try {
+    writeFileSync(temporary, text, { mode, flag: 'wx', flush: true });
+    chmodSync(temporary, mode);
+    renameSync(temporary, path);
+  } catch (error) {
+    // The file may not exist, and the first error is the one to report.
+    orUndefined(() => rmSync(temporary));
+    throw new Error(`cannot write ${path}: ${describeReason(error)}`, { cause: error });
+  }
+}

@@ -1,0 +1,125 @@
+/**
+ * Finds and stops processes on this host. The kernel says who owns a process, and only the owner
+ * can influence the rest: its name, its arguments and the files that it holds open. A pid file is
+ * unreliable, because another program may have that PID after a crash. So is /proc/net/unix, in which
+ * any user can forge a row, with a newline in the name of a socket.
+ */
+import { readlinkSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { SYSTEM_SOCKET } from '../../core/names.ts';
+import {
+  isAlive,
+  listOpenFiles,
+  type ProcessIdentity,
+  type ProcessStatus,
+  readProcess,
+  readProcessFile,
+  readProcessLink,
+  readProcessOwner,
+  signalProcess,
+} from '../../os/processes/process-tree.ts';
+import { listNumericNames } from '../../os/read-files.ts';
+
+/** A process as seen in /proc. */
+export interface HostProcess extends ProcessStatus {
+  readonly argv: readonly string[];
+  /** The targets of its file descriptors. */
+  readonly openFiles: readonly string[];
+}
+
+const NOBODY_UID = 65_534;
+const EXIT_TIMEOUT_MS = 5000;
+const POLL_MS = 20;
+
+/**
+ * Lists the processes in this PID namespace that this user may inspect, except the calling process
+ * and its parent.
+ *
+ * @param isOwner Selects them by their real user ID. By default, only the user's own are listed.
+ */
+export function listProcesses(
+  isOwner = (uid: number | undefined) => uid === process.getuid!(),
+): readonly HostProcess[] {
+  return listNumericNames('/proc')
+    .map(Number)
+    .filter((pid) => pid !== process.pid && pid !== process.ppid)
+    .filter((pid) => isOwner(readProcessOwner(pid)) && sharesNamespace(pid, 'pid'))
+    .flatMap((pid) => readProcess(pid) ?? [])
+    .map((status) => ({
+      ...status,
+      argv: readProcessFile(status.pid, 'cmdline')?.split('\0').slice(0, -1) ?? [],
+      openFiles: listOpenFiles(status.pid),
+    }));
+}
+
+function sharesNamespace(pid: number, kind: 'pid' | 'net'): boolean {
+  return readProcessLink(pid, `ns/${kind}`) === readlinkSync(`/proc/self/ns/${kind}`);
+}
+
+/**
+ * Returns the daemons that serve a socket, even if its file has been removed. Each names its socket
+ * in its title (`src/dshd/main.ts`).
+ */
+export function findDaemons(socketPath: string): readonly HostProcess[] {
+  const owners = [process.getuid!()];
+  if (socketPath === SYSTEM_SOCKET)
+    owners.push(statSync(dirname(socketPath), { throwIfNoEntry: false })?.uid ?? NOBODY_UID);
+  return listProcesses((uid) => owners.includes(uid!)).filter(
+    ({ pid, name, argv }) =>
+      name === 'dshd' &&
+      /.* --socket[ =](\S+)/.exec(argv.join(' '))?.[1] === socketPath &&
+      sharesNamespace(pid, 'net'),
+  );
+}
+
+/**
+ * Throws if one of the user's daemons would be missing from `listProcesses`. The kernel hides a
+ * process's namespaces from a sandbox, and from a login with another primary group.
+ */
+export function expectInspectableDaemons(): void {
+  for (const pid of listNumericNames('/proc').map(Number)) {
+    if (readProcessOwner(pid) !== process.getuid!() || readProcessLink(pid, 'ns/pid')) continue;
+    // A zombie has already stopped, and a container's process has several IDs.
+    if (
+      !/^Name:\tdshd\n.*^State:\t[^Z].*^NSpid:\t\d+$/ms.test(readProcessFile(pid, 'status') ?? '')
+    )
+      continue;
+    throw new Error(
+      `cannot inspect dshd (process ${pid}) from this sandbox or group; use an ordinary login`,
+    );
+  }
+}
+
+/**
+ * Returns the directory of the dsh installation from which a process runs, or undefined if it is
+ * not a dsh process. Every dsh process keeps its installation's `dist/digest` file open
+ * (native/common/installation.h).
+ */
+export function findInstallationRoot({ openFiles }: HostProcess): string | undefined {
+  return openFiles
+    .map((path) => /^(.*)\/dist\/digest(?: \(deleted\))?$/.exec(path)?.[1])
+    .find(Boolean);
+}
+
+/** Sends a signal, then SIGKILL to any survivor after `graceMs` and 5 s. */
+export async function terminate(
+  processes: readonly ProcessIdentity[],
+  signal: NodeJS.Signals = 'SIGTERM',
+  graceMs = 0,
+): Promise<void> {
+  const deadlineMs = performance.now() + graceMs + EXIT_TIMEOUT_MS;
+  const signaled = processes.filter((each) => signalProcess(each, signal));
+  while (signaled.some(isAlive) && performance.now() < deadlineMs) await sleep(POLL_MS);
+  for (const each of signaled) signalProcess(each, 'SIGKILL');
+}
+
+/** Terminates the leaders of process groups, and then the other members. */
+export async function terminateGroups(
+  leaders: readonly ProcessIdentity[],
+  signal?: NodeJS.Signals,
+): Promise<void> {
+  await terminate(leaders, signal);
+  const members = listProcesses().filter(({ group }) => leaders.some(({ pid }) => pid === group));
+  await terminate(members, signal);
+}

@@ -1,0 +1,99 @@
+/**
+ * Rewrites the caller's paths to those of their copies. For environments, this does what conda-pack
+ * does. That tool rejects editable packages and virtualenvs, and its archives defeat rsync.
+ */
+import { mkdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { runProcessSync } from '../../os/processes/child-process.ts';
+import { fromBytes, toBytes } from '../../os/processes/process-attributes.ts';
+import type { Tree } from '../snapshot.ts';
+
+/** Directories of the caller, and their copies. */
+export type Moves = readonly (readonly [from: string, to: string])[];
+
+/** What to change in an uploaded environment. */
+export interface Relocation {
+  readonly links: Tree['links'];
+  readonly moves: Moves;
+  /** The paths of the project, if it has editable packages. */
+  readonly importedRoots: readonly string[];
+}
+
+/** conda builds packages under a prefix of this length, and pads the real prefix with NULs. */
+const PLACEHOLDER_BYTES = 255;
+/** Jobs share an environment, so editable packages must find their snapshot at run time. */
+const SNAPSHOT_EXPRESSION = '__import__("os").environ["DSH_SNAPSHOT"]';
+
+/** Replaces each whole path, in a string that has one character per byte. The longest match wins. */
+export function relocate(bytes: string, moves: Moves): string {
+  const copies = new Map(moves.map(([from, to]) => [toBytes(from), toBytes(to)]));
+  const sources = [...copies.keys()].sort((a, b) => b.length - a.length);
+  const choices = sources.map((path) => path.replaceAll(/\W/g, '\\$&')).join('|');
+  // A path may follow an option such as -I, but not the rest of a longer path.
+  const pattern = `(?:(?<![\\w.])|(?<=(?<![\\w/])-[A-Z]))(?:${choices})(?![\\w.+~@\\x80-\\xff-])`;
+  return bytes.replaceAll(new RegExp(pattern, 'g'), (path) => copies.get(path)!);
+}
+
+/** Like `relocate`, for ordinary text. */
+export const relocatePath = (path: string, moves: Moves) =>
+  fromBytes(relocate(toBytes(path), moves));
+
+/** Creates symbolic links below `root`, to the copies of their targets. */
+export function createLinks(root: string, links: Tree['links'], moves: Moves): void {
+  for (const [name, target] of links) {
+    mkdirSync(dirname(`${root}/${name}`), { recursive: true });
+    symlinkSync(relocatePath(target, moves), `${root}/${name}`);
+  }
+}
+
+/** Rewrites the files that mention a moved directory. Python corrects the paths in its bytecode itself. */
+export function relocateEnvironment(staging: string, relocation: Relocation): void {
+  const { links, moves, importedRoots } = relocation;
+  createLinks(staging, links, moves);
+  const pythonMoves = [...moves, ...importedRoots.map((root) => [root, '\0'] as const)];
+  const args = ['-rlFZ', '--exclude=*.pyc', pythonMoves.map(([from]) => from).join('\n'), staging];
+  const { status, stdout, stderr } = runProcessSync(['grep', ...args], {
+    maxBuffer: Infinity,
+  });
+  if (status !== 0 && status !== 1) throw new Error(`cannot search the environment: ${stderr}`);
+  for (const path of stdout.split('\0').slice(0, -1)) {
+    let bytes = readFileSync(path);
+    if (bytes.includes(0)) patchBinary(bytes, moves);
+    else {
+      const text = bytes.toString('latin1');
+      const isPython = /\.(?:py|pth)$/.test(path) || /^#!.*python/.test(text);
+      bytes = Buffer.from(
+        redirectImports(relocate(text, isPython ? pythonMoves : moves)),
+        'latin1',
+      );
+    }
+    const { mode } = statSync(path);
+    // The file may be a hard link into an earlier version.
+    rmSync(path);
+    writeFileSync(path, bytes, { mode });
+  }
+}
+
+/** Only strings with conda's padding can change their length. Others are mostly debugging information. */
+function patchBinary(bytes: Buffer, moves: Moves): void {
+  for (const [from] of moves) {
+    const padding = Buffer.alloc(PLACEHOLDER_BYTES - Buffer.byteLength(from));
+    for (let start, end = 0; end >= 0 && (start = bytes.indexOf(from, end)) >= 0; ) {
+      end = bytes.indexOf(0, start);
+      if (!bytes.subarray(end, end + padding.length).equals(padding)) continue;
+      const text = relocate(bytes.toString('latin1', start, end), moves);
+      bytes.fill(0, start, end).write(text, start, 'latin1');
+    }
+  }
+}
+
+/** Replaces NUL, which stands for the project, in the lines of .pth files and in string literals. */
+function redirectImports(text: string): string {
+  return text
+    .replaceAll(
+      /^\0(.*)/gm,
+      (_, rest) => `import sys; sys.path.append(${SNAPSHOT_EXPRESSION} + ${JSON.stringify(rest)})`,
+    )
+    .replaceAll(/(r?['"])\0/g, `${SNAPSHOT_EXPRESSION} + $1`)
+    .replaceAll('\0', '$DSH_SNAPSHOT');
+}

@@ -1,0 +1,80 @@
+/**
+ * The node's end of a session (`../caller/session.ts`). Each request is a line of JSON that names a handler,
+ * and gets one line in response. A failed request ends the session, with its message on stderr.
+ */
+import { machine } from 'node:os';
+import { createInterface } from 'node:readline';
+import { callJobService } from '../../clients/jobs/job-client.ts';
+import { startJobService } from '../../clients/jobs/job-service-startup.ts';
+import { isWithin } from '../../os/mounts/mount-table.ts';
+import { printLine } from '../../os/streams/print.ts';
+import { printJson } from '../../cli/output.ts';
+import { listTree, readDigest } from '../../project/listing.ts';
+import { identify, requireProgram } from '../paths.ts';
+import { type Handover, submitSnapshot } from './job.ts';
+import { probeNodes } from './reachability.ts';
+import { createLinks } from './relocation.ts';
+import * as store from './store.ts';
+
+/** The requests of a session. */
+export type Handlers = typeof handlers;
+
+let reachability: ReturnType<typeof probeNodes>;
+/** The submission that the caller has not confirmed yet. */
+let pending:
+  | { readonly directory: string; readonly environments: readonly string[]; id?: number }
+  | undefined;
+
+const handlers = {
+  begin(options: Parameters<typeof probeNodes>[0]) {
+    requireProgram('rsync');
+    reachability = probeNodes(options);
+    // Both overlap the upload, and `submit` reports their errors.
+    void Promise.allSettled([reachability, startJobService()]);
+    return machine();
+  },
+  identify: (paths: readonly string[]) => paths.map(identify),
+  create(root: string, environments: readonly string[]) {
+    const copies = store.createSnapshot(root, environments);
+    pending = { directory: copies[0]!.path, environments };
+    return copies;
+  },
+  link: createLinks,
+  digest: (root: string) =>
+    listTree(root, '.').map((entry) => ({ ...entry, digest: readDigest(root, entry) })),
+  install: store.installEnvironment,
+  async submit(handover: Handover) {
+    store.commitSnapshot(pending!.directory, pending!.environments);
+    const response = await submitSnapshot(pending!.directory, handover, await reachability);
+    pending!.id = response.id;
+    return response;
+  },
+  confirm: () => (pending = undefined),
+  list: store.listSnapshot,
+  isInUse: async (root: string) =>
+    (await callJobService({ op: 'list' })).some(({ directory }) => isWithin(directory, root)),
+  remove: store.removeSnapshot,
+};
+
+/** Handles requests until stdin closes, and then rolls back an unconfirmed submission. */
+export async function serve(): Promise<void> {
+  // These credentials may be forwarded by the caller, and would disappear with it.
+  delete process.env['SSH_AUTH_SOCK'];
+  delete process.env['KRB5CCNAME'];
+  for (const signal of ['SIGINT', 'SIGHUP']) process.on(signal, () => {});
+  try {
+    for await (const line of createInterface(process.stdin)) {
+      const { op, args } = JSON.parse(line) as { op: keyof Handlers; args: unknown[] };
+      printJson({ value: await Reflect.apply(handlers[op], undefined, args) });
+    }
+  } catch (error) {
+    printLine(2, (error as Error).message);
+  }
+  if (pending?.id) {
+    const ids = [String(pending.id)];
+    await callJobService({ op: 'change', ids, change: 'cancel' });
+    await callJobService({ op: 'wait', ids, until: 'finished' });
+  }
+  if (pending) store.removeSnapshot(pending.directory);
+  process.exit();
+}

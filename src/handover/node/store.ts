@@ -1,0 +1,145 @@
+/**
+ * The snapshots on a node, in its home directory:
+ *
+ *     jobs/SOURCE-RANDOM/project/NAME    the project and the results
+ *     jobs/SOURCE-RANDOM/environments    the names of its environments; marks a complete snapshot
+ *     jobs/SOURCE-RANDOM/placeholders    see `job.ts`
+ *     environments/SOURCE-VERSION        a read-only environment
+ *     lock                               shared by submissions, exclusive for garbage collection
+ *
+ * SOURCE is a hash of the caller's path, by which a transfer finds an earlier copy to build on.
+ */
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { homedir } from 'node:os';
+import { basename, join, relative } from 'node:path';
+import { orUndefined } from '../../core/result.ts';
+import { runProcessSync, runProgram } from '../../os/processes/child-process.ts';
+import { HOME_SNAPSHOT_DIRECTORY } from '../../installation/private-directory.ts';
+import { listIfExists } from '../../os/read-files.ts';
+import { type Entry, findRealPath, hashValue, listTree } from '../../project/listing.ts';
+import { type Relocation, relocateEnvironment } from './relocation.ts';
+
+/** The remote destination of a tree. */
+export interface Copy {
+  readonly path: string;
+  /** Where to upload it. This differs from `path` only for an environment that the node lacks. */
+  readonly staging: string;
+  /** An earlier copy, if there is one. */
+  readonly basis: string | undefined;
+}
+
+/** dsh's own files, and Python's bytecode, which both sides generate and so would always conflict. */
+const NOT_RESULTS = /^(?:environments|placeholders)$|__pycache__\/[^/]+\.pyc$/;
+
+let store = `${homedir()}/${HOME_SNAPSHOT_DIRECTORY}`;
+let lockFile: number | undefined;
+
+/** Creates an empty snapshot, and returns the places of its project and of each environment. */
+export function createSnapshot(root: string, environments: readonly string[]): Copy[] {
+  collectGarbage();
+  if (!lock('--shared')) throw new Error(`cannot lock ${store}/lock`);
+  const project = `project/${basename(root).replaceAll(/[^\w.-]/g, '_')}`;
+  const basis = findLatest('jobs', hashValue(root));
+  const job = mkdtempSync(`${store}/jobs/${hashValue(root)}-`);
+  const copy = `${job}/${project}`;
+  mkdirSync(copy, { recursive: true });
+  const copies = environments.map((name) => {
+    const path = `${store}/environments/${name}`;
+    const staging = existsSync(path) ? path : `${job}/${name}`;
+    return { path, staging, basis: findLatest('environments', name.split('-')[0]!) };
+  });
+  return [{ path: copy, staging: copy, basis: basis && `${basis}/${project}` }, ...copies];
+}
+
+/** Relocates an uploaded environment, makes it read-only, and moves it to its `path`. */
+export function installEnvironment({ path, staging }: Copy, relocation: Relocation): void {
+  relocateEnvironment(staging, relocation);
+  runProgram('chmod', ['-R', 'a-w', staging]);
+  runProgram('sync', ['-f', staging]);
+  // Renaming a directory needs write permission on it.
+  chmodSync(staging, 0o755);
+  try {
+    renameSync(staging, path);
+    chmodSync(path, 0o555);
+  } catch (error) {
+    // A concurrent submission may have installed the same version.
+    if (!existsSync(path)) throw error;
+    removeTree(staging);
+  }
+}
+
+/** Makes the snapshot of a project durable, and exempts it from garbage collection. */
+export function commitSnapshot(directory: string, environments: readonly string[]): void {
+  writeFileSync(join(directory, '../../environments'), environments.join('\n'));
+  runProgram('sync', ['-f', directory]);
+}
+
+/** Lists a snapshot. That includes what the job has written to `..`, which would be deleted with it. */
+export function listSnapshot(directory: string): Entry[] {
+  const job = join(directory, '../..');
+  return listTree(job, '.', NOT_RESULTS)
+    .map((entry) => ({ ...entry, name: relative(directory, `${job}/${entry.name}`) || '.' }))
+    .filter(({ name }) => !['..', '__pycache__'].includes(basename(name)));
+}
+
+/** Deletes a snapshot, and the environments that no other one uses. */
+export function removeSnapshot(directory: string): void {
+  removeTree(join(directory, '../..'));
+  collectGarbage();
+}
+
+function collectGarbage(): void {
+  if (!lock('--nonblock')) return;
+  const used = listPaths('jobs').flatMap((job) => {
+    // Unlike existsSync, this does not mistake an I/O error for a missing file.
+    if (statSync(`${job}/environments`, { throwIfNoEntry: false }))
+      return readFileSync(`${job}/environments`, 'utf8').split('\n');
+    removeTree(job);
+    return [];
+  });
+  for (const path of listPaths('environments').filter((each) => !used.includes(basename(each)))) {
+    // A partly deleted environment must not keep its name.
+    renameSync(path, `${path}.deleted`);
+    removeTree(`${path}.deleted`);
+  }
+}
+
+function lock(mode: string): boolean {
+  for (const name of ['jobs', 'environments'])
+    mkdirSync(`${store}/${name}`, { recursive: true, mode: 0o700 });
+  store = findRealPath(store)!;
+  lockFile ??= openSync(`${store}/lock`, 'a+');
+  return runProcessSync(['flock', mode, '0'], { stdio: [lockFile] }).status === 0;
+}
+
+function listPaths(kind: string): string[] {
+  const names = listIfExists(`${store}/${kind}`).filter((name) => /^[\da-f]{12}-/.test(name));
+  return names.map((name) => `${store}/${kind}/${name}`);
+}
+
+function findLatest(kind: string, source: string): string | undefined {
+  const changedMs = (path: string) => statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? 0;
+  const paths = listPaths(kind).filter((path) => basename(path).startsWith(source));
+  return paths.sort((a, b) => changedMs(b) - changedMs(a))[0];
+}
+
+/** Only directories are made writable, because files may be hard links into other environments. */
+function removeTree(path: string): void {
+  // If this fails, the removal reports any directory that is still read-only.
+  orUndefined(() =>
+    runProcessSync(['find', path, '-type', 'd', '-exec', 'chmod', 'u+rwx', '{}', '+']),
+  );
+  // An interrupted rsync may still be adding files.
+  rmSync(path, { recursive: true, force: true, maxRetries: 10 });
+}

@@ -1,0 +1,71 @@
+/** Lists and identifies files, on both sides of a handover. */
+import { createHash } from 'node:crypto';
+import {
+  closeSync,
+  lstatSync,
+  openSync,
+  readdirSync,
+  readlinkSync,
+  readSync,
+  realpathSync,
+} from 'node:fs';
+import { basename, join } from 'node:path';
+import * as v from 'valibot';
+import { orUndefined } from '../core/result.ts';
+import type { Infer } from '../core/schema.ts';
+
+/** A file, named relative to the root of its tree. */
+export type Entry = Infer<typeof entrySchema>;
+
+/** The schema of `Entry`. */
+export const entrySchema = v.object({
+  name: v.string(),
+  /** `other` covers devices, sockets, pipes, unreadable directories and names that are not UTF-8. */
+  kind: v.picklist(['file', 'directory', 'link', 'other']),
+  size: v.number(),
+  /** Changes whenever the file does. For a symbolic link, this is its text. */
+  version: v.string(),
+});
+
+const chunk = Buffer.alloc(1 << 20);
+
+/** Returns `name` and everything below it, except the contents of `.git` and what matches `skipped`. */
+export function listTree(root: string, name: string, skipped?: RegExp): Entry[] {
+  const entry = skipped?.test(name) ? undefined : readEntry(root, name);
+  if (entry?.kind !== 'directory' || basename(name) === '.git') return entry ? [entry] : [];
+  const children = orUndefined(() => readdirSync(`${root}/${name}`));
+  if (!children) return [{ ...entry, kind: 'other' }];
+  return [entry, ...children.flatMap((child) => listTree(root, join(name, child), skipped))];
+}
+
+/** Returns undefined if the file does not exist. */
+export function readEntry(root: string, name: string): Entry | undefined {
+  const path = `${root}/${name}`;
+  const stats = lstatSync(path, { throwIfNoEntry: false });
+  if (!stats && !name.includes('\ufffd')) return undefined;
+  if (stats?.isSymbolicLink()) return { name, kind: 'link', size: 0, version: readlinkSync(path) };
+  if (!stats?.isFile())
+    return { name, kind: stats?.isDirectory() ? 'directory' : 'other', size: 0, version: '' };
+  const { size, mtimeMs, ctimeMs } = stats;
+  return { name, kind: 'file', size, version: `${size} ${mtimeMs} ${ctimeMs}` };
+}
+
+/** Returns a text that is equal for files with equal contents. */
+export function readDigest(root: string, { name, kind, version }: Entry): string {
+  if (kind !== 'file') return `${kind} ${version}`;
+  const hash = createHash('sha256');
+  const file = openSync(`${root}/${name}`, 'r');
+  for (let length; (length = readSync(file, chunk)) > 0; ) hash.update(chunk.subarray(0, length));
+  closeSync(file);
+  return hash.digest('base64');
+}
+
+/** Returns a short hash of a JSON value, for use in file names. */
+export function hashValue(value: unknown): string {
+  return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 12);
+}
+
+/** Resolves the symbolic links in a path. Returns undefined if it does not exist. */
+export function findRealPath(path: string): string | undefined {
+  return orUndefined(() => realpathSync.native(path));
+}

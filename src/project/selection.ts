@@ -1,0 +1,74 @@
+/** Finds the project, and selects the files of its snapshot. */
+import { existsSync, readdirSync } from 'node:fs';
+import { dirname, join, relative, resolve } from 'node:path';
+import { orUndefined } from '../core/result.ts';
+import { runProgram } from '../os/processes/child-process.ts';
+import { isWithin } from '../os/mounts/mount-table.ts';
+import { type Entry, findRealPath, listTree, readEntry } from './listing.ts';
+import { requireProgram } from '../handover/paths.ts';
+
+/** Repositories, the remains of a killed fetch, and other snapshots. */
+const SKIPPED = /(?:^|\/)(?:\.git|\.dsh-fetch-\w+|share\/dsh-snapshots)(?:\/|$)/;
+
+/** Returns the root of the enclosing git repository, or else the working directory. */
+export function findProjectRoot(): string {
+  for (let path = process.cwd(); path !== '/'; path = dirname(path))
+    if (existsSync(`${path}/.git`)) return path;
+  if (process.cwd() === '/') throw new Error('cannot hand over /; change to your project');
+  return process.cwd();
+}
+
+/** Returns the files that git does not ignore, and those of `--include`, which follows a link. */
+export function listProject(root: string, includedPaths: readonly string[]): Entry[] {
+  const included = includedPaths.flatMap((path) => {
+    const absolute = [resolve(path), findRealPath(path)].find(
+      (each) => each && isWithin(each, root),
+    );
+    if (!absolute || !existsSync(path))
+      throw new Error(`--include ${path}: expected a file or directory in the project, ${root}`);
+    const name = relative(root, absolute);
+    return listTree(root, existsSync(`${path}/`) ? `${name || '.'}/` : name, SKIPPED);
+  });
+  const entries = [...listUnignored(root, '.'), ...included].filter(
+    ({ name }) => !SKIPPED.test(name),
+  );
+  return [...new Map(entries.map((entry) => [join(entry.name, '.'), entry])).values()];
+}
+
+/** Names the first few ignored files that the job may miss, or returns an empty string. */
+export function describeIgnored(root: string, entries: readonly Entry[]): string {
+  if (!existsSync(`${root}/.git`)) return '';
+  const copied = new Set(entries.map(({ name }) => join(name, '.')));
+  const names = listGitFiles(root, '--directory', '--ignored', '--exclude-standard').filter(
+    (name) => !copied.has(join(name, '.')) && !/^\.|__pycache__/.test(name),
+  );
+  return names.slice(0, 8).join(', ') + (names.length > 8 ? ', ...' : '');
+}
+
+function listUnignored(root: string, directory: string): Entry[] {
+  const cwd = join(root, directory);
+  if (!existsSync(`${cwd}/.git`)) return listTree(root, directory, SKIPPED);
+  // git omits empty directories, but jobs write their results there.
+  const empty = listGitFiles(cwd, '--directory').filter(
+    (name) => name.endsWith('/') && orUndefined(() => readdirSync(`${cwd}/${name}`))?.length === 0,
+  );
+  return [...listGitFiles(cwd, '--cached', '--exclude-standard'), ...empty].flatMap((each) => {
+    const name = join(directory, each, '.');
+    // A tracked file's directory may have been replaced with a file.
+    const entry = existsSync(`${root}/${dirname(name)}/`) ? readEntry(root, name) : undefined;
+    const isRepository = entry?.kind === 'directory' && existsSync(`${root}/${name}/.git`);
+    return isRepository ? listUnignored(root, name) : (entry ?? []);
+  });
+}
+
+function listGitFiles(cwd: string, ...options: string[]): string[] {
+  // In a git hook, these would make a submodule list the files of its parent.
+  const { GIT_DIR: _a, GIT_INDEX_FILE: _b, GIT_WORK_TREE: _c, ...env } = process.env;
+  // The tag of -t protects a name that starts with a space from being trimmed.
+  const args = ['ls-files', '-tz', '--others', ...options];
+  const output = runProgram(requireProgram('git'), args, { cwd, env, maxBuffer: Infinity });
+  return output
+    .split('\0')
+    .slice(0, -1)
+    .map((line) => line.slice(2));
+}
