@@ -1,6 +1,6 @@
 /*
  * A Node-API addon, dsh-addon.node, with the system calls that the agent needs to pass descriptors. By itself,
- * Node.js exchanges them only with another Node.js process. src/os/addon.ts describes the functions.
+ * Node.js exchanges them only with another Node.js process. src/agent/sockets/addon.ts describes the functions.
  */
 #include <fcntl.h>
 #include <sys/inotify.h>

@@ -2,10 +2,7 @@
  * The names by which dsh's programs find each other. `npm run generate` defines every export as a
  * macro for C.
  */
-import { PROTOCOL_VERSION } from './wire/frame.ts';
 
-/** The file name of the agent's socket. */
-export const AGENT_SOCKET_NAME = `agent-${PROTOCOL_VERSION}.sock`;
 /** Precedes the names of the environment variables that are hidden from dsh's own Node.js. */
 export const HIDDEN_VARIABLE_PREFIX = 'DSH_HIDDEN_';
 /** The file name of a daemon's control socket. */

@@ -20,3 +20,6 @@ export const programDirectories = [
 
 /** The export policy makes these read-only, except for /var/tmp and the caller's working directories. */
 export const systemDirectories = [...programDirectories, 'boot', 'etc', 'opt', 'var'].toSorted();
+
+/** Where desktops mount removable disks. Unlike the rest of /run, it is forwarded. */
+export const MEDIA_DIRECTORY = '/run/media';

@@ -2,11 +2,12 @@
 import { isAbsolute } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import * as v from 'valibot';
-import { builtinPolicies, type DaemonPolicy } from '../core/placement/cost.ts';
+import { builtinPolicies } from '../core/placement/cost.ts';
 import { orUndefined } from '../core/result.ts';
 import { validate } from '../core/schema.ts';
 import { describeError } from '../os/system-error.ts';
 import type { Log } from './log.ts';
+import type { DaemonPolicy } from '../core/state/placement-state.ts';
 
 /**
  * Returns the built-in policy that `nameOrPath` names. If `nameOrPath` is an absolute path, loads

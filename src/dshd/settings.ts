@@ -14,7 +14,6 @@ import { type ClusterFile, parseClusterFile } from '../core/cluster/cluster-file
 import { isDescribable, SETTINGS_BYTES_MAX } from '../core/cluster/node-description.ts';
 import { describeReason } from '../os/system-error.ts';
 import type { Log } from './log.ts';
-import type { DaemonPolicy } from '../core/placement/cost.ts';
 import { formatCount } from '../core/text/quantity.ts';
 import type { Authenticator } from '../core/wire/packet.ts';
 import { DEFAULT_KEY_FILE, type Key, readKeys } from './key-file.ts';
@@ -24,6 +23,7 @@ import { loadPolicy } from './policy-module.ts';
 import { getClusterDirectories, readMemberships } from '../installation/membership.ts';
 import { readConfigurationFile } from '../os/read-files.ts';
 import type { DaemonInfo } from '../core/wire/control-report.ts';
+import type { DaemonPolicy } from '../core/state/placement-state.ts';
 
 const DEFAULT_CLUSTER_FILE = '/etc/dsh/cluster';
 

@@ -1,22 +1,11 @@
 /** Finds programs, and tells which paths a job can use without a copy. */
-import { closeSync, constants, existsSync, openSync, readSync, statSync } from 'node:fs';
-import { hostname } from 'node:os';
-import { resolve } from 'node:path';
+import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { systemDirectories } from '../core/system-directories.ts';
 import { getLocalMounts } from '../os/mounts/local-mounts.ts';
 import { findMount } from '../os/mounts/mount-table.ts';
-import { hasAccess, isWritable } from '../os/read-files.ts';
+import { isWritable } from '../os/read-files.ts';
 import { findRealPath } from '../project/listing.ts';
-
-/** The directories in PATH. */
-export const searchPath = (process.env['PATH'] ?? '/usr/bin:/bin').split(':');
-
-/** Returns the absolute path of the program that execvp(3) would run. */
-export function findProgram(name: string): string | undefined {
-  return (name.includes('/') ? ['.'] : searchPath)
-    .map((directory) => resolve(directory, name))
-    .find((path) => hasAccess(path, constants.X_OK) && !existsSync(`${path}/`));
-}
+import { findProgram } from '../os/processes/program-search.ts';
 
 /** Returns the path of a program, and for a script also that of its interpreter. */
 export function listExecutables(name: string): string[] {
@@ -26,12 +15,6 @@ export function listExecutables(name: string): string[] {
   readSync(file, head);
   closeSync(file);
   return [path, ...(/(?<=^#!\s*)\S+/.exec(String(head)) ?? [])];
-}
-
-/** Returns `name`, or throws an error that says what to install where. */
-export function requireProgram(name: string): string {
-  if (findProgram(name)) return name;
-  throw new Error(`${name} is missing; install it on ${hostname()}, as with apt install ${name}`);
 }
 
 /** Returns whether a path belongs to the operating system, of which a job gets its node's. */

@@ -7,9 +7,10 @@ import type { Request } from '../core/wire/request.ts';
 import { type AccessCheck, loadPolicy } from '../export-policy/path-access.ts';
 import { isWithin } from '../os/mounts/mount-table.ts';
 import { type Entry, findRealPath, hashValue, listTree } from '../project/listing.ts';
-import { findProgram, isSystemPath } from './paths.ts';
+import { isSystemPath } from './paths.ts';
 import { findProjectRoot, listProject } from '../project/selection.ts';
 import { inspectPython, type Python } from './python.ts';
+import { findProgram } from '../os/processes/program-search.ts';
 
 /** A directory to copy. */
 export interface Tree {

@@ -5,7 +5,7 @@ import { orUndefined } from '../core/result.ts';
 import { runProgram } from '../os/processes/child-process.ts';
 import { isWithin } from '../os/mounts/mount-table.ts';
 import { type Entry, findRealPath, listTree, readEntry } from './listing.ts';
-import { requireProgram } from '../handover/paths.ts';
+import { requireProgram } from '../os/processes/program-search.ts';
 
 /** Repositories, the remains of a killed fetch, and other snapshots. */
 const SKIPPED = /(?:^|\/)(?:\.git|\.dsh-fetch-\w+|share\/dsh-snapshots)(?:\/|$)/;

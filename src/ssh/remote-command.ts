@@ -12,10 +12,10 @@ import { quoteForShell } from '../core/text/shell-command.ts';
 import { cleanText } from '../core/text/clean-text.ts';
 import { CONNECTIONS_MAX, isSsh, remoteArgv } from './remote-shell.ts';
 import { buildDshctlCall, TEXT_LENGTH_MAX } from './remote-dshctl.ts';
-import { clearAttempt } from '../clients/daemon/repairs.ts';
 import { extendTimeoutMs, listLoginMethods } from './ssh-config.ts';
 import type { CommandResult, RemoteShell } from './shell-options.ts';
 import { startSpinner } from '../cli/progress.ts';
+import { clearAttempt } from '../installation/repair-attempts.ts';
 
 /** A host on which dshctl can run commands. */
 export interface Host {

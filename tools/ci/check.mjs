@@ -20,6 +20,7 @@ const linters = {
   biome: { check: ['biome format .'], fix: ['biome format --write .'] },
   oxlint: { check: ['oxlint --type-aware'] },
   knip: { check: ['knip', 'knip --production'] },
+  imports: { check: ['node tools/ci/check-imports.mjs'] },
   links: {
     check: ['remark --frail --quiet --no-stdout --use validate-links=repository:false'],
     isInput: (path) => path.endsWith('.md'),

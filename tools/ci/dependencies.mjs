@@ -1,5 +1,5 @@
 /** Analyzes the dependencies between source files. */
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 
 /** @typedef {{ from: string, to: string, name?: string }} Dependency */
 
@@ -15,6 +15,57 @@ export function findUpwardDependencies(dependencies, stacks) {
       stack.slice(0, stack.indexOf(dirname(from)) + 1).includes(dirname(to));
     return !stacks.some(isAllowedBy);
   });
+}
+
+/**
+ * The contents of each folder, from the lowest layer to the highest. The members of a nested list
+ * are independent of each other. A folder's unlisted files are below all its layers.
+ *
+ * @typedef {Record<string, (string | string[])[]>} Layers
+ */
+
+/**
+ * Returns the imports that break the order of the folder in which their two paths diverge. An
+ * unlisted folder can neither import nor be imported.
+ *
+ * @param {Dependency[]} imports
+ * @param {Layers} layers
+ */
+export function findUpwardImports(imports, layers) {
+  return imports.filter(({ from, to }) => {
+    const fromParts = from.split('/');
+    const toParts = to.split('/');
+    const depth = fromParts.findIndex((part, index) => part !== toParts[index]);
+    const order = layers[fromParts.slice(0, depth).join('/')] ?? [];
+    const fromLayer = findLayer(order, fromParts.slice(depth));
+    const toLayer = findLayer(order, toParts.slice(depth));
+    if (fromLayer === undefined || toLayer === undefined) return true;
+    return toLayer !== UNLISTED_FILES && toLayer >= fromLayer;
+  });
+}
+
+const UNLISTED_FILES = -1;
+
+/**
+ * @param {Layers[string]} order
+ * @param {string[]} parts The components of a path, relative to the ordered folder.
+ */
+function findLayer(order, [name = '', ...rest]) {
+  const index = order.findIndex((layer) => [layer].flat().includes(name));
+  if (index >= 0) return index;
+  return rest.length === 0 ? UNLISTED_FILES : undefined;
+}
+
+/**
+ * Returns the modules that a formatted source file imports or re-exports by relative path.
+ *
+ * @param {string} from
+ * @param {string} source
+ * @returns {Dependency[]}
+ */
+export function parseImports(from, source) {
+  const matches = source.matchAll(/\b(?:from|import)[\s(]+'(\.[^']*\.\w*[jt]sx?)'/g);
+  return [...matches].map(([, path = '']) => ({ from, to: join(dirname(from), path) }));
 }
 
 /**

@@ -20,6 +20,7 @@ import {
 } from '../../src/core/wire/file-server.ts';
 import { mountObstacles, OBSTACLE_SEPARATOR } from '../../src/core/wire/forwarding-error.ts';
 import { formatEnum, formatHeaderFile, formatList, formatStrings } from './c-syntax.ts';
+import { AGENT_SOCKET_NAME } from '../../src/core/wire/frame.ts';
 
 /** Returns the contents of `native/common/constants.generated.h`. */
 export function formatConstants(): string {
@@ -29,7 +30,13 @@ export function formatConstants(): string {
     '/* tools/generate/c-constants.ts leads to the description of each definition. */',
     formatEnum(exitStatuses, '', 'EXIT_'),
     formatEnum({ CPUS_MAX, MILLICPUS_PER_CPU, GPUS_MAX, DURATION_MS_MAX, SIZE_BYTES_MIN }),
-    formatStrings({ ...names, TUNNEL_SUFFIX, OBSTACLE_SEPARATOR, LEFTOVERS_MESSAGE }),
+    formatStrings({
+      AGENT_SOCKET_NAME,
+      ...names,
+      TUNNEL_SUFFIX,
+      OBSTACLE_SEPARATOR,
+      LEFTOVERS_MESSAGE,
+    }),
     formatKeywords([...mountObstacles.keys()], 'OBSTACLE_'),
     formatKeywords(buildEventTypes, 'BUILD_EVENT_'),
     formatKeywords(localReasons, 'LOCAL_REASON_'),

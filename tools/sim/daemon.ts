@@ -7,12 +7,12 @@ import type { DaemonState, Effect, Measurement } from '../../src/core/state/daem
 import type { DaemonEvent } from '../../src/core/daemon/daemon.ts';
 import { type Authenticator, encodeVersion } from '../../src/core/wire/packet.ts';
 import type { ResourceLock } from '../../src/core/state/resource-locks.ts';
-import type { DaemonPolicy } from '../../src/core/placement/cost.ts';
 import type { ControlReply } from '../../src/core/wire/control.ts';
 import type { ControlRequest } from '../../src/core/wire/control-request.ts';
 import type { VirtualClock } from './clock.ts';
 import type * as unmodifiedCore from './core.ts';
 import type { Random } from './random.ts';
+import type { DaemonPolicy } from '../../src/core/state/placement-state.ts';
 
 /**
  * The functions that the simulator needs from `src/core`. They come from either the real code

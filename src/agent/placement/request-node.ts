@@ -1,6 +1,5 @@
 /** Requests a node for a command from dshd. `without-daemon.ts` covers what dshd cannot place. */
 import { availableParallelism, loadavg } from 'node:os';
-import { toAllocation } from '../../core/state/reservation-table.ts';
 import { formatResourceLock } from '../../core/state/resource-locks.ts';
 import { needsWarmUp } from '../../core/placement/build-commands.ts';
 import { orUndefined } from '../../core/result.ts';
@@ -28,6 +27,7 @@ import type { PendingNotifier } from './pending-notice.ts';
 import { type ChosenNode, isRemote, type Placement } from '../../core/command/placement.ts';
 import type { WarmNodes } from './warm-nodes.ts';
 import { isQuery, placeOnNamedHost, placeWithoutDaemon } from './without-daemon.ts';
+import { toAllocation } from '../../core/wire/allocation.ts';
 
 /** The agent's interface to the daemon's placement service. */
 export interface Placer {

@@ -5,7 +5,7 @@
 import { constants } from 'node:fs';
 import { lstat, readdir, readFile, readlink } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { readProcess, readProcessFile, readProcessLink } from '../../os/processes/process-tree.ts';
+import { readProcessFile, readProcessLink, listLineage } from '../../os/processes/process-tree.ts';
 import { ignoreInaccessible } from '../../os/system-error.ts';
 
 /** The files that other processes depend on. Paths have one character for each byte. */
@@ -96,12 +96,6 @@ async function listRecipePaths(pid: string): Promise<string[]> {
     .replace(/ -(?:I|L|isystem|iquote) *\S+/g, '')
     .split(/ -o|[\t\n "'`;&|<>()=,]/);
   return [...new Set(words)].map((word) => resolve(directory, word));
-}
-
-/** Returns a process followed by its ancestors. */
-export function listLineage(pid: number): number[] {
-  const found = readProcess(pid);
-  return found ? [pid, ...listLineage(found.parent)] : [];
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Receives the Unix sockets that a file server has bound. */
 import { closeSync } from 'node:fs';
-import { loadAddon } from '../../os/addon.ts';
+import { loadAddon } from './addon.ts';
 
 /** A Unix socket that was bound for a remote command. It does not listen yet. */
 export interface BoundSocket {

@@ -11,7 +11,7 @@ import { type Server, Socket } from 'node:net';
 import { getDescriptor } from '../../os/streams/frame-link.ts';
 import { encodeFrame } from '../../core/wire/frame-codec.ts';
 import { CLIENT_JOB } from '../../core/wire/frame.ts';
-import { loadAddon } from '../../os/addon.ts';
+import { loadAddon } from './addon.ts';
 
 const MSG_PEEK = 2;
 /** No signal follows once a congested client has room again, or the agent has descriptors again. */

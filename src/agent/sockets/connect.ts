@@ -9,7 +9,6 @@ import { endpointFlags, type SocketRequest } from '../../core/wire/sockets.ts';
 import { probeSocket } from '../../os/sockets/socket-probe.ts';
 import { withMountLock } from '../../os/mounts/local-mounts.ts';
 import { isWithin, normalizePath } from '../../os/mounts/mount-table.ts';
-import { MEDIA_DIRECTORY } from '../filesystem/mounts/shared-filesystems.ts';
 import { chooseIpv4Address } from './loopback-aliases.ts';
 import {
   isSensitiveSocket,
@@ -24,6 +23,7 @@ import {
   type RequestContext,
   socketOptions,
 } from './request-context.ts';
+import { MEDIA_DIRECTORY } from '../../core/system-directories.ts';
 
 /** Node.js has no name for this flag of open(2). */
 const O_PATH = 0o1000_0000;

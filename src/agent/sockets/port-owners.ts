@@ -1,10 +1,9 @@
 /** Finds out who listens on a local TCP port, without connecting to it. */
 import { readFile } from 'node:fs/promises';
-import { listOpenFiles } from '../../os/processes/process-tree.ts';
+import { listOpenFiles, listLineage } from '../../os/processes/process-tree.ts';
 import { listNumericNames } from '../../os/read-files.ts';
 import { ignoreInaccessible } from '../../os/system-error.ts';
 import { listTcpSockets, type TcpSocket } from '../../os/sockets/tcp-sockets.ts';
-import { listLineage } from '../recipes/local-processes.ts';
 import type { JobRequest } from '../request.ts';
 import { isNamedPort } from './policy.ts';
 

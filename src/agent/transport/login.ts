@@ -14,7 +14,6 @@ import { installationDigest } from '../../installation/installation.ts';
 import { findClusterId } from '../../installation/membership.ts';
 import { findNativeProgram } from '../../os/native-programs.ts';
 import type { LoginMethod } from '../../ssh/remote-shell.ts';
-import { clearAttempt } from '../../clients/daemon/repairs.ts';
 import { extendTimeoutMs, listLoginMethods } from '../../ssh/ssh-config.ts';
 import { prepareInstaller } from './install-runner.ts';
 import {
@@ -25,6 +24,7 @@ import {
   trackLastLine,
   waitForExit,
 } from './ssh.ts';
+import { clearAttempt } from '../../installation/repair-attempts.ts';
 
 /** A running ssh, or other remote shell. */
 export interface Login {

@@ -1,17 +1,10 @@
 /**
  * Heals a cluster that `dshctl up` has created, by running `dshctl __repair` for the nodes that need
- * it. Daemons have no ssh credentials, so the user's own commands do this. The agent may exit between
- * commands, so the latest attempt for each ssh destination is kept in a file.
+ * it. Daemons have no ssh credentials, so the user's own commands do this.
  */
 import { once } from 'node:events';
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { DAEMON_SOCKET_NAME } from '../../core/names.ts';
-import {
-  isRepairDue,
-  type RepairAttempt,
-  repairAttemptSchema,
-} from '../../core/cluster/repair-schedule.ts';
-import { orUndefined } from '../../core/result.ts';
+import { isRepairDue, type RepairAttempt } from '../../core/cluster/repair-schedule.ts';
 import type { NodeStatus } from '../../core/wire/node-status.ts';
 import { encodeVersion } from '../../core/wire/packet.ts';
 import { startProcess } from '../../os/processes/child-process.ts';
@@ -22,15 +15,17 @@ import {
   mayRestartDaemon,
   type Membership,
 } from '../../installation/membership.ts';
-import {
-  findPrivateDirectory,
-  isInRemoteCommand,
-  privatePaths,
-  verifyPrivateDirectory,
-} from '../../installation/private-directory.ts';
-import { isWritable, readJson, readText } from '../../os/read-files.ts';
+import { isInRemoteCommand } from '../../installation/private-directory.ts';
+import { isWritable } from '../../os/read-files.ts';
 import { CONNECTIONS_MAX } from '../../ssh/remote-shell.ts';
 import { shutdown } from '../../os/processes/signals.ts';
+import {
+  beginAttempt,
+  updateAttempt,
+  clearAttempt,
+  readAttempt,
+  isAttemptRunning,
+} from '../../installation/repair-attempts.ts';
 
 /** The user's latest command, on whose behalf nodes are repaired. */
 export interface RepairContext {
@@ -82,7 +77,7 @@ export function repairNodes(nodes: readonly NodeStatus[], context: RepairContext
   const broken = nodes
     .filter(needsRepair)
     .map((node) => ({ ...node, last: readAttempt(node.destination) }));
-  const runningCount = broken.filter(({ last }) => isRunning(last)).length;
+  const runningCount = broken.filter(({ last }) => isAttemptRunning(last)).length;
   const due = broken
     .filter(({ last }) => isDue(last, context))
     .toSorted((one, other) => (one.last?.startedMs ?? 0) - (other.last?.startedMs ?? 0))
@@ -99,11 +94,7 @@ export function needsRepair({ state, version = DSH_VERSION }: NodeStatus): boole
 
 function isDue(last: RepairAttempt | undefined, context: RepairContext): boolean {
   const command = { startedMs: context.startedMs, credentials: formatCredentials(context) };
-  return !isRunning(last) && isRepairDue(last, command, Date.now());
-}
-
-function isRunning(attempt: RepairAttempt | undefined): boolean {
-  return Boolean(attempt?.pid && readText(`/proc/${attempt.pid}/cmdline`)?.includes('__repair'));
+  return !isAttemptRunning(last) && isRepairDue(last, command, Date.now());
 }
 
 function formatCredentials({ shell, environment }: RepairContext): string {
@@ -116,12 +107,8 @@ async function runRepair(
   context: RepairContext,
   mode: 'foreground' | 'background',
 ): Promise<void> {
-  verifyPrivateDirectory(privatePaths.temporary(), { create: true });
-  mkdirSync(getAttemptPath(''), { recursive: true });
   const common = { startedMs: Date.now(), credentials: formatCredentials(context) };
-  // The previous problem stays visible while the attempt is in progress.
-  for (const { destination } of nodes)
-    writeAttempt(destination, { rejections: 0, ...readAttempt(destination), ...common });
+  for (const { destination } of nodes) beginAttempt(destination, common);
   const destinations = Object.fromEntries(nodes.map((node) => [node.name, node.destination]));
   const args = ['__repair', JSON.stringify(context.shell), JSON.stringify(destinations)];
   const child = await startProcess([`${installationRoot()}/bin/dshctl`, ...args], {
@@ -134,31 +121,4 @@ async function runRepair(
   for (const { destination } of nodes) updateAttempt(destination, { pid: child.pid });
   if (mode === 'background') child.unref();
   await once(child, 'exit');
-}
-
-/** Changes the record of the latest attempt, if there is one. */
-export function updateAttempt(destination: string, changes: Partial<RepairAttempt>): void {
-  const attempt = readAttempt(destination);
-  if (attempt) writeAttempt(destination, { ...attempt, ...changes });
-}
-
-/** Forgets a finished attempt and its backoff. Call it after any successful login. Never throws. */
-export function clearAttempt(destination: string): void {
-  const attempt = readAttempt(destination);
-  if (attempt && !isRunning(attempt)) orUndefined(() => rmSync(getAttemptPath(destination)));
-}
-
-/** Returns the latest attempt to repair the node at an ssh destination. */
-export function readAttempt(destination: string): RepairAttempt | undefined {
-  const path = getAttemptPath(destination);
-  const isTrusted = existsSync(path) && findPrivateDirectory(privatePaths.temporary());
-  return isTrusted ? readJson(repairAttemptSchema, path) : undefined;
-}
-
-function writeAttempt(destination: string, attempt: RepairAttempt): void {
-  writeFileSync(getAttemptPath(destination), JSON.stringify(attempt));
-}
-
-function getAttemptPath(destination: string): string {
-  return `${privatePaths.temporary()}/repairs/${encodeURIComponent(destination)}`;
 }

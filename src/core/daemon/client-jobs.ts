@@ -6,8 +6,7 @@ import type { Backoff, Client, Context, PlacedJob } from '../state/daemon-state.
 import { estimateRttMs } from '../state/round-trips.ts';
 import { sendPacket } from '../gossip/send.ts';
 import { TICK_MS } from '../state/report-table.ts';
-import { markFinished, markStarted, toAllocation } from '../state/reservation-table.ts';
-import { addJobToHash, emptyDigest, type JobDigest } from '../load/reconcile.ts';
+import { markFinished, markStarted } from '../state/reservation-table.ts';
 import { recordPlacement, refuse } from '../placement/responses.ts';
 import { endTurn } from '../queue/announcements.ts';
 import { withdrawJob } from '../queue/pending-jobs.ts';
@@ -15,6 +14,7 @@ import type { ControlRequest, JobLabel } from '../wire/control-request.ts';
 import { defaultConstraints } from '../wire/constraints.ts';
 import { registerFinish, registerJob, registerStart } from '../jobs/job-registry.ts';
 import { requestReservation } from '../placement/reservations.ts';
+import { toAllocation } from '../wire/allocation.ts';
 
 /** Registers a new connection to the control socket. */
 export function openClient({ state }: Context, client: number): void {
@@ -159,19 +159,6 @@ function extendBackoff(previous: Backoff | undefined, nowMs: number): Backoff {
   const failures = (previous?.failures ?? 0) + 1;
   const backoffMs = Math.min(BACKOFF_MS_MAX, BACKOFF_MS_MIN * 2 ** (failures - 1));
   return { failures, untilMs: nowMs + backoffMs };
-}
-
-/** Returns a digest (count and hash) of this daemon's jobs on each node that has any, by node ID. */
-export function buildDigests(jobs: ReadonlyMap<number, PlacedJob>): Map<number, JobDigest> {
-  const digests = new Map<number, JobDigest>();
-  for (const [job, { node }] of jobs) {
-    const before = digests.get(node) ?? emptyDigest;
-    digests.set(node, {
-      liveJobs: before.liveJobs + 1,
-      jobsHash: addJobToHash(before.jobsHash, job),
-    });
-  }
-  return digests;
 }
 
 /** Returns the job only if it belongs to this client. */

@@ -27,7 +27,6 @@ import {
   cancelSelections,
   handleSelectionTimeouts,
 } from '../placement/choose-node.ts';
-import { explainJob } from '../placement/explain.ts';
 import { disseminate, sendStateTo, schedulePush } from '../gossip/dissemination.ts';
 import { remapReplayState } from '../state/replay-protection.ts';
 import { tryHandover } from './provisional-jobs.ts';
@@ -42,7 +41,6 @@ import {
   expireLocks,
   updateLocks,
 } from '../state/reservation-table.ts';
-import type { DaemonPolicy } from '../placement/cost.ts';
 import { receive } from './receive.ts';
 import { createTable } from '../state/report-table.ts';
 import { declineOffers } from '../queue/offers.ts';
@@ -53,6 +51,8 @@ import type { Authenticator } from '../wire/packet.ts';
 import type { NodeStatus } from '../wire/node-status.ts';
 import type { ControlRequest } from '../wire/control-request.ts';
 import { classicConstraints, defaultConstraints } from '../wire/constraints.ts';
+import type { DaemonPolicy } from '../state/placement-state.ts';
+import { explainJob } from './explain-job.ts';
 
 /** An input to `step`. */
 export type DaemonEvent =

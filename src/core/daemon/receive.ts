@@ -25,7 +25,6 @@ import {
   releaseDispatcherReservations,
   markFinished,
   markStarted,
-  toAllocation,
 } from '../state/reservation-table.ts';
 import { advanceSequence, localReport } from '../load/local-load.ts';
 import { recordTimestamps, takeVerificationProbe } from '../state/round-trips.ts';
@@ -44,6 +43,7 @@ import { decodeForeignJobs } from '../wire/foreign-job-list.ts';
 import { decodeGpus } from '../wire/gpu-list.ts';
 import { encodeLoadReport, readNodeId } from '../wire/load-report.ts';
 import { decodeOffer, decodePendingRequests } from '../wire/queue-packets.ts';
+import { toAllocation } from '../wire/allocation.ts';
 
 /**
  * The rate limit per sender: 20,000 packets per second, more than a daemon can send. It bounds the

@@ -6,7 +6,6 @@
  * extra report, called a push. Failures are detected by timeout alone: no message announces that a
  * node is down.
  */
-import { buildDigests } from '../daemon/client-jobs.ts';
 import { type Context, isInUse } from '../state/daemon-state.ts';
 import {
   packReports,
@@ -19,7 +18,7 @@ import { requestPeerTable } from './hello.ts';
 import { listForeignJobs } from '../load/foreign-jobs.ts';
 import { countReservedCpus, releaseDispatcherReservations } from '../state/reservation-table.ts';
 import { advanceSequence, localLoad, localReport } from '../load/local-load.ts';
-import { emptyDigest, reconcile } from '../load/reconcile.ts';
+import { emptyDigest, reconcile, buildDigests } from '../load/reconcile.ts';
 import {
   drawPeers,
   fanOut,

@@ -10,6 +10,7 @@ import {
   markStarted,
   reserve,
 } from '../state/reservation-table.ts';
+import type { PlacedJob } from '../state/daemon-state.ts';
 
 /** A summary of one dispatcher's jobs on one node: their count, and a 16-bit hash of their IDs. */
 export interface JobDigest {
@@ -99,4 +100,17 @@ function addPlaceholder(
   if (!reserve(reservations, { dispatcher, job, cpus: 1, memoryBytes: 0 }, nowMs)) return false;
   markStarted(reservations, dispatcher, job, nowMs);
   return true;
+}
+
+/** Returns a digest (count and hash) of this daemon's jobs on each node that has any, by node ID. */
+export function buildDigests(jobs: ReadonlyMap<number, PlacedJob>): Map<number, JobDigest> {
+  const digests = new Map<number, JobDigest>();
+  for (const [job, { node }] of jobs) {
+    const before = digests.get(node) ?? emptyDigest;
+    digests.set(node, {
+      liveJobs: before.liveJobs + 1,
+      jobsHash: addJobToHash(before.jobsHash, job),
+    });
+  }
+  return digests;
 }

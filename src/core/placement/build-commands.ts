@@ -8,9 +8,8 @@ import type { BuildProfile } from '../wire/build-profile.ts';
 import { defaultConstraints } from '../wire/constraints.ts';
 import { EXTRA_SLOTS_PER_NODE } from './build-load.ts';
 import { byCost } from './candidates.ts';
-import type { DaemonPolicy } from './cost.ts';
 import type { Candidate } from '../placement-policy.ts';
-import type { Evaluation, Exclusion } from '../state/placement-state.ts';
+import type { Evaluation, Exclusion, DaemonPolicy } from '../state/placement-state.ts';
 
 /** A node with at least this RTT is _distant_. On a busy host, even loopback can show 2 or 3 ms. */
 const DISTANT_RTT_MS = 4;

@@ -4,14 +4,8 @@
  * module.
  */
 import { FAST_RTT_MS } from '../state/round-trips.ts';
-import type { Candidate, Cost, JobResources, Policy } from '../placement-policy.ts';
-
-/** A policy as the daemon uses it, whether built in or loaded from a module. */
-export interface DaemonPolicy extends Policy {
-  readonly name: string;
-  /** Replaces `cost` for the TCP ports 8181 and 8282. */
-  readonly classicCost?: Cost;
-}
+import type { Candidate, Cost, JobResources } from '../placement-policy.ts';
+import type { DaemonPolicy } from '../state/placement-state.ts';
 
 /**
  * The built-in policies: `fresh` uses dsh's one-second load average, and `loadavg` uses the

@@ -1,17 +1,8 @@
-/**
- * Records the daemon's recent placement decisions, and explains why a job was placed on a
- * particular node or why it is still pending.
- */
+/** Records the daemon's recent placement decisions, and describes them. */
 import prettyMilliseconds from 'pretty-ms';
-import { listPlacements } from '../jobs/job-registry.ts';
-import { computeJobClass } from '../queue/capacity.ts';
-import { listHolders } from '../queue/pending-reasons.ts';
-import { toResourceRequest } from '../wire/resource-request.ts';
-import type { PendingJob } from '../state/queue-state.ts';
 import type { Context } from '../state/daemon-state.ts';
 import { formatRtt, formatSize } from '../text/quantity.ts';
 import type { TextColumn } from '../text/text-table.ts';
-import type { ControlReply } from '../wire/control.ts';
 import type { DecisionReport, ExcludedNodes, ShortlistedNode } from '../wire/control-report.ts';
 import { byCost, selectCandidates } from './candidates.ts';
 import {
@@ -25,7 +16,7 @@ import {
 import type { NodeSelection, Evaluation, StoredDecision } from '../state/placement-state.ts';
 
 /** How many decisions are retained. */
-const DECISIONS_MAX = 256;
+export const DECISIONS_MAX = 256;
 /** How many nodes are listed for each exclusion reason, and in a queued job's comparison. */
 const LISTED_NAMES_MAX = 8;
 
@@ -150,37 +141,6 @@ function storeDecision(
     excluded: groupExcluded(evaluations.filter((node) => !candidates.has(node))),
   });
   if (decisions.length > DECISIONS_MAX) decisions.shift();
-}
-
-/**
- * Returns the response to an `explain` request. For a placed job, the response contains the
- * placement decision. Otherwise it is a refusal, which says what the job is waiting for or that the
- * daemon has no record of the job.
- */
-export function explainJob(
-  context: Context,
-  { id, job }: { readonly id: number; readonly job: number },
-): ControlReply {
-  const { state, nowMs } = context;
-  const found = state.decisions.findLast((report) => report.job === job);
-  if (found) {
-    const { chosenMs, ...report } = found;
-    const secondsAgo = (nowMs - chosenMs) / 1000;
-    return { op: 'explained', id, decision: { ...report, secondsAgo } };
-  }
-  const pending = state.pendingJobs.get(job);
-  const jobId =
-    listPlacements(state.registry, nowMs).find((each) => each.job === job)?.id ?? `f${job}`;
-  const reason = pending
-    ? explainPending(context, pending, jobId)
-    : `job ${jobId} is not among the last ${DECISIONS_MAX} jobs that this daemon placed`;
-  return { op: 'refused', id, reason };
-}
-
-function explainPending(context: Context, { reason, request }: PendingJob, jobId: string): string {
-  const { nodeIndexes } = computeJobClass(context, request);
-  const holders = listHolders(context, nodeIndexes, toResourceRequest(request.constraints));
-  return [`job ${jobId} is waiting for ${reason}`, ...holders].join('\n');
 }
 
 function describeChoiceReason(

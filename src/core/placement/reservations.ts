@@ -3,11 +3,10 @@ import { poolOf } from '../cluster/cluster.ts';
 import type { Context, DaemonState } from '../state/daemon-state.ts';
 import { sendPacket } from '../gossip/send.ts';
 import { TICK_MS } from '../state/report-table.ts';
-import { type Allocation, toAllocation } from '../state/reservation-table.ts';
-import type { LockGrant } from '../state/resource-locks.ts';
 import { getCapacity } from '../load/free-resources.ts';
 import { admitJob } from '../admission/node-queue.ts';
 import type { JobConstraints } from '../wire/constraints.ts';
+import { type Allocation, toAllocation, type LockGrant } from '../wire/allocation.ts';
 
 type ReservationRequest = Allocation & Pick<JobConstraints, 'wait'>;
 

@@ -11,15 +11,15 @@ import { createRoundTrips, type RoundTrips } from './round-trips.ts';
 import { createJobRegistry, type JobRegistry } from '../jobs/job-registry.ts';
 import type { PublishedJobs } from '../jobs/published-jobs.ts';
 import { updateLoadEstimate, type LoadEstimate } from './load-estimate.ts';
-import {
-  createReservationTable,
-  type ReservationTable,
-  type Allocation,
-} from './reservation-table.ts';
+import { createReservationTable, type ReservationTable } from './reservation-table.ts';
 import type { MemoryCapacity } from '../proc/cgroups.ts';
 import type { Route, ForeignJobs } from '../wire/node-status.ts';
-import type { DaemonPolicy } from '../placement/cost.ts';
-import type { NodeSelection, StoredDecision, VirtualLoad } from './placement-state.ts';
+import type {
+  NodeSelection,
+  StoredDecision,
+  VirtualLoad,
+  DaemonPolicy,
+} from './placement-state.ts';
 import type { Gpu, LocalGpu } from '../gpus.ts';
 import { createTable, type Table } from './report-table.ts';
 import { type Announcement, createQueue, type Queue, type PendingJob } from './queue-state.ts';
@@ -34,6 +34,7 @@ import type { ControlReply, Placement } from '../wire/control.ts';
 import type { Counters } from '../wire/control-report.ts';
 import type { JobLabel } from '../wire/control-request.ts';
 import type { MountSupport } from '../wire/load-report.ts';
+import type { Allocation } from '../wire/allocation.ts';
 
 /** One sample of the local node's /proc files and cgroups. */
 export interface Measurement extends MemoryCapacity {

@@ -6,7 +6,7 @@ import type { DecisionReport } from '../wire/control-report.ts';
 import type { BuildProfile } from '../wire/build-profile.ts';
 import type { JobConstraints } from '../wire/constraints.ts';
 import type { JobLabel } from '../wire/control-request.ts';
-import type { Candidate, JobResources } from '../placement-policy.ts';
+import type { Candidate, JobResources, Cost, Policy } from '../placement-policy.ts';
 
 /** What the evaluation of a node depends on, apart from the daemon's own state. */
 export interface EvaluationRequest {
@@ -141,4 +141,11 @@ export const lastResortNotes = {
 /** A past decision, retained for `explain` requests. */
 export interface StoredDecision extends Omit<DecisionReport, 'secondsAgo'> {
   readonly chosenMs: number;
+}
+
+/** A policy as the daemon uses it, whether built in or loaded from a module. */
+export interface DaemonPolicy extends Policy {
+  readonly name: string;
+  /** Replaces `cost` for the TCP ports 8181 and 8282. */
+  readonly classicCost?: Cost;
 }

@@ -12,6 +12,7 @@ import {
   queueImpulse,
 } from './load-estimate.ts';
 import type { ResourceLock } from './resource-locks.ts';
+import type { Allocation } from '../wire/allocation.ts';
 
 /**
  * Measured free memory is assumed to catch up with a new job's reservation exponentially, with this
@@ -21,22 +22,6 @@ const MEMORY_TAU_MS = 5000;
 const ENTRIES_MAX = 65_536;
 /** Just under the idle sampling interval, so that locks are read at least once a second. */
 const LOCKS_TTL_MS = 950;
-
-/** The CPUs and memory that a job reserves on its node. */
-export interface Allocation {
-  readonly cpus: number;
-  readonly memoryBytes: number;
-  /**
-   * Identifies the resource lock of a queued job. Never 0. Such a job's CPUs are _dedicated_: they count
-   * as busy until it finishes, even while it is idle.
-   */
-  readonly lockId?: number;
-}
-
-/** Extracts an `Allocation` from a larger object, such as the constraints of a job. */
-export function toAllocation({ cpus, memoryBytes, lockId }: Allocation): Allocation {
-  return { cpus, memoryBytes, ...(lockId !== undefined && { lockId }) };
-}
 
 /**
  * An allocation for one job, which is identified by the node ID of its dispatcher and by the job ID

@@ -9,11 +9,10 @@
  *
  * @see docs/internals/decisions/0004-resource-locks.md
  */
-import * as v from 'valibot';
 import { RESOURCE_LOCK_PREFIX } from '../names.ts';
 import { MEBIBYTE } from '../gpus.ts';
-import { type Infer, nonNegative, unsigned } from '../schema.ts';
 import { toMillicpus } from '../wire/constraints.ts';
+import type { LockGrant } from '../wire/allocation.ts';
 
 /** A running job's lock, as any user of the node may have advertised it. */
 export interface ResourceLock {
@@ -26,19 +25,6 @@ export interface ResourceLock {
   readonly user: string;
   readonly heldMs: number;
 }
-
-/** What a dispatcher tells the agent about the lock that a job must take. */
-export type LockGrant = Infer<typeof lockGrantSchema>;
-
-/** The JSON representation of a `LockGrant`. */
-export const lockGrantSchema = v.object({
-  id: unsigned,
-  /** See `poolOf` in `../cluster/cluster.ts`. */
-  pool: v.string(),
-  /** The node's capacity, or 0 if the job need not check it. */
-  totalCpus: nonNegative,
-  totalBytes: nonNegative,
-});
 
 /**
  * Reports and reservations round memory sizes down by up to 1 in 1024. With this margin, the kernel

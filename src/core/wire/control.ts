@@ -13,11 +13,11 @@
  */
 import * as v from 'valibot';
 import { grantedGpuSchema } from '../gpus.ts';
-import { lockGrantSchema } from '../state/resource-locks.ts';
 import { type Infer, nonNegative, parseJson, unsigned } from '../schema.ts';
 import type { DaemonInfo, Counters, DecisionReport, JobReport } from './control-report.ts';
 import type { ControlRequest } from './control-request.ts';
 import type { NodeStatus } from './node-status.ts';
+import { lockGrantSchema } from './allocation.ts';
 
 /** The maximum length of a request line. */
 export const CONTROL_REQUEST_BYTES_MAX = 65_536;

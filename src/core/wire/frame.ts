@@ -71,6 +71,9 @@ import type { FailureReason } from '../outcome.ts';
  * agent that was started before an upgrade.
  */
 export const PROTOCOL_VERSION = 18;
+
+/** The file name of the agent's socket. */
+export const AGENT_SOCKET_NAME = `agent-${PROTOCOL_VERSION}.sock`;
 /** The size of a frame's length, job and type. */
 export const FRAME_HEADER_BYTES = 9;
 /**

@@ -42,7 +42,7 @@
  * and UDP headers (122 with IPv6). One with 65 reports is 1,354 bytes.
  */
 import type { LoadReport } from './load-report.ts';
-import type { Allocation } from '../state/reservation-table.ts';
+import type { Allocation } from './allocation.ts';
 
 /**
  * The version of the datagram protocol.

@@ -2,7 +2,7 @@
 import { cleanText } from '../../core/text/clean-text.ts';
 import type { NodeStatus } from '../../core/wire/node-status.ts';
 import { encodeVersion } from '../../core/wire/packet.ts';
-import { needsRepair, readAttempt } from '../../clients/daemon/repairs.ts';
+import { needsRepair } from '../../clients/daemon/repairs.ts';
 import { resumeJobService } from '../../clients/jobs/job-service-startup.ts';
 import { tryQueryDaemon, withDaemon } from '../../clients/daemon/daemon-client.ts';
 import { compareBy, type SortField } from './node-order.ts';
@@ -10,6 +10,7 @@ import { formatForeignJobs, formatGpus, formatNodes, summarizeNodes } from './no
 import { printJson, printLines } from '../../cli/output.ts';
 import { detectScreen } from '../screen.ts';
 import { queryWarmNodes } from './warm-nodes.ts';
+import { readAttempt } from '../../installation/repair-attempts.ts';
 
 interface StatusOptions {
   readonly sort: SortField;

@@ -1,8 +1,7 @@
 /** Asks the user's agent which nodes are warm, without starting an agent. */
 import { connect } from 'node:net';
 import { resolve as resolvePath } from 'node:path';
-import { AGENT_SOCKET_NAME } from '../../core/names.ts';
-import { PROTOCOL_VERSION } from '../../core/wire/frame.ts';
+import { PROTOCOL_VERSION, AGENT_SOCKET_NAME } from '../../core/wire/frame.ts';
 import { createFrameSplitter, encodeFrame } from '../../core/wire/frame-codec.ts';
 import { privatePaths, findPrivateDirectory } from '../../installation/private-directory.ts';
 

@@ -1,14 +1,5 @@
 /** Writes and removes a cluster's configuration on this host (`src/installation/membership.ts`). */
-import { randomUUID } from 'node:crypto';
-import {
-  chmodSync,
-  mkdirSync,
-  realpathSync,
-  renameSync,
-  rmdirSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { mkdirSync, rmdirSync, rmSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { dirname } from 'node:path';
 import { listLinesExcept, mergeClusterFile, nameInLine } from '../../core/cluster/cluster-edits.ts';
@@ -19,10 +10,10 @@ import {
   type MembershipRecord,
   readMachineId,
 } from '../../installation/membership.ts';
-import { listIfExists, readText } from '../../os/read-files.ts';
-import { describeReason, ignoreMissing } from '../../os/system-error.ts';
+import { listIfExists } from '../../os/read-files.ts';
 import { type ClusterState, readClusterState, readIfExists } from './cluster-config.ts';
 import type { StartRequest } from './protocol.ts';
+import { updateFile } from '../../os/write-files.ts';
 
 /**
  * Writes the cluster file, the key and the membership record. Returns the beginning of the summary
@@ -98,32 +89,4 @@ export function removeEntries(directory: string, names: readonly string[]): void
   for (const name of names)
     rmSync(`${directory}/${name}`, { recursive: true, force: true, maxRetries: 3 });
   orUndefined(() => rmdirSync(directory));
-}
-
-/**
- * Writes a file unless it already contains `text`, and returns whether the contents changed. The
- * file is replaced atomically, so that neither dshd nor a reboot finds a partial file. A symbolic
- * link, as into a repository of dotfiles, is preserved.
- */
-export function updateFile(path: string, text: string, mode: number): boolean {
-  const isChanged = readText(path)?.trimEnd() !== text.trimEnd();
-  if (isChanged) {
-    const target = orUndefined(() => realpathSync(path), ignoreMissing) ?? path;
-    replaceFile(target, `${text.trimEnd()}\n`, mode);
-  }
-  chmodSync(path, mode);
-  return isChanged;
-}
-
-function replaceFile(path: string, text: string, mode: number): void {
-  const temporary = `${dirname(path)}/.dsh-${randomUUID()}`;
-  try {
-    writeFileSync(temporary, text, { mode, flag: 'wx', flush: true });
-    chmodSync(temporary, mode);
-    renameSync(temporary, path);
-  } catch (error) {
-    // The file may not exist, and the first error is the one to report.
-    orUndefined(() => rmSync(temporary));
-    throw new Error(`cannot write ${path}: ${describeReason(error)}`, { cause: error });
-  }
 }

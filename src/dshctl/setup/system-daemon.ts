@@ -8,9 +8,9 @@ import { SYSTEM_SOCKET } from '../../core/names.ts';
 import { runProgram } from '../../os/processes/child-process.ts';
 import { hasSystemd } from '../../installation/membership.ts';
 import { readText } from '../../os/read-files.ts';
-import { updateFile } from './files.ts';
 import { findDaemons, findInstallationRoot, terminate } from './processes.ts';
 import { ALREADY_RUNNING } from './protocol.ts';
+import { updateFile } from '../../os/write-files.ts';
 
 const UNIT_FILE = '/etc/systemd/system/dshd.service';
 /**

@@ -7,10 +7,10 @@ import { startInBackground } from '../../os/processes/daemonize.ts';
 import { type ClusterDirectories, readStartRecord } from '../../installation/membership.ts';
 import { verifyPrivateDirectory, privatePaths } from '../../installation/private-directory.ts';
 import { signalProcess } from '../../os/processes/process-tree.ts';
-import { updateFile } from './files.ts';
 import { findInstallationRoot, findDaemons, type HostProcess, terminate } from './processes.ts';
 import { ALREADY_RUNNING, type StartRequest } from './protocol.ts';
 import { listAllocationTransports, stopUserCluster } from './stop-user-cluster.ts';
+import { updateFile } from '../../os/write-files.ts';
 
 interface DaemonSettings
   extends ClusterDirectories,

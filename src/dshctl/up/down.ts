@@ -20,10 +20,10 @@ import { print, printLines } from '../../cli/output.ts';
 import { readClusterConfig, type ClusterConfig } from '../setup/cluster-config.ts';
 import { formatResults } from './host-steps.ts';
 import { listMembers } from '../nodes/members.ts';
-import { updateFile } from '../setup/files.ts';
 import { sendInspectOrStop } from './run-setup.ts';
 import type { InspectRequest, SetupResponse, StopRequest } from '../setup/protocol.ts';
 import { bringUp } from './steps.ts';
+import { updateFile } from '../../os/write-files.ts';
 
 interface DownOptions extends ShellOptions {
   readonly force?: boolean;

@@ -9,13 +9,13 @@ import { resumeJobService } from '../../clients/jobs/job-service-startup.ts';
 import { findMembership, type Membership } from '../../installation/membership.ts';
 import { openTunnels } from '../../clients/daemon/open-tunnels.ts';
 import { isSsh } from '../../ssh/remote-shell.ts';
-import { readAttempt, updateAttempt } from '../../clients/daemon/repairs.ts';
 import type { Host } from '../../ssh/remote-command.ts';
 import type { RemoteShell } from '../../ssh/shell-options.ts';
 import { installOnHost } from './install.ts';
 import { planInstall, probeHost } from './preflight.ts';
 import { startDaemon } from './run-setup.ts';
 import { ALREADY_RUNNING } from '../setup/protocol.ts';
+import { readAttempt, updateAttempt } from '../../installation/repair-attempts.ts';
 
 /** Nobody waits for a remote node, and an installation over a slow link takes minutes. */
 const REMOTE_TIMEOUT_MS = 600_000;

@@ -11,9 +11,9 @@ import { hasJobFile } from '../../clients/jobs/job-service-startup.ts';
 import { HOME_STATE_DIRECTORY } from '../../installation/private-directory.ts';
 import { listIfExists } from '../../os/read-files.ts';
 import type { Host } from '../../ssh/remote-command.ts';
-import { updateFile } from '../../dshctl/setup/files.ts';
 import { entrySchema } from '../../project/listing.ts';
 import type { Session } from './session.ts';
+import { updateFile } from '../../os/write-files.ts';
 
 /** What has been transferred for a job. */
 export interface HandoverRecord {

@@ -10,9 +10,10 @@ import { isWithin } from '../../os/mounts/mount-table.ts';
 import { mayHaveStorage } from '../../installation/node-storage.ts';
 import { listNames } from '../../os/read-files.ts';
 import { findRealPath } from '../../project/listing.ts';
-import { isShared, isSystemPath, listExecutables, searchPath } from '../paths.ts';
+import { isShared, isSystemPath, listExecutables } from '../paths.ts';
 import type { Session } from './session.ts';
 import type { Snapshot, Tree } from '../snapshot.ts';
+import { searchPath } from '../../os/processes/program-search.ts';
 
 const LIBRARY_VARIABLES = [
   'PYTHONPATH',

@@ -11,7 +11,7 @@ import { failureReason, type Host, prepareLogin } from '../../ssh/remote-command
 import { splitRemoteShellCommand } from '../../ssh/shell-options.ts';
 import { withSharedConnections } from '../../ssh/shared-connections.ts';
 import type { Handlers } from '../node/serve.ts';
-import { requireProgram } from '../paths.ts';
+import { requireProgram } from '../../os/processes/program-search.ts';
 
 /** An open session. Its methods throw one-line errors. */
 export interface Session {

@@ -10,11 +10,12 @@ import { isWithin } from '../../os/mounts/mount-table.ts';
 import { printLine } from '../../os/streams/print.ts';
 import { printJson } from '../../cli/output.ts';
 import { listTree, readDigest } from '../../project/listing.ts';
-import { identify, requireProgram } from '../paths.ts';
+import { identify } from '../paths.ts';
 import { type Handover, submitSnapshot } from './job.ts';
 import { probeNodes } from './reachability.ts';
 import { createLinks } from './relocation.ts';
 import * as store from './store.ts';
+import { requireProgram } from '../../os/processes/program-search.ts';
 
 /** The requests of a session. */
 export type Handlers = typeof handlers;

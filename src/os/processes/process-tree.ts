@@ -167,3 +167,9 @@ export function readProcessFile(pid: number, name: string): string | undefined {
 export function readProcessLink(pid: number, name: string): string | undefined {
   return orUndefined(() => readlinkSync(`/proc/${pid}/${name}`), ignoreInaccessible);
 }
+
+/** Returns a process followed by its ancestors. */
+export function listLineage(pid: number): number[] {
+  const found = readProcess(pid);
+  return found ? [pid, ...listLineage(found.parent)] : [];
+}

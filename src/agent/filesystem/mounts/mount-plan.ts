@@ -5,14 +5,13 @@
  */
 import { dirname } from 'node:path';
 import { isInRunOrDevShm } from '../../../core/locality/paths.ts';
-import { programDirectories, systemDirectories } from '../../../core/system-directories.ts';
-import { findMountPoint, isWithin } from '../../../os/mounts/mount-table.ts';
 import {
-  isNodeLocalPath,
-  isShared,
+  programDirectories,
+  systemDirectories,
   MEDIA_DIRECTORY,
-  type FilesystemSharing,
-} from './shared-filesystems.ts';
+} from '../../../core/system-directories.ts';
+import { findMountPoint, isWithin } from '../../../os/mounts/mount-table.ts';
+import { isNodeLocalPath, isShared, type FilesystemSharing } from './shared-filesystems.ts';
 
 /** The parts of a request that determine its mount namespace. */
 export interface MountOptions {

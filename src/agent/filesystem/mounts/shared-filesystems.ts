@@ -32,9 +32,7 @@ import {
   type MountTable,
   parseMountTable,
 } from '../../../os/mounts/mount-table.ts';
-
-/** Where desktops mount removable disks. Unlike the rest of /run, it is forwarded. */
-export const MEDIA_DIRECTORY = '/run/media';
+import { MEDIA_DIRECTORY } from '../../../core/system-directories.ts';
 
 /** The result of comparing the local mounts with those of a remote node. */
 export interface FilesystemSharing extends RemoteNodeInfo {

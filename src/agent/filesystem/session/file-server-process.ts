@@ -7,7 +7,7 @@ import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { closeSync } from 'node:fs';
 import { ForwardingError } from '../../../core/wire/forwarding-error.ts';
 import type { ControlCommand, eventKinds } from '../../../core/wire/file-server.ts';
-import { loadAddon } from '../../../os/addon.ts';
+import { loadAddon } from '../../sockets/addon.ts';
 import { type BoundSocket, openSocketChannel } from '../../sockets/bound-socket.ts';
 import { formatDuration } from '../../../core/text/quantity.ts';
 import { createLineSplitter } from '../../../os/streams/line-splitter.ts';

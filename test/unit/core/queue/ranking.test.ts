@@ -1,10 +1,10 @@
 /** Tests that queued jobs are ranked like immediate ones. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { DaemonPolicy } from '../../../../src/core/placement/cost.ts';
 import type { JobConstraints } from '../../../../src/core/wire/constraints.ts';
 import type { ControlReply } from '../../../../src/core/wire/control.ts';
 import { createVirtualCluster, unconstrained } from '../../../fixtures/virtual-cluster.ts';
+import type { DaemonPolicy } from '../../../../src/core/state/placement-state.ts';
 
 interface Node {
   readonly cpus: number;

@@ -1,8 +1,10 @@
-/** Tests the analysis behind `npm run check -- layers`. */
+/** Tests the analysis behind `npm run check -- layers imports`. */
 import { expect, test } from 'vitest';
 import {
   findCycles,
   findUpwardDependencies,
+  findUpwardImports,
+  parseImports,
   parseSymbolReferences,
 } from '../../../../tools/ci/dependencies.mjs';
 
@@ -40,4 +42,36 @@ test('functions, variables and weak symbols are references, unlike the C library
   expect(parseSymbolReferences(listing.join('\n'))).toEqual(
     ['f', 'v', 'g'].map((name) => ({ from: 'a.c', to: 'b.c', name })),
   );
+});
+
+test.each([
+  ['src/agent/a.ts', 'src/core/wire/b.ts', true],
+  ['src/core/wire/a.ts', 'src/agent/b.ts', false],
+  ['src/dshd/a.ts', 'src/agent/b.ts', false],
+  ['src/agent/a.ts', 'src/agent/b.ts', true],
+  ['src/core/queue/a.ts', 'src/core/wire/b.ts', true],
+  ['src/core/wire/a.ts', 'src/core/queue/b.ts', false],
+  ['src/core/wire/a.ts', 'src/core/unlisted.ts', true],
+  ['src/core/unlisted.ts', 'src/core/wire/b.ts', false],
+  ['src/core/main.ts', 'src/core/queue/b.ts', true],
+  ['src/core/queue/a.ts', 'src/core/main.ts', false],
+  ['src/agent/unlisted/a.ts', 'src/agent/b.ts', false],
+  ['src/agent/a.ts', 'src/unlisted/b.ts', false],
+  ['src/agent/a.ts', 'tools/b.ts', false],
+])('%s may import %s: %s', (from, to, isAllowed) => {
+  const layers = { src: ['core', ['agent', 'dshd']], 'src/core': ['wire', 'queue', 'main.ts'] };
+  expect(findUpwardImports([{ from, to }], layers)).toHaveLength(isAllowed ? 0 : 1);
+});
+
+test('every form of relative import is found', () => {
+  const source = `
+    import { join } from 'node:path';
+    import type { A } from './a.ts';
+    import './b.mjs';
+    export * from '../c.tsx';
+    const d = await import(
+      './d.ts'
+    );`;
+  const paths = parseImports('src/web/main.ts', source).map(({ to }) => to);
+  expect(paths).toEqual(['src/web/a.ts', 'src/web/b.mjs', 'src/c.tsx', 'src/web/d.ts']);
 });

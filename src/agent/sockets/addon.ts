@@ -1,6 +1,6 @@
 /** Loads the addon in `native/addon`, which has the system calls that Node.js lacks. */
-import { findNativeProgram } from './native-programs.ts';
-import { log } from '../agent/log.ts';
+import { findNativeProgram } from '../../os/native-programs.ts';
+import { log } from '../log.ts';
 
 /** No function blocks, and each returns undefined on failure. */
 export interface Addon {

@@ -1,0 +1,21 @@
+/** Finds programs in PATH. */
+import { constants, existsSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { resolve } from 'node:path';
+import { hasAccess } from '../read-files.ts';
+
+/** The directories in PATH. */
+export const searchPath = (process.env['PATH'] ?? '/usr/bin:/bin').split(':');
+
+/** Returns the absolute path of the program that execvp(3) would run. */
+export function findProgram(name: string): string | undefined {
+  return (name.includes('/') ? ['.'] : searchPath)
+    .map((directory) => resolve(directory, name))
+    .find((path) => hasAccess(path, constants.X_OK) && !existsSync(`${path}/`));
+}
+
+/** Returns `name`, or throws an error that says what to install where. */
+export function requireProgram(name: string): string {
+  if (findProgram(name)) return name;
+  throw new Error(`${name} is missing; install it on ${hostname()}, as with apt install ${name}`);
+}
