@@ -8,7 +8,7 @@
 import { readInstallationTimeMs } from '../installation/installation.ts';
 import { shutdown } from '../os/processes/signals.ts';
 import { createChannelPool } from './transport/channel-pool.ts';
-import { type Client, serveClient } from './client-connection.ts';
+import { type ClientConnection, serveClient } from './client-connection.ts';
 import { startCommand } from './command/command.ts';
 import type { Services } from './command/invocation.ts';
 import { createBuildThrottle } from './recipes/build-throttle.ts';
@@ -75,7 +75,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   // command takes many accesses.
   const environment = { ...options.environment };
   const lifetime = createLifetime(environment['DSH_AGENT_IDLE']);
-  const clients = new Set<Client>();
+  const clients = new Set<ClientConnection>();
   const services = createServices({ ...options, environment }, lifetime.idleTimeoutMs, clients);
   const { placer, channels } = services;
   let lastUsedMs = performance.now();
@@ -146,7 +146,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
 function createServices(
   options: AgentOptions,
   idleTimeoutMs: number,
-  clients: ReadonlySet<Client>,
+  clients: ReadonlySet<ClientConnection>,
 ): Services {
   const { socketPath, environment, connectTimeoutMs = CONNECT_TIMEOUT_MS } = options;
   const unusableNodes = createUnusableNodes();

@@ -15,7 +15,7 @@ import { logUnexpectedError } from './log.ts';
 import { type JobRequest, parseRequest } from './request.ts';
 
 /** A connected `dsh` client. */
-export interface Client {
+export interface ClientConnection {
   /** Reports the command's outcome to the client and disconnects. Called when the agent stops. */
   stop(): void;
   /** Returns undefined if the client has sent none. dshctl's queries must not keep the agent alive. */
@@ -35,7 +35,11 @@ const HELLO_DELAY_MS_MAX = 1000;
  *
  * @param onDisconnect Called once, when the client's socket has closed.
  */
-export function serveClient(socket: Socket, services: Services, onDisconnect: () => void): Client {
+export function serveClient(
+  socket: Socket,
+  services: Services,
+  onDisconnect: () => void,
+): ClientConnection {
   // In the 'done' phase, the agent sends no more frames. The client may still be running the
   // command locally.
   let phase: 'hello' | 'request' | 'command' | 'done' = 'hello';

@@ -33,7 +33,7 @@ let file: { readonly path: string; readonly levels: string[]; descriptor: number
  * @param level The most detailed level to record.
  * @throws A one-line error if the level is unknown.
  */
-export function openLog(path: string, level: string): void {
+export function openAgentLog(path: string, level: string): void {
   const levels = LEVELS.slice(0, LEVELS.indexOf(level) + 1);
   if (levels.length === 0)
     throw new Error(`DSH_LOG_LEVEL is '${level}'; set it to one of ${LEVELS.join(', ')}`);

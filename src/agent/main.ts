@@ -12,7 +12,7 @@ import { resumeJobService } from '../clients/jobs/job-service-startup.ts';
 import { setProcessName } from '../os/processes/process-tree.ts';
 import { keepHeapSmall } from '../os/processes/small-heap.ts';
 import { runAgent } from './agent.ts';
-import { log, logUnexpectedError, openLog } from './log.ts';
+import { log, logUnexpectedError, openAgentLog } from './log.ts';
 
 function fail(message: string): never {
   log.error(message);
@@ -30,7 +30,7 @@ void resumeJobService();
 run(socketPath).catch((error: Error) => fail(error.message));
 
 async function run(path: string): Promise<void> {
-  openLog(`${path}.log`, process.env['DSH_LOG_LEVEL'] || 'info');
+  openAgentLog(`${path}.log`, process.env['DSH_LOG_LEVEL'] || 'info');
   process.on('uncaughtExceptionMonitor', logUnexpectedError);
   // A task in the background has failed, which is no reason to lose all commands.
   process.on('unhandledRejection', logUnexpectedError);

@@ -4,7 +4,7 @@ import type { AttemptResult } from '../core/wire/job-service.ts';
 import { formatOptions, splitParameters } from './arguments.ts';
 import type { CommandOptions, JobOptions, NodeStatus } from './definitions.generated.ts';
 import { type CommandParameters, DshError, type Outcome, type ProcessOptions } from './types.ts';
-import { runProgram } from './programs.ts';
+import { runNativeProgram } from './programs.ts';
 
 /** The options of `submit`. */
 export interface SubmitOptions extends CommandOptions, JobOptions, ProcessOptions {}
@@ -28,7 +28,7 @@ export async function submit(
   const { argv, options } = splitParameters(command, parameters);
   const { cwd, env, signal, ...flags } = options;
   const args = ['--detach', ...formatOptions(flags), '--', ...argv];
-  const client = await runProgram('dsh', args, { cwd, env, signal });
+  const client = await runNativeProgram('dsh', args, { cwd, env, signal });
   if (client.exitCode !== 0) throw new DshError('submit', { ...client, kind: 'request-failed' });
   if (client.stderr) process.emitWarning(client.stderr, 'DshWarning');
   return client.stdout;
@@ -62,7 +62,7 @@ export async function listNodes(options: ProcessOptions = {}): Promise<NodeStatu
 /** Returns the JSON of this build's dshctl. Its status may be a job's, so only the JSON counts. */
 async function queryDshctl(subcommand: string, args: readonly string[], options: ProcessOptions) {
   const argv = [`${import.meta.dirname}/dshctl.js`, subcommand, '--json', '--', ...args];
-  const dshctl = await runProgram('dsh-node', argv, options);
+  const dshctl = await runNativeProgram('dsh-node', argv, options);
   const response = parseJson(dshctl.stdout);
   if (!response) throw new DshError(`dshctl ${subcommand}`, { ...dshctl, kind: 'request-failed' });
   return response;

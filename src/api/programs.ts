@@ -12,7 +12,7 @@ import type { ProcessOptions, StreamOptions } from './types.ts';
  * Runs a program in `dist/ARCH`. After an abort or a stream error, stops the program and throws.
  * @param streams Those of a foreground command, whose outcome is then read from descriptor 3.
  */
-export async function runProgram(
+export async function runNativeProgram(
   name: string,
   args: readonly string[],
   { cwd, env, signal, ...unknown }: ProcessOptions,

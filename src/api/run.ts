@@ -12,7 +12,7 @@ import {
   type ProcessOptions,
   type StreamOptions,
 } from './types.ts';
-import { runProgram } from './programs.ts';
+import { runNativeProgram } from './programs.ts';
 
 /** The options of `run`. */
 export interface RunOptions extends CommandOptions, ProcessOptions, StreamOptions {
@@ -39,7 +39,7 @@ export async function run(
   const { argv, options } = splitParameters(command, parameters);
   const { cwd, env, signal, input, stdout, stderr, maxBuffer, reject = true, ...flags } = options;
   if ('detach' in flags) throw new TypeError('unknown option detach; use submit');
-  const client = await runProgram(
+  const client = await runNativeProgram(
     'dsh',
     [...formatOptions(flags), '--', ...argv],
     { cwd, signal, env: { ...env, [OUTCOME_VARIABLE]: '3' } },

@@ -15,7 +15,7 @@ import { createInterface } from 'node:readline';
 import { decodeBuildEvent } from '../core/wire/build-log.ts';
 import { connectDaemon } from '../clients/daemon/control-client.ts';
 import { applyEvent, countFinished, createProgress, type FinishedBuild } from './progress.ts';
-import { formatStatusLine } from './status-line.ts';
+import { formatProgressLine } from './status-line.ts';
 import { explainLocalBuild, formatSummary, isMostlyLocal } from './summary.ts';
 import { createTrace } from './trace.ts';
 
@@ -35,7 +35,7 @@ createInterface(process.stdin).on('line', (line) => {
     const isIdle = progress.active.size === 0 && nowMs - progress.lastEventMs > IDLE_MS;
     const columns = Math.min(value, STATUS_COLUMNS_MAX);
     process.stdout.write(
-      `\t${isIdle ? '' : formatStatusLine(progress, nowMs - startMs, columns)}\n`,
+      `\t${isIdle ? '' : formatProgressLine(progress, nowMs - startMs, columns)}\n`,
     );
   } else void finish({ ...progress, startMs, endMs: nowMs, localCpuMs: value }, hasSucceeded === 1);
 });

@@ -9,7 +9,7 @@ const LEGEND = 'running/done: ';
  * `12s, 97 done, 80 pending | running/done: local 2/29, curie 4/31, kepler 4/37`. Nodes keep their
  * order, and those that do not fit are counted at the end.
  */
-export function formatStatusLine(progress: Progress, elapsedMs: number, columns: number): string {
+export function formatProgressLine(progress: Progress, elapsedMs: number, columns: number): string {
   const { active, finishedCounts } = progress;
   const runningCounts = new Map<string, number>();
   let pendingCount = 0;

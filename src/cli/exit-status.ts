@@ -1,7 +1,7 @@
 /** The exit statuses of dshctl, and the errors that carry them. */
 
 /** The exit statuses that all commands share. */
-export const exitStatuses = {
+export const dshctlStatuses = {
   success: 0,
   /** The request failed or a check found a problem. */
   failure: 1,
@@ -11,7 +11,7 @@ export const exitStatuses = {
 } as const;
 
 /** One of the values of `exitStatuses`. */
-export type ExitStatus = (typeof exitStatuses)[keyof typeof exitStatuses];
+export type ExitStatus = (typeof dshctlStatuses)[keyof typeof dshctlStatuses];
 
 /**
  * Returns an error that makes dshctl print the one-line `message` and exit with `status`. After any

@@ -1,7 +1,7 @@
 /** Prints results to stdout, and dshctl's own messages to stderr, one line each. */
 import { cleanText } from '../core/text/clean-text.ts';
 import { writeAll } from '../os/streams/print.ts';
-import { exitStatuses, ReportedFailure } from './exit-status.ts';
+import { dshctlStatuses, ReportedFailure } from './exit-status.ts';
 import { clearSpinner } from './progress.ts';
 
 /** Writes text to stdout synchronously. */
@@ -30,7 +30,7 @@ export function printDiagnostic(message: string): void {
 
 /** Prints an error unless it was already reported, and returns its exit status. */
 export function reportError(error: unknown): number {
-  const { message, status = exitStatuses.failure } = error as Error & { status?: number };
+  const { message, status = dshctlStatuses.failure } = error as Error & { status?: number };
   if (!(error instanceof ReportedFailure)) printDiagnostic(message);
   return status;
 }

@@ -15,7 +15,7 @@ import type { DaemonPolicy } from '../core/state/placement-state.ts';
  *
  * @throws If the name is unknown, or the module fails to load or has an invalid default export.
  */
-export async function loadPolicy(nameOrPath: string, log: Log): Promise<DaemonPolicy> {
+export async function loadPlacementPolicy(nameOrPath: string, log: Log): Promise<DaemonPolicy> {
   const builtin = Object.hasOwn(builtinPolicies, nameOrPath) && builtinPolicies[nameOrPath];
   if (builtin) return builtin;
   if (!isAbsolute(nameOrPath)) {

@@ -19,7 +19,7 @@ import type { Authenticator } from '../core/wire/packet.ts';
 import { DEFAULT_KEY_FILE, type Key, readKeys } from './key-file.ts';
 import { createAuthenticator } from './authenticator.ts';
 import type { DshdOptions } from './options.ts';
-import { loadPolicy } from './policy-module.ts';
+import { loadPlacementPolicy } from './policy-module.ts';
 import { getClusterDirectories, readMemberships } from '../installation/membership.ts';
 import { readConfigurationFile } from '../os/read-files.ts';
 import type { DaemonInfo } from '../core/wire/control-report.ts';
@@ -55,7 +55,7 @@ export async function readSettings(options: DshdOptions, log: Log): Promise<Sett
   return {
     cluster,
     broadcast,
-    policy: await loadPolicy(options.policy, log),
+    policy: await loadPlacementPolicy(options.policy, log),
     authenticator: createAuthenticator(keys, options.clusterName),
     allowsNonLoopback: options.trustsNetwork || keys.length > 0,
     keys,

@@ -18,7 +18,7 @@ import { isRestriction } from './path-aliases.ts';
 export type AccessCheck = (path: string, action: 'read' | 'write' | 'link') => boolean;
 
 /** Returns the policy that a command in `directory` would get. It expects paths without symbolic links. */
-export async function loadPolicy(
+export async function loadAccessCheck(
   directory: string,
   allowedPaths: readonly string[] = [],
   home = realpathSync(readUser().home),

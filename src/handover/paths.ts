@@ -34,7 +34,10 @@ export function identify(path: string) {
 }
 
 /** Returns whether another node has the same file at `path`, and does not get it from this one. */
-export function isShared(path: string, remote: ReturnType<typeof identify> | undefined): boolean {
+export function isSharedWithNode(
+  path: string,
+  remote: ReturnType<typeof identify> | undefined,
+): boolean {
   const local = identify(path);
   if (!local || !remote) return false;
   if (!local.isNetwork)

@@ -4,7 +4,7 @@ import { basename, dirname, join, relative, resolve } from 'node:path';
 import { formatSize, parseSizeBytes } from '../core/text/quantity.ts';
 import { readCommandText } from '../core/wire/command.ts';
 import type { Request } from '../core/wire/request.ts';
-import { type AccessCheck, loadPolicy } from '../export-policy/path-access.ts';
+import { type AccessCheck, loadAccessCheck } from '../export-policy/path-access.ts';
 import { isWithin } from '../os/mounts/mount-table.ts';
 import { type Entry, findRealPath, hashValue, listTree } from '../project/listing.ts';
 import { isSystemPath } from './paths.ts';
@@ -39,7 +39,7 @@ const UNVERSIONED = new RegExp(`${NOT_IN_ENVIRONMENT.source}|__pycache__$`);
 
 /** Lists the files for a job. Rejects if they exceed DSH_SNAPSHOT_LIMIT. */
 export async function planSnapshot(request: Request): Promise<Snapshot> {
-  const policy = await loadPolicy(process.cwd(), request.allowedPaths);
+  const policy = await loadAccessCheck(process.cwd(), request.allowedPaths);
   const [program = ''] = readCommandText(request.command).argv;
   const { CONDA_PREFIX, VIRTUAL_ENV, PWD = '' } = process.env;
   const named = /^python[\d.]*$/.test(basename(program)) ? program : undefined;
@@ -47,7 +47,7 @@ export async function planSnapshot(request: Request): Promise<Snapshot> {
   const python = interpreter ? inspectPython(interpreter) : undefined;
   const base = VIRTUAL_ENV && python && !isSystemPath(python.base) ? python.base : undefined;
   const prefixes = [base, CONDA_PREFIX, VIRTUAL_ENV].flatMap((each) => (each ? resolve(each) : []));
-  const environments = [...new Set(prefixes)].map(readEnvironment);
+  const environments = [...new Set(prefixes)].map(listEnvironment);
   const root = findProjectRoot();
   const alias = resolve(PWD, relative('.', root));
   const entries = listProject(root, request.includedPaths).filter(
@@ -66,7 +66,7 @@ export async function planSnapshot(request: Request): Promise<Snapshot> {
 }
 
 /** Lists an environment, without its bytecode. */
-export function readEnvironment(prefix: string): Tree {
+export function listEnvironment(prefix: string): Tree {
   if (!existsSync(prefix))
     throw new Error(`the active environment ${prefix} is gone; deactivate it`);
   return toTree(prefix, listTree(prefix, '.', UNVERSIONED));

@@ -3,7 +3,7 @@ import { existsSync, readlinkSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Job } from '../core/detached/job.ts';
 import { isSessionVariable } from '../core/session-variables.ts';
-import type { JobRequest, Launch } from '../core/wire/job-service.ts';
+import type { JobServiceRequest, Launch } from '../core/wire/job-service.ts';
 import { readInstallationTimeMs } from '../installation/installation.ts';
 import { findNativeProgram } from '../os/native-programs.ts';
 import {
@@ -20,7 +20,7 @@ import type { Service } from './service-state.ts';
 const SCHED_IDLE = 5;
 const installedMs = readInstallationTimeMs();
 
-type Caller = JobRequest<'submit'>['caller'];
+type Caller = JobServiceRequest<'submit'>['caller'];
 
 /**
  * Jobs are children of the service, and inherit what it cannot change about itself. If the caller's

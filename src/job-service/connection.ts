@@ -12,14 +12,14 @@ import {
   encodeResponse,
   envelopeSchema,
   JOB_REQUEST_BYTES_MAX,
-  type JobRequest,
+  type JobServiceRequest,
   RESET_KEY,
   requestSchema,
 } from '../core/wire/job-service.ts';
 import { createLineSplitter } from '../os/streams/line-splitter.ts';
 import { checkCaller, exitIfUnableToStartJobs, inheritSessionVariables } from './caller.ts';
 import { followJob, listActiveCopies, pollNodes } from './follow.ts';
-import { listJobs, waitForJobs } from './queries.ts';
+import { queryJobs, waitForJobs } from './queries.ts';
 import { type Service, waitForCycle } from './service-state.ts';
 import { submitJob } from './submit.ts';
 import { changeTasks } from './supervision.ts';
@@ -69,7 +69,7 @@ async function handleRequest(
   service: Service,
   client: Socket,
   key: string,
-  request: JobRequest,
+  request: JobServiceRequest,
 ): Promise<unknown> {
   switch (request.op) {
     case 'submit':
@@ -79,7 +79,7 @@ async function handleRequest(
       const freshSinceMs = request.pollWaitMs === undefined ? undefined : Date.now();
       if (freshSinceMs) await Promise.race([pollNodes(service), sleep(request.pollWaitMs)]);
       await waitForCycle(service, client);
-      return listJobs(service, request, freshSinceMs);
+      return queryJobs(service, request, freshSinceMs);
     }
     case 'follow':
       return followJob(service, request);
@@ -102,7 +102,7 @@ function handleChannelRequest(
   service: Service,
   client: Socket,
   key: string,
-  request: JobRequest,
+  request: JobServiceRequest,
   taskNumber: number,
 ): unknown {
   if (['list', 'wait', 'change'].includes(request.op))
@@ -129,7 +129,7 @@ export function describeRejection(error: unknown): { status: number; message: st
 }
 
 /** Starts serving the channel that a supervisor reports, unless it is open already. */
-export function openChannel(service: Service, report: SupervisorReport): void {
+export function serveJobChannel(service: Service, report: SupervisorReport): void {
   const { supervisorPid, channel } = report;
   const task = Number(report.task);
   if (service.channels.has(task)) return;

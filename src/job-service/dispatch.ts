@@ -10,7 +10,7 @@ import { splitArguments } from '../core/text/shell-command.ts';
 import { createClusterMaintenance } from '../clients/daemon/cluster-maintenance.ts';
 import type { DaemonLink, PlaceReply } from '../clients/daemon/control-client.ts';
 import { describeError } from '../os/system-error.ts';
-import { readEnvironment } from './launch.ts';
+import { readClusterEnvironment } from './launch.ts';
 import { stopOrphans } from './orphans.ts';
 import { getDaemon, getPublicLabel } from './publish.ts';
 import type { Dispatch, Service } from './service-state.ts';
@@ -108,7 +108,7 @@ async function requestNode(
     service.wake();
   }
   dispatch.state = 'requested';
-  const environment = readEnvironment(service, candidate.job);
+  const environment = readClusterEnvironment(service, candidate.job);
   const response = await getDaemon(service, candidate.job).connection.request((link) =>
     place(link, candidate, environment, ({ job, reason }) =>
       update(link, job, { state: 'queued', reason: `waiting for ${reason}` }),

@@ -3,20 +3,20 @@
  * copies are only listed: all operations go to the node that has the job.
  */
 import * as v from 'valibot';
-import { isFinished, type Job, type Task } from '../core/detached/job.ts';
+import { isTaskFinished, type Job, type Task } from '../core/detached/job.ts';
 import { jobReportSchema } from '../core/wire/control-report.ts';
-import type { JobRequest } from '../core/wire/job-service.ts';
+import type { JobServiceRequest } from '../core/wire/job-service.ts';
 import { readProgramOutput } from '../os/processes/child-process.ts';
 import { toJobReport, toRows } from '../clients/jobs/job-reports.ts';
 import { buildDshctlCall, parseRemoteJson } from '../ssh/remote-dshctl.ts';
-import { getVariable, readEnvironment } from './launch.ts';
+import { getVariable, readClusterEnvironment } from './launch.ts';
 import { getDaemon } from './publish.ts';
 import type { Service } from './service-state.ts';
 
 const POLL_LIMITS = { timeout: 30_000, maxBuffer: 64 * 2 ** 20 };
 
 /** Stores a job durably. It counts as pending until its node responds. */
-export function followJob(service: Service, source: JobRequest<'follow'>): void {
+export function followJob(service: Service, source: JobServiceRequest<'follow'>): void {
   const { id, environment = [] } = source;
   const tasks: Task[] = [{ number: id, state: 'pending', earlierAttempts: [] }];
   const job = { id, command: '', constraints: { cpus: 0 }, submittedMs: Date.now(), tasks } as Job;
@@ -27,7 +27,7 @@ export function followJob(service: Service, source: JobRequest<'follow'>): void 
 
 /** Returns the copies that may still change: those from `nodes`, or all. */
 export function listActiveCopies({ store }: Service, nodes?: readonly string[]): Job[] {
-  const copies = [...store.copies.values()].filter(({ tasks }) => !tasks.every(isFinished));
+  const copies = [...store.copies.values()].filter(({ tasks }) => !tasks.every(isTaskFinished));
   return copies.filter(({ source }) => !nodes || nodes.includes(source!.node));
 }
 
@@ -50,7 +50,7 @@ async function pollNode(service: Service, node: string): Promise<void> {
 async function updateCopies(service: Service, node: string, latest: Job): Promise<void> {
   const copiedMs = Date.now();
   const copies = listActiveCopies(service, [node]);
-  const env = { ...readEnvironment(service, latest), DSH_RSH: latest.source!.remoteShell };
+  const env = { ...readClusterEnvironment(service, latest), DSH_RSH: latest.source!.remoteShell };
   const call = buildDshctlCall(node, ['__records', ...copies.map(({ id }) => String(id))], env);
   const output = await readProgramOutput(call.argv, { ...call.options, ...POLL_LIMITS });
   const jobs = parseRemoteJson(output ?? '') as Job[];

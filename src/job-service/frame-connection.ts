@@ -6,7 +6,7 @@ import type { Frame } from '../core/wire/frame.ts';
 import { decodeJobReport, type JobResponse, jobResponseFields } from '../core/wire/job-frames.ts';
 import { decodeRequest } from '../core/wire/request.ts';
 import { createFrameLink } from '../os/streams/frame-link.ts';
-import { describeRejection, openChannel } from './connection.ts';
+import { describeRejection, serveJobChannel } from './connection.ts';
 import { submitDetachedJob } from './detach.ts';
 import type { Service } from './service-state.ts';
 import { handleReport } from './supervision.ts';
@@ -33,7 +33,7 @@ async function handleFrame(
     return submitDetachedJob(service, client, unwrap(decodeRequest(frame.fields)));
   if (frame.type !== 'job-report') return undefined;
   const report = unwrap(decodeJobReport(frame.fields));
-  if (report.channel.length > 0 && !report.result) openChannel(service, report);
+  if (report.channel.length > 0 && !report.result) serveJobChannel(service, report);
   return handleReport(service, client, report);
 }
 

@@ -11,7 +11,7 @@ import {
   fromBytes,
   fromEnvironmentEntries,
   isCredential,
-  toBytes,
+  toByteString,
 } from '../os/processes/process-attributes.ts';
 import type { Service } from './service-state.ts';
 
@@ -29,7 +29,7 @@ export function buildLaunch(service: Service, { job, task }: JobTask): JobRespon
       ? []
       : ['PYTHONUNBUFFERED=1']),
   ];
-  const args = job.batch ? buildBatchArguments({ job, task }).map(toBytes) : launch.arguments;
+  const args = job.batch ? buildBatchArguments({ job, task }).map(toByteString) : launch.arguments;
   const toBuffer = (bytes: string): Buffer => Buffer.from(bytes, 'latin1');
   return {
     id,
@@ -75,7 +75,7 @@ function renewCredentials({ credentials }: Service, entries: readonly string[]):
 }
 
 /** Returns the environment with which to reach a job's cluster. */
-export function readEnvironment(service: Service, job: Job): NodeJS.ProcessEnv {
+export function readClusterEnvironment(service: Service, job: Job): NodeJS.ProcessEnv {
   const { environment = [] } = job.source ?? service.store.readLaunch(job);
   return fromEnvironmentEntries(renewCredentials(service, environment));
 }

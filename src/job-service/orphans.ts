@@ -8,7 +8,7 @@ import { startProcess } from '../os/processes/child-process.ts';
 import { findNativeProgram } from '../os/native-programs.ts';
 import { privatePaths } from '../installation/private-directory.ts';
 import { listNames } from '../os/read-files.ts';
-import { readEnvironment } from './launch.ts';
+import { readClusterEnvironment } from './launch.ts';
 import type { Service } from './service-state.ts';
 
 let lastRequestMs = -Infinity;
@@ -18,7 +18,7 @@ export function stopOrphans(service: Service, job: Job, intervalMs: number): voi
   if (performance.now() < lastRequestMs + intervalMs) return;
   lastRequestMs = performance.now();
   if (listNames(`${privatePaths.persistent()}/transports`).length === 0) return;
-  const env = { ...readEnvironment(service, job), DSH_SHOW: 'internal' };
+  const env = { ...readClusterEnvironment(service, job), DSH_SHOW: 'internal' };
   const options = { argv0: ORPHAN_STOPPER_NAME, env, cwd: '/', stdio: 'ignore' } as const;
   startProcess([findNativeProgram('dsh'), '--sh', ':'], options).catch(() => {});
 }

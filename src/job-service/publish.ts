@@ -6,9 +6,9 @@ import { type DaemonLink, daemonSocketPaths } from '../clients/daemon/control-cl
 import { formatRowId, type JobRow, toJobReport, toRows } from '../clients/jobs/job-reports.ts';
 import { createReconnectingLink } from '../clients/daemon/reconnecting-link.ts';
 import { readUser } from '../os/user.ts';
-import { readEnvironment } from './launch.ts';
-import { listJobs } from './queries.ts';
-import type { Daemon, Service } from './service-state.ts';
+import { readClusterEnvironment } from './launch.ts';
+import { queryJobs } from './queries.ts';
+import type { DaemonSession, Service } from './service-state.ts';
 
 const FINISHED_TASKS_MAX = 200;
 /** A copy of another node's job is stale after this long without a successful poll. */
@@ -17,7 +17,7 @@ const user = readUser().name;
 
 /** Sends each daemon the rows that have changed. A daemon that is down catches up later. */
 export async function publishJobs(service: Service): Promise<void> {
-  const jobs = listJobs(service, { sinceMs: 0, limit: FINISHED_TASKS_MAX }, Date.now() - STALE_MS);
+  const jobs = queryJobs(service, { sinceMs: 0, limit: FINISHED_TASKS_MAX }, Date.now() - STALE_MS);
   for (const job of jobs) getDaemon(service, job);
   for (const [socket, daemon] of service.daemons) {
     const rows = jobs.filter(({ daemonSocket }) => daemonSocket === socket).flatMap(toRows);
@@ -26,9 +26,9 @@ export async function publishJobs(service: Service): Promise<void> {
 }
 
 /** Returns the daemon that was in use where a job was submitted. */
-export function getDaemon(service: Service, job: Job): Daemon {
+export function getDaemon(service: Service, job: Job): DaemonSession {
   if (!service.daemons.has(job.daemonSocket)) {
-    const environment = readEnvironment(service, job);
+    const environment = readClusterEnvironment(service, job);
     const connection = createReconnectingLink(
       environment,
       daemonSocketPaths(environment),
@@ -39,7 +39,7 @@ export function getDaemon(service: Service, job: Job): Daemon {
   return service.daemons.get(job.daemonSocket)!;
 }
 
-function sendChanges(daemon: Daemon, link: DaemonLink, rows: readonly JobRow[]): void {
+function sendChanges(daemon: DaemonSession, link: DaemonLink, rows: readonly JobRow[]): void {
   // A replaced link may lead to the same daemon, which would keep showing that link's rows.
   if (daemon.published?.link !== link) daemon.published?.link.close();
   const previous =

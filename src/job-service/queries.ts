@@ -2,23 +2,23 @@
 import type { Writable } from 'node:stream';
 import {
   findTasks,
-  isFinished,
+  isTaskFinished,
   type Job,
   type JobTask,
   listTasks,
   type Task,
 } from '../core/detached/job.ts';
-import type { JobRequest } from '../core/wire/job-service.ts';
+import type { JobServiceRequest } from '../core/wire/job-service.ts';
 import { type Service, waitForCycle } from './service-state.ts';
 
-type Query = Omit<JobRequest<'list'>, 'op'>;
+type Query = Omit<JobServiceRequest<'list'>, 'op'>;
 
 /**
  * Returns the jobs that a `list` request selects, by ID, with the reasons of their pending tasks.
  *
  * @param freshSinceMs Includes the followed jobs. In older copies, unfinished tasks are disconnected.
  */
-export function listJobs(service: Service, query: Query, freshSinceMs = 0): Job[] {
+export function queryJobs(service: Service, query: Query, freshSinceMs = 0): Job[] {
   const copies = freshSinceMs ? service.store.copies.values() : [];
   const selected = query.ids
     ? selectTasks(service, query.ids)
@@ -34,7 +34,7 @@ export function listJobs(service: Service, query: Query, freshSinceMs = 0): Job[
 }
 
 function annotate(service: Service, { job, task }: JobTask, freshSinceMs: number): Task {
-  if (job.source && job.copiedMs! < freshSinceMs && !isFinished(task))
+  if (job.source && job.copiedMs! < freshSinceMs && !isTaskFinished(task))
     return { ...task, disconnectedMs: job.copiedMs };
   if (job.source || task.state !== 'pending') return task;
   const dispatch = service.dispatches.get(task.number);
@@ -60,19 +60,19 @@ function selectRecent({ store }: Service, query: Query, copies: Iterable<Job>): 
   const own = new Set([...store.listUnfinished(), ...store.listFinished(sinceMs, limit)]);
   const tasks = listTasks([...own, ...copies]);
   const finished = tasks
-    .filter(({ task }) => isFinished(task) && task.finishedMs! >= sinceMs)
+    .filter(({ task }) => isTaskFinished(task) && task.finishedMs! >= sinceMs)
     .toSorted((a, b) => b.task.finishedMs! - a.task.finishedMs!);
-  return [...tasks.filter(({ task }) => !isFinished(task)), ...finished.slice(0, limit)];
+  return [...tasks.filter(({ task }) => !isTaskFinished(task)), ...finished.slice(0, limit)];
 }
 
 /** Handles a `wait` request. */
 export async function waitForJobs(
   service: Service,
   client: Writable,
-  { ids, until }: JobRequest<'wait'>,
+  { ids, until }: JobServiceRequest<'wait'>,
 ): Promise<Job[]> {
   const isWaiting = ({ task }: JobTask): boolean =>
-    until === 'started' ? task.state === 'pending' : !isFinished(task);
+    until === 'started' ? task.state === 'pending' : !isTaskFinished(task);
   // Most cycles then check one task instead of thousands.
   let last: JobTask | undefined;
   await waitForCycle(service, client, () => {
@@ -80,5 +80,5 @@ export async function waitForJobs(
     last = selectTasks(service, ids).findLast(isWaiting);
     return last === undefined;
   });
-  return listJobs(service, { ids });
+  return queryJobs(service, { ids });
 }

@@ -16,7 +16,7 @@ export interface Service {
   /** The channels to running batch jobs, by task number. */
   readonly channels: Map<number, Writable>;
   /** By `Job.daemonSocket`. */
-  readonly daemons: Map<string, Daemon>;
+  readonly daemons: Map<string, DaemonSession>;
   /** The functions to call after each cycle. */
   readonly waiters: Set<() => void>;
   /** Why the latest commit has failed, if it has. */
@@ -43,7 +43,7 @@ export interface Dispatch {
 }
 
 /** The connection to a daemon. */
-export interface Daemon {
+export interface DaemonSession {
   readonly connection: ReconnectingLink;
   /** What the daemon has been told over `link`: the version of each row, by ID. */
   published?: { readonly link: DaemonLink; readonly versions: ReadonlyMap<string, string> };

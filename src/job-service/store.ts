@@ -3,7 +3,7 @@
  * the cache, and `commit` writes all changes in one transaction.
  */
 import { dirname } from 'node:path';
-import { formatId, isFinished, type Job, type Task } from '../core/detached/job.ts';
+import { formatId, isTaskFinished, type Job, type Task } from '../core/detached/job.ts';
 import type { Launch } from '../core/wire/job-service.ts';
 import { listNumericNames } from '../os/read-files.ts';
 import {
@@ -51,7 +51,7 @@ export class JobStore {
   /** Returns the jobs that have an unfinished task, oldest first. */
   listUnfinished(): Job[] {
     for (const job of this.#unfinished)
-      if (job.tasks.every(isFinished)) this.#unfinished.delete(job);
+      if (job.tasks.every(isTaskFinished)) this.#unfinished.delete(job);
     return [...this.#unfinished].toSorted((a, b) => a.id - b.id);
   }
 
@@ -165,7 +165,7 @@ export class JobStore {
   evictFinished(): void {
     this.commit();
     for (const { id, tasks } of this.#cache.values())
-      if (tasks.every(isFinished)) this.#cache.delete(id);
+      if (tasks.every(isTaskFinished)) this.#cache.delete(id);
   }
 
   #load(id: number): Job | undefined {

@@ -5,7 +5,7 @@ import { parseDependency } from '../core/detached/dependencies.ts';
 import { findTasks, type Job, type Task } from '../core/detached/job.ts';
 import { getClassKey } from '../core/detached/schedule.ts';
 import { notStarted } from '../core/detached/transitions.ts';
-import type { AttemptResult, JobRequest } from '../core/wire/job-service.ts';
+import type { AttemptResult, JobServiceRequest } from '../core/wire/job-service.ts';
 import { isCredential } from '../os/processes/process-attributes.ts';
 import { findDiskProblem } from './dispatch.ts';
 import { getLogLimit, getVariable } from './launch.ts';
@@ -16,7 +16,7 @@ import { claimSharedIds } from './shared-ids.ts';
 import { changeTasks } from './supervision.ts';
 
 /** A job that has no ID yet. */
-export type NewJob = Pick<JobRequest<'submit'>, 'submission' | 'launch'>;
+export type NewJob = Pick<JobServiceRequest<'submit'>, 'submission' | 'launch'>;
 
 const COMMAND_CHARACTERS_MAX = 1000;
 /** If dshd takes longer to respond, the job is accepted and stays pending. */

@@ -13,7 +13,7 @@ import {
   checkTimeLimit,
   finishAttempt,
   isLost,
-  terminate,
+  requestTermination,
 } from '../core/detached/transitions.ts';
 import { exitStatuses } from '../core/outcome.ts';
 import { orUndefined } from '../core/result.ts';
@@ -22,7 +22,7 @@ import type { JobResponse, SupervisorReport } from '../core/wire/job-frames.ts';
 import {
   type AttemptResult,
   encodeResponse,
-  type JobRequest,
+  type JobServiceRequest,
   type JobSignal,
   SIGNAL_KEY,
 } from '../core/wire/job-service.ts';
@@ -161,7 +161,7 @@ export function sendDueSignals(service: Service, jobs: readonly Job[]): void {
   for (const { job, task } of listSupervised(jobs)) {
     const { termination } = task;
     const action = checkTimeLimit({ job, task }, nowMs);
-    if (action === 'timeout') update(job, terminate(task, 'timeout'));
+    if (action === 'timeout') update(job, requestTermination(task, 'timeout'));
     if (action === 'warn' && sendSignal(service, { job, task }, job.batch!.warning!))
       update(job, { ...task, isWarned: true });
     const signal = termination?.signal === SIGTERM ? CANCEL_SIGNAL : termination?.signal;
@@ -192,7 +192,7 @@ export async function changeTasks(
   service: Service,
   client: Writable,
   key: string,
-  { ids, change }: Omit<JobRequest<'change'>, 'op'>,
+  { ids, change }: Omit<JobServiceRequest<'change'>, 'op'>,
 ): Promise<string[]> {
   const isSignal = typeof change === 'object' && !change.cancels;
   const isReachable = ({ job, task }: JobTask): boolean =>

@@ -5,7 +5,7 @@
  */
 
 /** The definition of one option. */
-export interface OptionSpec {
+export interface GetoptSpec {
   /** The long name, without dashes. */
   readonly name: string;
   readonly short: string | undefined;
@@ -27,7 +27,7 @@ export interface ParsedArguments {
  * @throws A one-line error for an unknown option, or a missing or unexpected value.
  */
 export function getopt(
-  specs: readonly OptionSpec[],
+  specs: readonly GetoptSpec[],
   args: readonly string[],
   stopsAtOperand: boolean,
 ): ParsedArguments {
@@ -57,7 +57,7 @@ export function getopt(
     if (rest !== '') readShortOptions(rest);
   }
 
-  function addOption(spec: OptionSpec, attached: string | undefined): void {
+  function addOption(spec: GetoptSpec, attached: string | undefined): void {
     const value = attached ?? (spec.value === 'required' ? remainingArgs.shift() : '');
     if (value === undefined) throw new Error(`option --${spec.name} needs a value`);
     options.push([spec.name, value]);

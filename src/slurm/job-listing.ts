@@ -8,7 +8,12 @@ import { readUser } from '../os/user.ts';
 import { expandFilenamePattern, jobIdentityEnvironment } from './environment.ts';
 import { callService, getBatchOptions, getExitCode, getSlurmState, stateCodes } from './job.ts';
 import type { ParsedOptions } from './options.ts';
-import { formatDuration, formatTimestamp, parseHosts, splitHostList } from './value-formats.ts';
+import {
+  formatSlurmDuration,
+  formatTimestamp,
+  parseHosts,
+  splitHostList,
+} from './value-formats.ts';
 
 const user = readUser().name;
 
@@ -128,10 +133,11 @@ function describeTimes({ job, task }: JobTask) {
     end: formatTimestamp(task.finishedMs),
     disconnectTime: task.disconnectedMs ? formatTimestamp(task.disconnectedMs) : '',
     elapsedSeconds: String(seconds),
-    elapsed: formatDuration(seconds),
-    cpuTime: formatDuration(seconds * (task.grant ?? job.constraints).cpus),
-    timeLimit: limitSeconds > 0 ? formatDuration(limitSeconds) : 'UNLIMITED',
-    timeLeft: limitSeconds > 0 ? formatDuration(Math.max(0, limitSeconds - seconds)) : 'UNLIMITED',
+    elapsed: formatSlurmDuration(seconds),
+    cpuTime: formatSlurmDuration(seconds * (task.grant ?? job.constraints).cpus),
+    timeLimit: limitSeconds > 0 ? formatSlurmDuration(limitSeconds) : 'UNLIMITED',
+    timeLeft:
+      limitSeconds > 0 ? formatSlurmDuration(Math.max(0, limitSeconds - seconds)) : 'UNLIMITED',
   };
 }
 

@@ -1,6 +1,6 @@
 /** Parses the options of a Slurm-compatible command from a compact table, and prints its help. */
 import { printLine } from '../os/streams/print.ts';
-import { getopt, type OptionSpec, type ParsedArguments } from './getopt.ts';
+import { getopt, type GetoptSpec, type ParsedArguments } from './getopt.ts';
 
 /**
  * A command's options, as space-separated lists. `J|job-name=` takes a value, `nice?` takes an
@@ -99,7 +99,7 @@ function splitOptionsAndOperands(
   }
 }
 
-function toSpecs(list: string): readonly OptionSpec[] {
+function toSpecs(list: string): readonly GetoptSpec[] {
   return [...list.matchAll(/(?:(\w)\|)?([\w-]+)([=?])?/g)].map(([, short, name, suffix]) => ({
     name: name!,
     short,

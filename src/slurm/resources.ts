@@ -155,7 +155,7 @@ export async function toConstraints(
 ): Promise<JobConstraints> {
   const resources = parseResources(options);
   const { cpus, memoryMebibytes, gpus, gpuModel, gpuMebibytes, excluded } = resources;
-  const nodes = gpuModel === '' && excluded.length === 0 ? [] : await listNodes();
+  const nodes = gpuModel === '' && excluded.length === 0 ? [] : await queryNodes();
   const only = gpuModel === '' ? resources.only : findNodesWithGpuModel(nodes, resources);
   const isExclusive = options.has('exclusive');
   const hasCpuRequest = cpus > 1 || isExclusive || options.has('cpus-per-task');
@@ -195,7 +195,7 @@ function findNodesWithGpuModel(
 }
 
 /** Returns all nodes of the cluster, as reported by the daemon. */
-export async function listNodes(): Promise<readonly NodeStatus[]> {
+export async function queryNodes(): Promise<readonly NodeStatus[]> {
   const daemon = await connectOrStartDaemon(process.env);
   if (!daemon) throw new Error('dshd is not running; start a cluster with dshctl up');
   return daemon.nodes().finally(daemon.close);

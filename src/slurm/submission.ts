@@ -9,7 +9,7 @@ import type { Submission } from '../core/wire/job-service.ts';
 import {
   describeCaller,
   readAttributes,
-  toBytes,
+  toByteString,
   toEnvironmentEntries,
 } from '../os/processes/process-attributes.ts';
 import { identifyProcess } from '../os/processes/process-tree.ts';
@@ -32,7 +32,7 @@ const RLIMIT_NOFILE = 7;
  *
  * @throws A one-line error for an invalid value, or if the job is rejected.
  */
-export async function submit(options: ParsedOptions, script = ''): Promise<number> {
+export async function submitSlurmJob(options: ParsedOptions, script = ''): Promise<number> {
   const submission = await parseSubmission(options, script === '');
   const { directory } = submission;
   if (!statSync(directory, { throwIfNoEntry: false })?.isDirectory())
@@ -44,7 +44,7 @@ export async function submit(options: ParsedOptions, script = ''): Promise<numbe
       ...submissionEnvironment(parseResources(options)),
       PWD: directory,
     }),
-    directory: toBytes(directory),
+    directory: toByteString(directory),
     umask,
     nice,
     limits: limits.with(RLIMIT_NOFILE, [Number(openFilesLimit), limits[RLIMIT_NOFILE]![1]]),

@@ -33,7 +33,7 @@ export function parseTimeLimit(text: string): number | undefined {
 }
 
 /** Formats a duration as `01:02:03` or `2-01:02:03`. */
-export function formatDuration(seconds: number): string {
+export function formatSlurmDuration(seconds: number): string {
   const days = Math.floor(seconds / 86_400);
   return `${days > 0 ? `${days}-` : ''}${new Date(seconds * 1000).toISOString().slice(11, 19)}`;
 }

@@ -1,7 +1,7 @@
 /** Selects the remote shell from `--rsh`, `$DSH_RSH` and `--timeout`. */
 import { splitArguments } from '../core/text/shell-command.ts';
 import type { LoginMethod } from './remote-shell.ts';
-import { exitError, exitStatuses } from '../cli/exit-status.ts';
+import { exitError, dshctlStatuses } from '../cli/exit-status.ts';
 
 /** The ssh-compatible command with which dshctl reaches other hosts. */
 export interface RemoteShell {
@@ -50,5 +50,5 @@ export function splitRemoteShellCommand(
 ): readonly string[] {
   const parsed = splitArguments(command);
   if (parsed.ok) return parsed.value;
-  throw exitError(`invalid remote shell '${command}': ${parsed.reason}`, exitStatuses.usage);
+  throw exitError(`invalid remote shell '${command}': ${parsed.reason}`, dshctlStatuses.usage);
 }

@@ -41,7 +41,7 @@ export function formatCount(count: number, singular: string): string {
 export { formatSeconds };
 
 /** Describes a node in short phrases. */
-export function describeNode(node: NodeStatus): string[] {
+export function listNodeFacts(node: NodeStatus): string[] {
   const { state, usedCpus = 0, reservedCpus = 0, cpus, freeBytes, jobs } = node;
   if (downStates.has(state)) return [state];
   return [
@@ -53,7 +53,7 @@ export function describeNode(node: NodeStatus): string[] {
 }
 
 /** Returns the totals of the usable nodes, by label. The metrics of other nodes may be stale. */
-export function summarizeNodes(nodes: readonly NodeStatus[]): Record<string, string> {
+export function formatClusterTotals(nodes: readonly NodeStatus[]): Record<string, string> {
   const usable = nodes.filter(isUsable);
   const sum = (field: 'usedCpus' | 'reservedCpus' | 'cpus' | 'freeBytes' | 'totalBytes' | 'jobs') =>
     usable.reduce((total, node) => total + (node[field] ?? 0), 0);
@@ -74,6 +74,6 @@ export function describeJobStatus(job: JobReport): string | undefined {
 }
 
 /** Describes a job's resource request, such as `1 GPU, 4 CPUs`. */
-export function describeResources({ cpus, gpus }: JobReport): string {
+export function formatJobResources({ cpus, gpus }: JobReport): string {
   return `${gpus ? `${formatCount(gpus, 'GPU')}, ` : ''}${formatCount(cpus, 'CPU')}`;
 }

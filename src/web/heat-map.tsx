@@ -4,7 +4,7 @@
  */
 import { useState } from 'preact/hooks';
 import type { NodeStatus } from '../core/wire/node-status.ts';
-import { describeNode } from './format.ts';
+import { listNodeFacts } from './format.ts';
 import { heatLevelOf, HEAT_LEVELS, type HeatMetric, moveInGrid } from './layout.ts';
 import { nodeHref } from './route.ts';
 
@@ -28,7 +28,7 @@ export function HeatMap({ nodes, metric }: { nodes: readonly NodeStatus[]; metri
         onKeyDown={(event) => moveFocus(event, index)}
       >
         <span>
-          <b>{node.name}</b> {describeNode(node).join('\n')}
+          <b>{node.name}</b> {listNodeFacts(node).join('\n')}
         </span>
       </a>
     </li>
@@ -36,7 +36,7 @@ export function HeatMap({ nodes, metric }: { nodes: readonly NodeStatus[]; metri
   return (
     <>
       <ul class="map">{cells}</ul>
-      <p class="readout">{active ? `${active.name}: ${describeNode(active).join(', ')}` : HINT}</p>
+      <p class="readout">{active ? `${active.name}: ${listNodeFacts(active).join(', ')}` : HINT}</p>
       <Legend />
     </>
   );

@@ -4,9 +4,9 @@ import { shortlistColumns, summarizeDecision } from '../core/placement/explain.t
 import type { JobReport, ShortlistedNode } from '../core/wire/control-report.ts';
 import { useApi } from './api-client.ts';
 import { Badge, Heading, NodeLink, Section, Stats } from './components.tsx';
-import { describeJobStatus, describeResources, formatBytes, formatSeconds } from './format.ts';
+import { describeJobStatus, formatJobResources, formatBytes, formatSeconds } from './format.ts';
 import type { Model } from './model.ts';
-import { type Column, Table } from './sortable-table.tsx';
+import { type Column, SortableTable } from './sortable-table.tsx';
 
 /** The page of the job whose `jobKey` is `name`. */
 export function JobPage({ jobs, name }: Model & { name: string }) {
@@ -16,7 +16,7 @@ export function JobPage({ jobs, name }: Model & { name: string }) {
     name: job.name,
     user: job.user,
     node: job.node,
-    resources: describeResources(job),
+    resources: formatJobResources(job),
     position: job.position,
     submitted: `${formatSeconds(job.placedSecondsAgo)} ago`,
     elapsed: formatSeconds(elapsedSeconds(job)),
@@ -46,7 +46,7 @@ function Placement({ id, job, state }: JobReport) {
   return (
     <Section name="placement" title="Placement">
       <p class="verdict">{verdict}</p>
-      <Table
+      <SortableTable
         caption="Candidate nodes, best first"
         columns={columns}
         items={shortlist}

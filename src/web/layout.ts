@@ -5,7 +5,7 @@
 import { elapsedSeconds } from '../core/jobs/job-state.ts';
 import type { JobReport } from '../core/wire/control-report.ts';
 import type { NodeStatus } from '../core/wire/node-status.ts';
-import { compareNames, isUsable } from './model.ts';
+import { compareNaturally, isUsable } from './model.ts';
 
 /** The metric by which the heat map is colored. A CPU is busy if it is used or reserved. */
 export type HeatMetric = 'busy' | 'used' | 'reserved' | 'memory';
@@ -85,7 +85,7 @@ export function layOutJobs(allJobs: readonly JobReport[]) {
   const oldest = jobs[0] ? startAge(jobs[0]) : 0;
   const windowSeconds = WINDOWS_SECONDS.find((seconds) => oldest <= seconds) ?? WINDOW_SECONDS_MAX;
   const nodes = [...new Set(jobs.map(({ node }) => node).toReversed())];
-  const visible = nodes.slice(0, ROWS_MAX).toSorted(compareNames);
+  const visible = nodes.slice(0, ROWS_MAX).toSorted(compareNaturally);
   const rows = visible.map((node) => layOutRow(node, jobs, windowSeconds));
   return { rows, windowSeconds, omittedNodes: nodes.length - rows.length };
 }

@@ -16,7 +16,7 @@ export function updateModel(
   const changes = describeNodeStateChanges(before?.nodes ?? [], update.nodes).join('; ');
   return {
     ...update,
-    nodes: update.nodes.toSorted((a, b) => compareNames(a.name, b.name)),
+    nodes: update.nodes.toSorted((a, b) => compareNaturally(a.name, b.name)),
     announcement: changes ? `${new Date().toLocaleTimeString()} ${changes}` : before?.announcement,
   };
 }
@@ -27,7 +27,7 @@ export function isUsable({ cost }: NodeStatus): boolean {
 }
 
 /** Compares names naturally, so that node-2 precedes node-10. */
-export const compareNames = new Intl.Collator('en', { numeric: true }).compare;
+export const compareNaturally = new Intl.Collator('en', { numeric: true }).compare;
 
 /**
  * Returns messages about the nodes whose state changed, for display and for screen readers. Nodes

@@ -4,7 +4,7 @@ import { Badge, Heading, Stats } from './components.tsx';
 import { formatBytes, formatCpus, formatLoad, formatSeconds } from './format.ts';
 import { HistoryCharts } from './history-charts.tsx';
 import type { Model } from './model.ts';
-import { Queue } from './queue.tsx';
+import { QueueView } from './queue.tsx';
 import { GpuSection } from './tables.tsx';
 
 /** The page of the named node. */
@@ -20,7 +20,7 @@ export function NodePage({ self, nodes, jobs, name }: Model & { name: string }) 
       {node.state !== 'unknown' && <Stats values={listStats(node)} />}
       <GpuSection nodes={[node]} />
       <HistoryCharts node={name} />
-      <Queue self={self} jobs={jobs.filter((job) => job.node === name)} />
+      <QueueView self={self} jobs={jobs.filter((job) => job.node === name)} />
     </>
   );
 }

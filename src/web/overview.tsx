@@ -2,11 +2,11 @@
 import { useState } from 'preact/hooks';
 import { countJobs } from '../core/jobs/job-state.ts';
 import { Heading, Section, Stats } from './components.tsx';
-import { formatInteger, summarizeNodes } from './format.ts';
+import { formatInteger, formatClusterTotals } from './format.ts';
 import { HeatMap } from './heat-map.tsx';
 import { HistoryCharts } from './history-charts.tsx';
 import type { Model } from './model.ts';
-import { Queue } from './queue.tsx';
+import { QueueView } from './queue.tsx';
 import { GpuSection, NodeTable } from './tables.tsx';
 
 /** The heat map's cells are big enough for names if the cluster has at most this many nodes. */
@@ -20,7 +20,7 @@ export function Overview({ self, nodes, jobs }: Model) {
   return (
     <div class={`overview ${nodes.length <= LABELED_NODES_MAX ? 'labeled' : 'compact'}`}>
       <Heading title={self}>Cluster</Heading>
-      <Stats values={{ ...summarizeNodes(nodes), [`pending on ${self}`]: pending }} />
+      <Stats values={{ ...formatClusterTotals(nodes), [`pending on ${self}`]: pending }} />
       <Section name="nodes" title="Nodes">
         <div class="tools">
           {layoutButtons}
@@ -29,7 +29,7 @@ export function Overview({ self, nodes, jobs }: Model) {
         {layout === 'map' ? <HeatMap nodes={nodes} metric={metric} /> : <NodeTable nodes={nodes} />}
       </Section>
       <HistoryCharts />
-      <Queue self={self} jobs={jobs} />
+      <QueueView self={self} jobs={jobs} />
       <GpuSection nodes={nodes} />
     </div>
   );

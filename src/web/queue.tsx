@@ -4,16 +4,16 @@ import { describeArrays } from '../core/jobs/array-progress.ts';
 import { countJobs, elapsedSeconds, isFinished, jobKey } from '../core/jobs/job-state.ts';
 import type { JobReport } from '../core/wire/control-report.ts';
 import { Badge, NodeLink, Section } from './components.tsx';
-import { describeJobStatus, describeResources, formatInteger, formatSeconds } from './format.ts';
+import { describeJobStatus, formatJobResources, formatInteger, formatSeconds } from './format.ts';
 import type { Model } from './model.ts';
 import { jobHref } from './route.ts';
-import { type Column, Table } from './sortable-table.tsx';
+import { type Column, SortableTable } from './sortable-table.tsx';
 import { Timeline } from './timeline.tsx';
 
 const INITIAL_ROWS_PER_GROUP = 15;
 
 /** The job counts, a table that the user can filter, and the timeline. */
-export function Queue({ self, jobs }: Pick<Model, 'self' | 'jobs'>) {
+export function QueueView({ self, jobs }: Pick<Model, 'self' | 'jobs'>) {
   const [filter, setFilter] = useState('');
   const [limit, setLimit] = useState(INITIAL_ROWS_PER_GROUP);
   const matching = jobs.filter(({ id, user, state, node, name = '', command }) =>
@@ -38,7 +38,9 @@ export function Queue({ self, jobs }: Pick<Model, 'self' | 'jobs'>) {
         )}
       </div>
       <p class="arrays">{describeArrays(matching).slice(0, limit).join('\n')}</p>
-      {rows.length > 0 && <Table caption="Jobs" columns={columns} items={rows} keyOf={jobKey} />}
+      {rows.length > 0 && (
+        <SortableTable caption="Jobs" columns={columns} items={rows} keyOf={jobKey} />
+      )}
       <Timeline jobs={matching} />
     </Section>
   );
@@ -65,7 +67,7 @@ const columns: readonly Column<JobReport>[] = [
   { title: 'node', render: ({ node }) => <NodeLink name={node} /> },
   { title: 'name or command', class: 'command', render: ({ name, command }) => name || command },
   { title: 'reason or outcome', class: 'status', render: describeJobStatus },
-  { title: 'resources', class: 'number optional', render: describeResources },
+  { title: 'resources', class: 'number optional', render: formatJobResources },
   {
     title: 'elapsed',
     class: 'number optional',

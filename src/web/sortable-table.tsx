@@ -22,7 +22,13 @@ interface TableProps<Item> {
 }
 
 /** A table that is initially sorted by its first column, if that column is sortable. */
-export function Table<Item>({ caption, columns, items, keyOf, rowProps }: TableProps<Item>) {
+export function SortableTable<Item>({
+  caption,
+  columns,
+  items,
+  keyOf,
+  rowProps,
+}: TableProps<Item>) {
   const [{ by, sign }, setOrder] = useState({ by: 0, sign: 1 });
   const sorted = items.toSorted((a, b) => sign * (columns[by]!.compare?.(a, b) ?? 0));
   const direction = sign > 0 ? 'ascending' : 'descending';

@@ -4,25 +4,32 @@ import { formatRtt } from '../core/text/quantity.ts';
 import type { NodeStatus } from '../core/wire/node-status.ts';
 import { NodeLink, Section } from './components.tsx';
 import { formatBytes, formatCpus, formatLoad, formatPercent, formatSeconds } from './format.ts';
-import { compareNames, type Model } from './model.ts';
-import { type Column, Table } from './sortable-table.tsx';
+import { compareNaturally, type Model } from './model.ts';
+import { type Column, SortableTable } from './sortable-table.tsx';
 
 /** The sortable table of nodes. */
 export function NodeTable({ nodes }: Pick<Model, 'nodes'>) {
   const caption = 'Nodes; select a column header to sort';
-  return <Table caption={caption} columns={nodeColumns} items={nodes} keyOf={({ name }) => name} />;
+  return (
+    <SortableTable
+      caption={caption}
+      columns={nodeColumns}
+      items={nodes}
+      keyOf={({ name }) => name}
+    />
+  );
 }
 
 const nodeColumns: readonly Column<NodeStatus>[] = [
   {
     title: 'name',
     render: ({ name }) => <NodeLink name={name} />,
-    compare: (a, b) => compareNames(a.name, b.name),
+    compare: (a, b) => compareNaturally(a.name, b.name),
   },
   {
     title: 'state',
     render: (node) => node.state,
-    compare: (a, b) => compareNames(a.state, b.state),
+    compare: (a, b) => compareNaturally(a.state, b.state),
   },
   metricColumn('load', ({ load }) => load, formatLoad),
   metricColumn('CPUs', ({ cpus }) => cpus, formatCpus),
@@ -61,7 +68,12 @@ export function GpuSection({ nodes }: Pick<Model, 'nodes'>) {
   if (rows.length === 0) return null;
   return (
     <Section name="gpus" title="GPUs">
-      <Table caption="GPUs by node" columns={gpuColumns} items={rows} keyOf={(gpu) => gpu.label} />
+      <SortableTable
+        caption="GPUs by node"
+        columns={gpuColumns}
+        items={rows}
+        keyOf={(gpu) => gpu.label}
+      />
     </Section>
   );
 }

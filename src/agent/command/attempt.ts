@@ -3,7 +3,7 @@ import type { CommandEvent } from '../../core/command/transition.ts';
 import type { Frame } from '../../core/wire/frame.ts';
 import type { CommandFiles } from '../filesystem/session/command-files.ts';
 import type { Journal } from '../filesystem/session/journal.ts';
-import type { Reservation } from '../placement/daemon-connection.ts';
+import type { ReservationHandle } from '../placement/daemon-connection.ts';
 import { findFileUsers } from '../recipes/local-processes.ts';
 import { rollBack } from '../recipes/rollback.ts';
 import type { RemoteJob } from '../transport/channel.ts';
@@ -30,7 +30,7 @@ export interface Attempt {
 export function createAttempt(
   invocation: Invocation,
   prepared: PreparedNode,
-  reservation: Reservation,
+  reservation: ReservationHandle,
   dispatch: (event: CommandEvent) => void,
 ): Attempt {
   const { channel, files } = prepared;

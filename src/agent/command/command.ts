@@ -2,7 +2,7 @@
  * Connects one command's state machine (`src/core/command/life-cycle.ts`) to its client and to the
  * agent's services. All events pass through `dispatch`, and `effects.ts` performs what they cause.
  */
-import { createCommandState, step } from '../../core/command/life-cycle.ts';
+import { createCommandState, stepCommand } from '../../core/command/life-cycle.ts';
 import type { CommandEvent } from '../../core/command/transition.ts';
 import type { Frame } from '../../core/wire/frame.ts';
 import { readProcess } from '../../os/processes/process-tree.ts';
@@ -55,7 +55,7 @@ export function startCommand(
   }
 
   function apply(event: CommandEvent): void {
-    const next = step(state, event, performer.observe());
+    const next = stepCommand(state, event, performer.observe());
     const { phase } = next.state;
     if (phase.name !== state.phase.name) {
       const node = phase.name === 'starting' ? ` on ${phase.attempt.placement.node}` : '';

@@ -4,7 +4,7 @@ import type { CommandEffect, CommandEvent, JobOutcome } from '../../core/command
 import type { BuildProfile } from '../../core/wire/build-profile.ts';
 import { checkLocalOnly } from '../filesystem/local-only.ts';
 import { createLocalDirectories } from '../filesystem/mounts/node-directories.ts';
-import { noReservation, type Reservation } from '../placement/daemon-connection.ts';
+import { noReservation, type ReservationHandle } from '../placement/daemon-connection.ts';
 import { createPendingNotifier } from '../placement/pending-notice.ts';
 import type { RecipeSlot } from '../recipes/build-throttle.ts';
 import type { NodeLoad } from '../../core/placement/build-load.ts';
@@ -17,7 +17,7 @@ export interface NodeClaim {
   requestNode(effect: Extract<CommandEffect, { type: 'request-node' }>): Promise<CommandEvent>;
   announce(placement: ChosenNode): void;
   requeue(lostNodes: readonly string[]): Promise<CommandEvent>;
-  getReservation(): Reservation;
+  getReservation(): ReservationHandle;
   /** Releases the reservation, or withdraws a pending command from the queue. */
   releaseNode(outcome?: JobOutcome): void;
   releaseSlot(): void;
@@ -30,7 +30,7 @@ export function createNodeClaim(invocation: Invocation, isFinished: () => boolea
   let slot: RecipeSlot | undefined;
   let reservation = noReservation;
   let needsLocalNode = false;
-  const onQueued = (queued: Reservation) => void (reservation = queued);
+  const onQueued = (queued: ReservationHandle) => void (reservation = queued);
   const pending =
     request.wait && createPendingNotifier(request, notifier.notify, { isFinished, onQueued });
   return {

@@ -5,7 +5,7 @@ import { appendLaunchParameters } from '../../core/wire/command.ts';
 import { readNewestCtimeMs } from '../../core/wire/file-report.ts';
 import { type Frame, type FrameType, isFinalFrame } from '../../core/wire/frame.ts';
 import { checkClockSkew } from '../filesystem/mounts/clock-skew.ts';
-import type { Reservation } from '../placement/daemon-connection.ts';
+import type { ReservationHandle } from '../placement/daemon-connection.ts';
 import type { JobRequest } from '../request.ts';
 import type { RemoteJob } from '../transport/channel.ts';
 import { getLeaseMs } from '../transport/leases.ts';
@@ -41,7 +41,7 @@ const passThroughFrameTypes: ReadonlySet<FrameType> = new Set([
 export function relayCommand(
   invocation: Invocation,
   prepared: PreparedNode,
-  reservation: Reservation,
+  reservation: ReservationHandle,
   emit: (event: CommandEvent) => void,
 ): RemoteJob | undefined {
   const { request } = invocation;

@@ -5,7 +5,7 @@
  * A successful recipe command passes its reservation on to the next one, which saves a placement and
  * its packets. Between the two commands, the reservation is a _spare_.
  */
-import type { Placement, RunnerPlacement } from '../../core/command/placement.ts';
+import type { PlacementResult, RunnerPlacement } from '../../core/command/placement.ts';
 import type { JobOutcome } from '../../core/command/transition.ts';
 import { canReuseNode } from '../../core/placement/build-commands.ts';
 import type { BuildProfile } from '../../core/wire/build-profile.ts';
@@ -28,7 +28,12 @@ export interface DaemonConnection extends ReconnectingLink {
    * Tracks a job that dshd has placed, so that the job can be registered again if dshd restarts.
    * Returns a handle for the reservation that dshd has already made.
    */
-  trackReservation(link: DaemonLink, job: number, details: JobDetails, reuse?: Reuse): Reservation;
+  trackReservation(
+    link: DaemonLink,
+    job: number,
+    details: JobDetails,
+    reuse?: Reuse,
+  ): ReservationHandle;
   /**
    * Assigns a suitable spare to a command. If there is none, releases all spares, so that they do
    * not count as load when the daemon places that command.
@@ -37,7 +42,7 @@ export interface DaemonConnection extends ReconnectingLink {
 }
 
 /** A placement, with its reservation if the daemon has made one. */
-export type ReservedPlacement = Placement & { readonly reservation?: Reservation };
+export type ReservedPlacement = PlacementResult & { readonly reservation?: ReservationHandle };
 
 /** The terms on which a reservation may be passed on. */
 interface Reuse {
@@ -49,7 +54,7 @@ interface Reuse {
 }
 
 /** The resources reserved for a command on its node. */
-export interface Reservation {
+export interface ReservationHandle {
   /**
    * Reports that the command has started. `pid` is the command's process ID, which is given only if
    * a runner started the command.
@@ -64,7 +69,7 @@ export interface Reservation {
 }
 
 /** The reservation of a command that the daemon has not placed. */
-export const noReservation: Reservation = {
+export const noReservation: ReservationHandle = {
   reportStarted() {},
   markExited() {},
   reportConnection() {},
@@ -159,7 +164,7 @@ function createReservation(
   tracked: TrackedJob,
   trackedJobs: Set<TrackedJob>,
   onSpare: () => void,
-): Reservation {
+): ReservationHandle {
   let isStartReported = false;
   let hasExited = false;
   return {

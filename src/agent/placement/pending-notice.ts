@@ -4,7 +4,7 @@
  */
 import type { GrantedGpu } from '../../core/gpus.ts';
 import { formatDuration } from '../../core/text/quantity.ts';
-import type { Reservation } from './daemon-connection.ts';
+import type { ReservationHandle } from './daemon-connection.ts';
 import type { JobRequest } from '../request.ts';
 import type { RunnerPlacement } from '../../core/command/placement.ts';
 
@@ -18,7 +18,7 @@ export interface PendingNotifier {
    * @param reservation The command's place in the queue; no resources are reserved yet. Releasing
    *   it withdraws the command from the queue.
    */
-  onPending(reservation: Reservation, reason: string): void;
+  onPending(reservation: ReservationHandle, reason: string): void;
   /**
    * Returns true if the command no longer needs a node, because the client has disconnected or the
    * agent has given up on the command.
@@ -39,7 +39,7 @@ const UPDATE_INTERVAL_MS = 30_000;
 interface PendingCommand {
   isFinished(): boolean;
   /** Takes over the command's position in the queue. */
-  onQueued(reservation: Reservation): void;
+  onQueued(reservation: ReservationHandle): void;
 }
 
 /** Creates the notifier for a command that may have to queue. */

@@ -24,7 +24,7 @@ import {
 import type { NodeLoad } from '../../core/placement/build-load.ts';
 import type { JobRequest } from '../request.ts';
 import type { PendingNotifier } from './pending-notice.ts';
-import { type ChosenNode, isRemote, type Placement } from '../../core/command/placement.ts';
+import { type ChosenNode, isRemote, type PlacementResult } from '../../core/command/placement.ts';
 import type { WarmNodes } from './warm-nodes.ts';
 import { isQuery, placeOnNamedHost, placeWithoutDaemon } from './without-daemon.ts';
 import { toAllocation } from '../../core/wire/allocation.ts';
@@ -226,7 +226,7 @@ async function handleRefusal(
   excluded: ReadonlySet<string>,
   link: DaemonLink,
   reply: Extract<PlaceReply, { op: 'refused' }>,
-): Promise<Placement> {
+): Promise<PlacementResult> {
   const nodes = request.only.length > 0 && (await link.nodes().catch(() => undefined));
   return nodes
     ? placeOnNamedHost(request, excluded, nodes, reply.reason)

@@ -6,7 +6,7 @@ import { findNearest } from '../../core/text/nearest.ts';
 import { downStates, type NodeStatus } from '../../core/wire/node-status.ts';
 import { findMembership } from '../../installation/membership.ts';
 import type { JobRequest } from '../request.ts';
-import type { ChosenNode, Placement } from '../../core/command/placement.ts';
+import type { ChosenNode, PlacementResult } from '../../core/command/placement.ts';
 
 /**
  * Places a command when the local daemon is not running. Without `-H`, the command runs locally,
@@ -16,7 +16,7 @@ export function placeWithoutDaemon(
   request: JobRequest,
   excluded: ReadonlySet<string>,
   reason: string,
-): Placement {
+): PlacementResult {
   if (request.only.length > 0) return placeOnNamedHost(request, excluded, [], reason);
   if (request.requireCluster || needsQueue(request)) return { kind: 'refused', reason };
   const notice = `${reason}; running locally (run dshctl doctor to find out why)`;
@@ -37,7 +37,7 @@ export function placeOnNamedHost(
   excluded: ReadonlySet<string>,
   nodes: readonly NodeStatus[],
   reason: string,
-): Placement {
+): PlacementResult {
   const { only, wait, isWarmUp } = request;
   const members = new Map(nodes.map((node) => [node.name, node]));
   const outsiders = only.filter((name) => !members.has(name));

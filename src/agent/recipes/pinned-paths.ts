@@ -24,9 +24,9 @@ export async function withPinnedParent<T>(
   use: (path: Buffer, parent: FileHandle) => Promise<T>,
 ): Promise<T> {
   try {
-    return await withMountLock(toBytes(file.path).toString(), async () => {
-      const parent = await open(toBytes(dirname(file.path)), O_PATH | constants.O_DIRECTORY);
-      const path = toBytes(`/proc/self/fd/${parent.fd}/${basename(file.path)}`);
+    return await withMountLock(toPathBuffer(file.path).toString(), async () => {
+      const parent = await open(toPathBuffer(dirname(file.path)), O_PATH | constants.O_DIRECTORY);
+      const path = toPathBuffer(`/proc/self/fd/${parent.fd}/${basename(file.path)}`);
       return use(path, parent).finally(() => parent.close());
     });
   } catch (error) {
@@ -41,13 +41,13 @@ export async function withPinnedParent<T>(
 }
 
 /** Returns the path for a system call. */
-export function toBytes(path: string): Buffer {
+export function toPathBuffer(path: string): Buffer {
   return Buffer.from(path, 'latin1');
 }
 
 /** Returns the path for a message. The node chose it, so it must not control the user's terminal. */
 export function formatPath({ path }: NamedFile): string {
-  return toBytes(path)
+  return toPathBuffer(path)
     .toString()
     .replace(/\p{Cc}/gu, '?');
 }

@@ -15,7 +15,7 @@ import {
   type StagedBackup,
 } from './backups.ts';
 import type { FileUsers } from './local-processes.ts';
-import { formatPath, toBytes, withPinnedParent } from './pinned-paths.ts';
+import { formatPath, toPathBuffer, withPinnedParent } from './pinned-paths.ts';
 
 /**
  * Undoes the changes, unless that would destroy the work of another process.
@@ -146,7 +146,7 @@ async function isNeededByOthers(
 ): Promise<boolean> {
   if (!file.isDirectory) return writtenPaths.has(file.path);
   if (recipePaths.some((each) => isWithin(each, file.path))) return true;
-  const path = toBytes(file.path);
+  const path = toPathBuffer(file.path);
   const names = await withMountLock(path.toString(), () => readdir(path, 'latin1'));
   return names.some((name) => !removable.has(`${file.path}/${name}`));
 }

@@ -4,7 +4,7 @@ import { DATA_BYTES_MAX, type Frame, STREAM_WINDOW_BYTES } from '../../core/wire
 import { watchEnding } from './socket-ending.ts';
 
 /** An established connection. */
-export interface Connection {
+export interface ForwardedConnection {
   /** Handles DATA, CREDIT, EOF or RESET from the node. */
   handleFrame(frame: Frame): void;
   /** Returns how many of the node's bytes the local socket has accepted. */
@@ -21,7 +21,7 @@ type Send = (frame: Frame) => void;
 const CREDIT_BATCH_BYTES = STREAM_WINDOW_BYTES / 4;
 
 /** Starts relaying, and takes ownership of the socket. */
-export function relayConnection(socket: Socket, send: Send): Connection {
+export function relayConnection(socket: Socket, send: Send): ForwardedConnection {
   const isTcp = socket.localPort !== undefined;
   const ending = watchEnding(socket, () => send({ type: 'eof', stream: 0 }));
   const source = createSource(socket, send);

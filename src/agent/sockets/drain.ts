@@ -1,6 +1,6 @@
 /** Delivers what a command has sent before it exited, so that the next local command sees its effect. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Connection } from './connection.ts';
+import type { ForwardedConnection } from './connection.ts';
 import type { SocketStream } from './socket-stream.ts';
 
 /** Without progress for this long and a round trip, the local peer is not reading. */
@@ -14,7 +14,7 @@ const STALL_MS = 500;
  */
 export async function drainConnection(
   id: number,
-  connection: Connection,
+  connection: ForwardedConnection,
   stream: SocketStream,
 ): Promise<void> {
   const closed = connection.closed.then(() => true);

@@ -10,7 +10,7 @@ import type { Frame } from '../../core/wire/frame.ts';
 import { endpointFlags, type SocketRequest } from '../../core/wire/sockets.ts';
 import type { BoundSocket } from './bound-socket.ts';
 import { connectLocally } from './connect.ts';
-import { type Connection, relayConnection } from './connection.ts';
+import { type ForwardedConnection, relayConnection } from './connection.ts';
 import { drainConnection } from './drain.ts';
 import { getErrorCode, type RequestContext, type SocketCommand } from './request-context.ts';
 import { openSocketStream, type SocketStream, type SocketStreamOptions } from './socket-stream.ts';
@@ -39,7 +39,7 @@ interface State {
   readonly commands: Map<number, SocketCommand>;
   /** The listeners and the pending connections, by ID. */
   readonly requests: Map<number, { commandId: number; controller: AbortController }>;
-  readonly connections: Map<number, Connection & { commandId: number }>;
+  readonly connections: Map<number, ForwardedConnection & { commandId: number }>;
   readonly listenOnPort: ReturnType<typeof createTcpListeners>;
   readonly unixListeners: UnixListeners;
   lastAcceptedId: number;
@@ -180,6 +180,9 @@ async function removeCommand(state: State, commandId: number): Promise<void> {
   await Promise.all(connections.map(([id, each]) => drainConnection(id, each, state.stream)));
 }
 
-function listConnections({ connections }: State, commandId: number): [number, Connection][] {
+function listConnections(
+  { connections }: State,
+  commandId: number,
+): [number, ForwardedConnection][] {
   return [...connections].filter(([, each]) => each.commandId === commandId);
 }

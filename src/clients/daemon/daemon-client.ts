@@ -5,7 +5,7 @@ import { connectDaemon, type DaemonLink, daemonSocketPaths } from './control-cli
 import { openTunnels } from './open-tunnels.ts';
 import { verifyPrivateDirectory, privatePaths } from '../../installation/private-directory.ts';
 import { connectOrStartDaemon } from './repairs.ts';
-import { exitError, exitStatuses } from '../../cli/exit-status.ts';
+import { exitError, dshctlStatuses } from '../../cli/exit-status.ts';
 import { splitRemoteShellCommand } from '../../ssh/shell-options.ts';
 
 /**
@@ -25,7 +25,7 @@ export async function withDaemon<Value>(
     if (paths.length > 1) verifyPrivateDirectory(privatePaths.temporary());
     const locations = paths.join(' or ');
     const fix = 'start your cluster with dshctl up, or create one with dshctl up HOST...';
-    throw exitError(`dshd is not running at ${locations}; ${fix}`, exitStatuses.noDaemon);
+    throw exitError(`dshd is not running at ${locations}; ${fix}`, dshctlStatuses.noDaemon);
   }
   try {
     await openTunnels(daemon.path, { shell: splitRemoteShellCommand(), environment: process.env });
@@ -45,7 +45,7 @@ export async function findNode(daemon: DaemonLink, name: string | undefined): Pr
   const found = nodes.find((node) => (name === undefined ? node.self : node.name === name));
   if (found) return found;
   const names = nodes.map((node) => node.name);
-  throw exitError(explainUnknownNode(name!, names), exitStatuses.usage);
+  throw exitError(explainUnknownNode(name!, names), dshctlStatuses.usage);
 }
 
 /** Queries the local daemon without starting it. Returns undefined if there is none, or on failure. */

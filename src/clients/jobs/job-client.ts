@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Job } from '../../core/detached/job.ts';
 import { parseJson } from '../../core/schema.ts';
-import { decodeResponse, type JobRequest } from '../../core/wire/job-service.ts';
+import { decodeResponse, type JobServiceRequest } from '../../core/wire/job-service.ts';
 import { hasJobFile, jobFiles, startJobService } from './job-service-startup.ts';
 import { createLineSplitter } from '../../os/streams/line-splitter.ts';
 import { privatePaths } from '../../installation/private-directory.ts';
@@ -44,7 +44,7 @@ const RECONNECT_DELAY_MS = 300;
  * @throws A one-line error if the request is rejected, or `signal` is aborted.
  */
 export async function callJobService<Op extends keyof Responses>(
-  request: JobRequest & { readonly op: Op },
+  request: JobServiceRequest & { readonly op: Op },
   { socketPath, signal }: CallOptions = {},
 ): Promise<Responses[Op]> {
   const addsJob = request.op === 'submit' || request.op === 'follow';

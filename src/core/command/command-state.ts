@@ -6,13 +6,13 @@ import type { ChosenNode } from './placement.ts';
 
 /** All that the state machine knows about a command. */
 export interface CommandState {
-  readonly options: CommandOptions;
+  readonly options: LifeCycleOptions;
   readonly phase: Phase;
-  readonly history: Readonly<History>;
+  readonly history: Readonly<AttemptHistory>;
 }
 
 /** The parts of a request that affect its life cycle. */
-export interface CommandOptions
+export interface LifeCycleOptions
   extends Pick<Request, 'only' | 'exclude' | 'wait' | 'requireCluster' | 'allowsLocalFallback'>,
     Pick<Request, 'retries' | 'isRecipe' | 'detached' | 'skipsMount' | 'directory' | 'verbosity'>,
     Partial<Pick<Request, 'isWarmUp'>> {}
@@ -30,7 +30,7 @@ export interface Placing {
 /** The node is being prepared, or the client is taking a lock. START has not been sent. */
 export interface Starting {
   readonly name: 'starting';
-  readonly attempt: Attempt;
+  readonly attempt: AttemptState;
 }
 
 /** START has been sent. A command is `disconnected` during an outage, which it outlasts. */
@@ -47,7 +47,7 @@ export type Stopping = { readonly name: 'stopping'; readonly run: Run } & (
 );
 
 /** One attempt to start the command on a node. */
-export interface Attempt {
+export interface AttemptState {
   readonly placement: ChosenNode;
   /** Set for a fallback or a local rerun, after which no other node is tried. */
   readonly isLast?: true;
@@ -56,7 +56,7 @@ export interface Attempt {
 }
 
 /** An attempt whose command has been sent to a runner, and so may have had effects. */
-export interface Run extends Attempt {
+export interface Run extends AttemptState {
   /** The process ID on the node, or 0 until STARTED arrives. */
   readonly pid: number;
   readonly forwardsFiles: boolean;
@@ -99,7 +99,7 @@ export interface StartFailure {
 }
 
 /** What earlier attempts mean for later ones. */
-export interface History {
+export interface AttemptHistory {
   /** The nodes that have been tried, and are no longer eligible. */
   triedNodes: readonly string[];
   /** The nodes that other commands have found unusable. They are tried only as a last resort. */

@@ -15,7 +15,7 @@
  * the client needs nothing more: it has the outcome, runs the command itself, or is gone.
  */
 import type { FinalFrame } from '../wire/frame.ts';
-import type { CommandOptions, CommandState, Phase } from './command-state.ts';
+import type { LifeCycleOptions, CommandState, Phase } from './command-state.ts';
 import { stepPlacing } from './placing.ts';
 import { isTerminationSignal, stepRunning, toSignaledFrame } from './running.ts';
 import { stepStarting } from './starting.ts';
@@ -30,7 +30,7 @@ import {
 } from './transition.ts';
 
 /** Returns the state after `event`, and the effects to perform. Does not modify its arguments. */
-export function step(
+export function stepCommand(
   { options, phase, history }: CommandState,
   event: CommandEvent,
   observed: Observations,
@@ -42,7 +42,7 @@ export function step(
 }
 
 /** Returns the state of a new command, which waits for `admitted` or `kept-local`. */
-export function createCommandState(options: CommandOptions): CommandState {
+export function createCommandState(options: LifeCycleOptions): CommandState {
   const history = {
     triedNodes: [],
     skippedNodes: [],

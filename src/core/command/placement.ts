@@ -2,7 +2,7 @@
 import type { GrantedGpu } from '../gpus.ts';
 
 /** The result of a placement request. */
-export type Placement = ChosenNode | Refusal;
+export type PlacementResult = ChosenNode | Refusal;
 
 /** A successful placement. */
 export type ChosenNode = RunnerPlacement | ClientPlacement;

@@ -1,5 +1,5 @@
 /** The `placing` phase: which nodes a command asks for, and what it does when none is left. */
-import type { Attempt, Phase, Placing } from './command-state.ts';
+import type { AttemptState, Phase, Placing } from './command-state.ts';
 import type { ChosenNode, Refusal } from './placement.ts';
 import { type CommandEvent, finish, show, type Transition } from './transition.ts';
 
@@ -84,7 +84,7 @@ export function startLocally(transition: Transition): Phase {
   return start(transition, { placement, isLast: true });
 }
 
-function start(transition: Transition, attempt: Attempt): Phase {
+function start(transition: Transition, attempt: AttemptState): Phase {
   const { history, effects } = transition;
   const { placement } = attempt;
   const { node, resourceLock: lock } = placement;

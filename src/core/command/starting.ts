@@ -1,5 +1,5 @@
 /** The `starting` phase, and what follows an attempt that did not start the command. */
-import type { Attempt, Phase, StartFailure, Starting } from './command-state.ts';
+import type { AttemptState, Phase, StartFailure, Starting } from './command-state.ts';
 import { requestNode, runInClient } from './placing.ts';
 import { type CommandEvent, finish, type Transition } from './transition.ts';
 
@@ -24,7 +24,7 @@ export function stepStarting(transition: Transition, phase: Starting, event: Com
 /** Releases the attempt's node, and places the command again if that is possible. */
 export function handleFailedStart(
   transition: Transition,
-  { placement: { node }, isLast }: Attempt,
+  { placement: { node }, isLast }: AttemptState,
   { kind, reason }: StartFailure,
 ): Phase {
   const { options, observed, history, effects } = transition;

@@ -1,8 +1,14 @@
 /** The inputs and outputs of a command's state machine, and what all of its transitions share. */
 import type { FinalFrame, Frame } from '../wire/frame.ts';
-import type { CommandOptions, History, Phase, Run, StartFailure } from './command-state.ts';
+import type {
+  LifeCycleOptions,
+  AttemptHistory,
+  Phase,
+  Run,
+  StartFailure,
+} from './command-state.ts';
 import type { Fence, SideEffect } from './fence.ts';
-import type { ChosenNode, Placement, RunnerPlacement } from './placement.ts';
+import type { ChosenNode, PlacementResult, RunnerPlacement } from './placement.ts';
 
 /** An input to `step`. An event that does not apply to the current phase is ignored. */
 export type CommandEvent =
@@ -11,7 +17,7 @@ export type CommandEvent =
   /** In place of `admitted`: the client is to run the command, without a placement. */
   | Message<'kept-local'>
   | Message<'resumed'>
-  | Message<'placed', { placement: Placement }>
+  | Message<'placed', { placement: PlacementResult }>
   | Message<'prepared', Pick<Run, 'forwardsFiles' | 'unobservedDirectory'>>
   | Message<'start-failed', StartFailure>
   | Extract<Frame, { type: 'lock-result' | 'started' | 'signal' }>
@@ -98,9 +104,9 @@ export interface Observations {
 
 /** One step in progress. A handler updates this copy of the history, and returns the next phase. */
 export interface Transition {
-  readonly options: CommandOptions;
+  readonly options: LifeCycleOptions;
   readonly observed: Observations;
-  readonly history: History;
+  readonly history: AttemptHistory;
   readonly effects: CommandEffect[];
 }
 

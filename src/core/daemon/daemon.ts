@@ -21,7 +21,7 @@ import {
   type Effect,
   type Measurement,
 } from '../state/daemon-state.ts';
-import { listNodes, respondWithBestNode, refuse } from '../placement/responses.ts';
+import { listNodeStatuses, respondWithBestNode, refuse } from '../placement/responses.ts';
 import {
   beginSelection,
   cancelSelections,
@@ -32,8 +32,8 @@ import { remapReplayState } from '../state/replay-protection.ts';
 import { tryHandover } from './provisional-jobs.ts';
 import { renewReservations } from '../placement/reservations.ts';
 import type { ResourceLock } from '../state/resource-locks.ts';
-import { listJobs } from './job-list.ts';
-import { publishJobs } from '../jobs/published-jobs.ts';
+import { buildJobList } from './job-list.ts';
+import { storePublishedJobs } from '../jobs/published-jobs.ts';
 import { updateLoadEstimate } from '../state/load-estimate.ts';
 import {
   releaseDispatcherReservations,
@@ -138,7 +138,7 @@ export function needsLocks({ reservations }: DaemonState): boolean {
  */
 export function knownNodes(state: DaemonState, nowMs: number): NodeStatus[] {
   const request = { client: 0, constraints: classicConstraints, isClassic: true };
-  return listNodes(state, request, nowMs).filter((node) => node.state !== 'unknown');
+  return listNodeStatuses(state, request, nowMs).filter((node) => node.state !== 'unknown');
 }
 
 function handleEvent(context: Context, event: DaemonEvent): void {
@@ -206,7 +206,7 @@ function handleRequest(context: Context, client: number, request: ControlRequest
     case 'nodes': {
       const { warmNodes, mount } = request;
       const constraints = { ...defaultConstraints, ...(mount && { mount }) };
-      const nodes = listNodes(state, { client, constraints, warmNodes }, nowMs);
+      const nodes = listNodeStatuses(state, { client, constraints, warmNodes }, nowMs);
       effects.push({ type: 'reply', client, reply: { op: 'nodes', id: request.id, nodes } });
       return;
     }
@@ -214,12 +214,12 @@ function handleRequest(context: Context, client: number, request: ControlRequest
       effects.push({ type: 'reply', client, reply: explainJob(context, request) });
       return;
     case 'jobs': {
-      const jobs = listJobs(state, nowMs);
+      const jobs = buildJobList(state, nowMs);
       effects.push({ type: 'reply', client, reply: { op: 'jobs', id: request.id, jobs } });
       return;
     }
     case 'publish':
-      return publishJobs(state.publishedJobs, client, request, nowMs);
+      return storePublishedJobs(state.publishedJobs, client, request, nowMs);
     case 'counters': {
       const counters = { ...state.counters, refused: { ...state.counters.refused } };
       effects.push({ type: 'reply', client, reply: { op: 'counters', id: request.id, counters } });

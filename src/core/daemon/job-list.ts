@@ -7,7 +7,7 @@ import { isForeground, jobKey } from '../jobs/job-state.ts';
 import { listPublishedJobs } from '../jobs/published-jobs.ts';
 
 /** Returns the pending, running and recent jobs of all users, in the order of `orderJobs`. */
-export function listJobs(state: DaemonState, nowMs: number): JobReport[] {
+export function buildJobList(state: DaemonState, nowMs: number): JobReport[] {
   const rows = listPublishedJobs(state.publishedJobs, nowMs);
   for (const placement of listPlacements(state.registry, nowMs)) {
     const key = jobKey(placement);

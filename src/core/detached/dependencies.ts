@@ -1,5 +1,5 @@
 /** Parses and evaluates the conditions of `dsh --after` and `sbatch --dependency`. */
-import { findTasks, isFinished, type Job, type JobFinder, type Task } from './job.ts';
+import { findTasks, isTaskFinished, type Job, type JobFinder, type Task } from './job.ts';
 
 /** Whether a condition holds now, may hold later, or can never hold. */
 type Satisfaction = 'yes' | 'later' | 'never';
@@ -66,7 +66,7 @@ function createCheck({ kind, jobId }: Condition, findJob: JobFinder): Check {
 function evaluate(kind: string, tasks: readonly Task[]): Satisfaction {
   if (tasks.length === 0) return 'never';
   if (kind === 'after') return tasks.some(({ state }) => state === 'pending') ? 'later' : 'yes';
-  if (!tasks.every(isFinished)) return 'later';
+  if (!tasks.every(isTaskFinished)) return 'later';
   const isOk = tasks.every(({ state }) => state === 'succeeded');
   return kind === 'afterany' || isOk !== (kind === 'afternotok') ? 'yes' : 'never';
 }

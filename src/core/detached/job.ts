@@ -5,7 +5,7 @@
  * The job service stores these records, so an incompatible change needs a migration
  * (`src/job-service/database.ts`). Times are in milliseconds since 1970.
  */
-import type { AttemptResult, JobRequest, Submission } from '../wire/job-service.ts';
+import type { AttemptResult, JobServiceRequest, Submission } from '../wire/job-service.ts';
 import { parseIndices } from './array-indices.ts';
 
 /** A submitted job. */
@@ -23,7 +23,7 @@ export interface Job extends Submission {
   readonly sandbox?: string | undefined;
   readonly tasks: Task[];
   /** Present in the copy of a job that was handed over to another node. */
-  readonly source?: JobRequest<'follow'> | undefined;
+  readonly source?: JobServiceRequest<'follow'> | undefined;
   /** When such a copy was last known to be current. */
   readonly copiedMs?: number;
   /** Not stored, but added to the arrays of a listing. It also counts the tasks that are not listed. */
@@ -66,7 +66,7 @@ interface Attempt {
   usage?: { readonly cpuMs: number; readonly peakMemoryBytes: number } | undefined;
   /** Whether the signal before the time limit has been sent. */
   readonly isWarned?: boolean;
-  readonly termination?: Termination | undefined;
+  readonly termination?: TerminationRequest | undefined;
 }
 
 interface Process {
@@ -82,7 +82,7 @@ interface Retry {
 }
 
 /** A request to end an attempt. */
-export interface Termination {
+export interface TerminationRequest {
   readonly cause: 'cancel' | 'timeout' | 'requeue';
   /** The signal that is yet to be sent, or 0. */
   readonly signal: number;
@@ -117,7 +117,7 @@ export function listTasks(jobs: readonly Job[]): JobTask[] {
 }
 
 /** Returns whether a task is in a final state. */
-export function isFinished({ state }: Task): boolean {
+export function isTaskFinished({ state }: Task): boolean {
   return state !== 'pending' && state !== 'running';
 }
 

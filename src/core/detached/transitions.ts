@@ -2,7 +2,7 @@
 import { exitStatuses } from '../outcome.ts';
 import { SIGTERM } from '../wire/frame.ts';
 import type { AttemptResult, Change } from '../wire/job-service.ts';
-import { isFinished, type JobTask, type Task, type Termination } from './job.ts';
+import { isTaskFinished, type JobTask, type Task, type TerminationRequest } from './job.ts';
 
 /** With a first delay of 5 s, the delays add up to 21 minutes, which outlasts a node's reboot. */
 const FAILED_STARTS_MAX = 8;
@@ -81,31 +81,31 @@ export function applyChange(
   if (job.batch?.owner && typeof change === 'string' && change !== 'cancel') return undefined;
   if (change === 'rerun-failed') return task.state === 'failed' ? resetToPending(task) : undefined;
   if (change === 'resume') return resume(task);
-  if (isFinished(task))
+  if (isTaskFinished(task))
     return change === 'rerun' || change === 'requeue'
       ? resetToPending({ ...task, isHeld: false })
       : undefined;
   if (change === 'rerun') return undefined;
   if (change === 'hold' || change === 'release') return { ...task, isHeld: change === 'hold' };
-  if (change === 'requeue') return task.supervisor ? terminate(task, 'requeue') : task;
+  if (change === 'requeue') return task.supervisor ? requestTermination(task, 'requeue') : task;
   if (change !== 'cancel' && !change.cancels) return task.state === 'running' ? task : undefined;
   const signal = change === 'cancel' ? SIGTERM : change.signal;
   if (!task.supervisor)
     return finishTask(task, 'canceled', { kind: 'killed', status: 128 + signal }, nowMs);
-  if (change === 'cancel') return terminate(task, 'cancel');
+  if (change === 'cancel') return requestTermination(task, 'cancel');
   return { ...task, termination: { cause: 'cancel', signal } };
 }
 
 /** Makes a failed or canceled task pending. One that is still in its grace period exits first. */
 function resume(task: Task): Task | undefined {
   if (task.state === 'succeeded') return undefined;
-  if (isFinished(task)) return resetToPending({ ...task, isHeld: false });
+  if (isTaskFinished(task)) return resetToPending({ ...task, isHeld: false });
   if (task.termination?.cause !== 'cancel') return undefined;
   return { ...task, termination: { ...task.termination, cause: 'requeue' } };
 }
 
 /** Schedules the termination sequence. */
-export function terminate(task: Task, cause: Termination['cause']): Task {
+export function requestTermination(task: Task, cause: TerminationRequest['cause']): Task {
   const signal = task.termination?.signal || SIGTERM;
   // A script may requeue itself when it receives SIGTERM, but a canceled job must stay canceled.
   const isCanceled = task.termination?.cause === 'cancel';

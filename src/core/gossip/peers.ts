@@ -11,7 +11,7 @@
  * nodes, the cost per node is constant: 21 packets and 29 kB per second.
  */
 import type { DaemonState, PeerRotation } from '../state/daemon-state.ts';
-import { ageOf, type Table, TICK_MS } from '../state/report-table.ts';
+import { ageOf, type ReportTable, TICK_MS } from '../state/report-table.ts';
 import { RELAYED_REPORTS_MAX } from '../wire/packet.ts';
 import { AGE_MS_MAX } from '../wire/load-report.ts';
 
@@ -135,7 +135,12 @@ export function pickReportsToRelay(state: DaemonState, count: number, nowMs: num
  * Finds the `count` newest reports in one pass, by insertion sort. After the first few hundred
  * nodes an insertion is rare, so 10,000 nodes take about 10,000 comparisons.
  */
-function pickFreshest(table: Table, count: number, maxAgeMs: number, nowMs: number): number[] {
+function pickFreshest(
+  table: ReportTable,
+  count: number,
+  maxAgeMs: number,
+  nowMs: number,
+): number[] {
   const nodeIndexes: number[] = [];
   const ages: number[] = [];
   for (let nodeIndex = 0; nodeIndex < table.known.length; nodeIndex += 1) {

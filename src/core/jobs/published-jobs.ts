@@ -30,7 +30,7 @@ const ROW_OVERHEAD_BYTES = 200;
 const encoder = new TextEncoder();
 
 /** Applies a `publish` request. Rows that exceed the size limit are dropped. */
-export function publishJobs(
+export function storePublishedJobs(
   { clients, finished }: PublishedJobs,
   client: number,
   { user, jobs, removed }: Extract<ControlRequest, { op: 'publish' }>,

@@ -1,6 +1,6 @@
 /** Evaluates a node for one more job: computes its cost, or determines why it is excluded. */
 import type { Context, DaemonState } from '../state/daemon-state.ts';
-import { ageOf, msSinceLastSeen, type Table } from '../state/report-table.ts';
+import { ageOf, msSinceLastSeen, type ReportTable } from '../state/report-table.ts';
 import { usableAgeMs } from '../gossip/peers.ts';
 import { estimateRttMs } from '../state/round-trips.ts';
 import { localReport } from '../load/local-load.ts';
@@ -120,7 +120,7 @@ export function createEvaluator(
 }
 
 /** Returns a remote node's load report, or zeros if there is none. */
-export function readReport({ reports, known }: Table, nodeIndex: number): LoadReport {
+export function readReport({ reports, known }: ReportTable, nodeIndex: number): LoadReport {
   return known[nodeIndex] === 1
     ? decodeLoadReport(reports, nodeIndex * LOAD_REPORT_BYTES)
     : emptyReport;

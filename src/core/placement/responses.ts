@@ -104,7 +104,7 @@ const LISTED_NODES_MAX = 8;
 
 /** Returns an error message that lists why each node cannot run the job. */
 export function explainRefusal({ state, nowMs }: Context, request: PlacementRequest): string {
-  const nodes = listNodes(state, request, nowMs);
+  const nodes = listNodeStatuses(state, request, nowMs);
   const reasons = nodes.slice(0, LISTED_NODES_MAX).map(({ name, note }) => `${name}: ${note}`);
   const more = nodes.length > LISTED_NODES_MAX ? '; ...' : '';
   return `no node can run the command (${reasons.join('; ')}${more})`;
@@ -154,7 +154,7 @@ export function respondWithBestNode(context: Context, request: PlacementRequest)
  * Returns the status of every node, best first. Nodes that are a last resort come after the other
  * eligible nodes, and excluded nodes come last.
  */
-export function listNodes(
+export function listNodeStatuses(
   state: DaemonState,
   request: EvaluationRequest,
   nowMs: number,

@@ -21,7 +21,7 @@ import type {
   DaemonPolicy,
 } from './placement-state.ts';
 import type { Gpu, LocalGpu } from '../gpus.ts';
-import { createTable, type Table } from './report-table.ts';
+import { createTable, type ReportTable } from './report-table.ts';
 import { type Announcement, createQueue, type Queue, type PendingJob } from './queue-state.ts';
 import {
   type Authenticator,
@@ -128,7 +128,7 @@ export interface DaemonState
   /** The reservations on the local node. */
   readonly reservations: ReservationTable;
   /** The newest load report of every node. */
-  table: Table;
+  table: ReportTable;
   replayState: ReplayState;
   readonly roundTrips: RoundTrips;
   /** Outstanding HELLO packets by node index, each with the nonce that the peer must echo. */

@@ -20,7 +20,7 @@ import {
 import { NO_VERSION } from '../wire/packet.ts';
 
 /** The columns of the report table, by node index. */
-export interface Table {
+export interface ReportTable {
   readonly roster: Roster;
   /**
    * The encoded reports, LOAD_REPORT_BYTES per node. A node's report remains after the node is
@@ -49,9 +49,9 @@ export const TICK_MS = 1500;
 const TICK_SEQUENCES = 4 * TICK_MS;
 
 /** Returns a table for `roster`, preserving the rows of nodes that are also in `previous`. */
-export function createTable(roster: Roster, previous?: Table): Table {
+export function createTable(roster: Roster, previous?: ReportTable): ReportTable {
   const count = roster.nodes.length;
-  const table: Table = {
+  const table: ReportTable = {
     roster,
     reports: new Uint8Array(count * LOAD_REPORT_BYTES),
     measuredMs: new Float64Array(count).fill(-Infinity),
@@ -83,7 +83,7 @@ export function createTable(roster: Roster, previous?: Table): Table {
  *   its clock was ahead.
  */
 export function mergeReport(
-  table: Table,
+  table: ReportTable,
   nodeIndex: number,
   bytes: Uint8Array,
   at: number,
@@ -107,7 +107,7 @@ export function mergeReport(
  * are not in the roster.
  */
 export function mergeRelayed(
-  { table, selfIndex }: { readonly table: Table; readonly selfIndex: number },
+  { table, selfIndex }: { readonly table: ReportTable; readonly selfIndex: number },
   reports: Uint8Array,
   at: number,
   nowMs: number,
@@ -123,7 +123,7 @@ export function mergeRelayed(
  * Returns the age of a node's report in milliseconds, or Infinity if the node was dropped or never
  * seen.
  */
-export function ageOf(table: Table, nodeIndex: number, nowMs: number): number {
+export function ageOf(table: ReportTable, nodeIndex: number, nowMs: number): number {
   return table.known[nodeIndex] === 0 ? Infinity : msSinceLastSeen(table, nodeIndex, nowMs);
 }
 
@@ -131,13 +131,13 @@ export function ageOf(table: Table, nodeIndex: number, nowMs: number): number {
  * Returns the time in milliseconds since a node was last seen, even if it was dropped, or Infinity
  * if it was never seen.
  */
-export function msSinceLastSeen(table: Table, nodeIndex: number, nowMs: number): number {
+export function msSinceLastSeen(table: ReportTable, nodeIndex: number, nowMs: number): number {
   return Math.floor(nowMs) - table.measuredMs[nodeIndex]!;
 }
 
 /** Returns `prefix` followed by the encoded reports of the given nodes, with their current ages. */
 export function packReports(
-  table: Table,
+  table: ReportTable,
   nodeIndexes: readonly number[],
   nowMs: number,
   prefix: ArrayLike<number> = [],
@@ -152,12 +152,12 @@ export function packReports(
   return packed;
 }
 
-function encodedReportOf({ reports }: Table, nodeIndex: number): Uint8Array {
+function encodedReportOf({ reports }: ReportTable, nodeIndex: number): Uint8Array {
   return reports.subarray(nodeIndex * LOAD_REPORT_BYTES, (nodeIndex + 1) * LOAD_REPORT_BYTES);
 }
 
 /** Drops the nodes whose report is older than `timeoutMs`, and returns their indexes. */
-export function dropExpired(table: Table, nowMs: number, timeoutMs: number): number[] {
+export function dropExpired(table: ReportTable, nowMs: number, timeoutMs: number): number[] {
   const dropped: number[] = [];
   for (let nodeIndex = 0; nodeIndex < table.known.length; nodeIndex += 1) {
     if (table.known[nodeIndex] === 0 || ageOf(table, nodeIndex, nowMs) <= timeoutMs) continue;
@@ -171,7 +171,7 @@ export function dropExpired(table: Table, nowMs: number, timeoutMs: number): num
  * Drops a node from the table. Its last report remains readable, for capacity checks and the
  * last-seen time.
  */
-export function dropNode(table: Table, nodeIndex: number): void {
+export function dropNode(table: ReportTable, nodeIndex: number): void {
   table.known[nodeIndex] = 0;
   table.versions[nodeIndex] = NO_VERSION;
 }

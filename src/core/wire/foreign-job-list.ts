@@ -11,7 +11,7 @@
 import type { ForeignJobs } from './node-status.ts';
 import { createReader, createWriter } from './bytes.ts';
 import { MILLICPUS_PER_CPU, toMillicpus } from './constraints.ts';
-import { readText, writeText } from './gpu-list.ts';
+import { readShortText, writeShortText } from './gpu-list.ts';
 import { decodeMemory, encodeMemory } from './load-report.ts';
 
 /** More owners would not fit in one packet. */
@@ -25,7 +25,7 @@ export function encodeForeignJobs(owners: readonly ForeignJobs[]): Uint8Array {
     writer.u16(jobs);
     writer.u32(Math.min(toMillicpus(cpus), 2 ** 32 - 1));
     writer.u16(encodeMemory(memoryBytes));
-    writeText(writer, user);
+    writeShortText(writer, user);
   }
   return writer.finish();
 }
@@ -40,7 +40,7 @@ export function decodeForeignJobs(bytes: Uint8Array): ForeignJobs[] | undefined 
       jobs: reader.u16(),
       cpus: reader.u32() / MILLICPUS_PER_CPU,
       memoryBytes: decodeMemory(reader.u16()),
-      user: readText(reader),
+      user: readShortText(reader),
     });
   }
   return reader.isExhausted() ? owners : undefined;

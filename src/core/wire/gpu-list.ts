@@ -37,8 +37,8 @@ export function encodeGpus(gpus: readonly Gpu[]): Uint8Array {
       writer.u16(encodeMemory(bytes));
     }
     writer.u32(gpu.heldSeconds);
-    writeText(writer, model);
-    writeText(writer, user);
+    writeShortText(writer, model);
+    writeShortText(writer, user);
   }
   return writer.finish();
 }
@@ -57,23 +57,23 @@ export function decodeGpus(bytes: Uint8Array): Gpu[] | undefined {
       reservedBytes: decodeMemory(reader.u16()),
       externalBytes: decodeMemory(reader.u16()),
       heldSeconds: reader.u32(),
-      model: readText(reader),
+      model: readShortText(reader),
       ...(busy !== UNKNOWN_UTILIZATION && { utilization: busy / 100 }),
       state: gpuStates[state] ?? 'unusable',
-      user: readText(reader),
+      user: readShortText(reader),
     });
   }
   return reader.isExhausted() ? gpus : undefined;
 }
 
 /** Writes a short text after a length byte. A longer text is truncated. */
-export function writeText(writer: ByteWriter, text: string): void {
+export function writeShortText(writer: ByteWriter, text: string): void {
   const bytes = new TextEncoder().encode(text).subarray(0, TEXT_BYTES_MAX);
   writer.u8(bytes.byteLength);
   writer.bytes(bytes);
 }
 
-/** Reads and sanitizes a text that `writeText` wrote. */
-export function readText(reader: ByteReader): string {
+/** Reads and sanitizes a text that `writeShortText` wrote. */
+export function readShortText(reader: ByteReader): string {
   return cleanText(new TextDecoder().decode(reader.bytes(reader.u8())), TEXT_BYTES_MAX);
 }

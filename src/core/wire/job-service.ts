@@ -15,7 +15,10 @@ import { type Infer, unsigned } from '../schema.ts';
 import { constraintsSchema } from './constraints.ts';
 
 /** A request to the job service, without its key. */
-export type JobRequest<Op = string> = Extract<Infer<typeof requestSchema>, { readonly op: Op }>;
+export type JobServiceRequest<Op = string> = Extract<
+  Infer<typeof requestSchema>,
+  { readonly op: Op }
+>;
 /** The part of a job that the service schedules by, and that clients may list. */
 export type Submission = Infer<typeof submissionSchema>;
 /** The part of a job that only its supervisor gets. Its strings hold one byte per character. */
@@ -23,7 +26,7 @@ export type Launch = Infer<typeof launchSchema>;
 /** A signal, and which processes of a batch job receive it. */
 export type JobSignal = Infer<typeof signalSchema>;
 /** What to do with a task. */
-export type Change = JobRequest<'change'>['change'];
+export type Change = JobServiceRequest<'change'>['change'];
 /** How an attempt has ended. */
 export interface AttemptResult {
   /** `unknown` means that the supervisor has died, as in a reboot. */

@@ -59,7 +59,7 @@ export function defineJobs(program: Command): void {
       if (job && (finished || failed || user || node || limit || all)) {
         command.error('JOB cannot be used with --all or a filter');
       }
-      const { explainJob, showJobs } = await import('../jobs/command.ts');
+      const { printJobExplanation: explainJob, showJobs } = await import('../jobs/command.ts');
       process.exitCode = await (job ? explainJob(job, options) : showJobs(options));
     });
   // Other nodes poll this for the jobs that they have handed over.
@@ -125,7 +125,7 @@ export function defineWait(program: Command): void {
     )
     .action(async (jobs, options, command) => {
       if (!jobs?.length === !options.all) command.error('expected either JOB... or --all');
-      const { wait } = await import('../jobs/wait.ts');
+      const { runWaitCommand: wait } = await import('../jobs/wait.ts');
       process.exitCode = await wait(jobs ?? [], options);
     });
 }

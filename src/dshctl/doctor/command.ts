@@ -4,7 +4,7 @@ import { explainUnknownNode } from '../../core/cluster/cluster.ts';
 import { formatCount, formatRtt } from '../../core/text/quantity.ts';
 import type { NodeStatus } from '../../core/wire/node-status.ts';
 import { tryQueryDaemon } from '../../clients/daemon/daemon-client.ts';
-import { exitError, exitStatuses } from '../../cli/exit-status.ts';
+import { exitError, dshctlStatuses } from '../../cli/exit-status.ts';
 import { resolveRemoteShell, type ShellOptions } from '../../ssh/shell-options.ts';
 import type { Host } from '../../ssh/remote-command.ts';
 import { print, printJson } from '../../cli/output.ts';
@@ -37,7 +37,7 @@ export async function doctor(nodes: readonly string[], options: DoctorOptions): 
   const links = listLinks(statuses.filter(({ name }) => names.includes(name)));
   if (options.json) printJson({ nodes: names, links, checks: Object.keys(checks), findings });
   else print(formatLinks(links) + formatFindings(findings, hosts.length));
-  return findings.length === 0 ? exitStatuses.success : exitStatuses.failure;
+  return findings.length === 0 ? dshctlStatuses.success : dshctlStatuses.failure;
 }
 
 /**
@@ -55,7 +55,7 @@ function findHosts(
   const known = all.map(({ name }) => name);
   const unknownName = names.find((name) => !known.includes(name));
   if (unknownName !== undefined) {
-    throw exitError(explainUnknownNode(unknownName, known), exitStatuses.usage);
+    throw exitError(explainUnknownNode(unknownName, known), dshctlStatuses.usage);
   }
   return names.length === 0
     ? all

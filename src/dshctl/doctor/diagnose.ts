@@ -12,7 +12,7 @@ import { isWritable } from '../../os/read-files.ts';
 import { dshexecCommand } from '../../ssh/remote-shell.ts';
 import { connectDaemon } from '../../clients/daemon/control-client.ts';
 import { openTunnels } from '../../clients/daemon/open-tunnels.ts';
-import { exitError, exitStatuses } from '../../cli/exit-status.ts';
+import { exitError, dshctlStatuses } from '../../cli/exit-status.ts';
 import type { RemoteShell } from '../../ssh/shell-options.ts';
 import { parseRemoteJson } from '../../ssh/remote-dshctl.ts';
 import { mapWithProgress, type Host, runOnHost } from '../../ssh/remote-command.ts';
@@ -92,7 +92,7 @@ function createSentinelDirectory(directory: string): string {
   } catch (error) {
     const reason = (error as NodeJS.ErrnoException).code;
     const fix = 'choose a writable directory with --directory';
-    throw exitError(`cannot write to ${directory} (${reason}): ${fix}`, exitStatuses.usage);
+    throw exitError(`cannot write to ${directory} (${reason}): ${fix}`, dshctlStatuses.usage);
   }
 }
 

@@ -8,7 +8,7 @@ import { formatTable } from '../../core/text/text-table.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
 import type { DaemonLink } from '../../clients/daemon/control-client.ts';
 import { toJobReport } from '../../clients/jobs/job-reports.ts';
-import { exitStatuses } from '../../cli/exit-status.ts';
+import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { resolveRemoteShell, type ShellOptions } from '../../ssh/shell-options.ts';
 import { findNode, withDaemon } from '../../clients/daemon/daemon-client.ts';
 import { formatForeignJobs } from '../nodes/node-table.ts';
@@ -48,7 +48,7 @@ export async function showJobs(options: JobsOptions): Promise<number> {
   const jobs = filterJobs(found.jobs, options);
   if (json) printJson({ jobs });
   else printJobs(jobs, options);
-  return found.isComplete ? exitStatuses.success : exitStatuses.failure;
+  return found.isComplete ? dshctlStatuses.success : dshctlStatuses.failure;
 }
 
 /** Summaries go to stderr, so that stdout remains a table. */
@@ -64,7 +64,7 @@ function printJobs(jobs: readonly JobReport[], { failed, finished = failed, all 
 function withOptionalDaemon<Value>(use: (daemon?: DaemonLink) => Promise<Value>): Promise<Value> {
   return withDaemon(use).catch(async (error: Error & { status?: number }) => {
     const hasJobs =
-      error.status === exitStatuses.noDaemon &&
+      error.status === dshctlStatuses.noDaemon &&
       (await listJobs(undefined, { sinceMs: 0, limit: 1 })).length > 0;
     if (!hasJobs) throw error;
     return use();
@@ -111,7 +111,7 @@ function compareFinishTimes(a: JobReport, b: JobReport): number {
 }
 
 /** Prints the state or outcome of a job's tasks. For a single one, also explains its placement. */
-export function explainJob(jobId: JobId, { json = false }): Promise<number> {
+export function printJobExplanation(jobId: JobId, { json = false }): Promise<number> {
   return runOnSubmittingNodes([jobId], json ? ['jobs', '--json'] : ['jobs'], (id) =>
     withOptionalDaemon(async (daemon) => {
       const published = (await daemon?.jobs()) ?? [];
@@ -132,7 +132,7 @@ export function explainJob(jobId: JobId, { json = false }): Promise<number> {
       if (!json) explanation.push(...describeJob(job, tasks));
       if (json) printJson({ job, decision, ...(job.id !== id && { tasks: jobs }) });
       else printLines([...formatTable(finishedColumns, jobs, screen), ...explanation]);
-      return exitStatuses.success;
+      return dshctlStatuses.success;
     }),
   );
 }

@@ -26,7 +26,7 @@ import {
   readProcessOwner,
   signalProcess,
 } from '../../os/processes/process-tree.ts';
-import { exitStatuses } from '../../cli/exit-status.ts';
+import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { withDaemon } from '../../clients/daemon/daemon-client.ts';
 import { printDiagnostic } from '../../cli/output.ts';
 import type { JobId } from './job-id.ts';
@@ -46,9 +46,9 @@ export async function kill(jobs: readonly JobId[], signal: NodeJS.Signals): Prom
           id,
           localIds.includes(id) ? signaled : await signalTasks([id], signal),
         );
-    if (reason === undefined) return exitStatuses.success;
+    if (reason === undefined) return dshctlStatuses.success;
     printDiagnostic(`job ${id}: ${reason}`);
-    return exitStatuses.failure;
+    return dshctlStatuses.failure;
   });
 }
 

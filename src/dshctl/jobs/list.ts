@@ -12,7 +12,7 @@ import { orderJobs } from '../../core/jobs/job-order.ts';
 import { isFinished, isForeground } from '../../core/jobs/job-state.ts';
 import { downStates, type NodeStatus } from '../../core/wire/node-status.ts';
 import { type JobReport, jobReportSchema } from '../../core/wire/control-report.ts';
-import type { JobRequest } from '../../core/wire/job-service.ts';
+import type { JobServiceRequest } from '../../core/wire/job-service.ts';
 import type { DaemonLink } from '../../clients/daemon/control-client.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { toJobReport, toRows } from '../../clients/jobs/job-reports.ts';
@@ -30,7 +30,7 @@ import { type JobId, parseJobId } from './job-id.ts';
 export const POLL_WAIT_MS = 5000;
 
 /** Which of the user's finished detached jobs to list. By default, none. */
-export type History = Pick<JobRequest<'list'>, 'sinceMs' | 'limit' | 'pollWaitMs'>;
+export type HistoryFilter = Pick<JobServiceRequest<'list'>, 'sinceMs' | 'limit' | 'pollWaitMs'>;
 
 /**
  * Returns the jobs that were submitted from the local node. The daemon's copy of the user's detached
@@ -38,7 +38,7 @@ export type History = Pick<JobRequest<'list'>, 'sinceMs' | 'limit' | 'pollWaitMs
  */
 export async function listJobs(
   daemon: DaemonLink | undefined,
-  history: History,
+  history: HistoryFilter,
 ): Promise<readonly JobReport[]> {
   const { name } = readUser();
   await followRecordedJobs();
@@ -86,7 +86,7 @@ export async function listClusterJobs(
   daemon: DaemonLink,
   shell: RemoteShell,
   filterArgs: readonly string[],
-  history: History,
+  history: HistoryFilter,
 ): Promise<{ readonly jobs: (JobReport & { from: string })[]; readonly isComplete: boolean }> {
   const nodes = (await daemon.nodes()).filter(({ self, state }) => self || !downStates.has(state));
   const responses = new Map<string, readonly JobReport[]>();

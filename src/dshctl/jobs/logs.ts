@@ -2,13 +2,13 @@
 import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { stripVTControlCharacters } from 'node:util';
-import { formatTaskId, isFinished, type JobTask } from '../../core/detached/job.ts';
+import { formatTaskId, isTaskFinished, type JobTask } from '../../core/detached/job.ts';
 import { orUndefined } from '../../core/result.ts';
 import { formatSize } from '../../core/text/quantity.ts';
 import { runProcessSync } from '../../os/processes/child-process.ts';
 import { getLogDirectory, listLogSegments } from '../../clients/jobs/job-log.ts';
 import { writeAll } from '../../os/streams/print.ts';
-import { exitStatuses } from '../../cli/exit-status.ts';
+import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printDiagnostic } from '../../cli/output.ts';
 import type { JobId } from './job-id.ts';
 import { findOwnTasks } from './list.ts';
@@ -39,10 +39,10 @@ export function logs(ids: readonly JobId[], { follow = false, label = false }): 
     const results = [];
     for (const each of tasks)
       results.push(toWaitResult(await printLog(each, follow, hasLabels || tasks.length > 1)));
-    if (!follow) return exitStatuses.success;
+    if (!follow) return dshctlStatuses.success;
     // Otherwise the log itself explains a failure.
     explainResults(results.filter(({ state }) => state === 'unknown' || state === 'not-started'));
-    return results.find(({ status }) => status !== 0)?.status ?? exitStatuses.success;
+    return results.find(({ status }) => status !== 0)?.status ?? dshctlStatuses.success;
   });
 }
 
@@ -52,7 +52,7 @@ async function printLog(initial: JobTask, shouldFollow: boolean, hasLabel: boole
   const position: Position = { offsets: new Map(), segment: 0, label };
   let current = initial;
   printNewOutput(current, position);
-  for (let polls = 0; shouldFollow && !isFinished(current.task); polls += 1) {
+  for (let polls = 0; shouldFollow && !isTaskFinished(current.task); polls += 1) {
     await sleep(Math.min(POLL_INTERVAL_MS, 10 * polls));
     current = (await findOwnTasks(String(current.task.number)))[0]!;
     printNewOutput(current, position);
@@ -100,7 +100,7 @@ function printBytes(bytes: string, position: Position): void {
   const labeled = (isInLine ? '' : label) + bytes.replaceAll(/\n(?!$)/g, `\n${label}`);
   position.isInLine = !bytes.endsWith('\n');
   // The reader has closed the pipe.
-  if (!writeAll(1, Buffer.from(labeled, 'latin1'))) process.exit(exitStatuses.success);
+  if (!writeAll(1, Buffer.from(labeled, 'latin1'))) process.exit(dshctlStatuses.success);
 }
 
 /** Returns the last lines of a task's output, without blank ones and overwritten progress bars. */

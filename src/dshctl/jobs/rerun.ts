@@ -1,7 +1,7 @@
 /** Implements `dshctl rerun`, which makes finished jobs pending again under their old IDs. */
 import * as v from 'valibot';
 import { callJobService } from '../../clients/jobs/job-client.ts';
-import { exitStatuses } from '../../cli/exit-status.ts';
+import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printJson, printLines, reportError, printDiagnostic } from '../../cli/output.ts';
 import { formatJobId, type JobId } from './job-id.ts';
 import { findOwnTasks, POLL_WAIT_MS } from './list.ts';
@@ -30,7 +30,7 @@ export async function rerun(
   const ids = jobs.length > 0 ? jobs : await listFailedJobs();
   const localNode = await findLocalNodeName(ids);
   const started: string[] = [];
-  let status: number = exitStatuses.success;
+  let status: number = dshctlStatuses.success;
   for (const { node, job } of ids) {
     try {
       const isRemote = node && node !== localNode;

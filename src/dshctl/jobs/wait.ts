@@ -43,7 +43,7 @@ const waitResultSchema = v.object({
 });
 
 /** Waits for the jobs, by default all. Returns 124 on timeout, or else the status of the first failed job. */
-export async function wait(jobs: readonly JobId[], { timeout, json }: WaitOptions) {
+export async function runWaitCommand(jobs: readonly JobId[], { timeout, json }: WaitOptions) {
   const deadlineMs = performance.now() + (timeout ?? Infinity);
   const ids = jobs.length > 0 ? jobs : await listOwnJobIds(false);
   const localNode = await findLocalNodeName(ids);

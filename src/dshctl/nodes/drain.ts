@@ -15,7 +15,7 @@ import {
   type DaemonLink,
 } from '../../clients/daemon/control-client.ts';
 import { drainFor, listActiveDrainFiles } from '../../installation/drain-file.ts';
-import { exitStatuses } from '../../cli/exit-status.ts';
+import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { findNode, withDaemon } from '../../clients/daemon/daemon-client.ts';
 import { runDshctlOn } from '../../ssh/remote-command.ts';
 import { print } from '../../cli/output.ts';
@@ -65,7 +65,7 @@ async function applyToNode(
   } finally {
     daemon?.close();
   }
-  return exitStatuses.success;
+  return dshctlStatuses.success;
 }
 
 /**

@@ -2,7 +2,7 @@
 import { hostname } from 'node:os';
 import type { ClusterNode } from '../../core/cluster/cluster.ts';
 import { findMembership } from '../../installation/membership.ts';
-import { exitError, exitStatuses } from '../../cli/exit-status.ts';
+import { exitError, dshctlStatuses } from '../../cli/exit-status.ts';
 import type { Host } from '../../ssh/remote-command.ts';
 
 /**
@@ -17,7 +17,7 @@ export function listMembers(
 ): readonly Host[] {
   const named = destinations.map((destination) => {
     if (/^-|^$|[\s#]|@-|@$/.test(destination))
-      throw exitError(`'${destination}': expected HOST or USER@HOST`, exitStatuses.usage);
+      throw exitError(`'${destination}': expected HOST or USER@HOST`, dshctlStatuses.usage);
     const known = nodes.find(
       (node) => node.name === destination || node.destination === destination,
     );

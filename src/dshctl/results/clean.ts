@@ -1,5 +1,5 @@
 /** Implements `dshctl clean`, which is the only way in which a snapshot or storage is deleted. */
-import { exitStatuses } from '../../cli/exit-status.ts';
+import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printLines, reportError } from '../../cli/output.ts';
 import { isStorageName, removeStorage } from './storage.ts';
 import {
@@ -12,7 +12,7 @@ import { withSession } from '../../handover/caller/session.ts';
 
 /** Deletes the named snapshots and storage, or else all snapshots. Returns 1 if any was kept. */
 export async function clean(ids: readonly string[], { force = false }): Promise<number> {
-  let status: number = exitStatuses.success;
+  let status: number = dshctlStatuses.success;
   for (const id of new Set(ids.length > 0 ? ids : listRecords())) {
     const removal = isStorageName(id) ? removeStorage(id) : removeSnapshot(id, force);
     await removal.catch((error: unknown) => (status = reportError(error)));

@@ -6,8 +6,8 @@ import { mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
 import { cleanText } from '../../core/text/clean-text.ts';
 import { runProgram } from '../../os/processes/child-process.ts';
-import { type AccessCheck, loadPolicy } from '../../export-policy/path-access.ts';
-import { exitStatuses } from '../../cli/exit-status.ts';
+import { type AccessCheck, loadAccessCheck } from '../../export-policy/path-access.ts';
+import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printDiagnostic, printLines, reportError } from '../../cli/output.ts';
 import {
   type Entry,
@@ -22,7 +22,7 @@ import {
   openRecord,
   writeRecord,
 } from '../../handover/caller/records.ts';
-import { type Session, withSession } from '../../handover/caller/session.ts';
+import { type HandoverSession, withSession } from '../../handover/caller/session.ts';
 
 interface Fetch {
   readonly record: HandoverRecord;
@@ -41,7 +41,7 @@ export async function fetchResults(id: string, into: string | undefined): Promis
   const target = findRealPath(into ?? record.root);
   if (!target) throw new Error(`the project ${record.root} is gone; use --into DIR`);
   const staging = `${target}/.dsh-fetch-${hashValue(id)}`;
-  const fetch = { record, target, staging, policy: await loadPolicy(target) };
+  const fetch = { record, target, staging, policy: await loadAccessCheck(target) };
   const removeStaging = (): void => rmSync(staging, { recursive: true, force: true });
   removeStaging();
   return withSession(record, printDiagnostic, (session) => download(session, fetch)).finally(
@@ -49,7 +49,7 @@ export async function fetchResults(id: string, into: string | undefined): Promis
   );
 }
 
-async function download(session: Session, fetch: Fetch): Promise<number> {
+async function download(session: HandoverSession, fetch: Fetch): Promise<number> {
   const { record, target, staging } = fetch;
   const { known, changes } = await listChanges(session, record, target);
   if (changes.length === 0) printDiagnostic(`${record.id} has no new files in its project`);
@@ -59,7 +59,7 @@ async function download(session: Session, fetch: Fetch): Promise<number> {
   );
   const args = ['--chmod=Du+rwx,Fu+r', `node:${record.directory}/`, `${staging}/files`];
   // The files that have arrived before a failure are complete, so the next fetch need not repeat them.
-  let status = await session.copy(names, args).then(() => exitStatuses.success, reportError);
+  let status = await session.copy(names, args).then(() => dshctlStatuses.success, reportError);
   // A file that is installed but not recorded would later look like a local edit.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => {});
   // The record permits deleting the node's copies, so it must not reach the disk before the files.

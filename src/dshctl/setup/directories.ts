@@ -24,7 +24,7 @@ import type { StartRequest } from './protocol.ts';
  */
 export function chooseDirectories(request: StartRequest): ClusterDirectories {
   const { cluster, name, isInSlurmJob } = request;
-  const existing = findNode(cluster.id, name);
+  const existing = findNodeMembership(cluster.id, name);
   if (existing) return existing;
   if (cluster.isSystem && process.getuid!() === 0) {
     const system = getClusterDirectories('system');
@@ -45,7 +45,7 @@ export function chooseDirectories(request: StartRequest): ClusterDirectories {
 }
 
 /** Returns the membership of a cluster's node, whatever this host is called now. */
-export function findNode(clusterId: string, name: string): Membership | undefined {
+export function findNodeMembership(clusterId: string, name: string): Membership | undefined {
   return listClusterDirectories()
     .flatMap(readMemberships)
     .find((each) => each.clusterId === clusterId && each.name === name);

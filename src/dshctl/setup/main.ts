@@ -12,7 +12,7 @@ import { privatePaths, verifyPrivateDirectory } from '../../installation/private
 import { readText } from '../../os/read-files.ts';
 import { isKilledAtLogout } from '../../os/logind.ts';
 import { readClusterState } from './cluster-config.ts';
-import { chooseDirectories, findConfigs, findNode } from './directories.ts';
+import { chooseDirectories, findConfigs, findNodeMembership } from './directories.ts';
 import { writeClusterFiles, writeMembership } from './files.ts';
 import { listUnfinishedJobs, listTransports } from './jobs.ts';
 import { expectInspectableDaemons } from './processes.ts';
@@ -82,7 +82,7 @@ async function start(request: StartRequest): Promise<string> {
 }
 
 async function restart({ clusterId, name, prefix, isLocal }: RestartRequest): Promise<string> {
-  const membership = findNode(clusterId, name);
+  const membership = findNodeMembership(clusterId, name);
   const state = membership && readClusterState(membership.config);
   if (!state || !mayRestartDaemon(membership))
     throw new Error('its dshd was stopped; run dshctl up to start it');

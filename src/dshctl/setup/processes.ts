@@ -103,7 +103,7 @@ export function findInstallationRoot({ openFiles }: HostProcess): string | undef
 }
 
 /** Sends a signal, then SIGKILL to any survivor after `graceMs` and 5 s. */
-export async function terminate(
+export async function terminateProcesses(
   processes: readonly ProcessIdentity[],
   signal: NodeJS.Signals = 'SIGTERM',
   graceMs = 0,
@@ -119,7 +119,7 @@ export async function terminateGroups(
   leaders: readonly ProcessIdentity[],
   signal?: NodeJS.Signals,
 ): Promise<void> {
-  await terminate(leaders, signal);
+  await terminateProcesses(leaders, signal);
   const members = listProcesses().filter(({ group }) => leaders.some(({ pid }) => pid === group));
-  await terminate(members, signal);
+  await terminateProcesses(members, signal);
 }

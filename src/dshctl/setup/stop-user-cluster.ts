@@ -25,7 +25,7 @@ import {
   findDaemons,
   type HostProcess,
   listProcesses,
-  terminate,
+  terminateProcesses,
   terminateGroups,
 } from './processes.ts';
 import type { SetupResponse, StopRequest } from './protocol.ts';
@@ -42,9 +42,9 @@ export async function stopUserCluster(request: Omit<StopRequest, 'op'>): Promise
   for (const { config } of configs) rmSync(`${config}/nodes/${name}`, { force: true });
   if (isDefault) await stopCommands();
   const remoteEnds = findProcesses((each) => transports.includes(getTransportId(each) ?? ''));
-  await terminate(findDaemons(`${runtime}/${DAEMON_SOCKET_NAME}`));
+  await terminateProcesses(findDaemons(`${runtime}/${DAEMON_SOCKET_NAME}`));
   // A runner takes this signal for a shutdown, and lets its commands save their state.
-  await terminate(remoteEnds, 'SIGHUP', getGraceMs());
+  await terminateProcesses(remoteEnds, 'SIGHUP', getGraceMs());
   for (const each of findProcesses(isObsoleteLockHolder)) signalProcess(each, 'SIGKILL');
   const keptFile = keepsConfig ? undefined : configs.map(removeClusterFiles).find(Boolean);
   const runtimeFiles = listNames(runtime).filter((each) =>
@@ -77,7 +77,7 @@ export async function stopCommands(): Promise<void> {
   for (const each of findProcesses(isJobSupervisor)) killTree(each);
   // The service's process group includes its polls, which would start another agent.
   await terminateGroups(findProcesses(isJobService), 'SIGINT');
-  await terminate(findProcesses(isAgent), 'SIGINT');
+  await terminateProcesses(findProcesses(isAgent), 'SIGINT');
   await terminateGroups(findProcesses(isRepair));
 }
 
@@ -104,7 +104,7 @@ async function removeSharedFiles(retained: RegExp): Promise<void> {
   const prefixes = [privatePaths.temporary(), privatePaths.persistent(), privatePaths.home()]
     .map(findPrivateDirectory)
     .flatMap((each) => (each ? realpathSync(each) : []));
-  await terminate(findProcesses((each) => runsFrom(prefixes, each)));
+  await terminateProcesses(findProcesses((each) => runsFrom(prefixes, each)));
   for (const prefix of prefixes)
     removeEntries(
       prefix,

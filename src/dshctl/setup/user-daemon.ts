@@ -7,7 +7,12 @@ import { startInBackground } from '../../os/processes/daemonize.ts';
 import { type ClusterDirectories, readStartRecord } from '../../installation/membership.ts';
 import { verifyPrivateDirectory, privatePaths } from '../../installation/private-directory.ts';
 import { signalProcess } from '../../os/processes/process-tree.ts';
-import { findInstallationRoot, findDaemons, type HostProcess, terminate } from './processes.ts';
+import {
+  findInstallationRoot,
+  findDaemons,
+  type HostProcess,
+  terminateProcesses,
+} from './processes.ts';
 import { ALREADY_RUNNING, type StartRequest } from './protocol.ts';
 import { listAllocationTransports, stopUserCluster } from './stop-user-cluster.ts';
 import { updateFile } from '../../os/write-files.ts';
@@ -31,7 +36,7 @@ export async function startUserDaemon(settings: DaemonSettings): Promise<string>
     const daemons = findDaemons(`${runtime}/${DAEMON_SOCKET_NAME}`);
     const current = daemons.find((daemon) => isUpToDate(daemon, settings));
     if (current && signalProcess(current, 'SIGHUP')) return ALREADY_RUNNING;
-    await terminate(daemons);
+    await terminateProcesses(daemons);
     await launchDaemon(settings);
     return 'dshd was started';
   } finally {

@@ -2,7 +2,7 @@
  * Implements `dshctl top`, which shows the cluster and refreshes the display until the user quits.
  */
 import { resumeJobService } from '../../clients/jobs/job-service-startup.ts';
-import { exitStatuses, exitError } from '../../cli/exit-status.ts';
+import { dshctlStatuses, exitError } from '../../cli/exit-status.ts';
 import { withDaemon } from '../../clients/daemon/daemon-client.ts';
 import type { SortField } from '../nodes/node-order.ts';
 
@@ -21,7 +21,7 @@ export async function top({ interval, sort }: TopOptions): Promise<void> {
   if (!process.stdin.isTTY || !process.stdout.isTTY) {
     throw exitError(
       'top needs a terminal; in scripts, use dshctl status --json',
-      exitStatuses.usage,
+      dshctlStatuses.usage,
     );
   }
   // Report a missing daemon before switching to the alternate screen.

@@ -12,7 +12,7 @@ import { findNativeProgram } from '../../os/native-programs.ts';
 import { privatePaths, verifyPrivateDirectory } from '../../installation/private-directory.ts';
 import { tryQueryDaemon } from '../../clients/daemon/daemon-client.ts';
 import { formatFindings, diagnose } from '../doctor/diagnose.ts';
-import { exitError, exitStatuses } from '../../cli/exit-status.ts';
+import { exitError, dshctlStatuses } from '../../cli/exit-status.ts';
 import { print, printJson } from '../../cli/output.ts';
 import { type Host, mapWithProgress } from '../../ssh/remote-command.ts';
 import {
@@ -84,7 +84,7 @@ async function setUpHosts(
       `failed on ${failedNames.length} of ${formatCount(hosts.length, 'host')}: ${failedNames.join(', ')}\n`,
     );
   } else if (isRunning) print(findings ? formatFindings(findings, hosts.length) : SINGLE_NODE_HINT);
-  return failedNames.length === 0 ? exitStatuses.success : exitStatuses.failure;
+  return failedNames.length === 0 ? dshctlStatuses.success : dshctlStatuses.failure;
 }
 
 /** Has the agent log in and mount, so that the first build need not. The checks report any problem. */
@@ -110,12 +110,12 @@ async function chooseCluster(
   if (stored.isSystem && port !== undefined)
     throw exitError(
       '--port: set the ports of a system-wide cluster in /etc/default/dsh',
-      exitStatuses.usage,
+      dshctlStatuses.usage,
     );
   if (membership && name !== undefined && name !== membership.name)
     throw exitError(
       `--name: this node is called ${membership.name}; run dshctl down first`,
-      exitStatuses.usage,
+      dshctlStatuses.usage,
     );
   const slurmJob =
     destinations.length === 0 && !membership ? await findSlurmJob(process.env) : undefined;

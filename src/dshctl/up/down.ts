@@ -7,7 +7,7 @@ import { callJobService } from '../../clients/jobs/job-client.ts';
 import { hasJobFile, resumeJobService } from '../../clients/jobs/job-service-startup.ts';
 import { findMembership } from '../../installation/membership.ts';
 import { recordUsedHost } from '../../installation/used-hosts.ts';
-import { exitError, exitStatuses } from '../../cli/exit-status.ts';
+import { exitError, dshctlStatuses } from '../../cli/exit-status.ts';
 import {
   type RemoteShell,
   resolveRemoteShell,
@@ -33,7 +33,7 @@ interface DownOptions extends ShellOptions {
 export async function down(nodeNames: readonly string[], options: DownOptions): Promise<number> {
   const shell = resolveRemoteShell(options);
   const { path, ...cluster } = readClusterConfig();
-  if (cluster.text === '') throw exitError('you have no cluster to stop', exitStatuses.failure);
+  if (cluster.text === '') throw exitError('you have no cluster to stop', dshctlStatuses.failure);
   const members = listMembers(parseNodes(cluster.text, path));
   const leaving = nodeNames.length === 0 ? members : findMembersToRemove(nodeNames, members);
   const responses = await stopAll(cluster, members, leaving, options.force ?? false, shell);
@@ -51,7 +51,7 @@ export async function down(nodeNames: readonly string[], options: DownOptions): 
     print(formatResults(results));
     hasSucceeded &&= results.every((result) => result.isDone);
   } else if (nodeNames.length > 0 && existsSync(path)) updateFile(path, text, 0o644);
-  return hasSucceeded ? exitStatuses.success : exitStatuses.failure;
+  return hasSucceeded ? dshctlStatuses.success : dshctlStatuses.failure;
 }
 
 function findMembersToRemove(
@@ -62,11 +62,11 @@ function findMembersToRemove(
     const found = members.find(({ name }) => name === nodeName);
     if (found?.isLocal) {
       const reason = `${nodeName} is the local node; run dshctl down ${nodeName} on another node`;
-      throw exitError(reason, exitStatuses.usage);
+      throw exitError(reason, dshctlStatuses.usage);
     }
     if (found) return found;
     const names = members.map(({ name }) => name);
-    throw exitError(explainUnknownNode(nodeName, names), exitStatuses.usage);
+    throw exitError(explainUnknownNode(nodeName, names), dshctlStatuses.usage);
   });
 }
 
@@ -131,7 +131,7 @@ async function stopAll(
 export function refuseToKillJobs(jobs: readonly string[]): void {
   if (jobs.length === 0) return;
   const fix = 'wait for them, or kill them with --force';
-  throw exitError(`there are detached jobs: ${jobs.join(', ')}; ${fix}`, exitStatuses.failure);
+  throw exitError(`there are detached jobs: ${jobs.join(', ')}; ${fix}`, dshctlStatuses.failure);
 }
 
 /**

@@ -13,7 +13,7 @@ import type { Host } from '../../ssh/remote-command.ts';
 import type { RemoteShell } from '../../ssh/shell-options.ts';
 import { installOnHost } from './install.ts';
 import { planInstall, probeHost } from './preflight.ts';
-import { startDaemon } from './run-setup.ts';
+import { startDaemonOnHost } from './run-setup.ts';
 import { ALREADY_RUNNING } from '../setup/protocol.ts';
 import { readAttempt, updateAttempt } from '../../installation/repair-attempts.ts';
 
@@ -69,7 +69,7 @@ async function repairHost(
   await installOnHost(host, shell, install);
   const { name, isLocal } = host;
   const { prefix } = install;
-  return startDaemon(host, shell, { op: 'restart', clusterId, name, prefix, isLocal });
+  return startDaemonOnHost(host, shell, { op: 'restart', clusterId, name, prefix, isLocal });
 }
 
 /** Returns what to record about an error. Only that of a failed login has ssh's stderr as its cause. */

@@ -26,7 +26,7 @@ import { startSlurmStep } from './slurm.ts';
  *
  * @throws If the host is unreachable or dshd fails to start.
  */
-export async function startDaemon(
+export async function startDaemonOnHost(
   host: Host,
   shell: RemoteShell,
   request: Omit<StartRequest, 'isSlurmStep'> | RestartRequest,

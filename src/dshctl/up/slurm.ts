@@ -3,7 +3,7 @@ import { hostname } from 'node:os';
 import { execa } from 'execa';
 import { formatDuration } from '../../core/text/quantity.ts';
 import { remoteArgv } from '../../ssh/remote-shell.ts';
-import { exitError, exitStatuses } from '../../cli/exit-status.ts';
+import { exitError, dshctlStatuses } from '../../cli/exit-status.ts';
 import type { RemoteShell } from '../../ssh/shell-options.ts';
 import type { Host } from '../../ssh/remote-command.ts';
 import { RESPONSE_PREFIX } from '../setup/protocol.ts';
@@ -31,12 +31,12 @@ export async function findSlurmJob(environment: NodeJS.ProcessEnv): Promise<Slur
   const nodes = listing.failed ? [] : listing.stdout.split('\n').filter(Boolean);
   if (nodes.length === 0) {
     const reason = listing.stderr || listing.originalMessage;
-    throw exitError(`cannot list the nodes of the job: ${reason}`, exitStatuses.failure);
+    throw exitError(`cannot list the nodes of the job: ${reason}`, dshctlStatuses.failure);
   }
   const localName = environment['SLURMD_NODENAME'] ?? hostname();
   if (!nodes.includes(localName)) {
     const fix = `run dshctl up on one of them: srun --overlap --pty -w ${nodes[0]} $SHELL`;
-    throw exitError(`${localName} is not a node of job ${id}; ${fix}`, exitStatuses.usage);
+    throw exitError(`${localName} is not a node of job ${id}; ${fix}`, dshctlStatuses.usage);
   }
   return { localName, destinations: nodes.map((node) => `slurm:${id}@${node}`) };
 }

@@ -15,7 +15,7 @@ import type { ClusterConfig } from '../setup/cluster-config.ts';
 import { type HostResult, type RunStep, withHostSteps } from './host-steps.ts';
 import { installOnHost } from './install.ts';
 import { type InstallPlan, planInstall, type ProbedHost, probeHost } from './preflight.ts';
-import { startDaemon } from './run-setup.ts';
+import { startDaemonOnHost } from './run-setup.ts';
 
 interface Plan {
   /** The local host comes first. */
@@ -109,7 +109,7 @@ async function startOnHost({ host, install }: PlannedHost, plan: Plan): Promise<
     return { name, isDone: true, text };
   }
   const isInSlurmJob = plan.hosts[0]!.destination.startsWith('slurm:');
-  const summary = await startDaemon(host, shell, {
+  const summary = await startDaemonOnHost(host, shell, {
     op: 'start',
     name,
     prefix,

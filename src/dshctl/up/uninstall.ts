@@ -19,7 +19,7 @@ import {
   type UsedHost,
 } from '../../installation/used-hosts.ts';
 import { diagnoseSshFailure } from '../doctor/ssh-failure.ts';
-import { exitStatuses } from '../../cli/exit-status.ts';
+import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { clean } from '../results/clean.ts';
 import { print } from '../../cli/output.ts';
 import { failureReason, type Host, runOnHost } from '../../ssh/remote-command.ts';
@@ -72,7 +72,7 @@ export async function uninstall(options: UninstallOptions): Promise<number> {
     const advice = force ? '' : '; run dshctl uninstall again later, or give up with --force';
     print(`dsh remains on ${failed.map(({ host }) => host.name).join(', ')}${advice}\n`);
   }
-  return isComplete && localResult.isDone ? exitStatuses.success : exitStatuses.failure;
+  return isComplete && localResult.isDone ? dshctlStatuses.success : dshctlStatuses.failure;
 }
 
 /** Returns the local host, the other nodes of the cluster, and the hosts that `dsh -H` has used. */

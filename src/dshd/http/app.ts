@@ -7,7 +7,7 @@ import { describeError } from '../../os/system-error.ts';
 import type { Log } from '../log.ts';
 import { createStaticRoutes } from './static-files.ts';
 import { errorResponse } from './responses.ts';
-import { createRoutes, type RouteSources } from './routes.ts';
+import { createApiRoutes, type RouteSources } from './routes.ts';
 
 /**
  * Returns the application as a request listener for `node:http`.
@@ -27,7 +27,7 @@ export function createListener(
   }
 
   const app = new Hono()
-    .route('/', createRoutes(sources))
+    .route('/', createApiRoutes(sources))
     .route('/', createStaticRoutes(pageDirectory))
     .notFound(() => errorResponse(404, 'no such path; try /, /metrics or /api/v1/nodes'))
     .onError(handleError);

@@ -25,7 +25,7 @@ export interface RouteSources {
 type Routes = Hono<{ Bindings: HttpBindings }>;
 
 /** Returns the routes for /api/v1, /metrics and /healthz. */
-export function createRoutes(sources: RouteSources): Routes {
+export function createApiRoutes(sources: RouteSources): Routes {
   const routes: Routes = new Hono();
   addClusterStateRoutes(routes, sources);
   addExplainRoute(routes, sources);

@@ -12,7 +12,7 @@ import { HOME_STATE_DIRECTORY } from '../../installation/private-directory.ts';
 import { listIfExists } from '../../os/read-files.ts';
 import type { Host } from '../../ssh/remote-command.ts';
 import { entrySchema } from '../../project/listing.ts';
-import type { Session } from './session.ts';
+import type { HandoverSession } from './session.ts';
 import { updateFile } from '../../os/write-files.ts';
 
 /** What has been transferred for a job. */
@@ -75,7 +75,11 @@ export const removeRecord = (id: string): void => rmSync(`${records}/${id}`, { r
  * Returns the job's files that `target` has not received, or by default no directory has. Also returns
  * the transfers so far. Throws if the snapshot is missing, as on a disk that is not mounted.
  */
-export async function listChanges(session: Session, record: HandoverRecord, target?: string) {
+export async function listChanges(
+  session: HandoverSession,
+  record: HandoverRecord,
+  target?: string,
+) {
   const entries = v.parse(v.array(entrySchema), await session.call('list', record.directory));
   if (entries.length === 0) throw new Error(`${record.directory} is missing on ${session.node}`);
   const present = record.fetched.filter(

@@ -10,8 +10,8 @@ import { isWithin } from '../../os/mounts/mount-table.ts';
 import { mayHaveStorage } from '../../installation/node-storage.ts';
 import { listNames } from '../../os/read-files.ts';
 import { findRealPath } from '../../project/listing.ts';
-import { isShared, isSystemPath, listExecutables } from '../paths.ts';
-import type { Session } from './session.ts';
+import { isSharedWithNode, isSystemPath, listExecutables } from '../paths.ts';
+import type { HandoverSession } from './session.ts';
 import type { Snapshot, Tree } from '../snapshot.ts';
 import { searchPath } from '../../os/processes/program-search.ts';
 
@@ -29,7 +29,11 @@ const LIBRARY_VARIABLES = [
  *
  * @throws If the command needs something that the node will not have.
  */
-export async function checkReferences(session: Session, request: Request, snapshot: Snapshot) {
+export async function checkReferences(
+  session: HandoverSession,
+  request: Request,
+  snapshot: Snapshot,
+) {
   const { project, environments } = snapshot;
   const trees = [project, ...environments];
   const [program = '', ...args] = readCommandText(request.command).argv;
@@ -40,7 +44,7 @@ export async function checkReferences(session: Session, request: Request, snapsh
   const paths = [...code, ...data, ...searchPath, ...targets].filter((path) => path[0] === '/');
   const remote = await session.call('identify', paths);
   const inPlace = new Set(
-    paths.filter((path, at) => isSystemPath(path) || isShared(path, remote[at])),
+    paths.filter((path, at) => isSystemPath(path) || isSharedWithNode(path, remote[at])),
   );
   const isAvailable = (path: string): boolean =>
     trees.some((tree) => findName(tree, path) !== undefined)

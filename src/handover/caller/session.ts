@@ -14,7 +14,7 @@ import type { Handlers } from '../node/serve.ts';
 import { requireProgram } from '../../os/processes/program-search.ts';
 
 /** An open session. Its methods throw one-line errors. */
-export interface Session {
+export interface HandoverSession {
   readonly node: string;
   /** Prints a notice. Absent with `-q`. */
   readonly notify: ((message: string) => void) | undefined;
@@ -35,8 +35,8 @@ const LOGIN_SCRIPT = String.raw`shift; eval "$DSH_LOGIN \"echo; echo dsh-ready; 
 /** Calls `use` with a session. When that ends, however it does, the node discards unconfirmed work. */
 export function withSession<Value>(
   { host, remoteShell }: { readonly host: Host; readonly remoteShell: string },
-  notify: Session['notify'],
-  use: (session: Session) => Promise<Value>,
+  notify: HandoverSession['notify'],
+  use: (session: HandoverSession) => Promise<Value>,
 ): Promise<Value> {
   const argv = splitRemoteShellCommand(remoteShell);
   return withSharedConnections({ argv, timeoutMs: LOGIN_TIMEOUT_MS }, async (shell) => {
@@ -45,7 +45,7 @@ export function withSession<Value>(
     const env = { ...process.env, DSH_LOGIN: login.argv.map(quoteForShell).join(' ') };
     const { call, close } = await startServer(host, env);
     const progress = notify && isatty(2) ? ['--info=progress2', '--human-readable'] : [];
-    const copy: Session['copy'] = (names, args) =>
+    const copy: HandoverSession['copy'] = (names, args) =>
       runRsync(host, names, [...progress, ...args], env);
     return use({ node: host.name, notify, call, copy }).finally(close);
   });
@@ -60,7 +60,7 @@ async function startServer({ name, isLocal }: Host, env: NodeJS.ProcessEnv) {
   const exited = once(server, 'exit');
   const errors = text(server.stderr!);
   const responses = createInterface(server.stdout!)[Symbol.asyncIterator]();
-  const call: Session['call'] = async (op, ...args) => {
+  const call: HandoverSession['call'] = async (op, ...args) => {
     server.stdin!.write(`${JSON.stringify({ op, args })}\n`);
     const { value: line } = await responses.next();
     if (line) return JSON.parse(line).value;

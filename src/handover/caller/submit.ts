@@ -19,7 +19,7 @@ import {
   checkReferences,
   listNodeDirectories,
 } from './references.ts';
-import { type Session, withSession } from './session.ts';
+import { type HandoverSession, withSession } from './session.ts';
 import { nameEnvironments, planSnapshot, type Snapshot } from '../snapshot.ts';
 import { uploadEnvironment, uploadProject } from './upload.ts';
 
@@ -32,7 +32,7 @@ export async function handOver(
   node: string,
   request: Request,
   launch: Launch,
-  notify: Session['notify'],
+  notify: HandoverSession['notify'],
 ): Promise<void> {
   validateRequest(request);
   checkNodeDirectories(request);
@@ -72,7 +72,7 @@ export async function handOver(
   });
 }
 
-async function upload(session: Session, request: Request, snapshot: Snapshot) {
+async function upload(session: HandoverSession, request: Request, snapshot: Snapshot) {
   const { project, environments, python, policy } = snapshot;
   const importedRoots = checkImports(snapshot);
   const { links, searchPath } = await checkReferences(session, request, snapshot);

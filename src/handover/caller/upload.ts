@@ -9,14 +9,18 @@ import {
   readDigest,
 } from '../../project/listing.ts';
 import type { Copy } from '../node/store.ts';
-import type { Session } from './session.ts';
-import { NOT_IN_ENVIRONMENT, readEnvironment, sumSizes, type Tree } from '../snapshot.ts';
+import type { HandoverSession } from './session.ts';
+import { NOT_IN_ENVIRONMENT, listEnvironment, sumSizes, type Tree } from '../snapshot.ts';
 
 /** A local tree, and its place on the node. */
 type Upload = Tree & Copy;
 
 /** Sends the project, and returns a `Transfer` for each file that the node then has. */
-export async function uploadProject(session: Session, project: Upload, policy: AccessCheck) {
+export async function uploadProject(
+  session: HandoverSession,
+  project: Upload,
+  policy: AccessCheck,
+) {
   const { root, path, basis } = project;
   const entries = selectEntries(session, project, policy);
   const digests = new Map(entries.map((entry) => [entry.name, readDigest(root, entry)]));
@@ -32,17 +36,25 @@ export async function uploadProject(session: Session, project: Upload, policy: A
 }
 
 /** Sends an environment. Files that an earlier version has become hard links to those. */
-export async function uploadEnvironment(session: Session, upload: Upload, policy: AccessCheck) {
+export async function uploadEnvironment(
+  session: HandoverSession,
+  upload: Upload,
+  policy: AccessCheck,
+) {
   const { root, basis } = upload;
   const complete = { ...upload, entries: listTree(root, '.', NOT_IN_ENVIRONMENT) };
   const options = ['--chmod=Fa-w', ...(basis ? ['--checksum', `--link-dest=${basis}`] : [])];
   await send(session, upload, selectEntries(session, complete, policy), options);
-  if (hashValue(readEnvironment(root).entries) !== hashValue(upload.entries))
+  if (hashValue(listEnvironment(root).entries) !== hashValue(upload.entries))
     throw new Error(`${root} has changed during the transfer; submit the job again`);
 }
 
 /** Applies the export policy, and announces the transfer. */
-function selectEntries({ node, notify }: Session, tree: Tree, policy: AccessCheck): Entry[] {
+function selectEntries(
+  { node, notify }: HandoverSession,
+  tree: Tree,
+  policy: AccessCheck,
+): Entry[] {
   const { root, entries, links } = tree;
   const linkNames = new Set(links.map(([name]) => name));
   const selected = entries.filter(({ name, kind }) => {
@@ -58,7 +70,12 @@ function selectEntries({ node, notify }: Session, tree: Tree, policy: AccessChec
   return selected;
 }
 
-function send(session: Session, { root, staging }: Upload, entries: Entry[], options: string[]) {
+function send(
+  session: HandoverSession,
+  { root, staging }: Upload,
+  entries: Entry[],
+  options: string[],
+) {
   const names = entries.map(({ name }) => name);
   const args = ['--links', '--perms', '--chmod=Du+rwx', ...options, `${root}/`, `node:${staging}/`];
   return session.copy(names, args);

@@ -12,7 +12,7 @@ import {
   fromBytes,
   fromEnvironmentEntries,
   readAttributes,
-  toBytes,
+  toByteString,
   toEnvironmentEntries,
 } from '../../os/processes/process-attributes.ts';
 import { inspectPython, type Python } from '../python.ts';
@@ -94,7 +94,7 @@ function relocateLaunch(
     ...launch,
     limits: readAttributes(process.pid).limits,
     directory: relocate(launch.directory, moves),
-    arguments: excluded ? [toBytes(`--exclude=${excluded}`), ...args] : args,
+    arguments: excluded ? [toByteString(`--exclude=${excluded}`), ...args] : args,
     environment: [
       ...inherited,
       ...toEnvironmentEntries(process.env).filter(isOwn),

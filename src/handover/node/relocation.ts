@@ -5,7 +5,7 @@
 import { mkdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { runProcessSync } from '../../os/processes/child-process.ts';
-import { fromBytes, toBytes } from '../../os/processes/process-attributes.ts';
+import { fromBytes, toByteString } from '../../os/processes/process-attributes.ts';
 import type { Tree } from '../snapshot.ts';
 
 /** Directories of the caller, and their copies. */
@@ -26,7 +26,7 @@ const SNAPSHOT_EXPRESSION = '__import__("os").environ["DSH_SNAPSHOT"]';
 
 /** Replaces each whole path, in a string that has one character per byte. The longest match wins. */
 export function relocate(bytes: string, moves: Moves): string {
-  const copies = new Map(moves.map(([from, to]) => [toBytes(from), toBytes(to)]));
+  const copies = new Map(moves.map(([from, to]) => [toByteString(from), toByteString(to)]));
   const sources = [...copies.keys()].sort((a, b) => b.length - a.length);
   const choices = sources.map((path) => path.replaceAll(/\W/g, '\\$&')).join('|');
   // A path may follow an option such as -I, but not the rest of a longer path.
@@ -36,7 +36,7 @@ export function relocate(bytes: string, moves: Moves): string {
 
 /** Like `relocate`, for ordinary text. */
 export const relocatePath = (path: string, moves: Moves) =>
-  fromBytes(relocate(toBytes(path), moves));
+  fromBytes(relocate(toByteString(path), moves));
 
 /** Creates symbolic links below `root`, to the copies of their targets. */
 export function createLinks(root: string, links: Tree['links'], moves: Moves): void {

@@ -48,7 +48,7 @@ export function isCredential(entry: string): boolean {
 
 /** Converts an environment to the `NAME=value` entries of a `Launch`. */
 export function toEnvironmentEntries(environment: NodeJS.ProcessEnv): string[] {
-  return Object.entries(environment).map(([name, value]) => toBytes(`${name}=${value}`));
+  return Object.entries(environment).map(([name, value]) => toByteString(`${name}=${value}`));
 }
 
 /** The inverse of `toEnvironmentEntries`. */
@@ -57,7 +57,7 @@ export function fromEnvironmentEntries(entries: readonly string[]): NodeJS.Proce
 }
 
 /** Returns a string that has one character for each UTF-8 byte of `text`. */
-export function toBytes(text: string): string {
+export function toByteString(text: string): string {
   return Buffer.from(text).toString('latin1');
 }
 

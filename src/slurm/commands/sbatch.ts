@@ -9,7 +9,7 @@ import { printLine } from '../../os/streams/print.ts';
 import { callService, getExitCode } from '../job.ts';
 import { type ParsedOptions, type OptionTable, parseOptions } from '../options.ts';
 import { commonOptions } from '../resources.ts';
-import { submit } from '../submission.ts';
+import { submitSlurmJob } from '../submission.ts';
 
 const optionTable: OptionTable = {
   ...commonOptions,
@@ -37,7 +37,7 @@ export async function sbatch(args: readonly string[]): Promise<number> {
     printLine(2, 'sbatch: warning: dsh does not send mail');
   if (!options.has('input') && options.operands[0] !== '/dev/stdin' && hasUnreadInput())
     printLine(2, 'sbatch: warning: the job ignores standard input; use --input=FILE or </dev/null');
-  const id = await submit(options, script.toString('latin1'));
+  const id = await submitSlurmJob(options, script.toString('latin1'));
   if (options.has('parsable')) printLine(1, String(id));
   else if (!options.has('quiet')) printLine(1, `Submitted batch job ${id}`);
   return options.has('wait') ? waitForJob(id) : 0;

@@ -3,7 +3,7 @@ import { MEBIBYTE } from '../../core/gpus.ts';
 import type { NodeStatus } from '../../core/wire/node-status.ts';
 import { type Field, createRowFormatter } from '../output-format.ts';
 import { type OptionTable, parseOptions } from '../options.ts';
-import { listNodes } from '../resources.ts';
+import { queryNodes } from '../resources.ts';
 import { parseHosts } from '../value-formats.ts';
 
 const optionTable: OptionTable = {
@@ -47,7 +47,7 @@ export async function sinfo(args: readonly string[]): Promise<readonly string[]>
   const options = parseOptions('sinfo', optionTable, args);
   const names = options.read('nodes', parseHosts, 'nodes such as a,b[1-3]');
   const states = options.list('states').map((state) => state.toLowerCase());
-  const nodes = (await listNodes())
+  const nodes = (await queryNodes())
     .filter(({ name }) => names?.includes(name) ?? true)
     .filter(
       (node) => states.length === 0 || states.some((state) => slurmStateOf(node).startsWith(state)),

@@ -11,7 +11,7 @@ import { callService, findJobDirectory } from '../job.ts';
 import { type ParsedOptions, type OptionTable, parseOptions } from '../options.ts';
 import { commonOptions, parseResources } from '../resources.ts';
 import { waitForExitStatus, forwardSignals, runStep } from '../step.ts';
-import { submit } from '../submission.ts';
+import { submitSlurmJob } from '../submission.ts';
 
 const QUEUED_NOTICE_DELAY_MS = 3000;
 const RELEASE_TIMEOUT_MS = 10_000;
@@ -45,7 +45,7 @@ export function runAllocationStep(args: readonly string[]): Promise<number> {
 }
 
 async function allocate(options: ParsedOptions): Promise<JobTask> {
-  const id = String(await submit(options));
+  const id = String(await submitSlurmJob(options));
   const timer = setTimeout(() => {
     if (!options.has('quiet')) printLine(2, `srun: job ${id} queued and waiting for resources`);
   }, QUEUED_NOTICE_DELAY_MS);

@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { log, openLog } from '../../../src/agent/log.ts';
+import { log, openAgentLog } from '../../../src/agent/log.ts';
 
 let directory: string;
 let path: string;
@@ -36,7 +36,7 @@ test.each([
   ['info', ['error a', 'warn b', 'info c']],
   ['debug', ['error a', 'warn b', 'info c', 'debug d']],
 ])('the level %s includes the more severe ones', (level, expected) => {
-  openLog(path, level);
+  openAgentLog(path, level);
   log.error('a');
   log.warn('b');
   log.info('c');
@@ -46,17 +46,19 @@ test.each([
 });
 
 test('an unknown level is an error', () => {
-  expect(() => openLog(path, 'all')).toThrow("DSH_LOG_LEVEL is 'all'; set it to one of error, ");
+  expect(() => openAgentLog(path, 'all')).toThrow(
+    "DSH_LOG_LEVEL is 'all'; set it to one of error, ",
+  );
 });
 
 test('a message cannot forge a line or control a terminal', () => {
-  openLog(path, 'info');
+  openAgentLog(path, 'info');
   log.info('a\nb\x1b[2J');
   expect(readLines()).toEqual(['info a?b?[2J']);
 });
 
 test('two files keep the latest lines, without a gap', () => {
-  openLog(path, 'info');
+  openAgentLog(path, 'info');
   logMegabytes(4);
   expect(readdirSync(directory)).toEqual(['log', 'log.1']);
   const numbers = [...readLines(`${path}.1`), ...readLines()].map((line) =>
@@ -68,15 +70,15 @@ test('two files keep the latest lines, without a gap', () => {
 
 test('the size limit holds if the file cannot be rotated', () => {
   mkdirSync(`${path}.1`);
-  openLog(path, 'info');
+  openAgentLog(path, 'info');
   logMegabytes(2);
   expect(statSync(path).size).toBeLessThan(1_100_000);
 });
 
 test('a symbolic link is not followed, and a full disk is ignored', () => {
   symlinkSync(`${directory}/target`, path);
-  openLog(path, 'info');
+  openAgentLog(path, 'info');
   expect(readdirSync(directory)).toEqual(['log']);
-  openLog('/dev/full', 'info');
+  openAgentLog('/dev/full', 'info');
   expect(() => log.info('a')).not.toThrow();
 });

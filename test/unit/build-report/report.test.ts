@@ -6,7 +6,7 @@ import {
   createProgress,
   type FinishedBuild,
 } from '../../../src/build-report/progress.ts';
-import { formatStatusLine } from '../../../src/build-report/status-line.ts';
+import { formatProgressLine } from '../../../src/build-report/status-line.ts';
 import { explainLocalBuild, formatSummary } from '../../../src/build-report/summary.ts';
 import { createTrace } from '../../../src/build-report/trace.ts';
 import { decodeBuildEvent } from '../../../src/core/wire/build-log.ts';
@@ -56,7 +56,7 @@ test('the status line fits into any width', () => {
     fc.property(
       builds,
       fc.nat(120),
-      (build, columns) => formatStatusLine(build, 1234, columns).length <= columns,
+      (build, columns) => formatProgressLine(build, 1234, columns).length <= columns,
     ),
   );
 });

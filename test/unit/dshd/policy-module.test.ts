@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { loadPolicy } from '../../../src/dshd/policy-module.ts';
+import { loadPlacementPolicy } from '../../../src/dshd/policy-module.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
 const directory = createTemporaryDirectory();
@@ -15,5 +15,5 @@ test.each([
 ])('a policy module with an invalid export is rejected: %s', async (name, text, reason) => {
   const path = join(directory, `${name}.mjs`);
   writeFileSync(path, text);
-  await expect(loadPolicy(path, () => {})).rejects.toThrow(`default export: ${reason}`);
+  await expect(loadPlacementPolicy(path, () => {})).rejects.toThrow(`default export: ${reason}`);
 });

@@ -2,9 +2,9 @@
 import { spawnSync } from 'node:child_process';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { getopt, type OptionSpec } from '../../../src/slurm/getopt.ts';
+import { getopt, type GetoptSpec } from '../../../src/slurm/getopt.ts';
 
-const specs: readonly OptionSpec[] = [
+const specs: readonly GetoptSpec[] = [
   { name: 'mem', short: undefined, value: 'required' },
   { name: 'mem-per-cpu', short: 'm', value: 'required' },
   { name: 'nice', short: 'k', value: 'optional' },

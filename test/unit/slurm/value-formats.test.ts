@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { formatIndices, parseIndices } from '../../../src/core/detached/array-indices.ts';
 import {
-  formatDuration,
+  formatSlurmDuration,
   parseTimeLimit,
   parseMemoryMebibytes,
 } from '../../../src/slurm/value-formats.ts';
@@ -15,7 +15,7 @@ test.each([
   ['1-2', '1-02:00:00'],
   ['0-8:59', '08:59:00'],
 ])('--time=%s is %s', (text, formatted) => {
-  expect(formatDuration(parseTimeLimit(text)!)).toBe(formatted);
+  expect(formatSlurmDuration(parseTimeLimit(text)!)).toBe(formatted);
 });
 
 test('sizes are in mebibytes unless they have a unit', () => {

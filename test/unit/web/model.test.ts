@@ -1,6 +1,6 @@
 /** Tests the web page's data model and its announcements of state changes. */
 import { describe, expect, it } from 'vitest';
-import { summarizeNodes } from '../../../src/web/format.ts';
+import { formatClusterTotals } from '../../../src/web/format.ts';
 import { describeNodeStateChanges, updateModel } from '../../../src/web/model.ts';
 import { fakeNodeStatus } from '../../fixtures/fake-reports.ts';
 
@@ -14,7 +14,7 @@ describe('the model', () => {
 
   it('sums only usable nodes', () => {
     const gone = fakeNodeStatus('n3', { state: 'down', cost: null, jobs: 1 });
-    expect(summarizeNodes([...nodes, gone])).toMatchObject({
+    expect(formatClusterTotals([...nodes, gone])).toMatchObject({
       'usable nodes': '3 of 4',
       'running jobs': '0',
     });

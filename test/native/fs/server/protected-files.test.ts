@@ -12,7 +12,7 @@ import {
 import { constants } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { loadPolicy } from '../../../../src/export-policy/path-access.ts';
+import { loadAccessCheck } from '../../../../src/export-policy/path-access.ts';
 import {
   encodeFetch,
   encodeNames,
@@ -163,7 +163,7 @@ test('agrees with the policy for snapshots and fetches', async () => {
   for (const name of names) write(name, name.endsWith('b') ? 0o600 : 0o644);
   chmodSync(at('.mail'), 0o700);
   await attacker.startCommand({}, [at('.ssh/a')]);
-  const policy = await loadPolicy(attacker.home, [at('.ssh/a')], attacker.home);
+  const policy = await loadAccessCheck(attacker.home, [at('.ssh/a')], attacker.home);
   for (const name of names)
     expect([policy(at(name), 'read'), policy(at(name), 'write')], name).toEqual([
       (await read(name)) === 0,

@@ -3,8 +3,8 @@
  * any time. The model sees only events and effects, never the state machine's own records.
  */
 import { assert, expect, test } from 'vitest';
-import type { CommandOptions } from '../../../../src/core/command/command-state.ts';
-import { createCommandState, step } from '../../../../src/core/command/life-cycle.ts';
+import type { LifeCycleOptions } from '../../../../src/core/command/command-state.ts';
+import { createCommandState, stepCommand } from '../../../../src/core/command/life-cycle.ts';
 import type { CommandEffect, CommandEvent } from '../../../../src/core/command/transition.ts';
 import { type Frame, isFinalFrame } from '../../../../src/core/wire/frame.ts';
 import { createRandom } from '../../../../tools/sim/random.ts';
@@ -14,7 +14,7 @@ import { defaultOptions, events, queued } from './scripts.ts';
 const { placed, failed, ended, exited, fenced, signal } = events;
 
 interface Model {
-  readonly options: CommandOptions;
+  readonly options: LifeCycleOptions;
   readonly observed: { localNode: string; replayObstacle?: string; refusal?: string };
   /** The possible results of the effect in progress. */
   results: readonly CommandEvent[];
@@ -100,7 +100,7 @@ function simulate(random: () => number): Model {
   function dispatch(event: CommandEvent): void {
     recordEvent(model, event);
     for (const part of [state, state.phase, state.history]) Object.freeze(part);
-    const next = step(state, event, model.observed);
+    const next = stepCommand(state, event, model.observed);
     state = next.state;
     for (const effect of next.effects) checkEffect(model, effect);
   }

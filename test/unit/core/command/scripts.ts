@@ -1,8 +1,8 @@
 /** The building blocks for table-driven tests of a command's state machine. */
 import { expect, test } from 'vitest';
-import type { CommandOptions, StartFailure } from '../../../../src/core/command/command-state.ts';
+import type { LifeCycleOptions, StartFailure } from '../../../../src/core/command/command-state.ts';
 import type { Fence } from '../../../../src/core/command/fence.ts';
-import { createCommandState, step } from '../../../../src/core/command/life-cycle.ts';
+import { createCommandState, stepCommand } from '../../../../src/core/command/life-cycle.ts';
 import type {
   CommandEffect,
   CommandEvent,
@@ -11,7 +11,7 @@ import type {
 import type { FinalFrame } from '../../../../src/core/wire/frame.ts';
 
 /** Events, mixed with the options and observations that apply from there on. */
-export type Script = readonly (CommandEvent | Script | Partial<CommandOptions & Observations>)[];
+export type Script = readonly (CommandEvent | Script | Partial<LifeCycleOptions & Observations>)[];
 
 /**
  * Defines a test for each row: a title, a script, and the result of its last event. A result is the
@@ -32,7 +32,7 @@ export function play(script: Script): { result: string; log: string[] } {
   const log: string[] = [];
   for (const item of (script as unknown[]).flat(10) as (CommandEvent | typeof settings)[]) {
     if ('type' in item) {
-      ({ state, effects } = step({ ...state, options: settings }, item, settings));
+      ({ state, effects } = stepCommand({ ...state, options: settings }, item, settings));
       log.push(...effects.filter(({ type }) => type === 'log').map(format));
     } else settings = { ...settings, ...item };
   }
@@ -50,7 +50,7 @@ function format(value: object): string {
 }
 
 /** The options of a plain `dsh COMMAND`. */
-export const defaultOptions: CommandOptions = {
+export const defaultOptions: LifeCycleOptions = {
   wait: undefined,
   detached: undefined,
   only: [],

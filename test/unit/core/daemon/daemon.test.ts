@@ -5,8 +5,8 @@
 import { describe, expect, it } from 'vitest';
 import { nodeId } from '../../../../src/core/cluster/cluster.ts';
 import { knownNodes } from '../../../../src/core/daemon/daemon.ts';
-import type { Table } from '../../../../src/core/state/report-table.ts';
-import { listNodes } from '../../../../src/core/placement/responses.ts';
+import type { ReportTable } from '../../../../src/core/state/report-table.ts';
+import { listNodeStatuses } from '../../../../src/core/placement/responses.ts';
 import { countLiveJobs } from '../../../../src/core/state/reservation-table.ts';
 import { getReport } from '../../../../tools/sim/table-report.ts';
 import {
@@ -25,7 +25,7 @@ function known(cluster: ReturnType<typeof createVirtualCluster>, name: string): 
 }
 
 /** Returns every node's load report, for comparison. */
-function contentsOf(table: Table): unknown {
+function contentsOf(table: ReportTable): unknown {
   return table.roster.nodes.map((_, nodeIndex) => getReport(table, nodeIndex, 1e9) ?? null);
 }
 
@@ -54,7 +54,7 @@ describe('the report table', () => {
   it('reports when a node was last seen, even after dropping it', () => {
     const cluster = createVirtualCluster({ nodes: four });
     const noteOf = (name: string, from: string): string | undefined =>
-      listNodes(
+      listNodeStatuses(
         cluster.states.get(from)!,
         { client: 0, constraints: unconstrained },
         cluster.nowMs(),

@@ -1,6 +1,6 @@
 /** Tests how a daemon lists published jobs together with its own placements. */
 import { assert, beforeEach, expect, test } from 'vitest';
-import { listJobs } from '../../../../src/core/daemon/job-list.ts';
+import { buildJobList } from '../../../../src/core/daemon/job-list.ts';
 import { FINISHED_JOBS_MAX } from '../../../../src/core/jobs/job-registry.ts';
 import { defaultConstraints } from '../../../../src/core/wire/constraints.ts';
 import type { JobReport } from '../../../../src/core/wire/control-report.ts';
@@ -13,7 +13,7 @@ beforeEach(() => {
   cluster = createVirtualCluster({ nodes: [{ name: 'h1' }] });
 });
 
-const list = (nowMs = 0) => listJobs(cluster.states.get('h1')!, nowMs);
+const list = (nowMs = 0) => buildJobList(cluster.states.get('h1')!, nowMs);
 const many = (length: number, fields: Partial<JobReport>) =>
   Array.from({ length }, (_, index) => ({ id: String(index), ...fields }));
 

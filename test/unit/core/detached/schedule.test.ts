@@ -1,13 +1,13 @@
 /** Tests which pending tasks compete for nodes. */
 import { expect, test } from 'vitest';
-import { formatTaskId, isFinished, type Job } from '../../../../src/core/detached/job.ts';
+import { formatTaskId, isTaskFinished, type Job } from '../../../../src/core/detached/job.ts';
 import { planSchedule } from '../../../../src/core/detached/schedule.ts';
 import { defaultConstraints } from '../../../../src/core/wire/constraints.ts';
 import { createFinder, createJob } from '../../../fixtures/fake-jobs.ts';
 
 const plan = (...jobs: Job[]) =>
   planSchedule(
-    jobs.filter(({ tasks }) => !tasks.every(isFinished)),
+    jobs.filter(({ tasks }) => !tasks.every(isTaskFinished)),
     createFinder(jobs),
     0,
   );

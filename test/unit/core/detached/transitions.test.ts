@@ -6,7 +6,7 @@ import {
   applyChange,
   checkTimeLimit,
   finishAttempt,
-  terminate,
+  requestTermination,
 } from '../../../../src/core/detached/transitions.ts';
 import type { AttemptResult } from '../../../../src/core/wire/job-service.ts';
 import { createJob } from '../../../fixtures/fake-jobs.ts';
@@ -51,7 +51,7 @@ test.each(results)(
 
 test('a task that exits with 0 after its time limit has failed', () => {
   const job = createJob(1, ['running']);
-  const task = terminate(job.tasks[0]!, 'timeout');
+  const task = requestTermination(job.tasks[0]!, 'timeout');
   expect(finishAttempt({ job, task }, results[0]!, 1, 1).state).toBe('failed');
 });
 

@@ -8,7 +8,7 @@ import {
   evaluateNode,
   hasFreeCpu,
 } from '../../../../src/core/placement/evaluate.ts';
-import { listNodes } from '../../../../src/core/placement/responses.ts';
+import { listNodeStatuses } from '../../../../src/core/placement/responses.ts';
 import {
   createVirtualCluster,
   unconstrained,
@@ -29,7 +29,7 @@ function createCluster(measurementOfH2: Partial<Measurement> = {}): VirtualClust
 
 function list(cluster: VirtualCluster, constraints = {}) {
   const request = { client: 1, constraints: { ...unconstrained, ...constraints } };
-  return listNodes(cluster.states.get('h1')!, request, cluster.nowMs());
+  return listNodeStatuses(cluster.states.get('h1')!, request, cluster.nowMs());
 }
 
 function evaluateH2(cluster: VirtualCluster, constraints = {}, isReserved = false) {

@@ -8,14 +8,20 @@ import {
   dropExpired,
   mergeReport,
   msSinceLastSeen,
-  type Table,
+  type ReportTable,
 } from '../../../../src/core/state/report-table.ts';
 import { encodeLoadReport } from '../../../../src/core/wire/load-report.ts';
 import { getReport } from '../../../../tools/sim/table-report.ts';
 
 const roster = createRoster(['h1', 'h2', 'h3'].map(defaultNode));
 
-function merge(table: Table, nodeIndex: number, sequence: number, ageMs = 0, nowMs = 0): boolean {
+function merge(
+  table: ReportTable,
+  nodeIndex: number,
+  sequence: number,
+  ageMs = 0,
+  nowMs = 0,
+): boolean {
   const report = {
     id: roster.nodes[nodeIndex]!.id,
     sequence,
@@ -37,11 +43,11 @@ function merge(table: Table, nodeIndex: number, sequence: number, ageMs = 0, now
 }
 
 /** Returns every node's report, for comparing tables. */
-function contents(table: Table): unknown {
+function contents(table: ReportTable): unknown {
   return roster.nodes.map((_, nodeIndex) => getReport(table, nodeIndex, 10_000));
 }
 
-function countKnown({ known }: Table): number {
+function countKnown({ known }: ReportTable): number {
   return known.filter(Boolean).length;
 }
 

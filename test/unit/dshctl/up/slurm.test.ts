@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
 import { projectDirectory } from '../../../../tools/lab/project-paths.ts';
 import { createClusterConfig } from '../../../../src/dshctl/setup/cluster-config.ts';
-import { startDaemon } from '../../../../src/dshctl/up/run-setup.ts';
+import { startDaemonOnHost } from '../../../../src/dshctl/up/run-setup.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 
 const directory = createTemporaryDirectory();
@@ -26,7 +26,7 @@ async function start(srun: string, timeoutMs = 60_000): Promise<string> {
     isLocal: false,
     isInSlurmJob: true,
   };
-  return startDaemon(host, { argv: [], timeoutMs }, { op: 'start', ...settings });
+  return startDaemonOnHost(host, { argv: [], timeoutMs }, { op: 'start', ...settings });
 }
 
 test('returns as soon as the job step has responded, without waiting for the step to exit', async () => {

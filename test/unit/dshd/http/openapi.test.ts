@@ -2,11 +2,11 @@
 import { generateSpecs } from 'hono-openapi';
 import { expect, test } from 'vitest';
 import { documentation } from '../../../../src/dshd/http/openapi.ts';
-import { createRoutes, type RouteSources } from '../../../../src/dshd/http/routes.ts';
+import { createApiRoutes, type RouteSources } from '../../../../src/dshd/http/routes.ts';
 
 test('docs/reference/openapi.json is up to date (npm run generate)', async () => {
   // No handler runs, so the routes need no data.
-  const document = await generateSpecs(createRoutes({} as RouteSources), { documentation });
+  const document = await generateSpecs(createApiRoutes({} as RouteSources), { documentation });
   const text = `${JSON.stringify(document, undefined, 2)}\n`;
   await expect(text).toMatchFileSnapshot('../../../../docs/reference/openapi.json');
 });
