@@ -275,7 +275,7 @@ export const mutations: readonly Mutation[] = [
   {
     description: 'a dispatcher never resends the requests for its pending jobs to the nodes',
     invariant: 'I10',
-    patches: [{ file: 'daemon.ts', find: 'refreshPendingJobs(context);', replace: '' }],
+    patches: [{ file: 'daemon/daemon.ts', find: 'refreshPendingJobs(context);', replace: '' }],
   },
   {
     description: 'a node ignores the CPUs of jobs that have a lock but no reservation',
