@@ -16,8 +16,9 @@ const shards = Array.from({ length: count }, async (_, index) => {
   const args = ['run', `--shard=${shard}`, '--reporter=blob', `--outputFile=${report}`];
   const result = await run(vitest, [...args, '--maxWorkers=1'], { cpus: 1, reject: false });
   // Failed tests belong in the merged report, but a missing shard would go unnoticed there.
-  if (result.kind !== 'exited' || !existsSync(report))
+  if (result.kind !== 'exited' || !existsSync(report)) {
     throw new Error(`shard ${shard} did not finish (${result.kind}): ${result.stderr}`);
+  }
   console.log(`shard ${shard} ran on ${result.node}`);
   return result.exitCode;
 });

@@ -131,6 +131,7 @@ async function compile(architecture) {
  */
 async function addPrograms(source, target, strip) {
   mkdirSync(target);
-  for (const program of programs)
+  for (const program of programs) {
     await execa`${strip} -o ${target}/${program} ${source}/${program}`;
+  }
 }

@@ -100,8 +100,9 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     },
     onPoll() {
       checkInstallation(listener.close);
-      if ([...clients].some((client) => client.getCommand()) || channels.isInUse())
+      if ([...clients].some((client) => client.getCommand()) || channels.isInUse()) {
         lastUsedMs = performance.now();
+      }
       const idleMs = performance.now() - lastUsedMs;
       const isUnused = clients.size === 0;
       const isUseful = channels.counts().channels > 0 || placer.isWatching();

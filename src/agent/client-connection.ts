@@ -76,18 +76,23 @@ export function serveClient(
 
   function onFrame(job: number, frame: Frame): void {
     waker?.onFrameFromClient(frame);
-    if (phase === 'hello') onHello(frame);
-    else if (phase === 'request') onRequest(job, frame);
-    else if (phase === 'command') {
+    if (phase === 'hello') {
+      onHello(frame);
+    } else if (phase === 'request') {
+      onRequest(job, frame);
+    } else if (phase === 'command') {
       if (frame.type === 'abandon') link.destroy();
       else if (frame.type === 'ping') link.send(job, { type: 'pong' });
       else command?.onFrame(frame);
-    } else if (isFinalFrame(frame)) command?.dispatch({ type: 'ended', frame });
+    } else if (isFinalFrame(frame)) {
+      command?.dispatch({ type: 'ended', frame });
+    }
   }
 
   function onHello(frame: Frame): void {
-    if (frame.type !== 'hello' || frame.version !== PROTOCOL_VERSION)
+    if (frame.type !== 'hello' || frame.version !== PROTOCOL_VERSION) {
       return reply(toRejection(`expected HELLO of protocol ${PROTOCOL_VERSION}`));
+    }
     phase = 'request';
     // If no request follows in this event loop iteration, the client is waiting for the agent's
     // HELLO.
@@ -136,8 +141,9 @@ type Reply = (frame: Frame) => void;
 /** Precedes RUN_LOCAL with the reason that a recipe client writes to the build log. */
 function withLocalReason({ locality: { recipeReason } }: JobRequest, reply: Reply): Reply {
   return (frame) => {
-    if (frame.type === 'run-local' && recipeReason)
+    if (frame.type === 'run-local' && recipeReason) {
       reply({ type: 'local-reason', name: recipeReason });
+    }
     reply(frame);
   };
 }

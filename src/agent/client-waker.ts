@@ -41,8 +41,9 @@ export function createClientWaker(pid: number): ClientWaker {
       if (frame.type === 'stopped') {
         cancel();
         mayBeStopped = pid !== 0;
-      } else if (mayBeStopped && (frame.type === 'continued' || isFinalFrame(frame)))
+      } else if (mayBeStopped && (frame.type === 'continued' || isFinalFrame(frame))) {
         timer ??= setInterval(continueIfStopped, POLL_INTERVAL_MS).unref();
+      }
     },
     onFrameFromClient(frame) {
       if (frame.type === 'signal' && frame.signal === constants.signals.SIGCONT) cancel();

@@ -35,8 +35,9 @@ let file: { readonly path: string; readonly levels: string[]; descriptor: number
  */
 export function openAgentLog(path: string, level: string): void {
   const levels = LEVELS.slice(0, LEVELS.indexOf(level) + 1);
-  if (levels.length === 0)
+  if (levels.length === 0) {
     throw new Error(`DSH_LOG_LEVEL is '${level}'; set it to one of ${LEVELS.join(', ')}`);
+  }
   orUndefined(() => (file = { path, levels, descriptor: openFile(path) }));
 }
 

@@ -13,8 +13,9 @@ export function formatOptions(values: object): string[] {
   return Object.entries(values).flatMap(([name, value]: [string, unknown]) => {
     const variants = options.filter((each) => each.attributeName() === name);
     if (!variants[0]) throw new TypeError(`unknown option ${name}`);
-    if (typeof value === 'boolean' && !variants[0].required)
+    if (typeof value === 'boolean' && !variants[0].required) {
       return variants.filter(({ negate }) => negate !== value).map(({ long }) => long!);
+    }
     return value === undefined ? [] : formatValue(variants[0], value);
   });
 }
@@ -24,8 +25,9 @@ function formatValue(option: Option, value: unknown): string[] {
   if (typeof value === 'string') return [`${long}=${value}`];
   if (typeof value === 'number') return [`${long}=${value}${/DURATION/.test(flags) ? 'ms' : ''}`];
   // Without --host, the command could run anywhere, which is the opposite of an empty list.
-  if (!Array.isArray(value) || (value.length === 0 && long === '--host'))
+  if (!Array.isArray(value) || (value.length === 0 && long === '--host')) {
     throw new TypeError(`invalid option ${option.attributeName()}: ${inspect(value)}`);
+  }
   const items = flags.includes(',...') && value.length > 0 ? [value.join(',')] : value;
   return items.flatMap((each) => formatValue(option, each));
 }
@@ -35,7 +37,8 @@ export function splitParameters<Options>(command: string, parameters: CommandPar
   const [args = [], options = {}] =
     parameters.length > 1 || Array.isArray(parameters[0]) ? parameters : [[], parameters[0]];
   const argv = [command, args].flat();
-  if (!argv.every((each) => ['string', 'number'].includes(typeof each)))
+  if (!argv.every((each) => ['string', 'number'].includes(typeof each))) {
     throw new TypeError(`expected strings as the command line: ${inspect(argv)}`);
+  }
   return { argv: argv.map(String), options: options as Options };
 }

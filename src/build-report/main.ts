@@ -37,7 +37,9 @@ createInterface(process.stdin).on('line', (line) => {
     process.stdout.write(
       `\t${isIdle ? '' : formatProgressLine(progress, nowMs - startMs, columns)}\n`,
     );
-  } else void finish({ ...progress, startMs, endMs: nowMs, localCpuMs: value }, hasSucceeded === 1);
+  } else {
+    void finish({ ...progress, startMs, endMs: nowMs, localCpuMs: value }, hasSucceeded === 1);
+  }
 });
 
 function readNewEvents(): void {
@@ -58,10 +60,11 @@ async function finish(build: FinishedBuild, hasSucceeded: boolean): Promise<void
 
 async function printSummary(build: FinishedBuild, hasSucceeded: boolean): Promise<void> {
   if (countFinished(build) === 0) {
-    if (hasSucceeded)
+    if (hasSucceeded) {
       print(
         'nothing was distributed: make, ninja and cargo ran no recipe, or only recursive ones (+)',
       );
+    }
     return;
   }
   print(formatSummary(build));

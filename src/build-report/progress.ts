@@ -54,8 +54,9 @@ export function applyEvent(progress: Progress, event: BuildEvent): void {
   const { active } = progress;
   const recipe = active.get(event.pid);
   progress.lastEventMs = event.atMs;
-  if (event.type === 'short') addTo(progress.finishedCounts, LOCAL_NODE, 1);
-  else if (event.type === 'submit') {
+  if (event.type === 'short') {
+    addTo(progress.finishedCounts, LOCAL_NODE, 1);
+  } else if (event.type === 'submit') {
     active.set(event.pid, { command: event.command, submittedMs: event.atMs });
     progress.activeMax = Math.max(progress.activeMax, active.size);
   } else if (event.type === 'start') {

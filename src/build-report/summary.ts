@@ -36,8 +36,9 @@ export function formatSummary(build: FinishedBuild): string {
   const cells = counts
     .slice(0, LISTED_NODES_MAX)
     .map(([node, count]) => `${formatNode(node)} ${count}`);
-  if (cells.length < counts.length)
+  if (cells.length < counts.length) {
     cells.push(formatCount(counts.length - cells.length, 'other node'));
+  }
   const elapsed = formatDuration(build.endMs - build.startMs);
   const cpu = formatDuration(build.localCpuMs + sumRemoteCpuMs(build));
   return `${formatCount(countFinished(build), 'recipe')} in ${elapsed} (${cpu} CPU): ${cells.join(', ')}`;
@@ -82,8 +83,9 @@ function explainCapacity({ activeMax }: FinishedBuild, nodes: ClusterNodes): str
   if (!nodes) return 'dshd is not running; create a cluster with dshctl up, or run dshctl doctor';
   const others = nodes.filter(({ self }) => !self);
   if (!others[0]) return 'the cluster has no other node, or all are excluded';
-  if (others.every(({ state }) => state !== 'ok'))
+  if (others.every(({ state }) => state !== 'ok')) {
     return `no other node is available (${others[0].name}: ${others[0].state}; see dshctl status)`;
+  }
   if (activeMax > Math.ceil(nodes.find(({ self }) => self)?.cpus ?? 1)) return undefined;
   return `the build ran at most ${formatCount(activeMax, 'recipe')} at a time`;
 }

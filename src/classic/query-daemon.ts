@@ -44,8 +44,9 @@ export async function chooseNode(address?: string, rankCommand?: string): Promis
  */
 async function findLocalDaemon(): Promise<DaemonAddress> {
   const link = await connectDaemon();
-  if (!link)
+  if (!link) {
     throw new Error('dshd is not running on the local node; start it, or name a host with -d');
+  }
   const { listen, statusPort, bestPort } = await link.about();
   link.close();
   return { host: listen ?? '127.0.0.1', statusPort, bestPort };

@@ -41,8 +41,9 @@ export const helpLayout: HelpConfiguration = {
 
   formatItem(term, termWidth, description, helper) {
     const width = Math.min(termWidth, TERM_COLUMNS_MAX);
-    if (term.length <= width)
+    if (term.length <= width) {
       return defaultHelp.formatItem.call(this, term, width, description, helper);
+    }
     return `  ${term}\n${defaultHelp.formatItem.call(this, '', width, description, helper)}`;
   },
 };

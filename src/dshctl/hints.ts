@@ -31,8 +31,9 @@ const durationPattern = /^[\d.]+(?:[smhd]|$)/;
 export function printHelp(program: string): void {
   if (program === 'dsh') return createDsh().outputHelp();
   // dsh's part of the help is useful even if make is not installed.
-  if (program === 'dsh-make')
+  if (program === 'dsh-make') {
     orUndefined(() => runProcessSync(['make', '--help'], { stdio: 'inherit' }));
+  }
   print(`${program === 'dsh-make' ? MAKE_USAGE : BUILD_USAGE}${BUILD_OPTIONS}`);
 }
 

@@ -168,8 +168,9 @@ function serveConnection(
     const decoded = decodeControlRequest(line);
     if (!decoded.ok) return writeError(socket, decoded.id, decoded.reason);
     const { request } = decoded;
-    if (!isAdmin && isAdministratorRequest(request))
+    if (!isAdmin && isAdministratorRequest(request)) {
       return writeError(socket, request.id, `${request.op}: ${ADMIN_ONLY}`);
+    }
     if ('id' in request) idsAwaitingResponse.add(request.id);
     if (request.op !== 'about') verifier.submit(request);
     else reply({ op: 'about', id: request.id, about: handlers.describe() });
@@ -189,9 +190,11 @@ function serveConnection(
       handle(bufferedLines[handled - 1]!);
     }
     bufferedLines = bufferedLines.slice(handled);
-    if (splitter.error !== undefined) socket.destroy();
-    else if (bufferedLines.length === 0) socket.resume();
-    else {
+    if (splitter.error !== undefined) {
+      socket.destroy();
+    } else if (bufferedLines.length === 0) {
+      socket.resume();
+    } else {
       socket.pause();
       if (isReady()) setImmediate(handleLines);
     }
@@ -229,8 +232,9 @@ function createSocketDirectory(path: string): void {
 /** Creates the socket's directory, and removes a stale socket left by a daemon that has exited. */
 async function prepareSocketPath(path: string): Promise<void> {
   const create = () => createSocketDirectory(dirname(path));
-  if (!existsSync(dirname(path)))
+  if (!existsSync(dirname(path))) {
     explainErrors(`cannot create ${dirname(path)}`, create, 'choose another with --socket');
+  }
   const found = lstatSync(path, { throwIfNoEntry: false });
   if (!found?.isSocket()) return;
   const probe = connect(path);

@@ -133,8 +133,9 @@ async function assemble(
 
   return async () => {
     const reloaded = await readSettings(options, log).catch((error: Error) => error);
-    if (reloaded instanceof Error)
+    if (reloaded instanceof Error) {
       return log(`${reloaded.message}; keeping the old cluster and keys`);
+    }
     settings = reloaded;
     peers.configure();
     log(`reloaded the cluster file and keys: ${describeSettings(options, settings)}`);

@@ -116,8 +116,9 @@ function receive(state: DiscovererState, handshake: Handshake, source: string): 
   const context = state.getHandshakeContext();
   const reaction = receiveDescription(discovery, handshake, source, context.nowMs);
   // Respond first, so that the peer knows the local node before it receives gossip from it.
-  if (reaction.shouldRespond)
+  if (reaction.shouldRespond) {
     udp.sendTo(source, continueHandshake(context, handshake, description));
+  }
   if (reaction.warning !== undefined) warnOnce(state, reaction.warning);
   if (!reaction.admitted) return;
   state.log(`discovered node ${reaction.admitted.name} at ${source}`);

@@ -92,8 +92,9 @@ export function createEngine(engineOptions: EngineOptions): Engine {
     if (isInUseNow && !wasInUse) onIdleEnd();
     wasInUse = isInUseNow;
     scheduleWakeup();
-    if (needsLocks(state))
+    if (needsLocks(state)) {
       dispatch({ type: 'locks-read', locks: readLocks(poolOf(state.cluster.self)) });
+    }
     return response;
   }
 

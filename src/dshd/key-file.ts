@@ -64,8 +64,9 @@ function checkFile(file: string, descriptor: number): void {
     const fix = `chown ${process.getuid!()} ${file}`;
     throw new Error(`key file ${file}: it belongs to user ${uid}, who could change it: ${fix}`);
   }
-  if (size > FILE_BYTES_MAX)
+  if (size > FILE_BYTES_MAX) {
     throw new Error(`key file ${file}: longer than ${FILE_BYTES_MAX} bytes`);
+  }
 }
 
 function parseKeys(file: string, text: string): readonly Key[] {
@@ -84,8 +85,9 @@ function parseKeys(file: string, text: string): readonly Key[] {
     if (keys.length === KEYS_MAX) throw new Error(`${location}: more than ${KEYS_MAX} keys`);
     keys.push({ id, secret: Buffer.from(match[2]!, 'hex') });
   }
-  if (keys.length === 0)
+  if (keys.length === 0) {
     throw new Error(`key file ${file}: contains no key; generate one with dshd keygen`);
+  }
   return keys;
 }
 

@@ -79,8 +79,9 @@ export async function openNetwork(options: NetworkOptions): Promise<Network> {
   /** Starts the UDP handshake with a node, unless UDP already reaches that node. */
   function retryUdp(node: number): void {
     const address = udp.addressOf(node);
-    if (address !== undefined && (routeOf(node) ?? 'udp') !== 'udp')
+    if (address !== undefined && (routeOf(node) ?? 'udp') !== 'udp') {
       udp.sendTo(address, startHandshake(options.getHandshakeContext(), node));
+    }
   }
 
   return {
@@ -92,8 +93,9 @@ export async function openNetwork(options: NetworkOptions): Promise<Network> {
       const address = udp.addressOf(to);
       if (route === 'ssh' || address === undefined) return;
       // Without a known route, UDP is tried too, unless the address has proved to be another node's.
-      if (route === 'udp' || !isAddressInUse(routes, address, performance.now()))
+      if (route === 'udp' || !isAddressInUse(routes, address, performance.now())) {
         udp.sendTo(address, bytes);
+      }
     },
     setPeers(peers) {
       routes = createRoutes(peers, routes);
@@ -129,6 +131,7 @@ function receiveDatagram(
   if (route) recordHandshake(route, handshake.step, source, context.nowMs);
   // Respond to the address that gossip goes to, which may differ from `source`.
   const address = from === undefined ? undefined : udp.addressOf(from);
-  if (address !== undefined && handshake.step < LAST_STEP)
+  if (address !== undefined && handshake.step < LAST_STEP) {
     udp.sendTo(address, continueHandshake(context, handshake));
+  }
 }

@@ -48,10 +48,13 @@ export function createUserVerifier(
     peer = await identifyPeer(socket, path);
     isBusy = false;
     if (socket.destroyed) return;
-    if (peer || !needsAccount(request)) handlers.forward(applyPeerUser(request, peer));
-    else if ('id' in request)
+    if (peer || !needsAccount(request)) {
+      handlers.forward(applyPeerUser(request, peer));
+    } else if ('id' in request) {
       handlers.reply({ op: 'refused', id: request.id, reason: UNIDENTIFIED });
-    else socket.destroy();
+    } else {
+      socket.destroy();
+    }
     handlers.onIdle();
   }
 

@@ -142,10 +142,12 @@ function findDiscoveryProblem(
   keys: readonly Key[],
 ): string | undefined {
   if (trustsNetwork) return 'requires a cluster key: remove --auth none, or list the nodes instead';
-  if (keys.length === 0)
+  if (keys.length === 0) {
     return `requires a cluster key: run dshd keygen ${keyFile} and copy that file to all nodes`;
-  if (listen?.includes(':') && listen !== '::')
+  }
+  if (listen?.includes(':') && listen !== '::') {
     return `requires IPv4: remove --listen ${listen}, or use an IPv4 address`;
+  }
   if (isDescribable(self)) return undefined;
   return `requires a valid node name and at most ${SETTINGS_BYTES_MAX} bytes of settings: rename '${self.name}' with --name, or shorten its line`;
 }

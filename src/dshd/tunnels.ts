@@ -105,8 +105,9 @@ export async function acceptTunnels(options: TunnelOptions): Promise<Tunnels> {
     send: (to, bytes) => send(state, to, bytes),
     closeUnused(nowMs) {
       releaseWaitingClients(state);
-      for (const tunnel of state.openTunnels)
+      for (const tunnel of state.openTunnels) {
         if (!isNeeded(state, tunnel, nowMs)) tunnel.socket.destroy();
+      }
     },
     close() {
       server.close();
@@ -142,11 +143,15 @@ function handleLine(state: TunnelState, tunnel: Tunnel, line: string): void {
   const [keyword, value = ''] = decodeTunnelLine(line) ?? [];
   const { socket } = tunnel;
   tunnel.linesSinceValidPacket += 1;
-  if (tunnel.linesSinceValidPacket > LINES_WITHOUT_PACKET_MAX) socket.destroy();
-  else if (keyword === 'packet') receivePacket(state, tunnel, Buffer.from(value, 'base64'));
-  else if (keyword === 'again') handleDisconnect(state, tunnel);
-  else if (keyword === 'login') tunnel.login = value;
-  else if (keyword === 'node' && tunnel.claimedNode === undefined) {
+  if (tunnel.linesSinceValidPacket > LINES_WITHOUT_PACKET_MAX) {
+    socket.destroy();
+  } else if (keyword === 'packet') {
+    receivePacket(state, tunnel, Buffer.from(value, 'base64'));
+  } else if (keyword === 'again') {
+    handleDisconnect(state, tunnel);
+  } else if (keyword === 'login') {
+    tunnel.login = value;
+  } else if (keyword === 'node' && tunnel.claimedNode === undefined) {
     if (isLoggingIn(tunnel)) tunnel.lastActiveMs = performance.now();
     tunnel.claimedNode = Number(value);
     writeOrDrop(socket, encodeTunnelLine('node', state.self));

@@ -34,8 +34,9 @@ export function readCommandContext(command: Uint8Array, directory: string): Comm
   for (const bytes of environment) {
     const entry = utf8Decoder.decode(bytes);
     const name = entry.slice(0, entry.indexOf('='));
-    if (treeVariable.test(name) || otherVariable.test(name) || Object.hasOwn(relocations, name))
+    if (treeVariable.test(name) || otherVariable.test(name) || Object.hasOwn(relocations, name)) {
       variables[name] = entry.slice(name.length + 1);
+    }
   }
   const words = argv.slice(0, LAUNCHER_WORDS_MAX).map((each) => Buffer.from(each).toString());
   return {
@@ -66,8 +67,9 @@ function findProgramName([program = '', ...args]: readonly string[]): string {
   }
   if (!['uv', 'pixi', 'poetry'].includes(name) || args[0] !== 'run') return name;
   let start = 1;
-  while (args[start]?.startsWith('-'))
+  while (args[start]?.startsWith('-')) {
     start += LAUNCHER_OPTION_WITH_VALUE.test(args[start]!) ? 2 : 1;
+  }
   return findProgramName(args.slice(start));
 }
 

@@ -82,8 +82,9 @@ export function createRuleFinder(home: string, timeoutMs = FILE_TIMEOUT_MS): Rul
       allowRules: await findAllowRules(allowedPaths, home),
     };
     const pathsKey = JSON.stringify(paths);
-    if (entry.survey !== survey || entry.pathsKey !== pathsKey)
+    if (entry.survey !== survey || entry.pathsKey !== pathsKey) {
       Object.assign(entry, { survey, pathsKey, rules: deriveRules(context, home, survey, paths) });
+    }
     return entry.rules!;
   };
 }
@@ -129,8 +130,9 @@ function deriveRules(
 
 /** Returns the enclosing repository. It matters only as far as it lies in a private tree. */
 async function findWorkingTree(directory: string, survey: Survey): Promise<string> {
-  for (let path = directory; isPrivate(survey, path); path = dirname(path))
+  for (let path = directory; isPrivate(survey, path); path = dirname(path)) {
     if (await probeForGrant(`${path}/.git`, lstat)) return path;
+  }
   return directory;
 }
 

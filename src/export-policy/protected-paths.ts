@@ -238,8 +238,9 @@ async function followLink(scan: Scan, { from, to }: Alias): Promise<void> {
   scan.findings.rules.push(...toRules('read-only', links).map((rule) => ({ ...rule, from })));
   const stats = await probe(scan, { from, to: target }, (path) => lstat(path));
   // Links can form a cycle, so the depth is limited.
-  if (stats && from.split('/').length < scan.home.split('/').length + DEPTH_MAX)
+  if (stats && from.split('/').length < scan.home.split('/').length + DEPTH_MAX) {
     await scanEntry(scan, { from, to: target }, stats.isDirectory(), scan.rules);
+  }
 }
 
 /**

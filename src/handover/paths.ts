@@ -40,8 +40,9 @@ export function isSharedWithNode(
 ): boolean {
   const local = identify(path);
   if (!local || !remote) return false;
-  if (!local.isNetwork)
+  if (!local.isNetwork) {
     return !remote.isNetwork && local.ino === remote.ino && local.ctimeMs === remote.ctimeMs;
+  }
   // NFS caches times, whereas sshfs rounds them and invents inode numbers.
   return local.ino === remote.ino || Math.abs(local.mtimeMs - remote.mtimeMs) < 1000;
 }

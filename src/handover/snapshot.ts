@@ -54,12 +54,14 @@ export async function planSnapshot(request: Request): Promise<Snapshot> {
     ({ name }) => !environments.some((each) => isWithin(`${root}/${name}`, each.root)),
   );
   // An environment such as .venv stays reachable under its name.
-  for (const { root: version } of environments.filter((each) => isWithin(each.root, root)))
+  for (const { root: version } of environments.filter((each) => isWithin(each.root, root))) {
     entries.push({ name: relative(root, version), kind: 'link', size: 0, version });
-  if (environments.some((each) => isWithin(root, each.root)))
+  }
+  if (environments.some((each) => isWithin(root, each.root))) {
     throw new Error(
       `the project ${root} is inside the active environment; move it, or deactivate that`,
     );
+  }
   const project = toTree(findRealPath(alias) === root ? alias : root, entries);
   checkSize(project, environments);
   return { project, environments, python, policy };
@@ -67,16 +69,18 @@ export async function planSnapshot(request: Request): Promise<Snapshot> {
 
 /** Lists an environment, without its bytecode. */
 export function listEnvironment(prefix: string): Tree {
-  if (!existsSync(prefix))
+  if (!existsSync(prefix)) {
     throw new Error(`the active environment ${prefix} is gone; deactivate it`);
+  }
   return toTree(prefix, listTree(prefix, '.', UNVERSIONED));
 }
 
 function toTree(alias: string, entries: readonly Entry[]): Tree {
   const root = realpathSync(alias);
   const links = entries.flatMap(({ name, kind, version: text }) => {
-    if (kind !== 'link' || (text[0] !== '/' && !join(dirname(name), text).startsWith('..')))
+    if (kind !== 'link' || (text[0] !== '/' && !join(dirname(name), text).startsWith('..'))) {
       return [];
+    }
     return [[name, findRealPath(`${root}/${name}`) ?? resolve(root, dirname(name), text)] as const];
   });
   return { root, alias, entries, links };
@@ -92,8 +96,9 @@ export function nameEnvironments({ environments }: Snapshot, inputs: unknown): s
 
 function checkSize(project: Tree, environments: readonly Tree[]): void {
   const limitBytes = parseSizeBytes(process.env['DSH_SNAPSHOT_LIMIT'] || '16G');
-  if (!limitBytes)
+  if (!limitBytes) {
     throw new Error('DSH_SNAPSHOT_LIMIT: expected a size such as 50G, and at least 1M');
+  }
   const totalBytes = sumSizes([project, ...environments].flatMap(({ entries }) => entries));
   if (totalBytes <= limitBytes) return;
   const sizes = new Map(environments.map(({ root, entries }) => [root, sumSizes(entries)]));

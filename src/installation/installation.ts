@@ -36,10 +36,12 @@ export function readInstallationTimeMs(directory = dirname(process.argv[1]!)): n
  * @throws A one-line error that names the fix.
  */
 export function checkPlatform(system: string, architecture: string): void {
-  if (system !== 'Linux')
+  if (system !== 'Linux') {
     throw new Error(`the host runs ${system}, but dsh needs Linux; use plain ssh, or a Linux VM`);
-  if (/^\w+$/.test(architecture) && existsSync(`${installationRoot()}/dist/${architecture}/dsh`))
+  }
+  if (/^\w+$/.test(architecture) && existsSync(`${installationRoot()}/dist/${architecture}/dsh`)) {
     return;
+  }
   const build = 'build dsh on that host with make && make install';
   const fix = ['x86_64', 'aarch64'].includes(architecture)
     ? `install dsh locally from the release archive, which has them, or ${build}`

@@ -107,8 +107,9 @@ export function getClusterDirectories(
   scope: ClusterDirectories['scope'],
   id?: string,
 ): ClusterDirectories {
-  if (scope === 'system')
+  if (scope === 'system') {
     return { scope, config: '/etc/dsh', runtime: '/run/dsh', isDefault: true };
+  }
   const suffix = id === undefined ? '' : `/clusters/${id}`;
   const runtime = privatePaths.temporary() + suffix;
   const config = scope === 'home' ? `${homedir()}/${HOME_CONFIG_DIRECTORY}${suffix}` : runtime;

@@ -36,8 +36,9 @@ export function checkCaller(service: Service, caller: Caller): void {
     );
   }
   const { pid } = caller;
-  if (isIncompatible || hasMorePrivileges(pid) || readCallerInstallationTimeMs(pid) > installedMs)
+  if (isIncompatible || hasMorePrivileges(pid) || readCallerInstallationTimeMs(pid) > installedMs) {
     commitAndExit(service);
+  }
   exitIfUnableToStartJobs(service, caller);
 }
 

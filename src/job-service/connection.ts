@@ -105,8 +105,9 @@ function handleChannelRequest(
   request: JobServiceRequest,
   taskNumber: number,
 ): unknown {
-  if (['list', 'wait', 'change'].includes(request.op))
+  if (['list', 'wait', 'change'].includes(request.op)) {
     return handleRequest(service, client, key, request);
+  }
   const { job, task } = findTasks(String(taskNumber), service.store.find)[0]!;
   if (request.op === 'output') {
     service.store.update(job, { ...task, outputPath: request.path });
@@ -114,8 +115,9 @@ function handleChannelRequest(
   }
   const own = service.store.readLaunch(job);
   if (request.op === 'describe') return { job: { ...job, tasks: [task] }, script: own.script };
-  if (request.op !== 'submit' || request.submission.batch?.owner)
+  if (request.op !== 'submit' || request.submission.batch?.owner) {
     throw new Error('use sbatch to start a job from inside another job');
+  }
   return submitJob(service, client, key, {
     ...request,
     launch: inheritSessionVariables(request.launch, own),
@@ -139,6 +141,7 @@ export function serveJobChannel(service: Service, report: SupervisorReport): voi
   const output = new Socket({ fd: open(channel[1]!, constants.O_WRONLY), readable: false });
   service.channels.set(task, output);
   serveConnection(service, input, output, task);
-  if (service.dispatches.get(task)?.supervisorPid !== supervisorPid)
+  if (service.dispatches.get(task)?.supervisorPid !== supervisorPid) {
     output.write(`\n${encodeResponse(RESET_KEY, null)}`);
+  }
 }

@@ -40,10 +40,11 @@ export function openJobDatabase(path: string): Database {
     PRAGMA secure_delete = ON`);
   const version = readPragma(database, 'user_version');
   if (version > migrations.length) throw new Error('a newer version of dsh has written it');
-  for (let next = version; next < migrations.length; next += 1)
+  for (let next = version; next < migrations.length; next += 1) {
     transact(database, () =>
       database.exec(`${migrations[next]}; PRAGMA user_version = ${next + 1}`),
     );
+  }
   return database;
 }
 

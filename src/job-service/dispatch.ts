@@ -27,11 +27,13 @@ const maintenance = createClusterMaintenance({});
 /** Acts on the latest schedule. */
 export function updateDispatches(service: Service): void {
   const { schedule, dispatches } = service;
-  for (const { job, task } of schedule.unsatisfiable)
+  for (const { job, task } of schedule.unsatisfiable) {
     giveUp(service, { job, task }, schedule.explain(job, task).text, job.ifUnsatisfiable);
+  }
   const diskProblem = schedule.candidates.length > 0 && findDiskProblem(service);
-  if (diskProblem)
+  if (diskProblem) {
     service.schedule = { ...schedule, explain: () => ({ kind: 'error', text: diskProblem }) };
+  }
   const candidates = schedule.candidates.filter(({ task }) => !diskProblem || task.supervisor);
   const wanted = new Set(candidates.map(({ task }) => task.number));
   for (const number of dispatches.keys()) if (!wanted.has(number)) endDispatch(service, number);
@@ -65,8 +67,9 @@ export function endDispatch({ dispatches }: Service, number: number): void {
 
 /** Lets the next cycle repeat the refused requests. Repeating them together preserves their order. */
 export function retryRefusedDispatches({ dispatches }: Service): void {
-  for (const dispatch of dispatches.values())
+  for (const dispatch of dispatches.values()) {
     if (dispatch.state === 'refused') dispatch.state = 'new';
+  }
 }
 
 function advance(service: Service, candidate: JobTask): void {
@@ -80,14 +83,15 @@ function advance(service: Service, candidate: JobTask): void {
   service.dispatches.set(task.number, dispatch);
   if (dispatch.state === 'launched' || task.supervisor) return;
   if (dispatch.state === 'queued') stopOrphans(service, job, ORPHAN_INTERVAL_MS);
-  if (dispatch.state === 'placed' || (dispatch.state === 'new' && !job.constraints.wait))
+  if (dispatch.state === 'placed' || (dispatch.state === 'new' && !job.constraints.wait)) {
     startSupervisor(task.number, dispatch);
-  else if (isOverdue(candidate, dispatch))
+  } else if (isOverdue(candidate, dispatch)) {
     giveUp(service, candidate, `--wait has expired: ${dispatch.reason}`, 'failed');
-  else if (dispatch.state === 'new')
+  } else if (dispatch.state === 'new') {
     requestNode(service, candidate, dispatch).catch((error: unknown) => {
       Object.assign(dispatch, { state: 'refused', reason: describeError(error) });
     });
+  }
 }
 
 function isOverdue({ job, task }: JobTask, { sinceMs }: Dispatch): boolean {

@@ -15,8 +15,9 @@ import { handleReport } from './supervision.ts';
 export function serveFrames(service: Service, client: Socket): void {
   async function serve(job: number, frame: Frame): Promise<void> {
     const response = await handleFrame(service, client, frame).catch(describeRejection);
-    if (response)
+    if (response) {
       link.send(job, { type: 'job-response', fields: encodeFields(jobResponseFields, response) });
+    }
   }
   const link = createFrameLink(client, client, {
     onFrame: (job, frame) => void serve(job, frame),
@@ -29,8 +30,9 @@ async function handleFrame(
   client: Socket,
   frame: Frame,
 ): Promise<JobResponse | undefined> {
-  if (frame.type === 'request')
+  if (frame.type === 'request') {
     return submitDetachedJob(service, client, unwrap(decodeRequest(frame.fields)));
+  }
   if (frame.type !== 'job-report') return undefined;
   const report = unwrap(decodeJobReport(frame.fields));
   if (report.channel.length > 0 && !report.result) serveJobChannel(service, report);

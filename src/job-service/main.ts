@@ -99,11 +99,13 @@ function tick(): void {
   if (ticks % POLL_TICKS === 0) void pollNodes(service);
   ticks += 1;
   // A daemon shows unfinished jobs only while the service runs.
-  if (listActiveCopies(service).some((job) => getDaemon(service, job).published))
+  if (listActiveCopies(service).some((job) => getDaemon(service, job).published)) {
     lastBusyTick = ticks;
+  }
   const isIdle = ticks > lastBusyTick + IDLE_TICKS && clients.size === 0 && !isCycleDue;
-  if (isIdle || ticks % CLEANUP_TICKS === 0)
+  if (isIdle || ticks % CLEANUP_TICKS === 0) {
     runStep(() => removeExpired(service.store, Date.now()));
+  }
   if (isIdle) {
     rmSync(JOB_FRAME_SOCKET);
     rmSync(jobFiles.socket);

@@ -50,8 +50,9 @@ function sendChanges(daemon: DaemonSession, link: DaemonLink, rows: readonly Job
   );
   const removed = [...previous.keys()].filter((id) => !versions.has(id));
   // A rerun task may still have a finished row, for example from an earlier service.
-  for (const each of listTasks(changed.filter(({ group }) => group).map(({ job }) => job)))
+  for (const each of listTasks(changed.filter(({ group }) => group).map(({ job }) => job))) {
     if (each.task.state === 'pending' && each.task.changeKey) removed.push(formatTaskId(each));
+  }
   if (changed.length + removed.length > 0) link.publish(user, changed.map(toPublicReport), removed);
   daemon.published = { link, versions };
 }

@@ -34,8 +34,9 @@ export function queryJobs(service: Service, query: Query, freshSinceMs = 0): Job
 }
 
 function annotate(service: Service, { job, task }: JobTask, freshSinceMs: number): Task {
-  if (job.source && job.copiedMs! < freshSinceMs && !isTaskFinished(task))
+  if (job.source && job.copiedMs! < freshSinceMs && !isTaskFinished(task)) {
     return { ...task, disconnectedMs: job.copiedMs };
+  }
   if (job.source || task.state !== 'pending') return task;
   const dispatch = service.dispatches.get(task.number);
   if (!dispatch) return { ...task, pendingReason: service.schedule.explain(job, task) };

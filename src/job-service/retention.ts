@@ -26,8 +26,9 @@ export function removeExpired(store: JobStore, nowMs: number): void {
     store,
     store.listFinishedBefore(nowMs - RETENTION_MS).filter((job) => !needed.has(job)),
   );
-  for (const job of store.copies.values())
+  for (const job of store.copies.values()) {
     if (job.copiedMs! < nowMs - RETENTION_MS) store.removeCopy(job);
+  }
   store.evictFinished();
   store.eraseDeleted();
 }

@@ -14,8 +14,9 @@ export const sandbox = identifySandbox();
 
 /** bubblewrap, Apptainer and unshare map a single user ID, whereas a host or a container has many. */
 function identifySandbox(): string | undefined {
-  if (!/^\s*\d+\s+\d+\s+1\s*$/.test(readProcessFile(process.pid, 'uid_map') ?? ''))
+  if (!/^\s*\d+\s+\d+\s+1\s*$/.test(readProcessFile(process.pid, 'uid_map') ?? '')) {
     return undefined;
+  }
   const mounts = [...readLocalMounts().mounts].map(([point, { root }]) => [point, root]);
   return createHash('sha256').update(JSON.stringify(mounts)).digest('base64');
 }

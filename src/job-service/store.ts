@@ -50,8 +50,9 @@ export class JobStore {
 
   /** Returns the jobs that have an unfinished task, oldest first. */
   listUnfinished(): Job[] {
-    for (const job of this.#unfinished)
+    for (const job of this.#unfinished) {
       if (job.tasks.every(isTaskFinished)) this.#unfinished.delete(job);
+    }
     return [...this.#unfinished].toSorted((a, b) => a.id - b.id);
   }
 
@@ -125,8 +126,9 @@ export class JobStore {
   commit(): void {
     if (this.#dirty.size === 0) return;
     transact(this.#database, () => {
-      for (const [number, job] of this.#dirty)
+      for (const [number, job] of this.#dirty) {
         this.#write(job, job.tasks[number - job.tasks[0]!.number]!);
+      }
     });
     this.#dirty.clear();
   }
@@ -164,8 +166,9 @@ export class JobStore {
   /** Evicts finished jobs from the cache. So do not hold a `Job` across an `await`. */
   evictFinished(): void {
     this.commit();
-    for (const { id, tasks } of this.#cache.values())
+    for (const { id, tasks } of this.#cache.values()) {
       if (tasks.every(isTaskFinished)) this.#cache.delete(id);
+    }
   }
 
   #load(id: number): Job | undefined {

@@ -39,8 +39,9 @@ export async function submitJob(
   if (isKnownToQueue(service, store.find(id)!)) return id;
   await waitForCycle(service, client, () => !isStarting(service, store.find(id)!));
   // The user has interrupted the submission, and does not expect a job to start.
-  if (client.destroyed)
+  if (client.destroyed) {
     await changeTasks(service, client, key, { ids: [String(id)], change: 'cancel' });
+  }
   const rejection = findRejection(service, store.find(id)!);
   if (!rejection) return id;
   removeJobs(store, [store.find(id)!]);
@@ -56,10 +57,11 @@ async function addJob(service: Service, key: string, { submission, launch }: New
   const home = (submission.batch || submission.hasSnapshot) && getVariable(launch, 'HOME');
   let id = 0;
   // Another submission may take the claimed IDs meanwhile.
-  while (id < store.getNextId())
+  while (id < store.getNextId()) {
     id = home
       ? await claimSharedIds(home, store.getNextId(), 1 + (indices?.length ?? 0))
       : store.getNextId();
+  }
   const task = { state: 'pending', earlierAttempts: [], isHeld: submission.isHeld } as const;
   const job = {
     ...submission,
@@ -76,8 +78,9 @@ async function addJob(service: Service, key: string, { submission, launch }: New
     ],
   };
   if (!store.findByKey(key)) store.add(job, launch);
-  if (launch.environment.some(isCredential))
+  if (launch.environment.some(isCredential)) {
     service.credentials = launch.environment.filter(isCredential);
+  }
   return store.findByKey(key)!;
 }
 
@@ -85,19 +88,22 @@ function validateJob(
   service: Service,
   { submission: { array, dependency }, launch }: NewJob,
 ): void {
-  if (array !== undefined && !parseArray(array))
+  if (array !== undefined && !parseArray(array)) {
     throw new Error(`--array ${array}: expected ${ARRAY_SYNTAX}`);
+  }
   const conditions = parseDependency(dependency);
-  if (!conditions)
+  if (!conditions) {
     throw new Error(
       `dependency ${dependency}: expected a job ID such as 17, or a condition such as afterany:17`,
     );
+  }
   const missing = conditions.find(
     ({ jobId }) => jobId && findTasks(jobId, service.store.find).length === 0,
   );
   if (missing) throw new Error(`dependency ${dependency}: no such job ${missing.jobId}`);
-  if (!getLogLimit(launch))
+  if (!getLogLimit(launch)) {
     throw new Error('DSH_LOG_LIMIT: expected a size such as 100M, and at least 1M');
+  }
   const problem = findDiskProblem(service);
   if (problem) throw new Error(`${problem}; free some space`);
 }
@@ -121,8 +127,9 @@ function findRejection({ dispatches }: Service, { tasks }: Job): AttemptResult |
     tasks.some(
       ({ supervisor, node, earlierAttempts }) => supervisor || node || earlierAttempts.length > 0,
     )
-  )
+  ) {
     return undefined;
+  }
   const { number, retry, result = retry?.cause } = tasks[0]!;
   const dispatch = dispatches.get(number);
   if (dispatch?.state === 'refused') return notStarted(dispatch.reason);

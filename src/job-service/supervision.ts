@@ -68,10 +68,13 @@ export async function handleReport(
   const { cpuMs, peakMemoryBytes } = report;
   adopted.usage = peakMemoryBytes > 0 ? { cpuMs, peakMemoryBytes } : undefined;
   const current = { job: found.job, task: applyReport(adopted, report) };
-  if (report.result) finish(service, current, report.result);
-  else if (JSON.stringify(current.task) !== JSON.stringify(found.task))
+  if (report.result) {
+    finish(service, current, report.result);
+  } else if (JSON.stringify(current.task) !== JSON.stringify(found.task)) {
     service.store.update(current.job, current.task);
-  else if (report.clientPid !== 0) return undefined;
+  } else if (report.clientPid !== 0) {
+    return undefined;
+  }
   if (report.node || adopted.termination) service.wake();
   if (report.clientPid !== 0 && !report.result) return undefined;
   await waitForCycle(service, client, () => service.commitError === undefined);
@@ -132,13 +135,15 @@ function measureLog(number: number): number {
 /** Ends the attempts whose supervisor has died, and cancels the jobs whose srun has. */
 export function checkProcesses(service: Service): void {
   const jobs = service.store.listUnfinished();
-  for (const job of jobs.filter(({ batch }) => batch?.owner && !isAlive(batch.owner)))
+  for (const job of jobs.filter(({ batch }) => batch?.owner && !isAlive(batch.owner))) {
     service.store.update(job, applyChange({ job, task: job.tasks[0]! }, 'cancel', Date.now())!);
+  }
   for (const { job, task } of listSupervised(jobs)) {
     const { supervisor, client } = task;
     // A client that has lost its supervisor cancels its command, and must be gone before any retry.
-    if (supervisor!.bootId === bootId && (isAlive(supervisor!) || (client && isAlive(client))))
+    if (supervisor!.bootId === bootId && (isAlive(supervisor!) || (client && isAlive(client)))) {
       continue;
+    }
     const message = 'the submitting node was rebooted, or the supervisor was killed';
     finish(service, { job, task }, { kind: 'unknown', status: exitStatuses.lost, message });
   }
@@ -146,8 +151,9 @@ export function checkProcesses(service: Service): void {
 
 function listSupervised(jobs: readonly Job[]): JobTask[] {
   const found: JobTask[] = [];
-  for (const job of jobs)
+  for (const job of jobs) {
     for (const task of job.tasks) if (task.supervisor) found.push({ job, task });
+  }
   return found;
 }
 
@@ -162,8 +168,9 @@ export function sendDueSignals(service: Service, jobs: readonly Job[]): void {
     const { termination } = task;
     const action = checkTimeLimit({ job, task }, nowMs);
     if (action === 'timeout') update(job, requestTermination(task, 'timeout'));
-    if (action === 'warn' && sendSignal(service, { job, task }, job.batch!.warning!))
+    if (action === 'warn' && sendSignal(service, { job, task }, job.batch!.warning!)) {
       update(job, { ...task, isWarned: true });
+    }
     const signal = termination?.signal === SIGTERM ? CANCEL_SIGNAL : termination?.signal;
     if (termination && signal && signalClient(task, signal)) {
       if (readProcess(task.client!.pid)?.state === 'T') signalProcess(task.client!, 'SIGCONT');
@@ -197,8 +204,9 @@ export async function changeTasks(
   const isSignal = typeof change === 'object' && !change.cancels;
   const isReachable = ({ job, task }: JobTask): boolean =>
     !job.batch || task.state !== 'running' || service.channels.has(task.number);
-  if (isSignal)
+  if (isSignal) {
     await waitForCycle(service, client, () => selectTasks(service, ids).every(isReachable));
+  }
   const changed = selectTasks(service, ids).filter(({ job, task }) => {
     if (task.changeKey === key) return true;
     const next = applyChange({ job, task }, change, Date.now());
@@ -207,9 +215,10 @@ export async function changeTasks(
     return next;
   });
   await waitForCycle(service, client);
-  if (service.commitError)
+  if (service.commitError) {
     throw new Error(
       `the change has been made, but not yet stored: ${service.commitError}; free some space in ${process.cwd()}`,
     );
+  }
   return changed.map(formatTaskId);
 }

@@ -44,8 +44,9 @@ export function readEntry(root: string, name: string): Entry | undefined {
   const stats = lstatSync(path, { throwIfNoEntry: false });
   if (!stats && !name.includes('\ufffd')) return undefined;
   if (stats?.isSymbolicLink()) return { name, kind: 'link', size: 0, version: readlinkSync(path) };
-  if (!stats?.isFile())
+  if (!stats?.isFile()) {
     return { name, kind: stats?.isDirectory() ? 'directory' : 'other', size: 0, version: '' };
+  }
   const { size, mtimeMs, ctimeMs } = stats;
   return { name, kind: 'file', size, version: `${size} ${mtimeMs} ${ctimeMs}` };
 }

@@ -12,8 +12,9 @@ const SKIPPED = /(?:^|\/)(?:\.git|\.dsh-fetch-\w+|share\/dsh-snapshots)(?:\/|$)/
 
 /** Returns the root of the enclosing git repository, or else the working directory. */
 export function findProjectRoot(): string {
-  for (let path = process.cwd(); path !== '/'; path = dirname(path))
+  for (let path = process.cwd(); path !== '/'; path = dirname(path)) {
     if (existsSync(`${path}/.git`)) return path;
+  }
   if (process.cwd() === '/') throw new Error('cannot hand over /; change to your project');
   return process.cwd();
 }
@@ -24,8 +25,9 @@ export function listProject(root: string, includedPaths: readonly string[]): Ent
     const absolute = [resolve(path), findRealPath(path)].find(
       (each) => each && isWithin(each, root),
     );
-    if (!absolute || !existsSync(path))
+    if (!absolute || !existsSync(path)) {
       throw new Error(`--include ${path}: expected a file or directory in the project, ${root}`);
+    }
     const name = relative(root, absolute);
     return listTree(root, existsSync(`${path}/`) ? `${name || '.'}/` : name, SKIPPED);
   });

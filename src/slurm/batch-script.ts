@@ -58,8 +58,9 @@ let termination: Promise<void> | undefined;
 export async function runBatchScript([attemptName = '']: readonly string[]): Promise<never> {
   // Cleaning up after the job kills all descendants of this process's parent. If the parent were
   // not dsh, those descendants would include unrelated processes.
-  if (!attemptName || !parent?.name.startsWith('dsh'))
+  if (!attemptName || !parent?.name.startsWith('dsh')) {
     throw new Error('this internal command must be started by dsh');
+  }
   setProcessName(SLURM_PROCESS_NAME);
   const umask = process.umask(0o077);
   const directory = await createJobDirectory(attemptName);
@@ -79,8 +80,9 @@ export async function runBatchScript([attemptName = '']: readonly string[]): Pro
   guardShell.kill('SIGKILL');
   if (typeof outcome === 'number') process.exit(outcome);
   // Only these signals are safe to raise: others would start the Node.js debugger or dump core.
-  if (/KILL|TERM|INT|HUP|USR2/.test(outcome))
+  if (/KILL|TERM|INT|HUP|USR2/.test(outcome)) {
     process.removeAllListeners(outcome).kill(process.pid, outcome);
+  }
   process.exit(128 + constants.signals[outcome]);
 }
 
@@ -191,8 +193,9 @@ async function terminateLeftovers(): Promise<void> {
   // The script's exit may be noticed before this process's own SIGTERM.
   if (!(await isJobTerminating()) && !termination) {
     // A full disk must not change the job's exit status.
-    if (listJobProcesses().some(isAlive))
+    if (listJobProcesses().some(isAlive)) {
       orUndefined(() => printLine(errorDescriptor, `dsh: ${LEFTOVERS_MESSAGE}`));
+    }
     return terminateProcesses(listJobProcesses);
   }
   while (listJobProcesses().length > 0) await sleep(POLL_INTERVAL_MS);

@@ -66,9 +66,11 @@ export function getopt(
   while (remainingArgs.length > 0) {
     const arg = remainingArgs.shift()!;
     if (arg === '--') break;
-    if (arg.startsWith('--')) readLongOption(arg);
-    else if (/^-./s.test(arg)) readShortOptions(arg.slice(1));
-    else {
+    if (arg.startsWith('--')) {
+      readLongOption(arg);
+    } else if (/^-./s.test(arg)) {
+      readShortOptions(arg.slice(1));
+    } else {
       operands.push(arg);
       if (stopsAtOperand) break;
     }

@@ -98,8 +98,9 @@ const pendingReasons = {
 
 function getReason(task: Task): string {
   const { pendingReason, disconnectedMs, result, state } = task;
-  if (pendingReason)
+  if (pendingReason) {
     return pendingReason.kind === 'error' ? pendingReason.text : pendingReasons[pendingReason.kind];
+  }
   // Slurm has no state for an outage, so the job stays RUNNING and gets a reason.
   if (disconnectedMs) return 'Disconnected';
   if (state !== 'failed') return 'None';

@@ -117,10 +117,11 @@ function parseGpuRequest(options: ParsedOptions): GpuRequest {
   let gpuMebibytes = 0;
   for (const resource of options.get('gres')?.split(',') ?? []) {
     const [name = '', value = '1'] = resource.split(/:(.*)/);
-    if (name === 'gpu' && parseGpus(value)) requests.push(parseGpus(value)!);
-    else if (name === 'gpumem' && parseMemoryMebibytes(value))
+    if (name === 'gpu' && parseGpus(value)) {
+      requests.push(parseGpus(value)!);
+    } else if (name === 'gpumem' && parseMemoryMebibytes(value)) {
       gpuMebibytes = parseMemoryMebibytes(value)!;
-    else if (!/^(none)?$/i.test(name)) {
+    } else if (!/^(none)?$/i.test(name)) {
       throw new Error(`--gres=${resource}: expected gpu:N, gpu:MODEL:N or gpumem:SIZE`);
     }
   }

@@ -59,8 +59,9 @@ export async function runStep(options: ParsedOptions): Promise<number> {
   function terminateAll(): void {
     termination ??= terminateProcesses(() => listProcessTree(process.pid).slice(1));
   }
-  if (limitSeconds && limitSeconds * 1000 < TIMER_MS_MAX)
+  if (limitSeconds && limitSeconds * 1000 < TIMER_MS_MAX) {
     setTimeout(terminateAll, limitSeconds * 1000).unref();
+  }
   const statuses = await Promise.all(
     tasks.map(async (task, rank) => {
       const status = typeof task === 'number' ? task : await waitForExitStatus(task);
@@ -145,8 +146,9 @@ async function reserveResources(
   mayOverlap: boolean,
 ): Promise<readonly number[]> {
   const allocated = countAllocatedToJob(kind);
-  if (count > allocated)
+  if (count > allocated) {
     throw new Error(`the step needs ${count} ${kind.slice(0, 3)}s, but its job has ${allocated}`);
+  }
   if (mayOverlap) return Array.from({ length: count }, (_, index) => index);
   for (;;) {
     const held = new Map<number, Server>();

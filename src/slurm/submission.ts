@@ -35,8 +35,9 @@ const RLIMIT_NOFILE = 7;
 export async function submitSlurmJob(options: ParsedOptions, script = ''): Promise<number> {
   const submission = await parseSubmission(options, script === '');
   const { directory } = submission;
-  if (!statSync(directory, { throwIfNoEntry: false })?.isDirectory())
+  if (!statSync(directory, { throwIfNoEntry: false })?.isDirectory()) {
     throw new Error(`the directory ${directory} does not exist`);
+  }
   const { umask, nice, limits } = readAttributes(process.pid);
   const launch = {
     arguments: [],

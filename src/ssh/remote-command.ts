@@ -86,8 +86,9 @@ async function runProgram(
   const result = await child;
   const abnormalExitReason = describeAbnormalExit(result, timeoutMs);
   // There is no output at all if spawn threw, as it does for ENOTDIR.
-  if (abnormalExitReason)
+  if (abnormalExitReason) {
     return { stdout: result.stdout ?? '', stderr: abnormalExitReason, status: null };
+  }
   return { stdout: result.stdout, stderr: result.stderr, status: result.exitCode! };
 }
 

@@ -72,8 +72,9 @@ describe('a command behaves through dsh as it does when run directly', {
 /** Returns the reason to skip a case at a location, or undefined if the case can run. */
 function findSkipReason(testCase: Case, location: Location): string | undefined {
   if (testCase.skip?.on.includes(location)) return testCase.skip.reason;
-  if (testCase.requiresNonRoot && process.getuid?.() === 0)
+  if (testCase.requiresNonRoot && process.getuid?.() === 0) {
     return 'root bypasses the permission check under test';
+  }
   return undefined;
 }
 

@@ -73,7 +73,7 @@ describe("GNU make's test suite", {
   });
   afterAll(() => lab.close());
 
-  for (const { name, pathPrefix, tags } of makeVersions)
+  for (const { name, pathPrefix, tags } of makeVersions) {
     test(`has the same outcomes with and without dsh for ${name}`, {
       tags,
       timeout: TIMEOUT_MS,
@@ -89,6 +89,7 @@ describe("GNU make's test suite", {
       );
       rmSync(`${directory}/was-remote`);
     });
+  }
 
   /** Returns a call of dsh-make in a build context whose recipe client sends everything to h2. */
   function createRemoteCommand(): string {

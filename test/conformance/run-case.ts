@@ -118,8 +118,9 @@ async function collectResult(
   stdin!.write(testCase.input ?? '', 'latin1');
   runReadySteps();
   const [status, signal] = (await once(child, 'close')) as [number | null, NodeJS.Signals | null];
-  if (steps.length > 0)
+  if (steps.length > 0) {
     throw new Error(`the script never printed ${JSON.stringify(steps[0]!.after)}`);
+  }
   const normalize = (text: string): string => abbreviate(text.replaceAll(directory, '@'));
   return {
     exit: signal ?? status!,

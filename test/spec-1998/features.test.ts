@@ -112,8 +112,9 @@ describe(`dsh 0.1.3 ${transport}`, () => {
         const { stderr } = await sh(`${dsh} true`);
         // If the idle node's daemon gets no CPU time to respond, dsh is right to avoid that node,
         // and says so. Such a run does not count.
-        if (new RegExp(`^dsh: ${idle} .*(probe timed out|did not respond)`, 'm').test(stderr))
+        if (new RegExp(`^dsh: ${idle} .*(probe timed out|did not respond)`, 'm').test(stderr)) {
           continue;
+        }
         chosen.push(
           `${dsh}: ${/^dsh\S*: (?:job f\d+ placed on )?(\w+)(?:$|:)/m.exec(stderr)?.[1]}`,
         );

@@ -134,8 +134,9 @@ async function runBenchmarks(
       process.exitCode = 1;
       return runs.get(name)?.rows ?? [];
     });
-    if (results.length > 0)
+    if (results.length > 0) {
       process.stdout.write(`${formatTable(results)}\n${formatConditions(run)}\n`);
+    }
     saveRows(results);
   }
 }

@@ -39,8 +39,9 @@ export function ensureBuild() {
     .flatMap(listFiles)
     .concat('package.json');
   if (wasBuiltWithThisNodejs() && sources.every((file) => modifiedMs(file) <= builtMs)) return;
-  if (!run(['node', 'tools/build/check-tools.cjs']))
+  if (!run(['node', 'tools/build/check-tools.cjs'])) {
     throw new Error('required build tools are missing');
+  }
   log(
     'dsh must be built first, using Node.js, a C compiler and make. npm installs 300 MB of packages in ' +
       'node_modules, and nothing else is installed.',

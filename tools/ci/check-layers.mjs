@@ -22,8 +22,9 @@ for (const line of (await make`make -s --no-print-directory list-sources`).stdou
   const sources = line.split(' ');
   const references = await readReferences(sources);
   const dependencies = [...references, ...sources.flatMap(readIncludes)];
-  for (const { from, to, name } of findUpwardDependencies(dependencies, stacks))
+  for (const { from, to, name } of findUpwardDependencies(dependencies, stacks)) {
     problems.add(`${from} uses ${name ? `${name} of ` : ''}${to}, which is not in a lower layer`);
+  }
   for (const cycle of findCycles(references)) {
     longestCycle = Math.max(longestCycle, cycle.length);
     const message = `${cycle.length} objects form a cycle: ${cycle.join(' ')}`;

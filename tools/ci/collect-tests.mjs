@@ -18,8 +18,9 @@ export async function collectListedTests(filters) {
     const matches = tests.filter(
       ({ module, fullName }) => module.relativeModuleId === file && fullName.includes(name),
     );
-    if (matches.length === 0)
+    if (matches.length === 0) {
       throw new Error(`${file} has no test named '${name}'; update tools/ci/test-list.mjs`);
+    }
     return matches;
   });
   const passed = readPassedTests();

@@ -76,11 +76,13 @@ export function parseImports(from, source) {
 export function findCycles(dependencies) {
   /** @type {Map<string, Set<string>>} */
   const reachable = new Map();
-  for (const { from, to } of dependencies)
+  for (const { from, to } of dependencies) {
     reachable.set(from, (reachable.get(from) ?? new Set([from])).add(to));
+  }
   // Iterating over a set also visits the members that are added meanwhile.
-  for (const targets of reachable.values())
+  for (const targets of reachable.values()) {
     for (const target of targets) reachable.get(target)?.forEach((next) => targets.add(next));
+  }
   return [...reachable].flatMap(([source, targets]) => {
     const members = [...targets].filter((target) => reachable.get(target)?.has(source)).sort();
     return members.length > 1 && members[0] === source ? [members] : [];

@@ -40,8 +40,9 @@ async function fuzz(name) {
   const directory = `build/fuzz/${name}`;
   const corpusFile = `native/fuzz/corpus/${name}.txt`;
   mkdirSync(directory, { recursive: true });
-  for (const [index, line] of readFileSync(corpusFile, 'utf8').split('\n').entries())
+  for (const [index, line] of readFileSync(corpusFile, 'utf8').split('\n').entries()) {
     writeFileSync(`${directory}/committed-${index}`, Buffer.from(line, 'base64'));
+  }
   await runFuzzer(name, [...options, `-max_total_time=${values.seconds}`, directory]);
   if (!values.save) return;
   const minimal = `${directory}-minimal`;

@@ -20,5 +20,6 @@ for (const args of suites) {
   });
   if (failed) process.exitCode = 1;
 }
-if (isCi)
+if (isCi) {
   log('skipped in CI: 990 of 1,000 small clusters, 3 of 4 large ones, and the mutation tests');
+}

@@ -100,8 +100,9 @@ function expandArea(name) {
 function checkFilter(filter) {
   const part = filter.replaceAll(/^\.\/|:\d+$/g, '');
   const files = readdirSync('test', { recursive: true, encoding: 'utf8' });
-  if (files.some((file) => file.endsWith('.test.ts') && resolve('test', file).includes(part)))
+  if (files.some((file) => file.endsWith('.test.ts') && resolve('test', file).includes(part))) {
     return;
+  }
   exitWithError('test', `${filter}: expected an area of CONTRIBUTING.md, or a test file`);
 }
 

@@ -51,8 +51,9 @@ function formatOptionType({ value, definition }: OptionSpec): string {
   if (value.placeholder === 'N') return 'number';
   const types = ['string'];
   if (['SIZE', 'DURATION'].includes(value.placeholder)) types.push('number');
-  if (value.placeholder.endsWith(',...') || definition.description.includes('may be repeated'))
+  if (value.placeholder.endsWith(',...') || definition.description.includes('may be repeated')) {
     types.push('readonly string[]');
+  }
   if (value.isOptional) types.push('boolean');
   return types.join(' | ');
 }

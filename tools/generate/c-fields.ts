@@ -94,10 +94,12 @@ function formatEncoder({
   default: fallback,
 }: FieldSpec): [parameters: string, body: string] {
   if (type === 'flag') return ['bool value', `if (value) put_number(to, ${tag}, 1);`];
-  if (type === 'text' || type === 'string')
+  if (type === 'text' || type === 'string') {
     return ['const char *value', `put_text(to, ${tag}, value);`];
-  if (type === 'bytes')
+  }
+  if (type === 'bytes') {
     return ['const void *value, size_t length', `put_bytes(to, ${tag}, value, length);`];
+  }
   if (type === 'number') {
     const condition = fallback === undefined ? '' : `if (value != ${fallback}) `;
     return ['uint64_t value', `${condition}put_number(to, ${tag}, value);`];
@@ -139,8 +141,9 @@ function describeValue({ type, max }: FieldSpec): {
   value: string;
   condition?: string;
 } {
-  if (type === 'text' || type === 'string')
+  if (type === 'text' || type === 'string') {
     return { cType: 'char *', value: 'get_field_string(from)' };
+  }
   if (type === 'bytes') return { cType: 'struct field_value ', value: 'from->value' };
   if (typeof type === 'object') {
     const record = toSnakeCase(type.name);

@@ -130,8 +130,9 @@ export function parseRequestLog(log: Buffer, startBytes = 0): FileRequest[] {
     } else if (pending.has(id)) {
       const request = { ...pending.get(id)!, error: Math.abs(head.readInt32LE(4)) };
       pending.delete(id);
-      if (request.operation in nameOffsets)
+      if (request.operation in nameOffsets) {
         paths.set(head.readBigUInt64LE(RESPONSE_HEADER_BYTES), request.path);
+      }
       chainLength = Math.max(chainLength, request.roundTrip);
       if (request.roundTrip > 0) completed.push(request);
     }

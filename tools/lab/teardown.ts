@@ -36,20 +36,23 @@ export async function destroyLab(directory: string): Promise<void> {
   await killHostNamespaces(state, unrecorded);
   await killProcessTrees(roots);
   await removeQuotas(directory);
-  for (const store of state.hosts.map(jobStoreName).filter(Boolean))
+  for (const store of state.hosts.map(jobStoreName).filter(Boolean)) {
     rmSync(`/var/tmp/dsh-${process.getuid!()}/jobs-${store}`, { recursive: true, force: true });
+  }
   removeTransportRecords(`${directory}/`);
   rmSync(directory, { recursive: true, force: true });
   // The watchdog goes last, so that it takes over if this process is interrupted.
-  if (state.watchdog && state.watchdog.pid !== process.pid)
+  if (state.watchdog && state.watchdog.pid !== process.pid) {
     await killProcessTrees([state.watchdog]);
+  }
 }
 
 /** Removes the records that killed agents have left, if their sockets' paths start with `prefix`. */
 export function removeTransportRecords(prefix: string): void {
   const directory = `${privatePaths.persistent()}/transports`;
-  for (const path of listNames(directory).map((name) => `${directory}/${name}`))
+  for (const path of listNames(directory).map((name) => `${directory}/${name}`)) {
     if (readText(path)?.includes(`"socketPath":"${prefix}`)) rmSync(path, { force: true });
+  }
 }
 
 /**

@@ -85,8 +85,9 @@ function nfsServerInfo(directory: string): HostInfo {
 }
 
 function checkRequirements(): void {
-  if (process.getuid?.() !== 0)
+  if (process.getuid?.() !== 0) {
     throw new Error('a UML lab needs root to create namespaces: run it as root');
+  }
   for (const file of ['/usr/bin/linux.uml', '/usr/sbin/rpc.nfsd', '/sbin/mount.nfs4']) {
     if (existsSync(file)) continue;
     throw new Error(

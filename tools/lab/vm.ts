@@ -34,10 +34,11 @@ const image = {
  * @throws If the image has not been provisioned.
  */
 export async function prepareVm(host: HostInfo, initPid: number): Promise<void> {
-  if (!existsSync(image.disk))
+  if (!existsSync(image.disk)) {
     throw new Error(
       'the virtual machine has no image; as root, run: npm run provision -- vm-image',
     );
+  }
   await execa`qemu-img create -f qcow2 -F raw -b ${image.disk} ${host.directory}/disk`;
   copyFileSync(`${projectDirectory}/tools/lab/vm-init`, `${dirname(host.directory)}/vm-init`);
   await runIpCommands(initPid, [

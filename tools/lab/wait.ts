@@ -34,8 +34,9 @@ export async function waitUntil(
     const pollStartMs = performance.now();
     if (await condition()) return;
     const nowMs = performance.now();
-    if (nowMs > expiryMs)
+    if (nowMs > expiryMs) {
       throw new Error(`timed out after ${timeoutMs / 1000} s waiting for ${description}`);
+    }
     const pauseMs = Math.max(POLL_INTERVAL_MS.min, 2 * (nowMs - pollStartMs));
     await sleep(Math.min(POLL_INTERVAL_MS.max, pauseMs));
   }

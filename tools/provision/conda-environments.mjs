@@ -33,8 +33,9 @@ export const condaNames = Object.keys(packagesByEnvironment);
  */
 export function ensureCondaEnvironments(names) {
   const missing = names.filter((name) => !hasCondaEnvironment(name));
-  if (missing.length === 0 || isOnPath('micromamba'))
+  if (missing.length === 0 || isOnPath('micromamba')) {
     return missing.filter((name) => !createEnvironment(name));
+  }
   log(`provision: skipped conda-forge's ${missing.join(', ')}: micromamba is not installed`);
   return [];
 }
@@ -63,8 +64,9 @@ export function hasCondaEnvironment(name) {
  * @param {string} prefix The path to which the caller will move `directory`.
  */
 export function cloneCondaEnvironment(name, directory, prefix) {
-  if (!install(name, directory, '--offline', '--always-copy', `--relocate-prefix=${prefix}`))
+  if (!install(name, directory, '--offline', '--always-copy', `--relocate-prefix=${prefix}`)) {
     throw new Error(`cannot clone ${condaPrefix(name)}`);
+  }
 }
 
 /** @param {string} name */

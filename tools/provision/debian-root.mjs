@@ -69,8 +69,9 @@ export function ensureApplicationRoot() {
  * Node.js, and `/srv/node-project` is `tools/lab/node-project` with the npm packages installed.
  */
 export async function ensureWorkloadRoot() {
-  if (!(await ensureDebianRoot('debian-workloads', [...basePackages, ...workloadPackages])))
+  if (!(await ensureDebianRoot('debian-workloads', [...basePackages, ...workloadPackages]))) {
     return false;
+  }
   const rootfs = `${projectDirectory}/build/debian-workloads`;
   if (!existsSync(`${rootfs}/usr/bin/node`)) cpSync(process.execPath, `${rootfs}/usr/bin/node`);
   const source = `${projectDirectory}/tools/lab/node-project`;

@@ -31,9 +31,11 @@ export function ensureOpenSsh() {
   const workDirectory = mkdtempSync(`${privateCopyDirectory}-`);
   try {
     // The rename comes last, so that an interrupted run leaves no partial copy in use.
-    if (download(workDirectory) && unpack(workDirectory))
+    if (download(workDirectory) && unpack(workDirectory)) {
       renameSync(`${workDirectory}/root`, privateCopyDirectory);
-    else log('could not get OpenSSH from the package archives');
+    } else {
+      log('could not get OpenSSH from the package archives');
+    }
   } finally {
     rmSync(workDirectory, { recursive: true, force: true });
   }

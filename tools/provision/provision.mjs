@@ -25,11 +25,12 @@ const args = process.argv.slice(2);
 const requests = args.length > 0 ? args : installableNames.filter((name) => name !== 'vm-image');
 const otherPackages = requests.filter((name) => !installableNames.includes(name));
 const unknown = otherPackages.find((name) => /^(-|conda:|source:)/.test(name));
-if (unknown)
+if (unknown) {
   exitWithError(
     'provision',
     `${unknown}: expected a Debian package, or a tag of npx vitest --list-tags`,
   );
+}
 const missing = await provisionRequests();
 if (missing.length > 0) exitWithError('provision', `could not get ${missing.join(', ')}`);
 
@@ -78,8 +79,9 @@ function install(packages) {
   run(['apt-get', '-q', 'update']);
   const installable = selectInstallable(names);
   // If one package cannot be fetched, apt-get installs none, so try them one by one.
-  if (!installWithoutServices(installable))
+  if (!installWithoutServices(installable)) {
     for (const name of installable) installWithoutServices([name]);
+  }
   return listMissingPackages(packages);
 }
 

@@ -277,8 +277,9 @@ function handleEvent(internals: DaemonInternals, event: DaemonEvent): void {
   daemon.onStep?.(daemon, event, effects, localMs);
   for (const effect of effects) applyEffect(internals, effect);
   scheduleWakeup(internals);
-  if (setup.core.needsLocks(state))
+  if (setup.core.needsLocks(state)) {
     handleEvent(internals, { type: 'locks-read', locks: setup.readLocks?.() ?? [] });
+  }
 }
 
 function applyEffect({ setup, replyCallbacks }: DaemonInternals, effect: Effect): void {
@@ -306,8 +307,10 @@ function scheduleWakeup(internals: DaemonInternals): void {
     if (internals.wakeupMs !== dueMs) return;
     internals.wakeupMs = Infinity;
     if (!internals.state) return;
-    if (setup.core.nextWakeup(internals.state) <= daemon.localMs())
+    if (setup.core.nextWakeup(internals.state) <= daemon.localMs()) {
       handleEvent(internals, { type: 'wakeup' });
-    else scheduleWakeup(internals);
+    } else {
+      scheduleWakeup(internals);
+    }
   });
 }

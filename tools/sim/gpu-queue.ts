@@ -254,8 +254,9 @@ interface QueueResult {
 type StartTimes = Map<GpuJob, number>;
 
 function summarize({ nodes }: Mix, jobs: readonly GpuJob[], startTimes: StartTimes): QueueResult {
-  if (startTimes.size < jobs.length)
+  if (startTimes.size < jobs.length) {
     throw new Error(`${jobs.length - startTimes.size} jobs never started`);
+  }
   const waits = [...startTimes].map(([{ atMs }, startMs]) => startMs - atMs);
   const [firstMs, lastMs] = [jobs[0]!.atMs, jobs.at(-1)!.atMs];
   const gpuTimesMs = [...startTimes].map(

@@ -74,8 +74,9 @@ export function createNetwork(
       counts.bytes += bytes.byteLength;
       if (network.onSend?.(datagram) === true || isLost(from, to)) return;
       network.inject(datagram, drawDelayMs(datagram));
-      if (drawBoolean(network.conditions.duplication))
+      if (drawBoolean(network.conditions.duplication)) {
         network.inject(datagram, drawDelayMs(datagram));
+      }
     },
     inject(datagram, delayMs) {
       counts.longestDelayMs = Math.max(counts.longestDelayMs, delayMs);

@@ -48,12 +48,13 @@ export function createAttempt(
     prepared,
     launch() {
       job = relayCommand(invocation, prepared, reservation, emit);
-      if (!job)
+      if (!job) {
         return emit({
           type: 'start-failed',
           kind: 'unreachable',
           reason: 'the connection was lost',
         });
+      }
       for (const frame of invocation.replay.frames) {
         this.send(frame);
         if (frame.type === 'signal') emit(frame);
@@ -122,7 +123,8 @@ function watchFiles(
 async function undoRun({ request, output }: Invocation, journal: Journal): Promise<void> {
   if (!journal.ok) throw new Error(journal.reason);
   const changes = journal.value;
-  if (changes.created.length + changes.backups.length > 0)
+  if (changes.created.length + changes.backups.length > 0) {
     await rollBack(changes, () => findFileUsers(request.clientPid));
+  }
   await output?.restart();
 }

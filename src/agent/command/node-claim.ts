@@ -94,11 +94,12 @@ export function createNodeClaim(invocation: Invocation, isFinished: () => boolea
 function acquireSlot(invocation: Invocation): RecipeSlot | undefined {
   const { request, services } = invocation;
   if (!request.isRecipe || request.isWarmUp) return undefined;
-  if (request.isLocalOnly)
+  if (request.isLocalOnly) {
     return services.localThrottle.acquire(
       async () => [await services.placer.getLocalLoad(request)],
       request.stragglerMs,
     );
+  }
   return services.buildThrottle.acquire(() => listBuildNodes(invocation, []), request.stragglerMs);
 }
 

@@ -12,8 +12,9 @@ export function createOutageReporter(
   function notify(text: string): void {
     const message = `${node}: ${text}`;
     const isInBuild = request.isRecipe || request.isUnderMake;
-    if (!isInBuild || isFirstInTick(`${request.session} ${message}`))
+    if (!isInBuild || isFirstInTick(`${request.session} ${message}`)) {
       reply({ type: 'notice', message });
+    }
   }
 
   return {

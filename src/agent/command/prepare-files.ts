@@ -62,12 +62,13 @@ export async function prepareFiles(
     : undefined;
   if (!needsForwarding(sharing, mountOptions)) {
     unusableNodes.recordSuccess(node);
-    if (!isSameMachine(sharing) && request.localhost.mode !== 'node')
+    if (!isSameMachine(sharing) && request.localhost.mode !== 'node') {
       notifyOfNode(
         invocation,
         node,
         "localhost is the node's own, because it needs no file forwarding (--localhost=caller overrides that); to accept that, set DSH_LOCALHOST=node",
       );
+    }
     return {
       launchParameters: { ...input, mountGeneration: sharing.mountGeneration },
       unobservedDirectory,
@@ -108,8 +109,9 @@ export async function prepareFiles(
 function checkForwardable({ directory }: JobRequest, sharing: FilesystemSharing): void {
   // The file server reads one control command per line, so a newline in the path would inject a
   // second command.
-  if (directory.includes('\n'))
+  if (directory.includes('\n')) {
     throw new Error('the path of your working directory contains a newline');
+  }
   if (isInRunOrDevShm(directory) && !isShared(sharing, directory)) {
     throw new Error(
       `${directory} is node-local and cannot be forwarded; change to another directory`,
@@ -135,8 +137,9 @@ function checkDegraded(
 ): void {
   if (files.obstacle === undefined || invocation.request.localhost.mode === 'node') return;
   const problem = describeDegradedNode(files.obstacle);
-  if (usesNodeSystem || isDegradedAccepted(invocation.request))
+  if (usesNodeSystem || isDegradedAccepted(invocation.request)) {
     return notifyOfNode(invocation, node, problem);
+  }
   const reason = `${problem}; ${DEGRADED_FIX}`;
   invocation.services.unusableNodes.recordFailure(node, reason, true);
   files.release?.();

@@ -102,8 +102,9 @@ export async function prepareRemoteNode(
 /** Explains the delay to a person. A script's stderr stays as it would be without dsh. */
 function reportInstall({ request, reply }: Invocation, node: string): void {
   const stderrPath = readLink(`/proc/${getWatchablePid(request)}/fd/2`) ?? '';
-  if (request.verbosity > 0 || /^\/dev\/(?:pts\/|tty)/.test(stderrPath))
+  if (request.verbosity > 0 || /^\/dev\/(?:pts\/|tty)/.test(stderrPath)) {
     reply({ type: 'notice', message: `${node}: installing dsh on first use` });
+  }
 }
 
 /** Waits for a command's files under a short lease, because the command can still run elsewhere. */

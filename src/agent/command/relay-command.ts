@@ -52,8 +52,9 @@ export function relayCommand(
   const startSentMs = Date.now();
   return startRemoteJob(launch, {
     onFrame(frame) {
-      if (frame.type === 'stopping')
+      if (frame.type === 'stopping') {
         return outages.onProblem('the node is stopping; the command has been told to exit');
+      }
       if (frame.type === 'exited') reservation.markExited();
       if (isFinalFrame(frame)) return emit({ type: 'ended', frame });
       if (frame.type !== 'started') return relayFrame(invocation, prepared, frame, startSentMs);
@@ -101,7 +102,9 @@ function relayFrame(
     const timestampMs = readNewestCtimeMs(frame.fields);
     if (timestampMs === undefined) reply(frame);
     else checkClock(undefined, timestampMs);
-  } else if (frame.type === 'clock' && !files.hasLocalTimestamps)
+  } else if (frame.type === 'clock' && !files.hasLocalTimestamps) {
     checkClock(placement.node, frame.timeMs);
-  else if (passThroughFrameTypes.has(frame.type)) reply(frame);
+  } else if (passThroughFrameTypes.has(frame.type)) {
+    reply(frame);
+  }
 }

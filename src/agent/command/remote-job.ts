@@ -136,8 +136,9 @@ function orderAfterInvalidations(
     if (frame.type === 'broken') return job.send(frame);
     const barriers: Promise<unknown>[] = [Promise.all([previousFrameSent, flushInvalidations()])];
     // If a local filesystem hangs, ^C must still interrupt the command.
-    if (frame.type === 'signal')
+    if (frame.type === 'signal') {
       barriers.push(sleep(SIGNAL_DELAY_MS_MAX, undefined, { ref: false }));
+    }
     const forwarded = Promise.race(barriers).then(() => job.send(frame));
     // This rejects only if file forwarding has failed, which ends the command anyway.
     forwarded.catch(() => {});

@@ -49,10 +49,12 @@ export function createReplayBuffer(mayRepeatOutput: boolean): ReplayBuffer {
     add(frame: Frame): boolean {
       if (buffer.obstacle !== undefined || frame.type === 'credit') return true;
       // Only the latest window size matters, and a user may keep resizing the window for hours.
-      if (frame.type === 'resize')
+      if (frame.type === 'resize') {
         buffer.frames = buffer.frames.filter(({ type }) => type !== 'resize');
-      if (frame.type === 'data' && frame.stream < FIRST_INHERITED_STREAM)
+      }
+      if (frame.type === 'data' && frame.stream < FIRST_INHERITED_STREAM) {
         inputBytes += frame.bytes.length;
+      }
       const hasRoom = buffer.frames.length < FRAMES_MAX && inputBytes <= STREAM_WINDOW_BYTES;
       if (hasRoom) buffer.frames.push(frame);
       else discard(INPUT_OBSTACLE);
@@ -67,11 +69,15 @@ export function createReplayBuffer(mayRepeatOutput: boolean): ReplayBuffer {
     },
     onReceived(frame: Frame): void {
       const { type } = frame;
-      if (type === 'modes') discard('it has changed the terminal modes');
-      else if (!outputFrameTypes.includes(type)) discard(INPUT_OBSTACLE);
-      else if (!mayRepeatOutput) discard('it has printed output');
-      else if ('stream' in frame && frame.stream >= FIRST_INHERITED_STREAM)
+      if (type === 'modes') {
+        discard('it has changed the terminal modes');
+      } else if (!outputFrameTypes.includes(type)) {
+        discard(INPUT_OBSTACLE);
+      } else if (!mayRepeatOutput) {
+        discard('it has printed output');
+      } else if ('stream' in frame && frame.stream >= FIRST_INHERITED_STREAM) {
         discard('it has written to an inherited descriptor');
+      }
     },
   };
   return buffer;

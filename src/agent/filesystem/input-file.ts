@@ -17,8 +17,9 @@ export function planInputFile(
   { stdinPath, stdinCopy, isStdinOwnerOnly }: JobRequest,
   isCallerPath: (path: string) => boolean,
 ): LaunchParameters {
-  if (!stdinPath || !isCallerPath(Buffer.from(stdinPath).toString()))
+  if (!stdinPath || !isCallerPath(Buffer.from(stdinPath).toString())) {
     return { inputCopy: stdinCopy };
+  }
   // The export policy may still refuse the path. The files that it protects are small or owner-only.
   const mayBeRefused = isStdinOwnerOnly || (stdinCopy?.length ?? 0) <= SMALL_FILE_BYTES_MAX;
   return { inputPath: stdinPath, inputCopy: mayBeRefused ? stdinCopy : undefined };

@@ -11,12 +11,14 @@ export function checkLocalOnly(request: JobRequest, notifier: Notifier): boolean
   const { only } = request;
   const { directory, runtimeFiles, namedPipes, descriptor } = request.locality;
   const path = directory ?? findUnreachable([...runtimeFiles, ...namedPipes], request);
-  if (path !== undefined && request.verbosity > 0 && only.length === 0)
+  if (path !== undefined && request.verbosity > 0 && only.length === 0) {
     notifier.notify(`only the local node is eligible: ${path} cannot be forwarded`);
-  if (descriptor !== undefined && only.length === 0)
+  }
+  if (descriptor !== undefined && only.length === 0) {
     notifier.notifyOncePerBuild(
       `only the local node is eligible: ${explainDescriptor(descriptor)}`,
     );
+  }
   return (path ?? descriptor) !== undefined;
 }
 
@@ -24,8 +26,9 @@ export function checkLocalOnly(request: JobRequest, notifier: Notifier): boolean
 export function checkDescriptors(request: JobRequest, notifier: Notifier): string | undefined {
   const { descriptor } = request.locality;
   if (descriptor !== undefined) return explainDescriptor(descriptor);
-  for (const name of findNotablePlaceholders(request.descriptors))
+  for (const name of findNotablePlaceholders(request.descriptors)) {
     notifier.notifyOncePerBuild(explainDescriptor(name));
+  }
   return undefined;
 }
 
@@ -36,19 +39,21 @@ export function checkCommandPaths(
   sharing: FilesystemSharing,
 ): string | undefined {
   const pipe = findUnreachable(request.locality.namedPipes, request);
-  if (pipe !== undefined)
+  if (pipe !== undefined) {
     return `${pipe} is a named pipe, which connects only the processes of one machine; redirect it with < or >, or run the command locally`;
+  }
   const file = findUnreachable(request.locality.runtimeFiles, request, sharing);
   if (file !== undefined) {
     const directory = file.startsWith('/run') ? '/run' : '/dev/shm';
     return `${file} is node-local and cannot be forwarded; use another directory, run the command locally, or pass --node-dir ${directory} to use the node's`;
   }
   const entry = request.runtimeSearchDirectory;
-  if (entry !== undefined && findUnreachable([entry], request, sharing))
+  if (entry !== undefined && findUnreachable([entry], request, sharing)) {
     notifyOnce(
       entry,
       `${entry} in PATH is node-local, so remote commands do not find your programs in it; move them to another directory`,
     );
+  }
   return undefined;
 }
 

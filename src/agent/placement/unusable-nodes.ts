@@ -78,8 +78,9 @@ export function createUnusableNodes(): UnusableNodes {
     async listAll(request) {
       const failed = this.getNodesToSkip(request)?.nodes ?? [];
       const oldestMs = performance.now() - RETRY_AFTER_MS;
-      for (const [node, atMs] of singleIdSeenAtMs)
+      for (const [node, atMs] of singleIdSeenAtMs) {
         if (atMs < oldestMs) singleIdSeenAtMs.delete(node);
+      }
       if (singleIdSeenAtMs.size === 0 || !(await needsIdMap(request))) return failed;
       return [...failed, ...singleIdSeenAtMs.keys()];
     },

@@ -48,8 +48,9 @@ export function placeOnNamedHost(
   const isDirect = (each: string) =>
     isQuery(request) || downStates.has(members.get(each)?.state ?? 'unknown');
   const name = only.find((each) => !excluded.has(each) && isDirect(each));
-  if (name === undefined || (wait && members.has(name)) || isWarmUp)
+  if (name === undefined || (wait && members.has(name)) || isWarmUp) {
     return { kind: 'refused', reason };
+  }
   const member = members.get(name);
   if (!member && name === hostname()) return { kind: 'client', ...choose(request, name) };
   return {

@@ -21,8 +21,9 @@ export async function stageBackups(backups: readonly Backup[]): Promise<StagedBa
     temporaryName: `.dsh-backup-${randomName(8)}`,
   }));
   try {
-    for (const backup of staged)
+    for (const backup of staged) {
       await withTemporaryPath(backup, (path) => writeBackup(backup, path));
+    }
     return staged;
   } catch (error) {
     await Promise.allSettled(
@@ -65,8 +66,9 @@ export function restoreInPlace(backup: Backup, inode: bigint): Promise<boolean> 
 /** Throws if another process has taken the name of a file that the command has removed. */
 export function expectVacant(backup: Backup): Promise<void> {
   return inOriginalDirectory(backup, async (path) => {
-    if (await lstat(path).catch(ignoreMissing))
+    if (await lstat(path).catch(ignoreMissing)) {
       throw new Error(`another process has changed ${formatPath(backup)}`);
+    }
   });
 }
 
@@ -83,8 +85,9 @@ function withTemporaryPath(
 function inOriginalDirectory<T>(backup: Backup, use: (path: Buffer) => Promise<T>): Promise<T> {
   return withPinnedParent(backup, async (path, parent) => {
     const { dev, ino } = await parent.stat({ bigint: true });
-    if (dev !== backup.directoryDevice || ino !== backup.directoryInode)
+    if (dev !== backup.directoryDevice || ino !== backup.directoryInode) {
       throw new Error(`another process has moved or removed ${formatPath(backup)}`);
+    }
     return use(path);
   });
 }

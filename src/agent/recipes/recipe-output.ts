@@ -142,8 +142,9 @@ function createClientWriter(reply: (frame: Frame) => void): ClientWriter {
   return {
     send,
     print(bytes) {
-      for (let start = 0; start < bytes.length; start += DATA_BYTES_MAX)
+      for (let start = 0; start < bytes.length; start += DATA_BYTES_MAX) {
         send({ type: 'data', stream: 1, bytes: bytes.subarray(start, start + DATA_BYTES_MAX) });
+      }
     },
     onClientFrame(frame) {
       if (frame.type === 'credit') unwrittenBytes[frame.stream]! -= frame.bytes;

@@ -36,8 +36,9 @@ export async function rollBack(
   const missing = new Map<string, Backup>();
   for (const backup of backups) {
     // A second backup of a path is of a file that another process has put there meanwhile.
-    if (missing.has(backup.path))
+    if (missing.has(backup.path)) {
       throw new Error(`another process has changed ${formatPath(backup)}`);
+    }
     if (!removable.has(backup.path)) await expectVacant(backup);
     missing.set(backup.path, backup);
   }
@@ -67,17 +68,20 @@ async function findRemovableFiles(
   const removable = new Map<string, CreatedFile>();
   for (const file of childrenFirst) {
     await withPinnedParent(file, (path) => expectUnchanged(file, path, true));
-    if (!(await isNeededByOthers(file, removable, users))) removable.set(file.path, file);
-    else if (!file.isDirectory || file.isRenamedDirectory)
+    if (!(await isNeededByOthers(file, removable, users))) {
+      removable.set(file.path, file);
+    } else if (!file.isDirectory || file.isRenamedDirectory) {
       throw new Error(`another process is using ${formatPath(file)}`);
+    }
   }
   return removable;
 }
 
 async function expectRemovable(file: CreatedFile, { readPaths }: FileUsers): Promise<void> {
   // If this is a lock file, the rerun would lock a new one, and exclude nobody.
-  if (!file.isDirectory && readPaths.has(file.path))
+  if (!file.isDirectory && readPaths.has(file.path)) {
     throw new Error(`another process is using ${formatPath(file)}`);
+  }
   await withPinnedParent(file, (_path, parent) =>
     access(`/proc/self/fd/${parent.fd}`, constants.W_OK),
   );
@@ -123,8 +127,9 @@ async function expectUnchanged(
   comparesCtime: boolean,
 ): Promise<void> {
   const status = await lstat(path, { bigint: true });
-  if (!isSameFile(file, status) || (!file.isDirectory && isModified(file, status, comparesCtime)))
+  if (!isSameFile(file, status) || (!file.isDirectory && isModified(file, status, comparesCtime))) {
     throw new Error(`another process has changed ${formatPath(file)}`);
+  }
 }
 
 function isSameFile(file: CreatedFile, status: BigIntStats): boolean {

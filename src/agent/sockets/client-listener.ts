@@ -47,10 +47,12 @@ export function moveToClient(server: Server, client: Socket | undefined): () => 
   let isSent = false;
   const serve = (): void => {
     // The frame bypasses the stream, so it must not land inside one that is partly written.
-    if (client?.writable && client.writableLength === 0)
+    if (client?.writable && client.writableLength === 0) {
       isSent ||= withListener(send) !== undefined;
-    for (let fd; (fd = withListener(addon.accept)) !== undefined; )
+    }
+    for (let fd; (fd = withListener(addon.accept)) !== undefined; ) {
       server.emit('connection', new Socket({ fd, allowHalfOpen: true }).setNoDelay());
+    }
   };
 
   const timer = setInterval(serve, RETRY_MS);

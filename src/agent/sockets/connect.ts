@@ -69,13 +69,15 @@ async function connectToPath(request: SocketRequest, context: RequestContext): P
     const link = `/proc/self/fd/${file.fd}`;
     const path = readlinkSync(link);
     const { dev, ino, ctimeNs } = await withMountLock(path, () => file.stat({ bigint: true }));
-    if (request.inode !== 0 && BigInt.asUintN(32, ino) !== BigInt(request.inode))
+    if (request.inode !== 0 && BigInt.asUintN(32, ino) !== BigInt(request.inode)) {
       throw createSystemError('ENOENT');
+    }
     const isPermitted = mayConnectToPath(policy, path);
     if (!isPermitted || request.flags & endpointFlags.notStream) {
       // Only a socket that really is stale may look so, because programs then replace it.
-      if (Number(await probeSocket('bound', file.fd)) === constants.errno.ECONNREFUSED)
+      if (Number(await probeSocket('bound', file.fd)) === constants.errno.ECONNREFUSED) {
         throw createSystemError('ECONNREFUSED');
+      }
       if (!isPermitted) await refuse(context, path);
       context.notify(`cannot forward ${path}: it is not a stream socket; run the command locally`);
       throw createSystemError('EOPNOTSUPP');

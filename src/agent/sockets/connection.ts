@@ -43,10 +43,13 @@ export function relayConnection(socket: Socket, send: Send): ForwardedConnection
   return {
     handleFrame(frame) {
       const isData = frame.type === 'data' || frame.type === 'fragment';
-      if (isData && !sink.write(frame.bytes)) reset();
-      else if (frame.type === 'credit') source.addCredit(frame.bytes);
-      else if (frame.type === 'eof') sink.finish(end);
-      else if (frame.type === 'reset') {
+      if (isData && !sink.write(frame.bytes)) {
+        reset();
+      } else if (frame.type === 'credit') {
+        source.addCredit(frame.bytes);
+      } else if (frame.type === 'eof') {
+        sink.finish(end);
+      } else if (frame.type === 'reset') {
         // A peer that only writes would never take the remaining data.
         const readBytesMax = socket.bytesRead + STREAM_WINDOW_BYTES;
         socket
@@ -68,8 +71,9 @@ export function relayConnection(socket: Socket, send: Send): ForwardedConnection
 function createSource(socket: Socket, send: Send): { addCredit(bytes: number): void } {
   let creditBytes = STREAM_WINDOW_BYTES;
   socket.on('data', (chunk: Buffer) => {
-    for (let at = 0; at < chunk.length; at += DATA_BYTES_MAX)
+    for (let at = 0; at < chunk.length; at += DATA_BYTES_MAX) {
       send({ type: 'data', stream: 0, bytes: chunk.subarray(at, at + DATA_BYTES_MAX) });
+    }
     creditBytes -= chunk.length;
     if (creditBytes < DATA_BYTES_MAX) socket.pause();
   });
@@ -121,7 +125,9 @@ function createSink(socket: Socket, send: Send, hasFailed: () => boolean): Sink 
       if (backlog || socket.writableLength > 0) {
         (backlog ??= Buffer.allocUnsafe(STREAM_WINDOW_BYTES)).set(bytes, backlogBytes);
         backlogBytes += bytes.length;
-      } else writeNow(bytes);
+      } else {
+        writeNow(bytes);
+      }
       return true;
     },
     finish(onDelivered) {

@@ -23,8 +23,9 @@ export async function drainConnection(
     lastBytes = connection.countDeliveredBytes();
     if (await Promise.race([closed, awaitProgress(id, stream)])) break;
   }
-  if (stream.closed.aborted)
+  if (stream.closed.aborted) {
     throw new Error('data that the command has sent to a socket may be lost');
+  }
 }
 
 /** Gives the node time to send more. The pings keep an outage from counting as a stall. */

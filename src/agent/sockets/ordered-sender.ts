@@ -35,8 +35,9 @@ export function createOrderedSender(
     send(id, frame) {
       if (frame.type === 'credit') return link.send(id, frame);
       waitingBytes += FRAME_OVERHEAD_BYTES + (frame.type === 'data' ? frame.bytes.length : 0);
-      if (waiting.push([id, frame]) === 1)
+      if (waiting.push([id, frame]) === 1) {
         setImmediate(() => sendWaitingFrames().catch(link.destroy));
+      }
     },
     countWaitingBytes: () => waitingBytes,
   };

@@ -56,10 +56,11 @@ export function createPortClassifier(
   return async (port) => {
     const listeners = await listListeners(port);
     for (const { uid, inode } of listeners) {
-      if (uid >= UID_MIN && uid !== process.getuid!() && !isNamedPort(request.localhost, port))
+      if (uid >= UID_MIN && uid !== process.getuid!() && !isNamedPort(request.localhost, port)) {
         notify(
           `port ${port} on the local node belongs to another user, possibly to a job; pass --localhost=${port} if this job should use it, or else --localhost=node`,
         );
+      }
       if (!verdicts.has(inode)) verdicts.set(inode, await isPrivate(inode, port));
       if (verdicts.get(inode)) return 'private';
     }

@@ -92,10 +92,13 @@ function handleFrame(state: State, id: number, frame: Frame): void {
     const isNewId = id % 2 === 1 && !requests.has(id) && !connections.has(id);
     if (isNewId) void handleRequest(state, id, frame);
     else stream.destroy();
-  } else if (frame.type === 'notice')
+  } else if (frame.type === 'notice') {
     commands.get(id)?.notify(`${frame.message}; if the command needs that, run it locally`);
-  else if (frame.type === 'reset' && requests.has(id)) withdrawRequest(state, id);
-  else connections.get(id)?.handleFrame(frame);
+  } else if (frame.type === 'reset' && requests.has(id)) {
+    withdrawRequest(state, id);
+  } else {
+    connections.get(id)?.handleFrame(frame);
+  }
 }
 
 async function handleRequest(state: State, id: number, request: SocketRequest): Promise<void> {
@@ -112,9 +115,11 @@ async function handleRequest(state: State, id: number, request: SocketRequest): 
       context.signal.throwIfAborted();
       state.requests.delete(id);
       addConnection(state, id, request.commandId, socket);
-    } else if (request.flags & endpointFlags.unix)
+    } else if (request.flags & endpointFlags.unix) {
       await state.unixListeners.listen(request, context);
-    else await state.listenOnPort(request, context);
+    } else {
+      await state.listenOnPort(request, context);
+    }
     respond(0);
   } catch (error) {
     withdrawRequest(state, id);

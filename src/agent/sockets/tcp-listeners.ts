@@ -37,17 +37,19 @@ export function createTcpListeners(): (
     // A kernel has probably chosen an ephemeral port, and the local one would have chosen another.
     const isFixed = !(flags & endpointFlags.ephemeral);
     if (context.hasPrivatePorts && !isNamedPort(context.option, port)) {
-      if (isFixed && (await context.classifyPort!(port)) === 'shared')
+      if (isFixed && (await context.classifyPort!(port)) === 'shared') {
         context.notify(
           `port ${port} is also in use on the local node, so any earlier connection to it from this job went there; to prevent that, ${NODE_HINT}`,
         );
+      }
       throw createSystemError('EACCES');
     }
     if (!mayListenOnPort(context.policy, port)) {
-      if (isFixed)
+      if (isFixed) {
         context.notify(
           `port ${port} is not forwarded because you are root; pass --localhost=${port} to forward it`,
         );
+      }
       throw createSystemError('EACCES');
     }
     try {
@@ -80,8 +82,9 @@ async function listenOnLoopback(
   if (!(flags & endpointFlags.ipv6)) return;
   await listenAt('::1').catch(async (error: unknown) => {
     // If the local node lacks IPv6, `localhost` must still lead to the server.
-    if (['EADDRNOTAVAIL', 'EAFNOSUPPORT'].includes(getErrorCode(error)))
+    if (['EADDRNOTAVAIL', 'EAFNOSUPPORT'].includes(getErrorCode(error))) {
       return listenAt('127.0.0.1');
+    }
     leaveIpv4?.();
     throw error;
   });

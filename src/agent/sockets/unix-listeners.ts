@@ -48,19 +48,22 @@ export function createUnixListeners(): UnixListeners {
     async listen({ path, inode }, context) {
       const { dev, ino } = await withMountLock(path, () => stat(path, { bigint: true }));
       // The socket was announced before this request, but on another connection.
-      for (let turn = 0; turn < EVENT_TURNS_MAX && !unused.has(`${dev}:${ino}`); turn += 1)
+      for (let turn = 0; turn < EVENT_TURNS_MAX && !unused.has(`${dev}:${ino}`); turn += 1) {
         await setImmediate();
+      }
       const socket = unused.get(`${dev}:${ino}`);
       if (socket && unused.delete(socket.fileId)) return listenOn(socket, context);
-      if (BigInt.asUintN(32, ino) === BigInt(inode))
+      if (BigInt.asUintN(32, ino) === BigInt(inode)) {
         context.notify(
           `cannot forward the socket ${path}, so it looks stale to other nodes; give it a short name in /tmp, or see the agent's log`,
         );
+      }
       throw createSystemError('EOPNOTSUPP');
     },
     release(commandId) {
-      for (const socket of unused.values())
+      for (const socket of unused.values()) {
         if (commandId === undefined || socket.commandId === commandId) close(socket);
+      }
     },
   };
 }

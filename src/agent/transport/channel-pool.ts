@@ -136,8 +136,9 @@ async function isUsable(channel: Channel, timeoutMs: number): Promise<boolean> {
   if (channel.isRetired()) return false;
   if (
     await (channel.hasLeases() ? channel.isResponsive(timeoutMs) : channel.wake(PROBE_TIMEOUT_MS))
-  )
+  ) {
     return true;
+  }
   if (!channel.hasLeases()) channel.close('the existing connection did not respond');
   if (channel.isClosed() || channel.isRetired()) return false;
   throw new Error('the connection is lost; dsh is trying to reconnect');

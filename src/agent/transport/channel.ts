@@ -83,13 +83,15 @@ async function connect(
   const transport = await startTransport(target, { ...context, timeoutMs });
   const { channel, version } = createChannel(transport, idleLeaseMs);
   const greeting = Promise.race([version, channel.closed]);
-  if (!(await succeedsWithin(greeting, timeoutMs)))
+  if (!(await succeedsWithin(greeting, timeoutMs))) {
     channel.close(`no response within ${formatDuration(timeoutMs)}`);
+  }
   const result = await greeting;
   if (result === PROTOCOL_VERSION) {
     // There is no estimate without a daemon, and it is 0 until the daemon has a sample.
-    if (!target.rttMs && isSsh(target.remoteShell, target.destination))
+    if (!target.rttMs && isSsh(target.remoteShell, target.destination)) {
       channel.updateTarget({ ...target, rttMs: await channel.measureRttMs() });
+    }
     void transport.decideCompression();
     return channel;
   }

@@ -101,9 +101,11 @@ export function monitorConnection(
   transport.onLoginExit(({ kind, reason }) => {
     setConnected(false, reason);
     isRetired ||= kind === 'other-host';
-    if (kind !== 'failed' && reason !== lastError)
-      for (const holder of leases.getHolders())
+    if (kind !== 'failed' && reason !== lastError) {
+      for (const holder of leases.getHolders()) {
         holder.onProblem?.(`cannot log in again: ${reason}`);
+      }
+    }
     lastError = reason;
     if (hasLeases()) transport.reconnect();
   });

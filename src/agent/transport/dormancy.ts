@@ -83,7 +83,8 @@ async function awaitResponse(
   const failure = await Promise.race([response, transport.resume()]);
   if (!failure) return succeedsWithin(response, timeoutMs);
   if (failure.kind === 'gone' || failure.kind === 'other-host' || failure.hasTimedOut) return false;
-  if (transport.hasLogin() && (await succeedsWithin(response, oldDeadlineMs - performance.now())))
+  if (transport.hasLogin() && (await succeedsWithin(response, oldDeadlineMs - performance.now()))) {
     return true;
+  }
   throw new Error(failure.reason);
 }

@@ -99,8 +99,9 @@ export function createLoginSet(id: string, firstTarget: SshTarget, timeoutMs: nu
     if (!(await login.responded)) return login.exited;
     current = login;
     first ??= login;
-    for (const other of running)
+    for (const other of running) {
       if (other !== login && other !== first) other.kill('replaced by another login');
+    }
     return undefined;
   }
 
@@ -152,10 +153,13 @@ function withEachMethod(
     for (const method of await listMethods(getTarget(), prefersMaster)) {
       const failure = await attempt(action, { method, mayPrompt });
       const login = `${destination}: login to ${action} the transport`;
-      if (failure?.kind === 'gone' && action === 'stop')
+      if (failure?.kind === 'gone' && action === 'stop') {
         log.info(`${destination}: transport stopped`);
-      else if (failure) log.warn(`${login} failed: ${failure.reason}`);
-      else log.info(`${login} succeeded${method.usesMaster ? ' through a ControlMaster' : ''}`);
+      } else if (failure) {
+        log.warn(`${login} failed: ${failure.reason}`);
+      } else {
+        log.info(`${login} succeeded${method.usesMaster ? ' through a ControlMaster' : ''}`);
+      }
       if (!failure || failure.kind === 'gone') return failure;
       needsMaster ||= failure.kind === 'rejected';
       if (result?.kind !== 'rejected') result = failure;

@@ -92,8 +92,9 @@ export async function listMethods(
   prefersMaster?: boolean,
 ): ReturnType<typeof listLoginMethods> {
   const methods = await listLoginMethods(remoteShell, destination, environment, prefersMaster);
-  if (!origin?.method.route || isDeepStrictEqual(origin.method.route, methods[0].route))
+  if (!origin?.method.route || isDeepStrictEqual(origin.method.route, methods[0].route)) {
     return methods;
+  }
   return [{ ...origin.method, extraOptions: origin.method.route }, ...methods];
 }
 
@@ -136,23 +137,26 @@ export async function startLogin(
     isInstalling ||= !!platform;
     // The installer prints a heartbeat, so a slow link is no reason to time out. Nor is a slow login.
     if (isInstalling || hostId) timer.refresh();
-    if (platform)
+    if (platform) {
       prepareInstaller(target, platform).then(
         (input) => (action === 'stop' ? child.stdin : shell).write(input),
         ({ message }: Error) => kill(message),
       );
+    }
   }
 
   const exited = waitForExit(child).then((description): LoginExit => {
     clearInterval(timer);
-    if (isInstalling && child.exitCode !== exitStatuses.lost)
+    if (isInstalling && child.exitCode !== exitStatuses.lost) {
       return explainFailedInstall(child.exitCode === 1 && getLastErrorLine(), killReason);
+    }
     const output = findLastMessage(getLastErrorLine(), noise);
     const kind = classifyExit(child.exitCode, output);
     const isClean = child.exitCode === 0;
     const mayBeIncompatible = child.exitCode === exitStatuses.notStarted;
-    if (killReason === undefined)
+    if (killReason === undefined) {
       return { kind, reason: output || `${program} ${description}`, isClean, mayBeIncompatible };
+    }
     return { kind, reason: output ? `${killReason} (${output})` : killReason, hasTimedOut };
   });
   const responded = new Promise<boolean>((resolve) => {
@@ -170,7 +174,9 @@ export async function startLogin(
       } else if (noise.length > NOISE_BYTES_MAX) {
         shell.destroy();
         kill('received unexpected output instead of a response from dshexec');
-      } else installIfRequested();
+      } else {
+        installIfRequested();
+      }
     });
   });
   const getOrigin = () => ({ method: options.method, hostId });
@@ -235,7 +241,8 @@ function classifyExit(status: number | null, output: string): LoginExit['kind'] 
     status === exitStatuses.lost ||
     status === exitStatuses.notFound ||
     endedSlurmJobPattern.test(output)
-  )
+  ) {
     return 'gone';
+  }
   return rejectionPattern.test(output) ? 'rejected' : 'failed';
 }

@@ -82,9 +82,11 @@ export function createTransportRecords(socketPath: string, timeoutMs: number): T
       };
       const exit = target && (await stopRemoteEnd(target, id, timeoutMs));
       // After a rejection, more attempts would only provoke the node.
-      if (isOld || (exit && ['gone', 'rejected'].includes(exit.kind)))
+      if (isOld || (exit && ['gone', 'rejected'].includes(exit.kind))) {
         await rm(`${directory}/${id}`);
-      else if (target) unreachableHosts.add(target.destination);
+      } else if (target) {
+        unreachableHosts.add(target.destination);
+      }
     } finally {
       await file.close();
     }

@@ -44,8 +44,9 @@ export function createReconnectSchedule(): ReconnectSchedule {
   let backoffMs = BACKOFF_MS_MIN;
   return {
     shouldLogIn(timeMs) {
-      if (pendingCount === PENDING_LOGINS_MAX || timeMs < Math.max(nextLoginMs, backoffEndMs))
+      if (pendingCount === PENDING_LOGINS_MAX || timeMs < Math.max(nextLoginMs, backoffEndMs)) {
         return false;
+      }
       pendingCount += 1;
       outageStartMs ??= timeMs;
       nextLoginMs = timeMs + OVERLAP_AFTER_MS;

@@ -47,9 +47,11 @@ export function orderAfterWrites(awaitWrites: AwaitWrites, onFrame: FrameHandler
     queue.push(frame);
     heldBytes += measureFrame(frame);
     const hasExited = isFinalFrame(frame) || frame.type === 'exit-pending';
-    if (queue[0]!.type !== 'write-barrier' || hasExited || heldBytes > HELD_BYTES_MAX)
+    if (queue[0]!.type !== 'write-barrier' || hasExited || heldBytes > HELD_BYTES_MAX) {
       release(id, queue.splice(0));
-    else if (!queues.has(id)) drain(id, queue).catch(() => {});
+    } else if (!queues.has(id)) {
+      drain(id, queue).catch(() => {});
+    }
   };
 }
 

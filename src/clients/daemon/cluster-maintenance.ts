@@ -42,11 +42,12 @@ export function createClusterMaintenance(baseEnvironment: NodeJS.ProcessEnv): Cl
     const environment = { ...baseEnvironment, ...latestRequest.environment };
     const context = { shell: latestRequest.remoteShell, environment, startedMs };
     await openTunnels(link.path, context);
-    if (isWatched(link, state))
+    if (isWatched(link, state)) {
       link
         .nodes()
         .then((nodes) => repairNodes(nodes, context))
         .catch(() => {});
+    }
   }
 
   function addLink(link: DaemonLink, latestRequest: LoginSettings): MaintainedLink {

@@ -242,11 +242,14 @@ function createRpcClient(path: string, socket: Socket): RpcClient {
     // The job is now queued, so the final response may take hours.
     if (reply.op === 'pending') return entry?.onPending?.(reply);
     inFlight.delete(reply.id);
-    if (entry) entry.onResponse(reply);
+    if (entry) {
+      entry.onResponse(reply);
+    }
     // The placement arrived after its request timed out, so nothing will use the reservation.
     // Release the reservation.
-    else if (reply.op === 'placed')
+    else if (reply.op === 'placed') {
       send(JSON.stringify({ op: 'finished', job: reply.job } satisfies ControlRequest));
+    }
   });
 
   return {
@@ -294,12 +297,17 @@ function readReplies(
   socket.on('data', (chunk: Buffer) => {
     for (const line of splitter.push(chunk)) {
       const reply = decodeControlReply(line);
-      if (!reply) close(`invalid response: ${line.slice(0, 60)}`);
-      else if (reply.op !== 'error') onReply(reply);
+      if (!reply) {
+        close(`invalid response: ${line.slice(0, 60)}`);
+      } else if (reply.op !== 'error') {
+        onReply(reply);
+      }
       // Fail only this request. Closing the connection would release all other jobs.
-      else if (reply.id !== undefined)
+      else if (reply.id !== undefined) {
         onReply({ op: 'refused', id: reply.id, reason: `dshd: ${reply.reason}` });
-      else close(`request rejected: ${reply.reason}`);
+      } else {
+        close(`request rejected: ${reply.reason}`);
+      }
     }
     if (splitter.error !== undefined) close(`received ${splitter.error}`);
   });

@@ -65,16 +65,18 @@ export function createReconnectingLink(
     // If the preferred socket has changed since the last connection attempt, `dshctl up` has
     // created a new cluster, so connect to that cluster's daemon. The old link stays open, because
     // jobs that were placed through it may still be running.
-    if (socketPaths.length > 1 && readInode(socketPaths[0]!) !== preferredSocketInode)
+    if (socketPaths.length > 1 && readInode(socketPaths[0]!) !== preferredSocketInode) {
       connecting = undefined;
+    }
     // A broken connection may only mean that the daemon was restarted, so try again. A dying
     // daemon's socket may still accept the second connection, so only the third attempt is conclusive.
     for (let attempts = 0; attempts < 3; attempts += 1) {
       connecting ??= connect();
       const attempt = connecting;
       const link = await attempt;
-      if (!link)
+      if (!link) {
         return { link: undefined, reason: `dshd is not running at ${socketPaths.join(' or ')}` };
+      }
       try {
         return { link, reply: await send(link) };
       } catch (error) {

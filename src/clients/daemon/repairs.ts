@@ -49,8 +49,9 @@ export async function connectOrStartDaemon(
     !membership ||
     link?.path === `${membership.runtime}/${DAEMON_SOCKET_NAME}` ||
     !mayRestartDaemon(membership)
-  )
+  ) {
     return link;
+  }
   const context = { shell: [], environment, startedMs: Date.now() };
   const { name } = membership;
   const last = readAttempt(name);

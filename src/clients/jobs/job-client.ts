@@ -72,10 +72,11 @@ async function deliver(line: string, { socketPath, signal }: CallOptions): Promi
       socketPath || hasJobFile('socket') ? await exchange(path, line, signal) : undefined;
     signal?.throwIfAborted();
     if (typeof response === 'string') return response;
-    if (socketPath)
+    if (socketPath) {
       throw new Error(`cannot reach the job service at ${path}: ${describeReason(response)}`, {
         cause: response,
       });
+    }
     if (attempt > 0) await sleep(CONNECT_PAUSE_MS);
     await startJobService();
   }

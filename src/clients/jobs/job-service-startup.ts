@@ -31,8 +31,9 @@ export function hasJobFile(file: keyof typeof jobFiles): boolean {
 
 /** Starts the service unless it is running, or throws a one-line error. */
 export async function startJobService(): Promise<void> {
-  if (isInRemoteCommand())
+  if (isInRemoteCommand()) {
     throw new Error('the filesystem is forwarded from another node; submit the job on that node');
+  }
   const starter = await startProcess([findNativeProgram('dsh')], {
     argv0: SERVICE_STARTER_NAME,
     stdio: ['ignore', 'ignore', 'pipe'],

@@ -15,11 +15,13 @@ export function validateRequest(request: Request): void {
   const { usesNodeSystem, skipsMount, nodeDirectories, nodeDirectoriesVariable } = request;
   const mayUseNodePrograms =
     usesNodeSystem || skipsMount || nodeDirectories.length > 0 || nodeDirectoriesVariable !== '';
-  if (request.missingProgram && !mayUseNodePrograms)
+  if (request.missingProgram && !mayUseNodePrograms) {
     throw Object.assign(new Error(request.missingProgram), { status: exitStatuses.notFound });
+  }
   // A script passes an empty ID if an earlier submission has failed.
-  if (request.after.some((list) => list.split(',').includes('')))
+  if (request.after.some((list) => list.split(',').includes(''))) {
     throw new Error('--after: a job ID is empty');
+  }
 }
 
 /** Returns the job that a request describes. Its dependencies may have the prefix `node:`. */

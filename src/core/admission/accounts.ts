@@ -68,8 +68,9 @@ export function resolveSubmissionTime(
   let latestMs = claimedMs;
   for (const { request: other, submittedMs } of state.pendingJobs.values()) {
     const isJustAfter = submittedMs > latestMs && submittedMs < claimedMs + JITTER_MS;
-    if (isJustAfter && other.client === request.client && parseId(other) <= parseId(request))
+    if (isJustAfter && other.client === request.client && parseId(other) <= parseId(request)) {
       latestMs = submittedMs;
+    }
   }
   return latestMs;
 }

@@ -46,8 +46,9 @@ export function markOvertaken({ entry, rivals }: Turn, free: FreeResources, nowM
       isExclusive ||
       Math.sign(gpus) === Math.sign(entry.resources.gpus) ||
       (memoryBytes > free.memoryBytes && entry.resources.memoryBytes > 0);
-    if (rival.hasClaim && isCompeting && !tryFit(free, rival.resources))
+    if (rival.hasClaim && isCompeting && !tryFit(free, rival.resources)) {
       rival.overtakenMs ??= nowMs;
+    }
   }
 }
 
@@ -57,8 +58,9 @@ function groupByAccount(entries: readonly QueueEntry[]): Account<QueueEntry>[] {
   for (const entry of entries) {
     const account = accounts.get(entry.account) ?? { held: 0, turnMs: -Infinity, jobs: [] };
     accounts.set(entry.account, account);
-    if (!account.jobs.some(({ dispatcher }) => dispatcher === entry.dispatcher))
+    if (!account.jobs.some(({ dispatcher }) => dispatcher === entry.dispatcher)) {
       account.held += entry.held;
+    }
     account.turnMs = Math.max(account.turnMs, entry.refreshedMs - entry.accountWaitedMs);
     account.jobs.push(entry);
   }

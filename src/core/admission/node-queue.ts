@@ -110,8 +110,9 @@ export function makeOffers({ state, nowMs }: Context): readonly Offer[] {
       subtractRequest(free, resources, gpus);
       turn.account.held += countGpus(gpus) || resources.gpus || resources.cpus;
     }
-    if (!gpus && resources.gpus > 0 && nowMs - sinceMs > STARVATION_MS)
+    if (!gpus && resources.gpus > 0 && nowMs - sinceMs > STARVATION_MS) {
       closeSharedGpus(free, resources, Infinity);
+    }
   }
   if (newOffers.length > 0) queue.offers = [...queue.offers, ...newOffers];
   return newOffers;

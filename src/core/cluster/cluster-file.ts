@@ -70,8 +70,9 @@ function checkBroadcastLine(
   fields: readonly string[],
   earlier: string | undefined,
 ): string | undefined {
-  if (earlier !== undefined)
+  if (earlier !== undefined) {
     return 'broadcast is set twice: list the nodes of other subnets by name';
+  }
   const address = fields[0]!.slice(BROADCAST_PREFIX.length);
   const isValid = v.is(v.pipe(v.string(), v.ipv4(), v.notValue('255.255.255.255')), address);
   if (isValid && fields.length === 1) return undefined;

@@ -61,8 +61,9 @@ function handleEvent(transition: Transition, phase: Phase, event: CommandEvent):
   if (outcome) return abort(transition, phase, outcome);
   if (phase.name === 'placing') return stepPlacing(transition, phase, event);
   if (phase.name === 'starting') return stepStarting(transition, phase, event);
-  if (event.type === 'file-failed')
+  if (event.type === 'file-failed') {
     return { ...phase, run: { ...phase.run, hasFileFailure: true } };
+  }
   if (phase.name === 'stopping') return stepStopping(transition, phase, event);
   return stepRunning(transition, phase, event);
 }
@@ -81,8 +82,9 @@ function stepFinished(transition: Transition, phase: Phase, event: CommandEvent)
   if (event.type === 'agent-stopped') return abort(transition, phase);
   if (event.type === 'ended') transition.effects.push({ type: 'release', outcome: event.frame });
   // These were requested before the command was aborted.
-  if (event.type === 'placed' || event.type === 'prepared')
+  if (event.type === 'placed' || event.type === 'prepared') {
     transition.effects.push({ type: 'release' });
+  }
   return phase;
 }
 
@@ -99,8 +101,9 @@ function findInterruption(
   const pid = run?.pid ?? 0;
   const toLost = (cause: string) =>
     ({ type: 'lost', pid, message: describeUnknownOutcome(cause, pid) }) as const;
-  if (event.type === 'agent-failed')
+  if (event.type === 'agent-failed') {
     return { type: 'lost', pid, message: `the agent failed: ${event.reason}` };
+  }
   if (event.type === 'agent-stopped') {
     if (run) return toLost(`${run.placement.node}: ${event.reason}`);
     return { type: 'failed', reason: 'no-node', message: event.reason };
@@ -119,8 +122,9 @@ function findInterruption(
  * react to a signal. A signal that precedes the first attempt is delivered to that attempt.
  */
 function isCancelable({ history, observed }: Transition, phase: Phase): boolean {
-  if (phase.name === 'placing' || phase.name === 'starting')
+  if (phase.name === 'placing' || phase.name === 'starting') {
     return history.failedStarts > 0 || history.lostRuns.length > 0;
+  }
   if (phase.name !== 'stopping') return false;
   return phase.awaits === 'close' ? observed.isDrainingSockets === true : 'reason' in phase.cause;
 }

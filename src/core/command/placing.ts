@@ -43,8 +43,9 @@ function handleRefusal(transition: Transition, phase: Placing, refusal: Refusal)
     history.skippedNodes = [];
     return requestNode(transition);
   }
-  if (!refusal.isSubmitOnly || options.only.length > 0 || options.wait || options.requireCluster)
+  if (!refusal.isSubmitOnly || options.only.length > 0 || options.wait || options.requireCluster) {
     return failOrFallBack(transition, refusal.reason);
+  }
   effects.push({ type: 'request-node', excluded: listExcluded(transition), scope: 'fallback' });
   return { name: 'placing', refusal: refusal.reason };
 }
@@ -88,14 +89,18 @@ function start(transition: Transition, attempt: AttemptState): Phase {
   const { history, effects } = transition;
   const { placement } = attempt;
   const { node, resourceLock: lock } = placement;
-  if (placement.kind === 'runner') effects.push({ type: 'prepare', placement });
-  else if (history.hasStarted) {
+  if (placement.kind === 'runner') {
+    effects.push({ type: 'prepare', placement });
+  } else if (history.hasStarted) {
     // The client cannot run the command itself, because it has begun to relay streams, and may
     // have sent input that must be replayed.
     const runner = { ...placement, kind: 'runner', isLocal: true, destination: node } as const;
     return start(transition, { ...attempt, placement: runner });
-  } else if (lock === undefined) return runInClient(transition, node);
-  else effects.push({ type: 'reply', frame: { type: 'lock', lock } });
+  } else if (lock === undefined) {
+    return runInClient(transition, node);
+  } else {
+    effects.push({ type: 'reply', frame: { type: 'lock', lock } });
+  }
   return { name: 'starting', attempt };
 }
 

@@ -34,9 +34,11 @@ export function handleLoss(transition: Transition, lost: LostRun): Phase {
   effects.push({ type: 'log', level: 'warn', message });
   effects.push({ type: 'release', outcome: needsLocal ? 'canceled' : 'lost' });
   if (options.isWarmUp) return giveUp(transition, lost);
-  if (needsLocal) effects.push({ type: 'reply', frame: { type: 'needs-local' } });
-  else if (run.isLast || history.lostRuns.length >= options.retries)
+  if (needsLocal) {
+    effects.push({ type: 'reply', frame: { type: 'needs-local' } });
+  } else if (run.isLast || history.lostRuns.length >= options.retries) {
     return giveUp(transition, lost);
+  }
   const obstacle = findObstacle(transition, lost);
   if (obstacle !== undefined) return giveUp(transition, lost, obstacle);
   if (!options.isRecipe) return retry(transition, lost);
@@ -54,8 +56,9 @@ function findObstacle(
   if (obstacle !== undefined) return obstacle;
   if (fence?.isComplete === false) return 'its files are still in use';
   if (!options.isRecipe) return undefined;
-  if (!fence || run.unobservedDirectory !== undefined)
+  if (!fence || run.unobservedDirectory !== undefined) {
     return `dsh cannot tell what it has changed in ${run.unobservedDirectory ?? options.directory}, which is not forwarded`;
+  }
   if (!fence.journal.ok) return fence.journal.reason;
   if (cause.kind === 'needs-local') return undefined;
   return observed.sideEffect && sideEffectClauses[observed.sideEffect];
@@ -74,8 +77,9 @@ export function retry(transition: Transition, lost: LostRun): Phase {
       ? `, although ${sideEffectClauses[observed.sideEffect]}`
       : '';
     // A refused command is stopped before it can complain, but a shell has already reported SIGILL.
-    if (caveat || options.verbosity > 0 || cause.reason === ILLEGAL_INSTRUCTION)
+    if (caveat || options.verbosity > 0 || cause.reason === ILLEGAL_INSTRUCTION) {
       show(transition, 'notice', `${summary}; rerunning it locally${caveat}`);
+    }
     return startLocally(transition);
   }
   show(transition, 'notice', `${summary}; retrying the command`);

@@ -28,8 +28,9 @@ export function stepRunning(transition: Transition, phase: Running, event: Comma
   if (event.type === 'signal') return handleSignal(transition, phase, event.signal);
   if (event.type === 'probe-failed') return cancel(transition, run, toSignaledFrame(event.signal));
   // Nobody is waiting for a detached job, so its real outcome matters more than its --timeout.
-  if (event.type === 'timed-out' && transition.options.detached === undefined)
+  if (event.type === 'timed-out' && transition.options.detached === undefined) {
     return cancel(transition, run, { type: 'timed-out' });
+  }
   if (event.type === 'start-failed') return handleFailedStart(transition, run, event);
   if (event.type === 'ended') return handleFinalFrame(transition, run, event.frame);
   if (event.type !== 'connection-lost') return phase;
@@ -59,8 +60,9 @@ function handleSignal(transition: Transition, phase: Running, signal: number): P
   const timeoutMs = signalTimeoutsMs.get(signal);
   if (timeoutMs === undefined) return phase;
   // A local shutdown kills ssh too, but a new login lets the command save its state.
-  if (phase.name === 'disconnected' && !transition.observed.isShuttingDown)
+  if (phase.name === 'disconnected' && !transition.observed.isShuttingDown) {
     return cancel(transition, phase.run, toSignaledFrame(signal));
+  }
   transition.effects.push({ type: 'probe', signal, timeoutMs });
   return phase;
 }
@@ -72,11 +74,13 @@ function cancel(transition: Transition, run: Run, frame: FinalFrame): Phase {
 }
 
 function handleFinalFrame(transition: Transition, run: Run, frame: FinalFrame): Phase {
-  if (frame.type === 'failed' && frame.reason === 'no-directory')
+  if (frame.type === 'failed' && frame.reason === 'no-directory') {
     return handleMissingFiles(transition, run, frame.message);
+  }
   // The runner could not lock the job's resources, or an outage has delayed START.
-  if (frame.type === 'failed' && frame.reason === 'no-node')
+  if (frame.type === 'failed' && frame.reason === 'no-node') {
     return handleFailedStart(transition, run, { kind: 'rejected', reason: frame.message });
+  }
   return stop(transition, run, frame);
 }
 
@@ -84,8 +88,9 @@ function handleFinalFrame(transition: Transition, run: Run, frame: FinalFrame): 
 function handleMissingFiles(transition: Transition, run: Run, reason: string): Phase {
   const { options, observed, effects } = transition;
   const { placement, hasFreshMounts } = run;
-  if (!isRemote(placement) || options.skipsMount || hasFreshMounts || observed.replayObstacle)
+  if (!isRemote(placement) || options.skipsMount || hasFreshMounts || observed.replayObstacle) {
     return handleFailedStart(transition, run, { kind: 'files-unavailable', reason });
+  }
   effects.push({ type: 'prepare-again', placement });
   return { name: 'starting', attempt: { placement, hasFreshMounts: true } };
 }

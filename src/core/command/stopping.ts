@@ -15,8 +15,9 @@ const UNLIMITED_TIMEOUT_MS = 2 ** 31 - 1;
 /** Handles an event while the files of a run are being closed, fenced or restored. */
 export function stepStopping(transition: Transition, phase: Stopping, event: CommandEvent): Phase {
   const { run } = phase;
-  if (phase.awaits === 'fence')
+  if (phase.awaits === 'fence') {
     return event.type === 'fenced' ? handleFence(transition, run, phase.cause, event.fence) : phase;
+  }
   if (phase.awaits === 'rollback') {
     if (event.type === 'rolled-back') return retry(transition, phase);
     return event.type === 'rollback-failed' ? giveUp(transition, phase, event.reason) : phase;
@@ -33,8 +34,9 @@ export function stop(transition: Transition, run: Run, frame: FinalFrame): Phase
   if (need) return fence(transition, run, need);
   if (frame.type === 'lost') return fence(transition, run, { kind: 'lost', reason: frame.message });
   if (!run.forwardsFiles) return report(transition, run, frame);
-  if (frame.type === 'signaled' || frame.type === 'timed-out')
+  if (frame.type === 'signaled' || frame.type === 'timed-out') {
     return fence(transition, run, { kind: 'killed', frame });
+  }
   return closeFiles(transition, run, frame);
 }
 

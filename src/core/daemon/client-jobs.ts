@@ -62,9 +62,11 @@ export function markJobStarted(context: Context, client: number, job: number, pi
   registerStart(state.registry, job, pid, nowMs);
   if (placed.isStarted) return;
   placed.isStarted = true;
-  if (placed.node === state.cluster.self.id)
+  if (placed.node === state.cluster.self.id) {
     markStarted(state.reservations, placed.node, job, nowMs);
-  else sendPacket(context, placed.node, { type: 'started', job });
+  } else {
+    sendPacket(context, placed.node, { type: 'started', job });
+  }
 }
 
 /** Records that a client's job is disconnected or connected again. Its reservation is unaffected. */
@@ -105,8 +107,9 @@ export function finishJob(
   if (outcome === 'not started') retainQueueTime(state.clients.get(client), placed);
   else endTurn(context, placed);
   state.clients.get(client)?.jobs.delete(job);
-  if (placed.node === state.cluster.self.id)
+  if (placed.node === state.cluster.self.id) {
     return markFinished(state.reservations, placed.node, job, nowMs);
+  }
   sendPacket(context, placed.node, { type: 'release', job });
   // A script's next command would otherwise avoid the node. Negative keys are not nonces.
   const releasedMs = nowMs + estimateRttMs(state.roundTrips, placed.node, nowMs);
@@ -137,8 +140,9 @@ function retainQueueTime(client: Client | undefined, { queuedMs }: PlacedJob): v
     !client ||
     queuedMs === undefined ||
     client.retainedQueueTimes.length === RETAINED_QUEUE_TIMES_MAX
-  )
+  ) {
     return;
+  }
   client.retainedQueueTimes.push(queuedMs);
 }
 

@@ -120,8 +120,9 @@ export function nextWakeup(state: DaemonState): number {
   wakeupMs = Math.min(wakeupMs, state.headStart?.untilMs ?? Infinity);
   for (const { deadlineMs } of state.selections.values()) wakeupMs = Math.min(wakeupMs, deadlineMs);
   for (const { untilMs } of state.queue.offers) wakeupMs = Math.min(wakeupMs, untilMs);
-  for (const { untilMs, chooseAtMs } of state.pendingJobs.values())
+  for (const { untilMs, chooseAtMs } of state.pendingJobs.values()) {
     wakeupMs = Math.min(wakeupMs, untilMs, chooseAtMs);
+  }
   return wakeupMs;
 }
 

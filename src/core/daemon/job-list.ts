@@ -14,9 +14,11 @@ export function buildJobList(state: DaemonState, nowMs: number): JobReport[] {
     const published = rows.get(key);
     const pending = state.pendingJobs.get(placement.job);
     const isExecuting = placement.state === 'running' && placement.startedSecondsAgo !== undefined;
-    if (published?.job === 0) rows.set(key, withPlacement(published, placement));
-    else if (!published && (isForeground(placement) || isExecuting))
+    if (published?.job === 0) {
+      rows.set(key, withPlacement(published, placement));
+    } else if (!published && (isForeground(placement) || isExecuting)) {
       rows.set(key, { ...placement, ...(pending && { reason: `waiting for ${pending.reason}` }) });
+    }
   }
   return orderJobs([...rows.values()]);
 }

@@ -120,8 +120,9 @@ function receiveIfNew(
   if (replayRefusal) return replayRefusal;
   const { sender } = packet;
   recordTimestamps(state.roundTrips, sender, packet, context.nowMs);
-  if (takeVerificationProbe(state.roundTrips, packet, context.nowMs))
+  if (takeVerificationProbe(state.roundTrips, packet, context.nowMs)) {
     sendPacket(context, sender, { type: 'probe', nonce: 0 });
+  }
   handlePacket(context, nodeIndex, packet);
   return undefined;
 }

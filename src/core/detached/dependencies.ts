@@ -47,8 +47,9 @@ export function parseDependency(text: string): readonly Condition[] | undefined 
     const partWithKind = /^\d/.test(part)
       ? `${conditions.at(-1)?.kind ?? 'afterany'}:${part}`
       : part;
-    if (!/^(singleton|after(any|ok|notok|corr)?(:\d+(_\d+|_\*)?)+)$/.test(partWithKind))
+    if (!/^(singleton|after(any|ok|notok|corr)?(:\d+(_\d+|_\*)?)+)$/.test(partWithKind)) {
       return undefined;
+    }
     const [kind = '', first = '', ...others] = partWithKind.split(':');
     conditions.push(...[first, ...others].map((jobId) => ({ kind, jobId })));
   }

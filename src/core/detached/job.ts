@@ -144,8 +144,9 @@ export function findTasks(id: string, findJob: JobFinder): JobTask[] {
   const [, digits, ranges] = JOB_ID_PATTERN.exec(id) ?? [];
   const job = digits === undefined ? undefined : findJob(Number(digits));
   if (!job) return [];
-  if (job.id !== Number(digits))
+  if (job.id !== Number(digits)) {
     return ranges ? [] : [{ job, task: job.tasks[Number(digits) - job.id - 1]! }];
+  }
   // Most arrays have no gaps, so a long list of IDs needs no search for each one.
   const guess = job.tasks[Number(ranges) - job.tasks[0]!.index!];
   if (guess?.index === Number(ranges)) return [{ job, task: guess }];

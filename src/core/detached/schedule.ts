@@ -44,8 +44,9 @@ export function planSchedule(
     for (const task of job.tasks) {
       if (task.state !== 'pending') continue;
       const blocker = task.supervisor ? undefined : findBlocker(job, task);
-      if (blocker?.kind === 'unsatisfiable' && job.ifUnsatisfiable !== 'pending')
+      if (blocker?.kind === 'unsatisfiable' && job.ifUnsatisfiable !== 'pending') {
         unsatisfiable.push({ job, task });
+      }
       // While some tasks of an array cannot start, the others would most likely fail too.
       if (blocker?.kind === 'error') failing += 1;
       const hasRoom = slots > 0 && classSize < classSizeMax && failing < CANDIDATES_PER_CLASS;
@@ -74,11 +75,13 @@ function createBlockerLookup(
   const checkDependency = createDependencyCheck(jobs, findJob);
   return (job: Job, task: Task): PendingReason | undefined => {
     if (task.isHeld) return { kind: 'held', text: 'held' };
-    if (job.sandbox !== sandbox)
+    if (job.sandbox !== sandbox) {
       return { kind: 'held', text: 'submitted from another sandbox; run dshctl jobs there' };
+    }
     if ((job.beginMs ?? 0) > nowMs) return { kind: 'begin', text: 'waiting for its begin time' };
-    if (task.retry && task.retry.atMs > nowMs)
+    if (task.retry && task.retry.atMs > nowMs) {
       return { kind: 'error', text: `will retry: ${task.retry.cause.message}` };
+    }
     const satisfaction = checkDependency(job, task);
     if (satisfaction === 'yes') return undefined;
     return satisfaction === 'later'
@@ -99,7 +102,8 @@ const classKeys = new WeakMap<Job, string>();
 
 /** Returns a string that is equal for the jobs of one class. */
 export function getClassKey(job: Job): string {
-  if (!classKeys.has(job))
+  if (!classKeys.has(job)) {
     classKeys.set(job, JSON.stringify([job.daemonSocket, job.remoteShell, job.constraints]));
+  }
   return classKeys.get(job)!;
 }

@@ -24,8 +24,9 @@ export function finishAttempt(
   const task = finishTask(before, result.status === 0 ? 'succeeded' : 'failed', result, nowMs);
   const { termination, retry: { losses = 0, failedStarts = 0 } = {} } = task;
   if (termination?.cause === 'requeue') return resetToPending(task);
-  if (termination)
+  if (termination) {
     return { ...task, state: termination.cause === 'cancel' ? 'canceled' : 'failed' };
+  }
   if (isLost(result) && losses < job.retries) {
     const atMs = nowMs + retryDelayMs * (job.batch ? BATCH_DELAY_FACTOR : 1);
     return {
@@ -81,17 +82,19 @@ export function applyChange(
   if (job.batch?.owner && typeof change === 'string' && change !== 'cancel') return undefined;
   if (change === 'rerun-failed') return task.state === 'failed' ? resetToPending(task) : undefined;
   if (change === 'resume') return resume(task);
-  if (isTaskFinished(task))
+  if (isTaskFinished(task)) {
     return change === 'rerun' || change === 'requeue'
       ? resetToPending({ ...task, isHeld: false })
       : undefined;
+  }
   if (change === 'rerun') return undefined;
   if (change === 'hold' || change === 'release') return { ...task, isHeld: change === 'hold' };
   if (change === 'requeue') return task.supervisor ? requestTermination(task, 'requeue') : task;
   if (change !== 'cancel' && !change.cancels) return task.state === 'running' ? task : undefined;
   const signal = change === 'cancel' ? SIGTERM : change.signal;
-  if (!task.supervisor)
+  if (!task.supervisor) {
     return finishTask(task, 'canceled', { kind: 'killed', status: 128 + signal }, nowMs);
+  }
   if (change === 'cancel') return requestTermination(task, 'cancel');
   return { ...task, termination: { cause: 'cancel', signal } };
 }

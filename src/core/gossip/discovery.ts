@@ -92,8 +92,9 @@ export function markSeen({ members }: Discovery, node: number, nowMs: number): v
 /** Removes the nodes that have expired, and returns whether there were any. */
 export function expireMembers({ members }: Discovery, nowMs: number): boolean {
   const { size } = members;
-  for (const [id, { lastSeenMs }] of members)
+  for (const [id, { lastSeenMs }] of members) {
     if (nowMs - lastSeenMs > EXPIRY_MS) members.delete(id);
+  }
   return members.size < size;
 }
 
@@ -108,8 +109,9 @@ function admit(discovery: Discovery, candidate: Member): Omit<Reaction, 'shouldR
   const refusal = findRefusal(discovery, candidate);
   if (refusal) return { warning: `ignoring node ${node.name} at ${node.destination}: ${refusal}` };
   // Otherwise, ssh would reach the address's new owner when it is meant to reach the previous one.
-  for (const [id, other] of discovery.members)
+  for (const [id, other] of discovery.members) {
     if (other.node.destination === node.destination) discovery.members.delete(id);
+  }
   discovery.members.set(node.id, candidate);
   return { admitted: node };
 }

@@ -89,8 +89,9 @@ export function schedulePush({ state, nowMs }: Context): void {
   if (nowMs - state.lastSentMs >= PUSH_LOAD_INTERVAL_MS && isInUse(state, nowMs)) {
     const load = localLoad(state);
     const threshold = PUSH_FRACTION * Math.max(state.measurement.cpus, load);
-    if (Math.abs(load - state.lastSentLoad) >= Math.max(PUSH_LOAD, threshold))
+    if (Math.abs(load - state.lastSentLoad) >= Math.max(PUSH_LOAD, threshold)) {
       state.nextPushMs = nowMs;
+    }
   }
 }
 
@@ -153,8 +154,9 @@ function sendStatePackets(context: Context, relayedReportCount: number): void {
   // jobs. A node that stops receiving digests releases the jobs' reservations.
   for (const [id, digest] of digests) {
     const nodeIndex = state.roster.indexById.get(id);
-    if (nodeIndex === undefined || nodeIndex === state.selfIndex || recipients.has(nodeIndex))
+    if (nodeIndex === undefined || nodeIndex === state.selfIndex || recipients.has(nodeIndex)) {
       continue;
+    }
     sendState(context, id, ownReport, digest);
   }
 }
@@ -175,8 +177,9 @@ function sendState(context: Context, id: number, reports: Uint8Array, digest = e
 export function sendGpus(context: Context, nodeIndexes: Iterable<number>): void {
   const { state } = context;
   const list = encodeGpus(localGpus(state));
-  for (const nodeIndex of nodeIndexes)
+  for (const nodeIndex of nodeIndexes) {
     sendPacket(context, state.roster.nodes[nodeIndex]!.id, { type: 'gpus', encoded: list });
+  }
 }
 
 /** Sends the list of the local foreign jobs, if there are any. Like GPU lists, it is not relayed. */
@@ -184,8 +187,9 @@ export function sendForeignJobs(context: Context, nodeIndexes: Iterable<number>)
   const { state } = context;
   if (state.reservations.foreignLocks.length === 0) return;
   const encoded = encodeForeignJobs(listForeignJobs(state, state.selfIndex));
-  for (const nodeIndex of nodeIndexes)
+  for (const nodeIndex of nodeIndexes) {
     sendPacket(context, state.roster.nodes[nodeIndex]!.id, { type: 'foreign', encoded });
+  }
 }
 
 /**

@@ -28,8 +28,9 @@ export function requestPeerTable(context: Context): void {
   const { state } = context;
   if (state.hasPeerTable || state.tableRequestAttempts >= TABLE_REQUEST_ATTEMPTS_MAX) return;
   state.tableRequestAttempts += 1;
-  for (const nodeIndex of drawPeers(state, BOOTSTRAP_PEERS, context.random))
+  for (const nodeIndex of drawPeers(state, BOOTSTRAP_PEERS, context.random)) {
     sendHello(context, nodeIndex, 0);
+  }
 }
 
 /**

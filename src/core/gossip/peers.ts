@@ -169,8 +169,9 @@ function pickRoundRobin(
   for (let visited = 0; visited < table.known.length && nodeIndexes.length < count; visited += 1) {
     state.relayCursor = (state.relayCursor + 1) % table.known.length;
     const nodeIndex = state.relayCursor;
-    if (!alreadyPicked.has(nodeIndex) && ageOf(table, nodeIndex, nowMs) <= maxAgeMs)
+    if (!alreadyPicked.has(nodeIndex) && ageOf(table, nodeIndex, nowMs) <= maxAgeMs) {
       nodeIndexes.push(nodeIndex);
+    }
   }
   return nodeIndexes;
 }

@@ -50,8 +50,9 @@ export function storePublishedJobs(
     const bytes = encoder.encode(JSON.stringify(report)).length + ROW_OVERHEAD_BYTES;
     const [key, row] = [jobKey(report), { report, receivedMs: nowMs, bytes }];
     remove(key);
-    if (isFinished(report)) finished.set(key, row);
-    else if (own.bytes + bytes <= (PUBLISHED_BYTES_MAX - othersBytes) / 2) {
+    if (isFinished(report)) {
+      finished.set(key, row);
+    } else if (own.bytes + bytes <= (PUBLISHED_BYTES_MAX - othersBytes) / 2) {
       own.rows.set(key, row);
       own.bytes += bytes;
     }
@@ -65,8 +66,10 @@ export function listPublishedJobs(
   nowMs: number,
 ): Map<string, JobReport> {
   const reports = new Map<string, JobReport>();
-  for (const { rows } of [...clients.values(), { rows: finished }])
-    for (const [key, { report, receivedMs }] of rows)
+  for (const { rows } of [...clients.values(), { rows: finished }]) {
+    for (const [key, { report, receivedMs }] of rows) {
       if (!reports.has(key)) reports.set(key, ageReport(report, (nowMs - receivedMs) / 1000));
+    }
+  }
   return reports;
 }

@@ -167,8 +167,9 @@ export function subtractRequest(
 ): void {
   const granted = gpus ?? chooseGpus(free, resources);
   // A job that still lacks its GPUs may wait for days, during which others can use the CPUs.
-  if (granted.length === resources.gpus || resources.isExclusive)
+  if (granted.length === resources.gpus || resources.isExclusive) {
     free.cpus = addCpus(free.cpus, -resources.cpus);
+  }
   free.memoryBytes -= resources.memoryBytes;
   // GPU jobs need not wait for CPUs, so they could otherwise starve an exclusive job.
   free.gpus = resources.isExclusive ? [] : granted.reduce(applyGrant, free.gpus);
@@ -184,8 +185,9 @@ export function closeSharedGpus(
   resources: ResourceRequest,
   count: number,
 ): void {
-  for (const { id } of listEmptiestSharedGpus(free.gpus, resources).slice(0, count))
+  for (const { id } of listEmptiestSharedGpus(free.gpus, resources).slice(0, count)) {
     free.closedGpuIds.add(id);
+  }
 }
 
 /**

@@ -42,8 +42,9 @@ export function evaluateNodes(
   const evaluations: Evaluation[] = [];
   let preferredCount = 0;
   for (const nodeIndex of sampleNodes(evaluationContext, random)) {
-    if (evaluations.length >= SAMPLE_MIN && preferredCount >= PREFERRED_MIN)
+    if (evaluations.length >= SAMPLE_MIN && preferredCount >= PREFERRED_MIN) {
       return [...evaluations, ...evaluateMissedWarmNodes(evaluationContext, evaluations)];
+    }
     const evaluation = evaluateNode(evaluationContext, nodeIndex);
     evaluations.push(evaluation);
     if (evaluation.cost < Infinity && evaluation.lastResort === undefined) preferredCount += 1;

@@ -97,7 +97,9 @@ export function beginSelection(context: Context, request: PlacementRequest): voi
   if (canSkipReply(context, request.constraints, cheapest)) {
     selection.reason = 'it had just reported free CPUs, so dshd did not wait for its reply';
     completeSelection(context, selection);
-  } else if (!isFree || others.length === 0) probeOthers(context, selection);
+  } else if (!isFree || others.length === 0) {
+    probeOthers(context, selection);
+  }
 }
 
 function evaluateForRequest(
@@ -118,18 +120,23 @@ function evaluateForRequest(
 export function receiveReply(context: Context, nodeIndex: number, nonce: number): void {
   const { state, nowMs } = context;
   // The node's report now includes the job, so this daemon no longer has to add the job's load.
-  if (state.virtualLoads.get(nonce)?.node === state.roster.nodes[nodeIndex]!.id)
+  if (state.virtualLoads.get(nonce)?.node === state.roster.nodes[nodeIndex]!.id) {
     state.virtualLoads.delete(nonce);
+  }
   const selection = state.selections.get(nonce);
   if (!selection?.outstanding.delete(nodeIndex)) return;
   selection.latenciesMs.set(nodeIndex, nowMs - getSentMs(selection, nodeIndex));
   const evaluate = createEvaluator(context, selection);
   const isFree = hasFreeCpu(evaluate(nodeIndex), selection.request.constraints);
-  if (isFree && selection.reservation?.nodeIndex === nodeIndex)
+  if (isFree && selection.reservation?.nodeIndex === nodeIndex) {
     completeSelection(context, selection);
-  else if (selection.unprobed.length > 0) probeOthers(context, selection);
-  else if (isFree && !expectsBetterReply(context, selection)) decide(context, selection);
-  else awaitReplies(context, selection, selection.timeoutMs);
+  } else if (selection.unprobed.length > 0) {
+    probeOthers(context, selection);
+  } else if (isFree && !expectsBetterReply(context, selection)) {
+    decide(context, selection);
+  } else {
+    awaitReplies(context, selection, selection.timeoutMs);
+  }
 }
 
 /** Advances the selections whose deadline has passed. */
@@ -137,10 +144,11 @@ export function handleSelectionTimeouts(context: Context): void {
   const { state, nowMs } = context;
   for (const selection of state.selections.values()) {
     if (selection.deadlineMs > nowMs) continue;
-    if (selection.unprobed.length > 0) hedge(context, selection);
-    else if (shouldExtendDeadline(context, selection))
+    if (selection.unprobed.length > 0) {
+      hedge(context, selection);
+    } else if (shouldExtendDeadline(context, selection)) {
       setDeadline(context, selection, EXTENDED_TIMEOUT_MS);
-    else {
+    } else {
       for (const nodeIndex of selection.outstanding) {
         if (getDueMs(context, selection, nodeIndex) > nowMs) continue;
         state.counters.probesMissed += 1;
@@ -167,18 +175,20 @@ export function cancelSelections(context: Context): PlacementRequest[] {
 function hedge(context: Context, selection: NodeSelection): void {
   const { nodeIndex } = selection.reservation!;
   // If the node has died, later placements should not wait for its long round trip again.
-  if (getDelayMs(context, nodeIndex) > EXTENDED_TIMEOUT_MS)
+  if (getDelayMs(context, nodeIndex) > EXTENDED_TIMEOUT_MS) {
     context.state.unresponsive.add(nodeIndex);
+  }
   probeOthers(context, selection);
 }
 
 function probeOthers(context: Context, selection: NodeSelection): void {
   const { nonce, unprobed, outstanding, reservation, sentMs } = selection;
-  if (reservation)
+  if (reservation) {
     selection.probeLagMs = Math.min(
       context.nowMs - sentMs,
       getDelayMs(context, reservation.nodeIndex),
     );
+  }
   for (const nodeIndex of unprobed) {
     outstanding.add(nodeIndex);
     sendPacket(context, context.state.roster.nodes[nodeIndex]!.id, { type: 'probe', nonce });
@@ -190,9 +200,10 @@ function probeOthers(context: Context, selection: NodeSelection): void {
 /** Sets the deadline for the outstanding replies, or decides now if none is worth waiting for. */
 function awaitReplies(context: Context, selection: NodeSelection, timeoutMs: number): void {
   if (listAwaited(context, selection).length > 0) return setDeadline(context, selection, timeoutMs);
-  if (selection.outstanding.size > 0)
+  if (selection.outstanding.size > 0) {
     selection.reason =
       'no distant node had reported a lower cost, so dshd did not wait for their replies';
+  }
   decide(context, selection);
 }
 
@@ -205,8 +216,9 @@ function shouldExtendDeadline(context: Context, selection: NodeSelection): boole
   if (timeoutMs === EXTENDED_TIMEOUT_MS) return false;
   if (
     listAwaited(context, selection).every((nodeIndex) => context.state.unresponsive.has(nodeIndex))
-  )
+  ) {
     return false;
+  }
   const evaluate = createEvaluator(context, selection);
   const hasFreeNode = [...latenciesMs.keys()].some((each) =>
     hasFreeCpu(evaluate(each), request.constraints),
@@ -273,9 +285,11 @@ function releaseReservation(context: Context, { reservation, nonce }: NodeSelect
   if (!reservation) return;
   const node = state.roster.nodes[reservation.nodeIndex]!.id;
   state.virtualLoads.delete(nonce);
-  if (reservation.nodeIndex === state.selfIndex)
+  if (reservation.nodeIndex === state.selfIndex) {
     markFinished(state.reservations, node, reservation.job, nowMs);
-  else sendPacket(context, node, { type: 'release', job: reservation.job });
+  } else {
+    sendPacket(context, node, { type: 'release', job: reservation.job });
+  }
 }
 
 function completeSelection(context: Context, selection: NodeSelection): void {

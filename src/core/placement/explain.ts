@@ -149,8 +149,9 @@ function describeChoiceReason(
 ): string {
   if (selectCandidates(evaluations).length === 1) return 'the only usable node';
   if (reason !== undefined) return reason;
-  if (!latenciesMs.has(node.nodeIndex))
+  if (!latenciesMs.has(node.nodeIndex)) {
     return 'no node responded in time, so dshd chose from the last load reports';
+  }
   const wasChosenEarly =
     hasFreeCpu(node, request.constraints) && outstanding.size + unprobed.length > 0;
   return wasChosenEarly

@@ -18,15 +18,19 @@ export function explainIsolation(
     if (
       nodeIndex === selfIndex ||
       (constraints.only.length > 0 && !constraints.only.includes(name))
-    )
+    ) {
       continue;
+    }
     const restriction = findRestriction(state, nodeIndex, constraints);
     if (restriction === 'submit-only') continue;
     const isAvoided = (clients.get(client)?.unreachable.get(id)?.untilMs ?? -Infinity) > nowMs;
-    if (isAvoided || ageOf(table, nodeIndex, nowMs) > usableAgeMs(state))
+    if (isAvoided || ageOf(table, nodeIndex, nowMs) > usableAgeMs(state)) {
       reason ??= 'no other node is reachable';
-    else if (restriction) reason = 'no reachable node can mount your files';
-    else return undefined;
+    } else if (restriction) {
+      reason = 'no reachable node can mount your files';
+    } else {
+      return undefined;
+    }
   }
   return reason;
 }

@@ -26,8 +26,9 @@ export function requestReservation(
 ): void {
   const { state, nowMs } = context;
   const allocation = assignLockId(state, job, request);
-  if (node === state.cluster.self.id)
+  if (node === state.cluster.self.id) {
     return admitJob(context, { dispatcher: node, job, ...allocation });
+  }
   sendPacket(context, node, { type: 'reserve', nonce, job, ...allocation });
   if (nonce !== 0) state.virtualLoads.set(nonce, { node, ...allocation, untilMs: nowMs + TICK_MS });
 }

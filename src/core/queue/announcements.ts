@@ -55,8 +55,9 @@ export function giveHeadStart(context: Context): void {
   const evaluations = evaluateNodes(createEvaluationContext(state, request, nowMs), random);
   const best = findCheapest(evaluations, random);
   // Round down, because a node tolerates a little load from outside its queue.
-  if (!best || Math.floor(best.node.load) + request.constraints.cpus > best.node.cpus)
+  if (!best || Math.floor(best.node.load) + request.constraints.cpus > best.node.cpus) {
     return sendPendingRequests(context);
+  }
   state.headStart = { job, nodeIndex: best.nodeIndex, untilMs: sinceMs + PROBE_TIMEOUT_MS };
   sendPendingRequestsTo(context, best.nodeIndex);
 }
@@ -134,8 +135,9 @@ function selectRequests(
   for (const { request, classKey, job, account, submittedMs, claimedNode } of ordered) {
     if (requests.length === countMax) break;
     if (headStart && (headStart.job !== job || headStart.nodeIndex !== nodeIndex)) continue;
-    if (requests.length >= countMax * OLDEST_JOBS_FRACTION && isServableByClass.has(classKey))
+    if (requests.length >= countMax * OLDEST_JOBS_FRACTION && isServableByClass.has(classKey)) {
       continue;
+    }
     const resources = toResourceRequest(resolveConstraints(context, nodeIndex, request));
     const isServable =
       isServableByClass.get(classKey) ??
@@ -168,14 +170,18 @@ function assignClaims(context: Context, classes: JobClassCache): Iterable<number
   const unclaimed: PendingJob[] = [];
   for (const pending of pendingJobs.values()) {
     const { nodeIndexes, emptiestGpuNodeIndex } = getJobClass(context, classes, pending);
-    if (emptiestGpuNodeIndex !== undefined)
+    if (emptiestGpuNodeIndex !== undefined) {
       pending.claimedNode = roster.nodes[emptiestGpuNodeIndex]!.id;
-    else if (!isLarge(toResourceRequest(pending.request.constraints))) continue;
+    } else if (!isLarge(toResourceRequest(pending.request.constraints))) {
+      continue;
+    }
     const nodeIndex =
       pending.claimedNode === undefined ? undefined : roster.indexById.get(pending.claimedNode);
-    if (nodeIndex !== undefined && nodeIndexes.includes(nodeIndex))
+    if (nodeIndex !== undefined && nodeIndexes.includes(nodeIndex)) {
       countClaim(pending.claimedNode!);
-    else unclaimed.push(pending);
+    } else {
+      unclaimed.push(pending);
+    }
   }
   for (const pending of unclaimed) {
     const ids = getJobClass(context, classes, pending).nodeIndexes.map(

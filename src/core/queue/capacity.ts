@@ -62,10 +62,12 @@ export function checkSatisfiable(context: Context, request: PlacementRequest): R
       : resources.cpus <= Math.ceil(nodes[each]!.cpus ?? Infinity),
   );
   const usable = large.filter((each) => !findRestriction(state, each, constraints));
-  if (resources.gpus > 0 && nowMs - state.startedMs < GPU_DISCOVERY_TICKS * TICK_MS)
+  if (resources.gpus > 0 && nowMs - state.startedMs < GPU_DISCOVERY_TICKS * TICK_MS) {
     return { ok: true, value: false };
-  if (usable.length > 0)
+  }
+  if (usable.length > 0) {
     return { ok: true, value: usable.some((each) => hasReported(state, each)) };
+  }
   return { ok: false, reason: explainUnsatisfiable(state, constraints, large) };
 }
 
@@ -172,8 +174,9 @@ export function computeJobClass(context: Context, request: PlacementRequest): Jo
     .filter((evaluation) => canServe(state, evaluation, resources))
     .sort(byCost)
     .map(({ nodeIndex }) => nodeIndex);
-  if (resources.gpus === 0 && nodeIndexes.length > 0)
+  if (resources.gpus === 0 && nodeIndexes.length > 0) {
     return { nodeIndexes, availability: describeForeignHolders(state, nodeIndexes) };
+  }
   const gpus = nodeIndexes.flatMap((nodeIndex) =>
     listNodeGpus(state, nodeIndex).map((gpu) => ({ ...gpu, nodeIndex })),
   );

@@ -19,8 +19,9 @@ export function lendParentCpus(context: Context): void {
   const addLoan = (lender: string | undefined, cpus: number): unknown =>
     loans.set(lender, addCpus(loans.get(lender) ?? 0, cpus));
   for (const { lender, cpus } of jobs.values()) addLoan(lender, cpus);
-  for (const { request } of children)
+  for (const { request } of children) {
     addLoan(getLender(request.constraints), request.constraints.cpus);
+  }
   for (const child of children) {
     const { cpus, wait } = child.request.constraints;
     const constraints = {
@@ -28,8 +29,9 @@ export function lendParentCpus(context: Context): void {
       wait: { ...wait!, skipsCpuWait: true },
     } as const;
     const lentCpus = loans.get(getLender(constraints)) ?? 0;
-    if (wait!.skipsCpuWait || (lentCpus > 0 && addCpus(lentCpus, cpus) > wait!.parent!.cpus))
+    if (wait!.skipsCpuWait || (lentCpus > 0 && addCpus(lentCpus, cpus) > wait!.parent!.cpus)) {
       continue;
+    }
     addLoan(getLender(constraints), cpus);
     const request = { ...child.request, constraints };
     pendingJobs.set(child.job, { ...child, request, classKey: `${child.classKey} borrower` });

@@ -40,8 +40,9 @@ export function receiveOffer(
   if (pending) {
     pending.offers.set(nodeIndex, gpus);
     pending.chooseAtMs = Math.min(pending.chooseAtMs, nowMs + OFFER_WINDOW_MS, pending.untilMs);
-  } else if (state.jobs.get(job)?.node !== state.roster.nodes[nodeIndex]!.id)
+  } else if (state.jobs.get(job)?.node !== state.roster.nodes[nodeIndex]!.id) {
     declineOffer(context, nodeIndex, job);
+  }
 }
 
 /** Handles a REPLY from the node with the ID `node`, in case it answers a probe for offers. */

@@ -47,10 +47,12 @@ export function describeAvailability(
     const { name } = state.roster.nodes[nodeIndex]!;
     const gpus = listNodeGpus(state, nodeIndex);
     if (gpus.length === 0) return [];
-    if (gpus.some((gpu) => gpu.state === 'unresponsive'))
+    if (gpus.some((gpu) => gpu.state === 'unresponsive')) {
       return `the GPU driver is not responding on ${name}`;
-    if (resources.isFractional)
+    }
+    if (resources.isFractional) {
       return `${formatSize(Math.max(...gpus.map(shareableBytes)))} free on ${name}`;
+    }
     return `${gpus.filter((gpu) => gpu.state === 'free').length} of ${gpus.length} free on ${name}`;
   });
   return descriptions.length === 0 ? '' : `: ${shorten(descriptions, LISTED_NODES_MAX).join(', ')}`;

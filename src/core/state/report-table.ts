@@ -114,8 +114,9 @@ export function mergeRelayed(
 ): void {
   for (let offset = at; offset < reports.byteLength; offset += LOAD_REPORT_BYTES) {
     const nodeIndex = table.roster.indexById.get(readNodeId(reports, offset));
-    if (nodeIndex !== undefined && nodeIndex !== selfIndex)
+    if (nodeIndex !== undefined && nodeIndex !== selfIndex) {
       mergeReport(table, nodeIndex, reports, offset, nowMs);
+    }
   }
 }
 

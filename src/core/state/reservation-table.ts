@@ -122,8 +122,9 @@ export function reserve(
 
 function updateCpuTotals(reservations: ReservationTable, entry: Allocation, change: number): void {
   reservations.liveCpus = addCpus(reservations.liveCpus, change);
-  if (entry.lockId !== undefined)
+  if (entry.lockId !== undefined) {
     reservations.dedicatedCpus = addCpus(reservations.dedicatedCpus, change);
+  }
 }
 
 /** Records all resource locks that are held on the node now. */
@@ -211,8 +212,9 @@ export function releaseDispatcherReservations(
 /** Advances the table to a new load sample, which reflects all earlier starts and finishes. */
 export function decayReservations(reservations: ReservationTable, sampledMs: number): void {
   decayImpulses(reservations, sampledMs);
-  for (const entry of reservations.withGpus)
+  for (const entry of reservations.withGpus) {
     if (entry.isFinished) reservations.withGpus.delete(entry);
+  }
 }
 
 /**
@@ -233,8 +235,9 @@ export function availableMemoryBytes(
     reservedBytes += memoryBytes;
   };
   for (const { memoryBytes, startedMs = nowMs } of withMemory) add(memoryBytes, nowMs - startedMs);
-  for (const { memoryBytes, heldMs } of foreignLocks)
+  for (const { memoryBytes, heldMs } of foreignLocks) {
     add(memoryBytes, heldMs + nowMs - locksReadMs);
+  }
   return Math.max(0, Math.min(freeBytes - unmeasuredBytes, totalBytes - reservedBytes));
 }
 

@@ -51,8 +51,9 @@ export const DURATION_MS_MAX = 2 ** 31 - 1;
 export function parseDurationMs(text: string): number | undefined {
   const parts = [...text.matchAll(/(\d+\.?\d*|\.\d+)(ms|[smhd]?)/gy)];
   const isFullMatch = text !== '' && parts.map(([part]) => part).join('') === text;
-  if (!isFullMatch || (parts.length > 1 && parts.some(([, , unit]) => unit === '')))
+  if (!isFullMatch || (parts.length > 1 && parts.some(([, , unit]) => unit === ''))) {
     return undefined;
+  }
   const ms = parts.reduce(
     (sum, [, count, unit]) => sum + Math.ceil(Number(count) * unitMs[unit as 's']),
     0,

@@ -130,8 +130,9 @@ export function createFieldDecoder<Table extends FieldTable>(
       const spec = specsByTag.get(readU16(bytes, at));
       const start = at + FIELD_HEADER_BYTES;
       at = start + readU32(bytes, at + 2);
-      if (at > bytes.byteLength)
+      if (at > bytes.byteLength) {
         return { ok: false, reason: 'a field runs past the end of its frame' };
+      }
       const value = spec && decodeValue(spec, bytes.subarray(start, at));
       if (!spec || value === undefined) continue;
       if (spec.isRepeated) (values[spec.name] as AnyValue[]).push(value);

@@ -61,9 +61,11 @@ export function encodeFileReport(report: FileReport): Uint8Array {
   const { path } = report;
   const header = { ...report, kind: fileKinds[report.kind], pathLength: path.byteLength };
   const writer = createWriter();
-  for (const [name, size] of headerMembers)
-    for (let bits = 8 * (size - 1); bits >= 0; bits -= 8)
+  for (const [name, size] of headerMembers) {
+    for (let bits = 8 * (size - 1); bits >= 0; bits -= 8) {
       writer.u8(Number(BigInt.asUintN(8, BigInt(header[name]) >> BigInt(bits))));
+    }
+  }
   writer.bytes(path);
   return writer.finish();
 }
@@ -73,14 +75,16 @@ export function decodeFileReports(bytes: Uint8Array): FileReport[] {
   const reports: FileReport[] = [];
   for (const reader = createReader(bytes); reader.hasMore(); ) {
     const header = {} as Record<HeaderMember, bigint>;
-    for (const [name, size] of headerMembers)
+    for (const [name, size] of headerMembers) {
       header[name] = reader.bytes(size).reduce((value, byte) => (value << 8n) | BigInt(byte), 0n);
+    }
     const { pathLength, ...attributes } = header;
     const kind = kindNames.get(Number(header.kind));
     // The path of a truncated report is empty.
     const path = reader.bytes(Number(pathLength));
-    if (!kind || path.length === 0 || path.length > REPORT_PATH_BYTES_MAX || path.includes(0))
+    if (!kind || path.length === 0 || path.length > REPORT_PATH_BYTES_MAX || path.includes(0)) {
       break;
+    }
     reports.push({ ...attributes, kind, path });
   }
   return reports;

@@ -43,10 +43,13 @@ export function encodeFrameParts(job: number, frame: Frame): [Uint8Array, Uint8A
   for (const [field, kind] of layoutsByNumber.get(frameTypes[frame.type].code)!.fields) {
     const value =
       field === 'reason' ? failureReasons[values[field] as FailureReason] : values[field];
-    if (kind === 'text') rest = utf8Encoder.encode(value as string).subarray(0, MESSAGE_BYTES_MAX);
-    else if (kind === 'bytes') rest = value as Uint8Array;
-    else if (kind === 'frame') rest = encodeFrame(0, value as FinalFrame).subarray(TYPE_OFFSET);
-    else {
+    if (kind === 'text') {
+      rest = utf8Encoder.encode(value as string).subarray(0, MESSAGE_BYTES_MAX);
+    } else if (kind === 'bytes') {
+      rest = value as Uint8Array;
+    } else if (kind === 'frame') {
+      rest = encodeFrame(0, value as FinalFrame).subarray(TYPE_OFFSET);
+    } else {
       for (let unit = 256 ** (kind - 1); unit >= 1; unit /= 256) {
         integerBytes.push(Math.floor((value as number) / unit) % 256);
       }
@@ -164,8 +167,9 @@ function decodeFrame(bytes: Uint8Array): Frame | string | undefined {
     } else {
       const rest = bytes.subarray(at);
       const [min, max] = layout.restBytes ?? [0, Infinity];
-      if (rest.byteLength < min || rest.byteLength > max)
+      if (rest.byteLength < min || rest.byteLength > max) {
         return describeMalformed(layout.type, bytes);
+      }
       at = bytes.byteLength;
       if (kind === 'text') values[field] = utf8Decoder.decode(rest.subarray(0, MESSAGE_BYTES_MAX));
       else values[field] = kind === 'bytes' ? rest : decodeFinalFrame(rest);

@@ -57,8 +57,9 @@ export function encodeHandshake(handshake: Handshake): Uint8Array {
 
 /** Decodes a datagram, without verifying its MAC. Returns undefined unless it is a HANDSHAKE. */
 export function decodeHandshake(bytes: Uint8Array): Handshake | undefined {
-  if (bytes[packetOffsets.type] !== packetTypes.handshake || checkPacketHeader(bytes))
+  if (bytes[packetOffsets.type] !== packetTypes.handshake || checkPacketHeader(bytes)) {
     return undefined;
+  }
   if (bytes.byteLength < DESCRIPTION_OFFSET || bytes[STEP_OFFSET]! > LAST_STEP) return undefined;
   return {
     sender: readU32(bytes, packetOffsets.sender),

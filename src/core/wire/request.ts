@@ -193,8 +193,9 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
     waitMs === undefined ? undefined : toQueueOptions(gpus, gpuMemoryBytes, waitMs, hasCpuRequest);
   const paths = fields.value.paths.map(decodePath);
   const descriptors = fields.value.descriptors.map(decodeDescriptor);
-  if (!paths.every((each) => each.ok) || !descriptors.every((each) => each.ok))
+  if (!paths.every((each) => each.ok) || !descriptors.every((each) => each.ok)) {
     return { ok: false, reason: 'a truncated path or descriptor' };
+  }
   return {
     ok: true,
     // V8 takes longer to copy this many properties than to decode them.

@@ -244,16 +244,18 @@ function checkFiles(
   // ENOENT only means that the node does not share the directory, which is not a problem. A write
   // error is also ignored if the user has a different ID on the node, because the `user` check
   // reports that cause.
-  if (directoryError === '' || directoryError === 'ENOENT' || uid !== (localUid ?? uid))
+  if (directoryError === '' || directoryError === 'ENOENT' || uid !== (localUid ?? uid)) {
     return undefined;
+  }
   const problem = `${directory} is not writable (${directoryError})`;
   const fix = 'export it to that node with rw, and mount it with rw';
   return { problem, fix };
 }
 
 function checkLocalhost({ facts }: ExaminedNode): Diagnosis {
-  if (facts.socketObstacle === '' || facts.forwardingError !== '' || isSubmitOnly(facts))
+  if (facts.socketObstacle === '' || facts.forwardingError !== '' || isSubmitOnly(facts)) {
     return undefined;
+  }
   return { problem: describeDegradedNode(facts.socketObstacle), fix: DEGRADED_FIX };
 }
 

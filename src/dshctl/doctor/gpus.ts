@@ -54,8 +54,13 @@ export async function queryJobGpus(
   { argv, timeoutMs }: RemoteShell,
 ): Promise<JobGpus | undefined> {
   const status = findOwnStatus(facts);
-  if (!status || ['submit-only', 'draining'].includes(status.state) || facts.forwardingError !== '')
+  if (
+    !status ||
+    ['submit-only', 'draining'].includes(status.state) ||
+    facts.forwardingError !== ''
+  ) {
     return undefined;
+  }
   if (!facts.hasNvidiaSmi && !status.gpus?.some(({ kind }) => kind === 'nvidia')) return undefined;
   const dsh = [findNativeProgram('dsh'), '-q', '-n', '--localhost=node', '-H', node];
   // nvidia-smi can hang beyond SIGKILL, so it needs a supervisor even on the local node.

@@ -56,8 +56,9 @@ export async function kill(jobs: readonly JobId[], signal: NodeJS.Signals): Prom
 export async function terminateForegroundJobsOn(nodes: readonly string[]): Promise<void> {
   // Without a daemon, no jobs are known.
   const jobs = await withDaemon((daemon) => daemon.jobs()).catch(() => []);
-  for (const { node, id } of jobs)
+  for (const { node, id } of jobs) {
     if (isForeground({ id }) && nodes.includes(node)) await killForegroundJob(jobs, id, 'SIGTERM');
+  }
 }
 
 /** The process that currently has the PID of a job's client. */
@@ -78,8 +79,9 @@ export function validateKillTarget(
   if (clientUid === undefined) return 'dshd has not identified its user; signal its dsh yourself';
   if (ownUid !== 0 && clientUid !== ownUid) return `it belongs to ${user}`;
   if (clientStartTicks === undefined) return 'its client did not report a process to signal';
-  if (target?.startTicks !== String(clientStartTicks))
+  if (target?.startTicks !== String(clientStartTicks)) {
     return `its process ${clientPid} is gone, or runs in another container`;
+  }
   if (target.uid !== clientUid) return `its process ${clientPid} does not belong to ${user}`;
   return undefined;
 }

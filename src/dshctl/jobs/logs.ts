@@ -37,8 +37,9 @@ export function logs(ids: readonly JobId[], { follow = false, label = false }): 
   return runOnSubmittingNodes(ids, args, async (id) => {
     const tasks = await findOwnTasks(id);
     const results = [];
-    for (const each of tasks)
+    for (const each of tasks) {
       results.push(toWaitResult(await printLog(each, follow, hasLabels || tasks.length > 1)));
+    }
     if (!follow) return dshctlStatuses.success;
     // Otherwise the log itself explains a failure.
     explainResults(results.filter(({ state }) => state === 'unknown' || state === 'not-started'));
@@ -58,10 +59,11 @@ async function printLog(initial: JobTask, shouldFollow: boolean, hasLabel: boole
     printNewOutput(current, position);
   }
   if (hasLabel && position.isInLine) printBytes('\n', position);
-  if (current.task.isLogIncomplete)
+  if (current.task.isLogIncomplete) {
     printDiagnostic(
       `${formatTaskId(current)}: the log is incomplete, because the disk was full or newer logs needed the space`,
     );
+  }
   return current;
 }
 

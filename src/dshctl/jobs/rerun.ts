@@ -60,8 +60,9 @@ async function rerunRemote(node: string, job: string, change: RerunChange): Prom
   const args = ['rerun', ...optionsByChange[change], job];
   const started = await queryJobsOn(node, args, v.object({ id: v.string() }));
   // The service does not poll for a job that it has seen finish.
-  for (const { source } of await callJobService({ op: 'list', sinceMs: 0, pollWaitMs: 0 }))
+  for (const { source } of await callJobService({ op: 'list', sinceMs: 0, pollWaitMs: 0 })) {
     if (source?.node === node && source.id === Number.parseInt(job)) await callJobService(source);
+  }
   return started.map(({ id }) => id);
 }
 
@@ -69,8 +70,9 @@ async function rerunLocal(id: string, change: RerunChange): Promise<readonly str
   const started = await callJobService({ op: 'change', ids: [id], change });
   if (started.length > 0) return started;
   const { job, task } = (await findOwnTasks(id))[0]!;
-  if (job.batch?.owner)
+  if (job.batch?.owner) {
     throw new Error(`job ${id}: it needs the terminal of its srun; run srun again`);
+  }
   if (change === 'rerun') throw new Error(`job ${id}: still ${task.state}`);
   printDiagnostic(`job ${id}: no task has failed`);
   return [];

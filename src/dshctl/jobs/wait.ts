@@ -128,14 +128,20 @@ export function toWaitResult({ job, task }: JobTask): WaitResult {
  */
 export function explainResults(results: readonly WaitResult[]): void {
   for (const { id, state, status, reason } of results) {
-    if (status === null) printDiagnostic(`timed out waiting for ${id}, which is still ${state}`);
-    else if (state === 'unknown') printDiagnostic(`${id}: exit status unknown: ${reason}`);
-    else if (state === 'not-started') printDiagnostic(`${id} never started: ${reason}`);
-    else if (state === 'timed-out') printDiagnostic(`${id} exceeded its time limit`);
-    else if (state === 'killed' && results.length > 1)
+    if (status === null) {
+      printDiagnostic(`timed out waiting for ${id}, which is still ${state}`);
+    } else if (state === 'unknown') {
+      printDiagnostic(`${id}: exit status unknown: ${reason}`);
+    } else if (state === 'not-started') {
+      printDiagnostic(`${id} never started: ${reason}`);
+    } else if (state === 'timed-out') {
+      printDiagnostic(`${id} exceeded its time limit`);
+    } else if (state === 'killed' && results.length > 1) {
       printDiagnostic(`${id} was killed or canceled`);
-    else if (state === 'lost') printDiagnostic(`${id} was lost; see dshctl logs ${id}`);
-    else if (status !== 0 && results.length > 1)
+    } else if (state === 'lost') {
+      printDiagnostic(`${id} was lost; see dshctl logs ${id}`);
+    } else if (status !== 0 && results.length > 1) {
       printDiagnostic(`${id} failed with status ${status}`);
+    }
   }
 }

@@ -89,10 +89,11 @@ async function resumeLocal(daemon: DaemonLink | undefined): Promise<string> {
   // A duration of 0 cancels this user's temporary drain.
   drainFor(0);
   const [otherDrainFile] = listActiveDrainFiles();
-  if (otherDrainFile !== undefined)
+  if (otherDrainFile !== undefined) {
     throw new Error(
       `${otherDrainFile} still drains this node; its owner or root can remove that file`,
     );
+  }
   return isAdministrator ? 'resumed' : 'no longer drained by you';
 }
 

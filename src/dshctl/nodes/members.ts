@@ -16,8 +16,9 @@ export function listMembers(
   localName = findLocalName(nodes),
 ): readonly Host[] {
   const named = destinations.map((destination) => {
-    if (/^-|^$|[\s#]|@-|@$/.test(destination))
+    if (/^-|^$|[\s#]|@-|@$/.test(destination)) {
       throw exitError(`'${destination}': expected HOST or USER@HOST`, dshctlStatuses.usage);
+    }
     const known = nodes.find(
       (node) => node.name === destination || node.destination === destination,
     );
@@ -29,8 +30,9 @@ export function listMembers(
     destination: localName,
   };
   const members = new Map<string, Host>();
-  for (const { name, destination } of [local, ...all])
+  for (const { name, destination } of [local, ...all]) {
     if (!members.has(name)) members.set(name, { name, destination, isLocal: name === localName });
+  }
   return [...members.values()];
 }
 

@@ -29,10 +29,11 @@ async function removeSnapshot(id: string, isForced: boolean): Promise<void> {
     const changes = isForced ? [] : (await listChanges(session, record)).changes;
     // A link holds no data, and one that points out of the project can never be fetched.
     const unfetched = changes.find(({ kind }) => kind !== 'link');
-    if (unfetched)
+    if (unfetched) {
       throw new Error(
         `job ${id} has unfetched results, such as ${unfetched.name}; run dshctl fetch ${id}, or dshctl clean --force ${id}`,
       );
+    }
     await session.call('remove', directory);
   });
   removeRecord(id);

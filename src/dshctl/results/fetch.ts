@@ -84,12 +84,14 @@ function install(fetch: Fetch, entry: Entry, knownDigest: string | undefined): s
   const { record, target, staging, policy } = fetch;
   const { name, kind } = entry;
   const path = `${target}/${name}`;
-  if (FORBIDDEN_NAME.test(name))
+  if (FORBIDDEN_NAME.test(name)) {
     throw new Error(
       `it is in .git or outside the project; copy it from ${record.directory} yourself`,
     );
-  if (!policy(path, kind === 'link' ? 'link' : 'write'))
+  }
+  if (!policy(path, kind === 'link' ? 'link' : 'write')) {
     throw new Error('it is protected; use --into DIR');
+  }
   const staged = stage(fetch, entry);
   if (!staged) return undefined;
   const digest = readDigest(staging, staged);
@@ -100,8 +102,9 @@ function install(fetch: Fetch, entry: Entry, knownDigest: string | undefined): s
   if (localDigest === digest) return digest;
   const isEdited = (local || target === record.root) && localDigest !== knownDigest;
   // Computing the digest of a large file leaves time for another edit.
-  if (isEdited || readEntry(target, name)?.version !== local?.version)
+  if (isEdited || readEntry(target, name)?.version !== local?.version) {
     throw new Error("conflict with a local edit or another job's result; use --into DIR");
+  }
   renameSync(`${staging}/${staged.name}`, path);
   printLines([cleanText(name, Infinity)]);
   return digest;
@@ -114,8 +117,9 @@ function stage({ record, staging }: Fetch, entry: Entry): Entry | undefined {
   if (kind === 'directory') return { ...entry, version: '' };
   if (kind === 'file') return readEntry(staging, `files/${name}`);
   const linked = relative(record.directory, resolve(record.directory, dirname(name), version));
-  if (linked && FORBIDDEN_NAME.test(linked))
+  if (linked && FORBIDDEN_NAME.test(linked)) {
     throw new Error(`it links to ${version}, outside the target`);
+  }
   rmSync(`${staging}/link`, { force: true });
   symlinkSync(relative(dirname(name), linked) || '.', `${staging}/link`);
   return readEntry(staging, 'link');
@@ -126,7 +130,9 @@ function createDirectory(target: string, name: string): void {
   if (name === '.') return;
   createDirectory(target, dirname(name));
   const kind = readEntry(target, name)?.kind;
-  if (!kind) mkdirSync(`${target}/${name}`);
-  else if (kind !== 'directory')
+  if (!kind) {
+    mkdirSync(`${target}/${name}`);
+  } else if (kind !== 'directory') {
     throw new Error(`conflict with the local ${kind} ${name}; use --into DIR`);
+  }
 }

@@ -31,8 +31,9 @@ export function chooseDirectories(request: StartRequest): ClusterDirectories {
     if (
       request.isLocal ||
       readMemberships(system).every(({ clusterId }) => clusterId === cluster.id)
-    )
+    ) {
       return system;
+    }
     throw new Error(
       'it belongs to another system-wide cluster; remove it from that with dshctl down',
     );
@@ -79,8 +80,9 @@ function isAvailable({ config, runtime }: ClusterDirectories, clusterId: string)
   // Reading a directory makes an NFS client notice the files that another node has just created.
   for (const directory of [dirname(config), config]) listNames(directory);
   if (hasClusterFiles(config) && readClusterState(config)?.id !== clusterId) return false;
-  if (process.getuid!() === 0 && hasClusterFiles(getClusterDirectories('system').config))
+  if (process.getuid!() === 0 && hasClusterFiles(getClusterDirectories('system').config)) {
     return false;
+  }
   const owner = findRuntimeOwner(runtime);
   return owner === undefined
     ? findDaemons(`${runtime}/${DAEMON_SOCKET_NAME}`).length === 0

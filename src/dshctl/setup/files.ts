@@ -78,15 +78,17 @@ export function removeClusterFiles(directories: ClusterDirectories): string | un
   if (listIfExists(`${config}/nodes`).some((name) => !name.startsWith('.'))) return undefined;
   if (scope === 'home' && listHandWrittenLines(config).length > 0) return `${config}/cluster`;
   removeEntries(config, ['nodes', 'cluster', 'key', 'up.json']);
-  if (!isDefault)
+  if (!isDefault) {
     for (const parent of [dirname(config), dirname(dirname(config))]) removeEntries(parent, []);
+  }
   return undefined;
 }
 
 /** Removes the named entries of a directory, and then the directory if it is empty. */
 export function removeEntries(directory: string, names: readonly string[]): void {
   // A process that is exiting may still create a file.
-  for (const name of names)
+  for (const name of names) {
     rmSync(`${directory}/${name}`, { recursive: true, force: true, maxRetries: 3 });
+  }
   orUndefined(() => rmdirSync(directory));
 }

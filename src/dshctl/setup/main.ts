@@ -50,8 +50,9 @@ async function handle(request: SetupRequest): Promise<SetupResponse> {
       expectInspectableDaemons();
       return inspect(request);
     case 'stop':
-      if (!findConfigs(request.clusterId).some(({ scope }) => scope === 'system'))
+      if (!findConfigs(request.clusterId).some(({ scope }) => scope === 'system')) {
         return stopUserCluster(request);
+      }
       await stopSystemDaemon();
       return {};
   }
@@ -59,8 +60,9 @@ async function handle(request: SetupRequest): Promise<SetupResponse> {
 
 async function start(request: StartRequest): Promise<string> {
   const { cluster, prefix, isInSlurmJob } = request;
-  if (!cluster.isSystem || process.getuid!() !== 0)
+  if (!cluster.isSystem || process.getuid!() !== 0) {
     verifyPrivateDirectory(privatePaths.temporary(), { create: true });
+  }
   const directories = chooseDirectories(request);
   const filesSummary = writeClusterFiles(directories, request);
   if (directories.scope === 'system') {
@@ -84,12 +86,14 @@ async function start(request: StartRequest): Promise<string> {
 async function restart({ clusterId, name, prefix, isLocal }: RestartRequest): Promise<string> {
   const membership = findNodeMembership(clusterId, name);
   const state = membership && readClusterState(membership.config);
-  if (!state || !mayRestartDaemon(membership))
+  if (!state || !mayRestartDaemon(membership)) {
     throw new Error('its dshd was stopped; run dshctl up to start it');
+  }
   if (prefix !== membership.prefix) writeMembership({ ...membership, prefix });
   if (membership.scope === 'system') return startSystemDaemon(prefix);
-  if (!isLocal && (await isKilledAtLogout()))
+  if (!isLocal && (await isKilledAtLogout())) {
     throw new Error('systemd kills its dshd at logout; run dshctl doctor for the fix');
+  }
   return startUserDaemon({ ...membership, prefix, port: state.port, isSlurmStep: false });
 }
 

@@ -63,8 +63,9 @@ function sharesNamespace(pid: number, kind: 'pid' | 'net'): boolean {
  */
 export function findDaemons(socketPath: string): readonly HostProcess[] {
   const owners = [process.getuid!()];
-  if (socketPath === SYSTEM_SOCKET)
+  if (socketPath === SYSTEM_SOCKET) {
     owners.push(statSync(dirname(socketPath), { throwIfNoEntry: false })?.uid ?? NOBODY_UID);
+  }
   return listProcesses((uid) => owners.includes(uid!)).filter(
     ({ pid, name, argv }) =>
       name === 'dshd' &&
@@ -83,8 +84,9 @@ export function expectInspectableDaemons(): void {
     // A zombie has already stopped, and a container's process has several IDs.
     if (
       !/^Name:\tdshd\n.*^State:\t[^Z].*^NSpid:\t\d+$/ms.test(readProcessFile(pid, 'status') ?? '')
-    )
+    ) {
       continue;
+    }
     throw new Error(
       `cannot inspect dshd (process ${pid}) from this sandbox or group; use an ordinary login`,
     );

@@ -105,11 +105,12 @@ async function removeSharedFiles(retained: RegExp): Promise<void> {
     .map(findPrivateDirectory)
     .flatMap((each) => (each ? realpathSync(each) : []));
   await terminateProcesses(findProcesses((each) => runsFrom(prefixes, each)));
-  for (const prefix of prefixes)
+  for (const prefix of prefixes) {
     removeEntries(
       prefix,
       listNames(prefix).filter((name) => !retained.test(name)),
     );
+  }
 }
 
 function findProcesses(matches: (candidate: HostProcess) => boolean): HostProcess[] {

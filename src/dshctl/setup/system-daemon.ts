@@ -44,8 +44,9 @@ export async function stopSystemDaemon(): Promise<void> {
 function recordChecksum(path: string): void {
   // The format of `sha256sum <FILE`.
   const line = `${createHash('sha256').update(readFileSync(path)).digest('hex')}  -\n`;
-  if (!readText(CHECKSUM_FILE)?.includes(line))
+  if (!readText(CHECKSUM_FILE)?.includes(line)) {
     appendFileSync(CHECKSUM_FILE, line, { mode: 0o600 });
+  }
 }
 
 function startWithSystemd(prefix: string, isRunningInstalledVersion: boolean): string {

@@ -78,12 +78,14 @@ async function launchDaemon(settings: DaemonSettings): Promise<void> {
   // that step, so it must live as long as dshd. It stays alive by waiting for its child
   // `lockHolder`, which exits when dshd does. When the Slurm job finishes, Slurm sends SIGTERM
   // before SIGKILL, which leaves time to clean up.
-  if (settings.isSlurmStep)
+  if (settings.isSlurmStep) {
     process.once(
       'SIGTERM',
       () => void stopUserCluster({ clusterId, name, transports: listAllocationTransports() }),
     );
-  else lockHolder.unref();
+  } else {
+    lockHolder.unref();
+  }
 }
 
 function daemonArguments({ name, port, config, runtime }: DaemonSettings): readonly string[] {

@@ -36,8 +36,9 @@ function Top({ sort, intervalMs, user }: { sort: SortField; intervalMs: number; 
   useInput((input, key) => {
     if (key.ctrl && input === 'z') process.kill(process.pid, 'SIGTSTP');
     if (key.ctrl && input === 'l') repaint();
-    for (const name of listKeyNames(input, key))
+    for (const name of listKeyNames(input, key)) {
       setState((current) => handleKey(current, name, countFittingNodeRows(current, frame)));
+    }
   });
   return <TopView state={state} frame={frame} />;
 }

@@ -153,8 +153,9 @@ function moveCursor(state: TopState, move: CursorMove, pageRows: number): TopSta
 function editFilter(state: TopState, key: string): TopState {
   if (key === 'return') return { ...state, isEditingFilter: false };
   if (key === 'escape') return { ...state, isEditingFilter: false, filter: '' };
-  if (key === 'backspace' || key === 'delete')
+  if (key === 'backspace' || key === 'delete') {
     return { ...state, filter: state.filter.replace(/.$/u, '') };
+  }
   return /^.$/u.test(key) ? { ...state, filter: state.filter + key } : state;
 }
 

@@ -21,8 +21,9 @@ export async function renderFullScreen(application: ReactNode): Promise<void> {
     get: (target, key): unknown => (key === 'rows' ? Infinity : Reflect.get(target, key)),
   });
   const { unmount, waitUntilExit } = render(application, { stdout, patchConsole: false });
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'])
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT']) {
     process.on(signal, () => unmount());
+  }
   await waitUntilExit().finally(() => {
     process.off('exit', leave);
     leave();

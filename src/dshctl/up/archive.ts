@@ -48,8 +48,9 @@ async function readOrPack(name: string, pack: () => Promise<Uint8Array>): Promis
 async function cacheArchive(name: string, archive: Uint8Array): Promise<void> {
   const directory = `${verifyPrivateDirectory(privatePaths.persistent(), { create: true })}/archives`;
   await mkdir(directory, { recursive: true });
-  for (const old of listNames(directory))
+  for (const old of listNames(directory)) {
     if (!old.startsWith(installationDigest())) await rm(`${directory}/${old}`);
+  }
   const temporary = `${directory}/${name}.new-${process.pid}`;
   try {
     await writeFile(temporary, archive, { flush: true });

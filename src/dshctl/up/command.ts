@@ -77,13 +77,16 @@ async function setUpHosts(
   const findings = isRunning && succeeded.length > 1 ? await diagnose(succeeded, shell) : undefined;
   // After sudo, builds run as another user.
   if (isRunning && !process.env['SUDO_USER']) await warmUp(succeeded, options);
-  if (json) printJson({ hosts: results, findings: findings ?? [], webPage });
-  else if (failedNames.length > 0) {
+  if (json) {
+    printJson({ hosts: results, findings: findings ?? [], webPage });
+  } else if (failedNames.length > 0) {
     if (findings?.length) print(formatFindings(findings, succeeded.length));
     print(
       `failed on ${failedNames.length} of ${formatCount(hosts.length, 'host')}: ${failedNames.join(', ')}\n`,
     );
-  } else if (isRunning) print(findings ? formatFindings(findings, hosts.length) : SINGLE_NODE_HINT);
+  } else if (isRunning) {
+    print(findings ? formatFindings(findings, hosts.length) : SINGLE_NODE_HINT);
+  }
   return failedNames.length === 0 ? dshctlStatuses.success : dshctlStatuses.failure;
 }
 
@@ -107,16 +110,18 @@ async function chooseCluster(
 ): Promise<{ readonly cluster: ClusterConfig; readonly hosts: readonly Host[] }> {
   const { path, ...stored } = readClusterConfig();
   const membership = findMembership(process.env);
-  if (stored.isSystem && port !== undefined)
+  if (stored.isSystem && port !== undefined) {
     throw exitError(
       '--port: set the ports of a system-wide cluster in /etc/default/dsh',
       dshctlStatuses.usage,
     );
-  if (membership && name !== undefined && name !== membership.name)
+  }
+  if (membership && name !== undefined && name !== membership.name) {
     throw exitError(
       `--name: this node is called ${membership.name}; run dshctl down first`,
       dshctlStatuses.usage,
     );
+  }
   const slurmJob =
     destinations.length === 0 && !membership ? await findSlurmJob(process.env) : undefined;
   const cluster = { ...(slurmJob ? createClusterConfig() : stored), ...(port && { port }) };

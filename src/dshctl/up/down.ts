@@ -50,7 +50,9 @@ export async function down(nodeNames: readonly string[], options: DownOptions): 
     });
     print(formatResults(results));
     hasSucceeded &&= results.every((result) => result.isDone);
-  } else if (nodeNames.length > 0 && existsSync(path)) updateFile(path, text, 0o644);
+  } else if (nodeNames.length > 0 && existsSync(path)) {
+    updateFile(path, text, 0o644);
+  }
   return hasSucceeded ? dshctlStatuses.success : dshctlStatuses.failure;
 }
 
@@ -167,9 +169,11 @@ async function recordForUninstall(
   clusterId: string,
   shell: RemoteShell,
 ): Promise<void> {
-  for (const { name, destination, isLocal } of nodes.map(({ member }) => member))
-    if (!isLocal)
+  for (const { name, destination, isLocal } of nodes.map(({ member }) => member)) {
+    if (!isLocal) {
       await recordUsedHost({ destination, remoteShell: shell.argv, node: { name, clusterId } });
+    }
+  }
 }
 
 /** Cancels the jobs that would otherwise wait for unreachable nodes until their leases expire. */

@@ -44,8 +44,9 @@ export function bringUp(plan: Plan): Promise<readonly HostResult[]> {
     const ready = await prepareHosts(plan, runStep);
     const [local, ...remote] = ready;
     if (!local?.host.isLocal) return skip(ready, 'the local node has failed');
-    if (plan.cluster.text === '' && plan.hosts.length > 1 && remote.length === 0)
+    if (plan.cluster.text === '' && plan.hosts.length > 1 && remote.length === 0) {
       return skip(ready, 'no other host is ready');
+    }
     const cluster = { ...plan.cluster, text: buildClusterFile(plan, ready) };
     const start = (hosts: readonly PlannedHost[]): Promise<readonly HostResult[]> =>
       runStep('starting dshd', hosts, (each) => startOnHost(each, { ...plan, cluster }));
@@ -69,8 +70,9 @@ async function prepareHosts(
     rejectAlias(each, probed);
     const install = planInstall(each, 'build');
     if (!isDryRun) {
-      if (!host.isLocal)
+      if (!host.isLocal) {
         await recordUsedHost({ destination: host.destination, remoteShell: shell.argv });
+      }
       await installOnHost(host, shell, install);
     }
     return { ...each, install };
@@ -81,8 +83,9 @@ async function prepareHosts(
 function rejectAlias(probed: ProbedHost, all: readonly ProbedHost[]): void {
   const same = all.filter(({ identity }) => identity === probed.identity);
   const original = same.find(({ host, membership }) => host.isLocal || membership) ?? same[0]!;
-  if (original !== probed)
+  if (original !== probed) {
     throw new Error(`this is the same host as ${original.host.name}; list it only once`);
+  }
 }
 
 function skip(hosts: readonly PlannedHost[], reason: string): HostResult[] {

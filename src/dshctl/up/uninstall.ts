@@ -137,8 +137,9 @@ async function uninstallRemote(
     { ...local, jobs: await listUnfinishedJobs(), transports: listTransports() },
     ...inspected,
   ];
-  if (!isForced)
+  if (!isForced) {
     refuseToKillJobs(all.flatMap(({ host, jobs = [] }) => jobs.map((id) => `${host.name}:${id}`)));
+  }
   const transports = all.flatMap((each) => each.transports ?? []);
   await clean([], {});
   await stopCommands();
@@ -159,15 +160,17 @@ async function uninstallLocal(local: Target, removesPrograms: boolean): Promise<
 function explainUnremovablePrograms(): string | undefined {
   const prefix = installationPrefix();
   if (prefix === '') return `remove ${installationRoot()} yourself, or with your package manager`;
-  if (existsSync(`${prefix}/lib/dsh-cluster`))
+  if (existsSync(`${prefix}/lib/dsh-cluster`)) {
     return 'to remove the programs, run apt-get purge dsh-cluster';
+  }
   return isWritable(`${prefix}/lib`) ? undefined : `only root can remove the programs in ${prefix}`;
 }
 
 async function stop(target: Target, transports: readonly string[]): Promise<Target> {
   const { host, shell, clusterId } = target;
-  if (clusterId)
+  if (clusterId) {
     await sendInspectOrStop(host, shell, { op: 'stop', clusterId, name: host.name, transports });
+  }
   return target;
 }
 

@@ -43,10 +43,11 @@ const readRecord = (id: string): HandoverRecord =>
 
 /** Locks a job's record until this process exits, and reads it. Throws if there is none. */
 export function openRecord(id: string): HandoverRecord {
-  if (!listRecords().includes(id))
+  if (!listRecords().includes(id)) {
     throw new Error(
       `job ${id} has no snapshot; expected an ID that dsh --detach=NODE has printed on this machine`,
     );
+  }
   runProgram('flock', ['0'], { stdio: [openSync(`${records}/${id}`, 'r'), 'ignore', 'pipe'] });
   return readRecord(id);
 }
@@ -57,8 +58,9 @@ export async function followRecordedJobs(): Promise<void> {
   for (const name of listRecords()) {
     const { host, root: directory, remoteShell } = readRecord(name);
     const id = Number(name.split(':').at(-1));
-    if (!host.isLocal)
+    if (!host.isLocal) {
       await callJobService({ op: 'follow', node: host.name, id, directory, remoteShell });
+    }
   }
 }
 

@@ -54,18 +54,20 @@ export async function checkReferences(
   const linked = environments.flatMap(({ links }) => links.map(([, target]) => target));
   const needed = [...code, ...data, ...linked.filter(findRealPath)];
   for (const path of needed.filter((each) => !isAvailable(each))) {
-    if (!isInProject(path))
+    if (!isInProject(path)) {
       throw new Error(
         `${path} is outside the project and the active environment, and ${session.node} does not share that path; move it into the project or onto shared storage`,
       );
+    }
     const problem = `${path} is not in the snapshot; if the job needs it, add --include ${path}`;
     // An argument may just as well name an output.
     if (code.includes(path)) throw new Error(problem);
     session.notify?.(problem);
   }
   const links = project.links.filter(([, target]) => isInProject(target) || isAvailable(target));
-  for (const [name, target] of project.links.filter((link) => !links.includes(link)))
+  for (const [name, target] of project.links.filter((link) => !links.includes(link))) {
     session.notify?.(`skipped the link ${name}, because ${session.node} does not share ${target}`);
+  }
   return {
     links,
     searchPath: searchPath.map((path) => ({

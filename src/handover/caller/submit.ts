@@ -50,17 +50,19 @@ export async function handOver(
     const probe = { remoteShell, only, exclude: isLocal ? exclude : [...exclude, self.name] };
     const snapshot = await planning;
     const architecture = await session.call('begin', probe);
-    if (architecture !== machine() && snapshot.environments.length > 0)
+    if (architecture !== machine() && snapshot.environments.length > 0) {
       throw new Error(`${node} has another architecture; deactivate the environment`);
+    }
     const { record, job } = await upload(session, request, snapshot);
     const submission = await toSubmission(request, launch, node);
     const accepted = await session.call('submit', { ...job, submission, launch });
     const id = `${node}:${v.parse(unsigned, accepted.id)}`;
     writeRecord({ id, ...target, ...record, fetched: [] });
-    if (!isLocal)
+    if (!isLocal) {
       await callJobService({ op: 'follow', node, id: accepted.id, directory, remoteShell }).catch(
         ({ message }: Error) => printDiagnostic(`dshctl jobs may not list ${id}: ${message}`),
       );
+    }
     await session.call('confirm').catch(({ message }: Error) => {
       throw new Error(`${message}; check dshctl jobs ${id} before you submit again`);
     });
@@ -83,8 +85,9 @@ async function upload(session: HandoverSession, request: Request, snapshot: Snap
   const trees = [project, ...environments].map((tree, at) => ({ ...copies[at]!, ...tree }));
   const directory = trees[0]!.path;
   const [remote] = await session.call('identify', [directory]);
-  if (remote?.isNetwork && identify(directory)?.isNetwork === false)
+  if (remote?.isNetwork && identify(directory)?.isNetwork === false) {
     throw new Error(`${session.node} gets ${directory} from this machine; see FILES in dshctl(1)`);
+  }
   await session.call('link', directory, links, listMoves(trees));
   const submitted = await uploadProject(session, trees[0]!, policy);
   for (const [at, tree] of trees.entries()) {

@@ -27,11 +27,13 @@ export async function uploadProject(
   await send(session, project, entries, basis ? ['--checksum', `--copy-dest=${basis}`] : []);
   const received = await session.call('digest', path);
   const remoteDigests = new Map(received.map(({ name, digest }) => [name, digest]));
-  for (const [name, digest] of digests)
-    if (remoteDigests.get(name) !== digest)
+  for (const [name, digest] of digests) {
+    if (remoteDigests.get(name) !== digest) {
       throw new Error(
         `${name} has changed during the transfer; submit again, or make git ignore it`,
       );
+    }
+  }
   return received.map(({ name, version }) => ({ name, version, digest: digests.get(name) ?? '' }));
 }
 
@@ -45,8 +47,9 @@ export async function uploadEnvironment(
   const complete = { ...upload, entries: listTree(root, '.', NOT_IN_ENVIRONMENT) };
   const options = ['--chmod=Fa-w', ...(basis ? ['--checksum', `--link-dest=${basis}`] : [])];
   await send(session, upload, selectEntries(session, complete, policy), options);
-  if (hashValue(listEnvironment(root).entries) !== hashValue(upload.entries))
+  if (hashValue(listEnvironment(root).entries) !== hashValue(upload.entries)) {
     throw new Error(`${root} has changed during the transfer; submit the job again`);
+  }
 }
 
 /** Applies the export policy, and announces the transfer. */
@@ -59,11 +62,15 @@ function selectEntries(
   const linkNames = new Set(links.map(([name]) => name));
   const selected = entries.filter(({ name, kind }) => {
     const path = findRealPath(`${root}/${name}`) ?? '';
-    if (kind === 'other') notify?.(`skipped ${root}/${name}, which cannot be copied`);
-    else if (kind === 'file' && !policy(path, 'read'))
+    if (kind === 'other') {
+      notify?.(`skipped ${root}/${name}, which cannot be copied`);
+    } else if (kind === 'file' && !policy(path, 'read')) {
       notify?.(`skipped ${path}, which is protected; to send it, pass --allow ${path}`);
+    }
     // For `.` or a trailing slash, rsync would also send the directory's unselected entries.
-    else return !linkNames.has(name) && name !== '.' && !name.endsWith('/');
+    else {
+      return !linkNames.has(name) && name !== '.' && !name.endsWith('/');
+    }
     return false;
   });
   notify?.(`copying ${root} (${formatSize(sumSizes(selected))}) to ${node}`);

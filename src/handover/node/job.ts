@@ -51,11 +51,12 @@ export async function submitSnapshot(
     .map(({ name }) => name);
   const exclude = all.map(({ name }) => name).filter((name) => !nodes.includes(name));
   const unreachable = all.flatMap(({ problem }) => problem || []);
-  if (nodes.length === 0)
+  if (nodes.length === 0) {
     throw new Error(
       unreachable[0] ??
         'no node may run the job; check -H and -x, and note that it never runs on the submitting machine',
     );
+  }
   const launch = relocateLaunch(snapshot, handover, exclude.join());
   const directory = fromBytes(launch.directory);
   mkdirSync(directory, { recursive: true });
@@ -107,8 +108,9 @@ function relocateLaunch(
 function createPlaceholders(directory: string, programs: readonly string[]): string {
   mkdirSync(directory, { recursive: true });
   writeFileSync(`${directory}.sh`, PLACEHOLDER_SCRIPT, { mode: 0o755 });
-  for (const name of programs.filter((each) => !/^dsh(?:ctl|d|exec|-\w+)?$/.test(each)))
+  for (const name of programs.filter((each) => !/^dsh(?:ctl|d|exec|-\w+)?$/.test(each))) {
     symlinkSync(`${directory}.sh`, `${directory}/${name}`);
+  }
   return directory;
 }
 
@@ -119,13 +121,15 @@ function checkPython({ program, version, paths }: Python, moves: Moves, launch: 
     env: fromEnvironmentEntries(launch.environment),
   };
   const actual = orUndefined(() => inspectPython(relocatePath(program, moves), options));
-  if (actual?.version !== version)
+  if (actual?.version !== version) {
     throw new Error(
       `the copy of ${program} does not run; install Python ${version} on this node, or use a conda environment`,
     );
+  }
   const missing = paths.find(
     (path) => ![path, ...actual.paths].includes(relocatePath(path, moves)),
   );
-  if (missing)
+  if (missing) {
     throw new Error(`Python does not find the copy of ${missing}; reinstall what imports it`);
+  }
 }

@@ -58,8 +58,9 @@ export function relocateEnvironment(staging: string, relocation: Relocation): vo
   if (status !== 0 && status !== 1) throw new Error(`cannot search the environment: ${stderr}`);
   for (const path of stdout.split('\0').slice(0, -1)) {
     let bytes = readFileSync(path);
-    if (bytes.includes(0)) patchBinary(bytes, moves);
-    else {
+    if (bytes.includes(0)) {
+      patchBinary(bytes, moves);
+    } else {
       const text = bytes.toString('latin1');
       const isPython = /\.(?:py|pth)$/.test(path) || /^#!.*python/.test(text);
       bytes = Buffer.from(

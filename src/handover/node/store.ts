@@ -103,8 +103,9 @@ function collectGarbage(): void {
   if (!lock('--nonblock')) return;
   const used = listPaths('jobs').flatMap((job) => {
     // Unlike existsSync, this does not mistake an I/O error for a missing file.
-    if (statSync(`${job}/environments`, { throwIfNoEntry: false }))
+    if (statSync(`${job}/environments`, { throwIfNoEntry: false })) {
       return readFileSync(`${job}/environments`, 'utf8').split('\n');
+    }
     removeTree(job);
     return [];
   });
@@ -116,8 +117,9 @@ function collectGarbage(): void {
 }
 
 function lock(mode: string): boolean {
-  for (const name of ['jobs', 'environments'])
+  for (const name of ['jobs', 'environments']) {
     mkdirSync(`${store}/${name}`, { recursive: true, mode: 0o700 });
+  }
   store = findRealPath(store)!;
   lockFile ??= openSync(`${store}/lock`, 'a+');
   return runProcessSync(['flock', mode, '0'], { stdio: [lockFile] }).status === 0;

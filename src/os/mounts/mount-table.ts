@@ -35,8 +35,9 @@ export function parseMountTable(text: string): MountTable {
     // files are still forwarded, like those of any other directory.
     if (path.includes('\n')) continue;
     // A mount hides all earlier mounts at or below its mount point.
-    for (const earlierPath of mounts.keys())
+    for (const earlierPath of mounts.keys()) {
       if (isWithin(earlierPath, path)) mounts.delete(earlierPath);
+    }
     const [major, minor] = majorAndMinor.split(':').map(BigInt);
     mounts.set(path, {
       device: makeDevice(major!, minor!),
@@ -62,8 +63,9 @@ export function findMount(mounts: MountTable, path: string): Mount | undefined {
 /** Returns the longest of `paths` that contains `path`, or `/` if none does. */
 export function findMountPoint(paths: Iterable<string>, path: string): string {
   let nearest = '/';
-  for (const each of paths)
+  for (const each of paths) {
     if (each.length > nearest.length && isWithin(path, each)) nearest = each;
+  }
   return nearest;
 }
 

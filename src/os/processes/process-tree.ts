@@ -34,8 +34,9 @@ export function listProcessTree(pid: number): ProcessIdentity[] {
     return [Number(each), isService ? undefined : findNamedNumber(status, 'PPid:')] as const;
   });
   const tree = new Set([pid]);
-  for (const member of tree)
+  for (const member of tree) {
     for (const [child, parent] of parents) if (parent === member) tree.add(child);
+  }
   return readProcess(pid) ? [...tree].flatMap((each) => readProcess(each) ?? []) : [];
 }
 
@@ -75,8 +76,9 @@ export async function terminateProcesses(list: () => readonly ProcessIdentity[])
   const signaled = list();
   // A process leaves the tree when its parent exits.
   const listAlive = () => [...signaled, ...list()].filter(isAlive);
-  for (const signal of ['SIGTERM', 'SIGCONT'] as const)
+  for (const signal of ['SIGTERM', 'SIGCONT'] as const) {
     for (const each of signaled) signalProcess(each, signal);
+  }
   while (listAlive().length > 0 && performance.now() < deadlineMs) await sleep(POLL_INTERVAL_MS);
   for (const each of listAlive()) killTree(each);
 }

@@ -33,10 +33,12 @@ export async function sbatch(args: readonly string[]): Promise<number> {
     ...readOptionsFromEnvironment(),
     ...args,
   ]);
-  if (!/^none$/i.test(options.get('mail-type') ?? 'none'))
+  if (!/^none$/i.test(options.get('mail-type') ?? 'none')) {
     printLine(2, 'sbatch: warning: dsh does not send mail');
-  if (!options.has('input') && options.operands[0] !== '/dev/stdin' && hasUnreadInput())
+  }
+  if (!options.has('input') && options.operands[0] !== '/dev/stdin' && hasUnreadInput()) {
     printLine(2, 'sbatch: warning: the job ignores standard input; use --input=FILE or </dev/null');
+  }
   const id = await submitSlurmJob(options, script.toString('latin1'));
   if (options.has('parsable')) printLine(1, String(id));
   else if (!options.has('quiet')) printLine(1, `Submitted batch job ${id}`);
@@ -74,8 +76,9 @@ function readDirectives(script: string): readonly string[] {
     const text = /^#SBATCH\b((?:"[^"]*"|'[^']*'|[^#])*)/.exec(line)?.[1]?.trim();
     if (!text) return [];
     const split = splitArguments(text);
-    if (split.ok && parseOptions('sbatch', optionTable, split.value).operands.length === 0)
+    if (split.ok && parseOptions('sbatch', optionTable, split.value).operands.length === 0) {
       return split.value;
+    }
     throw new Error(`${line}: expected only options`);
   });
 }

@@ -21,12 +21,13 @@ export async function scontrol(args: readonly string[]): Promise<readonly string
   const hosts =
     /^hostnames?$/.test(topic) && parseHosts(rest[0] ?? process.env['SLURM_JOB_NODELIST'] ?? '');
   if (hosts) return hosts;
-  if (topic === 'config')
+  if (topic === 'config') {
     return [
       'ClusterName = dsh',
       `MaxArraySize = ${ARRAY_TASKS_MAX}`,
       `MinJobAge = ${MIN_JOB_AGE_MS / 1000} sec`,
     ];
+  }
   const isChange = (verb === 'requeue' || verb === 'hold' || verb === 'release') && rest.length > 0;
   if (!isChange && !/^job(s|id)?$/.test(topic)) {
     throw new Error(
@@ -36,8 +37,9 @@ export async function scontrol(args: readonly string[]): Promise<readonly string
   const tasks = listTasks(await selectJobs(rest, options, Date.now() - MIN_JOB_AGE_MS));
   if (tasks.length === 0 && rest.length > 0) throw new Error('Invalid job id specified');
   if (isChange) {
-    if (tasks.some(({ job }) => job.batch?.owner))
+    if (tasks.some(({ job }) => job.batch?.owner)) {
       throw new Error(`cannot ${verb} a job that srun has started`);
+    }
     // A job may requeue itself, which sends SIGTERM to this process too. Ignore the signal, so that
     // the command still succeeds.
     process.on('SIGTERM', () => {});

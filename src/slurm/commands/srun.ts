@@ -28,13 +28,15 @@ export async function srun(args: readonly string[]): Promise<number> {
   const options = parseOptions('srun', optionTable, args);
   if (options.operands.length === 0) throw new Error('no command was given; try srun hostname');
   options.match('mpi', /^none$/, 'none; start MPI programs with mpirun');
-  if (!process.env['SLURM_JOB_ID'] || !findJobDirectory())
+  if (!process.env['SLURM_JOB_ID'] || !findJobDirectory()) {
     return runInAllocation(await allocate(options), args);
+  }
   const otherNodes = parseResources(options).only.filter((node) => node !== hostname());
   if (otherNodes.length > 0) {
     const { job } = await callService({ op: 'describe' });
-    if (otherNodes.some((node) => node !== job.tasks[0]!.node))
+    if (otherNodes.some((node) => node !== job.tasks[0]!.node)) {
       throw new Error(`--nodelist: this job has only ${hostname()}`);
+    }
   }
   return runStep(options);
 }

@@ -185,8 +185,9 @@ describe('the API', { tags: ['openssh-server', 'openssh-client'] }, () => {
 
   test('arguments are optional, but must be strings', async () => {
     expect((await run('pwd', { cwd, env })).stdout).toBe(cwd);
-    for (const argument of [undefined, {}, ['a']])
+    for (const argument of [undefined, {}, ['a']]) {
       await expect(run('echo', [argument as string], { env })).rejects.toThrow(TypeError);
+    }
   });
 
   test('unknown options reject', async () => {

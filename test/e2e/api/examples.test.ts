@@ -19,8 +19,9 @@ describe('a project that depends on dsh-cluster', {
     write('package.json', '{ "type": "module" }');
     mkdirSync(`${directory}/node_modules`);
     symlinkSync(projectDirectory, `${directory}/node_modules/dsh-cluster`);
-    for (const name of ['.bin', '@types', 'vitest'])
+    for (const name of ['.bin', '@types', 'vitest']) {
       symlinkSync(`${projectDirectory}/node_modules/${name}`, `${directory}/node_modules/${name}`);
+    }
     // The default policy would prefer h1, which is idle.
     writeProcfs(`${directory}/h1`, { cpus: 16 });
     writeProcfs(`${directory}/h2`, { cpus: 16, runnable: 5 });

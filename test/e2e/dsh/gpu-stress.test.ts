@@ -104,8 +104,9 @@ describe('GPU jobs', {
 
   test('all run without overcommitting a GPU, despite daemon restarts, network outages and killed clients', async () => {
     mkdirSync(`${directory}/held`);
-    for (const name of ['overcommitted', 'done', 'shared'])
+    for (const name of ['overcommitted', 'done', 'shared']) {
       writeFileSync(`${directory}/${name}`, '');
+    }
     writeFileSync(`${directory}/job`, job);
     const running = runJobs();
     for (const host of [...lab.hosts, ...lab.hosts]) {

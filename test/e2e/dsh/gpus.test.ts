@@ -149,8 +149,9 @@ describe('dsh --gpus', { tags: ['root', 'iproute2', 'openssh-server', 'openssh-c
       expect((await sh(`dsh -H h1 --wait=0.5 ${request} true`)).status).toBe(125);
     }
     expect((await sh('dsh -H h1 --gpu-mem 20G touch release')).status).toBe(0);
-    for (const sharingJob of sharingJobs)
+    for (const sharingJob of sharingJobs) {
       expect(await sharingJob).toMatchObject({ status: 0, stdout: `${id}\n` });
+    }
   });
 
   test('avoids GPUs that are used outside dsh, and shows their user', async () => {

@@ -82,9 +82,11 @@ async function startClients(
     const { lines, exited } = startClient(name, barrier, stopFile);
     for await (const line of lines) {
       const host = /^dsh: (\S+)$/.exec(line)?.[1];
-      if (line === READY) ready.countDown();
-      else if (host === undefined) errors.push(line);
-      else {
+      if (line === READY) {
+        ready.countDown();
+      } else if (host === undefined) {
+        errors.push(line);
+      } else {
         // If the daemon is too busy to respond, dsh prints no node name and runs the command
         // locally.
         const node = host in counts ? host : name;

@@ -50,8 +50,9 @@ describe('a per-user cluster', {
       expect(await runOk(from, `${path}; ${commands}`), from).toBe(`${hosts.join('\n')}\n`);
     }
     expect(await runOk('h1', 'dshctl doctor')).toMatch(/no problems/);
-    for (const host of allHosts)
+    for (const host of allHosts) {
       expect(await runOk(host, listUnrelated, 'root'), host).toBe(unrelatedState);
+    }
   }
 
   /** Simulates a reboot: kills anna's dsh processes and removes their files from /tmp. */

@@ -170,15 +170,17 @@ describe('dshctl', { tags: ['openssh-server', 'openssh-client'] }, () => {
     });
 
     test.each(['1x', '-1'])('ID of %s is rejected as malformed', async (id) => {
-      for (const command of ['jobs', 'kill', 'logs', 'wait', 'rerun'])
+      for (const command of ['jobs', 'kill', 'logs', 'wait', 'rerun']) {
         await expectFailure(`dshctl ${command} -- ${id}`, 2, /expected a job ID such as/);
+      }
     });
 
     test('ID that is unknown, or an unknown signal, is an error', async () => {
       await expectFailure('dshctl kill f999999', 1, /no such job/);
       await expectFailure('dshctl jobs f999999', 1, /no job f999999 was submitted from this node/);
-      for (const command of ['jobs', 'kill'])
+      for (const command of ['jobs', 'kill']) {
         await expectFailure(`dshctl ${command} 999999`, 1, /you have no detached job 999999/);
+      }
       await expectFailure('dshctl kill -s LOUD 1', 2, /expected a signal/);
     });
   });

@@ -129,8 +129,9 @@ describe('under the default limits of sshd', {
       expect(result).toMatchObject({ status: 0, stdout: 'ok\n', stderr: '' });
       // The login that has started a runner stays for as long as that runner.
       const hasSameRunner = component === 'ssh client' || component === 'connection';
-      if (hasSameRunner && readArguments(client.pid).at(-1)?.includes('--transport start'))
+      if (hasSameRunner && readArguments(client.pid).at(-1)?.includes('--transport start')) {
         signalProcess(client, 'SIGKILL');
+      }
       await waitUntilExited([client]);
     }
 

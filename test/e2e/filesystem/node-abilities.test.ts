@@ -85,12 +85,13 @@ describe('nodes with limited abilities', {
       stdout: 'h1\nh1\n',
       stderr: expect.stringMatching(/^dsh: .*although h1 is submit-only.*\n$/),
     });
-    for (const option of ['--fallback=fail', '-x h1', '--wait', '-H gpubox'])
+    for (const option of ['--fallback=fail', '-x h1', '--wait', '-H gpubox']) {
       expect(await run(`dsh ${option} hostname`), option).toMatchObject({
         status: 125,
         stdout: '',
         stderr: expect.stringContaining('--no-mount'),
       });
+    }
   });
 
   test('a failed mount names a command for root', async () => {

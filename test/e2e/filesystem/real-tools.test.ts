@@ -135,12 +135,13 @@ async function borrowTools(lab: ScenarioLab): Promise<void> {
   attachDirectory(host, '/usr', '/opt/usr');
   attachDirectory(host, '/etc', '/opt/etc');
   if (hasCondaEnvironment('jupyter')) attachDirectory(host, jupyterPrefix, jupyterPrefix);
-  if (isOnPath('cargo'))
+  if (isOnPath('cargo')) {
     attachDirectory(
       host,
       execFileSync('rustc', ['--print', 'sysroot']).toString().trim(),
       '/opt/rust',
     );
+  }
   await lab.runAsRoot(
     'h1',
     `mount -t overlay -o ro,lowerdir=/usr:/opt/usr none /usr

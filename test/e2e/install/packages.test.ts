@@ -73,10 +73,11 @@ describe('an installation', { tags: ['openssh-server'] }, () => {
   }
 
   async function expectToWork(bin: string, root: string): Promise<void> {
-    for (const name of slurmCommands)
+    for (const name of slurmCommands) {
       expect(await run(`${root}/bin/slurm/${name}`, '--help')).toContain(
         `This ${name} is part of dsh`,
       );
+    }
     for (const program of ['dsh', 'dshctl', 'dshd']) {
       expect(await run(`${bin}/${program}`, '--version')).toBe(`${program} ${version}\n`);
     }

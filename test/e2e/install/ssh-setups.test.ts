@@ -84,8 +84,9 @@ describe('ssh setups', { tags: bareHostsTags }, () => {
   });
 
   test('a link-local address', async () => {
-    for (const index of [1, 2])
+    for (const index of [1, 2]) {
       await sudo(`h${index}`, `ip address add fe80::${index}/64 dev eth0 nodad`);
+    }
     await configureSsh('Host box\n HostName fe80::2%%eth0');
     await expectUsable({ box: 'h2' });
   });

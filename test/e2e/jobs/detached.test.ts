@@ -56,8 +56,9 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
       const followed = ['h1', 'h2', 'h3'].map((from) => sh(`dshctl logs -f h1:${job}`, from));
       expect(await sh(`dshctl logs ${job}`)).toMatchObject({ status: 0, stdout: 'begun\n' });
       await sh('touch go');
-      for (const each of followed)
+      for (const each of followed) {
         expect(await each).toMatchObject({ status: 3, stdout: 'begun\n' });
+      }
       expect((await sh('dshctl jobs')).stdout).toBe('');
       const history = await sh('dshctl jobs --finished');
       expect(history.stdout).toMatch(new RegExp(` ${job} .* 3 +sh -c echo begun`));

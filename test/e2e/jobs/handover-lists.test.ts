@@ -148,7 +148,8 @@ describe('a job that was handed over', {
     await sh('dshctl up h2');
     await handOver('sleep 600');
     await sh('dshctl uninstall --force');
-    for (const host of ['h1', 'h2'])
+    for (const host of ['h1', 'h2']) {
       await expect.poll(() => sh('pgrep -au anna "dsh|node" || :', host), patience).toBe('');
+    }
   });
 });

@@ -26,8 +26,9 @@ function start({ lab }: Hosts, line: string): Invocation {
   return {
     async waitForStderr(what) {
       while (!errorOutput.includes(what)) {
-        if (child.exitCode !== null)
+        if (child.exitCode !== null) {
           throw new Error(`exited without printing '${what}': ${errorOutput}`);
+        }
         await Promise.race([once(child, 'stderr'), once(child, 'exit')]);
       }
     },

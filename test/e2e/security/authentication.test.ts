@@ -125,12 +125,14 @@ describe('an invalid packet', () => {
       // Once a later packet from the same sender gets a response, the daemon has processed this one
       // too.
       await sender.send(peer.seal({ type: 'probe', nonce: 8 }, { counter: 1e6 }), target);
-      if (isForeign)
+      if (isForeign) {
         await waitUntil(
           'both packets to be counted',
           async () => (await refusedBy(1))[kind] > before[kind] + 1,
         );
-      else await peer.probe(target, 'h1');
+      } else {
+        await peer.probe(target, 'h1');
+      }
       const nonces = [...peer.received, ...sender.received].flatMap(({ body }) =>
         body.type === 'reply' ? [body.nonce] : [],
       );

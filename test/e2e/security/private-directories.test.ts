@@ -29,8 +29,9 @@ describe('a private directory', { tags: ['root'] }, () => {
 
   beforeAll(() => installation.install());
   afterEach(() => {
-    for (const path of [temporary, persistent, home, decoy])
+    for (const path of [temporary, persistent, home, decoy]) {
       rmSync(path, { recursive: true, force: true });
+    }
   });
 
   function make(path: string, owner: number, mode: number): void {

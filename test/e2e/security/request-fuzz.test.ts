@@ -64,8 +64,9 @@ test('daemons keep serving other clients while one sends random requests', async
   }
   // All requests must have been valid, or the test would exercise little more than validation.
   expect((await Promise.all(fuzzers)).flat()).toEqual([]);
-  for (const name of names)
+  for (const name of names) {
     expect(peakBytes(lab.host(name).pid('dshd'))).toBeLessThan(MEMORY_BYTES_MAX);
+  }
 });
 
 /** Sends random requests to a daemon until `endMs`, and returns its error responses. */

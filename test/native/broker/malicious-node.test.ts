@@ -33,15 +33,17 @@ test('a refused socket stays refused under every name', async () => {
     request({ flags: endpointFlags.unix, path: `${directory}/${path}` });
   expect(await connectTo('project/app')).toBe(0);
   symlinkSync('../other/secret', `${directory}/project/symlink`);
-  for (const path of ['other/secret', 'project/../other/secret', 'project/symlink'])
+  for (const path of ['other/secret', 'project/../other/secret', 'project/symlink']) {
     expect(await connectTo(path)).toBe(EACCES);
+  }
   expect(secret.connections).toEqual([]);
   linkSync(`${directory}/other/secret`, `${directory}/project/link`);
   renameSync(`${directory}/project/link`, `${directory}/project/app`);
   renameSync(`${directory}/other`, `${directory}/project/moved`);
   symlinkSync('project/moved', `${directory}/other`);
-  for (const path of ['project/app', 'project/moved/secret'])
+  for (const path of ['project/app', 'project/moved/secret']) {
     expect(await connectTo(path)).toBe(EACCES);
+  }
   await expect
     .poll(() => secret.connections.map((each) => each.closed && each.bytesRead), deadline)
     .toEqual([0, 0]);
@@ -72,11 +74,13 @@ test("a port is reachable only under a running command's policy", async () => {
     ports: [[named.port, named.port]],
   });
   expect(await request({ port: named.port })).toBe(0);
-  for (const flags of [0, 1, 2, 3, 8, 16, 251])
+  for (const flags of [0, 1, 2, 3, 8, 16, 251]) {
     expect(await request({ port: refused.port, flags })).toBe(EACCES);
+  }
   expect(await request({ type: 'listen', port: refused.port })).toBe(EACCES);
-  for (const commandId of [0, 2])
+  for (const commandId of [0, 2]) {
     expect(await request({ port: named.port, commandId })).toBe(EACCES);
+  }
   await forwarding.removeCommand(1);
   expect(await request({ port: named.port })).toBe(EACCES);
   expect(refused.connections).toEqual([]);

@@ -42,8 +42,9 @@ const cases: Readonly<Record<string, readonly [rules: string, script?: string]>>
   'closed descriptors': ['all: ; @ls /proc/self/fd >&2', '$M <&- >&-'],
 };
 
-for (const { name, pathPrefix, tags } of makeVersions)
+for (const { name, pathPrefix, tags } of makeVersions) {
   describe(name, { tags }, () => defineTests(pathPrefix));
+}
 
 function defineTests(pathPrefix: string): void {
   /** The first run measures each command, and the second starts short commands directly. */
@@ -52,8 +53,9 @@ function defineTests(pathPrefix: string): void {
     rmSync(`${dsh.agentPath}.history`, { force: true });
     const expected = await run(`M=make; ${script}`, {}, pathPrefix);
     expect(expected.stdout + expected.stderr).not.toBe('');
-    for (let round = 0; round < 2; round += 1)
+    for (let round = 0; round < 2; round += 1) {
       expect(await run(`M=dsh-make; ${script}`, {}, pathPrefix)).toEqual(expected);
+    }
   }
 
   test.each(Object.entries(cases))('gives the same result with %s', (_, [rules, script]) =>

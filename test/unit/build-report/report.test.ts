@@ -13,8 +13,9 @@ import { decodeBuildEvent } from '../../../src/core/wire/build-log.ts';
 
 function replay(log: string, localCpuMs = 1000): FinishedBuild {
   const progress = createProgress();
-  for (const event of log.split(/;\s*/).map(decodeBuildEvent))
+  for (const event of log.split(/;\s*/).map(decodeBuildEvent)) {
     if (event) applyEvent(progress, event);
+  }
   return { ...progress, startMs: 0, endMs: 48_000, localCpuMs };
 }
 

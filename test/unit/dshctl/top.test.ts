@@ -103,8 +103,9 @@ describe('a screen', () => {
 
   test('shows the history of the load per CPU as a sparkline', () => {
     let state = createTopState('name');
-    for (const load of [0, 1, 2, 4, 9])
+    for (const load of [0, 1, 2, 4, 9]) {
       state = applyPollResult(state, [makeNode({ name: 'h1', load })], []);
+    }
     expect(draw(state)[3]).toContain('  ▂▄██');
   });
 });

@@ -74,8 +74,9 @@ test('after a crash, has exactly the committed changes, and reuses no ID', () =>
   store.update(kept, { ...kept.tasks[0]!, state: 'running' });
   store.commit();
   store.update(kept, { ...kept.tasks[1]!, state: 'running' });
-  for (const suffix of ['', '-wal'])
+  for (const suffix of ['', '-wal']) {
     copyFileSync(`${directory}/crash${suffix}`, `${directory}/copy${suffix}`);
+  }
   const recovered = new JobStore(`${directory}/copy`);
   expect(listTasks(recovered.listUnfinished()).map(({ task }) => task.state)).toEqual([
     'running',
@@ -160,8 +161,9 @@ test('the next service erases what a killed one has deleted', () => {
   const store = openStore('killed');
   store.add(createJob(1, ['succeeded']), { ...launch, environment: ['TOKEN=secret'] });
   store.remove([store.find(1)!]);
-  for (const name of readdirSync(directory).filter((each) => each.startsWith('killed')))
+  for (const name of readdirSync(directory).filter((each) => each.startsWith('killed'))) {
     copyFileSync(`${directory}/${name}`, `${directory}/next-${name}`);
+  }
   const hasSecret = () =>
     ['', '-wal'].some((suffix) =>
       readFileSync(`${directory}/next-killed${suffix}`).includes('secret'),

@@ -19,6 +19,7 @@ test('CI has tests for every guide', () => {
 
 test('CONTRIBUTING.md says when to run each area', () => {
   const [section] = /^### Areas.*?^### /ms.exec(readPage('CONTRIBUTING.md'))!;
-  for (const area of readdirSync(`${projectDirectory}/test/e2e`))
+  for (const area of readdirSync(`${projectDirectory}/test/e2e`)) {
     expect(section).toMatch(new RegExp(`[\` ]${area}[\` ][^|]*\\|$`, 'm'));
+  }
 });

@@ -39,8 +39,9 @@ async function startDaemons(lab: Lab): Promise<void> {
   const script = `rm -rf ${DIRECTORY}; install -d -o icecc ${DIRECTORY}; cd ${DIRECTORY}
     cat /proc/stat >stat; mount --bind stat /proc/stat
     iceccd ${COMMON_OPTIONS} -s h1 -m ${JOBS_PER_NODE} -b $PWD/environments -l $PWD/log -vv`;
-  for (const { name } of lab.hosts)
+  for (const { name } of lab.hosts) {
     await runOn(lab, name, ['unshare', '--mount', 'sh', '-ec', script]);
+  }
   const findConnection = ['grep', '-q', 'Connected to scheduler', `${DIRECTORY}/log`];
   for (const { name } of lab.hosts) {
     const isConnected = async () => (await lab.runFrom(name, findConnection)).status === 0;

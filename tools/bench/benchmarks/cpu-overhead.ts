@@ -123,8 +123,9 @@ async function measureUsage(
   // Each sample enters the host's namespaces once, and entering costs as much CPU time as running
   // several commands. Measure that cost, so that it can be subtracted.
   const namespaceEntries = await measureHostUsage(lab, async () => {
-    for (let entry = 0; entry < NAMESPACE_ENTRY_SAMPLES; entry += 1)
+    for (let entry = 0; entry < NAMESPACE_ENTRY_SAMPLES; entry += 1) {
       await lab.runFrom('h1', ['true']);
+    }
   });
   const namespaceEntryMs = namespaceEntries.cpuMs[0]! / NAMESPACE_ENTRY_SAMPLES;
   const measureTool = async (argv: readonly string[]): Promise<readonly [number, number]> => {

@@ -143,8 +143,9 @@ async function measureBestNodeQueryRate(
   let responses = 0;
   const runClient = async (): Promise<void> => {
     while (performance.now() - startMs < durationMs) {
-      if ((await readPort(address, ports.best)) === '')
+      if ((await readPort(address, ports.best)) === '') {
         throw new Error('port 8282 returned no node');
+      }
       responses += 1;
     }
   };

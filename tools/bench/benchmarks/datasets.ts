@@ -25,15 +25,17 @@ export async function benchDatasets(context: BenchContext): Promise<readonly Res
   const lab = await startDatasetLab(context);
   record(await measureFewWatches(context, lab));
   record(await measureSmallDisk(context, lab));
-  if (context.hasRequirements('the reference project', ['conda:pytorch']))
+  if (context.hasRequirements('the reference project', ['conda:pytorch'])) {
     record([await measureTraining(context, lab)]);
+  }
   const counts = context.isQuick ? QUICK_FILE_COUNTS : FILE_COUNTS;
   const dataset = { name: 'samples', files: counts.at(-1)!, fileBytes: 4096 };
   await createDataset(context, lab, dataset);
-  for (const files of counts)
+  for (const files of counts) {
     record(
       makeEpochRows(`${files} files`, await compareEpochs(context, lab, { ...dataset, files })),
     );
+  }
   return rows;
 }
 

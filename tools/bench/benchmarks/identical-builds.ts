@@ -49,8 +49,9 @@ export async function benchIdenticalBuilds(context: BenchContext): Promise<reado
   const names = all.filter((name) => name === (context.only ?? (context.isQuick ? all[0] : name)));
   if (names.length === 0) throw new Error(`--only must be one of ${all.join(', ')}`);
   const sources = names.map((name) => `source:${name}`);
-  if (!context.hasRequirements('same', [...buildLabRequirements, 'dpkg-dev', ...sources]))
+  if (!context.hasRequirements('same', [...buildLabRequirements, 'dpkg-dev', ...sources])) {
     return [];
+  }
   const lab = await startBuildLab(context, { hosts: 3, quotaPercent: 50 });
   const rows: ResultRow[] = [];
   for (const name of names) {

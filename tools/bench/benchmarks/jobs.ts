@@ -65,10 +65,11 @@ async function measureQueues(context: BenchContext, lab: Lab): Promise<ResultRow
   const submit = 'dsh -q --detach -H h2 --wait --cpus 8';
   await runOn(lab, 'h1', ['sh', '-c', 'dsh -q --detach -H h2 --cpus 8 sleep 3600']);
   const arrays: Queue[] = [];
-  while (arrays.length < context.fullOrQuick(5, 1))
+  while (arrays.length < context.fullOrQuick(5, 1)) {
     arrays.push(
       await measureQueue(lab, `array${arrays.length}`, `${submit} --array 1-${count} true`),
     );
+  }
   const separate = await measureQueue(lab, 'separate', `seq ${count} | xargs -n1 ${submit} true`);
   const row = (key: keyof Queue, name: string, unit: string): ResultRow =>
     makeRow(['jobs', `pending array: ${name}`], median(arrays.map((each) => each[key])), unit, {

@@ -104,8 +104,9 @@ async function compare(
   const probes = Object.entries({ dsh, ...baselines });
   const samples = probes.map((): number[] => []);
   for (let round = 0; round < (context.rounds ?? context.fullOrQuick(7, 1)); round++) {
-    for (const [i, [, probe]] of probes.entries())
+    for (const [i, [, probe]] of probes.entries()) {
       samples[i]!.push(Number(await lab.run(...probe)));
+    }
   }
   const [own, ...others] = probes.map(([name], i) => [name, median(samples[i]!)] as const);
   return makeRow(['localhost', title], own![1], unit, Object.fromEntries(others));

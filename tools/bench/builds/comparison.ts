@@ -82,8 +82,9 @@ async function startContenders({ lab, context }: Comparison): Promise<Contender[
     createIcecreamContender(lab.lab),
   ];
   const names = ['make', ...all.map(({ name }) => name)];
-  if (context.only?.split(',').some((name) => !names.includes(name)))
+  if (context.only?.split(',').some((name) => !names.includes(name))) {
     throw new Error(`--only must be a subset of ${names.join(',')}`);
+  }
   return all.filter(({ name }) => isSelected(context, name));
 }
 
@@ -144,8 +145,9 @@ async function timeRounds(comparison: Comparison, variants: readonly Variant[]):
     const seconds = await recordBuild(comparison, variant);
     if (seconds === undefined) continue;
     firstRound.set(variant, seconds);
-    if (variant.name === DSH_MAKE && variant === variants[0])
+    if (variant.name === DSH_MAKE && variant === variants[0]) {
       await examineFinishedBuild(comparison, variant, localOutputs);
+    }
   }
   const baselines = [...firstRound].filter(([{ name }]) => name !== DSH_MAKE);
   const limit = CLEARLY_SLOWER * Math.min(...baselines.map(([, seconds]) => seconds));
@@ -216,8 +218,9 @@ async function examineFinishedBuild(
     }
   }
   const rebuilt = readBuildOutputs(lab.locateTree());
-  if (local)
+  if (local) {
     results.addRow(compareBuildOutputs([bench, DSH_MAKE], { local, distributed, rebuilt }));
+  }
 }
 
 function logFailure(context: BenchContext, variant: Variant, { message }: Error): void {

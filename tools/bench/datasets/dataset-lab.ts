@@ -30,8 +30,9 @@ const TMPFS_MAGIC = 0x01021994;
 
 /** Starts the lab. The lab and its data are removed when the context closes. */
 export async function startDatasetLab(context: BenchContext): Promise<WorkloadLab> {
-  if (!context.isQuick && statfsSync(context.directory).type === TMPFS_MAGIC)
+  if (!context.isQuick && statfsSync(context.directory).type === TMPFS_MAGIC) {
     throw new Error(`${context.directory} is in memory: set TMPDIR to a directory on a disk`);
+  }
   // The quota is only there to measure CPU time.
   const options = { hosts: 2, quotaPercent: 200, isBare: true, scriptTimeoutMs: SCRIPT_TIMEOUT_MS };
   const lab = await startWorkloadLab(context, options);

@@ -75,8 +75,9 @@ async function measureRun(
   // Logging in and fetching Python are not part of an epoch.
   await tool.run(lab, formatCommand(dataset, 0));
   const first = await measure('first');
-  if (first.contentBytes < 0.95 * first.requestedBytes)
+  if (first.contentBytes < 0.95 * first.requestedBytes) {
     throw new Error(`${tool.name}: the node has read content that was not counted on the link`);
+  }
   const second = await measure('second');
   const peaks = Object.entries(tool.processes).map(
     ([name, pattern]) =>

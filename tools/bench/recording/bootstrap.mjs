@@ -22,8 +22,9 @@ try {
   const missing = listMissingPackages(packages);
   if (missing.length > 0) throw new Error(formatMissingPackagesMessage(missing));
   const missingSources = ensureDebianSources();
-  if (missingSources.length > 0)
+  if (missingSources.length > 0) {
     throw new Error(`cannot fetch the sources of ${missingSources.join(', ')}`);
+  }
 } catch (error) {
   exitWithError('record', error);
 }

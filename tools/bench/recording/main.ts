@@ -31,8 +31,9 @@ async function record(isQuick: boolean): Promise<void> {
     const file = `${projectDirectory}/${isQuick ? 'build' : 'docs'}/recording.svg`;
     writeFileSync(file, svg);
     const bytes = Buffer.byteLength(svg);
-    if (bytes > BYTES_MAX)
+    if (bytes > BYTES_MAX) {
       throw new Error(`${file} has ${bytes} bytes, but the limit is ${BYTES_MAX}`);
+    }
     context.log(`${file} has ${bytes} bytes`);
   } finally {
     await cleanup.finish();

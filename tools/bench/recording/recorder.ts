@@ -63,8 +63,9 @@ export function createRecorder(screens: readonly [Screen, ...Screen[]], prompt: 
     const sinceStartMs = (): number => performance.now() - startMs;
     await shell.press('Enter');
     do {
-      if (sinceStartMs() > TIMEOUT_MS)
+      if (sinceStartMs() > TIMEOUT_MS) {
         throw new Error('a recorded command did not finish within an hour');
+      }
       await sleep(CAPTURE_INTERVAL_MS);
       samples.push({ atMs: sinceStartMs(), screens: await captureAll() });
     } while (lastNonEmptyLine(samples.at(-1)!.screens[0]!) !== prompt);

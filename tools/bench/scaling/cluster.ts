@@ -121,8 +121,9 @@ function findDshProblem(
   mountsBefore: readonly number[][],
 ): string | undefined {
   const mounts = listMounts(lab);
-  if (mounts.some(({ length }) => length !== 1))
+  if (mounts.some(({ length }) => length !== 1)) {
     return `the nodes have ${mounts.map(({ length }) => length).join(', ')} mounts`;
+  }
   if (mounts.join() !== mountsBefore.join()) return 'a mount has started or stopped';
   return cost.cpuMsByRole['make and its children'] > cost.compilerMs / 4
     ? 'the caller has done much of the work'

@@ -148,8 +148,9 @@ export const checkResourceBounds: Check = ({ world, scenario, reportViolation })
         if (!state) continue;
         const { table, jobs } = state;
         const knownCount = table.known.filter(Boolean).length;
-        if (knownCount > peerCount)
+        if (knownCount > peerCount) {
           reportViolation('I7', `${node.name} has ${knownCount} nodes in its table`);
+        }
         if (jobs.size > JOBS_MAX) reportViolation('I7', `${node.name} has ${jobs.size} jobs`);
       }
     },
@@ -177,8 +178,9 @@ export const checkResourceBounds: Check = ({ world, scenario, reportViolation })
       for (const { node } of world.nodes) {
         const packets =
           (packetsSent.get(node.id) ?? 0) - (packetsSentBeforeIdle?.get(node.id) ?? 0);
-        if (packets > packetsMax)
+        if (packets > packetsMax) {
           reportViolation('I7', `${node.name} sent ${packets} packets while idle`);
+        }
       }
     },
   };
@@ -223,8 +225,9 @@ export const checkResponses: Check = ({ world, cpuWorkload, reportViolation }) =
       );
     }
     // The submitting node itself is always eligible.
-    if (reply.op !== 'placed')
+    if (reply.op !== 'placed') {
       reportViolation('I8', `${submittingNode.node.name} had no node for a job`);
+    }
   };
   return {
     onStep(daemon, _event, _effects, localMs) {
@@ -274,8 +277,9 @@ export const checkFairness: Check = ({ world, cpuWorkload, reportViolation }) =>
     },
     onEnd() {
       for (const { node } of world.nodes) {
-        if (!chosen.has(node.name))
+        if (!chosen.has(node.name)) {
           reportViolation('I9', `${node.name} is idle but was never chosen`);
+        }
       }
     },
   };
@@ -308,21 +312,25 @@ export const checkGpuQueue: Check = ({ world, gpuUsers, reportViolation, scenari
           locks.size === 0 && [...gpuUsers.pending].some((each) => each.gpus <= gpus);
         const seconds = areGpusWasted ? (wastedSeconds.get(index) ?? 0) + 1 : 0;
         wastedSeconds.set(index, seconds);
-        if (seconds === GPU_IDLE_SECONDS_MAX)
+        if (seconds === GPU_IDLE_SECONDS_MAX) {
           reportViolation('I10', `${node.name} has free GPUs while a request is pending`);
+        }
       }
     },
     onIdle() {
       const { wrongGpuGrants } = gpuUsers;
-      if (wrongGpuGrants > 0)
+      if (wrongGpuGrants > 0) {
         reportViolation('I10', `${wrongGpuGrants} commands got the wrong number of GPUs`);
-      if (gpuUsers.pending.size > 0)
+      }
+      if (gpuUsers.pending.size > 0) {
         reportViolation('I10', `${gpuUsers.pending.size} requests are pending forever`);
+      }
       for (const { node, daemon } of world.nodes) {
         const { pendingJobs, queue } = daemon.state()!;
         const remaining = pendingJobs.size + queue.entries.length + queue.offers.length;
-        if (remaining > 0)
+        if (remaining > 0) {
           reportViolation('I10', `${node.name} is idle but retains ${remaining} requests`);
+        }
       }
     },
   };

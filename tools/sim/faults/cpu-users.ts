@@ -86,12 +86,13 @@ function submitNextArrival(cpuWorkload: CpuUsersState): void {
     const submittingNode = pick(random, liveNodes);
     const count = random() < 0.02 ? 20 : 1;
     for (let job = 0; job < count; job += 1) submit(cpuWorkload, submittingNode);
-    if (random() < 0.05)
+    if (random() < 0.05) {
       submittingNode.daemon.requestNode(
         AGENT_CLIENT_ID,
         { op: 'best', constraints: defaultConstraints },
         () => {},
       );
+    }
     if (random() < 0.01) {
       closeClient(cpuWorkload, submittingNode, AGENT_CLIENT_ID);
       submittingNode.daemon.openClient(AGENT_CLIENT_ID);
@@ -165,8 +166,9 @@ function closeClient(cpuWorkload: CpuUsersState, submittingNode: WorldNode, clie
   submittingNode.daemon.closeClient(client);
   // A disconnected client gets no response.
   for (const request of cpuWorkload.outstanding) {
-    if (request.submittingNode === submittingNode && request.client === client)
+    if (request.submittingNode === submittingNode && request.client === client) {
       cpuWorkload.outstanding.delete(request);
+    }
   }
   killJobs(
     cpuWorkload,

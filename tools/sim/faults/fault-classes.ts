@@ -142,8 +142,9 @@ function partition(trial: Trial, random: Random): void {
   const oneWay = random() < 0.3;
   for (const { index: from } of nodes) {
     for (const { index: to } of nodes) {
-      if (isOnFirstSide[from] !== isOnFirstSide[to] && !(oneWay && isOnFirstSide[from]))
+      if (isOnFirstSide[from] !== isOnFirstSide[to] && !(oneWay && isOnFirstSide[from])) {
         network.cut(from, to);
+      }
     }
   }
   scheduleBeforeHeal(trial, 1000 + random() * 11_000, () => network.restoreAll());
@@ -191,8 +192,9 @@ const WRAP_PERIOD_MS = 2 ** 30;
  */
 function setClocksToWrap({ world, scenario }: Trial): void {
   const midpointWallClockMs = START_OF_2026_MS + (scenario.faultsStartMs + scenario.healMs) / 2;
-  for (const { daemon } of world.nodes)
+  for (const { daemon } of world.nodes) {
     daemon.stepWallClock(WRAP_PERIOD_MS - (midpointWallClockMs % WRAP_PERIOD_MS));
+  }
 }
 
 /**
@@ -277,8 +279,9 @@ function replayPackets(trial: Trial, random: Random): void {
     const replayable = recorded.filter((entry) => entry !== undefined);
     if (replayable.length > 0) {
       const { datagram, state } = pick(random, replayable);
-      if (world.nodes[datagram.to]!.daemon.state() === state)
+      if (world.nodes[datagram.to]!.daemon.state() === state) {
         world.attack(maybeCorrupt(datagram, random));
+      }
     }
     if (clock.nowMs() < scenario.healMs) clock.after(REPLAY_INTERVAL_MS, replayNext);
   };

@@ -34,8 +34,9 @@ export function createGpuUsers(world: World, scenario: Scenario): GpuUsers {
     wrongGpuGrants: 0,
   };
   const totalGpus = scenario.nodes.reduce((sum, { gpus = 0 }) => sum + gpus, 0);
-  if (totalGpus > 0)
+  if (totalGpus > 0) {
     scheduleNextRequest(users, FIRST_CLIENT, Math.min(REQUESTS_PER_SECOND_MAX, totalGpus / 5));
+  }
   return users;
 }
 
@@ -83,9 +84,11 @@ function submit(users: GpuUsersState, request: GpuRequest): void {
   submittingNode.daemon.openClient(client);
   const label = { user: `user${client % 3}`, command: '' };
   submittingNode.daemon.requestNode(client, { op: 'place', constraints, label }, (reply) => {
-    if (reply?.op === 'placed')
+    if (reply?.op === 'placed') {
       users.world.clock.after(START_DELAY_MS, () => start(users, request, reply));
-    else retry();
+    } else {
+      retry();
+    }
   });
 }
 

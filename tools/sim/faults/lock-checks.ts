@@ -22,15 +22,17 @@ export const checkResourceLocks: Check = ({ world, resourceUsers, reportViolatio
         if (checkedOffers.has(offer)) continue;
         checkedOffers.add(offer);
         if (daemon.stalledUntilMs() > knownBeforeMs) continue;
-        if (!fits(world.nodes[world.indexOf(daemon.node.id)]!, offer, knownBeforeMs))
+        if (!fits(world.nodes[world.indexOf(daemon.node.id)]!, offer, knownBeforeMs)) {
           reportViolation('I11', `${daemon.node.name} offered resources that running jobs hold`);
+        }
       }
     },
     onSettled() {
       for (const { running } of resourceUsers.jobs) {
         const { foreignLocks = [] } = running?.target.daemon.state()!.reservations ?? {};
-        if (foreignLocks.some(({ id }) => id === running!.lockId))
+        if (foreignLocks.some(({ id }) => id === running!.lockId)) {
           reportViolation('I11', `${running!.target.node.name} counts a known job as foreign`);
+        }
       }
     },
   };

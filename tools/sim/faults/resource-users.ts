@@ -54,8 +54,9 @@ function scheduleNextJob(users: Users, client: number): void {
     const cpus = Math.floor(random() * (submittingNode.spec.cpus + 1));
     const memoryBytes = pick(random, cpus === 0 ? [3, 9] : [0, 3, 9]) * GIBIBYTE;
     const job = { submittingNode, client, cpus, memoryBytes };
-    if (random() < 0.2) tryToRun(users, submittingNode, { ...job, id: client }, () => {});
-    else if ([...jobs].filter(({ running }) => !running).length < PENDING_JOBS_MAX) {
+    if (random() < 0.2) {
+      tryToRun(users, submittingNode, { ...job, id: client }, () => {});
+    } else if ([...jobs].filter(({ running }) => !running).length < PENDING_JOBS_MAX) {
       jobs.add(job);
       submit(users, job);
     }
@@ -97,8 +98,9 @@ function start(users: Users, job: Job, placed: Extract<ControlReply, { op: 'plac
   });
   if (!isRunning) return resubmit(users, job);
   job.running = { target, lockId };
-  if (job.dispatcher === submittingNode.daemon.state())
+  if (job.dispatcher === submittingNode.daemon.state()) {
     submittingNode.daemon.send(client, { op: 'started', job: placed.job });
+  }
   resumeAfterRestarts(users, job);
 }
 
@@ -111,8 +113,9 @@ function tryToRun(
 ): boolean {
   const lock = { id, cpus, memoryBytes, uid: 1000, user: 'ann' };
   const total = sumResources([...resourceLocks.keys(), lock]);
-  if (downSinceMs !== undefined || total.cpus > spec.cpus || total.memoryBytes > spec.totalBytes)
+  if (downSinceMs !== undefined || total.cpus > spec.cpus || total.memoryBytes > spec.totalBytes) {
     return false;
+  }
   resourceLocks.set(lock, world.clock.nowMs());
   world.clock.after(random() * RUN_MS_MAX, () => {
     resourceLocks.delete(lock);

@@ -172,8 +172,9 @@ export const checkReservations: Check = ({ world, scenario, reportViolation }) =
           if (
             reserved >= least &&
             reserved <= most + countOvertaken([...(entries?.values() ?? [])])
-          )
+          ) {
             continue;
+          }
           const names = `${target.node.name} for ${dispatcher.node.name}`;
           reportViolation(
             'I3',
@@ -210,8 +211,9 @@ export const checkLoads: Check = ({ world, reportViolation }) => ({
       const state = daemon.state();
       if (!state) continue;
       const load = localLoad(state);
-      if (!(load >= 0) || !Number.isFinite(load))
+      if (!(load >= 0) || !Number.isFinite(load)) {
         reportViolation('I4', `${node.name} has load ${load}`);
+      }
     }
   },
   onIdle() {

@@ -63,8 +63,9 @@ export async function runFaultSuite(
   const allTrials = { firstSeed, count, nodes, without };
   const results = await Promise.all(splitIntoShards(allTrials).map(runShardInWorker));
   const failures = results.flatMap((result) => result.failures);
-  for (const failure of failures.slice(0, PRINTED_FAILURES_MAX))
+  for (const failure of failures.slice(0, PRINTED_FAILURES_MAX)) {
     printFailure(failure, allTrials, log);
+  }
   const row = (name: string, value: number, unit: string, limit: number): Row =>
     createRow('faults', name, unit, [value], ['<=', limit] satisfies Goal);
   const cpuMs = results.reduce((sum, result) => sum + result.cpuMs, 0);
@@ -145,8 +146,9 @@ export function shrinkFailure(
 ): string[] {
   const dropped: string[] = [];
   for (const name of classes) {
-    if (violates(runTrial({ seed, ...options, without: [...dropped, name] }), invariant))
+    if (violates(runTrial({ seed, ...options, without: [...dropped, name] }), invariant)) {
       dropped.push(name);
+    }
   }
   return dropped;
 }

@@ -82,8 +82,9 @@ export function runTrial({ seed, nodes, without = [], core }: TrialOptions): Tri
     resourceUsers: createResourceUsers(world, scenario),
     observers: [],
     reportViolation(invariant, description) {
-      if (violations.length < VIOLATIONS_MAX)
+      if (violations.length < VIOLATIONS_MAX) {
         violations.push({ invariant, description, atMs: clock.nowMs() });
+      }
     },
   };
   const hash = createHash('sha1');

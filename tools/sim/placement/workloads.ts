@@ -319,8 +319,9 @@ function partitionNetwork(world: World, random: Random): void {
     const isOnFirstSide = nodes.map(() => random() < 0.5);
     for (const from of nodes) {
       for (const to of nodes) {
-        if (isOnFirstSide[from.index] !== isOnFirstSide[to.index])
+        if (isOnFirstSide[from.index] !== isOnFirstSide[to.index]) {
           network.cut(from.index, to.index);
+        }
       }
     }
     clock.after(5000, () => network.restoreAll());

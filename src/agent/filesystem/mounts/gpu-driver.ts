@@ -55,8 +55,9 @@ export function parseDriverFiles(lines: readonly string[]): DriverFiles {
   const files = new Map<string, string>();
   for (const line of lines) {
     const [, name = '', path = ''] = /^driver (\S+) (\/[ -~]{1,1024})$/.exec(line) ?? [];
-    if (isDriverName(name) && !files.has(name) && files.size < DRIVER_FILES_MAX)
+    if (isDriverName(name) && !files.has(name) && files.size < DRIVER_FILES_MAX) {
       files.set(name, path);
+    }
   }
   return files;
 }

@@ -156,21 +156,26 @@ async function createIfMissing(path: string): Promise<boolean> {
 /** Throws if the command would not see the stored files. */
 function reportStorage({ path, state, lock, isMountable }: Finding, context: Context): void {
   const removal = cleanText(describeRemoval(context.channel.destination, dirname(lock)), Infinity);
-  if (!isMountable)
+  if (!isMountable) {
     throw new Error(
       `cannot mount the storage for ${path} inside a shared or node-local directory; ${removal}`,
     );
+  }
   if (state === 'created') context.notify(`created storage for ${path}; ${removal}`);
-  if (state === 'present')
+  if (state === 'present') {
     context.notify(`the storage for ${path} hides the node's own directory; ${removal}`);
+  }
 }
 
 function reportMissing(finding: Finding, { sharing, notify }: Context): void {
   const { givenPath, path, state, isMountable } = finding;
   if (state === 'present') return;
   const problem = `--node-dir ${givenPath} does not exist on the node`;
-  if (isMountable) notify(`${problem}, so it appears empty and read-only; create it there`);
-  else if (isShared(sharing, path))
+  if (isMountable) {
+    notify(`${problem}, so it appears empty and read-only; create it there`);
+  } else if (isShared(sharing, path)) {
     notify(`--node-dir ${givenPath} has no effect, because the node shares that filesystem`);
-  else notify(problem);
+  } else {
+    notify(problem);
+  }
 }

@@ -110,10 +110,13 @@ export function runQuery(
     const job = channel.start(command, SHORT_LEASE_MS, {
       onFrame(frame) {
         if (frame.type === 'data') output += Buffer.from(frame.bytes).toString();
-        if (frame.type === 'exited') resolve({ isSuccess: frame.status === 0, output });
-        else if (frame.type === 'failed' || frame.type === 'timed-out')
+        if (frame.type === 'exited') {
+          resolve({ isSuccess: frame.status === 0, output });
+        } else if (frame.type === 'failed' || frame.type === 'timed-out') {
           resolve({ isSuccess: false, output });
-        else if (frame.type === 'signaled' || frame.type === 'lost') onLost();
+        } else if (frame.type === 'signaled' || frame.type === 'lost') {
+          onLost();
+        }
       },
       onLost,
     });

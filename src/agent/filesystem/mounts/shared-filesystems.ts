@@ -94,8 +94,9 @@ export function createSharingDetector(
     const cached = cache.get(channel);
     // The runner may reject several commands because of the same stale result. The first of those
     // commands starts a new comparison, and the others reuse that comparison.
-    if (cached?.localMountinfo === localMountinfo && (!stale || (await cached.result) !== stale))
+    if (cached?.localMountinfo === localMountinfo && (!stale || (await cached.result) !== stale)) {
       return cached.result;
+    }
     if (!cached) void channel.closed.then(() => cache.delete(channel));
     lastGeneration += 1;
     const invalidate = (): void => void cache.delete(channel);
@@ -155,11 +156,12 @@ async function compareMounts(
       const check = checkShared(path);
       const checkResult = await Promise.race([check, timedOut]);
       if (checkResult !== undefined) isSharedByMountPoint.set(path, checkResult === true);
-      if (checkResult === 'timed-out')
+      if (checkResult === 'timed-out') {
         void check.then(
           (isSharedAfterAll) => isSharedAfterAll && context.onSharedAfterTimeout(),
           () => {},
         );
+      }
     }),
   );
   return {
@@ -237,8 +239,9 @@ function createSharingCheck(
     // Some filesystem types assign different inode numbers on each node.
     if (local.ino !== remote.ino) return (await probeWithSentinel(path, local.dev)) ?? false;
     const devicePair = `${local.dev} ${remote.dev}`;
-    if (!resultsByDevicePair.has(devicePair))
+    if (!resultsByDevicePair.has(devicePair)) {
       resultsByDevicePair.set(devicePair, isSameFilesystem(path, local, remote));
+    }
     return resultsByDevicePair.get(devicePair)!;
   };
 }

@@ -7,12 +7,13 @@ export function explainDenial(event: string, isRecipe: boolean) {
   const action = event.slice(0, event.indexOf(' ')) as (typeof deniedActions)[number];
   const path = event.slice(action.length + 1);
   // --allow would expose all the protected files below the directory.
-  if (action === 'change-access')
+  if (action === 'change-access') {
     return {
       problem: `remote commands may not change the permissions of ${path}, which holds protected files`,
       fix: isRecipe ? 'set DSH_LOCAL=1 for the recipe' : 'change them locally',
       unreadablePath: undefined,
     };
+  }
   const allowed = action === 'replace' ? dirname(path) : path;
   const quoted = /[ "$&()*;<>?[\\`|]/.test(path) ? `'${allowed}'` : allowed;
   return {

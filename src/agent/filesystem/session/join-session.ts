@@ -212,13 +212,19 @@ function collectEvents(
 ): CommandEvents {
   const events: CommandEvents = { usedPaths: [], ofFence: [], refusal: new AbortController() };
   listeners.set(commandId, (event) => {
-    if (event.kind === 'used') events.usedPaths.push(event.message);
-    else if (event.kind === 'connected' || event.kind === 'locked') events.sideEffect = event.kind;
-    else if (event.kind === 'refused')
+    if (event.kind === 'used') {
+      events.usedPaths.push(event.message);
+    } else if (event.kind === 'connected' || event.kind === 'locked') {
+      events.sideEffect = event.kind;
+    } else if (event.kind === 'refused') {
       events.refusal.abort(explainDenial(event.message, isRecipe).problem);
-    else if (event.kind === 'denied') events.onOther?.(toDenialNotice(event, isRecipe));
-    else if (['notice', 'advice', 'failure'].includes(event.kind)) events.onOther?.(event);
-    else events.ofFence.push(event);
+    } else if (event.kind === 'denied') {
+      events.onOther?.(toDenialNotice(event, isRecipe));
+    } else if (['notice', 'advice', 'failure'].includes(event.kind)) {
+      events.onOther?.(event);
+    } else {
+      events.ofFence.push(event);
+    }
   });
   return events;
 }

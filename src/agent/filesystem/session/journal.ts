@@ -40,8 +40,9 @@ export type Journal = Result<Changes>;
 /** Returns the journal among the events that the file server has sent about a fenced command. */
 export function parseJournal(events: readonly FileEvent[]): Journal {
   const obstacle = events.find(({ kind }) => kind === 'journal')?.message;
-  if (obstacle !== '')
+  if (obstacle !== '') {
     return { ok: false, reason: obstacle ?? 'the file server did not report what it has changed' };
+  }
   const entries = events.filter(({ kind }) => kind === 'created');
   const created = entries.map(({ message }) => parseCreatedFile(message));
   const backups: string[][] = [];

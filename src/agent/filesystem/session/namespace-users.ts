@@ -73,7 +73,9 @@ export function createNamespaceUsers({ isInUse, onIdle }: NamespaceUsersOptions)
         if (onUnused) {
           deferredRevocations.push(revoke);
           void (polling ??= poll()).then(onUnused);
-        } else revoke();
+        } else {
+          revoke();
+        }
         if (commandCount === 0 && !polling) await onIdle();
       },
     };

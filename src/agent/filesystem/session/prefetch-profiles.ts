@@ -87,8 +87,9 @@ function createProfile(parent: string, program: string, context: CommandContext)
       written = Promise.all([loaded, written])
         .then(async ([ages]) => {
           // In a build, each node reports the same headers.
-          if (paths.some((path) => ages.get(path) !== 0))
+          if (paths.some((path) => ages.get(path) !== 0)) {
             await writeProfile(parent, name, addPaths(ages, paths));
+          }
         })
         .catch(() => {});
       await Promise.race([written, delay(WRITE_TIMEOUT_MS, undefined, { ref: false })]);

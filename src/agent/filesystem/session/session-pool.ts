@@ -52,9 +52,11 @@ export function createSessionPool(channel: Channel, timeoutMs: number): SessionP
         log.info(`${channel.destination}: mounted the local files`);
         stopSignal.addEventListener('abort', () => {
           const isRetired = !remove(key, entry);
-          if (isRetired || channel.isClosed())
+          if (isRetired || channel.isClosed()) {
             log.info(`${channel.destination}: unmounted the local files`);
-          else log.error(`${channel.destination}: ${stopSignal.reason}`);
+          } else {
+            log.error(`${channel.destination}: ${stopSignal.reason}`);
+          }
         });
       },
       (error: Error) => {

@@ -21,8 +21,12 @@ export function createSessionRules(send: (command: ControlCommand) => void): Ses
 
   function update(): void {
     const lists = [...commandCounts.keys()];
-    if (lists.length === appliedLists.length && appliedLists.every((each) => lists.includes(each)))
+    if (
+      lists.length === appliedLists.length &&
+      appliedLists.every((each) => lists.includes(each))
+    ) {
       return;
+    }
     const needed = new Set(lists.flat());
     for (const rule of needed) if (!applied.has(rule)) send(`add-rule ${rule}`);
     for (const rule of applied) if (!needed.has(rule)) send(`remove-rule ${rule}`);

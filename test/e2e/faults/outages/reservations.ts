@@ -90,6 +90,7 @@ async function readStatus(lab: OutageLab, node: string, options?: RunOptions): P
 }
 
 function killDaemon(lab: OutageLab, host: string): void {
-  for (const each of lab.host(host).processes())
+  for (const each of lab.host(host).processes()) {
     if (readArguments(each.pid).join(' ').startsWith('dshd ')) signalProcess(each, 'SIGKILL');
+  }
 }

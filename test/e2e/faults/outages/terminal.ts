@@ -34,8 +34,9 @@ export default function defineTests(lab: OutageLab): void {
   test('^Z and ^C return the prompt in every terminal mode, and no typed input is lost', async () => {
     await lab.check(`echo 'echo ready; exec cat' >copy`);
     const names = Object.keys(commands);
-    for (const [name, command] of Object.entries({ ...commands, resumed: commands.raw }))
+    for (const [name, command] of Object.entries({ ...commands, resumed: commands.raw })) {
       await openTerminal(name, command);
+    }
 
     await lab.host('h2').cut();
     for (const name of [...names, 'resumed']) {

@@ -40,8 +40,9 @@ export default function defineTests(lab: ServiceLab): void {
       connect(`${batch}/socket`),
       'mv /tmp/dsh-1000 /tmp/stolen',
     ]);
-    for (const host of ['h1', 'h2'])
+    for (const host of ['h1', 'h2']) {
       expect(await lab.check('ps axeww', { host, user: 'ben' })).not.toContain('hunter2');
+    }
     expect(await lab.run('dsh -H h2 cat $store/jobs.db')).toMatchObject({ status: 1, stdout: '' });
     expect(await lab.check('squeue -ho "%i %T"')).toBe('2 RUNNING');
   });
@@ -60,10 +61,11 @@ export default function defineTests(lab: ServiceLab): void {
       'submit --wrap true',
       'scontrol release 1',
       'dshctl logs 1',
-    ])
+    ]) {
       expect
         .soft((await lab.run(command)).stderr, command)
         .toMatch(/\/var\/tmp\/dsh-1000 .*remove it/);
+    }
     await lab.check('rm -r /var/tmp/dsh-1000', { user: 'root' });
     expect(lab.listLeftovers('h1').join()).not.toContain('job-service');
   });

@@ -57,9 +57,11 @@ export default function defineTests(lab: ServiceLab): void {
       events.filter(([tag, id]) => !accepted.has(`${tag} ${id}`)),
       'rejected jobs',
     ).toEqual([]);
-    for (const job of jobs)
-      for (const task of job.tasks)
+    for (const job of jobs) {
+      for (const task of job.tasks) {
         checkTask(job, task, rows.find(({ id }) => id === task.id)!, events, mayLose);
+      }
+    }
   });
 }
 
@@ -124,8 +126,9 @@ function checkTask(
   const mayBeSkipped = prerequisite && (mayLose || mayFail(prerequisite));
 
   check(starts.length).toBeLessThanOrEqual((1 + task.reruns) * (mayLose ? 1 + retries : 1));
-  if (!mayLose && !mayBeSkipped)
+  if (!mayLose && !mayBeSkipped) {
     check(ends.length).toBeGreaterThanOrEqual(1 + task.reruns - task.cancels);
+  }
   if (row.outcome === String(status)) check(Math.max(...ends)).toBeGreaterThan(Math.max(...starts));
   const outcomes = [
     String(status),
@@ -135,8 +138,9 @@ function checkTask(
   check(row.outcome).toBeOneOf(task.isCanceled ? ['canceled'] : outcomes.flat());
   if (!prerequisite || starts.length === 0) return;
   check(prerequisite.status).toBe(0);
-  for (const { id } of prerequisite.tasks)
+  for (const { id } of prerequisite.tasks) {
     check(Math.min(...listTimes(id, 'end'))).toBeLessThan(Math.min(...starts));
+  }
 }
 
 function mayFail({ status, tasks, prerequisite }: Submission): boolean {

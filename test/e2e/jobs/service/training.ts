@@ -30,10 +30,11 @@ export default function defineTests(lab: ServiceLab): void {
       });
     });
 
-    for (const node of ['h1', 'h2'])
+    for (const node of ['h1', 'h2']) {
       test.for(Object.entries(ways))(`on ${node} saves and resumes after %s`, ([, script]) =>
         stopRepeatedly(lab, node, script),
       );
+    }
   });
 }
 

@@ -122,8 +122,9 @@ libc, allow = ctypes.CDLL(None), ctypes.create_string_buffer(struct.pack("HBBI",
 libc.prctl(38, 1, 0, 0, 0)
 libc.syscall(317 if os.uname().machine == "x86_64" else 277, 1, 8, struct.pack("HP", 1, ctypes.addressof(allow)))
 sys.exit(subprocess.call(sys.argv[1:]))`;
-    for (const host of ['h1', 'h3'])
+    for (const host of ['h1', 'h3']) {
       await lab.check('cat >/tmp/wrapper.py', { host, input: wrapper });
+    }
     const passThrough =
       'import os, sys; os.execv(f"/var/tmp/dsh-{os.getuid()}/bin/dshexec", sys.argv[1:])';
     await lab.check('cat >/tmp/wrapper.py', { host: 'h2', input: passThrough });

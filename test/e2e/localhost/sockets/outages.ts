@@ -26,8 +26,9 @@ export default function defineTests(lab: SocketLab): void {
       print(*(read_all(each) == data for each in clients))`;
     const remote = lab.python('dsh -q -H h2', echo('7001 ./a.sock', 7003));
     const local = lab.python('', echo('7002', 7004));
-    for (const host of ['h1', 'h2'])
+    for (const host of ['h1', 'h2']) {
       await lab.check(`wait_for test -e /dev/shm/ready-${seconds}`, { host });
+    }
     await lab.host('h2').cut();
     lab.killSsh('h1');
     for (const host of ['h1', 'h2']) await lab.check(`touch /dev/shm/cut-${seconds}`, { host });
@@ -51,12 +52,14 @@ export default function defineTests(lab: SocketLab): void {
       const mounts = lab
         .listProcesses('h2')
         .filter((each) => each.commandLine.includes('dsh-files'));
-      if (fate === 'lost') for (const each of mounts) signalProcess(each, 'SIGKILL');
-      else
+      if (fate === 'lost') {
+        for (const each of mounts) signalProcess(each, 'SIGKILL');
+      } else {
         await lab
           .host('h2')
           .cut()
           .then(() => lab.check('kill $(<pid)'));
+      }
       expect((await command).status).not.toBe(0);
       expect(await lab.waitForFile('size', '\n')).toBe('ECONNRESET\n');
       expect(await lab.check('peer ask 7002')).toBe('ECONNREFUSED');

@@ -109,15 +109,17 @@ export default function defineTests(lab: SocketLab): void {
     });
     try {
       const addresses = 'shop.test:7001 db.test:7002 blog.test:7001 db.test:7001 127.0.1.1:7001';
-      for (const option of ['', '--node-system'])
+      for (const option of ['', '--node-system']) {
         expect(await lab.check(`dsh -H h2 ${option} peer ask ${addresses}`)).toBe(
           'h1 h1 h1 ECONNREFUSED h2',
         );
+      }
       expect(await lab.check('dsh -H h2 getent hosts six.test')).toMatch(/^::1 /);
       expect(await lab.check('dsh -H h2 getent ahostsv4 h1')).toBe(addressOfH1);
       await lab.serve('db.test:7001', { prefix: 'dsh -H h3' });
-      for (const prefix of ['', 'dsh -H h3'])
+      for (const prefix of ['', 'dsh -H h3']) {
         expect(await lab.check(`${prefix} peer ask db.test:7001 7001`)).toBe('h3 h1');
+      }
     } finally {
       await lab.check('umount /etc/hosts', { user: 'root' });
     }

@@ -177,8 +177,9 @@ describe('a long recipe command', () => {
     sccache: work,
     serve: '[ -z "$SERVES" ] || { sleep 2 >/dev/null 2>&1 & }',
     'custom-shell': 'exec sh "$@"',
-  }))
+  })) {
     writeFileSync(`${dsh.directory}/${name}`, `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+  }
   copyFileSync(
     execFileSync('sh', ['-c', 'command -v make']).toString().trim(),
     `${dsh.directory}/mk`,

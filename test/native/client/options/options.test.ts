@@ -53,8 +53,9 @@ test.each([
 test('every resource request queues, and a plain command does not', async () => {
   expect((await captureRequest([])).wait).toBeUndefined();
   expect(await captureRequest(['--mem=1G'])).toMatchObject({ cpus: 1, wait: { gpus: 0 } });
-  for (const cpus of [0, 0.001, 0.29, 2.5])
+  for (const cpus of [0, 0.001, 0.29, 2.5]) {
     expect(await captureRequest([`--cpus=${cpus}`])).toMatchObject({ cpus, wait: { gpus: 0 } });
+  }
   expect((await captureRequest(['--gpus=1', '--cpus=1'])).wait).toEqual({
     gpus: 1,
     gpuMemoryBytes: 0,

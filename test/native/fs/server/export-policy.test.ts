@@ -130,8 +130,9 @@ test('evicts dentries when the node has cached too many', { tags: ['slow'] }, as
     },
   });
   const top = await attacker.lookUpPath(attacker.home);
-  for (let i = 0; i < 250_000; i += 1)
+  for (let i = 0; i < 250_000; i += 1) {
     attacker.node.post(opcodes.lookup, top, encodeNames(`missing-${i}`));
+  }
   await attacker.lookUp(top, 'work');
   expect(invalidatedCount).toBeGreaterThan(10_000);
 });

@@ -34,8 +34,9 @@ let arrivals: string[];
 beforeEach(async () => {
   remote = await startMaliciousNode(program, tempDirectory, {
     onNotification(code, body) {
-      if (code === notificationCodes.invalidateInode && body.readBigUInt64LE(0) === large)
+      if (code === notificationCodes.invalidateInode && body.readBigUInt64LE(0) === large) {
         arrivals.push('invalidation');
+      }
     },
   });
   arrivals = [];

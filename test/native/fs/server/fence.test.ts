@@ -98,8 +98,9 @@ test.for(['running', 'ended'])(
       ['unlink', top, encodeNames('file')],
       ['rmdir', top, encodeNames('directory')],
     ];
-    for (const [name, id, ...parts] of changes)
+    for (const [name, id, ...parts] of changes) {
       expect((await node.request(opcodes[name], id, Buffer.concat(parts))).error, name).toBe(EIO);
+    }
     await write(file, 'new');
     expect(await lock(file)).toBe(EIO);
     expect([fs.readdirSync(home), read('file')]).toEqual([['directory', 'file'], 'old']);
@@ -123,8 +124,9 @@ test('closes files and releases locks while the node reads nothing', async () =>
     Number(/rchar: (\d+)/.exec(fs.readFileSync(`/proc/${node.pid}/io`, 'utf8'))![1]);
   const congestedAtBytes = readBytes() + 8 * 2 ** 20;
   node.socket.pause();
-  for (let i = 0; i < 30; i += 1)
+  for (let i = 0; i < 30; i += 1) {
     node.post(opcodes.read, large.id, encodeStruct(0n, 0n, 2 ** 20, 0, 0n, 0n));
+  }
   node.post(opcodes.write, large.id, fuse.encodeWriteBehind(large.handle, 0, 'queued'));
   await eventually(() => expect(readBytes()).toBeGreaterThan(congestedAtBytes));
   fs.writeFileSync(join(home, 'script'), '#!/bin/sh\n\n');

@@ -88,12 +88,13 @@ test.for(remoteOperations)(
   { timeout: 120_000 },
   async ([, name, runRemote]) => {
     const failures: string[] = [];
-    for (const [change, runLocal] of Object.entries(localOperations))
+    for (const [change, runLocal] of Object.entries(localOperations)) {
       for (let breakpoint = 0; ; breakpoint += 1) {
         const staleEntries = await interleave(name, runRemote, runLocal, breakpoint);
         if (!staleEntries && breakpoint > 0) break;
         failures.push(...staleEntries!.map((each) => `${change} at ${breakpoint}: ${each}`));
       }
+    }
     expect(failures).toEqual([]);
   },
 );
@@ -125,8 +126,9 @@ async function createCachedTree(): Promise<string> {
   const inTree = (name: string): string => join(home, tree, name);
   for (const name of ['sub', 'listed']) fs.mkdirSync(inTree(name), { recursive: true });
   for (const name of ['file', 'sub/file']) fs.writeFileSync(inTree(name), 'old');
-  for (const name of ['file', 'sub/file', 'sub', 'listed'])
+  for (const name of ['file', 'sub/file', 'sub', 'listed']) {
     fs.utimesSync(inTree(name), OLD_SECONDS, OLD_SECONDS);
+  }
   // With a limit of no names, this only tells the file server that the node caches listings.
   kernel.node.post(
     opcodes.list,

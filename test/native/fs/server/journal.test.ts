@@ -331,8 +331,9 @@ test('names need not be text', async () => {
 
 test('the journal has a size limit', async () => {
   let path = '.';
-  for (let depth = 0; depth < 14; depth += 1)
+  for (let depth = 0; depth < 14; depth += 1) {
     await creations.mkdir((path += `/${'d'.repeat(250)}`));
+  }
   const directory = await find(path);
   const names = Array.from({ length: 1200 }, (_, index) => encodeNames(`${index}`));
   await Promise.all(names.map((name) => send(opcodes.symlink, directory, name, name)));

@@ -122,8 +122,9 @@ test('prefetching skips protected and owner-only files', async () => {
   writeFileSync(`${home}/owner-only`, 'secret', { mode: 0o600 });
   writeFileSync(`${home}/ordinary`, 'text', { mode: 0o644 });
   // These commands get no response.
-  for (const name of ['.ssh/id_test', 'owner-only', '../../../../../etc/shadow', 'ordinary'])
+  for (const name of ['.ssh/id_test', 'owner-only', '../../../../../etc/shadow', 'ordinary']) {
     void node.sendControlCommand(`prefetch caller ${home}/${name}`);
+  }
   await eventually(() => expect(wasSent(notificationCodes.hashes, 'ordinary')).toBe(true));
   expect(received.filter(({ code }) => code === notificationCodes.hashes)).toHaveLength(1);
 });

@@ -44,10 +44,11 @@ describe('a malicious node', { tags: ['root', 'fuse', 'bindfs'] }, () => {
   });
 
   test('reaches a mount only through a lookup, not by guessing its FUSE node ID', async () => {
-    for (let mount = 1n; mount <= 20n; mount += 1n)
+    for (let mount = 1n; mount <= 20n; mount += 1n) {
       expect(await attacker.errnoOf(opcodes.lookup, (mount << 40n) + 2n, encodeNames('file'))).toBe(
         ESTALE,
       );
+    }
     const file = await attacker.lookUpPath(join(attacker.home, 'work/share/file'));
     const { body } = await attacker.node.request(opcodes.read, file, encodeReadRequest());
     expect(String(body)).toBe(readFileSync(join(attacker.home, 'source/file'), 'utf8'));

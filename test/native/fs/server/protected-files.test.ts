@@ -151,8 +151,9 @@ test('lists protected files, but reveals neither their content nor their hash', 
   }
   expect(await chmod('.mail', 0o755)).toBe(EACCES);
   expect(await chmod('.mail', 0o700)).toBe(0);
-  for (const name of ['.mail', '.npmrc'])
+  for (const name of ['.mail', '.npmrc']) {
     expect(await setAcl(name, 'access', 0x70001, 0, 0x00004, 0, 0x50020, 0), name).toBe(EACCES);
+  }
   expect(pushed).not.toContain('secret');
 });
 
@@ -164,19 +165,21 @@ test('agrees with the policy for snapshots and fetches', async () => {
   chmodSync(at('.mail'), 0o700);
   await attacker.startCommand({}, [at('.ssh/a')]);
   const policy = await loadAccessCheck(attacker.home, [at('.ssh/a')], attacker.home);
-  for (const name of names)
+  for (const name of names) {
     expect([policy(at(name), 'read'), policy(at(name), 'write')], name).toEqual([
       (await read(name)) === 0,
       (await open(name, 1)) === 0,
     ]);
+  }
 });
 
 test('serves ordinary files under dot-names, caches, and namesakes of secrets', async () => {
   write('.config/tool/settings');
   chmodSync(at('.config'), 0o700);
   for (const name of ['.cache/tool/a', 'work/.netrc', 'work/.ssh/id']) write(name, 0o600);
-  for (const name of ['.config/tool/settings', '.cache/tool/a', 'work/.netrc', 'work/.ssh/id'])
+  for (const name of ['.config/tool/settings', '.cache/tool/a', 'work/.netrc', 'work/.ssh/id']) {
     expect([await read(name), await open(name, 2)], name).toEqual([0, 0]);
+  }
   expect([await read('.ssh/config'), await open('.ssh/config', 1)]).toEqual([0, EACCES]);
 });
 
@@ -273,8 +276,9 @@ test('protects the targets of links, and the other names of hard links', async (
   linkSync(at('.zshrc'), at('work/zshrc'));
   await attacker.startCommand({ directory: at('dotfiles') });
   for (const name of ['dotfiles/key', 'work/id']) expect(await read(name), name).toBe(EACCES);
-  for (const name of ['dotfiles/bashrc', 'work/zshrc'])
+  for (const name of ['dotfiles/bashrc', 'work/zshrc']) {
     expect([await read(name), await open(name, 1)], name).toEqual([0, EACCES]);
+  }
 });
 
 test('serves the files that the node has created, even after it has forgotten them', async () => {
@@ -313,13 +317,15 @@ test('sets no setuid or setgid bit on a file', async () => {
 });
 
 test('never prefetches an owner-only file', async () => {
-  for (let i = 0; i < 20; i += 1)
+  for (let i = 0; i < 20; i += 1) {
     write(`work/${i}`, i % 2 ? 0o600 : 0o644, i % 2 ? 'secret' : 'public');
+  }
   await read('work/file');
   for (let i = 0; i < 4; i += 1) await find(`work/${i}`);
   await attacker.node.request(opcodes.readdirplus, await find('work'), encodeReadRequest(8192));
-  for (let i = 0; i < 20; i += 2)
+  for (let i = 0; i < 20; i += 2) {
     await attacker.errnoOf(opcodes.fetch, await find(`work/${i}`), encodeFetch());
+  }
   expect(pushed.match(/public/g)!.length).toBeGreaterThan(10);
   expect(pushed).not.toContain('secret');
 });

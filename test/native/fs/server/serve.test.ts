@@ -117,8 +117,9 @@ test('readahead continues in the next directory, and covers files with several l
     await kernels.listDirectory(kernel, directory);
     const { listing } = (await kernels.findFile(kernel, directory))!;
     return countRequests(async () => {
-      for (const name of listing!.filter((each) => !each.startsWith('.')))
+      for (const name of listing!.filter((each) => !each.startsWith('.'))) {
         await kernels.readFile(kernel, `${directory}/${name}`);
+      }
     });
   };
   expect([await readDirectory('first'), await readDirectory('second')]).toEqual([3, 1]);

@@ -28,8 +28,9 @@ describe('the hashes of system files', { tags: ['root', 'python3'] }, () => {
 
   beforeAll(async () => {
     process.dlopen(addon, findNativeProgram('dsh-addon.node', false));
-    for (const name of ['small', 'large', 'changed', 'mapped', 'foreign', 'writable'])
+    for (const name of ['small', 'large', 'changed', 'mapped', 'foreign', 'writable']) {
       fs.writeFileSync(`${directory}/${name}`, randomBytes(BLOCK_BYTES), { mode: 0o644 });
+    }
     fs.truncateSync(`${directory}/large`, LARGE_BLOCKS * BLOCK_BYTES);
     fs.chownSync(`${directory}/foreign`, 1, 1);
     fs.chmodSync(`${directory}/writable`, 0o666);
@@ -115,8 +116,9 @@ async function startServer(name: string) {
   const remote = await startMaliciousNode(findNativeProgram('dsh-files'), directory, {
     sharedHashes,
     onNotification(code, body) {
-      if (code === notificationCodes.hashes)
+      if (code === notificationCodes.hashes) {
         hashes.push(parseFileBlocks(body).data.toString('hex', 0, 32));
+      }
     },
   });
   const { node } = remote;

@@ -13,8 +13,9 @@ export function findStaleEntries(file: CachedInode | null, path: string): readon
     cached: T | undefined,
     actual: T,
   ): void => {
-    if (cached !== undefined && cached !== actual)
+    if (cached !== undefined && cached !== actual) {
       staleEntries.push(`${path}: ${field} ${cached}, not ${actual}`);
+    }
   };
   const { content, listing: listed, entries } = file;
   for (const attributes of [file.attributes, file.prefetchedAttributes]) {
@@ -26,8 +27,9 @@ export function findStaleEntries(file: CachedInode | null, path: string): readon
   }
   if (content) expectSame('content', String(content), fs.readFileSync(path, 'utf8'));
   const isReal = (name: string): boolean => name !== '.' && name !== '..';
-  if (listed)
+  if (listed) {
     expectSame('names', String(listed.filter(isReal).toSorted()), String(fs.readdirSync(path)));
+  }
   return [
     ...staleEntries,
     ...[...entries].flatMap(([name, each]) => findStaleEntries(each, join(path, name))),

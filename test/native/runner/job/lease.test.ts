@@ -72,8 +72,9 @@ test.concurrent('only a few idle runners wait for agents that have vanished', as
   expect,
 }) => {
   const runners = await Promise.all(Array.from({ length: 5 }, () => startRunner(nativeRunner)));
-  for (const { channel } of runners)
+  for (const { channel } of runners) {
     channel.send({ type: 'heartbeat', leaseMs: 1, idleLeaseMs: HOUR_MS });
+  }
   await Promise.race(runners.map(({ exited }) => exited));
   const outcomes = runners.map((runner) =>
     Promise.race([

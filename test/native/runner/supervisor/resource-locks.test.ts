@@ -28,8 +28,9 @@ test.each([
   const { start } = await startPool();
   const first = start(lock);
   await first.frame('started');
-  for (const job of [start(lock), start(lock)])
+  for (const job of [start(lock), start(lock)]) {
     expect(await job.finalFrame()).toMatchObject({ type: 'failed', reason: 'no-node' });
+  }
   first.send({ type: 'eof', stream: 0 });
   await first.finalFrame();
   await start(lock).frame('started');

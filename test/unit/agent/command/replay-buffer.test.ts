@@ -16,7 +16,8 @@ test.each([
   onTestFinished(() => harness.close());
   const client = harness.run('true', { retries: 1 });
   await client.frames.take((each) => 'message' in each && each.message.includes('retry'), 'retry');
-  for (let i = 0; i < frameCount; i += 1)
+  for (let i = 0; i < frameCount; i += 1) {
     client.send({ type: 'data', stream: 0, bytes: Buffer.from('x') });
+  }
   expect(await client.takeFinalFrame()).toMatchObject({ type: 'lost', pid: 4242 });
 });

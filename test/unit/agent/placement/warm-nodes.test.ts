@@ -21,10 +21,11 @@ test('a node is warm once a command has run on it, and an unreachable one is not
   await harness.run('true').takeFinalFrame();
   expect(await queryWarmNodes(harness.socketPath)).toEqual(['h2']);
   await harness.run('true').takeFinalFrame();
-  for (const warmNodes of [[], [], ['h2']])
+  for (const warmNodes of [[], [], ['h2']]) {
     expect(
       await harness.daemon.placementRequests.take(() => true, 'a placement request'),
     ).toMatchObject({ warmNodes });
+  }
 });
 
 test('a node is cold during an outage, and after its mount or channel has closed', () => {

@@ -55,10 +55,11 @@ test('a cold node leaves the local one a slot per CPU, and counts as soon as it 
   const throttle = createBuildThrottle();
   const remote = { cpus: 4, load: 0, isCold: true };
   let grantedCount = 0;
-  for (let count = 0; count < 20; count += 1)
+  for (let count = 0; count < 20; count += 1) {
     void throttle
       .acquire(async () => [{ cpus: 2, load: 2 }, remote])
       .granted.then(() => (grantedCount += 1));
+  }
   await vi.advanceTimersByTimeAsync(5500);
   expect(grantedCount).toBe(2);
   remote.isCold = false;
@@ -76,8 +77,9 @@ test('the commands of a lost node wait for the slots of the remaining ones', asy
   await vi.advanceTimersByTimeAsync(2000);
   expect(granted).toHaveLength(20);
   const rerun: RecipeSlot[] = [];
-  for (const slot of granted.slice(2))
+  for (const slot of granted.slice(2)) {
     void slot.requeue(async () => nodes.slice(0, 1)).then(() => rerun.push(slot));
+  }
   await vi.advanceTimersByTimeAsync(5000);
   expect(rerun).toHaveLength(2);
   granted[0]!.release();

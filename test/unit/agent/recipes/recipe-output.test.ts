@@ -62,8 +62,9 @@ test('redirected output earns its credit once, and without waiting for the rest'
   void output.restart();
   output.send({ type: 'data', stream: 1, bytes: Buffer.from('on ') });
   expect(credits).toEqual([3]);
-  for (const node of ['h2', 'h3'])
+  for (const node of ['h2', 'h3']) {
     expect((await runAttempts([['on h2'], ['on ', node]], false, true)).lastCreditBytes).toBe(5);
+  }
 });
 
 test.for([[['on ', 'h3', '.']], [['on ']]])(

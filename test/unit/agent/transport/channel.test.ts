@@ -34,16 +34,18 @@ test('concurrent commands for the same node share one connection', async () => {
 test('a connection is not shared with commands that use a different dshexec', async () => {
   harness = await startHarness(programs, ['h2']);
   const remoteShellEnvironment = [`DSH_EXEC=exec ${programs.runner}`];
-  for (const overrides of [{}, { remoteShellEnvironment }, {}])
+  for (const overrides of [{}, { remoteShellEnvironment }, {}]) {
     await harness.run('true', overrides).takeFinalFrame();
+  }
   expect(readCalls()).toHaveLength(2);
 });
 
 test('a failed connection attempt fails all commands that wait for it, and is retried later', async () => {
   harness = await startHarness(programs, ['refusing']);
   const clients = Array.from({ length: 20 }, () => harness.run('true'));
-  for (const client of clients)
+  for (const client of clients) {
     expect(await client.takeFinalFrame()).toMatchObject({ type: 'failed' });
+  }
   const calls = readCalls().length;
   await harness.run('true').takeFinalFrame();
   expect(readCalls()).toHaveLength(calls + 1);

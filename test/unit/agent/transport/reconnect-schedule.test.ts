@@ -9,8 +9,9 @@ function listLogins(result: Result, loginSeconds: number, outageSeconds: number)
   const schedule = createReconnectSchedule();
   const starts: number[] = [];
   for (let second = 0; second < outageSeconds; second += 1) {
-    if (starts.slice(-2).includes(second - loginSeconds))
+    if (starts.slice(-2).includes(second - loginSeconds)) {
       schedule.recordResult(result, second * 1000);
+    }
     if (schedule.shouldLogIn(second * 1000)) starts.push(second);
   }
   return starts;

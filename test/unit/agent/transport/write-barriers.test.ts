@@ -29,10 +29,11 @@ test("each message arrives once, in order, and after its command's earlier write
       const rest = [0, 1, 2, 0, 1, 2].map((id) => ['perform', id] as const);
       for (const [action, id] of [...steps, ...rest]) {
         const command = commands[id]!;
-        if (action === 'perform') await setImmediate(command.perform());
-        else if (action === 'write')
+        if (action === 'perform') {
+          await setImmediate(command.perform());
+        } else if (action === 'write') {
           deliver(id, { type: 'write-barrier', commandId: id, sequence: ++command.written });
-        else {
+        } else {
           command.sent.push(command.written);
           deliver(id, { type: 'clock', timeMs: command.written });
         }

@@ -39,8 +39,9 @@ test("thousands of pending jobs in many classes do not hide another user's job",
   tags: ['slow'],
 }, () => {
   const team = createQueueUsers([1, 0]);
-  for (let size = 1; size <= 50; size += 1)
+  for (let size = 1; size <= 50; size += 1) {
     team.submit('anna', 'g2', 40, { ...gpu, memoryBytes: size * 2 ** 20 });
+  }
   team.submit('bob', 'g2', 1, gpu);
   team.finish(1);
   expect(team.starts).toEqual(['anna', 'bob']);
@@ -93,8 +94,9 @@ describe('the age of a detached job', () => {
     const team = createQueueUsers([1, 0]);
     team.submit('anna', 'g2', 2, gpu);
     team.submit('anna', 'g1', 1, gpu);
-    for (const task of [1, 2, 3])
+    for (const task of [1, 2, 3]) {
       team.submit('anna', 'g2', 1, { ...gpu, detached: `41_${task}`, waitedMs: 9000 + 99 * task });
+    }
     team.finish(4);
     expect(team.starts).toEqual(['anna', '41_1', '41_2', '41_3', 'anna']);
   });

@@ -7,8 +7,9 @@ function listAttempts(failure: RepairAttempt['failure']): number[] {
   const attempts: RepairAttempt[] = [];
   for (let nowMs = 0; nowMs < 1_800_000; nowMs += 5000) {
     const command = { startedMs: nowMs, credentials: '' };
-    if (isRepairDue(attempts.at(-1), command, nowMs))
+    if (isRepairDue(attempts.at(-1), command, nowMs)) {
       attempts.push({ ...command, failure, rejections: attempts.length + 1 });
+    }
   }
   return attempts.map(({ startedMs }) => startedMs / 1000);
 }

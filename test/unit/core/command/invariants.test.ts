@@ -106,8 +106,9 @@ function simulate(random: () => number): Model {
   }
 
   while (model.results.length > 0) {
-    if (model.results === resultsByEffect.launch && random() < 0.2)
+    if (model.results === resultsByEffect.launch && random() < 0.2) {
       model.observed[pick(['replayObstacle', 'refusal'] as const)] = 'yes';
+    }
     dispatch(pick(random() < 0.1 ? interruptions : model.results));
   }
   assert(model.outcomes === 1 || model.isGone, 'the client waits forever');
@@ -124,23 +125,27 @@ function recordEvent(model: Model, event: CommandEvent): void {
     model.holdsNode = true;
     model.forwardsFiles = event.forwardsFiles;
   }
-  if (refusedStarts.includes(event)) model.runs.pop();
-  else if (event.type !== 'fenced' || event.fence?.isComplete !== false)
+  if (refusedStarts.includes(event)) {
+    model.runs.pop();
+  } else if (event.type !== 'fenced' || event.fence?.isComplete !== false) {
     model.runs.at(-1)?.add(event.type);
+  }
 }
 
 function checkEffect(model: Model, effect: CommandEffect): void {
   const { type } = effect;
-  if (model.isGone || model.outcomes > 0)
+  if (model.isGone || model.outcomes > 0) {
     assert(type.startsWith('release'), `${type} after the end`);
+  }
   model.results =
     type === 'fence' && !model.forwardsFiles
       ? [events.notFenced]
       : (resultsByEffect[type] ?? model.results);
   if (type === 'request-node') assert(!model.holdsNode, 'two reservations');
   if (type === 'release') model.holdsNode = false;
-  if (type === 'roll-back')
+  if (type === 'roll-back') {
     assert(model.forwardsFiles && model.runs.at(-1)!.has('fenced'), 'an unfenced rollback');
+  }
   if (type === 'launch' || type === 'run-in-client') checkStart(model);
   if (type === 'run-in-client') model.outcomes += 1;
   if (type === 'reply') checkReply(model, effect.frame);
@@ -160,9 +165,11 @@ function checkStart({ options, observed, runs }: Model): void {
 function checkReply(model: Model, frame: Frame): void {
   const run = model.runs.at(-1);
   if (isFinalFrame(frame)) model.outcomes += 1;
-  if (frame.type === 'lock')
+  if (frame.type === 'lock') {
     model.results = [0, 1].map((isAcquired) => ({ type: 'lock-result', isAcquired }));
+  }
   if (frame.type === 'failed') assert(!run, 'reported as not started, but may have run');
-  if (frame.type === 'exited' && frame.status === 0 && model.forwardsFiles)
+  if (frame.type === 'exited' && frame.status === 0 && model.forwardsFiles) {
     assert(run!.has('closed') && !run!.has('file-failed'), 'a success without its writes');
+  }
 }

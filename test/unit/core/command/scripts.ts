@@ -34,7 +34,9 @@ export function play(script: Script): { result: string; log: string[] } {
     if ('type' in item) {
       ({ state, effects } = stepCommand({ ...state, options: settings }, item, settings));
       log.push(...effects.filter(({ type }) => type === 'log').map(format));
-    } else settings = { ...settings, ...item };
+    } else {
+      settings = { ...settings, ...item };
+    }
   }
   const lines = effects.filter(({ type }) => type !== 'log').map(format);
   return { result: [state.phase.name, ...lines].join(' | '), log };

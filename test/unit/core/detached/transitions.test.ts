@@ -33,8 +33,9 @@ test('a task runs again only after a loss, and exactly as often as its retries a
       }
       for (const { result } of task.earlierAttempts) expect(result!.kind).toMatch(/lost|unknown/);
       expect(task.earlierAttempts.length).toBeLessThanOrEqual(retries);
-      if (/lost|unknown/.test(task.result!.kind))
+      if (/lost|unknown/.test(task.result!.kind)) {
         expect(task.earlierAttempts).toHaveLength(retries);
+      }
     }),
   );
 });

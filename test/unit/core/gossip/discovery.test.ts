@@ -106,8 +106,9 @@ test('a node updates its own settings, except for its ssh destination', () => {
 });
 
 test('packets that are relayed from another address get no response and add no node', () => {
-  for (const bytes of announce(b, { ...a, discovery: createDiscovery(a.self, []) }))
+  for (const bytes of announce(b, { ...a, discovery: createDiscovery(a.self, []) })) {
     expect(deliver(a, bytes, '10.0.0.66')).toBeUndefined();
+  }
   expect(membersOf(a)).toEqual([]);
 });
 
@@ -132,8 +133,9 @@ test('gossip keeps a node from expiring, but replays neither keep nor restore it
 
 test('a name belongs to its first host for as long as that is up', () => {
   const namesake = createHost('b', '10.0.0.3');
-  for (const host of [b, createHost('b', b.address), namesake, createHost('a', '10.0.0.4')])
+  for (const host of [b, createHost('b', b.address), namesake, createHost('a', '10.0.0.4')]) {
     announce(host, a);
+  }
   expect(membersOf(a)).toEqual(['b 10.0.0.2']);
   expect(a.warnings.join('\n')).toMatch(/^.*conflicts with b at 10.0.0.2.*\n.*the same name.*$/);
   nowMs += NAME_PROTECTION_MS;
@@ -142,8 +144,9 @@ test('a name belongs to its first host for as long as that is up', () => {
 });
 
 test('a node is removed when another one gets its address, or when it becomes listed', () => {
-  for (const host of [b, createHost('c', b.address), createHost('d', '10.0.0.4')])
+  for (const host of [b, createHost('c', b.address), createHost('d', '10.0.0.4')]) {
     announce(host, a);
+  }
   const { members } = createDiscovery(a.self, [defaultNode('d')], a.discovery);
   expect([...members.keys()]).toEqual([nodeId('c')]);
 });
@@ -156,8 +159,9 @@ test('a listed node is never replaced, but can discover the node that lists it',
 });
 
 test('the number of nodes is bounded', () => {
-  for (let index = 0; index <= DISCOVERED_NODES_MAX; index += 1)
+  for (let index = 0; index <= DISCOVERED_NODES_MAX; index += 1) {
     announce(createHost(`n${index}`, `10.1.${index >> 8}.${index & 255}`), a);
+  }
   expect([membersOf(a).length, a.warnings.length]).toEqual([DISCOVERED_NODES_MAX, 1]);
 });
 

@@ -81,8 +81,9 @@ describe('a daemon', () => {
     const constraints = { only: ['h2'], exclude: [], cpus: 1, memoryBytes: 0 };
     for (const id of [1, 2, 3]) cluster.send('h1', { op: 'place', id, constraints, label });
     cluster.run(100);
-    for (const job of [1, 2, 3])
+    for (const job of [1, 2, 3]) {
       cluster.send('h1', { op: 'connection', job, disconnectedMs: 7000 });
+    }
     cluster.send('h1', { op: 'connection', job: 2 });
     cluster.send('h1', { op: 'finished', job: 1, outcome: 'lost' });
     const replies: unknown[] = [];

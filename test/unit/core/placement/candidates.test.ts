@@ -88,8 +88,9 @@ describe('drawWeighted', () => {
 
 it('fills half of the shortlist with the cheapest nodes, and half by capacity', () => {
   const nodes = createNodes(20, (nodeIndex) => nodeIndex);
-  for (const [index, large] of [{ cpus: 4e6 }, { speed: 1e6 }, { loadWeight: 1e-6 }].entries())
+  for (const [index, large] of [{ cpus: 4e6 }, { speed: 1e6 }, { loadWeight: 1e-6 }].entries()) {
     Object.assign(nodes[17 + index]!.node, large);
+  }
   expect(new Set(draw(nodes, createRandom(5, 'test')))).toEqual(new Set([0, 1, 2, 17, 18, 19]));
 });
 

@@ -38,8 +38,9 @@ function place(
   const startMs = cluster.nowMs();
   let result: { node: string; elapsedMs: number } | undefined;
   cluster.onReply = (reply) => {
-    if (reply.op === 'placed')
+    if (reply.op === 'placed') {
       result = { node: reply.node, elapsedMs: Math.round(cluster.nowMs() - startMs) };
+    }
   };
   const merged = { ...unconstrained, ...constraints };
   cluster.send('h1', { op: 'place', id: 1, constraints: merged, warmNodes, profile });
@@ -175,8 +176,9 @@ describe('on a fast link', () => {
     const { table, roster } = cluster.states.get('h1')!;
     const at = roster.indexByName.get('h2')!;
     const report = table.reports.slice(at * LOAD_REPORT_BYTES, (at + 1) * LOAD_REPORT_BYTES);
-    for (const { id } of others)
+    for (const { id } of others) {
       mergeReport(table, roster.indexById.get(id)!, report, 0, cluster.nowMs());
+    }
     expect(place(cluster, { warmNodes: ['h2'] }).node).toBe('h2');
   });
 

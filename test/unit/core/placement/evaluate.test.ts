@@ -87,13 +87,14 @@ test('a node that ssh could not reach is avoided, but not forever', () => {
 
 test.for([NaN, Infinity, -Infinity])('a policy rejects a node with the cost %d', (cost) => {
   const cluster = createVirtualCluster({ nodes, policy: { name: 'custom', cost: () => cost } });
-  for (const op of ['place', 'best'] as const)
+  for (const op of ['place', 'best'] as const) {
     expect(cluster.request('h1', op)).toEqual({
       op: 'refused',
       id: expect.any(Number),
       reason:
         'no node can run the command (h1: rejected by the policy; h2: rejected by the policy)',
     });
+  }
 });
 
 test('a job counts against its node before the node reports it, but not against itself', () => {

@@ -95,8 +95,9 @@ describe('the reason for a decision', () => {
     const { reason, constraints = {}, dead = [] } = given;
     const cluster = createVirtualCluster({ nodes: names.map((name) => ({ name })) });
     cluster.run(5000);
-    for (const name of names.filter((each) => each !== 'h2'))
+    for (const name of names.filter((each) => each !== 'h2')) {
       cluster.measure(name, { runnable: 1 });
+    }
     cluster.run(5000);
     for (const name of dead) cluster.kill(name);
     const replies: ControlReply[] = [];

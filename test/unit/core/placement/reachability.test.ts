@@ -17,8 +17,9 @@ function createCluster(peers: readonly PeerState[]): VirtualCluster {
     })),
   });
   cluster.shouldDrop = (from) => from === 'never-seen';
-  for (const name of peers)
+  for (const name of peers) {
     cluster.measure(name, { runnable: 8, mountSupport: name === 'cannot-mount' ? 'no' : 'yes' });
+  }
   cluster.run(6000);
   if (peers.includes('down')) cluster.kill('down');
   cluster.run(20_000);

@@ -18,12 +18,13 @@ function start() {
   ): number[] {
     const wait = { gpus: 0, gpuMemoryBytes: 0, waitedMs: 0, ...options };
     const ids = Array.from({ length: count }, () => ++lastId);
-    for (const id of ids)
+    for (const id of ids) {
       lab.send('g1', {
         op: 'place',
         id,
         constraints: { ...unconstrained, only: ['g2'], ...resources, wait },
       });
+    }
     return ids;
   }
   /** Starts the jobs that get a node, and returns them once their reservations have left the load. */

@@ -129,8 +129,9 @@ function simulate(
     const freeGib = ids.map((id) =>
       on(id).reduce((rest, { shareGib }) => rest - (shareGib || GPU_GIB), GPU_GIB),
     );
-    if (Math.min(...freeGib) < 0 || nowMs > 1e7)
+    if (Math.min(...freeGib) < 0 || nowMs > 1e7) {
       expect.fail(`at ${nowMs} ms: ${freeGib.join(' ')} left`);
+    }
     onStep([...pending], freeGib);
     for (const job of running) {
       if (job.startedMs! + job.runMs > nowMs) continue;

@@ -187,8 +187,9 @@ test.each([1, 2, 3, 4, 5])(
       if (job.state === 'pending') {
         job.state = 'starting';
         job.dueMs = nowMs + random() * 500;
-      } else if (nowMs < job.dueMs!) return;
-      else if (job.state === 'running') {
+      } else if (nowMs < job.dueMs!) {
+        return;
+      } else if (job.state === 'running') {
         for (const id of ids) locks.delete(id);
         gpus.send(job.from, { op: 'finished', job: placed.job });
         job.state = 'done';
@@ -207,8 +208,9 @@ test.each([1, 2, 3, 4, 5])(
 
     const isDone = (): boolean => jobs.filter(({ state }) => state === 'done').length === 200;
     for (let round = 0; round < 5000 && !isDone(); round += 1) {
-      if (round < 200)
+      if (round < 200) {
         submit(gpus.names[Math.floor(random() * 4)]!, 1 + Math.floor(random() * 4), 0);
+      }
       gpus.run(200);
       for (const job of jobs) advance(job);
       gpus.measure(locks);

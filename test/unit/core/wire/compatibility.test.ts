@@ -53,8 +53,9 @@ test('a daemon refuses the packets of all other versions as `version`', () => {
     ])
     .filter((bytes) => bytes[packetOffsets.version] !== PACKET_VERSION);
   const cluster = createVirtualCluster({ nodes: [{ name: 'h1' }, { name: 'h2' }] });
-  for (const bytes of datagrams)
+  for (const bytes of datagrams) {
     cluster.feed('h1', { type: 'datagram', from: nodeId('h2'), bytes });
+  }
   expect(cluster.states.get('h1')!.counters.refused.version).toBe(datagrams.length);
   expect(datagrams.filter((bytes) => decodeHandshake(bytes))).toEqual([]);
 });

@@ -21,8 +21,9 @@ test('whatever sshd reports, the cluster file is valid, and only the local node 
       const entries = assignAddresses(hosts, parseNodes(listed), ['127.0.0.1', '10.0.0.1']);
       const [, local, ...remote] = parseNodes(addNodes(listed, entries));
       expect([undefined, '10.0.0.1']).toContain(local!.address);
-      for (const node of remote)
+      for (const node of remote) {
         expect([undefined, '10.0.0.2', '10.0.0.3', 'fd00::2']).toContain(node.address);
+      }
     }),
   );
 });

@@ -20,8 +20,9 @@ function recordSamples(rounds = drifting): (readonly ResultRow[])[] {
     { bench: 'build', title: 'Lua' },
   );
   for (const round of rounds) {
-    for (const [label, [seconds, callerCpuSeconds = 1]] of Object.entries(round))
+    for (const [label, [seconds, callerCpuSeconds = 1]] of Object.entries(round)) {
       results.addBuild(label, { seconds, cpuSeconds: 10, callerCpuSeconds });
+    }
     results.startNextRound();
   }
   return saved;

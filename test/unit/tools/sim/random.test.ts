@@ -22,8 +22,9 @@ describe('random numbers', () => {
 
   it('are uniformly distributed', () => {
     const counts = Array.from({ length: 10 }, () => 0);
-    for (const value of draw(createRandom(1, 'even'), 100_000))
+    for (const value of draw(createRandom(1, 'even'), 100_000)) {
       counts[Math.floor(value * 10)]! += 1;
+    }
     for (const count of counts) expect(Math.abs(count - 10_000)).toBeLessThan(400);
   });
 

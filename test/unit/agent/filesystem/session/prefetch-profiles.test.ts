@@ -57,8 +57,9 @@ test('a file that is no longer used leaves the profile', async () => {
 
 test('a corrupt profile or an unusable directory is ignored', async () => {
   await recordRun('cc', ['/lib/a']);
-  for (const name of readdirSync(`${parent}/profiles`))
+  for (const name of readdirSync(`${parent}/profiles`)) {
     writeFileSync(`${parent}/profiles/${name}`, '\0\xff 7 relative\nfence 1\n');
+  }
   expect(await findProfile('cc').listPaths()).toEqual(['/src/', '/bin/cc']);
   chmodSync(parent, 0o755);
   const profile = findProfile('cc');
