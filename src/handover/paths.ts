@@ -1,4 +1,4 @@
-/** Finds programs, and tells which paths a job can use without a copy. */
+/** Tells which paths a job can use without a copy. */
 import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { systemDirectories } from '../core/system-directories.ts';
 import { getLocalMounts } from '../os/mounts/local-mounts.ts';
@@ -7,26 +7,42 @@ import { isWritable } from '../os/read-files.ts';
 import { findRealPath } from '../project/listing.ts';
 import { findProgram } from '../os/processes/program-search.ts';
 
+/** The attributes by which two nodes can tell that they have the same file. */
+export interface PathIdentity {
+  readonly ino: number;
+  readonly ctimeMs: number;
+  readonly mtimeMs: number;
+  /** Whether the file is on a network filesystem, if that is known. */
+  readonly isNetwork: boolean | undefined;
+}
+
+/** The kernel's BINPRM_BUF_SIZE. */
+const SHEBANG_BYTES_MAX = 256;
+const KERNEL_PATH = /^\/(?:dev|proc|sys)(?:\/|$)/;
+
 /** Returns the path of a program, and for a script also that of its interpreter. */
 export function listExecutables(name: string): string[] {
-  const [path, head] = [findProgram(name), Buffer.alloc(256)];
+  const path = findProgram(name);
   if (!path) return [];
+
+  const head = Buffer.alloc(SHEBANG_BYTES_MAX);
   const file = openSync(path, 'r');
   readSync(file, head);
   closeSync(file);
-  return [path, ...(/(?<=^#!\s*)\S+/.exec(String(head)) ?? [])];
+  const interpreter = /^#!\s*(\S+)/.exec(String(head))?.[1];
+  return interpreter ? [path, interpreter] : [path];
 }
 
 /** Returns whether a path belongs to the operating system, of which a job gets its node's. */
 export function isSystemPath(path: string): boolean {
-  if (/^\/(?:tmp|(?:dev|proc|sys)(?:\/.*)?)?$/.test(path)) return true;
+  if (path === '/' || path === '/tmp' || KERNEL_PATH.test(path)) return true;
   const top = path.split('/')[1]!;
   const isUsersOwn = process.getuid!() !== 0 && isWritable(path);
   return path[0] === '/' && top !== 'var' && systemDirectories.includes(top) && !isUsersOwn;
 }
 
-/** Returns what `isShared` compares, or null if the path does not exist. */
-export function identify(path: string) {
+/** Returns what `isSharedWithNode` compares, or null if the path does not exist. */
+export function identify(path: string): PathIdentity | null {
   const real = findRealPath(path);
   if (!real) return null;
   const { ino, ctimeMs, mtimeMs } = statSync(real);
@@ -34,10 +50,7 @@ export function identify(path: string) {
 }
 
 /** Returns whether another node has the same file at `path`, and does not get it from this one. */
-export function isSharedWithNode(
-  path: string,
-  remote: ReturnType<typeof identify> | undefined,
-): boolean {
+export function isSharedWithNode(path: string, remote: PathIdentity | null | undefined): boolean {
   const local = identify(path);
   if (!local || !remote) return false;
   if (!local.isNetwork) {

@@ -1,27 +1,17 @@
 /** Decides what a snapshot consists of: the project, and the active environments. */
-import { existsSync, realpathSync } from 'node:fs';
-import { basename, dirname, join, relative, resolve } from 'node:path';
-import { formatSize, parseSizeBytes } from '../core/text/quantity.ts';
+import { existsSync } from 'node:fs';
+import { basename, relative, resolve } from 'node:path';
 import { readCommandText } from '../core/wire/command.ts';
 import type { Request } from '../core/wire/request.ts';
 import { type AccessCheck, loadAccessCheck } from '../export-policy/path-access.ts';
 import { isWithin } from '../os/mounts/mount-table.ts';
-import { type Entry, findRealPath, hashValue, listTree } from '../project/listing.ts';
+import { findRealPath, hashValue, listTree } from '../project/listing.ts';
 import { isSystemPath } from './paths.ts';
 import { findProjectRoot, listProject } from '../project/selection.ts';
 import { inspectPython, type Python } from './python.ts';
 import { findProgram } from '../os/processes/program-search.ts';
-
-/** A directory to copy. */
-export interface Tree {
-  /** Free of symbolic links. */
-  readonly root: string;
-  /** The root as the user's variables spell it. */
-  readonly alias: string;
-  readonly entries: readonly Entry[];
-  /** The absolute target of each symbolic link that would break if it was copied as it is. */
-  readonly links: readonly (readonly [name: string, target: string])[];
-}
+import { checkSizeLimit } from '../project/size-limit.ts';
+import { createTree, type Tree } from '../project/tree.ts';
 
 /** The local files of a job. */
 export interface Snapshot {
@@ -41,30 +31,50 @@ const UNVERSIONED = new RegExp(`${NOT_IN_ENVIRONMENT.source}|__pycache__$`);
 export async function planSnapshot(request: Request): Promise<Snapshot> {
   const policy = await loadAccessCheck(process.cwd(), request.allowedPaths);
   const [program = ''] = readCommandText(request.command).argv;
-  const { CONDA_PREFIX, VIRTUAL_ENV, PWD = '' } = process.env;
-  const named = /^python[\d.]*$/.test(basename(program)) ? program : undefined;
-  const interpreter = findProgram(named ?? `${VIRTUAL_ENV || CONDA_PREFIX}/bin/python`);
+  const interpreter = findInterpreter(program);
   const python = interpreter ? inspectPython(interpreter) : undefined;
-  const base = VIRTUAL_ENV && python && !isSystemPath(python.base) ? python.base : undefined;
-  const prefixes = [base, CONDA_PREFIX, VIRTUAL_ENV].flatMap((each) => (each ? resolve(each) : []));
-  const environments = [...new Set(prefixes)].map(listEnvironment);
+  const environments = listActivePrefixes(python).map(listEnvironment);
+  const project = planProject(request.includedPaths, environments);
+  checkSizeLimit(project, environments);
+  return { project, environments, python, policy };
+}
+
+/** Returns the command's own program if that is Python, or else the active environment's Python. */
+function findInterpreter(program: string): string | undefined {
+  if (/^python[\d.]*$/.test(basename(program))) return findProgram(program);
+  const prefix = process.env['VIRTUAL_ENV'] || process.env['CONDA_PREFIX'];
+  return prefix ? findProgram(`${prefix}/bin/python`) : undefined;
+}
+
+/** A virtualenv also needs the installation from which it was made, unless that is the system's. */
+function listActivePrefixes(python: Python | undefined): string[] {
+  const { CONDA_PREFIX, VIRTUAL_ENV } = process.env;
+  const prefixes = new Set<string>();
+  if (VIRTUAL_ENV && python && !isSystemPath(python.base)) prefixes.add(resolve(python.base));
+  if (CONDA_PREFIX) prefixes.add(resolve(CONDA_PREFIX));
+  if (VIRTUAL_ENV) prefixes.add(resolve(VIRTUAL_ENV));
+  return [...prefixes];
+}
+
+function planProject(includedPaths: readonly string[], environments: readonly Tree[]): Tree {
   const root = findProjectRoot();
-  const alias = resolve(PWD, relative('.', root));
-  const entries = listProject(root, request.includedPaths).filter(
-    ({ name }) => !environments.some((each) => isWithin(`${root}/${name}`, each.root)),
+  const prefixes = environments.map((each) => each.root);
+  const isInEnvironment = (path: string): boolean => prefixes.some((each) => isWithin(path, each));
+  const entries = listProject(root, includedPaths).filter(
+    ({ name }) => !isInEnvironment(`${root}/${name}`),
   );
-  // An environment such as .venv stays reachable under its name.
-  for (const { root: version } of environments.filter((each) => isWithin(each.root, root))) {
-    entries.push({ name: relative(root, version), kind: 'link', size: 0, version });
-  }
-  if (environments.some((each) => isWithin(root, each.root))) {
+  if (isInEnvironment(root)) {
     throw new Error(
       `the project ${root} is inside the active environment; move it, or deactivate that`,
     );
   }
-  const project = toTree(findRealPath(alias) === root ? alias : root, entries);
-  checkSize(project, environments);
-  return { project, environments, python, policy };
+
+  // An environment such as .venv stays reachable under its name.
+  for (const prefix of prefixes.filter((each) => isWithin(each, root))) {
+    entries.push({ name: relative(root, prefix), kind: 'link', size: 0, version: prefix });
+  }
+  const alias = resolve(process.env['PWD'] ?? '', relative('.', root));
+  return createTree(findRealPath(alias) === root ? alias : root, entries);
 }
 
 /** Lists an environment, without its bytecode. */
@@ -72,48 +82,17 @@ export function listEnvironment(prefix: string): Tree {
   if (!existsSync(prefix)) {
     throw new Error(`the active environment ${prefix} is gone; deactivate it`);
   }
-  return toTree(prefix, listTree(prefix, '.', UNVERSIONED));
-}
-
-function toTree(alias: string, entries: readonly Entry[]): Tree {
-  const root = realpathSync(alias);
-  const links = entries.flatMap(({ name, kind, version: text }) => {
-    if (kind !== 'link' || (text[0] !== '/' && !join(dirname(name), text).startsWith('..'))) {
-      return [];
-    }
-    return [[name, findRealPath(`${root}/${name}`) ?? resolve(root, dirname(name), text)] as const];
-  });
-  return { root, alias, entries, links };
+  return createTree(prefix, listTree(prefix, '.', UNVERSIONED));
 }
 
 /** Returns a name for each environment that changes along with it, or with the other `inputs` of its copy. */
 export function nameEnvironments({ environments }: Snapshot, inputs: unknown): string[] {
+  const names: string[] = [];
   let version = hashValue(inputs);
-  return environments.map(
-    (tree) => `${hashValue(tree.root)}-${(version = hashValue([version, tree]))}`,
-  );
-}
-
-function checkSize(project: Tree, environments: readonly Tree[]): void {
-  const limitBytes = parseSizeBytes(process.env['DSH_SNAPSHOT_LIMIT'] || '16G');
-  if (!limitBytes) {
-    throw new Error('DSH_SNAPSHOT_LIMIT: expected a size such as 50G, and at least 1M');
+  for (const tree of environments) {
+    // An environment may refer to those before it, so its version includes theirs.
+    version = hashValue([version, tree]);
+    names.push(`${hashValue(tree.root)}-${version}`);
   }
-  const totalBytes = sumSizes([project, ...environments].flatMap(({ entries }) => entries));
-  if (totalBytes <= limitBytes) return;
-  const sizes = new Map(environments.map(({ root, entries }) => [root, sumSizes(entries)]));
-  for (const { name, size } of project.entries) {
-    const top = name.replace(/\/.*/s, '/');
-    sizes.set(top, (sizes.get(top) ?? 0) + size);
-  }
-  const largest = [...sizes].sort((a, b) => b[1] - a[1]).slice(0, 3);
-  const list = largest.map(([name, bytes]) => `${name} (${formatSize(bytes)})`).join(', ');
-  throw new Error(
-    `the snapshot has ${formatSize(totalBytes)}, but the limit is ${formatSize(limitBytes)}; its largest parts are ${list}; make git ignore some, or raise DSH_SNAPSHOT_LIMIT`,
-  );
-}
-
-/** Returns the total size in bytes. */
-export function sumSizes(entries: readonly Entry[]): number {
-  return entries.reduce((sum, { size }) => sum + size, 0);
+  return names;
 }

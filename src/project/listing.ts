@@ -1,4 +1,4 @@
-/** Lists and identifies files, on both sides of a handover. */
+/** Lists and identifies files, on both sides of a copy. */
 import { createHash } from 'node:crypto';
 import {
   closeSync,
@@ -32,16 +32,19 @@ const chunk = Buffer.alloc(1 << 20);
 /** Returns `name` and everything below it, except the contents of `.git` and what matches `skipped`. */
 export function listTree(root: string, name: string, skipped?: RegExp): Entry[] {
   const entry = skipped?.test(name) ? undefined : readEntry(root, name);
-  if (entry?.kind !== 'directory' || basename(name) === '.git') return entry ? [entry] : [];
+  if (!entry) return [];
+  if (entry.kind !== 'directory' || basename(name) === '.git') return [entry];
+
   const children = orUndefined(() => readdirSync(`${root}/${name}`));
   if (!children) return [{ ...entry, kind: 'other' }];
   return [entry, ...children.flatMap((child) => listTree(root, join(name, child), skipped))];
 }
 
-/** Returns undefined if the file does not exist. */
+/** Describes a file without following a final link. Returns undefined if it does not exist. */
 export function readEntry(root: string, name: string): Entry | undefined {
   const path = `${root}/${name}`;
   const stats = lstatSync(path, { throwIfNoEntry: false });
+  // A name that is not UTF-8 has been decoded lossily, so its file only seems to be missing.
   if (!stats && !name.includes('\ufffd')) return undefined;
   if (stats?.isSymbolicLink()) return { name, kind: 'link', size: 0, version: readlinkSync(path) };
   if (!stats?.isFile()) {
@@ -53,12 +56,34 @@ export function readEntry(root: string, name: string): Entry | undefined {
 
 /** Returns a text that is equal for files with equal contents. */
 export function readDigest(root: string, { name, kind, version }: Entry): string {
-  if (kind !== 'file') return `${kind} ${version}`;
+  if (kind !== 'file') return formatNonFileDigest(kind, version);
   const hash = createHash('sha256');
   const file = openSync(`${root}/${name}`, 'r');
-  for (let length; (length = readSync(file, chunk)) > 0; ) hash.update(chunk.subarray(0, length));
+  let length = readSync(file, chunk);
+  while (length > 0) {
+    hash.update(chunk.subarray(0, length));
+    length = readSync(file, chunk);
+  }
   closeSync(file);
   return hash.digest('base64');
+}
+
+/** Returns the digest of anything but a regular file. `linkText` is empty except for a link. */
+export function formatNonFileDigest(
+  kind: Exclude<Entry['kind'], 'file'>,
+  linkText: string,
+): string {
+  return `${kind} ${linkText}`;
+}
+
+/** Returns the directories that lead to a relative name: `a` and `a/b` for `a/b/c`. */
+export function listAncestors(name: string): string[] {
+  return [...name.matchAll(/\//g)].map(({ index }) => name.slice(0, index));
+}
+
+/** Returns the total size in bytes. */
+export function sumSizes(entries: readonly Entry[]): number {
+  return entries.reduce((sum, { size }) => sum + size, 0);
 }
 
 /** Returns a short hash of a JSON value, for use in file names. */

@@ -1,4 +1,4 @@
-/** Finds the project, and selects the files of its snapshot. */
+/** Finds the project, and selects the files to copy. */
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { orUndefined } from '../core/result.ts';
@@ -9,6 +9,7 @@ import { requireProgram } from '../os/processes/program-search.ts';
 
 /** Repositories, the remains of a killed fetch, and other snapshots. */
 const SKIPPED = /(?:^|\/)(?:\.git|\.dsh-fetch-\w+|share\/dsh-snapshots)(?:\/|$)/;
+const LISTED_NAMES_MAX = 8;
 
 /** Returns the root of the enclosing git repository, or else the working directory. */
 export function findProjectRoot(): string {
@@ -21,30 +22,34 @@ export function findProjectRoot(): string {
 
 /** Returns the files that git does not ignore, and those of `--include`, which follows a link. */
 export function listProject(root: string, includedPaths: readonly string[]): Entry[] {
-  const included = includedPaths.flatMap((path) => {
-    const absolute = [resolve(path), findRealPath(path)].find(
-      (each) => each && isWithin(each, root),
-    );
-    if (!absolute || !existsSync(path)) {
-      throw new Error(`--include ${path}: expected a file or directory in the project, ${root}`);
-    }
-    const name = relative(root, absolute);
-    return listTree(root, existsSync(`${path}/`) ? `${name || '.'}/` : name, SKIPPED);
-  });
-  const entries = [...listUnignored(root, '.'), ...included].filter(
-    ({ name }) => !SKIPPED.test(name),
-  );
-  return [...new Map(entries.map((entry) => [join(entry.name, '.'), entry])).values()];
+  const included = includedPaths.flatMap((path) => listIncluded(root, path));
+  const byName = new Map<string, Entry>();
+  for (const entry of [...listUnignored(root, '.'), ...included]) {
+    if (!SKIPPED.test(entry.name)) byName.set(trimSlash(entry.name), entry);
+  }
+  return [...byName.values()];
 }
 
 /** Names the first few ignored files that the job may miss, or returns an empty string. */
 export function describeIgnored(root: string, entries: readonly Entry[]): string {
   if (!existsSync(`${root}/.git`)) return '';
-  const copied = new Set(entries.map(({ name }) => join(name, '.')));
+  const copied = new Set(entries.map(({ name }) => trimSlash(name)));
   const names = listGitFiles(root, '--directory', '--ignored', '--exclude-standard').filter(
-    (name) => !copied.has(join(name, '.')) && !/^\.|__pycache__/.test(name),
+    (name) => !copied.has(trimSlash(name)) && !/^\.|__pycache__/.test(name),
   );
-  return names.slice(0, 8).join(', ') + (names.length > 8 ? ', ...' : '');
+  const listed = names.slice(0, LISTED_NAMES_MAX).join(', ');
+  return names.length > LISTED_NAMES_MAX ? `${listed}, ...` : listed;
+}
+
+function listIncluded(root: string, path: string): Entry[] {
+  const absolute = [resolve(path), findRealPath(path)].find((each) => each && isWithin(each, root));
+  if (!absolute || !existsSync(path)) {
+    throw new Error(`--include ${path}: expected a file or directory in the project, ${root}`);
+  }
+  const name = relative(root, absolute) || '.';
+  const isDirectory = existsSync(`${path}/`);
+  // The trailing slash makes the listing follow a link.
+  return listTree(root, isDirectory ? `${name}/` : name, SKIPPED);
 }
 
 function listUnignored(root: string, directory: string): Entry[] {
@@ -55,7 +60,7 @@ function listUnignored(root: string, directory: string): Entry[] {
     (name) => name.endsWith('/') && orUndefined(() => readdirSync(`${cwd}/${name}`))?.length === 0,
   );
   return [...listGitFiles(cwd, '--cached', '--exclude-standard'), ...empty].flatMap((each) => {
-    const name = join(directory, each, '.');
+    const name = trimSlash(join(directory, each));
     // A tracked file's directory may have been replaced with a file.
     const entry = existsSync(`${root}/${dirname(name)}/`) ? readEntry(root, name) : undefined;
     const isRepository = entry?.kind === 'directory' && existsSync(`${root}/${name}/.git`);
@@ -73,4 +78,8 @@ function listGitFiles(cwd: string, ...options: string[]): string[] {
     .split('\0')
     .slice(0, -1)
     .map((line) => line.slice(2));
+}
+
+function trimSlash(name: string): string {
+  return join(name, '.');
 }

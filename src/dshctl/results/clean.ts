@@ -14,8 +14,12 @@ import { withSession } from '../../handover/caller/session.ts';
 export async function clean(ids: readonly string[], { force = false }): Promise<number> {
   let status: number = dshctlStatuses.success;
   for (const id of new Set(ids.length > 0 ? ids : listRecords())) {
-    const removal = isStorageName(id) ? removeStorage(id) : removeSnapshot(id, force);
-    await removal.catch((error: unknown) => (status = reportError(error)));
+    try {
+      if (isStorageName(id)) await removeStorage(id);
+      else await removeSnapshot(id, force);
+    } catch (error) {
+      status = reportError(error);
+    }
   }
   return status;
 }

@@ -43,12 +43,14 @@ export async function removeStorage(argument: string): Promise<void> {
 }
 
 function resolveStorageName(argument: string): string {
-  const names = listUsedHosts().flatMap(({ destination, storage }) => {
+  const names = new Set<string>();
+  for (const { destination, storage } of listUsedHosts()) {
     const prefix = `${destination}:`;
-    const path = argument.startsWith(prefix) && argument.slice(prefix.length);
-    return path && storage?.path === resolve(path) ? prefix + storage.directory : [];
-  });
-  return new Set(names).size === 1 ? names[0]! : argument;
+    if (!storage || !argument.startsWith(prefix)) continue;
+    const path = argument.slice(prefix.length);
+    if (path !== '' && storage.path === resolve(path)) names.add(prefix + storage.directory);
+  }
+  return names.size === 1 ? [...names][0]! : argument;
 }
 
 /** Names each storage that this machine has used, without contacting any node. */

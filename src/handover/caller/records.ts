@@ -10,16 +10,14 @@ import { callJobService } from '../../clients/jobs/job-client.ts';
 import { hasJobFile } from '../../clients/jobs/job-service-startup.ts';
 import { HOME_STATE_DIRECTORY } from '../../installation/private-directory.ts';
 import { listIfExists } from '../../os/read-files.ts';
-import type { Host } from '../../ssh/remote-command.ts';
 import { entrySchema } from '../../project/listing.ts';
-import type { HandoverSession } from './session.ts';
+import type { HandoverSession, SessionTarget } from './session.ts';
 import { updateFile } from '../../os/write-files.ts';
+import type { InstallStep, Listings } from '../../project/install-plan.ts';
 
 /** What has been transferred for a job. */
-export interface HandoverRecord {
+export interface HandoverRecord extends SessionTarget {
   readonly id: string;
-  readonly host: Host;
-  readonly remoteShell: string;
   /** The local project. */
   readonly root: string;
   /** Its snapshot on the node. */
@@ -30,16 +28,22 @@ export interface HandoverRecord {
 }
 
 /** A file's version on the node, and its local digest, when both sides last had the same contents. */
-export type Transfer = Readonly<Record<'name' | 'version' | 'digest', string>>;
+export interface Transfer {
+  readonly name: string;
+  readonly version: string;
+  readonly digest: string;
+}
 
 const records = `${homedir()}/${HOME_STATE_DIRECTORY}/handovers`;
 
 /** Returns the IDs of all jobs that have a record. */
-export const listRecords = (): string[] =>
-  listIfExists(records).filter((id) => listIfExists(`${records}/${id}`).includes('record'));
+export function listRecords(): string[] {
+  return listIfExists(records).filter((id) => listIfExists(`${records}/${id}`).includes('record'));
+}
 
-const readRecord = (id: string): HandoverRecord =>
-  JSON.parse(readFileSync(`${records}/${id}/record`, 'utf8'));
+function readRecord(id: string): HandoverRecord {
+  return JSON.parse(readFileSync(`${records}/${id}/record`, 'utf8'));
+}
 
 /** Locks a job's record until this process exits, and reads it. Throws if there is none. */
 export function openRecord(id: string): HandoverRecord {
@@ -70,27 +74,47 @@ export function writeRecord(record: HandoverRecord): void {
   updateFile(`${records}/${record.id}/record`, JSON.stringify(record), 0o600);
 }
 
+/** Adds the files that `target` has received to a record, in place of their earlier versions. */
+export function recordFetch(
+  record: HandoverRecord,
+  target: string,
+  steps: readonly InstallStep[],
+): void {
+  const fetched = new Map(record.fetched.map((each) => [`${each.target}\0${each.name}`, each]));
+  for (const step of steps) {
+    if (step.action !== 'install' && step.action !== 'record') continue;
+    const { name, version } = step.entry;
+    fetched.set(`${target}\0${name}`, { name, version, digest: step.digest, target });
+  }
+  writeRecord({ ...record, fetched: [...fetched.values()] });
+}
+
 /** Deletes a record. */
-export const removeRecord = (id: string): void => rmSync(`${records}/${id}`, { recursive: true });
+export function removeRecord(id: string): void {
+  rmSync(`${records}/${id}`, { recursive: true });
+}
 
 /**
- * Returns the job's files that `target` has not received, or by default no directory has. Also returns
- * the transfers so far. Throws if the snapshot is missing, as on a disk that is not mounted.
+ * Returns the job's files that `target` has not received, or by default no directory has, and the
+ * contents that it has received.
+ *
+ * @throws If the snapshot is missing, as on a disk that is not mounted.
  */
 export async function listChanges(
   session: HandoverSession,
   record: HandoverRecord,
   target?: string,
-) {
+): Promise<Pick<Listings, 'changes' | 'baseDigests'>> {
   const entries = v.parse(v.array(entrySchema), await session.call('list', record.directory));
   if (entries.length === 0) throw new Error(`${record.directory} is missing on ${session.node}`);
-  const present = record.fetched.filter(
-    (each) => each.target === (target ?? each.target) && existsSync(`${each.target}/${each.name}`),
-  );
-  const known = [...record.submitted, ...present];
-  const keys = new Set(known.map(({ name, version }) => `${name}\0${version}`));
+
+  const present = record.fetched
+    .filter((each) => target === undefined || each.target === target)
+    .filter((each) => existsSync(`${each.target}/${each.name}`));
+  const transfers = [...record.submitted, ...present];
+  const versions = new Set(transfers.map(({ name, version }) => `${name}\0${version}`));
   return {
-    known,
-    changes: entries.filter(({ name, version }) => !keys.has(`${name}\0${version}`)),
+    changes: entries.filter(({ name, version }) => !versions.has(`${name}\0${version}`)),
+    baseDigests: new Map(transfers.map(({ name, digest }) => [name, digest])),
   };
 }

@@ -2,107 +2,91 @@
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
-import { isatty } from 'node:tty';
+import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { quoteForShell } from '../../core/text/shell-command.ts';
-import { startProcess } from '../../os/processes/child-process.ts';
 import { installationRoot } from '../../installation/installation.ts';
+import { startProcess } from '../../os/processes/child-process.ts';
+import type { RsyncPeer } from '../../project/rsync.ts';
+import {
+  buildLoginScript,
+  type FilteredLogin,
+  openFilteredLogin,
+} from '../../ssh/filtered-login.ts';
+import { failureReason, type Host } from '../../ssh/remote-command.ts';
 import { dshctlCommand } from '../../ssh/remote-dshctl.ts';
-import { failureReason, type Host, prepareLogin } from '../../ssh/remote-command.ts';
-import { splitRemoteShellCommand } from '../../ssh/shell-options.ts';
 import { withSharedConnections } from '../../ssh/shared-connections.ts';
+import { splitRemoteShellCommand } from '../../ssh/shell-options.ts';
 import type { Handlers } from '../node/serve.ts';
-import { requireProgram } from '../../os/processes/program-search.ts';
 
-/** An open session. Its methods throw one-line errors. */
+/** An open session. */
 export interface HandoverSession {
   readonly node: string;
+  readonly peer: RsyncPeer;
   /** Prints a notice. Absent with `-q`. */
   readonly notify: ((message: string) => void) | undefined;
-  /** Sends a request. Only one may be outstanding. */
+  /** Sends a request, and throws a one-line error if it fails. Only one may be outstanding. */
   call<Op extends keyof Handlers>(
     op: Op,
     ...args: Parameters<Handlers[Op]>
   ): Promise<Awaited<ReturnType<Handlers[Op]>>>;
-  /** Copies the named files with rsync. In `args`, a remote path starts with `node:`. */
-  copy(names: readonly string[], args: readonly string[]): Promise<void>;
+}
+
+/** The node of a session, and the ssh-compatible command that reaches it. */
+export interface SessionTarget {
+  readonly host: Host;
+  readonly remoteShell: string;
+}
+
+interface Server extends Pick<HandoverSession, 'call'> {
+  close(): Promise<void>;
 }
 
 const LOGIN_TIMEOUT_MS = 60_000;
-/** Runs $DSH_LOGIN, and drops what the login scripts print, which would corrupt either protocol. */
-const LOGIN_SCRIPT = String.raw`shift; eval "$DSH_LOGIN \"echo; echo dsh-ready; \$*\"" |
-  { while read -r line && [ "$line" != dsh-ready ]; do :; done; exec cat; }`;
+/** Appends the server's exit status to its responses. */
+const SERVER_SCRIPT = buildLoginScript(`printf '{"exitStatus":%d}\\n' $?`);
 
 /** Calls `use` with a session. When that ends, however it does, the node discards unconfirmed work. */
 export function withSession<Value>(
-  { host, remoteShell }: { readonly host: Host; readonly remoteShell: string },
+  { host, remoteShell }: SessionTarget,
   notify: HandoverSession['notify'],
   use: (session: HandoverSession) => Promise<Value>,
 ): Promise<Value> {
   const argv = splitRemoteShellCommand(remoteShell);
   return withSharedConnections({ argv, timeoutMs: LOGIN_TIMEOUT_MS }, async (shell) => {
-    const login = host.isLocal ? { argv: ['sh', '-c'] } : await prepareLogin(host, shell);
-    if ('status' in login) throw new Error(`${host.name}: ${failureReason(login)}`);
-    const env = { ...process.env, DSH_LOGIN: login.argv.map(quoteForShell).join(' ') };
-    const { call, close } = await startServer(host, env);
-    const progress = notify && isatty(2) ? ['--info=progress2', '--human-readable'] : [];
-    const copy: HandoverSession['copy'] = (names, args) =>
-      runRsync(host, names, [...progress, ...args], env);
-    return use({ node: host.name, notify, call, copy }).finally(close);
+    const login = await openFilteredLogin(host, shell);
+    const { call, close } = await startServer(login);
+    const peer = { ...login, showsProgress: notify !== undefined };
+    return use({ node: host.name, peer, notify, call }).finally(close);
   });
 }
 
-async function startServer({ name, isLocal }: Host, env: NodeJS.ProcessEnv) {
-  const dshctl = isLocal ? quoteForShell(`${installationRoot()}/bin/dshctl`) : dshctlCommand([]);
-  const server = await startProcess(
-    ['sh', '-c', LOGIN_SCRIPT, 'sh', 'node', dshctl, '__handover'],
-    { env },
-  );
+async function startServer({ host, env }: FilteredLogin): Promise<Server> {
+  const dshctl = host.isLocal
+    ? quoteForShell(`${installationRoot()}/bin/dshctl`)
+    : dshctlCommand([]);
+  const argv = ['sh', '-c', SERVER_SCRIPT, 'sh', 'node', dshctl, '__handover'];
+  const server = await startProcess(argv, { env });
   const exited = once(server, 'exit');
-  const errors = text(server.stderr!);
+  const stderr = text(server.stderr!);
   const responses = createInterface(server.stdout!)[Symbol.asyncIterator]();
-  const call: HandoverSession['call'] = async (op, ...args) => {
-    server.stdin!.write(`${JSON.stringify({ op, args })}\n`);
-    const { value: line } = await responses.next();
-    if (line) return JSON.parse(line).value;
-    const stderr = (await errors).replace(/.*__handover.*/s, 'its dsh is outdated; run dshctl up');
-    throw new Error(
-      `${name}: ${failureReason({ stdout: '', stderr: stderr || 'connection lost', status: 1 })}`,
-    );
+
+  return {
+    async call(op, ...args) {
+      server.stdin!.write(`${JSON.stringify({ op, args })}\n`);
+      const { value: line } = await responses.next();
+      const response = line ? JSON.parse(line) : undefined;
+      if (response && response.exitStatus === undefined) return response.value;
+      throw new Error(`${host.name}: ${explainExit(response?.exitStatus, await stderr)}`);
+    },
+    async close() {
+      server.stdin!.end();
+      await exited;
+    },
   };
-  return { call, close: () => server.stdin!.end() && exited };
 }
 
-/** rsync's exit status if files were deleted after they were listed. */
-const VANISHED = 24;
-
-async function runRsync(
-  host: Host,
-  names: readonly string[],
-  args: readonly string[],
-  env: NodeJS.ProcessEnv,
-): Promise<void> {
-  if (names.length === 0) return;
-  const common = [
-    '--times',
-    '--sparse',
-    '--compress',
-    '--protect-args',
-    '--from0',
-    '--files-from=-',
-  ];
-  const shell = ['--blocking-io', `--rsh=sh -c '${LOGIN_SCRIPT}' sh`];
-  const rsync = await startProcess([requireProgram('rsync'), ...common, ...shell, ...args], {
-    env,
-    stdio: ['pipe', 2, 'pipe'],
-  });
-  const stop = (): boolean => rsync.kill();
-  process.on('SIGINT', stop).on('SIGTERM', stop).on('SIGHUP', stop);
-  // Without the prefix, rsync would take a name that starts with # for a comment.
-  rsync.stdin!.end(names.map((name) => `./${name}\0`).join(''));
-  const [errors, [status]] = await Promise.all([text(rsync.stderr!), once(rsync, 'exit')]);
-  process.off('SIGINT', stop).off('SIGTERM', stop).off('SIGHUP', stop);
-  if (rsync.killed) throw new Error('interrupted');
-  if (status === 0 || status === VANISHED) return;
-  const cause = /^rsync: (?!.*Broken pipe).*/m.exec(errors)?.[0] ?? errors.split('\n')[0]!;
-  throw new Error(`the transfer with ${host.name} failed: ${cause.trim()}`);
+function explainExit(status: number | undefined, stderr: string): string {
+  // The only possible usage error is that the node's dshctl lacks the subcommand.
+  if (status === dshctlStatuses.usage) return 'its dsh is outdated; run dshctl up';
+  return failureReason({ stdout: '', stderr: stderr || 'connection lost', status: 1 });
 }

@@ -12,16 +12,24 @@ import { findNode, withDaemon } from '../../clients/daemon/daemon-client.ts';
 import { printDiagnostic, printLines } from '../../cli/output.ts';
 import { identify } from '../paths.ts';
 import { describeIgnored } from '../../project/selection.ts';
-import { followRecordedJobs, writeRecord } from './records.ts';
+import { followRecordedJobs, writeRecord, type HandoverRecord } from './records.ts';
 import {
   checkImports,
   checkNodeDirectories,
   checkReferences,
   listNodeDirectories,
 } from './references.ts';
-import { type HandoverSession, withSession } from './session.ts';
+import { type HandoverSession, withSession, type SessionTarget } from './session.ts';
 import { nameEnvironments, planSnapshot, type Snapshot } from '../snapshot.ts';
-import { uploadEnvironment, uploadProject } from './upload.ts';
+import { listMoves, type Upload, uploadEnvironments, uploadProject } from './upload.ts';
+import type { Handover } from '../node/job.ts';
+import type { ReachabilityRequest } from '../node/reachability.ts';
+
+/** What the node and the local record need to know about an uploaded snapshot. */
+interface UploadedSnapshot {
+  readonly job: Omit<Handover, 'submission' | 'launch'>;
+  readonly record: Pick<HandoverRecord, 'root' | 'directory' | 'submitted'>;
+}
 
 /**
  * Hands a job over, and prints its ID.
@@ -36,36 +44,24 @@ export async function handOver(
 ): Promise<void> {
   validateRequest(request);
   checkNodeDirectories(request);
-  const [self, { destination, self: isLocal }] = await withDaemon(async (daemon) => [
-    await findNode(daemon, undefined),
-    await findNode(daemon, node),
-  ]);
-  const { remoteShell, only, exclude } = request;
-  const directory = process.cwd();
-  const target = { host: { name: node, destination, isLocal }, remoteShell };
+  const { target, probe } = await resolveNode(node, request);
+
   // All local preparation overlaps the login. Its errors surface where the results are needed.
   const planning = planSnapshot(request);
   void Promise.allSettled([planning, followRecordedJobs().then(startJobService)]);
   await withSession(target, notify, async (session) => {
-    const probe = { remoteShell, only, exclude: isLocal ? exclude : [...exclude, self.name] };
     const snapshot = await planning;
     const architecture = await session.call('begin', probe);
     if (architecture !== machine() && snapshot.environments.length > 0) {
       throw new Error(`${node} has another architecture; deactivate the environment`);
     }
-    const { record, job } = await upload(session, request, snapshot);
+
+    const { record, job } = await uploadSnapshot(session, request, snapshot);
     const submission = await toSubmission(request, launch, node);
     const accepted = await session.call('submit', { ...job, submission, launch });
     const id = `${node}:${v.parse(unsigned, accepted.id)}`;
-    writeRecord({ id, ...target, ...record, fetched: [] });
-    if (!isLocal) {
-      await callJobService({ op: 'follow', node, id: accepted.id, directory, remoteShell }).catch(
-        ({ message }: Error) => printDiagnostic(`dshctl jobs may not list ${id}: ${message}`),
-      );
-    }
-    await session.call('confirm').catch(({ message }: Error) => {
-      throw new Error(`${message}; check dshctl jobs ${id} before you submit again`);
-    });
+    await confirmJob(session, { id, ...target, ...record, fetched: [] }, accepted.id);
+
     printLines([id]);
     for (const problem of accepted.unreachable) notify?.(problem);
     notify?.(
@@ -74,43 +70,85 @@ export async function handOver(
   });
 }
 
-async function upload(session: HandoverSession, request: Request, snapshot: Snapshot) {
-  const { project, environments, python, policy } = snapshot;
-  const importedRoots = checkImports(snapshot);
-  const { links, searchPath } = await checkReferences(session, request, snapshot);
-  const ignored = describeIgnored(project.root, project.entries);
-  if (ignored) session.notify?.(`skipped what git ignores (see --include): ${ignored}`);
-  const names = nameEnvironments(snapshot, [importedRoots, request.allowedPaths]);
-  const copies = await session.call('create', project.root, names);
-  const trees = [project, ...environments].map((tree, at) => ({ ...copies[at]!, ...tree }));
-  const directory = trees[0]!.path;
-  const [remote] = await session.call('identify', [directory]);
-  if (remote?.isNetwork && identify(directory)?.isNetwork === false) {
-    throw new Error(`${session.node} gets ${directory} from this machine; see FILES in dshctl(1)`);
-  }
-  await session.call('link', directory, links, listMoves(trees));
-  const submitted = await uploadProject(session, trees[0]!, policy);
-  for (const [at, tree] of trees.entries()) {
-    if (tree.staging === tree.path) continue;
-    await uploadEnvironment(session, tree, policy);
-    const moves = listMoves(trees.slice(1, at + 1));
-    await session.call('install', copies[at]!, { links: tree.links, moves, importedRoots });
-  }
-  // Other nodes would look for the snapshot on their own disks.
-  const hidesSnapshot = (path: string) =>
-    [project.root, process.cwd()].includes(path) || isWithin(directory, path);
-  const isNodeOnly = request.skipsMount || listNodeDirectories(request).some(hidesSnapshot);
-  const job = {
-    moves: listMoves(trees),
-    searchPath,
-    isNodeOnly,
-    python: environments[0] && python,
-  };
-  return { job, record: { root: project.root, directory, submitted } };
+/** Returns how to reach the node, and where it may run the job. The caller may be about to leave. */
+function resolveNode(
+  name: string,
+  { remoteShell, only, exclude }: Request,
+): Promise<{ target: SessionTarget; probe: ReachabilityRequest }> {
+  return withDaemon(async (daemon) => {
+    const caller = await findNode(daemon, undefined);
+    const { destination, self: isLocal } = await findNode(daemon, name);
+    return {
+      target: { host: { name, destination, isLocal }, remoteShell },
+      probe: { remoteShell, only, exclude: isLocal ? exclude : [...exclude, caller.name] },
+    };
+  });
 }
 
-function listMoves(trees: readonly Record<'root' | 'alias' | 'path', string>[]) {
-  return trees.flatMap(({ root, alias, path }) =>
-    [root, alias].map((from) => [from, path] as const),
-  );
+async function uploadSnapshot(
+  session: HandoverSession,
+  request: Request,
+  snapshot: Snapshot,
+): Promise<UploadedSnapshot> {
+  const importedRoots = checkImports(snapshot);
+  const { links, searchPath } = await checkReferences(session, request, snapshot);
+  const ignored = describeIgnored(snapshot.project.root, snapshot.project.entries);
+  if (ignored) session.notify?.(`skipped what git ignores (see --include): ${ignored}`);
+
+  const names = nameEnvironments(snapshot, [importedRoots, request.allowedPaths]);
+  const { project, environments } = await createRemoteSnapshot(session, snapshot, names);
+  const moves = listMoves([project, ...environments]);
+  await session.call('link', project.path, links, moves);
+  const submitted = await uploadProject(session, project, snapshot.policy);
+  await uploadEnvironments(session, environments, snapshot.policy, importedRoots);
+
+  const python = environments.length > 0 ? snapshot.python : undefined;
+  return {
+    job: { moves, searchPath, isNodeOnly: isNodeOnly(request, project), python },
+    record: { root: project.root, directory: project.path, submitted },
+  };
+}
+
+async function createRemoteSnapshot(
+  session: HandoverSession,
+  { project, environments }: Snapshot,
+  environmentNames: readonly string[],
+): Promise<{ project: Upload; environments: Upload[] }> {
+  const [projectCopy, ...copies] = await session.call('create', project.root, environmentNames);
+  const { path } = projectCopy;
+  const [remote] = await session.call('identify', [path]);
+  if (remote?.isNetwork && identify(path)?.isNetwork === false) {
+    throw new Error(`${session.node} gets ${path} from this machine; see FILES in dshctl(1)`);
+  }
+  // The trees come last, so that the node cannot override what is sent.
+  return {
+    project: { ...projectCopy, ...project },
+    environments: environments.map((tree, index) => ({ ...copies[index]!, ...tree })),
+  };
+}
+
+/** Returns whether other nodes would look for the snapshot on their own disks. */
+function isNodeOnly(request: Request, project: Upload): boolean {
+  const hidesSnapshot = (path: string): boolean =>
+    path === project.root || path === process.cwd() || isWithin(project.path, path);
+  return request.skipsMount || listNodeDirectories(request).some(hidesSnapshot);
+}
+
+/** Records the job locally first, because the node keeps only a confirmed job. */
+async function confirmJob(
+  session: HandoverSession,
+  record: HandoverRecord,
+  remoteId: number,
+): Promise<void> {
+  const { id, host, remoteShell } = record;
+  writeRecord(record);
+  if (!host.isLocal) {
+    const job = { node: host.name, id: remoteId, directory: process.cwd(), remoteShell };
+    await callJobService({ op: 'follow', ...job }).catch(({ message }: Error) => {
+      printDiagnostic(`dshctl jobs may not list ${id}: ${message}`);
+    });
+  }
+  await session.call('confirm').catch(({ message }: Error) => {
+    throw new Error(`${message}; check dshctl jobs ${id} before you submit again`);
+  });
 }

@@ -10,35 +10,44 @@ import { withDaemon } from '../../clients/daemon/daemon-client.ts';
 import { failureReason } from '../../ssh/remote-command.ts';
 import { splitRemoteShellCommand } from '../../ssh/shell-options.ts';
 
-/** Returns all nodes. `problem` is set for a wanted node that is unreachable. */
-export async function probeNodes(request: Pick<Request, 'remoteShell' | 'only' | 'exclude'>) {
-  const { remoteShell, only, exclude } = request;
-  async function probe({ name, destination, self, state }: NodeStatus) {
-    const isWanted =
-      state !== 'submit-only' &&
-      !exclude.includes(name) &&
-      (only.length === 0 || only.includes(name));
-    const reason = isWanted && !self && (await tryLogin(remoteShell, destination));
-    const problem =
-      reason &&
-      `cannot reach ${name} without your ssh agent: ${reason} (on ${hostname()}, try ssh-copy-id ${destination})`;
-    return { name, self, problem, isUsable: isWanted && !problem };
-  }
-  return pMap(await withDaemon((daemon) => daemon.nodes()), probe, {
-    concurrency: CONNECTIONS_MAX,
-  });
+/** The nodes that a job may use, and the command that reaches them. */
+export type ReachabilityRequest = Pick<Request, 'remoteShell' | 'only' | 'exclude'>;
+
+/** Whether a job can use a node. */
+export interface Reachability extends Pick<NodeStatus, 'name' | 'self'> {
+  readonly isUsable: boolean;
+  /** Set for a wanted node that is unreachable. */
+  readonly problem?: string;
 }
 
-/** Returns why a new login fails, or ''. A running ControlMaster may owe its own to the agent. */
-async function tryLogin(remoteShell: string, destination: string): Promise<string> {
+/** Tries to log in to each wanted node, and returns all nodes. Throws if dshd is not running. */
+export async function probeNodes(request: ReachabilityRequest): Promise<Reachability[]> {
+  const nodes = await withDaemon((daemon) => daemon.nodes());
+  return pMap(nodes, (node) => probeNode(node, request), { concurrency: CONNECTIONS_MAX });
+}
+
+async function probeNode(
+  { name, destination, self, state }: NodeStatus,
+  { remoteShell, only, exclude }: ReachabilityRequest,
+): Promise<Reachability> {
+  const isSelected = !exclude.includes(name) && (only.length === 0 || only.includes(name));
+  if (!isSelected || state === 'submit-only') return { name, self, isUsable: false };
+
+  const reason = self ? undefined : await tryLogin(remoteShell, destination);
+  if (reason === undefined) return { name, self, isUsable: true };
+  const problem = `cannot reach ${name} without your ssh agent: ${reason} (on ${hostname()}, try ssh-copy-id ${destination})`;
+  return { name, self, isUsable: false, problem };
+}
+
+/** Returns why a new login fails, if it does. A running ControlMaster may owe its own to the agent. */
+async function tryLogin(remoteShell: string, destination: string): Promise<string | undefined> {
   const shell = splitRemoteShellCommand(remoteShell);
   const [{ connectTimeoutMs }] = await listLoginMethods(shell, destination, process.env);
   const argv = remoteArgv(shell, destination, 'true', { connectTimeoutMs });
   try {
     const { status, stdout, stderr } = await runProcess(argv, { timeout: 3 * connectTimeoutMs });
-    return status === 0
-      ? ''
-      : failureReason({ stdout, stderr: stderr || 'no response', status: 1 });
+    if (status === 0) return undefined;
+    return failureReason({ stdout, stderr: stderr || 'no response', status: 1 });
   } catch (error) {
     return (error as Error).message;
   }

@@ -6,7 +6,7 @@ import { mkdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync }
 import { dirname } from 'node:path';
 import { runProcessSync } from '../../os/processes/child-process.ts';
 import { fromBytes, toByteString } from '../../os/processes/process-attributes.ts';
-import type { Tree } from '../snapshot.ts';
+import type { Tree } from '../../project/tree.ts';
 
 /** Directories of the caller, and their copies. */
 export type Moves = readonly (readonly [from: string, to: string])[];
@@ -23,20 +23,23 @@ export interface Relocation {
 const PLACEHOLDER_BYTES = 255;
 /** Jobs share an environment, so editable packages must find their snapshot at run time. */
 const SNAPSHOT_EXPRESSION = '__import__("os").environ["DSH_SNAPSHOT"]';
+/** A path may follow an option such as -I, but not the rest of a longer path. */
+const PATH_START = String.raw`(?:(?<![\w.])|(?<=(?<![\w/])-[A-Z]))`;
+const PATH_END = String.raw`(?![\w.+~@\x80-\xff-])`;
 
 /** Replaces each whole path, in a string that has one character per byte. The longest match wins. */
 export function relocate(bytes: string, moves: Moves): string {
   const copies = new Map(moves.map(([from, to]) => [toByteString(from), toByteString(to)]));
   const sources = [...copies.keys()].sort((a, b) => b.length - a.length);
   const choices = sources.map((path) => path.replaceAll(/\W/g, '\\$&')).join('|');
-  // A path may follow an option such as -I, but not the rest of a longer path.
-  const pattern = `(?:(?<![\\w.])|(?<=(?<![\\w/])-[A-Z]))(?:${choices})(?![\\w.+~@\\x80-\\xff-])`;
-  return bytes.replaceAll(new RegExp(pattern, 'g'), (path) => copies.get(path)!);
+  const pattern = new RegExp(`${PATH_START}(?:${choices})${PATH_END}`, 'g');
+  return bytes.replaceAll(pattern, (path) => copies.get(path)!);
 }
 
 /** Like `relocate`, for ordinary text. */
-export const relocatePath = (path: string, moves: Moves) =>
-  fromBytes(relocate(toByteString(path), moves));
+export function relocatePath(path: string, moves: Moves): string {
+  return fromBytes(relocate(toByteString(path), moves));
+}
 
 /** Creates symbolic links below `root`, to the copies of their targets. */
 export function createLinks(root: string, links: Tree['links'], moves: Moves): void {
@@ -51,23 +54,8 @@ export function relocateEnvironment(staging: string, relocation: Relocation): vo
   const { links, moves, importedRoots } = relocation;
   createLinks(staging, links, moves);
   const pythonMoves = [...moves, ...importedRoots.map((root) => [root, '\0'] as const)];
-  const args = ['-rlFZ', '--exclude=*.pyc', pythonMoves.map(([from]) => from).join('\n'), staging];
-  const { status, stdout, stderr } = runProcessSync(['grep', ...args], {
-    maxBuffer: Infinity,
-  });
-  if (status !== 0 && status !== 1) throw new Error(`cannot search the environment: ${stderr}`);
-  for (const path of stdout.split('\0').slice(0, -1)) {
-    let bytes = readFileSync(path);
-    if (bytes.includes(0)) {
-      patchBinary(bytes, moves);
-    } else {
-      const text = bytes.toString('latin1');
-      const isPython = /\.(?:py|pth)$/.test(path) || /^#!.*python/.test(text);
-      bytes = Buffer.from(
-        redirectImports(relocate(text, isPython ? pythonMoves : moves)),
-        'latin1',
-      );
-    }
+  for (const path of listFilesToRelocate(staging, pythonMoves)) {
+    const bytes = relocateContents(path, moves, pythonMoves);
     const { mode } = statSync(path);
     // The file may be a hard link into an earlier version.
     rmSync(path);
@@ -75,16 +63,40 @@ export function relocateEnvironment(staging: string, relocation: Relocation): vo
   }
 }
 
+function listFilesToRelocate(directory: string, moves: Moves): string[] {
+  const patterns = moves.map(([from]) => from).join('\n');
+  const argv = ['grep', '-rlFZ', '--exclude=*.pyc', patterns, directory];
+  const { status, stdout, stderr } = runProcessSync(argv, { maxBuffer: Infinity });
+  if (status !== 0 && status !== 1) throw new Error(`cannot search the environment: ${stderr}`);
+  return stdout.split('\0').slice(0, -1);
+}
+
+function relocateContents(path: string, moves: Moves, pythonMoves: Moves): Buffer {
+  const bytes = readFileSync(path);
+  if (bytes.includes(0)) {
+    for (const [from] of moves) patchPaddedStrings(bytes, from, moves);
+    return bytes;
+  }
+
+  const text = bytes.toString('latin1');
+  const isPython = /\.(?:py|pth)$/.test(path) || /^#!.*python/.test(text);
+  const relocated = isPython ? redirectImports(relocate(text, pythonMoves)) : relocate(text, moves);
+  return Buffer.from(relocated, 'latin1');
+}
+
 /** Only strings with conda's padding can change their length. Others are mostly debugging information. */
-function patchBinary(bytes: Buffer, moves: Moves): void {
-  for (const [from] of moves) {
-    const padding = Buffer.alloc(PLACEHOLDER_BYTES - Buffer.byteLength(from));
-    for (let start, end = 0; end >= 0 && (start = bytes.indexOf(from, end)) >= 0; ) {
-      end = bytes.indexOf(0, start);
-      if (!bytes.subarray(end, end + padding.length).equals(padding)) continue;
+function patchPaddedStrings(bytes: Buffer, prefix: string, moves: Moves): void {
+  const padding = Buffer.alloc(PLACEHOLDER_BYTES - Buffer.byteLength(prefix));
+  let start = bytes.indexOf(prefix);
+  while (start >= 0) {
+    const end = bytes.indexOf(0, start);
+    if (end < 0) return;
+    if (bytes.subarray(end, end + padding.length).equals(padding)) {
       const text = relocate(bytes.toString('latin1', start, end), moves);
-      bytes.fill(0, start, end).write(text, start, 'latin1');
+      bytes.fill(0, start, end);
+      bytes.write(text, start, 'latin1');
     }
+    start = bytes.indexOf(prefix, end);
   }
 }
 

@@ -12,7 +12,7 @@ import { printJson } from '../../cli/output.ts';
 import { listTree, readDigest } from '../../project/listing.ts';
 import { identify } from '../paths.ts';
 import { type Handover, submitSnapshot } from './job.ts';
-import { probeNodes } from './reachability.ts';
+import { probeNodes, type Reachability, type ReachabilityRequest } from './reachability.ts';
 import { createLinks } from './relocation.ts';
 import * as store from './store.ts';
 import { requireProgram } from '../../os/processes/program-search.ts';
@@ -20,14 +20,19 @@ import { requireProgram } from '../../os/processes/program-search.ts';
 /** The requests of a session. */
 export type Handlers = typeof handlers;
 
-let reachability: ReturnType<typeof probeNodes>;
-/** The submission that the caller has not confirmed yet. */
-let pending:
-  | { readonly directory: string; readonly environments: readonly string[]; id?: number }
-  | undefined;
+/** A submission that the caller has not confirmed yet. */
+interface PendingSubmission {
+  readonly directory: string;
+  readonly environments: readonly string[];
+  /** Set once the job service has accepted the job. */
+  id?: number;
+}
+
+let reachability: Promise<Reachability[]>;
+let pending: PendingSubmission | undefined;
 
 const handlers = {
-  begin(options: Parameters<typeof probeNodes>[0]) {
+  begin(options: ReachabilityRequest) {
     requireProgram('rsync');
     reachability = probeNodes(options);
     // Both overlap the upload, and `submit` reports their errors.
@@ -37,7 +42,7 @@ const handlers = {
   identify: (paths: readonly string[]) => paths.map(identify),
   create(root: string, environments: readonly string[]) {
     const copies = store.createSnapshot(root, environments);
-    pending = { directory: copies[0]!.path, environments };
+    pending = { directory: copies[0].path, environments };
     return copies;
   },
   link: createLinks,
@@ -50,10 +55,14 @@ const handlers = {
     pending!.id = response.id;
     return response;
   },
-  confirm: () => (pending = undefined),
+  confirm() {
+    pending = undefined;
+  },
   list: store.listSnapshot,
-  isInUse: async (root: string) =>
-    (await callJobService({ op: 'list' })).some(({ directory }) => isWithin(directory, root)),
+  async isInUse(root: string) {
+    const jobs = await callJobService({ op: 'list' });
+    return jobs.some(({ directory }) => isWithin(directory, root));
+  },
   remove: store.removeSnapshot,
 };
 
@@ -71,11 +80,15 @@ export async function serve(): Promise<void> {
   } catch (error) {
     printLine(2, (error as Error).message);
   }
-  if (pending?.id) {
-    const ids = [String(pending.id)];
+  if (pending) await rollBack(pending);
+  process.exit();
+}
+
+async function rollBack({ id, directory }: PendingSubmission): Promise<void> {
+  if (id !== undefined) {
+    const ids = [String(id)];
     await callJobService({ op: 'change', ids, change: 'cancel' });
     await callJobService({ op: 'wait', ids, until: 'finished' });
   }
-  if (pending) store.removeSnapshot(pending.directory);
-  process.exit();
+  store.removeSnapshot(directory);
 }

@@ -46,7 +46,10 @@ let store = `${homedir()}/${HOME_SNAPSHOT_DIRECTORY}`;
 let lockFile: number | undefined;
 
 /** Creates an empty snapshot, and returns the places of its project and of each environment. */
-export function createSnapshot(root: string, environments: readonly string[]): Copy[] {
+export function createSnapshot(
+  root: string,
+  environments: readonly string[],
+): [project: Copy, ...environments: Copy[]] {
   collectGarbage();
   if (!lock('--shared')) throw new Error(`cannot lock ${store}/lock`);
   const project = `project/${basename(root).replaceAll(/[^\w.-]/g, '_')}`;

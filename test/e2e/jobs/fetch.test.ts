@@ -87,6 +87,17 @@ describe('dshctl fetch', {
     expect({ status, skipped: listSkipped(stderr) }).toEqual({ status: 1, skipped: names });
   });
 
+  test('tells an outdated node from other failures by its exit status', async () => {
+    const { stderr } =
+      await run(`${PROJECT} echo 'exec ssh "$@"' >rsh; DSH_RSH="bash $PWD/rsh" finish true
+      echo 'exec ssh "\${@/__handover/__unknown}"' >rsh; dshctl fetch $job
+      echo 'echo dsh-ready; echo __handover has crashed >&2; exit 1' >rsh; dshctl fetch $job
+      echo 'exec ssh "$@"' >rsh`);
+    expect(stderr).toBe(
+      'dshctl: h2: its dsh is outdated; run dshctl up\ndshctl: h2: __handover has crashed\n',
+    );
+  });
+
   test.for(['TERM', 'KILL'])('completes after SIG%s', async (signal) => {
     const script = `echo old >large; finish 'head -c 9M /dev/urandom >large; sha256sum large >sum'; mkdir -p ~/slow
       printf '#!/bin/sh\\necho $$ >~/pid; exec /usr/bin/rsync --bwlimit=100 "$@"' >~/slow/rsync; chmod +x ~/slow/rsync

@@ -1,0 +1,86 @@
+/** Copies lists of files to and from a node with rsync. */
+import { once } from 'node:events';
+import { text } from 'node:stream/consumers';
+import { isatty } from 'node:tty';
+import { startProcess } from '../os/processes/child-process.ts';
+import { requireProgram } from '../os/processes/program-search.ts';
+import { buildLoginScript, type FilteredLogin } from '../ssh/filtered-login.ts';
+
+/** The other side of a copy. */
+export interface RsyncPeer extends FilteredLogin {
+  /** Whether to show progress if stderr is a terminal. */
+  readonly showsProgress: boolean;
+}
+
+/** What to copy. `names` are relative to the directories `from` and `to`. */
+interface FileList {
+  readonly names: readonly string[];
+  readonly from: string;
+  readonly to: string;
+}
+
+const COMMON_OPTIONS = [
+  '--times',
+  '--sparse',
+  '--compress',
+  '--protect-args',
+  '--from0',
+  '--files-from=-',
+  '--blocking-io',
+  `--rsh=sh -c '${buildLoginScript()}' sh`,
+];
+const PROGRESS_OPTIONS = ['--info=progress2', '--human-readable'];
+/** rsync's exit status if files were deleted after they were listed. */
+const VANISHED_STATUS = 24;
+
+/**
+ * Copies files, directories and symbolic links to the node, with their modes.
+ *
+ * @param options Further options of rsync.
+ * @throws A one-line error if rsync fails or is interrupted.
+ */
+export function sendFiles(
+  peer: RsyncPeer,
+  { names, from, to }: FileList,
+  options: readonly string[],
+): Promise<void> {
+  const args = ['--links', '--perms', '--chmod=Du+rwx', ...options, `${from}/`, `node:${to}/`];
+  return runRsync(peer, names, args);
+}
+
+/**
+ * Copies regular files from the node, which cannot make rsync create links or set special modes.
+ *
+ * @throws Like `sendFiles`. The files that have arrived by then are complete.
+ */
+export function receiveFiles(peer: RsyncPeer, { names, from, to }: FileList): Promise<void> {
+  return runRsync(peer, names, ['--chmod=Du+rwx,Fu+r', `node:${from}/`, to]);
+}
+
+async function runRsync(
+  { host, env, showsProgress }: RsyncPeer,
+  names: readonly string[],
+  args: readonly string[],
+): Promise<void> {
+  if (names.length === 0) return;
+  const progress = showsProgress && isatty(2) ? PROGRESS_OPTIONS : [];
+  const argv = [requireProgram('rsync'), ...COMMON_OPTIONS, ...progress, ...args];
+  const rsync = await startProcess(argv, { env, stdio: ['pipe', 2, 'pipe'] });
+
+  const stop = (): boolean => rsync.kill();
+  process.on('SIGINT', stop).on('SIGTERM', stop).on('SIGHUP', stop);
+  // Without the prefix, rsync would take a name that starts with # for a comment.
+  rsync.stdin!.end(names.map((name) => `./${name}\0`).join(''));
+  const [stderr, [status]] = await Promise.all([text(rsync.stderr!), once(rsync, 'exit')]);
+  process.off('SIGINT', stop).off('SIGTERM', stop).off('SIGHUP', stop);
+
+  if (rsync.killed) throw new Error('interrupted');
+  if (status === 0 || status === VANISHED_STATUS) return;
+  throw new Error(`the transfer with ${host.name} failed: ${findCause(stderr)}`);
+}
+
+/** A broken pipe is only the consequence of an error on the other side. */
+function findCause(stderr: string): string {
+  const line = /^rsync: (?!.*Broken pipe).*/m.exec(stderr)?.[0] ?? stderr.split('\n')[0]!;
+  return line.trim();
+}

@@ -1,0 +1,36 @@
+/** Keeps a forgotten data set from being copied along with the project. */
+import { formatSize, parseSizeBytes } from '../core/text/quantity.ts';
+import { sumSizes } from './listing.ts';
+import type { Tree } from './tree.ts';
+
+const DEFAULT_LIMIT = '16G';
+const LISTED_PARTS_MAX = 3;
+
+/** Throws if the trees together exceed DSH_SNAPSHOT_LIMIT, or if that variable is invalid. */
+export function checkSizeLimit(project: Tree, environments: readonly Tree[]): void {
+  const limitBytes = parseSizeBytes(process.env['DSH_SNAPSHOT_LIMIT'] || DEFAULT_LIMIT);
+  if (!limitBytes) {
+    throw new Error('DSH_SNAPSHOT_LIMIT: expected a size such as 50G, and at least 1M');
+  }
+
+  const totalBytes = sumSizes([project, ...environments].flatMap(({ entries }) => entries));
+  if (totalBytes <= limitBytes) return;
+  const parts = describeLargestParts(project, environments);
+  throw new Error(
+    `the snapshot has ${formatSize(totalBytes)}, but the limit is ${formatSize(limitBytes)}; its largest parts are ${parts}; make git ignore some, or raise DSH_SNAPSHOT_LIMIT`,
+  );
+}
+
+/** A part is an environment, or an entry at the top of the project. */
+function describeLargestParts(project: Tree, environments: readonly Tree[]): string {
+  const sizes = new Map(environments.map(({ root, entries }) => [root, sumSizes(entries)]));
+  for (const { name, size } of project.entries) {
+    const top = name.replace(/\/.*/s, '/');
+    sizes.set(top, (sizes.get(top) ?? 0) + size);
+  }
+  return [...sizes]
+    .sort(([, one], [, other]) => other - one)
+    .slice(0, LISTED_PARTS_MAX)
+    .map(([name, bytes]) => `${name} (${formatSize(bytes)})`)
+    .join(', ');
+}

@@ -1,0 +1,60 @@
+/** Describes a directory to copy, and applies the export policy to it. */
+import { realpathSync } from 'node:fs';
+import { dirname, isAbsolute, join, resolve } from 'node:path';
+import type { AccessCheck } from '../export-policy/path-access.ts';
+import { type Entry, findRealPath } from './listing.ts';
+
+/** A directory to copy. */
+export interface Tree {
+  /** Free of symbolic links. */
+  readonly root: string;
+  /** The root as the user's variables spell it. */
+  readonly alias: string;
+  readonly entries: readonly Entry[];
+  /** The absolute target of each symbolic link that would break if it was copied as it is. */
+  readonly links: readonly (readonly [name: string, target: string])[];
+}
+
+/** Returns the tree of the chosen entries of a directory. Throws if that does not exist. */
+export function createTree(alias: string, entries: readonly Entry[]): Tree {
+  const root = realpathSync(alias);
+  const links = entries.filter(dependsOnLocation).map(({ name, version: text }) => {
+    const target = findRealPath(`${root}/${name}`) ?? resolve(root, dirname(name), text);
+    return [name, target] as const;
+  });
+  return { root, alias, entries, links };
+}
+
+function dependsOnLocation({ name, kind, version: text }: Entry): boolean {
+  return kind === 'link' && (isAbsolute(text) || join(dirname(name), text).startsWith('..'));
+}
+
+/** Returns the entries to pass to rsync, and a notice for each file that must be left out. */
+export function selectSendable(
+  { root, entries, links }: Tree,
+  policy: AccessCheck,
+): { entries: Entry[]; notices: string[] } {
+  const linkNames = new Set(links.map(([name]) => name));
+  const sendable: Entry[] = [];
+  const notices: string[] = [];
+  for (const entry of entries) {
+    const notice = explainOmission(root, entry, policy);
+    // For `.` or a trailing slash, rsync would also send the directory's unselected entries.
+    const includesContents = entry.name === '.' || entry.name.endsWith('/');
+    if (notice) notices.push(notice);
+    else if (!linkNames.has(entry.name) && !includesContents) sendable.push(entry);
+  }
+  return { entries: sendable, notices };
+}
+
+function explainOmission(
+  root: string,
+  { name, kind }: Entry,
+  policy: AccessCheck,
+): string | undefined {
+  if (kind === 'other') return `skipped ${root}/${name}, which cannot be copied`;
+  if (kind !== 'file') return undefined;
+  const path = findRealPath(`${root}/${name}`) ?? '';
+  if (policy(path, 'read')) return undefined;
+  return `skipped ${path}, which is protected; to send it, pass --allow ${path}`;
+}
