@@ -1,19 +1,22 @@
 /*
- * A Node-API addon, dsh-addon.node, with the system calls that the agent needs to pass descriptors. By itself,
- * Node.js exchanges them only with another Node.js process. src/agent/sockets/addon.ts describes the functions.
+ * A Node-API addon, dsh-addon.node, with system calls that Node.js lacks. src/os/addon.ts describes the functions.
  */
+#include <errno.h>
 #include <fcntl.h>
+#include <string.h>
+#include <sys/file.h>
 #include <sys/inotify.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "descriptors.h"
 #include "node-api.h"
 
-/* Every function takes a socket, and optionally a message and a number. */
+/* Every function takes a descriptor, then optionally a message, and then optionally a number. */
 struct arguments {
-	int socket;
+	int descriptor;
 	struct iovec message;
 	int number;
 };
@@ -21,21 +24,24 @@ struct arguments {
 static struct arguments read_arguments(napi_env env, napi_callback_info call)
 {
 	napi_value values[3] = {0};
-	struct arguments arguments = {.socket = -1};
+	struct arguments arguments = {.descriptor = -1};
 	size_t count = 3;
 	napi_get_cb_info(env, call, &count, values, NULL, NULL);
-	napi_get_value_int32(env, values[0], &arguments.socket);
-	if (count > 1)
+	napi_get_value_int32(env, values[0], &arguments.descriptor);
+
+	bool has_message = false;
+	napi_is_buffer(env, values[1], &has_message);
+	if (has_message)
 		napi_get_buffer_info(env, values[1], &arguments.message.iov_base, &arguments.message.iov_len);
-	napi_get_value_int32(env, values[2], &arguments.number);
+	napi_get_value_int32(env, values[has_message ? 2 : 1], &arguments.number);
 	return arguments;
 }
 
-static napi_value to_result(napi_env env, int number)
+static napi_value to_result(napi_env env, int64_t number)
 {
 	napi_value result = NULL;
 	if (number >= 0)
-		napi_create_int32(env, number, &result);
+		napi_create_int64(env, number, &result);
 	return result;
 }
 
@@ -71,19 +77,19 @@ static napi_value receive_descriptor(napi_env env, napi_callback_info call)
 {
 	struct arguments given = read_arguments(env, call);
 	int descriptor, flags = given.number | MSG_DONTWAIT | MSG_CMSG_CLOEXEC;
-	ssize_t length = receive_descriptors(given.socket, &given.message, 1, &descriptor, 1, flags);
+	ssize_t length = receive_descriptors(given.descriptor, &given.message, 1, &descriptor, 1, flags);
 	return length <= 0 || descriptor < 0 ? NULL : create_pair(env, (int[]){descriptor, (int)length});
 }
 
 static napi_value send_descriptor(napi_env env, napi_callback_info call)
 {
 	struct arguments given = read_arguments(env, call);
-	return to_result(env, send_descriptors(given.socket, &given.message, 1, &given.number, 1) ? 1 : -1);
+	return to_result(env, send_descriptors(given.descriptor, &given.message, 1, &given.number, 1) ? 1 : -1);
 }
 
 static napi_value accept_connection(napi_env env, napi_callback_info call)
 {
-	int listener = read_arguments(env, call).socket;
+	int listener = read_arguments(env, call).descriptor;
 	fcntl(listener, F_SETOWN, getpid());
 	fcntl(listener, F_SETFL, O_NONBLOCK | O_ASYNC);
 	return to_result(env, accept4(listener, NULL, NULL, SOCK_CLOEXEC));
@@ -91,7 +97,50 @@ static napi_value accept_connection(napi_env env, napi_callback_info call)
 
 static napi_value shut_down(napi_env env, napi_callback_info call)
 {
-	return to_result(env, shutdown(read_arguments(env, call).socket, SHUT_RDWR));
+	return to_result(env, shutdown(read_arguments(env, call).descriptor, SHUT_RDWR));
+}
+
+static napi_value get_peer_uid(napi_env env, napi_callback_info call)
+{
+	int socket = read_arguments(env, call).descriptor;
+	struct ucred peer;
+	socklen_t length = sizeof peer;
+	if (getsockopt(socket, SOL_SOCKET, SO_PEERCRED, &peer, &length) < 0)
+		return NULL;
+	return to_result(env, peer.uid);
+}
+
+static napi_value get_peer_path(napi_env env, napi_callback_info call)
+{
+	int socket = read_arguments(env, call).descriptor;
+	struct sockaddr_un peer = {0};
+	socklen_t length = sizeof peer;
+	if (getpeername(socket, (void *)&peer, &length) < 0 || peer.sun_path[0] == '\0')
+		return NULL;
+	napi_value path = NULL;
+	napi_create_string_utf8(env, peer.sun_path, strnlen(peer.sun_path, sizeof peer.sun_path), &path);
+	return path;
+}
+
+static napi_value lock_file(napi_env env, napi_callback_info call)
+{
+	struct arguments given = read_arguments(env, call);
+	while (flock(given.descriptor, given.number) < 0) {
+		if (errno != EINTR)
+			return to_result(env, errno);
+	}
+	return to_result(env, 0);
+}
+
+static napi_value sync_filesystem(napi_env env, napi_callback_info call)
+{
+	int descriptor = read_arguments(env, call).descriptor;
+	/* In a remote command, the syscall broker makes this call interruptible. */
+	while (syncfs(descriptor) < 0) {
+		if (errno != EINTR)
+			return to_result(env, errno);
+	}
+	return to_result(env, 0);
 }
 
 static void export_function(napi_env env, napi_value exports, const char *name, napi_callback callback)
@@ -109,5 +158,9 @@ __attribute__((visibility("default"))) napi_value napi_register_module_v1(napi_e
 	export_function(env, exports, "sendDescriptor", send_descriptor);
 	export_function(env, exports, "accept", accept_connection);
 	export_function(env, exports, "shutDown", shut_down);
+	export_function(env, exports, "getPeerUid", get_peer_uid);
+	export_function(env, exports, "getPeerPath", get_peer_path);
+	export_function(env, exports, "flock", lock_file);
+	export_function(env, exports, "syncfs", sync_filesystem);
 	return exports;
 }

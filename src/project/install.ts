@@ -1,6 +1,5 @@
 /** Moves staged results into their target, as `install-plan.ts` decides. */
 import { mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
-import { runProgram } from '../os/processes/child-process.ts';
 import {
   describeBlockingEntry,
   EDIT_CONFLICT,
@@ -11,6 +10,7 @@ import {
 } from './install-plan.ts';
 import { type Entry, readDigest, readEntry } from './listing.ts';
 import type { Staging } from './staging.ts';
+import { syncFilesystem } from '../os/blocking-calls.ts';
 
 type Installation = Extract<InstallStep, { action: 'install' }>;
 
@@ -22,7 +22,7 @@ type Installation = Extract<InstallStep, { action: 'install' }>;
  */
 export function installResults(staging: Staging, listings: Listings): InstallStep[] {
   // The node may delete what has been installed, so the contents must reach the disk first.
-  if (listings.stagedDigests.size > 0) runProgram('sync', ['-f', staging.path]);
+  if (listings.stagedDigests.size > 0) syncFilesystem(staging.path);
   return planInstallation(listings).map((step) => {
     try {
       if (step.action === 'install') install(staging, listings, step);

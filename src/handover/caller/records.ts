@@ -5,7 +5,6 @@
 import { existsSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import * as v from 'valibot';
-import { runProgram } from '../../os/processes/child-process.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { hasJobFile } from '../../clients/jobs/job-service-startup.ts';
 import { HOME_STATE_DIRECTORY } from '../../installation/private-directory.ts';
@@ -14,6 +13,7 @@ import { entrySchema } from '../../project/listing.ts';
 import type { HandoverSession, SessionTarget } from './session.ts';
 import { updateFile } from '../../os/write-files.ts';
 import type { InstallStep, Listings } from '../../project/install-plan.ts';
+import { lockFile } from '../../os/blocking-calls.ts';
 
 /** What has been transferred for a job. */
 export interface HandoverRecord extends SessionTarget {
@@ -52,7 +52,8 @@ export function openRecord(id: string): HandoverRecord {
       `job ${id} has no snapshot; expected an ID that dsh --detach=NODE has printed on this machine`,
     );
   }
-  runProgram('flock', ['0'], { stdio: [openSync(`${records}/${id}`, 'r'), 'ignore', 'pipe'] });
+  const path = `${records}/${id}`;
+  lockFile(openSync(path, 'r'), 'exclusive', path);
   return readRecord(id);
 }
 

@@ -16,6 +16,7 @@ import {
   mkdtempSync,
   openSync,
   readFileSync,
+  realpathSync,
   renameSync,
   rmSync,
   statSync,
@@ -27,8 +28,9 @@ import { orUndefined } from '../../core/result.ts';
 import { runProcessSync, runProgram } from '../../os/processes/child-process.ts';
 import { HOME_SNAPSHOT_DIRECTORY } from '../../installation/private-directory.ts';
 import { listIfExists } from '../../os/read-files.ts';
-import { type Entry, findRealPath, hashValue, listTree } from '../../project/listing.ts';
+import { type Entry, hashValue, listTree } from '../../project/listing.ts';
 import { type Relocation, relocateEnvironment } from './relocation.ts';
+import { lockFile, syncFilesystem, tryLockFile } from '../../os/blocking-calls.ts';
 
 /** The remote destination of a tree. */
 export interface Copy {
@@ -42,25 +44,36 @@ export interface Copy {
 /** dsh's own files, and Python's bytecode, which both sides generate and so would always conflict. */
 const NOT_RESULTS = /^(?:environments|placeholders)$|__pycache__\/[^/]+\.pyc$/;
 
-let store = `${homedir()}/${HOME_SNAPSHOT_DIRECTORY}`;
-let lockFile: number | undefined;
+interface Store {
+  /** Free of symbolic links. */
+  readonly path: string;
+  /** The descriptor of the lock file. */
+  readonly lock: number;
+}
+
+type Section = 'jobs' | 'environments';
+
+/** Stays open, because a second descriptor's lock would conflict with this process's own. */
+let openedStore: Store | undefined;
 
 /** Creates an empty snapshot, and returns the places of its project and of each environment. */
 export function createSnapshot(
   root: string,
   environments: readonly string[],
 ): [project: Copy, ...environments: Copy[]] {
-  collectGarbage();
-  if (!lock('--shared')) throw new Error(`cannot lock ${store}/lock`);
+  const store = openStore();
+  collectGarbage(store);
+  lockFile(store.lock, 'shared', `${store.path}/lock`);
+
   const project = `project/${basename(root).replaceAll(/[^\w.-]/g, '_')}`;
-  const basis = findLatest('jobs', hashValue(root));
-  const job = mkdtempSync(`${store}/jobs/${hashValue(root)}-`);
+  const basis = findLatest(store, 'jobs', hashValue(root));
+  const job = mkdtempSync(`${store.path}/jobs/${hashValue(root)}-`);
   const copy = `${job}/${project}`;
   mkdirSync(copy, { recursive: true });
   const copies = environments.map((name) => {
-    const path = `${store}/environments/${name}`;
+    const path = `${store.path}/environments/${name}`;
     const staging = existsSync(path) ? path : `${job}/${name}`;
-    return { path, staging, basis: findLatest('environments', name.split('-')[0]!) };
+    return { path, staging, basis: findLatest(store, 'environments', name.split('-')[0]!) };
   });
   return [{ path: copy, staging: copy, basis: basis && `${basis}/${project}` }, ...copies];
 }
@@ -69,7 +82,7 @@ export function createSnapshot(
 export function installEnvironment({ path, staging }: Copy, relocation: Relocation): void {
   relocateEnvironment(staging, relocation);
   runProgram('chmod', ['-R', 'a-w', staging]);
-  runProgram('sync', ['-f', staging]);
+  syncFilesystem(staging);
   // Renaming a directory needs write permission on it.
   chmodSync(staging, 0o755);
   try {
@@ -85,7 +98,7 @@ export function installEnvironment({ path, staging }: Copy, relocation: Relocati
 /** Makes the snapshot of a project durable, and exempts it from garbage collection. */
 export function commitSnapshot(directory: string, environments: readonly string[]): void {
   writeFileSync(join(directory, '../../environments'), environments.join('\n'));
-  runProgram('sync', ['-f', directory]);
+  syncFilesystem(directory);
 }
 
 /** Lists a snapshot. That includes what the job has written to `..`, which would be deleted with it. */
@@ -99,43 +112,49 @@ export function listSnapshot(directory: string): Entry[] {
 /** Deletes a snapshot, and the environments that no other one uses. */
 export function removeSnapshot(directory: string): void {
   removeTree(join(directory, '../..'));
-  collectGarbage();
+  collectGarbage(openStore());
 }
 
-function collectGarbage(): void {
-  if (!lock('--nonblock')) return;
-  const used = listPaths('jobs').flatMap((job) => {
+function openStore(): Store {
+  if (openedStore) return openedStore;
+  const path = `${homedir()}/${HOME_SNAPSHOT_DIRECTORY}`;
+  for (const section of ['jobs', 'environments']) {
+    mkdirSync(`${path}/${section}`, { recursive: true, mode: 0o700 });
+  }
+  openedStore = { path: realpathSync.native(path), lock: openSync(`${path}/lock`, 'a+') };
+  return openedStore;
+}
+
+function collectGarbage(store: Store): void {
+  const isExclusive = tryLockFile(store.lock);
+  if (!isExclusive) return;
+
+  const used: string[] = [];
+  for (const job of listPaths(store, 'jobs')) {
     // Unlike existsSync, this does not mistake an I/O error for a missing file.
-    if (statSync(`${job}/environments`, { throwIfNoEntry: false })) {
-      return readFileSync(`${job}/environments`, 'utf8').split('\n');
-    }
-    removeTree(job);
-    return [];
-  });
-  for (const path of listPaths('environments').filter((each) => !used.includes(basename(each)))) {
+    const isComplete = statSync(`${job}/environments`, { throwIfNoEntry: false }) !== undefined;
+    if (isComplete) used.push(...readFileSync(`${job}/environments`, 'utf8').split('\n'));
+    else removeTree(job);
+  }
+
+  for (const path of listPaths(store, 'environments')) {
+    if (used.includes(basename(path))) continue;
     // A partly deleted environment must not keep its name.
     renameSync(path, `${path}.deleted`);
     removeTree(`${path}.deleted`);
   }
 }
 
-function lock(mode: string): boolean {
-  for (const name of ['jobs', 'environments']) {
-    mkdirSync(`${store}/${name}`, { recursive: true, mode: 0o700 });
-  }
-  store = findRealPath(store)!;
-  lockFile ??= openSync(`${store}/lock`, 'a+');
-  return runProcessSync(['flock', mode, '0'], { stdio: [lockFile] }).status === 0;
+function listPaths(store: Store, section: Section): string[] {
+  const names = listIfExists(`${store.path}/${section}`).filter((name) =>
+    /^[\da-f]{12}-/.test(name),
+  );
+  return names.map((name) => `${store.path}/${section}/${name}`);
 }
 
-function listPaths(kind: string): string[] {
-  const names = listIfExists(`${store}/${kind}`).filter((name) => /^[\da-f]{12}-/.test(name));
-  return names.map((name) => `${store}/${kind}/${name}`);
-}
-
-function findLatest(kind: string, source: string): string | undefined {
+function findLatest(store: Store, section: Section, source: string): string | undefined {
   const changedMs = (path: string) => statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? 0;
-  const paths = listPaths(kind).filter((path) => basename(path).startsWith(source));
+  const paths = listPaths(store, section).filter((path) => basename(path).startsWith(source));
   return paths.sort((a, b) => changedMs(b) - changedMs(a))[0];
 }
 

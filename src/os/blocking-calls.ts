@@ -1,0 +1,41 @@
+/**
+ * Locks files and flushes filesystems. These calls block the whole process, on a dead mount forever,
+ * so the agent, the daemon and the job service must not use them.
+ */
+import { closeSync, openSync } from 'node:fs';
+import { constants } from 'node:os';
+import { getSystemErrorMap } from 'node:util';
+import { loadAddon } from './addon.ts';
+
+const LOCK_OPERATIONS = { shared: 1, exclusive: 2 };
+const LOCK_NB = 4;
+
+/**
+ * Waits for a flock(2) lock, which lasts until the descriptor is closed.
+ *
+ * @param path Names the file in the error that is thrown on failure.
+ */
+export function lockFile(descriptor: number, mode: 'shared' | 'exclusive', path: string): void {
+  const errno = loadAddon().flock(descriptor, LOCK_OPERATIONS[mode]);
+  if (errno !== 0) throw new Error(`cannot lock ${path}: ${describeErrno(errno)}`);
+}
+
+/** Takes an exclusive lock without waiting for other holders, and returns whether that succeeded. */
+export function tryLockFile(descriptor: number): boolean {
+  return loadAddon().flock(descriptor, LOCK_OPERATIONS.exclusive | LOCK_NB) === 0;
+}
+
+/** Writes the pending changes of the filesystem that contains `path` to disk. Throws on failure. */
+export function syncFilesystem(path: string): void {
+  const addon = loadAddon();
+  const descriptor = openSync(path, 'r');
+  const errno = addon.syncfs(descriptor);
+  closeSync(descriptor);
+  if (errno !== 0) throw new Error(`cannot sync ${path}: ${describeErrno(errno)}`);
+}
+
+/** libuv has no text for some errors of network filesystems, such as ENOLCK and EDQUOT. */
+function describeErrno(errno: number): string {
+  const name = Object.entries(constants.errno).find(([, value]) => value === errno)?.[0];
+  return getSystemErrorMap().get(-errno)?.[1] ?? name ?? `error ${errno}`;
+}
