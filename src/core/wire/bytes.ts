@@ -17,6 +17,7 @@ export interface ByteReader {
   isExhausted(): boolean;
 }
 
+/** Appends fields to a growing message. */
 export interface ByteWriter {
   u8(value: number): void;
   u16(value: number): void;
@@ -34,7 +35,7 @@ export function createReader(input: Uint8Array): ByteReader {
 
   /** Returns the next `length` bytes, or none on failure. */
   function bytes(length: number): Uint8Array {
-    failed ||= length > input.byteLength - offset;
+    if (length > input.byteLength - offset) failed = true;
     if (failed) return new Uint8Array(0);
     offset += length;
     return input.subarray(offset - length, offset);

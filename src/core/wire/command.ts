@@ -165,8 +165,15 @@ const decodeTextFields = createFieldDecoder({
   directory: { ...commandFields.directory, type: 'text', default: '' },
 } as const);
 
+interface CommandText {
+  readonly argv: readonly string[];
+  /** `NAME=value` entries. */
+  readonly environment: readonly string[];
+  readonly directory: string;
+}
+
 /** Returns an encoded command's arguments, environment and directory as UTF-8. They are empty if it is malformed. */
-export function readCommandText(command: Uint8Array) {
+export function readCommandText(command: Uint8Array): CommandText {
   const fields = decodeTextFields(command);
   return fields.ok ? fields.value : { argv: [], environment: [], directory: '' };
 }
@@ -191,10 +198,11 @@ export function peekArguments(bytes: Uint8Array, bytesMax: number): Uint8Array[]
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const argv: Uint8Array[] = [];
   let length = 0;
-  for (let at = 0; length < bytesMax && at + FIELD_HEADER_BYTES <= bytes.byteLength; ) {
+  let at = 0;
+  while (length < bytesMax && at + FIELD_HEADER_BYTES <= bytes.byteLength) {
+    if (view.getUint16(at) !== commandFields.arguments.tag) break;
     const start = at + FIELD_HEADER_BYTES;
     at = start + view.getUint32(at + 2);
-    if (view.getUint16(start - FIELD_HEADER_BYTES) !== commandFields.arguments.tag) break;
     argv.push(bytes.subarray(start, at));
     length += at - start;
   }

@@ -82,11 +82,12 @@ export function toQueueOptions(
   limitMs: number,
   hasCpuRequest: boolean,
 ): Omit<QueueOptions, 'waitedMs'> {
+  const needsGpu = gpus > 0 || gpuMemoryBytes > 0;
   return {
     gpus,
     gpuMemoryBytes,
     ...(gpus === 0 && gpuMemoryBytes > 0 && { gpus: 1, isFractional: true }),
-    ...(gpus + gpuMemoryBytes > 0 && !hasCpuRequest && { skipsCpuWait: true }),
+    ...(needsGpu && !hasCpuRequest && { skipsCpuWait: true }),
     ...(limitMs > 0 && { limitMs }),
   };
 }
@@ -94,6 +95,7 @@ export function toQueueOptions(
 /** Parses DSH_HOLDS_CPUS, which is `DEPTH:MILLICPUS:UNIQUE`. Returns undefined if it is malformed. */
 export function parseParent(id = ''): QueueOptions['parent'] {
   const [, depth, millicpus] = /^(\d{1,9}):(\d{1,7}):[\d.]{1,40}$/.exec(id) ?? [];
+  if (millicpus === undefined) return undefined;
   const cpus = Number(millicpus) / MILLICPUS_PER_CPU;
   return cpus <= CPUS_MAX ? { id, cpus, depth: Number(depth) } : undefined;
 }

@@ -83,22 +83,12 @@ export function encodeFields<Table extends FieldTable>(
   table: Table,
   inputs: FieldInputs<Table>,
 ): Uint8Array {
-  const fields: (readonly [tag: number, value: Exclude<AnyValue, string>, length: number])[] = [];
-  let totalBytes = 0;
-  for (const name in table) {
-    const input = inputs[name] as AnyValue | AnyValue[] | undefined;
-    if (input === undefined || input === false) continue;
-    for (const each of Array.isArray(input) ? input : [input]) {
-      const value = typeof each === 'string' ? utf8Encoder.encode(each) : each;
-      const length = typeof value === 'object' ? value.byteLength : FIELD_NUMBER_BYTES;
-      fields.push([table[name]!.tag, value, length]);
-      totalBytes += FIELD_HEADER_BYTES + length;
-    }
-  }
+  const fields = listFields(table, inputs);
+  const totalBytes = fields.reduce((sum, { length }) => sum + FIELD_HEADER_BYTES + length, 0);
   const list = new Uint8Array(totalBytes);
   const view = new DataView(list.buffer);
   let at = 0;
-  for (const [tag, value, length] of fields) {
+  for (const { tag, value, length } of fields) {
     view.setUint16(at, tag);
     view.setUint32(at + 2, length);
     if (typeof value === 'object') list.set(value, at + FIELD_HEADER_BYTES);
@@ -106,6 +96,28 @@ export function encodeFields<Table extends FieldTable>(
     at += FIELD_HEADER_BYTES + length;
   }
   return list;
+}
+
+interface Field {
+  readonly tag: number;
+  readonly value: Exclude<AnyValue, string>;
+  /** The size of the encoded value in bytes. */
+  readonly length: number;
+}
+
+/** Returns one field for each value that is present, in the order of the table. */
+function listFields<Table extends FieldTable>(table: Table, inputs: FieldInputs<Table>): Field[] {
+  const fields: Field[] = [];
+  for (const name in table) {
+    const input = inputs[name] as AnyValue | AnyValue[] | undefined;
+    if (input === undefined || input === false) continue;
+    for (const each of Array.isArray(input) ? input : [input]) {
+      const value = typeof each === 'string' ? utf8Encoder.encode(each) : each;
+      const length = typeof value === 'object' ? value.byteLength : FIELD_NUMBER_BYTES;
+      fields.push({ tag: table[name]!.tag, value, length });
+    }
+  }
+  return fields;
 }
 
 /**
@@ -125,7 +137,9 @@ export function createFieldDecoder<Table extends FieldTable>(
     // Callers add properties, which is slow in V8 for the result of a spread.
     const values: Record<string, unknown> = Object.assign({}, defaults);
     for (const { name } of repeated) values[name] = [];
-    for (let at = 0, count = 0; at < bytes.byteLength; count += 1) {
+
+    let at = 0;
+    for (let count = 0; at < bytes.byteLength; count += 1) {
       if (count === FIELDS_MAX) return { ok: false, reason: `more than ${FIELDS_MAX} fields` };
       const spec = specsByTag.get(readU16(bytes, at));
       const start = at + FIELD_HEADER_BYTES;
@@ -133,8 +147,9 @@ export function createFieldDecoder<Table extends FieldTable>(
       if (at > bytes.byteLength) {
         return { ok: false, reason: 'a field runs past the end of its frame' };
       }
-      const value = spec && decodeValue(spec, bytes.subarray(start, at));
-      if (!spec || value === undefined) continue;
+      if (!spec) continue;
+      const value = decodeValue(spec, bytes.subarray(start, at));
+      if (value === undefined) continue;
       if (spec.isRepeated) (values[spec.name] as AnyValue[]).push(value);
       else values[spec.name] = value;
     }

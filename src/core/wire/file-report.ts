@@ -1,7 +1,7 @@
 /**
  * A _file report_ is a snapshot of a file's size and timestamps. The coherence barrier compares
  * reports to check that two nodes see the same version of a file. Before a command runs, the
- * `argumentFile` fields of the START frame describe each file that the arguments name, as the
+ * `argumentFiles` fields of the START frame describe each file that the arguments name, as the
  * client sees it. Afterward, the CHANGED frame describes each file that the command changed, as the
  * remote node sees it. A report has these fields:
  *
@@ -73,7 +73,8 @@ export function encodeFileReport(report: FileReport): Uint8Array {
 /** Decodes concatenated reports, stopping at the first invalid one. */
 export function decodeFileReports(bytes: Uint8Array): FileReport[] {
   const reports: FileReport[] = [];
-  for (const reader = createReader(bytes); reader.hasMore(); ) {
+  const reader = createReader(bytes);
+  while (reader.hasMore()) {
     const header = {} as Record<HeaderMember, bigint>;
     for (const [name, size] of headerMembers) {
       header[name] = reader.bytes(size).reduce((value, byte) => (value << 8n) | BigInt(byte), 0n);
@@ -82,9 +83,9 @@ export function decodeFileReports(bytes: Uint8Array): FileReport[] {
     const kind = kindNames.get(Number(header.kind));
     // The path of a truncated report is empty.
     const path = reader.bytes(Number(pathLength));
-    if (!kind || path.length === 0 || path.length > REPORT_PATH_BYTES_MAX || path.includes(0)) {
-      break;
-    }
+    const isPathValid =
+      path.length > 0 && path.length <= REPORT_PATH_BYTES_MAX && !path.includes(0);
+    if (!kind || !isPathValid) break;
     reports.push({ ...attributes, kind, path });
   }
   return reports;

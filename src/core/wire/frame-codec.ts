@@ -1,5 +1,6 @@
 /** Encodes the frames that `frame.ts` specifies, and splits a byte stream into them. */
 import { type FailureReason, failureReasons } from '../outcome.ts';
+import { readU32 } from './bytes.ts';
 import {
   type FinalFrame,
   finalFrameTypes,
@@ -21,6 +22,7 @@ const layoutsByNumber = new Map(
   ]),
 );
 
+const JOB_OFFSET = 4;
 const TYPE_OFFSET = 8;
 const utf8Encoder = new TextEncoder();
 const utf8Decoder = new TextDecoder();
@@ -37,6 +39,21 @@ export function encodeFrame(job: number, frame: Frame): Uint8Array {
 
 /** Like `encodeFrame`, but returns the frame in two parts, of which the second is not a copy. */
 export function encodeFrameParts(job: number, frame: Frame): [Uint8Array, Uint8Array] {
+  const { integerBytes, rest } = encodePayload(frame);
+  const payloadBytes = integerBytes.length + rest.byteLength;
+  if (payloadBytes > FRAME_PAYLOAD_BYTES_MAX) throw new RangeError('frame payload too large');
+
+  const bytes = new Uint8Array(FRAME_HEADER_BYTES + integerBytes.length);
+  const view = new DataView(bytes.buffer);
+  view.setUint32(0, payloadBytes);
+  view.setUint32(JOB_OFFSET, job);
+  view.setUint8(TYPE_OFFSET, frameTypes[frame.type].code);
+  bytes.set(integerBytes, FRAME_HEADER_BYTES);
+  return [bytes, rest];
+}
+
+/** Encodes a frame's integer fields, and the field that occupies the rest of its payload. */
+function encodePayload(frame: Frame): { integerBytes: number[]; rest: Uint8Array } {
   const values = frame as unknown as { readonly [field: string]: unknown };
   const integerBytes: number[] = [];
   let rest: Uint8Array = new Uint8Array(0);
@@ -55,15 +72,7 @@ export function encodeFrameParts(job: number, frame: Frame): [Uint8Array, Uint8A
       }
     }
   }
-  const payloadBytes = integerBytes.length + rest.byteLength;
-  if (payloadBytes > FRAME_PAYLOAD_BYTES_MAX) throw new RangeError('frame payload too large');
-  const bytes = new Uint8Array(FRAME_HEADER_BYTES + integerBytes.length);
-  const view = new DataView(bytes.buffer);
-  view.setUint32(0, payloadBytes);
-  view.setUint32(4, job);
-  view.setUint8(TYPE_OFFSET, frameTypes[frame.type].code);
-  bytes.set(integerBytes, FRAME_HEADER_BYTES);
-  return [bytes, rest];
+  return { integerBytes, rest };
 }
 
 interface JobFrame {
@@ -92,47 +101,72 @@ interface FrameSplitter {
  * @param concat Joins chunks. `Buffer.concat` is faster than the default, which has to zero the memory.
  */
 export function createFrameSplitter(concat = concatChunks): FrameSplitter {
-  let pending: Uint8Array[] = [];
-  let pendingBytes = 0;
-  let neededBytes = FRAME_HEADER_BYTES;
-  const splitter = {
-    error: undefined as string | undefined,
-    push(chunk: Uint8Array, borrowed?: Uint8Array): JobFrame[] {
-      const frames: JobFrame[] = [];
-      if (splitter.error !== undefined) return frames;
-      pending.push(chunk);
-      pendingBytes += chunk.byteLength + (borrowed?.byteLength ?? 0);
-      if (borrowed) pending.push(borrowed);
-      else if (pendingBytes < neededBytes) return frames;
-      const bytes = pending.length === 1 ? chunk : concat(pending, pendingBytes);
-      const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-      let at = 0;
-      neededBytes = FRAME_HEADER_BYTES;
-      while (bytes.byteLength - at >= FRAME_HEADER_BYTES) {
-        const payloadBytes = view.getUint32(at);
-        const end = at + FRAME_HEADER_BYTES + payloadBytes;
-        if (payloadBytes > FRAME_PAYLOAD_BYTES_MAX) {
-          splitter.error = `frame of ${payloadBytes} bytes; at most ${FRAME_PAYLOAD_BYTES_MAX} are allowed`;
-          return frames;
-        }
-        if (end > bytes.byteLength) {
-          neededBytes = end - at;
-          break;
-        }
-        const frame = decodeFrame(bytes.subarray(at + TYPE_OFFSET, end));
-        if (typeof frame === 'string') {
-          splitter.error = frame;
-          return frames;
-        }
-        if (frame) frames.push({ job: view.getUint32(at + 4), frame });
-        at = end;
-      }
-      pendingBytes = bytes.byteLength - at;
-      pending = pendingBytes > 0 ? [bytes.subarray(at)] : [];
-      return frames;
+  const state: SplitterState = {
+    pending: [],
+    pendingBytes: 0,
+    neededBytes: FRAME_HEADER_BYTES,
+    error: undefined,
+  };
+  return {
+    get error() {
+      return state.error;
+    },
+    push(chunk, borrowed) {
+      if (state.error !== undefined) return [];
+      addPending(state, chunk);
+      // Borrowed bytes must be copied now, even if they complete no frame.
+      if (borrowed) addPending(state, borrowed);
+      else if (state.pendingBytes < state.neededBytes) return [];
+
+      const bytes = state.pending.length === 1 ? chunk : concat(state.pending, state.pendingBytes);
+      return splitFrames(state, bytes);
     },
   };
-  return splitter;
+}
+
+interface SplitterState {
+  /** The chunks that have not been decoded yet. */
+  pending: Uint8Array[];
+  pendingBytes: number;
+  /** How many bytes must be pending to complete the next header or frame. */
+  neededBytes: number;
+  error: string | undefined;
+}
+
+function addPending(state: SplitterState, chunk: Uint8Array): void {
+  state.pending.push(chunk);
+  state.pendingBytes += chunk.byteLength;
+}
+
+/** Decodes the complete frames in `bytes`, up to the first error, and leaves the rest pending. */
+function splitFrames(state: SplitterState, bytes: Uint8Array): JobFrame[] {
+  const frames: JobFrame[] = [];
+  let at = 0;
+  state.neededBytes = FRAME_HEADER_BYTES;
+  while (bytes.byteLength - at >= FRAME_HEADER_BYTES) {
+    const payloadBytes = readU32(bytes, at);
+    const end = at + FRAME_HEADER_BYTES + payloadBytes;
+    if (payloadBytes > FRAME_PAYLOAD_BYTES_MAX) {
+      state.error = `frame of ${payloadBytes} bytes; at most ${FRAME_PAYLOAD_BYTES_MAX} are allowed`;
+      return frames;
+    }
+    if (end > bytes.byteLength) {
+      state.neededBytes = end - at;
+      break;
+    }
+
+    const frame = decodeFrame(bytes.subarray(at + TYPE_OFFSET, end));
+    if (typeof frame === 'string') {
+      state.error = frame;
+      return frames;
+    }
+    if (frame) frames.push({ job: readU32(bytes, at + JOB_OFFSET), frame });
+    at = end;
+  }
+
+  state.pendingBytes = bytes.byteLength - at;
+  state.pending = state.pendingBytes > 0 ? [bytes.subarray(at)] : [];
+  return frames;
 }
 
 /**
@@ -160,10 +194,9 @@ function decodeFrame(bytes: Uint8Array): Frame | string | undefined {
   let at = 1;
   for (const [field, kind] of layout.fields) {
     if (typeof kind === 'number') {
-      let value = 0;
       // Reading past the end yields NaN, and the length check below rejects the frame.
-      for (const end = at + kind; at < end; at += 1) value = value * 256 + bytes[at]!;
-      values[field] = value;
+      values[field] = decodeInteger(bytes, at, kind);
+      at += kind;
     } else {
       const rest = bytes.subarray(at);
       const [min, max] = layout.restBytes ?? [0, Infinity];
@@ -171,13 +204,24 @@ function decodeFrame(bytes: Uint8Array): Frame | string | undefined {
         return describeMalformed(layout.type, bytes);
       }
       at = bytes.byteLength;
-      if (kind === 'text') values[field] = utf8Decoder.decode(rest.subarray(0, MESSAGE_BYTES_MAX));
-      else values[field] = kind === 'bytes' ? rest : decodeFinalFrame(rest);
+      values[field] = decodeRest(kind, rest);
     }
   }
+
   if (layout.type === 'failed') values['reason'] = reasonNames.get(values['reason'] as number);
   const frame = values as unknown as Frame;
   return at === bytes.byteLength && isValid(frame) ? frame : describeMalformed(layout.type, bytes);
+}
+
+function decodeInteger(bytes: Uint8Array, at: number, byteCount: number): number {
+  let value = 0;
+  for (let index = 0; index < byteCount; index += 1) value = value * 256 + bytes[at + index]!;
+  return value;
+}
+
+function decodeRest(kind: 'text' | 'bytes' | 'frame', rest: Uint8Array): unknown {
+  if (kind === 'text') return utf8Decoder.decode(rest.subarray(0, MESSAGE_BYTES_MAX));
+  return kind === 'bytes' ? rest : decodeFinalFrame(rest);
 }
 
 function describeMalformed(type: FrameType, bytes: Uint8Array): string {

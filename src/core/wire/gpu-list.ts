@@ -48,7 +48,10 @@ export function decodeGpus(bytes: Uint8Array): Gpu[] | undefined {
   const reader = createReader(bytes);
   const gpus: Gpu[] = [];
   while (reader.hasMore() && gpus.length < GPUS_MAX) {
-    const [index, kind, state, busy] = [reader.u8(), reader.u8(), reader.u8(), reader.u8()];
+    const index = reader.u8();
+    const kind = reader.u8();
+    const state = reader.u8();
+    const busy = reader.u8();
     gpus.push({
       index,
       kind: kind === 1 ? 'amd' : 'nvidia',
@@ -75,5 +78,6 @@ export function writeShortText(writer: ByteWriter, text: string): void {
 
 /** Reads and sanitizes a text that `writeShortText` wrote. */
 export function readShortText(reader: ByteReader): string {
-  return cleanText(new TextDecoder().decode(reader.bytes(reader.u8())), TEXT_BYTES_MAX);
+  const length = reader.u8();
+  return cleanText(new TextDecoder().decode(reader.bytes(length)), TEXT_BYTES_MAX);
 }

@@ -108,6 +108,7 @@ export function toResult({
   message,
 }: Pick<ReportFields, 'waitStatus' | 'outcomeKind' | 'message'>): AttemptResult | undefined {
   if (waitStatus === undefined) return undefined;
+  // These are WTERMSIG and WEXITSTATUS of waitpid(2).
   const signal = waitStatus & 0x7f;
   const status = waitStatus >> 8;
   if (signal !== 0) return { kind: 'killed', status: 128 + signal };

@@ -109,7 +109,7 @@ export const envelopeSchema = v.object({
   caller: v.optional(caller),
 });
 
-/** Validates a `JobRequest`. */
+/** Validates a `JobServiceRequest`. */
 export const requestSchema = v.variant('op', [
   /** Adds a job, and responds with its ID. */
   v.object({ op: v.literal('submit'), caller, submission: submissionSchema, launch: launchSchema }),

@@ -101,7 +101,10 @@ function bodyLength(body: PacketBody): number {
 }
 
 function writeBody(bytes: Uint8Array, at: number, body: PacketBody): void {
-  if ('encoded' in body) return bytes.set(body.encoded, at);
+  if ('encoded' in body) {
+    bytes.set(body.encoded, at);
+    return;
+  }
   switch (body.type) {
     case 'state':
       writeU16(bytes, at, clampToU16(body.liveJobs));
@@ -146,18 +149,8 @@ function writeBody(bytes: Uint8Array, at: number, body: PacketBody): void {
 /** The caller checks the length afterward. Bytes past the end read as zeros. */
 function readBody(type: number, bytes: Uint8Array, at: number): PacketBody | undefined {
   switch (type) {
-    case packetTypes.state: {
-      const reports = readReports(bytes, at + fixedBodyBytes.state, 1, 1 + RELAYED_REPORTS_MAX);
-      if (!reports) return undefined;
-      return {
-        type: 'state',
-        liveJobs: readU16(bytes, at),
-        jobsHash: readU16(bytes, at + 2),
-        reservedCpus: readU16(bytes, at + 7) / 8,
-        version: (readU16(bytes, at + 4) << 8) | bytes[at + 6]!,
-        reports,
-      };
-    }
+    case packetTypes.state:
+      return readState(bytes, at);
     case packetTypes.probe:
       return { type: 'probe', nonce: readU32(bytes, at) };
     case packetTypes.reply: {
@@ -172,13 +165,8 @@ function readBody(type: number, bytes: Uint8Array, at: number): PacketBody | und
       return { type: 'release', job: readU32(bytes, at) };
     case packetTypes.hello:
       return { type: 'hello', nonce: readU32(bytes, at), page: readU16(bytes, at + 4) };
-    case packetTypes.welcome: {
-      const reports = readReports(bytes, at + fixedBodyBytes.welcome, 0, WELCOME_REPORTS_MAX);
-      const pages = readU16(bytes, at + 6);
-      if (!reports || pages > PAGES_MAX) return undefined;
-      const nonce = readU32(bytes, at);
-      return { type: 'welcome', nonce, page: readU16(bytes, at + 4), pages, reports };
-    }
+    case packetTypes.welcome:
+      return readWelcome(bytes, at);
     case packetTypes.gpus:
       return { type: 'gpus', encoded: bytes.subarray(at) };
     case packetTypes.foreign:
@@ -190,6 +178,19 @@ function readBody(type: number, bytes: Uint8Array, at: number): PacketBody | und
     default:
       return undefined;
   }
+}
+
+function readState(bytes: Uint8Array, at: number): PacketBody | undefined {
+  const reports = readReports(bytes, at + fixedBodyBytes.state, 1, 1 + RELAYED_REPORTS_MAX);
+  if (!reports) return undefined;
+  return {
+    type: 'state',
+    liveJobs: readU16(bytes, at),
+    jobsHash: readU16(bytes, at + 2),
+    reservedCpus: readU16(bytes, at + 7) / 8,
+    version: (readU16(bytes, at + 4) << 8) | bytes[at + 6]!,
+    reports,
+  };
 }
 
 function readReserve(bytes: Uint8Array, at: number): PacketBody {
@@ -204,6 +205,14 @@ function readReserve(bytes: Uint8Array, at: number): PacketBody {
     ...(lockId !== 0 && { lockId }),
     ...((flags & STARTED) !== 0 && { isStarted: true }),
   };
+}
+
+function readWelcome(bytes: Uint8Array, at: number): PacketBody | undefined {
+  const reports = readReports(bytes, at + fixedBodyBytes.welcome, 0, WELCOME_REPORTS_MAX);
+  const pages = readU16(bytes, at + 6);
+  if (!reports || pages > PAGES_MAX) return undefined;
+  const nonce = readU32(bytes, at);
+  return { type: 'welcome', nonce, page: readU16(bytes, at + 4), pages, reports };
 }
 
 /** Returns the bytes from `at` onward if they hold a whole number of reports within the limits. */

@@ -26,7 +26,7 @@
  */
 import { type GrantedGpu, MEBIBYTE } from '../gpus.ts';
 import { HELD_SCALE, type PendingRequest } from './resource-request.ts';
-import { createReader, createWriter } from './bytes.ts';
+import { type ByteReader, createReader, createWriter } from './bytes.ts';
 import { MILLICPUS_PER_CPU, toMillicpus } from './constraints.ts';
 import { decodeMemory, encodeMemory, LOAD_REPORT_BYTES } from './load-report.ts';
 
@@ -68,23 +68,32 @@ export function decodePendingRequests(bytes: Uint8Array): PendingRequest[] | und
   const count = bytes.byteLength / PENDING_REQUEST_BYTES;
   if (!Number.isInteger(count) || count > PENDING_REQUESTS_MAX) return undefined;
   const reader = createReader(bytes);
-  return Array.from({ length: count }, () => {
-    const [job, waitedMs] = [reader.u32(), reader.u32()];
-    const [cpus, memoryBytes] = [reader.u32() / MILLICPUS_PER_CPU, decodeMemory(reader.u16())];
-    const [gpus, flags, gpuMemoryBytes] = [reader.u8(), reader.u8(), decodeMemory(reader.u16())];
-    const resources = {
-      cpus,
-      memoryBytes,
-      gpus,
-      gpuMemoryBytes,
-      ...((flags & SKIPS_CPU_WAIT) !== 0 && { skipsCpuWait: true as const }),
-      ...((flags & FRACTIONAL) !== 0 && { isFractional: true as const }),
-      ...((flags & EXCLUSIVE) !== 0 && { isExclusive: true as const }),
-    };
-    const [account, held] = [reader.u32(), reader.u32() / HELD_SCALE];
-    const hasClaim = (flags & CLAIM) !== 0;
-    return { job, resources, waitedMs, hasClaim, account, held, accountWaitedMs: reader.u32() };
-  });
+  return Array.from({ length: count }, () => readPendingRequest(reader));
+}
+
+function readPendingRequest(reader: ByteReader): PendingRequest {
+  const job = reader.u32();
+  const waitedMs = reader.u32();
+  const cpus = reader.u32() / MILLICPUS_PER_CPU;
+  const memoryBytes = decodeMemory(reader.u16());
+  const gpus = reader.u8();
+  const flags = reader.u8();
+  const gpuMemoryBytes = decodeMemory(reader.u16());
+  const account = reader.u32();
+  const held = reader.u32() / HELD_SCALE;
+  const accountWaitedMs = reader.u32();
+
+  const resources = {
+    cpus,
+    memoryBytes,
+    gpus,
+    gpuMemoryBytes,
+    ...((flags & SKIPS_CPU_WAIT) !== 0 && { skipsCpuWait: true as const }),
+    ...((flags & FRACTIONAL) !== 0 && { isFractional: true as const }),
+    ...((flags & EXCLUSIVE) !== 0 && { isExclusive: true as const }),
+  };
+  const hasClaim = (flags & CLAIM) !== 0;
+  return { job, resources, waitedMs, hasClaim, account, held, accountWaitedMs };
 }
 
 interface OfferBody {
@@ -127,9 +136,11 @@ export function decodeOffer(bytes: Uint8Array): OfferBody | undefined {
   const report = reader.bytes(LOAD_REPORT_BYTES);
   const gpus: GrantedGpu[] = [];
   while (reader.hasMore()) {
-    const [index, kind] = [reader.u8(), reader.u8() === 1 ? 'amd' : 'nvidia'] as const;
+    const index = reader.u8();
+    const kind = reader.u8() === 1 ? 'amd' : 'nvidia';
     const share = { bytes: reader.u32() * MEBIBYTE, capacityBytes: reader.u32() * MEBIBYTE };
-    const id = new TextDecoder().decode(reader.bytes(reader.u8()));
+    const idLength = reader.u8();
+    const id = new TextDecoder().decode(reader.bytes(idLength));
     gpus.push({ index, kind, id, ...(share.bytes > 0 && { share }) });
   }
   // The ID becomes part of a lock name and is passed to other programs.

@@ -187,15 +187,18 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
   if (!fields.ok) return fields;
   const { command, millicpus, gpus, gpuMemoryBytes, waitMs, parent } = fields.value;
   if (command === undefined) return { ok: false, reason: 'a request without a command' };
+
   const hasCpuRequest = millicpus !== undefined;
   const cpus = hasCpuRequest ? millicpus / MILLICPUS_PER_CPU : 1;
   const wait =
     waitMs === undefined ? undefined : toQueueOptions(gpus, gpuMemoryBytes, waitMs, hasCpuRequest);
+
   const paths = fields.value.paths.map(decodePath);
   const descriptors = fields.value.descriptors.map(decodeDescriptor);
   if (!paths.every((each) => each.ok) || !descriptors.every((each) => each.ok)) {
     return { ok: false, reason: 'a truncated path or descriptor' };
   }
+
   return {
     ok: true,
     // V8 takes longer to copy this many properties than to decode them.

@@ -71,6 +71,7 @@ export function isLarge({ cpus, memoryBytes, gpus, isExclusive }: ResourceReques
  * has its own. The children that are larger than their parents share one for each depth of nesting.
  */
 export function getLender({ cpus, wait }: JobConstraints): string | undefined {
-  const parent = wait?.skipsCpuWait && wait.parent;
-  return parent && (cpus <= parent.cpus ? parent.id : `depth ${parent.depth}`);
+  if (!wait?.skipsCpuWait || !wait.parent) return undefined;
+  const { parent } = wait;
+  return cpus <= parent.cpus ? parent.id : `depth ${parent.depth}`;
 }
