@@ -2,6 +2,11 @@
 import { parseClusterFile } from './cluster-file.ts';
 import type { ClusterNode } from './cluster.ts';
 
+/** Matches where a line's attributes end: before its comment and any trailing blanks. */
+const attributesEnd = /\s*(?:#|$)/;
+/** Matches a `cpus=` attribute outside a comment, and captures what precedes it. */
+const cpusAttribute = /^([^#]*?)\s+cpus=[^\s#]*/;
+
 /** A node to add to the cluster file. */
 export interface NewNode {
   readonly name: string;
@@ -35,9 +40,14 @@ function addMissingAddress(text: string, nodes: readonly NewNode[]): string {
   const [onlyNode, ...others] = parseNodes(text);
   const { name, address } = nodes.find((node) => node.name === onlyNode?.name) ?? {};
   if (others.length > 0 || onlyNode?.address !== undefined || address === undefined) return text;
-  const withAddress = (line: string): string =>
-    nameInLine(line) === name ? line.replace(/\s*(?:#|$)/, ` address=${address}$&`) : line;
-  return text.split('\n').map(withAddress).join('\n');
+  return editNodeLine(text, name!, (line) => line.replace(attributesEnd, ` address=${address}$&`));
+}
+
+function editNodeLine(text: string, name: string, edit: (line: string) => string): string {
+  return text
+    .split('\n')
+    .map((line) => (nameInLine(line) === name ? edit(line) : line))
+    .join('\n');
 }
 
 /** Returns the first word of a line, which is '' for a comment. */
@@ -53,12 +63,9 @@ export function removeNodes(text: string, names: readonly string[]): string {
 
 /** Returns a cluster file in which the named node has `cpus=0`. */
 export function makeSubmitOnly(text: string, name: string): string {
-  const edit = (line: string): string =>
-    line.replace(/^([^#]*?)\s+cpus=[^\s#]*/, '$1').replace(/\s*(?:#|$)/, ' cpus=0$&');
-  return text
-    .split('\n')
-    .map((line) => (nameInLine(line) === name ? edit(line) : line))
-    .join('\n');
+  return editNodeLine(text, name, (line) =>
+    line.replace(cpusAttribute, '$1').replace(attributesEnd, ' cpus=0$&'),
+  );
 }
 
 /**
@@ -76,7 +83,8 @@ export function mergeClusterFile(
     .trimEnd()
     .split('\n')
     .map((line) => (kept.includes(line) ? line : (keptByName.get(nameInLine(line)) ?? line)));
-  return `${[...lines, ...listLinesExcept(kept.join('\n'), lines)].join('\n')}\n`;
+  const added = listLinesExcept(kept.join('\n'), lines);
+  return `${[...lines, ...added].join('\n')}\n`;
 }
 
 /** Returns the nonblank lines of `text` that are not among `known`, ignoring trailing blanks. */

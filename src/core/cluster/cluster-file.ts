@@ -40,6 +40,7 @@ export function parseClusterFile(text: string): Result<ClusterFile> {
       broadcast = fields[0].slice(BROADCAST_PREFIX.length);
       continue;
     }
+
     const node = parseNode(fields);
     if (typeof node === 'string') return fail(node);
     const nodeAddresses = addressesOf(node);
@@ -47,6 +48,7 @@ export function parseClusterFile(text: string): Result<ClusterFile> {
     const other = entriesById.get(node.id) ?? entriesByAddress.get(duplicateAddress ?? '');
     if (other) return fail(describeConflict(node, other, duplicateAddress));
     if (entriesById.size === CLUSTER_NODES_MAX) return fail(`more than ${CLUSTER_NODES_MAX} nodes`);
+
     const entry = { node, line };
     entriesById.set(node.id, entry);
     for (const address of nodeAddresses) entriesByAddress.set(address, entry);
@@ -85,8 +87,10 @@ function parseNode(fields: readonly string[]): ClusterNode | string {
   if (!isNodeName(name)) {
     return `node name '${name}': expected letters, digits, '.', '-', '_' or ':', and no leading '-'`;
   }
+
   const firstAttributeIndex = fields.findIndex((field, index) => index > 0 && field.includes('='));
-  const weights = fields.slice(1, firstAttributeIndex < 0 ? undefined : firstAttributeIndex);
+  const weightsEnd = firstAttributeIndex < 0 ? fields.length : firstAttributeIndex;
+  const weights = fields.slice(1, weightsEnd);
   if (weights.length > 2) {
     return `'${weights[2]}': expected at most two weights, then key=value attributes`;
   }
@@ -95,17 +99,25 @@ function parseNode(fields: readonly string[]): ClusterNode | string {
     return `weight '${invalid}': expected a number above 0, as in 'node 2.0 1.0'`;
   }
   const [loadWeight = 1, memoryWeight = 1] = weights.map(Number);
-  let node = { ...defaultNode(name), loadWeight, memoryWeight };
+
+  const attributes = parseAttributes(fields.slice(weightsEnd));
+  if (typeof attributes === 'string') return attributes;
+  return { ...defaultNode(name), loadWeight, memoryWeight, ...attributes };
+}
+
+/** Parses `key=value` fields. Returns their combined settings, or an error message. */
+function parseAttributes(fields: readonly string[]): Attribute | string {
+  const attributes: Attribute = {};
   const keys = new Set<string>();
-  for (const field of firstAttributeIndex < 0 ? [] : fields.slice(firstAttributeIndex)) {
+  for (const field of fields) {
     const attribute = parseAttribute(field);
     if (typeof attribute === 'string') return attribute;
     const key = field.slice(0, field.indexOf('='));
     if (keys.has(key)) return `'${field}': ${key} is set twice`;
     keys.add(key);
-    node = { ...node, ...attribute };
+    Object.assign(attributes, attribute);
   }
-  return node;
+  return attributes;
 }
 
 type Attribute = Partial<ClusterNode>;
@@ -124,43 +136,49 @@ function isPositiveNumber(text: string): boolean {
 
 interface AttributeDefinition {
   readonly expected: string;
-  /** Returns false if the value is invalid. */
-  parse(text: string): Attribute | false;
+  isValid(text: string): boolean;
+  /** Converts a valid value. */
+  parse(text: string): Attribute;
 }
 
 const attributeDefinitions: Readonly<Record<string, AttributeDefinition>> = {
   address: {
     expected: 'an IPv4 or IPv6 address, or several separated by commas',
+    isValid: (text) => text.split(',').every(isAddress),
     parse(text) {
       const [address = '', ...otherAddresses] = text.split(',');
-      if (![address, ...otherAddresses].every(isAddress)) return false;
       return otherAddresses.length > 0 ? { address, otherAddresses } : { address };
     },
   },
   ssh: {
     expected: "an ssh destination that does not start with '-'",
-    parse: (destination) => /^[^-]/.test(destination) && { destination },
+    isValid: (text) => text !== '' && !text.startsWith('-'),
+    parse: (destination) => ({ destination }),
   },
   cpus: {
     expected: 'a number above 0, or 0 for a submit-only node',
-    parse: (text) =>
-      text === '0' ? { isSubmitOnly: true } : isPositiveNumber(text) && { cpus: Number(text) },
+    isValid: (text) => text === '0' || isPositiveNumber(text),
+    parse: (text) => (text === '0' ? { isSubmitOnly: true } : { cpus: Number(text) }),
   },
   speed: {
     expected: 'a number above 0',
-    parse: (text) => isPositiveNumber(text) && { speed: Number(text) },
+    isValid: isPositiveNumber,
+    parse: (text) => ({ speed: Number(text) }),
   },
   tags: {
     expected: 'tags separated by commas',
-    parse: (text) => text !== '' && { tags: text.split(',') },
+    isValid: (text) => text !== '',
+    parse: (text) => ({ tags: text.split(',') }),
   },
   nice: {
     expected: 'an integer from 0 to 19',
-    parse: (text) => /^1?\d$/.test(text) && { nice: Number(text) },
+    isValid: (text) => /^1?\d$/.test(text),
+    parse: (text) => ({ nice: Number(text) }),
   },
   pool: {
     expected: 'at most 32 letters, digits, dots, hyphens and underscores',
-    parse: (pool) => /^[\w.-]{1,32}$/.test(pool) && { pool },
+    isValid: (text) => /^[\w.-]{1,32}$/.test(text),
+    parse: (pool) => ({ pool }),
   },
 };
 
@@ -172,9 +190,12 @@ function parseAttribute(field: string): Attribute | string {
   if (separator < 0) return `'${field}' after the attributes: expected key=value`;
   const key = field.slice(0, separator);
   const value = field.slice(separator + 1);
-  const definition = attributeKeys.includes(key) && attributeDefinitions[key];
-  if (!definition) return `attribute '${key}': expected one of ${attributeKeys.join(', ')}`;
-  return definition.parse(value) || `${key} '${value}': expected ${definition.expected}`;
+  if (!attributeKeys.includes(key)) {
+    return `attribute '${key}': expected one of ${attributeKeys.join(', ')}`;
+  }
+  const definition = attributeDefinitions[key]!;
+  if (!definition.isValid(value)) return `${key} '${value}': expected ${definition.expected}`;
+  return definition.parse(value);
 }
 
 /**

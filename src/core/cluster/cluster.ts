@@ -87,14 +87,17 @@ export function rosterOf({ self, peers, roster }: Cluster): Roster {
   return roster ?? createRoster([self, ...peers]);
 }
 
+const FNV_OFFSET_BASIS = 0x811c9dc5;
+const FNV_PRIME = 0x01000193;
+
 /**
  * Returns a node's ID: the 32-bit FNV-1a hash of its name in UTF-8. Never returns 0, which means
  * "no node".
  */
 export function nodeId(name: string): number {
-  let hash = 0x811c9dc5;
+  let hash = FNV_OFFSET_BASIS;
   for (const byte of new TextEncoder().encode(name)) {
-    hash = Math.imul(hash ^ byte, 0x01000193);
+    hash = Math.imul(hash ^ byte, FNV_PRIME);
   }
   return hash >>> 0 || 1;
 }

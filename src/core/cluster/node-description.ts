@@ -31,7 +31,9 @@ export function parseNodeDescription(description: string, source: string): Clust
     .split(' ')
     .filter((field) => !field.includes('=') || attributeKeys.includes(field.split('=')[0]!));
   const parsed = parseClusterFile(knownFields.join(' '));
-  const [node] = parsed.ok ? parsed.value.nodes : [];
+  if (!parsed.ok) return undefined;
+
+  const [node] = parsed.value.nodes;
   if (!node || !addressesOf(node).includes(source)) return undefined;
   const otherAddresses = addressesOf(node).filter((address) => address !== source);
   return { ...node, address: source, otherAddresses, destination: source };

@@ -8,6 +8,7 @@ import type { Request } from '../wire/request.ts';
 
 /** The highest descriptor that every shell can redirect. Leaked descriptors are usually above it. */
 const SHELL_DESCRIPTOR_MAX = 9;
+/** Captures N in `/dev/fd/N` or `/proc/self/fd/N`, also after `--option=`. */
 const descriptorPath = /^(?:--[^=]*=)?\/(?:dev|proc\/self)\/fd\/(\d+)/;
 
 /** Returns the names of the descriptors that the command needs and no runner can provide. */

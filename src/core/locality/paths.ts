@@ -1,4 +1,5 @@
 /** Selects those of a command's paths that dsh cannot forward: named pipes, and files in /run or /dev/shm. */
+import { MEDIA_DIRECTORY } from '../system-directories.ts';
 import { type PathFacts, pathSources } from '../wire/command-facts.ts';
 import type { Request } from '../wire/request.ts';
 
@@ -12,7 +13,9 @@ export function findRuntimeFiles({ paths, directory }: Request): string[] {
     if (source === pathSources.program) return isInRunOrDevShm(target) ? target : [];
     if (source !== pathSources.argument || entry === '' || isSocketAddress(path)) return [];
     // The working directory has its own rule. A bare `run` is a subcommand, even in `/`.
-    return !text.startsWith('/') && (isInRunOrDevShm(directory) || text === 'run') ? [] : entry;
+    const isRelative = !text.startsWith('/');
+    if (isRelative && (isInRunOrDevShm(directory) || text === 'run')) return [];
+    return entry;
   });
 }
 
@@ -34,7 +37,12 @@ export function hasPipeWord({ paths }: Request): boolean {
  * forwarded, so it does not count.
  */
 export function isInRunOrDevShm(path: string): boolean {
-  return /^\/(?:run(?!\/media(?:\/|$))|dev\/shm)(?:\/|$)/.test(path);
+  if (isWithin(path, MEDIA_DIRECTORY)) return false;
+  return isWithin(path, '/run') || isWithin(path, '/dev/shm');
+}
+
+function isWithin(path: string, directory: string): boolean {
+  return path === directory || path.startsWith(`${directory}/`);
 }
 
 /** Connections to sockets are forwarded, and database clients take the socket's directory. */
@@ -46,5 +54,5 @@ function isSocketAddress({ target, isSocket, hasDatabaseSocket }: PathFacts): bo
 
 /** A pipe in /proc is a descriptor, such as /dev/fd/63, and is relayed. */
 function isNamedPipe({ isPipe, target }: PathFacts): boolean {
-  return isPipe && !/^\/proc(?:\/|$)/.test(target);
+  return isPipe && !isWithin(target, '/proc');
 }

@@ -15,7 +15,9 @@ export interface Recipe {
   readonly directory: string;
 }
 
+/** Captures the value of a `DSH_LOCAL=` that starts a shell word. */
 const localAssignment = /(?<![^\s;|&(){}<>'"`\\])DSH_LOCAL=([^\s;]*)/g;
+const quotedValue = /^(["'])(.*)\1$/;
 /** The options of GCC, Clang, rustc, nvcc and icc. */
 const nativeOption = /(?:arch|tune|cpu|fpu)=native|-xHost/;
 const backgroundOperator = /[^&|<>\\]&(?:[ \t\n)]|$)/;
@@ -36,7 +38,7 @@ export function withoutMacros(words: readonly Word[]): Word[] {
 /** Returns whether DSH_LOCAL is on. Only the shell can evaluate `$X`, so all but a literal "off" counts. */
 export function requestsLocalNode({ argv, environment }: Recipe): boolean {
   const assigned = [...argv.join(' ').matchAll(localAssignment)].map(([, value]) =>
-    value!.replace(/^(["'])(.*)\1$/, '$2'),
+    value!.replace(quotedValue, '$2'),
   );
   const values = [findVariable(environment, 'DSH_LOCAL') ?? '', ...assigned];
   return values.some((value) => parseBoolean(value) !== false);
@@ -44,7 +46,7 @@ export function requestsLocalNode({ argv, environment }: Recipe): boolean {
 
 /** Returns whether the command runs under fakeroot, or starts a program such as sudo. */
 export function needsPrivileges({ environment, words }: Recipe): boolean {
-  const isUnderFakeroot = !!findVariable(environment, 'FAKEROOTKEY');
+  const isUnderFakeroot = Boolean(findVariable(environment, 'FAKEROOTKEY'));
   return isUnderFakeroot || words.some(({ role }) => role === wordRoles.isolator);
 }
 
@@ -70,13 +72,14 @@ export function usesNodeLocalPath({ words }: Recipe): boolean {
  */
 export function writesSystemDirectory({ words, directory }: Recipe): boolean {
   let program = '';
-  return words.some((word, index) => {
+  for (const [index, word] of words.entries()) {
     if (word.role === wordRoles.program) program = word.text;
     const path = getPath(word);
-    if (!systemPath.test(path) || path.startsWith(directory)) return false;
+    if (!systemPath.test(path) || path.startsWith(directory)) continue;
     if (word.role === wordRoles.redirected || words[index - 1]?.text === '-o') return true;
-    return word.role === wordRoles.argument && writingProgram.test(program);
-  });
+    if (word.role === wordRoles.argument && writingProgram.test(program)) return true;
+  }
+  return false;
 }
 
 /** Returns whether a word names the loopback host, rather than a file such as localhost.c. */

@@ -196,12 +196,15 @@ function parseCpuMax(text: string | undefined): number {
   return quotaToCpus(quota, period);
 }
 
+const DEFAULT_PERIOD_US = 100_000;
+
 /**
  * Converts a quota to a number of CPUs, or to Infinity if the quota is unlimited (`max` in v2, -1
- * in v1). The default period is 100 ms.
+ * in v1).
  */
 function quotaToCpus(quotaUs: string | undefined, periodUs: string | undefined): number {
-  const [quota, period = 100_000] = [parseNumber(quotaUs?.trim()), parseNumber(periodUs?.trim())];
+  const quota = parseNumber(quotaUs?.trim());
+  const period = parseNumber(periodUs?.trim()) ?? DEFAULT_PERIOD_US;
   return quota && period ? quota / period : Infinity;
 }
 

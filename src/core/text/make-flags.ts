@@ -1,8 +1,12 @@
 /** Removes the references to local pipes and files from the flags of `make`. */
 
-/** Cargo uses the last one to describe its jobserver to build scripts, which pass it on to `make`. */
+/**
+ * Captures `NAME=`, the options, and the variable definitions from `--` on. Cargo uses
+ * CARGO_MAKEFLAGS to describe its jobserver to build scripts, which pass it on to `make`.
+ */
 const flagsVariable = /^((?:MAKEFLAGS|MFLAGS|CARGO_MAKEFLAGS)=)(.*?)((?:(?<=FLAGS=)| )-- .*)?$/s;
 const jobserverOption = /(?:^| )--jobserver-(?:fds|auth)(?:=[^ ]*)?(?= |$)/g;
+const unlimitedJobsOption = /(?:^| )-j(?= |$)/;
 const mutexOption = /(?:^| )--sync-mutex(?:=[^ ]*)?(?= |$)/g;
 
 /**
@@ -17,6 +21,6 @@ export function withoutJobserver(entry: string): string | undefined {
   const [, prefix, options = '', definitions = ''] = flagsVariable.exec(entry) ?? [];
   if (prefix === undefined) return undefined;
   const others = options.replace(jobserverOption, '');
-  const limited = others === options ? others : others.replace(/(?:^| )-j(?= |$)/, '');
+  const limited = others === options ? others : others.replace(unlimitedJobsOption, '');
   return `${prefix}${limited.replace(mutexOption, '')}${definitions}`;
 }

@@ -34,7 +34,8 @@ function editDistance(input: string, name: string, maxEdits: number): number {
   for (let row = 1; row <= input.length; row += 1) {
     const currentRow = [row];
     for (let column = 1; column <= name.length; column += 1) {
-      const [letter, expected] = [input[row - 1], name[column - 1]];
+      const letter = input[row - 1];
+      const expected = name[column - 1];
       const isSwapped = letter === name[column - 2] && expected === input[row - 2];
       currentRow[column] = Math.min(
         previousRow[column]! + 1,
@@ -44,7 +45,8 @@ function editDistance(input: string, name: string, maxEdits: number): number {
       );
     }
     if (Math.min(...currentRow) > maxEdits) return Infinity;
-    [twoRowsBack, previousRow] = [previousRow, currentRow];
+    twoRowsBack = previousRow;
+    previousRow = currentRow;
   }
   return previousRow[name.length]!;
 }

@@ -40,6 +40,8 @@ export function describeSkew(skewMs: number): string {
   return `${formatDuration(Math.abs(skewMs))} ${skewMs > 0 ? 'ahead of' : 'behind'}`;
 }
 
+/** Captures a decimal number and its unit, if any. */
+const durationPart = /(\d+\.?\d*|\.\d+)(ms|[smhd]?)/gy;
 const unitMs = { '': 1000, ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 /** The longest time that a 32-bit timer can wait: 24.8 days. */
 export const DURATION_MS_MAX = 2 ** 31 - 1;
@@ -49,15 +51,15 @@ export const DURATION_MS_MAX = 2 ** 31 - 1;
  * `1h30m` as `formatDuration` prints them. Returns undefined for any other text.
  */
 export function parseDurationMs(text: string): number | undefined {
-  const parts = [...text.matchAll(/(\d+\.?\d*|\.\d+)(ms|[smhd]?)/gy)];
+  const parts = [...text.matchAll(durationPart)];
   const isFullMatch = text !== '' && parts.map(([part]) => part).join('') === text;
-  if (!isFullMatch || (parts.length > 1 && parts.some(([, , unit]) => unit === ''))) {
-    return undefined;
+  const lacksUnit = parts.length > 1 && parts.some(([, , unit]) => unit === '');
+  if (!isFullMatch || lacksUnit) return undefined;
+
+  let ms = 0;
+  for (const [, count, unit] of parts) {
+    ms += Math.ceil(Number(count) * unitMs[unit as keyof typeof unitMs]);
   }
-  const ms = parts.reduce(
-    (sum, [, count, unit]) => sum + Math.ceil(Number(count) * unitMs[unit as 's']),
-    0,
-  );
   return ms <= DURATION_MS_MAX ? ms : undefined;
 }
 
@@ -67,15 +69,18 @@ export function parseDurationMs(text: string): number | undefined {
  */
 export const SIZE_BYTES_MIN = 2 ** 20;
 
+/** Captures a decimal number and the first letter of its unit, if any. */
+const sizePattern = /^([0-9]+\.?[0-9]*|\.[0-9]+)(?:([kmgt])(?:i?b)?)?$/;
+
 /**
  * Parses a size such as `512M`, `1.5G` or `8GiB` into bytes, rounding up. Units are powers of 1024
  * and case-insensitive. Returns undefined for any other text, and for a nonzero size below 1 MiB.
  */
 export function parseSizeBytes(text: string): number | undefined {
-  const match = /^([0-9]+\.?[0-9]*|\.[0-9]+)(?:([kmgt])(?:i?b)?)?$/.exec(text.toLowerCase());
-  if (!match) return undefined;
-  const exponent = match[2] === undefined ? 0 : 1 + 'kmgt'.indexOf(match[2]);
-  const bytes = Math.ceil(Number(match[1]) * 1024 ** exponent);
+  const [, count, unit] = sizePattern.exec(text.toLowerCase()) ?? [];
+  if (count === undefined) return undefined;
+  const exponent = unit === undefined ? 0 : 1 + 'kmgt'.indexOf(unit);
+  const bytes = Math.ceil(Number(count) * 1024 ** exponent);
   const isPlausible = bytes === 0 || bytes >= SIZE_BYTES_MIN;
   return isPlausible && Number.isSafeInteger(bytes) ? bytes : undefined;
 }

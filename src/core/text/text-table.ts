@@ -54,6 +54,7 @@ export function formatTable<Row>(
   const body = rows.map((row, index) =>
     visible.map(({ cells, color }) => paintCell(output, color?.(row), cells[index + 1]!)),
   );
+
   const text = table([visible.map(({ cells }) => cells[0]), ...body], {
     columns: visible.map(({ isNumber }) => ({ alignment: isNumber ? 'right' : 'left' })),
     columnDefault: { paddingLeft: 0, paddingRight: GAP_WIDTH },
@@ -87,6 +88,7 @@ function fitColumns<Column extends FilledColumn>(
     if (highestPriority === 0) break;
     columns = columns.filter(({ column }) => column.dropPriority !== highestPriority);
   }
+
   const leading = columns.map(({ column }) => column);
   const last = leading.pop()!;
   // `table` cannot draw a column of width 0.
