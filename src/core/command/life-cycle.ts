@@ -75,7 +75,8 @@ function abort(transition: Transition, { name }: Phase, frame?: FinalFrame): Pha
   const isCanceled = name === 'running' || name === 'disconnected' || observed.isDrainingSockets;
   effects.push({ type: 'release-slot' });
   effects.push({ type: 'release', outcome: isCanceled ? 'canceled' : undefined });
-  return frame ? finish(transition, frame) : { name: 'finished' };
+  if (frame) return finish(transition, frame);
+  return { name: 'finished' };
 }
 
 function stepFinished(transition: Transition, phase: Phase, event: CommandEvent): Phase {
@@ -126,5 +127,6 @@ function isCancelable({ history, observed }: Transition, phase: Phase): boolean 
     return history.failedStarts > 0 || history.lostRuns.length > 0;
   }
   if (phase.name !== 'stopping') return false;
-  return phase.awaits === 'close' ? observed.isDrainingSockets === true : 'reason' in phase.cause;
+  if (phase.awaits === 'close') return observed.isDrainingSockets === true;
+  return 'reason' in phase.cause;
 }

@@ -67,7 +67,7 @@ function accept(transition: Transition, placement: ChosenNode): Phase {
 /** When no node is left, falls back to the local node if the request allows that, or else fails. */
 function failOrFallBack(transition: Transition, reason: string): Phase {
   const { options, history, effects } = transition;
-  const { failure = { type: 'failed', reason: 'no-node', message: reason } } = history;
+  const failure = history.failure ?? { type: 'failed', reason: 'no-node', message: reason };
   effects.push({ type: 'log', level: 'warn', message: `no node is left: ${reason}` });
   if (!options.allowsLocalFallback) {
     const suffix = failure.type === 'lost' ? `; it was not rerun: ${reason}` : '';

@@ -33,12 +33,14 @@ export function handleLoss(transition: Transition, lost: LostRun): Phase {
   const message = `no outcome from ${run.placement.node}: ${cause.kind}`;
   effects.push({ type: 'log', level: 'warn', message });
   effects.push({ type: 'release', outcome: needsLocal ? 'canceled' : 'lost' });
+
   if (options.isWarmUp) return giveUp(transition, lost);
   if (needsLocal) {
     effects.push({ type: 'reply', frame: { type: 'needs-local' } });
   } else if (run.isLast || history.lostRuns.length >= options.retries) {
     return giveUp(transition, lost);
   }
+
   const obstacle = findObstacle(transition, lost);
   if (obstacle !== undefined) return giveUp(transition, lost, obstacle);
   if (!options.isRecipe) return retry(transition, lost);
@@ -72,6 +74,7 @@ export function retry(transition: Transition, lost: LostRun): Phase {
   history.failure = toLostFrame(lost);
   history.lostRuns = [...history.lostRuns, run];
   effects.push({ type: 'log', level: 'info', message: `retry ${history.lostRuns.length}` });
+
   if (cause.kind === 'needs-local') {
     const caveat = observed.sideEffect
       ? `, although ${sideEffectClauses[observed.sideEffect]}`
@@ -82,6 +85,7 @@ export function retry(transition: Transition, lost: LostRun): Phase {
     }
     return startLocally(transition);
   }
+
   show(transition, 'notice', `${summary}; retrying the command`);
   const lostNodes = history.lostRuns.map(({ placement }) => placement.node);
   effects.push({ type: 'requeue', lostNodes });

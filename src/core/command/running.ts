@@ -6,16 +6,20 @@ import { handleFailedStart } from './starting.ts';
 import { fence, findLocalNeed, stop } from './stopping.ts';
 import type { CommandEvent, Transition } from './transition.ts';
 
+const SIGHUP = 1;
+const SIGINT = 2;
+const SIGQUIT = 3;
+
 /**
  * How long each signal that asks for termination waits for the node to show that it is reachable.
  * The first two come from the keyboard, and must return the prompt within 2 s. The others wait
  * longer, so that a brief stall does not cost a job its chance to checkpoint.
  */
 const signalTimeoutsMs = new Map([
-  [2, 1300], // SIGINT
-  [3, 1300], // SIGQUIT
+  [SIGINT, 1300],
+  [SIGQUIT, 1300],
   [SIGTERM, 5000],
-  [1, 5000], // SIGHUP
+  [SIGHUP, 5000],
   [CANCEL_SIGNAL, 5000],
 ]);
 

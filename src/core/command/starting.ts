@@ -31,6 +31,7 @@ export function handleFailedStart(
   effects.push({ type: 'log', level: 'warn', message: `did not start on ${node}: ${kind}` });
   effects.push({ type: 'release', outcome: kind === 'unreachable' ? kind : 'not started' });
   history.failedStarts += 1;
+
   const message = `${node}: ${reason}`;
   const code = kind === 'files-unavailable' ? 'no-directory' : 'no-node';
   const notStarted = { type: 'failed', reason: code, message } as const;
@@ -39,11 +40,13 @@ export function handleFailedStart(
   // Input or a signal that was sent to this attempt would never reach the next one.
   if (isLast || observed.replayObstacle !== undefined) return finish(transition, failure);
   if (kind === 'rejected' && options.wait) return pause(transition, node);
+
   history.failure = failure;
   if (options.verbosity > 0) history.failureNotice = `${message}; trying another node`;
   if (kind !== 'rejected') return requestNode(transition);
   history.rejections += 1;
-  return history.rejections < REJECTIONS_MAX ? pause(transition, node) : requestNode(transition);
+  if (history.rejections < REJECTIONS_MAX) return pause(transition, node);
+  return requestNode(transition);
 }
 
 /** Waits after a rejection. Nothing is wrong with the node, so it stays eligible. */

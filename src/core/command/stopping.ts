@@ -16,11 +16,13 @@ const UNLIMITED_TIMEOUT_MS = 2 ** 31 - 1;
 export function stepStopping(transition: Transition, phase: Stopping, event: CommandEvent): Phase {
   const { run } = phase;
   if (phase.awaits === 'fence') {
-    return event.type === 'fenced' ? handleFence(transition, run, phase.cause, event.fence) : phase;
+    if (event.type === 'fenced') return handleFence(transition, run, phase.cause, event.fence);
+    return phase;
   }
   if (phase.awaits === 'rollback') {
     if (event.type === 'rolled-back') return retry(transition, phase);
-    return event.type === 'rollback-failed' ? giveUp(transition, phase, event.reason) : phase;
+    if (event.type === 'rollback-failed') return giveUp(transition, phase, event.reason);
+    return phase;
   }
   if (event.type === 'closed') return handleClose(transition, run, phase.frame, event.hints);
   if (event.type !== 'close-failed') return phase;
@@ -101,7 +103,9 @@ function handleClose(
   frame: FinalFrame,
   hints: readonly string[],
 ): Phase {
-  if (!isSuccess(frame)) for (const hint of hints) show(transition, 'notice', hint);
+  if (!isSuccess(frame)) {
+    for (const hint of hints) show(transition, 'notice', hint);
+  }
   // A refusal may arrive while the files are being closed.
   const need = findLocalNeed(transition, run);
   if (need) return fence(transition, run, need);

@@ -10,7 +10,7 @@ import type {
 import type { Fence, SideEffect } from './fence.ts';
 import type { ChosenNode, PlacementResult, RunnerPlacement } from './placement.ts';
 
-/** An input to `step`. An event that does not apply to the current phase is ignored. */
+/** An input to `stepCommand`. An event that does not apply to the current phase is ignored. */
 export type CommandEvent =
   /** The command may be placed. `problem` says what is wrong with the unusable nodes. */
   | Message<'admitted', { unusableNodes: readonly string[]; problem?: string | undefined }>

@@ -20,13 +20,13 @@ export function createDependencyCheck(unfinishedJobs: readonly Job[], findJob: J
   const checksByText = new Map<string, readonly Check[]>();
   const isOldestOfItsName: Check = (job) =>
     unfinishedJobs.find(({ name }) => name === job.name) === job ? 'yes' : 'later';
+  const toCheck = (condition: Condition): Check =>
+    condition.kind === 'singleton' ? isOldestOfItsName : createCheck(condition, findJob);
+
   return (job, task) => {
     if (job.dependency === '') return 'yes';
     const checks =
-      checksByText.get(job.dependency) ??
-      parseDependency(job.dependency)!.map((condition) =>
-        condition.kind === 'singleton' ? isOldestOfItsName : createCheck(condition, findJob),
-      );
+      checksByText.get(job.dependency) ?? parseDependency(job.dependency)!.map(toCheck);
     checksByText.set(job.dependency, checks);
     const results = checks.map((check) => check(job, task));
     const precedence = job.dependency.includes('?') ? anyOf : allOf;
@@ -34,8 +34,12 @@ export function createDependencyCheck(unfinishedJobs: readonly Job[], findJob: J
   };
 }
 
+/** Of several conditions' results, the one that comes first in such a list decides. */
 const anyOf = ['yes', 'later', 'never'] as const;
 const allOf = anyOf.toReversed();
+
+/** Matches `singleton`, or a kind with its job IDs, as in `afterok:1:2_3:4_*`. */
+const conditionPattern = /^(singleton|after(any|ok|notok|corr)?(:\d+(_\d+|_\*)?)+)$/;
 
 /**
  * Parses conditions such as `afterok:1:2,singleton`. With `?` as the separator, any one condition
@@ -43,13 +47,11 @@ const allOf = anyOf.toReversed();
  */
 export function parseDependency(text: string): readonly Condition[] | undefined {
   const conditions: Condition[] = [];
-  for (const part of text.split(text.includes('?') ? '?' : ',').filter(Boolean)) {
-    const partWithKind = /^\d/.test(part)
-      ? `${conditions.at(-1)?.kind ?? 'afterany'}:${part}`
-      : part;
-    if (!/^(singleton|after(any|ok|notok|corr)?(:\d+(_\d+|_\*)?)+)$/.test(partWithKind)) {
-      return undefined;
-    }
+  const separator = text.includes('?') ? '?' : ',';
+  for (const part of text.split(separator).filter(Boolean)) {
+    const impliedKind = conditions.at(-1)?.kind ?? 'afterany';
+    const partWithKind = /^\d/.test(part) ? `${impliedKind}:${part}` : part;
+    if (!conditionPattern.test(partWithKind)) return undefined;
     const [kind = '', first = '', ...others] = partWithKind.split(':');
     conditions.push(...[first, ...others].map((jobId) => ({ kind, jobId })));
   }
@@ -68,6 +70,8 @@ function evaluate(kind: string, tasks: readonly Task[]): Satisfaction {
   if (tasks.length === 0) return 'never';
   if (kind === 'after') return tasks.some(({ state }) => state === 'pending') ? 'later' : 'yes';
   if (!tasks.every(isTaskFinished)) return 'later';
+  if (kind === 'afterany') return 'yes';
   const isOk = tasks.every(({ state }) => state === 'succeeded');
-  return kind === 'afterany' || isOk !== (kind === 'afternotok') ? 'yes' : 'never';
+  if (kind === 'afternotok') return isOk ? 'never' : 'yes';
+  return isOk ? 'yes' : 'never';
 }

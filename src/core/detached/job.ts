@@ -142,16 +142,18 @@ export const JOB_ID_PATTERN = /^(\d{1,15})(?:_\[?([\d,:-]+)(?:%\d+)?\]?|_\*)?$/;
 /** Returns the tasks that an ID selects. A malformed ID selects none. */
 export function findTasks(id: string, findJob: JobFinder): JobTask[] {
   const [, digits, ranges] = JOB_ID_PATTERN.exec(id) ?? [];
-  const job = digits === undefined ? undefined : findJob(Number(digits));
+  if (digits === undefined) return [];
+  const number = Number(digits);
+  const job = findJob(number);
   if (!job) return [];
-  if (job.id !== Number(digits)) {
-    return ranges ? [] : [{ job, task: job.tasks[Number(digits) - job.id - 1]! }];
-  }
+
+  const isTaskNumber = number !== job.id;
+  if (isTaskNumber) return ranges ? [] : [{ job, task: job.tasks[number - job.id - 1]! }];
+  if (!ranges) return listTasks([job]);
+
   // Most arrays have no gaps, so a long list of IDs needs no search for each one.
   const guess = job.tasks[Number(ranges) - job.tasks[0]!.index!];
   if (guess?.index === Number(ranges)) return [{ job, task: guess }];
-  const indices = ranges && new Set(parseIndices(ranges));
-  return job.tasks
-    .filter(({ index }) => !indices || indices.has(index!))
-    .map((task) => ({ job, task }));
+  const indices = new Set(parseIndices(ranges));
+  return job.tasks.filter(({ index }) => indices.has(index!)).map((task) => ({ job, task }));
 }

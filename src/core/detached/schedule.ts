@@ -37,41 +37,34 @@ export function planSchedule(
   const classSizes = new Map<string, number>();
   const throttled = new Set<Job>();
   for (const job of jobs) {
-    let classSize = classSizes.get(getClassKey(job)) ?? 0;
+    const classSize = classSizes.get(getClassKey(job)) ?? 0;
     const classSizeMax = candidates.length < CANDIDATES_MAX ? CANDIDATES_PER_CLASS : 1;
-    let slots = countFreeSlots(job);
-    let failing = 0;
-    for (const task of job.tasks) {
-      if (task.state !== 'pending') continue;
-      const blocker = task.supervisor ? undefined : findBlocker(job, task);
-      if (blocker?.kind === 'unsatisfiable' && job.ifUnsatisfiable !== 'pending') {
-        unsatisfiable.push({ job, task });
-      }
-      // While some tasks of an array cannot start, the others would most likely fail too.
-      if (blocker?.kind === 'error') failing += 1;
-      const hasRoom = slots > 0 && classSize < classSizeMax && failing < CANDIDATES_PER_CLASS;
-      if (blocker || !(hasRoom || task.supervisor)) continue;
-      candidates.push({ job, task });
-      classSize += 1;
-      if (!task.supervisor) slots -= 1;
-    }
-    classSizes.set(getClassKey(job), classSize);
-    if (slots <= 0) throttled.add(job);
+    const plan = planJob(job, classSizeMax - classSize, findBlocker);
+    candidates.push(...plan.candidates);
+    unsatisfiable.push(...plan.unsatisfiable);
+    classSizes.set(getClassKey(job), classSize + plan.candidates.length);
+    if (plan.isThrottled) throttled.add(job);
   }
-  const explain = (job: Job, task: Task): PendingReason =>
-    findBlocker(job, task) ??
-    (throttled.has(job)
+
+  const explain = (job: Job, task: Task): PendingReason => {
+    const blocker = findBlocker(job, task);
+    if (blocker) return blocker;
+    return throttled.has(job)
       ? { kind: 'array-limit', text: `limited to ${job.concurrencyLimit} at a time` }
-      : { kind: 'priority', text: 'waiting for earlier jobs' });
+      : { kind: 'priority', text: 'waiting for earlier jobs' };
+  };
   return { candidates, unsatisfiable, explain };
 }
+
+/** Returns why a task could not start even on an idle cluster, or undefined. */
+type BlockerLookup = (job: Job, task: Task) => PendingReason | undefined;
 
 function createBlockerLookup(
   jobs: readonly Job[],
   findJob: JobFinder,
   nowMs: number,
   sandbox?: string,
-) {
+): BlockerLookup {
   const checkDependency = createDependencyCheck(jobs, findJob);
   return (job: Job, task: Task): PendingReason | undefined => {
     if (task.isHeld) return { kind: 'held', text: 'held' };
@@ -84,13 +77,49 @@ function createBlockerLookup(
     }
     const satisfaction = checkDependency(job, task);
     if (satisfaction === 'yes') return undefined;
-    return satisfaction === 'later'
-      ? {
-          kind: 'dependency',
-          text: `waiting for ${job.dependency.replace(/^afterok:(?=\w+$)/, 'job ')}`,
-        }
-      : { kind: 'unsatisfiable', text: `the dependency ${job.dependency} cannot be satisfied` };
+    if (satisfaction === 'never') {
+      return {
+        kind: 'unsatisfiable',
+        text: `the dependency ${job.dependency} cannot be satisfied`,
+      };
+    }
+    // The most common dependency, a single `afterok:17`, reads as `job 17`.
+    const awaited = job.dependency.replace(/^afterok:(?=\w+$)/, 'job ');
+    return { kind: 'dependency', text: `waiting for ${awaited}` };
   };
+}
+
+interface JobPlan extends Pick<Schedule, 'candidates' | 'unsatisfiable'> {
+  /** Whether the job has reached its concurrency limit. */
+  readonly isThrottled: boolean;
+}
+
+/** Plans the pending tasks of one job. A task that has a supervisor stays a candidate in any case. */
+function planJob(job: Job, candidatesMax: number, findBlocker: BlockerLookup): JobPlan {
+  const candidates: JobTask[] = [];
+  const unsatisfiable: JobTask[] = [];
+  let slots = countFreeSlots(job);
+  let failing = 0;
+  for (const task of job.tasks) {
+    if (task.state !== 'pending') continue;
+    if (task.supervisor) {
+      candidates.push({ job, task });
+      continue;
+    }
+
+    const blocker = findBlocker(job, task);
+    if (blocker?.kind === 'unsatisfiable' && job.ifUnsatisfiable !== 'pending') {
+      unsatisfiable.push({ job, task });
+    }
+    // While some tasks of an array cannot start, the others would most likely fail too.
+    if (blocker?.kind === 'error') failing += 1;
+    const hasRoom =
+      slots > 0 && candidates.length < candidatesMax && failing < CANDIDATES_PER_CLASS;
+    if (blocker || !hasRoom) continue;
+    candidates.push({ job, task });
+    slots -= 1;
+  }
+  return { candidates, unsatisfiable, isThrottled: slots <= 0 };
 }
 
 function countFreeSlots({ concurrencyLimit, tasks }: Job): number {

@@ -22,11 +22,13 @@ export function finishAttempt(
   retryDelayMs: number,
 ): Task {
   const task = finishTask(before, result.status === 0 ? 'succeeded' : 'failed', result, nowMs);
-  const { termination, retry: { losses = 0, failedStarts = 0 } = {} } = task;
+  const { termination } = task;
   if (termination?.cause === 'requeue') return resetToPending(task);
   if (termination) {
     return { ...task, state: termination.cause === 'cancel' ? 'canceled' : 'failed' };
   }
+
+  const { losses = 0, failedStarts = 0 } = task.retry ?? {};
   if (isLost(result) && losses < job.retries) {
     const atMs = nowMs + retryDelayMs * (job.batch ? BATCH_DELAY_FACTOR : 1);
     return {
@@ -34,6 +36,7 @@ export function finishAttempt(
       retry: { atMs, cause: result, losses: losses + 1, failedStarts: 0 },
     };
   }
+
   const mayStartLater = result.kind === 'not-started' && result.status === exitStatuses.notStarted;
   const isUrgent = job.constraints.wait?.limitMs !== undefined || job.batch?.owner;
   if (!mayStartLater || isUrgent || task.node || failedStarts === FAILED_STARTS_MAX) return task;
@@ -87,10 +90,19 @@ export function applyChange(
       ? resetToPending({ ...task, isHeld: false })
       : undefined;
   }
+  return changeUnfinishedTask(task, change, nowMs);
+}
+
+function changeUnfinishedTask(
+  task: Task,
+  change: Exclude<Change, 'rerun-failed' | 'resume'>,
+  nowMs: number,
+): Task | undefined {
   if (change === 'rerun') return undefined;
   if (change === 'hold' || change === 'release') return { ...task, isHeld: change === 'hold' };
   if (change === 'requeue') return task.supervisor ? requestTermination(task, 'requeue') : task;
   if (change !== 'cancel' && !change.cancels) return task.state === 'running' ? task : undefined;
+
   const signal = change === 'cancel' ? SIGTERM : change.signal;
   if (!task.supervisor) {
     return finishTask(task, 'canceled', { kind: 'killed', status: 128 + signal }, nowMs);
@@ -123,9 +135,11 @@ export function checkTimeLimit(
   const { limitSeconds, warning } = job.batch ?? {};
   if (!limitSeconds || task.startedMs === undefined || task.termination) return undefined;
   const seconds = (nowMs - task.startedMs) / 1000;
-  const isWarningDue =
-    warning && seconds >= (Math.max(0, limitSeconds - warning.seconds) || WARNING_DELAY_SECONDS);
-  if (isWarningDue && !task.isWarned) return 'warn';
+  if (warning && !task.isWarned) {
+    const dueSeconds =
+      limitSeconds > warning.seconds ? limitSeconds - warning.seconds : WARNING_DELAY_SECONDS;
+    if (seconds >= dueSeconds) return 'warn';
+  }
   return seconds >= limitSeconds ? 'timeout' : undefined;
 }
 

@@ -11,10 +11,12 @@ export function describeArrays(rows: readonly ArrayRow[]): string[] {
   const lines = new Map<string, string>();
   for (const { id, user, from, progress } of rows) {
     const owner = [user, from].filter(Boolean).join('@');
-    const title = `array ${id.replace(/_[^_]*$/, '')}${owner && ` of ${owner}`}`;
+    const arrayId = id.replace(/_[^_]*$/, '');
+    const title = owner ? `array ${arrayId} of ${owner}` : `array ${arrayId}`;
     if (!progress || lines.has(title)) continue;
     const counts = Object.entries({ succeeded: 0, running: 0, pending: 0, failed: 0, ...progress });
-    lines.set(title, `${title}: ${counts.map(([state, n]) => `${n} ${state}`).join(', ')}`);
+    const summary = counts.map(([state, count]) => `${count} ${state}`).join(', ');
+    lines.set(title, `${title}: ${summary}`);
   }
   return [...lines.values()];
 }

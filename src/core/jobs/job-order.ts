@@ -24,17 +24,21 @@ export function orderJobs<Job extends JobReport>(reports: readonly Job[]): Job[]
   ];
 }
 
+/** Captures the node, the number and the first task of an ID such as `f17` or `newton:41_[5-99]`. */
+const idPattern = /^(.*:)?f?(\d+)\D*(\d*)/;
+
 /**
  * Sorts jobs by age, oldest first. The ages of detached jobs are imprecise, so such a job never
  * counts as older than a job of the same job store with a lower ID.
  */
 function sortBySubmission<Job extends JobReport>(jobs: readonly Job[]): Job[] {
   const entries = jobs.map((job) => {
-    const [, node = '', number = 0, task = 0] = /^(.*:)?f?(\d+)\D*(\d*)/.exec(job.id) ?? [];
+    const [, node = '', number = 0, task = 0] = idPattern.exec(job.id) ?? [];
     const store = `${job.user}/${node}`;
     return { job, store, number: Number(number), task: Number(task), age: job.placedSecondsAgo };
   });
   entries.sort((a, b) => a.number - b.number || a.task - b.task);
+
   const lastAges = new Map<string, number>();
   for (const entry of entries.filter(({ job }) => !isForeground(job))) {
     entry.age = Math.min(entry.age, lastAges.get(entry.store) ?? Infinity);
@@ -75,13 +79,16 @@ const INTERLEAVED_ARRAYS_MAX = 32;
 function assignPositions<Job>(queue: readonly QueueEntry<Job>[]): Job[] {
   let listedTasks = 0;
   let arrays: QueueEntry<Job>[] = [];
-  return queue.map((entry) => {
+  const jobs: Job[] = [];
+  for (const entry of queue) {
     const countOvertaken = ({ held, size, tasks }: QueueEntry<Job>): number =>
       tasks - 1 - Math.floor((entry.held - held) / size);
     arrays = arrays.filter((array) => countOvertaken(array) > 0);
-    const position = arrays.reduce((rest, array) => rest - countOvertaken(array), listedTasks + 1);
+    const overtakenTasks = arrays.reduce((sum, array) => sum + countOvertaken(array), 0);
+    jobs.push({ ...entry.job, position: listedTasks - overtakenTasks + 1 });
+
     listedTasks += entry.tasks;
     if (arrays.length < INTERLEAVED_ARRAYS_MAX) arrays.push(entry);
-    return { ...entry.job, position };
-  });
+  }
+  return jobs;
 }

@@ -31,7 +31,8 @@ export function jobKey({ user, id }: Pick<JobReport, 'user' | 'id'>): string {
 
 /** Counts the jobs in a state, including each task of an array. */
 export function countJobs(jobs: readonly JobReport[], state: JobReport['state']): number {
-  return jobs.reduce((sum, job) => sum + (job.state === state ? (job.taskCount ?? 1) : 0), 0);
+  const matching = jobs.filter((job) => job.state === state);
+  return matching.reduce((sum, { taskCount = 1 }) => sum + taskCount, 0);
 }
 
 /** Returns how long a job has run, or if it has not started, how long it has waited. */
@@ -45,7 +46,9 @@ export function elapsedSeconds(job: JobReport): number {
 /** Returns a report as it would be `seconds` later. */
 export function ageReport(report: JobReport, seconds: number): JobReport {
   const aged = { ...report };
-  for (const field of ageFields) if (aged[field] !== undefined) aged[field] += seconds;
+  for (const field of ageFields) {
+    if (aged[field] !== undefined) aged[field] += seconds;
+  }
   return aged;
 }
 

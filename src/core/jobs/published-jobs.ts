@@ -38,17 +38,20 @@ export function storePublishedJobs(
 ): void {
   const own = clients.get(client) ?? { rows: new Map<string, Row>(), bytes: 0 };
   clients.set(client, own);
-  const othersBytes = [...clients.values()].reduce((sum, { bytes }) => sum + bytes, -own.bytes);
+  const totalBytes = [...clients.values()].reduce((sum, { bytes }) => sum + bytes, 0);
+  const othersBytes = totalBytes - own.bytes;
   const remove = (key: string): void => {
     own.bytes -= own.rows.get(key)?.bytes ?? 0;
     own.rows.delete(key);
     finished.delete(key);
   };
+
   for (const id of removed) remove(jobKey({ user, id }));
   for (const job of jobs) {
     const report = { ...job, user, job: 0 };
     const bytes = encoder.encode(JSON.stringify(report)).length + ROW_OVERHEAD_BYTES;
-    const [key, row] = [jobKey(report), { report, receivedMs: nowMs, bytes }];
+    const key = jobKey(report);
+    const row = { report, receivedMs: nowMs, bytes };
     remove(key);
     if (isFinished(report)) {
       finished.set(key, row);
