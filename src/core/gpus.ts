@@ -115,37 +115,49 @@ export interface GpuUsage {
  * no process counts as used outside dsh.
  */
 export function classifyGpu(reading: GpuReading, usage: GpuUsage): LocalGpu {
-  const { isUnusable, isUnresponsive = false, totalBytes = 0, usedBytes = 0, ...others } = reading;
+  const { isUnusable: _, isUnresponsive: __, totalBytes = 0, usedBytes = 0, ...others } = reading;
   const locks = usage.locks.filter(({ gpu }) => gpu === reading.id);
   const processes = usage.processes.filter(({ gpu }) => gpu === reading.id);
-  const bytesPerJob = locks.map((lock) =>
-    sum(
-      processes.map((each) => (usage.isDescendant(each.pid, lock.pid) ? (each.usedBytes ?? 0) : 0)),
-    ),
-  );
+  const bytesPerJob = locks.map((lock) => {
+    const jobProcesses = processes.filter(({ pid }) => usage.isDescendant(pid, lock.pid));
+    return sum(jobProcesses.map((each) => each.usedBytes ?? 0));
+  });
   const largeProcess = processes.find(
     ({ usedBytes: bytes = Infinity }) => bytes > LARGE_PROCESS_BYTES,
   );
-  const stateConditions = [
-    ['allocated', locks.some(({ shareBytes }) => shareBytes === 0)],
-    ['unresponsive', isUnresponsive],
-    ['unusable', isUnusable],
-    ['shared', locks.length > 0],
-    ['used', largeProcess !== undefined || usedBytes >= IDLE_GPU_BYTES],
-  ] as const;
-  const holders = new Set(locks.map(({ uid }) => usage.getUserName(uid)));
   return {
     ...others,
     totalBytes,
     usedBytes,
     reservedBytes: sum(locks.map(({ shareBytes }, at) => Math.max(shareBytes, bytesPerJob[at]!))),
     externalBytes: Math.max(0, usedBytes - sum(bytesPerJob)),
-    state: stateConditions.find(([, applies]) => applies)?.[0] ?? 'free',
-    user:
-      [...holders].toSorted().join(',') ||
-      (largeProcess ? usage.getProcessOwner(largeProcess.pid) : ''),
+    state: deriveState(reading, locks, largeProcess),
+    user: describeUsers(usage, locks, largeProcess),
     heldSeconds: Math.max(0, ...locks.map((lock) => usage.uptimeSeconds - lock.sinceSeconds)),
   };
+}
+
+function deriveState(
+  { isUnresponsive, isUnusable, usedBytes = 0 }: GpuReading,
+  locks: readonly GpuLock[],
+  largeProcess: GpuProcess | undefined,
+): Gpu['state'] {
+  if (locks.some(({ shareBytes }) => shareBytes === 0)) return 'allocated';
+  if (isUnresponsive) return 'unresponsive';
+  if (isUnusable) return 'unusable';
+  if (locks.length > 0) return 'shared';
+  return largeProcess || usedBytes >= IDLE_GPU_BYTES ? 'used' : 'free';
+}
+
+function describeUsers(
+  usage: GpuUsage,
+  locks: readonly GpuLock[],
+  largeProcess: GpuProcess | undefined,
+): string {
+  const holders = new Set(locks.map(({ uid }) => usage.getUserName(uid)));
+  const names = [...holders].toSorted().join(',');
+  if (names !== '') return names;
+  return largeProcess ? usage.getProcessOwner(largeProcess.pid) : '';
 }
 
 function sum(numbers: readonly number[]): number {
@@ -191,8 +203,9 @@ export function formatGpuLock({ id, share = { bytes: 0, capacityBytes: 0 } }: Gr
 
 /** Parses the GPU locks in /proc/net/unix, where each appears as an abstract socket name. */
 export function parseGpuLocks(text: string): GpuLock[] {
-  const names =
-    text.match(new RegExp(String.raw`@${GPU_LOCK_PREFIX}[^/\n]+(/\d{1,10}){4}$`, 'gm')) ?? [];
+  // A name has the form `@dsh-gpu/ID/SHARE/UID/PID/SINCE`.
+  const lockPattern = new RegExp(String.raw`@${GPU_LOCK_PREFIX}[^/\n]+(/\d{1,10}){4}$`, 'gm');
+  const names = text.match(lockPattern) ?? [];
   // The file may change while it is read, in which case a line can appear twice.
   return [...new Set(names)].map((name) => {
     const [, gpu = '', ...numbers] = name.split('/');

@@ -17,7 +17,8 @@ const JITTER_MS = 5000;
 /** Returns the accounts that have pending jobs, in fair-share order. */
 export function listAccounts({ pendingJobs, jobs }: DaemonState): Account<PendingJob>[] {
   const accounts = new Map<number | undefined, Account<PendingJob>>();
-  for (const pending of [...pendingJobs.values()].sort((a, b) => a.submittedMs - b.submittedMs)) {
+  const oldestFirst = [...pendingJobs.values()].sort((a, b) => a.submittedMs - b.submittedMs);
+  for (const pending of oldestFirst) {
     const account = accounts.get(pending.account) ?? { held: 0, turnMs: Infinity, jobs: [] };
     accounts.set(pending.account, account);
     account.turnMs = Math.min(account.turnMs, pending.turnMs);

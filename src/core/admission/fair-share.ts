@@ -42,10 +42,9 @@ export function* takeTurns(entries: readonly QueueEntry[], nowMs: number): Gener
 export function markOvertaken({ entry, rivals }: Turn, free: FreeResources, nowMs: number): void {
   for (const rival of rivals) {
     const { gpus, memoryBytes, isExclusive } = rival.resources;
-    const isCompeting =
-      isExclusive ||
-      Math.sign(gpus) === Math.sign(entry.resources.gpus) ||
-      (memoryBytes > free.memoryBytes && entry.resources.memoryBytes > 0);
+    const isSameKind = gpus > 0 ? entry.resources.gpus > 0 : entry.resources.gpus === 0;
+    const competesForMemory = memoryBytes > free.memoryBytes && entry.resources.memoryBytes > 0;
+    const isCompeting = isExclusive || isSameKind || competesForMemory;
     if (rival.hasClaim && isCompeting && !tryFit(free, rival.resources)) {
       rival.overtakenMs ??= nowMs;
     }

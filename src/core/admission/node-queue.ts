@@ -16,6 +16,7 @@ import { countGpus } from './accounts.ts';
 import { markOvertaken, takeTurns, type Turn } from './fair-share.ts';
 import {
   closeSharedGpus,
+  type FreeResources,
   tryFit,
   getFreeResources,
   subtractRequest,
@@ -81,10 +82,11 @@ export function makeOffers({ state, nowMs }: Context): readonly Offer[] {
   if (reservations.hasStaleLocks) return [];
   const { hasMemoryPressure, draining } = localReport(state, nowMs);
   if (hasMemoryPressure || state.draining) return [];
+
   const free = getFreeResources(state, nowMs);
   const newOffers: Offer[] = [];
   for (const turn of listByPriority(queue, nowMs)) {
-    const { dispatcher, job, resources, hasClaim, sinceMs } = turn.entry;
+    const { dispatcher, job, resources } = turn.entry;
     const offered =
       findOffer(queue, dispatcher, job) ?? reservations.jobs.get(dispatcher)?.get(job);
     if (offered) {
@@ -93,29 +95,36 @@ export function makeOffers({ state, nowMs }: Context): readonly Offer[] {
     }
     // A node that its user has drained still runs locally submitted jobs (see `canServe`).
     if (draining && dispatcher !== state.cluster.self.id) continue;
-    const gpus = tryFit(free, resources);
-    if (gpus) {
-      const delayMs = linkDelayMs(state.roundTrips, dispatcher, nowMs);
-      newOffers.push({
-        dispatcher,
-        job,
-        resources,
-        gpus,
-        untilMs: nowMs + OFFER_TIMEOUT_MS + 2 * delayMs,
-      });
-      markOvertaken(turn, free, nowMs);
-    }
-    // A job of one CPU has no claim, but a stream of fractional ones must not starve it either.
-    if (gpus || hasClaim || (resources.gpus === 0 && !isLarge(resources))) {
-      subtractRequest(free, resources, gpus);
-      turn.account.held += countGpus(gpus) || resources.gpus || resources.cpus;
-    }
-    if (!gpus && resources.gpus > 0 && nowMs - sinceMs > STARVATION_MS) {
-      closeSharedGpus(free, resources, Infinity);
-    }
+
+    const gpus = allotResources(free, turn, nowMs);
+    if (!gpus) continue;
+    const delayMs = linkDelayMs(state.roundTrips, dispatcher, nowMs);
+    const untilMs = nowMs + OFFER_TIMEOUT_MS + 2 * delayMs;
+    newOffers.push({ dispatcher, job, resources, gpus, untilMs });
   }
+
   if (newOffers.length > 0) queue.offers = [...queue.offers, ...newOffers];
   return newOffers;
+}
+
+/**
+ * Takes what an entry gets in its turn out of `free`, and charges the entry's account. Returns the
+ * GPUs to offer, or undefined if the entry does not fit yet.
+ */
+function allotResources(free: FreeResources, turn: Turn, nowMs: number): Offer['gpus'] | undefined {
+  const { resources, hasClaim, sinceMs } = turn.entry;
+  const gpus = tryFit(free, resources);
+  if (gpus) markOvertaken(turn, free, nowMs);
+
+  // A job of one CPU has no claim, but a stream of fractional ones must not starve it either.
+  if (gpus || hasClaim || (resources.gpus === 0 && !isLarge(resources))) {
+    subtractRequest(free, resources, gpus);
+    turn.account.held += countGpus(gpus) || resources.gpus || resources.cpus;
+  }
+  if (!gpus && resources.gpus > 0 && nowMs - sinceMs > STARVATION_MS) {
+    closeSharedGpus(free, resources, Infinity);
+  }
+  return gpus;
 }
 
 /** Returns whether the daemon has just restarted, and still expects requests that were pending before. */
@@ -128,7 +137,8 @@ function isRecovering({ queue, startedMs }: DaemonState, nowMs: number): boolean
 
 /** Adds a reservation on the local node. If the job has an offer, the reservation takes its place. */
 export function admitJob({ state, nowMs }: Context, reservation: Reservation): void {
-  const { gpus = [] } = removeOffer(state.queue, reservation.dispatcher, reservation.job) ?? {};
+  const offer = removeOffer(state.queue, reservation.dispatcher, reservation.job);
+  const gpus = offer?.gpus ?? [];
   reserve(state.reservations, { ...reservation, ...(gpus.length > 0 && { gpus }) }, nowMs);
 }
 
@@ -168,9 +178,11 @@ export function expireQueue({ state, nowMs }: Context): void {
     }
     queue.offers = queue.offers.filter(isOpen);
   }
+
   for (const [dispatcher, untilMs] of queue.demotedUntilMs) {
     if (untilMs <= nowMs) queue.demotedUntilMs.delete(dispatcher);
   }
+
   const isFresh = ({ refreshedMs }: QueueEntry): boolean =>
     refreshedMs > nowMs - PENDING_REQUEST_TTL_MS;
   if (!queue.entries.every(isFresh)) queue.entries = queue.entries.filter(isFresh);

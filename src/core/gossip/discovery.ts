@@ -68,16 +68,22 @@ export function receiveDescription(
   const { sender, step, nonce, description } = handshake;
   const node = parseNodeDescription(description, source);
   if (node?.id !== sender) return { shouldRespond: false };
+
   // A listed node may not list the local one in return, and needs to discover it after a restart.
   if (discovery.listedIds.has(sender)) {
     const hasJustStarted = step === 0 && nonce.uptimeMs < ANNOUNCE_INTERVAL_MS;
     return { shouldRespond: hasJustStarted || step === 1 };
   }
+
   const member = discovery.members.get(sender);
   if (member && !hasChanged(member, handshake)) {
-    if (nonce.uptimeMs > member.nonce.uptimeMs) Object.assign(member, { nonce, lastSeenMs: nowMs });
+    if (nonce.uptimeMs > member.nonce.uptimeMs) {
+      member.nonce = nonce;
+      member.lastSeenMs = nowMs;
+    }
     return { shouldRespond: step === 1 };
   }
+
   if (step === 0) return { shouldRespond: true };
   const outcome = admit(discovery, { node, description, nonce, lastSeenMs: nowMs });
   return { shouldRespond: step < LAST_STEP, ...outcome };

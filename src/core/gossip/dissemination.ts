@@ -138,11 +138,13 @@ function sendStatePackets(context: Context, relayedReportCount: number): void {
   state.lastSentMs = nowMs;
   state.lastSentLoad = localLoad(state);
   state.lastSentReservedCpus = countReservedCpus(state.reservations);
+
   advanceSequence(context);
   const ownReport = encodeLoadReport(localReport(state, nowMs));
   const relayedNodes = pickReportsToRelay(state, relayedReportCount, nowMs);
   const reports = packReports(state.table, relayedNodes, nowMs, ownReport);
   const digests = buildDigests(state.jobs);
+
   const recipients = new Set(drawPeers(state, fanOut(state), context.random));
   for (const nodeIndex of recipients) {
     const { id } = state.roster.nodes[nodeIndex]!;
@@ -150,6 +152,7 @@ function sendStatePackets(context: Context, relayedReportCount: number): void {
   }
   if (localGpus(state).length > 0) sendGpus(context, recipients);
   sendForeignJobs(context, recipients);
+
   // On each tick, every node that runs jobs placed by this daemon needs a digest (summary) of those
   // jobs. A node that stops receiving digests releases the jobs' reservations.
   for (const [id, digest] of digests) {
@@ -203,6 +206,7 @@ function expireStale({ state, nowMs }: Context): void {
   for (const nodeIndex of dropExpired(state.table, nowMs, timeoutMs)) {
     releaseDispatcherReservations(state.reservations, state.roster.nodes[nodeIndex]!.id, nowMs);
   }
+
   // Dispatchers send digests on every tick, so this timeout does not depend on the cluster size.
   const digestTimeoutMs = state.dropAfterTicks * TICK_MS * (1 + state.lateness);
   for (const [id, receivedMs] of state.jobsConfirmedMs) {
@@ -210,6 +214,7 @@ function expireStale({ state, nowMs }: Context): void {
     state.jobsConfirmedMs.delete(id);
     releaseDispatcherReservations(state.reservations, id, nowMs);
   }
+
   for (const [nonce, { untilMs }] of state.virtualLoads) {
     if (untilMs <= nowMs) state.virtualLoads.delete(nonce);
   }

@@ -133,17 +133,20 @@ export function planTunnels(
   isLoggingIn?: (destination: string) => boolean,
 ): readonly string[] {
   const isIsolated = [...routes.values()].every((route) => chooseRoute(route, nowMs) === 'none');
-  return [...routes.values()].flatMap((route) => {
+  const destinations: string[] = [];
+  for (const route of routes.values()) {
     const { atMs = -Infinity, backoffMs = 0 } = route.attempts.get(loginId) ?? {};
-    if (chooseRoute(route, nowMs) !== 'none' || nowMs < atMs + backoffMs) return [];
-    if (isLoggingIn?.(route.destination)) return [];
+    if (chooseRoute(route, nowMs) !== 'none' || nowMs < atMs + backoffMs) continue;
+    if (isLoggingIn?.(route.destination)) continue;
+
     if (route.attempts.size === LOGIN_IDS_MAX) route.attempts.clear();
     const nextBackoffMs = Math.min(BACKOFF_MS_MAX, Math.max(BACKOFF_MS_MIN, 2 * backoffMs));
     route.attempts.set(loginId, { atMs: nowMs, backoffMs: nextBackoffMs });
     const shouldWait = route.awaitedUntilMs === undefined || (isIsolated && backoffMs === 0);
     if (shouldWait) route.awaitedUntilMs = nowMs + TUNNEL_WAIT_MS;
-    return [route.destination];
-  });
+    destinations.push(route.destination);
+  }
+  return destinations;
 }
 
 /** Returns whether commands should still wait for a tunnel that is being opened. */

@@ -16,6 +16,8 @@ import type { ResourceRequest } from '../wire/resource-request.ts';
 
 /** This much load from outside the queue is ignored, so that one busy process blocks no job. */
 const TOLERATED_LOAD = 1;
+/** More than the memory of any GPU, so it outweighs every difference in free memory. */
+const EXTERNAL_USE_PENALTY_BYTES = 2 ** 50;
 
 /** What the local node can still offer. */
 export interface FreeResources {
@@ -220,18 +222,13 @@ function chooseGpus(
       .slice(0, resources.gpus);
   }
   const bytes = Math.max(1, Math.ceil(resources.gpuMemoryBytes / MEBIBYTE)) * MEBIBYTE;
-  return gpus
+  const [best] = gpus
     .filter((gpu) => !closedGpuIds.has(gpu.id) && shareableBytes(gpu) >= bytes)
-    .toSorted((a, b) => gpuShareCost(a) - gpuShareCost(b))
-    .slice(0, 1)
-    .map(({ index, kind, id, totalBytes }) => {
-      return {
-        index,
-        kind,
-        id,
-        share: { bytes, capacityBytes: totalBytes - (totalBytes % MEBIBYTE) },
-      };
-    });
+    .toSorted((a, b) => gpuShareCost(a) - gpuShareCost(b));
+  if (!best) return [];
+  const { index, kind, id, totalBytes } = best;
+  const capacityBytes = totalBytes - (totalBytes % MEBIBYTE);
+  return [{ index, kind, id, share: { bytes, capacityBytes } }];
 }
 
 /**
@@ -240,5 +237,5 @@ function chooseGpus(
  * memory use of the other program is unknown.
  */
 function gpuShareCost(gpu: Gpu): number {
-  return shareableBytes(gpu) + (hasNoExternalUse(gpu) ? 0 : 2 ** 50);
+  return shareableBytes(gpu) + (hasNoExternalUse(gpu) ? 0 : EXTERNAL_USE_PENALTY_BYTES);
 }

@@ -21,11 +21,14 @@ export interface JobDigest {
 /** The digest of a dispatcher that has no jobs on the node. */
 export const emptyDigest: JobDigest = { liveJobs: 0, jobsHash: 0 };
 
+/** The multiplier of Fibonacci hashing: a prime near 2^32 divided by the golden ratio. */
+export const HASH_MULTIPLIER = 0x9e3779b1;
+
 /**
  * Adds a job ID to a digest's hash. The hash is a sum, so the order of the jobs does not matter.
  */
 export function addJobToHash(sum: number, job: number): number {
-  return (sum + (Math.imul(job + 1, 0x9e3779b1) >>> 16)) & 0xffff;
+  return (sum + (Math.imul(job + 1, HASH_MULTIPLIER) >>> 16)) & 0xffff;
 }
 
 /**
@@ -49,9 +52,11 @@ export function reconcile(
   for (const { job } of findStaleEntries(live, releasable, digest)) {
     markFinished(reservations, dispatcher, job, nowMs);
   }
+
   const remaining = reservations.jobs.get(dispatcher)?.size ?? 0;
   for (let missing = digest.liveJobs - remaining; missing > 0; missing -= 1) {
-    if (!addPlaceholder(reservations, dispatcher, nowMs)) break;
+    const isAdded = addPlaceholder(reservations, dispatcher, nowMs);
+    if (!isAdded) break;
   }
 }
 
@@ -97,7 +102,8 @@ function addPlaceholder(
 ): boolean {
   reservations.lastPlaceholderId -= 1;
   const job = reservations.lastPlaceholderId;
-  if (!reserve(reservations, { dispatcher, job, cpus: 1, memoryBytes: 0 }, nowMs)) return false;
+  const isReserved = reserve(reservations, { dispatcher, job, cpus: 1, memoryBytes: 0 }, nowMs);
+  if (!isReserved) return false;
   markStarted(reservations, dispatcher, job, nowMs);
   return true;
 }

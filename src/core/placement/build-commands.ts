@@ -35,7 +35,8 @@ export function applyBuildRules(
 ): readonly Evaluation[] {
   if (self.cost === Infinity || self.lastResort !== undefined) return evaluations;
   const apply = (remote: Evaluation): Evaluation => {
-    const exclusion = remote.cost < Infinity && findExclusion(self.node, remote.node, profile);
+    if (remote.cost === Infinity) return remote;
+    const exclusion = findExclusion(self.node, remote.node, profile);
     if (!exclusion || isPreferredByPolicy(self, remote.node, policy)) return remote;
     return { ...remote, cost: Infinity, exclusion };
   };

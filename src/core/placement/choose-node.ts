@@ -59,45 +59,33 @@ const REUSABLE_MS = 3000;
  * nodes have replied or timed out.
  */
 export function beginSelection(context: Context, request: PlacementRequest): void {
-  const { state, nowMs, random } = context;
+  const { state, random } = context;
   const evaluations = evaluateForRequest(context, request);
   const candidates = selectCandidates(evaluations);
   // The local node's metrics are always fresh, so it is always on the shortlist.
   const self = candidates.find(({ node }) => node.self);
-  const shortlist = new Set([...drawShortlist(candidates, random), ...(self ? [self] : [])]);
+  const shortlist = new Set(drawShortlist(candidates, random));
+  if (self) shortlist.add(self);
   const cheapest = findCheapest([...shortlist], random);
   if (!cheapest) {
     refuseWithoutNode(context, request);
     return;
   }
+
   const isFree = hasFreeCpu(cheapest, request.constraints);
-  const others = [...shortlist].filter((node) => node !== cheapest && node !== self);
-  const selection: NodeSelection = {
-    request,
-    nonce: createNonce(random),
-    evaluations,
-    shortlist: [...shortlist].map(({ nodeIndex }) => nodeIndex),
-    unprobed: others.map(({ nodeIndex }) => nodeIndex),
-    outstanding: new Set(),
-    latenciesMs: new Map(self && [[self.nodeIndex, 0]]),
-    sentMs: nowMs,
-    probeLagMs: 0,
-    timeoutMs: HEDGE_DELAY_MS,
-    deadlineMs: nowMs + HEDGE_DELAY_MS + getDelayMs(context, cheapest.nodeIndex),
-    reservation: undefined,
-    hasMoved: false,
-  };
+  const selection = createSelection(context, request, evaluations, [...shortlist], cheapest);
   if (candidates.length === 1 || (cheapest === self && isFree)) {
     reserveOn(context, selection, cheapest.nodeIndex);
     completeSelection(context, selection);
     return;
   }
+
   state.selections.set(selection.nonce, selection);
   if (cheapest !== self) reserveOn(context, selection, cheapest.nodeIndex);
   if (canSkipReply(context, request.constraints, cheapest)) {
     selection.reason = 'it had just reported free CPUs, so dshd did not wait for its reply';
     completeSelection(context, selection);
-  } else if (!isFree || others.length === 0) {
+  } else if (!isFree || selection.unprobed.length === 0) {
     probeOthers(context, selection);
   }
 }
@@ -113,6 +101,34 @@ function evaluateForRequest(
   return applyBuildRules(evaluations, self, request.profile, state.policy);
 }
 
+/** Returns the state of a selection that is about to contact `cheapest`. */
+function createSelection(
+  context: Context,
+  request: PlacementRequest,
+  evaluations: readonly Evaluation[],
+  shortlist: readonly Evaluation[],
+  cheapest: Evaluation,
+): NodeSelection {
+  const { nowMs, random } = context;
+  const self = shortlist.find(({ node }) => node.self);
+  const others = shortlist.filter((node) => node !== cheapest && node !== self);
+  return {
+    request,
+    nonce: createNonce(random),
+    evaluations,
+    shortlist: shortlist.map(({ nodeIndex }) => nodeIndex),
+    unprobed: others.map(({ nodeIndex }) => nodeIndex),
+    outstanding: new Set(),
+    latenciesMs: new Map(self ? [[self.nodeIndex, 0]] : []),
+    sentMs: nowMs,
+    probeLagMs: 0,
+    timeoutMs: HEDGE_DELAY_MS,
+    deadlineMs: nowMs + HEDGE_DELAY_MS + getDelayMs(context, cheapest.nodeIndex),
+    reservation: undefined,
+    hasMoved: false,
+  };
+}
+
 /**
  * Handles the REPLY to a probe or reservation. The load report in the reply must already be in the
  * report table.
@@ -124,8 +140,10 @@ export function receiveReply(context: Context, nodeIndex: number, nonce: number)
     state.virtualLoads.delete(nonce);
   }
   const selection = state.selections.get(nonce);
-  if (!selection?.outstanding.delete(nodeIndex)) return;
+  if (!selection?.outstanding.has(nodeIndex)) return;
+  selection.outstanding.delete(nodeIndex);
   selection.latenciesMs.set(nodeIndex, nowMs - getSentMs(selection, nodeIndex));
+
   const evaluate = createEvaluator(context, selection);
   const isFree = hasFreeCpu(evaluate(nodeIndex), selection.request.constraints);
   if (isFree && selection.reservation?.nodeIndex === nodeIndex) {
@@ -149,14 +167,19 @@ export function handleSelectionTimeouts(context: Context): void {
     } else if (shouldExtendDeadline(context, selection)) {
       setDeadline(context, selection, EXTENDED_TIMEOUT_MS);
     } else {
-      for (const nodeIndex of selection.outstanding) {
-        if (getDueMs(context, selection, nodeIndex) > nowMs) continue;
-        state.counters.probesMissed += 1;
-        state.unresponsive.add(nodeIndex);
-        selection.latenciesMs.delete(nodeIndex);
-      }
+      markOverdueNodes(context, selection);
       decide(context, selection);
     }
+  }
+}
+
+function markOverdueNodes(context: Context, selection: NodeSelection): void {
+  const { state, nowMs } = context;
+  for (const nodeIndex of selection.outstanding) {
+    if (getDueMs(context, selection, nodeIndex) > nowMs) continue;
+    state.counters.probesMissed += 1;
+    state.unresponsive.add(nodeIndex);
+    selection.latenciesMs.delete(nodeIndex);
   }
 }
 
@@ -199,7 +222,10 @@ function probeOthers(context: Context, selection: NodeSelection): void {
 
 /** Sets the deadline for the outstanding replies, or decides now if none is worth waiting for. */
 function awaitReplies(context: Context, selection: NodeSelection, timeoutMs: number): void {
-  if (listAwaited(context, selection).length > 0) return setDeadline(context, selection, timeoutMs);
+  if (listAwaited(context, selection).length > 0) {
+    setDeadline(context, selection, timeoutMs);
+    return;
+  }
   if (selection.outstanding.size > 0) {
     selection.reason =
       'no distant node had reported a lower cost, so dshd did not wait for their replies';
@@ -214,11 +240,9 @@ function awaitReplies(context: Context, selection: NodeSelection, timeoutMs: num
 function shouldExtendDeadline(context: Context, selection: NodeSelection): boolean {
   const { latenciesMs, timeoutMs, request } = selection;
   if (timeoutMs === EXTENDED_TIMEOUT_MS) return false;
-  if (
-    listAwaited(context, selection).every((nodeIndex) => context.state.unresponsive.has(nodeIndex))
-  ) {
-    return false;
-  }
+  const awaited = listAwaited(context, selection);
+  if (awaited.every((nodeIndex) => context.state.unresponsive.has(nodeIndex))) return false;
+
   const evaluate = createEvaluator(context, selection);
   const hasFreeNode = [...latenciesMs.keys()].some((each) =>
     hasFreeCpu(evaluate(each), request.constraints),
@@ -251,6 +275,7 @@ function decide(context: Context, selection: NodeSelection): void {
     completeSelection(context, selection);
     return;
   }
+
   releaseReservation(context, selection);
   reserveOn(context, selection, nodeIndex);
   const isFinal = selection.hasMoved || canSkipReply(context, selection.request.constraints, best!);
@@ -258,6 +283,7 @@ function decide(context: Context, selection: NodeSelection): void {
     completeSelection(context, selection);
     return;
   }
+
   selection.hasMoved = true;
   selection.sentMs = nowMs;
   outstanding.clear();

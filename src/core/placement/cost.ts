@@ -25,9 +25,10 @@ function createPolicy(name: string, getLoad: (candidate: Candidate) => number): 
     cost,
     // As in the original dsh, the weight multiplies the load even on a node with free CPUs, so that
     // consecutive queries rotate in proportion to the weights.
-    classicCost: (candidate, resources) =>
-      (cost({ ...candidate, cpus: 1, load: 0, loadavg: 0 }, resources) * (getLoad(candidate) + 1)) /
-      candidate.cpus,
+    classicCost(candidate, resources) {
+      const idleCpuCost = cost({ ...candidate, cpus: 1, load: 0, loadavg: 0 }, resources);
+      return (idleCpuCost * (getLoad(candidate) + 1)) / candidate.cpus;
+    },
     terms(candidate, resources) {
       const terms = computeTerms(candidate, resources, getLoad(candidate));
       const { gpus, ...others } = terms;
@@ -47,13 +48,15 @@ const DISCOUNT_PER_MEMORY_DOUBLING = 0.0025;
 const SURCHARGE_PER_FREE_GPU = 0.01;
 const GIBIBYTE = 2 ** 30;
 
+type CostTerms = Readonly<Record<'time' | 'idle' | 'memory' | 'gpus', number>>;
+
 /**
  * Returns the job's expected run `time`, relative to an idle node of speed 1, and the tie-breakers.
  * Idle CPUs and free memory do not make a job faster, but it may use more than it has requested.
  */
-function computeTerms(node: Candidate, job: JobResources, load: number) {
-  const time =
-    (estimateSlowdown(node.cpus, load, Math.max(1, job.cpus)) * node.loadWeight) / node.speed;
+function computeTerms(node: Candidate, job: JobResources, load: number): CostTerms {
+  const slowdown = estimateSlowdown(node.cpus, load, Math.max(1, job.cpus));
+  const time = (slowdown * node.loadWeight) / node.speed;
   const freeGibibytes = (node.memoryWeight * (node.freeBytes - job.memoryBytes)) / GIBIBYTE;
   return {
     time,
@@ -76,7 +79,7 @@ function countDoublings(amount: number): number {
   return Math.log2(1 + Math.max(0, amount));
 }
 
-function sumTerms({ time, idle, memory, gpus }: ReturnType<typeof computeTerms>): number {
+function sumTerms({ time, idle, memory, gpus }: CostTerms): number {
   return time + idle + memory + gpus;
 }
 

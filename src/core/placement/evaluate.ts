@@ -64,6 +64,8 @@ interface VirtualLoadSum extends JobResources {
   readonly jobs: number;
 }
 
+const noLoad: VirtualLoadSum = { jobs: 0, cpus: 0, memoryBytes: 0 };
+
 /** Prepares to evaluate nodes for a client's request at the time `nowMs`. */
 export function createEvaluationContext(
   state: DaemonState,
@@ -101,6 +103,7 @@ export function evaluateNode(evaluationContext: EvaluationContext, nodeIndex: nu
   const exclusion = findExclusion(evaluationContext, nodeIndex, node);
   const lastResort = findLastResort(evaluationContext, nodeIndex, node, report);
   if (exclusion !== undefined) return { nodeIndex, node, cost: Infinity, exclusion, lastResort };
+
   const { policy } = state;
   const cost =
     evaluationContext.isClassic && policy.classicCost
@@ -189,7 +192,7 @@ function sumVirtualLoads(state: DaemonState, nowMs: number): Map<number, Virtual
       continue;
     }
     const sign = releasedMs === undefined ? 1 : -1;
-    const sum = sums.get(node) ?? { jobs: 0, cpus: 0, memoryBytes: 0 };
+    const sum = sums.get(node) ?? noLoad;
     sums.set(node, {
       jobs: sum.jobs + sign,
       cpus: sum.cpus + sign * cpus,
@@ -208,10 +211,13 @@ function toCandidate(
   const { state, virtualLoad, reservedIndex, constraints, warmNodes, nowMs } = evaluationContext;
   const { id, name, tags, speed, loadWeight, memoryWeight, cpus } = state.roster.nodes[nodeIndex]!;
   const self = nodeIndex === state.selfIndex;
-  const virtual = virtualLoad.get(id);
-  const extraCpus = (virtual?.cpus ?? 0) - (nodeIndex === reservedIndex ? constraints.cpus : 0);
-  const extraBytes =
-    (virtual?.memoryBytes ?? 0) - (nodeIndex === reservedIndex ? constraints.memoryBytes : 0);
+  const virtual = virtualLoad.get(id) ?? noLoad;
+  const own =
+    nodeIndex === reservedIndex
+      ? { jobs: 1, cpus: constraints.cpus, memoryBytes: constraints.memoryBytes }
+      : noLoad;
+  const extraCpus = virtual.cpus - own.cpus;
+  const extraBytes = virtual.memoryBytes - own.memoryBytes;
   return {
     name,
     tags,
@@ -223,7 +229,7 @@ function toCandidate(
     freeBytes: Math.min(report.totalBytes, report.freeBytes - extraBytes),
     totalBytes: report.totalBytes,
     freeGpus: countFreeGpus(state, nodeIndex, constraints),
-    jobs: Math.max(0, report.jobs + (virtual?.jobs ?? 0) - (nodeIndex === reservedIndex ? 1 : 0)),
+    jobs: Math.max(0, report.jobs + virtual.jobs - own.jobs),
     loadWeight,
     memoryWeight,
     ageMs,

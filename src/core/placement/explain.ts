@@ -164,17 +164,11 @@ function describeShortlisted(
   evaluation: Evaluation,
   latencyMs?: number,
 ): ShortlistedNode {
-  const { nodeIndex, node, cost } = evaluation;
+  const { node, cost } = evaluation;
   const hasReplied = latencyMs !== undefined && !node.self;
   return {
     node: node.name,
-    source: node.self
-      ? 'self'
-      : hasReplied
-        ? 'probe'
-        : evaluationContext.state.unresponsive.has(nodeIndex)
-          ? 'timeout'
-          : 'table',
+    source: getLoadSource(evaluationContext, evaluation, hasReplied),
     ...(hasReplied && { latencyMs }),
     ageSeconds: node.ageMs / 1000,
     load: node.load,
@@ -186,6 +180,16 @@ function describeShortlisted(
     terms: evaluationContext.state.policy.terms?.(node, evaluationContext.constraints) ?? {},
     note: describeExclusion(evaluationContext, evaluation),
   };
+}
+
+function getLoadSource(
+  { state }: EvaluationContext,
+  { node, nodeIndex }: Evaluation,
+  hasReplied: boolean,
+): ShortlistedNode['source'] {
+  if (node.self) return 'self';
+  if (hasReplied) return 'probe';
+  return state.unresponsive.has(nodeIndex) ? 'timeout' : 'table';
 }
 
 function groupExcluded(evaluations: readonly Evaluation[]): ExcludedNodes[] {

@@ -15,12 +15,8 @@ export function explainIsolation(
   const { roster, table, selfIndex, clients } = state;
   let reason: string | undefined;
   for (const [nodeIndex, { id, name }] of roster.nodes.entries()) {
-    if (
-      nodeIndex === selfIndex ||
-      (constraints.only.length > 0 && !constraints.only.includes(name))
-    ) {
-      continue;
-    }
+    const isSelected = constraints.only.length === 0 || constraints.only.includes(name);
+    if (nodeIndex === selfIndex || !isSelected) continue;
     const restriction = findRestriction(state, nodeIndex, constraints);
     if (restriction === 'submit-only') continue;
     const isAvoided = (clients.get(client)?.unreachable.get(id)?.untilMs ?? -Infinity) > nowMs;

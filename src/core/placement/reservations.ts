@@ -4,6 +4,7 @@ import type { Context, DaemonState } from '../state/daemon-state.ts';
 import { sendPacket } from '../gossip/send.ts';
 import { TICK_MS } from '../state/report-table.ts';
 import { getCapacity } from '../load/free-resources.ts';
+import { HASH_MULTIPLIER } from '../load/reconcile.ts';
 import { admitJob } from '../admission/node-queue.ts';
 import type { JobConstraints } from '../wire/constraints.ts';
 import { type Allocation, toAllocation, type LockGrant } from '../wire/allocation.ts';
@@ -27,7 +28,8 @@ export function requestReservation(
   const { state, nowMs } = context;
   const allocation = assignLockId(state, job, request);
   if (node === state.cluster.self.id) {
-    return admitJob(context, { dispatcher: node, job, ...allocation });
+    admitJob(context, { dispatcher: node, job, ...allocation });
+    return;
   }
   sendPacket(context, node, { type: 'reserve', nonce, job, ...allocation });
   if (nonce !== 0) state.virtualLoads.set(nonce, { node, ...allocation, untilMs: nowMs + TICK_MS });
@@ -42,9 +44,13 @@ export function renewReservations(context: Context): void {
   const { jobs, cluster } = context.state;
   for (const [job, placed] of jobs) {
     if (placed.lockId === undefined || placed.node === cluster.self.id) continue;
-    const started = placed.isStarted && { isStarted: true as const };
-    const allocation = { ...toAllocation(placed), ...started };
-    sendPacket(context, placed.node, { type: 'reserve', nonce: 0, job, ...allocation });
+    sendPacket(context, placed.node, {
+      type: 'reserve',
+      nonce: 0,
+      job,
+      ...toAllocation(placed),
+      ...(placed.isStarted && { isStarted: true }),
+    });
   }
 }
 
@@ -59,7 +65,7 @@ export function assignLockId(
 ): Allocation {
   const allocation = toAllocation(request);
   if (allocation.lockId !== undefined || !request.wait) return allocation;
-  const base = Math.imul(state.cluster.self.id ^ state.epoch, 0x9e3779b1);
+  const base = Math.imul(state.cluster.self.id ^ state.epoch, HASH_MULTIPLIER);
   return { ...allocation, lockId: (base + job) >>> 0 || 1 };
 }
 

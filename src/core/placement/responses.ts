@@ -23,11 +23,7 @@ import {
   evaluateNode,
   readReport,
 } from './evaluate.ts';
-import {
-  type Evaluation,
-  type EvaluationRequest,
-  type PlacementRequest,
-} from '../state/placement-state.ts';
+import type { Evaluation, EvaluationRequest, PlacementRequest } from '../state/placement-state.ts';
 import { explainIsolation, isDown } from './reachability.ts';
 import { getMountSupport } from './restrictions.ts';
 
@@ -51,8 +47,9 @@ export function recordPlacement(
   const allocation = assignLockId(state, job, constraints);
   const { lockId } = allocation;
   registerJob(state.registry, { job, node: name, cpus: constraints.cpus, placedMs }, label);
+
   const isLocal = nodeIndex === state.selfIndex;
-  const isolation = isLocal && explainIsolation(context, client, constraints);
+  const isolation = isLocal ? explainIsolation(context, client, constraints) : undefined;
   const placement = {
     job,
     node: name,
@@ -64,6 +61,7 @@ export function recordPlacement(
     ...(lockId !== undefined && { lock: grantLock(state, nodeIndex, lockId, constraints) }),
     ...granted,
   };
+
   const gpus = countGpus(granted?.gpus);
   const hasAccount = lockId !== undefined || gpus > 0 || isAccounted({ constraints, label });
   state.jobs.set(job, {
@@ -73,7 +71,7 @@ export function recordPlacement(
     queuedMs,
     account: hasAccount ? getAccountId(label?.user ?? '', gpus) : undefined,
     held: gpus || constraints.cpus,
-    provisional: isProvisional && label && { label, constraints, placement },
+    provisional: isProvisional && label ? { label, constraints, placement } : undefined,
     lender: getLender(constraints),
     isStarted: false,
   });
@@ -143,6 +141,7 @@ export function respondWithBestNode(context: Context, request: PlacementRequest)
     client,
     reply: { op: 'best', id, node: toNodeStatus(evaluationContext, best) },
   });
+
   if (state.virtualLoads.size >= VIRTUAL_LOADS_MAX) return;
   const { cpus, memoryBytes } = constraints;
   const node = state.roster.nodes[best.nodeIndex]!.id;
@@ -160,12 +159,15 @@ export function listNodeStatuses(
   nowMs: number,
 ): NodeStatus[] {
   const evaluationContext = createEvaluationContext(state, request, nowMs);
-  const rank = ({ exclusion, lastResort }: Evaluation): number =>
-    exclusion !== undefined ? 2 : lastResort !== undefined ? 1 : 0;
   return state.roster.nodes
     .map((_, nodeIndex) => evaluateNode(evaluationContext, nodeIndex))
     .sort((a, b) => rank(a) - rank(b) || compareCosts(a, b))
     .map((evaluation) => toNodeStatus(evaluationContext, evaluation));
+}
+
+function rank({ exclusion, lastResort }: Evaluation): number {
+  if (exclusion !== undefined) return 2;
+  return lastResort === undefined ? 0 : 1;
 }
 
 function compareCosts(a: Evaluation, b: Evaluation): number {

@@ -32,7 +32,11 @@ const OLDEST_JOBS_FRACTION = 2 / 3;
 export function announceJob(context: Context, { job, classKey }: PendingJob): void {
   const { state } = context;
   if (state.headStart) return;
-  if (state.pendingJobs.size === 1) return giveHeadStart(context);
+  if (state.pendingJobs.size === 1) {
+    giveHeadStart(context);
+    return;
+  }
+
   // A node gets a fresh list after each of its offers, so only the first job of a class has to be
   // announced immediately. With very many classes, even that would cost too much.
   const classKeys = new Set<string>();
@@ -48,18 +52,29 @@ export function announceJob(context: Context, { job, classKey }: PendingJob): vo
  * others. Jobs take turns like this until one finds no free CPU or has waited for PROBE_TIMEOUT_MS.
  */
 export function giveHeadStart(context: Context): void {
-  const { state, nowMs, random } = context;
+  const { state } = context;
   const [pending] = state.pendingJobs.values();
-  if (pending?.request.constraints.wait!.gpus !== 0) return sendPendingRequests(context);
-  const { job, request, sinceMs } = pending;
+  const nodeIndex = pending && findHeadStartNode(context, pending);
+  if (!pending || nodeIndex === undefined) {
+    sendPendingRequests(context);
+    return;
+  }
+  state.headStart = { job: pending.job, nodeIndex, untilMs: pending.sinceMs + PROBE_TIMEOUT_MS };
+  sendPendingRequestsTo(context, nodeIndex);
+}
+
+/** Returns the index of the best node for a job without GPUs, if that node has enough free CPUs. */
+function findHeadStartNode(
+  { state, nowMs, random }: Context,
+  { request }: PendingJob,
+): number | undefined {
+  if (request.constraints.wait!.gpus !== 0) return undefined;
   const evaluations = evaluateNodes(createEvaluationContext(state, request, nowMs), random);
   const best = findCheapest(evaluations, random);
+  if (!best) return undefined;
   // Round down, because a node tolerates a little load from outside its queue.
-  if (!best || Math.floor(best.node.load) + request.constraints.cpus > best.node.cpus) {
-    return sendPendingRequests(context);
-  }
-  state.headStart = { job, nodeIndex: best.nodeIndex, untilMs: sinceMs + PROBE_TIMEOUT_MS };
-  sendPendingRequestsTo(context, best.nodeIndex);
+  const isFull = Math.floor(best.node.load) + request.constraints.cpus > best.node.cpus;
+  return isFull ? undefined : best.nodeIndex;
 }
 
 /**
@@ -70,17 +85,20 @@ export function sendPendingRequests(context: Context, classes: JobClassCache = n
   const { state, random } = context;
   state.headStart = undefined;
   if (state.pendingJobs.size === 0 && state.announcements.size === 0) return;
+
   const targets = new Set<number>();
   for (const pending of state.pendingJobs.values()) getJobClass(context, classes, pending);
   for (const { nodeIndexes } of classes.values()) {
     for (const nodeIndex of sample(nodeIndexes, SAMPLED_NODES_MAX, random)) targets.add(nodeIndex);
   }
-  for (const id of assignClaims(context, classes)) targets.add(state.roster.indexById.get(id)!);
+  const claimedNodes = assignClaims(context, classes);
+  for (const id of claimedNodes) targets.add(state.roster.indexById.get(id)!);
   for (const id of state.announcements.keys()) {
     const nodeIndex = state.roster.indexById.get(id);
     if (nodeIndex === undefined) state.announcements.delete(id);
     else targets.add(nodeIndex);
   }
+
   const accounts = listAccounts(state);
   for (const nodeIndex of targets) sendPendingRequestsTo(context, nodeIndex, accounts);
 }
@@ -100,8 +118,10 @@ export function sendPendingRequestsTo(
   const requests = accounts
     .flatMap((account) => selectRequests(context, nodeIndex, account, countMax))
     .slice(0, PENDING_REQUESTS_MAX);
+
   if (requests.length === 0) state.announcements.delete(id);
   else state.announcements.set(id, { isAnswered: nodeIndex === state.selfIndex });
+
   if (nodeIndex === state.selfIndex) receivePendingRequests(context, id, requests);
   else sendPacket(context, id, { type: 'pending', encoded: encodePendingRequests(requests) });
 }
@@ -138,18 +158,17 @@ function selectRequests(
     if (requests.length >= countMax * OLDEST_JOBS_FRACTION && isServableByClass.has(classKey)) {
       continue;
     }
+
     const resources = toResourceRequest(resolveConstraints(context, nodeIndex, request));
-    const isServable =
-      isServableByClass.get(classKey) ??
-      canServe(
-        state,
-        evaluateNode(createEvaluationContext(state, request, nowMs), nodeIndex),
-        resources,
-      );
-    isServableByClass.set(classKey, isServable);
-    if (!isServable) continue;
+    if (!isServableByClass.has(classKey)) {
+      const evaluation = evaluateNode(createEvaluationContext(state, request, nowMs), nodeIndex);
+      isServableByClass.set(classKey, canServe(state, evaluation, resources));
+    }
+    if (!isServableByClass.get(classKey)) continue;
+
     const hasClaim = claimedNode === state.roster.nodes[nodeIndex]!.id;
-    const [waitedMs, accountWaitedMs] = [nowMs - submittedMs, nowMs - turnMs];
+    const waitedMs = nowMs - submittedMs;
+    const accountWaitedMs = nowMs - turnMs;
     requests.push({ job, resources, waitedMs, hasClaim, account, held, accountWaitedMs });
   }
   return requests;
@@ -166,7 +185,11 @@ function selectRequests(
 function assignClaims(context: Context, classes: JobClassCache): Iterable<number> {
   const { roster, pendingJobs } = context.state;
   const claimCounts = new Map<number, number>();
-  const countClaim = (id: number): unknown => claimCounts.set(id, (claimCounts.get(id) ?? 0) + 1);
+  const countClaims = (id: number): number => claimCounts.get(id) ?? 0;
+  const addClaim = (id: number): void => {
+    claimCounts.set(id, countClaims(id) + 1);
+  };
+
   const unclaimed: PendingJob[] = [];
   for (const pending of pendingJobs.values()) {
     const { nodeIndexes, emptiestGpuNodeIndex } = getJobClass(context, classes, pending);
@@ -178,20 +201,18 @@ function assignClaims(context: Context, classes: JobClassCache): Iterable<number
     const nodeIndex =
       pending.claimedNode === undefined ? undefined : roster.indexById.get(pending.claimedNode);
     if (nodeIndex !== undefined && nodeIndexes.includes(nodeIndex)) {
-      countClaim(pending.claimedNode!);
+      addClaim(pending.claimedNode!);
     } else {
       unclaimed.push(pending);
     }
   }
+
   for (const pending of unclaimed) {
-    const ids = getJobClass(context, classes, pending).nodeIndexes.map(
-      (nodeIndex) => roster.nodes[nodeIndex]!.id,
-    );
-    const [leastClaimed] = ids.toSorted(
-      (a, b) => (claimCounts.get(a) ?? 0) - (claimCounts.get(b) ?? 0),
-    );
+    const { nodeIndexes } = getJobClass(context, classes, pending);
+    const ids = nodeIndexes.map((nodeIndex) => roster.nodes[nodeIndex]!.id);
+    const [leastClaimed] = ids.toSorted((a, b) => countClaims(a) - countClaims(b));
     pending.claimedNode = leastClaimed;
-    if (leastClaimed !== undefined) countClaim(leastClaimed);
+    if (leastClaimed !== undefined) addClaim(leastClaimed);
   }
   return claimCounts.keys();
 }

@@ -56,6 +56,7 @@ export function checkSatisfiable(context: Context, request: PlacementRequest): R
     (each) => !findUserExclusion(constraints, nodes[each]!.name),
   );
   if (allowed.length === 0) return { ok: false, reason: explainRefusal(context, request) };
+
   const large = allowed.filter((each) =>
     hasReported(state, each)
       ? hasCapacity(state, each, resources)
@@ -177,6 +178,7 @@ export function computeJobClass(context: Context, request: PlacementRequest): Jo
   if (resources.gpus === 0 && nodeIndexes.length > 0) {
     return { nodeIndexes, availability: describeForeignHolders(state, nodeIndexes) };
   }
+
   const gpus = nodeIndexes.flatMap((nodeIndex) =>
     listNodeGpus(state, nodeIndex).map((gpu) => ({ ...gpu, nodeIndex })),
   );

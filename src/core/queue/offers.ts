@@ -64,39 +64,49 @@ export function placeNextJob(context: Context): boolean {
   const offered = [...state.pendingJobs.values()].filter(({ offers }) => offers.size > 0);
   const pending = offered.find(({ chooseAtMs }) => chooseAtMs <= nowMs) ?? offered[0];
   if (!pending) return false;
+
   const evaluationContext = createEvaluationContext(state, pending.request, nowMs);
   const evaluate = (nodeIndex: number) => evaluateNode(evaluationContext, nodeIndex);
   const best = findCheapest([...pending.offers.keys()].map(evaluate), random);
-  if (best) {
-    const evaluations = evaluateNodes(evaluationContext, random);
-    const better = evaluations.filter((each) => ranksBefore(each, best));
-    if (state.headStart && better.length > 0 && !hasFreeCpu(best, pending.request.constraints)) {
-      // The node with the head start has turned out to be busy.
-      sendPendingRequests(context);
-      return true;
-    }
-    const awaited = better.filter((each) => probeForOffers(context, each));
-    if (awaited.length > 0 && nowMs < pending.chooseAtMs) return false;
-    for (const { nodeIndex } of awaited) state.unresponsive.add(nodeIndex);
-    state.counters.probesMissed += awaited.length;
-    recordOfferChoice(evaluationContext, pending.job, evaluations, best);
-    acceptOffer(context, pending, best.nodeIndex);
+  if (!best) {
+    declineOffers(context, pending);
+    return false;
   }
+
+  const evaluations = evaluateNodes(evaluationContext, random);
+  const better = evaluations.filter((each) => ranksBefore(each, best));
+  if (state.headStart && better.length > 0 && !hasFreeCpu(best, pending.request.constraints)) {
+    // The node with the head start has turned out to be busy.
+    sendPendingRequests(context);
+    return true;
+  }
+
+  const awaited = probeForOffers(context, better);
+  if (awaited.length > 0 && nowMs < pending.chooseAtMs) return false;
+  for (const { nodeIndex } of awaited) state.unresponsive.add(nodeIndex);
+  state.counters.probesMissed += awaited.length;
+
+  recordOfferChoice(evaluationContext, pending.job, evaluations, best);
+  acceptOffer(context, pending, best.nodeIndex);
   declineOffers(context, pending);
-  if (best && state.headStart) giveHeadStart(context);
-  return best !== undefined;
+  if (state.headStart) giveHeadStart(context);
+  return true;
 }
 
-/** Returns whether offers from a node may still be on their way, and if so, probes it once. */
-function probeForOffers(context: Context, { nodeIndex }: Evaluation): boolean {
-  const { id } = context.state.roster.nodes[nodeIndex]!;
-  const announcement = context.state.announcements.get(id);
-  if (!announcement || announcement.isAnswered) return false;
-  if (announcement.probeNonce === undefined) {
-    announcement.probeNonce = createNonce(context.random);
-    sendPacket(context, id, { type: 'probe', nonce: announcement.probeNonce });
+/** Returns those of `nodes` whose offers may still be on their way, and probes each of them once. */
+function probeForOffers(context: Context, nodes: readonly Evaluation[]): Evaluation[] {
+  const awaited: Evaluation[] = [];
+  for (const node of nodes) {
+    const { id } = context.state.roster.nodes[node.nodeIndex]!;
+    const announcement = context.state.announcements.get(id);
+    if (!announcement || announcement.isAnswered) continue;
+    awaited.push(node);
+    if (announcement.probeNonce === undefined) {
+      announcement.probeNonce = createNonce(context.random);
+      sendPacket(context, id, { type: 'probe', nonce: announcement.probeNonce });
+    }
   }
-  return true;
+  return awaited;
 }
 
 function acceptOffer(context: Context, pending: PendingJob, nodeIndex: number): void {
@@ -107,13 +117,16 @@ function acceptOffer(context: Context, pending: PendingJob, nodeIndex: number): 
   const gpus = offers.get(nodeIndex)!;
   offers.delete(nodeIndex);
   state.pendingJobs.delete(job);
+
   // Borrowed CPUs are already reserved, for the parent.
   const lentCpus =
     nodeIndex === state.selfIndex && getLender(constraints) ? constraints.wait!.parent!.cpus : 0;
   const cpus = Math.max(0, addCpus(constraints.cpus, -lentCpus));
   requestReservation(context, node, job, { ...constraints, cpus }, createNonce(context.random));
   // The next job may choose before the node has sent its new list of GPUs.
-  if (state.gpus.has(node)) state.gpus.set(node, gpus.reduce(applyGrant, state.gpus.get(node)!));
+  const reportedGpus = state.gpus.get(node);
+  if (reportedGpus) state.gpus.set(node, gpus.reduce(applyGrant, reportedGpus));
+
   state.counters.placements += 1;
   const placement = recordPlacement(context, { ...request, constraints }, nodeIndex, job, sinceMs, {
     ...(gpus.length > 0 && { gpus }),

@@ -30,10 +30,33 @@ const RECOVERY_MS = 10_000;
  * unsatisfiable.
  */
 export function enqueueJob(context: Context, request: PlacementRequest): void {
-  const { state, nowMs, effects } = context;
+  const { state, effects } = context;
   const { client, id, constraints, label } = request;
   const satisfiable = checkSatisfiable(context, request);
-  if (!satisfiable.ok) return refuse(context, request, satisfiable.reason);
+  if (!satisfiable.ok) {
+    refuse(context, request, satisfiable.reason);
+    return;
+  }
+
+  const pending = createPendingJob(context, request, satisfiable.value);
+  const { job, sinceMs, reason } = pending;
+  state.pendingJobs.set(job, pending);
+  state.clients.get(client)?.jobs.add(job);
+  const { cpus, gpus } = toResourceRequest(constraints);
+  registerJob(state.registry, { job, node: '', cpus, gpus, placedMs: sinceMs }, label);
+
+  effects.push({ type: 'reply', client, reply: { op: 'pending', id, job, reason } });
+  announceJob(context, pending);
+}
+
+/** Gives a request its job ID and its position in the queue. */
+function createPendingJob(
+  context: Context,
+  request: PlacementRequest,
+  isSatisfiable: boolean,
+): PendingJob {
+  const { state, nowMs } = context;
+  const { client, constraints, label } = request;
   const { waitedMs = 0, limitMs = Infinity } = constraints.wait ?? {};
   state.lastJobId += 1;
   const job = state.lastJobId;
@@ -44,7 +67,7 @@ export function enqueueJob(context: Context, request: PlacementRequest): void {
   const account = getAccountId(label?.user ?? '', resources.gpus);
   // The class includes the client, because that client's remote shell may not reach every node.
   const classKey = JSON.stringify([client, account, { ...constraints, wait: resources }]);
-  state.pendingJobs.set(job, {
+  return {
     request,
     classKey,
     job,
@@ -54,16 +77,11 @@ export function enqueueJob(context: Context, request: PlacementRequest): void {
     sinceMs,
     untilMs: nowMs - waitedMs + limitMs,
     claimedNode: undefined,
-    isSatisfiable: satisfiable.value,
+    isSatisfiable,
     reason,
     offers: new Map(),
     chooseAtMs: Infinity,
-  });
-  state.clients.get(client)?.jobs.add(job);
-  const { cpus, gpus } = resources;
-  registerJob(state.registry, { job, node: '', cpus, gpus, placedMs: sinceMs }, label);
-  effects.push({ type: 'reply', client, reply: { op: 'pending', id, job, reason } });
-  announceJob(context, state.pendingJobs.get(job)!);
+  };
 }
 
 /**
@@ -81,7 +99,9 @@ function resolveQueueTime(
   isDetached: boolean,
 ): number {
   if (!isDetached && nowMs - state.startedMs < RECOVERY_MS) return nowMs - waitedMs;
-  return (waitedMs > 0 && state.clients.get(client)!.retainedQueueTimes.shift()) || nowMs;
+  if (waitedMs === 0) return nowMs;
+  const retainedMs = state.clients.get(client)!.retainedQueueTimes.shift();
+  return retainedMs || nowMs;
 }
 
 /** Removes a pending job because its client disconnected or canceled it. Ignores unknown jobs. */

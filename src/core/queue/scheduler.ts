@@ -17,11 +17,21 @@ import { expirePendingJobs } from './pending-jobs.ts';
 /** Makes and accepts offers, and handles timeouts. Call this after every event that the daemon handles. */
 export function runScheduler(context: Context): void {
   expireQueue(context);
-  if (context.nowMs >= (context.state.headStart?.untilMs ?? Infinity)) sendPendingRequests(context);
+  const { headStart } = context.state;
+  if (headStart && context.nowMs >= headStart.untilMs) sendPendingRequests(context);
   lendParentCpus(context);
-  // Each placement changes what the local node can offer to the next job.
-  while (sendOffers(context) || placeNextJob(context)) continue;
+  placeOfferedJobs(context);
   expirePendingJobs(context);
+}
+
+function placeOfferedJobs(context: Context): void {
+  // Each placement changes what the local node can offer to the next job.
+  for (;;) {
+    const hasNewOffers = sendOffers(context);
+    if (hasNewOffers) continue;
+    const hasQueueChanged = placeNextJob(context);
+    if (!hasQueueChanged) return;
+  }
 }
 
 /** Returns whether there were any new offers. */

@@ -105,6 +105,7 @@ export function reserve(
   const entries = reservations.jobs.get(dispatcher) ?? new Map<number, ReservationEntry>();
   if (entries.has(job)) return true;
   if (entries.size >= ENTRIES_MAX - reservations.liveJobCount) return false;
+
   reservations.jobs.set(dispatcher, entries);
   const entry = { ...reservation, reservedMs: nowMs, startedMs: undefined, isFinished: false };
   entries.set(job, entry);
@@ -113,10 +114,11 @@ export function reserve(
   reservations.startingCpus += cpus;
   if (entry.memoryBytes > 0) reservations.withMemory.add(entry);
   if (reservation.gpus) reservations.withGpus.add(entry);
-  if (entry.lockId === undefined) return true;
-  // The job's lock no longer counts as foreign.
-  reservations.lockIds.add(entry.lockId);
-  setForeignLocks(reservations, reservations.foreignLocks);
+  if (entry.lockId !== undefined) {
+    // The job's lock no longer counts as foreign.
+    reservations.lockIds.add(entry.lockId);
+    setForeignLocks(reservations, reservations.foreignLocks);
+  }
   return true;
 }
 

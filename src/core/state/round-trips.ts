@@ -100,6 +100,8 @@ export function recordTimestamps(
   peers.set(node, peer);
   peer.timestamp = timestamp;
   peer.receivedMs = nowMs;
+
+  // Timestamps wrap around, so their difference is a signed 32-bit number.
   const sampleMs = ((toTimestamp(nowMs) - echo) | 0) / 1000;
   // Clock drift can make a sample from a fast link slightly negative.
   if (echo === 0 || sampleMs < -FAST_RTT_MS || sampleMs > RTT_MS_MAX) return;
@@ -119,12 +121,14 @@ export function takeVerificationProbe(
   const peer = peers.get(sender)!;
   const rttMs = readMinimum(peer, nowMs) ?? 0;
   if (rttMs <= FAST_RTT_MS) {
-    peer.verifiedMs = peer.probesLeft = 0;
+    peer.verifiedMs = 0;
+    peer.probesLeft = 0;
     return false;
   }
   // If two daemons answered each other's probes with probes, the packets would queue up.
   if (body.type === 'probe' && peer.probesLeft > 0) return false;
-  if (rttMs > VERIFIED_RISE * peer.verifiedMs) peer.probesLeft ||= VERIFICATION_PROBES;
+  const hasRisen = rttMs > VERIFIED_RISE * peer.verifiedMs;
+  if (hasRisen && peer.probesLeft === 0) peer.probesLeft = VERIFICATION_PROBES;
   if (peer.probesLeft === 0) {
     peer.verifiedMs = Math.min(peer.verifiedMs, rttMs);
     return false;
