@@ -26,7 +26,7 @@ export function openClient({ state }: Context, client: number): void {
  * client's connection.
  */
 export function closeClient(context: Context, client: number): void {
-  const { jobs } = context.state.clients.get(client) ?? { jobs: [] };
+  const jobs = context.state.clients.get(client)?.jobs ?? [];
   for (const job of jobs) finishJob(context, client, job);
   context.state.clients.delete(client);
   context.state.publishedJobs.clients.delete(client);
@@ -103,12 +103,19 @@ export function finishJob(
   registerFinish(state.registry, job, outcome, nowMs);
   // Queued jobs would lose their turn if a resource lock were passed on.
   if (keepsReservation && placed.lockId === undefined) return;
+
   state.jobs.delete(job);
   if (outcome === 'not started') retainQueueTime(state.clients.get(client), placed);
   else endTurn(context, placed);
   state.clients.get(client)?.jobs.delete(job);
+  releaseOnNode(context, job, placed);
+}
+
+function releaseOnNode(context: Context, job: number, placed: PlacedJob): void {
+  const { state, nowMs } = context;
   if (placed.node === state.cluster.self.id) {
-    return markFinished(state.reservations, placed.node, job, nowMs);
+    markFinished(state.reservations, placed.node, job, nowMs);
+    return;
   }
   sendPacket(context, placed.node, { type: 'release', job });
   // A script's next command would otherwise avoid the node. Negative keys are not nonces.
@@ -136,13 +143,8 @@ const RETAINED_QUEUE_TIMES_MAX = 64;
  * retry then keeps that position in the queue.
  */
 function retainQueueTime(client: Client | undefined, { queuedMs }: PlacedJob): void {
-  if (
-    !client ||
-    queuedMs === undefined ||
-    client.retainedQueueTimes.length === RETAINED_QUEUE_TIMES_MAX
-  ) {
-    return;
-  }
+  if (!client || queuedMs === undefined) return;
+  if (client.retainedQueueTimes.length === RETAINED_QUEUE_TIMES_MAX) return;
   client.retainedQueueTimes.push(queuedMs);
 }
 
@@ -184,8 +186,10 @@ export function resumeJob(
   const { state, nowMs, effects } = context;
   const nodeIndex = state.roster.indexByName.get(name);
   if (nodeIndex === undefined) {
-    return refuse(context, { client, id }, `${name} is no longer in the cluster file`);
+    refuse(context, { client, id }, `${name} is no longer in the cluster file`);
+    return;
   }
+
   state.lastJobId += 1;
   const job = state.lastJobId;
   requestReservation(context, state.roster.nodes[nodeIndex]!.id, job, request);

@@ -2,18 +2,8 @@
  * The daemon as a deterministic state machine, without access to clocks, the network or files.
  * dshd, the tests and the simulator all run this same code.
  */
-import {
-  closeClient,
-  finishJob,
-  finishUnreachableJob,
-  checkJobLimit,
-  openClient,
-  resumeJob,
-  reuseJob,
-  markJobConnection,
-  markJobStarted,
-} from './client-jobs.ts';
-import { type Cluster, explainUnknownNode, rosterOf } from '../cluster/cluster.ts';
+import { closeClient, openClient } from './client-jobs.ts';
+import { type Cluster, rosterOf } from '../cluster/cluster.ts';
 import {
   type Context,
   createPeerRotation,
@@ -21,7 +11,7 @@ import {
   type Effect,
   type Measurement,
 } from '../state/daemon-state.ts';
-import { listNodeStatuses, respondWithBestNode, refuse } from '../placement/responses.ts';
+import { listNodeStatuses } from '../placement/responses.ts';
 import {
   beginSelection,
   cancelSelections,
@@ -29,11 +19,8 @@ import {
 } from '../placement/choose-node.ts';
 import { disseminate, sendStateTo, schedulePush } from '../gossip/dissemination.ts';
 import { remapReplayState } from '../state/replay-protection.ts';
-import { tryHandover } from './provisional-jobs.ts';
 import { renewReservations } from '../placement/reservations.ts';
 import type { ResourceLock } from '../state/resource-locks.ts';
-import { buildJobList } from './job-list.ts';
-import { storePublishedJobs } from '../jobs/published-jobs.ts';
 import { updateLoadEstimate } from '../state/load-estimate.ts';
 import {
   releaseDispatcherReservations,
@@ -45,14 +32,14 @@ import { receive } from './receive.ts';
 import { createTable } from '../state/report-table.ts';
 import { declineOffers } from '../queue/offers.ts';
 import { removeDispatcherFromQueue } from '../admission/node-queue.ts';
-import { enqueueJob, refreshPendingJobs } from '../queue/pending-jobs.ts';
+import { refreshPendingJobs } from '../queue/pending-jobs.ts';
 import { runScheduler } from '../queue/scheduler.ts';
 import type { Authenticator } from '../wire/packet.ts';
 import type { NodeStatus } from '../wire/node-status.ts';
 import type { ControlRequest } from '../wire/control-request.ts';
-import { classicConstraints, defaultConstraints } from '../wire/constraints.ts';
+import { classicConstraints } from '../wire/constraints.ts';
 import type { DaemonPolicy } from '../state/placement-state.ts';
-import { explainJob } from './explain-job.ts';
+import { handleControlRequest } from './control-requests.ts';
 
 /** An input to `step`. */
 export type DaemonEvent =
@@ -170,85 +157,11 @@ function handleEvent(context: Context, event: DaemonEvent): void {
       closeClient(context, event.client);
       return;
     case 'request':
-      handleRequest(context, event.client, event.request);
+      handleControlRequest(context, event.client, event.request);
       return;
     case 'configured':
       configure(context, event);
       return;
-  }
-}
-
-function handleRequest(context: Context, client: number, request: ControlRequest): void {
-  const { state, nowMs, effects } = context;
-  if (request.op === 'place' || request.op === 'best') {
-    state.lastRequestMs = nowMs;
-    const { indexByName } = state.roster;
-    const unknownName = request.constraints.only.find((name) => !indexByName.has(name));
-    if (unknownName !== undefined) {
-      const reason = explainUnknownNode(unknownName, indexByName.keys());
-      return refuse(context, { client, id: request.id }, reason);
-    }
-  }
-  if (request.op === 'place' || request.op === 'resume') {
-    // Only a connected client can release a job.
-    if (!state.clients.has(client)) return;
-    const limitReason = checkJobLimit(context, client);
-    if (limitReason !== undefined) return refuse(context, { client, id: request.id }, limitReason);
-  }
-  switch (request.op) {
-    case 'place':
-      if (tryHandover(context, { ...request, client })) return;
-      if (request.constraints.wait) enqueueJob(context, { ...request, client });
-      else beginSelection(context, { ...request, client });
-      return;
-    case 'best':
-      respondWithBestNode(context, { ...request, client });
-      return;
-    case 'nodes': {
-      const { warmNodes, mount } = request;
-      const constraints = { ...defaultConstraints, ...(mount && { mount }) };
-      const nodes = listNodeStatuses(state, { client, constraints, warmNodes }, nowMs);
-      effects.push({ type: 'reply', client, reply: { op: 'nodes', id: request.id, nodes } });
-      return;
-    }
-    case 'explain':
-      effects.push({ type: 'reply', client, reply: explainJob(context, request) });
-      return;
-    case 'jobs': {
-      const jobs = buildJobList(state, nowMs);
-      effects.push({ type: 'reply', client, reply: { op: 'jobs', id: request.id, jobs } });
-      return;
-    }
-    case 'publish':
-      return storePublishedJobs(state.publishedJobs, client, request, nowMs);
-    case 'counters': {
-      const counters = { ...state.counters, refused: { ...state.counters.refused } };
-      effects.push({ type: 'reply', client, reply: { op: 'counters', id: request.id, counters } });
-      return;
-    }
-    case 'about':
-      // dshd handles this request outside the state machine, which does not know the daemon's
-      // settings.
-      return;
-    case 'drain':
-    case 'undrain':
-      state.draining = request.op === 'drain';
-      // Notify the peers immediately, as after a change in load.
-      state.nextPushMs = nowMs;
-      effects.push({ type: 'reply', client, reply: { op: 'done', id: request.id } });
-      return;
-    case 'started':
-      return markJobStarted(context, client, request.job, request.pid);
-    case 'connection':
-      return markJobConnection(context, client, request);
-    case 'finished':
-      return finishJob(context, client, request.job, request);
-    case 'reused':
-      return reuseJob(context, client, request.job, request.label);
-    case 'resume':
-      return resumeJob(context, client, request);
-    case 'unreachable':
-      return finishUnreachableJob(context, client, request.job);
   }
 }
 
@@ -264,6 +177,7 @@ function configure(
   const canceledRequests = cancelSelections(context);
   // The nodes that remain in the cluster will repeat their offers.
   for (const pending of state.pendingJobs.values()) declineOffers(context, pending);
+
   const previousTable = state.table;
   const roster = rosterOf(cluster);
   const previousIndexOf = (nodeIndex: number): number | undefined =>
@@ -281,6 +195,7 @@ function configure(
   // rebuild.
   state.hellos.clear();
   state.unresponsive.clear();
+
   for (const { id } of previousTable.roster.nodes) {
     if (roster.indexById.has(id)) continue;
     releaseDispatcherReservations(state.reservations, id, nowMs);

@@ -29,7 +29,10 @@ export function createHistory(nowMs: number): History {
 /** Adds a point to every series. Call this every `HISTORY_STEP_MS`. */
 export function sampleHistory(history: History, state: DaemonState, nowMs: number): void {
   const { nodes, indexByName } = state.roster;
-  for (const name of history.nodes.keys()) if (!indexByName.has(name)) history.nodes.delete(name);
+  for (const name of history.nodes.keys()) {
+    if (!indexByName.has(name)) history.nodes.delete(name);
+  }
+
   const allReports: LoadReport[] = [];
   for (const [nodeIndex, { name, cpus }] of nodes.entries()) {
     const report = readRecentReport(state, nodeIndex, nowMs);
@@ -72,7 +75,11 @@ function createSeries(): Series {
   return { load: createGaps(), cpus: createGaps(), memory: createGaps() };
 }
 
-function readRecentReport(state: DaemonState, nodeIndex: number, nowMs: number) {
+function readRecentReport(
+  state: DaemonState,
+  nodeIndex: number,
+  nowMs: number,
+): LoadReport | undefined {
   if (nodeIndex === state.selfIndex) return localReport(state, nowMs);
   if (ageOf(state.table, nodeIndex, nowMs) > usableAgeMs(state)) return undefined;
   return decodeLoadReport(state.table.reports, nodeIndex * LOAD_REPORT_BYTES);
@@ -82,8 +89,13 @@ function readRecentReport(state: DaemonState, nodeIndex: number, nowMs: number) 
 function addPoint(series: Series, reports: readonly LoadReport[]): void {
   const sum = (key: 'load' | 'cpus' | 'freeBytes' | 'totalBytes'): number =>
     reports.length === 0 ? Number.NaN : reports.reduce((total, report) => total + report[key], 0);
-  const append = (values: Float32Array, value: number) => values.copyWithin(0, 1).fill(value, -1);
   append(series.load, sum('load'));
   append(series.cpus, sum('cpus'));
   append(series.memory, 1 - sum('freeBytes') / sum('totalBytes'));
+}
+
+/** Drops the oldest value to make room for a new one. */
+function append(values: Float32Array, value: number): void {
+  values.copyWithin(0, 1);
+  values[values.length - 1] = value;
 }

@@ -18,6 +18,7 @@ export function tryHandover(context: Context, request: PlacementRequest): boolea
   const { client, id, constraints, label } = request;
   const placed = findProvisionalJob(context, request);
   if (!placed?.provisional) return false;
+
   const { placement } = placed.provisional;
   const { job, node } = placement;
   const { jobs, unreachable } = state.clients.get(client)!;
@@ -28,6 +29,7 @@ export function tryHandover(context: Context, request: PlacementRequest): boolea
     finishJob(context, placed.client, job, { outcome: 'not started' });
     return false;
   }
+
   state.clients.get(placed.client)?.jobs.delete(job);
   jobs.add(job);
   state.jobs.set(job, { ...placed, client, provisional: undefined });

@@ -30,7 +30,7 @@ import { advanceSequence, localReport } from '../load/local-load.ts';
 import { recordTimestamps, takeVerificationProbe } from '../state/round-trips.ts';
 import { sendPacket } from '../gossip/send.ts';
 import { dropNode, mergeReport } from '../state/report-table.ts';
-import type { Packet, RefusalKind, ReserveBody } from '../wire/packet.ts';
+import type { Packet, PacketBody, RefusalKind, ReserveBody } from '../wire/packet.ts';
 import { decodePacket, checkPacketHeader } from '../wire/packet-codec.ts';
 import {
   admitJob,
@@ -63,8 +63,15 @@ export function receive(context: Context, from: number | undefined, bytes: Uint8
   counters.bytesReceived += bytes.byteLength;
   const nodeIndex = from === undefined ? undefined : roster.indexById.get(from);
   const packet = readPacket(context.state, nodeIndex, bytes);
-  const refusal = typeof packet === 'string' ? packet : receiveIfNew(context, nodeIndex!, packet);
-  if (refusal === undefined) return;
+  if (typeof packet === 'string') {
+    countRefusal(context.state, packet);
+    return;
+  }
+  const refusal = receiveIfNew(context, nodeIndex!, packet);
+  if (refusal !== undefined) countRefusal(context.state, refusal);
+}
+
+function countRefusal({ counters }: DaemonState, refusal: RefusalKind): void {
   counters.packetsRefused += 1;
   counters.refused[refusal] += 1;
 }
@@ -113,16 +120,15 @@ function receiveIfNew(
     sendChallenge(context, nodeIndex);
     return verdict;
   }
-  const replayRefusal =
-    body.type === 'state'
-      ? acceptStateCounter(state.replayState, nodeIndex, counter)
-      : acceptNonStateCounter(state.replayState, nodeIndex, counter);
+
+  const acceptCounter = body.type === 'state' ? acceptStateCounter : acceptNonStateCounter;
+  const replayRefusal = acceptCounter(state.replayState, nodeIndex, counter);
   if (replayRefusal) return replayRefusal;
+
   const { sender } = packet;
   recordTimestamps(state.roundTrips, sender, packet, context.nowMs);
-  if (takeVerificationProbe(state.roundTrips, packet, context.nowMs)) {
-    sendPacket(context, sender, { type: 'probe', nonce: 0 });
-  }
+  const shouldProbe = takeVerificationProbe(state.roundTrips, packet, context.nowMs);
+  if (shouldProbe) sendPacket(context, sender, { type: 'probe', nonce: 0 });
   handlePacket(context, nodeIndex, packet);
   return undefined;
 }
@@ -155,13 +161,7 @@ function handlePacket(context: Context, nodeIndex: number, { sender, body }: Pac
       receiveReserve(context, sender, body);
       return;
     case 'reply':
-      if (body.report.id !== sender) return;
-      mergeReport(state.table, nodeIndex, encodeLoadReport(body.report), 0, nowMs);
-      state.unresponsive.delete(nodeIndex);
-      if (body.nonce === 0) return;
-      state.roundTrips.peers.get(sender)!.repliedMs = nowMs;
-      receiveProbeReply(state, sender, body.nonce);
-      receiveReply(context, nodeIndex, body.nonce);
+      receiveReplyPacket(context, nodeIndex, body);
       return;
     case 'started':
       markStarted(state.reservations, sender, body.job, nowMs);
@@ -189,15 +189,36 @@ function handlePacket(context: Context, nodeIndex: number, { sender, body }: Pac
     case 'pending':
       receivePending(context, nodeIndex, body.encoded);
       return;
-    case 'offer': {
-      const offer = decodeOffer(body.encoded);
-      if (offer?.epoch !== state.epoch || readNodeId(offer.report, 0) !== sender) return;
-      mergeReport(state.table, nodeIndex, offer.report, 0, nowMs);
-      state.unresponsive.delete(nodeIndex);
-      receiveOffer(context, nodeIndex, offer.job, offer.gpus);
+    case 'offer':
+      receiveOfferPacket(context, nodeIndex, body.encoded);
       return;
-    }
   }
+}
+
+function receiveReplyPacket(
+  context: Context,
+  nodeIndex: number,
+  body: Extract<PacketBody, { type: 'reply' }>,
+): void {
+  const { state, nowMs } = context;
+  const sender = state.roster.nodes[nodeIndex]!.id;
+  if (body.report.id !== sender) return;
+  mergeReport(state.table, nodeIndex, encodeLoadReport(body.report), 0, nowMs);
+  state.unresponsive.delete(nodeIndex);
+  if (body.nonce === 0) return;
+  state.roundTrips.peers.get(sender)!.repliedMs = nowMs;
+  receiveProbeReply(state, sender, body.nonce);
+  receiveReply(context, nodeIndex, body.nonce);
+}
+
+function receiveOfferPacket(context: Context, nodeIndex: number, encoded: Uint8Array): void {
+  const { state, nowMs } = context;
+  const sender = state.roster.nodes[nodeIndex]!.id;
+  const offer = decodeOffer(encoded);
+  if (offer?.epoch !== state.epoch || readNodeId(offer.report, 0) !== sender) return;
+  mergeReport(state.table, nodeIndex, offer.report, 0, nowMs);
+  state.unresponsive.delete(nodeIndex);
+  receiveOffer(context, nodeIndex, offer.job, offer.gpus);
 }
 
 function receivePending(context: Context, nodeIndex: number, encoded: Uint8Array): void {
