@@ -61,6 +61,7 @@ enum {
 #define OBSTACLE_ROOT_ONLY "root-only"
 #define OBSTACLE_APPARMOR "apparmor"
 #define OBSTACLE_UNKNOWN "unknown"
+#define OBSTACLE_NOT_INSTALLED "not-installed"
 
 #define BUILD_EVENT_SHORT "short"
 #define BUILD_EVENT_SUBMIT "submit"

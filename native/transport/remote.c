@@ -79,7 +79,10 @@ _Noreturn static void exec_program(const char *dshexec, const struct packet *ope
 	signal(SIGCHLD, SIG_DFL);
 	signal(SIGPIPE, SIG_DFL);
 	execv(dshexec, argv);
-	print_diagnostic("cannot run %s: %s: reinstall dsh", dshexec, strerror(errno));
+	/* The error of --files ends with a field for the agent (src/core/wire/forwarding-error.ts). */
+	bool is_mount = argv[1] != NULL && strcmp(argv[1], "--files") == 0;
+	const char *field = is_mount ? OBSTACLE_SEPARATOR OBSTACLE_NOT_INSTALLED : "";
+	print_diagnostic("cannot run %s: %s: reinstall dsh%s", dshexec, strerror(errno), field);
 	_exit(EXIT_NOT_FOUND);
 }
 

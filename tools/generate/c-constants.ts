@@ -18,7 +18,11 @@ import {
   ruleKinds,
   USED_PATHS_MAX,
 } from '../../src/core/wire/file-server.ts';
-import { mountObstacles, OBSTACLE_SEPARATOR } from '../../src/core/wire/forwarding-error.ts';
+import {
+  mountObstacles,
+  NOT_INSTALLED_KEYWORD,
+  OBSTACLE_SEPARATOR,
+} from '../../src/core/wire/forwarding-error.ts';
 import { formatEnum, formatHeaderFile, formatList, formatStrings } from './c-syntax.ts';
 import { AGENT_SOCKET_NAME } from '../../src/core/wire/frame.ts';
 
@@ -37,7 +41,7 @@ export function formatConstants(): string {
       OBSTACLE_SEPARATOR,
       LEFTOVERS_MESSAGE,
     }),
-    formatKeywords([...mountObstacles.keys()], 'OBSTACLE_'),
+    formatKeywords([...mountObstacles.keys(), NOT_INSTALLED_KEYWORD], 'OBSTACLE_'),
     formatKeywords(buildEventTypes, 'BUILD_EVENT_'),
     formatKeywords(localReasons, 'LOCAL_REASON_'),
     `static const char *const network_filesystem_types[] = ${formatList(networkFilesystemTypes)};`,

@@ -2,6 +2,7 @@
 import { dirname, join } from 'node:path';
 import type { StartFailure } from '../../core/command/command-state.ts';
 import { quoteForShell } from '../../core/text/shell-command.ts';
+import { ForwardingError } from '../../core/wire/forwarding-error.ts';
 import { readLink } from '../../os/read-files.ts';
 import type { Channel } from '../transport/channel.ts';
 import { SHORT_LEASE_MS } from '../transport/leases.ts';
@@ -21,6 +22,11 @@ export interface PreparedNode {
   readonly files: CommandFiles;
   /** Absent for the local node, and with --no-mount. */
   readonly sharing?: FilesystemSharing;
+}
+
+interface RemoteFailure extends StartFailure {
+  /** Whether dsh's programs have vanished from the node since the channel was opened. */
+  readonly isNotInstalled?: boolean;
 }
 
 /**
@@ -73,17 +79,19 @@ export async function prepareNode(
     return { placement, channel, files: { launchParameters } };
   }
   const result = await prepareRemoteNode(invocation, { placement, channel });
-  // dshexec and the remote end say this if their programs have vanished. A new channel installs them.
-  if (!(mayReinstall && 'reason' in result && /: reinstall dsh/.test(result.reason))) return result;
-  channel.retire();
-  return prepareNode(invocation, placement, false);
+  if (mayReinstall && 'reason' in result && result.isNotInstalled) {
+    // A new channel installs the programs.
+    channel.retire();
+    return prepareNode(invocation, placement, false);
+  }
+  return result;
 }
 
 /** Like `prepareNode`, on an open channel. A `sharing` that is passed in has proved to be stale. */
 export async function prepareRemoteNode(
   invocation: Invocation,
   { placement, channel, sharing: stale }: Omit<PreparedNode, 'files'>,
-): Promise<PreparedNode | StartFailure> {
+): Promise<PreparedNode | RemoteFailure> {
   const { request, notifier, services } = invocation;
   const sharing = await services.detectSharing(channel, stale).catch(returnError);
   if (sharing instanceof Error) return { kind: 'unreachable', reason: sharing.message };
@@ -93,7 +101,8 @@ export async function prepareRemoteNode(
   const files = await giveUpInOutage(channel, preparation).catch(returnError);
   if (files instanceof Error) {
     const kind = channel.isConnected() ? 'files-unavailable' : 'unreachable';
-    return { kind, reason: files.message };
+    const isNotInstalled = files.cause instanceof ForwardingError && files.cause.isNotInstalled;
+    return { kind, reason: files.message, isNotInstalled };
   }
   services.warmNodes.record(placement.node, channel, files.stopSignal);
   return { placement, channel, files, sharing };

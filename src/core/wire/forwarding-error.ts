@@ -1,6 +1,8 @@
 /**
  * The last line that a failed `dsh-files` prints. It has one or two fields: the problem, and the
- * keyword of an obstacle that the node has found (`native/fs/node/namespace/mount-advice.c`).
+ * keyword of an obstacle that the node has found (`native/fs/node/namespace/mount-advice.c`). If
+ * `dsh-files` cannot be run at all, dshexec or the transport prints the line instead, because a
+ * stream of the transport carries no exit status.
  */
 
 /** A decoded line. Its message contains both the problem and the fix. */
@@ -8,20 +10,27 @@ export class ForwardingError extends Error {
   readonly problem: string;
   /** It ends with the command to run, so that this is easy to copy. */
   readonly fix: string | undefined;
+  /** Whether dsh's programs have vanished from the node. */
+  readonly isNotInstalled: boolean;
 
   constructor(line: string) {
     const [failure = '', keyword = ''] = line.split(OBSTACLE_SEPARATOR);
     const obstacle = mountObstacles.get(keyword);
-    const problem = obstacle ? `${failure} (${obstacle.cause})` : line;
+    const isNotInstalled = keyword === NOT_INSTALLED_KEYWORD;
+    const text = isNotInstalled ? failure : line;
+    const problem = obstacle ? `${failure} (${obstacle.cause})` : text;
     const fix = obstacle && `use dsh --no-mount, or ${obstacle.fix}`;
     super(fix ? `${problem}; ${fix}` : problem);
     this.problem = problem;
     this.fix = fix;
+    this.isNotInstalled = isNotInstalled;
   }
 }
 
 /** Separates the fields. It is printable, because text from another node is sanitized. */
 export const OBSTACLE_SEPARATOR = ' obstacle=';
+/** The obstacle of a node without `dsh-files` or dshexec. `bin/dshexec` has a copy. */
+export const NOT_INSTALLED_KEYWORD = 'not-installed';
 
 const AS_ROOT = 'run as root on that node:';
 const DEVICE_FIX = `${AS_ROOT} sh -c 'modprobe fuse; test -e /dev/fuse || mknod -m 666 /dev/fuse c 10 229'`;

@@ -4,6 +4,7 @@ import { chmodSync, copyFileSync, mkdirSync, readFileSync, rmSync, symlinkSync }
 import { machine } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { ForwardingError } from '../../../src/core/wire/forwarding-error.ts';
 import { PROTOCOL_VERSION } from '../../../src/core/wire/frame.ts';
 import { encodeFrame } from '../../../src/core/wire/frame-codec.ts';
 import { copyRunner, nativeRunner } from '../program.ts';
@@ -57,6 +58,15 @@ describe('dshexec', () => {
       stderr: `dshexec: cannot find ${runner}: reinstall dsh\n`,
     });
     copyRunner(programs);
+  });
+
+  it('tells the agent in a field that dsh-files is missing', () => {
+    const { status, stderr } = run(['--files', '1000', '1000']);
+    expect(status).toBe(127);
+    expect(new ForwardingError(stderr.trimEnd())).toMatchObject({
+      isNotInstalled: true,
+      message: `dshexec: cannot find ${programs}/dsh-files: reinstall dsh`,
+    });
   });
 });
 
