@@ -7,7 +7,7 @@
  */
 import { readInstallationTimeMs } from '../installation/installation.ts';
 import { shutdown } from '../os/processes/signals.ts';
-import { createChannelPool } from './transport/channel-pool.ts';
+import { ChannelPool } from './transport/channel-pool.ts';
 import { type ClientConnection, serveClient } from './client-connection.ts';
 import { startCommand } from './command/command.ts';
 import type { Services } from './command/invocation.ts';
@@ -158,7 +158,7 @@ function createServices(
     placer: createPlacer(withoutRequestVariables(environment), warmNodes),
     buildThrottle: createBuildThrottle(),
     localThrottle: createBuildThrottle(),
-    channels: createChannelPool(connectTimeoutMs, idleTimeoutMs, records, unusableNodes.clear),
+    channels: new ChannelPool(connectTimeoutMs, idleTimeoutMs, records, unusableNodes.clear),
     detectSharing: createSharingDetector(createSentinelFiles(socketPath), options.sharingTimeoutMs),
     forwardFiles: createFileForwarding(connectTimeoutMs),
     unusableNodes,

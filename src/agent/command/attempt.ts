@@ -6,7 +6,7 @@ import type { Journal } from '../filesystem/session/journal.ts';
 import type { ReservationHandle } from '../placement/daemon-connection.ts';
 import { findFileUsers } from '../recipes/local-processes.ts';
 import { rollBack } from '../recipes/rollback.ts';
-import type { RemoteJob } from '../transport/channel.ts';
+import type { RemoteJob } from '../transport/channel-jobs.ts';
 import type { Invocation } from './invocation.ts';
 import type { PreparedNode } from './prepare-node.ts';
 import { relayCommand } from './relay-command.ts';

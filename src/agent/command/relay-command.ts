@@ -7,7 +7,7 @@ import { type Frame, type FrameType, isFinalFrame } from '../../core/wire/frame.
 import { checkClockSkew } from '../filesystem/mounts/clock-skew.ts';
 import type { ReservationHandle } from '../placement/daemon-connection.ts';
 import type { JobRequest } from '../request.ts';
-import type { RemoteJob } from '../transport/channel.ts';
+import type { RemoteJob } from '../transport/channel-jobs.ts';
 import { getLeaseMs } from '../transport/leases.ts';
 import type { Invocation } from './invocation.ts';
 import { createOutageReporter } from './outage-reporter.ts';

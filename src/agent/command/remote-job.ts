@@ -12,7 +12,8 @@ import {
 import { createOutageTimeout } from './outage-timeout.ts';
 import type { CommandFiles } from '../filesystem/session/command-files.ts';
 import { orderAfterWrites } from '../transport/write-barriers.ts';
-import type { Channel, RemoteJob, RemoteJobHandlers } from '../transport/channel.ts';
+import type { Channel } from '../transport/channel.ts';
+import type { RemoteJob, RemoteJobHandlers } from '../transport/channel-jobs.ts';
 
 interface Launch {
   readonly channel: Channel;

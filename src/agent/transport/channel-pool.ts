@@ -6,31 +6,7 @@ import { type Channel, openChannel } from './channel.ts';
 import type { TransportRecords } from './orphans.ts';
 import { createSshConfigCache } from './ssh-config-cache.ts';
 import type { SshTarget } from './ssh.ts';
-
-/** The agent's pool of channels. */
-export interface ChannelPool {
-  /**
-   * Resolves with a responsive channel to the target. Rejects with the reason why the node is
-   * unreachable.
-   *
-   * @param isOnlyChoice Whether the command can run nowhere else. It then waits longer for a channel
-   *   that is reconnecting, and for a slow login.
-   */
-  open(target: SshTarget, isOnlyChoice: boolean): Promise<Channel>;
-  /** Returns the number of open channels, and the total number of jobs running on them. */
-  counts(): { readonly channels: number; readonly jobs: number };
-  /**
-   * Returns true if any node may still run a process for this agent, such as one that has outlived
-   * its command, or one whose cancellation has not reached the node yet.
-   */
-  isInUse(): boolean;
-  /**
-   * Closes all channels, including those still being opened. Each runner then terminates its jobs.
-   */
-  close(): Promise<void>;
-  /** Like `close`, but first waits until `isInUse` is false. */
-  closeWhenUnused(): Promise<void>;
-}
+import type { TransportContext } from './transport.ts';
 
 /** A channel that is open or being opened, so that concurrent commands share one login. */
 interface Attempt {
@@ -45,100 +21,131 @@ interface Attempt {
  */
 const PROBE_TIMEOUT_MS = 3000;
 
-/**
- * Creates an empty channel pool.
- *
- * @param timeoutMs How long a command that could run elsewhere waits for a login.
- * @param idleLeaseMs How long an outage an idle channel survives.
- * @param onConfigChange Called when a name may have come to mean another host.
- */
-export function createChannelPool(
-  timeoutMs: number,
-  idleLeaseMs: number,
-  records: TransportRecords,
-  onConfigChange: () => void,
-): ChannelPool {
-  const readConfig = createSshConfigCache(onConfigChange);
-  const attempts = new Map<string, Attempt>();
-  const slowLogins = new EventEmitter().setMaxListeners(0);
-  const openChannels = new Set<Channel>();
-  const shutdown = new AbortController();
-  // Each channel adds a listener, and there is no limit on the number of channels.
-  setMaxListeners(0, shutdown.signal);
+/** The agent's pool of channels. */
+export class ChannelPool {
+  readonly #context: TransportContext;
+  readonly #idleLeaseMs: number;
+  readonly #readConfig: (target: SshTarget) => Promise<string>;
+  readonly #attempts = new Map<string, Attempt>();
+  readonly #slowLogins = new EventEmitter().setMaxListeners(0);
+  readonly #openChannels = new Set<Channel>();
+  readonly #shutdown = new AbortController();
 
-  function evict(key: string, attempt: Attempt): void {
-    if (attempts.get(key) === attempt) attempts.delete(key);
+  /**
+   * @param timeoutMs How long a command that could run elsewhere waits for a login.
+   * @param idleLeaseMs How long an outage an idle channel survives.
+   * @param onConfigChange Called when a name may have come to mean another host.
+   */
+  constructor(
+    timeoutMs: number,
+    idleLeaseMs: number,
+    records: TransportRecords,
+    onConfigChange: () => void,
+  ) {
+    this.#context = { timeoutMs, shutdown: this.#shutdown.signal, records };
+    this.#idleLeaseMs = idleLeaseMs;
+    this.#readConfig = createSshConfigCache(onConfigChange);
+    // Each channel adds a listener, and there is no limit on the number of channels.
+    setMaxListeners(0, this.#shutdown.signal);
   }
 
-  function getOrStartAttempt(key: string, target: SshTarget, config: string): Attempt {
-    const previous = attempts.get(key);
+  /**
+   * Resolves with a responsive channel to the target. Rejects with the reason why the node is
+   * unreachable.
+   *
+   * @param isOnlyChoice Whether the command can run nowhere else. It then waits longer for a channel
+   *   that is reconnecting, and for a slow login.
+   */
+  open(target: SshTarget, isOnlyChoice: boolean): Promise<Channel> {
+    const { remoteShell, destination, environment } = target;
+    const key = JSON.stringify([remoteShell, destination, environment['DSH_EXEC']]);
+    const onSlowLogin = (error: Error): void => {
+      this.#slowLogins.emit(key, error);
+    };
+
+    return new Promise((resolve, reject) => {
+      if (!isOnlyChoice) this.#slowLogins.on(key, reject);
+      const opening = this.#openUsable(key, { ...target, onSlowLogin }, isOnlyChoice);
+      opening.finally(() => this.#slowLogins.off(key, reject)).then(resolve, reject);
+    });
+  }
+
+  /** Returns the number of open channels, and the total number of jobs running on them. */
+  counts(): { readonly channels: number; readonly jobs: number } {
+    const jobs = [...this.#openChannels].reduce((sum, channel) => sum + channel.jobCount(), 0);
+    return { channels: this.#openChannels.size, jobs };
+  }
+
+  /**
+   * Returns true if any node may still run a process for this agent, such as one that has outlived
+   * its command, or one whose cancellation has not reached the node yet.
+   */
+  isInUse(): boolean {
+    return [...this.#openChannels].some((channel) => channel.hasLeases());
+  }
+
+  /** Closes all channels, including those still being opened. Each runner then terminates its jobs. */
+  async close(): Promise<void> {
+    this.#shutdown.abort();
+    await Promise.allSettled([...this.#attempts.values()].map(({ channel }) => channel));
+    await Promise.all([...this.#openChannels].map(({ closed }) => closed));
+  }
+
+  /** Like `close`, but first waits until `isInUse` is false. */
+  async closeWhenUnused(): Promise<void> {
+    while (this.isInUse() && !this.#shutdown.signal.aborted) await sleep(HEARTBEAT_MS);
+    await this.close();
+  }
+
+  async #openUsable(key: string, target: SshTarget, isOnlyChoice: boolean): Promise<Channel> {
+    const previous = this.#attempts.get(key);
+    const attempt = this.#getOrStartAttempt(key, target, await this.#readConfig(target));
+    const channel = await attempt.channel;
+    channel.updateTarget(target);
+
+    const timeoutMs = isOnlyChoice ? this.#context.timeoutMs : PROBE_TIMEOUT_MS;
+    const isUsable = await prepareForCommand(channel, timeoutMs);
+    if (isUsable) return channel;
+
+    this.#evict(key, attempt);
+    if (attempt !== previous && channel.isRetired()) throw new Error('the node is stopping');
+    return this.#openUsable(key, target, isOnlyChoice);
+  }
+
+  #getOrStartAttempt(key: string, target: SshTarget, config: string): Attempt {
+    const previous = this.#attempts.get(key);
     if (previous?.config === config) return previous;
     previous?.channel.then((channel) => channel.retire()).catch(() => {});
-    const context = { timeoutMs, shutdown: shutdown.signal, records };
-    const attempt = { config, channel: openChannel(target, context, idleLeaseMs) };
-    attempts.set(key, attempt);
+
+    const attempt = { config, channel: openChannel(target, this.#context, this.#idleLeaseMs) };
+    this.#attempts.set(key, attempt);
     const whenClosed = attempt.channel.then(async (channel) => {
-      openChannels.add(channel);
+      this.#openChannels.add(channel);
       await channel.closed;
-      openChannels.delete(channel);
+      this.#openChannels.delete(channel);
     });
     // Ignore a failure, because `open` already rejects with it.
-    void whenClosed.catch(() => {}).then(() => evict(key, attempt));
+    void whenClosed.catch(() => {}).then(() => this.#evict(key, attempt));
     return attempt;
   }
 
-  async function open(key: string, target: SshTarget, isOnlyChoice: boolean): Promise<Channel> {
-    const previous = attempts.get(key);
-    const attempt = getOrStartAttempt(key, target, await readConfig(target));
-    const channel = await attempt.channel;
-    channel.updateTarget(target);
-    if (await isUsable(channel, isOnlyChoice ? timeoutMs : PROBE_TIMEOUT_MS)) return channel;
-    evict(key, attempt);
-    if (attempt !== previous && channel.isRetired()) throw new Error('the node is stopping');
-    return open(key, target, isOnlyChoice);
+  #evict(key: string, attempt: Attempt): void {
+    if (this.#attempts.get(key) === attempt) this.#attempts.delete(key);
   }
-
-  const pool: ChannelPool = {
-    open(target, isOnlyChoice) {
-      const { remoteShell, destination, environment } = target;
-      const key = JSON.stringify([remoteShell, destination, environment['DSH_EXEC']]);
-      const onSlowLogin = (error: Error): void => void slowLogins.emit(key, error);
-      return new Promise((resolve, reject) => {
-        if (!isOnlyChoice) slowLogins.on(key, reject);
-        const opening = open(key, { ...target, onSlowLogin }, isOnlyChoice);
-        opening.finally(() => slowLogins.off(key, reject)).then(resolve, reject);
-      });
-    },
-    counts() {
-      const jobs = [...openChannels].reduce((sum, channel) => sum + channel.jobCount(), 0);
-      return { channels: openChannels.size, jobs };
-    },
-    isInUse: () => [...openChannels].some((channel) => channel.hasLeases()),
-    async close() {
-      shutdown.abort();
-      await Promise.allSettled([...attempts.values()].map(({ channel }) => channel));
-      await Promise.all([...openChannels].map(({ closed }) => closed));
-    },
-    async closeWhenUnused() {
-      while (pool.isInUse() && !shutdown.signal.aborted) await sleep(HEARTBEAT_MS);
-      await pool.close();
-    },
-  };
-  return pool;
 }
 
 /**
- * Resolves with false if a new channel should replace this one.
+ * Probes or wakes a channel. Resolves with false if a new channel should replace it.
  *
  * @throws If a new channel would not reach the node either.
  */
-async function isUsable(channel: Channel, timeoutMs: number): Promise<boolean> {
+async function prepareForCommand(channel: Channel, timeoutMs: number): Promise<boolean> {
   if (channel.isRetired()) return false;
-  if (
-    await (channel.hasLeases() ? channel.isResponsive(timeoutMs) : channel.wake(PROBE_TIMEOUT_MS))
-  ) {
-    return true;
-  }
+  const hasResponded = channel.hasLeases()
+    ? await channel.isResponsive(timeoutMs)
+    : await channel.wake(PROBE_TIMEOUT_MS);
+  if (hasResponded) return true;
+
   if (!channel.hasLeases()) channel.close('the existing connection did not respond');
   if (channel.isClosed() || channel.isRetired()) return false;
   throw new Error('the connection is lost; dsh is trying to reconnect');

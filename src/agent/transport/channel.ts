@@ -2,17 +2,11 @@
 import { succeedsWithin } from '../timeout.ts';
 import { IncompatibleRunnerError } from './login.ts';
 import { formatDuration } from '../../core/text/quantity.ts';
-import {
-  DATA_BYTES_MAX,
-  type Frame,
-  isFinalFrame,
-  PROTOCOL_VERSION,
-} from '../../core/wire/frame.ts';
-import { appendLaunchParameters } from '../../core/wire/command.ts';
+import { type Frame, PROTOCOL_VERSION } from '../../core/wire/frame.ts';
 import { isSsh } from '../../ssh/remote-shell.ts';
 import { type Connection, monitorConnection } from './connection.ts';
 import { createFrameLink } from '../../os/streams/frame-link.ts';
-import type { LeaseHolder } from './leases.ts';
+import { createChannelJobs, type RemoteJob, type RemoteJobHandlers } from './channel-jobs.ts';
 import type { SshTarget } from './ssh.ts';
 import { startTransport, type Transport, type TransportContext } from './transport.ts';
 
@@ -34,26 +28,6 @@ export interface Channel
   start(command: Uint8Array, leaseMs: number, handlers: RemoteJobHandlers): RemoteJob | undefined;
   /** Closes the channel. The runner kills its jobs. */
   close(reason: string): void;
-}
-
-/** The functions that receive a job's frames, or learn that it is lost. */
-export interface RemoteJobHandlers extends LeaseHolder {
-  /**
-   * Called for each frame that the runner sends about the job. No handler is called after the
-   * _final frame_, which reports the job's outcome.
-   */
-  onFrame(frame: Frame): void;
-}
-
-/** A job that was started on a channel. */
-export interface RemoteJob {
-  send(frame: Frame): void;
-  /**
-   * Makes the runner terminate the job. The handlers are not called again. Resolves once the job
-   * has stopped, which during an outage may take until its lease expires. Unless the runner has
-   * confirmed that, the result is the reason why the job is lost.
-   */
-  abandon(): Promise<string | undefined>;
 }
 
 /** More than a login takes, even through a jump host. */
@@ -82,37 +56,44 @@ async function connect(
   const timeoutMs = context.timeoutMs + LOGIN_ROUND_TRIPS * Math.floor(target.rttMs ?? 0);
   const transport = await startTransport(target, { ...context, timeoutMs });
   const { channel, version } = createChannel(transport, idleLeaseMs);
+  await checkGreeting(channel, version, timeoutMs);
+
+  // There is no estimate without a daemon, and it is 0 until the daemon has a sample.
+  if (!target.rttMs && isSsh(target.remoteShell, target.destination)) {
+    channel.updateTarget({ ...target, rttMs: await channel.measureRttMs() });
+  }
+  void transport.decideCompression();
+  return channel;
+}
+
+/** Closes the channel and throws the reason, unless a compatible HELLO arrives in time. */
+async function checkGreeting(
+  channel: Channel,
+  version: Promise<number>,
+  timeoutMs: number,
+): Promise<void> {
   const greeting = Promise.race([version, channel.closed]);
   if (!(await succeedsWithin(greeting, timeoutMs))) {
     channel.close(`no response within ${formatDuration(timeoutMs)}`);
   }
+
   const result = await greeting;
-  if (result === PROTOCOL_VERSION) {
-    // There is no estimate without a daemon, and it is 0 until the daemon has a sample.
-    if (!target.rttMs && isSsh(target.remoteShell, target.destination)) {
-      channel.updateTarget({ ...target, rttMs: await channel.measureRttMs() });
-    }
-    void transport.decideCompression();
-    return channel;
-  }
-  if (typeof result === 'number') {
-    channel.close(
-      `its dshexec uses protocol version ${result}, but the local dsh uses ${PROTOCOL_VERSION}; ` +
-        'install the same dsh version on both nodes',
-    );
-    throw new IncompatibleRunnerError(await channel.closed);
-  }
-  throw new Error(await channel.closed);
+  if (result === PROTOCOL_VERSION) return;
+  if (typeof result === 'string') throw new Error(result);
+  channel.close(
+    `its dshexec uses protocol version ${result}, but the local dsh uses ${PROTOCOL_VERSION}; ` +
+      'install the same dsh version on both nodes',
+  );
+  throw new IncompatibleRunnerError(await channel.closed);
 }
 
-/** Wraps a transport in a channel. `version` resolves when the runner's HELLO arrives. */
-function createChannel(
-  transport: Transport,
-  idleLeaseMs: number,
-): { channel: Channel; version: Promise<number> } {
-  /** The jobs by their number on this channel. Number 0 marks frames about the channel itself. */
-  const jobs = new Map<number, ActiveJob>();
-  let lastJobNumber = 0;
+interface NewChannel {
+  readonly channel: Channel;
+  /** Resolves when the runner's HELLO arrives. */
+  readonly version: Promise<number>;
+}
+
+function createChannel(transport: Transport, idleLeaseMs: number): NewChannel {
   let rttMs = 0;
   let isClosed = false;
   let onHello: (version: number) => void;
@@ -120,11 +101,12 @@ function createChannel(
     onHello = resolve;
   });
 
+  /** Job number 0 marks frames about the channel itself. */
   function onFrame(number: number, frame: Frame): void {
     connection.recordFrame(frame);
     if (number === 0 && frame.type === 'hello') onHello(frame.version);
     if (number === 0 && frame.type === 'stopping') connection.retire();
-    jobs.get(number)?.receive(frame);
+    jobs.receive(number, frame);
   }
 
   function close(reason?: string): void {
@@ -132,18 +114,17 @@ function createChannel(
     transport.stop(reason);
   }
 
-  const link = createFrameLink(transport.socket, transport.socket, {
-    onFrame,
-    // Unless the runner has violated the protocol, the transport knows the reason best.
-    onClose: close,
-  });
+  // Unless the runner has violated the protocol, the transport knows the reason best.
+  const link = createFrameLink(transport.socket, transport.socket, { onFrame, onClose: close });
   link.send(0, { type: 'hello', version: PROTOCOL_VERSION, capabilities: 0 });
   const connection = monitorConnection(transport, (frame) => link.send(0, frame), idleLeaseMs);
+  const jobs = createChannelJobs(connection, link);
   const closed = transport.exited.then((reason) => {
     isClosed = true;
     connection.close(reason);
     return reason;
   });
+
   const channel: Channel = {
     ...connection,
     isResponsive: async (timeoutMs) => !isClosed && connection.isResponsive(timeoutMs),
@@ -157,79 +138,12 @@ function createChannel(
       transport.updateTarget({ ...target, rttMs });
     },
     getRttMs: () => rttMs,
-    jobCount: () => jobs.size,
+    jobCount: jobs.count,
     start(command, leaseMs, handlers) {
       if (isClosed) return undefined;
-      const number = (lastJobNumber += 1);
-      const send = (frame: Frame): void => link.send(number, frame);
-      const job = createJob(connection, leaseMs, handlers, {
-        send,
-        onEnd: () => jobs.delete(number),
-      });
-      jobs.set(number, job);
-      send({ type: 'start', fields: appendLaunchParameters(command, { leaseMs }) });
-      return job;
+      return jobs.start(command, leaseMs, handlers);
     },
     close,
   };
   return { channel, version };
-}
-
-interface ActiveJob extends RemoteJob {
-  receive(frame: Frame): void;
-}
-
-/** Creates a job that holds a lease until its final frame arrives, even after it is abandoned. */
-function createJob(
-  connection: Connection,
-  leaseMs: number,
-  firstHandlers: RemoteJobHandlers,
-  { send, onEnd }: { send(frame: Frame): void; onEnd(): void },
-): ActiveJob {
-  let handlers: RemoteJobHandlers | undefined = firstHandlers;
-  const joinFragments = createFragmentJoiner();
-  let resolveStopped: (reason: string | undefined) => void;
-  const stopped = new Promise<string | undefined>((resolve) => {
-    resolveStopped = resolve;
-  });
-
-  function end(reason?: string): void {
-    releaseLease();
-    onEnd();
-    resolveStopped(reason);
-  }
-
-  const releaseLease = connection.acquireLease(leaseMs, {
-    onConnectionChange: (isConnected) => handlers?.onConnectionChange?.(isConnected),
-    onProblem: (message) => handlers?.onProblem?.(message),
-    onLost(reason) {
-      end(reason);
-      send({ type: 'abandon' });
-      handlers?.onLost(reason);
-    },
-  });
-  return {
-    send,
-    receive(frame) {
-      if (isFinalFrame(frame)) end();
-      const whole = joinFragments(frame);
-      if (whole) handlers?.onFrame(whole);
-    },
-    abandon() {
-      if (handlers) send({ type: 'abandon' });
-      handlers = undefined;
-      return stopped;
-    },
-  };
-}
-
-/** Returns a function that holds back a job's FRAGMENT frames, and prepends them to its next DATA. */
-function createFragmentJoiner(): (frame: Frame) => Frame | undefined {
-  let held: Uint8Array | undefined;
-  return (frame) => {
-    if (frame.type !== 'fragment' && frame.type !== 'data') return frame;
-    const bytes = held ? Buffer.concat([held, frame.bytes]) : frame.bytes;
-    held = frame.type === 'fragment' && bytes.length < DATA_BYTES_MAX ? bytes : undefined;
-    return held ? undefined : { type: 'data', stream: frame.stream, bytes };
-  };
 }

@@ -63,7 +63,9 @@ async function isDistant(target: SshTarget, sshPid: number | undefined): Promise
 async function hasFastConnection(pid: number): Promise<boolean> {
   const argv = ['ss', '-tinp', 'not dst 127.0.0.0/8 and not dst [::1]'];
   const output = (await readProgramOutput(argv, { timeout: KERNEL_TIMEOUT_MS })) ?? '';
-  return Number(new RegExp(`pid=${pid},.*\\n.* minrtt:(\\S+)`).exec(output)?.[1]) <= FAST_RTT_MS;
+  // ss prints a connection's statistics on the line after its owner.
+  const minRttMs = new RegExp(`pid=${pid},.*\\n.* minrtt:(\\S+)`).exec(output)?.[1];
+  return minRttMs !== undefined && Number(minRttMs) <= FAST_RTT_MS;
 }
 
 /**
@@ -85,5 +87,6 @@ async function allowsCompression(target: SshTarget): Promise<boolean> {
 function listConfigFiles(options: readonly string[]): readonly string[] {
   const index = options.findLastIndex((option) => option.startsWith('-F'));
   if (index < 0) return [`${readUser().home}/.ssh/config`, '/etc/ssh/ssh_config'];
-  return [resolve(options[index]!.slice(2) || (options[index + 1] ?? ''))];
+  const attachedPath = options[index]!.slice('-F'.length);
+  return [resolve(attachedPath || (options[index + 1] ?? ''))];
 }

@@ -1,13 +1,13 @@
 /**
- * Keeps a transport connected for as long as any lease on it lasts: detects outages, reconnects,
- * informs the leases' holders, and expires their leases. `dormancy.ts` covers the time without leases.
+ * Keeps a transport connected for as long as any lease on it lasts. `outages.ts` covers the time
+ * without a response, and `dormancy.ts` the time without leases.
  */
 import { FAST_RTT_MS } from '../../core/state/round-trips.ts';
 import type { Frame } from '../../core/wire/frame.ts';
-import { log } from '../log.ts';
 import { createDormancy, DORMANT_LEASE_MS } from './dormancy.ts';
-import { type HeartbeatMonitor, createHeartbeatMonitor, OUTAGE_SILENCE_MS } from './heartbeat.ts';
+import { HeartbeatMonitor } from './heartbeat.ts';
 import { createLeases, type LeaseHolder, type Leases } from './leases.ts';
+import { OutageTracker } from './outages.ts';
 import type { Transport } from './transport.ts';
 
 /** The state of the connection to one node. */
@@ -48,6 +48,9 @@ type MonitoredTransport = Omit<
   'socket' | 'exited' | 'getStreamArgv' | 'updateTarget' | 'decideCompression'
 >;
 
+/** Sends a frame about the channel itself to the runner. */
+type SendFrame = (frame: Frame) => void;
+
 const RTT_SAMPLES_MIN = 3;
 /** A wait for a CPU looks like a slightly slow link, where more samples cost little. */
 const RTT_SAMPLING_MS = 60;
@@ -56,80 +59,51 @@ const RTT_MS_MAX = 3000;
 /**
  * Starts monitoring a transport.
  *
- * @param send Sends a frame about the channel itself to the runner.
  * @param idleLeaseMs How long an outage the transport survives without any other lease.
  */
 export function monitorConnection(
   transport: MonitoredTransport,
-  send: (frame: Frame) => void,
+  send: SendFrame,
   idleLeaseMs: number,
 ): Connection & ConnectionControl {
   const leases = createLeases();
-  const hasLeases = (): boolean => leases.getHolders().length > 0;
-  let isConnected = true;
-  /** The latest reason why a login has ended during this outage. */
-  let lastError = '';
-  let isClosed = false;
-  let isRetired = false;
-
-  function setConnected(value: boolean, reason = 'no response'): void {
-    if (isConnected === value) return;
-    isConnected = value;
-    reportChange(transport, isConnected, reason);
-    for (const holder of leases.getHolders()) holder.onConnectionChange?.(isConnected);
-  }
-
-  const heartbeat = createHeartbeatMonitor({
-    sendHeartbeat: () => send(createHeartbeat(leases, idleLeaseMs)),
-    onInterval(silenceMs) {
-      if (silenceMs >= OUTAGE_SILENCE_MS) setConnected(false);
-      if (!hasLeases()) return dormancy.onIdleInterval(isRetired);
-      if (isConnected) return;
-      leases.expire(silenceMs, lastError);
-      if (hasLeases()) transport.reconnect();
-      else transport.stop('the connection was lost');
-    },
-  });
+  const outages = new OutageTracker(transport, leases);
+  const sendHeartbeat = (): void => send(createHeartbeat(leases, idleLeaseMs));
+  const heartbeat = new HeartbeatMonitor(sendHeartbeat, onInterval);
   const dormancy = createDormancy(transport, heartbeat, idleLeaseMs);
-  const isFresh = (): boolean => isConnected && transport.hasLogin() && heartbeat.hasRecentFrame();
+  let isClosed = false;
+  const isFresh = () => outages.isConnected() && transport.hasLogin() && heartbeat.hasRecentFrame();
 
-  function probe(timeoutMs: number): Promise<boolean> {
-    send({ type: 'ping' });
-    return heartbeat.waitForFrame(timeoutMs);
+  function onInterval(silenceMs: number): void {
+    outages.recordSilence(silenceMs);
+    if (leases.isEmpty()) dormancy.onIdleInterval();
+    else outages.enforceLeases(silenceMs);
   }
 
-  transport.onLoginExit(({ kind, reason }) => {
-    setConnected(false, reason);
-    isRetired ||= kind === 'other-host';
-    if (kind !== 'failed' && reason !== lastError) {
-      for (const holder of leases.getHolders()) {
-        holder.onProblem?.(`cannot log in again: ${reason}`);
-      }
-    }
-    lastError = reason;
-    if (hasLeases()) transport.reconnect();
+  transport.onLoginExit((exit) => {
+    if (exit.kind === 'other-host') dormancy.retire();
+    outages.recordLoginExit(exit);
   });
 
   return {
-    isConnected: () => isConnected,
-    isResponsive: async (timeoutMs) => isFresh() || probe(timeoutMs),
-    wake: async (timeoutMs) => isFresh() || ((await dormancy.wake(timeoutMs)) && !isClosed),
-    probe,
-    measureRttMs: () => measureRttMs(send, heartbeat),
+    ...createProbes(send, heartbeat, isFresh),
+    isConnected: () => outages.isConnected(),
+    async wake(timeoutMs) {
+      if (isFresh()) return true;
+      const isAwake = await dormancy.wake(timeoutMs);
+      return isAwake && !isClosed;
+    },
     acquireLease(leaseMs, holder) {
       dormancy.recordUse();
-      if (!isConnected) holder.onConnectionChange?.(false);
+      if (!outages.isConnected()) holder.onConnectionChange?.(false);
       return leases.acquire(leaseMs, holder);
     },
-    hasLeases,
-    retire: () => void (isRetired = true),
-    isRetired: () => isRetired,
+    hasLeases: () => !leases.isEmpty(),
+    retire: dormancy.retire,
+    isRetired: dormancy.isRetired,
     recordFrame(frame) {
       heartbeat.recordFrame(frame.type);
-      // Frames that arrive after ssh has exited were sent before that.
-      if (isConnected || !transport.hasLogin()) return;
-      lastError = '';
-      setConnected(true);
+      outages.recordFrame();
     },
     close(reason) {
       isClosed = true;
@@ -139,22 +113,34 @@ export function monitorConnection(
   };
 }
 
-function reportChange(transport: MonitoredTransport, isConnected: boolean, reason: string): void {
-  if (!isConnected) return log.warn(`${transport.destination}: connection lost: ${reason}`);
-  log.info(`${transport.destination}: reconnected`);
-  transport.resetBackoff();
-}
-
 function createHeartbeat(leases: Leases, idleLeaseMs: number): Frame {
-  return leases.getHolders().length > 0
-    ? { type: 'heartbeat', leaseMs: leases.getChannelLeaseMs(), idleLeaseMs: 0 }
-    : { type: 'heartbeat', leaseMs: DORMANT_LEASE_MS, idleLeaseMs };
+  return leases.isEmpty()
+    ? { type: 'heartbeat', leaseMs: DORMANT_LEASE_MS, idleLeaseMs }
+    : { type: 'heartbeat', leaseMs: leases.getChannelLeaseMs(), idleLeaseMs: 0 };
 }
 
-async function measureRttMs(
-  send: (frame: Frame) => void,
+/** Returns the operations that send PING. */
+function createProbes(
+  send: SendFrame,
   heartbeat: HeartbeatMonitor,
-): Promise<number> {
+  isFresh: () => boolean,
+): Pick<Connection, 'probe' | 'isResponsive' | 'measureRttMs'> {
+  function probe(timeoutMs: number): Promise<boolean> {
+    send({ type: 'ping' });
+    return heartbeat.waitForFrame(timeoutMs);
+  }
+
+  return {
+    probe,
+    async isResponsive(timeoutMs) {
+      if (isFresh()) return true;
+      return probe(timeoutMs);
+    },
+    measureRttMs: () => measureRttMs(send, heartbeat),
+  };
+}
+
+async function measureRttMs(send: SendFrame, heartbeat: HeartbeatMonitor): Promise<number> {
   let rttMs = RTT_MS_MAX;
   for (let samples = 0; needsSample(samples, rttMs); samples += 1) {
     const sentMs = performance.now();

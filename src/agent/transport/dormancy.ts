@@ -6,17 +6,16 @@
 import { succeedsWithin } from '../timeout.ts';
 import { DORMANT_HEARTBEAT_MS, type HeartbeatMonitor } from './heartbeat.ts';
 import { SHORT_LEASE_MS } from './leases.ts';
-import type { Reconnector } from './login-set.ts';
 import { TIME_SCALE } from './time-scale.ts';
 import type { Transport } from './transport.ts';
 
 /** The idle state of one connection. */
 export interface Dormancy {
-  /**
-   * Call it in each heartbeat interval without leases. Stops the transport if the idle lease has expired, or instead of
-   * making a retired connection dormant.
-   */
-  onIdleInterval(isRetired: boolean): void;
+  /** Call it in each heartbeat interval without leases. Stops the transport if the idle lease has expired. */
+  onIdleInterval(): void;
+  /** Makes the transport stop when it would become dormant. */
+  retire(): void;
+  isRetired(): boolean;
   /** Records that a command uses the connection. */
   recordUse(): void;
   /** See `Connection.wake`. Concurrent calls share one login. */
@@ -40,17 +39,25 @@ export function createDormancy(
   idleLeaseMs: number,
 ): Dormancy {
   let idleIntervals = 0;
+  let isRetired = false;
   let waking: Promise<boolean> | undefined;
   const isExpired = (): boolean => heartbeat.getElapsedMs() > Math.max(idleLeaseMs, SHORT_LEASE_MS);
+
   return {
-    onIdleInterval(isRetired) {
+    onIdleInterval() {
       if (waking) return;
       idleIntervals += 1;
-      if (isExpired()) transport.stop('the connection was lost');
-      else if (idleIntervals < DORMANT_AFTER_INTERVALS) return;
-      else if (isRetired) transport.stop('new commands use another connection');
-      else heartbeat.slowDown();
+      if (isExpired()) {
+        transport.stop('the connection was lost');
+      } else if (idleIntervals >= DORMANT_AFTER_INTERVALS) {
+        if (isRetired) transport.stop('new commands use another connection');
+        else heartbeat.slowDown();
+      }
     },
+    retire() {
+      isRetired = true;
+    },
+    isRetired: () => isRetired,
     recordUse() {
       if (idleIntervals >= DORMANT_AFTER_INTERVALS) void heartbeat.renew();
       idleIntervals = 0;
@@ -58,9 +65,9 @@ export function createDormancy(
     async wake(timeoutMs) {
       if (isExpired()) return false;
       idleIntervals = 0;
-      waking ??= awaitResponse(transport, heartbeat.renew(), timeoutMs).finally(
-        () => (waking = undefined),
-      );
+      waking ??= awaitResponse(transport, heartbeat.renew(), timeoutMs).finally(() => {
+        waking = undefined;
+      });
       return waking;
     },
   };
@@ -74,15 +81,17 @@ export function createDormancy(
  * @throws The reason why the login has failed, unless the old ssh has responded.
  */
 async function awaitResponse(
-  transport: Pick<Reconnector, 'hasLogin' | 'resume'>,
+  transport: Pick<Transport, 'hasLogin' | 'resume'>,
   response: Promise<void>,
   timeoutMs: number,
 ): Promise<boolean> {
   const oldDeadlineMs = performance.now() + timeoutMs;
   if (transport.hasLogin() && (await succeedsWithin(response, LOGIN_DELAY_MS))) return true;
+
   const failure = await Promise.race([response, transport.resume()]);
   if (!failure) return succeedsWithin(response, timeoutMs);
   if (failure.kind === 'gone' || failure.kind === 'other-host' || failure.hasTimedOut) return false;
+
   if (transport.hasLogin() && (await succeedsWithin(response, oldDeadlineMs - performance.now()))) {
     return true;
   }

@@ -24,6 +24,7 @@ export async function prepareInstaller(
   checkPlatform(system, architecture);
   onInstall?.();
   void recordUsedHost({ destination, remoteShell });
+
   const paths = listRunnerFiles(architecture);
   const files = await Promise.all(paths.map((path) => readFile(`${installationRoot()}/${path}`)));
   // Most agents never need zlib, so it must not slow down their start.
@@ -31,6 +32,7 @@ export async function prepareInstaller(
   const compressed = Buffer.concat(
     await Promise.all(files.map((file) => gzip(file, { level: 1 }))),
   );
+
   const script = buildHostScript(['choose-prefix', 'install-runner'], {
     digest: installationDigest(),
     files: paths.map((path, index) => `${path}:${files[index]!.length}`).join(' '),

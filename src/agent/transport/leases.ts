@@ -33,6 +33,7 @@ export interface LeaseHolder {
 export interface Leases {
   /** Adds a lease, and returns a function that releases it. */
   acquire(leaseMs: number, holder: LeaseHolder): () => void;
+  isEmpty(): boolean;
   getHolders(): readonly LeaseHolder[];
   /** Returns how long the runner must wait for the agent: the longest lease, or the short one. */
   getChannelLeaseMs(): number;
@@ -55,17 +56,22 @@ export function createLeases(): Leases {
     acquire(leaseMs, holder) {
       const lease = { leaseMs, holder };
       leases.add(lease);
-      return () => void leases.delete(lease);
+      return () => {
+        leases.delete(lease);
+      };
     },
+    isEmpty: () => leases.size === 0,
     getHolders: () => [...leases].map(({ holder }) => holder),
     getChannelLeaseMs: () =>
       [...leases].reduce((longestMs, { leaseMs }) => Math.max(longestMs, leaseMs), SHORT_LEASE_MS),
     expire(silenceMs, detail) {
       for (const lease of leases) {
         const { leaseMs, holder } = lease;
-        if (silenceMs < leaseMs + LEASE_SLACK_MS + getLeaseGraceMs(leaseMs) + KILL_MS) continue;
+        const killedAfterMs = leaseMs + LEASE_SLACK_MS + getLeaseGraceMs(leaseMs) + KILL_MS;
+        if (silenceMs < killedAfterMs) continue;
         leases.delete(lease);
-        holder.onLost(`${describeExpiry(leaseMs)}${detail && ` (${detail})`}`);
+        const reason = describeExpiry(leaseMs);
+        holder.onLost(detail ? `${reason} (${detail})` : reason);
       }
     },
     close(reason, elapsedMs) {

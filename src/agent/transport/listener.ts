@@ -40,14 +40,14 @@ export const POLL_INTERVAL_MS = 3000;
  * @throws A one-line error if the socket cannot be created.
  */
 export async function listenAt(path: string, options: ListenerOptions): Promise<Listener> {
-  const temporaryPath = join(dirname(path), `.${randomName(3)}`);
-  // An overlong path would be truncated, and the socket bound under the shorter name.
-  const checked = checkSocketPath(temporaryPath);
-  if (!checked.ok) throw new Error(checked.reason);
+  const temporaryPath = chooseTemporaryPath(path);
   const server = createServer(options.onConnection);
-  await once(server.on('error', () => {}).listen(temporaryPath), 'listening').catch((error) => {
+  server.on('error', () => {});
+  server.listen(temporaryPath);
+  await once(server, 'listening').catch((error) => {
     throw listenError(path, error);
   });
+
   chmodSync(temporaryPath, 0o600);
   if (options.modifiedMs > 0) utimesSync(temporaryPath, new Date(), new Date(options.modifiedMs));
   const identity = readSocketIdentity(temporaryPath);
@@ -57,7 +57,11 @@ export async function listenAt(path: string, options: ListenerOptions): Promise<
   let timer = setTimeout(poll, POLL_INTERVAL_MS);
 
   function poll(): void {
-    const delayMs = readSocketIdentity(path) === identity ? options.onPoll() : undefined;
+    if (readSocketIdentity(path) !== identity) {
+      close();
+      return;
+    }
+    const delayMs = options.onPoll();
     if (delayMs === undefined) close();
     else timer = setTimeout(poll, delayMs);
   }
@@ -73,6 +77,14 @@ export async function listenAt(path: string, options: ListenerOptions): Promise<
   }
 
   return { close };
+}
+
+function chooseTemporaryPath(path: string): string {
+  const temporaryPath = join(dirname(path), `.${randomName(3)}`);
+  // An overlong path would be truncated, and the socket bound under the shorter name.
+  const checked = checkSocketPath(temporaryPath);
+  if (!checked.ok) throw new Error(checked.reason);
+  return temporaryPath;
 }
 
 /**

@@ -1,21 +1,23 @@
 /** One ssh login that carries a transport, or tries to. */
-import type { Duplex } from 'node:stream';
+import type { ChildProcessWithoutNullStreams } from 'node:child_process';
+import type { Duplex, Writable } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
-import { TRANSPORT_PREAMBLE, TRANSPORT_SOCKET_PREFIX } from '../../core/names.ts';
+import { TRANSPORT_PREAMBLE } from '../../core/names.ts';
 import { exitStatuses } from '../../core/outcome.ts';
 import { formatDuration } from '../../core/text/quantity.ts';
-import {
-  parseInstallerRequest,
-  REQUEST_INSTALLER,
-  runnerCommand,
-} from '../../core/text/remote-programs.ts';
+import { parseInstallerRequest } from '../../core/text/remote-programs.ts';
 import { rejectionPattern } from '../../core/text/ssh-errors.ts';
-import { installationDigest } from '../../installation/installation.ts';
-import { findClusterId } from '../../installation/membership.ts';
+import { clearAttempt } from '../../installation/repair-attempts.ts';
 import { findNativeProgram } from '../../os/native-programs.ts';
 import type { LoginMethod } from '../../ssh/remote-shell.ts';
 import { extendTimeoutMs, listLoginMethods } from '../../ssh/ssh-config.ts';
 import { prepareInstaller } from './install-runner.ts';
+import {
+  buildLoginScript,
+  findHostId,
+  type LoginAction,
+  OTHER_HOST_STATUS,
+} from './login-script.ts';
 import {
   lastLineOf,
   type SshTarget,
@@ -24,7 +26,6 @@ import {
   trackLastLine,
   waitForExit,
 } from './ssh.ts';
-import { clearAttempt } from '../../installation/repair-attempts.ts';
 
 /** A running ssh, or other remote shell. */
 export interface Login {
@@ -63,9 +64,6 @@ export interface LoginExit {
 /** The failure to use a host's dshexec, which installing this version of dsh may fix. */
 export class IncompatibleRunnerError extends Error {}
 
-/** What a login does with the remote end (`native/transport/main.c`). */
-export type LoginAction = 'start' | 'resume' | 'stop';
-
 /** How to make one login. */
 export interface LoginOptions {
   readonly method: LoginMethod;
@@ -78,7 +76,7 @@ export interface LoginOptions {
 
 /** How many timeouts a login may take to run its command. Starting over would only add to a slow host's load. */
 const SLOW_LOGIN_TIMEOUTS = 8;
-const OTHER_HOST_STATUS = 121;
+const INSTALLER_REFUSAL_STATUS = 1;
 /** How much output may precede the preamble. */
 const NOISE_BYTES_MAX = 65_536;
 const endedSlurmJobPattern = /^srun: .*(?:expired|invalid job|already complet)/i;
@@ -109,125 +107,155 @@ export async function startLogin(
   id: string,
   options: LoginOptions,
 ): Promise<Login> {
-  const timeoutMs = extendTimeoutMs(options.timeoutMs, options.method);
-  const { child, program, usesMaster } = await spawnSsh(target, action, id, options);
-  // ssh gets a socket to the local end, which relays to descriptor 3 until the preamble arrives.
-  const shell = (action === 'stop' ? child.stdout : child.stdio[3]) as Duplex;
-  const getLastErrorLine = trackLastLine(child.stderr);
-  const timer = setInterval(() => {
-    const reason = `no response within ${formatDuration((timeoutCount += 1) * timeoutMs)}`;
-    hasTimedOut = hostId !== undefined || action === 'stop' || timeoutCount >= SLOW_LOGIN_TIMEOUTS;
-    if (hasTimedOut) kill(reason);
-    else target.onSlowLogin?.(new Error(reason));
-  }, timeoutMs);
-  let timeoutCount = 0;
-  let hostId: string | undefined;
-  let hasTimedOut = false;
-  let isInstalling = false;
-  let killReason: string | undefined;
-  let noise = Buffer.alloc(0);
-
-  function kill(reason: string): void {
-    killReason ??= reason;
-    child.kill('SIGKILL');
-  }
-
-  function installIfRequested(): void {
-    const platform = !isInstalling && parseInstallerRequest(noise.toString('latin1'));
-    isInstalling ||= !!platform;
-    // The installer prints a heartbeat, so a slow link is no reason to time out. Nor is a slow login.
-    if (isInstalling || hostId) timer.refresh();
-    if (platform) {
-      prepareInstaller(target, platform).then(
-        (input) => (action === 'stop' ? child.stdin : shell).write(input),
-        ({ message }: Error) => kill(message),
-      );
-    }
-  }
-
-  const exited = waitForExit(child).then((description): LoginExit => {
-    clearInterval(timer);
-    if (isInstalling && child.exitCode !== exitStatuses.lost) {
-      return explainFailedInstall(child.exitCode === 1 && getLastErrorLine(), killReason);
-    }
-    const output = findLastMessage(getLastErrorLine(), noise);
-    const kind = classifyExit(child.exitCode, output);
-    const isClean = child.exitCode === 0;
-    const mayBeIncompatible = child.exitCode === exitStatuses.notStarted;
-    if (killReason === undefined) {
-      return { kind, reason: output || `${program} ${description}`, isClean, mayBeIncompatible };
-    }
-    return { kind, reason: output ? `${killReason} (${output})` : killReason, hasTimedOut };
-  });
-  const responded = new Promise<boolean>((resolve) => {
-    void exited.then(() => resolve(false));
-    shell.on('error', () => {});
-    shell.on('data', (chunk: Buffer) => {
-      noise = Buffer.concat([noise, chunk]);
-      hostId ??= /dsh-host ([\w.:-]+)/.exec(noise.toString('latin1'))?.[1];
-      if (noise.includes(TRANSPORT_PREAMBLE)) {
-        noise = Buffer.alloc(0);
-        isInstalling = false;
-        clearInterval(timer);
-        clearAttempt(target.destination);
-        resolve(true);
-      } else if (noise.length > NOISE_BYTES_MAX) {
-        shell.destroy();
-        kill('received unexpected output instead of a response from dshexec');
-      } else {
-        installIfRequested();
-      }
-    });
-  });
-  const getOrigin = () => ({ method: options.method, hostId });
-  return { pid: child.pid!, usesMaster, getOrigin, responded, exited, kill };
-}
-
-async function spawnSsh(target: SshTarget, action: LoginAction, id: string, options: LoginOptions) {
   const { method, mayPrompt, isCompressed } = options;
-  const extraOptions = (method.extraOptions ?? []).concat(isCompressed ? '-oCompression=yes' : []);
-  const argv = sshArgv(target, buildCommand(target, action, id), { ...method, extraOptions });
+  const extraOptions = [...(method.extraOptions ?? [])];
+  if (isCompressed) extraOptions.push('-oCompression=yes');
+  const argv = sshArgv(target, buildLoginScript(target, action, id), { ...method, extraOptions });
   const wrapper = action === 'stop' ? [] : [findNativeProgram('dsh-transport'), 'login', id];
   const env = { ...target.environment, ...(!mayPrompt && { SSH_ASKPASS_REQUIRE: 'never' }) };
+  const timeoutMs = extendTimeoutMs(options.timeoutMs, method);
+
   const child = await spawnWithPipes([...wrapper, ...argv], env, 'pipe');
-  return { child, program: argv[0], usesMaster: method.usesMaster };
+  return new RunningLogin(child, { target, action, method, program: argv[0], timeoutMs });
 }
 
-function buildCommand(target: SshTarget, action: LoginAction, id: string): string {
-  const { environment, hasIncompatibleDsh: skipsPath, origin } = target;
-  // The control socket (`native/transport/control-socket.c`) shows the remote end even without dshexec.
-  const isRunning = `grep -qs @${TRANSPORT_SOCKET_PREFIX}r${id.slice(0, id.length / 2)} /proc/net/unix`;
-  const wrap = (dshexec: string): string =>
-    `sh -c '${checkHost(isRunning, origin?.hostId)}' && ${dshexec} --transport ${action} ${id}`;
-  if (environment['DSH_EXEC']) return wrap(environment['DSH_EXEC']);
-  // Any version can reach a remote end that is already running.
-  const digest = action === 'start' ? installationDigest() : '*';
-  const exitIfGone = action === 'start' ? '' : `${isRunning} || exit ${exitStatuses.lost}; `;
-  const search = { digest, ifMissing: exitIfGone + REQUEST_INSTALLER, skipsPath };
-  return wrap(runnerCommand({ ...search, clusterId: findClusterId(environment) }));
+interface LoginSettings {
+  readonly target: SshTarget;
+  readonly action: LoginAction;
+  readonly method: LoginMethod;
+  /** The name of the remote shell, for messages. */
+  readonly program: string;
+  readonly timeoutMs: number;
 }
 
-/**
- * Returns shell code that prints the host's ID, and fails on any other host than the expected one.
- * The ID has the host name, because clones share a machine ID. It lacks the machine ID if that was
- * written after /proc was mounted, because a diskless host gets a new one at each boot.
- */
-function checkHost(isRunning: string, expectedId = ''): string {
-  const refuse = `echo "ssh now reaches another host, $name" >&2; exit ${OTHER_HOST_STATUS}`;
-  return [
-    'name=$(uname -n); id=$(id -u):$name:; machine=$(cat /etc/machine-id 2>/dev/null)',
-    `case $id$machine in ${expectedId}*) ;; *) ${isRunning} || { ${refuse}; } ;; esac`,
-    '[ /etc/machine-id -ot /proc ] || machine=; echo "dsh-host $id$machine"',
-  ].join('; ');
+class RunningLogin implements Login {
+  readonly pid: number;
+  readonly usesMaster: boolean;
+  readonly responded: Promise<boolean>;
+  readonly exited: Promise<LoginExit>;
+  readonly #child: ChildProcessWithoutNullStreams;
+  readonly #settings: LoginSettings;
+  readonly #timer: NodeJS.Timeout;
+  #timeoutCount = 0;
+  #hasTimedOut = false;
+  /** The output that precedes the preamble. */
+  #noise = Buffer.alloc(0);
+  #hostId: string | undefined;
+  #isInstalling = false;
+  #killReason: string | undefined;
+
+  constructor(child: ChildProcessWithoutNullStreams, settings: LoginSettings) {
+    this.pid = child.pid!;
+    this.usesMaster = settings.method.usesMaster;
+    this.#child = child;
+    this.#settings = settings;
+    this.#timer = setInterval(() => this.#onTimeout(), settings.timeoutMs);
+
+    const getLastErrorLine = trackLastLine(child.stderr);
+    this.exited = waitForExit(child).then((description) => {
+      clearInterval(this.#timer);
+      return this.#explainExit(description, getLastErrorLine());
+    });
+    this.responded = new Promise((resolve) => {
+      void this.exited.then(() => resolve(false));
+      this.#readOutput(() => resolve(true));
+    });
+  }
+
+  getOrigin(): SshTarget['origin'] {
+    return { method: this.#settings.method, hostId: this.#hostId };
+  }
+
+  kill(reason: string): void {
+    this.#killReason ??= reason;
+    this.#child.kill('SIGKILL');
+  }
+
+  #onTimeout(): void {
+    const { target, action, timeoutMs } = this.#settings;
+    this.#timeoutCount += 1;
+    const reason = `no response within ${formatDuration(this.#timeoutCount * timeoutMs)}`;
+
+    const hasLoggedIn = this.#hostId !== undefined;
+    if (hasLoggedIn || action === 'stop' || this.#timeoutCount >= SLOW_LOGIN_TIMEOUTS) {
+      this.#hasTimedOut = true;
+      this.kill(reason);
+    } else {
+      target.onSlowLogin?.(new Error(reason));
+    }
+  }
+
+  #readOutput(onPreamble: () => void): void {
+    const { target, action } = this.#settings;
+    // ssh gets a socket to the local end, which relays to descriptor 3 until the preamble arrives.
+    const relay = this.#child.stdio[3] as Duplex;
+    const input = action === 'stop' ? this.#child.stdin : relay;
+    const output = action === 'stop' ? this.#child.stdout : relay;
+
+    output.on('error', () => {});
+    output.on('data', (chunk: Buffer) => {
+      this.#noise = Buffer.concat([this.#noise, chunk]);
+      this.#hostId ??= findHostId(this.#noise.toString('latin1'));
+      if (this.#noise.includes(TRANSPORT_PREAMBLE)) {
+        this.#noise = Buffer.alloc(0);
+        this.#isInstalling = false;
+        clearInterval(this.#timer);
+        clearAttempt(target.destination);
+        onPreamble();
+      } else if (this.#noise.length > NOISE_BYTES_MAX) {
+        output.destroy();
+        this.kill('received unexpected output instead of a response from dshexec');
+      } else {
+        this.#installIfRequested(input);
+        // The installer prints a heartbeat, so a slow link is no reason to time out. Nor is a slow login.
+        if (this.#isInstalling || this.#hostId) this.#timer.refresh();
+      }
+    });
+  }
+
+  #installIfRequested(input: Writable): void {
+    if (this.#isInstalling) return;
+    const platform = parseInstallerRequest(this.#noise.toString('latin1'));
+    if (!platform) return;
+
+    this.#isInstalling = true;
+    prepareInstaller(this.#settings.target, platform).then(
+      (installer) => input.write(installer),
+      ({ message }: Error) => this.kill(message),
+    );
+  }
+
+  #explainExit(description: string, errorLine: string): LoginExit {
+    const status = this.#child.exitCode;
+    if (this.#isInstalling && status !== exitStatuses.lost) {
+      return explainFailedInstall(status, errorLine, this.#killReason);
+    }
+
+    const output = findLastMessage(errorLine, this.#noise);
+    const kind = classifyExit(status, output);
+    if (this.#killReason !== undefined) {
+      const reason = output ? `${this.#killReason} (${output})` : this.#killReason;
+      return { kind, reason, hasTimedOut: this.#hasTimedOut };
+    }
+    return {
+      kind,
+      reason: output || `${this.#settings.program} ${description}`,
+      isClean: status === 0,
+      mayBeIncompatible: status === exitStatuses.notStarted,
+    };
+  }
 }
 
-/** @param refusal What the installer has said. Unlike an interruption, it would happen again. */
 function explainFailedInstall(
-  refusal: string | false,
+  status: number | null,
+  errorLine: string,
   interruption = 'the installation was interrupted; try again',
 ): LoginExit {
-  const kind = refusal ? 'rejected' : 'failed';
-  return { kind, reason: `cannot install dsh: ${refusal || interruption}` };
+  // Unlike an interruption, the installer's refusal would happen again.
+  if (status === INSTALLER_REFUSAL_STATUS && errorLine !== '') {
+    return { kind: 'rejected', reason: `cannot install dsh: ${errorLine}` };
+  }
+  return { kind: 'failed', reason: `cannot install dsh: ${interruption}` };
 }
 
 function findLastMessage(errorLine: string, noise: Buffer): string {

@@ -14,6 +14,7 @@ import type { SshTarget } from './ssh.ts';
 /** For the changes that inotify misses, such as an edit on another NFS client, or a `Match exec`. */
 const EXPIRY_MS = 600_000;
 const QUERY_TIMEOUT_MS = 5000;
+/** Matches the paths that `ssh -v` reports to have read, or to have looked for. */
 const PATH_PATTERN = /(?<=Reading configuration data ).*|(?<=: include ).*(?= matched no files)/g;
 
 /**
@@ -23,26 +24,13 @@ const PATH_PATTERN = /(?<=Reading configuration data ).*|(?<=: include ).*(?= ma
  */
 export function createSshConfigCache(onChange: () => void): (target: SshTarget) => Promise<string> {
   const configs = new Map<string, Promise<string>>();
-  const watchers = new Map<string, FSWatcher>();
+  const watchers = createWatchers(invalidate);
   setInterval(invalidate, EXPIRY_MS).unref();
 
   function invalidate(): void {
-    for (const watcher of watchers.values()) watcher.close();
     watchers.clear();
     configs.clear();
     onChange();
-  }
-
-  /** Starts watching a path. Returns true if a change to it may have gone unnoticed so far. */
-  function addWatch(path: string, isFile: boolean): boolean {
-    if (watchers.has(path)) return false;
-    try {
-      const onEvent = (type: string) => (isFile || type === 'rename') && invalidate();
-      watchers.set(path, watch(path, onEvent).on('error', invalidate).unref());
-      return true;
-    } catch (error) {
-      return (error as NodeJS.ErrnoException).code !== 'ENOENT';
-    }
   }
 
   async function query(key: string, target: SshTarget): Promise<string> {
@@ -50,16 +38,21 @@ export function createSshConfigCache(onChange: () => void): (target: SshTarget) 
     const argv = [program, ...options, '-v', '-G', '--', target.destination];
     const settings = { env: target.environment, timeout: QUERY_TIMEOUT_MS };
     const result = await runProcess(argv, settings).catch(() => undefined);
-    const output = result?.status === 0 ? result : undefined;
-    const { stdout = '', stderr = '' } = output ?? {};
-    const paths = ['~/.ssh/config', ...(stderr.match(PATH_PATTERN) ?? [])];
-    const files = paths.map((path) => path.replace(/^~/, () => readUser().home));
-    // After a failure, the files may be on a dead mount.
-    const misses =
-      output && files.flatMap((file) => [addWatch(file, true), addWatch(dirname(file), false)]);
-    if (!misses || misses.includes(true)) configs.delete(key);
+    // After a failure, the files may be on a dead mount, so they are not watched.
+    if (result?.status !== 0) {
+      configs.delete(key);
+      return '';
+    }
+
+    const files = listConfigFiles(result.stderr);
+    for (const file of files) {
+      const mayBeStale = watchers.add(file);
+      if (mayBeStale) configs.delete(key);
+    }
+
     // A proxy may depend on the configuration of any other name.
-    return /^proxy(?:command|jump) /m.test(stdout) ? stdout + files.map(readText).join('') : stdout;
+    const hasProxy = /^proxy(?:command|jump) /m.test(result.stdout);
+    return hasProxy ? result.stdout + files.map(readText).join('') : result.stdout;
   }
 
   return async (target) => {
@@ -68,4 +61,43 @@ export function createSshConfigCache(onChange: () => void): (target: SshTarget) 
     if (!configs.has(key)) configs.set(key, query(key, target));
     return configs.get(key)!;
   };
+}
+
+interface Watchers {
+  /** Watches a file and its directory. Returns true if a change may have gone unnoticed so far. */
+  add(file: string): boolean;
+  clear(): void;
+}
+
+function createWatchers(onChange: () => void): Watchers {
+  const watchers = new Map<string, FSWatcher>();
+
+  function addPath(path: string, onEvent: (type: string) => void): boolean {
+    if (watchers.has(path)) return false;
+    try {
+      watchers.set(path, watch(path, onEvent).on('error', onChange).unref());
+      return true;
+    } catch (error) {
+      return (error as NodeJS.ErrnoException).code !== 'ENOENT';
+    }
+  }
+
+  return {
+    add(file) {
+      const wasFileUnwatched = addPath(file, onChange);
+      const wasDirectoryUnwatched = addPath(dirname(file), (type) => {
+        if (type === 'rename') onChange();
+      });
+      return wasFileUnwatched || wasDirectoryUnwatched;
+    },
+    clear() {
+      for (const watcher of watchers.values()) watcher.close();
+      watchers.clear();
+    },
+  };
+}
+
+function listConfigFiles(debugOutput: string): string[] {
+  const paths = ['~/.ssh/config', ...(debugOutput.match(PATH_PATTERN) ?? [])];
+  return paths.map((path) => path.replace(/^~/, () => readUser().home));
 }

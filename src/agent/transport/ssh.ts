@@ -39,7 +39,7 @@ export function sshArgv(
   command: string,
   method?: LoginMethod,
 ): [string, ...string[]] {
-  if (!/^[^-]/.test(destination)) {
+  if (destination === '' || destination.startsWith('-')) {
     throw new Error(`'${destination}': expected a host that does not begin with '-'`);
   }
   return remoteArgv(remoteShell, destination, command, { ...method, outlastsOutages: true });

@@ -10,12 +10,12 @@ import { findNativeProgram } from '../../os/native-programs.ts';
 import { randomName } from '../../os/random-name.ts';
 import { log } from '../log.ts';
 import { OUTAGE_SILENCE_MS } from './heartbeat.ts';
-import { CLOSE_GRACE_MS, createLoginSet, type LoginSet, type Reconnector } from './login-set.ts';
+import { CLOSE_GRACE_MS, LoginSet } from './login-set.ts';
 import type { TransportRecords } from './orphans.ts';
 import { type SshTarget, spawnWithPipes, trackLastLine, waitForExit } from './ssh.ts';
 
 /** A transport whose remote end has responded. */
-export interface Transport extends Reconnector, Pick<LoginSet, 'decideCompression'> {
+export interface Transport extends LoginControls {
   /** The node's ssh destination. */
   readonly destination: string;
   /** The stream to and from the runner. */
@@ -27,6 +27,9 @@ export interface Transport extends Reconnector, Pick<LoginSet, 'decideCompressio
   /** Ends the transport. The runner kills its commands if it can still be reached. */
   stop(reason?: string): void;
 }
+
+/** The operations that keep a transport supplied with logins. */
+type LoginControls = Omit<LoginSet, 'logIn' | 'getTarget' | 'close'>;
 
 /** What all of an agent's transports share. */
 export interface TransportContext {
@@ -48,7 +51,7 @@ export async function startTransport(
 ): Promise<Transport> {
   const id = randomName(16);
   const localEnd = await startLocalEnd(id);
-  const logins = createLoginSet(id, target, timeoutMs);
+  const logins = new LoginSet(id, target, timeoutMs);
   let stopReason: string | undefined;
   let closeRecord: ((isRemoteEndGone: boolean) => void) | undefined;
 
@@ -69,34 +72,49 @@ export async function startTransport(
   });
   shutdown.addEventListener('abort', onShutdown);
   if (shutdown.aborted) onShutdown();
+
   const failure = await logins.logIn('start', true);
   if (failure) {
     stop(appendFix(target.destination, failure.reason));
     const reason = await exited;
     throw failure.mayBeIncompatible ? new IncompatibleRunnerError(reason) : new Error(reason);
   }
+
   closeRecord = records.add(id, logins.getTarget());
   void exited.then((reason) => log.info(`${target.destination}: connection closed: ${reason}`));
   return {
-    ...logins,
+    ...createLoginControls(logins, stop),
     destination: target.destination,
     socket: localEnd.socket,
     exited,
     getStreamArgv: (text) => [findNativeProgram('dsh-transport'), 'open', id, text],
-    onLoginExit(listener) {
-      logins.onLoginExit((exit) => {
-        if (exit.kind === 'gone') setTimeout(stop, LAST_PACKETS_MS, GONE_REASON).unref();
-        else listener(exit);
-      });
-    },
     stop,
   };
 }
 
 /** ssh's own message is enough for a network error, but does not say that dsh cannot prompt. */
 function appendFix(destination: string, reason: string): string {
-  const { check = 'connection', fix } = explainSshError(destination, reason) ?? {};
-  return check === 'connection' ? reason : `${reason.replace(/\.$/, '')}; ${fix}`;
+  const error = explainSshError(destination, reason);
+  if (!error || error.check === 'connection') return reason;
+  return `${reason.replace(/\.$/, '')}; ${error.fix}`;
+}
+
+/** A remote end that is gone stops the transport, instead of being reported as an outage. */
+function createLoginControls(logins: LoginSet, stop: Transport['stop']): LoginControls {
+  return {
+    hasLogin: () => logins.hasLogin(),
+    reconnect: () => logins.reconnect(),
+    resume: () => logins.resume(),
+    resetBackoff: () => logins.resetBackoff(),
+    updateTarget: (target) => logins.updateTarget(target),
+    decideCompression: () => logins.decideCompression(),
+    onLoginExit(listener) {
+      logins.onLoginExit((exit) => {
+        if (exit.kind === 'gone') setTimeout(stop, LAST_PACKETS_MS, GONE_REASON).unref();
+        else listener(exit);
+      });
+    },
+  };
 }
 
 interface LocalEnd {
@@ -116,6 +134,7 @@ async function startLocalEnd(id: string): Promise<LocalEnd> {
     return { reason: getLastErrorLine().replace(/^dsh-transport: /, '') || fallback, isClean };
   });
   socket.on('error', () => {});
+
   const exit = await Promise.race([once(child.stdout, 'data').then(() => undefined), exited]);
   if (exit) throw new Error(exit.reason);
   return { socket, exited, stop: () => socket.destroy() };

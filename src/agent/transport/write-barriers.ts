@@ -24,7 +24,7 @@ export function orderAfterWrites(awaitWrites: AwaitWrites, onFrame: FrameHandler
   function release(id: number, frames: readonly Frame[]): void {
     for (const frame of frames) {
       heldBytes -= measureFrame(frame);
-      if (frame.type !== 'write-barrier') onFrame(id, frame);
+      if (!isBarrier(frame)) onFrame(id, frame);
     }
   }
 
@@ -33,10 +33,11 @@ export function orderAfterWrites(awaitWrites: AwaitWrites, onFrame: FrameHandler
     queues.set(id, queue);
     // The exit often arrives with the barrier, and makes the request unnecessary.
     await Promise.resolve();
-    for (let last; (last = queue.findLast((each) => each.type === 'write-barrier')); ) {
+
+    for (let last = queue.findLast(isBarrier); last; last = queue.findLast(isBarrier)) {
       await awaitWrites(last.commandId, last.sequence);
       const passed = queue.indexOf(last);
-      const next = queue.findIndex(({ type }, index) => index > passed && type === 'write-barrier');
+      const next = queue.findIndex((frame, index) => index > passed && isBarrier(frame));
       release(id, queue.splice(0, next < 0 ? queue.length : next));
     }
     queues.delete(id);
@@ -46,13 +47,18 @@ export function orderAfterWrites(awaitWrites: AwaitWrites, onFrame: FrameHandler
     const queue = queues.get(id) ?? [];
     queue.push(frame);
     heldBytes += measureFrame(frame);
+
     const hasExited = isFinalFrame(frame) || frame.type === 'exit-pending';
-    if (queue[0]!.type !== 'write-barrier' || hasExited || heldBytes > HELD_BYTES_MAX) {
+    if (!isBarrier(queue[0]!) || hasExited || heldBytes > HELD_BYTES_MAX) {
       release(id, queue.splice(0));
     } else if (!queues.has(id)) {
       drain(id, queue).catch(() => {});
     }
   };
+}
+
+function isBarrier(frame: Frame): frame is Extract<Frame, { type: 'write-barrier' }> {
+  return frame.type === 'write-barrier';
 }
 
 function measureFrame(frame: Frame): number {

@@ -1,18 +1,21 @@
 /** Tests when the agent logs in again, in virtual time. */
 import { expect, test } from 'vitest';
-import { createReconnectSchedule } from '../../../../src/agent/transport/reconnect-schedule.ts';
+import { ReconnectSchedule } from '../../../../src/agent/transport/reconnect-schedule.ts';
 
 type Result = 'responded' | 'rejected' | 'failed';
 
 /** Returns the seconds at which logins start, if each ends with `result` after `loginSeconds`. */
 function listLogins(result: Result, loginSeconds: number, outageSeconds: number): number[] {
-  const schedule = createReconnectSchedule();
+  const schedule = new ReconnectSchedule();
   const starts: number[] = [];
   for (let second = 0; second < outageSeconds; second += 1) {
     if (starts.slice(-2).includes(second - loginSeconds)) {
       schedule.recordResult(result, second * 1000);
     }
-    if (schedule.shouldLogIn(second * 1000)) starts.push(second);
+    if (schedule.isLoginDue(second * 1000)) {
+      schedule.recordStart(second * 1000);
+      starts.push(second);
+    }
   }
   return starts;
 }
@@ -42,20 +45,21 @@ test('logins that succeed without ending the outage do not back off', () => {
 });
 
 test('a new outage starts without the backoff of the previous one', () => {
-  const schedule = createReconnectSchedule();
-  expect(schedule.shouldLogIn(0)).toBe(true);
+  const schedule = new ReconnectSchedule();
+  expect(schedule.isLoginDue(0)).toBe(true);
+  schedule.recordStart(0);
   schedule.reset();
   schedule.recordResult('rejected', 1);
-  expect(schedule.shouldLogIn(2)).toBe(true);
+  expect(schedule.isLoginDue(2)).toBe(true);
 });
 
 test.each([
   ['responded', true],
   ['rejected', false],
 ] as const)('after a login is %s, the exit of ssh lifts the backoff: %s', (result, isLifted) => {
-  const schedule = createReconnectSchedule();
-  schedule.shouldLogIn(0);
+  const schedule = new ReconnectSchedule();
+  schedule.recordStart(0);
   schedule.recordResult(result, 100);
   schedule.recordDisconnect(200);
-  expect(schedule.shouldLogIn(1200)).toBe(isLifted);
+  expect(schedule.isLoginDue(1200)).toBe(isLifted);
 });
