@@ -12,90 +12,97 @@ import type { PreparedNode } from './prepare-node.ts';
 import { relayCommand } from './relay-command.ts';
 
 /** An attempt on a prepared node. Most methods perform the `CommandEffect` of their name. */
-export interface Attempt {
+export class Attempt {
   readonly prepared: PreparedNode;
-  launch(): void;
-  /** Sends a client's frame to the command. Returns false if the command is not running. */
-  send(frame: Frame): boolean;
-  probe(signal: number, timeoutMs: number): void;
-  kill(): void;
-  fence(timeoutMs: number): Promise<CommandEvent>;
-  closeFiles(): Promise<CommandEvent>;
-  rollBack(): Promise<CommandEvent>;
-  /** Afterwards, the attempt dispatches no events, which would be taken for those of the next one. */
-  release(): void;
-}
+  readonly #invocation: Invocation;
+  readonly #reservation: ReservationHandle;
+  readonly #dispatch: (event: CommandEvent) => void;
+  readonly #hints: readonly string[];
+  #job: RemoteJob | undefined;
+  #journal: Journal | undefined;
+  #isReleased = false;
 
-/** Creates an attempt that has not been launched. It owns the files of `prepared`. */
-export function createAttempt(
-  invocation: Invocation,
-  prepared: PreparedNode,
-  reservation: ReservationHandle,
-  dispatch: (event: CommandEvent) => void,
-): Attempt {
-  const { channel, files } = prepared;
-  const hints = watchFiles(invocation, files, emit);
-  let job: RemoteJob | undefined;
-  let journal: Journal | undefined;
-  let isReleased = false;
-
-  function emit(event: CommandEvent): void {
-    if (event.type === 'ended' || event.type === 'connection-lost') job = undefined;
-    if (!isReleased) dispatch(event);
+  /** Creates an attempt that has not been launched. It owns the files of `prepared`. */
+  constructor(
+    invocation: Invocation,
+    prepared: PreparedNode,
+    reservation: ReservationHandle,
+    dispatch: (event: CommandEvent) => void,
+  ) {
+    this.prepared = prepared;
+    this.#invocation = invocation;
+    this.#reservation = reservation;
+    this.#dispatch = dispatch;
+    this.#hints = watchFiles(invocation, prepared.files, (event) => this.#emit(event));
   }
 
-  return {
-    prepared,
-    launch() {
-      job = relayCommand(invocation, prepared, reservation, emit);
-      if (!job) {
-        return emit({
-          type: 'start-failed',
-          kind: 'unreachable',
-          reason: 'the connection was lost',
-        });
-      }
-      for (const frame of invocation.replay.frames) {
-        this.send(frame);
-        if (frame.type === 'signal') emit(frame);
-      }
-    },
-    send(frame) {
-      if (!job) return false;
-      job.send(frame);
-      invocation.replay.onSent(frame);
-      return true;
-    },
-    probe(signal, timeoutMs) {
-      void channel.probe(timeoutMs).then((isUp) => isUp || emit({ type: 'probe-failed', signal }));
-    },
-    kill() {
-      void job?.abandon();
-      job = undefined;
-    },
-    async fence(timeoutMs) {
-      const fence = await files.fence?.(timeoutMs);
-      journal = fence?.journal;
-      return { type: 'fenced', fence };
-    },
-    closeFiles: () =>
-      files.close!().then(
-        () => ({ type: 'closed', hints }),
-        (error: Error) => ({ type: 'close-failed', reason: error.message }),
-      ),
-    rollBack: () =>
-      undoRun(invocation, journal!).then(
-        () => ({ type: 'rolled-back' }),
-        (error: Error) => ({ type: 'rollback-failed', reason: error.message }),
-      ),
-    release() {
-      if (isReleased) return;
-      isReleased = true;
-      const isRunning = job !== undefined;
-      this.kill();
-      files.release?.(isRunning);
-    },
-  };
+  launch(): void {
+    this.#job = relayCommand(this.#invocation, this.prepared, this.#reservation, (event) =>
+      this.#emit(event),
+    );
+    if (!this.#job) {
+      this.#emit({ type: 'start-failed', kind: 'unreachable', reason: 'the connection was lost' });
+      return;
+    }
+
+    for (const frame of this.#invocation.replay.frames) {
+      this.send(frame);
+      if (frame.type === 'signal') this.#emit(frame);
+    }
+  }
+
+  /** Sends a client's frame to the command. Returns false if the command is not running. */
+  send(frame: Frame): boolean {
+    if (!this.#job) return false;
+    this.#job.send(frame);
+    this.#invocation.replay.onSent(frame);
+    return true;
+  }
+
+  probe(signal: number, timeoutMs: number): void {
+    void this.prepared.channel.probe(timeoutMs).then((isUp) => {
+      if (!isUp) this.#emit({ type: 'probe-failed', signal });
+    });
+  }
+
+  kill(): void {
+    void this.#job?.abandon();
+    this.#job = undefined;
+  }
+
+  async fence(timeoutMs: number): Promise<CommandEvent> {
+    const fence = await this.prepared.files.fence?.(timeoutMs);
+    this.#journal = fence?.journal;
+    return { type: 'fenced', fence };
+  }
+
+  closeFiles(): Promise<CommandEvent> {
+    return this.prepared.files.close!().then(
+      () => ({ type: 'closed', hints: this.#hints }),
+      (error: Error) => ({ type: 'close-failed', reason: error.message }),
+    );
+  }
+
+  rollBack(): Promise<CommandEvent> {
+    return undoRun(this.#invocation, this.#journal!).then(
+      () => ({ type: 'rolled-back' }),
+      (error: Error) => ({ type: 'rollback-failed', reason: error.message }),
+    );
+  }
+
+  /** Afterwards, the attempt dispatches no events, which would be taken for those of the next one. */
+  release(): void {
+    if (this.#isReleased) return;
+    this.#isReleased = true;
+    const isRunning = this.#job !== undefined;
+    this.kill();
+    this.prepared.files.release?.(isRunning);
+  }
+
+  #emit(event: CommandEvent): void {
+    if (event.type === 'ended' || event.type === 'connection-lost') this.#job = undefined;
+    if (!this.#isReleased) this.#dispatch(event);
+  }
 }
 
 /**

@@ -2,6 +2,7 @@
  * Connects one command's state machine (`src/core/command/life-cycle.ts`) to its client and to the
  * agent's services. All events pass through `dispatch`, and `effects.ts` performs what they cause.
  */
+import type { Phase } from '../../core/command/command-state.ts';
 import { createCommandState, stepCommand } from '../../core/command/life-cycle.ts';
 import type { CommandEvent } from '../../core/command/transition.ts';
 import type { Frame } from '../../core/wire/frame.ts';
@@ -33,34 +34,17 @@ export function startCommand(
   services: Services,
 ): Command {
   const name = request.isWarmUp ? 'warm-up' : `client ${request.clientPid}`;
+  const dispatch = serializeEvents(apply);
+  const isFinished = (): boolean => state.phase.name === 'finished';
   const invocation = createInvocation(request, services, sendToClient, (credit) =>
     performer.relay(credit),
   );
-  const performer: Performer = createPerformer(
-    invocation,
-    dispatch,
-    () => state.phase.name === 'finished',
-  );
-  const events: CommandEvent[] = [];
+  const performer: Performer = createPerformer(invocation, dispatch, isFinished);
   let state = createCommandState(request);
-
-  function dispatch(event: CommandEvent): void {
-    events.push(event);
-    if (events.length > 1) return;
-    try {
-      for (const each of events) apply(each);
-    } finally {
-      events.length = 0;
-    }
-  }
 
   function apply(event: CommandEvent): void {
     const next = stepCommand(state, event, performer.observe());
-    const { phase } = next.state;
-    if (phase.name !== state.phase.name) {
-      const node = phase.name === 'starting' ? ` on ${phase.attempt.placement.node}` : '';
-      log.debug(`${name}: ${state.phase.name} -> ${phase.name}${node} (${event.type})`);
-    }
+    logTransition(name, state.phase, next.state.phase, event);
     state = next.state;
     for (const effect of next.effects) {
       if (effect.type === 'log') log[effect.level](`${name}: ${effect.message}`);
@@ -80,19 +64,42 @@ export function startCommand(
   }
 
   function onFrame(frame: Frame): void {
-    if (frame.type === 'lock-result') return dispatch(frame);
+    if (frame.type === 'lock-result') {
+      dispatch(frame);
+      return;
+    }
     invocation.output?.onClientFrame(frame);
     const isAccepted = performer.relay(frame);
     if (frame.type === 'signal') dispatch(frame);
     if (!isAccepted) dispatch({ type: 'input-overflowed' });
   }
 
-  function findRootPid(): number | undefined {
-    const run = 'run' in state.phase ? state.phase.run : undefined;
-    const isUnderLocalRunner = run?.placement.kind === 'runner' && run.placement.isLocal;
-    return isUnderLocalRunner ? readProcess(run.pid)?.parent : getWatchablePid(request);
-  }
-
   void dispatchResult(performer.admit);
-  return { request, findRootPid, onFrame, dispatch };
+  return { request, findRootPid: () => findRootPid(request, state.phase), onFrame, dispatch };
+}
+
+/** Returns a function that calls `apply`, but queues the events that are raised during that call. */
+function serializeEvents(apply: (event: CommandEvent) => void): (event: CommandEvent) => void {
+  const events: CommandEvent[] = [];
+  return (event) => {
+    events.push(event);
+    if (events.length > 1) return;
+    try {
+      for (const each of events) apply(each);
+    } finally {
+      events.length = 0;
+    }
+  };
+}
+
+function logTransition(name: string, from: Phase, to: Phase, event: CommandEvent): void {
+  if (to.name === from.name) return;
+  const node = to.name === 'starting' ? ` on ${to.attempt.placement.node}` : '';
+  log.debug(`${name}: ${from.name} -> ${to.name}${node} (${event.type})`);
+}
+
+function findRootPid(request: JobRequest, phase: Phase): number | undefined {
+  const run = 'run' in phase ? phase.run : undefined;
+  const isUnderLocalRunner = run?.placement.kind === 'runner' && run.placement.isLocal;
+  return isUnderLocalRunner ? readProcess(run.pid)?.parent : getWatchablePid(request);
 }

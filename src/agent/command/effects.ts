@@ -5,9 +5,9 @@ import type { RunnerPlacement } from '../../core/command/placement.ts';
 import type { CommandEffect, CommandEvent, Observations } from '../../core/command/transition.ts';
 import type { Frame } from '../../core/wire/frame.ts';
 import { shutdown } from '../../os/processes/signals.ts';
-import { type Attempt, createAttempt } from './attempt.ts';
+import { Attempt } from './attempt.ts';
 import type { Invocation } from './invocation.ts';
-import { createNodeClaim, type NodeClaim } from './node-claim.ts';
+import { NodeClaim } from './node-claim.ts';
 import { prepareNode, type PreparedNode, prepareRemoteNode } from './prepare-node.ts';
 
 /** Holds one command's resources, and acts on them for its state machine. */
@@ -43,11 +43,11 @@ export function createPerformer(
   isFinished: () => boolean,
 ): Performer {
   const { replay, output } = invocation;
-  const claim = createNodeClaim(invocation, isFinished);
+  const claim = new NodeClaim(invocation, isFinished);
   const resources: Resources = { invocation, dispatch, claim };
   const localNode = hostname();
   return {
-    admit: claim.admit,
+    admit: () => claim.admit(),
     perform: (effect) => perform(resources, effect),
     observe() {
       const files = resources.attempt?.prepared.files;
@@ -64,7 +64,8 @@ export function createPerformer(
     relay(frame) {
       // Buffer the frame first, because sending it may discard the buffer.
       const isBuffered = replay.add(frame);
-      return resources.attempt?.send(frame) || isBuffered;
+      const isSent = resources.attempt?.send(frame) ?? false;
+      return isSent || isBuffered;
     },
   };
 }
@@ -127,7 +128,8 @@ async function prepare(
     ? prepareRemoteNode(invocation, stale)
     : prepareNode(invocation, placement));
   if ('reason' in prepared) return { type: 'start-failed', ...prepared };
-  resources.attempt = createAttempt(invocation, prepared, claim.getReservation(), dispatch);
+
+  resources.attempt = new Attempt(invocation, prepared, claim.getReservation(), dispatch);
   if (placement.node !== previous?.prepared.placement.node) {
     invocation.reply({ type: 'placed', node: placement.node });
     // Queued frames are flushed by process.nextTick, so yielding here sends PLACED to the client
@@ -135,6 +137,7 @@ async function prepare(
     // PLACED, the client can be sure that nothing was started.
     await new Promise(process.nextTick);
   }
+
   const { close, unobservedDirectory } = prepared.files;
   return { type: 'prepared', forwardsFiles: close !== undefined, unobservedDirectory };
 }

@@ -60,19 +60,25 @@ export function createInvocation(
   sendToClient: (frame: Frame) => void,
   sendToCommand: (frame: Frame) => void,
 ): Invocation {
-  const output =
-    request.isRecipe && request.retries > 0
-      ? createRecipeOutput(
-          sendToClient,
-          (bytes) => sendToCommand({ type: 'credit', stream: 1, bytes }),
-          () => orUndefined(() => isOutputCaptured(request.clientPid)) ?? true,
-          (request.redirected & 0b10) !== 0,
-        )
-      : undefined;
+  const output = createOutputIfRerunnable(request, sendToClient, sendToCommand);
   const reply = output?.send ?? sendToClient;
   const notifier = createNotifier(request, reply, services);
   const replay = createReplayBuffer(output !== undefined);
   return { request, services, reply, notifier, replay, output };
+}
+
+const STDOUT = 1;
+
+function createOutputIfRerunnable(
+  request: JobRequest,
+  sendToClient: (frame: Frame) => void,
+  sendToCommand: (frame: Frame) => void,
+): RecipeOutput | undefined {
+  if (!request.isRecipe || request.retries === 0) return undefined;
+  const sendCredit = (bytes: number) => sendToCommand({ type: 'credit', stream: STDOUT, bytes });
+  const isCaptured = () => orUndefined(() => isOutputCaptured(request.clientPid)) ?? true;
+  const isRedirected = (request.redirected & (1 << STDOUT)) !== 0;
+  return createRecipeOutput(sendToClient, sendCredit, isCaptured, isRedirected);
 }
 
 function createNotifier(
@@ -83,12 +89,18 @@ function createNotifier(
   const notify = (message: string): void => reply({ type: 'notice', message });
 
   function notifyOnce(topic: string, message: string | undefined): void {
-    if (message && isFirstTime(`${request.session} ${topic}`)) notify(message);
+    if (!message) return;
+    const isNew = isFirstTime(`${request.session} ${topic}`);
+    if (isNew) notify(message);
   }
 
   function notifyOncePerBuild(message: string): void {
-    if (!request.isRecipe && !request.isUnderMake) return notify(message);
-    notifyOnce(`${orUndefined(() => findBuildPid(getWatchablePid(request)))} ${message}`, message);
+    if (request.isRecipe || request.isUnderMake) {
+      const buildPid = orUndefined(() => findBuildPid(getWatchablePid(request)));
+      notifyOnce(`${buildPid} ${message}`, message);
+    } else {
+      notify(message);
+    }
   }
 
   return { notify, notifyOnce, notifyOncePerBuild };

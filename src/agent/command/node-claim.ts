@@ -5,90 +5,107 @@ import type { BuildProfile } from '../../core/wire/build-profile.ts';
 import { checkLocalOnly } from '../filesystem/local-only.ts';
 import { createLocalDirectories } from '../filesystem/mounts/node-directories.ts';
 import { noReservation, type ReservationHandle } from '../placement/daemon-connection.ts';
-import { createPendingNotifier } from '../placement/pending-notice.ts';
+import { createPendingNotifier, type PendingNotifier } from '../placement/pending-notice.ts';
 import type { RecipeSlot } from '../recipes/build-throttle.ts';
 import type { NodeLoad } from '../../core/placement/build-load.ts';
 import type { Invocation } from './invocation.ts';
 
-/** One command's claim on the cluster. Most methods perform the `CommandEffect` of their name. */
-export interface NodeClaim {
-  /** Waits until the command may be placed, and resolves to its first event. */
-  admit(): Promise<CommandEvent>;
-  requestNode(effect: Extract<CommandEffect, { type: 'request-node' }>): Promise<CommandEvent>;
-  announce(placement: ChosenNode): void;
-  requeue(lostNodes: readonly string[]): Promise<CommandEvent>;
-  getReservation(): ReservationHandle;
-  /** Releases the reservation, or withdraws a pending command from the queue. */
-  releaseNode(outcome?: JobOutcome): void;
-  releaseSlot(): void;
-}
+type NodeRequest = Extract<CommandEffect, { type: 'request-node' }>;
 
-/** Creates a claim that holds nothing yet. */
-export function createNodeClaim(invocation: Invocation, isFinished: () => boolean): NodeClaim {
-  const { request, notifier, services } = invocation;
-  const { placer, unusableNodes, warmUps } = services;
-  let slot: RecipeSlot | undefined;
-  let reservation = noReservation;
-  let needsLocalNode = false;
-  const onQueued = (queued: ReservationHandle) => void (reservation = queued);
-  const pending =
-    request.wait && createPendingNotifier(request, notifier.notify, { isFinished, onQueued });
-  return {
-    async admit() {
-      slot = acquireSlot(invocation);
-      // An orphan may hold the very resources that this command is about to wait for.
-      services.transportRecords.stopOrphans(() => ({
-        ...services.environment,
-        ...request.environment,
-      }));
-      await slot?.granted;
-      if (request.isLocalOnly) return { type: 'kept-local' };
-      needsLocalNode = checkLocalOnly(request, notifier);
-      const problem = unusableNodes.getNodesToSkip(request)?.message;
-      return { type: 'admitted', unusableNodes: await unusableNodes.listAll(request), problem };
-    },
-    async requestNode({ excluded, scope }) {
-      const isClusterUnusable = unusableNodes.getNodesToSkip(request)?.isClusterWideFailure;
-      const isLocalOnly = isClusterUnusable || needsLocalNode || scope !== 'any';
-      const build = scope === 'fallback' ? undefined : getBuildProfile(invocation);
-      const profile = build && { ...build, ...services.buildThrottle.getActivity() };
-      const placement = await placer.requestNode(
-        request,
-        new Set(excluded),
-        isLocalOnly,
-        pending,
-        profile,
-      );
-      reservation = placement.reservation ?? noReservation;
-      if (placement.kind !== 'refused' && !isFinished()) {
-        const { node, nodesToWarm, explanation = [] } = placement;
-        slot?.recordNode(node);
-        pending?.onPlaced(placement);
-        if (nodesToWarm?.length) warmUps.start(nodesToWarm, request, services.countClients());
-        for (const line of explanation) notifier.notify(line);
-        if (!isRemote(placement)) await createLocalDirectories(request, notifier.notify);
+/** One command's claim on the cluster. Most methods perform the `CommandEffect` of their name. */
+export class NodeClaim {
+  readonly #invocation: Invocation;
+  readonly #isFinished: () => boolean;
+  readonly #pendingNotifier: PendingNotifier | undefined;
+  #slot: RecipeSlot | undefined;
+  #reservation = noReservation;
+  #needsLocalNode = false;
+
+  /** Creates a claim that holds nothing yet. */
+  constructor(invocation: Invocation, isFinished: () => boolean) {
+    const { request, notifier } = invocation;
+    this.#invocation = invocation;
+    this.#isFinished = isFinished;
+    if (request.wait) {
+      this.#pendingNotifier = createPendingNotifier(request, notifier.notify, {
+        isFinished,
+        onQueued: (reservation) => {
+          this.#reservation = reservation;
+        },
+      });
+    }
+  }
+
+  /** Waits until the command may be placed, and resolves to its first event. */
+  async admit(): Promise<CommandEvent> {
+    const { request, notifier, services } = this.#invocation;
+    const { transportRecords, unusableNodes } = services;
+    this.#slot = acquireSlot(this.#invocation);
+    // An orphan may hold the very resources that this command is about to wait for.
+    transportRecords.stopOrphans(() => ({ ...services.environment, ...request.environment }));
+    await this.#slot?.granted;
+    if (request.isLocalOnly) return { type: 'kept-local' };
+
+    this.#needsLocalNode = checkLocalOnly(request, notifier);
+    const problem = unusableNodes.getNodesToSkip(request)?.message;
+    return { type: 'admitted', unusableNodes: await unusableNodes.listAll(request), problem };
+  }
+
+  async requestNode({ excluded, scope }: NodeRequest): Promise<CommandEvent> {
+    const { request, notifier, services } = this.#invocation;
+    const isClusterUnusable = services.unusableNodes.getNodesToSkip(request)?.isClusterWideFailure;
+    const isLocalOnly = isClusterUnusable || this.#needsLocalNode || scope !== 'any';
+    const build = scope === 'fallback' ? undefined : getBuildProfile(this.#invocation);
+    const profile = build && { ...build, ...services.buildThrottle.getActivity() };
+
+    const placement = await services.placer.requestNode(
+      request,
+      new Set(excluded),
+      isLocalOnly,
+      this.#pendingNotifier,
+      profile,
+    );
+    this.#reservation = placement.reservation ?? noReservation;
+
+    if (placement.kind !== 'refused' && !this.#isFinished()) {
+      const { node, nodesToWarm = [], explanation = [] } = placement;
+      this.#slot?.recordNode(node);
+      this.#pendingNotifier?.onPlaced(placement);
+      if (nodesToWarm.length > 0) {
+        services.warmUps.start(nodesToWarm, request, services.countClients());
       }
-      return { type: 'placed', placement };
-    },
-    announce({ notice, reminder }) {
-      if (notice) notifier.notifyOncePerBuild(notice);
-      notifier.notifyOnce('dshd', reminder);
-      notifier.notifyOnce('directories', unusableNodes.getNodesToSkip(request)?.message);
-    },
-    async requeue(lostNodes) {
-      await slot?.requeue(() => listBuildNodes(invocation, lostNodes));
-      return { type: 'resumed' };
-    },
-    getReservation: () => reservation,
-    releaseNode(outcome) {
-      reservation.release(outcome);
-      reservation = noReservation;
-    },
-    releaseSlot() {
-      slot?.release();
-      slot = undefined;
-    },
-  };
+      for (const line of explanation) notifier.notify(line);
+      if (!isRemote(placement)) await createLocalDirectories(request, notifier.notify);
+    }
+    return { type: 'placed', placement };
+  }
+
+  announce({ notice, reminder }: ChosenNode): void {
+    const { request, notifier, services } = this.#invocation;
+    if (notice) notifier.notifyOncePerBuild(notice);
+    notifier.notifyOnce('dshd', reminder);
+    notifier.notifyOnce('directories', services.unusableNodes.getNodesToSkip(request)?.message);
+  }
+
+  async requeue(lostNodes: readonly string[]): Promise<CommandEvent> {
+    await this.#slot?.requeue(() => listBuildNodes(this.#invocation, lostNodes));
+    return { type: 'resumed' };
+  }
+
+  getReservation(): ReservationHandle {
+    return this.#reservation;
+  }
+
+  /** Releases the reservation, or withdraws a pending command from the queue. */
+  releaseNode(outcome?: JobOutcome): void {
+    this.#reservation.release(outcome);
+    this.#reservation = noReservation;
+  }
+
+  releaseSlot(): void {
+    this.#slot?.release();
+    this.#slot = undefined;
+  }
 }
 
 function acquireSlot(invocation: Invocation): RecipeSlot | undefined {

@@ -11,10 +11,10 @@ export function createOutageReporter(
 ): Required<Omit<LeaseHolder, 'onLost'>> {
   function notify(text: string): void {
     const message = `${node}: ${text}`;
+    const send = (): void => reply({ type: 'notice', message });
     const isInBuild = request.isRecipe || request.isUnderMake;
-    if (!isInBuild || isFirstInTick(`${request.session} ${message}`)) {
-      reply({ type: 'notice', message });
-    }
+    if (isInBuild) runOncePerTick(`${request.session} ${message}`, send);
+    else send();
   }
 
   return {
@@ -40,12 +40,12 @@ function getRetryHint(request: JobRequest): string {
 const keysInTick = new Set<string>();
 
 /**
- * Returns true the first time that it sees a key in this tick of the event loop. A channel informs
+ * Runs `action` the first time that it sees a key in this tick of the event loop. A channel informs
  * all of its commands in one tick, so a build prints each notice once, not once per command.
  */
-function isFirstInTick(key: string): boolean {
-  if (keysInTick.has(key)) return false;
+function runOncePerTick(key: string, action: () => void): void {
+  if (keysInTick.has(key)) return;
   keysInTick.add(key);
   process.nextTick(() => keysInTick.delete(key));
-  return true;
+  action();
 }

@@ -28,7 +28,9 @@ export function createOutageTimeout(command: Uint8Array, onExpiry: () => void): 
   let timer: NodeJS.Timeout | undefined;
   let isStopped = false;
   return {
-    onStarted: () => void (startMs = performance.now()),
+    onStarted() {
+      startMs = performance.now();
+    },
     onConnectionChange(isConnected) {
       clearTimeout(timer);
       if (isConnected || isStopped) return;

@@ -10,6 +10,7 @@ import {
 import { readUser } from '../../os/user.ts';
 import type { Invocation } from './invocation.ts';
 import type { CommandFiles } from '../filesystem/session/command-files.ts';
+import type { ForwardingOptions } from '../filesystem/session/session.ts';
 import { isDegradedAccepted } from '../placement/unusable-nodes.ts';
 import { predictInputs } from '../recipes/compilation.ts';
 import type { JobRequest } from '../request.ts';
@@ -31,24 +32,25 @@ import { type FilesystemSharing, isShared } from '../filesystem/mounts/shared-fi
 
 const home = findHome();
 
+/** The node on which a command's files are prepared. */
+interface TargetNode {
+  readonly node: string;
+  readonly channel: Channel;
+  readonly sharing: FilesystemSharing;
+}
+
 /**
  * Makes the caller's files available on the node. This uses file forwarding, unless the files are
  * all on shared filesystems. Rejects with the reason if the files cannot be made available.
  */
 export async function prepareFiles(
   invocation: Invocation,
-  node: string,
-  channel: Channel,
-  sharing: FilesystemSharing,
+  target: TargetNode,
 ): Promise<CommandFiles> {
   const { request, notifier, services } = invocation;
-  const { forwardFiles, unusableNodes } = services;
-  const { directory, only } = request;
-  if (sharing.architecture !== machine() && only.length === 0) {
-    const reason = `the node has a different architecture, ${sharing.architecture}; use -H ${node} to run the command on it anyway`;
-    unusableNodes.recordFailure(node, reason);
-    throw new Error(reason);
-  }
+  const { node, channel, sharing } = target;
+  checkArchitecture(invocation, target);
+
   const mountOptions = await addStorage(chooseMountOptions(request, sharing), {
     request,
     channel,
@@ -60,42 +62,20 @@ export async function prepareFiles(
   const unobservedDirectory = isRerunnable
     ? findUnobservedDirectory(sharing, mountOptions)
     : undefined;
+
   if (!needsForwarding(sharing, mountOptions)) {
-    unusableNodes.recordSuccess(node);
-    if (!isSameMachine(sharing) && request.localhost.mode !== 'node') {
-      notifyOfNode(
-        invocation,
-        node,
-        "localhost is the node's own, because it needs no file forwarding (--localhost=caller overrides that); to accept that, set DSH_LOCALHOST=node",
-      );
-    }
+    services.unusableNodes.recordSuccess(node);
+    notifyOfLocalhost(invocation, target);
     return {
       launchParameters: { ...input, mountGeneration: sharing.mountGeneration },
       unobservedDirectory,
     };
   }
+
   checkForwardable(request, sharing);
-  const context = readCommandContext(request.command, directory);
-  const options = {
-    ...mountOptions,
-    allowedPaths: request.allowedPaths,
-    cacheSizeBytes: request.cacheSizeBytes,
-    context,
-    likelyPaths: request.dryCompilation && (await predictInputs(request, request.dryCompilation)),
-    outputFiles: request.outputFiles,
-    clientPid: getWatchablePid(request),
-    isRecipe: request.isRecipe,
-    socketCommand: createSocketCommand(request, notifier, home, services.listCommands),
-    hasJournal: isRerunnable && unobservedDirectory === undefined,
-  };
-  const files = await forwardFiles(sharing, options, channel).catch((error: Error) => {
-    const reason = explainFailure(error, sharing, mountOptions);
-    // After the warm-up of `dshctl up`, the user's commands may well need no mount.
-    const isSpeculative = request.isWarmUp && request.clientPid > 0;
-    if (channel.isConnected() && !isSpeculative) unusableNodes.recordFailure(node, reason);
-    throw new Error(reason, { cause: error });
-  });
-  unusableNodes.recordSuccess(node, files.hasSingleId);
+  const hasJournal = isRerunnable && unobservedDirectory === undefined;
+  const files = await startForwarding(invocation, target, mountOptions, hasJournal);
+  services.unusableNodes.recordSuccess(node, files.hasSingleId);
   await checkGroup(request, node, files);
   checkDegraded(invocation, node, files, mountOptions);
   return {
@@ -103,6 +83,23 @@ export async function prepareFiles(
     launchParameters: { ...input, ...files.launchParameters, redirected: request.redirected },
     unobservedDirectory,
   };
+}
+
+/** Throws the reason if the node has another architecture, unless the user has named the node. */
+function checkArchitecture({ request, services }: Invocation, { node, sharing }: TargetNode): void {
+  if (sharing.architecture === machine() || request.only.length > 0) return;
+  const reason = `the node has a different architecture, ${sharing.architecture}; use -H ${node} to run the command on it anyway`;
+  services.unusableNodes.recordFailure(node, reason);
+  throw new Error(reason);
+}
+
+function notifyOfLocalhost(invocation: Invocation, { node, sharing }: TargetNode): void {
+  if (isSameMachine(sharing) || invocation.request.localhost.mode === 'node') return;
+  notifyOfNode(
+    invocation,
+    node,
+    "localhost is the node's own, because it needs no file forwarding (--localhost=caller overrides that); to accept that, set DSH_LOCALHOST=node",
+  );
 }
 
 /** Throws the reason if the command's working directory cannot be forwarded. */
@@ -116,6 +113,37 @@ function checkForwardable({ directory }: JobRequest, sharing: FilesystemSharing)
     throw new Error(
       `${directory} is node-local and cannot be forwarded; change to another directory`,
     );
+  }
+}
+
+/** Forwards the files. Rejects with an explanation whose `cause` is the original error. */
+async function startForwarding(
+  { request, notifier, services }: Invocation,
+  { node, channel, sharing }: TargetNode,
+  mountOptions: MountOptions,
+  hasJournal: boolean,
+): Promise<CommandFiles> {
+  const options: ForwardingOptions = {
+    ...mountOptions,
+    allowedPaths: request.allowedPaths,
+    cacheSizeBytes: request.cacheSizeBytes,
+    context: readCommandContext(request.command, request.directory),
+    likelyPaths: request.dryCompilation && (await predictInputs(request, request.dryCompilation)),
+    outputFiles: request.outputFiles,
+    clientPid: getWatchablePid(request),
+    isRecipe: request.isRecipe,
+    socketCommand: createSocketCommand(request, notifier, home, services.listCommands),
+    hasJournal,
+  };
+
+  try {
+    return await services.forwardFiles(sharing, options, channel);
+  } catch (error) {
+    const reason = explainFailure(error as Error, sharing, mountOptions);
+    // After the warm-up of `dshctl up`, the user's commands may well need no mount.
+    const isSpeculative = request.isWarmUp && request.clientPid > 0;
+    if (channel.isConnected() && !isSpeculative) services.unusableNodes.recordFailure(node, reason);
+    throw new Error(reason, { cause: error });
   }
 }
 
@@ -138,8 +166,10 @@ function checkDegraded(
   if (files.obstacle === undefined || invocation.request.localhost.mode === 'node') return;
   const problem = describeDegradedNode(files.obstacle);
   if (usesNodeSystem || isDegradedAccepted(invocation.request)) {
-    return notifyOfNode(invocation, node, problem);
+    notifyOfNode(invocation, node, problem);
+    return;
   }
+
   const reason = `${problem}; ${DEGRADED_FIX}`;
   invocation.services.unusableNodes.recordFailure(node, reason, true);
   files.release?.();

@@ -6,6 +6,7 @@ import { ForwardingError } from '../../core/wire/forwarding-error.ts';
 import { readLink } from '../../os/read-files.ts';
 import type { Channel } from '../transport/channel.ts';
 import { SHORT_LEASE_MS } from '../transport/leases.ts';
+import type { SshTarget } from '../transport/ssh.ts';
 import type { RunnerPlacement } from '../../core/command/placement.ts';
 import type { CommandFiles } from '../filesystem/session/command-files.ts';
 import { prepareFiles } from './prepare-files.ts';
@@ -35,14 +36,6 @@ interface RemoteFailure extends StartFailure {
  */
 const localShell = ['sh', '-c', 'exec sh -c "$1"'];
 
-/**
- * Returns the quoted path of the dshexec that was installed with this agent. PATH may lack it, as
- * in a cron job that invokes dsh by its full path.
- */
-function getInstalledDshexec(): string {
-  return quoteForShell(join(dirname(process.argv[1]!), '..', 'bin', 'dshexec'));
-}
-
 /** Resolves when the node's runner could start the command, or with the reason why it cannot. */
 export async function prepareNode(
   invocation: Invocation,
@@ -52,24 +45,15 @@ export async function prepareNode(
   const { request, services } = invocation;
   const refusal = checkDescriptors(request, invocation.notifier);
   if (refusal !== undefined) return { kind: 'files-unavailable', reason: refusal };
-  const target = {
-    destination: placement.destination,
-    rttMs: placement.rttMs,
-    onInstall: () => reportInstall(invocation, placement.node),
-    remoteShell: placement.isLocal ? localShell : request.remoteShell,
-    environment: {
-      ...(placement.isLocal && { DSH_EXEC: getInstalledDshexec() }),
-      ...services.environment,
-      ...request.environment,
-    },
-  };
+
   const channel = await services.channels
-    .open(target, request.only.length === 1)
+    .open(createTarget(invocation, placement), request.only.length === 1)
     .catch(returnError);
   if (channel instanceof Error) {
     const hint = placement.similarNode ? ` (did you mean ${placement.similarNode}?)` : '';
     return { kind: 'unreachable', reason: `${channel.message}${hint}` };
   }
+
   if (placement.isLocal) {
     const launchParameters = planInputFile(request, () => true);
     return { placement, channel, files: { launchParameters } };
@@ -78,6 +62,7 @@ export async function prepareNode(
     const launchParameters = { ...planInputFile(request, () => false), usesNodeLogin: true };
     return { placement, channel, files: { launchParameters } };
   }
+
   const result = await prepareRemoteNode(invocation, { placement, channel });
   if (mayReinstall && 'reason' in result && result.isNotInstalled) {
     // A new channel installs the programs.
@@ -97,21 +82,47 @@ export async function prepareRemoteNode(
   if (sharing instanceof Error) return { kind: 'unreachable', reason: sharing.message };
   const reason = checkCommandPaths(request, notifier, sharing);
   if (reason !== undefined) return { kind: 'files-unavailable', reason };
-  const preparation = prepareFiles(invocation, placement.node, channel, sharing);
+
+  const preparation = prepareFiles(invocation, { node: placement.node, channel, sharing });
   const files = await giveUpInOutage(channel, preparation).catch(returnError);
   if (files instanceof Error) {
     const kind = channel.isConnected() ? 'files-unavailable' : 'unreachable';
     const isNotInstalled = files.cause instanceof ForwardingError && files.cause.isNotInstalled;
     return { kind, reason: files.message, isNotInstalled };
   }
+
   services.warmNodes.record(placement.node, channel, files.stopSignal);
   return { placement, channel, files, sharing };
+}
+
+function createTarget(invocation: Invocation, placement: RunnerPlacement): SshTarget {
+  const { request, services } = invocation;
+  return {
+    destination: placement.destination,
+    rttMs: placement.rttMs,
+    onInstall: () => reportInstall(invocation, placement.node),
+    remoteShell: placement.isLocal ? localShell : request.remoteShell,
+    environment: {
+      ...(placement.isLocal && { DSH_EXEC: getInstalledDshexec() }),
+      ...services.environment,
+      ...request.environment,
+    },
+  };
+}
+
+/**
+ * Returns the quoted path of the dshexec that was installed with this agent. PATH may lack it, as
+ * in a cron job that invokes dsh by its full path.
+ */
+function getInstalledDshexec(): string {
+  return quoteForShell(join(dirname(process.argv[1]!), '..', 'bin', 'dshexec'));
 }
 
 /** Explains the delay to a person. A script's stderr stays as it would be without dsh. */
 function reportInstall({ request, reply }: Invocation, node: string): void {
   const stderrPath = readLink(`/proc/${getWatchablePid(request)}/fd/2`) ?? '';
-  if (request.verbosity > 0 || /^\/dev\/(?:pts\/|tty)/.test(stderrPath)) {
+  const isTerminal = stderrPath.startsWith('/dev/pts/') || stderrPath.startsWith('/dev/tty');
+  if (request.verbosity > 0 || isTerminal) {
     reply({ type: 'notice', message: `${node}: installing dsh on first use` });
   }
 }

@@ -50,16 +50,20 @@ export function relayCommand(
   const launch = { channel, files, command: encodeStart(request, prepared), leaseMs };
   const outages = createOutageReporter(invocation, placement.node);
   const startSentMs = Date.now();
+
   return startRemoteJob(launch, {
     onFrame(frame) {
       if (frame.type === 'stopping') {
-        return outages.onProblem('the node is stopping; the command has been told to exit');
+        outages.onProblem('the node is stopping; the command has been told to exit');
+      } else if (frame.type === 'started') {
+        emit(frame);
+        reservation.reportStarted(frame.pid);
+      } else if (isFinalFrame(frame)) {
+        if (frame.type === 'exited') reservation.markExited();
+        emit({ type: 'ended', frame });
+      } else {
+        relayFrame(invocation, prepared, frame, startSentMs);
       }
-      if (frame.type === 'exited') reservation.markExited();
-      if (isFinalFrame(frame)) return emit({ type: 'ended', frame });
-      if (frame.type !== 'started') return relayFrame(invocation, prepared, frame, startSentMs);
-      emit(frame);
-      reservation.reportStarted(frame.pid);
     },
     onConnectionChange(isConnected) {
       outages.onConnectionChange(isConnected);

@@ -32,55 +32,87 @@ interface Handlers extends RemoteJobHandlers {
 /** Starts the job like `Channel.start`. Returns undefined if its channel or its files are gone. */
 export function startRemoteJob(launch: Launch, handlers: Handlers): RemoteJob | undefined {
   const { channel, command, files, leaseMs } = launch;
-  const fileSignals = [files.stopSignal, files.refusalSignal];
-  let hasEnded = false;
   if (files.stopSignal?.aborted) return undefined;
-  const timeout = createOutageTimeout(command, handlers.onTimeout);
 
-  /** Returns true the first time that it is called. */
-  function end(): boolean {
-    timeout.stop();
+  const fileSignals = [files.stopSignal, files.refusalSignal];
+  const receiver = createReceiver(launch, handlers, () => {
     for (const signal of fileSignals) signal?.removeEventListener('abort', onFilesLost);
-    return !hasEnded && (hasEnded = true);
-  }
+  });
+  const job = channel.start(command, leaseMs, receiver);
+  if (!job) return undefined;
+  for (const signal of fileSignals) signal?.addEventListener('abort', onFilesLost);
 
   // Without its files, the command might continue and appear to succeed.
   function onFilesLost(this: AbortSignal): void {
-    void job?.abandon().then((reason) => end() && handlers.onLost(reason ?? String(this.reason)));
+    void job?.abandon().then((reason) => receiver.onLost(reason ?? String(this.reason)));
   }
 
-  const onFrame = orderAfterRefusal(files, (frame) => {
+  return {
+    send: createSender(job, files),
+    abandon() {
+      receiver.end();
+      return job.abandon();
+    },
+  };
+}
+
+interface Receiver extends RemoteJobHandlers {
+  /** Stops passing on the job's frames and its loss. */
+  end(): void;
+}
+
+/** Passes what happens to a job on to `handlers`, until the job ends. `onEnd` may be called repeatedly. */
+function createReceiver(launch: Launch, handlers: Handlers, onEnd: () => void): Receiver {
+  const timeout = createOutageTimeout(launch.command, handlers.onTimeout);
+  let hasEnded = false;
+
+  function end(): void {
+    hasEnded = true;
+    timeout.stop();
+    onEnd();
+  }
+
+  function onFrame(frame: Frame): void {
     if (hasEnded) return;
-    if (frame.type === 'background') return retainFiles(launch);
+    if (frame.type === 'background') {
+      retainFiles(launch);
+      return;
+    }
+
     if (frame.type === 'started') timeout.onStarted();
     if (frame.type === 'exit-pending') timeout.stop();
-    if (isFinalFrame(frame) && end()) retainConnections(launch, handlers);
+    if (isFinalFrame(frame)) {
+      end();
+      retainConnections(launch, handlers);
+    }
     handlers.onFrame(frame);
-  });
-  const deliver =
-    files.awaitWrites && orderAfterWrites(files.awaitWrites, (_, frame) => onFrame(frame));
-  const job = channel.start(command, leaseMs, {
+  }
+
+  return {
     ...handlers,
-    onFrame: deliver ? (frame) => deliver(0, frame) : onFrame,
+    onFrame: orderAfterFiles(launch.files, onFrame),
     onConnectionChange(isConnected) {
       timeout.onConnectionChange(isConnected);
       handlers.onConnectionChange?.(isConnected);
     },
-    onLost: (reason) => end() && handlers.onLost(reason),
-  });
-  if (!job) return undefined;
-  for (const signal of fileSignals) signal?.addEventListener('abort', onFilesLost);
-  const send = files.flushInvalidations
-    ? orderAfterInvalidations(job, files.flushInvalidations)
-    : job.send;
-  const addCredit = batchCredit(job, files.launchParameters.redirected ?? 0);
-  return {
-    send: (frame) => (frame.type === 'credit' ? addCredit(frame.stream, frame.bytes) : send(frame)),
-    abandon() {
+    onLost(reason) {
+      if (hasEnded) return;
       end();
-      return job.abandon();
+      handlers.onLost(reason);
     },
+    end,
   };
+}
+
+/** Returns a frame handler that waits first for the command's writes, and then for any refusal. */
+function orderAfterFiles(
+  files: CommandFiles,
+  onFrame: (frame: Frame) => void,
+): (frame: Frame) => void {
+  const afterRefusal = orderAfterRefusal(files, onFrame);
+  if (!files.awaitWrites) return afterRefusal;
+  const afterWrites = orderAfterWrites(files.awaitWrites, (_, frame) => afterRefusal(frame));
+  return (frame) => afterWrites(0, frame);
 }
 
 /**
@@ -95,7 +127,10 @@ function orderAfterRefusal(
   if (!refusalSignal) return onFrame;
   let waitingCount = 0;
   return (frame) => {
-    if (frame.type !== 'data' && waitingCount === 0) return onFrame(frame);
+    if (frame.type !== 'data' && waitingCount === 0) {
+      onFrame(frame);
+      return;
+    }
     waitingCount += 1;
     setImmediate(setImmediate, () => {
       waitingCount -= 1;
@@ -106,14 +141,29 @@ function orderAfterRefusal(
 
 /** Passes the command's lease on to the processes that it has left running. */
 function retainFiles({ channel, files, leaseMs }: Launch): void {
-  void files.retain?.().finally(channel.acquireLease(leaseMs, { onLost() {} }));
+  const finished = files.retain?.();
+  if (!finished) return;
+  const releaseLease = channel.acquireLease(leaseMs, { onLost() {} });
+  void finished.finally(releaseLease);
 }
 
 /** Passes the command's lease on to its connections, whose last data may still be on the node. */
 function retainConnections({ channel, files, leaseMs }: Launch, handlers: Handlers): void {
-  void files
-    .watchConnections?.()
-    ?.finally(channel.acquireLease(leaseMs, { ...handlers, onLost() {} }));
+  const drained = files.watchConnections?.();
+  if (!drained) return;
+  const releaseLease = channel.acquireLease(leaseMs, { ...handlers, onLost() {} });
+  void drained.finally(releaseLease);
+}
+
+function createSender(job: RemoteJob, files: CommandFiles): RemoteJob['send'] {
+  const send = files.flushInvalidations
+    ? orderAfterInvalidations(job, files.flushInvalidations)
+    : job.send;
+  const addCredit = batchCredit(job, files.launchParameters.redirected ?? 0);
+  return (frame) => {
+    if (frame.type === 'credit') addCredit(frame.stream, frame.bytes);
+    else send(frame);
+  };
 }
 
 /** The longest time that a signal waits for earlier frames and cache invalidations. */
@@ -134,7 +184,11 @@ function orderAfterInvalidations(
   let previousFrameSent = Promise.resolve();
   return (frame) => {
     // An invalidation may be waiting for a file operation that waits for this frame.
-    if (frame.type === 'broken') return job.send(frame);
+    if (frame.type === 'broken') {
+      job.send(frame);
+      return;
+    }
+
     const barriers: Promise<unknown>[] = [Promise.all([previousFrameSent, flushInvalidations()])];
     // If a local filesystem hangs, ^C must still interrupt the command.
     if (frame.type === 'signal') {
@@ -147,6 +201,8 @@ function orderAfterInvalidations(
   };
 }
 
+const CREDIT_BATCH_BYTES = STREAM_WINDOW_BYTES / 4;
+
 /**
  * Returns a function that adds up credit, and sends it in batches. The client grants credit for each
  * write, and passing that on would cost a packet each time. The exception is the mask of
@@ -156,7 +212,8 @@ function batchCredit(job: RemoteJob, redirected: number): (stream: Stream, bytes
   const pendingBytes: number[] = [];
   return (stream, bytes) => {
     const totalBytes = (pendingBytes[stream] ?? 0) + bytes;
-    const isDue = totalBytes >= ((redirected >> stream) & 1 ? 1 : STREAM_WINDOW_BYTES / 4);
+    const isRedirected = (redirected & (1 << stream)) !== 0;
+    const isDue = isRedirected ? totalBytes > 0 : totalBytes >= CREDIT_BATCH_BYTES;
     pendingBytes[stream] = isDue ? 0 : totalBytes;
     if (isDue) job.send({ type: 'credit', stream, bytes: totalBytes });
   };

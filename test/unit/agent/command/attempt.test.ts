@@ -1,6 +1,6 @@
 /** Tests which of the file server's events an attempt passes to the state machine. */
 import { expect, test } from 'vitest';
-import { createAttempt } from '../../../../src/agent/command/attempt.ts';
+import { Attempt } from '../../../../src/agent/command/attempt.ts';
 import type { Invocation } from '../../../../src/agent/command/invocation.ts';
 import type { PreparedNode } from '../../../../src/agent/command/prepare-node.ts';
 import type { CommandFiles } from '../../../../src/agent/filesystem/session/command-files.ts';
@@ -13,10 +13,12 @@ test('a lost write is always shown, but never counts against the next attempt', 
   let report!: (event: FileEvent) => void;
   const files: CommandFiles = {
     launchParameters: {},
-    subscribe: (listener) => void (report = listener),
+    subscribe(listener) {
+      report = listener;
+    },
   };
   const invocation = { request: { environment: {} }, reply: record } as unknown as Invocation;
-  const attempt = createAttempt(invocation, { files } as PreparedNode, noReservation, record);
+  const attempt = new Attempt(invocation, { files } as PreparedNode, noReservation, record);
   report({ kind: 'notice', message: 'the disk is slow' });
   report({ kind: 'failure', message: 'the disk is full' });
   expect(seen.splice(0)).toEqual(['notice', 'file-failed', 'error']);
