@@ -8,7 +8,7 @@
 import { readInstallationTimeMs } from '../installation/installation.ts';
 import { shutdown } from '../os/processes/signals.ts';
 import { ChannelPool } from './transport/channel-pool.ts';
-import { type ClientConnection, serveClient } from './client-connection.ts';
+import { ClientConnection } from './client-connection.ts';
 import { startCommand } from './command/command.ts';
 import type { Services } from './command/invocation.ts';
 import { createBuildThrottle } from './recipes/build-throttle.ts';
@@ -22,7 +22,13 @@ import { createSharingDetector } from './filesystem/mounts/shared-filesystems.ts
 import { createFileForwarding } from './filesystem/session/file-forwarding.ts';
 import { createTransportRecords } from './transport/orphans.ts';
 import { listenAt, POLL_INTERVAL_MS } from './transport/listener.ts';
-import { checkInstallation, createLifetime, LONG_IDLE_MS, watchInstallation } from './lifetime.ts';
+import {
+  checkInstallation,
+  createLifetime,
+  type Lifetime,
+  LONG_IDLE_MS,
+  watchInstallation,
+} from './lifetime.ts';
 
 interface AgentOptions {
   readonly socketPath: string;
@@ -60,7 +66,9 @@ const LONG_IDLE_POLL_INTERVAL_MS = 60_000;
 export async function runAgent(options: AgentOptions): Promise<void> {
   const agent = await startAgent(options);
   process.on('SIGTERM', agent.drain).on('SIGHUP', agent.drain).on('SIGINT', agent.stop);
-  process.on('SIGTERM', () => (shutdown.isRequested = true));
+  process.on('SIGTERM', () => {
+    shutdown.isRequested = true;
+  });
   await agent.stopped;
 }
 
@@ -70,47 +78,34 @@ export async function runAgent(options: AgentOptions): Promise<void> {
  * @throws A one-line error if the socket cannot be created.
  */
 export async function startAgent(options: AgentOptions): Promise<Agent> {
-  const { socketPath } = options;
   // Copy into a plain object, because each access to process.env calls getenv(3), and starting a
   // command takes many accesses.
   const environment = { ...options.environment };
   const lifetime = createLifetime(environment['DSH_AGENT_IDLE']);
   const clients = new Set<ClientConnection>();
   const services = createServices({ ...options, environment }, lifetime.idleTimeoutMs, clients);
-  const { placer, channels } = services;
-  let lastUsedMs = performance.now();
+  const idleMonitor = createIdleMonitor(lifetime, services, clients);
   let isListening = true;
   let resolveStopped: () => void;
   const stopped = new Promise<void>((resolve) => {
     resolveStopped = resolve;
   });
 
-  // A client of a later installation sees this, and starts an agent of its own in place of this one.
-  // The extra millisecond makes up for rounding.
-  const modifiedMs = readInstallationTimeMs() + 1;
-  const listener = await listenAt(socketPath, {
-    modifiedMs,
+  const listener = await listenAt(options.socketPath, {
+    // A client of a later installation sees this, and starts an agent of its own in place of this one.
+    // The extra millisecond makes up for rounding.
+    modifiedMs: readInstallationTimeMs() + 1,
     onConnection(socket) {
-      const client = serveClient(socket, services, () => {
+      const client = new ClientConnection(socket, services, () => {
         clients.delete(client);
-        if (client.getCommand()) lastUsedMs = performance.now();
+        if (client.getCommand()) idleMonitor.recordUse();
         if (!isListening) finishStoppingIfNoClients();
       });
       clients.add(client);
     },
     onPoll() {
       checkInstallation(listener.close);
-      if ([...clients].some((client) => client.getCommand()) || channels.isInUse()) {
-        lastUsedMs = performance.now();
-      }
-      const idleMs = performance.now() - lastUsedMs;
-      const isUnused = clients.size === 0;
-      const isUseful = channels.counts().channels > 0 || placer.isWatching();
-      if (isUnused && lifetime.isOver(idleMs, isUseful)) return undefined;
-      if (idleMs < LONG_IDLE_MS) return POLL_INTERVAL_MS;
-      // This also stops the maintenance of tunnels, which could log in.
-      placer.close();
-      return LONG_IDLE_POLL_INTERVAL_MS;
+      return idleMonitor.poll();
     },
     onClose() {
       isListening = false;
@@ -120,7 +115,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
 
   const installationWatcher = watchInstallation(listener.close);
   void stopped.then(() => installationWatcher?.close());
-  void removeStaleSentinels(socketPath);
+  void removeStaleSentinels(options.socketPath);
 
   /**
    * Finishes stopping once no client remains. An agent that no longer listens still serves its
@@ -128,17 +123,17 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
    */
   function finishStoppingIfNoClients(): void {
     if (clients.size > 0) return;
-    placer.close();
-    void channels.closeWhenUnused().then(resolveStopped);
+    services.placer.close();
+    void services.channels.closeWhenUnused().then(resolveStopped);
   }
 
   return {
-    counts: () => ({ clients: clients.size, ...channels.counts() }),
+    counts: () => ({ clients: clients.size, ...services.channels.counts() }),
     drain: listener.close,
     stop() {
       listener.close();
       for (const client of clients) client.stop();
-      void channels.close();
+      void services.channels.close();
     },
     stopped,
   };
@@ -174,6 +169,40 @@ function createServices(
     environment: withoutRequestVariables(environment),
   };
   return services;
+}
+
+interface IdleMonitor {
+  recordUse(): void;
+  /** Returns the time until the next call, or undefined if the agent should exit. */
+  poll(): number | undefined;
+}
+
+function createIdleMonitor(
+  lifetime: Lifetime,
+  { channels, placer }: Services,
+  clients: ReadonlySet<ClientConnection>,
+): IdleMonitor {
+  let lastUsedMs = performance.now();
+  return {
+    recordUse() {
+      lastUsedMs = performance.now();
+    },
+    poll() {
+      if ([...clients].some((client) => client.getCommand()) || channels.isInUse()) {
+        lastUsedMs = performance.now();
+      }
+
+      const idleMs = performance.now() - lastUsedMs;
+      const isUnused = clients.size === 0;
+      const isUseful = channels.counts().channels > 0 || placer.isWatching();
+      if (isUnused && lifetime.isOver(idleMs, isUseful)) return undefined;
+      if (idleMs < LONG_IDLE_MS) return POLL_INTERVAL_MS;
+
+      // This also stops the maintenance of tunnels, which could log in.
+      placer.close();
+      return LONG_IDLE_POLL_INTERVAL_MS;
+    },
+  };
 }
 
 const SEEN_KEYS_MAX = 1000;

@@ -10,17 +10,9 @@ import { type ClientWaker, createClientWaker } from './client-waker.ts';
 import { getWatchablePid } from './filesystem/session/fence.ts';
 import { type Command, startCommand } from './command/command.ts';
 import type { Services } from './command/invocation.ts';
-import { createFrameLink } from '../os/streams/frame-link.ts';
+import { createFrameLink, type FrameLink } from '../os/streams/frame-link.ts';
 import { logUnexpectedError } from './log.ts';
 import { type JobRequest, parseRequest } from './request.ts';
-
-/** A connected `dsh` client. */
-export interface ClientConnection {
-  /** Reports the command's outcome to the client and disconnects. Called when the agent stops. */
-  stop(): void;
-  /** Returns undefined if the client has sent none. dshctl's queries must not keep the agent alive. */
-  getCommand(): Command | undefined;
-}
 
 /** A client that has sent no request within this time is disconnected. */
 const REQUEST_TIMEOUT_MS = 10_000;
@@ -30,110 +22,152 @@ const REQUEST_TIMEOUT_MS = 10_000;
  */
 const HELLO_DELAY_MS_MAX = 1000;
 
-/**
- * Serves a newly accepted client.
- *
- * @param onDisconnect Called once, when the client's socket has closed.
- */
-export function serveClient(
-  socket: Socket,
-  services: Services,
-  onDisconnect: () => void,
-): ClientConnection {
-  // In the 'done' phase, the agent sends no more frames. The client may still be running the
-  // command locally.
-  let phase: 'hello' | 'request' | 'command' | 'done' = 'hello';
-  let isHelloSent = false;
-  let command: Command | undefined;
-  let waker: ClientWaker | undefined;
-  const link = createFrameLink(socket, socket, { onFrame, onClose });
-  let timer = setTimeout(link.destroy, REQUEST_TIMEOUT_MS);
+/** A connected `dsh` client. */
+export class ClientConnection {
+  readonly #socket: Socket;
+  readonly #services: Services;
+  readonly #link: FrameLink;
+  /** When it is `done`, the agent sends no more frames. The client may still run the command locally. */
+  #phase: 'hello' | 'request' | 'command' | 'done' = 'hello';
+  #isHelloSent = false;
+  /** Limits first the wait for the request, and then the delay of HELLO. */
+  #timer: NodeJS.Timeout;
+  #command: Command | undefined;
+  #waker: ClientWaker | undefined;
 
-  function sendHello(): void {
-    if (!isHelloSent) link.send(0, { type: 'hello', version: PROTOCOL_VERSION, capabilities: 0 });
-    isHelloSent = true;
+  /**
+   * Serves a newly accepted client.
+   *
+   * @param onDisconnect Called once, when the client's socket has closed.
+   */
+  constructor(socket: Socket, services: Services, onDisconnect: () => void) {
+    this.#socket = socket;
+    this.#services = services;
+    this.#link = createFrameLink(socket, socket, {
+      onFrame: (job, frame) => this.#onFrame(job, frame),
+      onClose: () => {
+        this.#onClose();
+        onDisconnect();
+      },
+    });
+    this.#timer = setTimeout(() => this.#link.destroy(), REQUEST_TIMEOUT_MS);
   }
 
-  function reply(frame: Frame): void {
-    if (phase === 'done') return;
-    sendHello();
-    link.send(CLIENT_JOB, frame);
-    waker?.onFrameToClient(frame);
-    if (isFinalFrame(frame)) close();
-    // After RUN_LOCAL, the client runs the command itself. The socket stays open until that command
-    // exits.
-    else if (frame.type === 'run-local') phase = 'done';
+  /** Returns undefined if the client has sent none. dshctl's queries must not keep the agent alive. */
+  getCommand(): Command | undefined {
+    return this.#command;
   }
 
-  function close(): void {
-    phase = 'done';
-    clearTimeout(timer);
+  /** Reports the command's outcome to the client and disconnects. Called when the agent stops. */
+  stop(): void {
+    // If the client has not received HELLO, its command has not run. Just disconnect, and the
+    // client retries with the next agent.
+    if (!this.#isHelloSent) {
+      this.#link.destroy();
+      return;
+    }
+    this.#command?.dispatch({ type: 'agent-stopped', reason: 'the dsh agent was stopped' });
+    this.#close();
+    this.#socket.destroySoon();
+  }
+
+  #onFrame(job: number, frame: Frame): void {
+    this.#waker?.onFrameFromClient(frame);
+    switch (this.#phase) {
+      case 'hello':
+        this.#onHello(frame);
+        break;
+      case 'request':
+        if (frame.type === 'list-warm') this.#listWarmNodes();
+        else this.#onRequest(job, frame);
+        break;
+      case 'command':
+        if (frame.type === 'abandon') this.#link.destroy();
+        else if (frame.type === 'ping') this.#link.send(job, { type: 'pong' });
+        else this.#command?.onFrame(frame);
+        break;
+      case 'done':
+        if (isFinalFrame(frame)) this.#command?.dispatch({ type: 'ended', frame });
+        break;
+    }
+  }
+
+  #onHello(frame: Frame): void {
+    if (frame.type !== 'hello' || frame.version !== PROTOCOL_VERSION) {
+      this.#reject(`expected HELLO of protocol ${PROTOCOL_VERSION}`);
+      return;
+    }
+
+    this.#phase = 'request';
+    // If no request follows in this event loop iteration, the client is waiting for the agent's
+    // HELLO.
+    setImmediate(() => {
+      if (this.#phase === 'request') this.#sendHello();
+    });
+  }
+
+  #listWarmNodes(): void {
+    for (const node of this.#services.warmNodes.list()) this.#reply({ type: 'warm', node });
+    this.#close();
+  }
+
+  #onRequest(job: number, frame: Frame): void {
+    const request = readRequest(job, frame, this.#socket);
+    if (!request.ok) {
+      this.#reject(request.reason);
+      return;
+    }
+
+    clearTimeout(this.#timer);
+    // Delay HELLO until the first reply, so that the client wakes up only once. If that reply is
+    // slow, the timer sends HELLO by itself to show that the agent is alive.
+    this.#timer = setTimeout(() => this.#sendHello(), HELLO_DELAY_MS_MAX);
+
+    this.#phase = 'command';
+    this.#waker = createClientWaker(getWatchablePid(request.value));
+    const reply = withLocalReason(request.value, (response) => this.#reply(response));
+    this.#command = startCommand(request.value, reply, this.#services);
+  }
+
+  #reject(message: string): void {
+    this.#reply({ type: 'failed', reason: 'bad-request', message });
+  }
+
+  #reply(frame: Frame): void {
+    if (this.#phase === 'done') return;
+    this.#sendHello();
+    this.#link.send(CLIENT_JOB, frame);
+    this.#waker?.onFrameToClient(frame);
+
+    if (isFinalFrame(frame)) {
+      this.#close();
+    } else if (frame.type === 'run-local') {
+      // The client runs the command itself. The socket stays open until that command exits.
+      this.#phase = 'done';
+    }
+  }
+
+  #sendHello(): void {
+    if (this.#isHelloSent) return;
+    this.#link.send(0, { type: 'hello', version: PROTOCOL_VERSION, capabilities: 0 });
+    this.#isHelloSent = true;
+  }
+
+  #close(): void {
+    this.#phase = 'done';
+    clearTimeout(this.#timer);
     // Half-close only. The client may still send flow control credit for the output that it reads.
     // If the socket were fully closed, that write would fail, and the client would drop the
     // remaining output. The client closes its side after reading EOF.
-    link.end();
+    this.#link.end();
   }
 
-  function onFrame(job: number, frame: Frame): void {
-    waker?.onFrameFromClient(frame);
-    if (phase === 'hello') {
-      onHello(frame);
-    } else if (phase === 'request') {
-      onRequest(job, frame);
-    } else if (phase === 'command') {
-      if (frame.type === 'abandon') link.destroy();
-      else if (frame.type === 'ping') link.send(job, { type: 'pong' });
-      else command?.onFrame(frame);
-    } else if (isFinalFrame(frame)) {
-      command?.dispatch({ type: 'ended', frame });
-    }
+  #onClose(): void {
+    this.#phase = 'done';
+    clearTimeout(this.#timer);
+    this.#waker?.cancel();
+    this.#command?.dispatch({ type: 'client-closed' });
   }
-
-  function onHello(frame: Frame): void {
-    if (frame.type !== 'hello' || frame.version !== PROTOCOL_VERSION) {
-      return reply(toRejection(`expected HELLO of protocol ${PROTOCOL_VERSION}`));
-    }
-    phase = 'request';
-    // If no request follows in this event loop iteration, the client is waiting for the agent's
-    // HELLO.
-    setImmediate(() => phase === 'request' && sendHello());
-  }
-
-  function onRequest(job: number, frame: Frame): void {
-    if (frame.type === 'list-warm') {
-      for (const node of services.warmNodes.list()) reply({ type: 'warm', node });
-      return close();
-    }
-    const request = readRequest(job, frame, socket);
-    if (!request.ok) return reply(toRejection(request.reason));
-    clearTimeout(timer);
-    // Delay HELLO until the first reply, so that the client wakes up only once. If that reply is
-    // slow, the timer sends HELLO by itself to show that the agent is alive.
-    timer = setTimeout(sendHello, HELLO_DELAY_MS_MAX);
-    phase = 'command';
-    waker = createClientWaker(getWatchablePid(request.value));
-    command = startCommand(request.value, withLocalReason(request.value, reply), services);
-  }
-
-  function onClose(): void {
-    phase = 'done';
-    clearTimeout(timer);
-    waker?.cancel();
-    command?.dispatch({ type: 'client-closed' });
-    onDisconnect();
-  }
-
-  return {
-    getCommand: () => command,
-    stop() {
-      // If the client has not received HELLO, its command has not run. Just disconnect, and the
-      // client retries with the next agent.
-      if (!isHelloSent) return link.destroy();
-      command?.dispatch({ type: 'agent-stopped', reason: 'the dsh agent was stopped' });
-      close();
-      socket.destroySoon();
-    },
-  };
 }
 
 type Reply = (frame: Frame) => void;
@@ -146,10 +180,6 @@ function withLocalReason({ locality: { recipeReason } }: JobRequest, reply: Repl
     }
     reply(frame);
   };
-}
-
-function toRejection(message: string): Frame {
-  return { type: 'failed', reason: 'bad-request', message };
 }
 
 function readRequest(job: number, frame: Frame, socket: Socket): Result<JobRequest> {

@@ -43,18 +43,23 @@ export function createLifetime(
     const idleTimeoutMs = Math.min(configuredMs, IDLE_TIMEOUT_MS_MAX);
     return { idleTimeoutMs, isOver: (idleMs) => idleMs >= idleTimeoutMs };
   }
+
   let checkCount = 0;
   let wasObsolete = false;
   return {
     idleTimeoutMs: IDLE_TIMEOUT_MS,
     isOver(idleMs, hasChannels) {
       const dueCount = Math.floor(idleMs / LONG_IDLE_MS);
-      if (dueCount > checkCount) void isObsolete().then((result) => (wasObsolete = result));
+      if (dueCount > checkCount) {
+        void isObsolete().then((result) => {
+          wasObsolete = result;
+        });
+      }
       checkCount = dueCount;
-      wasObsolete &&= dueCount > 0;
-      return (
-        wasObsolete || idleMs >= (hasChannels ? IDLE_TIMEOUT_MS : IDLE_TIMEOUT_WITHOUT_CHANNELS_MS)
-      );
+      if (dueCount === 0) wasObsolete = false;
+
+      const timeoutMs = hasChannels ? IDLE_TIMEOUT_MS : IDLE_TIMEOUT_WITHOUT_CHANNELS_MS;
+      return wasObsolete || idleMs >= timeoutMs;
     },
   };
 }
@@ -82,7 +87,9 @@ export function createObsolescenceCheck(
 
 /** Calls `onRemoved` if the agent's installation is gone, as after `rm -r node_modules`. */
 export function checkInstallation(onRemoved: () => void): void {
-  access(process.argv[1]!, (error) => error?.code === 'ENOENT' && onRemoved());
+  access(process.argv[1]!, (error) => {
+    if (error?.code === 'ENOENT') onRemoved();
+  });
 }
 
 /** Runs `checkInstallation` as soon as the agent's program changes, if inotify can report that. */

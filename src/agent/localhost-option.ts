@@ -23,6 +23,7 @@ export type PortRange = readonly [number, number];
 
 /** ssh and DNS, which the node needs for itself. */
 export const NODE_PORTS: readonly number[] = [22, 53];
+const PORT_MAX = 65_535;
 
 /**
  * Parses comma-separated lists. A later list overrides the mode of an earlier one.
@@ -57,7 +58,7 @@ export function isForwardingRequested({ mode, ports, paths }: LocalhostOption): 
 function parsePortRange(text: string): PortRange | undefined {
   if (!/^\d+(?:-\d+)?$/.test(text)) return undefined;
   const [first = 0, last = first] = text.split('-').map(Number);
-  return first > 0 && first <= last && last <= 65_535 ? [first, last] : undefined;
+  return first > 0 && first <= last && last <= PORT_MAX ? [first, last] : undefined;
 }
 
 function fail(item: string, reason: string): Result<never> {
@@ -66,11 +67,6 @@ function fail(item: string, reason: string): Result<never> {
 
 /** Shells do not expand `~` after `=` or a comma. */
 function toAbsolutePath(path: string, directory: string): string {
-  return normalizePath(
-    resolve(
-      '/',
-      directory,
-      path.replace(/^~(?=\/)/, () => readUser().home),
-    ),
-  );
+  const expanded = path.startsWith('~/') ? readUser().home + path.slice(1) : path;
+  return normalizePath(resolve('/', directory, expanded));
 }

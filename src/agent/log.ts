@@ -7,7 +7,7 @@ import { closeSync, constants, fstatSync, openSync, renameSync, writeSync } from
 import { orUndefined } from '../core/result.ts';
 import { cleanText } from '../core/text/clean-text.ts';
 
-/** Writes one line at each level. Does nothing before `openLog`, and never throws. */
+/** Writes one line at each level. Does nothing before `openAgentLog`, and never throws. */
 export const log = {
   error: (message: string) => write('error', message),
   warn: (message: string) => write('warn', message),
@@ -17,7 +17,8 @@ export const log = {
 
 /** Logs an error that nothing has anticipated, with its stack. */
 export function logUnexpectedError(error: unknown): void {
-  for (const line of ((error as Error).stack ?? String(error)).split('\n')) log.error(line);
+  const text = (error as Error).stack ?? String(error);
+  for (const line of text.split('\n')) log.error(line);
 }
 
 const LEVELS = ['error', 'warn', 'info', 'debug'];
@@ -38,7 +39,8 @@ export function openAgentLog(path: string, level: string): void {
   if (levels.length === 0) {
     throw new Error(`DSH_LOG_LEVEL is '${level}'; set it to one of ${LEVELS.join(', ')}`);
   }
-  orUndefined(() => (file = { path, levels, descriptor: openFile(path) }));
+  const descriptor = orUndefined(() => openFile(path));
+  if (descriptor !== undefined) file = { path, levels, descriptor };
 }
 
 function openFile(path: string): number {

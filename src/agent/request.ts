@@ -59,22 +59,16 @@ export interface JobRequest
 export function parseRequest(fields: Uint8Array, clientSocket?: Socket): Result<JobRequest> {
   const request = decodeRequest(fields);
   if (!request.ok) return { ok: false, reason: `malformed request: ${request.reason}` };
+
   const { remoteShellEnvironment, remoteShell, localhostLists, localhostVariable } = request.value;
   const inheritedLists = localhostVariable ? [localhostVariable] : [];
   const localhost = parseLocalhost([...inheritedLists, ...localhostLists], request.value.directory);
   if (!localhost.ok) return localhost;
   const cacheSize = parseCacheSize(request.value.cacheSizeVariable);
   if (!cacheSize.ok) return cacheSize;
-  const argv = splitArguments(remoteShell);
-  if (!argv.ok) return { ok: false, reason: `-e ${remoteShell}: ${argv.reason}` };
-  if (basename(argv.value[0]!) === 'rsh') {
-    return { ok: false, reason: '-e rsh: dsh needs ssh; dsh-classic runs a command over rsh' };
-  }
-  const environment: NodeJS.ProcessEnv = {};
-  for (const entry of remoteShellEnvironment) {
-    const separator = entry.indexOf('=');
-    environment[entry.slice(0, separator)] = entry.slice(separator + 1);
-  }
+  const argv = parseRemoteShell(remoteShell);
+  if (!argv.ok) return argv;
+
   const locality = applyLocalRules(request.value);
   return {
     ok: true,
@@ -90,7 +84,7 @@ export function parseRequest(fields: Uint8Array, clientSocket?: Socket): Result<
       explicitNodeDirectories: resolvePaths(request.value, request.value.nodeDirectories),
       allowedPaths: listAllowedPaths(request.value),
       remoteShell: argv.value,
-      environment,
+      environment: parseEnvironment(remoteShellEnvironment),
       localhost: localhost.value,
       cacheSizeBytes: cacheSize.value,
     }),
@@ -103,6 +97,24 @@ function parseCacheSize(text: string): Result<number | undefined> {
   return bytes === undefined
     ? { ok: false, reason: 'DSH_CACHE_SIZE: expected a size such as 200G, or 0' }
     : { ok: true, value: bytes };
+}
+
+function parseRemoteShell(remoteShell: string): Result<readonly string[]> {
+  const argv = splitArguments(remoteShell);
+  if (!argv.ok) return { ok: false, reason: `-e ${remoteShell}: ${argv.reason}` };
+  if (basename(argv.value[0]!) === 'rsh') {
+    return { ok: false, reason: '-e rsh: dsh needs ssh; dsh-classic runs a command over rsh' };
+  }
+  return argv;
+}
+
+function parseEnvironment(entries: readonly string[]): NodeJS.ProcessEnv {
+  const environment: NodeJS.ProcessEnv = {};
+  for (const entry of entries) {
+    const separator = entry.indexOf('=');
+    environment[entry.slice(0, separator)] = entry.slice(separator + 1);
+  }
+  return environment;
 }
 
 /** Hides make's jobserver from a remote command. Most commands have none, and stay undecoded. */
