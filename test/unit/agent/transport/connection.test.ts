@@ -7,8 +7,8 @@ import { type Frame, getLeaseGraceMs, LEASE_SLACK_MS } from '../../../../src/cor
 
 const HOUR_MS = 3_600_000;
 const IDLE_LEASE_MS = 10 * HOUR_MS;
-let sent: Frame[];
-let events: string[];
+const sent: Frame[] = [];
+const events: string[] = [];
 let hasLogin: boolean;
 let exitLogin: (exit: LoginExit) => void;
 let connection: ReturnType<typeof monitorConnection>;
@@ -19,10 +19,14 @@ beforeEach(() => {
   vi.useFakeTimers();
   reconnect.mockClear();
   resume.mockReset();
-  [sent, events, hasLogin] = [[], [], true];
+  sent.length = 0;
+  events.length = 0;
+  hasLogin = true;
   const transport = {
     destination: 'h2',
-    onLoginExit: (listener: typeof exitLogin) => void (exitLogin = listener),
+    onLoginExit(listener: typeof exitLogin) {
+      exitLogin = listener;
+    },
     hasLogin: () => hasLogin,
     reconnect,
     resume,

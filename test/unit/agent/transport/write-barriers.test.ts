@@ -19,7 +19,10 @@ test("each message arrives once, in order, and after its command's earlier write
       const deliver = orderAfterWrites(
         (id, sequence) =>
           new Promise((resolve) => {
-            commands[id]!.perform = () => resolve((commands[id]!.performed = sequence));
+            commands[id]!.perform = () => {
+              commands[id]!.performed = sequence;
+              resolve(sequence);
+            };
           }),
         (id, frame) => {
           const { performed, received } = commands[id]!;
@@ -32,7 +35,8 @@ test("each message arrives once, in order, and after its command's earlier write
         if (action === 'perform') {
           await setImmediate(command.perform());
         } else if (action === 'write') {
-          deliver(id, { type: 'write-barrier', commandId: id, sequence: ++command.written });
+          command.written += 1;
+          deliver(id, { type: 'write-barrier', commandId: id, sequence: command.written });
         } else {
           command.sent.push(command.written);
           deliver(id, { type: 'clock', timeMs: command.written });
