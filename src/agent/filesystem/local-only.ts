@@ -19,7 +19,7 @@ export function checkLocalOnly(request: JobRequest, notifier: Notifier): boolean
       `only the local node is eligible: ${explainDescriptor(descriptor)}`,
     );
   }
-  return (path ?? descriptor) !== undefined;
+  return path !== undefined || descriptor !== undefined;
 }
 
 /** Returns an error message if a runner cannot provide a descriptor that the command needs. Warns of placeholders. */
@@ -42,11 +42,13 @@ export function checkCommandPaths(
   if (pipe !== undefined) {
     return `${pipe} is a named pipe, which connects only the processes of one machine; redirect it with < or >, or run the command locally`;
   }
+
   const file = findUnreachable(request.locality.runtimeFiles, request, sharing);
   if (file !== undefined) {
     const directory = file.startsWith('/run') ? '/run' : '/dev/shm';
     return `${file} is node-local and cannot be forwarded; use another directory, run the command locally, or pass --node-dir ${directory} to use the node's`;
   }
+
   const entry = request.runtimeSearchDirectory;
   if (entry !== undefined && findUnreachable([entry], request, sharing)) {
     notifyOnce(

@@ -31,9 +31,12 @@ export function checkClockSkew(
   remoteTimeMs: number,
   startSentMs: number,
 ): string | undefined {
-  const skewMs = Math.max(remoteTimeMs - Date.now(), 0) + Math.min(remoteTimeMs - startSentMs, 0);
+  const aheadMs = Math.max(remoteTimeMs - Date.now(), 0);
+  const behindMs = Math.max(startSentMs - remoteTimeMs, 0);
+  const skewMs = aheadMs - behindMs;
   if (Math.abs(skewMs) <= SKEW_MS_MAX) return undefined;
   if (node !== undefined && isOnNfs(encodedCommand)) return undefined;
+
   const clock = `the clock of ${node ?? 'the NFS server'}`;
   return `${clock} is ${describeSkew(skewMs)} the local clock; make compares file times, so synchronize the clocks`;
 }

@@ -18,6 +18,7 @@ export type DriverFiles = ReadonlyMap<string, string>;
 /** A complete driver has fewer than a hundred. */
 const DRIVER_FILES_MAX = 512;
 const LINKER_CACHE = '/etc/ld.so.cache';
+const ELF32_HEADER = '\x7fELF\x01';
 
 /** Returns the control commands that give a mount namespace the node's driver. */
 export async function listDriverCommands(files: DriverFiles): Promise<ControlCommand[]> {
@@ -33,6 +34,7 @@ export async function listDriverCommands(files: DriverFiles): Promise<ControlCom
     '/usr/lib',
   ]);
   const [programDirectory] = await resolveExisting(['/usr/bin']);
+
   const commands: ControlCommand[] = [];
   // The first link at a path wins, and the shortest name is the likeliest to outlast an upgrade.
   for (const name of [...files.keys()].toSorted()) {
@@ -88,8 +90,8 @@ async function resolveExisting(paths: readonly string[]): Promise<string[]> {
 }
 
 async function is32Bit(path: string): Promise<boolean> {
-  const header = Buffer.alloc(5);
+  const header = Buffer.alloc(ELF32_HEADER.length);
   const file = await open(path).catch(ignoreInaccessible);
   await file?.read(header).finally(() => file.close());
-  return header.toString('latin1') === '\x7fELF\x01';
+  return header.toString('latin1') === ELF32_HEADER;
 }

@@ -46,15 +46,38 @@ type MountSource = 'node' | 'node-file' | 'caller';
  */
 export type MountPlan = ReadonlyMap<string, MountSource>;
 
+const programPathPattern = new RegExp(`^/(?:${programDirectories.join('|')})/`);
+const systemPathPattern = new RegExp(`^(?!/var/tmp/)/(?:${systemDirectories.join('|')})/`);
+
 /**
- * Returns the directories that the node's administrator or the user has declared node-local. Omits
- * `/`, because declaring `/` has the same meaning as --node-system, and /run and /dev/shm, which need
- * no mount.
+ * These files are node-local because hostnames may differ between the nodes' networks, and a node
+ * may use DNS resolvers that only it can reach.
  */
-function listNodeDirectories(sharing: FilesystemSharing, options: MountOptions): readonly string[] {
-  return [...sharing.nodeDirectories, ...options.nodeDirectories].filter(
-    (path) => path !== '/' && !isInRunOrDevShm(path) && !path.includes('\n'),
+const nameServiceFiles = ['/etc/hosts', '/etc/hostname', '/etc/resolv.conf'];
+
+/** Returns the mounts that make up the command's namespace. */
+export function planMounts(sharing: FilesystemSharing, options: MountOptions): MountPlan {
+  const plan = new Map<string, MountSource>();
+  const parentsFirst = [...sharing.isSharedByMountPoint].sort(
+    ([one], [other]) => one.length - other.length,
   );
+  for (const [path, isSharedMount] of parentsFirst) {
+    if (path === '/' || isNodeLocalPath(path)) continue;
+    const source = isSharedMount ? 'node' : 'caller';
+    if (source !== getMountSource(plan, path) || path === MEDIA_DIRECTORY) plan.set(path, source);
+  }
+
+  for (const path of listNodeDirectories(sharing, options)) plan.set(path, 'node');
+  // If the command uses the remote node's system directories, these files are node-local already.
+  if (!options.usesNodeSystem) {
+    for (const path of nameServiceFiles) plan.set(path, 'node-file');
+  }
+  return plan;
+}
+
+/** Returns where the files at an absolute path come from. */
+export function getMountSource(plan: MountPlan, path: string): MountSource {
+  return plan.get(findMountPoint(plan.keys(), path)) ?? 'caller';
 }
 
 /**
@@ -153,32 +176,13 @@ export function hasForwardedParent(
   );
 }
 
-const programPathPattern = new RegExp(`^/(?:${programDirectories.join('|')})/`);
-const systemPathPattern = new RegExp(`^(?!/var/tmp/)/(?:${systemDirectories.join('|')})/`);
-
-/** Returns the mounts that make up the command's namespace. */
-export function planMounts(sharing: FilesystemSharing, options: MountOptions): MountPlan {
-  const plan = new Map<string, MountSource>();
-  for (const [path, isSharedMount] of [...sharing.isSharedByMountPoint].sort(
-    ([one], [other]) => one.length - other.length,
-  )) {
-    if (path === '/' || isNodeLocalPath(path)) continue;
-    const source = isSharedMount ? 'node' : 'caller';
-    if (source !== getMountSource(plan, path) || path === MEDIA_DIRECTORY) plan.set(path, source);
-  }
-  for (const path of listNodeDirectories(sharing, options)) plan.set(path, 'node');
-  // If the command uses the remote node's system directories, these files are node-local already.
-  if (!options.usesNodeSystem) for (const path of nameServiceFiles) plan.set(path, 'node-file');
-  return plan;
-}
-
-/** Returns where the files at an absolute path come from. */
-export function getMountSource(plan: MountPlan, path: string): MountSource {
-  return plan.get(findMountPoint(plan.keys(), path)) ?? 'caller';
-}
-
 /**
- * These files are node-local because hostnames may differ between the nodes' networks, and a node
- * may use DNS resolvers that only it can reach.
+ * Returns the directories that the node's administrator or the user has declared node-local. Omits
+ * `/`, because declaring `/` has the same meaning as --node-system, and /run and /dev/shm, which need
+ * no mount.
  */
-const nameServiceFiles = ['/etc/hosts', '/etc/hostname', '/etc/resolv.conf'];
+function listNodeDirectories(sharing: FilesystemSharing, options: MountOptions): readonly string[] {
+  return [...sharing.nodeDirectories, ...options.nodeDirectories].filter(
+    (path) => path !== '/' && !isInRunOrDevShm(path) && !path.includes('\n'),
+  );
+}

@@ -25,8 +25,25 @@ interface Context {
   notify(message: string): void;
 }
 
-type Candidate = Awaited<ReturnType<typeof toCandidate>>;
-type Finding = Awaited<ReturnType<typeof findOnNode>>[number];
+/** A directory of --node-dir that may get storage. */
+interface Candidate {
+  readonly givenPath: string;
+  /** The path with the symbolic links above it resolved. */
+  readonly path: string;
+  readonly isMountable: boolean;
+  /** Whether the node may create storage for the directory. */
+  readonly mayCreate: boolean;
+}
+
+/** What the node has for a candidate. packaging/host/find-storage.sh explains `state` and `lock`. */
+interface Finding extends Candidate {
+  readonly state: string;
+  readonly lock: string;
+}
+
+const findingPattern = /^(present|untrusted|missing|created) (\/.*\/lock\.\w+)?$/gm;
+/** The setgid bit and all permissions, except that others may not write. */
+const INHERITED_MODE_BITS = 0o2775;
 
 /**
  * Returns `options` with the storage to mount. Takes a round trip if the command has --node-dir.
@@ -36,6 +53,7 @@ export async function addStorage(options: MountOptions, context: Context): Promi
   const { request, channel, sharing } = context;
   const paths = [...new Set(request.explicitNodeDirectories)];
   if (paths.length === 0 || request.environment['DSH_SHOW'] === 'internal') return options;
+
   const candidates = await Promise.all(paths.map((path) => toCandidate(path, sharing, options)));
   const findings = await findOnNode(channel, candidates);
   const stored = findings.filter(({ lock }) => lock !== '');
@@ -44,12 +62,14 @@ export async function addStorage(options: MountOptions, context: Context): Promi
     const storage = { path, directory: dirname(lock) };
     await recordUsedHost({ destination: channel.destination, remoteShell, storage });
   }
+
   for (const each of findings) {
     checkTrusted(each);
     if (each.lock !== '') reportStorage(each, context);
     else if (!stored.some(({ path }) => isWithin(each.path, path))) reportMissing(each, context);
     if (each.lock !== '' || each.mayCreate) await provideMountPoint(each.path, context);
   }
+
   return {
     ...options,
     nodeDirectories: options.nodeDirectories.map(
@@ -79,7 +99,11 @@ export async function createLocalDirectories(
   }
 }
 
-async function toCandidate(givenPath: string, sharing: FilesystemSharing, options: MountOptions) {
+async function toCandidate(
+  givenPath: string,
+  sharing: FilesystemSharing,
+  options: MountOptions,
+): Promise<Candidate> {
   const path = await resolveParent(givenPath);
   // The file server reads one control command per line.
   if (path.includes('\n')) throw new Error('the path of --node-dir contains a newline');
@@ -99,8 +123,7 @@ async function resolveParent(path: string): Promise<string> {
   return join(parent, basename(path));
 }
 
-/** packaging/host/find-storage.sh explains `state` and `lock`. */
-async function findOnNode(channel: Channel, candidates: readonly Candidate[]) {
+async function findOnNode(channel: Channel, candidates: readonly Candidate[]): Promise<Finding[]> {
   const operands = candidates.flatMap(({ givenPath, path, mayCreate }) => [
     givenPath,
     deriveStorageId(path),
@@ -112,14 +135,15 @@ async function findOnNode(channel: Channel, candidates: readonly Candidate[]) {
     hasMergedOutput: true,
     usesNodeLogin: true,
   });
-  const lines = [...output.matchAll(/^(present|untrusted|missing|created) (\/.*\/lock\.\w+)?$/gm)];
+
+  const lines = [...output.matchAll(findingPattern)];
   if (!isSuccess || lines.length !== candidates.length) {
     const reason = cleanText(output.trim().split('\n').at(-1)!, TEXT_LENGTH_MAX);
     throw new Error(
       `cannot provide storage for --node-dir: ${reason}; fix that, or set XDG_DATA_HOME on the node`,
     );
   }
-  return lines.map(([, state, lock = ''], index) => ({ ...candidates[index]!, state, lock }));
+  return lines.map(([, state = '', lock = ''], index) => ({ ...candidates[index]!, state, lock }));
 }
 
 /** Throws if another user may have planted a directory where the user expects private storage. */
@@ -149,7 +173,8 @@ async function createIfMissing(path: string): Promise<boolean> {
   // Unlike a plain mkdir, this succeeds if a concurrent command comes first.
   await mkdir(path, { recursive: true });
   // The agent's umask is not the user's.
-  await chmod(path, (await stat(dirname(path))).mode & 0o2775);
+  const parent = await stat(dirname(path));
+  await chmod(path, parent.mode & INHERITED_MODE_BITS);
   return true;
 }
 

@@ -43,7 +43,8 @@ export async function statRemote(
   path: string,
   sentinelName?: string,
 ): Promise<DirectoryId | undefined> {
-  const numbers = /^(\d+) (\d+)\n/.exec(await runDirectoryCheck(channel, path, sentinelName));
+  const output = await runDirectoryCheck(channel, path, sentinelName);
+  const numbers = /^(\d+) (\d+)\n/.exec(output);
   return numbers ? { dev: BigInt(numbers[1]!), ino: BigInt(numbers[2]!) } : undefined;
 }
 
@@ -55,9 +56,8 @@ export async function statRemote(
 export async function readRemoteNodeInfo(
   channel: Channel,
 ): Promise<RemoteNodeInfo & { readonly mountinfo: string }> {
-  const [, architecture = '', bootId = '', ...lines] = (
-    await runDirectoryCheck(channel, '/', '')
-  ).split('\n');
+  const output = await runDirectoryCheck(channel, '/', '');
+  const [, architecture = '', bootId = '', ...lines] = output.split('\n');
   return {
     architecture,
     isSameKernel: bootId === readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim(),

@@ -25,6 +25,9 @@ export interface SentinelFiles {
   remove(directory: string, name: string): Promise<void>;
 }
 
+/** What follows the socket's name in a link's name: the sentinel file's name, and the agent's PID. */
+const linkSuffixPattern = /^\.dsh-[0-9a-f]{16}\.(\d+)$/;
+
 /** Creates the sentinel file manager of the agent that listens at `socketPath`. */
 export function createSentinelFiles(socketPath: string): SentinelFiles {
   const getLinkPath = (name: string): string => `${socketPath}${name}.${process.pid}`;
@@ -39,8 +42,10 @@ export function createSentinelFiles(socketPath: string): SentinelFiles {
     async create(directory) {
       const name = `.dsh-${randomName(8)}`;
       await succeeds(symlink(`${directory}/${name}`, getLinkPath(name)));
-      const created = writeFile(`${directory}/${name}`, '', { flag: 'wx', mode: 0o600 });
-      if (await succeeds(created)) return name;
+      const isCreated = await succeeds(
+        writeFile(`${directory}/${name}`, '', { flag: 'wx', mode: 0o600 }),
+      );
+      if (isCreated) return name;
       await remove(directory, name);
       return undefined;
     },
@@ -50,11 +55,13 @@ export function createSentinelFiles(socketPath: string): SentinelFiles {
 
 /** Removes the sentinel files left by killed agents that used the same socket path. */
 export async function removeStaleSentinels(socketPath: string): Promise<void> {
+  const prefix = basename(socketPath);
   const names = await readdir(dirname(socketPath)).catch(() => []);
   for (const name of names) {
-    const suffix = name.startsWith(basename(socketPath)) && name.slice(basename(socketPath).length);
-    const pid = /^\.dsh-[0-9a-f]{16}\.(\d+)$/.exec(suffix || '')?.[1];
+    if (!name.startsWith(prefix)) continue;
+    const pid = linkSuffixPattern.exec(name.slice(prefix.length))?.[1];
     if (pid === undefined || readProcess(Number(pid))) continue;
+
     const link = join(dirname(socketPath), name);
     await succeeds(readlink(link, 'buffer').then((sentinel) => rm(sentinel, { force: true })));
     await succeeds(rm(link, { force: true }));

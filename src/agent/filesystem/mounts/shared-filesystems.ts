@@ -4,21 +4,14 @@
  *
  * Paths prove nothing, and neither do inode numbers and timestamps, which are equal on nodes cloned
  * from one image. So the agent briefly creates a sentinel file with a random name, and the remote
- * node checks whether it sees that file (`sentinel-files.ts`). This happens once per filesystem and
+ * node checks whether it sees that file (`sharing-check.ts`). This happens once per filesystem and
  * node. The result is cached until the channel closes or the mounts change on either side, so later
  * commands need no check.
  */
-import { stat } from 'node:fs/promises';
 import { isInRunOrDevShm } from '../../../core/locality/paths.ts';
 import { isInPersistentDirectory } from '../../../installation/private-directory.ts';
-import { readUser } from '../../../os/user.ts';
 import type { Channel } from '../../transport/channel.ts';
-import {
-  type DirectoryId,
-  statRemote,
-  type RemoteNodeInfo,
-  readRemoteNodeInfo,
-} from './remote-stat.ts';
+import { type RemoteNodeInfo, readRemoteNodeInfo } from './remote-stat.ts';
 import { readLocalMounts } from '../../../os/mounts/local-mounts.ts';
 import {
   createDeviceMutex,
@@ -26,6 +19,7 @@ import {
   startInactivityTimeout,
 } from '../../../os/mounts/device-mutex.ts';
 import type { SentinelFiles } from './sentinel-files.ts';
+import { createSharingCheck } from './sharing-check.ts';
 import {
   findMount,
   findMountPoint,
@@ -97,9 +91,10 @@ export function createSharingDetector(
     if (cached?.localMountinfo === localMountinfo && (!stale || (await cached.result) !== stale)) {
       return cached.result;
     }
+
     if (!cached) void channel.closed.then(() => cache.delete(channel));
     lastGeneration += 1;
-    const invalidate = (): void => void cache.delete(channel);
+    const invalidate = () => cache.delete(channel);
     const result = compareMounts(channel, mounts, lastGeneration, {
       sentinels,
       withDeviceLock,
@@ -137,33 +132,25 @@ async function compareMounts(
     context.timeoutMs,
     context.withDeviceLock,
   );
-  const checkShared = createSharingCheck(channel, localMounts, remoteMounts, remoteNode, {
-    ...context,
+  const checkShared = createSharingCheck({
+    channel,
+    localMounts,
+    remoteMounts,
+    isSameKernel: remoteNode.isSameKernel,
+    sentinels: context.sentinels,
     withDeviceLock,
   });
+
   const isSharedByMountPoint = new Map<string, boolean>();
-  const paths = new Set([
-    '/',
-    '/run',
-    '/dev/shm',
-    MEDIA_DIRECTORY,
-    ...localMounts.keys(),
-    ...remoteMounts.keys(),
-  ]);
   await Promise.all(
-    [...paths].map(async (path) => {
-      if (isNodeLocalPath(path) && path !== '/run' && path !== '/dev/shm') return;
+    listComparedPaths(localMounts, remoteMounts).map(async (path) => {
       const check = checkShared(path);
       const checkResult = await Promise.race([check, timedOut]);
       if (checkResult !== undefined) isSharedByMountPoint.set(path, checkResult === true);
-      if (checkResult === 'timed-out') {
-        void check.then(
-          (isSharedAfterAll) => isSharedAfterAll && context.onSharedAfterTimeout(),
-          () => {},
-        );
-      }
+      if (checkResult === 'timed-out') void awaitLateResult(check, context);
     }),
   );
+
   return {
     mountGeneration,
     ...remoteNode,
@@ -174,84 +161,24 @@ async function compareMounts(
   };
 }
 
-/**
- * Creates a function that checks whether a path is shared. That function resolves with undefined if
- * the path does not exist locally.
- */
-function createSharingCheck(
-  channel: Channel,
-  localMounts: MountTable,
-  remoteMounts: MountTable,
-  { isSameKernel }: RemoteNodeInfo,
-  { sentinels, withDeviceLock }: Omit<ComparisonContext, 'onSharedAfterTimeout'>,
-): (path: string) => Promise<boolean | undefined> {
-  const resultsByDevicePair = new Map<string, Promise<boolean>>();
-  const { home } = readUser();
-
-  function statLocal(path: string): Promise<DirectoryId | undefined> {
-    const device = findMount(localMounts, path)?.device ?? 0n;
-    return withDeviceLock(device, () => stat(path, { bigint: true })).catch(() => undefined);
-  }
-
-  /**
-   * Creates a sentinel file in `path` and returns whether the remote node sees it. Returns
-   * undefined if the file cannot be created.
-   */
-  async function probeWithSentinel(path: string, device: bigint): Promise<boolean | undefined> {
-    const name = await withDeviceLock(device, () => sentinels.create(path));
-    if (name === undefined) return undefined;
-    const remoteDirectory = await statRemote(channel, path, name).finally(() => {
-      void withDeviceLock(device, () => sentinels.remove(path, name));
-    });
-    return remoteDirectory !== undefined;
-  }
-
-  /** Returns whether the local and remote filesystems at `path` are the same. */
-  async function isSameFilesystem(
-    path: string,
-    local: DirectoryId,
-    remote: DirectoryId,
-  ): Promise<boolean> {
-    // If the home directory is on this filesystem, put the sentinel file there rather than in
-    // `path`. Creating a file modifies its directory, and tar(1) reports an error if a directory
-    // changes while being archived.
-    const containsLocalHome = (await statLocal(home))?.dev === local.dev;
-    const containsBothHomes =
-      containsLocalHome && (await statRemote(channel, home))?.dev === remote.dev;
-    const isSeen =
-      (containsBothHomes && (await probeWithSentinel(home, local.dev))) ||
-      (await probeWithSentinel(path, local.dev));
-    if (isSeen !== undefined) return isSeen;
-    // No sentinel file can be created, so compare the mount sources or device numbers instead.
-    const source = getNetworkSource(localMounts, path);
-    return source === ''
-      ? isSameKernel && local.dev === remote.dev
-      : source === getNetworkSource(remoteMounts, path);
-  }
-
-  return async (path) => {
-    const local = await statLocal(path);
-    if (!local) return undefined;
-    const mounts = [localMounts, remoteMounts].map((each) => findMount(each, path));
-    if (!isSameKernel && !mounts.some((mount) => mount?.isNetwork)) return false;
-    const remote = await statRemote(channel, path);
-    if (!remote) return false;
-    // Some filesystem types assign different inode numbers on each node.
-    if (local.ino !== remote.ino) return (await probeWithSentinel(path, local.dev)) ?? false;
-    const devicePair = `${local.dev} ${remote.dev}`;
-    if (!resultsByDevicePair.has(devicePair)) {
-      resultsByDevicePair.set(devicePair, isSameFilesystem(path, local, remote));
-    }
-    return resultsByDevicePair.get(devicePair)!;
-  };
+function listComparedPaths(localMounts: MountTable, remoteMounts: MountTable): string[] {
+  const paths = new Set([
+    '/',
+    '/run',
+    '/dev/shm',
+    MEDIA_DIRECTORY,
+    ...localMounts.keys(),
+    ...remoteMounts.keys(),
+  ]);
+  return [...paths].filter(
+    (path) => !isNodeLocalPath(path) || path === '/run' || path === '/dev/shm',
+  );
 }
 
-/**
- * Returns the mount's network source, `server:/path` or `//server/share`, or an empty string.
- * Loopback addresses do not count, because they mean a different host on each node.
- */
-function getNetworkSource(mounts: MountTable, path: string): string {
-  const source = findMount(mounts, path)?.source ?? '';
-  const namesServer = /^[^/]+:|^\/\//.test(source);
-  return namesServer && !/^(?:\/\/)?(?:127\.|localhost|\[::1\])/.test(source) ? source : '';
+async function awaitLateResult(
+  check: Promise<boolean | undefined>,
+  { onSharedAfterTimeout }: ComparisonContext,
+): Promise<void> {
+  const isSharedAfterAll = await check.catch(() => false);
+  if (isSharedAfterAll) onSharedAfterTimeout();
 }

@@ -1,0 +1,118 @@
+/** Checks whether one path is on a filesystem that a remote node shares (`shared-filesystems.ts`). */
+import { stat } from 'node:fs/promises';
+import type { DeviceMutex } from '../../../os/mounts/device-mutex.ts';
+import { findMount, type MountTable } from '../../../os/mounts/mount-table.ts';
+import { readUser } from '../../../os/user.ts';
+import type { Channel } from '../../transport/channel.ts';
+import { type DirectoryId, statRemote } from './remote-stat.ts';
+import type { SentinelFiles } from './sentinel-files.ts';
+
+interface Context {
+  readonly channel: Channel;
+  readonly localMounts: MountTable;
+  readonly remoteMounts: MountTable;
+  readonly isSameKernel: boolean;
+  readonly sentinels: SentinelFiles;
+  readonly withDeviceLock: DeviceMutex;
+}
+
+/** The directories that the two nodes have at one path. */
+interface DirectoryPair {
+  readonly path: string;
+  readonly local: DirectoryId;
+  readonly remote: DirectoryId;
+}
+
+/**
+ * Creates a function that checks whether a path is shared. That function resolves with undefined if
+ * the path does not exist locally.
+ */
+export function createSharingCheck(
+  context: Context,
+): (path: string) => Promise<boolean | undefined> {
+  const { channel, localMounts, remoteMounts, isSameKernel } = context;
+  const resultsByDevicePair = new Map<string, Promise<boolean>>();
+  const { home } = readUser();
+
+  return async (path) => {
+    const local = await statLocal(context, path);
+    if (!local) return undefined;
+    const mounts = [localMounts, remoteMounts].map((each) => findMount(each, path));
+    if (!isSameKernel && !mounts.some((mount) => mount?.isNetwork)) return false;
+
+    const remote = await statRemote(channel, path);
+    if (!remote) return false;
+    // Some filesystem types assign different inode numbers on each node.
+    if (local.ino !== remote.ino) {
+      return (await probeWithSentinel(context, path, local.dev)) ?? false;
+    }
+
+    const devicePair = `${local.dev} ${remote.dev}`;
+    if (!resultsByDevicePair.has(devicePair)) {
+      resultsByDevicePair.set(devicePair, isSameFilesystem(context, { path, local, remote }, home));
+    }
+    return resultsByDevicePair.get(devicePair)!;
+  };
+}
+
+function statLocal(
+  { localMounts, withDeviceLock }: Context,
+  path: string,
+): Promise<DirectoryId | undefined> {
+  const device = findMount(localMounts, path)?.device ?? 0n;
+  return withDeviceLock(device, () => stat(path, { bigint: true })).catch(() => undefined);
+}
+
+/**
+ * Creates a sentinel file in `path` and returns whether the remote node sees it. Returns undefined
+ * if the file cannot be created.
+ */
+async function probeWithSentinel(
+  { channel, sentinels, withDeviceLock }: Context,
+  path: string,
+  device: bigint,
+): Promise<boolean | undefined> {
+  const name = await withDeviceLock(device, () => sentinels.create(path));
+  if (name === undefined) return undefined;
+  const remoteDirectory = await statRemote(channel, path, name).finally(() => {
+    void withDeviceLock(device, () => sentinels.remove(path, name));
+  });
+  return remoteDirectory !== undefined;
+}
+
+/** Returns whether the local and remote filesystems at `path` are the same. */
+async function isSameFilesystem(
+  context: Context,
+  { path, local, remote }: DirectoryPair,
+  home: string,
+): Promise<boolean> {
+  // If the home directory is on this filesystem, put the sentinel file there rather than in
+  // `path`. Creating a file modifies its directory, and tar(1) reports an error if a directory
+  // changes while being archived.
+  const containsLocalHome = (await statLocal(context, home))?.dev === local.dev;
+  const containsBothHomes =
+    containsLocalHome && (await statRemote(context.channel, home))?.dev === remote.dev;
+  if (containsBothHomes) {
+    const isSeenInHome = await probeWithSentinel(context, home, local.dev);
+    if (isSeenInHome) return true;
+  }
+
+  const isSeen = await probeWithSentinel(context, path, local.dev);
+  if (isSeen !== undefined) return isSeen;
+
+  // No sentinel file can be created, so compare the mount sources or device numbers instead.
+  const source = getNetworkSource(context.localMounts, path);
+  if (source === '') return context.isSameKernel && local.dev === remote.dev;
+  return source === getNetworkSource(context.remoteMounts, path);
+}
+
+/**
+ * Returns the mount's network source, `server:/path` or `//server/share`, or an empty string.
+ * Loopback addresses do not count, because they mean a different host on each node.
+ */
+function getNetworkSource(mounts: MountTable, path: string): string {
+  const source = findMount(mounts, path)?.source ?? '';
+  const namesServer = /^[^/]+:|^\/\//.test(source);
+  const isLoopback = /^(?:\/\/)?(?:127\.|localhost|\[::1\])/.test(source);
+  return namesServer && !isLoopback ? source : '';
+}
