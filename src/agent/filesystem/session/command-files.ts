@@ -36,8 +36,10 @@ export interface CommandFiles {
   watchConnections?(): Promise<unknown> | undefined;
   /** Returns whether `close` is waiting for data that the command has sent to a socket. */
   isDrainingSockets?(): boolean;
-  /** Records that the command has left processes running, which still need its files. Resolves when
-   * they have exited. */
+  /**
+   * Records that the command has left processes running, which still need its files. Resolves when
+   * they have exited.
+   */
   retain?(): Promise<void>;
   /**
    * Makes sure that the command changes no more files, closes its files and releases its locks. This

@@ -2,8 +2,15 @@
 import { dirname } from 'node:path';
 import type { deniedActions } from '../../../core/wire/file-server.ts';
 
+interface Denial {
+  readonly problem: string;
+  readonly fix: string;
+  /** For a denied read, the file. */
+  readonly unreadablePath: string | undefined;
+}
+
 /** Explains the `ACTION PATH` of a `denied` or `refused` event: what was denied, and how to permit it. */
-export function explainDenial(event: string, isRecipe: boolean) {
+export function explainDenial(event: string, isRecipe: boolean): Denial {
   const action = event.slice(0, event.indexOf(' ')) as (typeof deniedActions)[number];
   const path = event.slice(action.length + 1);
   // --allow would expose all the protected files below the directory.
@@ -14,10 +21,13 @@ export function explainDenial(event: string, isRecipe: boolean) {
       unreadablePath: undefined,
     };
   }
+
   const allowed = action === 'replace' ? dirname(path) : path;
-  const quoted = /[ "$&()*;<>?[\\`|]/.test(path) ? `'${allowed}'` : allowed;
+  const needsQuotes = /[ "$&()*;<>?[\\`|]/.test(path);
+  const quoted = needsQuotes ? `'${allowed}'` : allowed;
+  const verb = action === 'set-id' ? 'set the setuid or setgid bit of' : action;
   return {
-    problem: `remote commands may not ${action === 'set-id' ? 'set the setuid or setgid bit of' : action} ${path}`,
+    problem: `remote commands may not ${verb} ${path}`,
     fix: isRecipe
       ? `set DSH_LOCAL=1 for the recipe, or add ${allowed} to DSH_ALLOW`
       : `to permit it, pass --allow ${quoted} or add it to DSH_ALLOW`,

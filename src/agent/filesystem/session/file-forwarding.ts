@@ -3,8 +3,8 @@
  * that do not share those files.
  *
  * For each such node, `dsh-files serve` runs locally (`file-server-process.ts`) and `dsh-files
- * mount` runs remotely, connected by a stream of the channel's transport. That pair is a _session_. Commands join the
- * mount namespace that `dsh-files mount` creates.
+ * mount` runs remotely, connected by a stream of the channel's transport. That pair is a _session_.
+ * Commands join the mount namespace that `dsh-files mount` creates.
  */
 import type { Channel } from '../../transport/channel.ts';
 import { createRuleFinder, type RuleFinder } from '../../../export-policy/export-policy.ts';
@@ -42,8 +42,11 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
     const watchesMounts =
       options.hasJournal && listUnobservedDirectories(sharing, options).length > 0;
     const profile = findProfile(options.context);
+
     if (!pools.has(channel)) pools.set(channel, createSessionPool(channel, timeoutMs));
-    const reservation = pools.get(channel)!({ watchesMounts, sharing, ...options });
+    const reserveSession = pools.get(channel)!;
+    const reservation = reserveSession({ watchesMounts, sharing, ...options });
+
     const [session, rules] = await Promise.all([
       reservation.session,
       findRules(options.context, options.allowedPaths, getLocalMounts()),

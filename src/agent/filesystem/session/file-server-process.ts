@@ -5,10 +5,15 @@
  */
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { closeSync } from 'node:fs';
+import type { Readable, Writable } from 'node:stream';
 import { ForwardingError } from '../../../core/wire/forwarding-error.ts';
 import type { ControlCommand, eventKinds } from '../../../core/wire/file-server.ts';
 import { loadAddon } from '../../sockets/addon.ts';
-import { type BoundSocket, openSocketChannel } from '../../sockets/bound-socket.ts';
+import {
+  type BoundSocket,
+  openSocketChannel,
+  type SocketChannel,
+} from '../../sockets/bound-socket.ts';
 import { formatDuration } from '../../../core/text/quantity.ts';
 import { createLineSplitter } from '../../../os/streams/line-splitter.ts';
 import { createLineWriter } from '../../../os/streams/line-writer.ts';
@@ -71,36 +76,10 @@ export async function startFileServer(
     throw error;
   });
   child.once('close', () => socketChannel?.close());
-  const exited = rejectOnExit(child);
-  const pending = new Map<number, (response: string | Promise<never>) => void>();
-  const listeners = new Map<number, (event: FileEvent) => void>();
-  const splitter = createLineSplitter(LINE_BYTES_MAX);
-  const writer = createLineWriter(child.stdin);
-  const post: FileServer['post'] = (commands) => {
-    for (const command of commands) writer.write(`0 ${command}`);
-  };
-  let onBoundSocket = ({ descriptor }: BoundSocket): void => closeSync(descriptor);
-  let lastCommandId = 0;
-  let hasExited = false;
-  const awaitResponse = (commandId: number): Promise<string> =>
-    hasExited ? exited : new Promise((resolve) => pending.set(commandId, resolve));
-  exited.catch(() => {
-    hasExited = true;
-    for (const resolve of pending.values()) resolve(exited);
-  });
 
-  child.stdout.on('data', (chunk: Buffer) => {
-    for (const line of splitter.push(chunk)) {
-      const [, commandId, text] = /^(\d+) (.*)$/s.exec(line) ?? [];
-      pending.get(Number(commandId))?.(text!);
-      if (pending.delete(Number(commandId))) continue;
-      const [, kind, id, message = ''] = /^([a-z-]+) (\d+) (.*)$/s.exec(text!) ?? [];
-      const event = { kind: kind as FileEvent['kind'], message };
-      const socket = event.kind === 'bound-socket' && socketChannel?.receive();
-      if (socket) onBoundSocket(socket);
-      else if (event.kind !== 'bound-socket') listeners.get(Number(id))?.(event);
-    }
-  });
+  const exited = rejectOnExit(child);
+  const { dispatch, listeners, onBoundSocket } = createEventDispatcher(socketChannel);
+  const awaitResponse = readResponses(child.stdout, exited, dispatch);
 
   // A timeout is needed because mounting may hang on the node. The file server's first
   // line has the ID 0.
@@ -114,15 +93,10 @@ export async function startFileServer(
   return {
     namespacePid,
     hasSingleId: mappedIdCount === '0',
-    send(command) {
-      lastCommandId += 1;
-      writer.write(`${lastCommandId} ${command}`);
-      return awaitResponse(lastCommandId);
-    },
-    post,
+    ...createCommandSender(child.stdin, awaitResponse),
     listeners,
-    onBoundSocket: (listener) => void (onBoundSocket = listener),
-    stop: () => void child.stdin.destroy(),
+    onBoundSocket,
+    stop: () => child.stdin.destroy(),
     exited,
   };
 }
@@ -136,4 +110,81 @@ function rejectOnExit(child: ChildProcessWithoutNullStreams): Promise<never> {
       reject(new ForwardingError(line));
     });
   });
+}
+
+interface EventDispatcher extends Pick<FileServer, 'listeners' | 'onBoundSocket'> {
+  /** Passes an event, `KIND COMMAND_ID MESSAGE`, to its listener. */
+  dispatch(text: string): void;
+}
+
+function createEventDispatcher(socketChannel: SocketChannel | undefined): EventDispatcher {
+  const listeners: FileServer['listeners'] = new Map();
+  let takeSocket = ({ descriptor }: BoundSocket): void => closeSync(descriptor);
+  return {
+    listeners,
+    onBoundSocket(listener) {
+      takeSocket = listener;
+    },
+    dispatch(text) {
+      const [, kind, commandId, message = ''] = /^([a-z-]+) (\d+) (.*)$/s.exec(text) ?? [];
+      const event = { kind: kind as FileEvent['kind'], message };
+      if (event.kind === 'bound-socket') {
+        const socket = socketChannel?.receive();
+        if (socket) takeSocket(socket);
+      } else {
+        listeners.get(Number(commandId))?.(event);
+      }
+    },
+  };
+}
+
+/** Resolves with the response to the control command `id`. Rejects if the file server has exited. */
+type AwaitResponse = (id: number) => Promise<string>;
+
+/** Reads the file server's `ID TEXT` lines. A line whose ID nobody awaits is an event. */
+function readResponses(
+  stdout: Readable,
+  exited: Promise<never>,
+  onEvent: (text: string) => void,
+): AwaitResponse {
+  const pending = new Map<number, (response: string | Promise<never>) => void>();
+  let hasExited = false;
+  exited.catch(() => {
+    hasExited = true;
+    for (const resolve of pending.values()) resolve(exited);
+  });
+
+  const splitter = createLineSplitter(LINE_BYTES_MAX);
+  stdout.on('data', (chunk: Buffer) => {
+    for (const line of splitter.push(chunk)) {
+      const [, id, text = ''] = /^(\d+) (.*)$/s.exec(line) ?? [];
+      const resolve = pending.get(Number(id));
+      pending.delete(Number(id));
+      if (resolve) resolve(text);
+      else onEvent(text);
+    }
+  });
+
+  return (id) => {
+    if (hasExited) return exited;
+    return new Promise((resolve) => pending.set(id, resolve));
+  };
+}
+
+function createCommandSender(
+  stdin: Writable,
+  awaitResponse: AwaitResponse,
+): Pick<FileServer, 'send' | 'post'> {
+  const writer = createLineWriter(stdin);
+  let lastId = 0;
+  return {
+    send(command) {
+      lastId += 1;
+      writer.write(`${lastId} ${command}`);
+      return awaitResponse(lastId);
+    },
+    post(commands) {
+      for (const command of commands) writer.write(`0 ${command}`);
+    },
+  };
 }

@@ -43,6 +43,7 @@ export function parseJournal(events: readonly FileEvent[]): Journal {
   if (obstacle !== '') {
     return { ok: false, reason: obstacle ?? 'the file server did not report what it has changed' };
   }
+
   const entries = events.filter(({ kind }) => kind === 'created');
   const created = entries.map(({ message }) => parseCreatedFile(message));
   const backups: string[][] = [];

@@ -15,7 +15,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
  */
 export type NamespaceUsers = (revoke: () => void) => NamespaceUser;
 
-interface NamespaceUser {
+/** One command's reference to the mount namespace. */
+export interface NamespaceUser {
   /**
    * Records that the command has left processes running. Call it before `release`. Resolves when no
    * remote process uses the namespace any more, or the namespace is gone.
@@ -51,11 +52,15 @@ export function createNamespaceUsers({ isInUse, onIdle }: NamespaceUsersOptions)
       const revocationsBeforeQuery = deferredRevocations;
       deferredRevocations = [];
       const isBusy = await isInUse();
-      if (isBusy) deferredRevocations = [...revocationsBeforeQuery, ...deferredRevocations];
-      else for (const revoke of revocationsBeforeQuery) revoke();
-      if (!isBusy && deferredRevocations.length === 0) break;
+      if (isBusy) {
+        deferredRevocations = [...revocationsBeforeQuery, ...deferredRevocations];
+      } else {
+        for (const revoke of revocationsBeforeQuery) revoke();
+        if (deferredRevocations.length === 0) break;
+      }
       await sleep(POLL_INTERVAL_MS);
     }
+
     polling = undefined;
     if (commandCount === 0) await onIdle();
   }
@@ -65,14 +70,18 @@ export function createNamespaceUsers({ isInUse, onIdle }: NamespaceUsersOptions)
     let isReleased = false;
     commandCount += 1;
     return {
-      retain: () => new Promise((resolve) => void (onUnused = resolve)),
+      retain: () =>
+        new Promise((resolve) => {
+          onUnused = resolve;
+        }),
       async release() {
         if (isReleased) return;
         isReleased = true;
         commandCount -= 1;
         if (onUnused) {
           deferredRevocations.push(revoke);
-          void (polling ??= poll()).then(onUnused);
+          polling ??= poll();
+          void polling.then(onUnused);
         } else {
           revoke();
         }

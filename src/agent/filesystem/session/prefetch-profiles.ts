@@ -75,15 +75,10 @@ function createProfile(parent: string, program: string, context: CommandContext)
     listPaths: async () => [...listStartupPaths(program, context), ...(await loaded).keys()],
     async record(usedPaths, argv) {
       if (usedPaths.length === 0) return;
-      // A shell script may be a single argument.
-      const words = argv.flatMap((each) =>
-        Buffer.from(each)
-          .toString()
-          .split(/[\s'"=<>;]+/),
-      );
-      const named = new Set(words.map((word) => resolve(context.directory, word)));
+      const named = findNamedPaths(argv, context.directory);
       const paths = usedPaths.filter((path) => !named.has(path));
       if (paths.length === 0) return;
+
       written = Promise.all([loaded, written])
         .then(async ([ages]) => {
           // In a build, each node reports the same headers.
@@ -97,13 +92,22 @@ function createProfile(parent: string, program: string, context: CommandContext)
   };
 }
 
+/** Returns the absolute paths that a command's arguments may name. */
+function findNamedPaths(argv: readonly Uint8Array[], directory: string): Set<string> {
+  // A shell script may be a single argument.
+  const wordSeparator = /[\s'"=<>;]+/;
+  const words = argv.flatMap((each) => Buffer.from(each).toString().split(wordSeparator));
+  return new Set(words.map((word) => resolve(directory, word)));
+}
+
 /** Returns what even a first run needs: its working directory, the search for its program, and libc. */
 function listStartupPaths(program: string, { directory, variables }: CommandContext): string[] {
+  loaderPaths ??= listLoaderPaths();
   const searched = program.includes('/') ? ['.'] : (variables['PATH']?.split(':') ?? []);
   return [
     `${directory}/`,
     ...searched.map((each) => resolve(directory, each, program)),
-    ...(loaderPaths ??= listLoaderPaths()),
+    ...loaderPaths,
   ];
 }
 
@@ -111,7 +115,8 @@ let loaderPaths: readonly string[] | undefined;
 
 /** Nearly every program uses the same dynamic loader and C library as this process. */
 function listLoaderPaths(): string[] {
-  const mapped = readText('/proc/self/maps')?.match(/\/\S*\/(?:ld-|libc[.-])[^\s/]*$/gm) ?? [];
+  const loaderOrLibc = /\/\S*\/(?:ld-|libc[.-])[^\s/]*$/gm;
+  const mapped = readText('/proc/self/maps')?.match(loaderOrLibc) ?? [];
   return ['/usr/lib64/', '/etc/ld.so.cache', ...new Set(mapped)];
 }
 
@@ -121,6 +126,7 @@ async function readProfile(parent: string, name: string): Promise<PathAges> {
   // Reading a FIFO or a device might never end, and the agent could then not even exit.
   const status = await stat(path);
   if (!status.isFile() || status.size > USED_PATHS_MAX * PATH_BYTES_MAX) return new Map();
+
   const text = await readFile(path, 'utf8');
   const entries = [...text.matchAll(/^(\d) (\/.*)$/gm)].map(
     ([, age, used]) => [used!, used!.endsWith('/') ? 0 : Number(age) + 1] as const,
@@ -131,7 +137,10 @@ async function readProfile(parent: string, name: string): Promise<PathAges> {
 /** Adds paths at the end, and drops the earliest ones if there are too many. */
 function addPaths(ages: PathAges, paths: readonly string[]): PathAges {
   for (const path of paths) ages.set(path, 0);
-  for (const path of ages.keys()) if (ages.size > USED_PATHS_MAX) ages.delete(path);
+  for (const path of ages.keys()) {
+    if (ages.size <= USED_PATHS_MAX) break;
+    ages.delete(path);
+  }
   return ages;
 }
 
@@ -169,6 +178,7 @@ export function createPrefetcher(post: (commands: readonly ControlCommand[]) => 
   return (source, sharing, options) => {
     if (prefetched.has(source)) return;
     prefetched.add(source);
+
     const plan = planMounts(sharing, options);
     const toCommands = (path: string): ControlCommand[] => {
       const mount = findForwardedMount(plan, options, path);

@@ -14,9 +14,13 @@ export type SessionPool = (options: SessionOptions) => {
 };
 
 interface Entry {
+  readonly key: string;
   readonly session: Promise<Session>;
   userCount: number;
 }
+
+/** A pool's entries by key. The least recently used entry comes first. */
+type Entries = Map<string, Entry>;
 
 /** Each session takes a local process with a thousand descriptors, and four processes on the node. */
 const IDLE_SESSIONS_MAX = 4;
@@ -35,59 +39,17 @@ const RETRY_FACTOR = 10;
  * @param timeoutMs How long the node may take to mount the remote filesystem.
  */
 export function createSessionPool(channel: Channel, timeoutMs: number): SessionPool {
-  /** The least recently used entry comes first. */
-  const entries = new Map<string, Entry>();
-
-  /** Returns false if the entry has already been removed. */
-  function remove(key: string, entry: Entry): boolean {
-    return entries.get(key) === entry && entries.delete(key);
-  }
-
-  function start(key: string, options: SessionOptions): Entry {
-    const entry = { session: startSession(options, channel, timeoutMs), userCount: 0 };
-    const startMs = performance.now();
-    entries.set(key, entry);
-    entry.session.then(
-      ({ stopSignal }) => {
-        log.info(`${channel.destination}: mounted the local files`);
-        stopSignal.addEventListener('abort', () => {
-          const isRetired = !remove(key, entry);
-          if (isRetired || channel.isClosed()) {
-            log.info(`${channel.destination}: unmounted the local files`);
-          } else {
-            log.error(`${channel.destination}: ${stopSignal.reason}`);
-          }
-        });
-      },
-      (error: Error) => {
-        log.error(`${channel.destination}: ${error.message}`);
-        // Cache the failure, because otherwise each of many commands would wait for the same error.
-        const retryMs = Math.min(RETRY_AFTER_MS, RETRY_FACTOR * (performance.now() - startMs));
-        setTimeout(remove, channel.isConnected() ? retryMs : 0, key, entry).unref();
-      },
-    );
-    return entry;
-  }
-
-  function release(key: string, entry: Entry): void {
-    entry.userCount -= 1;
-    if (remove(key, entry)) entries.set(key, entry);
-    const idle = [...entries].filter(([, { userCount }]) => userCount === 0);
-    for (const surplus of idle.slice(0, -IDLE_SESSIONS_MAX)) void retire(...surplus);
-  }
-
-  /** Asks the node first, because a killed command may have left processes that nobody has reported. */
-  async function retire(key: string, entry: Entry): Promise<void> {
-    const session = await entry.session.catch(() => undefined);
-    if (!session || (await session.isInUse())) return;
-    if (entry.userCount === 0 && remove(key, entry)) session.stop();
-  }
-
+  const entries: Entries = new Map();
   return (options) => {
     const key = formatKey(options);
-    const entry = entries.get(key) ?? start(key, options);
+    let entry = entries.get(key);
+    if (!entry) {
+      entry = { key, session: startSession(options, channel, timeoutMs), userCount: 0 };
+      entries.set(key, entry);
+      watchSession(entries, entry, channel);
+    }
     entry.userCount += 1;
-    return { session: entry.session, release: () => release(key, entry) };
+    return { session: entry.session, release: () => release(entries, entry) };
   };
 }
 
@@ -108,7 +70,63 @@ function formatKey(options: SessionOptions): string {
     options.cacheSizeBytes,
     options.watchesMounts,
     options.isRecipe,
-    option.mode === 'node' || listNodeExceptions(option),
+    option.mode === 'node' ? 'all' : listNodeExceptions(option),
     aliases,
   ]);
+}
+
+/** Logs a new session's progress, and removes its entry when the session stops or fails to start. */
+function watchSession(entries: Entries, entry: Entry, channel: Channel): void {
+  const startMs = performance.now();
+  entry.session.then(
+    ({ stopSignal }) => {
+      log.info(`${channel.destination}: mounted the local files`);
+      stopSignal.addEventListener('abort', () => {
+        const isRetired = !isInPool(entries, entry);
+        remove(entries, entry);
+        if (isRetired || channel.isClosed()) {
+          log.info(`${channel.destination}: unmounted the local files`);
+        } else {
+          log.error(`${channel.destination}: ${stopSignal.reason}`);
+        }
+      });
+    },
+    (error: Error) => {
+      log.error(`${channel.destination}: ${error.message}`);
+      // Cache the failure, because otherwise each of many commands would wait for the same error.
+      const retryMs = Math.min(RETRY_AFTER_MS, RETRY_FACTOR * (performance.now() - startMs));
+      setTimeout(() => remove(entries, entry), channel.isConnected() ? retryMs : 0).unref();
+    },
+  );
+}
+
+function release(entries: Entries, entry: Entry): void {
+  entry.userCount -= 1;
+  if (isInPool(entries, entry)) {
+    // This makes it the most recently used entry.
+    entries.delete(entry.key);
+    entries.set(entry.key, entry);
+  }
+
+  const idle = [...entries.values()].filter(({ userCount }) => userCount === 0);
+  for (const surplus of idle.slice(0, -IDLE_SESSIONS_MAX)) void retire(entries, surplus);
+}
+
+/** Asks the node first, because a killed command may have left processes that nobody has reported. */
+async function retire(entries: Entries, entry: Entry): Promise<void> {
+  const session = await entry.session.catch(() => undefined);
+  if (!session || (await session.isInUse())) return;
+  if (entry.userCount === 0 && isInPool(entries, entry)) {
+    entries.delete(entry.key);
+    session.stop();
+  }
+}
+
+function remove(entries: Entries, entry: Entry): void {
+  if (isInPool(entries, entry)) entries.delete(entry.key);
+}
+
+/** The key of a removed entry may belong to a newer one. */
+function isInPool(entries: Entries, entry: Entry): boolean {
+  return entries.get(entry.key) === entry;
 }

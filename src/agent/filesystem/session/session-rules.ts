@@ -21,15 +21,17 @@ export function createSessionRules(send: (command: ControlCommand) => void): Ses
 
   function update(): void {
     const lists = [...commandCounts.keys()];
-    if (
-      lists.length === appliedLists.length &&
-      appliedLists.every((each) => lists.includes(each))
-    ) {
-      return;
-    }
+    const isUnchanged =
+      lists.length === appliedLists.length && appliedLists.every((each) => lists.includes(each));
+    if (isUnchanged) return;
+
     const needed = new Set(lists.flat());
-    for (const rule of needed) if (!applied.has(rule)) send(`add-rule ${rule}`);
-    for (const rule of applied) if (!needed.has(rule)) send(`remove-rule ${rule}`);
+    for (const rule of needed) {
+      if (!applied.has(rule)) send(`add-rule ${rule}`);
+    }
+    for (const rule of applied) {
+      if (!needed.has(rule)) send(`remove-rule ${rule}`);
+    }
     appliedLists = lists;
     applied = needed;
   }

@@ -81,14 +81,6 @@ export interface Session extends FileServer {
 /** More than a mount takes. */
 const MOUNT_ROUND_TRIPS = 40;
 
-/** The latest mount plan, and the inputs for which it is valid. */
-interface AppliedPlan {
-  readonly sharing: FilesystemSharing;
-  readonly libraryStamp: number | undefined;
-  readonly plan: MountPlan;
-  readonly done: Promise<void>;
-}
-
 /** Starts a session. Rejects with the reason if the node has not mounted within about `timeoutMs`. */
 export async function startSession(
   options: SessionOptions,
@@ -96,18 +88,13 @@ export async function startSession(
   timeoutMs: number,
 ): Promise<Session> {
   const server = await mountOnNode(options, channel, timeoutMs);
-  const stopped = new AbortController();
-  // Each running command adds a listener.
-  setMaxListeners(0, stopped.signal);
-  server.exited.catch((error: Error) => stopped.abort(`file forwarding stopped: ${error.message}`));
+  const stopSignal = abortOnExit(server);
 
   async function runControlCommand(command: ControlCommand): Promise<void> {
     const reason = await server.send(command);
     if (reason !== '') throw new Error(`cannot mount the remote filesystem: ${command}: ${reason}`);
   }
 
-  let applied: AppliedPlan | undefined;
-  let lastCommandId = 0;
   let sockets: SocketForwarding | undefined;
   try {
     sockets = await forwardSockets(server, channel, options);
@@ -118,6 +105,8 @@ export async function startSession(
     server.stop();
     throw error;
   }
+
+  let lastCommandId = 0;
   // A rejection means that the file server has exited.
   const isInUse = async () => (await server.send('check-unused').catch(() => '')) !== '';
   return {
@@ -130,26 +119,14 @@ export async function startSession(
     }),
     // A failure means that the session has stopped, which the command's other steps report.
     applyRules: createSessionRules((command) => void server.send(command).catch(() => {})),
-    stopSignal: stopped.signal,
-    nextCommandId: () => (lastCommandId += 1),
+    stopSignal,
+    nextCommandId() {
+      lastCommandId += 1;
+      return lastCommandId;
+    },
     runControlCommand,
     prefetch: createPrefetcher(server.post),
-    async applyMountPlan(sharing) {
-      const libraryStamp = readLibraryStamp(sharing.driverFiles);
-      // A --node-dir may have been created on the node, or have lost its mount along with its parent.
-      if (
-        options.storage ||
-        applied?.sharing !== sharing ||
-        applied.libraryStamp !== libraryStamp
-      ) {
-        const plan = planMounts(sharing, options);
-        const done = applyMounts(runControlCommand, { ...options, sharing }, plan, applied?.plan);
-        applied = { sharing, libraryStamp, plan, done };
-      }
-      const { plan, done } = applied;
-      await done;
-      return plan;
-    },
+    applyMountPlan: createMountUpdater(runControlCommand, options),
   };
 }
 
@@ -170,6 +147,77 @@ function mountOnNode(
   );
 }
 
+function abortOnExit(server: FileServer): AbortSignal {
+  const stopped = new AbortController();
+  // Each running command adds a listener.
+  setMaxListeners(0, stopped.signal);
+  server.exited.catch((error: Error) => stopped.abort(`file forwarding stopped: ${error.message}`));
+  return stopped.signal;
+}
+
+/** Starts socket forwarding, which ends with the file server. Does not wait for the node. */
+async function forwardSockets(
+  server: FileServer,
+  channel: Channel,
+  { socketCommand: { option, aliases }, sharing, nodeDirectories, isRecipe }: SessionOptions,
+): Promise<SocketForwarding | undefined> {
+  // A build needs to know in any case whether the broker can observe its connections.
+  if (option.mode === 'node' && !isRecipe) return undefined;
+
+  const directories = [...sharing.nodeDirectories, ...nodeDirectories];
+  const sockets = await startSocketForwarding({
+    argv: channel.getStreamArgv(`--sockets ${Number(server.namespacePid)}`),
+    awaitWrites: (commandId, sequence) => server.send(`await-writes ${commandId} ${sequence}`),
+    nodePatterns: listNodePatterns(option, directories, aliases),
+    flushInvalidations: () => server.send('sync'),
+  });
+  server.onBoundSocket(sockets.addBoundSocket);
+  server.exited.catch(sockets.destroy);
+  sockets.obstacle.catch(server.stop);
+  return sockets;
+}
+
+function listSetupCommands(options: SessionOptions): ControlCommand[] {
+  const { socketCommand, storage = [], cacheSizeBytes } = options;
+  const commands = listAliasCommands(socketCommand);
+  for (const { source, path } of storage) commands.push(`mount source ${source}/${path}`);
+  if (cacheSizeBytes !== undefined) commands.push(`mount cache-size ${cacheSizeBytes}`);
+  return commands;
+}
+
+function listAliasCommands({ aliases }: SocketCommand): ControlCommand[] {
+  const commands = aliases.map(({ address, name }) => `mount alias ${address} ${name}` as const);
+  return commands.length > 0 ? [...commands, 'mount node-file /etc/hosts'] : [];
+}
+
+/** The latest mount plan, and the inputs for which it is valid. */
+interface AppliedPlan {
+  readonly sharing: FilesystemSharing;
+  readonly libraryStamp: number | undefined;
+  readonly plan: MountPlan;
+  readonly done: Promise<void>;
+}
+
+function createMountUpdater(
+  run: Session['runControlCommand'],
+  options: SessionOptions,
+): Session['applyMountPlan'] {
+  let applied: AppliedPlan | undefined;
+  return async (sharing) => {
+    const libraryStamp = readLibraryStamp(sharing.driverFiles);
+    // A --node-dir may have been created on the node, or have lost its mount along with its parent.
+    if (options.storage || applied?.sharing !== sharing || applied.libraryStamp !== libraryStamp) {
+      const plan = planMounts(sharing, options);
+      const done = applyMounts(run, { ...options, sharing }, plan, applied?.plan);
+      applied = { sharing, libraryStamp, plan, done };
+    }
+
+    const { plan, done } = applied;
+    await done;
+    return plan;
+  };
+}
+
 async function applyMounts(
   run: Session['runControlCommand'],
   options: SessionOptions,
@@ -186,42 +234,9 @@ async function applyMounts(
       return `mount ${isWatched ? 'watched' : source} ${path}` as const;
     }),
   ];
+
   const runAll = (all: readonly ControlCommand[]) => Promise.all(all.map(run));
   const driverFiles = usesNodeSystem ? new Map<string, string>() : sharing.driverFiles;
   await Promise.all([runAll(commands), listDriverCommands(driverFiles).then(runAll)]);
   if (watchesMounts) await run('watch-mounts');
-}
-
-function listSetupCommands(options: SessionOptions): ControlCommand[] {
-  const { socketCommand, storage = [], cacheSizeBytes } = options;
-  const commands = listAliasCommands(socketCommand);
-  for (const { source, path } of storage) commands.push(`mount source ${source}/${path}`);
-  if (cacheSizeBytes !== undefined) commands.push(`mount cache-size ${cacheSizeBytes}`);
-  return commands;
-}
-
-function listAliasCommands({ aliases }: SocketCommand): ControlCommand[] {
-  const commands = aliases.map(({ address, name }) => `mount alias ${address} ${name}` as const);
-  return commands.length > 0 ? [...commands, 'mount node-file /etc/hosts'] : [];
-}
-
-/** Starts socket forwarding, which ends with the file server. Does not wait for the node. */
-async function forwardSockets(
-  server: FileServer,
-  channel: Channel,
-  { socketCommand: { option, aliases }, sharing, nodeDirectories, isRecipe }: SessionOptions,
-): Promise<SocketForwarding | undefined> {
-  // A build needs to know in any case whether the broker can observe its connections.
-  if (option.mode === 'node' && !isRecipe) return undefined;
-  const directories = [...sharing.nodeDirectories, ...nodeDirectories];
-  const sockets = await startSocketForwarding({
-    argv: channel.getStreamArgv(`--sockets ${Number(server.namespacePid)}`),
-    awaitWrites: (commandId, sequence) => server.send(`await-writes ${commandId} ${sequence}`),
-    nodePatterns: listNodePatterns(option, directories, aliases),
-    flushInvalidations: () => server.send('sync'),
-  });
-  server.onBoundSocket(sockets.addBoundSocket);
-  server.exited.catch(sockets.destroy);
-  sockets.obstacle.catch(server.stop);
-  return sockets;
 }

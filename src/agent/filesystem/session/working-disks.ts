@@ -24,14 +24,17 @@ export function useWorkingDisk(
 ): (() => Promise<void>) | undefined {
   const mountPoint = findMountPoint(sharing.isSharedByMountPoint.keys(), directory);
   if (isWithin(home, mountPoint)) return undefined;
+
   const disk = disks.get(mountPoint) ?? { commandCount: 0, holders: new Set() };
   disks.set(mountPoint, disk);
   disk.commandCount += 1;
+
   return async () => {
     disk.commandCount -= 1;
     if (disk.commandCount > 0) {
       disk.holders.add(server);
-      return server.post([`hold-disk ${mountPoint}`]);
+      server.post([`hold-disk ${mountPoint}`]);
+      return;
     }
     disks.delete(mountPoint);
     await Promise.allSettled([...disk.holders].map((each) => each.send('release-disks')));
