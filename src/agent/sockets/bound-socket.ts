@@ -30,12 +30,14 @@ const MESSAGE_BYTES_MAX = 64;
 export function openSocketChannel(): SocketChannel | undefined {
   const addon = loadAddon();
   const ends = addon?.createSocketPair();
-  if (!ends) return undefined;
+  if (!addon || !ends) return undefined;
+
+  const [agentEnd, serverEnd] = ends;
   return {
-    serverEnd: ends[1],
+    serverEnd,
     receive() {
       const message = Buffer.alloc(MESSAGE_BYTES_MAX);
-      const [descriptor, length] = addon!.receiveDescriptor(ends[0], message) ?? [];
+      const [descriptor, length] = addon.receiveDescriptor(agentEnd, message) ?? [];
       if (descriptor === undefined) return undefined;
       const [commandId, fileId = ''] = message.toString('latin1', 0, length).split(' ');
       return { commandId: Number(commandId), fileId, descriptor };

@@ -33,14 +33,18 @@ export function createSocketCommand(
 
   return {
     // Most commands never connect, and should not pay for a policy.
-    getPolicy: () => (policy ??= createPolicy(request, home)),
+    getPolicy() {
+      policy ??= createPolicy(request, home);
+      return policy;
+    },
     option: request.localhost,
     aliases: request.localhost.mode === 'node' ? [] : listLoopbackAliases(),
     clientSocket: request.clientSocket,
     notify,
     async onRefusal(target) {
       const item = String(target);
-      const option = `--localhost=${/^[\w./-]+$/.test(item) ? item : quoteForShell(item)}`;
+      const needsQuotes = !/^[\w./-]+$/.test(item);
+      const option = `--localhost=${needsQuotes ? quoteForShell(item) : item}`;
       notify(`${describeRefusal(target)}; to permit it, pass ${option} or add it to DSH_LOCALHOST`);
     },
     ...(getJobId(request) && {
@@ -76,9 +80,6 @@ export function joinSockets(
   command: SocketCommand,
   getRefusal: () => AbortController | undefined,
 ): CommandSockets {
-  let closing: Promise<void> | undefined;
-  let isClosed = false;
-  const watch = () => forwarding?.watchConnections(commandId);
   const refusedCalls: (() => void)[] = [];
   forwarding?.addCommand(commandId, {
     ...command,
@@ -90,6 +91,10 @@ export function joinSockets(
       await new Promise<void>((resolve) => refusedCalls.push(resolve));
     },
   });
+
+  let closing: Promise<void> | undefined;
+  let isClosed = false;
+  const watch = () => forwarding?.watchConnections(commandId);
   return {
     async getLaunchParameters() {
       const obstacle = await forwarding?.obstacle;
@@ -100,7 +105,10 @@ export function joinSockets(
     reset: () => forwarding?.resetConnections(commandId),
     async close() {
       for (const resume of refusedCalls) resume();
-      await (closing ??= forwarding?.removeCommand(commandId).finally(() => (isClosed = true)));
+      closing ??= forwarding?.removeCommand(commandId).finally(() => {
+        isClosed = true;
+      });
+      await closing;
     },
   };
 }

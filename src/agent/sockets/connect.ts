@@ -51,9 +51,11 @@ async function connectToPort(
     if ((await listListeners(port)).length === 0) throw createSystemError('ECONNREFUSED');
     return refuse(context, port);
   }
+
   // To a job, another job's port looks closed, as it would if that job ran on a remote node.
   const use = await classifyPort?.(port);
   if (use === 'private') throw createSystemError('ECONNREFUSED');
+
   const socket = await openConnection({ host, port }, signal);
   // The server may have begun to listen since the first check.
   if (use === 'free' && (await classifyPort!(port)) === 'private') socket.destroy();
@@ -134,7 +136,8 @@ async function checkBoundName(
 }
 
 function isBoundNamePermitted(policy: SocketPolicy, name: string): boolean {
-  if (/^\/(?!proc\/)/.test(name)) return mayConnectToPath(policy, normalizePath(name));
+  const isAbsolute = name.startsWith('/') && !name.startsWith('/proc/');
+  if (isAbsolute) return mayConnectToPath(policy, normalizePath(name));
   // The name is relative to an unknown directory.
   const suffix = `/${name.split('/').at(-1)}`;
   return !isSensitiveSocket(policy, suffix) || policy.paths.some((path) => path.endsWith(suffix));

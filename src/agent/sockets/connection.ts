@@ -25,8 +25,8 @@ export function relayConnection(socket: Socket, send: Send): ForwardedConnection
   const isTcp = socket.localPort !== undefined;
   const ending = watchEnding(socket, () => send({ type: 'eof', stream: 0 }));
   const source = createSource(socket, send);
-  const sink = createSink(socket, send, ending.hasWriteFailed);
-  const end = (): void => void socket.end();
+  const sink = new Sink(socket, send, ending.hasWriteFailed);
+  const end = () => socket.end();
 
   function reset(): void {
     if (isTcp && !socket.writableEnded && !socket.destroyed) socket.resetAndDestroy();
@@ -40,28 +40,27 @@ export function relayConnection(socket: Socket, send: Send): ForwardedConnection
       resolve();
     });
   });
+
   return {
     handleFrame(frame) {
-      const isData = frame.type === 'data' || frame.type === 'fragment';
-      if (isData && !sink.write(frame.bytes)) {
-        reset();
+      if (frame.type === 'data' || frame.type === 'fragment') {
+        const isAccepted = sink.write(frame.bytes);
+        if (!isAccepted) reset();
       } else if (frame.type === 'credit') {
         source.addCredit(frame.bytes);
       } else if (frame.type === 'eof') {
         sink.finish(end);
       } else if (frame.type === 'reset') {
         // A peer that only writes would never take the remaining data.
-        const readBytesMax = socket.bytesRead + STREAM_WINDOW_BYTES;
-        socket
-          .removeAllListeners('data')
-          .on('data', () => socket.bytesRead > readBytesMax && reset())
-          .resume();
+        discardInput(socket, reset);
         sink.finish(reset);
       }
     },
-    countDeliveredBytes: sink.countDeliveredBytes,
-    closeWhenDelivered: () =>
-      socket.writableFinished ? reset() : void socket.once('finish', reset),
+    countDeliveredBytes: () => sink.deliveredBytes,
+    closeWhenDelivered() {
+      if (socket.writableFinished) reset();
+      else socket.once('finish', reset);
+    },
     reset,
     closed,
   };
@@ -86,54 +85,79 @@ function createSource(socket: Socket, send: Send): { addCredit(bytes: number): v
   };
 }
 
-interface Sink {
-  /** Returns false if the node has exceeded its credit, or has already finished. */
-  write(bytes: Uint8Array): boolean;
-  /** Calls `onDelivered` once the socket has accepted all data. */
-  finish(onDelivered: () => void): void;
-  countDeliveredBytes(): number;
+/** Discards what the socket receives from now on, and calls `onExcess` if that exceeds a window. */
+function discardInput(socket: Socket, onExcess: () => void): void {
+  const readBytesMax = socket.bytesRead + STREAM_WINDOW_BYTES;
+  socket.removeAllListeners('data');
+  socket.on('data', () => {
+    if (socket.bytesRead > readBytesMax) onExcess();
+  });
+  socket.resume();
 }
 
 /** Writes to the socket. Data that must wait is copied, so that tiny frames cost no more than their size. */
-function createSink(socket: Socket, send: Send, hasFailed: () => boolean): Sink {
-  let backlog: Buffer | undefined;
-  let backlogBytes = 0;
-  let receivedBytes = 0;
-  let deliveredBytes = 0;
-  let creditedBytes = 0;
-  const finishers = new Set<() => void>();
+class Sink {
+  readonly #socket: Socket;
+  readonly #send: Send;
+  readonly #hasFailed: () => boolean;
+  readonly #finishers = new Set<() => void>();
+  #backlog: { readonly buffer: Buffer; length: number } | undefined;
+  #receivedBytes = 0;
+  #deliveredBytes = 0;
+  #creditedBytes = 0;
 
-  function writeNow(bytes: Uint8Array): void {
-    socket.write(bytes, (error) => error ?? onWritten(bytes.length));
+  constructor(socket: Socket, send: Send, hasFailed: () => boolean) {
+    this.#socket = socket;
+    this.#send = send;
+    this.#hasFailed = hasFailed;
   }
 
-  function onWritten(byteCount: number): void {
-    deliveredBytes += byteCount;
-    if (deliveredBytes - creditedBytes >= CREDIT_BATCH_BYTES && !hasFailed()) {
-      send({ type: 'credit', stream: 0, bytes: deliveredBytes - creditedBytes });
-      creditedBytes = deliveredBytes;
+  get deliveredBytes(): number {
+    return this.#deliveredBytes;
+  }
+
+  /** Returns false if the node has exceeded its credit, or has already finished. */
+  write(bytes: Uint8Array): boolean {
+    this.#receivedBytes += bytes.length;
+    const exceedsCredit = this.#receivedBytes - this.#creditedBytes > STREAM_WINDOW_BYTES;
+    if (exceedsCredit || this.#finishers.size > 0) return false;
+
+    if (this.#backlog || this.#socket.writableLength > 0) {
+      this.#backlog ??= { buffer: Buffer.allocUnsafe(STREAM_WINDOW_BYTES), length: 0 };
+      this.#backlog.buffer.set(bytes, this.#backlog.length);
+      this.#backlog.length += bytes.length;
+    } else {
+      this.#writeNow(bytes);
     }
-    if (backlog) writeNow(backlog.subarray(0, backlogBytes));
-    [backlog, backlogBytes] = [undefined, 0];
-    if (deliveredBytes === receivedBytes) for (const finish of finishers) finish();
+    return true;
   }
 
-  return {
-    write(bytes) {
-      receivedBytes += bytes.length;
-      if (finishers.size > 0 || receivedBytes - creditedBytes > STREAM_WINDOW_BYTES) return false;
-      if (backlog || socket.writableLength > 0) {
-        (backlog ??= Buffer.allocUnsafe(STREAM_WINDOW_BYTES)).set(bytes, backlogBytes);
-        backlogBytes += bytes.length;
-      } else {
-        writeNow(bytes);
-      }
-      return true;
-    },
-    finish(onDelivered) {
-      finishers.add(onDelivered);
-      if (deliveredBytes === receivedBytes) onDelivered();
-    },
-    countDeliveredBytes: () => deliveredBytes,
-  };
+  /** Calls `onDelivered` once the socket has accepted all data. */
+  finish(onDelivered: () => void): void {
+    this.#finishers.add(onDelivered);
+    if (this.#deliveredBytes === this.#receivedBytes) onDelivered();
+  }
+
+  #writeNow(bytes: Uint8Array): void {
+    this.#socket.write(bytes, (error) => {
+      if (!error) this.#onWritten(bytes.length);
+    });
+  }
+
+  #onWritten(byteCount: number): void {
+    this.#deliveredBytes += byteCount;
+    const uncreditedBytes = this.#deliveredBytes - this.#creditedBytes;
+    if (uncreditedBytes >= CREDIT_BATCH_BYTES && !this.#hasFailed()) {
+      this.#send({ type: 'credit', stream: 0, bytes: uncreditedBytes });
+      this.#creditedBytes = this.#deliveredBytes;
+    }
+
+    if (this.#backlog) {
+      this.#writeNow(this.#backlog.buffer.subarray(0, this.#backlog.length));
+      this.#backlog = undefined;
+    }
+    if (this.#deliveredBytes === this.#receivedBytes) {
+      for (const finish of this.#finishers) finish();
+    }
+  }
 }

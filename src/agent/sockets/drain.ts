@@ -19,10 +19,14 @@ export async function drainConnection(
 ): Promise<void> {
   const closed = connection.closed.then(() => true);
   connection.closeWhenDelivered();
-  for (let lastBytes = -1; lastBytes !== connection.countDeliveredBytes(); ) {
-    lastBytes = connection.countDeliveredBytes();
-    if (await Promise.race([closed, awaitProgress(id, stream)])) break;
+
+  for (;;) {
+    const bytesBefore = connection.countDeliveredBytes();
+    const isClosed = await Promise.race([closed, awaitProgress(id, stream)]);
+    const isStalled = connection.countDeliveredBytes() === bytesBefore;
+    if (isClosed || isStalled) break;
   }
+
   if (stream.closed.aborted) {
     throw new Error('data that the command has sent to a socket may be lost');
   }

@@ -32,7 +32,8 @@ export function listLoopbackAliases(): readonly LoopbackAlias[] {
 /** Omits the local host name, because ssh and UDP would then reach the remote node under that name. */
 function parseLine(line: string): LoopbackAlias[] {
   const [address = '', ...names] = line.replace(/#.*/, '').trim().split(/\s+/);
-  if (!/^(?:127\.|::1$)/.test(address) || !isIP(address)) return [];
+  const isLoopback = address.startsWith('127.') || address === '::1';
+  if (!isLoopback || !isIP(address)) return [];
   return names
     .filter((name) => !standardName.test(name) && name.split('.')[0] !== hostname().split('.')[0])
     .map((name) => ({ address: address === HOST_NAME_ADDRESS ? '127.0.0.1' : address, name }));

@@ -24,7 +24,8 @@ export function createOrderedSender(
   /** All frames that are queued during one flush share the next one. */
   async function sendWaitingFrames(): Promise<void> {
     while (waiting.length > 0) {
-      const [count, bytes] = [waiting.length, waitingBytes];
+      const count = waiting.length;
+      const bytes = waitingBytes;
       await flushInvalidations();
       for (const [id, frame] of waiting.splice(0, count)) link.send(id, frame);
       waitingBytes -= bytes;
@@ -33,9 +34,14 @@ export function createOrderedSender(
 
   return {
     send(id, frame) {
-      if (frame.type === 'credit') return link.send(id, frame);
+      if (frame.type === 'credit') {
+        link.send(id, frame);
+        return;
+      }
+
       waitingBytes += FRAME_OVERHEAD_BYTES + (frame.type === 'data' ? frame.bytes.length : 0);
-      if (waiting.push([id, frame]) === 1) {
+      waiting.push([id, frame]);
+      if (waiting.length === 1) {
         setImmediate(() => sendWaitingFrames().catch(link.destroy));
       }
     },

@@ -27,17 +27,48 @@ const sensitivePorts: Record<string, PortRange> = {
   'Node.js inspector': [9229, 9230],
 };
 
-const sensitiveSocket =
-  /\/(?:\.ssh|\.?gnupg|keyring|\.X11-unix|ssh-\w{6,12}|(?:tmux|dsh)-\d+|run(?:\/user\/\d+)?\/(?:dsh|systemd))\/|\/(?:run\/user\/\d+\/bus|S\.(?:gpg-agent|scdaemon)[^/]*|agent\.\d+|ssh[-_]?agent[^/]*|(?:docker|podman|containerd|buildkitd)\.sock)$/;
-const databaseSocket =
-  /^\/(?:run\/(?:postgresql|mysqld?|mariadb|redis|valkey)\/[^/]+|var\/lib\/mysql\/mysqlx?\.sock|(?:tmp|run)\/(?:\.s\.PGSQL\.\d+|(?:mysqlx?|redis|valkey)\.sock))$/;
+const sensitiveSockets = [
+  // ssh and its agent
+  /\/(?:\.ssh|ssh-\w{6,12})\//,
+  /\/(?:agent\.\d+|ssh[-_]?agent[^/]*)$/,
+  // GnuPG and keyrings
+  /\/(?:\.?gnupg|keyring)\//,
+  /\/S\.(?:gpg-agent|scdaemon)[^/]*$/,
+  // X11, tmux, dsh, systemd and D-Bus
+  /\/\.X11-unix\//,
+  /\/(?:tmux|dsh)-\d+\//,
+  /\/run(?:\/user\/\d+)?\/(?:dsh|systemd)\//,
+  /\/run\/user\/\d+\/bus$/,
+  // Container engines
+  /\/(?:docker|podman|containerd|buildkitd)\.sock$/,
+];
+
+const databaseSockets = [
+  /^\/run\/(?:postgresql|mysqld?|mariadb|redis|valkey)\/[^/]+$/,
+  /^\/var\/lib\/mysql\/mysqlx?\.sock$/,
+  /^\/(?:tmp|run)\/\.s\.PGSQL\.\d+$/,
+  /^\/(?:tmp|run)\/(?:mysqlx?|redis|valkey)\.sock$/,
+];
 
 /** Name services, logs, drivers, schedulers, the login session and dsh itself. */
 const nodeSockets = [
-  ...'nscd nslcd samba avahi-daemon systemd dbus udev rpcbind* munge slurm* nvidia* ibacm* dsh .heim_org*'
-    .split(' ')
-    .map((name) => `/run/${name}`),
-  ...['bus', 'systemd', 'dsh'].map((name) => `/run/user/*/${name}`),
+  '/run/nscd',
+  '/run/nslcd',
+  '/run/samba',
+  '/run/avahi-daemon',
+  '/run/systemd',
+  '/run/dbus',
+  '/run/udev',
+  '/run/rpcbind*',
+  '/run/munge',
+  '/run/slurm*',
+  '/run/nvidia*',
+  '/run/ibacm*',
+  '/run/dsh',
+  '/run/.heim_org*',
+  '/run/user/*/bus',
+  '/run/user/*/systemd',
+  '/run/user/*/dsh',
   '/var/lib/sss',
   '/dev/log',
   '/.dsh',
@@ -45,9 +76,9 @@ const nodeSockets = [
 
 /** Returns whether the command may connect to a loopback port. */
 export function mayConnectToPort(policy: SocketPolicy, port: number): boolean {
-  return Object.values(sensitivePorts).some((range) => isInRange(port, range))
-    ? policy.ports.some(([first, last]) => first === port && last === port)
-    : mayListenOnPort(policy, port);
+  const isSensitive = Object.values(sensitivePorts).some((range) => isInRange(port, range));
+  if (isSensitive) return policy.ports.some(([first, last]) => first === port && last === port);
+  return mayListenOnPort(policy, port);
 }
 
 /** Returns whether the command's server may appear on a loopback port. */
@@ -65,12 +96,13 @@ export function isNamedPort({ ports }: LocalhostOption, port: number): boolean {
 export function mayConnectToPath(policy: SocketPolicy, path: string): boolean {
   if (isSensitiveSocket(policy, path)) return policy.paths.includes(path);
   if (policy.paths.some((each) => isWithin(path, each))) return true;
-  return hasDefaults(policy) && (databaseSocket.test(path) || isInProject(policy, path));
+  const isDatabase = databaseSockets.some((pattern) => pattern.test(path));
+  return hasDefaults(policy) && (isDatabase || isInProject(policy, path));
 }
 
 /** Returns whether a socket gives access to keys or runs code, so that it must be named exactly. */
 export function isSensitiveSocket(policy: SocketPolicy, path: string): boolean {
-  return path === policy.sshAgentPath || sensitiveSocket.test(path);
+  return path === policy.sshAgentPath || sensitiveSockets.some((pattern) => pattern.test(path));
 }
 
 /** Returns the patterns for what stays the node's (see `encodeSocketRules`). */

@@ -47,6 +47,7 @@ export function createPortClassifier(
     const isOpen = ({ request: owner }: PortOwner): boolean =>
       getJobId(owner) === getJobId(request) || isNamedPort(owner.localhost, port);
     if (jobs.length > 0) return !jobs.some(isOpen);
+
     // The agent does not know the jobs that other nodes have placed on this one. Their IDs may
     // equal local ones, but only a nested command can be part of such a job.
     const id = (await Promise.all(pids.map(readJobId))).find(Boolean);
@@ -56,7 +57,8 @@ export function createPortClassifier(
   return async (port) => {
     const listeners = await listListeners(port);
     for (const { uid, inode } of listeners) {
-      if (uid >= UID_MIN && uid !== process.getuid!() && !isNamedPort(request.localhost, port)) {
+      const isOtherUser = uid >= UID_MIN && uid !== process.getuid!();
+      if (isOtherUser && !isNamedPort(request.localhost, port)) {
         notify(
           `port ${port} on the local node belongs to another user, possibly to a job; pass --localhost=${port} if this job should use it, or else --localhost=node`,
         );

@@ -24,18 +24,21 @@ export function watchEnding(socket: Socket, onEof: () => void): SocketEnding {
   const write = socket['_write'].bind(socket);
   let writeError: string | undefined;
   let hasEof = false;
+
   socket['_write'] = (chunk, encoding, callback) =>
     write(chunk, encoding, (error) => {
       if (error) writeError ??= getErrorCode(error);
       if (error && hasEof) socket.destroy();
       callback();
     });
+
   socket.once('end', () => {
     // The kernel reports a reset only once, and a write may have got it.
     hasEof = writeError !== 'ECONNRESET' && isAtEof(socket);
     if (hasEof) onEof();
     if (!hasEof || writeError) socket.destroy();
   });
+
   return {
     hasWriteFailed: () => writeError !== undefined,
     isClean: () => hasEof && socket.writableFinished && !writeError,

@@ -49,6 +49,7 @@ interface State {
 
 /** Bounds the descriptors that one node can make the agent hold. */
 const SOCKETS_MAX = 4096;
+const TOO_MANY_SOCKETS = `cannot forward more than ${SOCKETS_MAX} sockets at once; run the command locally`;
 
 /** Starts forwarding, without waiting for the node. */
 export async function startSocketForwarding(
@@ -69,10 +70,11 @@ export async function startSocketForwarding(
     for (const id of state.requests.keys()) withdrawRequest(state, id);
     for (const connection of state.connections.values()) connection.reset();
   });
+
   return {
     obstacle: stream.obstacle,
     destroy: stream.destroy,
-    addCommand: (commandId, command) => void state.commands.set(commandId, command),
+    addCommand: (commandId, command) => state.commands.set(commandId, command),
     removeCommand: (commandId) => removeCommand(state, commandId),
     watchConnections(commandId) {
       const closings = listConnections(state, commandId).map(([, each]) => each.closed);
@@ -81,8 +83,10 @@ export async function startSocketForwarding(
     resetConnections(commandId) {
       for (const [, connection] of listConnections(state, commandId)) connection.reset();
     },
-    addBoundSocket: (socket) =>
-      state.commands.size > 0 ? state.unixListeners.add(socket) : closeSync(socket.descriptor),
+    addBoundSocket(socket) {
+      if (state.commands.size > 0) state.unixListeners.add(socket);
+      else closeSync(socket.descriptor);
+    },
   };
 }
 
@@ -104,8 +108,16 @@ function handleFrame(state: State, id: number, frame: Frame): void {
 async function handleRequest(state: State, id: number, request: SocketRequest): Promise<void> {
   const respond = (errno: number): void => state.stream.send(id, { type: 'socket-result', errno });
   const command = state.commands.get(request.commandId);
-  if (!command) return respond(constants.errno.EACCES);
-  if (isFull(state, command)) return respond(constants.errno.ENFILE);
+  if (!command) {
+    respond(constants.errno.EACCES);
+    return;
+  }
+  if (isFull(state)) {
+    command.notify(TOO_MANY_SOCKETS);
+    respond(constants.errno.ENFILE);
+    return;
+  }
+
   const context = addRequest(state, id, request.commandId, command);
   state.unansweredCount += 1;
   try {
@@ -128,15 +140,8 @@ async function handleRequest(state: State, id: number, request: SocketRequest): 
   state.unansweredCount -= 1;
 }
 
-function isFull(
-  { requests, connections, unansweredCount }: State,
-  command: SocketCommand,
-): boolean {
-  if (Math.max(requests.size, unansweredCount) + connections.size < SOCKETS_MAX) return false;
-  command.notify(
-    `cannot forward more than ${SOCKETS_MAX} sockets at once; run the command locally`,
-  );
-  return true;
+function isFull({ requests, connections, unansweredCount }: State): boolean {
+  return Math.max(requests.size, unansweredCount) + connections.size >= SOCKETS_MAX;
 }
 
 function addRequest(
@@ -152,7 +157,17 @@ function addRequest(
     policy: command.getPolicy(),
     signal: controller.signal,
     accept(socket) {
-      if (controller.signal.aborted || isFull(state, command)) return void socket.destroy();
+      if (controller.signal.aborted) {
+        socket.destroy();
+        return;
+      }
+      if (isFull(state)) {
+        command.notify(TOO_MANY_SOCKETS);
+        socket.destroy();
+        return;
+      }
+
+      // The agent's IDs are even, and the node's are odd.
       state.lastAcceptedId = (state.lastAcceptedId + 2) % 2 ** 32;
       state.stream.send(state.lastAcceptedId, { type: 'accept', listenerId: id });
       addConnection(state, state.lastAcceptedId, commandId, socket);
@@ -179,6 +194,7 @@ async function removeCommand(state: State, commandId: number): Promise<void> {
     withdrawRequest(state, id);
     state.stream.send(id, { type: 'reset' });
   }
+
   // The file server does not know to which command a background process belongs.
   state.unixListeners.release(state.commands.size > 0 ? commandId : undefined);
   const connections = listConnections(state, commandId);

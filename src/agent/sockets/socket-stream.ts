@@ -43,6 +43,7 @@ export async function openSocketStream(
   const child = await spawnWithPipes(['/bin/sh', '-c', 'exec "$@" <&3', 'sh', ...argv], {}, 'pipe');
   const socket = child.stdio[3] as Duplex;
   const getLastErrorLine = trackLastLine(child.stderr);
+
   const closed = new AbortController();
   const pendingPings = new Map<number, () => void>();
   let failure: string | undefined;

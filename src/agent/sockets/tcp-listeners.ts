@@ -22,6 +22,7 @@ interface SharedListener {
 type Listeners = Map<string, SharedListener>;
 
 const NODE_HINT = 'pass --localhost=node or set DSH_LOCALHOST=node';
+const LISTEN_BACKLOG = 4096;
 
 /**
  * Creates the handler of LISTEN for ports. It rejects with EADDRINUSE if listen(2) must fail, and
@@ -32,43 +33,52 @@ export function createTcpListeners(): (
   context: RequestContext,
 ) => Promise<void> {
   const listeners: Listeners = new Map();
-  return async (request, context) => {
-    const { port, flags } = request;
-    // A kernel has probably chosen an ephemeral port, and the local one would have chosen another.
-    const isFixed = !(flags & endpointFlags.ephemeral);
-    if (context.hasPrivatePorts && !isNamedPort(context.option, port)) {
-      if (isFixed && (await context.classifyPort!(port)) === 'shared') {
-        context.notify(
-          `port ${port} is also in use on the local node, so any earlier connection to it from this job went there; to prevent that, ${NODE_HINT}`,
-        );
-      }
-      throw createSystemError('EACCES');
-    }
-    if (!mayListenOnPort(context.policy, port)) {
-      if (isFixed) {
-        context.notify(
-          `port ${port} is not forwarded because you are root; pass --localhost=${port} to forward it`,
-        );
-      }
-      throw createSystemError('EACCES');
-    }
-    try {
-      await listenOnLoopback(listeners, request, context);
-    } catch (error) {
-      context.signal.throwIfAborted();
-      const code = getErrorCode(error);
-      if (code === 'EADDRINUSE' && isFixed) {
-        context.notify(
-          `port ${port} is in use on the local node; to use the remote node's own ports, ${NODE_HINT}`,
-        );
-        throw error;
-      }
+  return (request, context) => listenOnPort(listeners, request, context);
+}
+
+async function listenOnPort(
+  listeners: Listeners,
+  request: SocketRequest,
+  context: RequestContext,
+): Promise<void> {
+  const { port, flags } = request;
+  // A kernel has probably chosen an ephemeral port, and the local one would have chosen another.
+  const isFixed = !(flags & endpointFlags.ephemeral);
+
+  if (context.hasPrivatePorts && !isNamedPort(context.option, port)) {
+    if (isFixed && (await context.classifyPort!(port)) === 'shared') {
       context.notify(
-        `port ${port} is not forwarded because listening on it locally has failed with ${code}; use another port to reach the server from the local node`,
+        `port ${port} is also in use on the local node, so any earlier connection to it from this job went there; to prevent that, ${NODE_HINT}`,
       );
-      throw createSystemError('EBUSY');
     }
-  };
+    throw createSystemError('EACCES');
+  }
+
+  if (!mayListenOnPort(context.policy, port)) {
+    if (isFixed) {
+      context.notify(
+        `port ${port} is not forwarded because you are root; pass --localhost=${port} to forward it`,
+      );
+    }
+    throw createSystemError('EACCES');
+  }
+
+  try {
+    await listenOnLoopback(listeners, request, context);
+  } catch (error) {
+    context.signal.throwIfAborted();
+    const code = getErrorCode(error);
+    if (code === 'EADDRINUSE' && isFixed) {
+      context.notify(
+        `port ${port} is in use on the local node; to use the remote node's own ports, ${NODE_HINT}`,
+      );
+      throw error;
+    }
+    context.notify(
+      `port ${port} is not forwarded because listening on it locally has failed with ${code}; use another port to reach the server from the local node`,
+    );
+    throw createSystemError('EBUSY');
+  }
 }
 
 async function listenOnLoopback(
@@ -106,7 +116,9 @@ async function joinListener(
 
   let close: (() => void) | undefined;
   function leave(): void {
-    if (!users.delete(context) || users.size > 0) return;
+    if (!users.has(context)) return;
+    users.delete(context);
+    if (users.size > 0) return;
     listeners.delete(key);
     close?.();
   }
@@ -123,7 +135,7 @@ async function joinListener(
 function openListener(host: string, port: number, context: RequestContext): SharedListener {
   const users = new Set<RequestContext>();
   const server = createServer(socketOptions, (socket) => [...users].at(-1)!.accept(socket));
-  server.on('error', () => {}).listen({ host, port, backlog: 4096 });
+  server.on('error', () => {}).listen({ host, port, backlog: LISTEN_BACKLOG });
   const opened = once(server, 'listening').then(() => moveToClient(server, context.clientSocket));
   return { users, opened };
 }

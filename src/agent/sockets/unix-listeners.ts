@@ -47,12 +47,17 @@ export function createUnixListeners(): UnixListeners {
     },
     async listen({ path, inode }, context) {
       const { dev, ino } = await withMountLock(path, () => stat(path, { bigint: true }));
+      const fileId = `${dev}:${ino}`;
       // The socket was announced before this request, but on another connection.
-      for (let turn = 0; turn < EVENT_TURNS_MAX && !unused.has(`${dev}:${ino}`); turn += 1) {
+      for (let turn = 0; turn < EVENT_TURNS_MAX && !unused.has(fileId); turn += 1) {
         await setImmediate();
       }
-      const socket = unused.get(`${dev}:${ino}`);
-      if (socket && unused.delete(socket.fileId)) return listenOn(socket, context);
+
+      const socket = unused.get(fileId);
+      if (socket) {
+        unused.delete(fileId);
+        return listenOn(socket, context);
+      }
       if (BigInt.asUintN(32, ino) === BigInt(inode)) {
         context.notify(
           `cannot forward the socket ${path}, so it looks stale to other nodes; give it a short name in /tmp, or see the agent's log`,
@@ -71,7 +76,8 @@ export function createUnixListeners(): UnixListeners {
 async function listenOn({ descriptor }: BoundSocket, context: RequestContext): Promise<void> {
   const options = { ...socketOptions, pauseOnConnect: true };
   const server = createServer(options, (socket) => void acceptIfOwner(socket, context));
-  await once(server.on('error', () => {}).listen({ fd: descriptor }), 'listening');
+  server.on('error', () => {}).listen({ fd: descriptor });
+  await once(server, 'listening');
   if (context.signal.aborted) server.close();
   else context.signal.addEventListener('abort', () => server.close());
 }
