@@ -90,6 +90,12 @@ interface TrackedJob {
   reuse: Reuse | undefined;
 }
 
+/** The reservations that were made through one connection. */
+interface Reservations {
+  readonly trackedJobs: Set<TrackedJob>;
+  readonly spares: Set<TrackedJob>;
+}
+
 /** A build tool that has another command ready starts it within this time. */
 const SPARE_MS_MAX = 200;
 
@@ -103,74 +109,61 @@ export function createDaemonConnection(
   environment: NodeJS.ProcessEnv,
   socketPaths: readonly string[] = daemonSocketPaths(environment),
 ): DaemonConnection {
-  const trackedJobs = new Set<TrackedJob>();
-  const spares = new Set<TrackedJob>();
-  const reconnectingLink = createReconnectingLink(environment, socketPaths, (link) => {
-    spares.forEach(releaseSpare);
-    for (const tracked of trackedJobs) if (tracked.link === link) void registerAgain(tracked);
+  const reservations: Reservations = { trackedJobs: new Set(), spares: new Set() };
+  const reconnectingLink = createReconnectingLink(environment, socketPaths, (closedLink) => {
+    releaseSpares(reservations);
+    for (const tracked of reservations.trackedJobs) {
+      if (tracked.link === closedLink) void registerAgain(reservations, tracked, reconnectingLink);
+    }
   });
-
-  async function registerAgain(tracked: TrackedJob): Promise<void> {
-    const { details, placedAtMs } = tracked;
-    tracked.reuse = undefined;
-    const isFinished = (): boolean => !trackedJobs.has(tracked);
-    const response = await reconnectingLink.requestAfterRestart(
-      (link) => link.resume({ ...details, runMs: Date.now() - placedAtMs, pid: tracked.pid }),
-      isFinished,
-      Infinity,
-    );
-    if (!response.link || response.reply.op !== 'placed') return;
-    tracked.link = response.link;
-    tracked.jobId = response.reply.job;
-    // The command may have exited before the response arrived.
-    if (isFinished()) tracked.link.notify({ op: 'finished', job: tracked.jobId });
-    else if (tracked.disconnectedAtMs !== undefined) sendConnectionState(tracked);
-  }
-
-  function releaseSpare(spare: TrackedJob): void {
-    if (spares.delete(spare)) spare.link.notify({ op: 'finished', job: spare.jobId });
-  }
-
-  const trackReservation: DaemonConnection['trackReservation'] = (link, jobId, details, reuse) => {
-    const tracked: TrackedJob = { details, placedAtMs: Date.now(), link, jobId, reuse };
-    trackedJobs.add(tracked);
-    return createReservation(tracked, trackedJobs, () => {
-      spares.add(tracked);
-      setTimeout(releaseSpare, SPARE_MS_MAX, tracked);
-    });
-  };
 
   return {
     ...reconnectingLink,
-    trackReservation,
-    takeSpare(label, key, profile) {
-      const isSuitable = ({ key: other, untilMs, placement }: Reuse): boolean =>
-        other === key && performance.now() < untilMs && canReuseNode(placement, profile!);
-      const spare = [...spares].find((each) => isSuitable(each.reuse!));
-      if (!spare) {
-        spares.forEach(releaseSpare);
-        return undefined;
-      }
-      spares.delete(spare);
-      const { link, jobId, details, reuse } = spare;
-      link.notify({ op: 'reused', job: jobId, label });
-      const reservation = trackReservation(link, jobId, { ...details, label }, reuse);
-      return { ...reuse!.placement, nodesToWarm: undefined, reservation };
-    },
+    trackReservation: (link, jobId, details, reuse) =>
+      trackJob(reservations, { link, jobId, details, reuse }),
+    takeSpare: (label, key, profile) => takeSpare(reservations, label, key, profile),
   };
 }
 
-function createReservation(
+async function registerAgain(
+  { trackedJobs }: Reservations,
   tracked: TrackedJob,
-  trackedJobs: Set<TrackedJob>,
-  onSpare: () => void,
+  reconnectingLink: ReconnectingLink,
+): Promise<void> {
+  const { details, placedAtMs } = tracked;
+  tracked.reuse = undefined;
+  const isFinished = (): boolean => !trackedJobs.has(tracked);
+  const response = await reconnectingLink.requestAfterRestart(
+    (link) => link.resume({ ...details, runMs: Date.now() - placedAtMs, pid: tracked.pid }),
+    isFinished,
+    Infinity,
+  );
+  if (!response.link || response.reply.op !== 'placed') return;
+
+  tracked.link = response.link;
+  tracked.jobId = response.reply.job;
+  // The command may have exited before the response arrived.
+  if (isFinished()) tracked.link.notify({ op: 'finished', job: tracked.jobId });
+  else if (tracked.disconnectedAtMs !== undefined) sendConnectionState(tracked);
+}
+
+function trackJob(
+  reservations: Reservations,
+  placed: Omit<TrackedJob, 'placedAtMs'>,
 ): ReservationHandle {
+  const { trackedJobs } = reservations;
+  const tracked: TrackedJob = { ...placed, placedAtMs: Date.now() };
+  trackedJobs.add(tracked);
+
   let isStartReported = false;
   let hasExited = false;
   return {
     reportStarted(pid) {
       tracked.pid = pid;
-      if (pid === undefined) return tracked.link.notify({ op: 'started', job: tracked.jobId });
+      if (pid === undefined) {
+        tracked.link.notify({ op: 'started', job: tracked.jobId });
+        return;
+      }
       // Defer the report. If the command's exit arrives in the same event loop iteration,
       // `release` then reports both the start and the exit in one message.
       process.nextTick(() => {
@@ -178,26 +171,79 @@ function createReservation(
         if (isStartReported) tracked.link.notify({ op: 'started', job: tracked.jobId, pid });
       });
     },
-    markExited: () => void (hasExited = true),
+    markExited() {
+      hasExited = true;
+    },
     reportConnection(isConnected) {
       tracked.disconnectedAtMs = isConnected ? undefined : Date.now();
       sendConnectionState(tracked);
     },
     release(outcome) {
-      if (!trackedJobs.delete(tracked)) return;
-      const { link, jobId: job } = tracked;
-      if (outcome === 'unreachable') return link.notify({ op: outcome, job });
-      const text = typeof outcome === 'object' ? formatOutcome(outcome) : outcome;
-      const pid = isStartReported ? undefined : tracked.pid;
-      const keepsReservation = text === '0' && tracked.reuse ? true : undefined;
-      link.notify({ op: 'finished', job, outcome: text, pid, keepsReservation });
-      if (keepsReservation) onSpare();
+      if (!trackedJobs.has(tracked)) return;
+      trackedJobs.delete(tracked);
+      finishJob(reservations, tracked, outcome, isStartReported);
     },
   };
 }
 
+/** Reports a command's outcome, and keeps its reservation as a spare if that may be passed on. */
+function finishJob(
+  reservations: Reservations,
+  tracked: TrackedJob,
+  outcome: JobOutcome | undefined,
+  isStartReported: boolean,
+): void {
+  const { link, jobId: job } = tracked;
+  if (outcome === 'unreachable') {
+    link.notify({ op: outcome, job });
+    return;
+  }
+
+  const text = typeof outcome === 'object' ? formatOutcome(outcome) : outcome;
+  const pid = isStartReported ? undefined : tracked.pid;
+  const keepsReservation = text === '0' && tracked.reuse ? true : undefined;
+  link.notify({ op: 'finished', job, outcome: text, pid, keepsReservation });
+  if (keepsReservation) {
+    reservations.spares.add(tracked);
+    setTimeout(() => releaseSpare(reservations, tracked), SPARE_MS_MAX);
+  }
+}
+
+function takeSpare(
+  reservations: Reservations,
+  label: JobLabel,
+  key: string | undefined,
+  profile: BuildProfile | undefined,
+): ReservedPlacement | undefined {
+  const isSuitable = ({ key: other, untilMs, placement }: Reuse): boolean =>
+    other === key && performance.now() < untilMs && canReuseNode(placement, profile!);
+  const spare = [...reservations.spares].find((each) => isSuitable(each.reuse!));
+  if (!spare) {
+    releaseSpares(reservations);
+    return undefined;
+  }
+
+  reservations.spares.delete(spare);
+  const { link, jobId, reuse } = spare;
+  link.notify({ op: 'reused', job: jobId, label });
+  const details = { ...spare.details, label };
+  const reservation = trackJob(reservations, { link, jobId, details, reuse });
+  return { ...reuse!.placement, nodesToWarm: undefined, reservation };
+}
+
+function releaseSpares(reservations: Reservations): void {
+  for (const spare of reservations.spares) releaseSpare(reservations, spare);
+}
+
+function releaseSpare({ spares }: Reservations, spare: TrackedJob): void {
+  if (!spares.has(spare)) return;
+  spares.delete(spare);
+  spare.link.notify({ op: 'finished', job: spare.jobId });
+}
+
 function sendConnectionState({ link, jobId, disconnectedAtMs }: TrackedJob): void {
-  const disconnectedMs = disconnectedAtMs && Math.max(0, Date.now() - disconnectedAtMs);
+  const disconnectedMs =
+    disconnectedAtMs === undefined ? undefined : Math.max(0, Date.now() - disconnectedAtMs);
   link.notify({ op: 'connection', job: jobId, disconnectedMs });
 }
 

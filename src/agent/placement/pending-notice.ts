@@ -54,19 +54,13 @@ export function createPendingNotifier(
   // Under make, omit even that notice, because hundreds of compilers may be waiting for a CPU.
   let isEnabled = isDetailed || !isUnderMake;
   let pendingSinceMs: number | undefined;
-  let noticeTimer: NodeJS.Timeout | undefined;
-  let reason = '';
-  let reportedReason: string | undefined;
+  const reasons = createReasonThrottle((reason) => {
+    if (!isFinished()) notify(`waiting for ${reason}`);
+  });
 
   function notify(message: string): void {
     if (isEnabled) showNotice(message);
     isEnabled = isDetailed;
-  }
-
-  function reportReason(): void {
-    noticeTimer = undefined;
-    if (!isFinished() && reason !== reportedReason) notify(`waiting for ${reason}`);
-    reportedReason = reason;
   }
 
   function waitedMs(): number {
@@ -76,25 +70,51 @@ export function createPendingNotifier(
   return {
     waitedMs,
     isCanceled: isFinished,
-    onPending(reservation, newReason) {
+    onPending(reservation, reason) {
       pendingSinceMs ??= performance.now();
-      reason = newReason;
       if (isFinished()) reservation.release();
       else onQueued(reservation);
-      noticeTimer ??= setTimeout(
-        reportReason,
-        reportedReason === undefined ? NOTICE_DELAY_MS : UPDATE_INTERVAL_MS,
-      );
+      reasons.update(reason);
     },
     onPlaced({ node, gpus }) {
-      clearTimeout(noticeTimer);
       // Reset the notices, because the command may become pending again. That happens if another
       // job locks the chosen resources before the command starts.
-      noticeTimer = undefined;
-      reportedReason = undefined;
+      reasons.reset();
       if (isDetailed && waitedMs() >= NOTICE_DELAY_MS) {
         notify(`${node}${gpus ? formatGpuSuffix(gpus) : ''}, after ${formatDuration(waitedMs())}`);
       }
+    },
+  };
+}
+
+/** Reports the latest pending reason after a delay, unless it is the one that was reported last. */
+interface ReasonThrottle {
+  update(reason: string): void;
+  /** Cancels the next report, and treats the next reason as the first. */
+  reset(): void;
+}
+
+function createReasonThrottle(report: (reason: string) => void): ReasonThrottle {
+  let timer: NodeJS.Timeout | undefined;
+  let latestReason = '';
+  let reportedReason: string | undefined;
+
+  function reportIfChanged(): void {
+    timer = undefined;
+    if (latestReason !== reportedReason) report(latestReason);
+    reportedReason = latestReason;
+  }
+
+  return {
+    update(reason) {
+      latestReason = reason;
+      const delayMs = reportedReason === undefined ? NOTICE_DELAY_MS : UPDATE_INTERVAL_MS;
+      timer ??= setTimeout(reportIfChanged, delayMs);
+    },
+    reset() {
+      clearTimeout(timer);
+      timer = undefined;
+      reportedReason = undefined;
     },
   };
 }

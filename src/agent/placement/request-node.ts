@@ -1,20 +1,15 @@
 /** Requests a node for a command from dshd. `without-daemon.ts` covers what dshd cannot place. */
-import { availableParallelism, loadavg } from 'node:os';
 import { formatResourceLock } from '../../core/state/resource-locks.ts';
-import { needsWarmUp } from '../../core/placement/build-commands.ts';
-import { orUndefined } from '../../core/result.ts';
 import type { BuildProfile } from '../../core/wire/build-profile.ts';
-import { LABEL_COMMAND_MAX, type QueueOptions } from '../../core/wire/constraints.ts';
+import type { QueueOptions } from '../../core/wire/constraints.ts';
 import type { Placement as PlacedReply } from '../../core/wire/control.ts';
-import type { NodeStatus } from '../../core/wire/node-status.ts';
 import type { JobLabel } from '../../core/wire/control-request.ts';
-import { peekArguments } from '../../core/wire/command.ts';
-import { createClusterMaintenance } from '../../clients/daemon/cluster-maintenance.ts';
+import {
+  type ClusterMaintenance,
+  createClusterMaintenance,
+} from '../../clients/daemon/cluster-maintenance.ts';
 import type { DaemonLink, PlaceReply } from '../../clients/daemon/control-client.ts';
-import { getMountNeed } from '../../clients/daemon/mount-need.ts';
-import { identifyProcess } from '../../os/processes/process-tree.ts';
-import { readUser } from '../../os/user.ts';
-import { getWatchablePid } from '../filesystem/session/fence.ts';
+import { getMountNeed, type MountNeed } from '../../clients/daemon/mount-need.ts';
 import {
   createDaemonConnection,
   type DaemonConnection,
@@ -23,11 +18,13 @@ import {
 } from './daemon-connection.ts';
 import type { NodeLoad } from '../../core/placement/build-load.ts';
 import type { JobRequest } from '../request.ts';
+import { measureLocalLoad, selectBuildNodes, withoutParentHold } from './build-nodes.ts';
+import { createJobLabel } from './job-label.ts';
 import type { PendingNotifier } from './pending-notice.ts';
 import { type ChosenNode, isRemote, type PlacementResult } from '../../core/command/placement.ts';
 import type { WarmNodes } from './warm-nodes.ts';
 import { isQuery, placeOnNamedHost, placeWithoutDaemon } from './without-daemon.ts';
-import { toAllocation } from '../../core/wire/allocation.ts';
+import { type Allocation, toAllocation } from '../../core/wire/allocation.ts';
 
 /** The agent's interface to the daemon's placement service. */
 export interface Placer {
@@ -61,6 +58,23 @@ export interface Placer {
   close(): void;
 }
 
+interface Services {
+  readonly daemon: DaemonConnection;
+  readonly maintenance: ClusterMaintenance;
+  readonly warmNodes: WarmNodes;
+}
+
+/** The arguments of `Placer.requestNode`, and what the daemon is told about the command. */
+interface NodeRequest {
+  readonly request: JobRequest;
+  readonly excluded: ReadonlySet<string>;
+  readonly isLocalOnly: boolean;
+  readonly pendingNotifier: PendingNotifier | undefined;
+  readonly profile: BuildProfile | undefined;
+  readonly needs: Allocation & MountNeed;
+  readonly label: JobLabel;
+}
+
 /**
  * Creates a placer, which connects to daemons on demand.
  *
@@ -89,43 +103,13 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
 
   return {
     async requestNode(request, excluded, isLocalOnly, pendingNotifier, profile) {
-      const allocation = toAllocation(request);
-      const needs = { ...allocation, ...getMountNeed(request) };
+      const needs = { ...toAllocation(request), ...getMountNeed(request) };
       const daemon = getDaemonConnection(request);
-      const label = createLabel(request);
-      const key = profile && getReuseKey(request, [needs, [...excluded], isLocalOnly], profile);
-      const spare = daemon.takeSpare(label, key, profile);
-      if (spare) return spare;
-      const sendPlaceRequest = async (link: DaemonLink) => {
-        await maintenance.prepare(link, request);
-        if (isQuery(request)) return skipPlacement(request);
-        const only = isLocalOnly ? await keepLocal(link, request, excluded) : request.only;
-        const constraints = { only, exclude: [...excluded], ...needs };
-        const context = { label, warmNodes: warmNodes.list(), profile };
-        if (!pendingNotifier) return link.place(constraints, context);
-        const wait = toQueueOptions(request, pendingNotifier.waitedMs());
-        return link.place({ ...constraints, wait }, context, ({ job, reason }) => {
-          const release = () => link.notify({ op: 'finished', job });
-          pendingNotifier.onPending({ ...noReservation, release }, reason);
-        });
-      };
-      let response = await daemon.request(sendPlaceRequest);
-      // A queued request survives a restart of the daemon.
-      if (!response.link && pendingNotifier && pendingNotifier.waitedMs() > 0) {
-        response = await daemon.requestAfterRestart(sendPlaceRequest, pendingNotifier.isCanceled);
-        if (!response.link) return { kind: 'refused', reason: response.reason };
-      }
-      if (!response.link) return placeWithoutDaemon(request, excluded, response.reason);
-      const { link, reply } = response;
-      if (reply.op === 'refused') return handleRefusal(request, excluded, link, reply);
-      const { job, node, lock, gpus, reusableMs = 0 } = reply;
-      const details = { node, ...allocation, ...(lock && { lockId: lock.id }), gpus, label };
-      const placement = toPlacement(request, reply);
-      const untilMs = performance.now() + reusableMs;
-      const reuse = key && reusableMs && isRemote(placement) && { key, placement, untilMs };
-      const reservation = daemon.trackReservation(link, job, details, reuse || undefined);
-      const explanation = request.verbosity < 2 ? [] : await explain(link, job);
-      return { ...placement, reservation, explanation };
+      const label = createJobLabel(request);
+      return await placeCommand(
+        { daemon, maintenance, warmNodes },
+        { request, excluded, isLocalOnly, pendingNotifier, profile, needs, label },
+      );
     },
     async listNodes(request, excluded = [], profile) {
       const response = await getDaemonConnection(request).request(async (link) => {
@@ -148,14 +132,75 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
   };
 }
 
+async function placeCommand(
+  services: Services,
+  nodeRequest: NodeRequest,
+): Promise<ReservedPlacement> {
+  const { daemon } = services;
+  const { request, excluded, pendingNotifier, profile, label } = nodeRequest;
+  const reuseKey = getReuseKey(nodeRequest);
+  const spare = daemon.takeSpare(label, reuseKey, profile);
+  if (spare) return spare;
+
+  const send = (link: DaemonLink) => sendPlaceRequest(services, link, nodeRequest);
+  let response = await daemon.request(send);
+  // A queued request survives a restart of the daemon.
+  if (!response.link && pendingNotifier && pendingNotifier.waitedMs() > 0) {
+    response = await daemon.requestAfterRestart(send, pendingNotifier.isCanceled);
+    if (!response.link) return { kind: 'refused', reason: response.reason };
+  }
+  if (!response.link) return placeWithoutDaemon(request, excluded, response.reason);
+  const { link, reply } = response;
+  if (reply.op === 'refused') return handleRefusal(request, excluded, link, reply);
+
+  const { job, node, lock, gpus, reusableMs } = reply;
+  const details = { node, ...toAllocation(request), ...(lock && { lockId: lock.id }), gpus, label };
+  const placement = toPlacement(request, reply);
+  const reuse =
+    reuseKey && reusableMs && isRemote(placement)
+      ? { key: reuseKey, placement, untilMs: performance.now() + reusableMs }
+      : undefined;
+  const reservation = daemon.trackReservation(link, job, details, reuse);
+  const explanation = request.verbosity < 2 ? [] : await explain(link, job);
+  return { ...placement, reservation, explanation };
+}
+
 /**
  * Returns what recipe commands must have in common to share a reservation. Returns undefined for one
  * that needs its own placement: to queue, to get the best node, or to have the choice explained.
  */
-function getReuseKey(request: JobRequest, needs: unknown, profile: BuildProfile) {
-  if (request.wait || request.stragglerMs || request.verbosity >= 2) return undefined;
+function getReuseKey(nodeRequest: NodeRequest): string | undefined {
+  const { request, needs, excluded, isLocalOnly, profile } = nodeRequest;
+  if (!profile || request.wait || request.stragglerMs || request.verbosity >= 2) return undefined;
   // The daemon lists a command that takes over a reservation only if it has listed the previous one.
-  return JSON.stringify([needs, request.only, request.isWarmUp, profile.stragglerNode]);
+  return JSON.stringify([
+    needs,
+    [...excluded],
+    isLocalOnly,
+    request.only,
+    request.isWarmUp,
+    profile.stragglerNode,
+  ]);
+}
+
+async function sendPlaceRequest(
+  { maintenance, warmNodes }: Services,
+  link: DaemonLink,
+  { request, excluded, isLocalOnly, pendingNotifier, profile, needs, label }: NodeRequest,
+): Promise<PlaceReply> {
+  await maintenance.prepare(link, request);
+  if (isQuery(request)) return skipPlacement(request);
+
+  const only = isLocalOnly ? await keepLocal(link, request, excluded) : request.only;
+  const constraints = { only, exclude: [...excluded], ...needs };
+  const context = { label, warmNodes: warmNodes.list(), profile };
+  if (!pendingNotifier) return link.place(constraints, context);
+
+  const wait = toQueueOptions(request, pendingNotifier.waitedMs());
+  return link.place({ ...constraints, wait }, context, ({ job, reason }) => {
+    const release = () => link.notify({ op: 'finished', job });
+    pendingNotifier.onPending({ ...noReservation, release }, reason);
+  });
 }
 
 /** Returns the nodes for a command that should stay local. `-H` and exclusions take precedence. */
@@ -180,57 +225,17 @@ function toQueueOptions({ wait, parent, jobAgeMs }: JobRequest, waitedMs: number
   };
 }
 
-/**
- * A build inside a queued job may use that job's CPUs, which count as load even while they are idle.
- * Its throttle would otherwise never find an idle CPU for a command that the running ones wait for.
- */
-function withoutParentHold(
-  nodes: readonly NodeStatus[],
-  { parent }: JobRequest,
-): readonly NodeStatus[] {
-  return nodes.map((node) =>
-    parent && node.self ? { ...node, load: node.usedCpus ?? node.load } : node,
-  );
-}
-
-function measureLocalLoad(): NodeLoad {
-  return { cpus: availableParallelism(), load: loadavg()[0]! };
-}
-
-/**
- * Returns the job's label: the user name, command line and IDs that dshd shows to other users.
- * DSH_SHOW selects how much of the command the label reveals: the value `command` reveals all
- * arguments, and `program` reveals only the program name. dsh's own commands use `internal`.
- */
-function createLabel(request: JobRequest): JobLabel {
-  const { command, environment, detached, isWarmUp } = request;
-  const client = orUndefined(() => identifyProcess(getWatchablePid(request)));
-  const visibility = environment['DSH_SHOW'] || 'command';
-  // An unknown value hides the whole command, so that a typo reveals nothing.
-  const argsMax = visibility === 'command' ? Infinity : visibility === 'program' ? 1 : 0;
-  const args = peekArguments(command, LABEL_COMMAND_MAX).slice(0, argsMax);
-  const text = args.map((arg) => Buffer.from(arg).toString()).join(' ');
-  return {
-    user: (userName ??= readUser().name),
-    command: text.slice(0, LABEL_COMMAND_MAX),
-    ...((isWarmUp || visibility === 'internal') && { isInternal: true }),
-    ...(client && { clientPid: client.pid, clientStartTicks: Number(client.startTicks) }),
-    ...(detached !== undefined && { detached }),
-  };
-}
-
-let userName: string | undefined;
-
 async function handleRefusal(
   request: JobRequest,
   excluded: ReadonlySet<string>,
   link: DaemonLink,
   reply: Extract<PlaceReply, { op: 'refused' }>,
 ): Promise<PlacementResult> {
-  const nodes = request.only.length > 0 && (await link.nodes().catch(() => undefined));
-  return nodes
-    ? placeOnNamedHost(request, excluded, nodes, reply.reason)
-    : { kind: 'refused', ...reply };
+  if (request.only.length > 0) {
+    const nodes = await link.nodes().catch(() => undefined);
+    if (nodes) return placeOnNamedHost(request, excluded, nodes, reply.reason);
+  }
+  return { kind: 'refused', ...reply };
 }
 
 function toPlacement(request: JobRequest, reply: PlacedReply): ChosenNode {
@@ -243,27 +248,6 @@ function toPlacement(request: JobRequest, reply: PlacedReply): ChosenNode {
   };
   if (isLocal && !gpus) return { kind: 'client', ...chosen };
   return { kind: 'runner', destination, rttMs, gpus, nice, isLocal, ...chosen };
-}
-
-/** Returns the nodes whose CPUs the build throttle counts. */
-export function selectBuildNodes(
-  nodes: readonly NodeStatus[],
-  excluded: readonly string[],
-  profile: BuildProfile | undefined,
-): NodeLoad[] {
-  // If the local node is draining, commands go to cold nodes too.
-  const skipsColdNodes = profile && nodes.some(({ self, state }) => self && state === 'ok');
-  const isUsable = ({ name, state }: NodeStatus) => state === 'ok' && !excluded.includes(name);
-  return nodes
-    .filter((node) =>
-      node.self ? node.state !== 'submit-only' || !nodes.some(isUsable) : isUsable(node),
-    )
-    .map(({ name, self, cpus, load, rttMs = 0 }) => ({
-      cpus,
-      load,
-      self,
-      isCold: !self && !!skipsColdNodes && needsWarmUp({ name, rttMs }, profile),
-    }));
 }
 
 /** Returns the explanation for `-vv`. If the daemon has none, the command runs without it. */

@@ -63,7 +63,10 @@ export function createUnusableNodes(): UnusableNodes {
     getNodesToSkip(request) {
       if (failures.size === 0 || request.only.length > 0 || request.skipsMount) return undefined;
       const oldestMs = performance.now() - RETRY_AFTER_MS;
-      for (const [node, { atMs }] of failures) if (atMs < oldestMs) failures.delete(node);
+      for (const [node, { atMs }] of failures) {
+        if (atMs < oldestMs) failures.delete(node);
+      }
+
       const nodes = [...failures.keys()].filter(
         (node) => !failures.get(node)!.isDegraded || !isDegradedAccepted(request),
       );

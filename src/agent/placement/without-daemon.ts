@@ -19,6 +19,7 @@ export function placeWithoutDaemon(
 ): PlacementResult {
   if (request.only.length > 0) return placeOnNamedHost(request, excluded, [], reason);
   if (request.requireCluster || needsQueue(request)) return { kind: 'refused', reason };
+
   const notice = `${reason}; running locally (run dshctl doctor to find out why)`;
   const reminder = `${reason}; running locally (create a cluster with dshctl up HOST...)`;
   // Someone who has no cluster knows that commands run locally.
@@ -45,12 +46,14 @@ export function placeOnNamedHost(
     const feature = needsQueue(request) ? 'to queue for it' : 'to compare it with nodes';
     return { kind: 'refused', reason: `${reason} (${feature}, run dshctl up ${outsiders[0]})` };
   }
+
   const isDirect = (each: string) =>
     isQuery(request) || downStates.has(members.get(each)?.state ?? 'unknown');
   const name = only.find((each) => !excluded.has(each) && isDirect(each));
   if (name === undefined || (wait && members.has(name)) || isWarmUp) {
     return { kind: 'refused', reason };
   }
+
   const member = members.get(name);
   if (!member && name === hostname()) return { kind: 'client', ...choose(request, name) };
   return {

@@ -1,6 +1,6 @@
 /** Tests which nodes the build throttle counts. */
 import { expect, test } from 'vitest';
-import { selectBuildNodes } from '../../../../src/agent/placement/request-node.ts';
+import { selectBuildNodes } from '../../../../src/agent/placement/build-nodes.ts';
 import { fakeNodeStatus } from '../../../fixtures/fake-reports.ts';
 
 const LOCAL_CPUS = 2;

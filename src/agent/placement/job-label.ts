@@ -1,0 +1,43 @@
+/** Describes a command for the daemon's list of jobs. */
+import { orUndefined } from '../../core/result.ts';
+import { peekArguments } from '../../core/wire/command.ts';
+import { LABEL_COMMAND_MAX } from '../../core/wire/constraints.ts';
+import type { JobLabel } from '../../core/wire/control-request.ts';
+import { identifyProcess } from '../../os/processes/process-tree.ts';
+import { readUser } from '../../os/user.ts';
+import { getWatchablePid } from '../filesystem/session/fence.ts';
+import type { JobRequest } from '../request.ts';
+
+let userName: string | undefined;
+
+/**
+ * Returns the job's label: the user name, command line and IDs that dshd shows to other users.
+ * DSH_SHOW selects how much of the command the label reveals: the value `command` reveals all
+ * arguments, and `program` reveals only the program name. dsh's own commands use `internal`.
+ */
+export function createJobLabel(request: JobRequest): JobLabel {
+  const { command, environment, detached, isWarmUp } = request;
+  const client = orUndefined(() => identifyProcess(getWatchablePid(request)));
+  const visibility = environment['DSH_SHOW'] || 'command';
+  const args = peekArguments(command, LABEL_COMMAND_MAX).slice(
+    0,
+    countVisibleArguments(visibility),
+  );
+  const text = args.map((arg) => Buffer.from(arg).toString()).join(' ');
+  userName ??= readUser().name;
+
+  return {
+    user: userName,
+    command: text.slice(0, LABEL_COMMAND_MAX),
+    ...((isWarmUp || visibility === 'internal') && { isInternal: true }),
+    ...(client && { clientPid: client.pid, clientStartTicks: Number(client.startTicks) }),
+    ...(detached !== undefined && { detached }),
+  };
+}
+
+function countVisibleArguments(visibility: string): number {
+  if (visibility === 'command') return Infinity;
+  if (visibility === 'program') return 1;
+  // An unknown value hides the whole command, so that a typo reveals nothing.
+  return 0;
+}
