@@ -51,6 +51,14 @@ interface SlotRequest {
   grant(): void;
 }
 
+interface State {
+  readonly queue: SlotRequest[];
+  readonly running: Set<SlotRequest>;
+  slotCount: number;
+  lastCountedAtMs: number;
+  isPolling: boolean;
+}
+
 /** A node's load is averaged over about this long, so polling faster would gain nothing. */
 const POLL_INTERVAL_MS = 1000;
 /**
@@ -65,81 +73,92 @@ const OVERLOADED_POLLS = 15;
 
 /** Creates a throttle. It has no slots until it has counted the cluster's CPUs. */
 export function createBuildThrottle(): BuildThrottle {
-  const queue: SlotRequest[] = [];
-  const running = new Set<SlotRequest>();
-  let slotCount = 0;
-  let lastCountedAtMs = -Infinity;
-  let isPolling = false;
+  const state: State = {
+    queue: [],
+    running: new Set(),
+    slotCount: 0,
+    lastCountedAtMs: -Infinity,
+    isPolling: false,
+  };
+  return {
+    acquire: (listNodes, stragglerMs = 0) => acquireSlot(state, listNodes, stragglerMs),
+    recount() {
+      const [next] = state.queue;
+      if (next) void countAndAdmit(state, next.listNodes);
+    },
+    getActivity: () => describeActivity(state.running, state.queue.length),
+  };
+}
 
-  function admit(limit: number): void {
-    while (queue.length > 0 && running.size < limit) {
-      const request = queue.shift()!;
-      running.add(request);
-      request.grant();
-    }
-  }
-
-  async function countAndAdmit(listNodes: ListNodes, pass = 0): Promise<void> {
-    const nodes = await listNodes();
-    lastCountedAtMs = performance.now();
-    slotCount = countSlots(nodes);
-    const usesIdleCpus =
-      pass > 0 && (pass % OVERLOADED_POLLS === 0 || !nodes.some(isOverloadedLocalNode));
-    admit(usesIdleCpus ? Math.max(slotCount, running.size + countIdleCpus(nodes)) : slotCount);
-  }
-
-  async function poll(listNodes: ListNodes): Promise<void> {
-    isPolling = true;
-    // The first pass does not admit extra commands for idle CPUs, because the loads do not yet
-    // include the commands that have just started.
-    for (let pass = 0; pass === 0 || queue.length > 0; pass += 1) {
-      await countAndAdmit(queue[0]?.listNodes ?? listNodes, pass);
-      await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS).unref());
-    }
-    isPolling = false;
-  }
-
-  function enqueue(request: SlotRequest): void {
-    const previous = queue.findLastIndex(({ stragglerMs }) => stragglerMs >= request.stragglerMs);
-    queue.splice(previous + 1, 0, request);
-    admit(slotCount);
-    const needsPoll = queue.length > 0 || performance.now() - lastCountedAtMs > RECOUNT_INTERVAL_MS;
-    if (needsPoll && !isPolling) void poll(request.listNodes);
-  }
-
-  function recount(): void {
-    if (queue[0]) void countAndAdmit(queue[0].listNodes);
-  }
+function acquireSlot(state: State, listNodes: ListNodes, stragglerMs: number): RecipeSlot {
+  const { queue, running } = state;
+  let request: SlotRequest;
+  let isReleased = false;
+  const waitForSlot = (list: ListNodes): Promise<void> =>
+    new Promise((grant) => {
+      request = { listNodes: list, stragglerMs, grant };
+      enqueue(state, request);
+    });
 
   return {
-    recount,
-    getActivity: () => describeActivity(running, queue.length),
-    acquire(listNodes, stragglerMs = 0) {
-      let request: SlotRequest;
-      let isReleased = false;
-      const waitForSlot = (list: ListNodes): Promise<void> =>
-        new Promise((grant) => {
-          request = { listNodes: list, stragglerMs, grant };
-          enqueue(request);
-        });
-      return {
-        granted: waitForSlot(listNodes),
-        recordNode: (node) => void (request.node = node),
-        async requeue(listRemainingNodes) {
-          slotCount = countSlots(await listRemainingNodes());
-          if (isReleased) return;
-          running.delete(request);
-          await waitForSlot(listRemainingNodes);
-        },
-        release() {
-          isReleased = true;
-          if (queue.includes(request)) queue.splice(queue.indexOf(request), 1);
-          else running.delete(request);
-          admit(slotCount);
-        },
-      };
+    granted: waitForSlot(listNodes),
+    recordNode(node) {
+      request.node = node;
+    },
+    async requeue(listRemainingNodes) {
+      state.slotCount = countSlots(await listRemainingNodes());
+      if (isReleased) return;
+      running.delete(request);
+      await waitForSlot(listRemainingNodes);
+    },
+    release() {
+      isReleased = true;
+      if (queue.includes(request)) queue.splice(queue.indexOf(request), 1);
+      else running.delete(request);
+      admit(state, state.slotCount);
     },
   };
+}
+
+function enqueue(state: State, request: SlotRequest): void {
+  const { queue } = state;
+  const previous = queue.findLastIndex(({ stragglerMs }) => stragglerMs >= request.stragglerMs);
+  queue.splice(previous + 1, 0, request);
+  admit(state, state.slotCount);
+
+  const isCountStale = performance.now() - state.lastCountedAtMs > RECOUNT_INTERVAL_MS;
+  const needsPoll = queue.length > 0 || isCountStale;
+  if (needsPoll && !state.isPolling) void poll(state, request.listNodes);
+}
+
+function admit({ queue, running }: State, limit: number): void {
+  while (queue.length > 0 && running.size < limit) {
+    const request = queue.shift()!;
+    running.add(request);
+    request.grant();
+  }
+}
+
+async function poll(state: State, listNodes: ListNodes): Promise<void> {
+  state.isPolling = true;
+  for (let pass = 0; pass === 0 || state.queue.length > 0; pass += 1) {
+    await countAndAdmit(state, state.queue[0]?.listNodes ?? listNodes, pass);
+    await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS).unref());
+  }
+  state.isPolling = false;
+}
+
+async function countAndAdmit(state: State, listNodes: ListNodes, pass = 0): Promise<void> {
+  const nodes = await listNodes();
+  state.lastCountedAtMs = performance.now();
+  state.slotCount = countSlots(nodes);
+
+  // The first pass does not admit extra commands for idle CPUs, because the loads do not yet
+  // include the commands that have just started.
+  const usesIdleCpus =
+    pass > 0 && (pass % OVERLOADED_POLLS === 0 || !nodes.some(isOverloadedLocalNode));
+  const idleCpus = usesIdleCpus ? countIdleCpus(nodes) : 0;
+  admit(state, Math.max(state.slotCount, state.running.size + idleCpus));
 }
 
 function describeActivity(running: ReadonlySet<SlotRequest>, queuedCount: number): BuildActivity {
@@ -162,7 +181,8 @@ function countSlots(nodes: readonly NodeLoad[]): number {
   const cpuSlots = usable.reduce((sum, { cpus }) => sum + Math.ceil(cpus), 0);
   // On a fraction of a CPU, commands take longer, so fewer are in transit.
   const nodeCount = usable.reduce((sum, { cpus }) => sum + Math.min(1, cpus), 0);
-  const extraSlots = EXTRA_SLOTS_PER_NODE * (nodeCount - (usable.length < nodes.length ? 1 : 0));
+  const hasColdNode = usable.length < nodes.length;
+  const extraSlots = EXTRA_SLOTS_PER_NODE * (hasColdNode ? nodeCount - 1 : nodeCount);
   return Math.max(1, cpuSlots + Math.max(0, Math.round(extraSlots)));
 }
 
@@ -171,9 +191,8 @@ function isOverloadedLocalNode({ self, cpus, load }: NodeLoad): boolean {
 }
 
 function countIdleCpus(nodes: readonly NodeLoad[]): number {
-  return nodes.reduce(
-    (sum, { cpus, load, isCold }) =>
-      sum + (isCold ? 0 : Math.max(0, Math.round(Math.ceil(cpus) - load))),
-    0,
-  );
+  return nodes
+    .filter(({ isCold }) => !isCold)
+    .map(({ cpus, load }) => Math.max(0, Math.round(Math.ceil(cpus) - load)))
+    .reduce((sum, idleCpus) => sum + idleCpus, 0);
 }

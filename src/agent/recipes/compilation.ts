@@ -18,6 +18,10 @@ const LISTINGS_MAX = 256;
 /** The agent must not change the directory itself, because a dead mount would block it. */
 const LISTING_SCRIPT = 'ulimit -v 4000000; cd "$0" && exec "$@"';
 
+const macroOptionPattern = /^-[DU]/;
+const systemCompilerPattern = /^\/usr\/(?:bin|lib)\//;
+const includePathVariablePattern = /^(?:C|\w+_INCLUDE_)PATH=/;
+
 const listings = new Map<string, Promise<string[]>>();
 
 /**
@@ -25,9 +29,13 @@ const listings = new Map<string, Promise<string[]>>();
  * same directory, compiler and include path get the same array, so the preprocessor runs only once
  * for all of them, on however many nodes. Never rejects.
  */
-export function predictInputs(request: JobRequest, dryCompilation: readonly string[]) {
+export function predictInputs(
+  request: JobRequest,
+  dryCompilation: readonly string[],
+): Promise<string[]> {
   const options = dryCompilation.slice(0, dryCompilation.indexOf('-c'));
-  const key = [request.directory, ...options.filter((each) => !/^-[DU]/.test(each))].join('\0');
+  const keyOptions = options.filter((each) => !macroOptionPattern.test(each));
+  const key = [request.directory, ...keyOptions].join('\0');
   if (listings.size > LISTINGS_MAX) listings.clear();
   if (!listings.has(key)) listings.set(key, listInputs(request, dryCompilation));
   return listings.get(key)!;
@@ -43,27 +51,25 @@ async function listInputs(request: JobRequest, argv: readonly string[]): Promise
   const deadline = sleep(LISTING_TIMEOUT_SECONDS * 1000, undefined, { ref: false });
   const compiler = await Promise.race([findRealCompiler(argv[0]!, request), deadline]);
   // A recipe may run locally anyway. Otherwise, the compiler must be one that no node can replace.
-  if (!compiler || !(isRecipe || /^\/usr\/(?:bin|lib)\//.test(compiler))) return [];
+  if (!compiler || !(isRecipe || systemCompilerPattern.test(compiler))) return [];
+
   const variables = readCommandText(command).environment.filter((each) =>
-    /^(?:C|\w+_INCLUDE_)PATH=/.test(each),
+    includePathVariablePattern.test(each),
   );
   const limits = ['timeout', '-sKILL', `${LISTING_TIMEOUT_SECONDS}`, 'env', ...variables];
+  const listing = toDependencyListing(argv.with(0, compiler));
   const rule = await readProgramOutput(
-    [
-      ...limits,
-      'sh',
-      '-c',
-      LISTING_SCRIPT,
-      directory,
-      ...toDependencyListing(argv.with(0, compiler)),
-    ],
+    [...limits, 'sh', '-c', LISTING_SCRIPT, directory, ...listing],
     { env: { PATH: '/usr/bin:/bin', TMPDIR: '/dev/null' } },
   );
   return parseDependencies(rule ?? '').map((path) => resolve(directory, path));
 }
 
 /** Returns the real path, or undefined for a wrapper such as ccache, which might have side effects. */
-export async function findRealCompiler(program: string, request: JobRequest) {
+export async function findRealCompiler(
+  program: string,
+  request: JobRequest,
+): Promise<string | undefined> {
   const directories = program.includes('/') ? [''] : (request.environment['PATH'] ?? '').split(':');
   for (const directory of directories) {
     const candidate = resolve(request.directory, directory, program);

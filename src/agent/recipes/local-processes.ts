@@ -29,14 +29,20 @@ interface OpenFile {
   readonly isWritable: boolean;
 }
 
+const searchOptionPattern = / -(?:I|L|isystem|iquote) *\S+/g;
+/** Shell syntax, and the `-o` that may be attached to a compiler's output file. */
+const wordSeparatorPattern = / -o|[\t\n "'`;&|<>()=,]/;
+
 let latestScan: Promise<unknown> = Promise.resolve();
 let queuedScan: Promise<ScannedProcess[]> | undefined;
 
 /** Scans the user's processes. Of the lost command's client and its ancestors, such as make, only the written files count. */
 export async function findFileUsers(clientPid: number): Promise<FileUsers> {
   // A node takes many commands with it, so they share a scan, but never one that has already begun.
-  latestScan = queuedScan ??= latestScan.then(scanProcesses, scanProcesses);
+  queuedScan ??= latestScan.then(scanProcesses, scanProcesses);
+  latestScan = queuedScan;
   const processes = await queuedScan;
+
   const lineage = listLineage(clientPid);
   const others = processes.filter(({ pid }) => !lineage.includes(Number(pid)));
   return {
@@ -54,7 +60,8 @@ function collectPaths(processes: readonly ScannedProcess[], isWritable: boolean)
 async function scanProcesses(): Promise<ScannedProcess[]> {
   queuedScan = undefined;
   const processes: ScannedProcess[] = [];
-  for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {
+  const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name));
+  for (const pid of pids) {
     const openFiles = (await listOpenFiles(pid).catch(ignoreInaccessible)) ?? [];
     const recipePaths = (await listRecipePaths(pid).catch(ignoreInaccessible)) ?? [];
     processes.push({ pid, openFiles, recipePaths });
@@ -65,15 +72,17 @@ async function scanProcesses(): Promise<ScannedProcess[]> {
 async function listOpenFiles(pid: string): Promise<OpenFile[]> {
   // A file server also keeps descriptors that no command uses.
   const isFileServer = readProcessFile(Number(pid), 'comm') === 'dsh-files\n';
+
   async function inspect(descriptor: string): Promise<OpenFile[]> {
     const link = `/proc/${pid}/fd/${descriptor}`;
     // The link's mode is the descriptor's access mode.
     const { mode } = await lstat(link);
     const isWritable = (mode & constants.S_IWUSR) !== 0;
-    const isUsed =
-      isWritable || (mode & constants.S_IRUSR && (!isFileServer || hasLock(pid, descriptor)));
+    const isReadable = (mode & constants.S_IRUSR) !== 0;
+    const isUsed = isWritable || (isReadable && (!isFileServer || hasLock(pid, descriptor)));
     return isUsed ? [{ path: await readlink(link, 'latin1'), isWritable }] : [];
   }
+
   const descriptors = await readdir(`/proc/${pid}/fd`);
   const files = await Promise.all(
     descriptors.map((each) => inspect(each).catch(ignoreInaccessible)),
@@ -82,19 +91,19 @@ async function listOpenFiles(pid: string): Promise<OpenFile[]> {
 }
 
 function hasLock(pid: string, descriptor: string): boolean {
-  return /^lock:.* (?:FLOCK|OFDLCK) /m.test(
-    readProcessFile(Number(pid), `fdinfo/${descriptor}`) ?? '',
-  );
+  const info = readProcessFile(Number(pid), `fdinfo/${descriptor}`) ?? '';
+  return /^lock:.* (?:FLOCK|OFDLCK) /m.test(info);
 }
 
 async function listRecipePaths(pid: string): Promise<string[]> {
   const directory = await readlink(`/proc/${pid}/cwd`, 'latin1');
-  if (!/(?:^|\0)MAKELEVEL=/.test(await readFile(`/proc/${pid}/environ`, 'latin1'))) return [];
+  const environment = await readFile(`/proc/${pid}/environ`, 'latin1');
+  const isUnderMake = /(?:^|\0)MAKELEVEL=/.test(environment);
+  if (!isUnderMake) return [];
+
   const commandLine = (await readFile(`/proc/${pid}/cmdline`, 'latin1')).replaceAll('\0', ' ');
   // A compiler does not need its search directories to exist.
-  const words = commandLine
-    .replace(/ -(?:I|L|isystem|iquote) *\S+/g, '')
-    .split(/ -o|[\t\n "'`;&|<>()=,]/);
+  const words = commandLine.replace(searchOptionPattern, '').split(wordSeparatorPattern);
   return [...new Set(words)].map((word) => resolve(directory, word));
 }
 
@@ -104,7 +113,7 @@ async function listRecipePaths(pid: string): Promise<string[]> {
  */
 export function isOutputCaptured(clientPid: number): boolean {
   const output = readProcessLink(clientPid, 'fd/1');
-  if (output?.startsWith('pipe:') === false) return false;
+  if (output !== undefined && !output.startsWith('pipe:')) return false;
   const [, make, ...others] = listLineage(clientPid);
   if (output === undefined || make === undefined) return true;
   const creator = [make, ...others].find((pid) => readProcessLink(pid, 'fd/1') !== output);

@@ -48,70 +48,35 @@ export function createRecipeOutput(
   isRedirected = false,
 ): RecipeOutput {
   const client = createClientWriter(reply);
-  /** The standard output so far, and its size, which may exceed the record. */
-  let record = { chunks: [] as Uint8Array[], bytes: 0 };
-  /** What a rerun is expected to print first, and how much of that it has printed. */
-  let expected: { readonly bytes: Buffer; matchedBytes: number } | undefined;
-  /** Whether the record is being held back from the client. Undefined until there is output. */
-  let isHeld: boolean | undefined;
-
-  function print(bytes: Uint8Array): void {
-    isHeld ??= isCaptured();
-    record.bytes += bytes.length;
-    if (record.bytes <= RECORDED_BYTES_MAX) record.chunks.push(new Uint8Array(bytes));
-    else release();
-    if (!isHeld) client.print(bytes);
-  }
-
-  function release(): void {
-    if (isHeld) client.print(Buffer.concat(record.chunks));
-    isHeld = false;
-  }
-
-  /** Returns the part of a rerun's output that is new. */
-  function skipRepetition(bytes: Uint8Array): Uint8Array {
-    if (!expected) return bytes;
-    const next = expected.bytes.subarray(
-      expected.matchedBytes,
-      expected.matchedBytes + bytes.length,
-    );
-    if (!next.equals(bytes.subarray(0, next.length))) {
-      startOver();
-      return bytes;
-    }
-    expected.matchedBytes += next.length;
-    if (isRedirected) grantCredit(next.length);
-    if (expected.matchedBytes === expected.bytes.length) {
-      if (!isRedirected) grantCredit(expected.matchedBytes);
-      expected = undefined;
-    }
-    return bytes.subarray(next.length);
-  }
-
-  function startOver(): void {
-    if (!expected) return;
-    const withheld = expected.bytes.subarray(0, expected.matchedBytes);
-    expected = undefined;
-    record = { chunks: [], bytes: 0 };
-    reply({ type: 'notice', message: DIFFERENCE });
-    if (isRedirected) grantCredit(-withheld.length);
-    print(withheld);
-  }
+  const record = createOutputRecord(client, isCaptured);
+  const repetition = createRepetitionFilter({
+    grantCredit,
+    isRedirected,
+    onDifference(withheld) {
+      record.clear();
+      reply({ type: 'notice', message: DIFFERENCE });
+      if (isRedirected) grantCredit(-withheld.length);
+      record.print(withheld);
+    },
+  });
 
   return {
     get obstacle() {
-      return record.bytes > RECORDED_BYTES_MAX ? 'it has printed too much output' : undefined;
+      return record.isTruncated() ? 'it has printed too much output' : undefined;
     },
     send(frame) {
-      if (frame.type === 'data' && frame.stream === 1) return print(skipRepetition(frame.bytes));
-      if (frame.type === 'exited') startOver();
-      if (isFinalFrame(frame) && frame.type !== 'lost') release();
+      if (frame.type === 'data' && frame.stream === 1) {
+        record.print(repetition.skip(frame.bytes));
+        return;
+      }
+      if (frame.type === 'exited') repetition.end();
+      if (isFinalFrame(frame) && frame.type !== 'lost') record.release();
       client.send(frame);
     },
     onClientFrame: client.onClientFrame,
     restart() {
-      if (isHeld) record = { chunks: [], bytes: 0 };
-      if (record.bytes > 0) expected = { bytes: Buffer.concat(record.chunks), matchedBytes: 0 };
+      if (record.isHeld()) record.clear();
+      if (!record.isEmpty()) repetition.expect(record.read());
       return client.whenWritten();
     },
   };
@@ -157,5 +122,104 @@ function createClientWriter(reply: (frame: Frame) => void): ClientWriter {
         onWritten = resolve;
         notifyIfWritten();
       }),
+  };
+}
+
+/** The standard output so far. */
+interface OutputRecord {
+  /** Records output, and sends it to the client unless the record is being held back. */
+  print(bytes: Uint8Array): void;
+  /** Sends what has been held back, and stops holding output back. */
+  release(): void;
+  clear(): void;
+  read(): Buffer;
+  isEmpty(): boolean;
+  isTruncated(): boolean;
+  isHeld(): boolean;
+}
+
+function createOutputRecord(client: ClientWriter, isCaptured: () => boolean): OutputRecord {
+  let chunks: Uint8Array[] = [];
+  /** The size of the output, which may exceed that of the chunks. */
+  let totalBytes = 0;
+  /** Whether the record is being held back from the client. Undefined until there is output. */
+  let isHeld: boolean | undefined;
+
+  function release(): void {
+    if (isHeld) client.print(Buffer.concat(chunks));
+    isHeld = false;
+  }
+
+  return {
+    print(bytes) {
+      isHeld ??= isCaptured();
+      totalBytes += bytes.length;
+      if (totalBytes <= RECORDED_BYTES_MAX) chunks.push(new Uint8Array(bytes));
+      else release();
+      if (!isHeld) client.print(bytes);
+    },
+    release,
+    clear() {
+      chunks = [];
+      totalBytes = 0;
+    },
+    read: () => Buffer.concat(chunks),
+    isEmpty: () => totalBytes === 0,
+    isTruncated: () => totalBytes > RECORDED_BYTES_MAX,
+    isHeld: () => isHeld === true,
+  };
+}
+
+/** Withholds a rerun's output for as long as it repeats that of the lost attempt. */
+interface RepetitionFilter {
+  /** Sets what the rerun should print first. */
+  expect(bytes: Buffer): void;
+  /** Returns the part of the rerun's output that is new. */
+  skip(bytes: Uint8Array): Uint8Array;
+  /** Stops comparing. If some output has not been repeated, that is a difference. */
+  end(): void;
+}
+
+interface RepetitionOptions {
+  readonly isRedirected: boolean;
+  grantCredit(bytes: number): void;
+  /** Called if the rerun's output differs, with the part that matched until then. */
+  onDifference(withheld: Buffer): void;
+}
+
+function createRepetitionFilter(options: RepetitionOptions): RepetitionFilter {
+  const { isRedirected, grantCredit, onDifference } = options;
+  let expected: Buffer | undefined;
+  let matchedBytes = 0;
+
+  function end(): void {
+    if (!expected) return;
+    const withheld = expected.subarray(0, matchedBytes);
+    expected = undefined;
+    onDifference(withheld);
+  }
+
+  return {
+    expect(bytes) {
+      expected = bytes;
+      matchedBytes = 0;
+    },
+    skip(bytes) {
+      if (!expected) return bytes;
+      const next = expected.subarray(matchedBytes, matchedBytes + bytes.length);
+      if (!next.equals(bytes.subarray(0, next.length))) {
+        end();
+        return bytes;
+      }
+
+      matchedBytes += next.length;
+      if (isRedirected) grantCredit(next.length);
+      if (matchedBytes === expected.length) {
+        if (!isRedirected) grantCredit(matchedBytes);
+        expected = undefined;
+      }
+      return bytes.subarray(next.length);
+    },
+    end,
   };
 }

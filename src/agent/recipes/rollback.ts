@@ -33,23 +33,21 @@ export async function rollBack(
 ): Promise<void> {
   const users = await findUsers();
   const removable = await findRemovableFiles(created, users);
-  const missing = new Map<string, Backup>();
-  for (const backup of backups) {
-    // A second backup of a path is of a file that another process has put there meanwhile.
-    if (missing.has(backup.path)) {
-      throw new Error(`another process has changed ${formatPath(backup)}`);
-    }
-    if (!removable.has(backup.path)) await expectVacant(backup);
-    missing.set(backup.path, backup);
-  }
+  const missing = await checkBackups(backups, removable);
+
   for (const backup of backups) {
     const file = removable.get(backup.path);
-    if (!file || !(await restoreInPlace(backup, file.inode))) continue;
+    if (!file) continue;
+    const isRestored = await restoreInPlace(backup, file.inode);
+    if (!isRestored) continue;
     removable.delete(file.path);
     missing.delete(file.path);
   }
+
   for (const file of removable.values()) await expectRemovable(file, users);
-  await replaceFiles(removable, await stageBackups([...missing.values()]));
+  const staged = await stageBackups([...missing.values()]);
+  await replaceFiles(removable, staged);
+
   // A process may have opened a lock file between the first scan and the removal.
   const lateUsers = await findUsers();
   const file = created.find((each) => holdsRemoved(lateUsers, each) && !holdsRemoved(users, each));
@@ -75,6 +73,23 @@ async function findRemovableFiles(
     }
   }
   return removable;
+}
+
+/** Returns the backups by path. Throws if another process has taken one of those paths. */
+async function checkBackups(
+  backups: readonly Backup[],
+  removable: ReadonlyMap<string, CreatedFile>,
+): Promise<Map<string, Backup>> {
+  const byPath = new Map<string, Backup>();
+  for (const backup of backups) {
+    // A second backup of a path is of a file that another process has put there meanwhile.
+    if (byPath.has(backup.path)) {
+      throw new Error(`another process has changed ${formatPath(backup)}`);
+    }
+    if (!removable.has(backup.path)) await expectVacant(backup);
+    byPath.set(backup.path, backup);
+  }
+  return byPath;
 }
 
 async function expectRemovable(file: CreatedFile, { readPaths }: FileUsers): Promise<void> {
@@ -108,6 +123,7 @@ async function replaceFiles(
       );
     }
   }
+
   if (failures.length > 0) throw new Error(failures.join(', and '));
   for (const file of removable.values()) await removeFile(file, unlinkedInodes);
 }
@@ -116,7 +132,8 @@ async function removeFile(file: CreatedFile, unlinkedInodes: Set<bigint>): Promi
   await withPinnedParent(file, async (path) => {
     // Removing one hard link changes the ctime of the others.
     await expectUnchanged(file, path, !unlinkedInodes.has(file.inode));
-    await (file.isDirectory ? removeIfEmpty(file, path) : unlink(path));
+    if (file.isDirectory) await removeIfEmpty(file, path);
+    else await unlink(path);
   });
   unlinkedInodes.add(file.inode);
 }

@@ -49,23 +49,30 @@ export function createWarmUps(
     running.add(node);
     const warmUpRequest = { ...(await pendingRequest), only: [node] };
     const outcome = await new Promise<Frame>((onOutcome) =>
-      startCommand(warmUpRequest, (frame) => isFinalFrame(frame) && onOutcome(frame)),
+      startCommand(warmUpRequest, (frame) => {
+        if (isFinalFrame(frame)) onOutcome(frame);
+      }),
     );
     running.delete(node);
+
     // Even a compilation that has failed has fetched the compiler.
     const hasRun = outcome.type !== 'lost' && warmNodes.list().includes(node);
-    if (hasRun) warmNodes.recordCached(node, warmUpRequest.dryCompilation?.[0]);
-    if (hasRun) return onWarm();
-    failed.add(node);
-    setTimeout(() => failed.delete(node), RETRY_AFTER_MS).unref();
+    if (hasRun) {
+      warmNodes.recordCached(node, warmUpRequest.dryCompilation?.[0]);
+      onWarm();
+    } else {
+      failed.add(node);
+      setTimeout(() => failed.delete(node), RETRY_AFTER_MS).unref();
+    }
   }
 
   return {
     start(nodes, request, demand) {
       const neededCount = demand - warmNodes.list(request.dryCompilation?.[0]).length;
+      const startCount = Math.max(0, Math.min(neededCount, CONCURRENT_MAX) - running.size);
       const chosen = nodes
         .filter((node) => !running.has(node) && !failed.has(node))
-        .slice(0, Math.max(0, Math.min(neededCount, CONCURRENT_MAX) - running.size));
+        .slice(0, startCount);
       if (chosen.length === 0) return;
       const pendingRequest = createRequest(request);
       for (const node of chosen) warmUp(node, pendingRequest).catch(() => {});
@@ -81,6 +88,7 @@ async function createRequest(request: JobRequest): Promise<JobRequest> {
   const environment = fields.value.environment.filter(
     (each) => !unsafeVariablePattern.test(Buffer.from(each).toString()),
   );
+
   const canCompile = dryCompilation && (await findRealCompiler(dryCompilation[0]!, request));
   // Optimizing would only delay the warm-up. The list of inputs covers the headers that -O selects.
   const argv = canCompile
@@ -93,9 +101,10 @@ async function createRequest(request: JobRequest): Promise<JobRequest> {
     umask,
     nice,
     limits,
-    nullDevices: 0b111,
+    nullDevices: 0b111, // stdin, stdout and stderr
     timeoutMs: TIMEOUT_MS,
   });
+
   // With the other settings of the build's command, the warm-up gets the same mount namespace.
   return {
     ...request,
