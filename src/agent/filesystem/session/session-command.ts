@@ -99,7 +99,9 @@ export class SessionCommand {
     if (this.#ending) return this.#ending;
 
     // These go out at once, so that the file server responds to them together.
-    const steps = [this.#leaveDisk?.(), this.#sendEnd(), this.#namespaceUser.release()];
+    const steps: Promise<void>[] = [];
+    if (this.#leaveDisk) steps.push(this.#leaveDisk());
+    steps.push(this.#sendEnd(), this.#namespaceUser.release());
     if (!this.#hasBackgroundProcesses) steps.push(this.sockets.close());
     this.#ending = Promise.all(steps)
       .then(() => this.profile.record(this.events.usedPaths, this.#options.context.argv))
