@@ -17,6 +17,7 @@ import { writeClusterFiles, writeMembership } from './files.ts';
 import { listUnfinishedJobs, listTransports } from './jobs.ts';
 import { expectInspectableDaemons } from './processes.ts';
 import {
+  ALREADY_RUNNING,
   type InspectRequest,
   RESPONSE_PREFIX,
   type RestartRequest,
@@ -44,8 +45,10 @@ async function handle(request: SetupRequest): Promise<SetupResponse> {
   switch (request.op) {
     case 'start':
       return { summary: await start(request) };
-    case 'restart':
-      return { summary: await restart(request) };
+    case 'restart': {
+      const summary = await restart(request);
+      return { summary, isAlreadyRunning: summary === ALREADY_RUNNING };
+    }
     case 'inspect':
       expectInspectableDaemons();
       return inspect(request);

@@ -57,8 +57,10 @@ export type SetupResponse = Infer<typeof responseSchema>;
 
 /** Validates a response from the setup program. */
 export const responseSchema = v.object({
-  /** For `start`: what was done, in one line. */
+  /** For `start` and `restart`: what was done, in one line. */
   summary: v.exactOptional(v.string()),
+  /** For `restart`: true if the daemon only had to reload its configuration. */
+  isAlreadyRunning: v.exactOptional(v.boolean()),
   /**
    * For `inspect`: true if the host's cluster file no longer lists `requestingNode`. In that case,
    * the requesting node's cluster file is out of date, because it still lists the host.

@@ -14,7 +14,7 @@ import type { RemoteShell } from '../../ssh/shell-options.ts';
 import { installOnHost } from './install.ts';
 import { planInstall, probeHost } from './preflight.ts';
 import { startDaemonOnHost } from './run-setup.ts';
-import { ALREADY_RUNNING } from '../setup/protocol.ts';
+import type { SetupResponse } from '../setup/protocol.ts';
 import { readAttempt, updateAttempt } from '../../installation/repair-attempts.ts';
 
 /** Nobody waits for a remote node, and an installation over a slow link takes minutes. */
@@ -42,10 +42,10 @@ export async function repair(argv: string[], destinations: Record<string, string
       timeoutMs: isLocal ? LOCAL_TIMEOUT_MS : REMOTE_TIMEOUT_MS,
     };
     try {
-      const summary = await repairHost({ name, destination, isLocal }, shell, membership);
+      const response = await repairHost({ name, destination, isLocal }, shell, membership);
       if (isLocal) await resumeJobService('database');
       else await openTunnels(`${membership.runtime}/${DAEMON_SOCKET_NAME}`, tunnelOptions);
-      if (!isLocal && summary === ALREADY_RUNNING) throw new Error(UNHEARD_PROBLEM);
+      if (!isLocal && response.isAlreadyRunning) throw new Error(UNHEARD_PROBLEM);
       updateAttempt(destination, { failure: undefined, problem: undefined, rejections: 0 });
     } catch (error) {
       updateAttempt(destination, classifyFailure(destination, error as Error));
@@ -59,7 +59,7 @@ async function repairHost(
   host: Host,
   shell: RemoteShell,
   { clusterId, scope }: Membership,
-): Promise<string> {
+): Promise<SetupResponse> {
   const isSystem = scope === 'system';
   const probed = await probeHost(host, shell, { id: clusterId, isSystem });
   if (!probed.membership) throw new Error('it has left the cluster; run dshctl up to add it again');

@@ -22,7 +22,7 @@ import {
 import { startSlurmStep } from './slurm.ts';
 
 /**
- * Starts or reloads dshd on a host, and returns a summary of what was done.
+ * Starts or reloads dshd on a host, and returns what was done.
  *
  * @throws If the host is unreachable or dshd fails to start.
  */
@@ -30,7 +30,7 @@ export async function startDaemonOnHost(
   host: Host,
   shell: RemoteShell,
   request: Omit<StartRequest, 'isSlurmStep'> | RestartRequest,
-): Promise<string> {
+): Promise<SetupResponse> {
   const isSlurmStep = host.destination.startsWith('slurm:');
   const program = buildSetupProgram(request.op === 'start' ? { ...request, isSlurmStep } : request);
   // Despite its name, `dshexec --probe` reads a JavaScript program from stdin and runs it.
@@ -38,7 +38,7 @@ export async function startDaemonOnHost(
   const output = isSlurmStep
     ? await startSlurmStep(host, shell, command, program)
     : expectSuccess(await runOnHost(host, shell, command, program));
-  return parseResponse(output).summary ?? '';
+  return parseResponse(output);
 }
 
 /**

@@ -112,7 +112,7 @@ async function startOnHost({ host, install }: PlannedHost, plan: Plan): Promise<
     return { name, isDone: true, text };
   }
   const isInSlurmJob = plan.hosts[0]!.destination.startsWith('slurm:');
-  const summary = await startDaemonOnHost(host, shell, {
+  const { summary = '' } = await startDaemonOnHost(host, shell, {
     op: 'start',
     name,
     prefix,

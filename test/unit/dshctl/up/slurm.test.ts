@@ -12,7 +12,7 @@ process.argv[1] = `${projectDirectory}/bin/dshctl`;
 const host = { name: 'n1', destination: 'slurm:7@n1', isLocal: false };
 
 /** Starts the daemon through a fake srun that runs the shell command `srun`. */
-async function start(srun: string, timeoutMs = 60_000): Promise<string> {
+async function start(srun: string, timeoutMs = 60_000) {
   mkdirSync(`${directory}/bin`, { recursive: true });
   writeFileSync(`${directory}/bin/srun`, `#!/bin/sh\n${srun}\n`, { mode: 0o755 });
   vi.stubEnv('PATH', `${directory}/bin:${process.env['PATH']}`);
@@ -31,7 +31,9 @@ async function start(srun: string, timeoutMs = 60_000): Promise<string> {
 
 test('returns as soon as the job step has responded, without waiting for the step to exit', async () => {
   const respond = `echo 'dsh-response {"summary":"dshd is running"}'`;
-  expect(await start(`cat >/dev/null; ${respond}; exec sleep 1`)).toBe('dshd is running');
+  expect(await start(`cat >/dev/null; ${respond}; exec sleep 1`)).toEqual({
+    summary: 'dshd is running',
+  });
 });
 
 test.each([
