@@ -82,8 +82,11 @@ export function flattenCommands(command: CommandSpec): readonly CommandSpec[] {
   return [command, ...command.commands.flatMap(flattenCommands)];
 }
 
+/** Captures what is between the outermost brackets of flags such as `--files <UID> <GIDS>`. */
+const PLACEHOLDERS_PATTERN = / [<[](.*)[>\]]$/;
+
 function describeOption(option: Option): OptionSpec {
-  const placeholder = / [<[](.*)[>\]]$/.exec(option.flags)?.[1]?.replaceAll('> <', ' ');
+  const placeholder = PLACEHOLDERS_PATTERN.exec(option.flags)?.[1]?.replaceAll('> <', ' ');
   return {
     short: option.short,
     long: option.long!,

@@ -1,6 +1,9 @@
-/** The exit statuses of dshctl, and the errors that carry them. */
+/**
+ * The exit statuses of dshctl, and the errors that carry them. The modules that dshctl shares with
+ * the handover throw these errors too.
+ */
 
-/** The exit statuses that all commands share. */
+/** The exit statuses that all dshctl commands share. */
 export const dshctlStatuses = {
   success: 0,
   /** The request failed or a check found a problem. */
@@ -10,20 +13,20 @@ export const dshctlStatuses = {
   noDaemon: 3,
 } as const;
 
-/** One of the values of `exitStatuses`. */
+/** One of the values of `dshctlStatuses`. */
 export type ExitStatus = (typeof dshctlStatuses)[keyof typeof dshctlStatuses];
 
 /**
- * Returns an error that makes dshctl print the one-line `message` and exit with `status`. After any
- * other error, dshctl exits with status 1.
+ * Returns an error for which `reportError` prints the one-line `message` and returns `status`. For
+ * an error without a status, it returns 1.
  */
 export function exitError(message: string, status: ExitStatus): Error & { status: ExitStatus } {
   return Object.assign(new Error(message), { status });
 }
 
 /**
- * Signals that a child process has failed and has already printed the reason. dshctl exits with the
- * child's status and prints nothing more.
+ * Signals that a child process has failed and has already printed the reason. `reportError` returns
+ * the child's status and prints nothing more.
  */
 export class ReportedFailure extends Error {
   readonly status: number;

@@ -22,7 +22,10 @@ export const helpLayout: HelpConfiguration = {
   groupItems(all, visible, getHeading) {
     const groups = defaultHelp.groupItems(all, visible, getHeading);
     const general = groups.get('Options:');
-    if (general && groups.delete('Options:')) groups.set('Options:', general);
+    if (general) {
+      groups.delete('Options:');
+      groups.set('Options:', general);
+    }
     return groups;
   },
 

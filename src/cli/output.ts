@@ -1,4 +1,4 @@
-/** Prints results to stdout, and dshctl's own messages to stderr, one line each. */
+/** Prints the output of dshctl and the handover: results to stdout, and diagnostics to stderr. */
 import { cleanText } from '../core/text/clean-text.ts';
 import { writeAll } from '../os/streams/print.ts';
 import { dshctlStatuses, ReportedFailure } from './exit-status.ts';

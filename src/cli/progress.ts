@@ -1,4 +1,4 @@
-/** Shows a progress spinner on the terminal while dshctl waits. */
+/** Shows a progress spinner on the terminal during a slow operation. */
 import { isatty } from 'node:tty';
 import type { Ora } from 'ora';
 

@@ -17,7 +17,7 @@ import type { CommandResult, RemoteShell } from './shell-options.ts';
 import { startSpinner } from '../cli/progress.ts';
 import { clearAttempt } from '../installation/repair-attempts.ts';
 
-/** A host on which dshctl can run commands. */
+/** A host on which commands can be run. */
 export interface Host {
   readonly name: string;
   /** The ssh destination. */
@@ -36,6 +36,7 @@ export async function runOnHost(
   if (host.isLocal) return runProgram(['sh', '-c', script], shell.timeoutMs, input);
   const login = await prepareLogin(host, shell);
   if ('status' in login) return login;
+
   // The newline ends whatever the login scripts have printed.
   const command = `exec sh -c ${quoteForShell(`echo; ${script}`)}`;
   const result = await runProgram([...login.argv, command], login.timeoutMs, input);
@@ -49,10 +50,8 @@ export async function prepareLogin(
   { argv, timeoutMs, connect }: RemoteShell,
 ): Promise<RemoteShell | CommandResult> {
   const [method] = await listLoginMethods(argv, destination, process.env, true);
-  const shared =
-    isSsh(argv, destination) && !method.usesMaster
-      ? await connect?.(destination, method)
-      : undefined;
+  const canShare = isSsh(argv, destination) && !method.usesMaster;
+  const shared = canShare ? await connect?.(destination, method) : undefined;
   if (shared && 'status' in shared) return shared;
   const login = remoteArgv(shared?.argv ?? argv, destination, '', method).slice(0, -1);
   return { argv: login, timeoutMs: extendTimeoutMs(timeoutMs, method) };
@@ -71,8 +70,7 @@ async function runProgram(
     killSignal: 'SIGKILL',
     // execa's `cleanup` option installs signal handlers, and removes them when the last child
     // exits. Ctrl-C also kills the child, so the handlers could be removed before they run, and
-    // dshctl would miss the SIGINT and continue. All execa calls in dshctl therefore disable the
-    // option.
+    // this process would miss the SIGINT and continue.
     cleanup: false,
     maxBuffer: OUTPUT_BYTES_MAX,
     stripFinalNewline: false,
@@ -83,6 +81,7 @@ async function runProgram(
     child.stdout.destroy();
     child.stderr.destroy();
   });
+
   const result = await child;
   const abnormalExitReason = describeAbnormalExit(result, timeoutMs);
   // There is no output at all if spawn threw, as it does for ENOTDIR.
@@ -94,7 +93,7 @@ async function runProgram(
 
 /**
  * The limit on a command's output, which exceeds any valid response. A login shell's startup files
- * may print endlessly, and dshctl must not buffer all of that.
+ * may print endlessly, and that must not exhaust the memory.
  */
 const OUTPUT_BYTES_MAX = 8 * 2 ** 20;
 
@@ -132,8 +131,11 @@ export function failureReason({ stderr, status }: CommandResult): string {
  */
 export function expectSuccess(result: CommandResult): string {
   if (result.status === 0) return result.stdout;
-  throw new Error(failureReason(result), { cause: result.status === 255 && result.stderr });
+  const cause = result.status === SSH_FAILURE_STATUS ? result.stderr : undefined;
+  throw new Error(failureReason(result), { cause });
 }
+
+const SSH_FAILURE_STATUS = 255;
 
 const forwardedSignals = ['SIGTERM', 'SIGHUP'] as const;
 
@@ -160,12 +162,14 @@ export async function runDshctlOn(
     forceKillAfterDelay: false,
   });
   if (onOutput) child.stdout?.setEncoding('utf8').on('data', onOutput);
+
   for (const signal of forwardedSignals) process.on(signal, () => child.kill(signal));
   cancelSignal?.addEventListener('abort', () => child.kill());
   // The terminal already sends SIGINT to both processes.
   process.on('SIGINT', () => {});
   const { exitCode, signal, originalMessage } = await child;
   for (const each of [...forwardedSignals, 'SIGINT'] as const) process.removeAllListeners(each);
+
   if (signal) return 128 + constants.signals[signal];
   if (exitCode === undefined) throw new Error(originalMessage);
   return exitCode;
@@ -183,12 +187,14 @@ export async function mapWithProgress<Item, Out>(
   let done = 0;
   const describe = (): string => `${title}: ${done} of ${items.length} done`;
   const spinner = await startSpinner(describe());
+
   async function workAndCount(item: Item): Promise<Out> {
     const result = await work(item);
     done += 1;
     if (spinner) spinner.text = describe();
     return result;
   }
+
   try {
     return await pMap(items, workAndCount, { concurrency: CONNECTIONS_MAX });
   } finally {

@@ -8,8 +8,17 @@ import { findClusterId } from '../installation/membership.ts';
 import { findNativeProgram } from '../os/native-programs.ts';
 import { readUser } from '../os/user.ts';
 
+interface DshctlCall {
+  readonly argv: string[];
+  readonly options: { readonly cwd: string; readonly env: NodeJS.ProcessEnv };
+}
+
 /** Returns the process that runs `dshctl ARGS` on a node through dsh, unseen in job lists. */
-export function buildDshctlCall(node: string, args: readonly string[], env = process.env) {
+export function buildDshctlCall(
+  node: string,
+  args: readonly string[],
+  env = process.env,
+): DshctlCall {
   const { home } = readUser();
   const realHome = orUndefined(() => realpathSync(home)) ?? home;
   // The node records its detached jobs in its own filesystem, so nothing may be forwarded.

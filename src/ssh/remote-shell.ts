@@ -48,6 +48,7 @@ export function remoteArgv(
     const [, job, node] = slurmTarget;
     return ['srun', `--jobid=${job}`, `--nodelist=${node}`, ...srunOptions, 'sh', '-c', command];
   }
+
   const [program = 'ssh', ...options] = shell;
   if (isSsh(shell, destination)) {
     options.push(

@@ -1,7 +1,7 @@
 /**
- * Lets the steps of one dshctl command share a single login to each host, because a login can take
- * seconds, or a touch of a security key. Each connection is an ssh ControlMaster that ends with
- * dshctl, however dshctl exits.
+ * Lets the steps of one operation, such as `dshctl up` or a handover, share a single login to each
+ * host, because a login can take seconds, or a touch of a security key. Each connection is an ssh
+ * ControlMaster that ends with this process, however the process exits.
  */
 import type { ChildProcess } from 'node:child_process';
 import { formatDuration } from '../core/text/quantity.ts';
@@ -41,6 +41,7 @@ export async function withSharedConnections<Value>(
     }
     return connections.get(destination);
   };
+
   try {
     return await use({ ...shell, connect });
   } finally {
@@ -65,7 +66,8 @@ function waitUntilConnected(
 ): Promise<SharedConnection> {
   return new Promise((resolve) => {
     const fail = (stderr: string): void => resolve({ stdout: '', stderr, status: master.exitCode });
-    let [output, errors] = ['', ''];
+    let output = '';
+    let errors = '';
     master.stderr!.on('data', (chunk: Buffer) => {
       errors = `${errors}${String(chunk)}`.slice(-TAIL_CHARACTERS);
     });

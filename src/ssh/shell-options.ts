@@ -3,7 +3,7 @@ import { splitArguments } from '../core/text/shell-command.ts';
 import type { LoginMethod } from './remote-shell.ts';
 import { exitError, dshctlStatuses } from '../cli/exit-status.ts';
 
-/** The ssh-compatible command with which dshctl reaches other hosts. */
+/** The ssh-compatible command that reaches other hosts. */
 export interface RemoteShell {
   /** The program and its options. */
   readonly argv: readonly string[];

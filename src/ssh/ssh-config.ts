@@ -9,6 +9,7 @@ import { DEFAULT_CONNECT_TIMEOUT_MS, isSsh, type LoginMethod } from './remote-sh
 const PROXY_TIMEOUT_MS = 60_000;
 const CONNECT_TIMEOUT_MS_MAX = 3_600_000;
 const QUERY_TIMEOUT_MS = 5000;
+/** Matches the settings that decide which host and account ssh reaches, and with which keys. */
 const ROUTE_PATTERN =
   /^(?:hostname|port|user|proxy\w+|controlpath|hostkeyalias|stricthost\w+|\w+file) .*/gm;
 
@@ -32,17 +33,21 @@ export async function listLoginMethods(
       env,
       timeout: QUERY_TIMEOUT_MS,
     });
-  const text = (isSsh(shell, destination) && (await query('-G'))) || '';
-  const configuredMs = 1000 * Number(/^connecttimeout (\d+)$/m.exec(text)?.[1]);
-  const defaultMs = /^proxy(?:command|jump) /m.test(text)
-    ? PROXY_TIMEOUT_MS
-    : DEFAULT_CONNECT_TIMEOUT_MS;
+  const output = isSsh(shell, destination) ? await query('-G') : undefined;
+  const text = output ?? '';
   const hasMaster = /^controlpath /m.test(text) && (await query('-O', 'check')) !== undefined;
-  const connectTimeoutMs = Math.min(configuredMs || defaultMs, CONNECT_TIMEOUT_MS_MAX);
+
+  const connectTimeoutMs = chooseConnectTimeoutMs(text);
   const route = listRouteOptions(text);
   const method = (usesMaster: boolean): LoginMethod => ({ connectTimeoutMs, usesMaster, route });
   const isMasterFirst = prefersMaster ?? !/^controlpersist no$/m.test(text);
   return hasMaster ? [method(isMasterFirst), method(!isMasterFirst)] : [method(false)];
+}
+
+function chooseConnectTimeoutMs(text: string): number {
+  const configuredSeconds = Number(/^connecttimeout (\d+)$/m.exec(text)?.[1] ?? 0);
+  if (configuredSeconds > 0) return Math.min(1000 * configuredSeconds, CONNECT_TIMEOUT_MS_MAX);
+  return /^proxy(?:command|jump) /m.test(text) ? PROXY_TIMEOUT_MS : DEFAULT_CONNECT_TIMEOUT_MS;
 }
 
 /** Turns the output of `ssh -G` back into options. It has no quotes, and expands only some tokens. */

@@ -47,6 +47,7 @@ function formatFunction(command: CommandSpec): string {
     ? [`1:command:((${subcommands.join(' ')}))`, '*:: :->subcommand']
     : command.arguments.map(formatArgument);
   const specs = [...command.options.flatMap(formatOption), ...operands].map(quoteForShell);
+
   // After the first operand, options belong to the subcommand or to the command that dsh runs.
   const stopsAtOperand = hasSubcommands || command.arguments[0]?.kind === 'command';
   const call = [`_arguments -s -S${stopsAtOperand ? " -A '-*'" : ''}`, ...specs].join(' \\\n    ');
@@ -62,13 +63,12 @@ function formatFunction(command: CommandSpec): string {
 
 function formatOption({ short, long, value, summary }: OptionSpec): string[] {
   const help = `[${escapeText(summary)}]`;
-  const suffix = value === undefined ? help : `${help}${formatValue(value)}`;
-  const longValueMarker = value === undefined ? '' : value.isOptional ? '=-' : '=';
-  const forms = [
-    short === undefined ? [] : `${short}${value ? '+' : ''}`,
-    `${long}${longValueMarker}`,
-  ];
-  return forms.flat().map((form) => `*${form}${suffix}`);
+  const suffix = value ? `${help}${formatValue(value)}` : help;
+  // The value may be attached or separate after `+` and `=`, but must be attached after `=-`.
+  const longMarker = value?.isOptional ? '=-' : '=';
+  const longSpec = `*${long}${value ? longMarker : ''}${suffix}`;
+  if (short === undefined) return [longSpec];
+  return [`*${short}${value ? '+' : ''}${suffix}`, longSpec];
 }
 
 function formatArgument(value: ValueSpec): string {

@@ -28,16 +28,12 @@ export function createDsh(): Command {
       ),
     );
   dsh.argument('<COMMAND...>');
-  for (const addOptions of [
-    addPlacementOptions,
-    addResourceOptions,
-    addExecutionOptions,
-    addDetachOptions,
-    addStreamOptions,
-    addFileOptions,
-  ]) {
-    addOptions(dsh);
-  }
+  addPlacementOptions(dsh);
+  addResourceOptions(dsh);
+  addExecutionOptions(dsh);
+  addDetachOptions(dsh);
+  addStreamOptions(dsh);
+  addFileOptions(dsh);
   return dsh;
 }
 
