@@ -29,12 +29,15 @@ const durationPattern = /^[\d.]+(?:[smhd]|$)/;
 
 /** Prints the help of dsh, dsh-make or dsh-build. */
 export function printHelp(program: string): void {
-  if (program === 'dsh') return createDsh().outputHelp();
-  // dsh's part of the help is useful even if make is not installed.
-  if (program === 'dsh-make') {
+  if (program === 'dsh') {
+    createDsh().outputHelp();
+  } else if (program === 'dsh-make') {
+    // dsh's part of the help is useful even if make is not installed.
     orUndefined(() => runProcessSync(['make', '--help'], { stdio: 'inherit' }));
+    print(MAKE_USAGE + BUILD_OPTIONS);
+  } else {
+    print(BUILD_USAGE + BUILD_OPTIONS);
   }
-  print(`${program === 'dsh-make' ? MAKE_USAGE : BUILD_USAGE}${BUILD_OPTIONS}`);
 }
 
 /**
@@ -50,9 +53,10 @@ export async function findHint(
 ): Promise<string> {
   const [first = '', second = ''] = args;
   if (mistake === 'unknown-option') return suggestOptions(first.split('=')[0]!);
-  const correction = await (mistake === 'not-found'
-    ? correctCommand(args, dshctl)
-    : joinOptionalValue(first, second));
+  const correction =
+    mistake === 'not-found'
+      ? await correctCommand(args, dshctl)
+      : await joinOptionalValue(first, second);
   return correction ? `; did you mean ${correction}?` : '';
 }
 

@@ -57,11 +57,13 @@ async function applyToNode(
 ): Promise<number> {
   const node = name === undefined ? undefined : await withDaemon((link) => findNode(link, name));
   if (node && !node.self) return runDshctlOn(node.name, [...args, node.name]);
+
   // There may be no daemon, because a workstation's user may not belong to any cluster.
   const daemon = await connectDaemon();
   try {
     const localNode = (await daemon?.about())?.node ?? hostname();
-    print(`${localNode}: ${await applyLocal(daemon)}\n`);
+    const message = await applyLocal(daemon);
+    print(`${localNode}: ${message}\n`);
   } finally {
     daemon?.close();
   }
@@ -76,12 +78,15 @@ async function drainLocal(
   daemon: DaemonLink | undefined,
   durationMs: number | undefined,
 ): Promise<string> {
-  const isIndefinite = durationMs === undefined && (await setDrainingAsAdmin(daemon, true));
-  if (!isIndefinite) drainFor(durationMs ?? DEFAULT_DRAIN_MS);
-  const durationText = isIndefinite
-    ? ''
-    : ` for ${formatDuration(durationMs ?? DEFAULT_DRAIN_MS)}, or until you log out of that node`;
-  return `draining${durationText}: new jobs go elsewhere, running jobs continue`;
+  const effect = 'new jobs go elsewhere, running jobs continue';
+  if (durationMs === undefined) {
+    const isAdministrator = await setDrainingAsAdmin(daemon, true);
+    if (isAdministrator) return `draining: ${effect}`;
+  }
+
+  const drainMs = durationMs ?? DEFAULT_DRAIN_MS;
+  drainFor(drainMs);
+  return `draining for ${formatDuration(drainMs)}, or until you log out of that node: ${effect}`;
 }
 
 async function resumeLocal(daemon: DaemonLink | undefined): Promise<string> {
@@ -104,8 +109,11 @@ async function setDrainingAsAdmin(
   daemon: DaemonLink | undefined,
   isDraining: boolean,
 ): Promise<boolean> {
-  const adminLink = daemon && (await connectAdminSocket(daemon.path));
-  const reply = await adminLink?.setDraining(isDraining).finally(adminLink.close);
-  if (reply?.op === 'refused') throw new Error(reply.reason);
-  return reply !== undefined;
+  if (!daemon) return false;
+  const adminLink = await connectAdminSocket(daemon.path);
+  if (!adminLink) return false;
+
+  const reply = await adminLink.setDraining(isDraining).finally(() => adminLink.close());
+  if (reply.op === 'refused') throw new Error(reply.reason);
+  return true;
 }

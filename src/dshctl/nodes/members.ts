@@ -15,25 +15,32 @@ export function listMembers(
   destinations: readonly string[] = [],
   localName = findLocalName(nodes),
 ): readonly Host[] {
-  const named = destinations.map((destination) => {
-    if (/^-|^$|[\s#]|@-|@$/.test(destination)) {
-      throw exitError(`'${destination}': expected HOST or USER@HOST`, dshctlStatuses.usage);
-    }
-    const known = nodes.find(
-      (node) => node.name === destination || node.destination === destination,
-    );
-    return known ?? { name: nameOf(destination), destination };
-  });
+  const named = destinations.map((destination) => resolveDestination(destination, nodes));
   const all = [...named, ...nodes];
   const local = all.find(({ name }) => name === localName) ?? {
     name: localName,
     destination: localName,
   };
+
   const members = new Map<string, Host>();
   for (const { name, destination } of [local, ...all]) {
     if (!members.has(name)) members.set(name, { name, destination, isLocal: name === localName });
   }
   return [...members.values()];
+}
+
+/** Matches a host that is empty or looks like an option, and what a cluster file cannot hold. */
+const MALFORMED_DESTINATION_PATTERN = /^-|^$|[\s#]|@-|@$/;
+
+function resolveDestination(
+  destination: string,
+  nodes: readonly ClusterNode[],
+): Pick<Host, 'name' | 'destination'> {
+  if (MALFORMED_DESTINATION_PATTERN.test(destination)) {
+    throw exitError(`'${destination}': expected HOST or USER@HOST`, dshctlStatuses.usage);
+  }
+  const known = nodes.find((node) => node.name === destination || node.destination === destination);
+  return known ?? { name: nameOf(destination), destination };
 }
 
 /** Derives a node name from a destination, such as `gate-2201` from `ssh://ann@gate:2201`. */

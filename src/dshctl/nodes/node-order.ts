@@ -29,8 +29,10 @@ const comparators: Readonly<Record<SortField, Comparator>> = {
  * because creating one would take a tenth of the run time of `dshctl status`.
  */
 export function compareNames(a: { readonly name: string }, b: { readonly name: string }): number {
-  const [first, second] = [sortKey(a.name), sortKey(b.name)];
-  return first < second ? -1 : Number(first > second);
+  const first = sortKey(a.name);
+  const second = sortKey(b.name);
+  if (first === second) return 0;
+  return first < second ? -1 : 1;
 }
 
 function sortKey(name: string): string {

@@ -57,6 +57,8 @@ export function formatForeignJobs(nodes: readonly NodeStatus[], user?: string): 
 }
 
 const BAR_WIDTH = 10;
+const BUSY_LOAD_PER_CPU = 0.7;
+const LOW_MEMORY_SHARE = 0.05;
 
 const nodeColors: { readonly [S in NodeStatus['state']]: Color } = {
   ok: 'green',
@@ -96,10 +98,7 @@ const metricColumns: readonly TextColumn<NodeStatus>[] = [
   },
   metricColumn('load', (node) => node.load.toFixed(2), { color: loadColor }),
   metricColumn('cpus', ({ cpus }) => formatCpus(cpus), { dropPriority: 2 }),
-  metricColumn('free', ({ freeBytes }) => formatSize(freeBytes), {
-    color: (node) =>
-      hasMetrics(node) && node.freeBytes < node.totalBytes / 20 ? 'red' : undefined,
-  }),
+  metricColumn('free', ({ freeBytes }) => formatSize(freeBytes), { color: memoryColor }),
   metricColumn('jobs', ({ jobs }) => String(jobs)),
   metricColumn('used', ({ usedCpus }) => usedCpus?.toFixed(1) ?? '-', { dropPriority: 2 }),
   metricColumn('resv', ({ reservedCpus = 0 }) => formatCpus(reservedCpus), { dropPriority: 2 }),
@@ -110,11 +109,7 @@ const trailingColumns: readonly TextColumn<NodeStatus>[] = [
   metricColumn('rtt', ({ rttMs }) => (rttMs === undefined ? '-' : formatRtt(rttMs)), {
     dropPriority: 6,
   }),
-  {
-    title: 'warm',
-    dropPriority: 6,
-    text: ({ isWarm }) => (isWarm === undefined ? '-' : isWarm ? 'yes' : 'no'),
-  },
+  { title: 'warm', dropPriority: 6, text: warmText },
   { title: 'mount', dropPriority: 10, text: ({ mount }) => mount ?? '-' },
   metricColumn('cost', ({ cost }) => cost?.toFixed(3) ?? '-', { dropPriority: 8 }),
   {
@@ -145,7 +140,18 @@ function hasMetrics({ state }: NodeStatus): boolean {
 function loadColor(node: NodeStatus): Color | undefined {
   if (!hasMetrics(node)) return undefined;
   const loadRatio = loadPerCpu(node);
-  return loadRatio > 1 ? 'red' : loadRatio > 0.7 ? 'yellow' : 'green';
+  if (loadRatio > 1) return 'red';
+  return loadRatio > BUSY_LOAD_PER_CPU ? 'yellow' : 'green';
+}
+
+function memoryColor(node: NodeStatus): Color | undefined {
+  if (!hasMetrics(node)) return undefined;
+  return node.freeBytes / node.totalBytes < LOW_MEMORY_SHARE ? 'red' : undefined;
+}
+
+function warmText({ isWarm }: NodeStatus): string {
+  if (isWarm === undefined) return '-';
+  return isWarm ? 'yes' : 'no';
 }
 
 /** Formats the GPU table. Returns no lines if no node has a GPU. */

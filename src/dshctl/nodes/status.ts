@@ -24,7 +24,8 @@ export async function status({ sort, names, json }: StatusOptions): Promise<void
   const nodes = (await withDaemon((daemon) => daemon.nodes(warmNodes))).toSorted(compareBy(sort));
   await resumeJobService();
   if (json) printJson({ nodes });
-  else printLines(names ? listActiveDestinations(nodes) : await formatStatus(nodes));
+  else if (names) printLines(listActiveDestinations(nodes));
+  else printLines(await formatStatus(nodes));
 }
 
 /** Returns the ssh destinations of the nodes that are up and not draining. */
@@ -51,11 +52,11 @@ async function formatStatus(nodes: readonly NodeStatus[]): Promise<string[]> {
 /** Returns a line for a node that dsh could not repair, or that runs another version. */
 function describeProblem(node: NodeStatus): string[] {
   const { name, version = DSH_VERSION } = node;
-  const problem = needsRepair(node) && readAttempt(node.destination)?.problem;
+  const problem = needsRepair(node) ? readAttempt(node.destination)?.problem : undefined;
   if (problem) return [cleanText(`${name}: ${problem}`, Infinity)];
+
   const lead = encodeVersion(version) - encodeVersion(DSH_VERSION);
+  if (lead === 0) return [];
   const fix = lead > 0 ? `install ${version} locally, then run dshctl up` : 'run dshctl up';
-  return lead === 0
-    ? []
-    : [`${name}: its dshd is ${version}, but dshctl is ${DSH_VERSION}; ${fix}`];
+  return [`${name}: its dshd is ${version}, but dshctl is ${DSH_VERSION}; ${fix}`];
 }

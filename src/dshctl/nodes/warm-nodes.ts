@@ -22,6 +22,7 @@ export async function queryWarmNodes(path = findAgentSocket()): Promise<string[]
       resolve(result);
       socket.destroy();
     };
+
     socket.write(encodeFrame(0, { type: 'hello', version: PROTOCOL_VERSION, capabilities: 0 }));
     socket.write(encodeFrame(0, { type: 'list-warm' }));
     socket.on('data', (chunk: Buffer) => {
@@ -40,7 +41,7 @@ function findAgentSocket(): string | undefined {
   const { DSH_AGENT, XDG_RUNTIME_DIR = '' } = process.env;
   if (DSH_AGENT) return resolvePath(DSH_AGENT);
   const hasRuntimeDirectory =
-    XDG_RUNTIME_DIR.startsWith('/') && findPrivateDirectory(XDG_RUNTIME_DIR);
+    XDG_RUNTIME_DIR.startsWith('/') && findPrivateDirectory(XDG_RUNTIME_DIR) !== undefined;
   const directory = hasRuntimeDirectory ? privatePaths.runtime() : privatePaths.temporary();
   return findPrivateDirectory(directory) ? `${directory}/${AGENT_SOCKET_NAME}` : undefined;
 }

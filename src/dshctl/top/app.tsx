@@ -12,6 +12,9 @@ import { applyPollResult, createTopState, handleKey, type TopState } from './sta
 import { renderFullScreen } from './terminal.ts';
 import { countFittingNodeRows, TopView } from './view.tsx';
 
+const CLEAR_SCREEN = '\u001b[2J\u001b[H';
+const ROWS_DEFAULT = 24;
+
 /** Runs the application until the user quits. */
 export function runTop(sort: SortField, intervalMs: number): Promise<void> {
   return renderFullScreen(<Top sort={sort} intervalMs={intervalMs} user={readUser().name} />);
@@ -22,9 +25,9 @@ function Top({ sort, intervalMs, user }: { sort: SortField; intervalMs: number; 
   const { exit } = useApp();
   const { write } = useStdout();
   // ink repaints the frame after each write.
-  const repaint = (): void => write('\u001b[2J\u001b[H');
+  const repaint = (): void => write(CLEAR_SCREEN);
   // The last row holds the cursor.
-  const rows = (process.stdout.rows || 24) - 1;
+  const rows = (process.stdout.rows || ROWS_DEFAULT) - 1;
   const frame = { rows, screen: detectScreen(), timeOfDay: formatTimeOfDay(Date.now()), user };
 
   useEffect(() => {
@@ -32,7 +35,9 @@ function Top({ sort, intervalMs, user }: { sort: SortField; intervalMs: number; 
     process.on('SIGCONT', repaint);
     process.stdout.on('resize', () => setState((current) => ({ ...current })));
   }, []);
-  useEffect(() => (state.shouldQuit ? exit() : undefined));
+  useEffect(() => {
+    if (state.shouldQuit) exit();
+  });
   useInput((input, key) => {
     if (key.ctrl && input === 'z') process.kill(process.pid, 'SIGTSTP');
     if (key.ctrl && input === 'l') repaint();

@@ -16,6 +16,7 @@ export async function renderFullScreen(application: ReactNode): Promise<void> {
     leave();
     process.kill(process.pid, 'SIGSTOP');
   });
+
   // Hide the height from ink, which erases the scrollback when the terminal shrinks below a frame.
   const stdout = new Proxy(process.stdout, {
     get: (target, key): unknown => (key === 'rows' ? Infinity : Reflect.get(target, key)),

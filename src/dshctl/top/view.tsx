@@ -51,7 +51,7 @@ export function countFittingNodeRows(state: TopState, { rows, user }: TopFrame):
   // more if there are few nodes. Nodes get the rest.
   const panelRows = Math.min(
     panelItemCount + 1 + PANEL_HEADER_ROWS,
-    Math.max(Math.floor(bodyRows * 0.4), bodyRows - nodeCount - 1),
+    Math.max(Math.floor(bodyRows * PANEL_SHARE), bodyRows - nodeCount - 1),
   );
   return Math.max(1, bodyRows - 1 - (panelItemCount > 0 ? panelRows : PANEL_HEADER_ROWS));
 }
@@ -59,6 +59,7 @@ export function countFittingNodeRows(state: TopState, { rows, user }: TopFrame):
 const HEADER_ROWS = 2;
 /** A blank line and a heading. */
 const PANEL_HEADER_ROWS = 2;
+const PANEL_SHARE = 0.4;
 const CURSOR_WIDTH = 2;
 
 function describeModes(state: TopState): string {
@@ -74,39 +75,50 @@ function describeModes(state: TopState): string {
 }
 
 function renderTables(state: TopState, frame: TopFrame): string[] {
-  const { screen, user } = frame;
-  const indentedScreen = { ...screen, columns: screen.columns - CURSOR_WIDTH };
+  const screen = { ...frame.screen, columns: frame.screen.columns - CURSOR_WIDTH };
   const all = listVisibleNodes(state);
   const nodeRows = countFittingNodeRows(state, frame);
-  const selectedIndex = all.findIndex(({ name }) => name === state.selected);
-  // Keep the cursor in the middle, except near either end of the list.
-  const first = Math.max(
-    0,
-    Math.min(selectedIndex - Math.floor(nodeRows / 2), all.length - nodeRows),
-  );
+  const first = findScrollOffset(all, state.selected, nodeRows);
   const visible = all.slice(first, first + nodeRows);
-  const table = formatNodes(visible, indentedScreen, [historyColumn(state, screen)]);
+
+  const table = formatNodes(visible, screen, [historyColumn(state, frame.screen)]);
   const nodeLines = table.map((line, index) => {
     const isSelected = index > 0 && visible[index - 1]!.name === state.selected;
     return isSelected ? `${screen.paint('cyan', '>')} ${line}` : `  ${line}`;
   });
   if (all.length === 0 && state.nodes.length > 0) nodeLines.push('  no node matches');
-  const hiddenCount = all.length - visible.length;
-  const range =
-    hiddenCount > 0 ? `; nodes ${first + 1} to ${first + visible.length} of ${all.length}` : '';
+
+  const { title, lines } = renderPanel(state, { ...frame, screen });
+  const range = `nodes ${first + 1} to ${first + visible.length} of ${all.length}`;
+  const heading = visible.length < all.length ? `${title}; ${range}` : title;
+  return [...nodeLines, '', screen.paint('bold', heading), ...lines.map((line) => `  ${line}`)];
+}
+
+/** Keeps the cursor in the middle, except near either end of the list. */
+function findScrollOffset(
+  nodes: readonly NodeStatus[],
+  selected: string | undefined,
+  rows: number,
+): number {
+  const centered = nodes.findIndex(({ name }) => name === selected) - Math.floor(rows / 2);
+  return Math.max(0, Math.min(centered, nodes.length - rows));
+}
+
+function renderPanel(
+  state: TopState,
+  { screen, user, rows }: TopFrame,
+): { title: string; lines: string[] } {
+  if (state.showsGpus) {
+    return {
+      title: formatCount(countGpus(state), 'GPU'),
+      lines: formatGpus(listVisibleNodes(state), screen),
+    };
+  }
   const jobs = listVisibleJobs(state, user);
-  const title = state.showsGpus
-    ? formatCount(countGpus(state), 'GPU')
-    : `${countJobs(jobs, 'running')} running, ${countJobs(jobs, 'pending')} pending from this node`;
-  const panel = state.showsGpus
-    ? formatGpus(all, indentedScreen)
-    : formatTable(unfinishedColumns, jobs.slice(0, frame.rows), indentedScreen);
-  return [
-    ...nodeLines,
-    '',
-    screen.paint('bold', title + range),
-    ...panel.map((line) => `  ${line}`),
-  ];
+  return {
+    title: `${countJobs(jobs, 'running')} running, ${countJobs(jobs, 'pending')} pending from this node`,
+    lines: formatTable(unfinishedColumns, jobs.slice(0, rows), screen),
+  };
 }
 
 function countGpus(state: TopState): number {
@@ -116,18 +128,12 @@ function countGpus(state: TopState): number {
 function historyColumn({ history }: TopState, { bar, columns }: Screen): TextColumn<NodeStatus> {
   const width = columns < WIDE_SCREEN_COLUMNS ? 10 : 30;
   const levels = Array.from(bar.heights);
+  const topLevel = levels.length - 1;
+  const toBar = (loadRatio: number) => levels[Math.min(topLevel, Math.ceil(loadRatio * topLevel))];
   return {
     title: 'history',
     dropPriority: 3,
-    text: ({ name }) =>
-      (history.get(name) ?? [])
-        .slice(-width)
-        .map(
-          (loadRatio) =>
-            levels[Math.min(levels.length - 1, Math.ceil(loadRatio * (levels.length - 1)))],
-        )
-        .join('')
-        .padStart(width),
+    text: ({ name }) => (history.get(name) ?? []).slice(-width).map(toBar).join('').padStart(width),
   };
 }
 
