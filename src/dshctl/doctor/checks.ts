@@ -8,7 +8,6 @@ import {
   ForwardingError,
 } from '../../core/wire/forwarding-error.ts';
 import { describeSkew } from '../../core/text/quantity.ts';
-import type { DaemonInfo } from '../../core/wire/control-report.ts';
 import { encodeVersion } from '../../core/wire/packet.ts';
 import type { Host } from '../../ssh/remote-command.ts';
 import type { NodeFacts } from './facts.ts';
@@ -48,6 +47,8 @@ export interface Finding {
 /** What a check has found on one node, or undefined if all is well. */
 type Diagnosis = Pick<Finding, 'problem' | 'fix'> | undefined;
 
+type NodeCheck = (node: ExaminedNode) => Diagnosis;
+
 /** A node whose probe has succeeded. */
 export interface ExaminedNode extends Host {
   readonly facts: NodeFacts;
@@ -71,7 +72,7 @@ export function findProblems(
   directory: string,
 ): readonly Finding[] {
   const localUid = nodes.find(({ isLocal }) => isLocal)?.facts.uid;
-  const run = (check: Finding['check'], examine: (node: ExaminedNode) => Diagnosis): Finding[] =>
+  const run = (check: Finding['check'], examine: NodeCheck): Finding[] =>
     nodes.flatMap((node) => {
       const diagnosis = examine(node);
       return diagnosis ? { check, node: node.name, ...diagnosis } : [];
@@ -80,27 +81,13 @@ export function findProblems(
     ...run('version', (node) => checkVersion(node, version)),
     ...run('daemon', checkDaemon),
     ...run('cluster-file', (node) => checkClusterFile(node, nodes)),
-    ...sharedSettings.flatMap(([name, valueOf]) =>
-      run(
-        'key',
-        createOutlierCheck(nodes, fromDaemonInfo(valueOf), (_node, typical) => ({
-          problem: `its ${name} differs from that of ${typical.name}, so their daemons ignore each other`,
-          fix: `run dshctl up; or give it the ${name} of ${typical.name}, and run systemctl restart dshd`,
-        })),
-      ),
-    ),
+    ...sharedSettings.flatMap((setting) => run('key', createSettingCheck(nodes, setting))),
     ...run('firewall', (node) => checkFirewall(node, nodes)),
     ...run('clock', checkClock),
     ...run('gpus', ({ name, facts, jobGpus }) => checkGpus(name, facts, jobGpus)),
     ...run('files', (node) => checkFiles(node, directory, localUid)),
     ...run('localhost', checkLocalhost),
-    ...run(
-      'user',
-      createOutlierCheck(nodes, uidOnSharedFilesystem, ({ name, facts }, typical) => ({
-        problem: `your user ID is ${facts.uid} (${facts.user}) on this node, but ${typical.facts.uid} on ${typical.name}`,
-        fix: `log in as the user with ID ${typical.facts.uid}: set ssh=USER@${name} in the cluster file`,
-      })),
-    ),
+    ...run('user', createUserCheck(nodes)),
     ...run('logout', checkLogout),
   ];
 }
@@ -143,9 +130,10 @@ function checkClusterFile(node: ExaminedNode, nodes: readonly ExaminedNode[]): D
     (other) => listsInClusterFile(other, node) && listsInClusterFile(node, other) === false,
   );
   if (ignored.length === 0) return undefined;
+
   const names = ignored.map(({ name }) => name).join(', ');
   const broadcast = [...ignored, node]
-    .map(fromDaemonInfo((about) => about.broadcast))
+    .map(({ facts }) => facts.daemon.about?.broadcast)
     .find(Boolean);
   if (broadcast !== undefined) {
     const problem = `known to ${names}, but it has neither listed nor discovered ${names}`;
@@ -166,26 +154,34 @@ function listsInClusterFile(node: ExaminedNode, other: ExaminedNode): boolean | 
   return node.facts.daemon.nodes?.some(({ name }) => name === other.name);
 }
 
-/**
- * The settings that must be the same on all nodes. Daemons with different values ignore each other.
- */
-const sharedSettings: readonly (readonly [
-  string,
-  (about: DaemonInfo) => string | number | undefined,
-])[] = [
-  // During key rotation a daemon accepts two keys, so its keys are not compared.
-  ['key', ({ keys }) => (keys.length > 1 ? undefined : `${keys[0]?.id} ${keys[0]?.fingerprint}`)],
-  ['cluster name', ({ clusterName }) => clusterName],
-  ['UDP port', ({ udpPort }) => udpPort],
+/** A setting that must be the same on all nodes. Daemons with different values ignore each other. */
+interface SharedSetting {
+  readonly name: string;
+  /** Returns undefined if the node's daemon did not respond. */
+  readonly read: (node: ExaminedNode) => string | number | undefined;
+}
+
+const sharedSettings: readonly SharedSetting[] = [
+  { name: 'key', read: identifyKey },
+  { name: 'cluster name', read: ({ facts }) => facts.daemon.about?.clusterName },
+  { name: 'UDP port', read: ({ facts }) => facts.daemon.about?.udpPort },
 ];
 
-/**
- * Wraps a function that takes a `DaemonInfo`, so that it takes an `ExaminedNode` instead. The
- * wrapper returns undefined if the node's daemon did not respond.
- */
-function fromDaemonInfo<Value>(read: (about: DaemonInfo) => Value) {
-  return ({ facts: { daemon } }: ExaminedNode): Value | undefined =>
-    daemon.about && read(daemon.about);
+function identifyKey({ facts }: ExaminedNode): string | undefined {
+  const keys = facts.daemon.about?.keys;
+  // During key rotation a daemon accepts two keys, so its keys are not compared.
+  if (!keys || keys.length > 1) return undefined;
+  return `${keys[0]?.id} ${keys[0]?.fingerprint}`;
+}
+
+function createSettingCheck(
+  nodes: readonly ExaminedNode[],
+  { name, read }: SharedSetting,
+): NodeCheck {
+  return createOutlierCheck(nodes, read, (_node, typical) => ({
+    problem: `its ${name} differs from that of ${typical.name}, so their daemons ignore each other`,
+    fix: `run dshctl up; or give it the ${name} of ${typical.name}, and run systemctl restart dshd`,
+  }));
 }
 
 /**
@@ -195,9 +191,7 @@ function fromDaemonInfo<Value>(read: (about: DaemonInfo) => Value) {
 function checkFirewall(sender: ExaminedNode, nodes: readonly ExaminedNode[]): Diagnosis {
   const isCompatible = (other: ExaminedNode): boolean =>
     listsInClusterFile(sender, other) === true &&
-    sharedSettings.every(
-      ([, read]) => fromDaemonInfo(read)(other) === fromDaemonInfo(read)(sender),
-    );
+    sharedSettings.every(({ read }) => read(other) === read(sender));
   // Two remote nodes get a tunnel between them only when dsh is used on one of them, so the lack of
   // a route between them is not a problem.
   const unreachedNodes = nodes.filter(({ facts, isLocal }) =>
@@ -210,6 +204,7 @@ function checkFirewall(sender: ExaminedNode, nodes: readonly ExaminedNode[]): Di
   );
   const names = unreachedNodes.filter(isCompatible).map(({ name }) => name);
   if (names.length === 0) return undefined;
+
   const port = sender.facts.daemon.about?.udpPort;
   return {
     problem: `its packets to UDP port ${port} do not reach ${names.join(', ')}`,
@@ -241,12 +236,12 @@ function checkFiles(
     );
     return { problem, fix };
   }
+
   // ENOENT only means that the node does not share the directory, which is not a problem. A write
   // error is also ignored if the user has a different ID on the node, because the `user` check
   // reports that cause.
-  if (directoryError === '' || directoryError === 'ENOENT' || uid !== (localUid ?? uid)) {
-    return undefined;
-  }
+  const hasOtherUid = localUid !== undefined && uid !== localUid;
+  if (directoryError === '' || directoryError === 'ENOENT' || hasOtherUid) return undefined;
   const problem = `${directory} is not writable (${directoryError})`;
   const fix = 'export it to that node with rw, and mount it with rw';
   return { problem, fix };
@@ -261,6 +256,13 @@ function checkLocalhost({ facts }: ExaminedNode): Diagnosis {
 
 function isSubmitOnly({ daemon }: NodeFacts): boolean {
   return daemon.nodes?.some(({ self, state }) => self && state === 'submit-only') ?? false;
+}
+
+function createUserCheck(nodes: readonly ExaminedNode[]): NodeCheck {
+  return createOutlierCheck(nodes, uidOnSharedFilesystem, ({ name, facts }, typical) => ({
+    problem: `your user ID is ${facts.uid} (${facts.user}) on this node, but ${typical.facts.uid} on ${typical.name}`,
+    fix: `log in as the user with ID ${typical.facts.uid}: set ssh=USER@${name} in the cluster file`,
+  }));
 }
 
 /**
@@ -280,6 +282,8 @@ function checkLogout({ facts }: ExaminedNode): Diagnosis {
   };
 }
 
+const TIE_BREAKING_VOTE = 1.5;
+
 /**
  * Returns a check that fails for each node whose value differs from the most common one, which
  * `typical` has. The local node's value breaks a tie. Nodes without a value pass.
@@ -288,12 +292,12 @@ function createOutlierCheck(
   nodes: readonly ExaminedNode[],
   valueOf: (node: ExaminedNode) => string | number | undefined,
   describe: (outlier: ExaminedNode, typical: ExaminedNode) => Diagnosis,
-): (node: ExaminedNode) => Diagnosis {
+): NodeCheck {
   const known = nodes.filter((node) => valueOf(node) !== undefined);
   const countVotes = (candidate: ExaminedNode): number =>
     known
       .filter((node) => valueOf(node) === valueOf(candidate))
-      .reduce((sum, { isLocal }) => sum + (isLocal ? 1.5 : 1), 0);
+      .reduce((sum, { isLocal }) => sum + (isLocal ? TIE_BREAKING_VOTE : 1), 0);
   const typical = known.toSorted((a, b) => countVotes(b) - countVotes(a))[0]!;
   return (node) =>
     known.includes(node) && valueOf(node) !== valueOf(typical)

@@ -31,10 +31,12 @@ export async function doctor(nodes: readonly string[], options: DoctorOptions): 
     directory: options.directory,
     comparesGpus: true,
   });
+
   const names = hosts.map(({ name }) => name);
   // Ask the daemon again, because `diagnose` may have opened tunnels.
-  const statuses = (firstStatuses && (await queryDaemonNodes(await queryWarmNodes()))) ?? [];
-  const links = listLinks(statuses.filter(({ name }) => names.includes(name)));
+  const statuses = firstStatuses ? await queryDaemonNodes(await queryWarmNodes()) : undefined;
+  const links = listLinks(statuses ?? []).filter(({ node }) => names.includes(node));
+
   if (options.json) printJson({ nodes: names, links, checks: Object.keys(checks), findings });
   else print(formatLinks(links) + formatFindings(findings, hosts.length));
   return findings.length === 0 ? dshctlStatuses.success : dshctlStatuses.failure;

@@ -50,9 +50,12 @@ export async function diagnose(
   { directory = findWritableDirectory(), comparesGpus = false }: DiagnoseOptions = {},
 ): Promise<readonly Finding[]> {
   const daemon = await connectDaemon();
-  daemon?.close();
-  const tunnelOptions = { shell: shell.argv, environment: process.env, retriesFailedNodes: true };
-  if (daemon) await openTunnels(daemon.path, tunnelOptions);
+  if (daemon) {
+    daemon.close();
+    const tunnelOptions = { shell: shell.argv, environment: process.env, retriesFailedNodes: true };
+    await openTunnels(daemon.path, tunnelOptions);
+  }
+
   const sentinel = directory && createSentinelDirectory(directory);
   try {
     const results = await mapWithProgress(
@@ -101,24 +104,17 @@ async function probeNode(
   shell: RemoteShell,
   sentinelDirectory: string | undefined,
 ): Promise<ExaminedNode | Finding> {
-  const request: ProbeRequest = {
-    dshexec: dshexecCommand(process.env),
-    callerIds: `${process.getuid!()} ${process.getgid!()}`,
-    directory: sentinelDirectory,
-    rootDirectoryId: isVariableOn(process.env, 'DSH_NODE_SYSTEM')
-      ? undefined
-      : readRootDirectoryId(),
-    isDegradedAccepted:
-      isVariableOn(process.env, 'DSH_ALLOW_DEGRADED') || process.env['DSH_LOCALHOST'] === 'node',
-  };
+  const request = buildProbeRequest(sentinelDirectory);
   const program = readFileSync(`${installationRoot()}/dist/doctor-probe.js`, 'utf8');
   const input = `globalThis.dshDoctorRequest = ${JSON.stringify(request)};\n${program}`;
   const dshexec = host.isLocal
     ? quoteForShell(`${installationRoot()}/bin/dshexec`)
     : request.dshexec;
+
   const sentMs = Date.now();
   const result = await runOnHost(host, shell, `exec ${dshexec} --probe`, input);
   const receivedMs = Date.now();
+
   const [, line = ''] = result.stdout.split(FACTS_PREFIX);
   const output = parseRemoteJson(line);
   if (output === undefined) return diagnoseSshFailure(host, result);
@@ -129,6 +125,17 @@ async function probeNode(
   }
   const facts = parsed.value;
   return { ...host, facts, skewMs: estimateMinSkewMs(facts, sentMs, receivedMs) };
+}
+
+function buildProbeRequest(sentinelDirectory: string | undefined): ProbeRequest {
+  const { env } = process;
+  return {
+    dshexec: dshexecCommand(env),
+    callerIds: `${process.getuid!()} ${process.getgid!()}`,
+    directory: sentinelDirectory,
+    rootDirectoryId: isVariableOn(env, 'DSH_NODE_SYSTEM') ? undefined : readRootDirectoryId(),
+    isDegradedAccepted: isVariableOn(env, 'DSH_ALLOW_DEGRADED') || env['DSH_LOCALHOST'] === 'node',
+  };
 }
 
 /**

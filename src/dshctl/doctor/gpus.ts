@@ -17,11 +17,15 @@ export interface JobGpus {
 }
 
 /** Returns the problem with a node's GPUs and its fix, if there is one. */
-export function checkGpus(node: string, facts: NodeFacts, job: JobGpus | undefined) {
+export function checkGpus(
+  node: string,
+  facts: NodeFacts,
+  job: JobGpus | undefined,
+): { problem: string; fix: string } | undefined {
   const gpus = findOwnStatus(facts)?.gpus ?? [];
-  const { length: count } = gpus.filter(
+  const count = gpus.filter(
     ({ kind, state }) => kind === 'nvidia' && state !== 'unresponsive',
-  );
+  ).length;
   if (job && job.count < count) {
     const outcome = job.error ? `fails: ${job.error}` : `lists ${job.count}`;
     return {
@@ -35,6 +39,7 @@ export function checkGpus(node: string, facts: NodeFacts, job: JobGpus | undefin
       fix: 'restart dshd with nvidia-smi in its PATH and access to /dev/nvidia*; for systemd, see systemctl cat dshd, and remove any PrivateDevices=',
     };
   }
+
   const unresponsive = gpus.filter(({ state }) => state === 'unresponsive');
   if (unresponsive.length > 0) {
     const problem = `no response from GPU ${unresponsive.map(({ index }) => index).join(', ')}`;
@@ -53,15 +58,8 @@ export async function queryJobGpus(
   facts: NodeFacts,
   { argv, timeoutMs }: RemoteShell,
 ): Promise<JobGpus | undefined> {
-  const status = findOwnStatus(facts);
-  if (
-    !status ||
-    ['submit-only', 'draining'].includes(status.state) ||
-    facts.forwardingError !== ''
-  ) {
-    return undefined;
-  }
-  if (!facts.hasNvidiaSmi && !status.gpus?.some(({ kind }) => kind === 'nvidia')) return undefined;
+  if (!mayRunGpuJobs(facts)) return undefined;
+
   const dsh = [findNativeProgram('dsh'), '-q', '-n', '--localhost=node', '-H', node];
   // nvidia-smi can hang beyond SIGKILL, so it needs a supervisor even on the local node.
   const limit = `--timeout=${timeoutMs / 1000}`;
@@ -78,10 +76,19 @@ export async function queryJobGpus(
     env,
     timeout: 2 * timeoutMs,
   });
+
   const count = new Set(result.stdout.match(/^\d+, GPU-/gm)).size;
   // nvidia-smi prints its errors to stdout.
   const [message] = `${result.stdout}\n${result.stderr}`.trim().split('\n');
   return { count, error: count > 0 ? '' : cleanText(message || 'no output', TEXT_LENGTH_MAX) };
+}
+
+function mayRunGpuJobs(facts: NodeFacts): boolean {
+  const status = findOwnStatus(facts);
+  if (!status || facts.forwardingError !== '') return false;
+  const { state, gpus = [] } = status;
+  if (state === 'submit-only' || state === 'draining') return false;
+  return facts.hasNvidiaSmi || gpus.some(({ kind }) => kind === 'nvidia');
 }
 
 function findOwnStatus({ daemon }: NodeFacts) {

@@ -42,18 +42,16 @@ async function probe({
     rootDirectoryId === undefined ||
     rootDirectoryId === readRootDirectoryId() ||
     areSystemFilesDeclaredIdentical();
+  const needsForwarding = !hasSameSystemFiles || directoryError === 'ENOENT';
+
   return {
     uid: process.getuid!(),
     user: readUser().name,
     dshVersion: /^dshexec (\S+)$/m.exec(version.stdout)?.[1] ?? null,
     daemon,
     directoryError,
-    socketObstacle:
-      hasSameSystemFiles || isDegradedAccepted
-        ? ''
-        : runTool(['sh', '-c', `${dshexec} --sockets probe`]).stdout.trim(),
-    forwardingError:
-      hasSameSystemFiles && directoryError !== 'ENOENT' ? '' : checkForwarding(dshexec, callerIds),
+    socketObstacle: hasSameSystemFiles || isDegradedAccepted ? '' : checkSockets(dshexec),
+    forwardingError: needsForwarding ? checkForwarding(dshexec, callerIds) : '',
     hasNvidiaSmi: runTool(['sh', '-c', 'command -v nvidia-smi']).status === 0,
     isKilledAtLogout: await isKilledAtLogout(),
     clockMs: Date.now(),
@@ -110,6 +108,11 @@ function areSystemFilesDeclaredIdentical(): boolean {
   return runTool(['grep', '-qx', '/', NODE_DIRECTORIES_FILE]).status === 0;
 }
 
+/** Returns why the node cannot forward sockets, or '' if it can. */
+function checkSockets(dshexec: string): string {
+  return runTool(['sh', '-c', `${dshexec} --sockets probe`]).stdout.trim();
+}
+
 /** Returns why the node cannot mount forwarded files, or '' if it can. */
 function checkForwarding(dshexec: string, callerIds: string): string {
   const { status, stderr } = runTool(['sh', '-c', `${dshexec} --files ${callerIds}`]);
@@ -130,4 +133,5 @@ function checkWritable(directory: string): string {
 
 /** dshctl prepends the definition of this variable to the program text. */
 declare const dshDoctorRequest: ProbeRequest;
-process.stdout.write(`${FACTS_PREFIX}${JSON.stringify(await probe(dshDoctorRequest))}\n`);
+const facts = await probe(dshDoctorRequest);
+process.stdout.write(`${FACTS_PREFIX}${JSON.stringify(facts)}\n`);

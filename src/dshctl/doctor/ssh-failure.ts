@@ -1,4 +1,5 @@
 /** Turns the failure of a remote command into a finding. */
+import { exitStatuses } from '../../core/outcome.ts';
 import { explainSshError } from '../../core/text/ssh-errors.ts';
 import { type Host, failureReason } from '../../ssh/remote-command.ts';
 import type { CommandResult } from '../../ssh/shell-options.ts';
@@ -12,7 +13,7 @@ export function diagnoseSshFailure(
   const reason = failureReason(result);
   const sshError = explainSshError(destination, result.stderr, reason);
   if (sshError) return { ...sshError, node };
-  if (result.status === 127) {
+  if (result.status === exitStatuses.notFound) {
     const fix = `run dshctl up ${destination} to install it; if it is installed, set DSH_EXEC to its path`;
     return { check: 'runner', node, problem: 'the login shell cannot find dshexec', fix };
   }
