@@ -29,6 +29,10 @@ export function defineCompletion(program: Command): void {
       const { formatCompletion } = await import('../../cli/completion/script.ts');
       print(formatCompletion(shell, program));
     });
+  defineHiddenCommands(program);
+}
+
+function defineHiddenCommands(program: Command): void {
   program
     .command('__complete', { hidden: true })
     .addArgument(new Argument('<KIND>').choices(['nodes', 'jobs'] as const))
@@ -36,10 +40,15 @@ export function defineCompletion(program: Command): void {
       const { listCandidates } = await import('../completion.ts');
       printLines(await listCandidates(kind));
     });
+
   program
     .command('__help', { hidden: true })
     .argument('<PROGRAM>')
-    .action(async (name) => (await import('../hints.ts')).printHelp(name));
+    .action(async (name) => {
+      const { printHelp } = await import('../hints.ts');
+      printHelp(name);
+    });
+
   const mistakes = ['unknown-option', 'separated-value', 'not-found'] as const;
   program
     .command('__hint', { hidden: true })

@@ -4,6 +4,15 @@ import { formatExamples } from '../../cli/program.ts';
 
 /** Adds `dshctl fetch`, `dshctl clean` and their hidden remote end to the program. */
 export function defineHandover(program: Command): void {
+  defineFetch(program);
+  defineClean(program);
+  program.command('__handover', { hidden: true }).action(async () => {
+    const { serve } = await import('../../handover/node/serve.ts');
+    await serve();
+  });
+}
+
+function defineFetch(program: Command): void {
   program
     .command('fetch')
     .summary('copy the results of a handed-over job into the project')
@@ -18,6 +27,9 @@ export function defineHandover(program: Command): void {
       const { fetchResults } = await import('../results/fetch.ts');
       process.exitCode = await fetchResults(job, into);
     });
+}
+
+function defineClean(program: Command): void {
   program
     .command('clean')
     .summary('delete the snapshots of handed-over jobs, or storage')
@@ -40,8 +52,4 @@ export function defineHandover(program: Command): void {
       const { printKeptStorage } = await import('../results/storage.ts');
       if (jobs.length === 0) printKeptStorage();
     });
-  program.command('__handover', { hidden: true }).action(async () => {
-    const { serve } = await import('../../handover/node/serve.ts');
-    await serve();
-  });
 }

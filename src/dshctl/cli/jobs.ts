@@ -9,7 +9,7 @@ import { hostTimeoutOption, jsonOption, rshOption } from './options.ts';
 
 /** Adds `dshctl jobs` to the program. */
 export function defineJobs(program: Command): void {
-  program
+  const jobs = program
     .command('jobs')
     .summary('list jobs, or explain the placement of one')
     .description(
@@ -19,20 +19,8 @@ export function defineJobs(program: Command): void {
         'nodes were excluded and why, and the placement cost of each eligible node. For a ' +
         'pending job, show who holds the resources that it needs. For an array, list its tasks.',
     )
-    .argument('[JOB]', 'job ID, such as 41, 41_4, f17 or newton:41', parseJobArgument)
-    .optionsGroup('Filters:')
-    .option('--finished', 'list finished jobs, with their outcomes, CPU time and peak memory')
-    .option(
-      '--failed',
-      'list failed jobs\n\nA detached job that you have killed does not count as failed.',
-    )
-    .option('-u, --user <USER>', 'list only the jobs of USER')
-    .option('--node <NODE>', 'list only the jobs placed on NODE')
-    .option(
-      '-n, --limit <N>',
-      'list only the last N jobs (default: 20 with --finished)',
-      integer(1, 999_999),
-    )
+    .argument('[JOB]', 'job ID, such as 41, 41_4, f17 or newton:41', parseJobArgument);
+  addFilterOptions(jobs)
     .optionsGroup('Options:')
     .option(
       '-a, --all',
@@ -59,10 +47,36 @@ export function defineJobs(program: Command): void {
       if (job && (finished || failed || user || node || limit || all)) {
         command.error('JOB cannot be used with --all or a filter');
       }
-      const { printJobExplanation: explainJob, showJobs } = await import('../jobs/command.ts');
-      process.exitCode = await (job ? explainJob(job, options) : showJobs(options));
+      if (job) {
+        const { printJobExplanation } = await import('../jobs/explain.ts');
+        process.exitCode = await printJobExplanation(job, options);
+      } else {
+        const { showJobs } = await import('../jobs/command.ts');
+        process.exitCode = await showJobs(options);
+      }
     });
-  // Other nodes poll this for the jobs that they have handed over.
+  defineRecords(program);
+}
+
+function addFilterOptions<Args extends unknown[]>(jobs: Command<Args>) {
+  return jobs
+    .optionsGroup('Filters:')
+    .option('--finished', 'list finished jobs, with their outcomes, CPU time and peak memory')
+    .option(
+      '--failed',
+      'list failed jobs\n\nA detached job that you have killed does not count as failed.',
+    )
+    .option('-u, --user <USER>', 'list only the jobs of USER')
+    .option('--node <NODE>', 'list only the jobs placed on NODE')
+    .option(
+      '-n, --limit <N>',
+      'list only the last N jobs (default: 20 with --finished)',
+      integer(1, 999_999),
+    );
+}
+
+/** Adds the hidden command that other nodes poll for the jobs that they have handed over. */
+function defineRecords(program: Command): void {
   program.command('__records <ID...>', { hidden: true }).action(async (ids) => {
     const { callJobService } = await import('../../clients/jobs/job-client.ts');
     printJson(await callJobService({ op: 'list', ids }));
@@ -123,10 +137,10 @@ export function defineWait(program: Command): void {
         ['Wait for at most an hour', 'dshctl wait --timeout 1h newton:41'],
       ),
     )
-    .action(async (jobs, options, command) => {
-      if (!jobs?.length === !options.all) command.error('expected either JOB... or --all');
-      const { runWaitCommand: wait } = await import('../jobs/wait.ts');
-      process.exitCode = await wait(jobs ?? [], options);
+    .action(async (jobs = [], options, command) => {
+      expectJobsOrAll(command, jobs, options);
+      const { runWaitCommand } = await import('../jobs/wait.ts');
+      process.exitCode = await runWaitCommand(jobs, options);
     });
 }
 
@@ -158,10 +172,10 @@ export function defineKill(program: Command): void {
         ['Kill a job without a grace period', 'dshctl kill -s KILL 17'],
       ),
     )
-    .action(async (jobs, options, command) => {
-      if (!jobs?.length === !options.all) command.error('expected either JOB... or --all');
+    .action(async (jobs = [], options, command) => {
+      expectJobsOrAll(command, jobs, options);
       const { kill } = await import('../jobs/kill.ts');
-      process.exitCode = await kill(jobs ?? [], options.signal);
+      process.exitCode = await kill(jobs, options.signal);
     });
 }
 
@@ -197,6 +211,15 @@ export function defineRerun(program: Command): void {
 }
 
 const DETACHED_ID_HELP = 'ID of a detached job, such as 41, 41_4 or newton:41';
+
+function expectJobsOrAll(
+  command: Pick<Command, 'error'>,
+  jobs: readonly JobId[],
+  { all = false },
+): void {
+  const hasJobs = jobs.length > 0;
+  if (hasJobs === all) command.error('expected either JOB... or --all');
+}
 
 function parseJobArgument(text: string): JobId {
   const id = parseJobId(text);

@@ -8,10 +8,13 @@ export interface JobId {
   readonly job: string;
 }
 
+const NODE_AND_JOB_PATTERN = /^(?:([\p{L}\p{N}_.:-]+):)?(.*)$/u;
+const FOREGROUND_ID_PATTERN = /^f\d{1,15}$/;
+
 /** Parses a job ID, or returns undefined. A node name may contain colons, as IPv6 addresses do. */
 export function parseJobId(text: string): JobId | undefined {
-  const [, node, job = ''] = /^(?:([\p{L}\p{N}_.:-]+):)?(.*)$/u.exec(text) ?? [];
-  return /^f\d{1,15}$/.test(job) || JOB_ID_PATTERN.test(job) ? { node, job } : undefined;
+  const [, node, job = ''] = NODE_AND_JOB_PATTERN.exec(text) ?? [];
+  return FOREGROUND_ID_PATTERN.test(job) || JOB_ID_PATTERN.test(job) ? { node, job } : undefined;
 }
 
 /** The inverse of `parseJobId`. */

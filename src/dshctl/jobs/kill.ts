@@ -37,15 +37,24 @@ import { runOnSubmittingNodes } from './submitting-node.ts';
 export async function kill(jobs: readonly JobId[], signal: NodeJS.Signals): Promise<number> {
   const ids = jobs.length > 0 ? jobs : await listOwnJobIds(true);
   // Cancel the local jobs together, or the pending ones would start as the running ones exit.
-  const localIds = ids.flatMap(({ node, job: id }) => (node || isForeground({ id }) ? [] : id));
+  const localIds = ids
+    .filter(({ node, job }) => !node && !isForeground({ id: job }))
+    .map(({ job }) => job);
   const signaled = await signalTasks(localIds, signal);
+
+  /** Returns why the job got no signal, or undefined on success. */
+  async function killJob(id: string): Promise<string | undefined> {
+    if (isForeground({ id })) {
+      const published = await withDaemon((daemon) => daemon.jobs());
+      return killForegroundJob(published, id, signal);
+    }
+    if (localIds.includes(id)) return findUnsignaledReason(id, signaled);
+    // The user has put the local node's name before this ID.
+    return findUnsignaledReason(id, await signalTasks([id], signal));
+  }
+
   return runOnSubmittingNodes(ids, ['kill', '-s', signal], async (id) => {
-    const reason = isForeground({ id })
-      ? await killForegroundJob(await withDaemon((daemon) => daemon.jobs()), id, signal)
-      : await findUnsignaledReason(
-          id,
-          localIds.includes(id) ? signaled : await signalTasks([id], signal),
-        );
+    const reason = await killJob(id);
     if (reason === undefined) return dshctlStatuses.success;
     printDiagnostic(`job ${id}: ${reason}`);
     return dshctlStatuses.failure;
@@ -98,20 +107,29 @@ async function killForegroundJob(
   const client = tree[0] && { ...tree[0], uid: readProcessOwner(tree[0].pid) };
   const reason = validateKillTarget(job, client, process.getuid!());
   if (reason !== undefined) return reason;
-  // SIGKILL kills the whole process tree, as it does on a remote node.
-  const targets = signal === 'SIGKILL' ? tree : tree.slice(0, 1);
-  if (signal === 'SIGTERM') await cancelCommand(tree[0]!);
-  else for (const target of targets) signalProcess(target, signal);
+
+  if (signal === 'SIGTERM') {
+    await cancelCommand(tree[0]!);
+  } else if (signal === 'SIGKILL') {
+    // SIGKILL kills the whole process tree, as it does on a remote node.
+    for (const target of tree) signalProcess(target, signal);
+  } else {
+    signalProcess(tree[0]!, signal);
+  }
   return undefined;
 }
 
+/** Matches the executable of a client, even if an upgrade has replaced the file. */
+const CLIENT_PATH_PATTERN = /\/dsh(?: \(deleted\))?$/;
+
 /** Starts the termination sequence, or runs it if the client has replaced itself with a local command. */
 async function cancelCommand(client: ProcessIdentity): Promise<void> {
-  if (/\/dsh(?: \(deleted\))?$/.test(readProcessLink(client.pid, 'exe') ?? '')) {
+  if (CLIENT_PATH_PATTERN.test(readProcessLink(client.pid, 'exe') ?? '')) {
     signalProcess(client, CANCEL_SIGNAL);
     signalProcess(client, 'SIGCONT');
     return;
   }
+
   const args = [client.pid, client.startTicks, getGraceMs(client.pid)].map(String);
   // The sequence must reach its end even if dshctl is interrupted.
   const options = { argv0: TERMINATOR_NAME, stdio: 'ignore', detached: true } as const;
@@ -122,9 +140,10 @@ async function cancelCommand(client: ProcessIdentity): Promise<void> {
 
 /** Signals detached jobs, and returns the IDs of the tasks that got the signal or were canceled. */
 async function signalTasks(ids: readonly string[], signal: NodeJS.Signals): Promise<Set<string>> {
+  if (ids.length === 0) return new Set();
   const cancels = ['SIGINT', 'SIGTERM', 'SIGKILL'].includes(signal);
   const change = { signal: constants.signals[signal], target: 'command', cancels } as const;
-  return new Set(ids.length === 0 ? [] : await callJobService({ op: 'change', ids, change }));
+  return new Set(await callJobService({ op: 'change', ids, change }));
 }
 
 async function findUnsignaledReason(

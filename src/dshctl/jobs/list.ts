@@ -20,14 +20,20 @@ import { dshctlCommand, parseRemoteJson } from '../../ssh/remote-dshctl.ts';
 import { readUser } from '../../os/user.ts';
 import type { RemoteShell } from '../../ssh/shell-options.ts';
 import { mapWithProgress, failureReason, runOnHost } from '../../ssh/remote-command.ts';
-import { tryQueryDaemon } from '../../clients/daemon/daemon-client.ts';
+import { tryQueryDaemon, withDaemon } from '../../clients/daemon/daemon-client.ts';
 import { followRecordedJobs } from '../../handover/caller/records.ts';
 import { compareNames } from '../nodes/node-order.ts';
+import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printDiagnostic } from '../../cli/output.ts';
 import { type JobId, parseJobId } from './job-id.ts';
 
 /** How long a listing waits for the nodes to which jobs were handed over. */
 export const POLL_WAIT_MS = 5000;
+
+/** Matches the `_4` of `my_node:41_4`, but no part of the node's name. */
+const TASK_SUFFIX_PATTERN = /_[^_:]*$/;
+/** Captures the `newton` of `newton:41`. */
+const NODE_PREFIX_PATTERN = /^(.*):/;
 
 /** Which of the user's finished detached jobs to list. By default, none. */
 export type HistoryFilter = Pick<JobServiceRequest<'list'>, 'sinceMs' | 'limit' | 'pollWaitMs'>;
@@ -43,10 +49,24 @@ export async function listJobs(
   const { name } = readUser();
   await followRecordedJobs();
   const own = await callJobService({ op: 'list', pollWaitMs: POLL_WAIT_MS, ...history });
-  const others =
-    (await daemon?.jobs())?.filter((job) => isForeground(job) || job.user !== name) ?? [];
+  const published = (await daemon?.jobs()) ?? [];
+  const others = published.filter((job) => isForeground(job) || job.user !== name);
   const nowMs = Date.now();
   return orderJobs([...others, ...own.flatMap(toRows).map((row) => toJobReport(row, nowMs))]);
+}
+
+/** Like `withDaemon`, but tolerates a missing daemon if the user has detached jobs, which need none. */
+export async function withOptionalDaemon<Value>(
+  use: (daemon?: DaemonLink) => Promise<Value>,
+): Promise<Value> {
+  try {
+    return await withDaemon(use);
+  } catch (error) {
+    if ((error as { status?: number }).status !== dshctlStatuses.noDaemon) throw error;
+    const jobs = await listJobs(undefined, { sinceMs: 0, limit: 1 });
+    if (jobs.length === 0) throw error;
+    return use();
+  }
 }
 
 /**
@@ -57,11 +77,12 @@ export async function listJobs(
 export async function listOwnJobIds(hasForeground: boolean): Promise<JobId[]> {
   const all = hasForeground ? await tryQueryDaemon((daemon) => listJobs(daemon, {})) : undefined;
   const { name } = readUser();
-  const ids = (all ?? (await listJobs(undefined, {})))
+  const jobs = all ?? (await listJobs(undefined, {}));
+  const ids = jobs
     .filter((job) => job.user === name && !isFinished(job))
     .toReversed()
     .toSorted((a, b) => (a.disconnectedSecondsAgo ?? 0) - (b.disconnectedSecondsAgo ?? 0))
-    .map(({ id }) => id.replace(/_[^_:]*$/, ''));
+    .map(({ id }) => id.replace(TASK_SUFFIX_PATTERN, ''));
   return [...new Set(ids)].map((id) => parseJobId(id)!);
 }
 
@@ -97,11 +118,12 @@ export async function listClusterJobs(
     if (typeof response === 'string') printDiagnostic(`${name}: ${response}`);
     else responses.set(name, response);
   });
+
   const jobs = nodes
     .toSorted(compareNames)
     .flatMap(({ name }) => responses.get(name)?.map((job) => ({ ...job, from: name })) ?? [])
     // A job that was handed over is listed by its own node, if that has responded.
-    .filter(({ id }) => !responses.has(/^(.*):/.exec(id)?.[1] ?? ''));
+    .filter(({ id }) => !responses.has(NODE_PREFIX_PATTERN.exec(id)?.[1] ?? ''));
   return { jobs, isComplete: responses.size === nodes.length };
 }
 
@@ -113,9 +135,10 @@ async function queryNodeJobs(
 ): Promise<readonly JobReport[] | string> {
   const host = { name, destination, isLocal: false };
   const result = await runOnHost(host, shell, dshctlCommand(['jobs', '--json', ...filterArgs]));
+  if (result.status !== 0) return failureReason(result);
   // Login scripts may have printed other lines.
   const line = result.stdout.split('\n').findLast((each) => each.startsWith('{')) ?? '';
-  return (result.status === 0 && parseJobList(line)) || failureReason(result);
+  return parseJobList(line) ?? failureReason(result);
 }
 
 /**

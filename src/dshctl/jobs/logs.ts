@@ -15,7 +15,9 @@ import { findOwnTasks } from './list.ts';
 import { runOnSubmittingNodes } from './submitting-node.ts';
 import { explainResults, toWaitResult } from './wait.ts';
 
-const POLL_INTERVAL_MS = 200;
+/** The interval grows by one step per poll, so that the end of a short job is noticed quickly. */
+const POLL_STEP_MS = 10;
+const POLL_INTERVAL_MS_MAX = 200;
 const TAIL_LINES = 10;
 const TAIL_BYTES = 4096;
 const chunk = Buffer.alloc(65_536);
@@ -38,7 +40,8 @@ export function logs(ids: readonly JobId[], { follow = false, label = false }): 
     const tasks = await findOwnTasks(id);
     const results = [];
     for (const each of tasks) {
-      results.push(toWaitResult(await printLog(each, follow, hasLabels || tasks.length > 1)));
+      const latest = await printLog(each, follow, hasLabels || tasks.length > 1);
+      results.push(toWaitResult(latest));
     }
     if (!follow) return dshctlStatuses.success;
     // Otherwise the log itself explains a failure.
@@ -54,10 +57,11 @@ async function printLog(initial: JobTask, shouldFollow: boolean, hasLabel: boole
   let current = initial;
   printNewOutput(current, position);
   for (let polls = 0; shouldFollow && !isTaskFinished(current.task); polls += 1) {
-    await sleep(Math.min(POLL_INTERVAL_MS, 10 * polls));
+    await sleep(Math.min(POLL_INTERVAL_MS_MAX, POLL_STEP_MS * polls));
     current = (await findOwnTasks(String(current.task.number)))[0]!;
     printNewOutput(current, position);
   }
+
   if (hasLabel && position.isInLine) printBytes('\n', position);
   if (current.task.isLogIncomplete) {
     printDiagnostic(
@@ -71,46 +75,57 @@ async function printLog(initial: JobTask, shouldFollow: boolean, hasLabel: boole
 function printNewOutput({ task: { number, outputPath } }: JobTask, position: Position): void {
   const directory = getLogDirectory(number);
   for (const segment of listLogSegments(number).filter((each) => each >= position.segment)) {
-    const omittedBytes =
-      (segment - position.segment - 1) * (position.offsets.get(`${directory}/0`) ?? 0);
-    const notice = `${formatSize(omittedBytes)} of output omitted; see DSH_LOG_LIMIT in dsh(1)`;
-    if (omittedBytes > 0) printBytes(`\ndsh: ${notice}\n`, position);
-    if (copyFile(`${directory}/${segment}`, position)) position.segment = segment;
+    const segmentBytes = position.offsets.get(`${directory}/0`) ?? 0;
+    const omittedBytes = (segment - position.segment - 1) * segmentBytes;
+    if (omittedBytes > 0) {
+      const notice = `${formatSize(omittedBytes)} of output omitted; see DSH_LOG_LIMIT in dsh(1)`;
+      printBytes(`\ndsh: ${notice}\n`, position);
+    }
+
+    const path = `${directory}/${segment}`;
+    if (!isFile(path)) continue;
+    printRestOfFile(path, position);
+    position.segment = segment;
   }
-  if (outputPath) copyFile(outputPath, position);
+  if (outputPath && isFile(outputPath)) printRestOfFile(outputPath, position);
 }
 
-/** Prints the rest of a file. Returns false if it is gone. */
-function copyFile(path: string, position: Position): boolean {
-  if (!isFile(path)) return false;
+function isFile(path: string): boolean {
+  return statSync(path, { throwIfNoEntry: false })?.isFile() ?? false;
+}
+
+function printRestOfFile(path: string, position: Position): void {
   const file = openSync(path, 'r');
-  for (let length = -1; length !== 0; ) {
+  for (;;) {
     const offset = position.offsets.get(path) ?? 0;
-    length = readSync(file, chunk, 0, chunk.length, offset);
+    const length = readSync(file, chunk, 0, chunk.length, offset);
+    if (length === 0) break;
     position.offsets.set(path, offset + length);
-    if (length > 0) printBytes(chunk.toString('latin1', 0, length), position);
+    printBytes(chunk.toString('latin1', 0, length), position);
   }
   closeSync(file);
-  return true;
 }
-
-const isFile = (path: string) => statSync(path, { throwIfNoEntry: false })?.isFile();
 
 /** `bytes` holds one byte per character, because a log need not be UTF-8. */
 function printBytes(bytes: string, position: Position): void {
   const { label, isInLine } = position;
   const labeled = (isInLine ? '' : label) + bytes.replaceAll(/\n(?!$)/g, `\n${label}`);
   position.isInLine = !bytes.endsWith('\n');
-  // The reader has closed the pipe.
-  if (!writeAll(1, Buffer.from(labeled, 'latin1'))) process.exit(dshctlStatuses.success);
+  const hasReader = writeAll(1, Buffer.from(labeled, 'latin1'));
+  if (!hasReader) process.exit(dshctlStatuses.success);
 }
+
+/** Matches the end of each line, after any text that a carriage return has overwritten. */
+const VISIBLE_TEXT_PATTERN = /.+(?=\r*(?:\n|$))/g;
 
 /** Returns the last lines of a task's output, without blank ones and overwritten progress bars. */
 export function readLogTail({ task: { number, outputPath = '' } }: JobTask): string[] {
   const segments = listLogSegments(number).map((each) => `${getLogDirectory(number)}/${each}`);
-  const args = ['-qc', String(TAIL_BYTES), '--', ...[...segments, outputPath].filter(isFile)];
-  const tail = orUndefined(() => runProcessSync(['tail', ...args]));
+  const files = [...segments, outputPath].filter(isFile);
+  const tail = orUndefined(() =>
+    runProcessSync(['tail', '-qc', String(TAIL_BYTES), '--', ...files]),
+  );
   const text = stripVTControlCharacters(tail?.stdout ?? '');
   const end = text.slice(-TAIL_BYTES).replaceAll('\t', '  ');
-  return (end.match(/.+(?=\r*(?:\n|$))/g) ?? []).slice(-TAIL_LINES);
+  return (end.match(VISIBLE_TEXT_PATTERN) ?? []).slice(-TAIL_LINES);
 }

@@ -24,22 +24,24 @@ type RerunChange = keyof typeof optionsByChange;
 export async function rerun(
   jobs: readonly JobId[],
   { failed = false, skipCanceled = false, json = false },
-) {
+): Promise<number> {
   const partialChange = skipCanceled || jobs.length === 0 ? 'rerun-failed' : 'resume';
   const change = failed ? partialChange : 'rerun';
   const ids = jobs.length > 0 ? jobs : await listFailedJobs();
   const localNode = await findLocalNodeName(ids);
+
   const started: string[] = [];
   let status: number = dshctlStatuses.success;
   for (const { node, job } of ids) {
     try {
-      const isRemote = node && node !== localNode;
-      const tasks = await (isRemote ? rerunRemote(node, job, change) : rerunLocal(job, change));
+      const isRemote = node !== undefined && node !== localNode;
+      const tasks = isRemote ? await rerunRemote(node, job, change) : await rerunLocal(job, change);
       started.push(...tasks.map((id) => formatJobId({ node, job: id })));
     } catch (error) {
       status = reportError(error);
     }
   }
+
   if (json) printJson({ jobs: started.map((id) => ({ id })) });
   else printLines(started);
   return status;
@@ -47,7 +49,8 @@ export async function rerun(
 
 async function listFailedJobs(): Promise<JobId[]> {
   const prefix = process.cwd().replace(/\/?$/, '/');
-  const ids = (await callJobService({ op: 'list', sinceMs: 0, pollWaitMs: POLL_WAIT_MS }))
+  const jobs = await callJobService({ op: 'list', sinceMs: 0, pollWaitMs: POLL_WAIT_MS });
+  const ids = jobs
     .filter((job) => `${(job.source ?? job).directory}/`.startsWith(prefix) && !job.batch?.owner)
     .filter(({ tasks }) => tasks.some(({ state }) => state === 'failed'))
     .map(({ id, source }) => ({ node: source?.node, job: String(id) }));

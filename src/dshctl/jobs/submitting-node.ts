@@ -21,9 +21,8 @@ export async function runOnSubmittingNodes(
   const localNode = await findLocalNodeName(ids);
   let firstNonzeroStatus = 0;
   for (const { node = localNode, job } of ids) {
-    const status = await (node === localNode
-      ? handleLocal(job)
-      : runDshctlOn(node, [...args, job]));
+    const status =
+      node === localNode ? await handleLocal(job) : await runDshctlOn(node, [...args, job]);
     firstNonzeroStatus ||= status;
   }
   return firstNonzeroStatus;
@@ -41,19 +40,17 @@ export async function queryJobsOn<Job>(
   cancelSignal?: AbortSignal,
 ): Promise<readonly Job[]> {
   let output = '';
-  const status = await runDshctlOn(
-    node,
-    [...args, '--json'],
-    (text) => (output += text),
-    cancelSignal,
-  );
+  const collect = (text: string): void => {
+    output += text;
+  };
+  const status = await runDshctlOn(node, [...args, '--json'], collect, cancelSignal);
+
   // A failed command may print an empty list.
   const schema = v.object({ jobs: v.pipe(v.array(jobSchema), v.minLength(status === 0 ? 0 : 1)) });
   const response = validate(schema, parseRemoteJson(output));
   if (response.ok) return response.value.jobs;
-  throw status === 0
-    ? new Error(`${node}: invalid response from dshctl ${args[0]}: ${response.reason}`)
-    : new ReportedFailure(status);
+  if (status !== 0) throw new ReportedFailure(status);
+  throw new Error(`${node}: invalid response from dshctl ${args[0]}: ${response.reason}`);
 }
 
 /** Returns the local node's name, or the host name if no daemon is running or no ID names a node. */

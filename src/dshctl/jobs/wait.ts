@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { formatTaskId, type JobTask, listTasks } from '../../core/detached/job.ts';
 import { getOutcome } from '../../core/detached/transitions.ts';
 import { describeArrays } from '../../core/jobs/array-progress.ts';
-import { exitStatuses as dshStatuses } from '../../core/outcome.ts';
+import { exitStatuses } from '../../core/outcome.ts';
 import { type Infer, unsigned } from '../../core/schema.ts';
 import { progressSchema } from '../../core/wire/control-report.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
@@ -43,38 +43,59 @@ const waitResultSchema = v.object({
 });
 
 /** Waits for the jobs, by default all. Returns 124 on timeout, or else the status of the first failed job. */
-export async function runWaitCommand(jobs: readonly JobId[], { timeout, json }: WaitOptions) {
+export async function runWaitCommand(
+  jobs: readonly JobId[],
+  { timeout, json }: WaitOptions,
+): Promise<number> {
   const deadlineMs = performance.now() + (timeout ?? Infinity);
   const ids = jobs.length > 0 ? jobs : await listOwnJobIds(false);
   const localNode = await findLocalNodeName(ids);
   // Report a mistyped ID now, not after hours of waiting for the jobs before it.
-  for (const { node = localNode, job } of ids) if (node === localNode) await findOwnTasks(job);
+  for (const { node = localNode, job } of ids) {
+    if (node === localNode) await findOwnTasks(job);
+  }
+
   const results: WaitResult[] = [];
   for (const id of ids) results.push(...(await waitForJob(id, localNode, deadlineMs, json)));
-  if (json) printJson({ jobs: results });
-  else explainResults(results);
-  // The last result of an array has its latest counts.
-  if (!json) describeArrays(results.toReversed()).toReversed().forEach(printDiagnostic);
-  if (results.some(({ status }) => status === null)) return dshStatuses.timeout;
+
+  if (json) {
+    printJson({ jobs: results });
+  } else {
+    explainResults(results);
+    // The last result of an array has its latest counts.
+    for (const line of describeArrays(results.toReversed()).toReversed()) printDiagnostic(line);
+  }
+  if (results.some(({ status }) => status === null)) return exitStatuses.timeout;
   return results.find(({ status }) => status !== 0)?.status ?? 0;
 }
 
 const PROGRESS_STEP_MS = 2000;
 
 /** Waits for one job. While a spinner shows an array's progress, it waits in short steps. */
-async function waitForJob({ node, job }: JobId, self: string, deadlineMs: number, isQuiet = false) {
+async function waitForJob(
+  { node, job }: JobId,
+  localNode: string,
+  deadlineMs: number,
+  isQuiet = false,
+): Promise<WaitResult[]> {
+  const isRemote = node !== undefined && node !== localNode;
   let spinner;
+  // The first step only finds out whether there is progress to show.
+  let stepMs = isQuiet ? Infinity : 0;
   try {
-    for (let stepMs = isQuiet ? Infinity : 0; ; stepMs = spinner ? PROGRESS_STEP_MS : Infinity) {
+    for (;;) {
       const remainingMs = Math.max(0, deadlineMs - performance.now());
-      const tasks = await (node && node !== self
-        ? waitRemote(node, job, Math.min(stepMs, remainingMs), remainingMs)
-        : waitLocal(job, Math.min(stepMs, remainingMs)));
+      const waitMs = Math.min(stepMs, remainingMs);
+      const tasks = isRemote
+        ? await waitRemote(node, job, waitMs, remainingMs)
+        : await waitLocal(job, waitMs);
       const results = tasks.map((each) => ({ ...each, id: formatJobId({ node, job: each.id }) }));
       if (remainingMs <= stepMs || results.every(({ status }) => status !== null)) return results;
+
       const [progress = ''] = describeArrays(results);
       if (spinner) spinner.text = progress;
       else if (progress) spinner = await startSpinner(progress);
+      stepMs = spinner ? PROGRESS_STEP_MS : Infinity;
     }
   } finally {
     spinner?.stop();
@@ -83,12 +104,15 @@ async function waitForJob({ node, job }: JobId, self: string, deadlineMs: number
 
 async function waitLocal(id: string, timeoutMs: number): Promise<readonly WaitResult[]> {
   const signal = timeoutMs < Infinity ? AbortSignal.timeout(Math.ceil(timeoutMs)) : undefined;
-  const jobs = await callJobService({ op: 'wait', ids: [id], until: 'finished' }, { signal }).catch(
-    (error: unknown) => {
-      if (!signal?.aborted) throw error;
-    },
-  );
-  const tasks = jobs?.length ? listTasks(jobs) : await findOwnTasks(id);
+  let tasks: readonly JobTask[] = [];
+  try {
+    tasks = listTasks(
+      await callJobService({ op: 'wait', ids: [id], until: 'finished' }, { signal }),
+    );
+  } catch (error) {
+    if (!signal?.aborted) throw error;
+  }
+  if (tasks.length === 0) tasks = await findOwnTasks(id);
   return tasks.map((each) => ({ ...toWaitResult(each), progress: each.job.progress }));
 }
 
@@ -109,7 +133,7 @@ async function waitRemote(node: string, jobId: string, stepMs: number, timeoutMs
   } catch (error) {
     if (!overdue.aborted) throw error;
     printDiagnostic(`timed out waiting for ${node}:${jobId}; ${node} does not respond`);
-    throw new ReportedFailure(dshStatuses.timeout);
+    throw new ReportedFailure(exitStatuses.timeout);
   }
 }
 
