@@ -23,23 +23,28 @@ export function assignAddresses(
   listed: readonly ClusterNode[],
   localAddresses: readonly string[],
 ): readonly NewNode[] {
-  const isUsable = (address = ''): boolean =>
+  const isUsable = (address: string): boolean =>
     isIP(address) !== 0 &&
     !hostScopedPattern.test(address) &&
     !listed.flatMap(addressesOf).includes(address);
-  const connections = hosts.map(({ host, sshConnection }) =>
-    host.isLocal ? [] : sshConnection.split(' '),
-  );
-  const targets = connections.map((fields) => fields[2]);
-  const [source] =
-    connections.find(([each = '']) => localAddresses.includes(each) && isUsable(each)) ?? [];
-  return hosts.map(({ host: { name, destination, isLocal } }, index) => {
-    const target = targets[index];
-    const isUnique = [...targets, ...localAddresses].filter((each) => each === target).length === 1;
-    return {
-      name,
-      destination,
-      address: isLocal ? source : isUnique && isUsable(target) ? target : undefined,
-    };
+  const connections = hosts
+    .filter(({ host }) => !host.isLocal)
+    .map(({ sshConnection }) => parseSshConnection(sshConnection));
+  const localAddress = connections
+    .map(({ source }) => source)
+    .find((source) => localAddresses.includes(source) && isUsable(source));
+  const seenAddresses = [...connections.map(({ target }) => target), ...localAddresses];
+
+  return hosts.map(({ host: { name, destination, isLocal }, sshConnection }) => {
+    if (isLocal) return { name, destination, address: localAddress };
+    const { target } = parseSshConnection(sshConnection);
+    const isUnique = seenAddresses.filter((each) => each === target).length === 1;
+    return { name, destination, address: isUnique && isUsable(target) ? target : undefined };
   });
+}
+
+/** Returns the addresses of ssh and sshd in $SSH_CONNECTION. They are empty if it is unset. */
+function parseSshConnection(text: string): { source: string; target: string } {
+  const [source = '', , target = ''] = text.split(' ');
+  return { source, target };
 }

@@ -29,7 +29,8 @@ const archives = new Map<string, Promise<Uint8Array>>();
  * Compressing that takes seconds, so each archive is packed once, and cached for later commands.
  */
 export function getArchive(architecture: string, withNodejs: boolean): Promise<Uint8Array> {
-  const name = `${installationDigest()}${withNodejs ? `-${architecture}-${process.version}` : ''}.tar.gz`;
+  const suffix = withNodejs ? `-${architecture}-${process.version}` : '';
+  const name = `${installationDigest()}${suffix}.tar.gz`;
   const archive =
     archives.get(name) ?? readOrPack(name, () => packInstallation(architecture, withNodejs));
   archives.set(name, archive);
@@ -38,19 +39,23 @@ export function getArchive(architecture: string, withNodejs: boolean): Promise<U
 
 async function readOrPack(name: string, pack: () => Promise<Uint8Array>): Promise<Uint8Array> {
   const parent = findPrivateDirectory(privatePaths.persistent());
-  const cached = parent && (await readFile(`${parent}/archives/${name}`).catch(() => undefined));
-  if (cached) return cached;
+  if (parent) {
+    const cached = await readFile(`${parent}/archives/${name}`).catch(() => undefined);
+    if (cached) return cached;
+  }
   const archive = await pack();
   await cacheArchive(name, archive).catch(() => {});
   return archive;
 }
 
 async function cacheArchive(name: string, archive: Uint8Array): Promise<void> {
-  const directory = `${verifyPrivateDirectory(privatePaths.persistent(), { create: true })}/archives`;
+  const parent = verifyPrivateDirectory(privatePaths.persistent(), { create: true });
+  const directory = `${parent}/archives`;
   await mkdir(directory, { recursive: true });
   for (const old of listNames(directory)) {
     if (!old.startsWith(installationDigest())) await rm(`${directory}/${old}`);
   }
+
   const temporary = `${directory}/${name}.new-${process.pid}`;
   try {
     await writeFile(temporary, archive, { flush: true });
@@ -72,6 +77,7 @@ async function packInstallation(architecture: string, withNodejs: boolean): Prom
       name,
     );
   }
+
   const exclusions = excluded.map((pattern) => `--exclude=${pattern}`);
   const tar = await execa('tar', ['-cf', '-', ...exclusions, ...tarOperands], {
     encoding: 'buffer',

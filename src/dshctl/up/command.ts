@@ -11,6 +11,7 @@ import { findMembership } from '../../installation/membership.ts';
 import { findNativeProgram } from '../../os/native-programs.ts';
 import { privatePaths, verifyPrivateDirectory } from '../../installation/private-directory.ts';
 import { tryQueryDaemon } from '../../clients/daemon/daemon-client.ts';
+import type { Finding } from '../doctor/checks.ts';
 import { formatFindings, diagnose } from '../doctor/diagnose.ts';
 import { exitError, dshctlStatuses } from '../../cli/exit-status.ts';
 import { print, printJson } from '../../cli/output.ts';
@@ -69,24 +70,20 @@ async function setUpHosts(
   const results = await bringUp({ hosts, shell, cluster, isSubmitOnly, isDryRun });
   const failedNames = results.filter(({ isDone }) => !isDone).map(({ name }) => name);
   const succeeded = hosts.filter(({ name }) => !failedNames.includes(name));
-  const isRunning = !isDryRun && succeeded[0]?.isLocal && findMembership(process.env);
+  const isRunning =
+    !isDryRun && succeeded[0]?.isLocal === true && findMembership(process.env) !== undefined;
+
   if (isRunning) await resumeJobService('database');
   const about = isRunning ? await tryQueryDaemon((daemon) => daemon.about()) : undefined;
   const webPage = about?.webPage;
   if (!json) print(formatResults(results) + (webPage ? `web page: ${webPage}\n` : ''));
-  const findings = isRunning && succeeded.length > 1 ? await diagnose(succeeded, shell) : undefined;
+
+  const findings = isRunning && succeeded.length > 1 ? await diagnose(succeeded, shell) : [];
   // After sudo, builds run as another user.
   if (isRunning && !process.env['SUDO_USER']) await warmUp(succeeded, options);
-  if (json) {
-    printJson({ hosts: results, findings: findings ?? [], webPage });
-  } else if (failedNames.length > 0) {
-    if (findings?.length) print(formatFindings(findings, succeeded.length));
-    print(
-      `failed on ${failedNames.length} of ${formatCount(hosts.length, 'host')}: ${failedNames.join(', ')}\n`,
-    );
-  } else if (isRunning) {
-    print(findings ? formatFindings(findings, hosts.length) : SINGLE_NODE_HINT);
-  }
+
+  if (json) printJson({ hosts: results, findings, webPage });
+  else if (isRunning || failedNames.length > 0) printSummary(hosts.length, failedNames, findings);
   return failedNames.length === 0 ? dshctlStatuses.success : dshctlStatuses.failure;
 }
 
@@ -97,6 +94,20 @@ async function warmUp(hosts: readonly Host[], { rsh, timeout }: UpOptions): Prom
   // Recipe commands may be rerun, which can make a difference to their mounts.
   const argv = [findNativeProgram('dsh'), '--retry=1', ...(rsh ? ['-e', rsh] : [])];
   await mapWithProgress('connecting', nodes, ({ name }) => dsh`${argv} -H ${name} true`);
+}
+
+function printSummary(
+  hostCount: number,
+  failedNames: readonly string[],
+  findings: readonly Finding[],
+): void {
+  if (failedNames.length === 0) {
+    print(hostCount > 1 ? formatFindings(findings, hostCount) : SINGLE_NODE_HINT);
+    return;
+  }
+  if (findings.length > 0) print(formatFindings(findings, hostCount - failedNames.length));
+  const share = `${failedNames.length} of ${formatCount(hostCount, 'host')}`;
+  print(`failed on ${share}: ${failedNames.join(', ')}\n`);
 }
 
 const SINGLE_NODE_HINT = `Queue commands on this node with dsh --cpus N COMMAND.
@@ -122,6 +133,7 @@ async function chooseCluster(
       dshctlStatuses.usage,
     );
   }
+
   const slurmJob =
     destinations.length === 0 && !membership ? await findSlurmJob(process.env) : undefined;
   const cluster = { ...(slurmJob ? createClusterConfig() : stored), ...(port && { port }) };

@@ -36,9 +36,11 @@ export async function down(nodeNames: readonly string[], options: DownOptions): 
   if (cluster.text === '') throw exitError('you have no cluster to stop', dshctlStatuses.failure);
   const members = listMembers(parseNodes(cluster.text, path));
   const leaving = nodeNames.length === 0 ? members : findMembersToRemove(nodeNames, members);
+
   const responses = await stopAll(cluster, members, leaving, options.force ?? false, shell);
   printLines(formatResponses(responses));
-  let hasSucceeded = responses.every(({ reason }) => reason === undefined);
+  let hasSucceeded = !responses.some(hasFailed);
+
   const text = removeNodes(cluster.text, nodeNames);
   if (nodeNames.length > 0 && findMembership(process.env)) {
     const hosts = members.filter((member) => !leaving.includes(member));
@@ -99,34 +101,45 @@ async function stopAll(
   }));
   const inspected = all.filter(({ member }) => leaving.includes(member));
   if (!isForced) refuseToKillJobs(await listAffectedJobs(inspected, localNode));
+
   // A poll would install dsh again. A service of an older version rejects this, but never polls.
   const nodes = leaving.map(({ name }) => name);
   if (hasJobFile('socket')) await callJobService({ op: 'unfollow', nodes }).catch(() => {});
-  const unreachable = inspected.filter(({ reason }) => reason !== undefined);
+  const unreachable = inspected.filter(hasFailed);
   await recordForUninstall(unreachable, clusterId, shell);
   await cancelLocalJobsOn(unreachable);
-  const canStop = (response: NodeResponse): boolean =>
-    response.reason === undefined && !response.isInOtherCluster;
-  const stoppable = inspected.filter(canStop).map(({ member }) => member);
+
   // The members that stay have transports on the leaving ones too.
   const transports = all.filter(canStop).flatMap((response) => response.transports ?? []);
-  const stopped: NodeResponse[] = [];
+  return stopInspected(inspected, shell, { clusterId, transports });
+}
+
+/** Returns each node's latest response, which is that to `inspect` if the node cannot be stopped. */
+async function stopInspected(
+  inspected: readonly NodeResponse[],
+  shell: RemoteShell,
+  request: Pick<StopRequest, 'clusterId' | 'transports'>,
+): Promise<readonly NodeResponse[]> {
+  const stop = (hosts: readonly Host[], keepsConfig: boolean) =>
+    sendToAll(hosts, shell, ({ name }) => ({ op: 'stop', ...request, name, keepsConfig }));
+  const stoppable = inspected.filter(canStop).map(({ member }) => member);
+  const remote = stoppable.filter(({ isLocal }) => !isLocal);
+  const local = stoppable.filter(({ isLocal }) => isLocal);
+
+  const responses = inspected.filter((response) => !canStop(response));
+  responses.push(...(await stop(remote, false)));
   // The local node goes last, because stopping it may delete the installation from which this
   // dshctl is running.
-  for (const isLocal of [false, true]) {
-    const next = stoppable.filter((member) => member.isLocal === isLocal);
-    const keepsConfig = isLocal && [...inspected, ...stopped].some(({ reason }) => reason);
-    stopped.push(
-      ...(await sendToAll(next, shell, ({ name }) => ({
-        op: 'stop',
-        clusterId,
-        name,
-        transports,
-        keepsConfig,
-      }))),
-    );
-  }
-  return [...inspected.filter((response) => !canStop(response)), ...stopped];
+  responses.push(...(await stop(local, responses.some(hasFailed))));
+  return responses;
+}
+
+function hasFailed({ reason }: NodeResponse): boolean {
+  return reason !== undefined;
+}
+
+function canStop(response: NodeResponse): boolean {
+  return !hasFailed(response) && !response.isInOtherCluster;
 }
 
 /** Throws an error that lists the detached jobs, if there are any. */
@@ -198,7 +211,7 @@ function sendToAll(
 }
 
 function formatResponses(responses: readonly NodeResponse[]): string[] {
-  const failed = responses.filter(({ reason }) => reason !== undefined);
+  const failed = responses.filter(hasFailed);
   const skipped = responses.filter(({ isInOtherCluster }) => isInOtherCluster);
   const stopped = responses.filter((each) => !failed.includes(each) && !skipped.includes(each));
   return [

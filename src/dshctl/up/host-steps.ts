@@ -5,6 +5,8 @@ import { startSpinner } from '../../cli/progress.ts';
 import { CONNECTIONS_MAX } from '../../ssh/remote-shell.ts';
 import type { Host } from '../../ssh/remote-command.ts';
 
+const ROWS_DEFAULT = 24;
+
 /** The outcome of a command for one host. */
 export interface HostResult {
   readonly name: string;
@@ -50,12 +52,18 @@ export async function withHostSteps(
     }
     return (await pMap(items, runOne, { concurrency: CONNECTIONS_MAX })).flat();
   };
-  return [...(await runSteps(runStep).finally(() => spinner?.stop())), ...failures];
+
+  try {
+    const results = await runSteps(runStep);
+    return [...results, ...failures];
+  } finally {
+    spinner?.stop();
+  }
 }
 
 /** Lines that have scrolled away cannot be redrawn, so a large cluster shows only its busy hosts. */
 function formatProgress(progress: ReadonlyMap<Host, string>): string {
-  const rowsMax = Math.max(1, (process.stderr.rows || 24) - 2);
+  const rowsMax = Math.max(1, (process.stderr.rows || ROWS_DEFAULT) - 2);
   const rows = [...progress].map(([{ name }, text]) => ({ name, text, isDone: true }));
   const shown = rows.length > rowsMax ? rows.filter(({ text }) => text.endsWith('...')) : rows;
   return formatResults(shown.slice(0, rowsMax)).trimEnd().replaceAll('\n', '\n  ');

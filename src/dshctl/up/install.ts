@@ -32,6 +32,7 @@ export async function installOnHost(
     'errors=$(tar -xzmof - --no-same-permissions -C "$stage" 2>&1) || { echo "$errors" | grep -m 1 . >&2; exit 1; }',
     'sh "$stage/packaging/install"',
   ].join('; ');
+
   const archive = await getArchive(architecture, nodejsPath === undefined);
   expectSuccess(await runOnHost(host, shell, script, archive));
   if (plan.isUpgrade && !host.isLocal) drainAgents();

@@ -70,9 +70,8 @@ export async function probeHost(
   });
   // Pass the script on stdin, because all users of the host can see a command's arguments.
   const result = await runOnHost(host, shell, 'exec sh -s', script);
-  const lines = [...result.stdout.matchAll(/^dsh-(\w+) (.*)$/gm)];
-  const facts = (wanted: string): string[] =>
-    lines.flatMap(([, name, value]) => (name === wanted ? value! : []));
+  const facts = parseFacts(result.stdout);
+
   const [identity] = facts('identity');
   // The script prints this fact last.
   if (identity === undefined) {
@@ -82,6 +81,12 @@ export async function probeHost(
   const record = validate(membershipSchema, parseJson(facts('membership')[0] ?? ''));
   const membership = record.ok ? record.value : undefined;
   return { host, sshConnection: facts('connection')[0] ?? '', identity, membership, facts };
+}
+
+/** Parses the lines `dsh-NAME VALUE`, and skips whatever the login scripts have printed. */
+function parseFacts(output: string): ProbedHost['facts'] {
+  const lines = [...output.matchAll(/^dsh-(\w+) (.*)$/gm)];
+  return (wanted) => lines.flatMap(([, name, value]) => (name === wanted ? value! : []));
 }
 
 /** Returns the SHA-256 sums with which probe.sh recognizes copies of the local system files. */
@@ -105,21 +110,28 @@ export function planInstall(
 ): InstallPlan {
   const [obstacle] = facts('obstacle');
   if (obstacle) throw new Error(obstacle);
-  const installations = facts('installed').map((line) => {
-    const [version = '', digest, ...path] = line.split(' ');
-    const lead = encodeVersion(version) - encodeVersion(DSH_VERSION);
-    return { isInstalled: true, version, digest, prefix: path.join(' '), lead } as const;
-  });
+
+  const installations = facts('installed').map(parseInstallation);
   const current = installations.find(({ prefix }) => prefix === membership?.prefix);
-  if (current && current.lead >= (wanted === 'build' ? 1 : 0)) return current;
+  if (current && current.lead > 0) return current;
+  if (current?.lead === 0 && wanted === 'version') return current;
+
   // A host of another architecture can only have a build of its own.
   const acceptsAnyBuild = !existsSync(`${installationRoot()}/dist/${facts('arch')[0]}`);
   const same = installations.find(
     ({ digest, lead }) => digest === installationDigest() || (acceptsAnyBuild && lead >= 0),
   );
   if (same) return same;
+
   const plan = planNewInstall(facts);
   return installations.find(({ prefix, lead }) => prefix === plan.prefix && lead > 0) ?? plan;
+}
+
+/** Parses `VERSION DIGEST PREFIX`. `lead` is positive if that version is newer than the local one. */
+function parseInstallation(line: string) {
+  const [version = '', digest, ...path] = line.split(' ');
+  const lead = encodeVersion(version) - encodeVersion(DSH_VERSION);
+  return { isInstalled: true, version, digest, prefix: path.join(' '), lead } as const;
 }
 
 function planNewInstall(facts: ProbedHost['facts']): InstallPlan {
@@ -134,6 +146,7 @@ function planNewInstall(facts: ProbedHost['facts']): InstallPlan {
     canSend: canSendNodejs(architecture) && !process.env['DSH_NODEJS'],
     localVersion: process.version,
   });
+
   const [kind, rest] = splitFirstWord(first(nodejsPath ? 'target' : 'target_with_nodejs'));
   if (kind === 'none') throw new Error(rest);
   const isUpgrade = facts('installed').length > 0;

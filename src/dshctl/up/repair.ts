@@ -1,6 +1,7 @@
 /**
- * Implements `dshctl __repair`, which `src/clients/daemon/repairs.ts` runs for nodes whose daemon is down or
- * outdated. Unlike `dshctl up`, it never adds a host to the cluster or changes its cluster file.
+ * Implements `dshctl __repair`, which `src/clients/daemon/repairs.ts` runs for nodes whose
+ * daemon is down or outdated. Unlike `dshctl up`, it never adds a host to the cluster or changes
+ * its cluster file.
  */
 import type { RepairAttempt } from '../../core/cluster/repair-schedule.ts';
 import { DAEMON_SOCKET_NAME } from '../../core/names.ts';
@@ -33,26 +34,38 @@ const UNHEARD_PROBLEM = 'its dshd is running, but its reports do not arrive; run
 export async function repair(argv: string[], destinations: Record<string, string>): Promise<void> {
   const membership = findMembership(process.env);
   if (!membership) return;
-  const [program = 'ssh', ...options] = argv;
-  const tunnelOptions = { shell: argv, environment: process.env, retriesFailedNodes: true };
-  const repairOne = async ([name, destination]: [string, string]): Promise<void> => {
-    const isLocal = name === membership.name;
-    const shell = {
-      argv: isSsh(argv, destination) ? [program, ...options, SLOW_LOGIN_OPTION] : argv,
-      timeoutMs: isLocal ? LOCAL_TIMEOUT_MS : REMOTE_TIMEOUT_MS,
-    };
-    try {
-      const response = await repairHost({ name, destination, isLocal }, shell, membership);
-      if (isLocal) await resumeJobService('database');
-      else await openTunnels(`${membership.runtime}/${DAEMON_SOCKET_NAME}`, tunnelOptions);
-      if (!isLocal && response.isAlreadyRunning) throw new Error(UNHEARD_PROBLEM);
-      updateAttempt(destination, { failure: undefined, problem: undefined, rejections: 0 });
-    } catch (error) {
-      updateAttempt(destination, classifyFailure(destination, error as Error));
+  const hosts = Object.entries(destinations).map(([name, destination]) => ({
+    name,
+    destination,
+    isLocal: name === membership.name,
+  }));
+  await Promise.all(hosts.map((host) => repairAndRecord(host, argv, membership)));
+}
+
+async function repairAndRecord(host: Host, argv: string[], membership: Membership): Promise<void> {
+  const { destination } = host;
+  try {
+    const { isAlreadyRunning } = await repairHost(host, chooseShell(host, argv), membership);
+    if (host.isLocal) {
+      await resumeJobService('database');
+    } else {
+      const tunnelOptions = { shell: argv, environment: process.env, retriesFailedNodes: true };
+      await openTunnels(`${membership.runtime}/${DAEMON_SOCKET_NAME}`, tunnelOptions);
+      if (isAlreadyRunning) throw new Error(UNHEARD_PROBLEM);
     }
-    updateAttempt(destination, { pid: undefined });
+    updateAttempt(destination, { failure: undefined, problem: undefined, rejections: 0 });
+  } catch (error) {
+    updateAttempt(destination, classifyFailure(destination, error as Error));
+  }
+  updateAttempt(destination, { pid: undefined });
+}
+
+function chooseShell({ destination, isLocal }: Host, argv: readonly string[]): RemoteShell {
+  const [program = 'ssh', ...options] = argv;
+  return {
+    argv: isSsh(argv, destination) ? [program, ...options, SLOW_LOGIN_OPTION] : argv,
+    timeoutMs: isLocal ? LOCAL_TIMEOUT_MS : REMOTE_TIMEOUT_MS,
   };
-  await Promise.all(Object.entries(destinations).map(repairOne));
 }
 
 async function repairHost(
@@ -63,10 +76,12 @@ async function repairHost(
   const isSystem = scope === 'system';
   const probed = await probeHost(host, shell, { id: clusterId, isSystem });
   if (!probed.membership) throw new Error('it has left the cluster; run dshctl up to add it again');
+
   const install = planInstall(probed, 'version');
   // Other users depend on a system-wide installation, so only an explicit command changes it.
   if (isSystem && !install.isInstalled) throw new Error('its dsh is outdated; run dshctl up');
   await installOnHost(host, shell, install);
+
   const { name, isLocal } = host;
   const { prefix } = install;
   return startDaemonOnHost(host, shell, { op: 'restart', clusterId, name, prefix, isLocal });

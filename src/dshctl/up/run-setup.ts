@@ -58,6 +58,7 @@ export async function sendInspectOrStop(
     host.isLocal ? getDshexec(installationRoot()) : dshexecCommand(process.env),
   );
   if (result.status !== NOT_FOUND_STATUS) return parseResponse(expectSuccess(result));
+
   const probed = await probeHost(host, shell, { id: request.clusterId, isSystem: false });
   if (!probed.membership) return {};
   // The programs are gone, as after a reboot if they were in /tmp, but the key is still there.

@@ -46,6 +46,7 @@ export function chooseNodejs(facts: NodejsFacts): string | undefined {
   if (canSend && isVersionAtLeast(libc.replace('glibc ', ''), GLIBC_MIN)) return undefined;
   const supported = runtimes.find(({ version }) => isVersionAtLeast(version, NODE_VERSION_MIN));
   if (supported) return supported.path;
+
   const fix = `install Node.js ${NODE_VERSION_MIN} or later on the host`;
   if (canSend) {
     const problem = `the host has ${libc || 'no glibc'}; the Node.js that dsh would copy needs glibc ${GLIBC_MIN} or later`;

@@ -1,5 +1,6 @@
 /** Creates a cluster from the nodes of a Slurm job. */
 import { hostname } from 'node:os';
+import type { Readable } from 'node:stream';
 import { execa } from 'execa';
 import { formatDuration } from '../../core/text/quantity.ts';
 import { remoteArgv } from '../../ssh/remote-shell.ts';
@@ -23,6 +24,7 @@ interface SlurmJob {
 export async function findSlurmJob(environment: NodeJS.ProcessEnv): Promise<SlurmJob | undefined> {
   const { SLURM_JOB_ID: id, SLURM_JOB_NODELIST: hostlist } = environment;
   if (!id || !hostlist || environment['DSH_SLURM_JOB'] || process.getuid!() === 0) return undefined;
+
   // Expand Slurm's hostlist syntax, such as `node[1-3,7]`.
   const listing = await execa({
     reject: false,
@@ -33,6 +35,7 @@ export async function findSlurmJob(environment: NodeJS.ProcessEnv): Promise<Slur
     const reason = listing.stderr || listing.originalMessage;
     throw exitError(`cannot list the nodes of the job: ${reason}`, dshctlStatuses.failure);
   }
+
   const localName = environment['SLURMD_NODENAME'] ?? hostname();
   if (!nodes.includes(localName)) {
     const fix = `run dshctl up on one of them: srun --overlap --pty -w ${nodes[0]} $SHELL`;
@@ -59,14 +62,7 @@ export async function startSlurmStep(
   // execa's own timeout cannot be canceled, and would kill the step later.
   const timer = setTimeout(() => step.kill('SIGKILL'), timeoutMs);
   try {
-    let output = '';
-    const responded = new Promise<string>((resolve) => {
-      step.stdout.on('data', (chunk: Buffer) => {
-        output += chunk.toString();
-        if (output.includes(RESPONSE_PREFIX) && output.endsWith('\n')) resolve(output);
-      });
-    });
-    const outputOrExit = await Promise.race([responded, step]);
+    const outputOrExit = await Promise.race([readUntilResponse(step.stdout), step]);
     if (typeof outputOrExit === 'string') return outputOrExit;
     const exitReason = outputOrExit.isTerminated
       ? `no response within ${formatDuration(timeoutMs)}`
@@ -78,4 +74,15 @@ export async function startSlurmStep(
     step.stdout.destroy();
     step.stderr.destroy();
   }
+}
+
+/** Returns the output so far once it contains the response. Never settles if none arrives. */
+function readUntilResponse(stdout: Readable): Promise<string> {
+  return new Promise((resolve) => {
+    let output = '';
+    stdout.on('data', (chunk: Buffer) => {
+      output += chunk.toString();
+      if (output.includes(RESPONSE_PREFIX) && output.endsWith('\n')) resolve(output);
+    });
+  });
 }

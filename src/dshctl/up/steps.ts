@@ -47,12 +47,14 @@ export function bringUp(plan: Plan): Promise<readonly HostResult[]> {
     if (plan.cluster.text === '' && plan.hosts.length > 1 && remote.length === 0) {
       return skip(ready, 'no other host is ready');
     }
+
     const cluster = { ...plan.cluster, text: buildClusterFile(plan, ready) };
     const start = (hosts: readonly PlannedHost[]): Promise<readonly HostResult[]> =>
       runStep('starting dshd', hosts, (each) => startOnHost(each, { ...plan, cluster }));
     // No host may get a key that the local node has not stored.
     const [first] = await start([local]);
-    return first ? [first, ...(await start(remote))] : skip(remote, 'the local node has failed');
+    if (!first) return skip(remote, 'the local node has failed');
+    return [first, ...(await start(remote))];
   });
 }
 
@@ -111,6 +113,7 @@ async function startOnHost({ host, install }: PlannedHost, plan: Plan): Promise<
     const text = isInstalled ? 'would start dshd' : `would install dsh in ${prefix} and start dshd`;
     return { name, isDone: true, text };
   }
+
   const isInSlurmJob = plan.hosts[0]!.destination.startsWith('slurm:');
   const { summary = '' } = await startDaemonOnHost(host, shell, {
     op: 'start',

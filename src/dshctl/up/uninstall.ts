@@ -60,12 +60,16 @@ export async function uninstall(options: UninstallOptions): Promise<number> {
     (runStep) => uninstallRemote(local, remote, force, runStep),
   );
   print(formatResults(results));
+
   const failed = remote.filter(({ host }) =>
     results.some(({ name, isDone }) => name === host.name && !isDone),
   );
   const isComplete = failed.length === 0;
   await clearUsedHosts();
-  if (!force) for (const target of failed) await recordUsedHost(toUsedHost(target));
+  if (!force) {
+    for (const target of failed) await recordUsedHost(toUsedHost(target));
+  }
+
   const localResult = await uninstallLocal(local, isComplete || force);
   print(formatResults([localResult]));
   if (failed.length > 0) {
@@ -94,17 +98,16 @@ function listTargets(options: ShellOptions): readonly [Target, ...Target[]] {
       clusterId: text ? id : undefined,
     };
   });
+
   const all = [
     ...members,
     ...used.filter((each) => each.clusterId),
     ...used.filter((each) => !each.clusterId),
   ];
-  return [
-    all[0]!,
-    ...all.filter(
-      (target, index) => index > 0 && !all.slice(0, index).some((each) => covers(each, target)),
-    ),
-  ];
+  const [local, ...remote] = all.filter(
+    (target, index) => !all.slice(0, index).some((earlier) => covers(earlier, target)),
+  );
+  return [local!, ...remote];
 }
 
 /** Returns whether cleaning up `first` leaves nothing to do for `second`. */
@@ -123,16 +126,9 @@ async function uninstallRemote(
   runStep: RunStep,
 ): Promise<readonly HostResult[]> {
   const requestingNode = local.host.name;
-  const inspected = await runStep('inspecting', remote, async (target) => {
-    const { host, shell, clusterId } = target;
-    const response = clusterId
-      ? await sendInspectOrStop(host, shell, { op: 'inspect', clusterId, requestingNode })
-      : {};
-    // A node that has been removed from a cluster must not take that cluster down.
-    return response.isInOtherCluster
-      ? { host, shell, clusterId: undefined }
-      : { ...target, ...response };
-  });
+  const inspected = await runStep('inspecting', remote, (target) =>
+    inspect(target, requestingNode),
+  );
   const all: readonly (Target & SetupResponse)[] = [
     { ...local, jobs: await listUnfinishedJobs(), transports: listTransports() },
     ...inspected,
@@ -140,6 +136,7 @@ async function uninstallRemote(
   if (!isForced) {
     refuseToKillJobs(all.flatMap(({ host, jobs = [] }) => jobs.map((id) => `${host.name}:${id}`)));
   }
+
   const transports = all.flatMap((each) => each.transports ?? []);
   await clean([], {});
   await stopCommands();
@@ -149,11 +146,25 @@ async function uninstallRemote(
   );
 }
 
+async function inspect(target: Target, requestingNode: string): Promise<Target & SetupResponse> {
+  const { host, shell, clusterId } = target;
+  if (!clusterId) return target;
+  const response = await sendInspectOrStop(host, shell, {
+    op: 'inspect',
+    clusterId,
+    requestingNode,
+  });
+  // A node that has been removed from a cluster must not take that cluster down.
+  if (response.isInOtherCluster) return { host, shell, clusterId: undefined };
+  return { ...target, ...response };
+}
+
 async function uninstallLocal(local: Target, removesPrograms: boolean): Promise<HostResult> {
   const obstacle = removesPrograms ? explainUnremovablePrograms() : 'kept the programs';
   // Stopping the node deletes this program if `dshctl up` has installed it, so read the script first.
   const script = buildScript(local, [], obstacle ? '' : installationPrefix());
-  const result = await runScript(await stop(local, []), script);
+  await stop(local, []);
+  const result = await runScript(local, script);
   return { ...result, text: obstacle ? `${result.text}; ${obstacle}` : result.text };
 }
 
