@@ -48,6 +48,7 @@ export function readClusterConfig(): ClusterConfig & { readonly path: string } {
       isRoot ? scope === 'system' : isDefault && hasClusterFiles(config),
     );
   if (!found) return { ...createClusterConfig(), path: 'cluster file' };
+
   const path = `${found.config}/cluster`;
   const fresh = createClusterConfig(readIfExists(`${found.config}/key`) || undefined);
   const { id, port } = readClusterState(found.config) ?? fresh;
@@ -61,15 +62,22 @@ export function readClusterConfig(): ClusterConfig & { readonly path: string } {
   };
 }
 
+const PORT_MIN = 10_000;
+const PORTS_PER_CLUSTER = 3;
+const PORT_CHOICES = 7500;
+const ID_BYTES = 6;
+/** Captures the secret of a key file's first line of the form `ID SECRET`. */
+const SECRET_PATTERN = /^\s*\d+\s+(\w+)/m;
+
 /**
  * Returns an empty single-user cluster. Its ID and port follow from the key, so that a host can join
  * with only a copy of the key and the cluster file. The port is below Linux's ephemeral range.
  */
 export function createClusterConfig(key = generateKey()): ClusterConfig {
-  const secret = /^\s*\d+\s+(\w+)/m.exec(key)?.[1] ?? key;
+  const secret = SECRET_PATTERN.exec(key)?.[1] ?? key;
   const hash = createHash('sha256').update(`cluster ID ${secret}`).digest();
-  const port = 10_000 + 3 * (hash.readUInt32BE(6) % 7500);
-  return { id: hash.toString('hex', 0, 6), port, isSystem: false, text: '', key };
+  const port = PORT_MIN + PORTS_PER_CLUSTER * (hash.readUInt32BE(ID_BYTES) % PORT_CHOICES);
+  return { id: hash.toString('hex', 0, ID_BYTES), port, isSystem: false, text: '', key };
 }
 
 /** Returns a new cluster key in the format of `dshd keygen`. */
@@ -80,8 +88,9 @@ function generateKey(): string {
 /** Returns the state of the cluster in a directory, or undefined if there is not even a key. */
 export function readClusterState(config: string): ClusterState | undefined {
   const state = readJson(stateSchema, `${config}/up.json`);
+  if (state) return state;
   const key = readText(`${config}/key`);
-  if (state || !key) return state;
+  if (!key) return undefined;
   const { id, port } = createClusterConfig(key);
   return { id, port, generatedLines: [] };
 }

@@ -26,23 +26,22 @@ export function chooseDirectories(request: StartRequest): ClusterDirectories {
   const { cluster, name, isInSlurmJob } = request;
   const existing = findNodeMembership(cluster.id, name);
   if (existing) return existing;
-  if (cluster.isSystem && process.getuid!() === 0) {
-    const system = getClusterDirectories('system');
-    if (
-      request.isLocal ||
-      readMemberships(system).every(({ clusterId }) => clusterId === cluster.id)
-    ) {
-      return system;
-    }
-    throw new Error(
-      'it belongs to another system-wide cluster; remove it from that with dshctl down',
-    );
-  }
+  if (cluster.isSystem && process.getuid!() === 0) return chooseSystemDirectories(request);
+
   const scope = isInSlurmJob || !isHomeUsable() ? 'temporary' : 'home';
-  const first = getClusterDirectories(scope);
-  return request.isLocal || isAvailable(first, cluster.id)
-    ? first
-    : getClusterDirectories(scope, cluster.id);
+  const defaults = getClusterDirectories(scope);
+  if (request.isLocal || isAvailable(defaults, cluster.id)) return defaults;
+  return getClusterDirectories(scope, cluster.id);
+}
+
+function chooseSystemDirectories({ cluster, isLocal }: StartRequest): ClusterDirectories {
+  const system = getClusterDirectories('system');
+  if (isLocal || readMemberships(system).every(({ clusterId }) => clusterId === cluster.id)) {
+    return system;
+  }
+  throw new Error(
+    'it belongs to another system-wide cluster; remove it from that with dshctl down',
+  );
 }
 
 /** Returns the membership of a cluster's node, whatever this host is called now. */

@@ -23,6 +23,7 @@ export function writeClusterFiles(directories: ClusterDirectories, request: Star
   const { config, scope } = directories;
   const { cluster, isLocal, removedNames } = request;
   mkdirSync(`${config}/nodes`, { recursive: true, mode: scope === 'system' ? 0o755 : 0o700 });
+
   const handWritten = listHandWrittenLines(config);
   // The request has the local node's own file, with the changes that the user has asked for.
   const text = isLocal ? cluster.text : mergeClusterFile(cluster.text, handWritten, removedNames);
@@ -30,12 +31,16 @@ export function writeClusterFiles(directories: ClusterDirectories, request: Star
   const generatedLines = listLinesExcept(text, handWritten).filter(
     (line) => !handWrittenNames.includes(nameInLine(line)),
   );
+
   const isKeyChanged = updateFile(`${config}/key`, cluster.key, 0o600);
   const isTextChanged = updateFile(`${config}/cluster`, text, 0o644);
   const state: ClusterState = { id: cluster.id, port: cluster.port, generatedLines };
   updateFile(`${config}/up.json`, JSON.stringify(state), 0o644);
   writeMembership({ ...request, config, clusterId: cluster.id });
-  const written = [isTextChanged && 'cluster', isKeyChanged && 'key'].filter(Boolean);
+
+  const written: string[] = [];
+  if (isTextChanged) written.push('cluster');
+  if (isKeyChanged) written.push('key');
   const kept = listLinesExcept(text, cluster.text.split('\n')).map(nameInLine).filter(Boolean);
   return (
     (written.length > 0 ? `wrote ${written.join(', ')}; ` : '') +

@@ -19,9 +19,12 @@ export async function cancelJobs(): Promise<void> {
     // The jobs of a service that does not respond are killed afterward.
     const ids = await listJobIds(socketPath).catch(() => []);
     const options = { socketPath, signal: AbortSignal.timeout(getGraceMs() + TIMEOUT_MS) };
-    await callJobService({ op: 'change', ids, change: 'cancel' }, options)
-      .then(() => callJobService({ op: 'wait', ids, until: 'finished' }, options))
-      .catch(() => {});
+    try {
+      await callJobService({ op: 'change', ids, change: 'cancel' }, options);
+      await callJobService({ op: 'wait', ids, until: 'finished' }, options);
+    } catch {
+      // The jobs that do not exit in time are killed afterward too.
+    }
   }
 }
 

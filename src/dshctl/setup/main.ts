@@ -72,6 +72,7 @@ async function start(request: StartRequest): Promise<string> {
     claimSystemFiles();
     return filesSummary + startSystemDaemon(prefix);
   }
+
   const summary = await startUserDaemon({
     ...request,
     ...directories,
@@ -92,6 +93,7 @@ async function restart({ clusterId, name, prefix, isLocal }: RestartRequest): Pr
   if (!state || !mayRestartDaemon(membership)) {
     throw new Error('its dshd was stopped; run dshctl up to start it');
   }
+
   if (prefix !== membership.prefix) writeMembership({ ...membership, prefix });
   if (membership.scope === 'system') return startSystemDaemon(prefix);
   if (!isLocal && (await isKilledAtLogout())) {

@@ -31,6 +31,13 @@ export interface HostProcess extends ProcessStatus {
 const NOBODY_UID = 65_534;
 const EXIT_TIMEOUT_MS = 5000;
 const POLL_MS = 20;
+/** Captures the value of the last `--socket` option in a command line. */
+const SOCKET_OPTION_PATTERN = /.* --socket[ =](\S+)/;
+/**
+ * Matches the /proc/PID/status of a dshd. It excludes a zombie, which has already stopped, and a
+ * container's process, which has several IDs.
+ */
+const LIVE_DAEMON_PATTERN = /^Name:\tdshd\n.*^State:\t[^Z].*^NSpid:\t\d+$/ms;
 
 /**
  * Lists the processes in this PID namespace that this user may inspect, except the calling process
@@ -69,7 +76,7 @@ export function findDaemons(socketPath: string): readonly HostProcess[] {
   return listProcesses((uid) => owners.includes(uid!)).filter(
     ({ pid, name, argv }) =>
       name === 'dshd' &&
-      /.* --socket[ =](\S+)/.exec(argv.join(' '))?.[1] === socketPath &&
+      SOCKET_OPTION_PATTERN.exec(argv.join(' '))?.[1] === socketPath &&
       sharesNamespace(pid, 'net'),
   );
 }
@@ -79,18 +86,19 @@ export function findDaemons(socketPath: string): readonly HostProcess[] {
  * process's namespaces from a sandbox, and from a login with another primary group.
  */
 export function expectInspectableDaemons(): void {
-  for (const pid of listNumericNames('/proc').map(Number)) {
-    if (readProcessOwner(pid) !== process.getuid!() || readProcessLink(pid, 'ns/pid')) continue;
-    // A zombie has already stopped, and a container's process has several IDs.
-    if (
-      !/^Name:\tdshd\n.*^State:\t[^Z].*^NSpid:\t\d+$/ms.test(readProcessFile(pid, 'status') ?? '')
-    ) {
-      continue;
-    }
-    throw new Error(
-      `cannot inspect dshd (process ${pid}) from this sandbox or group; use an ordinary login`,
-    );
-  }
+  const pid = listNumericNames('/proc').map(Number).find(isHiddenDaemon);
+  if (pid === undefined) return;
+  throw new Error(
+    `cannot inspect dshd (process ${pid}) from this sandbox or group; use an ordinary login`,
+  );
+}
+
+function isHiddenDaemon(pid: number): boolean {
+  return (
+    readProcessOwner(pid) === process.getuid!() &&
+    !readProcessLink(pid, 'ns/pid') &&
+    LIVE_DAEMON_PATTERN.test(readProcessFile(pid, 'status') ?? '')
+  );
 }
 
 /**
@@ -111,7 +119,12 @@ export async function terminateProcesses(
   graceMs = 0,
 ): Promise<void> {
   const deadlineMs = performance.now() + graceMs + EXIT_TIMEOUT_MS;
-  const signaled = processes.filter((each) => signalProcess(each, signal));
+  const signaled: ProcessIdentity[] = [];
+  for (const each of processes) {
+    const isSent = signalProcess(each, signal);
+    if (isSent) signaled.push(each);
+  }
+
   while (signaled.some(isAlive) && performance.now() < deadlineMs) await sleep(POLL_MS);
   for (const each of signaled) signalProcess(each, 'SIGKILL');
 }

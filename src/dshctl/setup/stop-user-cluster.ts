@@ -30,6 +30,9 @@ import {
 } from './processes.ts';
 import type { SetupResponse, StopRequest } from './protocol.ts';
 
+/** Matches the names of the files that the daemon, its startup and repairs leave behind. */
+const RUNTIME_FILE_PATTERN = /^(?:dshd|start|repairs)|epoch/;
+
 /** Stops the cluster's daemon and jobs on this host, and removes what nobody else needs. */
 export async function stopUserCluster(request: Omit<StopRequest, 'op'>): Promise<SetupResponse> {
   const { clusterId, name, transports, keepsConfig } = request;
@@ -38,22 +41,30 @@ export async function stopUserCluster(request: Omit<StopRequest, 'op'>): Promise
   const isDefault = ownsJobs(clusterId);
   const { runtime } = getClusterDirectories('temporary', isDefault ? undefined : clusterId);
   const configs = findConfigs(clusterId);
+
   // From now on, nobody restarts the daemon.
   for (const { config } of configs) rmSync(`${config}/nodes/${name}`, { force: true });
   if (isDefault) await stopCommands();
+  await stopDaemonAndTransports(runtime, transports);
+
+  let keptFile: string | undefined;
+  if (!keepsConfig) keptFile = configs.map(removeClusterFiles).find(Boolean);
+  const runtimeFiles = listNames(runtime).filter((each) => RUNTIME_FILE_PATTERN.test(each));
+  removeEntries(runtime, runtimeFiles);
+  // A repeated `down` needs the transport records to stop the commands on the nodes that failed.
+  if (!isStillInUse()) await removeSharedFiles(keepsConfig ? /^(?:jobs|transports)/ : /^jobs/);
+  return keptFile === undefined ? {} : { keptFile };
+}
+
+async function stopDaemonAndTransports(
+  runtime: string,
+  transports: readonly string[],
+): Promise<void> {
   const remoteEnds = findProcesses((each) => transports.includes(getTransportId(each) ?? ''));
   await terminateProcesses(findDaemons(`${runtime}/${DAEMON_SOCKET_NAME}`));
   // A runner takes this signal for a shutdown, and lets its commands save their state.
   await terminateProcesses(remoteEnds, 'SIGHUP', getGraceMs());
   for (const each of findProcesses(isObsoleteLockHolder)) signalProcess(each, 'SIGKILL');
-  const keptFile = keepsConfig ? undefined : configs.map(removeClusterFiles).find(Boolean);
-  const runtimeFiles = listNames(runtime).filter((each) =>
-    /^(?:dshd|start|repairs)|epoch/.test(each),
-  );
-  removeEntries(runtime, runtimeFiles);
-  // A repeated `down` needs the transport records to stop the commands on the nodes that failed.
-  if (!isStillInUse()) await removeSharedFiles(keepsConfig ? /^(?:jobs|transports)/ : /^jobs/);
-  return keptFile === undefined ? {} : { keptFile };
 }
 
 /** Returns the IDs of the transports whose remote ends run in the same Slurm job as this process. */

@@ -31,7 +31,8 @@ export function startSystemDaemon(prefix: string): string {
   const isRunningInstalledVersion = findDaemons(SYSTEM_SOCKET).some(
     (daemon) => findInstallationRoot(daemon) === installationRoot,
   );
-  return (hasSystemd() ? startWithSystemd : startWithRcScript)(prefix, isRunningInstalledVersion);
+  if (hasSystemd()) return startWithSystemd(prefix, isRunningInstalledVersion);
+  return startWithRcScript(prefix, isRunningInstalledVersion);
 }
 
 /** Stops dshd. The configuration remains, so that `dshctl up` can start the same cluster again. */
@@ -56,6 +57,7 @@ function startWithSystemd(prefix: string, isRunningInstalledVersion: boolean): s
   recordChecksum(UNIT_FILE);
   runProgram('systemctl', ['daemon-reload']);
   runProgram('systemctl', ['enable', '--quiet', 'dshd']);
+
   if (isRunningInstalledVersion && !isUnitChanged) {
     runProgram('systemctl', ['reload', 'dshd']);
     return ALREADY_RUNNING;
