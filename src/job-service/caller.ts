@@ -35,6 +35,7 @@ export function checkCaller(service: Service, caller: Caller): void {
       'your unfinished jobs were submitted with another primary group or from another sandbox; set DSH_JOB_STORE to any name to use a separate job store',
     );
   }
+
   const { pid } = caller;
   if (isIncompatible || hasMorePrivileges(pid) || readCallerInstallationTimeMs(pid) > installedMs) {
     commitAndExit(service);
@@ -50,6 +51,7 @@ export function exitIfUnableToStartJobs(service: Service, caller: Caller): void 
   const jobs = service.store.listUnfinished();
   const hasOnlyOtherSandboxJobs = jobs.length > 0 && !jobs.some(isFromThisSandbox);
   if (hasOnlyOtherSandboxJobs && !isCompatible(caller)) commitAndExit(service);
+
   if (existsSync(findNativeProgram('dsh'))) return;
   if (isCompatible(caller) && readCallerInstallationTimeMs(caller.pid) > 0) commitAndExit(service);
 }
@@ -77,21 +79,29 @@ function readContext(pid: number): string {
 }
 
 function hasMorePrivileges(pid: number): boolean {
-  const [own, theirs] = [readAttributes(process.pid), readAttributes(pid)];
-  const readGroups = (each: number): string[] =>
-    readStatusField(each, 'Groups').match(/\d+/g) ?? [];
-  const hasIdlePolicy = (each: number) => readProcess(each)?.schedulingPolicy === SCHED_IDLE;
+  const own = readAttributes(process.pid);
+  const theirs = readAttributes(pid);
   const ownGroups = readGroups(process.pid);
-  const toNumber = (limit: number): number => (limit < 0 ? Infinity : limit);
   return (
     (hasIdlePolicy(process.pid) && !hasIdlePolicy(pid)) ||
     readStatusField(process.pid, 'NoNewPrivs') > readStatusField(pid, 'NoNewPrivs') ||
     own.nice > Math.max(0, theirs.nice) ||
-    own.limits.some(
-      ([, hard], resource) => toNumber(hard) < toNumber(theirs.limits[resource]![1]),
-    ) ||
+    own.limits.some(([, hard], resource) => isLowerLimit(hard, theirs.limits[resource]![1])) ||
     readGroups(pid).some((group) => !ownGroups.includes(group))
   );
+}
+
+function readGroups(pid: number): string[] {
+  return readStatusField(pid, 'Groups').match(/\d+/g) ?? [];
+}
+
+function hasIdlePolicy(pid: number): boolean {
+  return readProcess(pid)?.schedulingPolicy === SCHED_IDLE;
+}
+
+/** A negative resource limit means unlimited. */
+function isLowerLimit(limit: number, other: number): boolean {
+  return limit >= 0 && (other < 0 || limit < other);
 }
 
 /** Returns when a process's version of dsh was installed or built, or NaN if that is unknown. */

@@ -37,32 +37,41 @@ export function serveConnection(
   output: Socket,
   channelTask?: number,
 ): void {
-  async function serve(value: unknown): Promise<void> {
-    // After a restart, a channel may begin with the rest of a line.
-    const envelope = v.safeParse(envelopeSchema, value);
-    if (!envelope.success) return;
-    const { key, credentials, caller } = envelope.output;
-    if (!channelTask && credentials.length > 0) service.credentials = credentials;
-    try {
-      if (!channelTask && caller) exitIfUnableToStartJobs(service, caller);
-      const request = validate(requestSchema, value);
-      if (!request.ok) throw new Error(`invalid request to the job service: ${request.reason}`);
-      const body = await (channelTask
-        ? handleChannelRequest(service, output, key, request.value, channelTask)
-        : handleRequest(service, output, key, request.value));
-      output.write(encodeResponse(key, body));
-    } catch (error) {
-      const { status, message } = describeRejection(error);
-      output.write(`${key} ${status} ${message}\n`);
-    }
-  }
   const splitter = createLineSplitter(JOB_REQUEST_BYTES_MAX);
   input.on('data', (chunk) => {
-    for (const line of splitter.push(chunk)) void serve(parseJson(line));
+    for (const line of splitter.push(chunk)) {
+      void serveRequest(service, output, parseJson(line), channelTask);
+    }
     if (splitter.error) input.destroy();
   });
   input.on('error', () => {}).on('close', () => output.destroy());
   output.on('error', () => {}).on('close', () => input.destroy());
+}
+
+async function serveRequest(
+  service: Service,
+  client: Socket,
+  value: unknown,
+  channelTask?: number,
+): Promise<void> {
+  // After a restart, a channel may begin with the rest of a line.
+  const envelope = v.safeParse(envelopeSchema, value);
+  if (!envelope.success) return;
+  const { key, credentials, caller } = envelope.output;
+  if (!channelTask && credentials.length > 0) service.credentials = credentials;
+
+  try {
+    if (!channelTask && caller) exitIfUnableToStartJobs(service, caller);
+    const request = validate(requestSchema, value);
+    if (!request.ok) throw new Error(`invalid request to the job service: ${request.reason}`);
+    const body = channelTask
+      ? await handleChannelRequest(service, client, key, request.value, channelTask)
+      : await handleRequest(service, client, key, request.value);
+    client.write(encodeResponse(key, body));
+  } catch (error) {
+    const { status, message } = describeRejection(error);
+    client.write(`${key} ${status} ${message}\n`);
+  }
 }
 
 async function handleRequest(
@@ -82,11 +91,11 @@ async function handleRequest(
       return queryJobs(service, request, freshSinceMs);
     }
     case 'follow':
-      return followJob(service, request);
+      followJob(service, request);
+      return undefined;
     case 'unfollow':
-      return listActiveCopies(service, request.nodes).forEach((job) =>
-        service.store.removeCopy(job),
-      );
+      for (const job of listActiveCopies(service, request.nodes)) service.store.removeCopy(job);
+      return undefined;
     case 'wait':
       return waitForJobs(service, client, request);
     case 'change':
@@ -108,11 +117,13 @@ function handleChannelRequest(
   if (['list', 'wait', 'change'].includes(request.op)) {
     return handleRequest(service, client, key, request);
   }
+
   const { job, task } = findTasks(String(taskNumber), service.store.find)[0]!;
   if (request.op === 'output') {
     service.store.update(job, { ...task, outputPath: request.path });
     return waitForCycle(service, client).then(() => null);
   }
+
   const own = service.store.readLaunch(job);
   if (request.op === 'describe') return { job: { ...job, tasks: [task] }, script: own.script };
   if (request.op !== 'submit' || request.submission.batch?.owner) {
@@ -135,10 +146,12 @@ export function serveJobChannel(service: Service, report: SupervisorReport): voi
   const { supervisorPid, channel } = report;
   const task = Number(report.task);
   if (service.channels.has(task)) return;
+
   const open = (descriptor: number, mode: number): number =>
     openSync(`/proc/${supervisorPid}/fd/${descriptor}`, mode | constants.O_NONBLOCK);
   const input = new Socket({ fd: open(channel[0]!, constants.O_RDONLY), writable: false });
   const output = new Socket({ fd: open(channel[1]!, constants.O_WRONLY), readable: false });
+
   service.channels.set(task, output);
   serveConnection(service, input, output, task);
   if (service.dispatches.get(task)?.supervisorPid !== supervisorPid) {

@@ -30,13 +30,17 @@ export function updateDispatches(service: Service): void {
   for (const { job, task } of schedule.unsatisfiable) {
     giveUp(service, { job, task }, schedule.explain(job, task).text, job.ifUnsatisfiable);
   }
-  const diskProblem = schedule.candidates.length > 0 && findDiskProblem(service);
+
+  const diskProblem = schedule.candidates.length > 0 ? findDiskProblem(service) : undefined;
   if (diskProblem) {
     service.schedule = { ...schedule, explain: () => ({ kind: 'error', text: diskProblem }) };
   }
+
   const candidates = schedule.candidates.filter(({ task }) => !diskProblem || task.supervisor);
   const wanted = new Set(candidates.map(({ task }) => task.number));
-  for (const number of dispatches.keys()) if (!wanted.has(number)) endDispatch(service, number);
+  for (const number of dispatches.keys()) {
+    if (!wanted.has(number)) endDispatch(service, number);
+  }
   for (const candidate of candidates) advance(service, candidate);
 }
 
@@ -54,9 +58,8 @@ function giveUp(
 export function findDiskProblem({ commitError }: Service): string | undefined {
   if (commitError) return `cannot write to ${process.cwd()}: ${commitError}`;
   const { bsize, bavail, blocks } = statfsSync('.');
-  return blocks > 0 && bavail * bsize < FREE_BYTES_MIN
-    ? `the disk of ${process.cwd()} is full`
-    : undefined;
+  const isFull = blocks > 0 && bavail * bsize < FREE_BYTES_MIN;
+  return isFull ? `the disk of ${process.cwd()} is full` : undefined;
 }
 
 /** Removes a task's dispatch, if it has one. */
@@ -82,6 +85,7 @@ function advance(service: Service, candidate: JobTask): void {
   };
   service.dispatches.set(task.number, dispatch);
   if (dispatch.state === 'launched' || task.supervisor) return;
+
   if (dispatch.state === 'queued') stopOrphans(service, job, ORPHAN_INTERVAL_MS);
   if (dispatch.state === 'placed' || (dispatch.state === 'new' && !job.constraints.wait)) {
     startSupervisor(task.number, dispatch);
@@ -89,15 +93,20 @@ function advance(service: Service, candidate: JobTask): void {
     giveUp(service, candidate, `--wait has expired: ${dispatch.reason}`, 'failed');
   } else if (dispatch.state === 'new') {
     requestNode(service, candidate, dispatch).catch((error: unknown) => {
-      Object.assign(dispatch, { state: 'refused', reason: describeError(error) });
+      markRefused(dispatch, describeError(error));
     });
   }
 }
 
+function markRefused(dispatch: Dispatch, reason: string): void {
+  dispatch.state = 'refused';
+  dispatch.reason = reason;
+}
+
 function isOverdue({ job, task }: JobTask, { sinceMs }: Dispatch): boolean {
   const wasBlocked = job.dependency || job.concurrencyLimit > 0 || task.changeKey || task.retry;
-  const deadlineMs =
-    (wasBlocked ? sinceMs : job.submittedMs) + (job.constraints.wait?.limitMs ?? Infinity);
+  const waitStartMs = wasBlocked ? sinceMs : job.submittedMs;
+  const deadlineMs = waitStartMs + (job.constraints.wait?.limitMs ?? Infinity);
   return Date.now() > Math.max(deadlineMs, sinceMs + OFFER_TIME_MS);
 }
 
@@ -111,6 +120,7 @@ async function requestNode(
     if (service.dispatches.get(candidate.task.number) !== dispatch) dispatch.release!();
     service.wake();
   }
+
   dispatch.state = 'requested';
   const environment = readClusterEnvironment(service, candidate.job);
   const response = await getDaemon(service, candidate.job).connection.request((link) =>
@@ -118,19 +128,21 @@ async function requestNode(
       update(link, job, { state: 'queued', reason: `waiting for ${reason}` }),
     ),
   );
+
   const reply = response.link
     ? response.reply
     : ({ op: 'refused', reason: response.reason } as const);
   if (reply.op === 'placed') {
     const { job, node, cpus } = reply;
-    return update(response.link!, job, {
+    update(response.link!, job, {
       state: 'placed',
       reason: `starting on ${node}`,
       ...(cpus && { grant: { node, cpus } }),
     });
+  } else {
+    markRefused(dispatch, reply.reason);
+    service.wake();
   }
-  Object.assign(dispatch, { state: 'refused', reason: reply.reason });
-  service.wake();
 }
 
 async function place(
@@ -142,10 +154,10 @@ async function place(
   const remoteShell = splitArguments(job.remoteShell);
   if (!remoteShell.ok) throw new Error(`-e ${job.remoteShell}: ${remoteShell.reason}`);
   await maintenance.prepare(link, { environment, remoteShell: remoteShell.value });
-  const { limitMs: _, ...wait } = {
-    ...job.constraints.wait!,
-    waitedMs: Math.max(0, Date.now() - job.submittedMs),
-  };
+
+  // The service enforces the limit itself (`isOverdue`).
+  const { limitMs: _, ...queueOptions } = job.constraints.wait!;
+  const wait = { ...queueOptions, waitedMs: Math.max(0, Date.now() - job.submittedMs) };
   const label = { ...getPublicLabel(job), detached: formatTaskId({ job, task }) };
   return link.place({ ...job.constraints, wait }, { label, isProvisional: true }, onPending);
 }
@@ -153,9 +165,11 @@ async function place(
 function startSupervisor(taskNumber: number, dispatch: Dispatch): void {
   function fail(cause: unknown): void {
     dispatch.release?.();
-    dispatch.state = 'refused';
-    dispatch.reason = `the job's supervisor has failed: ${describeError(cause)}`;
+    markRefused(dispatch, `the job's supervisor has failed: ${describeError(cause)}`);
   }
+
   dispatch.state = 'launched';
-  assignSupervisor(taskNumber, fail).then((pid) => (dispatch.supervisorPid = pid), fail);
+  assignSupervisor(taskNumber, fail).then((pid) => {
+    dispatch.supervisorPid = pid;
+  }, fail);
 }

@@ -42,9 +42,11 @@ async function pollNode(service: Service, node: string): Promise<void> {
   const members = await getDaemon(service, latest).connection.request((link) => link.nodes());
   const member = members.link && members.reply.find(({ name }) => name === node);
   // dsh would install itself again on a host that has left the cluster.
-  const update = member && updateCopies(service, node, latest).catch(() => {});
+  if (!member) return;
+
+  const update = updateCopies(service, node, latest).catch(() => {});
   // ssh may still reach a node that is down, but no listing should wait for that.
-  if (member?.state !== 'down') await update;
+  if (member.state !== 'down') await update;
 }
 
 async function updateCopies(service: Service, node: string, latest: Job): Promise<void> {
@@ -53,9 +55,11 @@ async function updateCopies(service: Service, node: string, latest: Job): Promis
   const env = { ...readClusterEnvironment(service, latest), DSH_RSH: latest.source!.remoteShell };
   const call = buildDshctlCall(node, ['__records', ...copies.map(({ id }) => String(id))], env);
   const output = await readProgramOutput(call.argv, { ...call.options, ...POLL_LIMITS });
+
   const jobs = parseRemoteJson(output ?? '') as Job[];
   // This throws unless the node has responded with records that can be listed.
   for (const row of jobs.flatMap(toRows)) v.parse(jobReportSchema, toJobReport(row, copiedMs));
+
   for (const copy of listActiveCopies(service, [node])) {
     // A later poll, submission or rerun has overtaken this poll.
     if (!copies.includes(copy) && copy.copiedMs! >= copiedMs) continue;

@@ -19,6 +19,7 @@ export function serveFrames(service: Service, client: Socket): void {
       link.send(job, { type: 'job-response', fields: encodeFields(jobResponseFields, response) });
     }
   }
+
   const link = createFrameLink(client, client, {
     onFrame: (job, frame) => void serve(job, frame),
     onClose() {},

@@ -18,21 +18,11 @@ import type { Service } from './service-state.ts';
 /** Returns the response to a new supervisor. */
 export function buildLaunch(service: Service, { job, task }: JobTask): JobResponse {
   const launch = service.store.readLaunch(job);
-  const id = formatTaskId({ job, task });
-  const inherited = renewCredentials(service, launch.environment);
-  const environment = [
-    ...inherited.filter((entry) => !/^DSH_(?:JOB_ID|ARRAY_INDEX)=/.test(entry)),
-    `DSH_JOB_ID=${id}`,
-    ...(task.index === undefined ? [] : [`DSH_ARRAY_INDEX=${task.index}`]),
-    // Python buffers output that goes to a pipe, which would delay the log.
-    ...(findVariable(launch.environment, 'PYTHONUNBUFFERED') !== undefined
-      ? []
-      : ['PYTHONUNBUFFERED=1']),
-  ];
+  const environment = buildEnvironment(service, { job, task }, launch);
   const args = job.batch ? buildBatchArguments({ job, task }).map(toByteString) : launch.arguments;
   const toBuffer = (bytes: string): Buffer => Buffer.from(bytes, 'latin1');
   return {
-    id,
+    id: formatTaskId({ job, task }),
     ageMs: Math.max(0, Date.now() - job.submittedMs),
     logSegment: listLogSegments(task.number).at(-1),
     logLimitBytes: getLogLimit(launch),
@@ -47,24 +37,34 @@ export function buildLaunch(service: Service, { job, task }: JobTask): JobRespon
   };
 }
 
+function buildEnvironment(service: Service, { job, task }: JobTask, launch: Launch): string[] {
+  const inherited = renewCredentials(service, launch.environment);
+  const environment = inherited.filter((entry) => !/^DSH_(?:JOB_ID|ARRAY_INDEX)=/.test(entry));
+  environment.push(`DSH_JOB_ID=${formatTaskId({ job, task })}`);
+  if (task.index !== undefined) environment.push(`DSH_ARRAY_INDEX=${task.index}`);
+  // Python buffers output that goes to a pipe, which would delay the log.
+  if (findVariable(launch.environment, 'PYTHONUNBUFFERED') === undefined) {
+    environment.push('PYTHONUNBUFFERED=1');
+  }
+  return environment;
+}
+
 /** These are not stored, because the installation that has submitted the job may be gone by now. */
 function buildBatchArguments({ job, task }: JobTask): string[] {
   const { only, exclude, cpus, memoryBytes, wait } = job.constraints;
   const { gpus, gpuMemoryBytes, isFractional, skipsCpuWait } = wait!;
-  return [
-    ['--detach', '--wait', `--mem=${memoryBytes}`],
-    skipsCpuWait ? [] : `--cpus=${task.grant?.cpus ?? cpus}`,
-    gpus > 0 && !isFractional ? `--gpus=${gpus}` : [],
-    gpuMemoryBytes > 0 ? `--${isFractional ? 'gpu-mem' : 'min-gpu-mem'}=${gpuMemoryBytes}` : [],
-    (task.grant ? [task.grant.node] : only).map((node) => `--host=${node}`),
-    exclude.map((node) => `--exclude=${node}`),
-    [
-      `${installationRoot()}/bin/slurm/dsh-slurm`,
-      '--run',
-      'batch',
-      formatAttemptName({ job, task }),
-    ],
-  ].flat();
+  const hosts = task.grant ? [task.grant.node] : only;
+  const gpuMemoryOption = isFractional ? '--gpu-mem' : '--min-gpu-mem';
+
+  const options = ['--detach', '--wait', `--mem=${memoryBytes}`];
+  if (!skipsCpuWait) options.push(`--cpus=${task.grant?.cpus ?? cpus}`);
+  if (gpus > 0 && !isFractional) options.push(`--gpus=${gpus}`);
+  if (gpuMemoryBytes > 0) options.push(`${gpuMemoryOption}=${gpuMemoryBytes}`);
+  for (const node of hosts) options.push(`--host=${node}`);
+  for (const node of exclude) options.push(`--exclude=${node}`);
+
+  const program = `${installationRoot()}/bin/slurm/dsh-slurm`;
+  return [...options, program, '--run', 'batch', formatAttemptName({ job, task })];
 }
 
 /** If the submitter's login has ended, substitutes the credentials of a later one. */

@@ -18,6 +18,7 @@ export function stopOrphans(service: Service, job: Job, intervalMs: number): voi
   if (performance.now() < lastRequestMs + intervalMs) return;
   lastRequestMs = performance.now();
   if (listNames(`${privatePaths.persistent()}/transports`).length === 0) return;
+
   const env = { ...readClusterEnvironment(service, job), DSH_SHOW: 'internal' };
   const options = { argv0: ORPHAN_STOPPER_NAME, env, cwd: '/', stdio: 'ignore' } as const;
   startProcess([findNativeProgram('dsh'), '--sh', ':'], options).catch(() => {});

@@ -40,19 +40,22 @@ export function getDaemon(service: Service, job: Job): DaemonSession {
 }
 
 function sendChanges(daemon: DaemonSession, link: DaemonLink, rows: readonly JobRow[]): void {
+  const { published } = daemon;
   // A replaced link may lead to the same daemon, which would keep showing that link's rows.
-  if (daemon.published?.link !== link) daemon.published?.link.close();
-  const previous =
-    daemon.published?.link === link ? daemon.published.versions : new Map<string, string>();
+  if (published && published.link !== link) published.link.close();
+
+  const previous = published?.link === link ? published.versions : new Map<string, string>();
   const versions = new Map(rows.map((row) => [formatRowId(row), getVersion(row)]));
   const changed = rows.filter(
     (row) => previous.get(formatRowId(row)) !== versions.get(formatRowId(row)),
   );
   const removed = [...previous.keys()].filter((id) => !versions.has(id));
   // A rerun task may still have a finished row, for example from an earlier service.
-  for (const each of listTasks(changed.filter(({ group }) => group).map(({ job }) => job))) {
+  const groupedJobs = changed.filter(({ group }) => group).map(({ job }) => job);
+  for (const each of listTasks(groupedJobs)) {
     if (each.task.state === 'pending' && each.task.changeKey) removed.push(formatTaskId(each));
   }
+
   if (changed.length + removed.length > 0) link.publish(user, changed.map(toPublicReport), removed);
   daemon.published = { link, versions };
 }

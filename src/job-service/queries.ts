@@ -23,6 +23,7 @@ export function queryJobs(service: Service, query: Query, freshSinceMs = 0): Job
   const selected = query.ids
     ? selectTasks(service, query.ids)
     : selectRecent(service, query, copies);
+
   const jobs = new Map<Job, Job>();
   for (const { job, task } of selected.toSorted((a, b) => a.task.number - b.task.number)) {
     // A listing may go to a remote node, which must not get the local environment.
@@ -38,6 +39,7 @@ function annotate(service: Service, { job, task }: JobTask, freshSinceMs: number
     return { ...task, disconnectedMs: job.copiedMs };
   }
   if (job.source || task.state !== 'pending') return task;
+
   const dispatch = service.dispatches.get(task.number);
   if (!dispatch) return { ...task, pendingReason: service.schedule.explain(job, task) };
   const kind = dispatch.state === 'refused' ? 'error' : 'resources';
@@ -45,15 +47,18 @@ function annotate(service: Service, { job, task }: JobTask, freshSinceMs: number
 }
 
 function countTasks({ array, tasks }: Job): Job['progress'] {
+  if (array === undefined) return undefined;
   const counts: Job['progress'] = {};
   for (const { state } of tasks) counts[state] = (counts[state] ?? 0) + 1;
-  return array === undefined ? undefined : counts;
+  return counts;
 }
 
 /** Returns the tasks that the IDs select, each only once. */
 export function selectTasks({ store }: Service, ids: readonly string[]): JobTask[] {
   const tasks = ids.flatMap((id) => findTasks(id, store.find));
-  return ids.length === 1 ? tasks : [...new Map(tasks.map((each) => [each.task, each])).values()];
+  if (ids.length === 1) return tasks;
+  const byTask = new Map(tasks.map((each) => [each.task, each]));
+  return [...byTask.values()];
 }
 
 function selectRecent({ store }: Service, query: Query, copies: Iterable<Job>): JobTask[] {

@@ -13,24 +13,31 @@ const LARGE_LOG_BYTES = 2 ** 20;
 /** Deletes the jobs that finished 30 days ago and have no dependents, and the logs that exceed the limit. */
 export function removeExpired(store: JobStore, nowMs: number): void {
   store.commit();
+  removeExcessLogs(store);
+  removeOldJobs(store, nowMs - RETENTION_MS);
+  store.evictFinished();
+  store.eraseDeleted();
+}
+
+function removeExcessLogs(store: JobStore): void {
   for (const number of store.listLogsBeyond(LOG_BYTES_MAX, LARGE_LOG_BYTES)) {
     const { job, task } = findTasks(String(number), store.find)[0]!;
     removeLog(number);
     store.update(job, { ...task, logBytes: 0, isLogIncomplete: true });
   }
+}
+
+function removeOldJobs(store: JobStore, cutoffMs: number): void {
   const conditions = store
     .listUnfinished()
     .flatMap(({ dependency }) => parseDependency(dependency)!);
   const needed = new Set(conditions.map(({ jobId }) => store.find(Number(jobId.split('_')[0]))));
-  removeJobs(
-    store,
-    store.listFinishedBefore(nowMs - RETENTION_MS).filter((job) => !needed.has(job)),
-  );
+  const expired = store.listFinishedBefore(cutoffMs).filter((job) => !needed.has(job));
+  removeJobs(store, expired);
+
   for (const job of store.copies.values()) {
-    if (job.copiedMs! < nowMs - RETENTION_MS) store.removeCopy(job);
+    if (job.copiedMs! < cutoffMs) store.removeCopy(job);
   }
-  store.evictFinished();
-  store.eraseDeleted();
 }
 
 /** Deletes jobs and their logs. */

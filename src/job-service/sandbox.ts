@@ -9,14 +9,15 @@ import { createHash } from 'node:crypto';
 import { readLocalMounts } from '../os/mounts/local-mounts.ts';
 import { readProcessFile } from '../os/processes/process-tree.ts';
 
+/** Matches a `uid_map` whose only range has the length 1. */
+const SINGLE_UID_MAP = /^\s*\d+\s+\d+\s+1\s*$/;
+
 /** A digest of the sandbox's mounts, or undefined outside a sandbox. */
 export const sandbox = identifySandbox();
 
 /** bubblewrap, Apptainer and unshare map a single user ID, whereas a host or a container has many. */
 function identifySandbox(): string | undefined {
-  if (!/^\s*\d+\s+\d+\s+1\s*$/.test(readProcessFile(process.pid, 'uid_map') ?? '')) {
-    return undefined;
-  }
+  if (!SINGLE_UID_MAP.test(readProcessFile(process.pid, 'uid_map') ?? '')) return undefined;
   const mounts = [...readLocalMounts().mounts].map(([point, { root }]) => [point, root]);
   return createHash('sha256').update(JSON.stringify(mounts)).digest('base64');
 }

@@ -17,21 +17,23 @@ export async function claimSharedIds(
   count: number,
 ): Promise<number> {
   const counter = `${home}/${HOME_STATE_DIRECTORY}/next-job-id`;
-  const read = async () =>
-    (await readdir(counter).catch(() => [])).find((name) => /^\d{1,12}$/.test(name));
   for (;;) {
-    const next = await read();
+    const next = await readCounter(counter);
     const first = Math.max(minimum, Number(next ?? 0));
     try {
-      await (next
-        ? rename(`${counter}/${next}`, `${counter}/${first + count}`)
-        : createCounter(counter, first + count));
+      if (next) await rename(`${counter}/${next}`, `${counter}/${first + count}`);
+      else await createCounter(counter, first + count);
       return first;
     } catch {
       // If the counter has changed, another process won the race.
-      if ((await read()) === next) return minimum;
+      if ((await readCounter(counter)) === next) return minimum;
     }
   }
+}
+
+async function readCounter(path: string): Promise<string | undefined> {
+  const names = await readdir(path).catch(() => []);
+  return names.find((name) => /^\d{1,12}$/.test(name));
 }
 
 async function createCounter(path: string, value: number): Promise<void> {

@@ -37,11 +37,13 @@ export async function submitJob(
   const { id } = store.findByKey(key) ?? (await addJob(service, key, newJob));
   service.wake();
   if (isKnownToQueue(service, store.find(id)!)) return id;
+
   await waitForCycle(service, client, () => !isStarting(service, store.find(id)!));
   // The user has interrupted the submission, and does not expect a job to start.
   if (client.destroyed) {
     await changeTasks(service, client, key, { ids: [String(id)], change: 'cancel' });
   }
+
   const rejection = findRejection(service, store.find(id)!);
   if (!rejection) return id;
   removeJobs(store, [store.find(id)!]);
@@ -49,21 +51,34 @@ export async function submitJob(
   throw Object.assign(new Error(rejection.message), { status: rejection.status });
 }
 
-async function addJob(service: Service, key: string, { submission, launch }: NewJob): Promise<Job> {
+async function addJob(service: Service, key: string, newJob: NewJob): Promise<Job> {
   const { store } = service;
-  validateJob(service, { submission, launch });
-  const { indices, concurrencyLimit = 0 } = parseArray(submission.array ?? '') ?? {};
+  const { submission, launch } = newJob;
+  validateJob(service, newJob);
+
+  const arraySize = parseArray(submission.array ?? '')?.indices.length ?? 0;
   // Output files and snapshots outlive the store, so their IDs must not be reused.
-  const home = (submission.batch || submission.hasSnapshot) && getVariable(launch, 'HOME');
+  const home = submission.batch || submission.hasSnapshot ? getVariable(launch, 'HOME') : '';
   let id = 0;
   // Another submission may take the claimed IDs meanwhile.
   while (id < store.getNextId()) {
-    id = home
-      ? await claimSharedIds(home, store.getNextId(), 1 + (indices?.length ?? 0))
-      : store.getNextId();
+    id = store.getNextId();
+    if (home) id = await claimSharedIds(home, id, 1 + arraySize);
   }
+
+  if (!store.findByKey(key)) store.add(createJob(id, key, newJob), launch);
+  const credentials = launch.environment.filter(isCredential);
+  if (credentials.length > 0) service.credentials = credentials;
+  return store.findByKey(key)!;
+}
+
+function createJob(id: number, key: string, { submission, launch }: NewJob): Job {
+  const { indices, concurrencyLimit = 0 } = parseArray(submission.array ?? '') ?? {};
   const task = { state: 'pending', earlierAttempts: [], isHeld: submission.isHeld } as const;
-  const job = {
+  const tasks: Task[] = indices
+    ? indices.map((index, offset) => ({ number: id + 1 + offset, index, ...task }))
+    : [{ number: id, ...task }];
+  return {
     ...submission,
     id,
     key,
@@ -73,15 +88,8 @@ async function addJob(service: Service, key: string, { submission, launch }: New
     daemonSocket: getVariable(launch, 'DSH_SOCKET'),
     visibility: getVariable(launch, 'DSH_SHOW'),
     sandbox,
-    tasks: indices?.map((index, at): Task => ({ number: id + 1 + at, index, ...task })) ?? [
-      { number: id, ...task },
-    ],
+    tasks,
   };
-  if (!store.findByKey(key)) store.add(job, launch);
-  if (launch.environment.some(isCredential)) {
-    service.credentials = launch.environment.filter(isCredential);
-  }
-  return store.findByKey(key)!;
 }
 
 function validateJob(
@@ -91,6 +99,7 @@ function validateJob(
   if (array !== undefined && !parseArray(array)) {
     throw new Error(`--array ${array}: expected ${ARRAY_SYNTAX}`);
   }
+
   const conditions = parseDependency(dependency);
   if (!conditions) {
     throw new Error(
@@ -101,6 +110,7 @@ function validateJob(
     ({ jobId }) => jobId && findTasks(jobId, service.store.find).length === 0,
   );
   if (missing) throw new Error(`dependency ${dependency}: no such job ${missing.jobId}`);
+
   if (!getLogLimit(launch)) {
     throw new Error('DSH_LOG_LIMIT: expected a size such as 100M, and at least 1M');
   }
@@ -123,13 +133,11 @@ function isStarting({ dispatches }: Service, { tasks, constraints }: Job): boole
 }
 
 function findRejection({ dispatches }: Service, { tasks }: Job): AttemptResult | undefined {
-  if (
-    tasks.some(
-      ({ supervisor, node, earlierAttempts }) => supervisor || node || earlierAttempts.length > 0,
-    )
-  ) {
-    return undefined;
-  }
+  const hasStarted = tasks.some(
+    ({ supervisor, node, earlierAttempts }) => supervisor || node || earlierAttempts.length > 0,
+  );
+  if (hasStarted) return undefined;
+
   const { number, retry, result = retry?.cause } = tasks[0]!;
   const dispatch = dispatches.get(number);
   if (dispatch?.state === 'refused') return notStarted(dispatch.reason);

@@ -41,7 +41,7 @@ import { buildLaunch } from './launch.ts';
 import { stopOrphans } from './orphans.ts';
 import { selectTasks } from './queries.ts';
 import { type Service, waitForCycle } from './service-state.ts';
-import { waitForNextTask } from './supervisor-pool.ts';
+import { NO_NEXT_TASK, waitForNextTask } from './supervisor-pool.ts';
 
 const SIGKILL = 9;
 /** Tells this boot's process IDs from those of earlier ones. */
@@ -66,21 +66,25 @@ export async function handleReport(
   const adopted = found && adoptSupervisor(service, found.task, report.supervisorPid);
   if (!adopted) throw new Error('unknown supervisor');
   const { cpuMs, peakMemoryBytes } = report;
+  // This changes the cached task in place, so that new usage alone causes no write to the disk.
   adopted.usage = peakMemoryBytes > 0 ? { cpuMs, peakMemoryBytes } : undefined;
+
+  const hasClient = report.clientPid !== 0;
   const current = { job: found.job, task: applyReport(adopted, report) };
   if (report.result) {
     finish(service, current, report.result);
   } else if (JSON.stringify(current.task) !== JSON.stringify(found.task)) {
     service.store.update(current.job, current.task);
-  } else if (report.clientPid !== 0) {
+  } else if (hasClient) {
     return undefined;
   }
   if (report.node || adopted.termination) service.wake();
-  if (report.clientPid !== 0 && !report.result) return undefined;
+  if (hasClient && !report.result) return undefined;
+
   await waitForCycle(service, client, () => service.commitError === undefined);
   if (!report.result) return buildLaunch(service, current);
   const nextTask = await waitForNextTask(report.supervisorPid);
-  return nextTask === 0 ? {} : { nextTask: String(nextTask) };
+  return nextTask === NO_NEXT_TASK ? {} : { nextTask: String(nextTask) };
 }
 
 function adoptSupervisor({ dispatches }: Service, task: Task, pid: number): Task | undefined {
@@ -107,9 +111,8 @@ function applyReport(
 /** A client that has exited since the report has left its process ID to others. */
 function identifyClient({ supervisor }: Task, pid: number): ProcessIdentity | undefined {
   const found = pid > 0 ? readProcess(pid) : undefined;
-  return found && found.parent === supervisor!.pid
-    ? { pid, startTicks: found.startTicks }
-    : undefined;
+  if (!found || found.parent !== supervisor!.pid) return undefined;
+  return { pid, startTicks: found.startTicks };
 }
 
 function finish(service: Service, { job, task }: JobTask, result: AttemptResult): void {
@@ -120,6 +123,7 @@ function finish(service: Service, { job, task }: JobTask, result: AttemptResult)
     ...finishAttempt({ job, task }, result, Date.now(), service.retryDelayMs),
     logBytes,
   });
+
   if (isLost(result)) stopOrphans(service, job, 0);
   endDispatch(service, number);
   service.channels.get(number)?.destroy();
@@ -138,21 +142,26 @@ export function checkProcesses(service: Service): void {
   for (const job of jobs.filter(({ batch }) => batch?.owner && !isAlive(batch.owner))) {
     service.store.update(job, applyChange({ job, task: job.tasks[0]! }, 'cancel', Date.now())!);
   }
+
   for (const { job, task } of listSupervised(jobs)) {
-    const { supervisor, client } = task;
-    // A client that has lost its supervisor cancels its command, and must be gone before any retry.
-    if (supervisor!.bootId === bootId && (isAlive(supervisor!) || (client && isAlive(client)))) {
-      continue;
-    }
+    if (hasLiveProcess(task)) continue;
     const message = 'the submitting node was rebooted, or the supervisor was killed';
     finish(service, { job, task }, { kind: 'unknown', status: exitStatuses.lost, message });
   }
 }
 
+/** A client that has lost its supervisor cancels its command, and must be gone before any retry. */
+function hasLiveProcess({ supervisor, client }: Task): boolean {
+  if (supervisor?.bootId !== bootId) return false;
+  return isAlive(supervisor) || (client !== undefined && isAlive(client));
+}
+
 function listSupervised(jobs: readonly Job[]): JobTask[] {
   const found: JobTask[] = [];
   for (const job of jobs) {
-    for (const task of job.tasks) if (task.supervisor) found.push({ job, task });
+    for (const task of job.tasks) {
+      if (task.supervisor) found.push({ job, task });
+    }
   }
   return found;
 }
@@ -160,23 +169,37 @@ function listSupervised(jobs: readonly Job[]): JobTask[] {
 /** Enforces time limits, and sends the signals that terminations require. */
 export function sendDueSignals(service: Service, jobs: readonly Job[]): void {
   const nowMs = Date.now();
-  function update(job: Job, task: Task): void {
-    service.store.update(job, task);
-    service.wake();
+  for (const supervised of listSupervised(jobs)) {
+    enforceTimeLimit(service, supervised, nowMs);
+    sendTerminationSignal(service, supervised);
   }
-  for (const { job, task } of listSupervised(jobs)) {
-    const { termination } = task;
-    const action = checkTimeLimit({ job, task }, nowMs);
-    if (action === 'timeout') update(job, requestTermination(task, 'timeout'));
-    if (action === 'warn' && sendSignal(service, { job, task }, job.batch!.warning!)) {
-      update(job, { ...task, isWarned: true });
-    }
-    const signal = termination?.signal === SIGTERM ? CANCEL_SIGNAL : termination?.signal;
-    if (termination && signal && signalClient(task, signal)) {
-      if (readProcess(task.client!.pid)?.state === 'T') signalProcess(task.client!, 'SIGCONT');
-      update(job, { ...task, termination: { ...termination, signal: 0 } });
-    }
+}
+
+function enforceTimeLimit(service: Service, { job, task }: JobTask, nowMs: number): void {
+  const action = checkTimeLimit({ job, task }, nowMs);
+  if (action === 'timeout') {
+    updateAndWake(service, job, requestTermination(task, 'timeout'));
+  } else if (action === 'warn') {
+    const isSent = sendSignal(service, { job, task }, job.batch!.warning!);
+    if (isSent) updateAndWake(service, job, { ...task, isWarned: true });
   }
+}
+
+function sendTerminationSignal(service: Service, { job, task }: JobTask): void {
+  const { termination } = task;
+  if (!termination?.signal) return;
+  const signal = termination.signal === SIGTERM ? CANCEL_SIGNAL : termination.signal;
+  const isSent = signalClient(task, signal);
+  if (!isSent) return;
+
+  const isStopped = readProcess(task.client!.pid)?.state === 'T';
+  if (isStopped) signalProcess(task.client!, 'SIGCONT');
+  updateAndWake(service, job, { ...task, termination: { ...termination, signal: 0 } });
+}
+
+function updateAndWake(service: Service, job: Job, task: Task): void {
+  service.store.update(job, task);
+  service.wake();
 }
 
 /** Returns false if the task cannot be reached yet. */
@@ -189,8 +212,8 @@ function sendSignal({ channels }: Service, { job, task }: JobTask, signal: JobSi
 /** The client forwards the signal to the command. */
 function signalClient({ client, supervisor }: Task, signal: number): boolean {
   if (!client || supervisor?.bootId !== bootId) return false;
-  if (signal !== SIGKILL) signalProcess(client, signal);
-  else killTree(client);
+  if (signal === SIGKILL) killTree(client);
+  else signalProcess(client, signal);
   return true;
 }
 
@@ -207,13 +230,19 @@ export async function changeTasks(
   if (isSignal) {
     await waitForCycle(service, client, () => selectTasks(service, ids).every(isReachable));
   }
-  const changed = selectTasks(service, ids).filter(({ job, task }) => {
-    if (task.changeKey === key) return true;
-    const next = applyChange({ job, task }, change, Date.now());
-    if (next) service.store.update(job, { ...next, changeKey: key });
-    if (next && isSignal) sendSignal(service, { job, task }, change);
-    return next;
-  });
+
+  const changed: JobTask[] = [];
+  for (const { job, task } of selectTasks(service, ids)) {
+    const isRepeatedRequest = task.changeKey === key;
+    if (!isRepeatedRequest) {
+      const next = applyChange({ job, task }, change, Date.now());
+      if (!next) continue;
+      service.store.update(job, { ...next, changeKey: key });
+      if (isSignal) sendSignal(service, { job, task }, change);
+    }
+    changed.push({ job, task });
+  }
+
   await waitForCycle(service, client);
   if (service.commitError) {
     throw new Error(

@@ -6,6 +6,8 @@ import { JOB_SUPERVISOR_NAME } from '../core/names.ts';
 import { startProcess } from '../os/processes/child-process.ts';
 import { findNativeProgram } from '../os/native-programs.ts';
 
+/** The task number that tells a supervisor to exit. */
+export const NO_NEXT_TASK = 0;
 const IDLE_MS = 200;
 
 /** What to do if one of this service's own supervisors exits, by process ID. */
@@ -39,19 +41,19 @@ async function spawnSupervisor(taskNumber: number): Promise<number> {
   });
   const pid = child.pid!;
   child.on('exit', (status, signal) => {
-    idle.get(pid)?.(0);
+    idle.get(pid)?.(NO_NEXT_TASK);
     exitHandlers.get(pid)?.(signal ?? status);
     exitHandlers.delete(pid);
   });
   return pid;
 }
 
-/** Resolves to a supervisor's next task, or to 0. One from an earlier service gets none. */
+/** Resolves to a supervisor's next task, or to `NO_NEXT_TASK`. One from an earlier service gets none. */
 export async function waitForNextTask(pid: number): Promise<number> {
-  if (!exitHandlers.has(pid)) return 0;
+  if (!exitHandlers.has(pid)) return NO_NEXT_TASK;
   exitHandlers.set(pid, () => {});
   return new Promise((resolve) => {
-    const timer = setTimeout(assign, IDLE_MS, 0);
+    const timer = setTimeout(assign, IDLE_MS, NO_NEXT_TASK);
     function assign(taskNumber: number): void {
       clearTimeout(timer);
       idle.delete(pid);
