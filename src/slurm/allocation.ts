@@ -22,10 +22,12 @@ export async function holdAllocation(
   const server = createServer().listen(`${findJobDirectory()}/join`);
   const [step] = (await once(server, 'connection')) as [Socket];
   const lines = createInterface(step)[Symbol.asyncIterator]();
-  onJoin(Number((await lines.next()).value));
+  const { value: pid } = await lines.next();
+  onJoin(Number(pid));
   step.write(`${JSON.stringify(environment)}\n`);
-  const { value } = await lines.next();
-  return value && Number(value);
+
+  const { value: status } = await lines.next();
+  return status === undefined ? undefined : Number(status);
 }
 
 /** Calls `runStep` as a part of the allocation that DSH_SLURM_JOB names, and returns its exit status. */
@@ -34,10 +36,12 @@ export async function joinAllocation(runStep: () => Promise<number>): Promise<nu
     if (waitedMs > JOIN_TIMEOUT_MS) throw new Error('the job has ended before its step started');
     await sleep(POLL_INTERVAL_MS);
   }
+
   const job = connect(`${findJobDirectory()}/join`).on('end', killStep);
   job.write(`${process.pid}\n`);
   const [line] = (await once(createInterface(job), 'line')) as [string];
   Object.assign(process.env, JSON.parse(line));
+
   const status = await runStep();
   job.off('end', killStep).end(`${status}\n`).unref();
   return status;

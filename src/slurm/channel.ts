@@ -18,20 +18,27 @@ export async function serveChannel(
     const { key, body } = decodeResponse(line);
     if (key === SIGNAL_KEY) onSignal(JSON.parse(body));
     // A client that is disconnected repeats its request.
-    if (key === RESET_KEY) for (const client of clients.values()) client.destroy();
+    if (key === RESET_KEY) {
+      for (const client of clients.values()) client.destroy();
+    }
     clients.get(key)?.end(`${line}\n`);
   });
   process.stdout.on('error', () => {});
-  const server = createServer((client) => {
-    const lines = createInterface(client.on('error', () => {})).on('error', () => {});
-    lines.once('line', (line) => {
-      const { key = '' } = (parseJson(line) ?? {}) as { key?: string };
-      clients.set(
-        key,
-        client.on('close', () => clients.get(key) === client && clients.delete(key)),
-      );
-      process.stdout.write(`${line}\n`);
-    });
-  });
+
+  const server = createServer((client) => relayRequest(client, clients));
   await once(server.listen(socketPath), 'listening');
+}
+
+/** Passes on a client's only request, and enters the client in `clients` under the request's key. */
+function relayRequest(client: Socket, clients: Map<string, Socket>): void {
+  client.on('error', () => {});
+  const lines = createInterface(client).on('error', () => {});
+  lines.once('line', (line) => {
+    const { key = '' } = (parseJson(line) ?? {}) as { key?: string };
+    clients.set(key, client);
+    client.on('close', () => {
+      if (clients.get(key) === client) clients.delete(key);
+    });
+    process.stdout.write(`${line}\n`);
+  });
 }

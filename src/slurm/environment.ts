@@ -12,6 +12,11 @@ import type { Resources } from './resources.ts';
 
 type Environment = NodeJS.ProcessEnv;
 
+/** What Slurm substitutes for the array index of a job that is not an array. */
+const NO_ARRAY_INDEX = 2 ** 32 - 2;
+/** Captures an item of --export: a name, and a value in double quotes, single quotes or none. */
+const EXPORT_ITEM = /([^,=]+)(?:=(?:"([^"]*)"|'([^']*)'|([^,]*)))?/g;
+
 const user = readUser().name;
 
 /** The caller's soft limit on open files, which dsh-slurm has saved because Node.js raises it. */
@@ -121,10 +126,10 @@ export function withSlurmPrefix(values: Readonly<Record<string, string | number>
 export function applyExport(environment: Environment, exportOption: string): Environment {
   const alwaysExportedPattern =
     /^(SLURM|DSH_|(PATH|HOME|USER|LOGNAME|SHELL|CUDA_DEVICE_ORDER)$)|_VISIBLE_DEVICES$/;
-  const items = [...exportOption.matchAll(/([^,=]+)(?:=(?:"([^"]*)"|'([^']*)'|([^,]*)))?/g)].map(
-    ([, name, ...values]) =>
-      [name!, values.find((each) => each !== undefined) ?? environment[name!]] as const,
-  );
+  const items = [...exportOption.matchAll(EXPORT_ITEM)].map(([, name = '', ...values]) => {
+    const assigned = values.find((each) => each !== undefined);
+    return [name, assigned ?? environment[name]] as const;
+  });
   const isAll = items.some(([name]) => name.toUpperCase() === 'ALL');
   return Object.fromEntries([
     ...Object.entries(environment).filter(([name]) => isAll || alwaysExportedPattern.test(name)),
@@ -161,6 +166,7 @@ export function openStreams(
     // Several tasks may write to one file.
     return openSync(path, O_WRONLY | O_CREAT | O_APPEND | (isAppended ? 0 : O_TRUNC));
   }
+
   const outputDescriptor = output ? openOutputFile(output) : undefined;
   return [
     input ? openSync(expandFilenamePattern(input, environment), 'r') : 0,
@@ -181,7 +187,7 @@ export function expandFilenamePattern(pattern: string, environment: Environment)
   const values: Environment = {
     '%': '%',
     A: environment['SLURM_ARRAY_JOB_ID'] ?? id,
-    a: environment['SLURM_ARRAY_TASK_ID'] ?? String(2 ** 32 - 2),
+    a: environment['SLURM_ARRAY_TASK_ID'] ?? String(NO_ARRAY_INDEX),
     J: step === undefined ? id : `${id}.${step}`,
     j: id,
     N: environment['SLURMD_NODENAME'],

@@ -30,6 +30,7 @@ export async function selectJobs(
   const ids = idLists.length > 0 ? splitHostList(idLists.join(',')) : undefined;
   const invalid = ids?.find((id) => !JOB_ID_PATTERN.test(id));
   if (invalid) throw new Error(`Invalid job id ${invalid}`);
+
   const states = options.list('states').map((state) => state.toUpperCase());
   const nodes = options.read('nodelist', parseHosts, 'nodes such as a,b[1-3]') ?? [];
   const matches = (wanted: readonly string[], ...values: readonly string[]): boolean =>
@@ -41,6 +42,7 @@ export async function selectJobs(
   const isWantedTask = (task: Task): boolean =>
     matches(states, getSlurmState(task), stateCodes[getSlurmState(task)], 'ALL') &&
     matches(nodes, task.node ?? '');
+
   const jobs = await callService({ op: 'list', ids, sinceMs });
   return jobs.filter(isWantedJob).map((job) => ({ ...job, tasks: job.tasks.filter(isWantedTask) }));
 }
@@ -111,9 +113,7 @@ function describeResources({ job, task }: JobTask) {
   const { cpus } = task.grant ?? job.constraints;
   const { memoryBytes, wait } = job.constraints;
   const gpus = wait && !wait.isFractional ? wait.gpus : 0;
-  const mebibytes = Math.ceil(memoryBytes / MEBIBYTE);
-  const memory =
-    mebibytes === 0 ? '0' : mebibytes % 1024 === 0 ? `${mebibytes / 1024}G` : `${mebibytes}M`;
+  const memory = formatMemory(memoryBytes);
   return {
     nodeCount: '1',
     tasks: String(getBatchOptions(job).tasks),
@@ -122,6 +122,12 @@ function describeResources({ job, task }: JobTask) {
     gres: gpus > 0 ? `gres:gpu:${gpus}` : 'N/A',
     tres: `cpu=${cpus},${gpus > 0 ? `gres/gpu=${gpus},` : ''}mem=${memory},node=1`,
   };
+}
+
+function formatMemory(bytes: number): string {
+  const mebibytes = Math.ceil(bytes / MEBIBYTE);
+  if (mebibytes === 0) return '0';
+  return mebibytes % 1024 === 0 ? `${mebibytes / 1024}G` : `${mebibytes}M`;
 }
 
 function describeTimes({ job, task }: JobTask) {

@@ -70,7 +70,8 @@ export function getExitCode({
 /** Returns the node-local directory of the batch job in which this process runs, if any. */
 export function findJobDirectory(): string | undefined {
   const name = process.env['DSH_SLURM_JOB'];
-  const parent = name && findPrivateDirectory(privatePaths.temporary());
+  if (!name) return undefined;
+  const parent = findPrivateDirectory(privatePaths.temporary());
   return parent && existsSync(`${parent}/${name}/socket`) ? `${parent}/${name}` : undefined;
 }
 
@@ -85,10 +86,12 @@ const DESCRIBE_TIMEOUT_MS = 5000;
 /** Returns the current state of the task in which this process runs. Rejects during an outage. */
 export async function describeTask(): Promise<Task> {
   const signal = AbortSignal.timeout(DESCRIBE_TIMEOUT_MS);
-  return (await callService({ op: 'describe' }, { signal })).job.tasks[0]!;
+  const { job } = await callService({ op: 'describe' }, { signal });
+  return job.tasks[0]!;
 }
 
 /** Returns whether the job service is known to have begun the termination sequence of that task. */
 export async function isJobTerminating(): Promise<boolean> {
-  return (await describeTask().catch(() => undefined))?.termination !== undefined;
+  const task = await describeTask().catch(() => undefined);
+  return task?.termination !== undefined;
 }

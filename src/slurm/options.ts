@@ -62,19 +62,22 @@ export function parseOptions(
   const valuesOf = (name: string): readonly string[] =>
     options.flatMap(([key, value]) => (key === name ? [value] : []));
   const has = (name: string): boolean => valuesOf(name).length > 0;
+
   if (has('help')) printHelp(program, table);
   for (const [reason, list] of Object.entries(unsupported)) {
     const found = toSpecs(list).find(({ name }) => has(name));
     if (found) throw new Error(`--${found.name}: ${reason}`);
   }
+
   return {
     has,
     get: (name) => valuesOf(name).at(-1),
     list: (name) => valuesOf(name).flatMap((text) => text.split(',').filter(Boolean)),
     read(name, parseValue, expected) {
       const text = valuesOf(name).at(-1);
-      const value = text === undefined ? undefined : parseValue(text);
-      if (text === undefined || value !== undefined) return value;
+      if (text === undefined) return undefined;
+      const value = parseValue(text);
+      if (value !== undefined) return value;
       throw new Error(`--${name}=${text}: expected ${expected}`);
     },
     match(name, pattern, expected) {
@@ -99,12 +102,20 @@ function splitOptionsAndOperands(
   }
 }
 
+/** Captures the letter, the name and the suffix of an entry such as `J|job-name=`. */
+const TABLE_ENTRY = /(?:(\w)\|)?([\w-]+)([=?])?/g;
+
 function toSpecs(list: string): readonly GetoptSpec[] {
-  return [...list.matchAll(/(?:(\w)\|)?([\w-]+)([=?])?/g)].map(([, short, name, suffix]) => ({
+  return [...list.matchAll(TABLE_ENTRY)].map(([, short, name, suffix]) => ({
     name: name!,
     short,
-    value: suffix === '=' ? 'required' : suffix === '?' ? 'optional' : 'none',
+    value: toValueKind(suffix),
   }));
+}
+
+function toValueKind(suffix: string | undefined): GetoptSpec['value'] {
+  if (suffix === undefined) return 'none';
+  return suffix === '=' ? 'required' : 'optional';
 }
 
 function printHelp(program: string, { supported, ignored, example }: OptionTable): never {
@@ -112,6 +123,7 @@ function printHelp(program: string, { supported, ignored, example }: OptionTable
     toSpecs(list)
       .map(({ name, short }) => `${short ? `-${short}|` : ''}--${name} `)
       .join('')
+      // Indent the list, and wrap it to fit in 80 columns.
       .replace(/(.{1,77}) /g, '  $1\n');
   const sections = [
     `This ${program} is part of dsh and does not use Slurm; see man dsh-slurm.\n`,

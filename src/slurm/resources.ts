@@ -47,59 +47,43 @@ export const commonOptions = {
  * @throws A one-line error for a request that dsh cannot meet, such as one for several nodes.
  */
 export function parseResources(options: ParsedOptions): Resources {
-  const readCount = (name: string): number | undefined =>
-    options.read(name, parseCount, 'a number');
-  const readMebibytes = (name: string): number | undefined =>
-    options.read(name, parseMemoryMebibytes, 'a size such as 4000M or 4G');
-  const readHosts = (name: string): readonly string[] =>
-    options.read(name, parseHosts, 'nodes such as a,b[1-3]') ?? [];
   options.match('nodes', /^1(-\d+)?$/, '1, because a dsh job runs on one node');
   options.match('gpu-bind', /^(none|closest)$/, 'none or closest');
-  const { gpusPerNode, gpusPerTask, ...gpuModelAndMemory } = parseGpuRequest(options);
-  const tasksPerNode = readCount('ntasks-per-node') ?? readCount('tasks-per-node');
-  const requestedTasks =
-    readCount('ntasks') ??
-    tasksPerNode ??
-    ((readCount('ntasks-per-gpu') ?? 0) * gpusPerNode || undefined);
+
+  const { gpusPerNode, gpusPerTask, gpuModel, gpuMebibytes } = parseGpuRequest(options);
+  const { requestedTasks, tasksPerNode } = parseTaskRequest(options, gpusPerNode);
+  const cpusPerTask = readCount(options, 'cpus-per-task');
+  const cpusPerGpu = readCount(options, 'cpus-per-gpu');
+
   const tasks = requestedTasks ?? 1;
-  if (tasks > (tasksPerNode ?? tasks)) {
-    throw new Error(`${tasks} tasks with ${tasksPerNode} per node: a dsh job runs on one node`);
-  }
   const gpus = Math.max(gpusPerNode, gpusPerTask * tasks);
-  const cpus = Math.max(
-    tasks * (readCount('cpus-per-task') ?? 1),
-    gpus * (readCount('cpus-per-gpu') ?? 0),
-  );
-  const allocationVariables = Object.entries({
+  const cpus = Math.max(tasks * (cpusPerTask ?? 1), gpus * (cpusPerGpu ?? 0));
+  const hasFractionalGpu = gpus === 0 && gpuMebibytes > 0;
+
+  const allocationEnvironment = toAllocationEnvironment({
     NTASKS: requestedTasks,
     NPROCS: requestedTasks,
     NTASKS_PER_NODE: tasksPerNode,
     TASKS_PER_NODE: tasks,
-    CPUS_PER_TASK: readCount('cpus-per-task'),
-    CPUS_PER_GPU: readCount('cpus-per-gpu'),
-    MEM_PER_NODE: readMebibytes('mem'),
-    MEM_PER_CPU: readMebibytes('mem-per-cpu'),
+    CPUS_PER_TASK: cpusPerTask,
+    CPUS_PER_GPU: cpusPerGpu,
+    MEM_PER_NODE: readMebibytes(options, 'mem'),
+    MEM_PER_CPU: readMebibytes(options, 'mem-per-cpu'),
     GPUS: options.get('gpus'),
     GPUS_PER_NODE: options.get('gpus-per-node'),
     GPUS_PER_TASK: gpusPerTask,
-    GPUS_ON_NODE: gpus || Math.sign(gpuModelAndMemory.gpuMebibytes),
-  }).filter(([, value]) => value);
+    GPUS_ON_NODE: hasFractionalGpu ? 1 : gpus,
+  });
   return {
     tasks,
     cpus,
-    memoryMebibytes:
-      readMebibytes('mem') ??
-      Math.max(
-        cpus * (readMebibytes('mem-per-cpu') ?? 0),
-        gpus * (readMebibytes('mem-per-gpu') ?? 0),
-      ),
+    memoryMebibytes: parseMemoryRequest(options, cpus, gpus),
     gpus,
-    ...gpuModelAndMemory,
-    only: readHosts('nodelist'),
-    excluded: readHosts('exclude'),
-    allocationEnvironment: Object.fromEntries(
-      allocationVariables.map(([name, value]) => [`SLURM_${name}`, String(value)]),
-    ),
+    gpuModel,
+    gpuMebibytes,
+    only: readHosts(options, 'nodelist'),
+    excluded: readHosts(options, 'exclude'),
+    allocationEnvironment,
   };
 }
 
@@ -114,6 +98,7 @@ function parseGpuRequest(options: ParsedOptions): GpuRequest {
   const requests = [readGpuOption('gpus'), readGpuOption('gpus-per-node')].filter(
     (request) => request !== undefined,
   );
+
   let gpuMebibytes = 0;
   for (const resource of options.get('gres')?.split(',') ?? []) {
     const [name = '', value = '1'] = resource.split(/:(.*)/);
@@ -125,10 +110,12 @@ function parseGpuRequest(options: ParsedOptions): GpuRequest {
       throw new Error(`--gres=${resource}: expected gpu:N, gpu:MODEL:N or gpumem:SIZE`);
     }
   }
+
   const [perNodeRequest] = requests;
   if (requests.some(({ count }) => count !== perNodeRequest!.count)) {
     throw new Error('--gres, --gpus and --gpus-per-node contradict each other; use one of them');
   }
+
   const perTaskRequest = readGpuOption('gpus-per-task');
   const gpuModel = [...requests, perTaskRequest].find((request) => request?.model)?.model ?? '';
   return {
@@ -145,6 +132,54 @@ function parseGpus(text: string): { readonly model?: string; readonly count: num
   return model === undefined ? undefined : { model, count: Number(count) };
 }
 
+function parseTaskRequest(
+  options: ParsedOptions,
+  gpusPerNode: number,
+): { requestedTasks: number | undefined; tasksPerNode: number | undefined } {
+  const tasksPerNode =
+    readCount(options, 'ntasks-per-node') ?? readCount(options, 'tasks-per-node');
+  const tasks =
+    readCount(options, 'ntasks') ?? tasksPerNode ?? countTasksByGpu(options, gpusPerNode);
+  if (tasks && tasksPerNode && tasks > tasksPerNode) {
+    throw new Error(`${tasks} tasks with ${tasksPerNode} per node: a dsh job runs on one node`);
+  }
+  return { requestedTasks: tasks, tasksPerNode };
+}
+
+function countTasksByGpu(options: ParsedOptions, gpus: number): number | undefined {
+  const tasksPerGpu = readCount(options, 'ntasks-per-gpu');
+  return tasksPerGpu && gpus > 0 ? tasksPerGpu * gpus : undefined;
+}
+
+/** Prefixes the names, and omits the values that are undefined or 0. */
+function toAllocationEnvironment(
+  values: Readonly<Record<string, string | number | undefined>>,
+): Record<string, string> {
+  const entries = Object.entries(values).filter(([, value]) => value);
+  return Object.fromEntries(entries.map(([name, value]) => [`SLURM_${name}`, String(value)]));
+}
+
+/** Returns the memory of the whole job in mebibytes. */
+function parseMemoryRequest(options: ParsedOptions, cpus: number, gpus: number): number {
+  const total = readMebibytes(options, 'mem');
+  if (total !== undefined) return total;
+  const perCpu = readMebibytes(options, 'mem-per-cpu') ?? 0;
+  const perGpu = readMebibytes(options, 'mem-per-gpu') ?? 0;
+  return Math.max(cpus * perCpu, gpus * perGpu);
+}
+
+function readCount(options: ParsedOptions, name: string): number | undefined {
+  return options.read(name, parseCount, 'a number');
+}
+
+function readMebibytes(options: ParsedOptions, name: string): number | undefined {
+  return options.read(name, parseMemoryMebibytes, 'a size such as 4000M or 4G');
+}
+
+function readHosts(options: ParsedOptions, name: string): readonly string[] {
+  return options.read(name, parseHosts, 'nodes such as a,b[1-3]') ?? [];
+}
+
 /**
  * Returns the constraints with which the job waits in dsh's queue.
  *
@@ -158,11 +193,12 @@ export async function toConstraints(
   const { cpus, memoryMebibytes, gpus, gpuModel, gpuMebibytes, excluded } = resources;
   const nodes = gpuModel === '' && excluded.length === 0 ? [] : await queryNodes();
   const only = gpuModel === '' ? resources.only : findNodesWithGpuModel(nodes, resources);
+
   const isExclusive = options.has('exclusive');
   const hasCpuRequest = cpus > 1 || isExclusive || options.has('cpus-per-task');
   const wait = { ...toQueueOptions(gpus, gpuMebibytes * MEBIBYTE, 0, hasCpuRequest), waitedMs: 0 };
   const mayBorrow = isAwaited && !isExclusive && !wait.skipsCpuWait;
-  const parent = mayBorrow && parseParent(process.env['DSH_HOLDS_CPUS']);
+  const parent = mayBorrow ? parseParent(process.env['DSH_HOLDS_CPUS']) : undefined;
   return {
     only,
     exclude: [
@@ -182,9 +218,9 @@ function findNodesWithGpuModel(
   nodes: readonly NodeStatus[],
   { gpuModel, only }: Resources,
 ): readonly string[] {
-  const normalize = (text: string): string => text.toLowerCase().replace(/[^a-z\d]/g, '');
+  const characters = gpuModel.toLowerCase().match(/[a-z\d]/g) ?? [];
   // Match whole words, because an A10 is not an A100.
-  const pattern = new RegExp(`\\b${normalize(gpuModel).split('').join('\\W?')}\\b`, 'i');
+  const pattern = new RegExp(`\\b${characters.join('\\W?')}\\b`, 'i');
   const names = nodes
     // A node that --host names alone would take the job even if it is submit-only.
     .filter(({ state }) => state !== 'submit-only' || only.length === 1)

@@ -38,6 +38,7 @@ export async function submitSlurmJob(options: ParsedOptions, script = ''): Promi
   if (!statSync(directory, { throwIfNoEntry: false })?.isDirectory()) {
     throw new Error(`the directory ${directory} does not exist`);
   }
+
   const { umask, nice, limits } = readAttributes(process.pid);
   const launch = {
     arguments: [],
@@ -57,11 +58,11 @@ export async function submitSlurmJob(options: ParsedOptions, script = ''): Promi
 async function parseSubmission(options: ParsedOptions, isAllocation: boolean): Promise<Submission> {
   options.read('array', parseArray, ARRAY_SYNTAX);
   options.read('dependency', parseDependency, 'a condition such as afterok:17');
+
   const command = options.get('wrap') ?? options.operands.join(' ');
+  const defaultName = options.has('wrap') ? 'wrap' : 'sbatch';
   return {
-    name:
-      options.get('job-name') ??
-      basename(options.operands[0] ?? (options.has('wrap') ? 'wrap' : 'sbatch')),
+    name: options.get('job-name') ?? basename(options.operands[0] ?? defaultName),
     command,
     directory: resolve(options.get('chdir') ?? '.'),
     remoteShell: process.env['DSH_RSH'] || 'ssh',
@@ -113,7 +114,7 @@ function parseWarningSignal(text: string): Batch['warning'] {
 /** Parses --begin. A time of day that has already passed means tomorrow. */
 function parseBegin(text: string): number | undefined {
   const ms = parseTimestamp(text);
-  return ms && /^\d\d:/.test(text) && ms < Date.now()
-    ? parseTimestamp(text, Date.now() + DAY_MS)
-    : ms;
+  const isTimeOfDay = /^\d\d:/.test(text);
+  if (isTimeOfDay && ms && ms < Date.now()) return parseTimestamp(text, Date.now() + DAY_MS);
+  return ms;
 }

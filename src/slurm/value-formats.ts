@@ -4,6 +4,9 @@
  */
 import { parseIndices } from '../core/detached/array-indices.ts';
 
+const mebibytesPerUnit = { K: 1 / 1024, M: 1, G: 1024, T: 1024 ** 2 };
+const secondsPerUnit = { second: 1, minute: 60, hour: 3600, day: 86_400, week: 604_800 };
+
 /** Parses a positive integer of up to six digits. */
 export function parseCount(text: string): number | undefined {
   return /^[1-9]\d{0,5}$/.test(text) ? Number(text) : undefined;
@@ -16,7 +19,8 @@ export function parseCount(text: string): number | undefined {
 export function parseMemoryMebibytes(text: string): number | undefined {
   const [, digits, unit = 'M'] =
     /^(\d{1,12}(?:\.\d+)?)(?:([KMGT])(?:I?B)?)?$/.exec(text.toUpperCase()) ?? [];
-  return digits ? Math.ceil(Number(digits) * 1024 ** ('KMGT'.indexOf(unit) - 1)) : undefined;
+  if (digits === undefined) return undefined;
+  return Math.ceil(Number(digits) * mebibytesPerUnit[unit as keyof typeof mebibytesPerUnit]);
 }
 
 /**
@@ -27,18 +31,21 @@ export function parseTimeLimit(text: string): number | undefined {
   if (/^(unlimited|infinite)$/i.test(text)) return 0;
   const [, days, clock] = /^(?:(\d{1,5})-)?(\d{1,8}(?::\d{1,8}){0,2})$/.exec(text) ?? [];
   if (clock === undefined) return undefined;
+
   const parts = clock.split(':').map(Number);
-  const [hours = 0, minutes = 0, seconds = 0] = days || parts.length === 3 ? parts : [0, ...parts];
-  return 60 * ((Number(days ?? 0) * 24 + hours) * 60 + minutes + Math.ceil(seconds / 60));
+  const hasHours = days !== undefined || parts.length === 3;
+  const [hours = 0, minutes = 0, seconds = 0] = hasHours ? parts : [0, ...parts];
+  const totalHours = Number(days ?? 0) * 24 + hours;
+  const totalMinutes = totalHours * 60 + minutes + Math.ceil(seconds / 60);
+  return totalMinutes * 60;
 }
 
 /** Formats a duration as `01:02:03` or `2-01:02:03`. */
 export function formatSlurmDuration(seconds: number): string {
-  const days = Math.floor(seconds / 86_400);
-  return `${days > 0 ? `${days}-` : ''}${new Date(seconds * 1000).toISOString().slice(11, 19)}`;
+  const days = Math.floor(seconds / secondsPerUnit.day);
+  const clock = new Date(seconds * 1000).toISOString().slice(11, 19);
+  return days > 0 ? `${days}-${clock}` : clock;
 }
-
-const secondsPerUnit = { second: 1, minute: 60, hour: 3600, day: 86_400, week: 604_800 };
 
 /**
  * Parses a local time such as `now+2hours`, `today`, `16:00` or `2027-01-20T12:34` into
@@ -48,8 +55,9 @@ export function parseTimestamp(text: string, nowMs = Date.now()): number | undef
   const relative = /^now(?:([+-]\d{1,9})(?:(second|minute|hour|day|week)s?)?)?$/.exec(text);
   if (relative) {
     const [, count = '0', unit = 'second'] = relative;
-    return nowMs + 1000 * Number(count) * secondsPerUnit[unit as 'second'];
+    return nowMs + 1000 * Number(count) * secondsPerUnit[unit as keyof typeof secondsPerUnit];
   }
+
   const found = /^(?:today|(\d{4}-\d\d-\d\d)?T?(\d\d:\d\d(?::\d\d)?)?)$/.exec(text);
   if (!found || text === '') return undefined;
   const [, day = formatTimestamp(nowMs).slice(0, 10), clock = '00:00'] = found;
@@ -62,7 +70,8 @@ export function parseTimestamp(text: string, nowMs = Date.now()): number | undef
  */
 export function formatTimestamp(ms: number | undefined): string {
   if (ms === undefined) return 'Unknown';
-  return new Date(ms - new Date(ms).getTimezoneOffset() * 60_000).toISOString().slice(0, 19);
+  const offsetMs = new Date(ms).getTimezoneOffset() * 60_000;
+  return new Date(ms - offsetMs).toISOString().slice(0, 19);
 }
 
 /** Splits a host list at the commas outside brackets: `gpu[1,3],newton` has two parts. */
@@ -70,11 +79,14 @@ export function splitHostList(text: string): readonly string[] {
   return text.split(/,(?![^[]*\])/).filter(Boolean);
 }
 
+/** Captures the parts of `BEFORE[RANGES]AFTER`, whose brackets are optional. */
+const HOST_GROUP = /^([^[\]]*)(?:\[([^\]]+)\])?([^[\]]*)$/;
+
 /** Expands a host list such as `gpu[01-03],newton`, preserving leading zeros. */
 export function parseHosts(text: string): readonly string[] | undefined {
   const hosts: string[] = [];
   for (const group of splitHostList(text)) {
-    const [, before, ranges, after] = /^([^[\]]*)(?:\[([^\]]+)\])?([^[\]]*)$/.exec(group) ?? [];
+    const [, before, ranges, after] = HOST_GROUP.exec(group) ?? [];
     if (before === undefined) return undefined;
     if (ranges === undefined) hosts.push(group);
     for (const range of ranges?.split(',') ?? []) {

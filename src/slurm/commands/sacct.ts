@@ -1,7 +1,7 @@
 /** Implements sacct, which lists jobs, including finished ones. It does not list steps. */
-import { listTasks } from '../../core/detached/job.ts';
+import { type JobTask, listTasks } from '../../core/detached/job.ts';
 import { describeRow, type JobFields, selectJobs } from '../job-listing.ts';
-import { type OptionTable, parseOptions } from '../options.ts';
+import { type OptionTable, type ParsedOptions, parseOptions } from '../options.ts';
 import { parseTimestamp } from '../value-formats.ts';
 
 const optionTable: OptionTable = {
@@ -50,30 +50,48 @@ const availableColumns: readonly Column[] = [
 /** Runs sacct and returns the lines to print. */
 export async function sacct(args: readonly string[]): Promise<readonly string[]> {
   const options = parseOptions('sacct', optionTable, args);
+  const columns = selectColumns(options);
+  const tasks = await selectAccountedTasks(options);
+  const rows = tasks.map(describeRow).map((row) => columns.map(([, , key]) => getCell(row, key)));
+  return formatTable(options, columns, rows);
+}
+
+function selectColumns(options: ParsedOptions): readonly Column[] {
+  if (options.has('format')) return options.list('format').map(parseColumn);
   const defaultFormat = options.has('brief')
     ? 'JobID,State,ExitCode'
     : process.env['SACCT_FORMAT'] || 'JobID,JobName,Partition,Account,AllocCPUS,State,ExitCode';
-  const columns = (options.has('format') ? options.list('format') : defaultFormat.split(',')).map(
-    parseColumn,
-  );
+  return defaultFormat.split(',').map(parseColumn);
+}
+
+async function selectAccountedTasks(options: ParsedOptions): Promise<readonly JobTask[]> {
   const readTimeOption = (name: string): number | undefined =>
     options.read(name, parseTimestamp, 'a time such as now-2days or 2027-01-20');
+  // A step's ID, such as 12.batch, selects its job.
   const ids = [...options.list('jobs'), ...options.operands].map((id) => id.replace(/\.\w+$/, ''));
   const fromMs = readTimeOption('starttime') ?? (ids.length > 0 ? 0 : parseTimestamp('today')!);
   const toMs = readTimeOption('endtime') ?? Infinity;
-  const tasks = listTasks(await selectJobs(ids, options, fromMs)).filter(
+  return listTasks(await selectJobs(ids, options, fromMs)).filter(
     ({ job, task }) => job.submittedMs <= toMs && (task.finishedMs ?? Infinity) >= fromMs,
   );
-  const rows = tasks
-    .map(describeRow)
-    .map((row) => columns.map(([, , key]) => row[key] || (key === 'node' ? 'None assigned' : '')));
+}
+
+function getCell(row: JobFields, key: keyof JobFields): string {
+  return key === 'node' && !row.node ? 'None assigned' : row[key];
+}
+
+function formatTable(
+  options: ParsedOptions,
+  columns: readonly Column[],
+  rows: readonly (readonly string[])[],
+): readonly string[] {
   const header = options.has('noheader') ? [] : [columns.map(([title]) => title)];
   if (options.has('parsable') || options.has('parsable2')) {
     const delimiter = options.get('delimiter') ?? '|';
-    return [...header, ...rows].map(
-      (row) => row.join(delimiter) + (options.has('parsable2') ? '' : delimiter),
-    );
+    const ending = options.has('parsable2') ? '' : delimiter;
+    return [...header, ...rows].map((row) => row.join(delimiter) + ending);
   }
+
   const underline = header.map(() => columns.map(([, width]) => '-'.repeat(Math.abs(width))));
   return [...header, ...underline, ...rows].map((row) =>
     row.map((text, index) => `${align(text, columns[index]![1])} `).join(''),
@@ -84,10 +102,12 @@ export async function sacct(args: readonly string[]): Promise<readonly string[]>
 function parseColumn(specifier: string): Column {
   const [name = '', width] = specifier.trim().toLowerCase().split('%');
   const column = availableColumns.find(([title]) => title.toLowerCase().startsWith(name));
-  if (column) return [column[0], Number(width) || column[1], column[2]];
-  throw new Error(
-    `unknown field ${specifier}; expected one of ${availableColumns.map(([title]) => title).join(' ')}`,
-  );
+  if (!column) {
+    const titles = availableColumns.map(([title]) => title).join(' ');
+    throw new Error(`unknown field ${specifier}; expected one of ${titles}`);
+  }
+  const [title, defaultWidth, key] = column;
+  return [title, Number(width) || defaultWidth, key];
 }
 
 function align(text: string, width: number): string {

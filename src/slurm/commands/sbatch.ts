@@ -23,6 +23,12 @@ const optionTable: OptionTable = {
 const inputStates = { possible: 1, present: 2 };
 /** Like Slurm's max_script_size. */
 const SCRIPT_BYTES_MAX = 4 * 1024 * 1024;
+/** Matches a #! line that has no carriage return. */
+const UNIX_SHEBANG = /^#![^\r\n]*(\n|$)/;
+/** Matches a line that is neither blank nor a comment. */
+const COMMAND_LINE = /^\s*[^#\s]/;
+/** Captures the arguments of a directive, which end at an unquoted #. */
+const DIRECTIVE = /^#SBATCH\b((?:"[^"]*"|'[^']*'|[^#])*)/;
 
 /** Runs sbatch and returns its exit status. With --wait, returns the job's exit status. */
 export async function sbatch(args: readonly string[]): Promise<number> {
@@ -33,12 +39,14 @@ export async function sbatch(args: readonly string[]): Promise<number> {
     ...readOptionsFromEnvironment(),
     ...args,
   ]);
+
   if (!/^none$/i.test(options.get('mail-type') ?? 'none')) {
     printLine(2, 'sbatch: warning: dsh does not send mail');
   }
   if (!options.has('input') && options.operands[0] !== '/dev/stdin' && hasUnreadInput()) {
     printLine(2, 'sbatch: warning: the job ignores standard input; use --input=FILE or </dev/null');
   }
+
   const id = await submitSlurmJob(options, script.toString('latin1'));
   if (options.has('parsable')) printLine(1, String(id));
   else if (!options.has('quiet')) printLine(1, `Submitted batch job ${id}`);
@@ -50,10 +58,11 @@ async function readScript({ get, operands: [path] }: ParsedOptions): Promise<Buf
     if (path !== undefined) throw new Error(`--wrap takes no script, but '${path}' was given`);
     return Buffer.from(`#!/bin/sh\n${get('wrap')}\n`);
   }
+
   if (path !== undefined && !existsSync(path)) throw new Error(`Unable to open file ${path}`);
   const script = path === undefined ? await buffer(process.stdin) : readFileSync(path);
   if (script.length > SCRIPT_BYTES_MAX) throw new Error('the script is larger than 4 MiB');
-  if (/^#![^\r\n]*(\n|$)/.test(script.toString())) return script;
+  if (UNIX_SHEBANG.test(script.toString())) return script;
   throw new Error(
     'expected a script that begins with #! and has Unix line breaks; for a command, use --wrap',
   );
@@ -71,9 +80,9 @@ function hasUnreadInput(): boolean {
 /** Returns the arguments of the #SBATCH directives that precede the script's first command. */
 function readDirectives(script: string): readonly string[] {
   const lines = script.split('\n');
-  const end = lines.findIndex((line) => /^\s*[^#\s]/.test(line));
+  const end = lines.findIndex((line) => COMMAND_LINE.test(line));
   return lines.slice(0, end < 0 ? undefined : end).flatMap((line) => {
-    const text = /^#SBATCH\b((?:"[^"]*"|'[^']*'|[^#])*)/.exec(line)?.[1]?.trim();
+    const text = DIRECTIVE.exec(line)?.[1]?.trim();
     if (!text) return [];
     const split = splitArguments(text);
     if (split.ok && parseOptions('sbatch', optionTable, split.value).operands.length === 0) {
@@ -109,7 +118,10 @@ function readOptionsFromEnvironment(): readonly string[] {
 async function waitForJob(id: number): Promise<number> {
   const [job] = await callService({ op: 'wait', ids: [String(id)], until: 'finished' });
   if (!job) throw new Error(`Invalid job id ${id}`);
-  return Math.max(
-    ...job.tasks.map((task) => (task.state === 'succeeded' ? 0 : getExitCode(task)[0] || 1)),
-  );
+  const statuses = job.tasks.map((task) => {
+    if (task.state === 'succeeded') return 0;
+    const [status] = getExitCode(task);
+    return status || 1;
+  });
+  return Math.max(...statuses);
 }

@@ -4,7 +4,7 @@ import { listTasks } from '../../core/detached/job.ts';
 import { parseSignal } from '../../os/processes/signals.ts';
 import { selectJobs } from '../job-listing.ts';
 import { callService } from '../job.ts';
-import { type OptionTable, parseOptions } from '../options.ts';
+import { type OptionTable, type ParsedOptions, parseOptions } from '../options.ts';
 
 const optionTable: OptionTable = {
   supported:
@@ -16,22 +16,28 @@ const optionTable: OptionTable = {
 /** Runs scancel and returns its exit status. */
 export async function scancel(args: readonly string[]): Promise<number> {
   const options = parseOptions('scancel', optionTable, args);
+  validateFilters(options);
+  const signal = options.read('signal', parseSignal, 'a signal such as USR1') ?? 'SIGKILL';
+  const target = getSignalTarget(options);
+  const change = signal === 'SIGKILL' ? 'cancel' : { signal: constants.signals[signal], target };
+
+  const tasks = listTasks(await selectJobs(options.operands, options));
+  await callService({ op: 'change', ids: tasks.map(({ task }) => String(task.number)), change });
+  return 0;
+}
+
+function validateFilters(options: ParsedOptions): void {
   const filters = ['user', 'name', 'jobname', 'partition', 'states', 'nodelist'].filter(
     options.has,
   );
   // An empty shell variable in a script must not select all jobs.
   const hasEmptyFilter = filters.some((name) => options.list(name).length === 0);
-  if (hasEmptyFilter || (filters.length + options.operands.length === 0 && !options.has('me'))) {
-    throw new Error('No job identification provided');
-  }
+  const hasSelection = filters.length > 0 || options.operands.length > 0 || options.has('me');
+  if (hasEmptyFilter || !hasSelection) throw new Error('No job identification provided');
   options.match('states', /^(pending|pd|running|r)$/i, 'PENDING or RUNNING');
-  const signal = options.read('signal', parseSignal, 'a signal such as USR1') ?? 'SIGKILL';
-  const target = options.has('full') ? 'all' : options.has('batch') ? 'script' : 'steps';
-  const ids = listTasks(await selectJobs(options.operands, options)).map(({ task }) =>
-    String(task.number),
-  );
-  const change =
-    signal === 'SIGKILL' ? 'cancel' : ({ signal: constants.signals[signal], target } as const);
-  await callService({ op: 'change', ids, change });
-  return 0;
+}
+
+function getSignalTarget(options: ParsedOptions): 'all' | 'script' | 'steps' {
+  if (options.has('full')) return 'all';
+  return options.has('batch') ? 'script' : 'steps';
 }

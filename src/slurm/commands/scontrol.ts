@@ -1,9 +1,9 @@
 /** Implements scontrol, which shows, requeues, holds and releases jobs. */
 import { ARRAY_TASKS_MAX } from '../../core/detached/array-indices.ts';
-import { listTasks } from '../../core/detached/job.ts';
+import { type JobTask, listTasks } from '../../core/detached/job.ts';
 import { describeRow, type JobFields, selectJobs } from '../job-listing.ts';
 import { callService } from '../job.ts';
-import { type OptionTable, parseOptions } from '../options.ts';
+import { type OptionTable, type ParsedOptions, parseOptions } from '../options.ts';
 import { parseHosts } from '../value-formats.ts';
 import { MIN_JOB_AGE_MS } from './squeue.ts';
 
@@ -13,14 +13,31 @@ const optionTable: OptionTable = {
   example: ['Show the details of job 12', 'scontrol show job 12'],
 };
 
+const USAGE_MESSAGE =
+  'expected show job, show hostnames, show config, or requeue, hold or release with a job';
+
 /** Runs scontrol and returns the lines to print. */
 export async function scontrol(args: readonly string[]): Promise<readonly string[]> {
   const options = parseOptions('scontrol', optionTable, args);
   const [verb, ...rest] = options.operands.flatMap((operand) => operand.split('='));
-  const topic = verb === 'show' ? (rest.shift() ?? '').toLowerCase() : '';
-  const hosts =
-    /^hostnames?$/.test(topic) && parseHosts(rest[0] ?? process.env['SLURM_JOB_NODELIST'] ?? '');
-  if (hosts) return hosts;
+  if (verb === 'show') return show(rest, options);
+  const isChange = verb === 'requeue' || verb === 'hold' || verb === 'release';
+  if (!isChange || rest.length === 0) throw new Error(USAGE_MESSAGE);
+  return changeAndExit(verb, await selectRecentTasks(rest, options));
+}
+
+async function show(
+  [entity = '', ...operands]: readonly string[],
+  options: ParsedOptions,
+): Promise<readonly string[]> {
+  const topic = entity.toLowerCase();
+  if (/^job(s|id)?$/.test(topic)) {
+    return formatJobs(await selectRecentTasks(operands, options), options);
+  }
+  if (/^hostnames?$/.test(topic)) {
+    const hosts = parseHosts(operands[0] ?? process.env['SLURM_JOB_NODELIST'] ?? '');
+    if (hosts) return hosts;
+  }
   if (topic === 'config') {
     return [
       'ClusterName = dsh',
@@ -28,29 +45,39 @@ export async function scontrol(args: readonly string[]): Promise<readonly string
       `MinJobAge = ${MIN_JOB_AGE_MS / 1000} sec`,
     ];
   }
-  const isChange = (verb === 'requeue' || verb === 'hold' || verb === 'release') && rest.length > 0;
-  if (!isChange && !/^job(s|id)?$/.test(topic)) {
-    throw new Error(
-      'expected show job, show hostnames, show config, or requeue, hold or release with a job',
-    );
+  throw new Error(USAGE_MESSAGE);
+}
+
+async function selectRecentTasks(
+  ids: readonly string[],
+  options: ParsedOptions,
+): Promise<readonly JobTask[]> {
+  const tasks = listTasks(await selectJobs(ids, options, Date.now() - MIN_JOB_AGE_MS));
+  if (tasks.length === 0 && ids.length > 0) throw new Error('Invalid job id specified');
+  return tasks;
+}
+
+async function changeAndExit(
+  verb: 'requeue' | 'hold' | 'release',
+  tasks: readonly JobTask[],
+): Promise<never> {
+  if (tasks.some(({ job }) => job.batch?.owner)) {
+    throw new Error(`cannot ${verb} a job that srun has started`);
   }
-  const tasks = listTasks(await selectJobs(rest, options, Date.now() - MIN_JOB_AGE_MS));
-  if (tasks.length === 0 && rest.length > 0) throw new Error('Invalid job id specified');
-  if (isChange) {
-    if (tasks.some(({ job }) => job.batch?.owner)) {
-      throw new Error(`cannot ${verb} a job that srun has started`);
-    }
-    // A job may requeue itself, which sends SIGTERM to this process too. Ignore the signal, so that
-    // the command still succeeds.
-    process.on('SIGTERM', () => {});
-    await callService({
-      op: 'change',
-      change: verb,
-      ids: tasks.map(({ task }) => String(task.number)),
-    });
-    // A normal exit would restore the signal's default action a few milliseconds too early.
-    process.exit(0);
-  }
+
+  // A job may requeue itself, which sends SIGTERM to this process too. Ignore the signal, so that
+  // the command still succeeds.
+  process.on('SIGTERM', () => {});
+  await callService({
+    op: 'change',
+    change: verb,
+    ids: tasks.map(({ task }) => String(task.number)),
+  });
+  // A normal exit would restore the signal's default action a few milliseconds too early.
+  process.exit(0);
+}
+
+function formatJobs(tasks: readonly JobTask[], options: ParsedOptions): readonly string[] {
   if (tasks.length === 0) return ['No jobs in the system'];
   return tasks
     .map(describeRow)

@@ -2,7 +2,7 @@
 import { MEBIBYTE } from '../../core/gpus.ts';
 import type { NodeStatus } from '../../core/wire/node-status.ts';
 import { type Field, createRowFormatter } from '../output-format.ts';
-import { type OptionTable, parseOptions } from '../options.ts';
+import { type OptionTable, type ParsedOptions, parseOptions } from '../options.ts';
 import { queryNodes } from '../resources.ts';
 import { parseHosts } from '../value-formats.ts';
 
@@ -45,37 +45,48 @@ const stateAbbreviations = {
 /** Runs sinfo and returns the lines to print. */
 export async function sinfo(args: readonly string[]): Promise<readonly string[]> {
   const options = parseOptions('sinfo', optionTable, args);
-  const names = options.read('nodes', parseHosts, 'nodes such as a,b[1-3]');
-  const states = options.list('states').map((state) => state.toLowerCase());
-  const nodes = (await queryNodes())
-    .filter(({ name }) => names?.includes(name) ?? true)
-    .filter(
-      (node) => states.length === 0 || states.some((state) => slurmStateOf(node).startsWith(state)),
-    )
-    .toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
+  const nodes = await selectNodes(options);
   const width = Math.max(9, ...nodes.map(({ name }) => name.length));
   const defaultFormat = options.has('Node')
     ? `%${width}N %.6D %.9P %6t`
     : '%9P %.5a %.10l %.6D %.6t %N';
   const formatRow = createRowFormatter(options, defaultFormat, fields);
+
   // Nodes whose lines would be identical share one line.
   const groups = new Map<string, NodeStatus[]>();
   for (const node of nodes) {
     const key = options.has('Node')
       ? node.name
       : formatRow({ ...describeNode(node), ...summarizeNodes([]) });
-    if (!groups.get(key)?.push(node)) groups.set(key, [node]);
+    const group = groups.get(key) ?? [];
+    group.push(node);
+    groups.set(key, group);
   }
+
   const lines = [...groups.values()].map((group) =>
     formatRow({ ...describeNode(group[0]!), ...summarizeNodes(group) }),
   );
   return options.has('noheader') ? lines : [formatRow(), ...lines];
 }
 
+async function selectNodes(options: ParsedOptions): Promise<readonly NodeStatus[]> {
+  const names = options.read('nodes', parseHosts, 'nodes such as a,b[1-3]');
+  const states = options.list('states').map((state) => state.toLowerCase());
+  const hasWantedState = (node: NodeStatus): boolean =>
+    states.length === 0 || states.some((state) => slurmStateOf(node).startsWith(state));
+
+  const nodes = await queryNodes();
+  return nodes
+    .filter(({ name }) => names?.includes(name) ?? true)
+    .filter(hasWantedState)
+    .toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
+}
+
 function slurmStateOf({ state, jobs, cpus }: NodeStatus): keyof typeof stateAbbreviations {
   if (state === 'draining' || state === 'submit-only' || state === 'cannot-mount') return 'drained';
   if (state !== 'ok' && state !== 'low-memory') return 'down';
-  return jobs === 0 ? 'idle' : jobs < cpus ? 'mixed' : 'allocated';
+  if (jobs === 0) return 'idle';
+  return jobs < cpus ? 'mixed' : 'allocated';
 }
 
 function describeNode(node: NodeStatus) {
@@ -98,13 +109,16 @@ function describeNode(node: NodeStatus) {
 }
 
 function summarizeNodes(nodes: readonly NodeStatus[]) {
-  let [busy, unavailable, total] = [0, 0, 0];
+  let busy = 0;
+  let unavailable = 0;
+  let total = 0;
   for (const node of nodes) {
     const cpus = Math.ceil(node.cpus);
     total += cpus;
     if (['down', 'drained'].includes(slurmStateOf(node))) unavailable += cpus;
     else busy += Math.min(cpus, node.jobs);
   }
+
   const names = nodes.map(({ name }) => name).join(',');
   return {
     count: String(nodes.length),

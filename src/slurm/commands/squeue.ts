@@ -62,10 +62,13 @@ export async function squeue(args: readonly string[]): Promise<readonly string[]
     process.env['SQUEUE_FORMAT'] || (options.has('long') ? LONG_FORMAT : DEFAULT_FORMAT),
     fields,
   );
+
   const nowMs = Date.now();
   const sinceMs = options.has('states') ? nowMs - MIN_JOB_AGE_MS : Number.MAX_SAFE_INTEGER;
   const jobs = await selectJobs([...options.list('jobs'), ...options.operands], options, sinceMs);
-  const reports = (options.has('array') ? listTasks(jobs) : jobs.flatMap(toRows))
+
+  const rows = options.has('array') ? listTasks(jobs) : jobs.flatMap(toRows);
+  const reports = rows
     .filter(({ task }) => (task.finishedMs ?? Infinity) >= sinceMs)
     .map((row) => Object.assign(toJobReport(row, nowMs), { row }));
   const lines = orderJobs(reports).map(({ row }) => formatRow(shortenDurations(describeRow(row))));

@@ -31,6 +31,7 @@ export async function srun(args: readonly string[]): Promise<number> {
   if (!process.env['SLURM_JOB_ID'] || !findJobDirectory()) {
     return runInAllocation(await allocate(options), args);
   }
+
   const otherNodes = parseResources(options).only.filter((node) => node !== hostname());
   if (otherNodes.length > 0) {
     const { job } = await callService({ op: 'describe' });
@@ -53,6 +54,7 @@ async function allocate(options: ParsedOptions): Promise<JobTask> {
   }, QUEUED_NOTICE_DELAY_MS);
   const [started] = listTasks(await callService({ op: 'wait', ids: [id], until: 'started' }));
   clearTimeout(timer);
+
   if (started?.task.state === 'running') return started;
   throw new Error(started?.task.result?.message ?? `job ${id} has been canceled`);
 }
@@ -67,6 +69,7 @@ async function runInAllocation({ job, task }: JobTask, args: readonly string[]):
   forwardSignals([dsh]);
   suspendTogetherWithDsh(dsh.pid!);
   const status = await waitForExitStatus(dsh);
+
   // The job ends with its step. If the step has not reached it, this process's exit cancels it.
   const signal = AbortSignal.timeout(dsh.signalCode ? 0 : RELEASE_TIMEOUT_MS);
   await callService({ op: 'wait', ids: [id], until: 'finished' }, { signal }).catch(() => {});
