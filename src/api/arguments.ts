@@ -23,19 +23,27 @@ export function formatOptions(values: object): string[] {
 function formatValue(option: Option, value: unknown): string[] {
   const { long, flags } = option;
   if (typeof value === 'string') return [`${long}=${value}`];
-  if (typeof value === 'number') return [`${long}=${value}${/DURATION/.test(flags) ? 'ms' : ''}`];
+  if (typeof value === 'number') {
+    const unit = flags.includes('DURATION') ? 'ms' : '';
+    return [`${long}=${value}${unit}`];
+  }
+
   // Without --host, the command could run anywhere, which is the opposite of an empty list.
   if (!Array.isArray(value) || (value.length === 0 && long === '--host')) {
     throw new TypeError(`invalid option ${option.attributeName()}: ${inspect(value)}`);
   }
-  const items = flags.includes(',...') && value.length > 0 ? [value.join(',')] : value;
+  const isCommaSeparated = flags.includes(',...');
+  const items = isCommaSeparated && value.length > 0 ? [value.join(',')] : value;
   return items.flatMap((each) => formatValue(option, each));
 }
 
 /** Returns the command line and the options of a call. Throws a TypeError for an invalid argument. */
-export function splitParameters<Options>(command: string, parameters: CommandParameters<Options>) {
-  const [args = [], options = {}] =
-    parameters.length > 1 || Array.isArray(parameters[0]) ? parameters : [[], parameters[0]];
+export function splitParameters<Options>(
+  command: string,
+  parameters: CommandParameters<Options>,
+): { argv: string[]; options: Options } {
+  const hasArguments = parameters.length > 1 || Array.isArray(parameters[0]);
+  const [args = [], options = {}] = hasArguments ? parameters : [[], parameters[0]];
   const argv = [command, args].flat();
   if (!argv.every((each) => ['string', 'number'].includes(typeof each))) {
     throw new TypeError(`expected strings as the command line: ${inspect(argv)}`);

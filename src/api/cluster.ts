@@ -28,6 +28,7 @@ export async function submit(
   const { argv, options } = splitParameters(command, parameters);
   const { cwd, env, signal, ...flags } = options;
   const args = ['--detach', ...formatOptions(flags), '--', ...argv];
+
   const client = await runNativeProgram('dsh', args, { cwd, env, signal });
   if (client.exitCode !== 0) throw new DshError('submit', { ...client, kind: 'request-failed' });
   if (client.stderr) process.emitWarning(client.stderr, 'DshWarning');
@@ -46,6 +47,7 @@ export async function wait(
   const { reject = true, ...rest } = options;
   const ids = [jobs].flat();
   if (ids.length === 0) return [];
+
   const response = (await queryDshctl('wait', ids, rest)) as { jobs: Task[] };
   return response.jobs.map(({ id, state, status: exitCode, reason }) => {
     const task: TaskResult = { id, kind: state === 'unknown' ? 'lost' : state, exitCode, reason };
@@ -56,7 +58,8 @@ export async function wait(
 
 /** Lists the nodes of the cluster. Throws a `DshError` with status 3 if there is no cluster. */
 export async function listNodes(options: ProcessOptions = {}): Promise<NodeStatus[]> {
-  return ((await queryDshctl('status', [], options)) as { nodes: NodeStatus[] }).nodes;
+  const response = (await queryDshctl('status', [], options)) as { nodes: NodeStatus[] };
+  return response.nodes;
 }
 
 /** Returns the JSON of this build's dshctl. Its status may be a job's, so only the JSON counts. */

@@ -5,8 +5,14 @@ import { realpathSync } from 'node:fs';
 import { constants, machine } from 'node:os';
 import { Stream } from 'node:stream';
 import { startProcess } from '../os/processes/child-process.ts';
-import { connectStreams } from './streams.ts';
+import { type BufferedOutput, connectStreams } from './streams.ts';
 import type { ProcessOptions, StreamOptions } from './types.ts';
+
+interface ProgramResult extends BufferedOutput {
+  /** The fatal signal, or 0. */
+  readonly signalNumber: number;
+  readonly exitCode: number;
+}
 
 /**
  * Runs a program in `dist/ARCH`. After an abort or a stream error, stops the program and throws.
@@ -17,9 +23,11 @@ export async function runNativeProgram(
   args: readonly string[],
   { cwd, env, signal, ...unknown }: ProcessOptions,
   streams?: StreamOptions,
-) {
-  for (const option of Object.keys(unknown)) throw new TypeError(`unknown option ${option}`);
+): Promise<ProgramResult> {
+  const [unknownOption] = Object.keys(unknown);
+  if (unknownOption !== undefined) throw new TypeError(`unknown option ${unknownOption}`);
   signal?.throwIfAborted();
+
   const defaults = { DSH_CALLER_NODEJS: process.execPath, ...(cwd && { PWD: realpathSync(cwd) }) };
   // The input may fail before the program runs. `connectStreams` then reports that.
   if (streams?.input instanceof Stream) streams.input.once('error', () => {});
@@ -29,6 +37,7 @@ export async function runNativeProgram(
     stdio: streams ? chooseStdio(streams) : ['ignore'],
   });
   const exited = once(child, 'exit');
+
   try {
     signal?.throwIfAborted();
     const work = Promise.all([exited, connectStreams(child, streams ?? {})]);

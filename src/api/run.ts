@@ -39,12 +39,14 @@ export async function run(
   const { argv, options } = splitParameters(command, parameters);
   const { cwd, env, signal, input, stdout, stderr, maxBuffer, reject = true, ...flags } = options;
   if ('detach' in flags) throw new TypeError('unknown option detach; use submit');
+
   const client = await runNativeProgram(
     'dsh',
     [...formatOptions(flags), '--', ...argv],
     { cwd, signal, env: { ...env, [OUTCOME_VARIABLE]: '3' } },
     { input, stdout, stderr, maxBuffer },
   );
+
   const report = decodeReport(client.report, client.exitCode);
   const waitStatus = report.waitStatus ?? (client.signalNumber || client.exitCode << 8);
   const { kind, status, message } = toResult({ ...report, waitStatus })!;
@@ -59,6 +61,7 @@ function decodeReport(bytes: Uint8Array, status: number) {
   const frame = createFrameSplitter().push(bytes)[0]?.frame;
   const report = frame?.type === 'job-report' ? decodeJobReport(frame.fields) : undefined;
   if (report?.ok) return report.value;
+
   const isRefused = status === exitStatuses.notStarted || status === exitStatuses.incoherent;
   const outcomeKind = isRefused ? outcomeKinds.notStarted : outcomeKinds.lost;
   return { outcomeKind, waitStatus: undefined, node: '', message: '' };

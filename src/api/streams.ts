@@ -4,13 +4,23 @@ import { Readable, Writable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import type { StreamOptions } from './types.ts';
 
+const DEFAULT_MAX_BUFFER_BYTES = 100_000_000;
+
+/** What a program has written, unless it went to a stream. */
+export interface BufferedOutput {
+  readonly stdout: string;
+  readonly stderr: string;
+  /** The bytes from descriptor 3. */
+  readonly report: Buffer;
+}
+
 /** Resolves to the buffered output once all output is delivered. Rejects if any stream fails. */
-export async function connectStreams(child: ChildProcess, options: StreamOptions) {
-  const { input, stdout, stderr, maxBuffer = 100_000_000 } = options;
-  const standard: unknown[] = [process.stdout, process.stderr];
-  const targets = [stdout, stderr].filter(
-    (to) => typeof to === 'object' && !standard.includes(to),
-  ) as Writable[];
+export async function connectStreams(
+  child: ChildProcess,
+  options: StreamOptions,
+): Promise<BufferedOutput> {
+  const { input, stdout, stderr, maxBuffer = DEFAULT_MAX_BUFFER_BYTES } = options;
+  const targets = [stdout, stderr].filter(isStreamToEnd);
   const outputs = Promise.all([
     copyOutput(child.stdout, stdout, maxBuffer),
     copyOutput(child.stderr, stderr, maxBuffer),
@@ -18,10 +28,15 @@ export async function connectStreams(child: ChildProcess, options: StreamOptions
   ]).finally(() => targets.forEach((to) => to.end()));
   const flushes = targets.map((to) => finished(to, { readable: false }));
   const delivered = Promise.all([outputs, ...flushes]);
+
   // The command need not read all of its input.
-  await Promise.race([delivered, input !== undefined && copyInput(input, child.stdin!)]);
+  if (input !== undefined) await Promise.race([delivered, copyInput(input, child.stdin!)]);
   const [[out, errors, report]] = await delivered;
   return { stdout: decode(out), stderr: decode(errors), report };
+}
+
+function isStreamToEnd(to: StreamOptions['stdout']): to is Writable {
+  return typeof to === 'object' && to !== process.stdout && to !== process.stderr;
 }
 
 async function copyOutput(
@@ -32,11 +47,15 @@ async function copyOutput(
   const chunks: Buffer[] = [];
   let bytes = 0;
   function write(chunk: Buffer, _: unknown, done: (error?: Error | null) => void): void {
-    if (typeof to === 'object') return void to.write(chunk, done);
+    if (typeof to === 'object') {
+      to.write(chunk, done);
+      return;
+    }
     chunks.push(chunk);
     bytes += chunk.length;
     done(bytes > bytesMax ? new RangeError('the output exceeds maxBuffer; use a stream') : null);
   }
+
   if (from) await finished(from.pipe(new Writable({ write })));
   return Buffer.concat(chunks);
 }
@@ -49,4 +68,6 @@ async function copyInput(input: NonNullable<StreamOptions['input']>, stdin: Writ
   await finished(source, { writable: false });
 }
 
-const decode = (bytes: Buffer): string => bytes.toString().replace(/\r?\n$/, '');
+function decode(bytes: Buffer): string {
+  return bytes.toString().replace(/\r?\n$/, '');
+}
