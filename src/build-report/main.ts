@@ -29,16 +29,14 @@ const progress = createProgress();
 let logOffset = 0;
 
 createInterface(process.stdin).on('line', (line) => {
-  const [, nowMs = 0, value = 0, hasSucceeded] = line.split(' ').map(Number);
+  const [request, ...fields] = line.split(' ');
   readNewEvents();
-  if (line.startsWith('status')) {
-    const isIdle = progress.active.size === 0 && nowMs - progress.lastEventMs > IDLE_MS;
-    const columns = Math.min(value, STATUS_COLUMNS_MAX);
-    process.stdout.write(
-      `\t${isIdle ? '' : formatProgressLine(progress, nowMs - startMs, columns)}\n`,
-    );
+  if (request === 'status') {
+    const [nowMs = 0, columns = 0] = fields.map(Number);
+    printStatus(nowMs, Math.min(columns, STATUS_COLUMNS_MAX));
   } else {
-    void finish({ ...progress, startMs, endMs: nowMs, localCpuMs: value }, hasSucceeded === 1);
+    const [endMs = 0, localCpuMs = 0, succeeded] = fields.map(Number);
+    void finish({ ...progress, startMs, endMs, localCpuMs }, succeeded === 1);
   }
 });
 
@@ -53,9 +51,17 @@ function readNewEvents(): void {
   }
 }
 
+function printStatus(nowMs: number, columns: number): void {
+  const isIdle = progress.active.size === 0 && nowMs - progress.lastEventMs > IDLE_MS;
+  const line = isIdle ? '' : formatProgressLine(progress, nowMs - startMs, columns);
+  process.stdout.write(`\t${line}\n`);
+}
+
 async function finish(build: FinishedBuild, hasSucceeded: boolean): Promise<void> {
   if (isTerminal) await printSummary(build, hasSucceeded);
-  process.exit(traceFile < 0 || writeTrace(build) ? 0 : 1);
+  if (traceFile < 0) process.exit(0);
+  const isWritten = writeTrace(build);
+  process.exit(isWritten ? 0 : 1);
 }
 
 async function printSummary(build: FinishedBuild, hasSucceeded: boolean): Promise<void> {
@@ -68,11 +74,14 @@ async function printSummary(build: FinishedBuild, hasSucceeded: boolean): Promis
     return;
   }
   print(formatSummary(build));
+
   // After a failure, the error matters more, and the build may have stopped before it spread out.
   const needsReason = hasSucceeded && isMostlyLocal(build);
   const excluded = process.env['DSH_EXCLUDE']?.split(',').filter(Boolean) ?? [];
   if (!needsReason && excluded.length === 0) return;
-  const nodes = await (await connectDaemon())?.nodes().catch(() => undefined);
+
+  const daemon = await connectDaemon();
+  const nodes = await daemon?.nodes().catch(() => undefined);
   const unknown = excluded.find((each) => nodes?.every((node) => node.name !== each));
   if (unknown) print(`could not exclude ${unknown}: no node has that name (see dshctl status)`);
   const remaining = nodes?.filter((node) => node.self || !excluded.includes(node.name));

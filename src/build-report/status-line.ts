@@ -17,6 +17,7 @@ export function formatProgressLine(progress: Progress, elapsedMs: number, column
     if (attempt) addTo(runningCounts, attempt.node, 1);
     else pendingCount += 1;
   }
+
   const elapsed = elapsedMs < 1000 ? '0s' : formatDuration(elapsedMs - (elapsedMs % 1000));
   const totals = `${elapsed}, ${countFinished(progress)} done, ${pendingCount} pending`;
   const cells = [...new Set([...runningCounts.keys(), ...finishedCounts.keys()])]
@@ -25,6 +26,7 @@ export function formatProgressLine(progress: Progress, elapsedMs: number, column
       (node) =>
         `${formatNode(node)} ${runningCounts.get(node) ?? 0}/${finishedCounts.get(node) ?? 0}`,
     );
+
   // Showing every node matters more than the legend.
   const unlabeled = `${totals} | ${cells.join(', ')}`;
   const spareColumns = columns - unlabeled.length;
@@ -34,6 +36,7 @@ export function formatProgressLine(progress: Progress, elapsedMs: number, column
     const line = `${totals} | ${LEGEND}${cells.slice(0, count).join(', ')}${rest}`;
     if (line.length <= columns) return line;
   }
+
   const compact = `${totals}, ${active.size - pendingCount} running`;
   return compact.length <= columns ? compact : totals.slice(0, columns);
 }

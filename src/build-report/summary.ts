@@ -58,8 +58,8 @@ export function explainLocalBuild(build: FinishedBuild, nodes: ClusterNodes): st
   const amount = share === 0 ? 'nothing' : `only ${Math.ceil(share * 100)}% of the CPU time`;
   const reason = findMainReason(build);
   const isUnrestricted = reason === 'placement' || reason === 'new';
-  const cause = (isUnrestricted && explainCapacity(build, nodes)) || explanations[reason];
-  return `${amount} was distributed: ${cause}`;
+  const capacityProblem = isUnrestricted ? explainCapacity(build, nodes) : undefined;
+  return `${amount} was distributed: ${capacityProblem ?? explanations[reason]}`;
 }
 
 function getRemoteShare(build: FinishedBuild): number {
@@ -76,7 +76,9 @@ function findMainReason({ finished, localCpuMs }: FinishedBuild): keyof typeof e
     // The CPU time of sccache's server is not the command's.
     addTo(totalsMs, reason, reason === 'sccache' ? endMs - startMs : cpuMs);
   }
-  return [...totalsMs].toSorted(([, one], [, other]) => other - one)[0]![0];
+  const largestFirst = [...totalsMs].toSorted(([, one], [, other]) => other - one);
+  const [mainReason] = largestFirst[0]!;
+  return mainReason;
 }
 
 function explainCapacity({ activeMax }: FinishedBuild, nodes: ClusterNodes): string | undefined {
@@ -86,6 +88,8 @@ function explainCapacity({ activeMax }: FinishedBuild, nodes: ClusterNodes): str
   if (others.every(({ state }) => state !== 'ok')) {
     return `no other node is available (${others[0].name}: ${others[0].state}; see dshctl status)`;
   }
-  if (activeMax > Math.ceil(nodes.find(({ self }) => self)?.cpus ?? 1)) return undefined;
+
+  const localCpus = nodes.find(({ self }) => self)?.cpus ?? 1;
+  if (activeMax > Math.ceil(localCpus)) return undefined;
   return `the build ran at most ${formatCount(activeMax, 'recipe')} at a time`;
 }

@@ -7,9 +7,32 @@
 import { type FinishedBuild, type FinishedRecipe, formatNode, sumRemoteCpuMs } from './progress.ts';
 
 const NAME_CHARACTERS_MAX = 60;
+/** Matches a prefix such as `/bin/sh -ec `. */
+const SHELL_PREFIX = /^\S*sh .*?-\w*c /;
+const OUTPUT_OPTION = /(?: --crate-name| -o) +([^\s;]+)/;
+const SOURCE_FILE = / (\S+\.(?:c|cc|cpp|cxx))\b/;
+
+interface Trace {
+  readonly traceEvents: readonly (TraceEvent | Slice)[];
+  readonly otherData: { readonly localCpuMs: number; readonly remoteCpuMs: number };
+}
+
+interface TraceEvent {
+  /** The phase: `M` for metadata, or `X` for a slice. */
+  readonly ph: string;
+  readonly name: string;
+  readonly pid: number;
+  readonly args: Readonly<Record<string, unknown>>;
+}
+
+interface Slice extends TraceEvent {
+  readonly tid: number;
+  readonly ts: number;
+  readonly dur: number;
+}
 
 /** Returns the trace as a JSON value. Its times are in microseconds since the start of the build. */
-export function createTrace(build: FinishedBuild) {
+export function createTrace(build: FinishedBuild): Trace {
   const recipes = build.finished.toSorted((one, other) => one.startMs - other.startMs);
   const traceEvents = [...build.finishedCounts.keys()].toSorted().flatMap((node, index) => {
     const pid = index + 1;
@@ -28,7 +51,7 @@ export function createTrace(build: FinishedBuild) {
   };
 }
 
-function createSlices(recipes: readonly FinishedRecipe[], originMs: number) {
+function createSlices(recipes: readonly FinishedRecipe[], originMs: number): Omit<Slice, 'pid'>[] {
   const threadEndsMs: number[] = [];
   return recipes.map(({ command, node, submittedMs, startMs, endMs, cpuMs, hasFailed, reason }) => {
     const free = threadEndsMs.findIndex((each) => each <= startMs);
@@ -53,8 +76,7 @@ function createSlices(recipes: readonly FinishedRecipe[], originMs: number) {
 
 /** Build tools do not reveal a command's target, so this guesses it. */
 function nameCommand(command: string): string {
-  const script = command.replace(/^\S*sh .*?-\w*c /, '');
-  const target =
-    /(?: --crate-name| -o) +([^\s;]+)/.exec(script) ?? / (\S+\.(?:c|cc|cpp|cxx))\b/.exec(script);
+  const script = command.replace(SHELL_PREFIX, '');
+  const target = OUTPUT_OPTION.exec(script) ?? SOURCE_FILE.exec(script);
   return target?.[1] ?? script.slice(0, NAME_CHARACTERS_MAX);
 }
