@@ -7,6 +7,11 @@ import { text } from 'node:stream/consumers';
 import { runProcessSync } from '../os/processes/child-process.ts';
 import { connectDaemon } from '../clients/daemon/control-client.ts';
 
+const DEFAULT_STATUS_PORT = 8181;
+const DEFAULT_BEST_PORT = 8282;
+/** The index of the ssh destination among the columns of a status line. */
+const DESTINATION_COLUMN = 12;
+
 interface DaemonAddress {
   readonly host: string;
   /** The port on which the daemon lists all nodes. */
@@ -31,6 +36,7 @@ export async function chooseNode(address?: string, rankCommand?: string): Promis
   const port = rankCommand === undefined ? daemon.bestPort : daemon.statusPort;
   const statusText = await readFromPort(daemon.host, port);
   const nodes = statusText.split('\n').filter(Boolean).map(parseStatusLine);
+
   const name = rankCommand === undefined ? nodes[0]?.name : runRankCommand(rankCommand, statusText);
   if (name === undefined) throw new Error(`the dshd at ${daemon.host} found no usable node`);
   const chosen = nodes.find((node) => node.name === name);
@@ -57,7 +63,11 @@ function parseAddress(address: string): DaemonAddress {
   const [, bracketed, plain, port] = /^(?:\[(.+)\]|([^:]+))(?::([0-9]{1,5}))?$/.exec(address) ?? [];
   const host = bracketed ?? plain;
   if (host === undefined) throw new Error(`--daemon ${address}: expected HOST or HOST:PORT`);
-  return { host, statusPort: Number(port ?? 8181), bestPort: Number(port ?? 8282) };
+  return {
+    host,
+    statusPort: Number(port ?? DEFAULT_STATUS_PORT),
+    bestPort: Number(port ?? DEFAULT_BEST_PORT),
+  };
 }
 
 const RESPONSE_TIMEOUT_MS = 5000;
@@ -76,7 +86,8 @@ async function readFromPort(host: string, port: number): Promise<string> {
 
 function parseStatusLine(line: string): { readonly name: string; readonly destination: string } {
   const columns = line.trim().split(/\s+/);
-  const [name, destination] = [columns[0]!, columns[12]];
+  const name = columns[0]!;
+  const destination = columns[DESTINATION_COLUMN];
   // ssh would parse a destination that starts with a dash as an option.
   if (destination && !destination.startsWith('-')) return { name, destination };
   throw new Error(`expected a dshd status line, but got '${line.trim().slice(0, 80)}'`);

@@ -18,6 +18,10 @@ import { startProcess } from '../os/processes/child-process.ts';
 import { dshexecCommand } from '../ssh/remote-shell.ts';
 import { exitStatuses } from '../core/outcome.ts';
 
+const SSH_ERROR_STATUS = 255;
+/** The ASCII characters that may be special to a shell, except the newline, which needs quotes. */
+const SPECIAL_CHARACTERS = /[^\w/.,:@%+=\-\n\u0080-\uffff]/g;
+
 /**
  * Runs `command` on `node` and returns its exit status. If this process receives a signal, it
  * terminates the command and then dies of the same signal.
@@ -42,6 +46,7 @@ export async function runOnNode(
     ...wrapper,
     ...command,
   ]);
+
   writeFileSync(lockPath, '', { flag: 'wx' });
   try {
     const child = await startProcess([...shellArgv.value, node, remoteCommand], {
@@ -66,7 +71,7 @@ export async function runOnNode(
 const launchFailureStatuses: readonly number[] = [
   exitStatuses.notStarted,
   exitStatuses.notFound,
-  255,
+  SSH_ERROR_STATUS,
 ];
 
 /**
@@ -86,10 +91,12 @@ function getCurrentDirectory(): string {
 function formatRemoteCommand(args: readonly string[]): string {
   // Node.js substitutes this character for bytes that are not valid UTF-8.
   if (args.some((arg) => arg.includes('\ufffd'))) throw new Error('expected arguments in UTF-8');
-  const quoted = args.map(
-    (arg) => arg.replace(/[^\w/.,:@%+=\-\n\u0080-\uffff]/g, '\\$&').replace(/\n/g, "'\n'") || "''",
-  );
-  return `${dshexecCommand(process.env)} ${quoted.join(' ')}`;
+  return `${dshexecCommand(process.env)} ${args.map(escapeArgument).join(' ')}`;
+}
+
+function escapeArgument(arg: string): string {
+  if (arg === '') return "''";
+  return arg.replace(SPECIAL_CHARACTERS, '\\$&').replaceAll('\n', "'\n'");
 }
 
 /** Waits for the remote shell, forwarding signals to it, and returns its exit status. */
@@ -100,15 +107,17 @@ async function waitForExit(shell: ChildProcess, lockPath: string): Promise<numbe
       receivedSignal = signal;
       // dshexec notices the removal and terminates the command.
       rmSync(lockPath, { force: true });
+      const isForwarded = shell.kill(signal);
       // On ^C, ssh may already have exited, and older versions do so with status 0.
-      if (!shell.kill(signal)) process.kill(process.pid, signal);
+      if (!isForwarded) process.kill(process.pid, signal);
     });
   }
+
   const [status] = (await once(shell, 'exit')) as [number | null];
   // ^C also kills ssh, whose exit is sometimes reported before this process handles its own SIGINT.
-  if (status === null || status === 255) await delay(POLL_INTERVAL_MS);
+  if (status === null || status === SSH_ERROR_STATUS) await delay(POLL_INTERVAL_MS);
   if (receivedSignal) process.kill(process.pid, receivedSignal);
-  return status ?? 255;
+  return status ?? SSH_ERROR_STATUS;
 }
 
 const LOCK_TIMEOUT_MS = 30_000;
