@@ -16,15 +16,18 @@ const TIMEOUT_MS = 30_000;
 export function useCluster(): { model: Model | undefined; isLost: boolean } {
   const [model, setModel] = useState<Model>();
   const [isLost, setLost] = useState(false);
+
   async function refresh(): Promise<void> {
     const [nodes, jobs] = await Promise.all([fetchBody('nodes'), fetchBody('jobs')]);
     setModel((before) => updateModel(before, { ...nodes, ...jobs }));
     setLost(false);
   }
+
   async function poll(): Promise<void> {
     if (!document.hidden) await refresh().catch(() => setLost(true));
     setTimeout(() => void poll(), POLL_MS);
   }
+
   useEffect(() => void poll(), []);
   return { model, isLost };
 }
@@ -44,7 +47,11 @@ interface Bodies {
 }
 
 /** Fetches a path under /api/v1, and fetches it again whenever `revision` changes. */
-export function useApi<Name extends keyof Bodies>(name: Name, suffix: string, revision: unknown) {
+export function useApi<Name extends keyof Bodies>(
+  name: Name,
+  suffix: string,
+  revision: unknown,
+): Bodies[Name] | ErrorResponse {
   const path = name + suffix;
   const [body, setBody] = useState<Bodies[Name] | ErrorResponse>({ error: 'Loading…' });
   useEffect(() => {

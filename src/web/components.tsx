@@ -5,7 +5,9 @@ import { nodeHref, parseRoute } from './route.ts';
 
 /** The heading of a view, with a link back to the overview. `title` names the browser window. */
 export function Heading({ title, children }: RenderableProps<{ title: string }>) {
-  useLayoutEffect(() => void (document.title = `dsh: ${title}`), [title]);
+  useLayoutEffect(() => {
+    document.title = `dsh: ${title}`;
+  }, [title]);
   const backLink = <a href="#/">← Cluster</a>;
   return (
     <>

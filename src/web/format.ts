@@ -10,7 +10,8 @@ import { isUsable } from './model.ts';
  * integer.
  */
 export function formatLoad(load: number): string {
-  return load < 10 ? load.toFixed(2) : load < 1000 ? load.toFixed(1) : formatInteger(load);
+  if (load < 10) return load.toFixed(2);
+  return load < 1000 ? load.toFixed(1) : formatInteger(load);
 }
 
 /** Formats a CPU count, with a decimal only if it is fractional, as under a CPU quota. */
@@ -75,5 +76,6 @@ export function describeJobStatus(job: JobReport): string | undefined {
 
 /** Describes a job's resource request, such as `1 GPU, 4 CPUs`. */
 export function formatJobResources({ cpus, gpus }: JobReport): string {
-  return `${gpus ? `${formatCount(gpus, 'GPU')}, ` : ''}${formatCount(cpus, 'CPU')}`;
+  const cpuCount = formatCount(cpus, 'CPU');
+  return gpus ? `${formatCount(gpus, 'GPU')}, ${cpuCount}` : cpuCount;
 }

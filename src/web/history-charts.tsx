@@ -41,6 +41,7 @@ function Chart({ history, metric, format }: ChartProps) {
   useEffect(() => {
     const times = timesOf(history);
     if (times.length === 0) return undefined;
+    // Memory is a fraction, so its capacity is 1, except where the history has a gap.
     const capacities = history.cpus.map((cpus) => (metric === 'load' ? cpus : cpus && 1));
     const options = createOptions(container.current!, times, format);
     const plot = new uPlot(options, [times, [...history[metric]], capacities], container.current!);
@@ -71,6 +72,7 @@ function createOptions(
     container.style.color = `var(${name})`;
     return getComputedStyle(container).color;
   }
+
   const axis: uPlot.Axis = {
     stroke: color('--muted'),
     grid: { stroke: color('--border'), width: 1 },

@@ -24,11 +24,11 @@ export function heatLevelOf(node: NodeStatus, metric: HeatMetric): number | unde
   const cpus = { used, reserved, busy: Math.max(used, reserved) };
   const utilization =
     metric === 'memory' ? 1 - node.freeBytes / node.totalBytes : cpus[metric] / node.cpus;
+
   if (!utilization || utilization < IDLE_UTILIZATION) return 0;
   const limit = metric === 'memory' ? FULL_MEMORY_UTILIZATION : 1;
-  return utilization > limit
-    ? HEAT_LEVELS - 1
-    : Math.max(1, Math.ceil((utilization / limit) * (HEAT_LEVELS - 2)));
+  if (utilization > limit) return HEAT_LEVELS - 1;
+  return Math.max(1, Math.ceil((utilization / limit) * (HEAT_LEVELS - 2)));
 }
 
 const IDLE_UTILIZATION = 0.02;
@@ -74,16 +74,30 @@ export interface Bar {
   readonly to: number;
 }
 
+interface TimelineRow {
+  readonly node: string;
+  readonly lanes: number;
+  readonly bars: readonly Bar[];
+}
+
+interface TimelineLayout {
+  readonly rows: readonly TimelineRow[];
+  readonly windowSeconds: number;
+  /** The number of nodes that have jobs but no row. */
+  readonly omittedNodes: number;
+}
+
 /**
  * Lays out the jobs of the last ten minutes as bars, in the shortest time window that contains
  * them. The nodes with the newest jobs get one row each.
  */
-export function layOutJobs(allJobs: readonly JobReport[]) {
+export function layOutJobs(allJobs: readonly JobReport[]): TimelineLayout {
   const jobs = allJobs
     .filter((job) => job.node && job.state !== 'pending' && endAge(job) <= WINDOW_SECONDS_MAX)
     .toSorted((a, b) => startAge(b) - startAge(a));
   const oldest = jobs[0] ? startAge(jobs[0]) : 0;
   const windowSeconds = WINDOWS_SECONDS.find((seconds) => oldest <= seconds) ?? WINDOW_SECONDS_MAX;
+
   const nodes = [...new Set(jobs.map(({ node }) => node).toReversed())];
   const visible = nodes.slice(0, ROWS_MAX).toSorted(compareNaturally);
   const rows = visible.map((node) => layOutRow(node, jobs, windowSeconds));
@@ -93,12 +107,13 @@ export function layOutJobs(allJobs: readonly JobReport[]) {
 const endAge = (job: JobReport): number => job.finishedSecondsAgo ?? 0;
 const startAge = (job: JobReport): number => endAge(job) + elapsedSeconds(job);
 
-function layOutRow(node: string, jobs: readonly JobReport[], windowSeconds: number) {
+function layOutRow(node: string, jobs: readonly JobReport[], windowSeconds: number): TimelineRow {
   const laneEnds: number[] = [];
   const bars: Bar[] = [];
   const positionOf = (age: number): number => Math.max(0, 1 - age / windowSeconds);
   for (const job of jobs.filter((each) => each.node === node)) {
-    const [from, to] = [positionOf(startAge(job)), positionOf(endAge(job))];
+    const from = positionOf(startAge(job));
+    const to = positionOf(endAge(job));
     const freeLane = laneEnds.findIndex((end) => end <= from);
     // When all lanes are occupied, bars overlap.
     const lane = freeLane >= 0 ? freeLane : Math.min(laneEnds.length, LANES_MAX - 1);

@@ -27,7 +27,7 @@ function App() {
           as seen from <b>{model?.self ?? '…'}</b>
         </p>
         <p id="connection" role="status">
-          {isLost ? 'connection to dshd lost; retrying' : model ? 'live' : 'connecting'}
+          {describeConnection(model, isLost)}
         </p>
         <p id="announcement" role="status">
           {model?.announcement}
@@ -44,6 +44,11 @@ function useHash(): string {
   useEffect(() => addEventListener('hashchange', () => setHash(location.hash)), []);
   useLayoutEffect(() => document.querySelector('h1')?.focus(), [hash]);
   return hash;
+}
+
+function describeConnection(model: Model | undefined, isLost: boolean): string {
+  if (isLost) return 'connection to dshd lost; retrying';
+  return model ? 'live' : 'connecting';
 }
 
 function renderView(model: Model, hash: string) {

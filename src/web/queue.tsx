@@ -50,10 +50,16 @@ export function QueueView({ self, jobs }: Pick<Model, 'self' | 'jobs'>) {
 function limitGroups(jobs: readonly JobReport[], limit: number): JobReport[] {
   const counts = new Map<string, number>();
   return jobs.filter((job) => {
-    const group = isFinished(job) ? '' : `${job.state} ${job.position && !job.gpus}`;
+    const group = getGroup(job);
     counts.set(group, (counts.get(group) ?? 0) + 1);
     return counts.get(group)! <= limit;
   });
+}
+
+function getGroup(job: JobReport): string {
+  if (isFinished(job)) return 'finished';
+  if (!job.position) return job.state;
+  return `${job.state} in the ${job.gpus ? 'GPU' : 'CPU'} queue`;
 }
 
 const columns: readonly Column<JobReport>[] = [

@@ -32,6 +32,7 @@ export function SortableTable<Item>({
   const [{ by, sign }, setOrder] = useState({ by: 0, sign: 1 });
   const sorted = items.toSorted((a, b) => sign * (columns[by]!.compare?.(a, b) ?? 0));
   const direction = sign > 0 ? 'ascending' : 'descending';
+
   const headers = columns.map(({ title, compare, class: classes }, index) => {
     const sort = () => setOrder({ by: index, sign: index === by ? -sign : 1 });
     return (
@@ -40,6 +41,7 @@ export function SortableTable<Item>({
       </th>
     );
   });
+
   const rows = sorted.map((item) => (
     <tr key={keyOf(item)} {...rowProps?.(item)}>
       <th scope="row">{columns[0]!.render(item)}</th>
