@@ -102,6 +102,7 @@ export async function startLabWithDriver(driver: LabDriver, options: LabOptions)
   }
   const directory = options.directory ?? join(tmpdir(), 'dsh-lab-XXXXXX');
   validateLabDirectory(directory, names);
+
   const network = await driver.reserveNetwork(names.length);
   const lab = createLab(driver, options, names, network);
   try {
@@ -175,14 +176,7 @@ function createLab(
   }
 
   async function start(): Promise<void> {
-    for (const info of hostInfos) mkdirSync(info.directory);
-    writeFileSync(
-      `${directory}/cluster`,
-      formatClusterFile(hostInfos, createFieldFormatter(options)),
-    );
-    const secret = randomBytes(32).toString('hex');
-    writeFileSync(clusterKeyPath(directory), `1 ${secret}\n`, { mode: 0o600 });
-    linkPrograms(`${directory}/bin`);
+    writeLabFiles(directory, hostInfos, options);
     const registry = createProcessRegistry(processes, saveState);
     const sshdProgramOf = await driver.prepare?.(directory, hostInfos, options.sshdOptions ?? []);
     const backendOf = await driver.boot(directory, hostInfos, registry);
@@ -197,12 +191,9 @@ function createLab(
       };
       hosts.push(createHost(info, backend, programs, registry));
     }
+
     await settleAll(hosts.map((each) => each.start()));
-    if (options.daemons === false) return;
-    await waitUntil('every dshd to know all hosts', async () => {
-      const tables = await Promise.all(hosts.map((each) => each.statusTable()));
-      return tables.every((table) => listsAllNodes(table, hostInfos));
-    });
+    if (options.daemons !== false) await waitForGossip(hosts);
   }
 
   return {
@@ -219,6 +210,13 @@ function createLab(
     start,
     close: () => destroyLab(directory).finally(() => network.release()),
   };
+}
+
+function waitForGossip(hosts: readonly LabHost[]): Promise<void> {
+  return waitUntil('every dshd to know all hosts', async () => {
+    const tables = await Promise.all(hosts.map((each) => each.statusTable()));
+    return tables.every((table) => listsAllNodes(table, hosts));
+  });
 }
 
 function createProcessRegistry(
@@ -238,6 +236,14 @@ function createLabDirectory(requested: string | undefined): string {
   if (requested === undefined) return mkdtempSync(join(tmpdir(), 'dsh-lab-'));
   mkdirSync(requested, { mode: 0o700 });
   return requested;
+}
+
+function writeLabFiles(directory: string, hosts: readonly HostInfo[], options: LabOptions): void {
+  for (const host of hosts) mkdirSync(host.directory);
+  writeFileSync(`${directory}/cluster`, formatClusterFile(hosts, createFieldFormatter(options)));
+  const secret = randomBytes(32).toString('hex');
+  writeFileSync(clusterKeyPath(directory), `1 ${secret}\n`, { mode: 0o600 });
+  linkPrograms(`${directory}/bin`);
 }
 
 /** Returns a function that formats a host's weight and attributes for the cluster file. */

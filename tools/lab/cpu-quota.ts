@@ -40,12 +40,14 @@ export function createQuotas(
   if (!quotaRoot) {
     throw new Error('no cgroup hierarchy with the CPU controller is mounted: omit the quota');
   }
+
   const labCgroups = [quotaRoot, ...otherRoots].map((each) => labCgroupPath(each, labDirectory));
   const [quotaCgroup] = labCgroups;
   for (const each of labCgroups) {
     mkdirSync(each);
     for (const name of names) mkdirSync(`${each}/${name}`);
   }
+
   // In v2, a child group has a controller only if its parent enables it; v1 needs no such step.
   if (quotaRoot.version === 2) {
     for (const directory of [quotaRoot.directory, quotaCgroup]) {

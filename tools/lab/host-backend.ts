@@ -59,7 +59,9 @@ export function createLoopbackBackend(address: string): HostBackend {
       const targets = suspendProcesses(() => processes(recorded));
       for (const target of targets) signalProcess(target, signal);
       // A stopped process acts on other signals only after SIGCONT.
-      if (signal !== 'SIGSTOP') for (const target of targets) signalProcess(target, 'SIGCONT');
+      if (signal !== 'SIGSTOP') {
+        for (const target of targets) signalProcess(target, 'SIGCONT');
+      }
       return targets;
     },
   };

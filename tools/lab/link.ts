@@ -85,7 +85,9 @@ async function startRelay(host: HostInfo, bridgePid: number, delayFile: string):
   const { name, directory } = host;
   const relay = `${directory}/delay`;
   await execa`cc -O2 -o ${relay} ${projectDirectory}/tools/lab/delay.c`;
-  const [near, far] = [`${name}-near`, `${name}-far`];
+
+  const near = `${name}-near`;
+  const far = `${name}-far`;
   const program: ProgramSpec = {
     // A real link does not get slower when the hosts are busy.
     file: 'nice',
@@ -110,7 +112,8 @@ function setBandwidth(
   queueMs = 100,
 ): Promise<void> {
   // A smaller burst than a millisecond's worth would need more timers than the kernel can serve.
-  const burstBytes = Math.max(4096, Math.round((megabitsPerSecond ?? 0) * 125));
+  const bytesPerMs = (megabitsPerSecond ?? 0) * (1000 / 8);
+  const burstBytes = Math.max(4096, Math.round(bytesPerMs));
   const queue =
     megabitsPerSecond === undefined
       ? 'pfifo'

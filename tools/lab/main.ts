@@ -10,6 +10,7 @@ import prettyBytes from 'pretty-bytes';
 import { createProgram, formatExamples } from '../../src/cli/program.ts';
 import { integer } from '../../src/cli/option-values.ts';
 import { verifyPrivateDirectory, privatePaths } from '../../src/installation/private-directory.ts';
+import type { Lab } from './cluster.ts';
 import { formatExports, type HostInfo, hostEnvironment, LAB_VARIABLE } from './configuration.ts';
 import { runDemo } from './demo.ts';
 import { destroyLab } from './teardown.ts';
@@ -93,11 +94,11 @@ program
   )
   .action((hosts, { netns, apart = false, workloads, vm, uml, quota }, command) => {
     if (quota !== undefined && !netns) command.error('--quota needs --netns');
-    const kind = uml ? 'uml' : netns ? 'netns' : 'loopback';
+    const kindWithoutUml = netns ? 'netns' : 'loopback';
     const rootfs = workloads ? 'debian-workloads' : 'debian';
     return startLabAndPrintHints({
       hosts,
-      kind,
+      kind: uml ? 'uml' : kindWithoutUml,
       quotaPercent: quota,
       hasSeparateRoots: apart,
       rootfs,
@@ -117,12 +118,16 @@ program
   .command('env')
   .description('print the exports that make a shell use the cluster')
   .argument('[host]', 'the host that becomes the local node', 'h1')
-  .action((host) => void process.stdout.write(formatExports(shellEnvironment(requireLab(), host))));
+  .action((host) => {
+    process.stdout.write(formatExports(shellEnvironment(requireLab(), host)));
+  });
 
 program
   .command('status')
   .description('list the sshd and dshd of each host, and the nodes as h1 sees them')
-  .action(async () => void process.stdout.write(await describeLab(requireLab())));
+  .action(async () => {
+    process.stdout.write(await describeLab(requireLab()));
+  });
 
 program
   .command('link')
@@ -175,19 +180,14 @@ interface UpOptions {
   readonly vmHost: string | undefined;
 }
 
-async function startLabAndPrintHints({
-  hosts,
-  kind,
-  quotaPercent,
-  hasSeparateRoots,
-  rootfs,
-  vmHost,
-}: UpOptions): Promise<void> {
+async function startLabAndPrintHints(upOptions: UpOptions): Promise<void> {
+  const { hosts, kind, quotaPercent, hasSeparateRoots, rootfs, vmHost } = upOptions;
   if (readLabState(labDirectory)) {
     throw new Error(
       `a lab is already running in ${labDirectory}: stop it with \`npm run lab -- down\``,
     );
   }
+
   // On ^C, remove whatever has been started so far.
   const cleanup = cleanUpOnSignal(() => destroyLab(labDirectory));
   const start = { loopback: startLoopbackLab, netns: startNetnsLab, uml: startUmlLab }[kind];
@@ -209,6 +209,10 @@ async function startLabAndPrintHints({
     await cleanup.finish();
     throw error;
   });
+  printHints(lab, upOptions);
+}
+
+function printHints(lab: Lab, { hosts, kind, hasSeparateRoots }: UpOptions): void {
   console.log(`${hosts} hosts are up: ${lab.hosts.map(({ name }) => name).join(' ')}`);
   if (hasSeparateRoots) {
     console.log('They have sshd, gcc and make. tools/lab/README.md explains how to install dsh.');
@@ -241,11 +245,13 @@ async function execAndCount(
   listFile?: string,
 ): Promise<void> {
   const state = requireLab();
-  const [node, link] = [findHost(state, name), findLink(state, name)];
+  const node = findHost(state, name);
+  const link = findLink(state, name);
   await installRequestTap(node);
   const before = link.countLinkBytes();
   const requests = await recordRequests(node, () => execOnHost('h1', command));
   const { up, down } = link.countLinkBytes();
+
   const traffic = `${prettyBytes(down - before.down)} to ${name}, ${prettyBytes(up - before.up)} back`;
   console.error(`${summarizeRequests(requests)}; ${traffic}`);
   if (listFile === undefined) return;
@@ -318,7 +324,8 @@ function shellEnvironment(state: LabState, name: string): Readonly<Record<string
 function backendOf(state: LabState, name: string): HostBackend {
   const host = findHost(state, name);
   if (usesUml(state)) {
-    const [bridgePid, kernel] = [findBridgePid(state), findRecordedProcess(state, 'host', name)];
+    const bridgePid = findBridgePid(state);
+    const kernel = findRecordedProcess(state, 'host', name);
     return createUmlBackend(labDirectory, bridgePid, host, kernel);
   }
   if (!usesNamespaces(state)) return createLoopbackBackend(host.address);

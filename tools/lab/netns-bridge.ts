@@ -8,8 +8,7 @@ import { execa } from 'execa';
 import type { HostInfo } from './configuration.ts';
 import type { Network } from './network.ts';
 import { type ProgramSpec, startProgram, waitUntilReady } from './background-program.ts';
-import type { ProcessIdentity } from './process-table.ts';
-import { namespaceOf } from './process-table.ts';
+import { namespaceOf, type ProcessIdentity } from './process-table.ts';
 
 /**
  * The network of a netns or UML lab, whose hosts have the addresses 10.77.0.11 and up. These

@@ -82,5 +82,7 @@ function signalOutsideParents(initPid: number, signal: NodeJS.Signals): void {
   const inside = findInNamespace('pid', initPid);
   const parents = new Set(inside.filter(({ pid }) => pid !== initPid).map(({ parent }) => parent));
   for (const { pid } of inside) parents.delete(pid);
-  for (const each of listProcesses()) if (parents.has(each.pid)) signalProcess(each, signal);
+  for (const each of listProcesses()) {
+    if (parents.has(each.pid)) signalProcess(each, signal);
+  }
 }

@@ -66,7 +66,9 @@ export function descendantsOf(
   }
   const found = new Set(table.filter((entry) => roots.some((root) => isSame(entry, root))));
   // Iterating over a Set also visits the entries that are added during the loop.
-  for (const entry of found) for (const child of children.get(entry.pid) ?? []) found.add(child);
+  for (const entry of found) {
+    for (const child of children.get(entry.pid) ?? []) found.add(child);
+  }
   return [...found].filter((entry) => !entry.isZombie);
 }
 

@@ -119,7 +119,8 @@ export function parseRequestLog(log: Buffer, startBytes = 0): FileRequest[] {
   let paths = new Map<bigint, string>();
   let chainLength = 0;
   for (let offset = 0; offset + ENTRY_BYTES <= log.length; offset += ENTRY_BYTES) {
-    const [kind, head] = [log.readUInt32LE(offset), log.subarray(offset + 4, offset + ENTRY_BYTES)];
+    const kind = log.readUInt32LE(offset);
+    const head = log.subarray(offset + 4, offset + ENTRY_BYTES);
     const id = head.readBigUInt64LE(8);
     if (kind === entryKinds.mount) {
       pending.clear();
@@ -144,7 +145,8 @@ function parseRequest(
   head: Buffer,
   paths: ReadonlyMap<bigint, string>,
 ): Pick<FileRequest, 'operation' | 'path'> {
-  const [opcode, nodeid] = [head.readUInt32LE(4), head.readBigUInt64LE(16)];
+  const opcode = head.readUInt32LE(4);
+  const nodeid = head.readBigUInt64LE(16);
   const operation = operations[opcode] ?? `opcode-${opcode}`;
   const path = paths.get(nodeid) ?? `#${nodeid}`;
   const nameOffset = nameOffsets[operation];

@@ -47,6 +47,7 @@ export async function runCommand(
     maxBuffer: Infinity,
     reject: false,
   });
+
   // execa's own timeout would keep waiting for descendants that have inherited the pipes.
   const timer = setTimeout(() => {
     subprocess.kill('SIGKILL');
@@ -54,8 +55,10 @@ export async function runCommand(
     subprocess.stderr.destroy();
   }, timeoutMs);
   const result = await subprocess.finally(() => clearTimeout(timer));
+
   const { exitCode: status = null, signal = null } = result;
   if (status === null && signal === null) throw result;
-  const [stdoutBytes, stderrBytes] = [Buffer.from(result.stdout), Buffer.from(result.stderr)];
+  const stdoutBytes = Buffer.from(result.stdout);
+  const stderrBytes = Buffer.from(result.stderr);
   return { status, signal, stdout: String(stdoutBytes), stderr: String(stderrBytes), stdoutBytes };
 }

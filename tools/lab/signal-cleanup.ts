@@ -29,7 +29,8 @@ export function cleanUpOnSignal(cleanUp: () => Promise<void>): Cleanup {
   return {
     isInProgress: () => cleanupPromise !== undefined,
     async finish() {
-      await (cleanupPromise ??= cleanUp());
+      cleanupPromise ??= cleanUp();
+      await cleanupPromise;
       for (const signal of signals) process.off(signal, listener);
     },
   };

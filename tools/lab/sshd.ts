@@ -28,8 +28,9 @@ export async function prepareSshd(
   sshdOptions: readonly string[],
 ): Promise<(host: HostInfo, backend: HostBackend) => ProgramSpec> {
   const sshdPath = findSshd();
-  const preload = process.getuid?.() === 0 && { LD_PRELOAD: await buildPreload(labDirectory) };
-  const environment = { ...process.env, ...preload };
+  const environment = { ...process.env };
+  if (process.getuid?.() === 0) environment['LD_PRELOAD'] = await buildPreload(labDirectory);
+
   await Promise.all([
     generateKey(`${labDirectory}/key`),
     ...hosts.map(({ directory }) => generateKey(`${directory}/host_key`)),
@@ -43,6 +44,7 @@ export async function prepareSshd(
     const text = sshdConfiguration(labDirectory, host, sshdOptions);
     writeFileSync(configurationFile(host), text);
   }
+
   const penaltyArguments = await argumentsToDisablePenalties(sshdPath, hosts, environment);
   return (host, backend) => ({
     file: sshdPath,

@@ -33,6 +33,7 @@ export async function destroyLab(directory: string): Promise<void> {
   if (descendantsOf(listProcesses(), roots).some(({ pid }) => pid === process.pid)) {
     throw new Error(`the lab in ${directory} cannot be stopped by a command that runs inside it`);
   }
+
   await killHostNamespaces(state, unrecorded);
   await killProcessTrees(roots);
   await removeQuotas(directory);
@@ -41,6 +42,7 @@ export async function destroyLab(directory: string): Promise<void> {
   }
   removeTransportRecords(`${directory}/`);
   rmSync(directory, { recursive: true, force: true });
+
   // The watchdog goes last, so that it takes over if this process is interrupted.
   if (state.watchdog && state.watchdog.pid !== process.pid) {
     await killProcessTrees([state.watchdog]);
