@@ -38,11 +38,16 @@ function formatOptionRow(option: OptionSpec): string {
   const fields = [
     short === undefined ? '0' : `'${short.slice(1)}'`,
     quote(long),
-    `${value === undefined ? 'no' : value.isOptional ? 'optional' : 'required'}_argument`,
+    formatArgumentKind(option),
     value === undefined ? 'NULL' : quote(value.placeholder),
     value?.choices.length ? `(const char *const[])${formatList(value.choices)}` : 'NULL',
   ];
   return `\t[${optionEnumName(option)}] = {${fields.join(', ')}},\n`;
+}
+
+function formatArgumentKind({ value }: OptionSpec): string {
+  if (value === undefined) return 'no_argument';
+  return value.isOptional ? 'optional_argument' : 'required_argument';
 }
 
 function optionEnumName({ long }: OptionSpec): string {

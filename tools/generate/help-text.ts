@@ -20,9 +20,9 @@ export interface HelpEntry {
 
 /** Returns exactly what `--help` prints. */
 export function renderHelp({ definition }: CommandSpec): string {
-  let text = '';
-  definition.configureOutput({ writeOut: (piece) => (text += piece) }).outputHelp();
-  return text;
+  const pieces: string[] = [];
+  definition.configureOutput({ writeOut: (piece) => pieces.push(piece) }).outputHelp();
+  return pieces.join('');
 }
 
 /** Returns the usage lines, without their heading. */

@@ -143,7 +143,9 @@ export function createDaemon(setup: DaemonSetup): Daemon {
       onStep: undefined,
       state: () => internals.state,
       localMs: () => clock.nowMs() + setup.clockOffsetMs,
-      stepWallClock: (ms) => void (internals.wallOffsetMs += ms),
+      stepWallClock(ms) {
+        internals.wallOffsetMs += ms;
+      },
       stalledUntilMs: () => internals.stalledUntilMs,
       start: () => start(internals),
       kill: () => kill(internals),

@@ -198,7 +198,8 @@ function wake(state: HostState, runningJob: RunningJob): void {
 }
 
 function removeJob(state: HostState, runningJob: RunningJob): void {
-  if (!state.runningJobs.delete(runningJob)) return;
+  if (!state.runningJobs.has(runningJob)) return;
+  state.runningJobs.delete(runningJob);
   if (runningJob.burstEnd !== undefined) state.runnableThreads -= runningJob.job.threads;
 }
 

@@ -12,21 +12,21 @@ export type Random = () => number;
  * PractRand, and has 128 bits of state and a period of at least 2^32.
  */
 export function createRandom(seed: number, name: string): Random {
-  let a = seed | 0;
-  let b = nodeId(name) | 0;
-  let c = Math.floor(seed / 2 ** 32) | 0;
-  let count = 1;
-  const next = (): number => {
-    const sum = (((a + b) | 0) + count) | 0;
-    count = (count + 1) | 0;
-    a = b ^ (b >>> 9);
-    b = (c + (c << 3)) | 0;
-    c = (((c << 21) | (c >>> 11)) + sum) | 0;
-    return (sum >>> 0) / 2 ** 32;
-  };
+  const state = { a: seed | 0, b: nodeId(name) | 0, c: Math.floor(seed / 2 ** 32) | 0, count: 1 };
   // A small seed sets few bits of the state, so discard the first outputs.
-  for (let round = 0; round < 15; round += 1) next();
-  return next;
+  for (let round = 0; round < 15; round += 1) advance(state);
+  return () => advance(state);
+}
+
+/** Performs one round of sfc32 on its four 32-bit words, and returns a number in [0, 1). */
+function advance(state: { a: number; b: number; c: number; count: number }): number {
+  const { a, b, c, count } = state;
+  const sum = (((a + b) | 0) + count) | 0;
+  state.count = (count + 1) | 0;
+  state.a = b ^ (b >>> 9);
+  state.b = (c + (c << 3)) | 0;
+  state.c = (((c << 21) | (c >>> 11)) + sum) | 0;
+  return (sum >>> 0) / 2 ** 32;
 }
 
 /** Draws from an exponential distribution with the given mean. */

@@ -104,9 +104,14 @@ export function formatRows(rows: readonly Row[]): string {
     row.unit,
     row.interval ? `[${row.interval.map(formatNumber).join(', ')}]` : '',
     row.goal ?? '',
-    row.met === null ? '' : row.met ? 'met' : 'MISSED',
+    formatVerdict(row.met),
   ]);
   return alignColumns(cells);
+}
+
+function formatVerdict(isMet: boolean | null): string {
+  if (isMet === null) return '';
+  return isMet ? 'met' : 'MISSED';
 }
 
 /** Formats rows of equal length as a table without borders. */

@@ -35,5 +35,6 @@ export function findCell(rows: readonly ResultRow[], cell: Cell): CellRow | unde
 export function formatCell(row: CellRow): string {
   if (row.outcome === 'failure') return 'failed';
   if (row.outcome === 'timeout') return `>${row.value}`;
-  return row.value.toFixed(row.value < 0.1 ? 3 : row.value < 10 ? 2 : 1);
+  if (row.value < 0.1) return row.value.toFixed(3);
+  return row.value.toFixed(row.value < 10 ? 2 : 1);
 }

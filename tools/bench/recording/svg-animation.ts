@@ -108,12 +108,12 @@ function drawFrame(
   left: number,
   lineIds: ReadonlyMap<string, string>,
 ): string {
-  let row = 0;
-  const parts = screens.map((screen, index) => {
-    const separator = index === 0 ? '' : drawSeparator(row++);
-    return separator + screen.map((line) => drawLineReference(lineIds.get(line), row++)).join('');
-  });
-  return `<g transform="translate(${left})">${parts.join('')}</g>`;
+  const rows: string[] = [];
+  for (const [index, screen] of screens.entries()) {
+    if (index > 0) rows.push(drawSeparator(rows.length));
+    for (const line of screen) rows.push(drawLineReference(lineIds.get(line), rows.length));
+  }
+  return `<g transform="translate(${left})">${rows.join('')}</g>`;
 }
 
 function drawSeparator(row: number): string {

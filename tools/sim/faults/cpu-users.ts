@@ -155,7 +155,8 @@ function startJob(
     activeJobs.add(activeJob);
     // Jobs slow down when they share CPUs, and users interrupt any that take too long.
     clock.after(JOB_LIFETIME_MS_MAX - 1000, () => {
-      if (!activeJobs.delete(activeJob)) return;
+      if (!activeJobs.has(activeJob)) return;
+      activeJobs.delete(activeJob);
       target.host.kill(runningJob);
       report('finished');
     });

@@ -26,17 +26,23 @@ export const faultClasses: readonly FaultClass[] = [
   {
     name: 'loss',
     description: 'up to 30 % of all packets are lost',
-    schedule: ({ world }, random) => void (world.network.conditions.loss = 0.3 * random()),
+    schedule({ world }, random) {
+      world.network.conditions.loss = 0.3 * random();
+    },
   },
   {
     name: 'duplication',
     description: 'up to 20 % of all packets are duplicated',
-    schedule: ({ world }, random) => void (world.network.conditions.duplication = 0.2 * random()),
+    schedule({ world }, random) {
+      world.network.conditions.duplication = 0.2 * random();
+    },
   },
   {
     name: 'reordering',
     description: 'up to 20 % of all packets are delayed by 100 ms on average',
-    schedule: ({ world }, random) => void (world.network.conditions.reordering = 0.2 * random()),
+    schedule({ world }, random) {
+      world.network.conditions.reordering = 0.2 * random();
+    },
   },
   {
     name: 'partition',

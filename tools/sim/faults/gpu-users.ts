@@ -67,7 +67,9 @@ function scheduleNextRequest(users: GpuUsersState, client: number, perSecond: nu
 
 /** Withdraws a pending request, as an impatient user would. */
 function cancel({ pending }: GpuUsersState, request: GpuRequest): void {
-  if (pending.delete(request)) request.submittingNode.daemon.closeClient(request.client);
+  if (!pending.has(request)) return;
+  pending.delete(request);
+  request.submittingNode.daemon.closeClient(request.client);
 }
 
 function submit(users: GpuUsersState, request: GpuRequest): void {
