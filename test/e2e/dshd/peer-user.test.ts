@@ -31,10 +31,9 @@ async function startSharedDaemon(): Promise<void> {
   const paths = ['--file', `${directory}/cluster`, '--socket', `${directory}/dshd.sock`];
   const options = ['--listen', network.address(1), '--name', 'h1', '--auth', 'none'];
   let log = '';
-  startNode(builtDaemonPath(), ...paths, ...options).stderr.on(
-    'data',
-    (chunk) => (log += String(chunk)),
-  );
+  startNode(builtDaemonPath(), ...paths, ...options).stderr.on('data', (chunk) => {
+    log += String(chunk);
+  });
   await waitUntil('dshd', () => log.includes('started:'));
 }
 

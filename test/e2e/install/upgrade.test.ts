@@ -64,7 +64,10 @@ test('an upgrade retains the version of a running agent', async () => {
   // Hold a connection, because an agent without one soon exits.
   const connection = connect(socket);
   await once(connection, 'connect');
-  await expectRetainedUntil(() => connection.destroy() && killAgents(socket));
+  await expectRetainedUntil(() => {
+    connection.destroy();
+    killAgents(socket);
+  });
 });
 
 test('an upgrade retains the version of a client whose agent has another version', async () => {

@@ -9,7 +9,12 @@ const GIB = 2 ** 30;
 /** Returns the most commands that ran at once, from a log with a + for each start and a - for each exit. */
 function findPeak(log: string): number {
   let count = 0;
-  return Math.max(0, ...log.split('\n').map((line) => (count += line.startsWith('+') ? 1 : -1)));
+  let peak = 0;
+  for (const line of log.split('\n')) {
+    count += line.startsWith('+') ? 1 : -1;
+    peak = Math.max(peak, count);
+  }
+  return peak;
 }
 
 describe('two idle nodes with two CPUs each', { tags: [...batchTags, 'make'] }, () => {

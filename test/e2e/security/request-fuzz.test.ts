@@ -92,7 +92,8 @@ async function sendRandomRequests(
   setTimeout(() => socket.destroy(), endMs - performance.now());
   while (!socket.destroyed) {
     const lines = generate().map((request) => `${JSON.stringify(request)}\n`);
-    if (!socket.write(lines.join(''))) await Promise.race([once(socket, 'drain'), closed]);
+    const hasCapacity = socket.write(lines.join(''));
+    if (!hasCapacity) await Promise.race([once(socket, 'drain'), closed]);
   }
   return errors;
 }

@@ -140,7 +140,8 @@ async function startNode(changes: Partial<SocketPolicy> = {}) {
 
   /** Sends data without waiting for permission, and returns the request's result. */
   async function request(fields: Partial<SocketRequest>): Promise<number> {
-    const id = (lastId += 2);
+    lastId += 2;
+    const id = lastId;
     link.send(id, {
       type: 'connect',
       commandId: 1,

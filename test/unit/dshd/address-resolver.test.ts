@@ -21,7 +21,9 @@ beforeEach(() => {
       if (!found) throw new Error(`ENOTFOUND ${name}`);
       return found;
     },
-    onChange: (node, addresses) => void (known[nameOf(node)] = addresses),
+    onChange: (node, addresses) => {
+      known[nameOf(node)] = addresses;
+    },
     onUnresolved: (name) => void unresolved.push(name),
     onUntrusted: (all) => void untrusted.push(all),
   });
@@ -81,7 +83,9 @@ test('a slow lookup delays no other, either at startup or after a reload', async
       name === 'far'
         ? new Promise((resolve) => pendingLookups.push(resolve))
         : Promise.resolve(['::2']),
-    onChange: (node, addresses) => void (known[nameOf(node)] = addresses),
+    onChange: (node, addresses) => {
+      known[nameOf(node)] = addresses;
+    },
     onUnresolved: () => {},
     onUntrusted: () => {},
   });
@@ -96,10 +100,14 @@ test('a slow lookup delays no other, either at startup or after a reload', async
 
 test('a reload supersedes lookups that are still in flight', async () => {
   let finishLookup: (found: string[]) => void = () => {};
-  const slow = new Promise<string[]>((resolve) => (finishLookup = resolve));
+  const slow = new Promise<string[]>((resolve) => {
+    finishLookup = resolve;
+  });
   const slowResolver = createAddressResolver({
     resolve: () => slow,
-    onChange: (node, addresses) => void (known[nameOf(node)] = addresses),
+    onChange: (node, addresses) => {
+      known[nameOf(node)] = addresses;
+    },
     onUnresolved: () => {},
     onUntrusted: () => {},
   });

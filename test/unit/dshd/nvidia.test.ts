@@ -26,7 +26,8 @@ function watch(): NvidiaMonitor {
 
 test('known GPUs stay listed as unresponsive when their readings stop', async () => {
   writeGpus(directory, [idleGpu('h1', 0), idleGpu('h1', 1)]);
-  const monitor = (nvidia = watch());
+  const monitor = watch();
+  nvidia = monitor;
   await eventually(() => expect(monitor.readings()).toHaveLength(2));
   expect(monitor.readings().some(({ isUnresponsive }) => isUnresponsive)).toBe(false);
   const laterMs = performance.now() + 60_000;

@@ -31,7 +31,9 @@ test("a local user who impersonates a node does not receive that node's packets"
   onTestFinished(tunnels.close);
   const open = async (text: string) => {
     const client = { socket: connect(`${directory}/dshd.ssh`), text: '' };
-    client.socket.on('data', (piece) => (client.text += piece.toString()));
+    client.socket.on('data', (piece) => {
+      client.text += piece.toString();
+    });
     client.socket.write(`Welcome!\nno line breakdsh-node ${peer.id}\n${packet(text)}`);
     await eventually(() => expect(received).toContain(text));
     return client;

@@ -134,7 +134,8 @@ test('erases the environment of a deleted job, wherever SQLite has moved it', {
   );
   let run = 0;
   const property = fc.property(jobs, (all) => {
-    const path = `${directory}/erased-${(run += 1)}`;
+    run += 1;
+    const path = `${directory}/erased-${run}`;
     const store = new JobStore(path);
     for (const [index, { bytes }] of all.entries()) {
       const environment = [

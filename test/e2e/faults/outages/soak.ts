@@ -69,7 +69,11 @@ function defineFaults(lab: OutageLab, random: Random): Record<string, () => unkn
     'killed sshd': killSshd,
     'killed ssh during a cut': temporary(cutAndThen(killSsh), node.mend),
     'killed sshd during a cut': temporary(cutAndThen(killSshd), node.mend),
-    'new address': () => caller.setAddress(`10.77.0.${100 + (addressCount++ % 100)}`),
+    'new address': () => {
+      const address = `10.77.0.${100 + (addressCount % 100)}`;
+      addressCount += 1;
+      return caller.setAddress(address);
+    },
     'frozen node': temporary(node.freeze, node.thaw),
     'frozen caller': temporary(caller.freeze, caller.thaw),
     'suspended caller': temporary(

@@ -19,13 +19,18 @@ export default function defineTests(lab: OutageLab): void {
   async function survive(steps: readonly Step[]): Promise<void> {
     const workload = await startWorkload(lab);
     await workload.waitForRoundTrip();
-    let [noticed, unnoticed] = [0, 0];
+    let noticed = 0;
+    let unnoticed = 0;
     for (const [name, seconds] of steps) {
       const outage: Outage = outages[name];
       await outage.start();
       await sleep(1000 * seconds);
-      if (outage.isCallerStopped) unnoticed++;
-      else await workload.waitForLosses(++noticed);
+      if (outage.isCallerStopped) {
+        unnoticed += 1;
+      } else {
+        noticed += 1;
+        await workload.waitForLosses(noticed);
+      }
       await outage.end?.();
       await workload.waitForRoundTrip();
     }

@@ -70,7 +70,9 @@ async function runWorkload(lab: ServiceLab, faults: readonly Fault[]): Promise<S
   const progress = { isFaulty: true };
   const shouldContinue = (count: number) => progress.isFaulty || count < JOBS_PER_USER_MIN;
   const [, ...jobs] = await Promise.all([
-    injectFaults(lab, faults, endMs).finally(() => (progress.isFaulty = false)),
+    injectFaults(lab, faults, endMs).finally(() => {
+      progress.isFaulty = false;
+    }),
     ...['a', 'b', 'c'].map((name) =>
       actRandomly(lab, createRandom(testSeed, name + faults.length), name, shouldContinue),
     ),

@@ -109,7 +109,9 @@ async function interleave(
   const tree = await createCachedTree();
   let count = 0;
   onBreakpoint = () => {
-    if (count++ === breakpoint) ignoreErrors(() => runLocal(join(home, tree, name)));
+    const isReached = count === breakpoint;
+    count += 1;
+    if (isReached) ignoreErrors(() => runLocal(join(home, tree, name)));
   };
   await runRemote(join(tree, name));
   await kernel.node.sendControlCommand('sync');
@@ -122,7 +124,8 @@ async function interleave(
 
 /** Creates a directory of which the node has cached everything but the content of `sub`. */
 async function createCachedTree(): Promise<string> {
-  const tree = String(treeCount++);
+  const tree = String(treeCount);
+  treeCount += 1;
   const inTree = (name: string): string => join(home, tree, name);
   for (const name of ['sub', 'listed']) fs.mkdirSync(inTree(name), { recursive: true });
   for (const name of ['file', 'sub/file']) fs.writeFileSync(inTree(name), 'old');

@@ -35,7 +35,8 @@ async function begin(): Promise<void> {
     fs.writeFileSync(join(root, path), 'content');
     fs.utimesSync(join(root, path), 1, 1000.5);
   }
-  remote.node.command = lastCommand += 1;
+  lastCommand += 1;
+  remote.node.command = lastCommand;
   await remote.node.sendControlCommand(`begin ${lastCommand} 0 journal`);
 }
 
@@ -332,7 +333,8 @@ test('names need not be text', async () => {
 test('the journal has a size limit', async () => {
   let path = '.';
   for (let depth = 0; depth < 14; depth += 1) {
-    await creations.mkdir((path += `/${'d'.repeat(250)}`));
+    path += `/${'d'.repeat(250)}`;
+    await creations.mkdir(path);
   }
   const directory = await find(path);
   const names = Array.from({ length: 1200 }, (_, index) => encodeNames(`${index}`));

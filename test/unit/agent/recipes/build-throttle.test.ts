@@ -58,7 +58,9 @@ test('a cold node leaves the local one a slot per CPU, and counts as soon as it 
   for (let count = 0; count < 20; count += 1) {
     void throttle
       .acquire(async () => [{ cpus: 2, load: 2 }, remote])
-      .granted.then(() => (grantedCount += 1));
+      .granted.then(() => {
+        grantedCount += 1;
+      });
   }
   await vi.advanceTimersByTimeAsync(5500);
   expect(grantedCount).toBe(2);

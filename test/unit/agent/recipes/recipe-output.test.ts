@@ -14,7 +14,9 @@ async function runAttempts(
   const result = { text: '', others: [] as string[], lastCreditBytes: 0 };
   const output = createRecipeOutput(
     receive,
-    (bytes) => (result.lastCreditBytes += bytes),
+    (bytes) => {
+      result.lastCreditBytes += bytes;
+    },
     () => isCaptured,
     isRedirected,
   );
@@ -93,7 +95,9 @@ test.for([
   ([frame, sizes, expected]) => {
     let printedBytes = 0;
     const output = createRecipeOutput(
-      (each) => (printedBytes += each.type === 'data' ? each.bytes.length : 0),
+      (each) => {
+        printedBytes += each.type === 'data' ? each.bytes.length : 0;
+      },
       () => {},
       () => true,
     );

@@ -12,7 +12,9 @@ test.each([
   (_, more) => {
     const cluster = createVirtualCluster({ nodes: [{ name: 'h1' }] });
     let last: ControlReply | undefined;
-    cluster.onReply = (reply) => (last = reply);
+    cluster.onReply = (reply) => {
+      last = reply;
+    };
     let count = 0;
     for (; last?.op !== 'refused'; count += 1) {
       // Only the last hundred jobs may be pending, because each request scans the whole queue.

@@ -78,7 +78,9 @@ it('a daemon that stalled reads the buffered replies before it chooses a node', 
     cluster.run(200);
   }
   const chosen: string[] = [];
-  cluster.onReply = (reply) => reply.op === 'placed' && chosen.push(reply.node);
+  cluster.onReply = (reply) => {
+    if (reply.op === 'placed') chosen.push(reply.node);
+  };
   cluster.send('n1', { op: 'place', id: 1, constraints: unconstrained });
   cluster.stall('n1', 300);
   cluster.run(1000);

@@ -32,7 +32,9 @@ test('a queued job on a submit-only node waits for a node that is down', () => {
   expect(cluster.request('laptop', 'place')).toMatchObject({ op: 'refused', isSubmitOnly: true });
   expect(cluster.request('laptop', 'place', { wait })).toMatchObject({ op: 'pending' });
   const nodes: string[] = [];
-  cluster.onReply = (reply) => void (reply.op === 'placed' && nodes.push(reply.node));
+  cluster.onReply = (reply) => {
+    if (reply.op === 'placed') nodes.push(reply.node);
+  };
   cluster.run(10_000);
   cluster.start('server');
   cluster.run(10_000);

@@ -17,7 +17,8 @@ function start() {
     options: Partial<QueueOptions> = {},
   ): number[] {
     const wait = { gpus: 0, gpuMemoryBytes: 0, waitedMs: 0, ...options };
-    const ids = Array.from({ length: count }, () => ++lastId);
+    const ids = Array.from({ length: count }, (_, index) => lastId + 1 + index);
+    lastId += ids.length;
     for (const id of ids) {
       lab.send('g1', {
         op: 'place',

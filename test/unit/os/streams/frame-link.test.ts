@@ -11,7 +11,9 @@ test('the frames of a backlog stay intact and in order', async () => {
   const { stdin, stdout } = spawn('dd', ['bs=1M', 'iflag=fullblock']);
   await new Promise((onClose) => {
     const link = createFrameLink(stdout, stdin, {
-      onFrame: (_, frame) => void (frame.type === 'data' && received.push(frame.bytes)),
+      onFrame: (_, frame) => {
+        if (frame.type === 'data') received.push(frame.bytes);
+      },
       onClose,
     });
     for (const bytes of sent) link.send(1, { type: 'data', stream: 1, bytes });

@@ -95,7 +95,10 @@ describe('the workloads', () => {
     '%s generates the same time-ordered jobs for the same seed',
     (_, workload) => {
       let state = 1;
-      const random = (): number => (state = (state * 16_807) % 2_147_483_647) / 2_147_483_647;
+      const random = (): number => {
+        state = (state * 16_807) % 2_147_483_647;
+        return state / 2_147_483_647;
+      };
       const arrivals = workload.arrivals(random);
       state = 1;
       expect(workload.arrivals(random)).toEqual(arrivals);
