@@ -19,7 +19,6 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import {
   type MaliciousNode,
   encodeReadRequest,
-  ROOT_NODE_ID,
   startMaliciousNode,
 } from '../../../fixtures/malicious-node.ts';
 import {
@@ -30,6 +29,7 @@ import {
   notificationCodes,
   opcodes,
   parseReaddirplus,
+  ROOT_NODE_ID,
 } from '../../../fixtures/fuse-protocol.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 import { findNativeProgram } from '../../program.ts';

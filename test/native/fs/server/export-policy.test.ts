@@ -18,7 +18,6 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import {
   type MaliciousNode,
   encodeReadRequest,
-  ROOT_NODE_ID,
   startMaliciousNode,
 } from '../../../fixtures/malicious-node.ts';
 import {
@@ -27,6 +26,7 @@ import {
   encodeOpenRequest,
   notificationCodes,
   opcodes,
+  ROOT_NODE_ID,
 } from '../../../fixtures/fuse-protocol.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 import { findNativeProgram } from '../../program.ts';
