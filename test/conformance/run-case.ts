@@ -3,6 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
+import { shellQuote } from '../../tools/lab/configuration.ts';
 import { readProcess, killProcessTrees } from '../../tools/lab/process-table.ts';
 import { snapshotFiles } from './file-snapshot.ts';
 import type { Result, Case } from './case.ts';
@@ -37,6 +38,7 @@ export async function runCase(
   mkdirSync(invocation.directory, { recursive: true });
   const file = `${invocation.directory}.bash`;
   writeFileSync(file, addPreamble(script, invocation));
+
   const child = spawn('/bin/bash', ['--norc', file], {
     cwd: invocation.directory,
     env: { ...baseEnvironment, ...invocation.environment },
@@ -70,6 +72,9 @@ const baseEnvironment = {
  * the umask and the core limit.
  */
 function addPreamble(script: string, { prefix, environment }: Invocation): string {
+  const assignments = Object.entries(environment).map(([name, value]) =>
+    shellQuote(`${name}=${value}`),
+  );
   return `for fd in /proc/$$/fd/*; do
   fd=\${fd##*/}
   if ((fd > 2 && fd < 255)); then eval "exec $fd<&-"; fi
@@ -78,9 +83,7 @@ exec < <(exec cat 2>/dev/null) > >(exec cat) 2> >(exec cat >&2)
 umask 022
 ulimit -S -c 0
 await() { until "$@"; do sleep 0.01; done; }
-lab=(${Object.entries(environment)
-    .map(([name, value]) => `'${name}=${value.replaceAll("'", String.raw`'\''`)}'`)
-    .join(' ')})
+lab=(${assignments.join(' ')})
 on='${prefix.join(' ')}'
 dsh="$on --"
 unset OLDPWD
@@ -98,8 +101,8 @@ async function collectResult(
   const steps = [...(testCase.steps ?? [])];
 
   function runReadySteps(): void {
-    for (let step = steps[0]; step && output.stdout.includes(step.after); step = steps[0]) {
-      steps.shift();
+    while (steps[0] && output.stdout.includes(steps[0].after)) {
+      const step = steps.shift()!;
       if (step.signal) child.kill(step.signal);
       if (step.input !== undefined) stdin!.write(step.input, 'latin1');
     }
@@ -117,10 +120,12 @@ async function collectResult(
   });
   stdin!.write(testCase.input ?? '', 'latin1');
   runReadySteps();
+
   const [status, signal] = (await once(child, 'close')) as [number | null, NodeJS.Signals | null];
   if (steps.length > 0) {
     throw new Error(`the script never printed ${JSON.stringify(steps[0]!.after)}`);
   }
+
   const normalize = (text: string): string => abbreviate(text.replaceAll(directory, '@'));
   return {
     exit: signal ?? status!,

@@ -52,6 +52,7 @@ export async function runOnMinimalDebian(
   cpSync(`${projectDirectory}/test/fixtures/deny-namespaces.c`, `${extra}/confine.c`);
   addNetworkSettings(extra, variant);
   const clone = addClone(extra, image, variant);
+
   const script = `umask ${umaskOf(variant)}; cd ${shellQuote(clone)} && exec 2>&1 && ${line}`;
   const unshare = [
     'timeout',
@@ -72,6 +73,7 @@ export async function runOnMinimalDebian(
       timeoutMs: (DEADLINE_SECONDS + 60) * 1000,
     },
   );
+
   const changed = read('find', `${directory}/changes`, '-mindepth', '1', '-printf', '/%P\n');
   const changes = changed
     .split('\n')
@@ -109,6 +111,7 @@ function addNetworkSettings(extra: string, { isWithoutArchives }: Variant): void
     `${extra}/usr/local/etc/npmrc`,
     settings.map((pair) => `${pair.join('=')}\n`).join(''),
   );
+
   const certificates = settings.find(([name]) => name === 'cafile')?.[1];
   for (const file of [
     '/etc/resolv.conf',
@@ -118,6 +121,7 @@ function addNetworkSettings(extra: string, { isWithoutArchives }: Variant): void
   ]) {
     if (file && existsSync(file)) cpSync(file, `${extra}${file}`, { dereference: true });
   }
+
   const apt = isWithoutArchives
     ? 'Dir::Etc::sourcelist "/dev/null"; Dir::Etc::sourceparts "/dev/null";'
     : read('apt-config', 'dump', 'Acquire::http', 'Acquire::https');

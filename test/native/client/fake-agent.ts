@@ -5,9 +5,11 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import { afterEach, beforeEach, expect } from 'vitest';
+import type { Result } from '../../../src/core/result.ts';
 import { decodeRequest, type Request } from '../../../src/core/wire/request.ts';
 import { type Frame, PROTOCOL_VERSION } from '../../../src/core/wire/frame.ts';
 import { createFrameLink, type FrameLink } from '../../../src/os/streams/frame-link.ts';
+import { copyFrame } from '../../fixtures/runner.ts';
 import { type Command, decodeCommand } from '../../fixtures/wire/command-codec.ts';
 import { waitForExit } from './client.ts';
 
@@ -34,8 +36,14 @@ export interface FakeAgent {
   close(): Promise<void>;
 }
 
+/** The fake agent of the current test. */
+export interface CurrentFakeAgent extends Pick<FakeAgent, 'accept'> {
+  /** Lets the one command that `child` submits succeed, and returns its connection. */
+  capture(child: ChildProcess): Promise<ClientConnection>;
+}
+
 /** Runs a new fake agent on the socket at `path` for each test of the file. */
-export function useFakeAgent(path: string) {
+export function useFakeAgent(path: string): CurrentFakeAgent {
   let agent: FakeAgent;
   beforeEach(async () => {
     agent = await startFakeAgent(path);
@@ -43,8 +51,7 @@ export function useFakeAgent(path: string) {
   afterEach(() => agent.close());
   return {
     accept: () => agent.accept(),
-    /** Lets the one command that `child` submits succeed, and returns its connection. */
-    async capture(child: ChildProcess): Promise<ClientConnection> {
+    async capture(child) {
       const client = await agent.accept();
       client.send({ type: 'exited', status: 0 });
       expect(await waitForExit(child)).toMatchObject({ status: 0, stderr: '' });
@@ -74,12 +81,43 @@ export async function startFakeAgent(path: string): Promise<FakeAgent> {
 }
 
 function serve(socket: Socket, onRequest: (client: ClientConnection) => void): void {
-  const frames: Frame[] = [];
-  const expectations: { type: string; resolve: (frame: Frame) => void }[] = [];
+  const log = createFrameLog();
   let markClosed: () => void;
   const closed = new Promise<void>((resolve) => {
     markClosed = resolve;
   });
+
+  function acceptRequest(fields: Uint8Array): void {
+    const request = unwrap(decodeRequest(fields));
+    onRequest({
+      send: (reply) => link.send(1, reply),
+      expect: log.expect,
+      frames: log.frames,
+      request,
+      command: unwrap(decodeCommand(request.command)),
+      closed,
+      destroy: () => link.destroy(),
+      socket,
+    });
+  }
+
+  const link: FrameLink = createFrameLink(socket, socket, {
+    onFrame(_job, frame) {
+      if (frame.type === 'request') acceptRequest(frame.fields.slice());
+      else if (frame.type !== 'hello') log.record(copyFrame(frame));
+    },
+    onClose: () => markClosed(),
+  });
+  link.send(0, { type: 'hello', version: PROTOCOL_VERSION, capabilities: 0 });
+}
+
+interface FrameLog extends Pick<ClientConnection, 'expect' | 'frames'> {
+  record(frame: Frame): void;
+}
+
+function createFrameLog(): FrameLog {
+  const frames: Frame[] = [];
+  const expectations: { type: string; resolve: (frame: Frame) => void }[] = [];
   let next = 0;
 
   function resolveExpectations(): void {
@@ -90,40 +128,21 @@ function serve(socket: Socket, onRequest: (client: ClientConnection) => void): v
     }
   }
 
-  const link: FrameLink = createFrameLink(socket, socket, {
-    onFrame(_job, borrowed) {
-      const frame =
-        'bytes' in borrowed && borrowed.type === 'data'
-          ? { ...borrowed, bytes: Buffer.from(borrowed.bytes) }
-          : borrowed;
-      if (frame.type === 'request') {
-        const request = unwrap(decodeRequest(frame.fields.slice()));
-        onRequest({
-          send: (reply) => link.send(1, reply),
-          expect: (type) =>
-            new Promise((resolve) => {
-              expectations.push({ type, resolve: resolve as (found: Frame) => void });
-              resolveExpectations();
-            }),
-          frames,
-          request,
-          command: unwrap(decodeCommand(request.command)),
-          closed,
-          destroy: () => link.destroy(),
-          socket,
-        });
-        return;
-      }
-      if (frame.type === 'hello') return;
+  return {
+    frames,
+    record(frame) {
       frames.push(frame);
       resolveExpectations();
     },
-    onClose: () => markClosed(),
-  });
-  link.send(0, { type: 'hello', version: PROTOCOL_VERSION, capabilities: 0 });
+    expect: (type) =>
+      new Promise((resolve) => {
+        expectations.push({ type, resolve: resolve as (found: Frame) => void });
+        resolveExpectations();
+      }),
+  };
 }
 
-function unwrap<T>(decoded: { ok: true; value: T } | { ok: false; reason: string }): T {
+function unwrap<T>(decoded: Result<T>): T {
   if (!decoded.ok) throw new Error(decoded.reason);
   return decoded.value;
 }

@@ -6,7 +6,9 @@ import type { CachedInode } from '../../../fixtures/fuse-cache-model.ts';
 /** Returns a description of each stale cache entry for a file and its descendants. */
 export function findStaleEntries(file: CachedInode | null, path: string): readonly string[] {
   const status = fs.lstatSync(path, { bigint: true, throwIfNoEntry: false });
-  if (!file || !status) return !file === !status ? [] : [`${path}: ${file ? 'removed' : 'new'}`];
+  if (!file) return status ? [`${path}: new`] : [];
+  if (!status) return [`${path}: removed`];
+
   const staleEntries: string[] = [];
   const expectSame = <T extends string | number | bigint>(
     field: string,
@@ -17,7 +19,8 @@ export function findStaleEntries(file: CachedInode | null, path: string): readon
       staleEntries.push(`${path}: ${field} ${cached}, not ${actual}`);
     }
   };
-  const { content, listing: listed, entries } = file;
+
+  const { content, listing, entries } = file;
   for (const attributes of [file.attributes, file.prefetchedAttributes]) {
     expectSame('inode', attributes?.inode, status.ino);
     expectSame('size', attributes?.size, Number(status.size));
@@ -27,9 +30,10 @@ export function findStaleEntries(file: CachedInode | null, path: string): readon
   }
   if (content) expectSame('content', String(content), fs.readFileSync(path, 'utf8'));
   const isReal = (name: string): boolean => name !== '.' && name !== '..';
-  if (listed) {
-    expectSame('names', String(listed.filter(isReal).toSorted()), String(fs.readdirSync(path)));
+  if (listing) {
+    expectSame('names', String(listing.filter(isReal).toSorted()), String(fs.readdirSync(path)));
   }
+
   return [
     ...staleEntries,
     ...[...entries].flatMap(([name, each]) => findStaleEntries(each, join(path, name))),

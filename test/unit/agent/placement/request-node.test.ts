@@ -104,7 +104,7 @@ describe('without a daemon', () => {
     expect(await first.take('run-local')).toMatchObject({ node: hostname() });
     expect(await first.take('notice')).toEqual({
       type: 'notice',
-      message: `dshd is not running at ${harness.extraPathDirectory}; running locally (create a cluster with dshctl up HOST...)`,
+      message: `dshd is not running at ${harness.daemonSocketPath}; running locally (create a cluster with dshctl up HOST...)`,
     });
     const second = harness.run('true', { session: 7 });
     await second.take('run-local');
@@ -139,7 +139,7 @@ test('the agent reconnects to a restarted daemon', async () => {
   expect(await harness.run('exit 3').takeFinalFrame()).toMatchObject({ status: 3 });
   await harness.daemon.close();
   await harness.run('true').take('run-local');
-  const next = await startFakeDaemon(harness.extraPathDirectory, ['h3']);
+  const next = await startFakeDaemon(harness.daemonSocketPath, ['h3']);
   expect(await harness.run('true').take('placed')).toMatchObject({ node: 'h3' });
   await next.close();
 });
@@ -147,8 +147,8 @@ test('the agent reconnects to a restarted daemon', async () => {
 test('each request uses the daemon that its own environment selects', async () => {
   harness = await startHarness(programs, ['h2']);
   expect(await harness.run('true').take('placed')).toMatchObject({ node: 'h2' });
-  const other = await startFakeDaemon(`${harness.extraPathDirectory}-other`, ['h3']);
-  const remoteShellEnvironment = [`DSH_SOCKET=${harness.extraPathDirectory}-other`];
+  const other = await startFakeDaemon(`${harness.daemonSocketPath}-other`, ['h3']);
+  const remoteShellEnvironment = [`DSH_SOCKET=${harness.daemonSocketPath}-other`];
   expect(await harness.run('true', { remoteShellEnvironment }).take('placed')).toMatchObject({
     node: 'h3',
   });
