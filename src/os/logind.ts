@@ -17,19 +17,22 @@ const LOGIND_QUERY = [
   'KillOnlyUsers',
   'KillExcludeUsers',
 ];
+const EMPTY_LIST = 'as 0';
+const QUERY_TIMEOUT_MS = 10_000;
 
 /** Returns whether logind will kill this process and its descendants when their login ends. */
 export async function isKilledAtLogout(): Promise<boolean> {
   // A Slurm job step, or a login without PAM, belongs to no logind session.
-  if (!/\/session-\w+\.scope$/m.test(readText('/proc/self/cgroup') ?? '')) return false;
-  const output = await readProgramOutput(LOGIND_QUERY, { timeout: 10_000 });
+  const isInSession = /\/session-\w+\.scope$/m.test(readText('/proc/self/cgroup') ?? '');
+  if (!isInSession) return false;
+  const output = await readProgramOutput(LOGIND_QUERY, { timeout: QUERY_TIMEOUT_MS });
   return killsUserProcesses(output ?? '', readUser().name);
 }
 
 /** Applies the output of `LOGIND_QUERY` to a user. Returns false if the output is empty. */
 export function killsUserProcesses(output: string, user: string): boolean {
-  const [everyone, only = 'as 0', excluded = 'as 0'] = output.trim().split('\n');
-  const isExcluded = excluded === 'as 0' ? user === 'root' : excluded.includes(`"${user}"`);
+  const [everyone, only = EMPTY_LIST, excluded = EMPTY_LIST] = output.trim().split('\n');
+  const isExcluded = excluded === EMPTY_LIST ? user === 'root' : excluded.includes(`"${user}"`);
   if (isExcluded) return false;
-  return only === 'as 0' ? everyone === 'b true' : only.includes(`"${user}"`);
+  return only === EMPTY_LIST ? everyone === 'b true' : only.includes(`"${user}"`);
 }

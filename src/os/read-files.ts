@@ -84,11 +84,12 @@ export function readConfigurationFile(path: string): string {
   try {
     const bytes = Buffer.allocUnsafeSlow(CONFIGURATION_BYTES_MAX);
     let length = 0;
-    for (let read = -1; read !== 0; length += read) {
-      if (length === bytes.length) throw new Error('longer than 16 MiB');
-      read = readSync(descriptor, bytes, length, bytes.length - length, null);
+    while (length < bytes.length) {
+      const count = readSync(descriptor, bytes, length, bytes.length - length, null);
+      if (count === 0) return bytes.toString('utf8', 0, length);
+      length += count;
     }
-    return bytes.toString('utf8', 0, length);
+    throw new Error('longer than 16 MiB');
   } finally {
     closeSync(descriptor);
   }

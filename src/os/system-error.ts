@@ -8,7 +8,8 @@ import { getSystemErrorMap } from 'node:util';
 export function describeError(error: unknown): string {
   const { syscall, path } = (error ?? {}) as NodeJS.ErrnoException;
   if (syscall === undefined) return describeReason(error);
-  return `cannot ${syscall}${path === undefined ? '' : ` ${path}`}: ${describeReason(error)}`;
+  const operation = path === undefined ? syscall : `${syscall} ${path}`;
+  return `cannot ${operation}: ${describeReason(error)}`;
 }
 
 /**

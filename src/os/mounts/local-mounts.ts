@@ -3,18 +3,25 @@ import { readFileSync } from 'node:fs';
 import { createDeviceMutex } from './device-mutex.ts';
 import { findMount, type MountTable, parseMountTable } from './mount-table.ts';
 
-let latest: { readonly mountinfo: string; readonly mounts: MountTable } | undefined;
+interface LocalMounts {
+  readonly mountinfo: string;
+  readonly mounts: MountTable;
+}
+
+let latest: LocalMounts | undefined;
 const withDeviceLock = createDeviceMutex();
 
 /** Reads /proc/self/mountinfo. Returns the same object until the mounts change. */
-export function readLocalMounts(): NonNullable<typeof latest> {
+export function readLocalMounts(): LocalMounts {
   const mountinfo = readFileSync('/proc/self/mountinfo', 'utf8');
   if (latest?.mountinfo !== mountinfo) latest = { mountinfo, mounts: parseMountTable(mountinfo) };
   return latest;
 }
 
 /** Returns the latest result, which each remote command has just renewed (`shared-filesystems.ts`). */
-export const getLocalMounts = () => latest ?? readLocalMounts();
+export function getLocalMounts(): LocalMounts {
+  return latest ?? readLocalMounts();
+}
 
 /**
  * Runs a file operation, one at a time for each network or FUSE filesystem. However many commands

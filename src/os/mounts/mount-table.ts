@@ -34,10 +34,12 @@ export function parseMountTable(text: string): MountTable {
     // Skip this mount, because control commands for `dsh-files serve` cannot contain a newline. Its
     // files are still forwarded, like those of any other directory.
     if (path.includes('\n')) continue;
+
     // A mount hides all earlier mounts at or below its mount point.
     for (const earlierPath of mounts.keys()) {
       if (isWithin(earlierPath, path)) mounts.delete(earlierPath);
     }
+
     const [major, minor] = majorAndMinor.split(':').map(BigInt);
     mounts.set(path, {
       device: makeDevice(major!, minor!),

@@ -40,11 +40,13 @@ export async function startInBackground(
       ...stdioWithoutInheritedDescriptors(REPORT_FD + 1, devNull),
     ],
   });
+
   const exitDescription = new Promise<string>((resolve) => {
     child.once('exit', (status, signal) => resolve(describeExit(status, signal)));
   });
   const report = await text(child.stdio[REPORT_FD] as Socket);
   if (report !== READY) throw new Error(report || (await exitDescription));
+
   child.unref();
   return child.pid!;
 }

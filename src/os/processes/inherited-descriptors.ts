@@ -23,11 +23,12 @@ export function stdioWithoutInheritedDescriptors(
   replacement: number,
 ): (number | 'ignore')[] {
   const inherited = readdirSync('/proc/self/fd').map(Number).filter(isInherited);
-  const count =
-    Math.max(firstDescriptor, ...inherited.map((descriptor) => descriptor + 1)) - firstDescriptor;
-  return Array.from({ length: count }, (_, index) =>
-    inherited.includes(firstDescriptor + index) ? replacement : 'ignore',
-  );
+  const lastDescriptor = Math.max(...inherited);
+  const entries: (number | 'ignore')[] = [];
+  for (let descriptor = firstDescriptor; descriptor <= lastDescriptor; descriptor += 1) {
+    entries.push(inherited.includes(descriptor) ? replacement : 'ignore');
+  }
+  return entries;
 }
 
 function isInherited(descriptor: number): boolean {

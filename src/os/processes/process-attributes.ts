@@ -3,11 +3,14 @@ import { readFileSync, readlinkSync, statSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import type { Launch } from '../../core/wire/job-service.ts';
 
+/** The two numeric columns of /proc/PID/limits. */
+const SOFT_AND_HARD_LIMIT = / (-?\d+) +(-?\d+) /g;
+
 /** Reads a process's umask, nice value and resource limits from /proc. */
 export function readAttributes(pid: number): Pick<Launch, 'umask' | 'nice' | 'limits'> {
   const limits = readFileSync(`/proc/${pid}/limits`, 'latin1')
     .replaceAll('unlimited', '-1')
-    .matchAll(/ (-?\d+) +(-?\d+) /g);
+    .matchAll(SOFT_AND_HARD_LIMIT);
   return {
     umask: Number.parseInt(readStatusField(pid, 'Umask') || '22', 8),
     nice: getPriority(pid),
@@ -61,7 +64,7 @@ export function toByteString(text: string): string {
   return Buffer.from(text).toString('latin1');
 }
 
-/** The inverse of `toBytes`. Invalid UTF-8 becomes U+FFFD. */
+/** The inverse of `toByteString`. Invalid UTF-8 becomes U+FFFD. */
 export function fromBytes(bytes: string): string {
   return Buffer.from(bytes, 'latin1').toString();
 }

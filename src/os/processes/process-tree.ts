@@ -27,17 +27,30 @@ export interface ProcessIdentity {
  * exist. Skips dsh's own services, which do not belong to the command that started them.
  */
 export function listProcessTree(pid: number): ProcessIdentity[] {
-  // Unlike `stat`, the `status` of an unrelated process never blocks on a hung filesystem.
-  const parents = listNumericNames('/proc').map((each) => {
-    const status = readProcessFile(Number(each), 'status') ?? '';
-    const isService = SERVICE_NAMES.includes(`\n${/^Name:\t(.*)/.exec(status)?.[1]}\n`);
-    return [Number(each), isService ? undefined : findNamedNumber(status, 'PPid:')] as const;
-  });
+  const parentByPid = readParents();
   const tree = new Set([pid]);
+  // The loop also visits the members that it adds.
   for (const member of tree) {
-    for (const [child, parent] of parents) if (parent === member) tree.add(child);
+    for (const [child, parent] of parentByPid) {
+      if (parent === member) tree.add(child);
+    }
   }
-  return readProcess(pid) ? [...tree].flatMap((each) => readProcess(each) ?? []) : [];
+
+  if (!readProcess(pid)) return [];
+  return [...tree].flatMap((each) => readProcess(each) ?? []);
+}
+
+/** Returns the parent of each process, except for dsh's own services. */
+function readParents(): Map<number, number | undefined> {
+  const parentByPid = new Map<number, number | undefined>();
+  for (const pid of listNumericNames('/proc').map(Number)) {
+    // Unlike `stat`, the `status` of an unrelated process never blocks on a hung filesystem.
+    const status = readProcessFile(pid, 'status') ?? '';
+    const name = /^Name:\t(.*)/.exec(status)?.[1];
+    const isService = SERVICE_NAMES.includes(`\n${name}\n`);
+    if (!isService) parentByPid.set(pid, findNamedNumber(status, 'PPid:'));
+  }
+  return parentByPid;
 }
 
 /**
@@ -48,19 +61,18 @@ export function listProcessTree(pid: number): ProcessIdentity[] {
  * commands, does find orphans, because it is a subreaper.
  */
 export function killTree(root: ProcessIdentity): void {
-  const { pid } = root;
-  let tree = isAlive(root) ? listProcessTree(pid) : [];
+  if (!isAlive(root)) return;
+  let tree = listProcessTree(root.pid);
   if (tree.length === 0) return;
-  // If two scans find the same number of processes, all were stopped before the second scan.
-  for (
-    let scans = 0, previousSize = -1;
-    tree.length !== previousSize && scans < SCANS_MAX;
-    scans += 1
-  ) {
-    previousSize = tree.length;
+
+  for (let scans = 0; scans < SCANS_MAX; scans += 1) {
+    const stoppedCount = tree.length;
     for (const member of tree) signalProcess(member, 'SIGSTOP');
-    tree = listProcessTree(pid);
+    tree = listProcessTree(root.pid);
+    // If two scans find the same number of processes, all were stopped before the second scan.
+    if (tree.length === stoppedCount) break;
   }
+
   for (const member of tree) signalProcess(member, 'SIGKILL');
 }
 
@@ -76,6 +88,7 @@ export async function terminateProcesses(list: () => readonly ProcessIdentity[])
   const signaled = list();
   // A process leaves the tree when its parent exits.
   const listAlive = () => [...signaled, ...list()].filter(isAlive);
+
   for (const signal of ['SIGTERM', 'SIGCONT'] as const) {
     for (const each of signaled) signalProcess(each, signal);
   }
@@ -87,7 +100,8 @@ const POLL_INTERVAL_MS = 100;
 
 /** Returns the grace period that a process was started with. */
 export function getGraceMs(pid = process.pid): number {
-  const [, value = ''] = /\0DSH_GRACE=([^\0]*)/.exec(`\0${readText(`/proc/${pid}/environ`)}`) ?? [];
+  const environment = readText(`/proc/${pid}/environ`) ?? '';
+  const value = /(?:^|\0)DSH_GRACE=([^\0]*)/.exec(environment)?.[1] ?? '';
   return parseDurationMs(value) ?? DEFAULT_GRACE_MS;
 }
 
@@ -132,10 +146,13 @@ export interface ProcessStatus extends ProcessIdentity {
 
 /** Reads /proc/PID/stat (see proc(5)). Returns undefined if the process does not exist. */
 export function readProcess(pid: number): ProcessStatus | undefined {
+  const stat = readProcessFile(pid, 'stat') ?? '';
   // The name may contain any character.
-  const [, name = '', rest] = /\((.*)\) (.*)/s.exec(readProcessFile(pid, 'stat') ?? '') ?? [];
+  const [, name = '', rest] = /\((.*)\) (.*)/s.exec(stat) ?? [];
   if (rest === undefined) return undefined;
+
   const fields = rest.split(' ');
+  // proc(5) counts from 1, and the first two fields are the ID and the name.
   const field = (number: number): string => fields[number - 3]!;
   return {
     pid,

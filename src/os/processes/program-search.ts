@@ -9,9 +9,11 @@ export const searchPath = (process.env['PATH'] ?? '/usr/bin:/bin').split(':');
 
 /** Returns the absolute path of the program that execvp(3) would run. */
 export function findProgram(name: string): string | undefined {
-  return (name.includes('/') ? ['.'] : searchPath)
+  const directories = name.includes('/') ? ['.'] : searchPath;
+  const isDirectory = (path: string): boolean => existsSync(`${path}/`);
+  return directories
     .map((directory) => resolve(directory, name))
-    .find((path) => hasAccess(path, constants.X_OK) && !existsSync(`${path}/`));
+    .find((path) => hasAccess(path, constants.X_OK) && !isDirectory(path));
 }
 
 /** Returns `name`, or throws an error that says what to install where. */

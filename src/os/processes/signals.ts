@@ -7,9 +7,10 @@ export const shutdown = { isRequested: false };
 /** Parses `USR1`, `SIGUSR1` or `10`, in any case. Returns undefined for an unknown signal. */
 export function parseSignal(text: string): NodeJS.Signals | undefined {
   const wanted = text.toUpperCase();
-  return Object.entries(constants.signals).find(
+  const entry = Object.entries(constants.signals).find(
     ([name, number]) => name === wanted || name === `SIG${wanted}` || String(number) === wanted,
-  )?.[0] as NodeJS.Signals | undefined;
+  );
+  return entry?.[0] as NodeJS.Signals | undefined;
 }
 
 /** Returns a signal's usual name, such as `SIGTERM`, or `signal 40` if it has none. */

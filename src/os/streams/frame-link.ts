@@ -41,25 +41,14 @@ export function createFrameLink(
   handlers: FrameLinkHandlers,
 ): FrameLink {
   const splitter = createFrameSplitter(Buffer.concat);
-  let queue: Uint8Array[] = [];
-  let queuedBytes = 0;
+  const queue = createWriteQueue(output);
   let isClosed = false;
   let isWriteClosed = false;
-
-  function flush(): void {
-    if (isClosed || queue.length === 0) return;
-    // For small frames, one copy is faster than one write per frame.
-    const chunks = queuedBytes < COALESCE_BYTES_MAX ? [Buffer.concat(queue)] : queue;
-    queue = [];
-    queuedBytes = 0;
-    output.cork();
-    for (const chunk of chunks) output.write(chunk);
-    output.uncork();
-  }
 
   function close(protocolError?: string): void {
     if (isClosed) return;
     isClosed = true;
+    queue.clear();
     input.destroy();
     output.destroy();
     handlers.onClose(protocolError);
@@ -85,19 +74,55 @@ export function createFrameLink(
   return {
     send(job, frame) {
       if (isClosed || isWriteClosed) return;
-      if (queue.length === 0) process.nextTick(flush);
-      const [header, rest] = encodeFrameParts(job, frame);
-      queue.push(header, rest);
-      queuedBytes += header.byteLength + rest.byteLength;
+      queue.add(encodeFrameParts(job, frame));
     },
     end() {
       if (isClosed || isWriteClosed) return;
       isWriteClosed = true;
-      flush();
+      queue.flush();
       output.end();
     },
     destroy: onEnd,
   };
+}
+
+/** Collects the chunks of one event loop callback, and writes them together. */
+interface WriteQueue {
+  add(chunks: readonly Uint8Array[]): void;
+  /** Writes the queued chunks now. */
+  flush(): void;
+  /** Discards the queued chunks. */
+  clear(): void;
+}
+
+function createWriteQueue(output: Writable): WriteQueue {
+  let queue: Uint8Array[] = [];
+  let queuedBytes = 0;
+
+  function add(chunks: readonly Uint8Array[]): void {
+    if (queue.length === 0) process.nextTick(flush);
+    for (const chunk of chunks) {
+      queue.push(chunk);
+      queuedBytes += chunk.byteLength;
+    }
+  }
+
+  function flush(): void {
+    if (queue.length === 0) return;
+    // For small frames, one copy is faster than one write per frame.
+    const chunks = queuedBytes < COALESCE_BYTES_MAX ? [Buffer.concat(queue)] : queue;
+    clear();
+    output.cork();
+    for (const chunk of chunks) output.write(chunk);
+    output.uncork();
+  }
+
+  function clear(): void {
+    queue = [];
+    queuedBytes = 0;
+  }
+
+  return { add, flush, clear };
 }
 
 /** Node.js reads at most this much at once, and each read costs more than copying its bytes. */

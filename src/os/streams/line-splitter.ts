@@ -19,7 +19,8 @@ export function createLineSplitter(lineBytesMax: number): LineSplitter {
     error: undefined as string | undefined,
     push(chunk: Uint8Array): string[] {
       const lines: string[] = [];
-      for (let start = 0; start < chunk.byteLength && splitter.error === undefined; ) {
+      let start = 0;
+      while (start < chunk.byteLength && splitter.error === undefined) {
         const newline = chunk.indexOf(NEWLINE, start);
         const end = newline < 0 ? chunk.byteLength : newline;
         pending.push(chunk.subarray(start, end));
