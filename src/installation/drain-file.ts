@@ -45,13 +45,15 @@ export function listActiveDrainFiles(): readonly string[] {
 
 function listAllDrainFiles(): readonly string[] {
   const directory = orUndefined(() => opendirSync(DIRECTORY), ignoreMissing);
+  if (!directory) return [];
+
   const paths: string[] = [];
   for (let count = 0; count < ENTRIES_MAX; count += 1) {
-    const entry = directory?.readSync();
+    const entry = directory.readSync();
     if (!entry) break;
     if (entry.name.startsWith(PREFIX)) paths.push(`${DIRECTORY}/${entry.name}`);
   }
-  directory?.closeSync();
+  directory.closeSync();
   return paths;
 }
 

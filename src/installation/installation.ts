@@ -39,9 +39,9 @@ export function checkPlatform(system: string, architecture: string): void {
   if (system !== 'Linux') {
     throw new Error(`the host runs ${system}, but dsh needs Linux; use plain ssh, or a Linux VM`);
   }
-  if (/^\w+$/.test(architecture) && existsSync(`${installationRoot()}/dist/${architecture}/dsh`)) {
-    return;
-  }
+  const isPlainName = /^\w+$/.test(architecture);
+  if (isPlainName && existsSync(`${installationRoot()}/dist/${architecture}/dsh`)) return;
+
   const build = 'build dsh on that host with make && make install';
   const fix = ['x86_64', 'aarch64'].includes(architecture)
     ? `install dsh locally from the release archive, which has them, or ${build}`

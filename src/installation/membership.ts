@@ -88,11 +88,11 @@ export function readMemberships(directories: ClusterDirectories): readonly Membe
 
 /** Returns the trustworthy directories that may hold a cluster, in order of precedence. */
 export function listClusterDirectories(): readonly ClusterDirectories[] {
-  const scopes = [
-    ...(findPrivateDirectory(privatePaths.temporary()) ? (['temporary'] as const) : []),
-    ...(isHomeOwned() ? (['home'] as const) : []),
-    ...(process.getuid!() === 0 ? (['system'] as const) : []),
-  ];
+  const scopes: ClusterDirectories['scope'][] = [];
+  if (findPrivateDirectory(privatePaths.temporary())) scopes.push('temporary');
+  if (isHomeOwned()) scopes.push('home');
+  if (process.getuid!() === 0) scopes.push('system');
+
   return scopes.flatMap((scope) => {
     const first = getClusterDirectories(scope);
     return [
@@ -128,9 +128,8 @@ export function findClusterId({ DSH_SOCKET }: NodeJS.ProcessEnv): string | undef
 
 /** Reads the start record in a runtime directory. */
 export function readStartRecord(runtime: string): StartRecord | undefined {
-  return findPrivateDirectory(runtime)
-    ? readJson(startSchema, `${runtime}/started.json`)
-    : undefined;
+  if (!findPrivateDirectory(runtime)) return undefined;
+  return readJson(startSchema, `${runtime}/started.json`);
 }
 
 /**
@@ -141,7 +140,9 @@ export function readStartRecord(runtime: string): StartRecord | undefined {
 export function mayRestartDaemon({ scope, runtime, isInSlurmJob }: Membership): boolean {
   if (isInSlurmJob) return false;
   if (scope !== 'system') return true;
-  return !hasSystemd() && (!existsSync(runtime) || existsSync(`${runtime}/dshd.pid`));
+  if (hasSystemd()) return false;
+  const wasStopped = existsSync(runtime) && !existsSync(`${runtime}/dshd.pid`);
+  return !wasStopped;
 }
 
 /** Returns whether systemd is this host's init system. */

@@ -34,8 +34,13 @@ export function describeRemoval(destination: string, directory: string): string 
   return `to delete it, run dshctl clean ${quoteForShell(`${destination}:${directory}`)}`;
 }
 
+/** The destination ends at the first colon before an absolute path, so it may be an ssh:// URL. */
+const STORAGE_NAME = /^([^-].*?):(?=\/[^/])(.*\/dsh-storage\/[^/]+\/[0-9a-f]{16})$/;
+
 /** Parses `DESTINATION:DIRECTORY`. Returns undefined unless DIRECTORY has the form of a storage. */
-export function parseStorageName(name: string) {
-  const match = /^([^-].*?):(?=\/[^/])(.*\/dsh-storage\/[^/]+\/[0-9a-f]{16})$/.exec(name);
+export function parseStorageName(
+  name: string,
+): { destination: string; directory: string } | undefined {
+  const match = STORAGE_NAME.exec(name);
   return match ? { destination: match[1]!, directory: match[2]! } : undefined;
 }

@@ -36,7 +36,10 @@ export const privatePaths = {
   /** Those programs, if neither /var/tmp nor /tmp can hold them. Hosts may share the home directory. */
   home: () => `${homedir()}/${HOME_STATE_DIRECTORY}/programs/${hostname()}`,
   /** The job service's database, socket and logs. Verify `persistent` first. */
-  jobs: () => `/var/tmp/dsh-${uid}/jobs${env['DSH_JOB_STORE'] ? `-${env['DSH_JOB_STORE']}` : ''}`,
+  jobs: () => {
+    const suffix = env['DSH_JOB_STORE'] ? `-${env['DSH_JOB_STORE']}` : '';
+    return `/var/tmp/dsh-${uid}/jobs${suffix}`;
+  },
   /** The state of test clusters. */
   lab: () => (env['XDG_RUNTIME_DIR'] ? `${env['XDG_RUNTIME_DIR']}/dsh-lab` : `/tmp/dsh-lab-${uid}`),
 } as const;
@@ -50,16 +53,19 @@ export const privatePaths = {
  * @throws A one-line error if the directory is not private.
  */
 export function verifyPrivateDirectory(path: string, { create = false } = {}): string | undefined {
-  // The chmod is needed because a umask such as 0277 also removes the owner's permissions.
-  if (create && !readStats(path) && mkdirSync(path, { recursive: true, mode: 0o700 })) {
-    chmodSync(path, 0o700);
+  if (create && !readStats(path)) {
+    const createdPath = mkdirSync(path, { recursive: true, mode: 0o700 });
+    // The chmod is needed because a umask such as 0277 also removes the owner's permissions.
+    if (createdPath) chmodSync(path, 0o700);
   }
+
   const stats = readStats(path);
   if (!stats) return undefined;
   if (!stats.isDirectory()) throw new Error(`${path} is not a directory; remove it`);
   if (stats.uid !== uid) {
     throw new Error(`${path} belongs to user ${stats.uid}, not to you (${uid}); remove it`);
   }
+
   const mode = (stats.mode & 0o777).toString(8);
   if (mode === '700') return path;
   throw new Error(

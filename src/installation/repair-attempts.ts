@@ -30,13 +30,15 @@ export function clearAttempt(destination: string): void {
 /** Returns the latest attempt to repair the node at an ssh destination. */
 export function readAttempt(destination: string): RepairAttempt | undefined {
   const path = getAttemptPath(destination);
-  const isTrusted = existsSync(path) && findPrivateDirectory(privatePaths.temporary());
-  return isTrusted ? readJson(repairAttemptSchema, path) : undefined;
+  if (!existsSync(path) || !findPrivateDirectory(privatePaths.temporary())) return undefined;
+  return readJson(repairAttemptSchema, path);
 }
 
 /** Returns whether the process of an attempt still exists. */
 export function isAttemptRunning(attempt: RepairAttempt | undefined): boolean {
-  return Boolean(attempt?.pid && readText(`/proc/${attempt.pid}/cmdline`)?.includes('__repair'));
+  if (!attempt?.pid) return false;
+  const commandLine = readText(`/proc/${attempt.pid}/cmdline`) ?? '';
+  return commandLine.includes('__repair');
 }
 
 function writeAttempt(destination: string, attempt: RepairAttempt): void {
