@@ -22,27 +22,44 @@ export interface CommandContext {
   readonly hasPrivateUmask: boolean;
 }
 
-const treeVariable =
-  /^(?:VIRTUAL_ENV|CONDA_(?:PREFIX|ENVS_PATH|PKGS_DIRS)|MAMBA_ROOT_PREFIX|(?:CARGO|RUSTUP|JAVA|MAVEN|HF|CUDA)_HOME|CARGO_TARGET_DIR|GO(?:ROOT|PATH)|CCACHE_DIR|TMPDIR|(?:PYTHON|LD_LIBRARY_|NODE_|JUPYTER_)PATH|PYTHONUSERBASE|\w*CACHE(?:_?DIR|_HOME)?|npm_config_cache)$/;
-const otherVariable = /^(?:PATH|ZDOTDIR|KRB5CCNAME|XDG_RUNTIME_DIR)$/;
+/** The variables that name a toolchain, a cache or a search path, besides `CACHE_VARIABLE`. */
+const treeVariables = new Set([
+  'CARGO_HOME',
+  'CARGO_TARGET_DIR',
+  'CCACHE_DIR',
+  'CONDA_ENVS_PATH',
+  'CONDA_PKGS_DIRS',
+  'CONDA_PREFIX',
+  'CUDA_HOME',
+  'GOPATH',
+  'GOROOT',
+  'HF_HOME',
+  'JAVA_HOME',
+  'JUPYTER_PATH',
+  'LD_LIBRARY_PATH',
+  'MAMBA_ROOT_PREFIX',
+  'MAVEN_HOME',
+  'NODE_PATH',
+  'PYTHONPATH',
+  'PYTHONUSERBASE',
+  'RUSTUP_HOME',
+  'TMPDIR',
+  'VIRTUAL_ENV',
+  'npm_config_cache',
+]);
+const CACHE_VARIABLE = /^\w*CACHE(?:_?DIR|_HOME)?$/;
+/** The other variables that rules depend on, besides `relocations`. */
+const otherVariables = new Set(['PATH', 'ZDOTDIR', 'KRB5CCNAME', 'XDG_RUNTIME_DIR']);
 
 /** Extracts the context from the payload of START. */
 export function readCommandContext(command: Uint8Array, directory: string): CommandContext {
   const fields = decodeCommandFields(command);
   const { arguments: argv, environment, umask } = fields.ok ? fields.value : noFields;
-  const variables: Record<string, string> = {};
-  for (const bytes of environment) {
-    const entry = utf8Decoder.decode(bytes);
-    const name = entry.slice(0, entry.indexOf('='));
-    if (treeVariable.test(name) || otherVariable.test(name) || Object.hasOwn(relocations, name)) {
-      variables[name] = entry.slice(name.length + 1);
-    }
-  }
   const words = argv.slice(0, LAUNCHER_WORDS_MAX).map((each) => Buffer.from(each).toString());
   return {
     directory,
     argv,
-    variables,
+    variables: pickVariables(environment),
     programDirectory: words[0]?.includes('/') ? dirname(resolve(directory, words[0])) : undefined,
     isJupyter: JUPYTER.test(findProgramName(words)),
     hasPrivateUmask: (umask & 0o044) === 0o044,
@@ -52,9 +69,28 @@ export function readCommandContext(command: Uint8Array, directory: string): Comm
 const noFields = { arguments: [], environment: [], umask: 0 };
 const utf8Decoder = new TextDecoder();
 
+/** Returns the environment variables that rules depend on. */
+function pickVariables(environment: readonly Uint8Array[]): Record<string, string> {
+  const variables: Record<string, string> = {};
+  for (const bytes of environment) {
+    const entry = utf8Decoder.decode(bytes);
+    const name = entry.slice(0, entry.indexOf('='));
+    if (isTreeVariable(name) || otherVariables.has(name) || Object.hasOwn(relocations, name)) {
+      variables[name] = entry.slice(name.length + 1);
+    }
+  }
+  return variables;
+}
+
+function isTreeVariable(name: string): boolean {
+  return treeVariables.has(name) || CACHE_VARIABLE.test(name);
+}
+
 const LAUNCHER_WORDS_MAX = 16;
 /** The programs and modules that start a Jupyter server. */
 const JUPYTER = /^jupyter(?:lab|[-_](?:lab|notebook|nbclassic|server))?$/;
+/** The options without a value that may precede Python's `-m`. */
+const PYTHON_FLAGS = /^-[BEIOPSsu]+$/;
 const LAUNCHER_OPTION_WITH_VALUE =
   /^(?:-[pw]|--(?:with(?:-editable|-requirements)?|python|project|directory|extra|group|package|env-file))$/;
 
@@ -62,9 +98,10 @@ const LAUNCHER_OPTION_WITH_VALUE =
 function findProgramName([program = '', ...args]: readonly string[]): string {
   const name = basename(program);
   if (/^python[\d.]*$/.test(name)) {
-    const [option, module = ''] = args.filter((each) => !/^-[BEIOPSsu]+$/.test(each));
+    const [option, module = ''] = args.filter((each) => !PYTHON_FLAGS.test(each));
     return option === '-m' ? module : name;
   }
+
   if (!['uv', 'pixi', 'poetry'].includes(name) || args[0] !== 'run') return name;
   let start = 1;
   while (args[start]?.startsWith('-')) {
@@ -81,7 +118,7 @@ function findProgramName([program = '', ...args]: readonly string[]): string {
 export function listGrants(context: CommandContext, home: string, workingTree: string): Rule[] {
   const { variables, programDirectory = '' } = context;
   const trees = Object.keys(variables)
-    .filter((name) => treeVariable.test(name))
+    .filter(isTreeVariable)
     .flatMap((name) => splitPaths(variables[name]));
   const programs = splitPaths(`${variables['PATH']}:${programDirectory}`);
   const jupyterFiles = context.isJupyter
@@ -94,6 +131,7 @@ export function listGrants(context: CommandContext, home: string, workingTree: s
   ].filter(({ path }) => !path.includes('*'));
 }
 
+/** Returns the absolute paths in a colon-separated list, without trailing slashes. */
 function splitPaths(list = ''): string[] {
   return list
     .split(':')
@@ -106,7 +144,7 @@ function splitPaths(list = ''): string[] {
  * whole is left out, because many tools keep a token next to `bin`.
  */
 function listToolchainParts(directory: string): string[] {
-  if (!/^(?:s?bin|shims|condabin)$/.test(basename(directory))) return [];
+  if (!['bin', 'sbin', 'shims', 'condabin'].includes(basename(directory))) return [];
   const parts =
     'bin lib lib64 libexec include share conf etc pkg src versions conda-meta pyvenv.cfg';
   return [directory, ...parts.split(' ').map((part) => `${dirname(directory)}/${part}`)];

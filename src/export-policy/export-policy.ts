@@ -14,7 +14,7 @@ import {
   resolveLinks,
   SHORT_TIMEOUT_MS,
 } from './file-probes.ts';
-import { createSurveyor, type Survey, type Surveyor, toRefusal } from './home-survey.ts';
+import { type Survey, Surveyor, toRefusal } from './home-survey.ts';
 import { isWithin } from '../os/mounts/mount-table.ts';
 import { applyAliases, isRestriction } from './path-aliases.ts';
 import type { Alias } from './protected-paths.ts';
@@ -52,6 +52,9 @@ interface ResolvedPaths {
 
 const CACHED_CONTEXTS_MAX = 200;
 const FILE_TIMEOUT_MS = 30_000;
+const RULE_BYTES_MAX = 4096;
+/** An absolute path without wildcards, other than `/`. */
+const LITERAL_PATH = /^\/[^*]+$/;
 
 /**
  * Creates the finder for a home directory, whose path must be free of symbolic links.
@@ -65,7 +68,7 @@ export function createRuleFinder(home: string, timeoutMs = FILE_TIMEOUT_MS): Rul
   function getSurveyor(context: CommandContext): Surveyor {
     const relocated = listRelocations(context, home);
     const key = JSON.stringify(relocated);
-    if (!surveyors.has(key)) surveyors.set(key, createSurveyor({ home, relocated, timeoutMs }));
+    if (!surveyors.has(key)) surveyors.set(key, new Surveyor({ home, relocated, timeoutMs }));
     return surveyors.get(key)!;
   }
 
@@ -75,15 +78,19 @@ export function createRuleFinder(home: string, timeoutMs = FILE_TIMEOUT_MS): Rul
     if (cache.size > CACHED_CONTEXTS_MAX) cache.clear();
     const entry = cache.get(key) ?? { surveyor: getSurveyor(context) };
     cache.set(key, entry);
-    const survey = await entry.surveyor(mountState);
+
+    const survey = await entry.surveyor.getSurvey(mountState);
     const paths: ResolvedPaths = {
       workingTree: await findWorkingTree(context.directory, survey),
       restrictions: await listNamedRestrictions(context, timeoutMs),
       allowRules: await findAllowRules(allowedPaths, home),
     };
+
     const pathsKey = JSON.stringify(paths);
     if (entry.survey !== survey || entry.pathsKey !== pathsKey) {
-      Object.assign(entry, { survey, pathsKey, rules: deriveRules(context, home, survey, paths) });
+      entry.rules = deriveRules(context, home, survey, paths);
+      entry.survey = survey;
+      entry.pathsKey = pathsKey;
     }
     return entry.rules!;
   };
@@ -94,18 +101,22 @@ export function createRuleFinder(home: string, timeoutMs = FILE_TIMEOUT_MS): Rul
  * working directory or in /tmp do not count: tests set these variables to get a scratch home.
  */
 function listRelocations({ variables, directory }: CommandContext, home: string): Alias[] {
-  const isScratch = (path: string): boolean =>
-    (/^(?:\/var)?\/tmp(?:\/|$)/.test(path) && !isWithin(path, home)) ||
-    (isWithin(path, directory) && path !== directory && !isWithin(home, directory));
-  const aliases = Object.entries(relocations).map(([name, usual]) => ({
-    from: join(home, usual),
-    to: join(variables[name] ?? '', '.'),
-  }));
-  const otherHome = process.getuid!() === 0 && /^\/home\/[^/]+/.exec(directory)?.[0];
-  return [
-    ...aliases.filter(({ to }) => /^\/[^*]+$/.test(to) && !isScratch(to)),
-    ...(otherHome ? [{ from: home, to: otherHome }] : []),
-  ].filter(({ from, to }) => from !== to);
+  const aliases = Object.entries(relocations)
+    .map(([name, usual]) => ({ from: join(home, usual), to: join(variables[name] ?? '', '.') }))
+    .filter(({ to }) => LITERAL_PATH.test(to) && !isScratch(to, directory, home));
+
+  // Root may be working in another user's home directory.
+  const otherHome = /^\/home\/[^/]+/.exec(directory)?.[0];
+  if (otherHome && process.getuid!() === 0) aliases.push({ from: home, to: otherHome });
+  return aliases.filter(({ from, to }) => from !== to);
+}
+
+function isScratch(path: string, workingDirectory: string, home: string): boolean {
+  const isTemporary = isWithin(path, '/tmp') || isWithin(path, '/var/tmp');
+  if (isTemporary && !isWithin(path, home)) return true;
+
+  const isBelowWorkingDirectory = isWithin(path, workingDirectory) && path !== workingDirectory;
+  return isBelowWorkingDirectory && !isWithin(home, workingDirectory);
 }
 
 function isPrivate({ rules }: Survey, path: string): boolean {
@@ -153,6 +164,7 @@ async function listNamedRestrictions(
       if (await isDeniedByOtherUser(error)) return undefined;
       throw toRefusal(path, error);
     });
+
   const secrets = await resolvePaths([tickets, below('XDG_RUNTIME_DIR', 'dsh')], probe);
   const startupFiles = await resolvePaths(
     shellFiles.filter((name) => name.startsWith('.z')).map((name) => below('ZDOTDIR', name)),
@@ -169,7 +181,8 @@ async function resolvePaths(
   const resolved: string[] = [];
   for (const path of paths) {
     if (!path?.startsWith('/')) continue;
-    resolved.push((await resolveLinks(path, probe)).target);
+    const { target } = await resolveLinks(path, probe);
+    resolved.push(target);
   }
   return resolved;
 }
@@ -178,7 +191,7 @@ async function resolvePaths(
 async function findAllowRules(paths: readonly string[], home: string): Promise<string[]> {
   const expanded = paths.map((path) => join(path.replace(/^~(?=\/|$)/, home), '.'));
   const resolved = await resolvePaths(expanded, probeForGrant);
-  const all = [...expanded, ...resolved].filter((path) => path[0] === '/');
+  const all = [...expanded, ...resolved].filter((path) => path.startsWith('/'));
   return formatRules(all.map((path) => ({ kind: 'allow', path: path === '/' ? '/*' : path })));
 }
 
@@ -187,5 +200,5 @@ function formatRules(rules: readonly Rule[]): string[] {
   const lines = rules
     .filter((rule) => isRestriction(rule) || !rule.path.includes('\n'))
     .map(({ kind, path }) => `${kind} ${path.replaceAll(/\n[^/]*/g, '*')}`);
-  return [...new Set(lines)].filter((line) => Buffer.byteLength(line) < 4096);
+  return [...new Set(lines)].filter((line) => Buffer.byteLength(line) < RULE_BYTES_MAX);
 }

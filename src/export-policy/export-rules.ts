@@ -59,6 +59,11 @@ export function toRules(kind: Rule['kind'], paths: readonly string[], directory?
   return paths.map((path) => ({ kind, path: prefix + path }));
 }
 
+/** Returns whether a rule keeps a node from changing the files that it covers. */
+export function isUnchangeable({ kind }: Rule): boolean {
+  return kind === 'secret' || kind === 'read-only';
+}
+
 /** Returns whether a pattern matches `path` or one of its ancestors. Ignores `#`. */
 export function covers(pattern: string, path: string): boolean {
   // Most patterns differ before their first wildcard, which is much faster to check.

@@ -35,10 +35,12 @@ export async function probeFile<T>(
   const remainingMs = startMs + timeoutMs - performance.now();
   const createTimeoutError = () => new Error(`the filesystem of ${path} does not respond`);
   if (remainingMs <= 0) throw createTimeoutError();
+
   const result = withMountLock(path, () => operation(path)).catch((error: unknown) => {
     if (hasCode(error, 'ENOENT', 'ENOTDIR', 'EINVAL', 'ELOOP', 'ENAMETOOLONG')) return undefined;
     throw error;
   });
+
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => {
       blockedSinceMs.set(device, startMs);

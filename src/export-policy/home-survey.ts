@@ -25,81 +25,104 @@ export interface Survey {
   readonly rules: readonly Rule[];
 }
 
-/**
- * Returns the current survey, which is the same object for as long as nothing changes. It waits for
- * the first scan. Whatever a later one cannot examine in time keeps its last known protection.
- *
- * @param mountState Any object that is replaced when the local mounts change.
- * @throws A one-line error if no scan has succeeded yet. The next call tries again.
- */
-export type Surveyor = (mountState: object) => Promise<Survey>;
+/** A scan that is under way. */
+interface RunningScan {
+  readonly done: Promise<void>;
+  /** Resolves when the scan has finished, failed or taken too long. */
+  readonly doneOrOverdue: Promise<unknown>;
+  /** Whether a known change has caused the scan, so that commands wait for it. */
+  readonly isUrgent: boolean;
+}
 
 /** How often the scan is repeated in the background, for the changes that inotify misses. */
 const SCAN_INTERVAL_MS = 10_000;
 
-/** Creates the surveyor for a home directory and the parts of it that have been relocated. */
-export function createSurveyor(options: ScanOptions): Surveyor {
-  const { home } = options;
-  const seenMountStates = new WeakSet<object>();
-  let latest: { survey: Survey; findings: Findings; key: string } | undefined;
-  let watchers: FSWatcher[] = [];
-  /** The scan that is under way. */
-  let current:
-    | { done: Promise<void>; doneOrOverdue: Promise<unknown>; isUrgent: boolean }
-    | undefined;
-  let isOutdated = true;
-  let dueMs = 0;
+/** Surveys a home directory and the parts of it that have been relocated. */
+export class Surveyor {
+  readonly #options: ScanOptions;
+  readonly #seenMountStates = new WeakSet<object>();
+  #latest: { survey: Survey; findings: Findings; key: string } | undefined;
+  #watchers: FSWatcher[] = [];
+  #runningScan: RunningScan | undefined;
+  #isOutdated = true;
+  #dueMs = 0;
 
-  async function scan(): Promise<void> {
-    const { mounts } = readLocalMounts();
-    const oldWatchers = watchers;
-    watchers = [];
-    const findings = await scanHome(options, (directory) => {
-      watchers.push(...watchDirectory(directory, home, mounts, () => (isOutdated = true)));
+  constructor(options: ScanOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Returns the current survey, which is the same object for as long as nothing changes. It waits
+   * for the first scan. Whatever a later one cannot examine in time keeps its last known protection.
+   *
+   * @param mountState Any object that is replaced when the local mounts change.
+   * @throws A one-line error if no scan has succeeded yet. The next call tries again.
+   */
+  async getSurvey(mountState: object): Promise<Survey> {
+    if (!this.#seenMountStates.has(mountState)) {
+      this.#seenMountStates.add(mountState);
+      this.#isOutdated = true;
+      if (this.#latest) this.#publish(this.#latest.findings);
+    }
+
+    // A scan that is under way may already have passed the change.
+    if (this.#isOutdated) await this.#runningScan?.doneOrOverdue;
+
+    const needsScan = !this.#latest || this.#isOutdated || performance.now() >= this.#dueMs;
+    if (needsScan) this.#runningScan ??= this.#startScan();
+
+    if (!this.#latest) await this.#runningScan!.done;
+    else if (this.#runningScan?.isUrgent) await this.#runningScan.doneOrOverdue;
+    return this.#latest!.survey;
+  }
+
+  #startScan(): RunningScan {
+    const isUrgent = this.#isOutdated;
+    this.#isOutdated = false;
+    const done = this.#scan().finally(() => {
+      this.#runningScan = undefined;
     });
-    for (const watcher of oldWatchers) watcher.close();
-    dueMs = performance.now() + SCAN_INTERVAL_MS;
-    // No watcher reports when such a gap closes.
-    isOutdated ||= findings.gaps.some(({ isTolerable }) => !isTolerable);
-    publish(fillGaps(findings, latest?.findings));
-  }
-
-  function publish(findings: Findings): void {
-    const { mountinfo, mounts } = readLocalMounts();
-    const key = JSON.stringify(findings) + mountinfo;
-    if (latest?.key !== key) latest = { survey: addRules(findings, home, mounts), findings, key };
-  }
-
-  function startScan(): NonNullable<typeof current> {
-    const isUrgent = isOutdated;
-    isOutdated = false;
-    const done = scan().finally(() => (current = undefined));
     const timeout = sleep(SHORT_TIMEOUT_MS, undefined, { ref: false });
     return { done, doneOrOverdue: Promise.race([done.catch(() => {}), timeout]), isUrgent };
   }
 
-  return async (mountState) => {
-    const hasNewMounts = !seenMountStates.has(mountState);
-    seenMountStates.add(mountState);
-    isOutdated ||= hasNewMounts;
-    if (latest && hasNewMounts) publish(latest.findings);
-    // A scan that is under way may already have passed the change.
-    if (isOutdated) await current?.doneOrOverdue;
-    if (!latest || isOutdated || performance.now() >= dueMs) current ??= startScan();
-    if (!latest) await current!.done;
-    else if (current?.isUrgent) await current.doneOrOverdue;
-    return latest!.survey;
-  };
+  async #scan(): Promise<void> {
+    const { mounts } = readLocalMounts();
+    const oldWatchers = this.#watchers;
+    this.#watchers = [];
+    const findings = await scanHome(this.#options, (directory) => {
+      const watcher = watchDirectory(directory, this.#options.home, mounts, () => {
+        this.#isOutdated = true;
+      });
+      if (watcher) this.#watchers.push(watcher);
+    });
+    for (const watcher of oldWatchers) watcher.close();
+
+    this.#dueMs = performance.now() + SCAN_INTERVAL_MS;
+    // No watcher reports when such a gap closes.
+    if (findings.gaps.some(({ isTolerable }) => !isTolerable)) this.#isOutdated = true;
+    this.#publish(fillGaps(findings, this.#latest?.findings));
+  }
+
+  #publish(findings: Findings): void {
+    const { mountinfo, mounts } = readLocalMounts();
+    const key = JSON.stringify(findings) + mountinfo;
+    if (this.#latest?.key === key) return;
+    this.#latest = { survey: addRules(findings, this.#options.home, mounts), findings, key };
+  }
 }
 
 /** Adds what the previous scan has found in the places that this one could not examine. */
 function fillGaps({ aliases, rules, gaps }: Findings, previous: Findings | undefined): Findings {
   const fatalGap = gaps.find(({ isTolerable }) => !isTolerable);
   if (fatalGap && !previous) throw toRefusal(fatalGap.from, fatalGap.error);
+
   function merge<Found extends { from: string }>(found: Found[], earlier: Found[] = []): Found[] {
     const kept = earlier.filter(({ from }) => gaps.some((gap) => isWithin(from, gap.from)));
-    return [...new Map([...found, ...kept].map((each) => [JSON.stringify(each), each])).values()];
+    const unique = new Map([...found, ...kept].map((each) => [JSON.stringify(each), each]));
+    return [...unique.values()];
   }
+
   return {
     aliases: merge(aliases, previous?.aliases),
     rules: merge(rules, previous?.rules),
@@ -125,14 +148,14 @@ function watchDirectory(
   home: string,
   mounts: MountTable,
   onChange: () => void,
-): FSWatcher[] {
-  if (findMount(mounts, to)?.isNetwork) return [];
+): FSWatcher | undefined {
+  if (findMount(mounts, to)?.isNetwork) return undefined;
   try {
     const watcher = watch(to, { persistent: false }, (event, name) => {
       if (isScannedName(home, join(from, name ?? '.'), event === 'change')) onChange();
     });
-    return [watcher.on('error', onChange)];
+    return watcher.on('error', onChange);
   } catch {
-    return [];
+    return undefined;
   }
 }

@@ -2,7 +2,7 @@
  * Evaluates the export policy for files that are copied instead of forwarded. The file server's
  * counterpart is native/fs/server/access/path-access.c.
  */
-import { lstatSync, realpathSync } from 'node:fs';
+import { lstatSync, realpathSync, type BigIntStats } from 'node:fs';
 import { resolve } from 'node:path';
 import { orUndefined } from '../core/result.ts';
 import { commandFields } from '../core/wire/command.ts';
@@ -14,8 +14,10 @@ import { createRuleFinder } from './export-policy.ts';
 import { covers, liesBelow, type Rule } from './export-rules.ts';
 import { isRestriction } from './path-aliases.ts';
 
+type Action = 'read' | 'write' | 'link';
+
 /** Returns whether a node may read a file, write it, or put a symbolic link in its place. */
-export type AccessCheck = (path: string, action: 'read' | 'write' | 'link') => boolean;
+export type AccessCheck = (path: string, action: Action) => boolean;
 
 /** Returns the policy that a command in `directory` would get. It expects paths without symbolic links. */
 export async function loadAccessCheck(
@@ -26,9 +28,11 @@ export async function loadAccessCheck(
   const environment = Object.entries(process.env).map((entry) => Buffer.from(entry.join('=')));
   const context = readCommandContext(encodeFields(commandFields, { environment }), directory);
   const inherited = process.env['DSH_ALLOW']?.split(':') ?? [];
-  const allowed = allowedPaths.map((path) => (path[0] === '~' ? path : resolve(path)));
+  const allowed = allowedPaths.map((path) => (path.startsWith('~') ? path : resolve(path)));
+
   const findRules = createRuleFinder(home);
-  const rules = (await findRules(context, [...allowed, ...inherited], {})).map(parseRule);
+  const lines = await findRules(context, [...allowed, ...inherited], {});
+  const rules = lines.map(parseRule);
   return (path, action) => isPermitted(rules, path, action);
 }
 
@@ -45,31 +49,46 @@ function normalize(path: string): string {
     .replaceAll(/(?<=\/DSH-)\d+/g, '#');
 }
 
-function isPermitted(rules: readonly Rule[], path: string, action: string): boolean {
+function isPermitted(rules: readonly Rule[], path: string, action: Action): boolean {
   const stats = orUndefined(() => lstatSync(path, { bigint: true }), ignoreInaccessible);
-  const normalized = normalize(path);
-  const aliases = [normalized, `/PROC/INODE/${stats?.dev}/${stats?.ino}`, ...normalized.split('/')];
-  const matching = rules.filter((rule) =>
-    (isRestriction(rule) ? aliases : [path]).some((each) => covers(rule.path, each)),
-  );
+  const matching = findMatchingRules(rules, path, stats);
   const depth = (...kinds: Rule['kind'][]): number =>
     Math.max(0, ...matching.filter(({ kind }) => kinds.includes(kind)).map(getDepth));
+
   if (depth('allow') > 0) return true;
   const isGuarded = depth('private') > depth('usable', 'readable');
   if (stats && isGuarded && isOwnerOnly(path.split('/'), depth('private'))) return false;
   if (action === 'read') return depth('secret') <= depth('readable');
+
+  const normalized = normalize(path);
   const isRedirection = action === 'link' && rules.some((rule) => liesBelow(rule.path, normalized));
   return depth('secret', 'read-only') === 0 && !isRedirection;
 }
 
+/** A grant must match the path itself. A restriction may also match the inode, or any one name. */
+function findMatchingRules(
+  rules: readonly Rule[],
+  path: string,
+  stats: BigIntStats | undefined,
+): Rule[] {
+  const normalized = normalize(path);
+  const aliases = [normalized, `/PROC/INODE/${stats?.dev}/${stats?.ino}`, ...normalized.split('/')];
+  return rules.filter((rule) => {
+    const candidates = isRestriction(rule) ? aliases : [path];
+    return candidates.some((each) => covers(rule.path, each));
+  });
+}
+
 /** The deeper rule wins. Nothing overrides one for a name in any directory, or for an inode. */
 function getDepth({ path }: Rule): number {
-  return /^\/(?!PROC\/INODE)/.test(path) ? path.split('/').length : Infinity;
+  if (!path.startsWith('/') || path.startsWith('/PROC/INODE')) return Infinity;
+  return path.split('/').length;
 }
 
 /** Checks a file, and its ancestors that have at least `depth` components. */
 function isOwnerOnly(names: readonly string[], depth: number): boolean {
   const stats = lstatSync(names.join('/'));
-  if ((stats.mode & (stats.isDirectory() ? 0o011 : 0o044)) === 0) return true;
+  const groupAndOtherAccess = stats.isDirectory() ? 0o011 : 0o044;
+  if ((stats.mode & groupAndOtherAccess) === 0) return true;
   return names.length > depth && isOwnerOnly(names.slice(0, -1), depth);
 }

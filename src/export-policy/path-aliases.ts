@@ -1,6 +1,6 @@
 /** Repeats the rules of the export policy for the other paths that lead to the same files. */
 import { join, relative } from 'node:path';
-import { covers, liesBelow, listHomeRules, type Rule } from './export-rules.ts';
+import { covers, liesBelow, listHomeRules, type Rule, isUnchangeable } from './export-rules.ts';
 import { findMountPoint, isWithin, type MountTable } from '../os/mounts/mount-table.ts';
 import type { Alias } from './protected-paths.ts';
 
@@ -27,7 +27,8 @@ export function applyAliases(
 function copyRule({ kind, path }: Rule, { from, to }: Alias): Rule[] {
   if (covers(path, from)) return [{ kind, path: to }];
   if (!liesBelow(path, from)) return [];
-  return [{ kind, path: join(to, ...path.split('/').slice(from.split('/').length)) }];
+  const namesBelow = path.split('/').slice(from.split('/').length);
+  return [{ kind, path: join(to, ...namesBelow) }];
 }
 
 /**
@@ -40,15 +41,14 @@ function isSafeToGrant(
   aliases: readonly Alias[],
   home: string,
 ): boolean {
-  // A node cannot have created a link in a place that it cannot change.
-  const isUnchangeable = ({ kind, path: pattern }: Rule): boolean =>
-    (kind === 'secret' || kind === 'read-only') && covers(pattern, alias.from);
   const getName = ({ from, to }: Alias): string => join(from, relative(to, path));
   const names = [path, ...aliases.filter(({ to }) => isWithin(path, to)).map(getName)];
-  return (
-    names.every((name) => name === getName(alias) || !covers(join(home, '.*'), name)) ||
-    listHomeRules(home).some(isUnchangeable)
-  );
+  const otherNames = names.filter((name) => name !== getName(alias));
+  const hasOtherDotName = otherNames.some((name) => covers(join(home, '.*'), name));
+  if (!hasOtherDotName) return true;
+
+  // A node cannot have created a link in a place that it cannot change.
+  return listHomeRules(home).some((rule) => isUnchangeable(rule) && covers(rule.path, alias.from));
 }
 
 /** Returns `rules`, and their copies for the other mounts of the same directories. */
@@ -67,5 +67,6 @@ export function applyMounts(rules: readonly Rule[], mounts: MountTable): Rule[] 
 
 /** Returns where a mount's root lies in its filesystem. NFS gives that as part of the source. */
 function getOrigin({ root, source }: { root: string; source: string }): string {
-  return join('/filesystem', /:(\/.*)/.exec(source)?.[1] ?? '', root, '.').replace(/\/$/, '');
+  const exportedPath = /:(\/.*)/.exec(source)?.[1] ?? '';
+  return join('/filesystem', exportedPath, root, '.').replace(/\/$/, '');
 }

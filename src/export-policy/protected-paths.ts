@@ -19,6 +19,7 @@ import {
   shellFiles,
   toolSettings,
   toRules,
+  isUnchangeable,
 } from './export-rules.ts';
 import {
   findDevice,
@@ -85,13 +86,21 @@ export async function scanHome(
   const findings: Findings = { aliases: [...relocated], rules: [], gaps: [] };
   const directories = [{ from: home, to: home }];
   const scan = { ...options, rules, findings, directories, links: [...relocated] };
-  while (directories.length + scan.links.length > 0) {
+
+  while (directories.length > 0 || scan.links.length > 0) {
     const directory = directories.shift();
-    if (directory) onDirectory(directory);
-    await (directory ? scanDirectory(scan, directory) : followLink(scan, scan.links.shift()!));
+    if (directory) {
+      onDirectory(directory);
+      await scanDirectory(scan, directory);
+    } else {
+      await followLink(scan, scan.links.shift()!);
+    }
   }
   return findings;
 }
+
+/** The dot-names of the home directory, and its other entries that have rules. */
+const SCANNED_NAME = /^(?:\.|(?:bin|snap|Downloads)(?:\/|$))/;
 
 /**
  * Returns whether a scan looks at a path in one of the directories that it reads.
@@ -100,7 +109,7 @@ export async function scanHome(
  */
 export function isScannedName(home: string, path: string, needsContent: boolean): boolean {
   const name = relative(home, path);
-  if (!needsContent) return /^(?:\.|(?:bin|snap|Downloads)(?:\/|$))/.test(name);
+  if (!needsContent) return SCANNED_NAME.test(name);
   return !name.includes('/') && shellFiles.some((each) => covers(each, name));
 }
 
@@ -116,10 +125,9 @@ async function probe<T>(
   { from, to }: Alias,
   operation: (path: string) => Promise<T>,
 ): Promise<T | undefined> {
-  const mayHideSecrets = scan.rules.some(
-    (rule) => isUnchangeable(rule) && (covers(rule.path, from) || liesBelow(rule.path, from)),
-  );
+  const mayHideSecrets = scan.rules.some((rule) => isUnchangeable(rule) && isRelevant(rule, from));
   const isOptional = !mayHideSecrets && findDevice(to) !== findDevice(scan.home);
+
   try {
     return await probeFile(to, operation, isOptional ? SHORT_TIMEOUT_MS : scan.timeoutMs);
   } catch (error) {
@@ -132,14 +140,13 @@ async function probe<T>(
   }
 }
 
-function isUnchangeable({ kind }: Rule): boolean {
-  return kind === 'secret' || kind === 'read-only';
+/** Returns whether a rule can match `path`, or anything above or below it. */
+function isRelevant(rule: Rule, path: string): boolean {
+  return covers(rule.path, path) || liesBelow(rule.path, path);
 }
 
 async function scanDirectory(scan: Scan, directory: Alias): Promise<void> {
-  const rules = scan.rules.filter(
-    ({ path }) => liesBelow(path, directory.from) || covers(path, directory.from),
-  );
+  const rules = scan.rules.filter((rule) => isRelevant(rule, directory.from));
   for (const [name, type] of await listEntries(scan, directory, rules)) {
     const alias = toEntry(directory, name);
     if (!isScannedName(scan.home, alias.from, false)) continue;
@@ -156,9 +163,11 @@ async function listEntries(
 ): Promise<Map<string, Dirent | Stats>> {
   const listing = await probe(scan, directory, (path) => readdir(path, { withFileTypes: true }));
   if (listing) return new Map(listing.map((entry) => [entry.name, entry]));
+
   const depth = directory.from.split('/').length;
+  const names = new Set(rules.flatMap(({ path }) => path.split('/')[depth] ?? []));
   const entries = new Map<string, Stats>();
-  for (const name of new Set(rules.flatMap(({ path }) => path.split('/')[depth] ?? []))) {
+  for (const name of names) {
     const stats = await probe(scan, toEntry(directory, name), (path) => lstat(path));
     if (stats) entries.set(name, stats);
   }
@@ -171,7 +180,7 @@ function toEntry({ from, to }: Alias, name: string): Alias {
 
 /** Returns whether `path` lies in a cache or the like, and no restriction is more specific. */
 function isUnprotected(path: string, rules: readonly Rule[]): boolean {
-  const relevant = rules.filter((rule) => covers(rule.path, path) || liesBelow(rule.path, path));
+  const relevant = rules.filter((rule) => isRelevant(rule, path));
   return (
     relevant.some((rule) => rule.kind === 'usable' && covers(rule.path, path)) &&
     relevant.every((rule) => rule.kind === 'usable' || rule.path.endsWith('/.*'))
@@ -188,16 +197,20 @@ async function scanEntry(
     if (rules.some((rule) => shouldDescend(rule, alias.from))) scan.directories.push(alias);
     return;
   }
+
   const { from } = alias;
   const rule = rules.find((each) => isUnchangeable(each) && covers(each.path, from));
-  const stats = rule && (await probe(scan, alias, (path) => lstat(path, { bigint: true })));
+  if (!rule) return;
+  const stats = await probe(scan, alias, (path) => lstat(path, { bigint: true }));
   if (!stats?.isFile()) return;
+
   // The file server matches a file with several names by its inode, too.
   if (stats.nlink > 1n) {
     const isReadable = rules.some(({ kind, path }) => kind === 'readable' && covers(path, from));
-    const kind = isReadable ? 'read-only' : rule!.kind;
+    const kind = isReadable ? 'read-only' : rule.kind;
     scan.findings.rules.push({ kind, path: `/proc/inode/${stats.dev}/${stats.ino}`, from });
   }
+
   if (stats.size > FILE_BYTES_MAX || !isScannedName(scan.home, from, true)) return;
   const text = await probe(scan, alias, readStartupFile);
   if (text !== undefined) protectSourcedFiles(scan, from, text);
@@ -211,19 +224,17 @@ function readStartupFile(path: string): Promise<string> {
   });
 }
 
+/** The directories whose files are often links, and their direct subdirectories. */
+const OFTEN_LINKED_DIRECTORY =
+  /\/(?:\.ssh|\.aws|\.kube|\.gnupg|\.bashrc\.d|gh|fish|zsh|systemd|autostart)(?:\/[^/]+)?$/;
+
 /**
  * Tools such as stow link single files, so the scan enters the small directories in which that is
  * common. The links in `bin` are not followed, because they often lead to the output of a build.
  */
 function shouldDescend({ kind, path }: Rule, directory: string): boolean {
   if (liesBelow(path, directory)) return true;
-  return (
-    kind !== 'private' &&
-    covers(path, directory) &&
-    /\/(?:\.ssh|\.aws|\.kube|\.gnupg|\.bashrc\.d|gh|fish|zsh|systemd|autostart)(?:\/[^/]+)?$/.test(
-      directory,
-    )
-  );
+  return kind !== 'private' && covers(path, directory) && OFTEN_LINKED_DIRECTORY.test(directory);
 }
 
 async function followLink(scan: Scan, { from, to }: Alias): Promise<void> {
@@ -231,27 +242,35 @@ async function followLink(scan: Scan, { from, to }: Alias): Promise<void> {
     probe(scan, { from, to: path }, read),
   );
   // A link to one of these is a shortcut, and does not make all of it a protected file.
-  if (isWithin(scan.home, target) || /^\/(?:tmp|var\/tmp|dev\/.*)$/.test(target)) return;
+  const isCommonTarget = /^\/(?:tmp|var\/tmp|dev\/.*)$/.test(target);
+  if (isWithin(scan.home, target) || isCommonTarget) return;
   if (links.length === 0 && from === to) return;
+
   if (links.length > 0) scan.findings.aliases.push({ from, to: target });
   // Without the links, the next scan would not find the target.
   scan.findings.rules.push(...toRules('read-only', links).map((rule) => ({ ...rule, from })));
+
   const stats = await probe(scan, { from, to: target }, (path) => lstat(path));
   // Links can form a cycle, so the depth is limited.
-  if (stats && from.split('/').length < scan.home.split('/').length + DEPTH_MAX) {
+  const depth = from.split('/').length - scan.home.split('/').length;
+  if (stats && depth < DEPTH_MAX) {
     await scanEntry(scan, { from, to: target }, stats.isDirectory(), scan.rules);
   }
 }
+
+/** Captures FILE in `source FILE`, `. FILE` or `\. FILE`, outside comments. */
+const SOURCE_COMMAND = /^[^#\n]*?(?:^|[\s;])\\?(?:\.|source)\s+["']?([^\s;&|]+)/gm;
+const HOME_PREFIX = /^(?:~|\$HOME|\$\{HOME\})(?=\/)/;
+const SHELL_EXPANSION = /[$`]/;
 
 /**
  * Protects the files in the home directory that a shell's start-up file runs with `source`. This is
  * best effort: it finds only literal paths, and does not read the sourced files in turn.
  */
 function protectSourcedFiles({ home, findings, links }: Scan, from: string, text: string): void {
-  const pattern = /^[^#\n]*?(?:^|[\s;])\\?(?:\.|source)\s+["']?([^\s;&|]+)/gm;
-  for (const [, word] of text.matchAll(pattern)) {
-    const path = word!.replaceAll(/["']/g, '').replace(/^(?:~|\$HOME|\$\{HOME\})(?=\/)/, home);
-    if (!isWithin(path, home) || /[$`]/.test(path)) continue;
+  for (const [, word] of text.matchAll(SOURCE_COMMAND)) {
+    const path = word!.replaceAll(/["']/g, '').replace(HOME_PREFIX, home);
+    if (!isWithin(path, home) || SHELL_EXPANSION.test(path)) continue;
     if (findings.rules.some((rule) => rule.path === path)) continue;
     findings.rules.push({ kind: 'read-only', path, from });
     if (!basename(path).includes('*')) links.push({ from: path, to: path });
