@@ -71,7 +71,8 @@ export function createClusterMaintenance(baseEnvironment: NodeJS.ProcessEnv): Cl
       const state = links.get(link) ?? addLink(link, request);
       state.latestRequest = request;
       state.latestRequestMs = Date.now();
-      return (state.firstCheck ??= check(link, state));
+      state.firstCheck ??= check(link, state);
+      return state.firstCheck;
     },
     isWatching: () => [...links].some(([link, state]) => isWatched(link, state)),
   };

@@ -2,24 +2,15 @@
 import { connect, type Socket } from 'node:net';
 import { dirname } from 'node:path';
 import { DAEMON_SOCKET_NAME, SYSTEM_SOCKET } from '../../core/names.ts';
-import { formatDuration } from '../../core/text/quantity.ts';
 import type { DaemonInfo, Counters, JobReport } from '../../core/wire/control-report.ts';
-import {
-  ADMIN_SUFFIX,
-  CONTROL_REPLY_BYTES_MAX,
-  CONTROL_REQUEST_BYTES_MAX,
-  type ControlReply,
-  decodeControlReply,
-} from '../../core/wire/control.ts';
+import { ADMIN_SUFFIX, type ControlReply } from '../../core/wire/control.ts';
 import type { NodeStatus } from '../../core/wire/node-status.ts';
 import type { ControlRequest } from '../../core/wire/control-request.ts';
 import { type JobConstraints, LABEL_COMMAND_MAX } from '../../core/wire/constraints.ts';
-import { createLineSplitter } from '../../os/streams/line-splitter.ts';
-import { createLineWriter } from '../../os/streams/line-writer.ts';
 import { getMountNeed, type MountNeed } from './mount-need.ts';
 import { findPrivateDirectory, privatePaths } from '../../installation/private-directory.ts';
+import { type PendingReply, RpcClient } from './rpc-client.ts';
 
-type PendingReply = Extract<ControlReply, { op: 'pending' }>;
 type RefusedReply = Extract<ControlReply, { op: 'refused' }>;
 /** The daemon's final response to a placement request. */
 export type PlaceReply = Extract<ControlReply, { op: 'placed' }> | RefusedReply;
@@ -31,21 +22,9 @@ type ExplainReply = Extract<ControlReply, { op: 'explained' }> | RefusedReply;
 type DrainReply = Extract<ControlReply, { op: 'done' }> | RefusedReply;
 
 /**
- * How long to wait for a response. The timeout is short enough to notice soon that a daemon has
- * stopped responding, yet long enough for a daemon on a heavily loaded node.
- */
-const RESPONSE_TIMEOUT_SECONDS = 10;
-/**
- * The timeout for the first response to a placement request that may be queued (`dsh --wait`). It
- * is longer because the daemon may have hundreds of other requests to handle first.
- */
-const QUEUED_FIRST_RESPONSE_TIMEOUT_SECONDS = 300;
-
-/**
  * A connection to the daemon. Closing it releases the jobs that were placed through it.
  *
- * A request that gets no response within RESPONSE_TIMEOUT_SECONDS rejects with a one-line message
- * that names the socket.
+ * A request that gets no response in time rejects with a one-line message that names the socket.
  */
 export interface DaemonLink {
   /** The path of the socket at which the daemon was found. */
@@ -144,25 +123,27 @@ function connectLink(path: string, suffix = ''): Promise<DaemonLink | undefined>
 }
 
 function createDaemonLink(path: string, socket: Socket): DaemonLink {
-  const { notify, request, isWaiting, onClose, close } = createRpcClient(path, socket);
+  const rpc = new RpcClient(path, socket);
   return {
     path,
     place: (constraints, context, onPending) =>
-      request({ op: 'place', constraints, ...context }, ['placed', 'refused'], onPending),
-    resume: (job) => request({ op: 'resume', ...job }, ['placed', 'refused']),
+      rpc.request({ op: 'place', constraints, ...context }, ['placed', 'refused'], onPending),
+    resume: (job) => rpc.request({ op: 'resume', ...job }, ['placed', 'refused']),
     nodes: async (warmNodes, need = getMountNeed()) =>
-      (await request({ op: 'nodes', warmNodes, ...need }, ['nodes'])).nodes,
-    about: async () => (await request({ op: 'about' }, ['about'])).about,
-    explain: (job) => request({ op: 'explain', job }, ['explained', 'refused']),
-    counters: async () => (await request({ op: 'counters' }, ['counters'])).counters,
-    jobs: async () => (await request({ op: 'jobs' }, ['jobs'])).jobs,
-    publish: (user, jobs, removed) => splitPublication(user, jobs, removed).forEach(notify),
+      (await rpc.request({ op: 'nodes', warmNodes, ...need }, ['nodes'])).nodes,
+    about: async () => (await rpc.request({ op: 'about' }, ['about'])).about,
+    explain: (job) => rpc.request({ op: 'explain', job }, ['explained', 'refused']),
+    counters: async () => (await rpc.request({ op: 'counters' }, ['counters'])).counters,
+    jobs: async () => (await rpc.request({ op: 'jobs' }, ['jobs'])).jobs,
+    publish(user, jobs, removed) {
+      for (const message of splitPublication(user, jobs, removed)) rpc.notify(message);
+    },
     setDraining: (isDraining) =>
-      request({ op: isDraining ? 'drain' : 'undrain' }, ['done', 'refused']),
-    notify,
-    isWaiting,
-    onClose,
-    close: () => close('the connection was closed by the client'),
+      rpc.request({ op: isDraining ? 'drain' : 'undrain' }, ['done', 'refused']),
+    notify: (message) => rpc.notify(message),
+    isWaiting: () => rpc.isWaiting(),
+    onClose: (listener) => rpc.onClose(listener),
+    close: () => rpc.close('the connection was closed by the client'),
   };
 }
 
@@ -175,142 +156,25 @@ function splitPublication(
   jobs: readonly JobReport[],
   removed: readonly string[],
 ): ControlRequest[] {
-  const truncate = (_: string, value: unknown): unknown =>
-    typeof value === 'string' ? value.slice(0, LABEL_COMMAND_MAX) : value;
-  const split = <Item>(items: readonly Item[], size = PUBLISHED_JOBS_PER_REQUEST): Item[][] =>
-    Array.from({ length: Math.ceil(items.length / size) }, (_, index) =>
-      JSON.parse(JSON.stringify(items.slice(index * size, (index + 1) * size), truncate)),
-    );
   // With an `id`, an error response does not close the connection.
   const empty = { op: 'publish', id: 0, user, jobs: [], removed: [] } as const;
   return [
-    ...split(removed).map((chunk) => ({ ...empty, removed: chunk })),
-    ...split(jobs).map((chunk) => ({ ...empty, jobs: chunk })),
+    ...toChunks(truncateStrings(removed)).map((chunk) => ({ ...empty, removed: chunk })),
+    ...toChunks(truncateStrings(jobs)).map((chunk) => ({ ...empty, jobs: chunk })),
   ];
 }
 
-type FinalReply = Exclude<ControlReply, { op: 'error' } | PendingReply>;
-type RequestWithoutId<Request = ControlRequest> = Request extends { readonly id: number }
-  ? Omit<Request, 'id'>
-  : never;
-
-/** Matches responses to requests on one socket. */
-interface RpcClient extends Pick<DaemonLink, 'notify' | 'isWaiting' | 'onClose'> {
-  /** Sends a request. Rejects on a timeout, or if the response is not of an expected type. */
-  request<Op extends FinalReply['op']>(
-    body: RequestWithoutId,
-    expected: readonly Op[],
-    onPending?: (reply: PendingReply) => void,
-  ): Promise<Extract<FinalReply, { op: Op }>>;
-  close(reason: string): void;
+/** Returns a deep copy in which no string is longer than the daemon accepts. */
+function truncateStrings<Item>(items: readonly Item[]): Item[] {
+  const truncate = (_key: string, value: unknown): unknown =>
+    typeof value === 'string' ? value.slice(0, LABEL_COMMAND_MAX) : value;
+  return JSON.parse(JSON.stringify(items, truncate));
 }
 
-interface InFlightRequest {
-  onResponse(response: FinalReply): void;
-  reject(error: Error): void;
-  readonly timer: NodeJS.Timeout;
-  readonly onPending: ((reply: PendingReply) => void) | undefined;
-}
-
-function createRpcClient(path: string, socket: Socket): RpcClient {
-  const inFlight = new Map<number, InFlightRequest>();
-  const closeListeners: (() => void)[] = [];
-  const writer = createLineWriter(socket);
-  let lastId = 0;
-  let isClosed = false;
-
-  function send(line: string): void {
-    if (!isClosed) writer.write(line);
+function toChunks<Item>(items: readonly Item[]): Item[][] {
+  const chunks: Item[][] = [];
+  for (let start = 0; start < items.length; start += PUBLISHED_JOBS_PER_REQUEST) {
+    chunks.push(items.slice(start, start + PUBLISHED_JOBS_PER_REQUEST));
   }
-
-  function close(reason: string): void {
-    if (isClosed) return;
-    isClosed = true;
-    // The last queued message often reports that a job has finished, so it must not be dropped.
-    writer.flush();
-    socket.destroySoon();
-    for (const { timer, reject } of inFlight.values()) {
-      clearInterval(timer);
-      reject(new Error(`dshd at ${path}: ${reason}`));
-    }
-    for (const listener of closeListeners) listener();
-  }
-
-  readReplies(socket, close, (reply) => {
-    const entry = inFlight.get(reply.id);
-    clearInterval(entry?.timer);
-    // The job is now queued, so the final response may take hours.
-    if (reply.op === 'pending') return entry?.onPending?.(reply);
-    inFlight.delete(reply.id);
-    if (entry) {
-      entry.onResponse(reply);
-    }
-    // The placement arrived after its request timed out, so nothing will use the reservation.
-    // Release the reservation.
-    else if (reply.op === 'placed') {
-      send(JSON.stringify({ op: 'finished', job: reply.job } satisfies ControlRequest));
-    }
-  });
-
-  return {
-    notify: (message) => send(JSON.stringify(message)),
-    request: (body, expected, onPending) =>
-      new Promise((resolve, reject) => {
-        const fail = (reason: string): void => reject(new Error(`dshd at ${path}${reason}`));
-        if (isClosed) return fail(': the connection was closed');
-        lastId += 1;
-        const id = lastId;
-        const seconds = onPending
-          ? QUEUED_FIRST_RESPONSE_TIMEOUT_SECONDS
-          : RESPONSE_TIMEOUT_SECONDS;
-        // Count ticks, so that the time during which this node was frozen counts as one second.
-        let ticks = 0;
-        const timer = setInterval(() => {
-          ticks += 1;
-          if (ticks < seconds) return;
-          clearInterval(timer);
-          inFlight.delete(id);
-          fail(` did not respond within ${formatDuration(seconds * 1000)}`);
-        }, 1000);
-        const onResponse = (response: FinalReply): void => {
-          if ((expected as readonly string[]).includes(response.op)) resolve(response as never);
-          else fail(`: unexpected response ${response.op}; expected ${expected.join(' or ')}`);
-        };
-        inFlight.set(id, { onResponse, reject, timer, onPending });
-        const line = JSON.stringify({ ...body, id });
-        if (Buffer.byteLength(line) < CONTROL_REQUEST_BYTES_MAX) send(line);
-        // An oversized request would make dshd close the connection, releasing all other jobs.
-        else onResponse({ op: 'refused', id, reason: 'the request is too long; name fewer nodes' });
-      }),
-    close,
-    isWaiting: () => inFlight.size > 0,
-    onClose: (listener) => closeListeners.push(listener),
-  };
-}
-
-function readReplies(
-  socket: Socket,
-  close: (reason: string) => void,
-  onReply: (reply: FinalReply | PendingReply) => void,
-): void {
-  const splitter = createLineSplitter(CONTROL_REPLY_BYTES_MAX);
-  socket.on('data', (chunk: Buffer) => {
-    for (const line of splitter.push(chunk)) {
-      const reply = decodeControlReply(line);
-      if (!reply) {
-        close(`invalid response: ${line.slice(0, 60)}`);
-      } else if (reply.op !== 'error') {
-        onReply(reply);
-      }
-      // Fail only this request. Closing the connection would release all other jobs.
-      else if (reply.id !== undefined) {
-        onReply({ op: 'refused', id: reply.id, reason: `dshd: ${reply.reason}` });
-      } else {
-        close(`request rejected: ${reply.reason}`);
-      }
-    }
-    if (splitter.error !== undefined) close(`received ${splitter.error}`);
-  });
-  socket.on('error', (error) => close(error.message));
-  socket.on('close', () => close('the connection was closed'));
+  return chunks;
 }

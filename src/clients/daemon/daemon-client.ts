@@ -27,6 +27,7 @@ export async function withDaemon<Value>(
     const fix = 'start your cluster with dshctl up, or create one with dshctl up HOST...';
     throw exitError(`dshd is not running at ${locations}; ${fix}`, dshctlStatuses.noDaemon);
   }
+
   try {
     await openTunnels(daemon.path, { shell: splitRemoteShellCommand(), environment: process.env });
     return await use(daemon);
@@ -53,7 +54,8 @@ export async function tryQueryDaemon<Value>(
   query: (daemon: DaemonLink) => Promise<Value>,
 ): Promise<Value | undefined> {
   const daemon = await connectDaemon();
-  const value = daemon && (await query(daemon).catch(() => undefined));
-  daemon?.close();
+  if (!daemon) return undefined;
+  const value = await query(daemon).catch(() => undefined);
+  daemon.close();
   return value;
 }

@@ -30,6 +30,7 @@ interface TunnelOptions {
  * because normally the daemon closes the connection sooner.
  */
 const TIMEOUT_MS = 5000;
+const LOGIN_KEY_CHARACTERS_MAX = 256;
 
 /**
  * Opens the tunnels that the daemon requests. They outlive this process.
@@ -45,11 +46,12 @@ export function openTunnels(socketPath: string, options: TunnelOptions): Promise
   const splitter = createLineSplitter(TUNNEL_LINE_BYTES_MAX);
   const close = (): void => void socket.destroy();
   let runningTunnels = 0;
+
   socket.write(encodeTunnelLine('query', formatLoginKey(options)));
   socket.on('data', (chunk) => {
     for (const line of splitter.push(chunk)) {
       const [keyword, destination = ''] = decodeTunnelLine(line) ?? [];
-      if (keyword !== 'open' || !/^[^-]/.test(destination)) continue;
+      if (keyword !== 'open' || destination === '' || destination.startsWith('-')) continue;
       runningTunnels += 1;
       void runTunnel(tunnelSocketPath, destination, options).then(() => {
         runningTunnels -= 1;
@@ -70,11 +72,11 @@ export function openTunnels(socketPath: string, options: TunnelOptions): Promise
 function formatLoginKey({ shell, environment, retriesFailedNodes }: TunnelOptions): string {
   const parts = [
     process.getuid!(),
-    retriesFailedNodes && process.pid,
+    retriesFailedNodes ? process.pid : undefined,
     environment['SSH_AUTH_SOCK'],
     ...shell,
   ];
-  return parts.join().replaceAll(/\s/g, '').slice(0, 256);
+  return parts.join().replaceAll(/\s/g, '').slice(0, LOGIN_KEY_CHARACTERS_MAX);
 }
 
 /**

@@ -42,21 +42,21 @@ export async function connectOrStartDaemon(
   paths: readonly string[] = daemonSocketPaths(environment),
 ): Promise<DaemonLink | undefined> {
   const link = await connectDaemon(paths, environment);
-  const membership = link?.path === paths[0] ? undefined : findRepairableCluster(environment);
-  if (
-    // A daemon that started during a shutdown would miss SIGTERM, and delay it.
-    shutdown.isRequested ||
-    !membership ||
-    link?.path === `${membership.runtime}/${DAEMON_SOCKET_NAME}` ||
-    !mayRestartDaemon(membership)
-  ) {
-    return link;
-  }
+  if (link?.path === paths[0]) return link;
+  // A daemon that started during a shutdown would miss SIGTERM, and delay it.
+  if (shutdown.isRequested) return link;
+
+  const membership = findRepairableCluster(environment);
+  if (!membership) return link;
+  const isRunning = link?.path === `${membership.runtime}/${DAEMON_SOCKET_NAME}`;
+  if (isRunning || !mayRestartDaemon(membership)) return link;
+
   const context = { shell: [], environment, startedMs: Date.now() };
   const { name } = membership;
   const last = readAttempt(name);
   // An attempt that is in progress is no reason to skip this one, which then waits for it.
   if (last?.problem !== undefined && !isDue(last, context)) return link;
+
   link?.close();
   await runRepair([{ name, destination: name }], context, 'foreground').catch(() => {});
   return connectDaemon(paths, environment);
@@ -64,7 +64,8 @@ export async function connectOrStartDaemon(
 
 /** Returns the cluster that this process may repair. A sandbox would confine the daemon, too. */
 export function findRepairableCluster(environment: NodeJS.ProcessEnv): Membership | undefined {
-  const membership = isInRemoteCommand() ? undefined : findMembership(environment);
+  if (isInRemoteCommand()) return undefined;
+  const membership = findMembership(environment);
   if (!membership?.isDefault || membership.isInSlurmJob) return undefined;
   return isWritable(membership.config) ? membership : undefined;
 }
@@ -74,7 +75,10 @@ export function findRepairableCluster(environment: NodeJS.ProcessEnv): Membershi
  * progress count toward the limit on connections, and the nodes that have waited longest go first.
  */
 export function repairNodes(nodes: readonly NodeStatus[], context: RepairContext): void {
-  for (const node of nodes) if (!needsRepair(node)) clearAttempt(node.destination);
+  for (const node of nodes) {
+    if (!needsRepair(node)) clearAttempt(node.destination);
+  }
+
   const broken = nodes
     .filter(needsRepair)
     .map((node) => ({ ...node, last: readAttempt(node.destination) }));
@@ -110,6 +114,7 @@ async function runRepair(
 ): Promise<void> {
   const common = { startedMs: Date.now(), credentials: formatCredentials(context) };
   for (const { destination } of nodes) beginAttempt(destination, common);
+
   const destinations = Object.fromEntries(nodes.map((node) => [node.name, node.destination]));
   const args = ['__repair', JSON.stringify(context.shell), JSON.stringify(destinations)];
   const child = await startProcess([`${installationRoot()}/bin/dshctl`, ...args], {
@@ -119,6 +124,7 @@ async function runRepair(
     cwd: '/',
     stdio: 'ignore',
   });
+
   for (const { destination } of nodes) updateAttempt(destination, { pid: child.pid });
   if (mode === 'background') child.unref();
   await once(child, 'exit');

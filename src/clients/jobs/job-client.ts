@@ -49,13 +49,11 @@ export async function callJobService<Op extends keyof Responses>(
 ): Promise<Responses[Op]> {
   const addsJob = request.op === 'submit' || request.op === 'follow';
   if (!socketPath && !addsJob && !hasJobFile('database')) return [] as never;
-  const key = `${process.pid}-${Date.now().toString(36)}-${Math.random().toString(36).slice(2)}`;
-  const credentials = toEnvironmentEntries(process.env).filter(isCredential);
-  const environment = request.op === 'follow' ? toEnvironmentEntries(process.env) : undefined;
-  const caller = socketPath ? undefined : describeCaller();
-  const line = JSON.stringify({ caller, ...request, key, credentials, environment });
+
+  const line = encodeRequest(request, socketPath);
   for (let count = 0; count < REQUESTS_MAX || request.op === 'wait'; count += 1) {
-    const response = decodeResponse(await deliver(line, { socketPath, signal }));
+    const responseLine = await deliver(line, { socketPath, signal });
+    const response = decodeResponse(responseLine);
     if (response.key && !response.isOk) throw new Error(response.body);
     const body = parseJson(response.body);
     if (body !== undefined) return body as Responses[Op];
@@ -64,12 +62,21 @@ export async function callJobService<Op extends keyof Responses>(
   throw new Error(`the job service keeps exiting; see ${privatePaths.jobs()}/${jobFiles.log}`);
 }
 
+/** Adds the caller's identity, and a key by which the service recognizes a repeated request. */
+function encodeRequest(request: JobServiceRequest, socketPath: string | undefined): string {
+  const key = `${process.pid}-${Date.now().toString(36)}-${Math.random().toString(36).slice(2)}`;
+  const credentials = toEnvironmentEntries(process.env).filter(isCredential);
+  const environment = request.op === 'follow' ? toEnvironmentEntries(process.env) : undefined;
+  const caller = socketPath ? undefined : describeCaller();
+  return JSON.stringify({ caller, ...request, key, credentials, environment });
+}
+
 /** Resolves to the response line, or to an empty string if the connection was lost. */
 async function deliver(line: string, { socketPath, signal }: CallOptions): Promise<string> {
   const path = socketPath ?? `${privatePaths.jobs()}/${jobFiles.socket}`;
   for (let attempt = 0; attempt < CONNECT_ATTEMPTS_MAX; attempt += 1) {
-    const response =
-      socketPath || hasJobFile('socket') ? await exchange(path, line, signal) : undefined;
+    let response: string | Error | undefined;
+    if (socketPath || hasJobFile('socket')) response = await exchange(path, line, signal);
     signal?.throwIfAborted();
     if (typeof response === 'string') return response;
     if (socketPath) {
@@ -77,6 +84,7 @@ async function deliver(line: string, { socketPath, signal }: CallOptions): Promi
         cause: response,
       });
     }
+
     if (attempt > 0) await sleep(CONNECT_PAUSE_MS);
     await startJobService();
   }
@@ -92,9 +100,12 @@ function exchange(
   return new Promise((resolve) => {
     const splitter = createLineSplitter(Infinity);
     let response: string | undefined;
-    const socket = connect({ path, ...(signal && { signal }) }, () => (response = ''));
+    const socket = connect({ path, ...(signal && { signal }) }, () => {
+      response = '';
+    });
     socket.on('data', (chunk) => {
-      [response = ''] = splitter.push(chunk);
+      const lines = splitter.push(chunk);
+      response = lines[0] ?? '';
       if (response) socket.destroy();
     });
     socket.on('error', (error) => resolve(response ?? error));

@@ -27,12 +27,8 @@ const user = readUser().name;
 export function toRows(job: Job): JobRow[] {
   const pending = job.tasks.filter(({ state }) => state === 'pending');
   if (pending.length < 2) return listTasks([job]);
-  const all = formatIndices(pending.map(({ index }) => index!));
-  const shown =
-    all.length > INDICES_CHARACTERS_MAX
-      ? all.slice(0, INDICES_CHARACTERS_MAX).replace(/[^,]*$/, '...')
-      : all;
-  const indices = job.concurrencyLimit > 0 ? `${shown}%${job.concurrencyLimit}` : shown;
+
+  const indices = formatGroupIndices(job, pending);
   const next =
     pending.find((task) => task.pendingReason?.kind === 'resources') ??
     pending.find((task) => !task.isHeld);
@@ -40,6 +36,15 @@ export function toRows(job: Job): JobRow[] {
     ...job.tasks.filter(({ state }) => state !== 'pending').map((task) => ({ job, task })),
     { job, task: next ?? pending[0]!, group: { indices, size: pending.length } },
   ];
+}
+
+/** Formats the indices of an array's tasks, as in `4-9%2`. A long list is cut after a comma. */
+function formatGroupIndices({ concurrencyLimit }: Job, tasks: readonly Task[]): string {
+  let text = formatIndices(tasks.map(({ index }) => index!));
+  if (text.length > INDICES_CHARACTERS_MAX) {
+    text = text.slice(0, INDICES_CHARACTERS_MAX).replace(/[^,]*$/, '...');
+  }
+  return concurrencyLimit > 0 ? `${text}%${concurrencyLimit}` : text;
 }
 
 /** Returns a row's ID, such as `17`, `17_3` or `17_[4-9%2]`. */
@@ -50,9 +55,12 @@ export function formatRowId(row: JobRow): string {
 /** Describes a row as of `nowMs`. */
 export function toJobReport(row: JobRow, nowMs: number): JobReport {
   const { job, task } = row;
-  const { state, pendingReason, result, usage, startedMs, disconnectedMs, finishedMs, pid } = task;
+  const { state, pendingReason, result, startedMs, disconnectedMs, finishedMs, pid } = task;
+  // The step of an srun is not among the processes of its allocation.
+  const usage = job.batch?.owner ? undefined : task.usage;
   const secondsAgo = (ms: number): number => Math.max(0, nowMs - ms) / 1000;
   const clean = (text: string | undefined) => text && cleanText(text, TEXT_CHARACTERS_MAX);
+
   return {
     id: formatRowId(row),
     job: 0,
@@ -74,12 +82,7 @@ export function toJobReport(row: JobRow, nowMs: number): JobReport {
     ...(startedMs && { startedSecondsAgo: secondsAgo(startedMs) }),
     ...(disconnectedMs && { disconnectedSecondsAgo: secondsAgo(disconnectedMs) }),
     ...(finishedMs && { finishedSecondsAgo: secondsAgo(finishedMs), outcome: formatOutcome(task) }),
-    // The step of an srun is not among the processes of its allocation.
-    ...(usage &&
-      !job.batch?.owner && {
-        cpuSeconds: usage.cpuMs / 1000,
-        peakMemoryBytes: usage.peakMemoryBytes,
-      }),
+    ...(usage && { cpuSeconds: usage.cpuMs / 1000, peakMemoryBytes: usage.peakMemoryBytes }),
   };
 }
 

@@ -24,9 +24,11 @@ export const jobFiles = {
  * @throws If the job directory is not private.
  */
 export function hasJobFile(file: keyof typeof jobFiles): boolean {
-  const parent = !isInRemoteCommand() && verifyPrivateDirectory(privatePaths.persistent());
-  const directory = parent && verifyPrivateDirectory(privatePaths.jobs());
-  return Boolean(directory) && existsSync(`${directory}/${jobFiles[file]}`);
+  if (isInRemoteCommand()) return false;
+  const parent = verifyPrivateDirectory(privatePaths.persistent());
+  if (parent === undefined) return false;
+  const directory = verifyPrivateDirectory(privatePaths.jobs());
+  return directory !== undefined && existsSync(`${directory}/${jobFiles[file]}`);
 }
 
 /** Starts the service unless it is running, or throws a one-line error. */

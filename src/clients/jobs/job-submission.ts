@@ -12,12 +12,14 @@ import { connectOrStartDaemon } from '../daemon/repairs.ts';
 export function validateRequest(request: Request): void {
   const refusal = checkDetachable(request);
   if (refusal) throw new Error(refusal);
+
   const { usesNodeSystem, skipsMount, nodeDirectories, nodeDirectoriesVariable } = request;
   const mayUseNodePrograms =
     usesNodeSystem || skipsMount || nodeDirectories.length > 0 || nodeDirectoriesVariable !== '';
   if (request.missingProgram && !mayUseNodePrograms) {
     throw Object.assign(new Error(request.missingProgram), { status: exitStatuses.notFound });
   }
+
   // A script passes an empty ID if an earlier submission has failed.
   if (request.after.some((list) => list.split(',').includes(''))) {
     throw new Error('--after: a job ID is empty');
@@ -33,10 +35,13 @@ export async function toSubmission(
   const { only, exclude, cpus, memoryBytes, wait, remoteShell, array, retries } = request;
   const { argv } = readCommandText(request.command);
   const skipsQueue = request.isQueueOptional && !(await hasQueue(only, launch));
-  const queueing = wait && !skipsQueue && { wait: { ...wait, waitedMs: 0 } };
+  const queueing = wait && !skipsQueue ? { wait: { ...wait, waitedMs: 0 } } : {};
+  // Of `SHELL -c SCRIPT NAME ARGUMENT...`, show only the script and its arguments.
+  const words = request.isShellScript ? [argv[2], ...argv.slice(4)] : argv;
+
   return {
     name: request.jobName,
-    command: (request.isShellScript ? [argv[2], ...argv.slice(4)] : argv).join(' '),
+    command: words.join(' '),
     directory: fromBytes(launch.directory),
     constraints: { only, exclude, cpus, memoryBytes, ...getMountNeed(request), ...queueing },
     remoteShell,
@@ -50,11 +55,16 @@ export async function toSubmission(
 /** Returns false without a daemon, and if `-H` names only hosts outside the cluster. */
 async function hasQueue(only: readonly string[], { environment }: Launch): Promise<boolean> {
   const daemon = await connectOrStartDaemon(fromEnvironmentEntries(environment));
-  const nodes = (await daemon?.nodes().finally(daemon.close)) ?? [];
+  if (!daemon) return false;
+  const nodes = await daemon.nodes().finally(daemon.close);
   return nodes.some(({ name }) => only.length === 0 || only.includes(name));
 }
 
+const AFTER_SEPARATOR = /(?<=[,?:])/;
+const BEFORE_BARE_ID = /(?<=^|[,?])(?=\d)/g;
+
+/** Converts --after to Slurm's syntax: removes `node:`, and gives bare IDs the type `afterok`. */
 function toDependency(after: string, node: string): string {
-  const parts = after.split(/(?<=[,?:])/).filter((part) => !node || part !== `${node}:`);
-  return parts.join('').replaceAll(/(?<=^|[,?])(?=\d)/g, 'afterok:');
+  const parts = after.split(AFTER_SEPARATOR).filter((part) => !node || part !== `${node}:`);
+  return parts.join('').replaceAll(BEFORE_BARE_ID, 'afterok:');
 }
