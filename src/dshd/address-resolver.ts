@@ -38,73 +38,102 @@ interface AddressResolverOptions {
   onUntrusted(names: readonly string[]): void;
 }
 
+interface ResolverState extends Required<AddressResolverOptions> {
+  readonly addressesByNode: Map<number, readonly string[]>;
+  readonly reportedNames: Set<string>;
+  /** The latest list. Lookups for an earlier one are discarded. */
+  list?: NodeList;
+  timer?: NodeJS.Timeout;
+}
+
+/** The arguments of one call of `setNodes`. */
+interface NodeList {
+  readonly nodes: readonly ClusterNode[];
+  readonly allowsNonLoopback: boolean;
+}
+
 /** Creates a resolver that looks up nodes in the background and refreshes them periodically. */
 export function createAddressResolver(options: AddressResolverOptions): AddressResolver {
-  const { resolve = lookupAddresses, ...handlers } = options;
-  let generation = 0;
-  let timer: NodeJS.Timeout | undefined;
-  const addressesByNode = new Map<number, readonly string[]>();
-  const reportedNames = new Set<string>();
-
-  function updateAddresses(node: number, addresses: readonly string[]): void {
-    if (String(addresses) === String(addressesByNode.get(node) ?? [])) return;
-    addressesByNode.set(node, addresses);
-    handlers.onChange(node, addresses);
-  }
-
-  async function resolveAll(
-    nodes: readonly ClusterNode[],
-    startGeneration: number,
-    allowsNonLoopback: boolean,
-  ): Promise<void> {
-    const queue = [...nodes];
-    const failed: string[] = [];
-    const untrusted: string[] = [];
-    async function resolveQueued(): Promise<void> {
-      for (let node = queue.shift(); node; node = queue.shift()) {
-        const all = await resolveNode(node, resolve);
-        // Discard the result if the cluster file was reloaded during the lookup.
-        if (startGeneration !== generation) return;
-        const allowed = all.filter((address) => allowsNonLoopback || isLoopback(address));
-        // Publish each result immediately, because another lookup may take seconds.
-        if (allowed.length > 0) updateAddresses(node.id, allowed);
-        else if (all.length > 0) untrusted.push(node.name);
-        else failed.push(node.name);
-      }
-    }
-    await Promise.all(Array.from({ length: CONCURRENT_LOOKUPS }, resolveQueued));
-    if (startGeneration !== generation) return;
-    for (const name of failed) {
-      if (!reportedNames.has(name)) handlers.onUnresolved(name);
-      reportedNames.add(name);
-    }
-    const hasUnreported = untrusted.some((name) => !reportedNames.has(name));
-    if (hasUnreported) handlers.onUntrusted(untrusted);
-    for (const name of untrusted) reportedNames.add(name);
-    const delayMs = failed.length > 0 ? RETRY_MS : REFRESH_MS;
-    timer = setTimeout(() => void resolveAll(nodes, startGeneration, allowsNonLoopback), delayMs);
-  }
-
-  return {
-    setNodes(nodes, allowsNonLoopback) {
-      generation += 1;
-      clearTimeout(timer);
-      const ids = new Set(nodes.map(({ id }) => id));
-      for (const id of addressesByNode.keys()) if (!ids.has(id)) updateAddresses(id, []);
-      for (const node of nodes) {
-        // Literal addresses need no lookup, so set them now, in time for the daemon's first tick. A
-        // node that is known only by host name keeps its previous addresses until the new lookup
-        // completes.
-        const literals = literalAddresses(node);
-        const addresses = literals.length > 0 ? literals : (addressesByNode.get(node.id) ?? []);
-        updateAddresses(
-          node.id,
-          addresses.filter((address) => allowsNonLoopback || isLoopback(address)),
-        );
-      }
-      void resolveAll(nodes, generation, allowsNonLoopback);
-    },
+  const state: ResolverState = {
+    resolve: lookupAddresses,
+    ...options,
+    addressesByNode: new Map(),
+    reportedNames: new Set(),
   };
+  return { setNodes: (nodes, allowsNonLoopback) => setNodes(state, { nodes, allowsNonLoopback }) };
+}
+
+function setNodes(state: ResolverState, list: NodeList): void {
+  state.list = list;
+  clearTimeout(state.timer);
+
+  const ids = new Set(list.nodes.map(({ id }) => id));
+  for (const id of state.addressesByNode.keys()) {
+    if (!ids.has(id)) updateAddresses(state, id, []);
+  }
+
+  // Literal addresses need no lookup, so set them now, in time for the daemon's first tick. A node
+  // that is known only by host name keeps its previous addresses until the new lookup completes.
+  for (const node of list.nodes) {
+    const literals = literalAddresses(node);
+    const addresses = literals.length > 0 ? literals : (state.addressesByNode.get(node.id) ?? []);
+    updateAddresses(state, node.id, filterAllowed(list, addresses));
+  }
+  void resolveAll(state, list);
+}
+
+function updateAddresses(state: ResolverState, node: number, addresses: readonly string[]): void {
+  const previous = state.addressesByNode.get(node) ?? [];
+  if (addresses.join() === previous.join()) return;
+  state.addressesByNode.set(node, addresses);
+  state.onChange(node, addresses);
+}
+
+function filterAllowed(list: NodeList, addresses: readonly string[]): readonly string[] {
+  return addresses.filter((address) => list.allowsNonLoopback || isLoopback(address));
+}
+
+async function resolveAll(state: ResolverState, list: NodeList): Promise<void> {
+  const queue = [...list.nodes];
+  const failed: string[] = [];
+  const untrusted: string[] = [];
+
+  async function resolveQueued(): Promise<void> {
+    while (queue.length > 0) {
+      const node = queue.shift()!;
+      const all = await resolveNode(node, state.resolve);
+      // Discard the result if the cluster file was reloaded during the lookup.
+      if (state.list !== list) return;
+      const allowed = filterAllowed(list, all);
+      // Publish each result immediately, because another lookup may take seconds.
+      if (allowed.length > 0) updateAddresses(state, node.id, allowed);
+      else if (all.length > 0) untrusted.push(node.name);
+      else failed.push(node.name);
+    }
+  }
+
+  await Promise.all(Array.from({ length: CONCURRENT_LOOKUPS }, resolveQueued));
+  if (state.list !== list) return;
+
+  reportProblems(state, failed, untrusted);
+  const delayMs = failed.length > 0 ? RETRY_MS : REFRESH_MS;
+  state.timer = setTimeout(() => void resolveAll(state, list), delayMs);
+}
+
+function reportProblems(
+  state: ResolverState,
+  failed: readonly string[],
+  untrusted: readonly string[],
+): void {
+  const { reportedNames } = state;
+  for (const name of failed) {
+    if (!reportedNames.has(name)) state.onUnresolved(name);
+    reportedNames.add(name);
+  }
+
+  const hasUnreported = untrusted.some((name) => !reportedNames.has(name));
+  if (hasUnreported) state.onUntrusted(untrusted);
+  for (const name of untrusted) reportedNames.add(name);
 }
 
 /** Returns true for `::1` and for 127.0.0.0/8, including its IPv4-mapped IPv6 form. */

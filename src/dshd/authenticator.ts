@@ -15,6 +15,8 @@ import {
 import { writeU32 } from '../core/wire/bytes.ts';
 import type { Key } from './key-file.ts';
 
+const MAC_KEY_BYTES = 32;
+
 /**
  * Creates an authenticator that signs with the first key and accepts packets signed with any key.
  * If `keys` is empty, packets are not authenticated.
@@ -40,7 +42,8 @@ export function createAuthenticator(keys: readonly Key[], clusterName: string): 
 
 /** Derives the MAC key from the secret and the cluster name with HKDF (RFC 5869). */
 function deriveKey(secret: Uint8Array, clusterName: string): KeyObject {
-  return createSecretKey(new Uint8Array(hkdfSync('sha256', secret, '', `dsh2|${clusterName}`, 32)));
+  const key = hkdfSync('sha256', secret, '', `dsh2|${clusterName}`, MAC_KEY_BYTES);
+  return createSecretKey(new Uint8Array(key));
 }
 
 /**

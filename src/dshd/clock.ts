@@ -85,6 +85,8 @@ interface EpochFile {
 const JOB_ID_BLOCK = 1000;
 /** A run starts over from 1 beyond this ID, because packets have 32 bits for it. */
 const FIRST_JOB_ID_MAX = 2 ** 30;
+/** A saved epoch is ignored unless it fits in the 48 bits that packets have for it. */
+const EPOCH_MAX = 2 ** 48;
 
 interface EpochLocation {
   /** The value of `--state-dir`. */
@@ -102,9 +104,10 @@ export function loadEpochFile(location: EpochLocation, log: Log): EpochFile {
   const path = epochPath(location);
   const startedMs = performance.now();
   const [savedEpoch, savedJobId] = readText(path)?.split(' ') ?? [];
-  const epoch = Math.max(Date.now(), parseBelow(savedEpoch, 2 ** 48) + 1);
+  const epoch = Math.max(Date.now(), parseBelow(savedEpoch, EPOCH_MAX) + 1);
   const lastJobId = parseBelow(savedJobId, FIRST_JOB_ID_MAX);
   let reservedJobId = lastJobId;
+
   const save = (value: number): void => {
     try {
       writeFileSync(`${path}.new`, `${value} ${reservedJobId}\n`);
@@ -116,6 +119,7 @@ export function loadEpochFile(location: EpochLocation, log: Log): EpochFile {
       );
     }
   };
+
   return {
     epoch,
     lastJobId,

@@ -1,29 +1,30 @@
 /** Assembles the daemon: opens its components in order, and connects them. */
 import { randomInt } from 'node:crypto';
-import type { Effect } from '../core/state/daemon-state.ts';
 import type { HandshakeContext } from '../core/gossip/handshake.ts';
-import type { MountSupport } from '../core/wire/load-report.ts';
 import type { NodeStatus } from '../core/wire/node-status.ts';
 import { encodeVersion } from '../core/wire/packet.ts';
 import { formatStatusLine } from '../core/wire/status-line.ts';
 import { classicConstraints } from '../core/wire/constraints.ts';
-import { hasActiveDrainFile } from '../installation/drain-file.ts';
 import { isSingleUser } from './peer-user.ts';
 import { createPidFile } from './pid-file.ts';
 import { loadEpochFile } from './clock.ts';
 import { createEngine, type Engine } from './engine.ts';
-import { type GpuMonitor, startGpuMonitor } from './gpu-monitor.ts';
+import { startGpuMonitor } from './gpu-monitor.ts';
 import { startHttp } from './http/server.ts';
 import { type ControlSocket, openControlSocket } from './control-socket.ts';
 import { createLockReader } from './lock-reader.ts';
 import type { Log } from './log.ts';
-import { createMeasurer, type Measurer } from './measure.ts';
+import { createMeasurer } from './measure.ts';
 import { type PeerTracker, trackPeers } from './peer-tracker.ts';
 import { startMountMonitor } from './mount-monitor.ts';
 import { type Network, openNetwork } from './network.ts';
 import type { DshdOptions } from './options.ts';
 import { describeDaemon, describeSettings, readSettings, type Settings } from './settings.ts';
 import { openTcpPort } from './tcp-ports.ts';
+import { createSampler } from './sampler.ts';
+
+/** Handshake packets have 48 bits for the ID of a run. */
+const RUN_ID_LIMIT = 2 ** 48;
 
 /** A running daemon. */
 export interface Daemon {
@@ -38,6 +39,15 @@ interface Component {
   close(): void;
 }
 
+/** What the steps of startup share. */
+interface Startup {
+  readonly options: DshdOptions;
+  readonly socketPath: string;
+  readonly log: Log;
+  /** Records a component and returns it. Components are closed in reverse order of registration. */
+  register<Opened extends Component>(component: Opened): Opened;
+}
+
 /**
  * Starts all components of the daemon.
  *
@@ -50,14 +60,16 @@ export async function startDaemon(
   log: Log,
 ): Promise<Daemon> {
   const components: Component[] = [];
+  const register: Startup['register'] = (component) => {
+    components.push(component);
+    return component;
+  };
   const close = (): void => {
     for (const component of components.splice(0).toReversed()) component.close();
   };
+
   try {
-    const reload = await assemble(options, socketPath, log, (component) => {
-      components.push(component);
-      return component;
-    });
+    const reload = await assemble({ options, socketPath, log, register });
     return { reload, close };
   } catch (error) {
     close();
@@ -65,21 +77,14 @@ export async function startDaemon(
   }
 }
 
-/**
- * Opens and connects the components, and passes each to `register` so that it is closed later.
- * Returns the function that reloads the settings.
- */
-async function assemble(
-  options: DshdOptions,
-  socketPath: string,
-  log: Log,
-  register: <P extends Component>(component: P) => P,
-): Promise<Daemon['reload']> {
-  const { listen, maxLoops, stateDirectory } = options;
+/** Opens and connects the components. Returns the function that reloads the settings. */
+async function assemble(startup: Startup): Promise<Daemon['reload']> {
+  const { options, socketPath, log, register } = startup;
+  const { maxLoops, stateDirectory } = options;
   let settings = await readSettings(options, log);
   const { cluster, policy, authenticator } = settings;
   const nodeName = cluster.self.name;
-  // Components are closed in reverse order of registration.
+
   const pidFile = register(createPidFile(options.pidFile));
   const measurer = createMeasurer(options);
   const gpuMonitor = register(startGpuMonitor(options));
@@ -98,33 +103,18 @@ async function assemble(
     reserveJobIds: epochFile.reserveJobIds,
     clockMs: Date.now(),
     measurement: measurer.sample(),
-    perform: (effect) => perform(effect),
+    send: (to, bytes) => network.send(to, bytes),
+    reply: (client, reply) => controlSocket.reply(client, reply),
     readLocks: createLockReader(options.procfs),
     routeOf: (node) => network.routeOf(node),
     onIdleEnd: () => sampleSoon(),
   });
   const sampleSoon = createSampler(engine, measurer, gpuMonitor, readMountSupport);
-  const perform = (effect: Effect): void => {
-    if (effect.type === 'send') network.send(effect.to, effect.bytes);
-    else controlSocket.reply(effect.client, effect.reply);
-  };
 
-  const endpoints = { port: options.udpPort, listen, socketPath };
-  const { network, peers } = await openGossip(endpoints, engine, () => settings, log);
-  register(network);
-  const controlSocket: ControlSocket = register(
-    await openControlSocket(socketPath, {
-      onOpen: (client) => engine.dispatch({ type: 'client-opened', client }),
-      onRequest: (client, request) => engine.dispatch({ type: 'request', client, request }),
-      onClose: (client) => engine.dispatch({ type: 'client-closed', client }),
-      describe: () => describeDaemon(options, settings),
-    }),
-  );
+  const { network, peers } = await openGossip(startup, engine, () => settings);
+  const controlSocket = register(await serveClients(startup, engine, () => settings));
   peers.configure();
-  register(await openStatusPort(options, engine));
-  register(await openBestPort(options, engine));
-  const identity = { self: nodeName, version: DSH_VERSION, isSingleUser: isSingleUser(socketPath) };
-  register(await startHttp({ options, engine, ...identity }, log));
+  await openTcpPorts(startup, engine, nodeName);
 
   sampleSoon();
   pidFile.write();
@@ -134,7 +124,8 @@ async function assemble(
   return async () => {
     const reloaded = await readSettings(options, log).catch((error: Error) => error);
     if (reloaded instanceof Error) {
-      return log(`${reloaded.message}; keeping the old cluster and keys`);
+      log(`${reloaded.message}; keeping the old cluster and keys`);
+      return;
     }
     settings = reloaded;
     peers.configure();
@@ -144,18 +135,20 @@ async function assemble(
 
 /** Opens the network, and the component that tells it and the core who the peers are. */
 async function openGossip(
-  endpoints: { port: number; listen: string | undefined; socketPath: string },
+  { options, socketPath, log, register }: Startup,
   engine: Engine,
   getSettings: () => Settings,
-  log: Log,
 ): Promise<{ network: Network; peers: PeerTracker }> {
-  const runId = randomInt(1, 2 ** 48);
+  const runId = randomInt(1, RUN_ID_LIMIT);
   const getHandshakeContext = (): HandshakeContext => {
     const { cluster, authenticator } = getSettings();
     return { self: cluster.self.id, authenticator, runId, nowMs: performance.now() };
   };
+
   const network: Network = await openNetwork({
-    ...endpoints,
+    port: options.udpPort,
+    listen: options.listen,
+    socketPath,
     self: getSettings().cluster.self.id,
     getHandshakeContext,
     onPacket: engine.receive,
@@ -164,49 +157,29 @@ async function openGossip(
     onSeen: (node) => peers.discoverer.markSeen(node),
   });
   const peers = trackPeers({ engine, network, log, getSettings, getHandshakeContext });
+  register(network);
   return { network, peers };
 }
 
-/** How often to sample the kernel's run queue. A one-second average consists of five samples. */
-const SAMPLE_INTERVAL_MS = 200;
-/**
- * The sampling interval while the daemon is idle: it has no unfinished jobs and no recent placement
- * requests.
- */
-const IDLE_SAMPLE_INTERVAL_MS = 1000;
-
-/**
- * Samples the local node's load periodically. Samples are less frequent while the daemon is idle,
- * because sampling accounts for most of an idle daemon's CPU use.
- *
- * @returns A function that schedules the next sample after the short interval. Call it at startup,
- *   and when an idle period ends.
- */
-function createSampler(
+function serveClients(
+  { options, socketPath }: Startup,
   engine: Engine,
-  measurer: Measurer,
-  gpuMonitor: GpuMonitor,
-  readMountSupport: () => MountSupport,
-): () => void {
-  let timer: NodeJS.Timeout | undefined;
+  getSettings: () => Settings,
+): Promise<ControlSocket> {
+  return openControlSocket(socketPath, {
+    onOpen: (client) => engine.dispatch({ type: 'client-opened', client }),
+    onRequest: (client, request) => engine.dispatch({ type: 'request', client, request }),
+    onClose: (client) => engine.dispatch({ type: 'client-closed', client }),
+    describe: () => describeDaemon(options, getSettings()),
+  });
+}
 
-  function schedule(ms: number): void {
-    clearTimeout(timer);
-    timer = setTimeout(sample, ms);
-  }
-
-  function sample(): void {
-    const measurement = {
-      ...measurer.sample(),
-      gpus: gpuMonitor.read(),
-      mountSupport: readMountSupport(),
-      isDrained: hasActiveDrainFile(),
-    };
-    engine.dispatch({ type: 'measured', measurement, clockMs: Date.now() });
-    schedule(engine.needsCurrentLoad() ? SAMPLE_INTERVAL_MS : IDLE_SAMPLE_INTERVAL_MS);
-  }
-
-  return () => schedule(SAMPLE_INTERVAL_MS);
+async function openTcpPorts(startup: Startup, engine: Engine, nodeName: string): Promise<void> {
+  const { options, socketPath, log, register } = startup;
+  register(await openStatusPort(options, engine));
+  register(await openBestPort(options, engine));
+  const identity = { self: nodeName, version: DSH_VERSION, isSingleUser: isSingleUser(socketPath) };
+  register(await startHttp({ options, engine, ...identity }, log));
 }
 
 /** Opens the status port, which responds with one status line per node. */

@@ -59,8 +59,10 @@ export function createDiscoverer(options: DiscovererOptions): Discoverer {
   setInterval(() => {
     if (!state) return;
     announce(state);
-    if (expireMembers(state.discovery, performance.now())) options.onChange();
+    const hasChanged = expireMembers(state.discovery, performance.now());
+    if (hasChanged) options.onChange();
   }, ANNOUNCE_INTERVAL_MS);
+
   return {
     configure({ cluster: { self, peers }, broadcast }) {
       if (broadcast !== state?.broadcast) {
@@ -73,8 +75,12 @@ export function createDiscoverer(options: DiscovererOptions): Discoverer {
       announce(state);
     },
     listNodes: () => [...(state?.discovery.members.values() ?? [])].map(({ node }) => node),
-    receive: (handshake, source) => state && receive(state, handshake, source),
-    markSeen: (node) => state && markSeen(state.discovery, node, performance.now()),
+    receive(handshake, source) {
+      if (state) receive(state, handshake, source);
+    },
+    markSeen(node) {
+      if (state) markSeen(state.discovery, node, performance.now());
+    },
   };
 }
 
@@ -84,11 +90,13 @@ function announce(state: DiscovererState): void {
   const addresses = readSubnetAddresses(state);
   state.description = addresses.length > 0 ? describeNode(state.self, addresses) : undefined;
   if (state.description === undefined) {
-    return warnOnce(
+    warnOnce(
       state,
       `broadcast=${broadcast}: dshd has no address in that subnet, so discovery is paused; compare with brd in the output of ip address`,
     );
+    return;
   }
+
   udp.enableBroadcast(broadcast, (error) =>
     warnOnce(
       state,
@@ -113,6 +121,7 @@ function readSubnetAddresses(state: DiscovererState): readonly string[] {
 function receive(state: DiscovererState, handshake: Handshake, source: string): void {
   const { description, discovery, udp } = state;
   if (description === undefined) return;
+
   const context = state.getHandshakeContext();
   const reaction = receiveDescription(discovery, handshake, source, context.nowMs);
   // Respond first, so that the peer knows the local node before it receives gossip from it.
@@ -120,6 +129,7 @@ function receive(state: DiscovererState, handshake: Handshake, source: string): 
     udp.sendTo(source, continueHandshake(context, handshake, description));
   }
   if (reaction.warning !== undefined) warnOnce(state, reaction.warning);
+
   if (!reaction.admitted) return;
   state.log(`discovered node ${reaction.admitted.name} at ${source}`);
   state.onChange(reaction.admitted);

@@ -52,8 +52,13 @@ export interface Engine {
   getHistory(node: string | undefined): HistoryResponse | undefined;
 }
 
-interface EngineOptions extends DaemonOptions {
-  perform(effect: Effect): void;
+/** The functions that perform the core's effects. */
+interface Outputs {
+  send(to: number, bytes: Uint8Array): void;
+  reply(client: number, reply: ControlReply): void;
+}
+
+interface EngineOptions extends DaemonOptions, Outputs {
   /** Returns the resource locks that are held in a pool of the local node. */
   readLocks(pool: string): readonly ResourceLock[];
   /** Called when an idle period ends, that is, when `isInUse` changes from false to true. */
@@ -67,54 +72,28 @@ const PORT_CLIENT = 0;
 
 /** Creates the core's initial state and an engine that runs it in real time. */
 export function createEngine(engineOptions: EngineOptions): Engine {
-  const { perform, readLocks, onIdleEnd, reserveJobIds, ...options } = engineOptions;
+  const { send, reply, readLocks, onIdleEnd, reserveJobIds, ...options } = engineOptions;
   const clock = createClock();
   const state = createDaemonState(options, clock());
-  let wasInUse = false;
-  let timer: NodeJS.Timeout | undefined;
-  let timerDueMs = Infinity;
   const history = createHistory(clock());
+  const scheduleWakeup = createWakeupTimer(clock, () => dispatch({ type: 'wakeup' }));
+  let wasInUse = false;
 
   function dispatch(event: DaemonEvent): ControlReply | undefined {
     const nowMs = clock();
     const effects = step(state, event, nowMs, Math.random);
     reserveJobIds(state.lastJobId);
-    let response: ControlReply | undefined;
-    // Respond to clients before sending datagrams, because sending a single datagram takes as long
-    // as the whole `step` call.
-    for (const effect of effects) {
-      if (effect.type !== 'reply') continue;
-      if (effect.client === PORT_CLIENT) response = effect.reply;
-      else perform(effect);
-    }
-    for (const effect of effects) if (effect.type !== 'reply') perform(effect);
+    const response = performEffects(effects, { send, reply });
+
     const isInUseNow = isInUse(state, nowMs);
     if (isInUseNow && !wasInUse) onIdleEnd();
     wasInUse = isInUseNow;
-    scheduleWakeup();
+
+    scheduleWakeup(nextWakeup(state));
     if (needsLocks(state)) {
       dispatch({ type: 'locks-read', locks: readLocks(poolOf(state.cluster.self)) });
     }
     return response;
-  }
-
-  /**
-   * Schedules the next wakeup. It only ever moves the timer earlier, because a spurious wakeup is
-   * cheaper than creating a new timer for each placement.
-   */
-  function scheduleWakeup(): void {
-    const wakeupMs = nextWakeup(state);
-    if (wakeupMs >= timerDueMs) return;
-    timerDueMs = wakeupMs;
-    clearTimeout(timer);
-    const wake = (): void => {
-      timerDueMs = Infinity;
-      dispatch({ type: 'wakeup' });
-    };
-    // Add 1 ms, because a timer may fire that much early and the wakeup would have to be repeated.
-    // If this process was stalled, the timer fires late, and responses from other nodes are already
-    // queued. setImmediate lets the daemon read those responses before the wakeup.
-    timer = setTimeout(() => setImmediate(wake), Math.max(0, timerDueMs - clock()) + 1);
   }
 
   return {
@@ -133,5 +112,46 @@ export function createEngine(engineOptions: EngineOptions): Engine {
       node === undefined || state.roster.indexByName.has(node)
         ? getHistory(history, node, clock())
         : undefined,
+  };
+}
+
+/** Performs the effects of one event. Returns the response to a `PortRequest`, if there is one. */
+function performEffects(effects: readonly Effect[], outputs: Outputs): ControlReply | undefined {
+  let portResponse: ControlReply | undefined;
+  // Respond to clients before sending datagrams, because sending a single datagram takes as long
+  // as the whole `step` call.
+  for (const effect of effects) {
+    if (effect.type !== 'reply') continue;
+    if (effect.client === PORT_CLIENT) portResponse = effect.reply;
+    else outputs.reply(effect.client, effect.reply);
+  }
+  for (const effect of effects) {
+    if (effect.type !== 'reply') outputs.send(effect.to, effect.bytes);
+  }
+  return portResponse;
+}
+
+/**
+ * Returns a function that schedules the next wakeup. It only ever moves the timer earlier, because
+ * a spurious wakeup is cheaper than creating a new timer for each placement.
+ */
+function createWakeupTimer(clock: () => number, onWakeup: () => void): (wakeupMs: number) => void {
+  let timer: NodeJS.Timeout | undefined;
+  let dueMs = Infinity;
+
+  function wake(): void {
+    dueMs = Infinity;
+    onWakeup();
+  }
+
+  return (wakeupMs) => {
+    if (wakeupMs >= dueMs) return;
+    dueMs = wakeupMs;
+    clearTimeout(timer);
+    // Add 1 ms, because a timer may fire that much early and the wakeup would have to be repeated.
+    const delayMs = Math.max(0, dueMs - clock()) + 1;
+    // If this process was stalled, the timer fires late, and responses from other nodes are already
+    // queued. setImmediate lets the daemon read those responses before the wakeup.
+    timer = setTimeout(() => setImmediate(wake), delayMs);
   };
 }

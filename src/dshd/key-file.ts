@@ -8,12 +8,13 @@
  */
 import { randomBytes, randomInt } from 'node:crypto';
 import { closeSync, fstatSync, openSync, readFileSync, unlinkSync, writeSync } from 'node:fs';
-import { describeReason } from '../os/system-error.ts';
+import { describeReason, hasCode } from '../os/system-error.ts';
 
 /** The key file that dshd uses without `--key`. */
 export const DEFAULT_KEY_FILE = '/etc/dsh/key';
 const KEYS_MAX = 2;
-const SECRET_DIGITS = 64;
+const KEY_ID_MAX = 255;
+const SECRET_BYTES = 32;
 const FILE_BYTES_MAX = 4096;
 
 /** A cluster key: an ID from 1 to 255, and a 256-bit secret. */
@@ -34,13 +35,13 @@ export function readKeys(path: string | undefined): readonly Key[] {
   try {
     descriptor = openSync(file, 'r');
   } catch (error) {
-    const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
-    if (isMissing && path === undefined) return [];
+    if (hasCode(error, 'ENOENT') && path === undefined) return [];
     const fix = 'choose another with --key, or use none: --auth none';
     throw new Error(`cannot read key file ${file}: ${describeReason(error)}: ${fix}`, {
       cause: error,
     });
   }
+
   try {
     checkFile(file, descriptor);
     return parseKeys(file, readFileSync(descriptor, 'utf8'));
@@ -74,21 +75,31 @@ function parseKeys(file: string, text: string): readonly Key[] {
   for (const [index, content] of text.split('\n').entries()) {
     const line = content.replace(/#.*/, '').trim();
     if (line === '') continue;
+
     const location = `key file ${file}, line ${index + 1}`;
-    const match = /^(\d{1,3})\s+([0-9a-fA-F]+)$/.exec(line);
-    const id = Number(match?.[1]);
+    const key = parseKey(line);
     // The line contains a secret, so the message does not repeat it.
-    if (!match || id < 1 || id > 255 || match[2]!.length !== SECRET_DIGITS) {
-      throw new Error(`${location}: expected ID SECRET, as printed by dshd keygen`);
+    if (!key) throw new Error(`${location}: expected ID SECRET, as printed by dshd keygen`);
+    if (keys.some(({ id }) => id === key.id)) {
+      throw new Error(`${location}: key ${key.id} appears twice`);
     }
-    if (keys.some((key) => key.id === id)) throw new Error(`${location}: key ${id} appears twice`);
     if (keys.length === KEYS_MAX) throw new Error(`${location}: more than ${KEYS_MAX} keys`);
-    keys.push({ id, secret: Buffer.from(match[2]!, 'hex') });
+    keys.push(key);
   }
+
   if (keys.length === 0) {
     throw new Error(`key file ${file}: contains no key; generate one with dshd keygen`);
   }
   return keys;
+}
+
+function parseKey(line: string): Key | undefined {
+  const match = /^(\d{1,3})\s+([0-9a-fA-F]+)$/.exec(line);
+  if (!match) return undefined;
+  const id = Number(match[1]);
+  const digits = match[2]!;
+  if (id < 1 || id > KEY_ID_MAX || digits.length !== 2 * SECRET_BYTES) return undefined;
+  return { id, secret: Buffer.from(digits, 'hex') };
 }
 
 /**
@@ -98,15 +109,14 @@ function parseKeys(file: string, text: string): readonly Key[] {
  * @throws If the file exists or cannot be written.
  */
 export function generateKey(file: string | undefined): string {
-  const line = `${randomInt(1, 256)} ${randomBytes(32).toString('hex')}\n`;
+  const line = `${randomInt(1, KEY_ID_MAX + 1)} ${randomBytes(SECRET_BYTES).toString('hex')}\n`;
   if (file === undefined) return line;
   try {
     writeNewFile(file, line);
   } catch (error) {
-    const exists = (error as NodeJS.ErrnoException).code === 'EEXIST';
-    const fix = `: to add a second key, dshd keygen >> ${file}`;
+    const fix = hasCode(error, 'EEXIST') ? `: to add a second key, dshd keygen >> ${file}` : '';
     const problem = `cannot create key file ${file}: ${describeReason(error)}`;
-    throw new Error(`${problem}${exists ? fix : ''}`, { cause: error });
+    throw new Error(`${problem}${fix}`, { cause: error });
   }
   return '';
 }

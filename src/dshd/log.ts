@@ -28,9 +28,8 @@ export function explainErrors<T>(problem: string, action: () => T, fix?: string)
   try {
     return action();
   } catch (error) {
-    throw new Error(`${problem}: ${describeReason(error)}${fix ? `: ${fix}` : ''}`, {
-      cause: error,
-    });
+    const advice = fix ? `: ${fix}` : '';
+    throw new Error(`${problem}: ${describeReason(error)}${advice}`, { cause: error });
   }
 }
 

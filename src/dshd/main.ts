@@ -15,10 +15,10 @@ import { openReadinessPipe, startInBackground } from '../os/processes/daemonize.
 import { findNativeProgram } from '../os/native-programs.ts';
 import { describeError } from '../os/system-error.ts';
 import { generateKey } from './key-file.ts';
-import { openLog } from './log.ts';
+import { openLog, type Log } from './log.ts';
 import { probeMountSupport } from './mount-monitor.ts';
 import { type DshdOptions, readOptions } from './options.ts';
-import { startDaemon } from './daemon.ts';
+import { startDaemon, type Daemon } from './daemon.ts';
 
 const exitStatuses = { startupFailed: 1, crashed: 3 } as const;
 
@@ -34,10 +34,9 @@ async function main(): Promise<void> {
   });
   dshd.action(async () => {
     const options = readOptions(dshd);
-    if (options.probeMount) return printOrExit('dshd', `${await probeMountSupport()}\n`);
-    await (options.background && !reportReadiness
-      ? launchInBackground(options)
-      : runDaemon(options));
+    if (options.probeMount) printOrExit('dshd', `${await probeMountSupport()}\n`);
+    else if (options.background && !reportReadiness) await launchInBackground(options);
+    else await runDaemon(options);
   });
   await dshd.parseAsync();
 }
@@ -51,10 +50,18 @@ async function runDaemon(options: DshdOptions): Promise<void> {
   keepHeapSmall();
   // On a busy host, V8's marking task spins. Allocations still drive incremental marking.
   setFlagsFromString('--no-incremental-marking-task');
+
   const socketPath = chooseSocketPath(options);
   setProcessTitle(options.socket === undefined ? ['--socket', socketPath] : []);
+
   const log = openLog(options.log);
   const daemon = await startDaemon(options, socketPath, log);
+  handleProcessEvents(daemon, log);
+  process.chdir('/');
+  reportReadiness?.();
+}
+
+function handleProcessEvents(daemon: Daemon, log: Log): void {
   const shutDown = (): void => {
     daemon.close();
     process.exit(0);
@@ -69,8 +76,6 @@ async function runDaemon(options: DshdOptions): Promise<void> {
   process.on('SIGTERM', shutDown);
   process.on('SIGINT', shutDown);
   process.on('SIGHUP', () => void daemon.reload());
-  process.chdir('/');
-  reportReadiness?.();
 }
 
 /**

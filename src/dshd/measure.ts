@@ -199,7 +199,8 @@ function* readThreads(procfs: string): Generator<TaskStatus> {
   // a different PID.
   const self = readLink(`${procfs}/self`);
   for (const pid of listTasks(procfs).reverse()) {
-    const leader = pid === self ? undefined : readThread(`${procfs}/${pid}`);
+    if (pid === self) continue;
+    const leader = readThread(`${procfs}/${pid}`);
     if (!leader) continue;
     yield leader;
     if (leader.threads > 1) yield* readOtherThreads(procfs, pid);
@@ -208,8 +209,9 @@ function* readThreads(procfs: string): Generator<TaskStatus> {
 
 function* readOtherThreads(procfs: string, pid: string): Generator<TaskStatus> {
   for (const thread of listTasks(`${procfs}/${pid}/task`)) {
-    const stat = thread === pid ? undefined : readThread(`${procfs}/${pid}/task/${thread}`);
-    if (stat) yield stat;
+    if (thread === pid) continue;
+    const status = readThread(`${procfs}/${pid}/task/${thread}`);
+    if (status) yield status;
   }
 }
 

@@ -53,15 +53,19 @@ export function probeMountSupport(): Promise<MountSupport> {
 }
 
 async function runProbes(): Promise<MountSupport> {
-  // This line makes --node-system the default, with which shared directories need no mount.
-  if (/^\/$/m.test(readText(NODE_DIRECTORIES_FILE) ?? '')) return 'unknown';
+  // The line `/` makes --node-system the default, with which shared directories need no mount.
+  const listsRoot = /^\/$/m.test(readText(NODE_DIRECTORIES_FILE) ?? '');
+  if (listsRoot) return 'unknown';
+
   if (await canMountFor(NOBODY_UID)) return 'yes';
   const uid = process.getuid!();
   if (uid === 0) return (await canMountFor(0)) ? 'root-only' : 'no';
+
   const device = statSync('/dev/fuse', { throwIfNoEntry: false });
   if (!device) return 'no';
   // The users of a system-wide daemon may be in the device's group, although the daemon is not.
-  if (uid === NOBODY_UID && (device.mode & 0o066) === 0o060) return 'unknown';
+  const isGroupOnly = (device.mode & 0o066) === 0o060;
+  if (uid === NOBODY_UID && isGroupOnly) return 'unknown';
   return mayRootMount() ? 'root-only' : 'no';
 }
 

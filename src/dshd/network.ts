@@ -20,7 +20,7 @@ import {
 import { TICK_MS } from '../core/state/report-table.ts';
 import type { Route } from '../core/wire/node-status.ts';
 import { decodeHandshake, type Handshake, LAST_STEP } from '../core/wire/handshake.ts';
-import { acceptTunnels, type TunnelOptions } from './tunnels.ts';
+import { acceptTunnels, type TunnelOptions, type Tunnels } from './tunnels.ts';
 import { type DatagramPort, openDatagramPort } from './udp.ts';
 
 /** The daemon's transport for gossip. Nodes are identified by their numeric IDs. */
@@ -45,6 +45,19 @@ interface NetworkOptions extends Omit<TunnelOptions, 'routes'> {
   onSeen(node: number): void;
 }
 
+interface NetworkState {
+  readonly options: NetworkOptions;
+  readonly udp: DatagramPort;
+  readonly tunnels: Tunnels;
+  getRoutes(): Routes;
+}
+
+interface Datagram {
+  readonly from: number | undefined;
+  readonly bytes: Uint8Array;
+  readonly source: string;
+}
+
 /**
  * Opens the UDP port and the tunnel socket.
  *
@@ -61,48 +74,28 @@ export async function openNetwork(options: NetworkOptions): Promise<Network> {
       throw error;
     },
   );
+  const state: NetworkState = { options, udp, tunnels, getRoutes: () => routes };
   isOpen = true;
+
   setInterval(() => {
-    for (const node of routes.keys()) retryUdp(node);
+    for (const node of routes.keys()) retryUdp(state, node);
     tunnels.closeUnused(performance.now());
   }, TICK_MS);
 
   function onDatagram(from: number | undefined, bytes: Uint8Array, source: string): void {
-    if (isOpen) receiveDatagram(options, udp, routes, { from, bytes, source });
-  }
-
-  function routeOf(node: number): Route | undefined {
-    const route = routes.get(node);
-    return route && chooseRoute(route, performance.now());
-  }
-
-  /** Starts the UDP handshake with a node, unless UDP already reaches that node. */
-  function retryUdp(node: number): void {
-    const address = udp.addressOf(node);
-    if (address !== undefined && (routeOf(node) ?? 'udp') !== 'udp') {
-      udp.sendTo(address, startHandshake(options.getHandshakeContext(), node));
-    }
+    if (isOpen) receiveDatagram(state, { from, bytes, source });
   }
 
   return {
     udp,
-    routeOf,
-    send(to, bytes) {
-      const route = routeOf(to) ?? 'udp';
-      if (route !== 'udp') tunnels.send(to, bytes);
-      const address = udp.addressOf(to);
-      if (route === 'ssh' || address === undefined) return;
-      // Without a known route, UDP is tried too, unless the address has proved to be another node's.
-      if (route === 'udp' || !isAddressInUse(routes, address, performance.now())) {
-        udp.sendTo(address, bytes);
-      }
-    },
+    routeOf: (node) => routeOf(state, node),
+    send: (to, bytes) => send(state, to, bytes),
     setPeers(peers) {
       routes = createRoutes(peers, routes);
     },
     setAddresses(node, addresses) {
       udp.setAddresses(node, addresses);
-      retryUdp(node);
+      retryUdp(state, node);
     },
     close() {
       udp.close();
@@ -111,27 +104,71 @@ export async function openNetwork(options: NetworkOptions): Promise<Network> {
   };
 }
 
-/** Processes a datagram. Only a valid one counts as evidence that UDP reaches its sender. */
-function receiveDatagram(
-  options: NetworkOptions,
-  udp: DatagramPort,
-  routes: Routes,
-  { from, bytes, source }: { from: number | undefined; bytes: Uint8Array; source: string },
-): void {
-  const route = from === undefined ? undefined : routes.get(from);
-  const handshake = decodeHandshake(bytes);
-  if (!handshake) {
-    if (!options.onPacket(from, bytes) || from === undefined) return;
-    if (route) recordDatagram(route, source, performance.now());
-    return options.onSeen(from);
+function routeOf({ getRoutes }: NetworkState, node: number): Route | undefined {
+  const route = getRoutes().get(node);
+  return route && chooseRoute(route, performance.now());
+}
+
+/** Starts the UDP handshake with a node, unless UDP already reaches that node. */
+function retryUdp(state: NetworkState, node: number): void {
+  const address = state.udp.addressOf(node);
+  if (address === undefined) return;
+  const route = routeOf(state, node) ?? 'udp';
+  if (route === 'udp') return;
+  state.udp.sendTo(address, startHandshake(state.options.getHandshakeContext(), node));
+}
+
+function send(state: NetworkState, to: number, bytes: Uint8Array): void {
+  const { udp, tunnels, getRoutes } = state;
+  const route = routeOf(state, to) ?? 'udp';
+  if (route !== 'udp') tunnels.send(to, bytes);
+
+  const address = udp.addressOf(to);
+  if (route === 'ssh' || address === undefined) return;
+  // Without a known route, UDP is tried too, unless the address has proved to be another node's.
+  if (route === 'udp' || !isAddressInUse(getRoutes(), address, performance.now())) {
+    udp.sendTo(address, bytes);
   }
+}
+
+/** Processes a datagram. Only a valid one counts as evidence that UDP reaches its sender. */
+function receiveDatagram(state: NetworkState, datagram: Datagram): void {
+  const handshake = decodeHandshake(datagram.bytes);
+  if (handshake) receiveHandshake(state, datagram, handshake);
+  else receiveGossip(state, datagram);
+}
+
+function receiveHandshake(
+  { options, udp, getRoutes }: NetworkState,
+  { from, bytes, source }: Datagram,
+  handshake: Handshake,
+): void {
   const context = options.getHandshakeContext();
   if (!isValidHandshake(context, handshake, bytes)) return;
-  if (handshake.description !== '') return options.onDescription(handshake, source);
+  if (handshake.description !== '') {
+    options.onDescription(handshake, source);
+    return;
+  }
+  if (from === undefined) return;
+
+  const route = getRoutes().get(from);
   if (route) recordHandshake(route, handshake.step, source, context.nowMs);
+
   // Respond to the address that gossip goes to, which may differ from `source`.
-  const address = from === undefined ? undefined : udp.addressOf(from);
+  const address = udp.addressOf(from);
   if (address !== undefined && handshake.step < LAST_STEP) {
     udp.sendTo(address, continueHandshake(context, handshake));
   }
+}
+
+function receiveGossip(
+  { options, getRoutes }: NetworkState,
+  { from, bytes, source }: Datagram,
+): void {
+  const isAccepted = options.onPacket(from, bytes);
+  if (!isAccepted || from === undefined) return;
+
+  const route = getRoutes().get(from);
+  if (route) recordDatagram(route, source, performance.now());
+  options.onSeen(from);
 }

@@ -39,64 +39,111 @@ const LINE_BYTES_MAX = 4096;
 export function startNvidiaMonitor(environment: NodeJS.ProcessEnv, sysfs: string): NvidiaMonitor {
   const placeholderReadings = listPlaceholderReadings(sysfs);
   const readings = new Map<string, { readonly reading: GpuReading; readonly atMs: number }>();
-  let processes: readonly GpuProcess[] = [];
-  let child: ChildProcess | undefined;
-  let restartTimer: NodeJS.Timeout | undefined;
-  let processPollTimer: NodeJS.Timeout | undefined;
-  let isClosed = false;
-  let hasNvidiaSmi = true;
-  let backoffMs: number = BACKOFF_MS.min;
-
-  async function start(): Promise<void> {
-    const argv = [PROGRAM, `--query-gpu=${gpuFields}`, FORMAT, '--loop=1'];
-    const stdio: IOType[] = ['ignore', 'pipe', 'ignore'];
-    child = await startProcess(argv, { env: environment, stdio }).catch(() => undefined);
-    hasNvidiaSmi = child !== undefined;
-    if (!child) return scheduleRestart();
-    if (isClosed) child.kill('SIGKILL');
-    const splitter = createLineSplitter(LINE_BYTES_MAX);
-    child.on('close', scheduleRestart);
-    child.stdout!.on('data', (chunk: Buffer) => {
-      for (const line of splitter.push(chunk)) recordReading(parseGpuRow(line));
-    });
-  }
-
-  function recordReading(reading: GpuReading | undefined): void {
-    if (!reading) return;
-    backoffMs = BACKOFF_MS.min;
+  const poller = createProcessPoller(environment);
+  const query = new GpuQuery(environment, (reading) => {
     readings.set(reading.id, { reading, atMs: performance.now() });
-    processPollTimer ??= setTimeout(() => void readProcesses(), 0);
-  }
+    poller.start();
+  });
 
-  async function readProcesses(): Promise<void> {
-    const argv = [PROGRAM, `--query-compute-apps=${processFields}`, FORMAT];
-    const output = await readProgramOutput(argv, { env: environment, timeout: STALE_MS });
-    if (output !== undefined) processes = parseGpuProcesses(output);
-    if (isClosed) return;
-    processPollTimer = setTimeout(() => void readProcesses(), PROCESS_POLL_INTERVAL_MS);
-  }
-
-  function scheduleRestart(): void {
-    if (isClosed) return;
-    restartTimer = setTimeout(() => void start(), backoffMs);
-    backoffMs = Math.min(BACKOFF_MS.max, 2 * backoffMs);
-  }
-
-  void start();
+  void query.start();
   return {
     readings() {
-      if (readings.size === 0) return hasNvidiaSmi ? placeholderReadings : [];
+      if (readings.size === 0) return query.hasNvidiaSmi ? placeholderReadings : [];
       const staleBeforeMs = performance.now() - STALE_MS;
       return [...readings.values()].map(({ reading, atMs }) =>
         atMs < staleBeforeMs ? { ...reading, isUnresponsive: true } : reading,
       );
     },
+    processes: poller.processes,
+    close() {
+      poller.close();
+      query.close();
+    },
+  };
+}
+
+/** Keeps `nvidia-smi --query-gpu --loop` running, and reports its readings. */
+class GpuQuery {
+  readonly #environment: NodeJS.ProcessEnv;
+  readonly #onReading: (reading: GpuReading) => void;
+  #child: ChildProcess | undefined;
+  #restartTimer: NodeJS.Timeout | undefined;
+  #backoffMs: number = BACKOFF_MS.min;
+  #isClosed = false;
+  /** False if the latest attempt to start the program has failed. */
+  hasNvidiaSmi = true;
+
+  constructor(environment: NodeJS.ProcessEnv, onReading: (reading: GpuReading) => void) {
+    this.#environment = environment;
+    this.#onReading = onReading;
+  }
+
+  async start(): Promise<void> {
+    const argv = [PROGRAM, `--query-gpu=${gpuFields}`, FORMAT, '--loop=1'];
+    const stdio: IOType[] = ['ignore', 'pipe', 'ignore'];
+    this.#child = await startProcess(argv, { env: this.#environment, stdio }).catch(
+      () => undefined,
+    );
+    this.hasNvidiaSmi = this.#child !== undefined;
+    if (!this.#child) {
+      this.#scheduleRestart();
+      return;
+    }
+    if (this.#isClosed) this.#child.kill('SIGKILL');
+
+    const splitter = createLineSplitter(LINE_BYTES_MAX);
+    this.#child.on('close', () => this.#scheduleRestart());
+    this.#child.stdout!.on('data', (chunk: Buffer) => {
+      for (const line of splitter.push(chunk)) this.#handleLine(line);
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    clearTimeout(this.#restartTimer);
+    this.#child?.kill('SIGKILL');
+  }
+
+  #handleLine(line: string): void {
+    const reading = parseGpuRow(line);
+    if (!reading) return;
+    this.#backoffMs = BACKOFF_MS.min;
+    this.#onReading(reading);
+  }
+
+  #scheduleRestart(): void {
+    if (this.#isClosed) return;
+    this.#restartTimer = setTimeout(() => void this.start(), this.#backoffMs);
+    this.#backoffMs = Math.min(BACKOFF_MS.max, 2 * this.#backoffMs);
+  }
+}
+
+/** Periodically lists the processes that use a GPU. */
+interface ProcessPoller extends Pick<NvidiaMonitor, 'processes' | 'close'> {
+  /** Starts polling. Later calls have no effect. */
+  start(): void;
+}
+
+function createProcessPoller(environment: NodeJS.ProcessEnv): ProcessPoller {
+  let processes: readonly GpuProcess[] = [];
+  let timer: NodeJS.Timeout | undefined;
+  let isClosed = false;
+
+  async function poll(): Promise<void> {
+    const argv = [PROGRAM, `--query-compute-apps=${processFields}`, FORMAT];
+    const output = await readProgramOutput(argv, { env: environment, timeout: STALE_MS });
+    if (output !== undefined) processes = parseGpuProcesses(output);
+    if (!isClosed) timer = setTimeout(() => void poll(), PROCESS_POLL_INTERVAL_MS);
+  }
+
+  return {
+    start() {
+      timer ??= setTimeout(() => void poll(), 0);
+    },
     processes: () => processes,
     close() {
       isClosed = true;
-      clearTimeout(restartTimer);
-      clearTimeout(processPollTimer);
-      child?.kill('SIGKILL');
+      clearTimeout(timer);
     },
   };
 }
@@ -130,6 +177,7 @@ export function parseGpuRow(line: string): GpuReading | undefined {
   const fields = line.split(', ');
   const [index = '', id = '', model = '', total = '', used = '', busy = ''] = fields;
   if (fields.length !== 6 || !/^\d{1,3}$/.test(index) || !id.startsWith('GPU-')) return undefined;
+
   const totalBytes = parseMebibytes(total);
   const usedBytes = parseMebibytes(used);
   const busyPercent = parseInteger(busy);

@@ -44,7 +44,9 @@ export function trackPeers(options: PeerTrackerOptions): PeerTracker {
   function updateNetwork(): void {
     const { cluster, keys } = getSettings();
     const current = new Set(discoverer.listNodes());
-    for (const node of discovered) if (!current.has(node)) network.setAddresses(node.id, []);
+    for (const node of discovered) {
+      if (!current.has(node)) network.setAddresses(node.id, []);
+    }
     discovered = [...current];
     // Without a key, any local user could impersonate a node through a tunnel. So in that case,
     // no peer may use a tunnel.

@@ -16,12 +16,12 @@ import type { DaemonPolicy } from '../core/state/placement-state.ts';
  * @throws If the name is unknown, or the module fails to load or has an invalid default export.
  */
 export async function loadPlacementPolicy(nameOrPath: string, log: Log): Promise<DaemonPolicy> {
-  const builtin = Object.hasOwn(builtinPolicies, nameOrPath) && builtinPolicies[nameOrPath];
-  if (builtin) return builtin;
+  if (Object.hasOwn(builtinPolicies, nameOrPath)) return builtinPolicies[nameOrPath]!;
   if (!isAbsolute(nameOrPath)) {
     const names = Object.keys(builtinPolicies).join(', ');
     throw new Error(`--policy '${nameOrPath}': expected one of ${names}, or the path of a module`);
   }
+
   let exported: unknown;
   try {
     const module: { readonly default?: unknown } = await import(pathToFileURL(nameOrPath).href);
@@ -45,6 +45,7 @@ function toPolicy(exported: unknown, path: string, log: Log): DaemonPolicy {
   const input = typeof exported === 'function' ? { cost: exported } : exported;
   const result = validate(policySchema, input);
   if (!result.ok) throw new Error(`--policy '${path}': default export: ${result.reason}`);
+
   const { name = path, cost, terms } = result.value;
   const logError = (message: string): void => log(`policy ${path}: ${message}; skipping the node`);
   return {

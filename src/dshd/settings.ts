@@ -12,7 +12,7 @@ import {
 } from '../core/cluster/cluster.ts';
 import { type ClusterFile, parseClusterFile } from '../core/cluster/cluster-file.ts';
 import { isDescribable, SETTINGS_BYTES_MAX } from '../core/cluster/node-description.ts';
-import { describeReason } from '../os/system-error.ts';
+import { describeReason, hasCode } from '../os/system-error.ts';
 import type { Log } from './log.ts';
 import { formatCount } from '../core/text/quantity.ts';
 import type { Authenticator } from '../core/wire/packet.ts';
@@ -50,8 +50,11 @@ export async function readSettings(options: DshdOptions, log: Log): Promise<Sett
   const file = readClusterFile(options.clusterFile);
   const cluster = createCluster(file, options);
   const { broadcast } = file;
-  const problem = broadcast && findDiscoveryProblem(options, cluster.self, keys);
-  if (problem) throw new Error(`broadcast=${broadcast} in the cluster file ${problem}`);
+  if (broadcast) {
+    const problem = findDiscoveryProblem(options, cluster.self, keys);
+    if (problem) throw new Error(`broadcast=${broadcast} in the cluster file ${problem}`);
+  }
+
   return {
     cluster,
     broadcast,
@@ -89,6 +92,7 @@ export function describeDaemon(
   { cluster, keys, broadcast }: Settings,
 ): DaemonInfo {
   const { udpPort, statusPort, bestPort, clusterName, trustsNetwork } = options;
+  const trustWithoutKey = trustsNetwork ? 'none' : 'loopback';
   return {
     version: DSH_VERSION,
     node: cluster.self.name,
@@ -97,7 +101,7 @@ export function describeDaemon(
     clusterFile: options.clusterFile ?? DEFAULT_CLUSTER_FILE,
     keyFile: options.keyFile ?? DEFAULT_KEY_FILE,
     keys: keys.map(({ id, secret }) => ({ id, fingerprint: fingerprintSecret(secret) })),
-    trust: keys.length > 0 ? 'key' : trustsNetwork ? 'none' : 'loopback',
+    trust: keys.length > 0 ? 'key' : trustWithoutKey,
     clusterName,
     ...(options.httpPort !== 0 && { webPage: `http://localhost:${options.httpPort}/` }),
     udpPort,
@@ -128,8 +132,8 @@ function findAssignedName(
   { nodes }: ClusterFile,
   { clusterFile }: DshdOptions,
 ): string | undefined {
-  const memberships =
-    clusterFile === undefined ? readMemberships(getClusterDirectories('system')) : [];
+  if (clusterFile !== undefined) return undefined;
+  const memberships = readMemberships(getClusterDirectories('system'));
   return memberships.find(
     (each) => each.hostname === hostname() && nodes.some(({ name }) => name === each.name),
   )?.name;
@@ -159,10 +163,10 @@ function readClusterFile(clusterFile: string | undefined): ClusterFile {
   try {
     text = readConfigurationFile(path);
   } catch (error) {
-    const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
-    if (isMissing && clusterFile === undefined) return { nodes: [] };
+    if (hasCode(error, 'ENOENT') && clusterFile === undefined) return { nodes: [] };
     throw new Error(`cannot read cluster file ${path}: ${describeReason(error)}`, { cause: error });
   }
+
   const parsed = parseClusterFile(text);
   if (parsed.ok) return parsed.value;
   throw new Error(`${path}, ${parsed.reason}`);
@@ -179,14 +183,20 @@ function findLocalNode(
   name: string | undefined,
   listen: string | undefined,
 ): ClusterNode | undefined {
-  if (name !== undefined) {
-    const named = nodes.find((node) => node.name === name);
-    if (named || nodes.length === 0 || broadcast !== undefined) return named;
-    const names = nodes.map((node) => node.name);
-    throw new Error(
-      `--name '${name}': expected a node of the cluster file: ${formatNames(names, 8)}`,
-    );
-  }
+  if (name === undefined) return findNodeOfHost(nodes, listen);
+
+  const named = nodes.find((node) => node.name === name);
+  if (named || nodes.length === 0 || broadcast !== undefined) return named;
+  const names = nodes.map((node) => node.name);
+  throw new Error(
+    `--name '${name}': expected a node of the cluster file: ${formatNames(names, 8)}`,
+  );
+}
+
+function findNodeOfHost(
+  nodes: readonly ClusterNode[],
+  listen: string | undefined,
+): ClusterNode | undefined {
   const host = hostname();
   const shortName = (text: string): string => text.split('.')[0]!;
   const localAddresses = new Set(listen === undefined ? listInterfaceAddresses() : [listen]);

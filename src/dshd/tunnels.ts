@@ -38,7 +38,8 @@ export interface TunnelOptions {
   onOpen(node: number): void;
 }
 
-interface Tunnels {
+/** The tunnel socket, with the tunnels that are connected to it. */
+export interface Tunnels {
   send(to: number, bytes: Uint8Array): void;
   /** Closes the tunnels that are no longer needed. Call this once per tick. */
   closeUnused(nowMs: number): void;
@@ -127,11 +128,15 @@ function acceptConnection(state: TunnelState, socket: Socket): void {
   const splitter = createLineSplitter(TUNNEL_LINE_BYTES_MAX);
   state.openTunnels.add(tunnel);
   writeOrDrop(socket, encodeTunnelLine('node', state.self));
+
   socket.on('data', (chunk) => {
-    for (const line of splitter.push(chunk)) if (!socket.destroyed) handleLine(state, tunnel, line);
+    for (const line of splitter.push(chunk)) {
+      if (!socket.destroyed) handleLine(state, tunnel, line);
+    }
     if (splitter.error !== undefined) socket.destroy();
   });
-  for (const event of ['end', 'error']) socket.on(event, () => socket.destroy());
+  socket.on('end', () => socket.destroy());
+  socket.on('error', () => socket.destroy());
   socket.on('close', () => {
     handleDisconnect(state, tunnel);
     state.openTunnels.delete(tunnel);
@@ -152,20 +157,31 @@ function handleLine(state: TunnelState, tunnel: Tunnel, line: string): void {
   } else if (keyword === 'login') {
     tunnel.login = value;
   } else if (keyword === 'node' && tunnel.claimedNode === undefined) {
-    if (isLoggingIn(tunnel)) tunnel.lastActiveMs = performance.now();
-    tunnel.claimedNode = Number(value);
-    writeOrDrop(socket, encodeTunnelLine('node', state.self));
-    const route = state.routes().get(tunnel.claimedNode);
-    if (route && chooseRoute(route, performance.now()) === 'none') state.onOpen(tunnel.claimedNode);
+    receiveClaim(state, tunnel, Number(value));
   } else if (keyword === 'query') {
-    const logins = new Set([...state.openTunnels].filter(isLoggingIn).map(({ login }) => login));
-    const destinations = planTunnels(state.routes(), value, performance.now(), (destination) =>
-      logins.has(`${destination},${value}`),
-    );
-    writeOrDrop(socket, destinations.map((each) => encodeTunnelLine('open', each)).join(''));
-    state.waitingClients.add(socket);
-    releaseWaitingClients(state);
+    respondToQuery(state, socket, value);
   }
+}
+
+/** Records the node that a tunnel claims to lead to, and announces the local node in return. */
+function receiveClaim(state: TunnelState, tunnel: Tunnel, node: number): void {
+  if (isLoggingIn(tunnel)) tunnel.lastActiveMs = performance.now();
+  tunnel.claimedNode = node;
+  writeOrDrop(tunnel.socket, encodeTunnelLine('node', state.self));
+
+  const route = state.routes().get(node);
+  if (route && chooseRoute(route, performance.now()) === 'none') state.onOpen(node);
+}
+
+/** Tells a client which tunnels to open, and keeps it waiting for them. */
+function respondToQuery(state: TunnelState, socket: Socket, loginKey: string): void {
+  const logins = new Set([...state.openTunnels].filter(isLoggingIn).map(({ login }) => login));
+  const isUnderWay = (destination: string): boolean => logins.has(`${destination},${loginKey}`);
+  const destinations = planTunnels(state.routes(), loginKey, performance.now(), isUnderWay);
+  writeOrDrop(socket, destinations.map((each) => encodeTunnelLine('open', each)).join(''));
+
+  state.waitingClients.add(socket);
+  releaseWaitingClients(state);
 }
 
 /** Returns whether a tunnel has yet to reach a daemon for the first time. */
@@ -180,12 +196,12 @@ function receivePacket(state: TunnelState, tunnel: Tunnel, bytes: Uint8Array): v
   // Ignore the tunnel while UDP reaches the node. Otherwise a local user could send forged packets
   // that use up the node's rate limit.
   if (!route || chooseRoute(route, nowMs) === 'udp') return;
-  if (!state.onPacket(claimedNode, new Uint8Array(bytes))) return;
-  Object.assign(tunnel, {
-    verifiedNode: claimedNode,
-    lastActiveMs: nowMs,
-    linesSinceValidPacket: 0,
-  });
+  const isAccepted = state.onPacket(claimedNode, new Uint8Array(bytes));
+  if (!isAccepted) return;
+
+  tunnel.verifiedNode = claimedNode;
+  tunnel.lastActiveMs = nowMs;
+  tunnel.linesSinceValidPacket = 0;
   state.tunnelByNode.set(claimedNode, tunnel);
   recordTunnelPacket(route, nowMs);
   releaseWaitingClients(state);
@@ -199,7 +215,11 @@ function handleDisconnect({ routes, tunnelByNode }: TunnelState, tunnel: Tunnel)
   const { verifiedNode, socket } = tunnel;
   tunnel.claimedNode = undefined;
   tunnel.linesSinceValidPacket = 0;
-  if (verifiedNode === undefined) return void socket.destroy();
+  if (verifiedNode === undefined) {
+    socket.destroy();
+    return;
+  }
+
   const route = routes().get(verifiedNode);
   if (route && tunnelByNode.get(verifiedNode) === tunnel) route.lastTunnelMs = -Infinity;
 }
@@ -234,9 +254,9 @@ function writeOrDrop(socket: Socket, text: string): void {
 }
 
 function isNeeded({ routes }: TunnelState, tunnel: Tunnel, nowMs: number): boolean {
+  const timeoutMs = isLoggingIn(tunnel) ? LOGIN_TIMEOUT_MS : IDLE_TIMEOUT_MS;
+  if (nowMs - tunnel.lastActiveMs < timeoutMs) return true;
+
   const route = routes().get(tunnel.verifiedNode ?? 0);
-  return (
-    nowMs - tunnel.lastActiveMs < (isLoggingIn(tunnel) ? LOGIN_TIMEOUT_MS : IDLE_TIMEOUT_MS) ||
-    (route !== undefined && chooseRoute(route, nowMs) === 'none')
-  );
+  return route !== undefined && chooseRoute(route, nowMs) === 'none';
 }

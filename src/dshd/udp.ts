@@ -8,6 +8,7 @@ import { PORT_OPTION_VARIABLE } from '../os/processes/daemonize.ts';
 import { readU32 } from '../core/wire/bytes.ts';
 import { packetOffsets } from '../core/wire/packet.ts';
 import { bindError } from './log.ts';
+import { hasCode } from '../os/system-error.ts';
 
 /** The bound UDP port. */
 export interface DatagramPort {
@@ -59,7 +60,8 @@ export async function openDatagramPort(options: DatagramPortOptions): Promise<Da
     const source = remote.port === port ? unmapAddress(remote.address) : '';
     // Several nodes may seem to have the same address, so only the header can tell them apart.
     const sender = readU32(bytes, packetOffsets.sender);
-    onDatagram(addressesByNode.get(sender)?.includes(source) ? sender : undefined, bytes, source);
+    const isFromSender = addressesByNode.get(sender)?.includes(source);
+    onDatagram(isFromSender ? sender : undefined, bytes, source);
   }
 
   socket.on('message', onMessage);
@@ -143,9 +145,10 @@ async function bind(listen: string | undefined, port: number): Promise<Socket> {
     } catch (error) {
       socket.close();
       failure = error;
-      if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') break;
+      if (hasCode(error, 'EADDRINUSE')) break;
     }
   }
+
   const portDescription =
     listen === undefined ? `UDP port ${port}` : `UDP port ${port} of ${listen}`;
   throw bindError(

@@ -21,9 +21,11 @@ async function findPeerUid(socket: Socket): Promise<number | undefined> {
   const { localAddress = '', localPort = 0, remoteAddress = '', remotePort = 0 } = socket;
   const client = formatEndpoint(remoteAddress, remotePort);
   const server = formatEndpoint(localAddress, localPort);
-  return (await listTcpSockets(remotePort)).find(
+  const sockets = await listTcpSockets(remotePort);
+  const peer = sockets.find(
     ({ local, remote, inode }) => local === client && remote === server && inode !== '0',
-  )?.uid;
+  );
+  return peer?.uid;
 }
 
 /** Removes a job's command line, and the fields that can quote it or another job's. */

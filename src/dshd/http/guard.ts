@@ -43,14 +43,18 @@ export function checkRequest(request: IncomingMessage): Rejection | undefined {
   return undefined;
 }
 
+/** `NAME[:PORT]`, where NAME may be an IPv6 address in brackets. */
+const HOST_HEADER = /^(\[[^\]]*\]|[^:]*)(?::\d{1,5})?$/;
+
 /**
  * Returns whether a Host header names localhost or a loopback address. Any port is accepted,
  * because a forwarded port may differ from the daemon's.
  */
 export function isLoopbackHost(host: string): boolean {
-  const [, name] = /^(\[[^\]]*\]|[^:]*)(?::\d{1,5})?$/.exec(host.toLowerCase()) ?? [];
+  const [, name] = HOST_HEADER.exec(host.toLowerCase()) ?? [];
   if (name === undefined) return false;
-  return name === 'localhost' || (name.startsWith('[') ? name === '[::1]' : isLoopback(name));
+  if (name.startsWith('[')) return name === '[::1]';
+  return name === 'localhost' || isLoopback(name);
 }
 
 /**

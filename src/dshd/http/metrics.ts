@@ -28,6 +28,7 @@ export function renderMetrics(input: MetricsInput): Promise<string> {
     new Gauge({ name, help, labelNames, registers: [registry] });
   const counter: AddCounter = (name, help, labelNames = []) =>
     new Counter({ name, help, labelNames, registers: [registry] });
+
   addDaemonMetrics(gauge, counter, input);
   addCounters(counter, input.counters);
   addClusterMetrics(gauge, input.nodes);
@@ -44,6 +45,7 @@ function addDaemonMetrics(gauge: AddGauge, counter: AddCounter, input: MetricsIn
   gauge('dshd_info', 'Node name and version of this daemon.', ['node', 'version'])
     .labels(self, version)
     .set(1);
+
   // Avoid prom-client's collectDefaultMetrics: it monitors the event loop continuously, which would
   // wake an idle daemon.
   const { rss } = process.memoryUsage;
@@ -97,7 +99,7 @@ function addNodeMetrics(gauge: AddGauge, nodes: readonly NodeStatus[]): void {
 }
 
 const gpuGauges: readonly [read: (gpu: Gpu) => number | undefined, name: string, help: string][] = [
-  [(gpu) => Number(gpu.state === 'free'), 'dsh_gpu_free', '1 if the GPU is available to jobs.'],
+  [(gpu) => (gpu.state === 'free' ? 1 : 0), 'dsh_gpu_free', '1 if the GPU is available to jobs.'],
   [(gpu) => gpu.totalBytes, 'dsh_gpu_memory_size_bytes', 'Total memory of the GPU.'],
   [(gpu) => gpu.usedBytes, 'dsh_gpu_memory_used_bytes', 'GPU memory in use.'],
   [

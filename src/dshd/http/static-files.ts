@@ -10,6 +10,10 @@ import { etag } from 'hono/etag';
 import { getMimeType } from 'hono/utils/mime';
 import { errorResponse } from './responses.ts';
 
+/** Matches `gzip` in Accept-Encoding, unless `q=0` rules it out. */
+const GZIP_ACCEPTED = /\bgzip\b(?!;\s*q=0(\.0*)?(,|$))/;
+const ETAG_CHARACTERS = 22;
+
 /**
  * Loads the files of the web page and returns their routes.
  *
@@ -31,9 +35,7 @@ function createFileHandler(path: string): Handler {
   const plain = readWithEtag(path);
   const compressed = readWithEtag(`${path}.gz`);
   return (c) => {
-    const acceptsGzip = /\bgzip\b(?!;\s*q=0(\.0*)?(,|$))/.test(
-      c.req.header('Accept-Encoding') ?? '',
-    );
+    const acceptsGzip = GZIP_ACCEPTED.test(c.req.header('Accept-Encoding') ?? '');
     const { bytes, tag } = acceptsGzip ? compressed : plain;
     return c.body(bytes, 200, {
       'Content-Type': getMimeType(path) ?? 'application/octet-stream',
@@ -49,5 +51,6 @@ function createFileHandler(path: string): Handler {
 
 function readWithEtag(path: string): { bytes: Uint8Array<ArrayBuffer>; tag: string } {
   const bytes = new Uint8Array(readFileSync(path));
-  return { bytes, tag: `"${createHash('sha256').update(bytes).digest('base64url').slice(0, 22)}"` };
+  const digest = createHash('sha256').update(bytes).digest('base64url');
+  return { bytes, tag: `"${digest.slice(0, ETAG_CHARACTERS)}"` };
 }
