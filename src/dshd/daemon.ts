@@ -5,23 +5,28 @@ import type { NodeStatus } from '../core/wire/node-status.ts';
 import { encodeVersion } from '../core/wire/packet.ts';
 import { formatStatusLine } from '../core/wire/status-line.ts';
 import { classicConstraints } from '../core/wire/constraints.ts';
-import { isSingleUser } from './peer-user.ts';
+import { isSingleUser } from './sockets/peer-user.ts';
 import { createPidFile } from './pid-file.ts';
 import { loadEpochFile } from './clock.ts';
 import { createEngine, type Engine } from './engine.ts';
-import { startGpuMonitor } from './gpu-monitor.ts';
+import { startGpuMonitor } from './measurement/gpu-monitor.ts';
 import { startHttp } from './http/server.ts';
-import { type ControlSocket, openControlSocket } from './control-socket.ts';
-import { createLockReader } from './lock-reader.ts';
+import { type ControlSocket, openControlSocket } from './sockets/control-socket.ts';
+import { createLockReader } from './measurement/lock-reader.ts';
 import type { Log } from './log.ts';
-import { createMeasurer } from './measure.ts';
-import { type PeerTracker, trackPeers } from './peer-tracker.ts';
-import { startMountMonitor } from './mount-monitor.ts';
-import { type Network, openNetwork } from './network.ts';
+import { createMeasurer } from './measurement/measure.ts';
+import { type PeerTracker, trackPeers } from './network/peer-tracker.ts';
+import { startMountMonitor } from './measurement/mount-monitor.ts';
+import { type Network, openNetwork } from './network/network.ts';
 import type { DshdOptions } from './options.ts';
-import { describeDaemon, describeSettings, readSettings, type Settings } from './settings.ts';
-import { openTcpPort } from './tcp-ports.ts';
-import { createSampler } from './sampler.ts';
+import {
+  describeDaemon,
+  describeSettings,
+  readSettings,
+  type Settings,
+} from './settings/settings.ts';
+import { openTcpPort } from './sockets/tcp-ports.ts';
+import { createSampler } from './measurement/sampler.ts';
 
 /** Handshake packets have 48 bits for the ID of a run. */
 const RUN_ID_LIMIT = 2 ** 48;

@@ -14,9 +14,9 @@ import { keepHeapSmall } from '../os/processes/small-heap.ts';
 import { openReadinessPipe, startInBackground } from '../os/processes/daemonize.ts';
 import { findNativeProgram } from '../os/native-programs.ts';
 import { describeError } from '../os/system-error.ts';
-import { generateKey } from './key-file.ts';
+import { generateKey } from './settings/key-file.ts';
 import { openLog, type Log } from './log.ts';
-import { probeMountSupport } from './mount-monitor.ts';
+import { probeMountSupport } from './measurement/mount-monitor.ts';
 import { type DshdOptions, readOptions } from './options.ts';
 import { startDaemon, type Daemon } from './daemon.ts';
 

@@ -48,7 +48,7 @@ export type ControlRequest =
 
 /**
  * Who started a job and what it runs. The client supplies these values, except for `user` and
- * `clientUid`, which dshd takes from the kernel (`dshd/peer-user.ts`).
+ * `clientUid`, which dshd takes from the kernel (`dshd/sockets/peer-user.ts`).
  */
 export type JobLabel = Infer<typeof labelSchema>;
 

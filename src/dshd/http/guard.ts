@@ -11,7 +11,7 @@
  * HTTP requests cannot change any state; that requires one of the daemon's Unix sockets.
  */
 import type { IncomingMessage } from 'node:http';
-import { isLoopback } from '../address-resolver.ts';
+import { isLoopback } from '../network/address-resolver.ts';
 
 /** The error response to a rejected request. */
 export interface Rejection {

@@ -8,11 +8,11 @@ import { join } from 'node:path';
 import { HISTORY_STEP_MS } from '../../core/daemon/history.ts';
 import type { ErrorResponse } from '../../core/wire/web-api.ts';
 import { describeError } from '../../os/system-error.ts';
-import { isLoopback } from '../address-resolver.ts';
+import { isLoopback } from '../network/address-resolver.ts';
 import type { Engine } from '../engine.ts';
 import type { Log } from '../log.ts';
 import type { DshdOptions } from '../options.ts';
-import { listenOn } from '../tcp-ports.ts';
+import { listenOn } from '../sockets/tcp-ports.ts';
 import { checkRequest, type Rejection, securityHeaders } from './guard.ts';
 import type { RouteSources } from './routes.ts';
 

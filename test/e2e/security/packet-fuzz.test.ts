@@ -10,7 +10,7 @@ import { createDaemonState, type DaemonState } from '../../../src/core/state/dae
 import { type DaemonEvent, step } from '../../../src/core/daemon/daemon.ts';
 import { builtinPolicies } from '../../../src/core/placement/cost.ts';
 import { PACKET_BYTES_MAX, nullAuthenticator } from '../../../src/core/wire/packet.ts';
-import { createAuthenticator } from '../../../src/dshd/authenticator.ts';
+import { createAuthenticator } from '../../../src/dshd/settings/authenticator.ts';
 import { createRandom } from '../../../tools/sim/random.ts';
 import { idle } from '../../fixtures/virtual-cluster.ts';
 

@@ -12,7 +12,7 @@ import {
   parseGpuLocks,
   shareableBytes,
 } from '../../../src/core/gpus.ts';
-import { parseGpuProcesses, parseGpuRow } from '../../../src/dshd/nvidia.ts';
+import { parseGpuProcesses, parseGpuRow } from '../../../src/dshd/measurement/nvidia.ts';
 import { decodeGpus, encodeGpus } from '../../../src/core/wire/gpu-list.ts';
 import { LOAD_REPORT_BYTES } from '../../../src/core/wire/load-report.ts';
 import { decodeOffer, encodeOffer } from '../../../src/core/wire/queue-packets.ts';

@@ -21,7 +21,7 @@ import {
   startHandshake,
 } from '../../../../src/core/gossip/handshake.ts';
 import { ANY_NODE, decodeHandshake } from '../../../../src/core/wire/handshake.ts';
-import { createAuthenticator } from '../../../../src/dshd/authenticator.ts';
+import { createAuthenticator } from '../../../../src/dshd/settings/authenticator.ts';
 
 type Host = ReturnType<typeof createHost>;
 

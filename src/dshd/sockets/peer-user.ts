@@ -1,0 +1,108 @@
+/**
+ * Identifies the user of a control connection, so that nobody can place, take over or publish jobs
+ * under another name. That takes a child process, because Node.js cannot read SO_PEERCRED.
+ */
+import { statSync } from 'node:fs';
+import type { Socket } from 'node:net';
+import { dirname } from 'node:path';
+import { isAccounted } from '../../core/admission/accounts.ts';
+import { cleanText } from '../../core/text/clean-text.ts';
+import { LABEL_USER_MAX } from '../../core/wire/constraints.ts';
+import type { ControlReply } from '../../core/wire/control.ts';
+import type { ControlRequest } from '../../core/wire/control-request.ts';
+import { readProgramOutput } from '../../os/processes/child-process.ts';
+import { probeSocket } from '../../os/sockets/socket-probe.ts';
+
+/** The user at the other end of a connection. */
+interface PeerUser {
+  readonly uid: number;
+  /** Missing for root and the daemon's own user, who may claim any name. */
+  readonly name?: string;
+}
+
+const UNIDENTIFIED = 'dshd cannot run dsh-files to identify you: check its installation';
+const LOOKUP_TIMEOUT_MS = 10_000;
+/** Lookups run one at a time, so that a flood of connections cannot cause a flood of processes. */
+let lastLookup: Promise<PeerUser | undefined> = Promise.resolve(undefined);
+
+interface VerifierHandlers {
+  forward(request: ControlRequest): void;
+  reply(reply: ControlReply): void;
+  onIdle(): void;
+}
+
+/**
+ * Forwards a connection's requests under the name of its real user, whom it looks up on first need.
+ * While it is busy with the lookup, the caller must hold back further requests until `onIdle`.
+ */
+export function createUserVerifier(
+  socket: Socket,
+  path: string,
+  handlers: VerifierHandlers,
+): { submit(request: ControlRequest): void; isBusy(): boolean } {
+  let peer: PeerUser | undefined;
+  let isBusy = false;
+
+  async function identifyAndForward(request: ControlRequest): Promise<void> {
+    isBusy = true;
+    peer = await identifyPeer(socket, path);
+    isBusy = false;
+    if (socket.destroyed) return;
+    if (peer || !needsAccount(request)) {
+      handlers.forward(applyPeerUser(request, peer));
+    } else if ('id' in request) {
+      handlers.reply({ op: 'refused', id: request.id, reason: UNIDENTIFIED });
+    } else {
+      socket.destroy();
+    }
+    handlers.onIdle();
+  }
+
+  return {
+    submit(request) {
+      if (!peer && namesUser(request)) void identifyAndForward(request);
+      else handlers.forward(applyPeerUser(request, peer));
+    },
+    isBusy: () => isBusy,
+  };
+}
+
+/** Returns the user who opened a connection to the socket at `path`, or undefined on failure. */
+function identifyPeer(socket: Socket, path: string): Promise<PeerUser | undefined> {
+  lastLookup = lastLookup.then(() => lookUpPeer(socket, path)).catch(() => undefined);
+  return lastLookup;
+}
+
+/** Returns whether only the daemon's own user can reach its socket, as in a single-user cluster. */
+export function isSingleUser(socketPath: string): boolean {
+  const directory = statSync(dirname(socketPath));
+  return directory.uid === process.getuid!() && (directory.mode & 0o077) === 0;
+}
+
+function namesUser({ op }: ControlRequest): boolean {
+  return op === 'place' || op === 'resume' || op === 'reused' || op === 'publish';
+}
+
+/** Returns whether a decision depends on the request's user. Other jobs may run anonymously. */
+function needsAccount(request: ControlRequest): boolean {
+  return request.op === 'place' ? isAccounted(request) : request.op !== 'reused';
+}
+
+/** Replaces the user that a request claims with the connection's user, or with none. */
+function applyPeerUser(request: ControlRequest, peer: PeerUser | undefined): ControlRequest {
+  const getName = (claimed = ''): string => (peer ? (peer.name ?? claimed) : '');
+  if (request.op === 'publish') return { ...request, user: getName(request.user) };
+  if (request.op !== 'place' && request.op !== 'resume' && request.op !== 'reused') return request;
+  const user = getName(request.label?.user);
+  return { ...request, label: { command: '', ...request.label, user, clientUid: peer?.uid } };
+}
+
+async function lookUpPeer(socket: Socket, path: string): Promise<PeerUser | undefined> {
+  if (isSingleUser(path)) return { uid: process.getuid!() };
+  const uid = await probeSocket('peer', socket);
+  if (uid === undefined) return undefined;
+  if (uid === '0' || Number(uid) === process.getuid!()) return { uid: Number(uid) };
+  // Unlike /etc/passwd, `id` also knows the users of a directory service.
+  const name = await readProgramOutput(['id', '-nu', uid], { timeout: LOOKUP_TIMEOUT_MS });
+  return { uid: Number(uid), name: cleanText(name?.trim() || uid, LABEL_USER_MAX) };
+}
