@@ -84,7 +84,8 @@ static napi_value receive_descriptor(napi_env env, napi_callback_info call)
 static napi_value send_descriptor(napi_env env, napi_callback_info call)
 {
 	struct arguments given = read_arguments(env, call);
-	return to_result(env, send_descriptors(given.descriptor, &given.message, 1, &given.number, 1) ? 1 : -1);
+	return to_result(env,
+	                 send_descriptors(given.descriptor, &given.message, 1, &given.number, 1) ? 1 : -1);
 }
 
 static napi_value accept_connection(napi_env env, napi_callback_info call)

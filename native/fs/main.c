@@ -12,9 +12,8 @@
  *       Hands standard input to the syscall broker of the mount with this PID. `dshexec --sockets` runs it.
  *   dsh-files sockets probe
  *       Prints why this node cannot forward sockets, if it cannot. `dshctl doctor` runs it.
- *   dsh-files peer | peer-name | bound
- *       Prints the user ID or the name of the peer of the Unix socket on descriptor 3, or the result of
- *       probe_socket_file for the file on that descriptor (src/os/sockets/socket-probe.ts).
+ *   dsh-files bound
+ *       Prints the result of probe_socket_file for the file on descriptor 3 (src/os/sockets/unix-sockets.ts).
  *
  * With --recipes, the file server rather than the remote kernel refuses changes to system directories.
  */
@@ -55,10 +54,6 @@ int main(int argc, char *argv[])
 	if (argc == 3 && strcmp(argv[1], "probe") == 0)
 		return namespace_probe((struct caller_ids){(uid_t)strtoul(argv[2], NULL, 10), argv[2]}) ? 0
 		                                                                                        : 1;
-	if (argc == 2 && strcmp(argv[1], "peer") == 0)
-		return print_peer_uid(3);
-	if (argc == 2 && strcmp(argv[1], "peer-name") == 0)
-		return print_peer_name(3);
 	if (argc == 2 && strcmp(argv[1], "bound") == 0)
 		return printf("%d\n", probe_socket_file("/proc/self/fd/3")) < 0;
 	if (argc == 3 && strcmp(argv[1], "sockets") == 0)

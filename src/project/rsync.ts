@@ -4,7 +4,7 @@ import { text } from 'node:stream/consumers';
 import { isatty } from 'node:tty';
 import { startProcess } from '../os/processes/child-process.ts';
 import { requireProgram } from '../os/processes/program-search.ts';
-import { buildLoginScript, type FilteredLogin } from '../ssh/filtered-login.ts';
+import { buildFilterScript, type FilteredLogin } from '../ssh/filtered-login.ts';
 
 /** The other side of a copy. */
 export interface RsyncPeer extends FilteredLogin {
@@ -27,7 +27,7 @@ const COMMON_OPTIONS = [
   '--from0',
   '--files-from=-',
   '--blocking-io',
-  `--rsh=sh -c '${buildLoginScript()}' sh`,
+  `--rsh=sh -c '${buildFilterScript()}' sh`,
 ];
 const PROGRESS_OPTIONS = ['--info=progress2', '--human-readable'];
 /** rsync's exit status if files were deleted after they were listed. */

@@ -3,7 +3,7 @@ import { quoteForShell } from '../core/text/shell-command.ts';
 import { failureReason, type Host, prepareLogin } from './remote-command.ts';
 import type { RemoteShell } from './shell-options.ts';
 
-/** The way to one host, for the scripts of `buildLoginScript`. */
+/** The way to one host, for the scripts of `buildFilterScript`. */
 export interface FilteredLogin {
   readonly host: Host;
   /** The environment in which to run those scripts. DSH_LOGIN holds the remote shell command. */
@@ -23,7 +23,7 @@ export async function openFilteredLogin(host: Host, shell: RemoteShell): Promise
  *
  * @param onExit A local shell command that follows the remote one, with its exit status in `$?`.
  */
-export function buildLoginScript(onExit = ''): string {
+export function buildFilterScript(onExit = ''): string {
   const run = String.raw`eval "$DSH_LOGIN \"echo; echo dsh-ready; \$*\""`;
   const filter = 'while read -r line && [ "$line" != dsh-ready ]; do :; done; exec cat';
   return `shift; (${run}; ${onExit}) | (${filter})`;

@@ -1,6 +1,6 @@
 /** Receives the Unix sockets that a file server has bound. */
 import { closeSync } from 'node:fs';
-import { loadAddon } from './addon.ts';
+import { tryLoadAddon } from './addon.ts';
 
 /** A Unix socket that was bound for a remote command. It does not listen yet. */
 export interface BoundSocket {
@@ -28,7 +28,7 @@ const MESSAGE_BYTES_MAX = 64;
  * listens on a Unix socket then gets a notice.
  */
 export function openSocketChannel(): SocketChannel | undefined {
-  const addon = loadAddon();
+  const addon = tryLoadAddon();
   const ends = addon?.createSocketPair();
   if (!addon || !ends) return undefined;
 

@@ -8,10 +8,11 @@
  */
 import { closeSync } from 'node:fs';
 import { type Server, Socket } from 'node:net';
-import { getDescriptor } from '../../os/streams/frame-link.ts';
 import { encodeFrame } from '../../core/wire/frame-codec.ts';
 import { CLIENT_JOB } from '../../core/wire/frame.ts';
-import { type Addon, loadAddon } from './addon.ts';
+import { tryLoadAddon } from './addon.ts';
+import type { Addon } from '../../os/addon.ts';
+import { getDescriptor } from '../../os/streams/descriptor.ts';
 
 const MSG_PEEK = 2;
 /** No signal follows once a congested client has room again, or the agent has descriptors again. */
@@ -56,7 +57,7 @@ export function moveToClient(server: Server, client: Socket | undefined): () => 
 
 /** Takes the server's socket. If that fails, it returns undefined, and the server keeps listening. */
 function parkListener(server: Server): ParkedListener | undefined {
-  const addon = loadAddon();
+  const addon = tryLoadAddon();
   const pair = addon?.createSocketPair();
   if (!addon || !pair) return undefined;
 

@@ -3,10 +3,8 @@ import { once } from 'node:events';
 import { readlinkSync } from 'node:fs';
 import { open, realpath } from 'node:fs/promises';
 import { connect, type NetConnectOpts, type Socket } from 'node:net';
-import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { endpointFlags, type SocketRequest } from '../../core/wire/sockets.ts';
-import { probeSocket } from '../../os/sockets/socket-probe.ts';
 import { withMountLock } from '../../os/mounts/local-mounts.ts';
 import { isWithin, normalizePath } from '../../os/mounts/mount-table.ts';
 import { chooseIpv4Address } from './loopback-aliases.ts';
@@ -24,14 +22,11 @@ import {
   socketOptions,
 } from './request-context.ts';
 import { MEDIA_DIRECTORY } from '../../core/system-directories.ts';
+import { isStaleSocketFile, readPeerPath } from '../../os/sockets/unix-sockets.ts';
 
 /** Node.js has no name for this flag of open(2). */
 const O_PATH = 0o1000_0000;
 const BACKLOG_RETRY_MS = 10;
-const BOUND_NAMES_MAX = 1000;
-
-/** The paths to which sockets were bound, by the identity and ctime of their files. */
-const boundNames = new Map<string, string>();
 
 /** Returns a connected socket. Rejects with the local error, or with EACCES after a refusal. */
 export function connectLocally(request: SocketRequest, context: RequestContext): Promise<Socket> {
@@ -70,22 +65,20 @@ async function connectToPath(request: SocketRequest, context: RequestContext): P
   try {
     const link = `/proc/self/fd/${file.fd}`;
     const path = readlinkSync(link);
-    const { dev, ino, ctimeNs } = await withMountLock(path, () => file.stat({ bigint: true }));
+    const { ino } = await withMountLock(path, () => file.stat({ bigint: true }));
     if (request.inode !== 0 && BigInt.asUintN(32, ino) !== BigInt(request.inode)) {
       throw createSystemError('ENOENT');
     }
     const isPermitted = mayConnectToPath(policy, path);
     if (!isPermitted || request.flags & endpointFlags.notStream) {
       // Only a socket that really is stale may look so, because programs then replace it.
-      if (Number(await probeSocket('bound', file.fd)) === constants.errno.ECONNREFUSED) {
-        throw createSystemError('ECONNREFUSED');
-      }
+      if (await isStaleSocketFile(file.fd)) throw createSystemError('ECONNREFUSED');
       if (!isPermitted) await refuse(context, path);
       context.notify(`cannot forward ${path}: it is not a stream socket; run the command locally`);
       throw createSystemError('EOPNOTSUPP');
     }
     const socket = await openConnection({ path: link }, context.signal);
-    return await checkBoundName(socket, `${dev}:${ino}:${ctimeNs}`, { ...context, policy });
+    return await checkBoundName(socket, { ...context, policy });
   } finally {
     void file.close().catch(() => {});
   }
@@ -121,14 +114,8 @@ async function openConnection(target: NetConnectOpts, signal: AbortSignal): Prom
  * Applies the policy to the path to which the server has bound its socket, before any data flows.
  * The node could have moved or linked a refused socket to a permitted path.
  */
-async function checkBoundName(
-  socket: Socket,
-  key: string,
-  context: RequestContext,
-): Promise<Socket> {
-  const name = boundNames.get(key) ?? (await probeSocket('peer-name', socket));
-  if (boundNames.size >= BOUND_NAMES_MAX) boundNames.clear();
-  if (name !== undefined) boundNames.set(key, name);
+async function checkBoundName(socket: Socket, context: RequestContext): Promise<Socket> {
+  const name = readPeerPath(socket);
   if (name !== undefined && isBoundNamePermitted(context.policy, name)) return socket;
   socket.destroy();
   if (name === undefined) throw createSystemError('EIO');

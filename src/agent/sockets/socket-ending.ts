@@ -8,8 +8,8 @@
 import { readSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { orUndefined } from '../../core/result.ts';
-import { getDescriptor } from '../../os/streams/frame-link.ts';
 import { getErrorCode } from './request-context.ts';
+import { getDescriptor } from '../../os/streams/descriptor.ts';
 
 /** How a connection is ending. */
 export interface SocketEnding {

@@ -9,10 +9,10 @@ import { stat } from 'node:fs/promises';
 import { createServer, type Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import type { SocketRequest } from '../../core/wire/sockets.ts';
-import { probeSocket } from '../../os/sockets/socket-probe.ts';
 import { withMountLock } from '../../os/mounts/local-mounts.ts';
 import type { BoundSocket } from './bound-socket.ts';
 import { createSystemError, type RequestContext, socketOptions } from './request-context.ts';
+import { readPeerUid } from '../../os/sockets/unix-sockets.ts';
 
 /** The Unix sockets of one remote mount namespace. */
 export interface UnixListeners {
@@ -75,7 +75,7 @@ export function createUnixListeners(): UnixListeners {
 
 async function listenOn({ descriptor }: BoundSocket, context: RequestContext): Promise<void> {
   const options = { ...socketOptions, pauseOnConnect: true };
-  const server = createServer(options, (socket) => void acceptIfOwner(socket, context));
+  const server = createServer(options, (socket) => acceptIfOwner(socket, context));
   server.on('error', () => {}).listen({ fd: descriptor });
   await once(server, 'listening');
   if (context.signal.aborted) server.close();
@@ -83,11 +83,9 @@ async function listenOn({ descriptor }: BoundSocket, context: RequestContext): P
 }
 
 /** The remote server takes every client for this user, as in PostgreSQL's peer authentication. */
-async function acceptIfOwner(socket: Socket, context: RequestContext): Promise<void> {
-  const uid = await probeSocket(
-    'peer',
-    socket.on('error', () => {}),
-  );
-  if (uid === '0' || Number(uid) === process.getuid!()) context.accept(socket);
+function acceptIfOwner(socket: Socket, context: RequestContext): void {
+  socket.on('error', () => {});
+  const uid = readPeerUid(socket);
+  if (uid === 0 || uid === process.getuid!()) context.accept(socket);
   else socket.destroy();
 }

@@ -9,6 +9,7 @@
  */
 import { once } from 'node:events';
 import { type FileHandle, mkdir, open, readdir, rm } from 'node:fs/promises';
+import { basename } from 'node:path';
 import pMap from 'p-map';
 import { startProcess } from '../../os/processes/child-process.ts';
 import { findNativeProgram } from '../../os/native-programs.ts';
@@ -41,6 +42,13 @@ interface TransportRecord extends SshTarget {
   readonly socketPath: string;
 }
 
+/** The agent that looks for orphans, and what it needs to log in. */
+interface ScanningAgent {
+  readonly socketPath: string;
+  readonly timeoutMs: number;
+  readonly environment: NodeJS.ProcessEnv;
+}
+
 /** By default, sshd starts to drop connections when ten are unauthenticated. */
 const LOGINS_MAX = 4;
 const SCAN_INTERVAL_MS = 600_000;
@@ -59,37 +67,13 @@ export function createTransportRecords(socketPath: string, timeoutMs: number): T
   let lastScan = Promise.resolve();
 
   async function scan(getEnvironment: () => NodeJS.ProcessEnv): Promise<void> {
-    const [directory, ids] = await listRecords().catch(() => ['', []] as const);
-    const stop = (id: string) => stopIfOrphaned(directory, id, getEnvironment()).catch(() => {});
-    await pMap(ids, stop, { concurrency: LOGINS_MAX });
-  }
-
-  async function stopIfOrphaned(
-    directory: string,
-    id: string,
-    environment: NodeJS.ProcessEnv,
-  ): Promise<void> {
-    const file = await open(`${directory}/${id}`, 'r+');
-    try {
-      const text = await file.readFile('utf8');
-      const record = text.endsWith('}') ? (JSON.parse(text) as TransportRecord) : undefined;
-      const isOld = Date.now() - (await file.stat()).mtimeMs > ORPHAN_AGE_MS_MAX;
-      const isOurs = record?.socketPath === socketPath;
-      if (!(isOurs || isOld) || !(await tryLock(file))) return;
-      const target = isOurs && {
-        ...record,
-        environment: { ...environment, ...record.environment },
-      };
-      const exit = target && (await stopRemoteEnd(target, id, timeoutMs));
-      // After a rejection, more attempts would only provoke the node.
-      if (isOld || (exit && ['gone', 'rejected'].includes(exit.kind))) {
-        await rm(`${directory}/${id}`);
-      } else if (target) {
-        unreachableHosts.add(target.destination);
-      }
-    } finally {
-      await file.close();
-    }
+    const paths = await listRecords().catch(() => []);
+    const stop = async (path: string): Promise<void> => {
+      const agent = { socketPath, timeoutMs, environment: getEnvironment() };
+      const unreachable = await stopIfOrphaned(path, agent).catch(() => undefined);
+      if (unreachable !== undefined) unreachableHosts.add(unreachable);
+    };
+    await pMap(paths, stop, { concurrency: LOGINS_MAX });
   }
 
   return {
@@ -97,7 +81,9 @@ export function createTransportRecords(socketPath: string, timeoutMs: number): T
       const { DSH_EXEC = '', DSH_SOCKET } = environment;
       // The host is reachable now, and may be about to retry the command of its orphan.
       lastScan = lastScan.then(async () => {
-        if (unreachableHosts.delete(destination)) await scan(() => environment);
+        if (!unreachableHosts.has(destination)) return;
+        unreachableHosts.delete(destination);
+        await scan(() => environment);
       });
       // With either variable, the user manages the hosts by hand.
       if (!DSH_EXEC && !DSH_SOCKET) void recordUsedHost({ destination, remoteShell });
@@ -116,6 +102,32 @@ export function createTransportRecords(socketPath: string, timeoutMs: number): T
   };
 }
 
+/** Returns the destination of an orphan that remains because its node is unreachable. */
+async function stopIfOrphaned(path: string, agent: ScanningAgent): Promise<string | undefined> {
+  const file = await open(path, 'r+');
+  try {
+    const text = await file.readFile('utf8');
+    const record = text.endsWith('}') ? (JSON.parse(text) as TransportRecord) : undefined;
+    const { mtimeMs } = await file.stat();
+    const isOld = Date.now() - mtimeMs > ORPHAN_AGE_MS_MAX;
+    const isOurs = record?.socketPath === agent.socketPath;
+    if (!isOurs && !isOld) return undefined;
+    const isOrphan = await tryLock(file);
+    if (!isOrphan) return undefined;
+
+    if (isOurs) {
+      const target = { ...record, environment: { ...agent.environment, ...record.environment } };
+      const { kind } = await stopRemoteEnd(target, basename(path), agent.timeoutMs);
+      // After a rejection, more attempts would only provoke the node.
+      if (!isOld && kind !== 'gone' && kind !== 'rejected') return record.destination;
+    }
+    await rm(path);
+    return undefined;
+  } finally {
+    await file.close();
+  }
+}
+
 async function stopRemoteEnd(target: SshTarget, id: string, timeoutMs: number): Promise<LoginExit> {
   const [method] = await listMethods(target, true);
   return (await startLogin(target, 'stop', id, { method, timeoutMs })).exited;
@@ -125,26 +137,29 @@ async function createRecord(
   id: string,
   record: TransportRecord,
 ): Promise<(shouldRemove: boolean) => Promise<void>> {
-  const directory = `${verifyPrivateDirectory(privatePaths.persistent(), { create: true })}/transports`;
+  const parent = verifyPrivateDirectory(privatePaths.persistent(), { create: true });
+  const directory = `${parent}/transports`;
   await mkdir(directory, { recursive: true, mode: 0o700 });
   // systemd-tmpfiles does not remove a file that has the sticky bit, however old it is.
   const file = await open(`${directory}/${id}`, 'wx', 0o1600);
   // The record stays empty unless it is locked, so that it is never mistaken for an orphan.
-  if (await tryLock(file)) await file.writeFile(JSON.stringify(record)).catch(() => {});
+  const isLocked = await tryLock(file);
+  if (isLocked) await file.writeFile(JSON.stringify(record)).catch(() => {});
   return async (shouldRemove) => {
     if (shouldRemove) await rm(`${directory}/${id}`, { force: true });
     await file.close();
   };
 }
 
-async function listRecords(): Promise<[directory: string, ids: string[]]> {
+async function listRecords(): Promise<string[]> {
   const parent = verifyPrivateDirectory(privatePaths.persistent());
-  const directory = `${parent}/transports`;
-  const names = parent === undefined ? [] : await readdir(directory);
-  return [directory, names.filter((name) => /^[0-9a-f]{32}$/.test(name))];
+  if (parent === undefined) return [];
+  const names = await readdir(`${parent}/transports`);
+  const ids = names.filter((name) => /^[0-9a-f]{32}$/.test(name));
+  return ids.map((id) => `${parent}/transports/${id}`);
 }
 
-/** Locks a file until it is closed. Node.js has no flock(2), so a child locks the shared descriptor. */
+/** Locks a file until it is closed. A child does that, because on NFS, even LOCK_NB waits for the server. */
 async function tryLock(file: FileHandle): Promise<boolean> {
   const child = await startProcess([findNativeProgram('dsh-transport'), 'lock'], {
     stdio: [file.fd, 'ignore', 'ignore'],

@@ -113,7 +113,7 @@ export function findInstallationRoot({ openFiles }: HostProcess): string | undef
 }
 
 /** Sends a signal, then SIGKILL to any survivor after `graceMs` and 5 s. */
-export async function terminateProcesses(
+export async function stopHostProcesses(
   processes: readonly ProcessIdentity[],
   signal: NodeJS.Signals = 'SIGTERM',
   graceMs = 0,
@@ -134,7 +134,7 @@ export async function terminateGroups(
   leaders: readonly ProcessIdentity[],
   signal?: NodeJS.Signals,
 ): Promise<void> {
-  await terminateProcesses(leaders, signal);
+  await stopHostProcesses(leaders, signal);
   const members = listProcesses().filter(({ group }) => leaders.some(({ pid }) => pid === group));
-  await terminateProcesses(members, signal);
+  await stopHostProcesses(members, signal);
 }

@@ -25,7 +25,7 @@ import {
   findDaemons,
   type HostProcess,
   listProcesses,
-  terminateProcesses,
+  stopHostProcesses,
   terminateGroups,
 } from './processes.ts';
 import type { SetupResponse, StopRequest } from './protocol.ts';
@@ -61,9 +61,9 @@ async function stopDaemonAndTransports(
   transports: readonly string[],
 ): Promise<void> {
   const remoteEnds = findProcesses((each) => transports.includes(getTransportId(each) ?? ''));
-  await terminateProcesses(findDaemons(`${runtime}/${DAEMON_SOCKET_NAME}`));
+  await stopHostProcesses(findDaemons(`${runtime}/${DAEMON_SOCKET_NAME}`));
   // A runner takes this signal for a shutdown, and lets its commands save their state.
-  await terminateProcesses(remoteEnds, 'SIGHUP', getGraceMs());
+  await stopHostProcesses(remoteEnds, 'SIGHUP', getGraceMs());
   for (const each of findProcesses(isObsoleteLockHolder)) signalProcess(each, 'SIGKILL');
 }
 
@@ -88,7 +88,7 @@ export async function stopCommands(): Promise<void> {
   for (const each of findProcesses(isJobSupervisor)) killTree(each);
   // The service's process group includes its polls, which would start another agent.
   await terminateGroups(findProcesses(isJobService), 'SIGINT');
-  await terminateProcesses(findProcesses(isAgent), 'SIGINT');
+  await stopHostProcesses(findProcesses(isAgent), 'SIGINT');
   await terminateGroups(findProcesses(isRepair));
 }
 
@@ -115,7 +115,7 @@ async function removeSharedFiles(retained: RegExp): Promise<void> {
   const prefixes = [privatePaths.temporary(), privatePaths.persistent(), privatePaths.home()]
     .map(findPrivateDirectory)
     .flatMap((each) => (each ? realpathSync(each) : []));
-  await terminateProcesses(findProcesses((each) => runsFrom(prefixes, each)));
+  await stopHostProcesses(findProcesses((each) => runsFrom(prefixes, each)));
   for (const prefix of prefixes) {
     removeEntries(
       prefix,

@@ -11,7 +11,7 @@ import {
   findInstallationRoot,
   findDaemons,
   type HostProcess,
-  terminateProcesses,
+  stopHostProcesses,
 } from './processes.ts';
 import { ALREADY_RUNNING, type StartRequest } from './protocol.ts';
 import { listAllocationTransports, stopUserCluster } from './stop-user-cluster.ts';
@@ -32,16 +32,24 @@ export async function startUserDaemon(settings: DaemonSettings): Promise<string>
   // After a reboot, several callers may try to repair this node at once.
   const lock = openSync(`${runtime}/start.lock`, 'w');
   try {
-    runProgram('flock', ['0'], { stdio: [lock, 'ignore', 'pipe'] });
+    runFlock(lock, '--exclusive');
     const daemons = findDaemons(`${runtime}/${DAEMON_SOCKET_NAME}`);
     const current = daemons.find((daemon) => isUpToDate(daemon, settings));
-    if (current && signalProcess(current, 'SIGHUP')) return ALREADY_RUNNING;
-    await terminateProcesses(daemons);
+    if (current) {
+      const isReloading = signalProcess(current, 'SIGHUP');
+      if (isReloading) return ALREADY_RUNNING;
+    }
+    await stopHostProcesses(daemons);
     await launchDaemon(settings);
     return 'dshd was started';
   } finally {
     closeSync(lock);
   }
+}
+
+/** The setup program cannot use the addon, because the host's may be from another build (`main.ts`). */
+function runFlock(descriptor: number, mode: '--exclusive' | '--shared'): void {
+  runProgram('flock', [mode, '0'], { stdio: [descriptor, 'ignore', 'pipe'] });
 }
 
 /** Returns whether a running daemon has the installed version, the requested port and the current policy. */
@@ -112,7 +120,7 @@ function daemonArguments({ name, port, config, runtime }: DaemonSettings): reado
 async function startLockHolder(directory: string, daemonPid: string): Promise<ChildProcess> {
   const descriptor = openSync(directory, 'r');
   try {
-    runProgram('flock', ['--shared', '0'], { stdio: [descriptor, 'ignore', 'pipe'] });
+    runFlock(descriptor, '--shared');
     // When a job finishes, Slurm sends SIGTERM to all its processes. The lock holder ignores the
     // signal, because the setup program stays alive only while this child does. If the lock holder
     // exited first, the setup program could exit before handling its own SIGTERM.

@@ -5,7 +5,6 @@ import { execa } from 'execa';
 import { parseNodes } from '../../core/cluster/cluster-edits.ts';
 import { WARM_UP_NAME } from '../../core/names.ts';
 import { formatCount } from '../../core/text/quantity.ts';
-import { runProgram } from '../../os/processes/child-process.ts';
 import { resumeJobService } from '../../clients/jobs/job-service-startup.ts';
 import { findMembership } from '../../installation/membership.ts';
 import { findNativeProgram } from '../../os/native-programs.ts';
@@ -31,6 +30,7 @@ import { formatResults } from './host-steps.ts';
 import { listMembers } from '../nodes/members.ts';
 import { findSlurmJob } from './slurm.ts';
 import { bringUp } from './steps.ts';
+import { lockFile } from '../../os/blocking-calls.ts';
 
 interface UpOptions extends ShellOptions {
   readonly name?: string;
@@ -57,7 +57,8 @@ export async function up(destinations: readonly string[], options: UpOptions): P
 /** Two concurrent commands would each create a key, or drop each other's new nodes. */
 function lockUntilExit(): void {
   const directory = verifyPrivateDirectory(privatePaths.temporary(), { create: true });
-  runProgram('flock', ['0'], { stdio: [openSync(`${directory}/up.lock`, 'w'), 'ignore', 'pipe'] });
+  const path = `${directory}/up.lock`;
+  lockFile(openSync(path, 'w'), 'exclusive', path);
 }
 
 async function setUpHosts(

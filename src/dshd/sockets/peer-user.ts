@@ -1,6 +1,6 @@
 /**
  * Identifies the user of a control connection, so that nobody can place, take over or publish jobs
- * under another name. That takes a child process, because Node.js cannot read SO_PEERCRED.
+ * under another name.
  */
 import { statSync } from 'node:fs';
 import type { Socket } from 'node:net';
@@ -11,7 +11,7 @@ import { LABEL_USER_MAX } from '../../core/wire/constraints.ts';
 import type { ControlReply } from '../../core/wire/control.ts';
 import type { ControlRequest } from '../../core/wire/control-request.ts';
 import { readProgramOutput } from '../../os/processes/child-process.ts';
-import { probeSocket } from '../../os/sockets/socket-probe.ts';
+import { readPeerUid } from '../../os/sockets/unix-sockets.ts';
 
 /** The user at the other end of a connection. */
 interface PeerUser {
@@ -20,7 +20,7 @@ interface PeerUser {
   readonly name?: string;
 }
 
-const UNIDENTIFIED = 'dshd cannot run dsh-files to identify you: check its installation';
+const UNIDENTIFIED = 'dshd cannot load dsh-addon.node to identify you: check its installation';
 const LOOKUP_TIMEOUT_MS = 10_000;
 /** Lookups run one at a time, so that a flood of connections cannot cause a flood of processes. */
 let lastLookup: Promise<PeerUser | undefined> = Promise.resolve(undefined);
@@ -90,7 +90,11 @@ function needsAccount(request: ControlRequest): boolean {
 
 /** Replaces the user that a request claims with the connection's user, or with none. */
 function applyPeerUser(request: ControlRequest, peer: PeerUser | undefined): ControlRequest {
-  const getName = (claimed = ''): string => (peer ? (peer.name ?? claimed) : '');
+  function getName(claimed = ''): string {
+    if (!peer) return '';
+    return peer.name ?? claimed;
+  }
+
   if (request.op === 'publish') return { ...request, user: getName(request.user) };
   if (request.op !== 'place' && request.op !== 'resume' && request.op !== 'reused') return request;
   const user = getName(request.label?.user);
@@ -99,10 +103,10 @@ function applyPeerUser(request: ControlRequest, peer: PeerUser | undefined): Con
 
 async function lookUpPeer(socket: Socket, path: string): Promise<PeerUser | undefined> {
   if (isSingleUser(path)) return { uid: process.getuid!() };
-  const uid = await probeSocket('peer', socket);
+  const uid = readPeerUid(socket);
   if (uid === undefined) return undefined;
-  if (uid === '0' || Number(uid) === process.getuid!()) return { uid: Number(uid) };
+  if (uid === 0 || uid === process.getuid!()) return { uid };
   // Unlike /etc/passwd, `id` also knows the users of a directory service.
-  const name = await readProgramOutput(['id', '-nu', uid], { timeout: LOOKUP_TIMEOUT_MS });
-  return { uid: Number(uid), name: cleanText(name?.trim() || uid, LABEL_USER_MAX) };
+  const name = await readProgramOutput(['id', '-nu', String(uid)], { timeout: LOOKUP_TIMEOUT_MS });
+  return { uid, name: cleanText(name?.trim() || String(uid), LABEL_USER_MAX) };
 }

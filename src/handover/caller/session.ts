@@ -8,7 +8,7 @@ import { installationRoot } from '../../installation/installation.ts';
 import { startProcess } from '../../os/processes/child-process.ts';
 import type { RsyncPeer } from '../../project/rsync.ts';
 import {
-  buildLoginScript,
+  buildFilterScript,
   type FilteredLogin,
   openFilteredLogin,
 } from '../../ssh/filtered-login.ts';
@@ -43,7 +43,7 @@ interface Server extends Pick<HandoverSession, 'call'> {
 
 const LOGIN_TIMEOUT_MS = 60_000;
 /** Appends the server's exit status to its responses. */
-const SERVER_SCRIPT = buildLoginScript(`printf '{"exitStatus":%d}\\n' $?`);
+const SERVER_SCRIPT = buildFilterScript(`printf '{"exitStatus":%d}\\n' $?`);
 
 /** Calls `use` with a session. When that ends, however it does, the node discards unconfirmed work. */
 export function withSession<Value>(

@@ -4,6 +4,7 @@ import type { Readable, Writable } from 'node:stream';
 import { orUndefined } from '../../core/result.ts';
 import { type Frame, STREAM_WINDOW_BYTES } from '../../core/wire/frame.ts';
 import { createFrameSplitter, encodeFrameParts } from '../../core/wire/frame-codec.ts';
+import { getDescriptor } from './descriptor.ts';
 
 /** The sending side of a framed connection. */
 export interface FrameLink {
@@ -134,9 +135,4 @@ function readBacklog(input: Readable, chunk: Buffer): Buffer | undefined {
   // Any bytes that the stream has buffered come first.
   if (chunk.length < NODE_READ_BYTES || input.readableLength > 0) return undefined;
   return orUndefined(() => backlog.subarray(0, readSync(getDescriptor(input), backlog)));
-}
-
-/** Returns the descriptor of an open socket or server, for which Node.js has no public interface. */
-export function getDescriptor(socket: object): number {
-  return (Reflect.get(socket, '_handle') as { fd: number }).fd;
 }

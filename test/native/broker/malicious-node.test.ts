@@ -12,6 +12,7 @@ import { DATA_BYTES_MAX, type Frame } from '../../../src/core/wire/frame.ts';
 import { endpointFlags, type SocketRequest } from '../../../src/core/wire/sockets.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 import { findNativeProgram } from '../program.ts';
+import { preloadAddon } from '../../fixtures/addon.ts';
 
 const { EACCES } = constants.errno;
 const deadline = { timeout: 30_000, interval: 5 };
@@ -19,6 +20,7 @@ const relayScript = `const stdin = new net.Socket({ fd: 0 });
   stdin.pipe(net.connect(process.argv[1])).pipe(stdin)`;
 
 beforeAll(() => {
+  preloadAddon();
   // The agent looks for its native programs beside its script.
   const directory = createTemporaryDirectory();
   symlinkSync(dirname(findNativeProgram('dsh-files')), `${directory}/${machine()}`);

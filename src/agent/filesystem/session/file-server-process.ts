@@ -8,7 +8,7 @@ import { closeSync } from 'node:fs';
 import type { Readable, Writable } from 'node:stream';
 import { ForwardingError } from '../../../core/wire/forwarding-error.ts';
 import type { ControlCommand, eventKinds } from '../../../core/wire/file-server.ts';
-import { loadAddon } from '../../sockets/addon.ts';
+import { tryLoadAddon } from '../../sockets/addon.ts';
 import {
   type BoundSocket,
   openSocketChannel,
@@ -69,7 +69,7 @@ export async function startFileServer(
   timeoutMs: number,
 ): Promise<FileServer> {
   const socketChannel = openSocketChannel();
-  sharedHashes ??= loadAddon()?.createSharedHashes();
+  sharedHashes ??= tryLoadAddon()?.createSharedHashes();
   const extra = socketChannel ? [socketChannel.serverEnd, ...(sharedHashes ?? [])] : [];
   const child = await spawnWithPipes(argv, process.env, ...extra).catch((error) => {
     socketChannel?.close();

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { constants } from 'node:os';
 import { beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import type { Addon } from '../../../../src/agent/sockets/addon.ts';
+import type { Addon } from '../../../../src/os/addon.ts';
 import { eventually } from '../../../fixtures/eventually.ts';
 import {
   BLOCK_BYTES,
