@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import { basename, resolve } from 'node:path';
 import { applyLocalRules, type Locality } from '../core/locality/local-rules.ts';
 import type { Result } from '../core/result.ts';
-import { deriveDryCompilation } from '../core/text/compiler-command.ts';
+import { deriveDependencyListing } from '../core/text/compiler-command.ts';
 import { withoutJobserver } from '../core/text/make-flags.ts';
 import { parseSizeBytes } from '../core/text/quantity.ts';
 import { splitArguments } from '../core/text/shell-command.ts';
@@ -47,8 +47,8 @@ export interface JobRequest
    * such as PATH and the ssh-agent socket. The command's own environment is part of `command`.
    */
   readonly environment: NodeJS.ProcessEnv;
-  /** See `findDryCompilation`. It starts with the compiler. A warm-up has that of the build's command. */
-  readonly dryCompilation?: readonly string[] | undefined;
+  /** See `findDependencyListing`. It starts with the compiler. */
+  readonly dependencyListing?: readonly string[] | undefined;
 }
 
 /**
@@ -77,7 +77,7 @@ export function parseRequest(fields: Uint8Array, clientSocket?: Socket): Result<
       command: overrideMakeFlags(request.value.command),
       clientSocket,
       locality,
-      dryCompilation: findDryCompilation(request.value),
+      dependencyListing: findDependencyListing(request.value),
       isRecipe: request.value.isRecipe || request.value.isWarmUp,
       isLocalOnly: request.value.isLocalOnly || locality.recipeReason !== undefined,
       nodeDirectories: listNodeDirectories(request.value),
@@ -129,10 +129,10 @@ function overrideMakeFlags(command: Uint8Array): Uint8Array {
   return appendLaunchParameters(command, { environmentOverrides });
 }
 
-/** For a command that compiles, returns the arguments of a compilation without any effect. */
-function findDryCompilation({ command }: Request): string[] | undefined {
+/** For a command that compiles, returns the arguments of one that only lists its input files. */
+function findDependencyListing({ command }: Request): string[] | undefined {
   const argv = peekArguments(command, COMMAND_BYTES_MAX);
-  return deriveDryCompilation(argv.map((argument) => Buffer.from(argument).toString()));
+  return deriveDependencyListing(argv.map((argument) => Buffer.from(argument).toString()));
 }
 
 function listNodeDirectories(request: Request): string[] {

@@ -105,11 +105,6 @@ function perform(resources: Resources, effect: Effect): EffectResult {
       return attempt!.closeFiles();
     case 'roll-back':
       return attempt!.rollBack();
-    case 'record-success':
-      return invocation.services.warmNodes.recordCached(
-        effect.node,
-        invocation.request.isRecipe ? invocation.request.dryCompilation?.[0] : undefined,
-      );
     case 'release':
       attempt?.release();
       return claim.releaseNode(effect.outcome);

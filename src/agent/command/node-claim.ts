@@ -136,7 +136,7 @@ async function listBuildNodes(
 
 /** Returns what placement needs to know about a build command, or undefined for any other command. */
 function getBuildProfile({ request, services }: Invocation): BuildProfile | undefined {
-  const { isRecipe, isWarmUp, expectedCpuMs, dryCompilation } = request;
+  const { isRecipe, isWarmUp, expectedCpuMs } = request;
   if (!isRecipe || isWarmUp) return undefined;
-  return { expectedCpuMs, cachedNodes: services.warmNodes.list(dryCompilation?.[0]) };
+  return { expectedCpuMs, cachedNodes: services.warmNodes.list() };
 }

@@ -128,7 +128,8 @@ async function startForwarding(
     allowedPaths: request.allowedPaths,
     cacheSizeBytes: request.cacheSizeBytes,
     context: readCommandContext(request.command, request.directory),
-    likelyPaths: request.dryCompilation && (await predictInputs(request, request.dryCompilation)),
+    likelyPaths:
+      request.dependencyListing && (await predictInputs(request, request.dependencyListing)),
     outputFiles: request.outputFiles,
     clientPid: getWatchablePid(request),
     isRecipe: request.isRecipe,

@@ -13,20 +13,13 @@ export interface WarmNodes {
    * @param stopSignal Aborted when file forwarding stops. Undefined if the files are all shared.
    */
   record(node: string, channel: Channel, stopSignal: AbortSignal | undefined): void;
-  /** Records that a warm node has fetched a command's compiler, if the command has one. */
-  recordCached(node: string, compiler: string | undefined): void;
-  /**
-   * Returns the names of the nodes that are warm now. A node is not warm during an outage.
-   *
-   * @param compiler If given, selects the nodes that need not fetch this compiler.
-   */
-  list(compiler?: string): string[];
+  /** Returns the names of the nodes that are warm now. A node is not warm during an outage. */
+  list(): string[];
 }
 
 interface WarmNode {
   readonly channel: Channel;
   readonly stopSignal: AbortSignal | undefined;
-  readonly compilers: Set<string>;
 }
 
 /** Creates the tracker. All nodes start cold. */
@@ -34,20 +27,13 @@ export function createWarmNodes(): WarmNodes {
   const nodes = new Map<string, WarmNode>();
   return {
     record(node, channel, stopSignal) {
-      const earlier = nodes.get(node);
-      const compilers =
-        earlier?.channel === channel && !hasEnded(earlier) ? earlier.compilers : new Set<string>();
-      nodes.set(node, { channel, stopSignal, compilers });
+      nodes.set(node, { channel, stopSignal });
     },
-    recordCached(node, compiler) {
-      if (compiler !== undefined) nodes.get(node)?.compilers.add(compiler);
-    },
-    list(compiler) {
+    list() {
       const names: string[] = [];
       for (const [name, node] of nodes) {
-        const hasFiles = compiler === undefined || !node.stopSignal || node.compilers.has(compiler);
         if (hasEnded(node)) nodes.delete(name);
-        else if (hasFiles && node.channel.isConnected()) names.push(name);
+        else if (node.channel.isConnected()) names.push(name);
       }
       return names.slice(0, WARM_NODES_MAX);
     },

@@ -2,11 +2,7 @@
 import { open, realpath } from 'node:fs/promises';
 import { basename, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  compilerNamePattern,
-  parseDependencies,
-  toDependencyListing,
-} from '../../core/text/compiler-command.ts';
+import { compilerNamePattern, parseDependencies } from '../../core/text/compiler-command.ts';
 import { readCommandText } from '../../core/wire/command.ts';
 import { readProgramOutput } from '../../os/processes/child-process.ts';
 import { withMountLock } from '../../os/mounts/local-mounts.ts';
@@ -31,13 +27,13 @@ const listings = new Map<string, Promise<string[]>>();
  */
 export function predictInputs(
   request: JobRequest,
-  dryCompilation: readonly string[],
+  dependencyListing: readonly string[],
 ): Promise<string[]> {
-  const options = dryCompilation.slice(0, dryCompilation.indexOf('-c'));
+  const options = dependencyListing.slice(0, dependencyListing.indexOf('-c'));
   const keyOptions = options.filter((each) => !macroOptionPattern.test(each));
   const key = [request.directory, ...keyOptions].join('\0');
   if (listings.size > LISTINGS_MAX) listings.clear();
-  if (!listings.has(key)) listings.set(key, listInputs(request, dryCompilation));
+  if (!listings.has(key)) listings.set(key, listInputs(request, dependencyListing));
   return listings.get(key)!;
 }
 
@@ -57,7 +53,7 @@ async function listInputs(request: JobRequest, argv: readonly string[]): Promise
     includePathVariablePattern.test(each),
   );
   const limits = ['timeout', '-sKILL', `${LISTING_TIMEOUT_SECONDS}`, 'env', ...variables];
-  const listing = toDependencyListing(argv.with(0, compiler));
+  const listing = argv.with(0, compiler);
   const rule = await readProgramOutput(
     [...limits, 'sh', '-c', LISTING_SCRIPT, directory, ...listing],
     { env: { PATH: '/usr/bin:/bin', TMPDIR: '/dev/null' } },
@@ -66,10 +62,7 @@ async function listInputs(request: JobRequest, argv: readonly string[]): Promise
 }
 
 /** Returns the real path, or undefined for a wrapper such as ccache, which might have side effects. */
-export async function findRealCompiler(
-  program: string,
-  request: JobRequest,
-): Promise<string | undefined> {
+async function findRealCompiler(program: string, request: JobRequest): Promise<string | undefined> {
   const directories = program.includes('/') ? [''] : (request.environment['PATH'] ?? '').split(':');
   for (const directory of directories) {
     const candidate = resolve(request.directory, directory, program);

@@ -1,15 +1,12 @@
 /**
  * Warms distant nodes up in the background, while a build's commands run locally. A warm-up is an
- * ordinary command without a client. It compiles one of the build's source files to /dev/null, so
- * the node fetches the compiler and the common headers. If there is no such file, the warm-up only
- * starts a shell. It never runs the build's own command, which could have any effect.
+ * ordinary command without a client. It starts an empty shell, for which the agent logs in and mounts.
  */
 import { commandFields, decodeCommandFields } from '../../core/wire/command.ts';
 import { encodeFields } from '../../core/wire/field-list.ts';
 import { type Frame, isFinalFrame } from '../../core/wire/frame.ts';
 import type { WarmNodes } from '../placement/warm-nodes.ts';
 import type { JobRequest } from '../request.ts';
-import { findRealCompiler } from './compilation.ts';
 
 /** The agent's warm-ups. */
 export interface WarmUps {
@@ -29,8 +26,6 @@ const TIMEOUT_MS = 120_000;
 const CONCURRENT_MAX = 8;
 /** After a warm-up that could not start, the node is left alone for this long. */
 const RETRY_AFTER_MS = 10_000;
-/** The variables that make a compiler write files or run other programs. */
-const unsafeVariablePattern = /^(?:DEPENDENCIES_OUTPUT|SUNPRO_DEPENDENCIES|CCC?_\w+|LD_PRELOAD)=/;
 
 /**
  * Creates the manager.
@@ -45,9 +40,9 @@ export function createWarmUps(
   const running = new Set<string>();
   const failed = new Set<string>();
 
-  async function warmUp(node: string, pendingRequest: Promise<JobRequest>): Promise<void> {
+  async function warmUp(node: string, request: JobRequest): Promise<void> {
+    const warmUpRequest = createRequest(request, node);
     running.add(node);
-    const warmUpRequest = { ...(await pendingRequest), only: [node] };
     const outcome = await new Promise<Frame>((onOutcome) =>
       startCommand(warmUpRequest, (frame) => {
         if (isFinalFrame(frame)) onOutcome(frame);
@@ -55,10 +50,7 @@ export function createWarmUps(
     );
     running.delete(node);
 
-    // Even a compilation that has failed has fetched the compiler.
-    const hasRun = outcome.type !== 'lost' && warmNodes.list().includes(node);
-    if (hasRun) {
-      warmNodes.recordCached(node, warmUpRequest.dryCompilation?.[0]);
+    if (outcome.type !== 'lost' && warmNodes.list().includes(node)) {
       onWarm();
     } else {
       failed.add(node);
@@ -68,34 +60,26 @@ export function createWarmUps(
 
   return {
     start(nodes, request, demand) {
-      const neededCount = demand - warmNodes.list(request.dryCompilation?.[0]).length;
+      const neededCount = demand - warmNodes.list().length;
       const startCount = Math.max(0, Math.min(neededCount, CONCURRENT_MAX) - running.size);
       const chosen = nodes
         .filter((node) => !running.has(node) && !failed.has(node))
         .slice(0, startCount);
-      if (chosen.length === 0) return;
-      const pendingRequest = createRequest(request);
-      for (const node of chosen) warmUp(node, pendingRequest).catch(() => {});
+      for (const node of chosen) warmUp(node, request).catch(() => {});
     },
   };
 }
 
-async function createRequest(request: JobRequest): Promise<JobRequest> {
-  const { dryCompilation } = request;
+function createRequest(request: JobRequest, node: string): JobRequest {
   const fields = decodeCommandFields(request.command);
   if (!fields.ok) throw new Error(fields.reason);
   const { directory, umask, nice, limits } = fields.value;
+  // A preloaded library could have any effect.
   const environment = fields.value.environment.filter(
-    (each) => !unsafeVariablePattern.test(Buffer.from(each).toString()),
+    (each) => !Buffer.from(each).toString().startsWith('LD_PRELOAD='),
   );
-
-  const canCompile = dryCompilation && (await findRealCompiler(dryCompilation[0]!, request));
-  // Optimizing would only delay the warm-up. The list of inputs covers the headers that -O selects.
-  const argv = canCompile
-    ? dryCompilation.filter((each) => !each.startsWith('-O'))
-    : ['/bin/sh', '-c', ':'];
   const command = encodeFields(commandFields, {
-    arguments: argv,
+    arguments: ['/bin/sh', '-c', ':'],
     environment,
     directory,
     umask,
@@ -108,6 +92,8 @@ async function createRequest(request: JobRequest): Promise<JobRequest> {
   // With the other settings of the build's command, the warm-up gets the same mount namespace.
   return {
     ...request,
+    only: [node],
+    dependencyListing: undefined,
     stdinPath: undefined,
     stdinCopy: undefined,
     redirected: 0,

@@ -115,7 +115,6 @@ function handleClose(
 }
 
 function report(transition: Transition, { placement: { node } }: Run, frame: FinalFrame): Phase {
-  if (isSuccess(frame)) transition.effects.push({ type: 'record-success', node });
   const outcome =
     frame.type === 'failed' ? { ...frame, message: `${node}: ${frame.message}` } : frame;
   const finished = finish(transition, outcome);

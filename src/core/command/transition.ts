@@ -67,8 +67,6 @@ export type CommandEffect =
   | Message<'close-files'>
   /** Undoes the journal of the last fence. `rolled-back` or `rollback-failed`. */
   | Message<'roll-back'>
-  /** Records that the node has cached the command's compiler. */
-  | Message<'record-success', { node: string }>
   /**
    * Releases the attempt's files and reservation, if it holds any, and kills and fences a command
    * that is still running. The daemon records `outcome`.

@@ -52,7 +52,7 @@ export function listNodesToWarm(evaluations: readonly Evaluation[]): string[] {
     .map(({ node }) => node.name);
 }
 
-/** Returns whether a node is distant, and lacks the files that a build command needs. */
+/** Returns whether a node is distant, and a build command would have to wait for a login or a mount. */
 export function needsWarmUp(
   { name, rttMs }: Pick<Candidate, 'name' | 'rttMs'>,
   { cachedNodes }: BuildProfile,

@@ -1,4 +1,4 @@
-/** Recognizes C and C++ compilers, and derives a harmless compilation from a build command. */
+/** Recognizes C and C++ compilers, and derives the command that lists a compilation's headers. */
 
 /**
  * Matches the compiler names that distcc also wraps, with an optional version (gcc-12) or target
@@ -14,12 +14,12 @@ const optionWithPathPattern = /^-(?:I|isystem|iquote|idirafter|include)$/;
 const plainPathPattern = /^[\w./][\w./+-]*$/;
 
 /**
- * Finds a compiler call in a command, and returns the arguments of one that reads about the same
- * files but writes none. Returns undefined if the command compiles no source file.
+ * Finds a compiler call in a command, and returns the arguments of one that only prints its input
+ * files as a make rule. Returns undefined if the command compiles no source file.
  *
  * @param argv The command itself, or a shell with the command as its last argument.
  */
-export function deriveDryCompilation(argv: readonly string[]): string[] | undefined {
+export function deriveDependencyListing(argv: readonly string[]): string[] | undefined {
   const words = argv.flatMap((argument) => argument.split(/[\s;&|()]+/));
   const start = words.findIndex((word) =>
     compilerNamePattern.test(word.slice(word.lastIndexOf('/') + 1)),
@@ -32,12 +32,7 @@ export function deriveDryCompilation(argv: readonly string[]): string[] | undefi
     if (optionWithPathPattern.test(word)) return plainPathPattern.test(next) ? [word, next] : [];
     return harmlessOptionPattern.test(word) ? [word] : [];
   });
-  return [words[start]!, ...options, '-pipe', '-c', source, '-o', '/dev/null'];
-}
-
-/** Returns the arguments that make a dry compilation print its input files as a make rule. */
-export function toDependencyListing(dryCompilation: readonly string[]): string[] {
-  return [...dryCompilation.slice(0, dryCompilation.lastIndexOf('-o')), '-M'];
+  return [words[start]!, ...options, '-pipe', '-c', source, '-M'];
 }
 
 /** Returns the prerequisites in a compiler's make rule, except those with escaped characters. */

@@ -19,7 +19,7 @@ export const RECIPE_NODES_MAX = 32;
 export const buildProfileSchema = v.object({
   /** The average CPU time of similar commands, if the runtime history has any. */
   expectedCpuMs: v.optional(unsigned),
-  /** The warm nodes that have fetched the command's compiler. */
+  /** The nodes that need no warm-up. */
   cachedNodes: v.pipe(v.array(v.string()), v.maxLength(WARM_NODES_MAX)),
   /** The node on which the longest straggler is running. */
   stragglerNode: v.optional(v.string()),

@@ -21,7 +21,7 @@ export default function defineTests(lab: OutageLab): void {
   test('a build warms nodes up first', {
     tags,
   }, async () => {
-    // No node has the compiler. The recipes start together, and those that get
+    // No node is warm. The recipes start together, and those that get
     // a local slot keep it until one has run elsewhere. If they slept meanwhile, the build throttle
     // would admit all others to the idle local CPUs.
     const count = availableParallelism() + 10;
@@ -36,7 +36,7 @@ END
     expect(new Set(log.map((line) => line.split(' ')[0])).size).toBe(count + 1);
     expect(log).toHaveLength(count + 1);
     expect(log[1]).toMatch(/ h1$/);
-    expect(await lab.check('dshctl jobs --finished -n 100 --json')).not.toContain('gcc -pipe');
+    expect(await lab.check('dshctl jobs --finished -n 100 --json')).not.toContain('sh -c :');
     expect(await lab.check('ls *.d | wc -l')).toBe(String(count + 1));
   });
 
@@ -50,14 +50,11 @@ END
   });
 
   test('a compilation runs locally while a node warms up', { tags }, async () => {
-    await lab.check(String.raw`rm -f /var/tmp/dsh-$UID/history; echo 'int only_in_fast_h;' >fast.h
-      printf '#ifdef __OPTIMIZE__\n#include "fast.h"\n#endif\n' >main.c
-      seq 200 | sed "s/.*/int f&(int x) { return x * &; }/" >>main.c
+    await lab.check(String.raw`rm -f /var/tmp/dsh-$UID/history
+      seq 200 | sed "s/.*/int f&(int x) { return x * &; }/" >main.c
       echo 'all: ; gcc -O -c main.c' >Makefile; dsh-make; dsh-make`);
     expect(await lab.check('dshctl jobs --finished -n 1')).toMatch(/ h1 .* gcc -O -c main\.c/);
-    // The warm-up does not optimize, so only the local preprocessor can have found this header.
-    const search =
-      'for h in h2 h3; do ssh -n $h grep -rl only_in_fast_h /var/tmp/dsh-$UID || :; done';
-    await expect.poll(() => lab.check(search), { timeout: 60_000 }).not.toBe('');
+    const getStatus = () => lab.check('dshctl status');
+    await expect.poll(getStatus, { timeout: 60_000 }).toMatch(/^h[23] .* [\d.]+ms +yes /m);
   });
 }

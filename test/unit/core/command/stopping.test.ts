@@ -5,7 +5,7 @@ const { admitted, exited, ended, closed, fenced, lost } = events;
 const killed = ended({ type: 'signaled', signal: 9 });
 const lostWrite = { type: 'file-failed' } as const;
 const hint = { type: 'closed', hints: ['hidden key'] } as const;
-const SUCCESS = 'finished | record-success h2 | reply exited 0 | release exited 0';
+const SUCCESS = 'finished | reply exited 0 | release exited 0';
 const FAILURE = 'finished | reply exited 1 | release exited 1';
 
 testScripts([

@@ -66,7 +66,7 @@ describe('on a dead mount', { tags: ['root', 'fuse', 'privileged-namespaces'] },
     expect(stdout.match(/^secret \/home\/dotfiles\/aws$/gm)).toHaveLength(2);
   });
 
-  test.for(['connect', 'listen', 'rollback', 'warm-up'])(
+  test.for(['connect', 'listen', 'rollback', 'headers'])(
     'a %s does not block other file operations',
     async (operation) => {
       expect(await run('use-dead-mount.mjs', operation)).toBe('responsive\n');
