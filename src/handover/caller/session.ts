@@ -86,7 +86,8 @@ async function startServer({ host, env }: FilteredLogin): Promise<Server> {
 }
 
 function explainExit(status: number | undefined, stderr: string): string {
-  // The only possible usage error is that the node's dshctl lacks the subcommand.
-  if (status === dshctlStatuses.usage) return 'its dsh is outdated; run dshctl up';
-  return failureReason({ stdout: '', stderr: stderr || 'connection lost', status: 1 });
+  const reason = failureReason({ stdout: '', stderr: stderr || 'connection lost', status: 1 });
+  // An old dshctl lacks the subcommand. But shells use this status too, so the reason is kept.
+  const mayBeOutdated = status === dshctlStatuses.usage;
+  return mayBeOutdated ? `${reason}; if its dsh is outdated, run dshctl up` : reason;
 }

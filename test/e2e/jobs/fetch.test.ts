@@ -93,9 +93,10 @@ describe('dshctl fetch', {
       echo 'exec ssh "\${@/__handover/__unknown}"' >rsh; dshctl fetch $job
       echo 'echo dsh-ready; echo __handover has crashed >&2; exit 1' >rsh; dshctl fetch $job
       echo 'exec ssh "$@"' >rsh`);
-    expect(stderr).toBe(
-      'dshctl: h2: its dsh is outdated; run dshctl up\ndshctl: h2: __handover has crashed\n',
-    );
+    expect(stderr.trim().split('\n')).toEqual([
+      expect.stringMatching(/^dshctl: h2: .*__unknown.*; if its dsh is outdated, run dshctl up$/),
+      'dshctl: h2: __handover has crashed',
+    ]);
   });
 
   test.for(['TERM', 'KILL'])('completes after SIG%s', async (signal) => {
