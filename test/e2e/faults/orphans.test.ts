@@ -9,6 +9,7 @@ import type { NetnsLab } from '../../../tools/lab/netns.ts';
 import {
   childrenOf,
   findByEnvironment,
+  isAlive,
   type ProcessIdentity,
   readArguments,
   signalProcess,
@@ -19,6 +20,7 @@ import {
   type Invocation,
   startDsh,
   findComponent,
+  findSupervisor,
   type Component,
   countJobs,
   startTwoHosts,
@@ -55,13 +57,13 @@ type CommandKind = keyof typeof commands;
 const commandKinds = Object.keys(commands) as CommandKind[];
 
 let lab: Lab | NetnsLab;
-let before: readonly ProcessIdentity[];
 let jobNumber = 0;
 let slowestMs = 0;
 
 interface Job {
   readonly invocation: Invocation;
   readonly variable: string;
+  readonly supervisor: ProcessIdentity;
 }
 
 /** Starts a command on h2 and returns once it is ready. */
@@ -82,7 +84,7 @@ async function startScript(script: string, options: readonly string[] = []): Pro
     DSH_GRACE: '0.2',
   });
   await waitUntil('the command to start', () => invocation.output() === 'up\n');
-  return { invocation, variable };
+  return { invocation, variable, supervisor: await findSupervisor(variable) };
 }
 
 /** Returns the job's processes on its node, including reparented ones. */
@@ -93,19 +95,12 @@ function processesOf({ invocation, variable }: Job): readonly ProcessIdentity[] 
   return findByEnvironment(variable).filter(({ pid }) => !local.some((each) => each.pid === pid));
 }
 
-/** Returns every process that has appeared on h2 since the test began. */
-function findNewProcesses(): readonly ProcessIdentity[] {
-  const known = new Set(before.map(({ pid }) => pid));
-  return lab
-    .host('h2')
-    .processes()
-    .filter(({ pid }) => !known.has(pid));
-}
-
-/** Returns the new processes on h2 and the processes of `jobs`, without duplicates. */
+/**
+ * Returns what remains of `jobs`. Other new processes on h2 do not count, because a connection may
+ * add a login, a mount or an idle supervisor at any time, and keeps it for later commands.
+ */
 function findLeftovers(jobs: readonly Job[]): readonly ProcessIdentity[] {
-  const found = [...findNewProcesses(), ...jobs.flatMap(processesOf)];
-  return [...new Map(found.map((each) => [each.pid, each])).values()];
+  return jobs.flatMap((job) => [job.supervisor, ...processesOf(job)]).filter(isAlive);
 }
 
 async function expectCleanup(...jobs: readonly Job[]): Promise<void> {
@@ -116,7 +111,9 @@ async function expectCleanup(...jobs: readonly Job[]): Promise<void> {
 
 async function expectNothingLeft(jobs: readonly Job[], timeoutMs: number): Promise<void> {
   const deadlineAtMs = performance.now() + timeoutMs;
-  await waitUntil("the job's processes to exit", () => findLeftovers(jobs).length === 0, timeoutMs);
+  const describeLeftovers = (): string[] =>
+    findLeftovers(jobs).map(({ pid }) => `${pid}: ${readArguments(pid).join(' ')}`);
+  await expect.poll(describeLeftovers, { timeout: timeoutMs }).toEqual([]);
   await waitUntil(
     "the job's reservation to be released",
     async () => (await countJobs(lab.host('h2'))) === 0,
@@ -145,10 +142,7 @@ describe('no process of a job survives', {
     await lab.close();
   });
 
-  beforeEach(async () => {
-    await warmUp(lab);
-    before = lab.host('h2').processes();
-  });
+  beforeEach(() => warmUp(lab));
 
   describe('SIGKILL of the client', () => {
     test.each(commandKinds)('when the command %s', async (kind) => {
@@ -201,7 +195,7 @@ describe('no process of a job survives', {
     const guaranteed = commandKinds.filter((kind) => !escaped.includes(kind));
     test.each(guaranteed)('when the command %s', async (kind) => {
       const job = await startJob(kind);
-      signalProcess(findComponent(lab, 'supervisor'), 'SIGKILL');
+      signalProcess(job.supervisor, 'SIGKILL');
       await expectCleanup(job);
       await expectLost(job);
     });
