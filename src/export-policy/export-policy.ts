@@ -15,9 +15,9 @@ import {
   SHORT_TIMEOUT_MS,
 } from './file-probes.ts';
 import { type Survey, Surveyor, toRefusal } from './home-survey.ts';
-import { isWithin } from '../os/mounts/mount-table.ts';
 import { applyAliases, isRestriction } from './path-aliases.ts';
 import type { Alias } from './protected-paths.ts';
+import { isWithin } from '../core/text/path.ts';
 
 /** A command's rules, each as `KIND PATTERN`. Similar commands usually get the same array. */
 export type CommandRules = readonly string[];

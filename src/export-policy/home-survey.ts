@@ -6,7 +6,7 @@ import { type FSWatcher, watch } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readLocalMounts } from '../os/mounts/local-mounts.ts';
-import { findMount, isWithin, type MountTable } from '../os/mounts/mount-table.ts';
+import { findMount, type MountTable } from '../os/mounts/mount-table.ts';
 import { describeError } from '../os/system-error.ts';
 import { listHomeRules, listSystemRules, type Rule } from './export-rules.ts';
 import { SHORT_TIMEOUT_MS } from './file-probes.ts';
@@ -18,6 +18,7 @@ import {
   scanHome,
   type ScanOptions,
 } from './protected-paths.ts';
+import { isWithin } from '../core/text/path.ts';
 
 /** The result of a scan. `rules` includes the defaults, and their copies for other paths. */
 export interface Survey {

@@ -1,8 +1,9 @@
 /** Repeats the rules of the export policy for the other paths that lead to the same files. */
 import { join, relative } from 'node:path';
 import { covers, liesBelow, listHomeRules, type Rule, isUnchangeable } from './export-rules.ts';
-import { findMountPoint, isWithin, type MountTable } from '../os/mounts/mount-table.ts';
+import { findMountPoint, type MountTable } from '../os/mounts/mount-table.ts';
 import type { Alias } from './protected-paths.ts';
+import { isWithin } from '../core/text/path.ts';
 
 /** Returns whether a rule restricts access, as opposed to granting it. */
 export function isRestriction({ kind }: Rule): boolean {

@@ -9,7 +9,6 @@
 import type { Dirent, Stats } from 'node:fs';
 import { lstat, readdir, readFile } from 'node:fs/promises';
 import { basename, join, relative } from 'node:path';
-import { isWithin } from '../os/mounts/mount-table.ts';
 import { hasCode } from '../os/system-error.ts';
 import {
   covers,
@@ -28,6 +27,7 @@ import {
   resolveLinks,
   SHORT_TIMEOUT_MS,
 } from './file-probes.ts';
+import { isWithin } from '../core/text/path.ts';
 
 /** Says that the files which rules call `from` are really at `to`. */
 export interface Alias {

@@ -4,7 +4,6 @@ import { basename, relative, resolve } from 'node:path';
 import { readCommandText } from '../core/wire/command.ts';
 import type { Request } from '../core/wire/request.ts';
 import { type AccessCheck, loadAccessCheck } from '../export-policy/path-access.ts';
-import { isWithin } from '../os/mounts/mount-table.ts';
 import { findRealPath, hashValue, listTree } from '../project/listing.ts';
 import { isSystemPath } from './paths.ts';
 import { findProjectRoot, listProject } from '../project/selection.ts';
@@ -12,6 +11,7 @@ import { inspectPython, type Python } from './python.ts';
 import { findProgram } from '../os/processes/program-search.ts';
 import { checkSizeLimit } from '../project/size-limit.ts';
 import { createTree, type Tree } from '../project/tree.ts';
+import { isWithin } from '../core/text/path.ts';
 
 /** The local files of a job. */
 export interface Snapshot {

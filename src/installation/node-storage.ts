@@ -11,7 +11,7 @@
 import { hostname } from 'node:os';
 import { quoteForShell } from '../core/text/shell-command.ts';
 import { readMachineId } from './membership.ts';
-import { isWithin } from '../os/mounts/mount-table.ts';
+import { isWithin } from '../core/text/path.ts';
 
 /**
  * Returns whether a --node-dir gets storage on a node that lacks it: only if it is below the working

@@ -3,9 +3,9 @@ import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { orUndefined } from '../core/result.ts';
 import { runProgram } from '../os/processes/child-process.ts';
-import { isWithin } from '../os/mounts/mount-table.ts';
 import { type Entry, findRealPath, listTree, readEntry } from './listing.ts';
 import { requireProgram } from '../os/processes/program-search.ts';
+import { isWithin } from '../core/text/path.ts';
 
 /** Repositories, the remains of a killed fetch, and other snapshots. */
 const SKIPPED = /(?:^|\/)(?:\.git|\.dsh-fetch-\w+|share\/dsh-snapshots)(?:\/|$)/;

@@ -3,8 +3,9 @@ import { normalize } from 'node:path';
 import { findNotablePlaceholders } from '../../core/locality/descriptors.ts';
 import type { Notifier } from '../notifier.ts';
 import type { JobRequest } from '../request.ts';
-import { isWithin, normalizePath } from '../../os/mounts/mount-table.ts';
+import { normalizePath } from '../../os/mounts/mount-table.ts';
 import { type FilesystemSharing, isShared } from './mounts/shared-filesystems.ts';
+import { isWithin } from '../../core/text/path.ts';
 
 /** Returns whether placement should choose the local node. Names a path only with -v. */
 export function checkLocalOnly(request: JobRequest, notifier: Notifier): boolean {

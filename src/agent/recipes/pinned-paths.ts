@@ -6,13 +6,11 @@ import { constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { withMountLock } from '../../os/mounts/local-mounts.ts';
+import { O_PATH } from '../../os/streams/descriptor.ts';
 
 interface NamedFile {
   readonly path: string;
 }
-
-/** Opens a directory even if it may not be read. Node.js does not define this flag. */
-const O_PATH = 0o10000000;
 
 /**
  * Calls `use` with a path to the file that resolves its directory only once. Otherwise a hostile

@@ -6,7 +6,6 @@ import { type BigIntStats, constants } from 'node:fs';
 import { access, lstat, readdir, rmdir, unlink } from 'node:fs/promises';
 import type { Backup, Changes, CreatedFile } from '../filesystem/session/journal.ts';
 import { withMountLock } from '../../os/mounts/local-mounts.ts';
-import { isWithin } from '../../os/mounts/mount-table.ts';
 import {
   commitBackup,
   expectVacant,
@@ -16,6 +15,7 @@ import {
 } from './backups.ts';
 import type { FileUsers } from './local-processes.ts';
 import { formatPath, toPathBuffer, withPinnedParent } from './pinned-paths.ts';
+import { isWithin } from '../../core/text/path.ts';
 
 /**
  * Undoes the changes, unless that would destroy the work of another process.

@@ -6,7 +6,7 @@ import { connect, type NetConnectOpts, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { endpointFlags, type SocketRequest } from '../../core/wire/sockets.ts';
 import { withMountLock } from '../../os/mounts/local-mounts.ts';
-import { isWithin, normalizePath } from '../../os/mounts/mount-table.ts';
+import { normalizePath } from '../../os/mounts/mount-table.ts';
 import { chooseIpv4Address } from './loopback-aliases.ts';
 import {
   isSensitiveSocket,
@@ -23,9 +23,9 @@ import {
 } from './request-context.ts';
 import { MEDIA_DIRECTORY } from '../../core/system-directories.ts';
 import { isStaleSocketFile, readPeerPath } from '../../os/sockets/unix-sockets.ts';
+import { isWithin } from '../../core/text/path.ts';
+import { O_PATH } from '../../os/streams/descriptor.ts';
 
-/** Node.js has no name for this flag of open(2). */
-const O_PATH = 0o1000_0000;
 const BACKLOG_RETRY_MS = 10;
 
 /** Returns a connected socket. Rejects with the local error, or with EACCES after a refusal. */

@@ -1,8 +1,8 @@
 /** Decides which local ports and Unix sockets a remote command may reach. See SECURITY.md. */
 import { privatePaths } from '../../installation/private-directory.ts';
-import { isWithin } from '../../os/mounts/mount-table.ts';
 import { type LocalhostOption, NODE_PORTS, type PortRange } from '../localhost-option.ts';
 import type { LoopbackAlias } from './loopback-aliases.ts';
+import { isWithin } from '../../core/text/path.ts';
 
 /** The properties of a command that its access depends on. */
 export interface SocketPolicy extends LocalhostOption {

@@ -2,6 +2,7 @@
 import { MEDIA_DIRECTORY } from '../system-directories.ts';
 import { type PathFacts, pathSources } from '../wire/command-facts.ts';
 import type { Request } from '../wire/request.ts';
+import { isWithin } from '../text/path.ts';
 
 const databaseDirectories = ['/run/postgresql', '/run/mysqld'];
 
@@ -39,10 +40,6 @@ export function hasPipeWord({ paths }: Request): boolean {
 export function isInRunOrDevShm(path: string): boolean {
   if (isWithin(path, MEDIA_DIRECTORY)) return false;
   return isWithin(path, '/run') || isWithin(path, '/dev/shm');
-}
-
-function isWithin(path: string, directory: string): boolean {
-  return path === directory || path.startsWith(`${directory}/`);
 }
 
 /** Connections to sockets are forwarded, and database clients take the socket's directory. */

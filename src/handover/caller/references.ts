@@ -6,7 +6,6 @@ import { isAbsolute, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { readCommandText } from '../../core/wire/command.ts';
 import type { Request } from '../../core/wire/request.ts';
-import { isWithin } from '../../os/mounts/mount-table.ts';
 import { mayHaveStorage } from '../../installation/node-storage.ts';
 import { listNames } from '../../os/read-files.ts';
 import { findRealPath } from '../../project/listing.ts';
@@ -16,6 +15,7 @@ import type { Snapshot } from '../snapshot.ts';
 import { searchPath } from '../../os/processes/program-search.ts';
 import type { Tree } from '../../project/tree.ts';
 import type { Handover } from '../node/job.ts';
+import { isWithin } from '../../core/text/path.ts';
 
 const LIBRARY_VARIABLES = [
   'PYTHONPATH',

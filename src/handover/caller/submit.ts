@@ -7,7 +7,6 @@ import type { Request } from '../../core/wire/request.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { startJobService } from '../../clients/jobs/job-service-startup.ts';
 import { toSubmission, validateRequest } from '../../clients/jobs/job-submission.ts';
-import { isWithin } from '../../os/mounts/mount-table.ts';
 import { findNode, withDaemon } from '../../clients/daemon/daemon-client.ts';
 import { printDiagnostic, printLines } from '../../cli/output.ts';
 import { identify } from '../paths.ts';
@@ -24,6 +23,7 @@ import { nameEnvironments, planSnapshot, type Snapshot } from '../snapshot.ts';
 import { listMoves, type Upload, uploadEnvironments, uploadProject } from './upload.ts';
 import type { Handover } from '../node/job.ts';
 import type { ReachabilityRequest } from '../node/reachability.ts';
+import { isWithin } from '../../core/text/path.ts';
 
 /** What the node and the local record need to know about an uploaded snapshot. */
 interface UploadedSnapshot {

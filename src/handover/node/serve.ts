@@ -6,7 +6,6 @@ import { machine } from 'node:os';
 import { createInterface } from 'node:readline';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { startJobService } from '../../clients/jobs/job-service-startup.ts';
-import { isWithin } from '../../os/mounts/mount-table.ts';
 import { printLine } from '../../os/streams/print.ts';
 import { printJson } from '../../cli/output.ts';
 import { listTree, readDigest } from '../../project/listing.ts';
@@ -16,6 +15,7 @@ import { probeNodes, type Reachability, type ReachabilityRequest } from './reach
 import { createLinks } from './relocation.ts';
 import * as store from './store.ts';
 import { requireProgram } from '../../os/processes/program-search.ts';
+import { isWithin } from '../../core/text/path.ts';
 
 /** The requests of a session. */
 export type Handlers = typeof handlers;

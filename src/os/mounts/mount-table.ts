@@ -1,6 +1,7 @@
 /** Parses a node's mount table, /proc/self/mountinfo, and finds the mount that contains a path. */
 import { resolve } from 'node:path';
 import { unescapePath } from '../../core/proc/cgroups.ts';
+import { isWithin } from '../../core/text/path.ts';
 
 interface Mount {
   /** The device number, as in `st_dev` of stat(2). */
@@ -50,11 +51,6 @@ export function parseMountTable(text: string): MountTable {
     });
   }
   return mounts;
-}
-
-/** Returns whether `path` is `directory` or lies below it. Both must be normalized and absolute. */
-export function isWithin(path: string, directory: string): boolean {
-  return path === directory || path.startsWith(directory === '/' ? '/' : `${directory}/`);
 }
 
 /** Returns the mount that contains `path`. */

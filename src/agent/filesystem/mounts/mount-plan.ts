@@ -10,8 +10,9 @@ import {
   systemDirectories,
   MEDIA_DIRECTORY,
 } from '../../../core/system-directories.ts';
-import { findMountPoint, isWithin } from '../../../os/mounts/mount-table.ts';
+import { findMountPoint } from '../../../os/mounts/mount-table.ts';
 import { isNodeLocalPath, isShared, type FilesystemSharing } from './shared-filesystems.ts';
+import { isWithin } from '../../../core/text/path.ts';
 
 /** The parts of a request that determine its mount namespace. */
 export interface MountOptions {

@@ -3,7 +3,6 @@ import { chmod, lstat, mkdir, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { cleanText } from '../../../core/text/clean-text.ts';
 import { buildHostScript } from '../../../installation/installation.ts';
-import { isWithin } from '../../../os/mounts/mount-table.ts';
 import {
   deriveStorageId,
   describeRemoval,
@@ -17,6 +16,7 @@ import type { Channel } from '../../transport/channel.ts';
 import { hasForwardedParent, type MountOptions } from './mount-plan.ts';
 import { runQuery } from './remote-stat.ts';
 import { type FilesystemSharing, isShared } from './shared-filesystems.ts';
+import { isWithin } from '../../../core/text/path.ts';
 
 interface Context {
   readonly request: JobRequest;

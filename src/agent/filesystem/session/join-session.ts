@@ -1,11 +1,11 @@
 /** Prepares a file forwarding session for one command, and gives the command its files. */
 import type { LaunchParameters } from '../../../core/wire/command.ts';
-import { isWithin } from '../../../os/mounts/mount-table.ts';
 import { getMountSource } from '../mounts/mount-plan.ts';
 import { isShared, type FilesystemSharing } from '../mounts/shared-filesystems.ts';
 import type { CommandFiles } from './command-files.ts';
 import { type Participant, SessionCommand } from './session-command.ts';
 import type { ForwardingOptions, Session } from './session.ts';
+import { isWithin } from '../../../core/text/path.ts';
 
 /**
  * Registers a command with the session, and grants the remote node access to the command's working

@@ -16,7 +16,6 @@ import type { Channel } from '../../transport/channel.ts';
 import { type FileServer, startFileServer } from './file-server-process.ts';
 import type { CommandContext } from '../../../export-policy/command-grants.ts';
 import { createSessionRules, type SessionRules } from './session-rules.ts';
-import { isWithin } from '../../../os/mounts/mount-table.ts';
 import { listDriverCommands, readLibraryStamp } from '../mounts/gpu-driver.ts';
 import type { FilesystemSharing } from '../mounts/shared-filesystems.ts';
 import {
@@ -27,6 +26,7 @@ import {
 } from '../mounts/mount-plan.ts';
 import { createPrefetcher, type Prefetcher } from './prefetch-profiles.ts';
 import { createNamespaceUsers, type NamespaceUsers } from './namespace-users.ts';
+import { isWithin } from '../../../core/text/path.ts';
 
 /** The parts of a request that determine its mount namespace and its export policy. */
 export interface ForwardingOptions extends MountOptions {

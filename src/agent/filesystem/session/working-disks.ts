@@ -5,9 +5,10 @@
  * (`native/fs/server/coherence/writer-checks.c`).
  */
 import type { MountOptions } from '../mounts/mount-plan.ts';
-import { findMountPoint, isWithin } from '../../../os/mounts/mount-table.ts';
+import { findMountPoint } from '../../../os/mounts/mount-table.ts';
 import type { FilesystemSharing } from '../mounts/shared-filesystems.ts';
 import type { FileServer } from './file-server-process.ts';
+import { isWithin } from '../../../core/text/path.ts';
 
 /** The disks in use, by mount point. */
 const disks = new Map<string, { commandCount: number; holders: Set<FileServer> }>();
