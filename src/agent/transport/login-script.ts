@@ -42,7 +42,7 @@ function checkHost(isRunning: string, expectedId = ''): string {
   ].join('; ');
 }
 
-/** Returns the host's ID, if the script's output so far contains it. */
+/** Returns the host's ID, if the script's output so far contains all of it. */
 export function findHostId(output: string): string | undefined {
-  return /dsh-host ([\w.:-]+)/.exec(output)?.[1];
+  return /dsh-host ([\w.:-]+)[^\w.:-]/.exec(output)?.[1];
 }
