@@ -2,6 +2,7 @@
 import { parseBoolean } from '../text/boolean.ts';
 import { type Word, wordRoles } from '../wire/command-facts.ts';
 import { findVariable } from '../wire/command.ts';
+import { isWithin } from '../text/path.ts';
 
 /** The text of a recipe command. */
 export interface Recipe {
@@ -75,7 +76,7 @@ export function writesSystemDirectory({ words, directory }: Recipe): boolean {
   for (const [index, word] of words.entries()) {
     if (word.role === wordRoles.program) program = word.text;
     const path = getPath(word);
-    if (!systemPath.test(path) || path.startsWith(directory)) continue;
+    if (!systemPath.test(path) || isWithin(path, directory)) continue;
     if (word.role === wordRoles.redirected || words[index - 1]?.text === '-o') return true;
     if (word.role === wordRoles.argument && writingProgram.test(program)) return true;
   }

@@ -52,6 +52,7 @@ test.each<[string | undefined, string, Facts]>([
   ['paths', 'cc -Wp,-MD,/dev/shm/a.d', {}],
   ['paths', 'cc -o /opt/a', {}],
   [undefined, '/bin/cp a /opt/src/b', { directory: '/opt/src' }],
+  ['paths', '/bin/cp a /opt/src2/b', { directory: '/opt/src' }],
   ['paths', 'cat p', path({ source: pathSources.word, isPipe: true })],
   ['localhost', 'curl 127.0.0.1:80', {}],
   ['input', 'cc', { hasUnreadStdin: true }],
