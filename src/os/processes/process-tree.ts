@@ -61,19 +61,18 @@ function readParents(): Map<number, number | undefined> {
  * commands, does find orphans, because it is a subreaper.
  */
 export function killTree(root: ProcessIdentity): void {
-  if (!isAlive(root)) return;
-  let tree = listProcessTree(root.pid);
-  if (tree.length === 0) return;
-
-  for (let scans = 0; scans < SCANS_MAX; scans += 1) {
-    const stoppedCount = tree.length;
-    for (const member of tree) signalProcess(member, 'SIGSTOP');
-    tree = listProcessTree(root.pid);
-    // If two scans find the same number of processes, all were stopped before the second scan.
-    if (tree.length === stoppedCount) break;
+  // A later scan lacks the processes whose parent has exited meanwhile, and they must not stay stopped.
+  const stopped = new Map<number, ProcessIdentity>();
+  for (let scans = 0; scans < SCANS_MAX && isAlive(root); scans += 1) {
+    const added = listProcessTree(root.pid).filter(({ pid }) => !stopped.has(pid));
+    if (added.length === 0) break;
+    for (const member of added) {
+      signalProcess(member, 'SIGSTOP');
+      stopped.set(member.pid, member);
+    }
   }
 
-  for (const member of tree) signalProcess(member, 'SIGKILL');
+  for (const member of stopped.values()) signalProcess(member, 'SIGKILL');
 }
 
 /** The maximum number of scans, in case the tree keeps growing. The runner uses the same limit. */
