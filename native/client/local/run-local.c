@@ -193,6 +193,8 @@ static void run_supervised(struct relay *relay, struct outcome *outcome)
 	outcome->value = is_signaled ? WTERMSIG(tree->status) : WEXITSTATUS(tree->status);
 	report_usage(relay->progress, usage_cpu_ms(&tree->usage), tree->usage.peak_memory_bytes);
 	outcome->run_ms = clamp_ms((uint64_t)(now_ms() - start_ms));
+	free(tree->order.members);
+	free(tree->filter.excluded.pids);
 }
 
 void finish_local_command(struct relay *relay, const struct outcome *outcome)
