@@ -8,6 +8,7 @@
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';
+import { execa } from 'execa';
 import { type HostInfo, LAB_VARIABLE, shellQuote } from './configuration.ts';
 import type { HostBackend } from './host-backend.ts';
 import { ports } from './network.ts';
@@ -25,6 +26,8 @@ interface KernelOptions {
    * A number that is unique within the lab. It determines the host's tap interface and MAC address.
    */
   readonly number: number;
+  /** The result of `buildKernelPreload`. */
+  readonly preload: string;
 }
 
 /** The port of the control sshd, which runs in addition to the host's regular sshd. */
@@ -38,6 +41,13 @@ export interface Kernel {
   readonly outermostProcess: ProcessIdentity;
   /** Resolves when `uml-init` has set up the host. */
   waitUntilUp(): Promise<void>;
+}
+
+/** Compiles `uml-preload.c`, which some processors need, and returns the library's path. */
+export async function buildKernelPreload(labDirectory: string): Promise<string> {
+  const library = `${labDirectory}/uml-preload.so`;
+  await execa`cc -O2 -shared -fPIC -o ${library} ${projectDirectory}/tools/lab/uml-preload.c -ldl`;
+  return library;
 }
 
 /**
@@ -56,6 +66,7 @@ export function startKernel(
   const [file, ...rest] = [
     ['nsenter', '--target', `${bridgePid}`, '--net'],
     ['unshare', '--pid', '--fork', '--kill-child'],
+    ['env', `LD_PRELOAD=${options.preload}`],
     kernelCommand(labDirectory, kernelDirectory, host, options),
   ].flat();
   const program: ProgramSpec = {

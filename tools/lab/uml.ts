@@ -15,6 +15,7 @@ import type { ProcessIdentity } from './process-table.ts';
 import type { LabState } from './state-file.ts';
 import { prepareSshd } from './sshd.ts';
 import {
+  buildKernelPreload,
   createUmlBackend,
   type Kernel,
   setKernelPaused,
@@ -110,13 +111,14 @@ async function bootKernels(
   );
   await setBridgeAddress(bridgePid, '10.77.0.1');
   const server = nfsServerInfo(directory);
+  const preload = await buildKernelPreload(directory);
   const kernels = new Map<string, Kernel>();
   // Start the NFS server first. The NFS clients retry their mount until it is up, so this loop need
   // not wait.
   for (const [number, host] of [server, ...hostInfos].entries()) {
     await createTap(bridgePid, `tap${number}`);
     const role = number === 0 ? 'server' : 'client';
-    const options = { role, nfsServerAddress: server.address, number } as const;
+    const options = { role, nfsServerAddress: server.address, number, preload } as const;
     const kernel = startKernel(bridgePid, directory, host, options, environment);
     registry.record(host.name, 'host', kernel.outermostProcess);
     writeRunScript(directory, bridgePid, host, number === 0 ? '/mnt/export' : '/mnt/work');
