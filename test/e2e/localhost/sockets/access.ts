@@ -51,7 +51,9 @@ export default function defineTests(lab: SocketLab): void {
 
   test("other accounts reach neither the caller's servers nor the command's Unix socket", async () => {
     await lab.serve('7001');
+    // A connection to an ephemeral port may get that same port, and would then wait for itself.
     const spy = `from peer import *
+socket.setdefaulttimeout(1)
 tried = set()
 while len(tried) < 50:
     for fields in map(str.split, open("/proc/net/tcp")):
