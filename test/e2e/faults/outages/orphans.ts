@@ -13,10 +13,16 @@ export default function defineTests(lab: OutageLab): void {
     await waitUntil('the command to have loaded its program', isRunning);
     await lab.check('wait_for grep -rq h2 /var/tmp/dsh-$UID/transports');
   }
-  // Stop them all first, because a transport that sees its agent die tells the node.
-  const crashCaller = (): Promise<string> =>
-    lab.check(`for signal in STOP KILL; do
-      pkill -$signal -u $UID -f 'agent[.]cjs|dsh-transpor[t]|dsh-file[s]' || true; done`);
+
+  /**
+   * Stops the processes first, because a transport that sees its agent die tells the node. Then waits
+   * for them, because an agent holds its socket and its records until its last thread has exited.
+   */
+  async function crashCaller(): Promise<void> {
+    await lab.check(`pattern='agent[.]cjs|dsh-transpor[t]|dsh-file[s]'
+      pkill -STOP -u $UID -f "$pattern"; pids=$(pgrep -u $UID -f "$pattern"); kill -KILL $pids || true
+      for pid in $pids; do wait_for test ! -e /proc/$pid; done`);
+  }
 
   test('after the caller has crashed, its next agent stops the commands of the previous one', async () => {
     await startJob();
