@@ -3,6 +3,7 @@
 #define DSH_ENVIRONMENT_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 /*
  * Returns whether `variable`, given as NAME or NAME=value, describes a login session (src/core/session-variables.ts).
@@ -17,5 +18,14 @@ char *find_same_variable(char *const list[], const char *variable);
 bool has_any_prefix(const char *text, const char *const list[]);
 /* Returns the host name in a static buffer, for use in messages. */
 const char *host_name(void);
+
+/* Returns the length of a NULL-terminated array. A NULL array is empty. The build hook needs this inline. */
+static inline size_t count_strings(char *const strings[])
+{
+	size_t count = 0;
+	while (strings != NULL && strings[count] != NULL)
+		count += 1;
+	return count;
+}
 
 #endif

@@ -80,7 +80,8 @@ enum command_tag {
 	COMMAND_TAG_HAS_COMPILER_DIRECTORY = 45,
 	COMMAND_TAG_HAS_INPUT_ENDED = 46,
 	COMMAND_TAG_STORAGE_LOCKS = 47,
-	COMMAND_TAG_COUNT = 48,
+	COMMAND_TAG_LOGIN_ENVIRONMENT = 48,
+	COMMAND_TAG_COUNT = 49,
 };
 
 static inline void put_command_arguments(struct buffer *to, const char *value) { put_text(to, 1, value); }
@@ -127,6 +128,7 @@ static inline void put_command_redirected(struct buffer *to, uint64_t value) { i
 static inline void put_command_has_compiler_directory(struct buffer *to, bool value) { if (value) put_number(to, 45, 1); }
 static inline void put_command_has_input_ended(struct buffer *to, bool value) { if (value) put_number(to, 46, 1); }
 static inline void put_command_storage_locks(struct buffer *to, const char *value) { put_text(to, 47, value); }
+static inline void put_command_login_environment(struct buffer *to, const char *value) { put_text(to, 48, value); }
 
 /* The fields of `requestFields` in src/core/wire, where they are described. */
 

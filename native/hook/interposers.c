@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "environment.h"
 #include "launch.h"
 #include "recipe/build-context.h"
 

@@ -9,6 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "environment.h"
 #include "path-search.h"
 #include "recipe/build-log.h"
 #include "recipe/local-slots.h"

@@ -10,17 +10,10 @@
 #include <unistd.h>
 
 #include "command-words.h"
+#include "environment.h"
 #include "programs.h"
 
 enum { MEMBER_COUNT = 9, ADDED_VARIABLES_MAX = 2 };
-
-size_t count_strings(char *const strings[])
-{
-	size_t count = 0;
-	while (strings != NULL && strings[count] != NULL)
-		count += 1;
-	return count;
-}
 
 /* Returns the index of a variable, or that of the final NULL. */
 static size_t find_index(char *const environment[], const char *prefix)

@@ -51,7 +51,5 @@ char **make_remote_environment(const struct build_context *context, const char *
                                char *const environment[], char **storage);
 /* Returns the value of a variable, or NULL. `prefix` is its name followed by `=`. */
 const char *find_variable(char *const environment[], const char *prefix);
-/* Returns the length of a NULL-terminated array. A NULL array is empty. */
-size_t count_strings(char *const strings[]);
 
 #endif

@@ -51,6 +51,7 @@ struct command {
 	bool has_compiler_directory;
 	bool has_input_ended;
 	char **storage_locks; size_t storage_lock_count;
+	char **login_environment; size_t login_environment_count;
 	/* Owns the strings and arrays. */
 	struct arena arena;
 };
@@ -68,6 +69,7 @@ static inline void read_command_fields(struct field_reader *from, struct command
 	to->groups = arena_allocate(&to->arena, from->counts[40] + 1, sizeof *to->groups);
 	to->grace_ms = 30000;
 	to->storage_locks = arena_allocate(&to->arena, from->counts[47] + 1, sizeof *to->storage_locks);
+	to->login_environment = arena_allocate(&to->arena, from->counts[48] + 1, sizeof *to->login_environment);
 	while (read_field(from)) switch (from->tag) {
 	case 1: to->arguments[to->argument_count++] = get_field_string(from); break;
 	case 2: to->environment[to->environment_count++] = get_field_string(from); break;
@@ -113,6 +115,7 @@ static inline void read_command_fields(struct field_reader *from, struct command
 	case 45: if (is_number_field(from, UINT64_MAX)) { to->has_compiler_directory = read_u64(from->value.bytes) == 1; } break;
 	case 46: if (is_number_field(from, UINT64_MAX)) { to->has_input_ended = read_u64(from->value.bytes) == 1; } break;
 	case 47: to->storage_locks[to->storage_lock_count++] = get_field_string(from); break;
+	case 48: to->login_environment[to->login_environment_count++] = get_field_string(from); break;
 	}
 }
 

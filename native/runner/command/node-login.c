@@ -14,7 +14,6 @@ static char *const login_variables[] = {
 	"HOME",   "USER",           "LOGNAME",         "SHELL",         "PATH",           "LD_LIBRARY_PATH",
 	"TMPDIR", "XDG_CACHE_HOME", "XDG_CONFIG_HOME", "XDG_DATA_HOME", "XDG_STATE_HOME", NULL,
 };
-enum { LOGIN_VARIABLE_COUNT = sizeof login_variables / sizeof login_variables[0] - 1 };
 
 /* Returns the length of the caller's home directory if it contains the working directory, and otherwise 0. */
 static size_t measure_home_prefix(const struct command *command)
@@ -46,19 +45,18 @@ static char *translate_directory(struct command *command)
 void adopt_node_login(struct command *command)
 {
 	char *pwd_variable = translate_directory(command);
+	char **login = command->login_environment_count > 0 ? command->login_environment : environ;
 	char **environment = arena_allocate(
-		&command->arena, command->environment_count + LOGIN_VARIABLE_COUNT + 2, sizeof(char *));
+		&command->arena, command->environment_count + count_strings(login) + 2, sizeof(char *));
 	size_t count = 0;
+	environment[count++] = pwd_variable;
 	for (char **each = command->environment; *each != NULL; each += 1)
 		if (find_same_variable(login_variables, *each) == NULL &&
 		    !has_same_variable_name(*each, "PWD"))
 			environment[count++] = *each;
-	for (size_t i = 0; i < LOGIN_VARIABLE_COUNT; i += 1) {
-		char *variable = find_same_variable(environ, login_variables[i]);
-		if (variable != NULL)
-			environment[count++] = variable;
-	}
-	environment[count++] = pwd_variable;
+	for (char **each = login; *each != NULL; each += 1)
+		if (find_same_variable(environment, *each) == NULL)
+			environment[count++] = *each;
 	command->environment = environment;
 	command->environment_count = count;
 }

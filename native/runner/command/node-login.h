@@ -5,7 +5,7 @@
 #include "command.h"
 
 /*
- * Replaces the caller's account and search paths in the command's environment with those of the login. If the
+ * Puts the caller's variables on top of the login's, except those for the account and the search paths. If the
  * working directory is in the caller's home directory, it becomes the same relative path in the login's.
  */
 void adopt_node_login(struct command *command);

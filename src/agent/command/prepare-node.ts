@@ -15,6 +15,7 @@ import { getWatchablePid } from '../filesystem/session/fence.ts';
 import { planInputFile } from '../filesystem/input-file.ts';
 import { checkCommandPaths, checkDescriptors } from '../filesystem/local-only.ts';
 import type { Invocation } from './invocation.ts';
+import { planNodeLogin } from './node-login.ts';
 
 /** A node that is ready to receive START. */
 export interface PreparedNode {
@@ -59,7 +60,11 @@ export async function prepareNode(
     return { placement, channel, files: { launchParameters } };
   }
   if (request.skipsMount) {
-    const launchParameters = { ...planInputFile(request, () => false), usesNodeLogin: true };
+    const login = await planNodeLogin(placement.node, channel, invocation.notifier).catch(
+      returnError,
+    );
+    if (login instanceof Error) return { kind: 'unreachable', reason: login.message };
+    const launchParameters = { ...planInputFile(request, () => false), ...login };
     return { placement, channel, files: { launchParameters } };
   }
 

@@ -154,6 +154,8 @@ export const commandFields = {
   hasInputEnded: { tag: 46, type: 'flag' },
   /** The lock files of the storage that the command uses (`src/installation/node-storage.ts`). */
   storageLocks: { tag: 47, type: 'text', isRepeated: true },
+  /** With `usesNodeLogin`, the `NAME=value` entries of a login. If absent, the runner's are used. */
+  loginEnvironment: { tag: 48, type: 'string', isRepeated: true },
 } as const satisfies FieldTable;
 
 /** Decodes the payload of START. */

@@ -102,6 +102,7 @@ async function runDirectoryCheck(
 export function runQuery(
   channel: Channel,
   fields: LaunchParameters,
+  encoding: BufferEncoding = 'utf8',
 ): Promise<{ readonly isSuccess: boolean; readonly output: string }> {
   const command = encodeFields(commandFields, { directory: '/', ...fields });
   return new Promise((resolve, reject) => {
@@ -109,7 +110,7 @@ export function runQuery(
     const onLost = (): void => reject(new Error('the connection was lost'));
     const job = channel.start(command, SHORT_LEASE_MS, {
       onFrame(frame) {
-        if (frame.type === 'data') output += Buffer.from(frame.bytes).toString();
+        if (frame.type === 'data') output += Buffer.from(frame.bytes).toString(encoding);
         if (frame.type === 'exited') {
           resolve({ isSuccess: frame.status === 0, output });
         } else if (frame.type === 'failed' || frame.type === 'timed-out') {
