@@ -20,6 +20,17 @@ export function lockFile(descriptor: number, mode: 'shared' | 'exclusive', path:
   if (errno !== 0) throw new Error(`cannot lock ${path}: ${describeErrno(errno)}`);
 }
 
+/** Calls `use` while holding an exclusive lock on an existing file or directory. */
+export function withLock<Value>(path: string, use: () => Value): Value {
+  const descriptor = openSync(path, 'r');
+  try {
+    lockFile(descriptor, 'exclusive', path);
+    return use();
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
 /** Takes an exclusive lock without waiting for other holders, and returns whether that succeeded. */
 export function tryLockFile(descriptor: number): boolean {
   return loadAddon().flock(descriptor, LOCK_OPERATIONS.exclusive | LOCK_NB) === 0;

@@ -1,49 +1,73 @@
 /**
- * Decides which of a node's results to install, skip or report. This file touches no filesystem:
- * `staging.ts` collects the listings, and `install.ts` performs the plan.
+ * Decides what to do about each of a node's results. This file touches no filesystem: `history.ts`
+ * and `target.ts` collect the listings, and `install.ts` performs the plan.
  */
 import { dirname, relative, resolve } from 'node:path';
-import { type Entry, formatNonFileDigest, listAncestors } from './listing.ts';
+import { DIRECTORY_DIGEST, type Entry, formatNonFileDigest, listAncestors } from './listing.ts';
 
-/** The state of both sides. Each map and set is keyed by the name of an entry. */
-export interface Listings {
+/** What the node has. Each map and set in this file is keyed by the name of an entry. */
+export interface Results {
   /** The absolute path of the project's copy on the node. */
   readonly remoteRoot: string;
   /** The node's new and changed entries, which are untrusted. */
   readonly changes: readonly Entry[];
-  /** The contents that both sides last had in common. */
+  /** The names that an earlier transfer has created, and the node has since removed. */
+  readonly removals: readonly string[];
+  /** The contents that dsh last sent or installed, and so may replace. */
   readonly baseDigests: ReadonlyMap<string, string>;
-  /** The regular files that have arrived. */
-  readonly stagedDigests: ReadonlyMap<string, string>;
-  /** What the target has under the changed names, and under their ancestors. */
+  /** The contents of the changed regular files, as far as they are known yet. */
+  readonly remoteDigests: ReadonlyMap<string, string>;
+}
+
+/** What the target has under the names of the results. */
+export interface TargetListing {
+  /** Includes their ancestors, and the children of the directories among the removals. */
   readonly localEntries: ReadonlyMap<string, Entry>;
   readonly localDigests: ReadonlyMap<string, string>;
-  /** The changes that the export policy forbids. */
+  /** The names that the export policy forbids. */
   readonly protectedNames: ReadonlySet<string>;
-  /** Why a change could not be compared with the target. */
+  /** Why a name could not be read. */
   readonly readErrors: ReadonlyMap<string, string>;
   /** Whether the target is the project itself, where a missing file means a local deletion. */
   readonly isProject: boolean;
 }
 
-/** What to do about one change. `digest` identifies its contents. */
+/** The state of both sides. */
+export type Listings = Results & TargetListing;
+
+/** What to do about one result. `digest` identifies its contents. */
 export type InstallStep = { readonly entry: Entry } & (
-  | { readonly action: 'install'; readonly digest: string; readonly linkText?: string }
-  /** The target has already received these contents, so only the new version is recorded. */
+  | {
+      readonly action: 'install';
+      readonly digest: string;
+      readonly isNew: boolean;
+      readonly linkText?: string;
+    }
+  /** The contents are those of the base, so only the new version is recorded. */
   | { readonly action: 'record'; readonly digest: string }
-  /** The file has not arrived, and is left for the next transfer. */
-  | { readonly action: 'skip' }
-  | { readonly action: 'report'; readonly reason: string }
+  /** The target happens to have the same contents. */
+  | { readonly action: 'match'; readonly digest: string; readonly localVersion: string }
+  /** The contents are unknown. Either they can be installed, or they can at best match. */
+  | { readonly action: 'download' | 'compare' }
+  /** The node has removed the local `entry`. It is kept if it has local changes. */
+  | { readonly action: 'remove' | 'keep' }
+  /** A `conflict` prevents all other steps, whereas a `skip` does not. */
+  | { readonly action: 'conflict' | 'skip'; readonly reason: string }
 );
 
-/** The reason to report if both sides have changed a file. */
-export const EDIT_CONFLICT = "conflict with a local edit or another job's result; use --into DIR";
+/** The reason for a conflict if both sides have changed a file. */
+export const EDIT_CONFLICT = "it differs from a local file, or from another run's result";
 
 const FORBIDDEN_NAME = /(?:^|\/)(?:\.{0,2}|\.git[. ]*|git~1|\.dsh-fetch-\w+)(?:\/|$)|\0/i;
+/** Equals no digest. */
+const UNKNOWN_DIGEST = 'unknown';
 
-/** Returns one step for each change, in the same order. No step overwrites a local edit. */
+/** Returns the steps for the removals, and then one for each change. No step loses a local edit. */
 export function planInstallation(listings: Listings): InstallStep[] {
-  return listings.changes.map((entry) => planChange(listings, entry));
+  const removals = planRemovals(listings);
+  const removed = removals.filter(({ action }) => action === 'remove');
+  const remaining = omitNames(listings, new Set(removed.map(({ entry }) => entry.name)));
+  return [...removals, ...listings.changes.map((entry) => planChange(remaining, entry))];
 }
 
 /** Returns whether a name is absolute, leaves the target, or may mean `.git` or a staging directory. */
@@ -51,66 +75,127 @@ export function isForbiddenName(name: string): boolean {
   return FORBIDDEN_NAME.test(name);
 }
 
-/** Returns the reason to report if a local entry is where a result needs a directory. */
+/** Returns the reason for a conflict if a local entry is where a result needs a directory. */
 export function describeBlockingEntry({ kind, name }: Entry): string {
-  return `conflict with the local ${kind} ${name}; use --into DIR`;
+  return `the local ${kind} ${name} is in its way`;
+}
+
+/** Returns the names that must be directories once an entry is installed, from the top down. */
+export function listRequiredDirectories({ name, kind }: Entry): string[] {
+  return kind === 'directory' ? [...listAncestors(name), name] : listAncestors(name);
+}
+
+/** Children come before their directory, which is removed only if that leaves it empty. */
+function planRemovals(listings: Listings): InstallStep[] {
+  const names = new Set(listVerifiedRemovals(listings));
+  const others = [...listings.localEntries.keys()].filter((name) => !names.has(name));
+  const occupied = new Set(others.map(dirname));
+  const steps: InstallStep[] = [];
+  for (const name of [...names].sort().reverse()) {
+    const entry = listings.localEntries.get(name);
+    if (!entry) continue;
+    const step = planRemoval(listings, entry, occupied.has(name));
+    if (step.action !== 'remove') occupied.add(dirname(name));
+    steps.push(step);
+  }
+  return steps;
+}
+
+/** What lies below a skipped entry, such as an unreadable directory, may still exist. */
+function listVerifiedRemovals(listings: Listings): string[] {
+  const skipped = listings.changes.filter((entry) => explainSkip(listings, entry) !== undefined);
+  const skippedNames = new Set(skipped.map(({ name }) => name));
+  return listings.removals.filter(
+    (name) => ![...listAncestors(name), name].some((each) => skippedNames.has(each)),
+  );
+}
+
+function planRemoval(listings: Listings, entry: Entry, isOccupied: boolean): InstallStep {
+  const reason = listings.readErrors.get(entry.name);
+  if (reason !== undefined) return { entry, action: 'conflict', reason };
+  const isUnchanged =
+    listings.localDigests.get(entry.name) === listings.baseDigests.get(entry.name);
+  return { entry, action: isUnchanged && !isOccupied ? 'remove' : 'keep' };
+}
+
+function omitNames(listings: Listings, names: ReadonlySet<string>): Listings {
+  const omit = <Value>(map: ReadonlyMap<string, Value>): Map<string, Value> =>
+    new Map([...map].filter(([name]) => !names.has(name)));
+  return {
+    ...listings,
+    baseDigests: omit(listings.baseDigests),
+    localEntries: omit(listings.localEntries),
+    localDigests: omit(listings.localDigests),
+  };
 }
 
 function planChange(listings: Listings, entry: Entry): InstallStep {
-  const reason = findRefusal(listings, entry);
-  if (reason !== undefined) return { entry, action: 'report', reason };
-  if (entry.kind === 'link') return planLink(listings, entry);
-  if (entry.kind === 'directory') {
-    return compare(listings, entry, formatNonFileDigest('directory', ''));
+  const reason = explainSkip(listings, entry);
+  if (reason !== undefined) return { entry, action: 'skip', reason };
+  if (entry.kind === 'directory') return compare(listings, entry, DIRECTORY_DIGEST);
+  if (entry.kind === 'link') {
+    // A link becomes relative, because the project has another path on the node.
+    const linkText = relative(...resolveLink(listings, entry)) || '.';
+    const step = compare(listings, entry, formatNonFileDigest('link', linkText));
+    return step.action === 'install' ? { ...step, linkText } : step;
   }
-  const digest = listings.stagedDigests.get(entry.name);
-  return digest === undefined ? { entry, action: 'skip' } : compare(listings, entry, digest);
+
+  const digest = listings.remoteDigests.get(entry.name);
+  if (digest !== undefined) return compare(listings, entry, digest);
+  const { action } = compare(listings, entry, UNKNOWN_DIGEST);
+  return { entry, action: action === 'install' ? 'download' : 'compare' };
 }
 
-function findRefusal(listings: Listings, { name, kind }: Entry): string | undefined {
+function explainSkip(listings: Listings, entry: Entry): string | undefined {
+  const { name, kind, version } = entry;
   if (isForbiddenName(name)) {
     return `it is in .git or outside the project; copy it from ${listings.remoteRoot} yourself`;
   }
   if (listings.protectedNames.has(name)) return 'it is protected; use --into DIR';
   if (kind === 'other') return 'it is a special file, unreadable, or not named in UTF-8';
-  return listings.readErrors.get(name);
+  if (kind !== 'link') return undefined;
+
+  const [, destination] = resolveLink(listings, entry);
+  const linkedName = relative(listings.remoteRoot, destination);
+  const isInside = linkedName === '' || !isForbiddenName(linkedName);
+  return isInside ? undefined : `it links to ${version}, outside the project`;
 }
 
-/** A link becomes relative, because the project has another path on the node. */
-function planLink(listings: Listings, entry: Entry): InstallStep {
-  const { remoteRoot } = listings;
-  const parent = resolve(remoteRoot, dirname(entry.name));
-  const destination = resolve(parent, entry.version);
-  const linkedName = relative(remoteRoot, destination);
-  if (linkedName !== '' && isForbiddenName(linkedName)) {
-    return { entry, action: 'report', reason: `it links to ${entry.version}, outside the target` };
-  }
-
-  const linkText = relative(parent, destination) || '.';
-  const step = compare(listings, entry, formatNonFileDigest('link', linkText));
-  return step.action === 'install' ? { ...step, linkText } : step;
+/** Returns the absolute paths on the node of a link's directory and of its destination. */
+function resolveLink({ remoteRoot }: Listings, { name, version }: Entry): [string, string] {
+  const parent = resolve(remoteRoot, dirname(name));
+  return [parent, resolve(parent, version)];
 }
 
 /** Compares the node's contents with the base and with the target, as in a three-way merge. */
 function compare(listings: Listings, entry: Entry, digest: string): InstallStep {
   const baseDigest = listings.baseDigests.get(entry.name);
   if (digest === baseDigest) return { entry, action: 'record', digest };
+  const reason = findObstacle(listings, entry);
+  if (reason !== undefined) return { entry, action: 'conflict', reason };
 
-  const blocking = listRequiredDirectories(entry)
-    .map((name) => listings.localEntries.get(name))
-    .find((local) => local !== undefined && local.kind !== 'directory');
-  if (blocking) return { entry, action: 'report', reason: describeBlockingEntry(blocking) };
-
+  const local = listings.localEntries.get(entry.name);
   const localDigest = listings.localDigests.get(entry.name);
-  if (localDigest === digest) return { entry, action: 'record', digest };
-  if (localDigest === baseDigest) return { entry, action: 'install', digest };
+  if (local && localDigest === digest) {
+    return { entry, action: 'match', digest, localVersion: local.version };
+  }
 
-  const wouldUndoDeletion = listings.isProject && entry.kind !== 'directory';
-  if (localDigest === undefined && !wouldUndoDeletion) return { entry, action: 'install', digest };
-  return { entry, action: 'report', reason: EDIT_CONFLICT };
+  const undoesDeletion =
+    listings.isProject && baseDigest !== undefined && entry.kind !== 'directory';
+  const isFree = local ? localDigest === baseDigest : !undoesDeletion;
+  if (isFree) return { entry, action: 'install', digest, isNew: !local };
+  return { entry, action: 'conflict', reason: EDIT_CONFLICT };
 }
 
-/** Returns the names that must be directories once an entry is installed, from the top down. */
-export function listRequiredDirectories({ name, kind }: Entry): string[] {
-  return kind === 'directory' ? [...listAncestors(name), name] : listAncestors(name);
+function findObstacle({ localEntries, readErrors }: Listings, entry: Entry): string | undefined {
+  const blocking = listRequiredDirectories(entry)
+    .map((name) => localEntries.get(name))
+    .find((local) => local !== undefined && local.kind !== 'directory');
+  if (blocking) return describeBlockingEntry(blocking);
+
+  const local = localEntries.get(entry.name);
+  if (local?.kind === 'directory' && entry.kind !== 'directory') {
+    return describeBlockingEntry(local);
+  }
+  return readErrors.get(entry.name);
 }

@@ -1,47 +1,68 @@
-/** Moves staged results into their target, as `install-plan.ts` decides. */
-import { mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+/** Changes a target as `install-plan.ts` has decided. */
+import { mkdirSync, renameSync, rmdirSync, rmSync, symlinkSync } from 'node:fs';
+import { describeError } from '../os/system-error.ts';
 import {
   describeBlockingEntry,
-  EDIT_CONFLICT,
   type InstallStep,
-  type Listings,
   listRequiredDirectories,
-  planInstallation,
+  type TargetListing,
 } from './install-plan.ts';
 import { type Entry, readDigest, readEntry } from './listing.ts';
 import type { Staging } from './staging.ts';
-import { syncFilesystem } from '../os/blocking-calls.ts';
+import { moveToTrash } from './trash.ts';
+
+/** The steps that have been performed, and why the others were not. */
+export interface Outcome {
+  readonly steps: readonly InstallStep[];
+  readonly error?: Error | undefined;
+}
 
 type Installation = Extract<InstallStep, { action: 'install' }>;
 
 /**
- * Plans and performs an installation, and returns its steps. A step that fails is returned as a
- * `report`, and does not affect the others.
+ * Performs the steps of a plan without conflicts, and stops at the first that fails. Each step checks
+ * the target again, because the user or an earlier step may have changed it since the listing.
  *
- * @throws If the staged files cannot be made durable. Nothing has been installed then.
+ * @param trash The directory that gets the removed files.
  */
-export function installResults(staging: Staging, listings: Listings): InstallStep[] {
-  // The node may delete what has been installed, so the contents must reach the disk first.
-  if (listings.stagedDigests.size > 0) syncFilesystem(staging.path);
-  return planInstallation(listings).map((step) => {
+export function performSteps(
+  staging: Staging,
+  trash: string,
+  listing: TargetListing,
+  steps: readonly InstallStep[],
+): Outcome {
+  for (const [index, step] of steps.entries()) {
     try {
-      if (step.action === 'install') install(staging, listings, step);
-      return step;
-    } catch (error) {
-      return { entry: step.entry, action: 'report', reason: (error as Error).message };
+      if (step.action === 'remove') remove(staging.target, trash, listing, step.entry);
+      if (step.action === 'install') install(staging, listing, step);
+    } catch (cause) {
+      const error = new Error(
+        `stopped at ${step.entry.name}: ${describeError(cause)}; fix that, or use --into DIR`,
+      );
+      return { steps: steps.slice(0, index), error };
     }
-  });
+  }
+  return { steps };
 }
 
-/** Checks the target again, because the user or an earlier step may have changed it since the listing. */
-function install(staging: Staging, listings: Listings, { entry, linkText }: Installation): void {
+function remove(target: string, trash: string, listing: TargetListing, entry: Entry): void {
+  const path = `${target}/${entry.name}`;
+  checkAsListed(target, listing, entry.name);
+  if (entry.kind === 'directory') rmdirSync(path);
+  else if (entry.kind === 'link') rmSync(path);
+  else moveToTrash(target, entry.name, trash);
+}
+
+function install(staging: Staging, listing: TargetListing, step: Installation): void {
   const { target } = staging;
+  const { entry, linkText, isNew } = step;
   createDirectories(target, entry);
   if (entry.kind === 'directory') return;
 
   const source =
     linkText === undefined ? `${staging.files}/${entry.name}` : stageLink(staging, linkText);
-  if (!isAsListed(target, listings, entry.name)) throw new Error(EDIT_CONFLICT);
+  if (!isNew) checkAsListed(target, listing, entry.name);
+  else if (readEntry(target, entry.name)) throw new Error('it has just been created locally');
   renameSync(source, `${target}/${entry.name}`);
 }
 
@@ -61,11 +82,15 @@ function stageLink(staging: Staging, text: string): string {
   return path;
 }
 
-function isAsListed(target: string, listings: Listings, name: string): boolean {
+function checkAsListed(target: string, listing: TargetListing, name: string): void {
+  if (!isAsListed(target, listing, name)) throw new Error('it has just been changed locally');
+}
+
+function isAsListed(target: string, listing: TargetListing, name: string): boolean {
   const current = readEntry(target, name);
-  if (current?.version === listings.localEntries.get(name)?.version) return true;
+  if (current?.version === listing.localEntries.get(name)?.version) return true;
   // Replacing another hard link to a file changes its version, but not its contents.
-  if (!current || readDigest(target, current) !== listings.localDigests.get(name)) return false;
+  if (!current || readDigest(target, current) !== listing.localDigests.get(name)) return false;
   // Computing the digest of a large file leaves time for another edit.
   return readEntry(target, name)?.version === current.version;
 }

@@ -2,6 +2,8 @@
 import { createHash } from 'node:crypto';
 import {
   closeSync,
+  constants,
+  fstatSync,
   lstatSync,
   openSync,
   readdirSync,
@@ -13,6 +15,7 @@ import { basename, join } from 'node:path';
 import * as v from 'valibot';
 import { orUndefined } from '../core/result.ts';
 import type { Infer } from '../core/schema.ts';
+import { ignoreMissing } from '../os/system-error.ts';
 
 /** A file, named relative to the root of its tree. */
 export type Entry = Infer<typeof entrySchema>;
@@ -35,9 +38,12 @@ export function listTree(root: string, name: string, skipped?: RegExp): Entry[] 
   if (!entry) return [];
   if (entry.kind !== 'directory' || basename(name) === '.git') return [entry];
 
-  const children = orUndefined(() => readdirSync(`${root}/${name}`));
-  if (!children) return [{ ...entry, kind: 'other' }];
-  return [entry, ...children.flatMap((child) => listTree(root, join(name, child), skipped))];
+  try {
+    const children = orUndefined(() => readdirSync(`${root}/${name}`), ignoreMissing) ?? [];
+    return [entry, ...children.flatMap((child) => listTree(root, join(name, child), skipped))];
+  } catch {
+    return [{ ...entry, kind: 'other' }];
+  }
 }
 
 /** Describes a file without following a final link. Returns undefined if it does not exist. */
@@ -54,7 +60,7 @@ export function readEntry(root: string, name: string): Entry | undefined {
   return { name, kind: 'file', size, version: `${size} ${mtimeMs} ${ctimeMs}` };
 }
 
-/** Returns a text that is equal for files with equal contents. */
+/** Returns a text that is equal for files with equal contents. As in git, being executable counts too. */
 export function readDigest(root: string, { name, kind, version }: Entry): string {
   if (kind !== 'file') return formatNonFileDigest(kind, version);
   const hash = createHash('sha256');
@@ -64,8 +70,19 @@ export function readDigest(root: string, { name, kind, version }: Entry): string
     hash.update(chunk.subarray(0, length));
     length = readSync(file, chunk);
   }
+  const isExecutable = (fstatSync(file).mode & constants.S_IXUSR) !== 0;
   closeSync(file);
-  return hash.digest('base64');
+  return hash.digest('base64') + (isExecutable ? ' executable' : '');
+}
+
+/** Returns the digests of the regular files among `names`, as pairs. Throws if one is unreadable. */
+export function readDigests(root: string, names: readonly string[]): [string, string][] {
+  return names.flatMap((name) => {
+    const entry = readEntry(root, name);
+    if (entry?.kind !== 'file') return [];
+    const digest = orUndefined(() => readDigest(root, entry), ignoreMissing);
+    return digest === undefined ? [] : [[name, digest]];
+  });
 }
 
 /** Returns the digest of anything but a regular file. `linkText` is empty except for a link. */
@@ -75,6 +92,9 @@ export function formatNonFileDigest(
 ): string {
   return `${kind} ${linkText}`;
 }
+
+/** The digest of every directory. */
+export const DIRECTORY_DIGEST = formatNonFileDigest('directory', '');
 
 /** Returns the directories that lead to a relative name: `a` and `a/b` for `a/b/c`. */
 export function listAncestors(name: string): string[] {

@@ -4,7 +4,7 @@ import { text } from 'node:stream/consumers';
 import { isatty } from 'node:tty';
 import { startProcess } from '../os/processes/child-process.ts';
 import { requireProgram } from '../os/processes/program-search.ts';
-import { buildFilterScript, type FilteredLogin } from '../ssh/filtered-login.ts';
+import { FILTER_SCRIPT, type FilteredLogin } from '../ssh/filtered-login.ts';
 
 /** The other side of a copy. */
 export interface RsyncPeer extends FilteredLogin {
@@ -19,6 +19,16 @@ interface FileList {
   readonly to: string;
 }
 
+/** A signal has stopped a transfer, so no further one should start. */
+export class InterruptedError extends Error {
+  constructor() {
+    super('interrupted');
+  }
+}
+
+/** The signals that interrupt a transfer. */
+export const INTERRUPTING_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
 const COMMON_OPTIONS = [
   '--times',
   '--sparse',
@@ -27,7 +37,7 @@ const COMMON_OPTIONS = [
   '--from0',
   '--files-from=-',
   '--blocking-io',
-  `--rsh=sh -c '${buildFilterScript()}' sh`,
+  `--rsh=sh -c '${FILTER_SCRIPT}' sh`,
 ];
 const PROGRESS_OPTIONS = ['--info=progress2', '--human-readable'];
 /** rsync's exit status if files were deleted after they were listed. */
@@ -37,7 +47,7 @@ const VANISHED_STATUS = 24;
  * Copies files, directories and symbolic links to the node, with their modes.
  *
  * @param options Further options of rsync.
- * @throws A one-line error if rsync fails or is interrupted.
+ * @throws A one-line error if rsync fails on either side, or an `InterruptedError`.
  */
 export function sendFiles(
   peer: RsyncPeer,
@@ -50,11 +60,13 @@ export function sendFiles(
 
 /**
  * Copies regular files from the node, which cannot make rsync create links or set special modes.
+ * A file that a running job has removed since the listing is no error, and does not arrive.
  *
  * @throws Like `sendFiles`. The files that have arrived by then are complete.
  */
 export function receiveFiles(peer: RsyncPeer, { names, from, to }: FileList): Promise<void> {
-  return runRsync(peer, names, ['--chmod=Du+rwx,Fu+r', `node:${from}/`, to]);
+  const args = ['--ignore-missing-args', '--chmod=Du+rwx,Fu+r', `node:${from}/`, to];
+  return runRsync(peer, names, args);
 }
 
 async function runRsync(
@@ -68,13 +80,13 @@ async function runRsync(
   const rsync = await startProcess(argv, { env, stdio: ['pipe', 2, 'pipe'] });
 
   const stop = (): boolean => rsync.kill();
-  process.on('SIGINT', stop).on('SIGTERM', stop).on('SIGHUP', stop);
+  for (const signal of INTERRUPTING_SIGNALS) process.on(signal, stop);
   // Without the prefix, rsync would take a name that starts with # for a comment.
   rsync.stdin!.end(names.map((name) => `./${name}\0`).join(''));
   const [stderr, [status]] = await Promise.all([text(rsync.stderr!), once(rsync, 'exit')]);
-  process.off('SIGINT', stop).off('SIGTERM', stop).off('SIGHUP', stop);
+  for (const signal of INTERRUPTING_SIGNALS) process.off(signal, stop);
 
-  if (rsync.killed) throw new Error('interrupted');
+  if (rsync.killed) throw new InterruptedError();
   if (status === 0 || status === VANISHED_STATUS) return;
   throw new Error(`the transfer with ${host.name} failed: ${findCause(stderr)}`);
 }
@@ -82,5 +94,5 @@ async function runRsync(
 /** A broken pipe is only the consequence of an error on the other side. */
 function findCause(stderr: string): string {
   const line = /^rsync: (?!.*Broken pipe).*/m.exec(stderr)?.[0] ?? stderr.split('\n')[0]!;
-  return line.trim();
+  return line.trim() || 'rsync was killed';
 }

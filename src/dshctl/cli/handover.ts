@@ -15,17 +15,25 @@ export function defineHandover(program: Command): void {
 function defineFetch(program: Command): void {
   program
     .command('fetch')
-    .summary('copy the results of a handed-over job into the project')
+    .summary('copy the results of handed-over jobs into the project')
     .description(
       'Copy the files that a job of dsh --detach=NODE has created or changed so far, and print their names. ' +
-        'No local edit is overwritten, and no file is deleted. If a file is skipped, the exit status is 1.',
+        'A fetched file that the job has since removed is moved out of the project. ' +
+        'If any file conflicts with a local one, nothing of that job is fetched. ' +
+        'The exit status is 1 after a conflict, or if a file other than a link is skipped.',
     )
-    .argument('<JOB>', 'job ID, such as kepler:41')
-    .option('--into <DIR>', 'copy into DIR instead of the project')
-    .addHelpText('after', formatExamples(['Avoid conflicts', 'dshctl fetch --into run1 kepler:41']))
-    .action(async (job, { into }) => {
+    .argument('<JOB...>', 'job ID, such as kepler:41')
+    .option(
+      '--into <DIR>',
+      'copy into DIR instead of the project; several jobs get a subdirectory each',
+    )
+    .addHelpText(
+      'after',
+      formatExamples(['Compare two runs', 'dshctl fetch --into ../runs kepler:41 kepler:42']),
+    )
+    .action(async (jobs, { into }) => {
       const { fetchResults } = await import('../results/fetch.ts');
-      process.exitCode = await fetchResults(job, into);
+      process.exitCode = await fetchResults(jobs, into);
     });
 }
 
@@ -38,7 +46,10 @@ function defineClean(program: Command): void {
         'The storage of dsh --node-dir DIR is deleted only if you name it as HOST:DIR, and no command is using it. Without arguments, its names are listed.',
     )
     .argument('[JOB...]', 'job ID, such as kepler:41, or HOST:DIR (default: all jobs)')
-    .option('--force', 'also delete results that have not been fetched')
+    .option(
+      '--force',
+      'also delete unfetched results, and the files that a fetch has moved out of the project',
+    )
     .addHelpText(
       'after',
       formatExamples(

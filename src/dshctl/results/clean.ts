@@ -1,22 +1,28 @@
 /** Implements `dshctl clean`, which is the only way in which a snapshot or storage is deleted. */
 import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printLines, reportError } from '../../cli/output.ts';
-import { isStorageName, removeStorage } from './storage.ts';
 import {
-  listChanges,
-  listRecords,
-  openRecord,
-  removeRecord,
+  getReceiverState,
+  type HandoverRecord,
+  listJobsWith,
+  listRemoteSnapshot,
+  locateTrash,
+  removePart,
+  withRecord,
 } from '../../handover/caller/records.ts';
 import { withSession } from '../../handover/caller/session.ts';
+import { findChanges, settleHistory } from '../../project/history.ts';
+import type { Entry } from '../../project/listing.ts';
+import { isStorageName, removeStorage } from './storage.ts';
 
 /** Deletes the named snapshots and storage, or else all snapshots. Returns 1 if any was kept. */
 export async function clean(ids: readonly string[], { force = false }): Promise<number> {
   let status: number = dshctlStatuses.success;
-  for (const id of new Set(ids.length > 0 ? ids : listRecords())) {
+  const names = ids.length > 0 ? ids : [...listJobsWith('record'), ...listJobsWith('removed')];
+  for (const name of new Set(names)) {
     try {
-      if (isStorageName(id)) await removeStorage(id);
-      else await removeSnapshot(id, force);
+      if (isStorageName(name)) await removeStorage(name);
+      else await cleanJob(name, force);
     } catch (error) {
       status = reportError(error);
     }
@@ -24,22 +30,53 @@ export async function clean(ids: readonly string[], { force = false }): Promise<
   return status;
 }
 
-async function removeSnapshot(id: string, isForced: boolean): Promise<void> {
-  const record = openRecord(id);
-  const { directory } = record;
+async function cleanJob(id: string, isForced: boolean): Promise<void> {
+  const hasTrash = (): boolean => listJobsWith('removed').includes(id);
+  if (listJobsWith('record').includes(id) || !hasTrash()) {
+    await withRecord(id, (record) => removeSnapshot(record, isForced));
+  }
+  if (!hasTrash()) return;
+
+  const trash = `the files that ${id} has removed, in ${locateTrash(id)}`;
+  if (isForced) removePart(id, 'removed');
+  printLines([
+    isForced ? `deleted ${trash}` : `kept ${trash} (dshctl clean --force ${id} deletes them)`,
+  ]);
+}
+
+async function removeSnapshot(record: HandoverRecord, isForced: boolean): Promise<void> {
+  const { id, directory } = record;
   await withSession(record, undefined, async (session) => {
     // This comes first, because a job that finishes after the listing may have more results.
     if (await session.call('isInUse', directory)) throw new Error(`job ${id} has not finished`);
-    const changes = isForced ? [] : (await listChanges(session, record)).changes;
-    // A link holds no data, and one that points out of the project can never be fetched.
-    const unfetched = changes.find(({ kind }) => kind !== 'link');
-    if (unfetched) {
-      throw new Error(
-        `job ${id} has unfetched results, such as ${unfetched.name}; run dshctl fetch ${id}, or dshctl clean --force ${id}`,
-      );
-    }
+    if (!isForced) checkFetched(record, await listRemoteSnapshot(session, record));
     await session.call('remove', directory);
   });
-  removeRecord(id);
+  removePart(id, 'record');
   printLines([`deleted the snapshot of ${id}`]);
+}
+
+/** Throws unless one local directory is up to date. The results may not be spread over several. */
+function checkFetched(record: HandoverRecord, entries: readonly Entry[]): void {
+  const { id, root, fetched } = record;
+  const targets = new Set([root, ...fetched.map(({ target }) => target)]);
+  const [fewest] = [...targets]
+    .map((target) => listUnfetched(record, target, entries))
+    .sort((one, other) => one.length - other.length);
+  if (fewest!.length === 0) return;
+  throw new Error(
+    `job ${id} has unfetched results, such as ${fewest![0]}; run dshctl fetch ${id}, or dshctl clean --force ${id}`,
+  );
+}
+
+function listUnfetched(
+  record: HandoverRecord,
+  target: string,
+  entries: readonly Entry[],
+): string[] {
+  const history = settleHistory(target, getReceiverState(record, target).history);
+  const { changes, removals } = findChanges(target, entries, history);
+  // A link holds no data, and one that points out of the project can never be fetched.
+  const names = changes.filter(({ kind }) => kind !== 'link').map(({ name }) => name);
+  return [...names, ...removals.map((name) => `the removal of ${name}`)];
 }

@@ -1,80 +1,147 @@
-/** Implements `dshctl fetch`. `src/project` decides what to install. */
-import { mkdirSync } from 'node:fs';
+/** Implements `dshctl fetch`. `src/project/receive.ts` does the work. */
+import { existsSync, mkdirSync, statSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import * as v from 'valibot';
 import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printDiagnostic, printLines, reportError } from '../../cli/output.ts';
 import { cleanText } from '../../core/text/clean-text.ts';
-import { type AccessCheck, loadAccessCheck } from '../../export-policy/path-access.ts';
+import { formatNames } from '../../core/text/name-list.ts';
+import { quoteForShell } from '../../core/text/shell-command.ts';
+import { loadAccessCheck } from '../../export-policy/path-access.ts';
 import {
+  getReceiverState,
   type HandoverRecord,
-  listChanges,
-  openRecord,
-  recordFetch,
+  listRemoteSnapshot,
+  locateTrash,
+  withRecord,
 } from '../../handover/caller/records.ts';
 import { type HandoverSession, withSession } from '../../handover/caller/session.ts';
-import { installResults } from '../../project/install.ts';
+import { isWritable } from '../../os/read-files.ts';
 import type { InstallStep } from '../../project/install-plan.ts';
 import { findRealPath } from '../../project/listing.ts';
-import {
-  collectListings,
-  createStaging,
-  locateStaging,
-  removeStaging,
-  type Staging,
-  stageResults,
-} from '../../project/staging.ts';
+import { receiveResults, type Source } from '../../project/receive.ts';
+import { InterruptedError } from '../../project/rsync.ts';
+import type { Target } from '../../project/target.ts';
 
-/** Copies a job's new and changed files into its project, or else `into`. Returns the exit status. */
-export async function fetchResults(id: string, into: string | undefined): Promise<number> {
-  const record = openRecord(id);
-  if (into !== undefined) mkdirSync(into, { recursive: true });
-  const target = findRealPath(into ?? record.root);
-  if (!target) throw new Error(`the project ${record.root} is gone; use --into DIR`);
+const digestsSchema = v.array(v.tuple([v.string(), v.string()]));
 
-  const policy = await loadAccessCheck(target);
-  const staging = locateStaging(target, id);
-  removeStaging(staging);
-  try {
-    return await withSession(record, printDiagnostic, (session) =>
-      download(session, record, staging, policy),
-    );
-  } finally {
-    removeStaging(staging);
-  }
-}
-
-async function download(
-  session: HandoverSession,
-  record: HandoverRecord,
-  staging: Staging,
-  policy: AccessCheck,
+/**
+ * Copies each job's results into its project, or else `into`, where several jobs get a subdirectory
+ * each. A failure does not stop the other jobs. Returns the exit status.
+ */
+export async function fetchResults(
+  ids: readonly string[],
+  into: string | undefined,
 ): Promise<number> {
-  const { changes, baseDigests } = await listChanges(session, record, staging.target);
-  if (changes.length === 0) printDiagnostic(`${record.id} has no new files in its project`);
-  const isProject = staging.target === record.root;
-  const results = { remoteRoot: record.directory, changes, baseDigests, isProject };
-
-  createStaging(staging);
   let status: number = dshctlStatuses.success;
-  try {
-    await stageResults(session.peer, staging, results);
-  } catch (error) {
-    // The files that have arrived are complete, so the next fetch need not repeat them.
-    status = reportError(error);
+  for (const id of new Set(ids)) {
+    const subdirectory = into !== undefined && ids.length > 1 ? toDirectoryName(id) : '';
+    try {
+      const isComplete = await withRecord(id, (record) => fetchJob(record, into, subdirectory));
+      if (!isComplete) status = dshctlStatuses.failure;
+    } catch (error) {
+      status = reportError(error);
+      if (error instanceof InterruptedError) break;
+    }
   }
-
-  // A file that is installed but not recorded would later look like a local edit.
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => {});
-  const steps = installResults(staging, collectListings(staging, results, policy));
-  try {
-    recordFetch(record, staging.target, steps);
-  } finally {
-    for (const step of steps) printStep(step);
-  }
-  return steps.some(({ action }) => action === 'report') ? dshctlStatuses.failure : status;
+  return status;
 }
 
-function printStep(step: InstallStep): void {
+/** scp and rsync would take a name with a colon for a host. */
+function toDirectoryName(id: string): string {
+  return id.replaceAll(':', '-');
+}
+
+/** Returns false if a file that holds data was skipped. Throws on a conflict. */
+async function fetchJob(
+  record: HandoverRecord,
+  into: string | undefined,
+  subdirectory: string,
+): Promise<boolean> {
+  const target = await openTarget(record, into === undefined ? into : join(into, subdirectory));
+  const { steps, error } = await withSession(record, printDiagnostic, async (session) => {
+    const source = await openSource(session, record);
+    return receiveResults(source, target, getReceiverState(record, target.path));
+  });
+
+  if (steps.some(({ action }) => action === 'conflict')) {
+    throw error ?? reportConflicts(record, target.path, steps);
+  }
+  for (const step of steps) printStep(step, subdirectory);
+  reportRemovals(record.id, steps);
+  if (error) throw error;
+  if (steps.length === 0) printDiagnostic(`${record.id} has no new files in its project`);
+  return !steps.some(({ action, entry }) => action === 'skip' && entry.kind !== 'link');
+}
+
+async function openTarget({ root }: HandoverRecord, into: string | undefined): Promise<Target> {
+  if (into !== undefined) mkdirSync(into, { recursive: true });
+  const path = findRealPath(into ?? root);
+  if (!path) throw new Error(`the project ${root} is gone; use --into DIR`);
+  return { path, isProject: path === root, policy: await loadAccessCheck(path) };
+}
+
+async function openSource(session: HandoverSession, record: HandoverRecord): Promise<Source> {
+  const root = record.directory;
+  return {
+    peer: session.peer,
+    root,
+    entries: await listRemoteSnapshot(session, record),
+    readDigests: async (names) => v.parse(digestsSchema, await session.call('hash', root, names)),
+  };
+}
+
+/** Prints the conflicts, with one line for each reason, and returns the error that ends the fetch. */
+function reportConflicts(
+  { id }: HandoverRecord,
+  target: string,
+  steps: readonly InstallStep[],
+): Error {
+  const namesByReason = new Map<string, string[]>();
+  for (const step of steps) {
+    if (step.action !== 'conflict') continue;
+    const names = namesByReason.get(step.reason) ?? [];
+    names.push(step.entry.name);
+    namesByReason.set(step.reason, names);
+  }
+  for (const [reason, names] of namesByReason) {
+    printDiagnostic(`conflict in ${formatNames(names)}: ${reason}`);
+  }
+
+  const path = suggestDirectory(target, id);
+  const directory = /^[\w./-]+$/.test(path) ? path : quoteForShell(path);
+  return new Error(`fetched nothing of ${id}; run: dshctl fetch --into ${directory} ${id}`);
+}
+
+/** Returns an unused path. It is outside the target if possible, so that later snapshots omit it. */
+function suggestDirectory(target: string, id: string): string {
+  const parent = dirname(target);
+  const isParentUsable = isWritable(parent) && statSync(parent).dev === statSync(target).dev;
+  const first = join(
+    isParentUsable ? parent : target,
+    `${basename(target)}-${toDirectoryName(id)}`,
+  );
+  let path = first;
+  for (let number = 2; existsSync(path); number += 1) path = `${first}.${number}`;
+  return path;
+}
+
+function printStep(step: InstallStep, subdirectory: string): void {
   const { name, kind } = step.entry;
-  if (step.action === 'report') printDiagnostic(`skipped ${name}: ${step.reason}`);
-  if (step.action === 'install' && kind !== 'directory') printLines([cleanText(name, Infinity)]);
+  if (step.action === 'skip') printDiagnostic(`skipped ${name}: ${step.reason}`);
+  if (step.action === 'install' && kind !== 'directory') {
+    printLines([cleanText(join(subdirectory, name), Infinity)]);
+  }
+}
+
+function reportRemovals(id: string, steps: readonly InstallStep[]): void {
+  const listFiles = (action: InstallStep['action']): string =>
+    formatNames(
+      steps
+        .filter((step) => step.action === action && step.entry.kind === 'file')
+        .map(({ entry }) => entry.name),
+    );
+  const [moved, kept] = [listFiles('remove'), listFiles('keep')];
+  if (moved) printDiagnostic(`moved ${moved}, which ${id} has removed, to ${locateTrash(id)}`);
+  if (kept) printDiagnostic(`kept ${kept}, which ${id} has removed, because of local changes`);
 }

@@ -7,11 +7,7 @@ import { quoteForShell } from '../../core/text/shell-command.ts';
 import { installationRoot } from '../../installation/installation.ts';
 import { startProcess } from '../../os/processes/child-process.ts';
 import type { RsyncPeer } from '../../project/rsync.ts';
-import {
-  buildFilterScript,
-  type FilteredLogin,
-  openFilteredLogin,
-} from '../../ssh/filtered-login.ts';
+import { FILTER_SCRIPT, type FilteredLogin, openFilteredLogin } from '../../ssh/filtered-login.ts';
 import { failureReason, type Host } from '../../ssh/remote-command.ts';
 import { dshctlCommand } from '../../ssh/remote-dshctl.ts';
 import { withSharedConnections } from '../../ssh/shared-connections.ts';
@@ -42,8 +38,6 @@ interface Server extends Pick<HandoverSession, 'call'> {
 }
 
 const LOGIN_TIMEOUT_MS = 60_000;
-/** Appends the server's exit status to its responses. */
-const SERVER_SCRIPT = buildFilterScript(`printf '{"exitStatus":%d}\\n' $?`);
 
 /** Calls `use` with a session. When that ends, however it does, the node discards unconfirmed work. */
 export function withSession<Value>(
@@ -64,7 +58,7 @@ async function startServer({ host, env }: FilteredLogin): Promise<Server> {
   const dshctl = host.isLocal
     ? quoteForShell(`${installationRoot()}/bin/dshctl`)
     : dshctlCommand([]);
-  const argv = ['sh', '-c', SERVER_SCRIPT, 'sh', 'node', dshctl, '__handover'];
+  const argv = ['sh', '-c', FILTER_SCRIPT, 'sh', 'node', dshctl, '__handover'];
   const server = await startProcess(argv, { env });
   const exited = once(server, 'exit');
   const stderr = text(server.stderr!);
@@ -74,9 +68,9 @@ async function startServer({ host, env }: FilteredLogin): Promise<Server> {
     async call(op, ...args) {
       server.stdin!.write(`${JSON.stringify({ op, args })}\n`);
       const { value: line } = await responses.next();
-      const response = line ? JSON.parse(line) : undefined;
-      if (response && response.exitStatus === undefined) return response.value;
-      throw new Error(`${host.name}: ${explainExit(response?.exitStatus, await stderr)}`);
+      if (line) return JSON.parse(line).value;
+      const [status] = await exited;
+      throw new Error(`${host.name}: ${explainExit(status, await stderr)}`);
     },
     async close() {
       server.stdin!.end();
@@ -85,7 +79,7 @@ async function startServer({ host, env }: FilteredLogin): Promise<Server> {
   };
 }
 
-function explainExit(status: number | undefined, stderr: string): string {
+function explainExit(status: number | null, stderr: string): string {
   const reason = failureReason({ stdout: '', stderr: stderr || 'connection lost', status: 1 });
   // An old dshctl lacks the subcommand. But shells use this status too, so the reason is kept.
   const mayBeOutdated = status === dshctlStatuses.usage;

@@ -7,7 +7,7 @@ import { selectSendable, type Tree } from '../../project/tree.ts';
 import type { Moves } from '../node/relocation.ts';
 import type { Copy } from '../node/store.ts';
 import { listEnvironment, NOT_IN_ENVIRONMENT } from '../snapshot.ts';
-import type { Transfer } from './records.ts';
+import type { Transfer } from '../../project/history.ts';
 import type { HandoverSession } from './session.ts';
 
 /** A local tree, and its place on the node. */

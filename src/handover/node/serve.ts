@@ -8,7 +8,7 @@ import { callJobService } from '../../clients/jobs/job-client.ts';
 import { startJobService } from '../../clients/jobs/job-service-startup.ts';
 import { printLine } from '../../os/streams/print.ts';
 import { printJson } from '../../cli/output.ts';
-import { listTree, readDigest } from '../../project/listing.ts';
+import { listTree, readDigest, readDigests } from '../../project/listing.ts';
 import { identify } from '../paths.ts';
 import { type Handover, submitSnapshot } from './job.ts';
 import { probeNodes, type Reachability, type ReachabilityRequest } from './reachability.ts';
@@ -59,6 +59,7 @@ const handlers = {
     pending = undefined;
   },
   list: store.listSnapshot,
+  hash: readDigests,
   async isInUse(root: string) {
     const jobs = await callJobService({ op: 'list' });
     return jobs.some(({ directory }) => isWithin(directory, root));

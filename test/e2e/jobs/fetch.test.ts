@@ -36,37 +36,146 @@ describe('dshctl fetch', {
         names.map((remote) => ({ base, local, remote, name: `${base}-${local}-${remote}` })),
       ),
     );
-    const apply = (side: 'local' | 'remote') =>
-      cases.map((each) => `f=${each.name}; ${actions[each[side] as 'keep']}`).join('\n');
-    const { stdout, stderr } =
-      await run(`${PROJECT} echo old | tee old-{${names.join()}}-{${names.join()}} >&2
-      finish '${apply('remote')}'; ${apply('local')}
-      dshctl fetch $job >&2; echo $?; dshctl fetch --into ../other $job >&2; echo $?; grep . * ../other/*`);
-    const [files, conflicts]: [string[], string[]] = [[], []];
-    for (const { base, local, remote, name } of cases) {
+    const outcomes = cases.map(({ base, local, remote, name }) => {
       const original = base === 'old' ? 'old' : '';
       const mine = { edit: 'h1', same: 'same', remove: '' }[local] ?? original;
       const result = { edit: 'h2', same: 'same' }[remote];
-      const merged = mine === original ? (result ?? mine) : mine;
-      if (merged) files.push(`${name}:${merged}`);
-      if (result) files.push(`../other/${name}:${result}`);
-      if (result && merged !== result) conflicts.push(name);
-    }
-    expect(stdout).toMatch(/^1\n0\n/);
-    expect(stdout.trim().split('\n').slice(2).sort()).toEqual(files.sort());
-    expect(listSkipped(stderr)).toEqual(conflicts.sort());
+      return { name, mine, result, merged: mine === original ? (result ?? mine) : mine };
+    });
+    const conflicts = outcomes.filter(({ result, merged }) => result && merged !== result);
+    const apply = (side: 'local' | 'remote') =>
+      cases.map((each) => `f=${each.name}; ${actions[each[side] as 'keep']}`).join('\n');
+    const list = (side: 'mine' | 'result' | 'merged') =>
+      outcomes.flatMap((each) => (each[side] ? `${each.name}:${each[side]}` : [])).sort();
+    const read = async (directory: string) =>
+      (await check(`cd ${directory}; grep . *`)).split('\n').sort();
+
+    const { stdout, stderr } =
+      await run(`${PROJECT} echo old | tee old-{${names.join()}}-{${names.join()}} >&2
+      finish '${apply('remote')}'; ${apply('local')}
+      dshctl fetch $job; echo $? $job $PWD`);
+    const [status, job, project] = stdout.trim().split(' ');
+    expect(status).toBe('1');
+    const named = /conflict in (.*): /.exec(stderr)![1]!.split(', ');
+    expect(named.sort()).toEqual(conflicts.map(({ name }) => name).sort());
+    expect(await read(project!)).toEqual(list('mine'));
+
+    const command = /run: (dshctl fetch --into (\S+) .*)/.exec(stderr)!;
+    await check(command[1]!);
+    expect(await read(command[2]!)).toEqual(list('result'));
+
+    // The user gives way, and restores each conflicting file to what was submitted.
+    const undo = conflicts.map(({ name }) =>
+      name.startsWith('old') ? `echo old >${name}` : `rm ${name}`,
+    );
+    await check(`cd ${project}; ${undo.join('; ')}; dshctl fetch ${job}; dshctl clean ${job}`);
+    for (const each of conflicts) each.merged = each.result!;
+    expect(await read(project!)).toEqual(list('merged'));
+  });
+
+  test('takes a stale SQLite journal out of the project, and keeps it', async () => {
+    const study = `import os, sqlite3, time
+db = sqlite3.connect('study.db'); db.execute('pragma journal_mode=wal'); db.execute('create table t(x)')
+for row in range(100):
+    db.execute('insert into t values(?)', (row,)); db.commit()
+    if row == 9: print(flush=True)
+    while row == 9 and not os.path.exists('/home/anna/resume'): time.sleep(0.1)
+db.close()`;
+    const { stdout, stderr } = await run(`set -e; ${PROJECT} echo "${study}" >study.py
+      job=$(dsh -q --detach=h2 python3 study.py); until dshctl logs $job | grep -q ^; do sleep 0.1; done
+      dshctl fetch $job >&2; ssh h2 touch resume; dshctl wait $job; dshctl fetch $job >&2
+      echo $job; ls; sqlite3 study.db 'select count(*) from t'`);
+    const [job, ...lines] = stdout.trim().split('\n');
+    expect(lines, stderr).toEqual(['study.db', 'study.py', '100']);
+
+    const trash = /moved .*study.db-wal.* to (.*)/.exec(stderr)![1]!;
+    expect(await check(`dshctl clean ${job}`)).toMatch(
+      `kept the files that ${job} has removed, in ${trash} `,
+    );
+    expect((await run('dshctl clean')).stdout).toContain(trash);
+    expect(await check(`ls ${trash}`)).toBe('study.db-shm\nstudy.db-wal');
+    await check(`dshctl clean --force ${job}; test ! -e $(dirname ${trash})`);
+  });
+
+  test('removes only what it has created, from any filesystem', async ({ onTestFinished }) => {
+    await sudo('h1', 'mount -t tmpfs none /media');
+    onTestFinished(async () => void (await sudo('h1', 'umount -l /media')));
+    const { stdout, stderr } =
+      await run(`set -e; ${PROJECT} mkdir /media/app; cd /media/app; git init -q; echo own >.gitignore
+      echo a | tee sent own >&2; finish 'mkdir d; echo a | tee own edited d/new; echo b >sent'
+      dshctl fetch $job >&2; echo b >edited; rerun() { ssh h2 "cd ${STORE}/jobs/*/project/app; $1"; }
+      rerun 'rm -r *'; dshctl clean $job || dshctl fetch $job; grep -r . *
+      for text in b c; do rerun "mkdir d; echo $text >d/new"; dshctl fetch $job >&2; rerun 'rm -r d'; dshctl fetch $job; done
+      cd ~/.local/state/dsh/handovers/$job/removed; grep -r . | sort`);
+    expect(stdout, stderr).toBe('edited:b\nown:a\nsent:b\nd/new:a\n~2~/d/new:b\n~3~/d/new:c\n');
+    expect(stderr).toMatch(/such as the removal of .*kept edited, which/s);
+  });
+
+  test.for([
+    ['an unreadable directory', 'chmod 0 d', /skipped d: .*unreadable/],
+    ['a directory that cannot be searched', 'chmod 400 d', /skipped d: .*unreadable/],
+    ['an unreadable snapshot', 'chmod 0 .', /is unreadable on h2/],
+    ['a renamed snapshot', 'mv $PWD ../other', /is missing on h2/],
+    ['an unreadable file', 'rm d/a; touch b; chmod 0 b', /transfer .*Permission denied/],
+  ] as const)('removes nothing after %s', async ([, script, message]) => {
+    const { stdout, stderr } =
+      await run(`${PROJECT} finish 'mkdir d; touch d/a'; dshctl fetch $job >&2
+      ssh h2 "cd ${STORE}/jobs/*/project/\${PWD##*/}; "'${script}'
+      dshctl fetch $job; echo $? d/*; dshctl clean $job; echo $?`);
+    expect({ stdout, stderr }).toEqual({
+      stdout: '1 d/a\n1\n',
+      stderr: expect.stringMatching(message),
+    });
+  });
+
+  test('never mixes two runs, and fetches several jobs', async () => {
+    const { stdout, stderr } = await run(`${PROJECT} echo out/ >.gitignore
+      for n in 1 2; do finish "mkdir -p out; echo $n | tee out/config out/step-$n"; jobs="$jobs $job"; done
+      dshctl fetch $jobs h2:999 >&2; echo $? $(cat out/*)
+      dshctl fetch --into runs $jobs >&2; echo $? $(for job in $jobs; do cat runs/\${job/:/-}/out/*; done)
+      dshctl clean $jobs >&2; echo $?`);
+    expect(stdout, stderr).toBe('1 1 1\n0 1 1 2 2\n0\n');
+    expect(stderr).toMatch(
+      /conflict in out\/config: .*\n.*fetched nothing .*\n.*h2:999 has no snapshot/,
+    );
+  });
+
+  test('only mentions a link that leaves the project', async () => {
+    const script = `finish 'touch result; ln -s ~/.cache/core.log debug.log'; dshctl fetch $job && dshctl clean $job`;
+    const { status, stderr } = await run(PROJECT + script);
+    expect({ status, skipped: listSkipped(stderr) }).toEqual({ status: 0, skipped: ['debug.log'] });
+  });
+
+  test('reports a failure of the remote rsync that only its exit status shows', async ({
+    onTestFinished,
+  }) => {
+    const job = await check(`${PROJECT} finish 'touch a'; echo $job`);
+    await sudo(
+      'h2',
+      `printf '#!/bin/sh\\n/usr/bin/rsync "$@"; exit 11' | install /dev/stdin /usr/local/bin/rsync`,
+    );
+    onTestFinished(async () => void (await sudo('h2', 'rm /usr/local/bin/rsync')));
+    expect(
+      await run(
+        `${PROJECT} dshctl fetch ${job}; echo $?; touch b; dsh -q --detach=h2 true; echo $?`,
+      ),
+    ).toMatchObject({
+      stdout: expect.stringMatching(/1\n125\n$/),
+      stderr: expect.stringMatching(
+        /^(?:dsh(?:ctl)?: the transfer with h2 failed: .*code 11.*\n){2}$/,
+      ),
+    });
   });
 
   test('writes nothing through links, in .git, or with special modes', async () => {
     const { stdout, stderr } = await run(`${PROJECT} mkdir ~/outside; echo mine >~/outside/file
-      finish 'mkdir -p out .git/hooks .GIT; touch out/new file .git/hooks/a tool; chmod 6755 tool; mkfifo pipe
+      finish 'mkdir -p out/.git/hooks .GIT; touch out/new file out/.git/hooks/a .git/a tool; chmod 6755 tool; mkfifo pipe
         ln -s ../outside up; ln -s /etc etc; ln -s .git repository; ln -s $PWD/tool latest'
-      ln -s ~/outside out; ln -s ~/outside/file file
-      dshctl fetch $job; echo $?; cat ~/outside/*; ls ~/outside; stat -c %a tool; readlink latest`);
-    expect(stdout).toBe('latest\ntool\n1\nmine\nfile\n755\ntool\n');
-    expect(listSkipped(stderr)?.join(' ')).toBe(
-      '.GIT .git etc file out out/new pipe repository up',
-    );
+      ln -s ~/outside out; ln -s ~/outside/file file; dshctl fetch $job; echo $?; rm out file
+      dshctl fetch $job >/dev/null; echo $?; cat ~/outside/*; ls -A ~/outside/* out/* .git/a; stat -c %a tool; readlink latest`);
+    expect(stdout).toBe('1\n1\nmine\n/home/anna/outside/file\nout/new\n755\ntool\n');
+    expect(stderr).toContain('conflict in out, out/new: the local link out is in its way');
+    expect(listSkipped(stderr)?.join(' ')).toBe('.GIT etc out/.git pipe repository up');
   });
 
   test('obeys the export policy', async () => {
@@ -79,7 +188,12 @@ describe('dshctl fetch', {
 
   test('rejects the names that only a malicious node would send', async () => {
     const names = ['../escaped', '.git/hooks/a', '/tmp/escaped', 'a/../../escaped'];
-    const value = names.map((name) => ({ name, kind: 'directory', size: 0, version: '' }));
+    const value = ['.', ...names].map((name) => ({
+      name,
+      kind: 'directory',
+      size: 0,
+      version: '',
+    }));
     const { status, stderr } =
       await run(`${PROJECT} echo 'exec ssh "$@"' >rsh; DSH_RSH="sh $PWD/rsh" finish true
       echo '${JSON.stringify({ value })}' >response; echo 'echo dsh-ready; cat response -' >rsh; dshctl fetch $job; status=$?

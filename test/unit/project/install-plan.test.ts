@@ -1,4 +1,4 @@
-/** Tests which of a node's results are installed, skipped or reported. */
+/** Tests which of a node's results are installed, removed, skipped or in conflict. */
 import { expect, test } from 'vitest';
 import {
   type InstallStep,
@@ -23,7 +23,8 @@ function plan(entry: Entry, overrides: Partial<Listings> = {}): InstallStep | un
     remoteRoot: '/jobs/app',
     changes: [entry],
     baseDigests: new Map(),
-    stagedDigests: mapOf(entry.name, 'new'),
+    removals: [],
+    remoteDigests: mapOf(entry.name, 'new'),
     localEntries: new Map(),
     localDigests: new Map(),
     protectedNames: new Set(),
@@ -33,30 +34,31 @@ function plan(entry: Entry, overrides: Partial<Listings> = {}): InstallStep | un
   })[0];
 }
 
-function reportOf(reason: string): object {
-  return { action: 'report', reason: expect.stringContaining(reason) };
+function stepOf(action: 'skip' | 'conflict', reason: string): object {
+  return { action, reason: expect.stringContaining(reason) };
 }
 
 test.each([
   [NONE, NONE, 'new', 'install', 'install'],
-  [NONE, 'new', 'new', 'record', 'record'],
-  [NONE, 'mine', 'new', 'report', 'report'],
+  [NONE, 'new', 'new', 'match', 'match'],
+  [NONE, 'mine', 'new', 'conflict', 'conflict'],
   ['old', 'old', 'new', 'install', 'install'],
-  ['old', 'new', 'new', 'record', 'record'],
-  ['old', 'mine', 'new', 'report', 'report'],
-  ['old', NONE, 'new', 'report', 'install'],
+  ['old', 'new', 'new', 'match', 'match'],
+  ['old', 'mine', 'new', 'conflict', 'conflict'],
+  ['old', NONE, 'new', 'conflict', 'install'],
   ['old', 'old', 'old', 'record', 'record'],
   ['old', 'mine', 'old', 'record', 'record'],
   ['old', NONE, 'old', 'record', 'record'],
-  [NONE, NONE, NONE, 'skip', 'skip'],
-  ['old', 'mine', NONE, 'skip', 'skip'],
+  [NONE, NONE, NONE, 'download', 'download'],
+  ['old', NONE, NONE, 'compare', 'download'],
+  ['old', 'mine', NONE, 'compare', 'compare'],
 ])(
-  'base %s, local %s, staged %s: %s in the project, %s elsewhere',
-  (base, local, staged, inProject, elsewhere) => {
+  'base %s, local %s, remote %s: %s in the project, %s elsewhere',
+  (base, local, remote, inProject, elsewhere) => {
     const entry = createEntry('out');
     const listings = {
       baseDigests: mapOf('out', base),
-      stagedDigests: mapOf('out', staged),
+      remoteDigests: mapOf('out', remote),
       localEntries: mapOf('out', local ? entry : NONE),
       localDigests: mapOf('out', local),
     };
@@ -80,7 +82,7 @@ test.each([
   'GIT~1/a',
   '.dsh-fetch-1/link',
 ])('the name %j is refused', (name) => {
-  expect(plan(createEntry(name))).toMatchObject(reportOf('copy it from /jobs/app yourself'));
+  expect(plan(createEntry(name))).toMatchObject(stepOf('skip', 'copy it from /jobs/app yourself'));
 });
 
 test.each(['.gitignore', 'a.git/b', '..a', '...', 'a b\n'])('the name %j is accepted', (name) => {
@@ -92,18 +94,19 @@ test.each([
   ['runs/latest', '/jobs/app/runs/3', { action: 'install', linkText: '3' }],
   ['runs/top', '/jobs/app', { action: 'install', linkText: '..' }],
   ['self', '../app', { action: 'install', linkText: '.' }],
-  ['up', '..', reportOf('outside the target')],
-  ['sibling', '/jobs/app2', reportOf('outside the target')],
-  ['hooks', '.git/hooks', reportOf('outside the target')],
+  ['up', '..', stepOf('skip', 'outside the project')],
+  ['sibling', '/jobs/app2', stepOf('skip', 'outside the project')],
+  ['hooks', '.git/hooks', stepOf('skip', 'outside the project')],
 ])('the link %s to %s', (name, text, expected) => {
   expect(plan(createEntry(name, 'link', text))).toMatchObject(expected);
 });
 
 test.each([
   ['file', 'a/b/c', 'directory', { action: 'install' }],
-  ['file', 'a/b/c', 'link', reportOf('the local link a;')],
-  ['link', 'a/b', 'file', reportOf('the local file a;')],
-  ['directory', 'a', 'link', reportOf('the local link a;')],
+  ['file', 'a/b/c', 'link', stepOf('conflict', 'the local link a ')],
+  ['link', 'a/b', 'file', stepOf('conflict', 'the local file a ')],
+  ['file', 'a', 'directory', stepOf('conflict', 'the local directory a ')],
+  ['directory', 'a', 'link', stepOf('conflict', 'the local link a ')],
   ['directory', 'ab', 'file', { action: 'install' }],
 ] as const)('the %s %s, where a is a local %s', (kind, name, localKind, expected) => {
   const localEntries = mapOf('a', createEntry('a', localKind));
@@ -116,9 +119,23 @@ test('a directory may replace a file that both sides have deleted', () => {
 });
 
 test.each([
-  ['it is protected', 'file', { protectedNames: new Set(['a']) }],
-  ['it is a special file', 'other', {}],
-  ['permission denied', 'file', { readErrors: mapOf('a', 'permission denied') }],
-] as const)('reports: %s', (reason, kind, listings) => {
-  expect(plan(createEntry('a', kind), listings)).toMatchObject(reportOf(reason));
+  ['skip', 'it is protected', 'file', { protectedNames: new Set(['a']) }],
+  ['skip', 'it is a special file', 'other', {}],
+  ['conflict', 'permission denied', 'file', { readErrors: mapOf('a', 'permission denied') }],
+] as const)('%s: %s', (action, reason, kind, listings) => {
+  expect(plan(createEntry('a', kind), listings)).toMatchObject(stepOf(action, reason));
+});
+
+test.each([
+  ['remove', 'a directory', createEntry('d', 'directory')],
+  ['skip', 'unreadable', createEntry('d', 'other')],
+  ['skip', 'a link to another disk', createEntry('d', 'link', '/scratch/d')],
+])('the first step for a missing d/a is to %s if d is %s', (action, _, directory) => {
+  const step = plan(directory, {
+    removals: ['d/a'],
+    baseDigests: mapOf('d/a', 'old'),
+    localEntries: mapOf('d/a', createEntry('d/a')),
+    localDigests: mapOf('d/a', 'old'),
+  });
+  expect(step?.action).toBe(action);
 });

@@ -1,19 +1,16 @@
 /** Tests that an installation stays safe when the target changes after it was listed. */
 import { execFileSync } from 'node:child_process';
-import { beforeAll, expect, test } from 'vitest';
-import { installResults } from '../../../src/project/install.ts';
-import { type Entry, listTree, readDigest } from '../../../src/project/listing.ts';
-import { collectListings, locateStaging } from '../../../src/project/staging.ts';
-import { preloadAddon } from '../../fixtures/addon.ts';
+import { expect, test } from 'vitest';
+import { performSteps } from '../../../src/project/install.ts';
+import { planInstallation } from '../../../src/project/install-plan.ts';
+import { type Entry, listTree, readDigest, readDigests } from '../../../src/project/listing.ts';
+import { locateStaging } from '../../../src/project/staging.ts';
+import { listTarget } from '../../../src/project/target.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
-
-beforeAll(() => {
-  preloadAddon();
-});
 
 const files: Entry[] = ['d/a', 'd/b'].map((name) => ({ name, kind: 'file', size: 4, version: '' }));
 
-/** Installs `new` as d/a and d/b, and returns the actions and the target's files. */
+/** Installs `new` as d/a and d/b, and returns the names of the performed steps and the target's files. */
 function install(setup: string, afterListing: string, changes = files): string[] {
   const target = createTemporaryDirectory();
   const run = (script: string) =>
@@ -25,33 +22,29 @@ function install(setup: string, afterListing: string, changes = files): string[]
   const staging = locateStaging(target, 'h2:1');
   run(`mkdir -p ${staging.files}/d; cd ${staging.files}/d; echo new | tee a b`);
 
-  const results = { remoteRoot: '/jobs/app', changes, baseDigests, isProject: true };
-  const listings = collectListings(staging, results, () => true);
+  const remoteDigests = new Map(readDigests(staging.files, ['d/a', 'd/b']));
+  const results = { remoteRoot: '/jobs/app', changes, removals: [], baseDigests, remoteDigests };
+  const listing = listTarget({ path: target, isProject: true, policy: () => true }, results);
+  const plan = planInstallation({ ...results, ...listing });
   run(afterListing);
-  const actions = installResults(staging, listings).map(({ action }) => action);
-  return [actions.join(' '), run('grep -r --exclude-dir=".dsh-*" . | sort | xargs').trim()];
+  const names = performSteps(staging, '', listing, plan).steps.map(({ entry }) => entry.name);
+  return [names.join(' '), run('grep -r --exclude-dir=".dsh-*" . | sort | xargs').trim()];
 }
 
 const OLD_FILE = 'mkdir d; echo old >d/a';
 
 test.each([
-  ['an edit', OLD_FILE, 'echo mine >d/a', 'report install', 'd/a:mine d/b:new'],
-  ['a deletion', OLD_FILE, 'rm d/a', 'report install', 'd/b:new'],
-  ['a new file', OLD_FILE, 'echo mine >d/b', 'install report', 'd/a:new d/b:mine'],
-  ['a new link', 'mkdir other', 'ln -s other d', 'report report', ''],
+  ['an edit', OLD_FILE, 'echo mine >d/a', '', 'd/a:mine'],
+  ['a deletion', OLD_FILE, 'rm d/a', '', ''],
+  ['a new file', OLD_FILE, 'echo mine >d/b', 'd/a', 'd/a:new d/b:mine'],
+  ['a new link', 'mkdir other', 'ln -s other d', '', ''],
   // The pause lets the kernel's coarse clock advance, so that the first rename changes the ctime.
-  [
-    'a replaced hard link',
-    `${OLD_FILE}; ln d/a d/b`,
-    'sleep 0.02',
-    'install install',
-    'd/a:new d/b:new',
-  ],
+  ['a replaced hard link', `${OLD_FILE}; ln d/a d/b`, 'sleep 0.02', 'd/a d/b', 'd/a:new d/b:new'],
 ])('%s after the listing', (_, setup, afterListing, ...expected) => {
   expect(install(setup, afterListing)).toEqual(expected);
 });
 
 test('a node cannot write through a link that it has sent', () => {
   const link: Entry = { name: 'd', kind: 'link', size: 0, version: 'other' };
-  expect(install('mkdir other', ':', [link, ...files])).toEqual(['install report report', '']);
+  expect(install('mkdir other', ':', [link, ...files])).toEqual(['d', '']);
 });
