@@ -1,24 +1,28 @@
-/** Decides what a snapshot consists of: the project, and the active environments. */
+/** Decides what a snapshot consists of: the project, and its environments. */
 import { existsSync } from 'node:fs';
 import { basename, relative, resolve } from 'node:path';
+import { isWithin } from '../core/text/path.ts';
 import { readCommandText } from '../core/wire/command.ts';
 import type { Request } from '../core/wire/request.ts';
 import { type AccessCheck, loadAccessCheck } from '../export-policy/path-access.ts';
-import { findRealPath, hashValue, listTree } from '../project/listing.ts';
-import { isSystemPath } from './paths.ts';
-import { findProjectRoot, listProject } from '../project/selection.ts';
-import { inspectPython, type Python } from './python.ts';
 import { findProgram } from '../os/processes/program-search.ts';
+import { listNames } from '../os/read-files.ts';
+import { findRealPath, hashValue, listTree } from '../project/listing.ts';
+import { findProjectRoot, type Selection, selectProject } from '../project/selection.ts';
 import { checkSizeLimit } from '../project/size-limit.ts';
 import { createTree, type Tree } from '../project/tree.ts';
-import { isWithin } from '../core/text/path.ts';
+import { isSystemPath } from './paths.ts';
+import { inspectPython, type Python } from './python.ts';
 
 /** The local files of a job. */
 export interface Snapshot {
   readonly project: Tree;
-  /** Each one follows those that it may depend on. */
+  /** Each one follows those that it may depend on. The active ones come first. */
   readonly environments: readonly Tree[];
+  /** The command's own interpreter, or else that of the active environment. */
   readonly python: Python | undefined;
+  /** The interpreters of the virtualenvs that `addVirtualenv` has added. */
+  readonly otherPythons: readonly Python[];
   readonly policy: AccessCheck;
 }
 
@@ -27,7 +31,7 @@ export const NOT_IN_ENVIRONMENT = /^(?:envs|pkgs|conda-bld)$/;
 /** Merely using an environment changes its bytecode, so that is no part of its version. */
 const UNVERSIONED = new RegExp(`${NOT_IN_ENVIRONMENT.source}|__pycache__$`);
 
-/** Lists the files for a job. Rejects if they exceed DSH_SNAPSHOT_LIMIT. */
+/** Lists the project and the active environments. Rejects if they exceed DSH_SNAPSHOT_LIMIT. */
 export async function planSnapshot(request: Request): Promise<Snapshot> {
   const policy = await loadAccessCheck(process.cwd(), request.allowedPaths);
   const [program = ''] = readCommandText(request.command).argv;
@@ -36,7 +40,7 @@ export async function planSnapshot(request: Request): Promise<Snapshot> {
   const environments = listActivePrefixes(python).map(listEnvironment);
   const project = planProject(request.includedPaths, environments);
   checkSizeLimit(project, environments);
-  return { project, environments, python, policy };
+  return { project, environments, python, otherPythons: [], policy };
 }
 
 /** Returns the command's own program if that is Python, or else the active environment's Python. */
@@ -46,35 +50,17 @@ function findInterpreter(program: string): string | undefined {
   return prefix ? findProgram(`${prefix}/bin/python`) : undefined;
 }
 
-/** A virtualenv also needs the installation from which it was made, unless that is the system's. */
 function listActivePrefixes(python: Python | undefined): string[] {
   const { CONDA_PREFIX, VIRTUAL_ENV } = process.env;
-  const prefixes = new Set<string>();
-  if (VIRTUAL_ENV && python && !isSystemPath(python.base)) prefixes.add(resolve(python.base));
+  const prefixes = new Set(VIRTUAL_ENV && python ? listBasePrefixes(python) : []);
   if (CONDA_PREFIX) prefixes.add(resolve(CONDA_PREFIX));
   if (VIRTUAL_ENV) prefixes.add(resolve(VIRTUAL_ENV));
   return [...prefixes];
 }
 
-function planProject(includedPaths: readonly string[], environments: readonly Tree[]): Tree {
-  const root = findProjectRoot();
-  const prefixes = environments.map((each) => each.root);
-  const isInEnvironment = (path: string): boolean => prefixes.some((each) => isWithin(path, each));
-  const entries = listProject(root, includedPaths).filter(
-    ({ name }) => !isInEnvironment(`${root}/${name}`),
-  );
-  if (isInEnvironment(root)) {
-    throw new Error(
-      `the project ${root} is inside the active environment; move it, or deactivate that`,
-    );
-  }
-
-  // An environment such as .venv stays reachable under its name.
-  for (const prefix of prefixes.filter((each) => isWithin(each, root))) {
-    entries.push({ name: relative(root, prefix), kind: 'link', size: 0, version: prefix });
-  }
-  const alias = resolve(process.env['PWD'] ?? '', relative('.', root));
-  return createTree(findRealPath(alias) === root ? alias : root, entries);
+/** A virtualenv also needs the installation from which it was made, unless that is the system's. */
+function listBasePrefixes({ base }: Python): string[] {
+  return isSystemPath(base) ? [] : [resolve(base)];
 }
 
 /** Lists an environment, without its bytecode. */
@@ -82,7 +68,69 @@ export function listEnvironment(prefix: string): Tree {
   if (!existsSync(prefix)) {
     throw new Error(`the active environment ${prefix} is gone; deactivate it`);
   }
-  return createTree(prefix, listTree(prefix, '.', UNVERSIONED));
+  const entries = listTree(prefix, '.', UNVERSIONED);
+  return createTree(prefix, { entries, directories: [], ignored: [] });
+}
+
+/** A plain copy of an environment would not work, so each one is either linked or left empty. */
+function planProject(includedPaths: readonly string[], environments: readonly Tree[]): Tree {
+  const root = findProjectRoot();
+  const prefixes = environments.map((each) => each.root);
+  if (prefixes.some((prefix) => isWithin(root, prefix))) {
+    throw new Error(
+      `the project ${root} is inside the active environment; move it, or deactivate that`,
+    );
+  }
+
+  const inside = prefixes
+    .filter((each) => isWithin(each, root))
+    .map((each) => relative(root, each));
+  let selection = selectProject(root, includedPaths);
+  for (const name of new Set([...inside, ...listVirtualenvs(root)])) {
+    selection = leaveEmpty(selection, name);
+    const isActive = prefixes.includes(findRealPath(`${root}/${name}`)!);
+    if (isActive) selection = linkEnvironment(selection, root, name);
+  }
+  const alias = resolve(process.env['PWD'] ?? '', relative('.', root));
+  return createTree(findRealPath(alias) === root ? alias : root, selection);
+}
+
+/** Returns the names of the virtualenvs at the top of a directory. */
+export function listVirtualenvs(root: string): string[] {
+  return listNames(root).filter((name) => existsSync(`${root}/${name}/pyvenv.cfg`));
+}
+
+function leaveEmpty({ entries, directories, ignored }: Selection, top: string): Selection {
+  const isOutside = (name: string): boolean => !isWithin(name, top);
+  return {
+    entries: entries.filter(({ name }) => isOutside(name)),
+    directories: [...directories.filter(isOutside), top],
+    ignored: [...ignored.filter(isOutside), top],
+  };
+}
+
+/** Keeps an environment such as .venv reachable under its name. */
+function linkEnvironment(selection: Selection, root: string, name: string): Selection {
+  return {
+    entries: [...selection.entries, { name, kind: 'link', size: 0, version: `${root}/${name}` }],
+    directories: selection.directories.filter((each) => each !== name),
+    ignored: selection.ignored,
+  };
+}
+
+/** Adds an inactive virtualenv of the project. Throws if it does not run, or exceeds the size limit. */
+export function addVirtualenv(snapshot: Snapshot, name: string): Snapshot {
+  const { root, alias } = snapshot.project;
+  const python = inspectPython(`${alias}/${name}/bin/python`);
+  const known = snapshot.environments.map((each) => each.root);
+  const added = [...listBasePrefixes(python), `${alias}/${name}`]
+    .filter((prefix) => !known.includes(findRealPath(prefix)!))
+    .map(listEnvironment);
+
+  const project = createTree(alias, linkEnvironment(snapshot.project, root, name));
+  const environments = [...snapshot.environments, ...added];
+  checkSizeLimit(project, environments);
+  return { ...snapshot, project, environments, otherPythons: [...snapshot.otherPythons, python] };
 }
 
 /** Returns a name for each environment that changes along with it, or with the other `inputs` of its copy. */

@@ -2,14 +2,21 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { orUndefined } from '../core/result.ts';
-import { runProgram } from '../os/processes/child-process.ts';
-import { type Entry, findRealPath, listTree, readEntry } from './listing.ts';
-import { requireProgram } from '../os/processes/program-search.ts';
 import { isWithin } from '../core/text/path.ts';
+import { joinRecords, listGit } from './git.ts';
+import { type Entry, findRealPath, listAncestors, listTree, readEntry } from './listing.ts';
+
+/** The chosen part of a directory. All names are relative to that directory. */
+export interface Selection {
+  readonly entries: readonly Entry[];
+  /** The directories to create even if they get no entries: all, down to the top of each ignored one. */
+  readonly directories: readonly string[];
+  /** The ignored files, and the top of each ignored directory that is not empty. `entries` may add some. */
+  readonly ignored: readonly string[];
+}
 
 /** Repositories, the remains of a killed fetch, and other snapshots. */
 const SKIPPED = /(?:^|\/)(?:\.git|\.dsh-fetch-\w+|share\/dsh-snapshots)(?:\/|$)/;
-const LISTED_NAMES_MAX = 8;
 
 /** Returns the root of the enclosing git repository, or else the working directory. */
 export function findProjectRoot(): string {
@@ -20,25 +27,35 @@ export function findProjectRoot(): string {
   return process.cwd();
 }
 
-/** Returns the files that git does not ignore, and those of `--include`, which follows a link. */
-export function listProject(root: string, includedPaths: readonly string[]): Entry[] {
+/** Selects the files that git does not ignore, and those of `--include`, which follows a link. */
+export function selectProject(root: string, includedPaths: readonly string[]): Selection {
   const included = includedPaths.flatMap((path) => listIncluded(root, path));
+  const selection = selectUnignored(root, '.');
   const byName = new Map<string, Entry>();
-  for (const entry of [...listUnignored(root, '.'), ...included]) {
+  for (const entry of [...selection.entries, ...included]) {
     if (!SKIPPED.test(entry.name)) byName.set(trimSlash(entry.name), entry);
   }
-  return [...byName.values()];
+  return { ...selection, entries: [...byName.values()] };
 }
 
-/** Names the first few ignored files that the job may miss, or returns an empty string. */
-export function describeIgnored(root: string, entries: readonly Entry[]): string {
-  if (!existsSync(`${root}/.git`)) return '';
+/** Returns the ignored names that are left out or left empty. */
+export function listOmitted({ entries, ignored }: Selection): string[] {
   const copied = new Set(entries.map(({ name }) => trimSlash(name)));
-  const names = listGitFiles(root, '--directory', '--ignored', '--exclude-standard').filter(
-    (name) => !copied.has(trimSlash(name)) && !/^\.|__pycache__/.test(name),
-  );
-  const listed = names.slice(0, LISTED_NAMES_MAX).join(', ');
-  return names.length > LISTED_NAMES_MAX ? `${listed}, ...` : listed;
+  return ignored.filter((name) => !copied.has(name));
+}
+
+/**
+ * Returns the omitted names for a notice. Those that a command is most likely to miss come first,
+ * because a long list is cut short: shallow ones, and among those, dot-names and directories.
+ */
+export function describeOmitted(selection: Selection): string[] {
+  const directories = new Set(selection.directories);
+  const rank = (name: string): number =>
+    2 * listAncestors(name).length + (name.startsWith('.') || directories.has(name) ? 0 : 1);
+  return listOmitted(selection)
+    .filter((name) => !name.includes('__pycache__'))
+    .sort((one, other) => rank(one) - rank(other))
+    .map((name) => (directories.has(name) ? `${name}/` : name));
 }
 
 function listIncluded(root: string, path: string): Entry[] {
@@ -52,32 +69,77 @@ function listIncluded(root: string, path: string): Entry[] {
   return listTree(root, isDirectory ? `${name}/` : name, SKIPPED);
 }
 
-function listUnignored(root: string, directory: string): Entry[] {
-  const cwd = join(root, directory);
-  if (!existsSync(`${cwd}/.git`)) return listTree(root, directory, SKIPPED);
-  // git omits empty directories, but jobs write their results there.
-  const empty = listGitFiles(cwd, '--directory').filter(
-    (name) => name.endsWith('/') && orUndefined(() => readdirSync(`${cwd}/${name}`))?.length === 0,
-  );
-  return [...listGitFiles(cwd, '--cached', '--exclude-standard'), ...empty].flatMap((each) => {
-    const name = trimSlash(join(directory, each));
+/** Each nested repository has its own rules. */
+function selectUnignored(root: string, top: string): Selection {
+  if (!existsSync(`${root}/${top}/.git`)) {
+    return { entries: listTree(root, top, SKIPPED), directories: [], ignored: [] };
+  }
+
+  const args = ['ls-files', '-z', '--cached', '--others', '--exclude-standard'];
+  const listed = listGit(join(root, top), args).flatMap((each) => {
+    const name = trimSlash(join(top, each));
     // A tracked file's directory may have been replaced with a file.
-    const entry = existsSync(`${root}/${dirname(name)}/`) ? readEntry(root, name) : undefined;
-    const isRepository = entry?.kind === 'directory' && existsSync(`${root}/${name}/.git`);
-    return isRepository ? listUnignored(root, name) : (entry ?? []);
+    return (existsSync(`${root}/${dirname(name)}/`) ? readEntry(root, name) : undefined) ?? [];
   });
+  const isRepository = ({ name, kind }: Entry): boolean =>
+    kind === 'directory' && existsSync(`${root}/${name}/.git`);
+  const parts = [
+    { entries: listed.filter((entry) => !isRepository(entry)), ...walk(root, top, listed) },
+    ...listed.filter(isRepository).map(({ name }) => selectUnignored(root, name)),
+  ];
+  return {
+    entries: parts.flatMap(({ entries }) => entries),
+    directories: parts.flatMap(({ directories }) => directories),
+    ignored: parts.flatMap(({ ignored }) => ignored),
+  };
 }
 
-function listGitFiles(cwd: string, ...options: string[]): string[] {
-  // In a git hook, these would make a submodule list the files of its parent.
-  const { GIT_DIR: _a, GIT_INDEX_FILE: _b, GIT_WORK_TREE: _c, ...env } = process.env;
-  // The tag of -t protects a name that starts with a space from being trimmed.
-  const args = ['ls-files', '-tz', '--others', ...options];
-  const output = runProgram(requireProgram('git'), args, { cwd, env, maxBuffer: Infinity });
-  return output
-    .split('\0')
-    .slice(0, -1)
-    .map((line) => line.slice(2));
+/**
+ * Finds what git has not listed, one level at a time. git's own list of ignored names would not do,
+ * because it hides the directories below one that has only ignored files.
+ */
+function walk(root: string, top: string, listed: readonly Entry[]): Omit<Selection, 'entries'> {
+  const known = new Set(listed.flatMap(({ name }) => [...listAncestors(name), name]));
+  const directories: string[] = [];
+  const ignored: string[] = [];
+  let level = [top];
+  while (level.length > 0) {
+    const children = level.flatMap((name) => listChildren(root, name));
+    const subdirectories = children
+      .filter(({ isDirectory }) => isDirectory)
+      .map(({ name }) => name);
+    const unknown = subdirectories.filter((name) => !known.has(name));
+    const ignoredDirectories = findIgnored(root, top, unknown);
+    for (const { name, isDirectory } of children) {
+      if (isDirectory) directories.push(name);
+      const isIgnored = isDirectory ? ignoredDirectories.has(name) : !known.has(name);
+      if (isIgnored && !isEmptyDirectory(`${root}/${name}`)) ignored.push(name);
+    }
+    level = subdirectories.filter(
+      (name) => !ignoredDirectories.has(name) && !existsSync(`${root}/${name}/.git`),
+    );
+  }
+  return { directories, ignored };
+}
+
+function listChildren(root: string, directory: string): { name: string; isDirectory: boolean }[] {
+  const children = orUndefined(() => readdirSync(`${root}/${directory}`, { withFileTypes: true }));
+  return (children ?? [])
+    .map((child) => ({ name: join(directory, child.name), isDirectory: child.isDirectory() }))
+    .filter(({ name }) => !SKIPPED.test(name));
+}
+
+function findIgnored(root: string, top: string, names: readonly string[]): Set<string> {
+  if (names.length === 0) return new Set();
+  // Without the prefix, git would take a name that starts with a colon for a special pattern.
+  const input = joinRecords(names.map((name) => `./${relative(top, name)}`));
+  const args = ['check-ignore', '-z', '--stdin', '--no-index'];
+  const ignored = listGit(join(root, top), args, { input, mayFindNothing: true });
+  return new Set(ignored.map((name) => join(top, name)));
+}
+
+function isEmptyDirectory(path: string): boolean {
+  return orUndefined(() => readdirSync(path))?.length === 0;
 }
 
 function trimSlash(name: string): string {

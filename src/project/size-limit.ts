@@ -8,17 +8,24 @@ const LISTED_PARTS_MAX = 3;
 
 /** Throws if the trees together exceed DSH_SNAPSHOT_LIMIT, or if that variable is invalid. */
 export function checkSizeLimit(project: Tree, environments: readonly Tree[]): void {
-  const limitBytes = parseSizeBytes(process.env['DSH_SNAPSHOT_LIMIT'] || DEFAULT_LIMIT);
-  if (!limitBytes) {
-    throw new Error('DSH_SNAPSHOT_LIMIT: expected a size such as 50G, and at least 1M');
-  }
-
-  const totalBytes = sumSizes([project, ...environments].flatMap(({ entries }) => entries));
+  const [totalBytes, limitBytes] = [sumTreeSizes([project, ...environments]), readSizeLimitBytes()];
   if (totalBytes <= limitBytes) return;
   const parts = describeLargestParts(project, environments);
   throw new Error(
     `the snapshot has ${formatSize(totalBytes)}, but the limit is ${formatSize(limitBytes)}; its largest parts are ${parts}; make git ignore some, or raise DSH_SNAPSHOT_LIMIT`,
   );
+}
+
+/** Returns the total size of the trees in bytes. */
+export function sumTreeSizes(trees: readonly Tree[]): number {
+  return sumSizes(trees.flatMap(({ entries }) => entries));
+}
+
+/** Returns DSH_SNAPSHOT_LIMIT or its default. Throws if the variable is invalid. */
+export function readSizeLimitBytes(): number {
+  const limitBytes = parseSizeBytes(process.env['DSH_SNAPSHOT_LIMIT'] || DEFAULT_LIMIT);
+  if (limitBytes) return limitBytes;
+  throw new Error('DSH_SNAPSHOT_LIMIT: expected a size such as 50G, and at least 1M');
 }
 
 /** A part is an environment, or an entry at the top of the project. */

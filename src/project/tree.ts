@@ -2,27 +2,27 @@
 import { realpathSync } from 'node:fs';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 import type { AccessCheck } from '../export-policy/path-access.ts';
-import { type Entry, findRealPath } from './listing.ts';
+import { type Entry, findRealPath, readEntry } from './listing.ts';
+import type { Selection } from './selection.ts';
 
 /** A directory to copy. */
-export interface Tree {
+export interface Tree extends Selection {
   /** Free of symbolic links. */
   readonly root: string;
   /** The root as the user's variables spell it. */
   readonly alias: string;
-  readonly entries: readonly Entry[];
   /** The absolute target of each symbolic link that would break if it was copied as it is. */
   readonly links: readonly (readonly [name: string, target: string])[];
 }
 
-/** Returns the tree of the chosen entries of a directory. Throws if that does not exist. */
-export function createTree(alias: string, entries: readonly Entry[]): Tree {
+/** Returns the tree of the chosen part of a directory. Throws if that does not exist. */
+export function createTree(alias: string, { entries, directories, ignored }: Selection): Tree {
   const root = realpathSync(alias);
   const links = entries.filter(dependsOnLocation).map(({ name, version: text }) => {
     const target = findRealPath(`${root}/${name}`) ?? resolve(root, dirname(name), text);
     return [name, target] as const;
   });
-  return { root, alias, entries, links };
+  return { root, alias, entries, directories, ignored, links };
 }
 
 function dependsOnLocation({ name, kind, version: text }: Entry): boolean {
@@ -31,11 +31,11 @@ function dependsOnLocation({ name, kind, version: text }: Entry): boolean {
 
 /** Returns the entries to pass to rsync, and a notice for each file that must be left out. */
 export function selectSendable(
-  { root, entries, links }: Tree,
+  { root, entries, directories, links }: Tree,
   policy: AccessCheck,
 ): { entries: Entry[]; notices: string[] } {
   const linkNames = new Set(links.map(([name]) => name));
-  const sendable: Entry[] = [];
+  const sendable = directories.flatMap((name) => readDirectory(root, name));
   const notices: string[] = [];
   for (const entry of entries) {
     const notice = explainOmission(root, entry, policy);
@@ -45,6 +45,12 @@ export function selectSendable(
     else if (!linkNames.has(entry.name) && !includesContents) sendable.push(entry);
   }
   return { entries: sendable, notices };
+}
+
+/** Omits one that has vanished, or whose name is not UTF-8. */
+function readDirectory(root: string, name: string): Entry[] {
+  const entry = readEntry(root, name);
+  return entry?.kind === 'directory' ? [entry] : [];
 }
 
 function explainOmission(

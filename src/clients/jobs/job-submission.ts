@@ -13,10 +13,7 @@ export function validateRequest(request: Request): void {
   const refusal = checkDetachable(request);
   if (refusal) throw new Error(refusal);
 
-  const { usesNodeSystem, skipsMount, nodeDirectories, nodeDirectoriesVariable } = request;
-  const mayUseNodePrograms =
-    usesNodeSystem || skipsMount || nodeDirectories.length > 0 || nodeDirectoriesVariable !== '';
-  if (request.missingProgram && !mayUseNodePrograms) {
+  if (request.missingProgram && !mayUseNodePrograms(request)) {
     throw Object.assign(new Error(request.missingProgram), { status: exitStatuses.notFound });
   }
 
@@ -24,6 +21,14 @@ export function validateRequest(request: Request): void {
   if (request.after.some((list) => list.split(',').includes(''))) {
     throw new Error('--after: a job ID is empty');
   }
+}
+
+/** Returns whether the options let the job run programs that only the chosen node has. */
+export function mayUseNodePrograms(request: Request): boolean {
+  const { usesNodeSystem, skipsMount, nodeDirectories, nodeDirectoriesVariable } = request;
+  return (
+    usesNodeSystem || skipsMount || nodeDirectories.length > 0 || nodeDirectoriesVariable !== ''
+  );
 }
 
 /** Returns the job that a request describes. Its dependencies may have the prefix `node:`. */

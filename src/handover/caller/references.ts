@@ -2,20 +2,23 @@
  * Enforces one rule: whatever a job refers to is in its snapshot, is system software, or is shared
  * with the node. Under any other path, the node may have a different file.
  */
-import { isAbsolute, relative, resolve } from 'node:path';
+import { basename, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { mayUseNodePrograms } from '../../clients/jobs/job-submission.ts';
+import { exitStatuses } from '../../core/outcome.ts';
 import { readCommandText } from '../../core/wire/command.ts';
 import type { Request } from '../../core/wire/request.ts';
 import { mayHaveStorage } from '../../installation/node-storage.ts';
-import { listNames } from '../../os/read-files.ts';
-import { findRealPath } from '../../project/listing.ts';
-import { isSharedWithNode, isSystemPath, listExecutables } from '../paths.ts';
-import type { HandoverSession } from './session.ts';
-import type { Snapshot } from '../snapshot.ts';
 import { searchPath } from '../../os/processes/program-search.ts';
+import { findRealPath } from '../../project/listing.ts';
 import type { Tree } from '../../project/tree.ts';
-import type { Handover } from '../node/job.ts';
-import { isWithin } from '../../core/text/path.ts';
+import type { SearchPath } from '../node/job-environment.ts';
+import { isSystemPath, listExecutables } from '../paths.ts';
+import type { Python } from '../python.ts';
+import type { Snapshot } from '../snapshot.ts';
+import { contains, isBelow, type Locator, queryLocations, splitVariable } from './locations.ts';
+import { planSearchPath } from './search-path.ts';
+import type { HandoverSession } from './session.ts';
 
 const LIBRARY_VARIABLES = [
   'PYTHONPATH',
@@ -26,17 +29,18 @@ const LIBRARY_VARIABLES = [
   'CLASSPATH',
 ];
 
+/** Their `run` activates the project's environment, and so also works in front of dsh. */
+const LAUNCHERS = ['uv', 'pixi', 'poetry'];
+
 /** The start of an argument such as `--data=PATH`. */
-const OPTION_NAME = /^[\w.-]+=/;
+export const OPTION_NAME = /^[\w.-]+=/;
 
 /** The references that the node has to recreate. */
-interface CheckedReferences extends Pick<Handover, 'searchPath'> {
+interface CheckedReferences {
   /** The project's links that work on the node. */
   readonly links: Tree['links'];
+  readonly searchPath: SearchPath;
 }
-
-/** Returns whether the job will find the caller's file, or its counterpart, at a path. */
-type AvailabilityCheck = (path: string) => boolean;
 
 /**
  * Checks the paths in a job's command, variables and symbolic links.
@@ -46,34 +50,33 @@ type AvailabilityCheck = (path: string) => boolean;
 export async function checkReferences(
   session: HandoverSession,
   request: Request,
-  { project, environments }: Snapshot,
+  snapshot: Snapshot,
 ): Promise<CheckedReferences> {
-  const trees = [project, ...environments];
+  const { project, environments } = snapshot;
   const { code, data } = listCommandPaths(request);
-  const paths = [...code, ...data, ...searchPath, ...trees.flatMap(listLinkTargets)];
-  const isAvailable = await queryAvailability(session, request, trees, paths);
+  const linked = listLinkTargets(environments).filter(findRealPath);
+  const paths = [...code, ...data, ...linked, ...searchPath, ...listLinkTargets([project])];
+  const locate = await queryLocations(session, request, snapshot, paths);
 
-  const linked = environments.flatMap(listLinkTargets).filter(findRealPath);
   for (const path of [...code, ...data, ...linked]) {
-    if (isAvailable(path)) continue;
+    if (locate(path) !== 'missing') continue;
+    const launcherFix = path === code[0] ? suggestLauncherOrder(request, session.node) : undefined;
     if (!isBelow(project, path)) {
+      const fix = launcherFix ?? 'move it into the project or onto shared storage';
       throw new Error(
-        `${path} is outside the project and the active environment, and ${session.node} does not share that path; move it into the project or onto shared storage`,
+        `${path} is outside the project and the active environment, and ${session.node} does not share that path; ${fix}`,
       );
     }
-    const problem = `${path} is not in the snapshot; if the job needs it, add --include ${path}`;
+    const fix = launcherFix ?? `if the job needs it, add --include ${path}`;
+    const problem = `${path} is not in the snapshot; ${fix}`;
     if (code.includes(path)) throw new Error(problem);
     // An argument may just as well name an output.
     session.notify?.(problem);
   }
 
-  return {
-    links: selectLinks(session, project, isAvailable),
-    searchPath: searchPath.map((path) => ({
-      path,
-      missing: isAvailable(path) ? undefined : listNames(path),
-    })),
-  };
+  const jobPath = planSearchPath(snapshot, locate);
+  await checkNodeProgram(session, request, jobPath);
+  return { links: selectLinks(session, project, locate), searchPath: jobPath };
 }
 
 /** Returns the existing programs and libraries of a command, and the existing files in its arguments. */
@@ -86,52 +89,54 @@ function listCommandPaths(request: Request): { code: string[]; data: string[] } 
   };
 }
 
-function listLinkTargets({ links }: Tree): string[] {
-  return links.map(([, target]) => target);
+/** Returns the targets of the links that depend on the location of their tree. */
+export function listLinkTargets(trees: readonly Tree[]): string[] {
+  return trees.flatMap(({ links }) => links.map(([, target]) => target));
 }
 
-/** Asks the node about all `paths` in one request. The result is valid only for those. */
-async function queryAvailability(
+function suggestLauncherOrder({ command }: Request, node: string): string | undefined {
+  const [program = '', ...args] = readCommandText(command).argv;
+  const name = basename(program);
+  if (!LAUNCHERS.includes(name) || !args.includes('run')) return undefined;
+  return `put it first, so that dsh copies its environment: ${name} run dsh --detach=${node} COMMAND`;
+}
+
+/** Throws if neither side has the command's program. */
+async function checkNodeProgram(
   session: HandoverSession,
   request: Request,
-  trees: readonly Tree[],
-  paths: readonly string[],
-): Promise<AvailabilityCheck> {
-  const absolute = paths.filter(isAbsolute);
-  const remote = await session.call('identify', absolute);
-  const inPlace = new Set(
-    absolute.filter((path, index) => isSystemPath(path) || isSharedWithNode(path, remote[index])),
-  );
-  const nodeDirectories = listNodeDirectories(request);
-  return (path) => {
-    const enclosing = trees.filter((tree) => isBelow(tree, path));
-    if (enclosing.length > 0) return enclosing.some((tree) => contains(tree, path));
-    return inPlace.has(path) || nodeDirectories.some((each) => isWithin(path, each));
-  };
+  { systemDirectories }: SearchPath,
+): Promise<void> {
+  if (!request.missingProgram || mayUseNodePrograms(request)) return;
+  const [program = ''] = readCommandText(request.command).argv;
+  const isInProject = program.includes('/') && !program.startsWith('/');
+  const isOnNode = !isInProject && (await session.call('hasProgram', program, systemDirectories));
+  if (isOnNode) return;
+  throw Object.assign(new Error(request.missingProgram), { status: exitStatuses.notFound });
 }
 
 function selectLinks(
   { node, notify }: HandoverSession,
   project: Tree,
-  isAvailable: AvailabilityCheck,
+  locate: Locator,
 ): Tree['links'] {
   const links: [name: string, target: string][] = [];
   for (const [name, target] of project.links) {
-    if (isBelow(project, target) || isAvailable(target)) links.push([name, target]);
+    if (isBelow(project, target) || locate(target) !== 'missing') links.push([name, target]);
     else notify?.(`skipped the link ${name}, because ${node} does not share ${target}`);
   }
   return links;
 }
 
-/** Returns the project's paths if Python has editable packages in it. Throws for packages that are not copied. */
-export function checkImports({ project, environments, python }: Snapshot): string[] {
+/** Returns whether Python has editable packages in the project. Throws for packages that are not copied. */
+export function checkImports({ project, environments }: Snapshot, python: Python): boolean {
   const explicit = splitVariable('PYTHONPATH').map((path) => resolve(path));
   const paths = [
-    ...(python?.editables ?? []).map((url) => fileURLToPath(url)),
-    ...(python?.paths ?? []).filter((path) => !isSystemPath(path) && !explicit.includes(path)),
+    ...python.editables.map((url) => fileURLToPath(url)),
+    ...python.paths.filter((path) => !isSystemPath(path) && !explicit.includes(path)),
   ].filter((path) => !environments.some((tree) => isBelow(tree, path)));
   const missing = paths.find((path) => findRealPath(path) && !contains(project, path));
-  if (!missing) return paths.length > 0 ? [project.root, project.alias] : [];
+  if (!missing) return paths.length > 0;
   const fix = missing.endsWith('/site-packages')
     ? 'activate its environment, or for ~/.local, set PYTHONNOUSERSITE=1'
     : `install that editable package without -e, or from ${project.root}`;
@@ -144,34 +149,5 @@ export function checkNodeDirectories({ nodeDirectories }: Request): void {
   if (path === undefined) return;
   throw new Error(
     `--node-dir ${path} is below the working directory, and a handed-over job has no storage; omit the option, or use --detach with -H`,
-  );
-}
-
-/** Returns the paths of `--node-dir` and DSH_NODE_DIRS. */
-export function listNodeDirectories({ nodeDirectories }: Request): string[] {
-  return [...nodeDirectories, ...splitVariable('DSH_NODE_DIRS')].map((path) => resolve(path));
-}
-
-function splitVariable(name: string): string[] {
-  return process.env[name]?.split(':').filter(Boolean) ?? [];
-}
-
-/** Unlike `contains`, this includes the files that are not copied. */
-function isBelow(tree: Tree, path: string): boolean {
-  return findName(tree, path) !== undefined;
-}
-
-function findName({ root, alias }: Tree, path: string): string | undefined {
-  const top = [root, alias].find((each) => isWithin(resolve(path), each));
-  if (top === undefined) return undefined;
-  return relative(top, path) || '.';
-}
-
-function contains(tree: Tree, path: string): boolean {
-  const wanted = findName(tree, path);
-  if (wanted === undefined) return false;
-  if (wanted === '.') return true;
-  return tree.entries.some(
-    ({ name, kind }) => isWithin(name, wanted) || (kind === 'link' && isWithin(wanted, name)),
   );
 }

@@ -10,17 +10,17 @@ import { toSubmission, validateRequest } from '../../clients/jobs/job-submission
 import { findNode, withDaemon } from '../../clients/daemon/daemon-client.ts';
 import { printDiagnostic, printLines } from '../../cli/output.ts';
 import { identify } from '../paths.ts';
-import { describeIgnored } from '../../project/selection.ts';
+import { formatNames } from '../../core/text/name-list.ts';
+import { InterruptedError } from '../../project/rsync.ts';
+import { describeOmitted } from '../../project/selection.ts';
+import { isBelow, listNodeDirectories } from './locations.ts';
+import { describeNamesakes } from './namesakes.ts';
 import { followRecordedJobs, writeRecord, type HandoverRecord } from './records.ts';
-import {
-  checkImports,
-  checkNodeDirectories,
-  checkReferences,
-  listNodeDirectories,
-} from './references.ts';
+import { checkImports, checkNodeDirectories, checkReferences } from './references.ts';
 import { type HandoverSession, withSession, type SessionTarget } from './session.ts';
 import { nameEnvironments, planSnapshot, type Snapshot } from '../snapshot.ts';
-import { listMoves, type Upload, uploadEnvironments, uploadProject } from './upload.ts';
+import { listMoves, type Upload, uploadEnvironment, uploadProject } from './upload.ts';
+import { addInactiveVirtualenvs } from './virtualenvs.ts';
 import type { Handover } from '../node/job.ts';
 import type { ReachabilityRequest } from '../node/reachability.ts';
 import { isWithin } from '../../core/text/path.ts';
@@ -30,6 +30,19 @@ interface UploadedSnapshot {
   readonly job: Omit<Handover, 'submission' | 'launch'>;
   readonly record: Pick<HandoverRecord, 'root' | 'directory' | 'submitted'>;
 }
+
+/** What stays the same if a submission is repeated. */
+interface Submission {
+  readonly request: Request;
+  readonly launch: Launch;
+  readonly target: SessionTarget;
+  readonly probe: ReachabilityRequest;
+  /** Overlaps the login. Its errors surface where the result is needed. */
+  readonly planning: Promise<Snapshot>;
+}
+
+/** The upload of an inactive virtualenv has failed, which the job can do without. */
+class VirtualenvError extends Error {}
 
 /**
  * Hands a job over, and prints its ID.
@@ -42,32 +55,54 @@ export async function handOver(
   launch: Launch,
   notify: HandoverSession['notify'],
 ): Promise<void> {
-  validateRequest(request);
+  // The node may have a program that this machine lacks, so `checkReferences` decides that.
+  validateRequest({ ...request, missingProgram: undefined });
   checkNodeDirectories(request);
   const { target, probe } = await resolveNode(node, request);
-
-  // All local preparation overlaps the login. Its errors surface where the results are needed.
   const planning = planSnapshot(request);
   void Promise.allSettled([planning, followRecordedJobs().then(startJobService)]);
-  await withSession(target, notify, async (session) => {
-    const snapshot = await planning;
-    const architecture = await session.call('begin', probe);
-    if (architecture !== machine() && snapshot.environments.length > 0) {
-      throw new Error(`${node} has another architecture; deactivate the environment`);
-    }
 
-    const { record, job } = await uploadSnapshot(session, request, snapshot);
-    const submission = await toSubmission(request, launch, node);
-    const accepted = await session.call('submit', { ...job, submission, launch });
-    const id = `${node}:${v.parse(unsigned, accepted.id)}`;
-    await confirmJob(session, { id, ...target, ...record, fetched: [] }, accepted.id);
+  const submission = { request, launch, target, probe, planning };
+  try {
+    await withSession(target, notify, (session) => submit(session, submission, undefined));
+  } catch (error) {
+    if (!(error instanceof VirtualenvError)) throw error;
+    // Ending the first session has removed the partial copy, which may have filled the disk.
+    await withSession(target, notify, (session) => submit(session, submission, error.message));
+  }
+}
 
-    printLines([id]);
-    for (const problem of accepted.unreachable) notify?.(problem);
-    notify?.(
-      `the job runs on ${accepted.nodes.join(', ')}, with the system software and home directory of ${node}; get its results with dshctl fetch ${id}`,
-    );
-  });
+/** @param obstacle Why the inactive virtualenvs must be skipped, if that is known. */
+async function submit(
+  session: HandoverSession,
+  { request, launch, target, probe, planning }: Submission,
+  obstacle: string | undefined,
+): Promise<void> {
+  const { node, notify } = session;
+  const required = await planning;
+  const architecture = await session.call('begin', probe);
+  const mismatch = architecture === machine() ? undefined : `${node} has another architecture`;
+  if (mismatch && required.environments.length > 0) {
+    throw new Error(`${mismatch}; deactivate the environment`);
+  }
+
+  const snapshot = await addInactiveVirtualenvs(session, request, required, obstacle ?? mismatch);
+  const { record, job } = await uploadSnapshot(
+    session,
+    request,
+    snapshot,
+    required.environments.length,
+  );
+  const submission = await toSubmission(request, launch, node);
+  const accepted = await session.call('submit', { ...job, submission, launch });
+  const id = `${node}:${v.parse(unsigned, accepted.id)}`;
+  await confirmJob(session, { id, ...target, ...record, fetched: [] }, accepted.id);
+
+  printLines([id]);
+  for (const problem of accepted.problems) notify?.(problem);
+  notify?.(
+    `the job runs on ${accepted.nodes.join(', ')}, with the system software and home directory of ${node}; get its results with dshctl fetch ${id}`,
+  );
 }
 
 /** Returns how to reach the node, and where it may run the job. The caller may be about to leave. */
@@ -85,28 +120,68 @@ function resolveNode(
   });
 }
 
+/** @param activeCount How many of the environments are active. */
 async function uploadSnapshot(
   session: HandoverSession,
   request: Request,
   snapshot: Snapshot,
+  activeCount: number,
 ): Promise<UploadedSnapshot> {
-  const importedRoots = checkImports(snapshot);
+  const importedRoots = listImportedRoots(snapshot);
   const { links, searchPath } = await checkReferences(session, request, snapshot);
-  const ignored = describeIgnored(snapshot.project.root, snapshot.project.entries);
-  if (ignored) session.notify?.(`skipped what git ignores (see --include): ${ignored}`);
+  await printNotices(session, request, snapshot);
 
   const names = nameEnvironments(snapshot, [importedRoots, request.allowedPaths]);
   const { project, environments } = await createRemoteSnapshot(session, snapshot, names);
   const moves = listMoves([project, ...environments]);
   await session.call('link', project.path, links, moves);
-  const submitted = await uploadProject(session, project, snapshot.policy);
-  await uploadEnvironments(session, environments, snapshot.policy, importedRoots);
+  const submitted = await uploadProject(session, project, snapshot);
+  for (const index of environments.keys()) {
+    try {
+      await uploadEnvironment(
+        session,
+        environments.slice(0, index + 1),
+        snapshot.policy,
+        importedRoots,
+      );
+    } catch (error) {
+      if (index < activeCount || error instanceof InterruptedError) throw error;
+      throw new VirtualenvError((error as Error).message);
+    }
+  }
 
-  const python = environments.length > 0 ? snapshot.python : undefined;
+  const { python } = snapshot;
+  const isCopied = python && environments.some((tree) => isBelow(tree, python.program));
   return {
-    job: { moves, searchPath, isNodeOnly: isNodeOnly(request, project), python },
+    job: {
+      moves,
+      searchPath,
+      hasEnvironment: environments.length > 0,
+      python: isCopied ? python : undefined,
+      isNodeOnly: isNodeOnly(request, project),
+    },
     record: { root: project.root, directory: project.path, submitted },
   };
+}
+
+/** Returns the project's paths if it has editable packages. Throws like `checkImports`. */
+function listImportedRoots(snapshot: Snapshot): string[] {
+  const { project, python, otherPythons } = snapshot;
+  const results = [python ?? [], otherPythons].flat().map((each) => checkImports(snapshot, each));
+  return results.includes(true) ? [project.root, project.alias] : [];
+}
+
+async function printNotices(
+  session: HandoverSession,
+  request: Request,
+  snapshot: Snapshot,
+): Promise<void> {
+  const { notify } = session;
+  if (!notify) return;
+  const omitted = formatNames(describeOmitted(snapshot.project));
+  if (omitted) notify(`left out or left empty what git ignores (see --include): ${omitted}`);
+  const namesakes = await describeNamesakes(session, request, snapshot);
+  if (namesakes) notify(namesakes);
 }
 
 async function createRemoteSnapshot(

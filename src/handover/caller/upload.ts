@@ -1,13 +1,20 @@
 /** Copies the trees of a snapshot to the node, subject to the export policy. */
+import { existsSync, mkdtempSync } from 'node:fs';
+import type { Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { formatSize } from '../../core/text/quantity.ts';
 import type { AccessCheck } from '../../export-policy/path-access.ts';
+import { startProcess } from '../../os/processes/child-process.ts';
 import { type Entry, hashValue, listTree, readDigest, sumSizes } from '../../project/listing.ts';
+import type { Transfer } from '../../project/history.ts';
 import { sendFiles } from '../../project/rsync.ts';
+import { readSizeLimitBytes, sumTreeSizes } from '../../project/size-limit.ts';
 import { selectSendable, type Tree } from '../../project/tree.ts';
 import type { Moves } from '../node/relocation.ts';
 import type { Copy } from '../node/store.ts';
-import { listEnvironment, NOT_IN_ENVIRONMENT } from '../snapshot.ts';
-import type { Transfer } from '../../project/history.ts';
+import { buildRepository } from '../repository.ts';
+import { listEnvironment, NOT_IN_ENVIRONMENT, type Snapshot } from '../snapshot.ts';
 import type { HandoverSession } from './session.ts';
 
 /** A local tree, and its place on the node. */
@@ -17,12 +24,13 @@ export type Upload = Tree & Copy;
 export async function uploadProject(
   session: HandoverSession,
   project: Upload,
-  policy: AccessCheck,
+  snapshot: Snapshot,
 ): Promise<Transfer[]> {
-  const { root, path, basis } = project;
-  const entries = announceUpload(session, project, policy);
+  const { root, path } = project;
+  const entries = announceUpload(session, project, snapshot.policy);
   const digests = new Map(entries.map((entry) => [entry.name, readDigest(root, entry)]));
-  await send(session, project, entries, basis ? ['--checksum', `--copy-dest=${basis}`] : []);
+  await send(session, project, entries, listCopyOptions(project));
+  if (existsSync(`${root}/.git`)) await uploadRepository(session, project, snapshot);
 
   const received = await session.call('digest', path);
   const remoteDigests = new Map(received.map(({ name, digest }) => [name, digest]));
@@ -33,24 +41,61 @@ export async function uploadProject(
   return received.map(({ name, version }) => ({ name, version, digest: digests.get(name) ?? '' }));
 }
 
+function listCopyOptions({ basis }: Upload): string[] {
+  return basis ? ['--checksum', `--copy-dest=${basis}`] : [];
+}
+
+/** `.git` then counts as submitted, so neither it nor a change in it is a result. */
+async function uploadRepository(
+  session: HandoverSession,
+  upload: Upload,
+  { project, environments, policy }: Snapshot,
+): Promise<void> {
+  const bytesMax = readSizeLimitBytes() - sumTreeSizes([project, ...environments]);
+  let root: string;
+  try {
+    root = await createTemporaryDirectory();
+    buildRepository(project, policy, `${root}/.git`, bytesMax);
+  } catch (error) {
+    session.notify?.(`skipped the git repository: ${(error as Error).message}`);
+    return;
+  }
+
+  // A listing would not enter `.git` under that name.
+  const entries = listTree(`${root}/.git`, '.').map((entry) => ({
+    ...entry,
+    name: join('.git', entry.name),
+  }));
+  await send(session, { ...upload, root }, entries, listCopyOptions(upload));
+}
+
+/** The directory is removed when this process exits, even if it is killed. */
+async function createTemporaryDirectory(): Promise<string> {
+  const path = mkdtempSync(`${tmpdir()}/dsh-repository-`);
+  const argv = ['/bin/sh', '-c', 'read -r line; rm -rf "$0"', path];
+  const remover = await startProcess(argv, { detached: true, stdio: ['pipe', 'ignore', 'ignore'] });
+  remover.unref();
+  (remover.stdin as Socket).unref();
+  return path;
+}
+
 /**
- * Sends and installs the environments that the node lacks. Throws if one changes meanwhile.
+ * Sends and installs the last of `environments`, unless the node has it. Throws if it changes meanwhile.
  *
  * @param importedRoots See `Relocation`.
  */
-export async function uploadEnvironments(
+export async function uploadEnvironment(
   session: HandoverSession,
   environments: readonly Upload[],
   policy: AccessCheck,
   importedRoots: readonly string[],
 ): Promise<void> {
-  for (const [index, environment] of environments.entries()) {
-    const { path, staging, basis, links } = environment;
-    if (staging === path) continue;
-    await sendEnvironment(session, environment, policy);
-    const moves = listMoves(environments.slice(0, index + 1));
-    await session.call('install', { path, staging, basis }, { links, moves, importedRoots });
-  }
+  const environment = environments.at(-1)!;
+  const { path, staging, basis, links } = environment;
+  if (staging === path) return;
+  await sendEnvironment(session, environment, policy);
+  const moves = listMoves(environments);
+  await session.call('install', { path, staging, basis }, { links, moves, importedRoots });
 }
 
 /** Maps both spellings of each local root to its copy. */

@@ -11,10 +11,11 @@ import { printJson } from '../../cli/output.ts';
 import { listTree, readDigest, readDigests } from '../../project/listing.ts';
 import { identify } from '../paths.ts';
 import { type Handover, submitSnapshot } from './job.ts';
+import { listNodeSearchPath, type Login, readLogin } from './job-environment.ts';
 import { probeNodes, type Reachability, type ReachabilityRequest } from './reachability.ts';
 import { createLinks } from './relocation.ts';
 import * as store from './store.ts';
-import { requireProgram } from '../../os/processes/program-search.ts';
+import { findProgram, requireProgram } from '../../os/processes/program-search.ts';
 import { isWithin } from '../../core/text/path.ts';
 
 /** The requests of a session. */
@@ -29,17 +30,21 @@ interface PendingSubmission {
 }
 
 let reachability: Promise<Reachability[]>;
+let login: Promise<Login>;
 let pending: PendingSubmission | undefined;
 
 const handlers = {
   begin(options: ReachabilityRequest) {
     requireProgram('rsync');
     reachability = probeNodes(options);
-    // Both overlap the upload, and `submit` reports their errors.
-    void Promise.allSettled([reachability, startJobService()]);
+    login = readLogin();
+    // These overlap the upload, and `submit` reports their errors.
+    void Promise.allSettled([reachability, login, startJobService()]);
     return machine();
   },
   identify: (paths: readonly string[]) => paths.map(identify),
+  hasProgram: async (name: string, systemDirectories: readonly string[]) =>
+    findProgram(name, listNodeSearchPath(await login, systemDirectories)) !== undefined,
   create(root: string, environments: readonly string[]) {
     const copies = store.createSnapshot(root, environments);
     pending = { directory: copies[0].path, environments };
@@ -51,7 +56,12 @@ const handlers = {
   install: store.installEnvironment,
   async submit(handover: Handover) {
     store.commitSnapshot(pending!.directory, pending!.environments);
-    const response = await submitSnapshot(pending!.directory, handover, await reachability);
+    const response = await submitSnapshot(
+      pending!.directory,
+      handover,
+      await reachability,
+      await login,
+    );
     pending!.id = response.id;
     return response;
   },

@@ -3,7 +3,8 @@
  *
  *     jobs/SOURCE-RANDOM/project/NAME    the project and the results
  *     jobs/SOURCE-RANDOM/environments    the names of its environments; marks a complete snapshot
- *     jobs/SOURCE-RANDOM/placeholders    see `job.ts`
+ *     jobs/SOURCE-RANDOM/placeholders    see `job-environment.ts`
+ *     jobs/SOURCE-RANDOM/.git            hides a repository above the store, if there is one
  *     environments/SOURCE-VERSION        a read-only environment
  *     lock                               shared by submissions, exclusive for garbage collection
  *
@@ -28,7 +29,7 @@ import { orUndefined } from '../../core/result.ts';
 import { runProcessSync, runProgram } from '../../os/processes/child-process.ts';
 import { HOME_SNAPSHOT_DIRECTORY } from '../../installation/private-directory.ts';
 import { listIfExists } from '../../os/read-files.ts';
-import { type Entry, hashValue, listTree } from '../../project/listing.ts';
+import { type Entry, hashValue, listAncestors, listTree } from '../../project/listing.ts';
 import { type Relocation, relocateEnvironment } from './relocation.ts';
 import { lockFile, syncFilesystem, tryLockFile } from '../../os/blocking-calls.ts';
 
@@ -42,7 +43,7 @@ export interface Copy {
 }
 
 /** dsh's own files, and Python's bytecode, which both sides generate and so would always conflict. */
-const NOT_RESULTS = /^(?:environments|placeholders)$|__pycache__\/[^/]+\.pyc$/;
+const NOT_RESULTS = /^(?:environments|placeholders|\.git)$|__pycache__\/[^/]+\.pyc$/;
 
 interface Store {
   /** Free of symbolic links. */
@@ -70,12 +71,22 @@ export function createSnapshot(
   const job = mkdtempSync(`${store.path}/jobs/${hashValue(root)}-`);
   const copy = `${job}/${project}`;
   mkdirSync(copy, { recursive: true });
+  hideEnclosingRepository(job);
   const copies = environments.map((name) => {
     const path = `${store.path}/environments/${name}`;
     const staging = existsSync(path) ? path : `${job}/${name}`;
     return { path, staging, basis: findLatest(store, 'environments', name.split('-')[0]!) };
   });
   return [{ path: copy, staging: copy, basis: basis && `${basis}/${project}` }, ...copies];
+}
+
+/**
+ * Ends the search for a repository with an error. This is for libraries such as GitPython, which
+ * ignore GIT_CEILING_DIRECTORIES, and for programs that clear the environment.
+ */
+function hideEnclosingRepository(job: string): void {
+  const isEnclosed = listAncestors(job).some((path) => existsSync(`${path}/.git`));
+  if (isEnclosed) writeFileSync(`${job}/.git`, 'gitdir: /the-snapshot-has-no-repository\n');
 }
 
 /** Relocates an uploaded environment, makes it read-only, and moves it to its `path`. */

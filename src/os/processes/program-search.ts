@@ -7,9 +7,12 @@ import { hasAccess } from '../read-files.ts';
 /** The directories in PATH. */
 export const searchPath = (process.env['PATH'] ?? '/usr/bin:/bin').split(':');
 
-/** Returns the absolute path of the program that execvp(3) would run. */
-export function findProgram(name: string): string | undefined {
-  const directories = name.includes('/') ? ['.'] : searchPath;
+/** Returns the absolute path of the program that execvp(3) would run, by default with this process's PATH. */
+export function findProgram(
+  name: string,
+  candidates: readonly string[] = searchPath,
+): string | undefined {
+  const directories = name.includes('/') ? ['.'] : candidates;
   const isDirectory = (path: string): boolean => existsSync(`${path}/`);
   return directories
     .map((directory) => resolve(directory, name))

@@ -35,12 +35,13 @@ describe('dsh --detach=NODE', {
       git submodule -q add ./lib >&2; git add gone; rm gone; echo edited >lib/e; cd empty
       follow -H h3 --include ../data --sh 'cd ..; cat absolute; find * | sort'`;
     const { stdout, stderr } = await run(PROJECT + script);
-    expect(stderr).toContain('(see --include): cache/\n');
+    expect(stderr).toContain('(see --include): cache/, lib/f\n');
     expect(stdout.trim().split('\n')).toEqual([
       'edited',
       ' a',
       '#b',
       'absolute',
+      'cache',
       'data',
       'data/c',
       'empty',
@@ -70,7 +71,7 @@ describe('dsh --detach=NODE', {
 
   test('leaves secrets at home, under any name', async () => {
     const script = `echo a >~/.netrc; ln ~/.netrc hard; ln -s ~/.ssh keys; touch aws; ln -s "$PWD/aws" ~/.aws
-      touch krb5cc_1 plain; follow --include keys find -type f; rm ~/.aws`;
+      touch krb5cc_1 plain; follow --include keys find -name .git -prune -o -type f -print; rm ~/.aws`;
     const { stdout, stderr } = await run(PROJECT + script);
     expect(stdout.trim().split('\n').sort()).toEqual([
       './keys/config',

@@ -1,0 +1,71 @@
+/** Tells where a job will find the file that a local path names. */
+import { isAbsolute, relative, resolve } from 'node:path';
+import { isWithin } from '../../core/text/path.ts';
+import type { Request } from '../../core/wire/request.ts';
+import { listOmitted } from '../../project/selection.ts';
+import type { Tree } from '../../project/tree.ts';
+import { identify, isSharedWithNode, isSystemPath } from '../paths.ts';
+import type { Snapshot } from '../snapshot.ts';
+import type { HandoverSession } from './session.ts';
+
+/** `system` is the node's counterpart of the file. Under a `missing` path, the node may have anything. */
+export type Location = 'copied' | 'shared' | 'system' | 'missing';
+
+/** Returns the location of a path. */
+export type Locator = (path: string) => Location;
+
+/** Asks the node about all `paths` in one request. The result takes no other path for shared. */
+export async function queryLocations(
+  session: HandoverSession,
+  request: Request,
+  { project, environments }: Snapshot,
+  paths: readonly string[],
+): Promise<Locator> {
+  const absolute = paths.filter(isAbsolute);
+  const remote = await session.call('identify', absolute);
+  const shared = new Set(absolute.filter((path, index) => isSharedWithNode(path, remote[index])));
+  const nodeDirectories = listNodeDirectories(request);
+  return (path) => {
+    const enclosing = [project, ...environments].filter((tree) => isBelow(tree, path));
+    if (enclosing.length > 0) {
+      return enclosing.some((tree) => contains(tree, path)) ? 'copied' : 'missing';
+    }
+    // On hosts that were cloned from one image, the system directories only seem to be shared.
+    if (isSystemPath(path) && !(shared.has(path) && identify(path)?.isNetwork)) return 'system';
+    if (shared.has(path)) return 'shared';
+    return nodeDirectories.some((each) => isWithin(path, each)) ? 'shared' : 'missing';
+  };
+}
+
+/** Returns the paths of `--node-dir` and DSH_NODE_DIRS. */
+export function listNodeDirectories({ nodeDirectories }: Request): string[] {
+  return [...nodeDirectories, ...splitVariable('DSH_NODE_DIRS')].map((path) => resolve(path));
+}
+
+/** Returns the entries of a variable such as PYTHONPATH. */
+export function splitVariable(name: string): string[] {
+  return process.env[name]?.split(':').filter(Boolean) ?? [];
+}
+
+/** Returns whether a path is in a tree. Unlike `contains`, this includes the files that are not copied. */
+export function isBelow(tree: Tree, path: string): boolean {
+  return findName(tree, path) !== undefined;
+}
+
+/** Returns whether the copy of a tree has a path. A directory that is left empty does not count. */
+export function contains(tree: Tree, path: string): boolean {
+  const wanted = findName(tree, path);
+  if (wanted === undefined) return false;
+  if (wanted === '.') return true;
+  const hasEntry = tree.entries.some(
+    ({ name, kind }) => isWithin(name, wanted) || (kind === 'link' && isWithin(wanted, name)),
+  );
+  if (hasEntry || !tree.directories.includes(wanted)) return hasEntry;
+  return !listOmitted(tree).some((name) => isWithin(name, wanted));
+}
+
+function findName({ root, alias }: Tree, path: string): string | undefined {
+  const top = [root, alias].find((each) => isWithin(resolve(path), each));
+  if (top === undefined) return undefined;
+  return relative(top, path) || '.';
+}

@@ -1,0 +1,114 @@
+/** Names the paths that will mean the node's files, where the user may expect the local ones. */
+import { existsSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { dirname, resolve } from 'node:path';
+import { formatNames } from '../../core/text/name-list.ts';
+import { isWithin } from '../../core/text/path.ts';
+import { readCommandText } from '../../core/wire/command.ts';
+import type { Request } from '../../core/wire/request.ts';
+import { searchPath } from '../../os/processes/program-search.ts';
+import { findRealPath } from '../../project/listing.ts';
+import { type Moves, relocatePath } from '../node/relocation.ts';
+import { isSharedWithNode } from '../paths.ts';
+import type { Snapshot } from '../snapshot.ts';
+import { isNodeVariable } from '../variables.ts';
+import { isBelow, listNodeDirectories } from './locations.ts';
+import { OPTION_NAME } from './references.ts';
+import type { HandoverSession } from './session.ts';
+
+/** Shells, desktops, editors and version managers set these for themselves, and not for the job. */
+const TOOL_NAMES = `PATH PWD OLDPWD MANPATH INFOPATH FPATH HISTFILE ZDOTDIR ZSH PS1 PROMPT_COMMAND
+  EDITOR VISUAL PAGER BROWSER GIT_ASKPASS GIT_EDITOR SSH_ASKPASS UV`.split(/\s+/);
+const TOOL_PREFIXES = `_ BASH_FUNC_ DSH_ LESS ZSH_ XDG_ GDK_ GIO_ GNOME_ GSETTINGS_ GTK KDE_ QT_
+  KITTY_ VSCODE_ CONDA_ MAMBA_ NVM_ PIXI_`.split(/\s+/);
+
+/** The ways in which a shell script spells the home directory, when a path below it follows. */
+const HOME_EXPANSION = /(?:(?<![\w/.~-])~|\$HOME"?|\$\{HOME\}"?)(?=\/)/g;
+const DELIMITERS = String.raw`\s:,;'"|&<>()=`;
+
+/** Returns the notice, or undefined if there is nothing to say. Script files are not read. */
+export async function describeNamesakes(
+  session: HandoverSession,
+  request: Request,
+  snapshot: Snapshot,
+): Promise<string | undefined> {
+  const { project, environments } = snapshot;
+  const outside = environments.filter(({ root }) => !isBelow(project, root));
+  const roots = [...new Set([project, ...outside].flatMap(({ root, alias }) => [root, alias]))];
+  const paths = listHomePaths(
+    request,
+    roots.map((root) => [root, '.']),
+  );
+
+  // A path that does not exist yet is shared if its directory is.
+  const queried = [...roots, ...paths.map(findExistingAncestor)];
+  const remote = await session.call('identify', queried);
+  const isShared = queried.map((path, index) => isSharedWithNode(path, remote[index]));
+  const occupied = roots.filter((_, index) => remote[index] && !isShared[index]);
+  const unshared = paths.filter((_, index) => !isShared[roots.length + index]);
+  return formatNotice(session.node, unshared, occupied, request.after.length > 0);
+}
+
+/** Returns the paths below the home directory that remain after `moves`. */
+function listHomePaths(request: Request, moves: Moves): string[] {
+  const { argv } = readCommandText(request.command);
+  const values = Object.entries(process.env).flatMap(([name, value = '']) =>
+    isJobVariable(name) ? [value] : [],
+  );
+  const find = (text: string): string[] => findHomePaths(relocatePath(text, moves));
+  const paths = [
+    ...argv.flatMap((each) => find(each.replace(OPTION_NAME, ''))),
+    ...values.flatMap(find).filter((path) => !isToolDirectory(path)),
+  ];
+  const nodeDirectories = listNodeDirectories(request);
+  return [...new Set(paths)].filter(
+    (path) => !nodeDirectories.some((each) => isWithin(path, each)),
+  );
+}
+
+function isJobVariable(name: string): boolean {
+  const isTool = TOOL_NAMES.includes(name) || TOOL_PREFIXES.some((each) => name.startsWith(each));
+  return !isTool && !isNodeVariable(`${name}=`);
+}
+
+function findHomePaths(text: string): string[] {
+  const home = resolve(homedir());
+  const homes = [home, findRealPath(home) ?? home];
+  // Only a text that is one existing path can be known to have spaces in its name.
+  if (homes.some((each) => text.startsWith(`${each}/`)) && existsSync(text)) return [resolve(text)];
+
+  const choices = homes.map((each) => each.replaceAll(/\W/g, '\\$&')).join('|');
+  const pattern = new RegExp(`(?:(?<![\\w.])|(?<=-[A-Z]))(?:${choices})/[^${DELIMITERS}]+`, 'g');
+  const matches = text.replaceAll(HOME_EXPANSION, () => home).match(pattern) ?? [];
+  return matches.map((path) => resolve(path));
+}
+
+/** PYENV_ROOT and the like name a hidden directory whose programs are in PATH, and so have placeholders. */
+function isToolDirectory(path: string): boolean {
+  return path.includes('/.') && searchPath.some((directory) => isWithin(directory, path));
+}
+
+function findExistingAncestor(path: string): string {
+  return existsSync(path) ? path : findExistingAncestor(dirname(path));
+}
+
+function formatNotice(
+  node: string,
+  paths: readonly string[],
+  occupied: readonly string[],
+  hasDependency: boolean,
+): string | undefined {
+  const parts: string[] = [];
+  if (paths.length > 0) {
+    parts.push(
+      `${formatNames(paths)} will mean ${node}'s files, which are neither sent nor fetched`,
+    );
+  }
+  if (occupied.length > 0) {
+    parts.push(
+      `${node} has other files at ${formatNames(occupied)}, which an absolute path in a script or program will reach`,
+    );
+  }
+  if (hasDependency) parts.push("with --after, the job will not see the earlier job's results");
+  return parts.length > 0 ? parts.join('; ') : undefined;
+}

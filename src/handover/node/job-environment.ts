@@ -1,0 +1,118 @@
+/** Builds a job's environment from three layers: this node's login, the caller's variables, and dsh's own. */
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { HIDDEN_VARIABLE_PREFIX } from '../../core/names.ts';
+import { findVariable } from '../../core/wire/command.ts';
+import { installationPrefix, installationRoot } from '../../installation/installation.ts';
+import { startProcess } from '../../os/processes/child-process.ts';
+import { fromBytes, toEnvironmentEntries } from '../../os/processes/process-attributes.ts';
+import { readLoginEnvironment } from '../../ssh/login-environment.ts';
+import { isNodeVariable } from '../variables.ts';
+import { type Moves, relocate, relocatePath } from './relocation.ts';
+
+/** The caller's PATH. The login's PATH goes between the two parts. */
+export interface SearchPath {
+  /** `path` is set if the directory is copied or shared. `missing` lists its programs that are not. */
+  readonly userDirectories: readonly {
+    readonly path?: string;
+    readonly missing: readonly string[];
+  }[];
+  readonly systemDirectories: readonly string[];
+}
+
+/** What the caller contributes to a job's environment. */
+export interface CallerEnvironment {
+  readonly variables: readonly string[];
+  readonly searchPath: SearchPath;
+  readonly moves: Moves;
+  /** Whether the snapshot has a conda environment or a virtualenv. */
+  readonly hasEnvironment: boolean;
+}
+
+/** The environment of an interactive login, or the best substitute. See `LoginEnvironment`. */
+export interface Login {
+  readonly variables: readonly string[];
+  readonly problem: string | undefined;
+}
+
+const HIDDEN_PREFIX = new RegExp(`^${HIDDEN_VARIABLE_PREFIX}`);
+/** From a profile, these would mix this node's libraries into a copied environment. */
+const LIBRARY_VARIABLE = /^(?:PYTHON\w*|CONDA_\w*|VIRTUAL_ENV\w*|LD_LIBRARY_PATH)=/;
+const DSH_PROGRAM = /^dsh(?:ctl|d|exec|-\w+)?$/;
+const PLACEHOLDER_SCRIPT = `#!/bin/sh
+echo "dsh: \${0##*/} was not handed over; install it in the project or the active environment" >&2
+exit 127`;
+
+/** Reads this node's login environment. */
+export async function readLogin(): Promise<Login> {
+  const { variables, problem } = await readLoginEnvironment(hostname(), async (argv) => {
+    // If this is the caller's own node, an interactive shell would otherwise take over its terminal.
+    const child = await startProcess(argv, { detached: true, stdio: ['ignore', 'pipe', 'ignore'] });
+    return text(child.stdout!.setEncoding('latin1'));
+  });
+  const own = toEnvironmentEntries(process.env);
+  return { variables: variables ?? own.filter((entry) => !entry.startsWith('DSH_')), problem };
+}
+
+/** Returns the directories in which a job finds this node's programs. */
+export function listNodeSearchPath(login: Login, systemDirectories: readonly string[]): string[] {
+  const loginDirectories = fromBytes(findVariable(login.variables, 'PATH') ?? '').split(':');
+  const own = `${installationPrefix() || installationRoot()}/bin`;
+  return [...new Set([...loginDirectories.filter(Boolean), ...systemDirectories, own])];
+}
+
+/** Returns the `NAME=value` entries of a job that must not use the `excluded` nodes. */
+export function buildEnvironment(
+  snapshot: string,
+  caller: CallerEnvironment,
+  login: Login,
+  excluded: string,
+): string[] {
+  const { variables, moves, hasEnvironment } = caller;
+  const overrides = {
+    PATH: createSearchPath(snapshot, caller, login),
+    DSH_SNAPSHOT: snapshot,
+    DSH_EXCLUDE: excluded,
+    // This node's home directory may be a repository of dotfiles.
+    GIT_CEILING_DIRECTORIES: join(snapshot, '../..'),
+    // Packages in this node's ~/.local would take precedence over the environment's, and `uv run`
+    // would reinstall the project, because it has moved.
+    ...(hasEnvironment && { PYTHONNOUSERSITE: '1', UV_NO_SYNC: '1' }),
+  };
+  const own = toEnvironmentEntries(process.env).filter(isNodeVariable);
+  return mergeVariables([
+    ...own,
+    ...login.variables.filter((entry) => !(hasEnvironment && LIBRARY_VARIABLE.test(entry))),
+    ...variables
+      .filter((entry) => !isNodeVariable(entry))
+      .map((entry) => relocate(entry.replace(HIDDEN_PREFIX, ''), moves)),
+    ...toEnvironmentEntries(overrides),
+  ]);
+}
+
+/** The last entry of each name wins. */
+function mergeVariables(entries: readonly string[]): string[] {
+  return [...new Map(entries.map((entry) => [entry.split('=')[0], entry])).values()];
+}
+
+function createSearchPath(snapshot: string, caller: CallerEnvironment, login: Login): string {
+  const { userDirectories, systemDirectories } = caller.searchPath;
+  const first: string[] = [];
+  for (const [index, { path, missing }] of userDirectories.entries()) {
+    const programs = missing.filter((name) => !DSH_PROGRAM.test(name));
+    const placeholders = join(snapshot, `../../placeholders/${index}`);
+    if (programs.length > 0) first.push(createPlaceholders(placeholders, programs));
+    if (path !== undefined) first.push(relocatePath(path, caller.moves));
+  }
+  return [...first, ...listNodeSearchPath(login, systemDirectories)].join(':');
+}
+
+/** Makes the programs fail, because the search would otherwise continue to a namesake on this node. */
+function createPlaceholders(directory: string, programs: readonly string[]): string {
+  mkdirSync(directory, { recursive: true });
+  writeFileSync(`${directory}.sh`, PLACEHOLDER_SCRIPT, { mode: 0o755 });
+  for (const name of programs) symlinkSync(`${directory}.sh`, `${directory}/${name}`);
+  return directory;
+}

@@ -1,0 +1,195 @@
+/**
+ * Builds a shallow repository for a snapshot, from which git reports the submitted commit and the
+ * uncommitted changes. It has HEAD and the index, but no history, hooks or configuration of the user's.
+ */
+import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import type { AccessCheck } from '../export-policy/path-access.ts';
+import { joinRecords, listGit, runGit } from '../project/git.ts';
+import { readEntry } from '../project/listing.ts';
+import { listOmitted } from '../project/selection.ts';
+import type { Tree } from '../project/tree.ts';
+
+/** An entry of the index, or of HEAD's tree. */
+interface GitEntry {
+  readonly mode: string;
+  readonly id: string;
+  readonly name: string;
+}
+
+interface IndexEntry extends GitEntry {
+  /** The tag of `git ls-files -v`. */
+  readonly tag: string;
+  readonly stage: string;
+}
+
+interface Repository {
+  /** Empty before the first commit. */
+  readonly commit: string;
+  /** The full name of the branch. Empty if HEAD is detached. */
+  readonly branch: string;
+  readonly committed: readonly GitEntry[];
+  readonly index: readonly IndexEntry[];
+}
+
+const SUBMODULE_MODE = '160000';
+const REGULAR_FILE_MODE = /^100/;
+const SKIP_WORKTREE_TAG = 'S';
+/** With these settings, the index stays valid in a copy that keeps only sizes and modification times. */
+const CONFIG = '[core]\n\tcheckStat = minimal\n\ttrustctime = false\n';
+const SHA256_CONFIG = '\trepositoryformatversion = 1\n[extensions]\n\tobjectformat = sha256\n';
+
+/**
+ * Creates the repository of `project` in the new directory `path`.
+ *
+ * @param bytesMax The limit on the uncompressed size of its objects.
+ * @throws The reason why the snapshot cannot have one.
+ */
+export function buildRepository(
+  project: Tree,
+  policy: AccessCheck,
+  path: string,
+  bytesMax: number,
+): void {
+  const { root } = project;
+  const repository = readRepository(root);
+  checkContents(root, repository, policy);
+  const objects = listObjects(root, repository);
+  if (sumObjectSizes(root, objects) > bytesMax) {
+    throw new Error('it would exceed DSH_SNAPSHOT_LIMIT');
+  }
+
+  writeFiles(path, project, repository);
+  writePack(root, path, objects);
+  writeIndex(root, path, repository.index);
+}
+
+function readRepository(root: string): Repository {
+  const query = (...args: string[]): string => runGit(root, args, { mayFindNothing: true }).trim();
+  const commit = query('rev-parse', '--quiet', '--verify', 'HEAD');
+  const tree = commit ? listGit(root, ['--no-replace-objects', 'ls-tree', '-rtz', commit]) : [];
+  return {
+    commit,
+    branch: query('symbolic-ref', '--quiet', 'HEAD'),
+    committed: tree.map((record) => {
+      const [mode = '', , id = '', name = ''] = splitRecord(record);
+      return { mode, id, name };
+    }),
+    index: listGit(root, ['ls-files', '-vz', '--stage']).map((record) => {
+      const [tag = '', mode = '', id = '', stage = '', name = ''] = splitRecord(record);
+      return { tag, mode, id, stage, name };
+    }),
+  };
+}
+
+/** A record has fields that are separated by spaces, then a tab, and then the name. */
+function splitRecord(record: string): string[] {
+  const tab = record.indexOf('\t');
+  return [...record.slice(0, tab).split(' '), record.slice(tab + 1)];
+}
+
+function checkContents(root: string, { committed, index }: Repository, policy: AccessCheck): void {
+  const entries = [...committed, ...index];
+  const submodule = entries.find(({ mode }) => mode === SUBMODULE_MODE);
+  if (submodule) throw new Error(`it has the submodule ${submodule.name}`);
+  if (index.some(({ tag, name }) => tag === SKIP_WORKTREE_TAG && !readEntry(root, name))) {
+    throw new Error('it is a sparse checkout');
+  }
+
+  const files = entries.filter(({ mode }) => REGULAR_FILE_MODE.test(mode));
+  const names = [...new Set(files.map(({ name }) => name))];
+  const secret = names.find((name) => !policy(`${root}/${name}`, 'read'));
+  if (secret) throw new Error(`it holds ${secret}, which is protected`);
+  checkFilters(root, names);
+}
+
+function checkFilters(root: string, names: readonly string[]): void {
+  const input = joinRecords(names);
+  const fields = listGit(root, ['check-attr', '-z', '--stdin', 'filter'], { input });
+  for (let at = 0; at < fields.length; at += 3) {
+    const [name, , filter = ''] = fields.slice(at, at + 3);
+    if (filter !== 'unspecified' && filter !== 'unset') {
+      throw new Error(`${name} needs the filter ${filter}`);
+    }
+  }
+}
+
+function listObjects(root: string, { commit, committed, index }: Repository): string[] {
+  const ids = new Set([...committed, ...index].map(({ id }) => id));
+  if (!commit) return [...ids];
+  const tree = runGit(root, ['--no-replace-objects', 'rev-parse', `${commit}^{tree}`]).trim();
+  return [commit, tree, ...ids];
+}
+
+function sumObjectSizes(root: string, ids: readonly string[]): number {
+  const args = ['cat-file', '--batch-check=%(objectsize)'];
+  const sizes = runGit(root, args, { input: joinLines(ids) }).split('\n');
+  return sizes.reduce((sum, size) => sum + Number(size), 0);
+}
+
+/** `git init` would use the formats of the local git, which the node's may not know. */
+function writeFiles(path: string, project: Tree, { commit, branch, index }: Repository): void {
+  const isSha256 = (commit || index[0]?.id)?.length === 64;
+  const files = {
+    HEAD: branch ? `ref: ${branch}\n` : `${commit}\n`,
+    config: CONFIG + (isSha256 ? SHA256_CONFIG : ''),
+    'info/exclude': joinLines(listExcludePatterns(project)),
+    ...(commit && { shallow: `${commit}\n` }),
+    ...(commit && branch && { [branch]: `${commit}\n` }),
+  };
+  for (const name of ['objects/pack', 'refs']) mkdirSync(`${path}/${name}`, { recursive: true });
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(`${path}/${name}`), { recursive: true });
+    writeFileSync(`${path}/${name}`, text);
+  }
+}
+
+/**
+ * Keeps the ignored names that the snapshot has from looking untracked. The rule may be in the user's
+ * configuration, or match only a directory, which an environment no longer is.
+ */
+function listExcludePatterns(project: Tree): string[] {
+  const [omitted, directories] = [new Set(listOmitted(project)), new Set(project.directories)];
+  return project.ignored
+    .filter((name) => !omitted.has(name) || directories.has(name))
+    .map((name) => `/${name.replaceAll(/[\\*?[ ]/g, '\\$&').replaceAll('\n', '?')}`);
+}
+
+/** The pack has a fixed name, so that rsync can use that of an earlier snapshot as its basis. */
+function writePack(root: string, path: string, ids: readonly string[]): void {
+  const pack = `${path}/objects/pack/pack-snapshot.pack`;
+  const file = openSync(pack, 'w');
+  try {
+    const args = ['pack-objects', '--quiet', '--window=0', '--stdout'];
+    runGit(root, args, { input: joinLines(ids), stdio: ['pipe', file, 'pipe'] });
+  } finally {
+    closeSync(file);
+  }
+  runGit(root, ['index-pack', pack], { env: isolate(root, path) });
+}
+
+/** The user's own index file may refer to other files, and name untracked ones. */
+function writeIndex(root: string, path: string, index: readonly IndexEntry[]): void {
+  const env = isolate(root, path);
+  const records = index.map(({ mode, id, stage, name }) => `${mode} ${id} ${stage}\t${name}`);
+  runGit(root, ['update-index', '-z', '--index-info'], { env, input: joinRecords(records) });
+  runGit(root, ['update-index', '-q', '--unmerged', '--refresh'], { env });
+
+  // Settings such as core.autocrlf affect what counts as modified.
+  const args = ['ls-files', '-z', '--modified'];
+  const unchecked = index.filter(({ tag }) => tag !== 'H').map(({ name }) => name);
+  const expected = new Set([...listGit(root, args), ...unchecked]);
+  const surprise = listGit(root, args, { env }).find((name) => !expected.has(name));
+  if (surprise) throw new Error(`${surprise} would look modified without your git configuration`);
+}
+
+/** Returns the environment in which git uses the new repository, and no other configuration. */
+function isolate(root: string, path: string): NodeJS.ProcessEnv {
+  const { PATH, LD_LIBRARY_PATH, GIT_EXEC_PATH } = process.env;
+  const own = { GIT_DIR: path, GIT_WORK_TREE: root, GIT_CONFIG_NOSYSTEM: '1' };
+  return { PATH, LD_LIBRARY_PATH, GIT_EXEC_PATH, ...own };
+}
+
+function joinLines(lines: readonly string[]): string {
+  return lines.map((line) => `${line}\n`).join('');
+}

@@ -1,0 +1,40 @@
+/** Runs git's plumbing commands. */
+import type { SpawnSyncOptions } from 'node:child_process';
+import { runProcessSync } from '../os/processes/child-process.ts';
+import { requireProgram } from '../os/processes/program-search.ts';
+
+/** The options of `spawnSync`. */
+export interface GitOptions extends SpawnSyncOptions {
+  /** Whether status 1 only means that nothing was found. */
+  readonly mayFindNothing?: boolean;
+}
+
+/**
+ * Runs git in a directory, and returns its output unchanged.
+ *
+ * @throws If git is missing, or with its message if it fails.
+ */
+export function runGit(cwd: string, args: readonly string[], options: GitOptions = {}): string {
+  // In a git hook, these would make a submodule list the files of its parent.
+  const { GIT_DIR: _a, GIT_INDEX_FILE: _b, GIT_WORK_TREE: _c, ...env } = process.env;
+  const argv = [requireProgram('git'), ...args];
+  const { status, stdout, stderr } = runProcessSync(argv, {
+    cwd,
+    env,
+    maxBuffer: Infinity,
+    ...options,
+  });
+  if (status === 0 || (status === 1 && options.mayFindNothing)) return stdout;
+  const message = /^fatal: (.*)/m.exec(stderr)?.[1] ?? stderr.trim().split('\n').at(-1);
+  throw new Error(`git: ${message || 'killed'}`);
+}
+
+/** Like `runGit`, for a command whose records end with NUL. */
+export function listGit(cwd: string, args: readonly string[], options?: GitOptions): string[] {
+  return runGit(cwd, args, options).split('\0').slice(0, -1);
+}
+
+/** Returns the input for a command that reads records which end with NUL. */
+export function joinRecords(records: readonly string[]): string {
+  return records.map((record) => `${record}\0`).join('');
+}
