@@ -124,8 +124,16 @@ export const guides = {
       'works while the job runs',
       'loses nothing, whatever each side does',
       'writes nothing through links',
+      'takes a stale SQLite journal out of the project',
       'only clean --force deletes unfetched results',
     ],
+    'e2e/jobs/snapshot': [
+      'with every directory',
+      'git reports the same on a branch',
+      'as does --no-mount',
+      'in the command and the variables',
+    ],
+    'unit/project/receive': ['several fetches equal one at the end'],
   },
   install: {
     'e2e/docs/readme': ['first runs commands without a cluster'],

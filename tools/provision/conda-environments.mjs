@@ -21,6 +21,7 @@ const packagesByEnvironment = {
   gradle: 'gradle',
   research: 'python=3.12 pip setuptools',
   pytorch: 'python=3.12 pytorch-cpu numpy',
+  uv: 'uv',
 };
 
 /** The names of all environments. A test declares that it needs one with the tag `conda:NAME`. */
