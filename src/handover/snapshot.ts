@@ -17,8 +17,10 @@ import { inspectPython, type Python } from './python.ts';
 /** The local files of a job. */
 export interface Snapshot {
   readonly project: Tree;
-  /** Each one follows those that it may depend on. The active ones come first. */
+  /** Each one follows those that it may depend on. */
   readonly environments: readonly Tree[];
+  /** How many of them are active. The job can do without the later ones. */
+  readonly activeCount: number;
   /** The command's own interpreter, or else that of the active environment. */
   readonly python: Python | undefined;
   /** The interpreters of the virtualenvs that `addVirtualenv` has added. */
@@ -40,7 +42,14 @@ export async function planSnapshot(request: Request): Promise<Snapshot> {
   const environments = listActivePrefixes(python).map(listEnvironment);
   const project = planProject(request.includedPaths, environments);
   checkSizeLimit(project, environments);
-  return { project, environments, python, otherPythons: [], policy };
+  return {
+    project,
+    environments,
+    activeCount: environments.length,
+    python,
+    otherPythons: [],
+    policy,
+  };
 }
 
 /** Returns the command's own program if that is Python, or else the active environment's Python. */

@@ -11,7 +11,6 @@ import { findNode, withDaemon } from '../../clients/daemon/daemon-client.ts';
 import { printDiagnostic, printLines } from '../../cli/output.ts';
 import { identify } from '../paths.ts';
 import { formatNames } from '../../core/text/name-list.ts';
-import { InterruptedError } from '../../project/rsync.ts';
 import { describeOmitted } from '../../project/selection.ts';
 import { isBelow, listNodeDirectories } from './locations.ts';
 import { describeNamesakes } from './namesakes.ts';
@@ -19,7 +18,13 @@ import { followRecordedJobs, writeRecord, type HandoverRecord } from './records.
 import { checkImports, checkNodeDirectories, checkReferences } from './references.ts';
 import { type HandoverSession, withSession, type SessionTarget } from './session.ts';
 import { nameEnvironments, planSnapshot, type Snapshot } from '../snapshot.ts';
-import { listMoves, type Upload, uploadEnvironment, uploadProject } from './upload.ts';
+import {
+  listMoves,
+  type Upload,
+  uploadEnvironments,
+  uploadProject,
+  VirtualenvError,
+} from './upload.ts';
 import { addInactiveVirtualenvs } from './virtualenvs.ts';
 import type { Handover } from '../node/job.ts';
 import type { ReachabilityRequest } from '../node/reachability.ts';
@@ -32,7 +37,7 @@ interface UploadedSnapshot {
 }
 
 /** What stays the same if a submission is repeated. */
-interface Submission {
+interface Preparation {
   readonly request: Request;
   readonly launch: Launch;
   readonly target: SessionTarget;
@@ -40,9 +45,6 @@ interface Submission {
   /** Overlaps the login. Its errors surface where the result is needed. */
   readonly planning: Promise<Snapshot>;
 }
-
-/** The upload of an inactive virtualenv has failed, which the job can do without. */
-class VirtualenvError extends Error {}
 
 /**
  * Hands a job over, and prints its ID.
@@ -62,20 +64,20 @@ export async function handOver(
   const planning = planSnapshot(request);
   void Promise.allSettled([planning, followRecordedJobs().then(startJobService)]);
 
-  const submission = { request, launch, target, probe, planning };
+  const preparation = { request, launch, target, probe, planning };
   try {
-    await withSession(target, notify, (session) => submit(session, submission, undefined));
+    await withSession(target, notify, (session) => submit(session, preparation, undefined));
   } catch (error) {
     if (!(error instanceof VirtualenvError)) throw error;
     // Ending the first session has removed the partial copy, which may have filled the disk.
-    await withSession(target, notify, (session) => submit(session, submission, error.message));
+    await withSession(target, notify, (session) => submit(session, preparation, error.message));
   }
 }
 
 /** @param obstacle Why the inactive virtualenvs must be skipped, if that is known. */
 async function submit(
   session: HandoverSession,
-  { request, launch, target, probe, planning }: Submission,
+  { request, launch, target, probe, planning }: Preparation,
   obstacle: string | undefined,
 ): Promise<void> {
   const { node, notify } = session;
@@ -87,12 +89,7 @@ async function submit(
   }
 
   const snapshot = await addInactiveVirtualenvs(session, request, required, obstacle ?? mismatch);
-  const { record, job } = await uploadSnapshot(
-    session,
-    request,
-    snapshot,
-    required.environments.length,
-  );
+  const { record, job } = await uploadSnapshot(session, request, snapshot);
   const submission = await toSubmission(request, launch, node);
   const accepted = await session.call('submit', { ...job, submission, launch });
   const id = `${node}:${v.parse(unsigned, accepted.id)}`;
@@ -120,12 +117,10 @@ function resolveNode(
   });
 }
 
-/** @param activeCount How many of the environments are active. */
 async function uploadSnapshot(
   session: HandoverSession,
   request: Request,
   snapshot: Snapshot,
-  activeCount: number,
 ): Promise<UploadedSnapshot> {
   const importedRoots = listImportedRoots(snapshot);
   const { links, searchPath } = await checkReferences(session, request, snapshot);
@@ -136,19 +131,7 @@ async function uploadSnapshot(
   const moves = listMoves([project, ...environments]);
   await session.call('link', project.path, links, moves);
   const submitted = await uploadProject(session, project, snapshot);
-  for (const index of environments.keys()) {
-    try {
-      await uploadEnvironment(
-        session,
-        environments.slice(0, index + 1),
-        snapshot.policy,
-        importedRoots,
-      );
-    } catch (error) {
-      if (index < activeCount || error instanceof InterruptedError) throw error;
-      throw new VirtualenvError((error as Error).message);
-    }
-  }
+  await uploadEnvironments(session, environments, snapshot, importedRoots);
 
   const { python } = snapshot;
   const isCopied = python && environments.some((tree) => isBelow(tree, python.program));

@@ -8,7 +8,7 @@ import type { AccessCheck } from '../../export-policy/path-access.ts';
 import { startProcess } from '../../os/processes/child-process.ts';
 import { type Entry, hashValue, listTree, readDigest, sumSizes } from '../../project/listing.ts';
 import type { Transfer } from '../../project/history.ts';
-import { sendFiles } from '../../project/rsync.ts';
+import { InterruptedError, sendFiles } from '../../project/rsync.ts';
 import { readSizeLimitBytes, sumTreeSizes } from '../../project/size-limit.ts';
 import { selectSendable, type Tree } from '../../project/tree.ts';
 import type { Moves } from '../node/relocation.ts';
@@ -19,6 +19,9 @@ import type { HandoverSession } from './session.ts';
 
 /** A local tree, and its place on the node. */
 export type Upload = Tree & Copy;
+
+/** The upload of an inactive virtualenv has failed, so a submission without it may succeed. */
+export class VirtualenvError extends Error {}
 
 /** Sends the project, and returns what the node then has. Throws if a file changes meanwhile. */
 export async function uploadProject(
@@ -80,22 +83,28 @@ async function createTemporaryDirectory(): Promise<string> {
 }
 
 /**
- * Sends and installs the last of `environments`, unless the node has it. Throws if it changes meanwhile.
+ * Sends and installs the environments that the node lacks. Throws if one changes meanwhile.
  *
  * @param importedRoots See `Relocation`.
  */
-export async function uploadEnvironment(
+export async function uploadEnvironments(
   session: HandoverSession,
   environments: readonly Upload[],
-  policy: AccessCheck,
+  { policy, activeCount }: Snapshot,
   importedRoots: readonly string[],
 ): Promise<void> {
-  const environment = environments.at(-1)!;
-  const { path, staging, basis, links } = environment;
-  if (staging === path) return;
-  await sendEnvironment(session, environment, policy);
-  const moves = listMoves(environments);
-  await session.call('install', { path, staging, basis }, { links, moves, importedRoots });
+  for (const [index, environment] of environments.entries()) {
+    const { path, staging, basis, links } = environment;
+    if (staging === path) continue;
+    const moves = listMoves(environments.slice(0, index + 1));
+    try {
+      await sendEnvironment(session, environment, policy);
+      await session.call('install', { path, staging, basis }, { links, moves, importedRoots });
+    } catch (error) {
+      if (index < activeCount || error instanceof InterruptedError) throw error;
+      throw new VirtualenvError((error as Error).message, { cause: error });
+    }
+  }
 }
 
 /** Maps both spellings of each local root to its copy. */
