@@ -149,7 +149,7 @@ function planChange(listings: Listings, entry: Entry): InstallStep {
 function explainSkip(listings: Listings, entry: Entry): string | undefined {
   const { name, kind, version } = entry;
   if (isForbiddenName(name)) {
-    return `it is in .git or outside the project; copy it from ${listings.remoteRoot} yourself`;
+    return `it is in .git or outside the project; copy it from ${resolve(listings.remoteRoot, name)} yourself`;
   }
   if (listings.protectedNames.has(name)) return 'it is protected; use --into DIR';
   if (kind === 'other') return 'it is a special file, unreadable, or not named in UTF-8';

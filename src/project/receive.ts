@@ -31,6 +31,14 @@ export interface ReceiverState {
   readonly lockPath: string;
   /** Replaces `history.delivered` durably. */
   save(deliveries: readonly Delivery[]): void;
+  /** Called under that lock, before files are created under these names. */
+  onCreate?(names: readonly string[]): void;
+}
+
+/** The listings with the digests of the files that have arrived, and why others have not. */
+interface Download {
+  readonly listings: Listings;
+  readonly error: Error | undefined;
 }
 
 /**
@@ -57,7 +65,7 @@ export async function receiveResults(
   return withStaging(staging, async () => {
     const staged = await download(source, staging, listings, selectNames(steps, 'download'));
     const outcome = withLock(state.lockPath, () =>
-      commit(staging, target, { ...state, history }, staged.listings),
+      commit(staging, target, { ...state, history }, staged),
     );
     return { steps: outcome.steps, error: staged.error ?? outcome.error };
   });
@@ -100,16 +108,12 @@ async function withStaging(staging: Staging, use: () => Promise<Outcome>): Promi
   }
 }
 
-/**
- * After a failure, the files that have arrived are still installed, so that a large transfer makes
- * progress. The removals wait, because their replacements may be among the other files.
- */
 async function download(
   { peer, root }: Source,
   staging: Staging,
   listings: Listings,
   names: readonly string[],
-): Promise<{ listings: Listings; error: Error | undefined }> {
+): Promise<Download> {
   const error = await receiveFiles(peer, { names, from: root, to: staging.files }).then(
     () => undefined,
     (cause: Error) => cause,
@@ -118,16 +122,19 @@ async function download(
   if (names.length > 0) syncFilesystem(staging.path);
 
   const remoteDigests = new Map([...listings.remoteDigests, ...readDigests(staging.files, names)]);
-  const removals = error ? [] : listings.removals;
-  return { listings: { ...listings, remoteDigests, removals }, error };
+  return { listings: { ...listings, remoteDigests }, error };
 }
 
 /** Plans again, because the target may have changed during the download. */
-function commit(staging: Staging, target: Target, state: ReceiverState, staged: Listings): Outcome {
-  const listing = listTarget(target, staged, staged);
-  const steps = planInstallation({ ...staged, ...listing });
+function commit(staging: Staging, target: Target, state: ReceiverState, staged: Download): Outcome {
+  const listing = listTarget(target, staged.listings, staged.listings);
+  const listings = { ...staged.listings, ...listing };
+  const steps = staged.error ? planAdditions(listings) : planInstallation(listings);
   const conflicts = steps.filter(isConflict);
   if (conflicts.length > 0) return { steps: conflicts };
+
+  const created = steps.filter((step) => isCreation(step) && step.entry.kind !== 'directory');
+  if (created.length > 0) state.onCreate?.(created.map(({ entry }) => entry.name));
 
   // A file that is installed but not recorded would later look like the user's own.
   const before = state.history.delivered;
@@ -138,6 +145,19 @@ function commit(staging: Staging, target: Target, state: ReceiverState, staged: 
   const outcome = performSteps(staging, state.trash, listing, steps);
   state.save(applySteps(before, outcome.steps));
   return outcome;
+}
+
+/**
+ * After a failed download, the new files that have arrived are installed, so that a large transfer
+ * makes progress. Nothing is replaced or removed, which could leave a database with a stale journal.
+ */
+function planAdditions(listings: Listings): InstallStep[] {
+  const steps = planInstallation({ ...listings, removals: [] });
+  return steps.filter((step) => step.action !== 'install' || isCreation(step));
+}
+
+function isCreation(step: InstallStep): boolean {
+  return step.action === 'install' && step.isNew;
 }
 
 function isConflict({ action }: InstallStep): boolean {

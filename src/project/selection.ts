@@ -112,8 +112,10 @@ function walk(root: string, top: string, listed: readonly Entry[]): Omit<Selecti
     const ignoredDirectories = findIgnored(root, top, unknown);
     for (const { name, isDirectory } of children) {
       if (isDirectory) directories.push(name);
-      const isIgnored = isDirectory ? ignoredDirectories.has(name) : !known.has(name);
-      if (isIgnored && !isEmptyDirectory(`${root}/${name}`)) ignored.push(name);
+      const isOmitted = isDirectory
+        ? ignoredDirectories.has(name) && !isEmptyDirectory(`${root}/${name}`)
+        : !known.has(name);
+      if (isOmitted) ignored.push(name);
     }
     level = subdirectories.filter(
       (name) => !ignoredDirectories.has(name) && !existsSync(`${root}/${name}/.git`),

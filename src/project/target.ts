@@ -24,7 +24,7 @@ interface MutableListing extends TargetListing {
 /**
  * Lists the target. Never throws.
  *
- * @param previous An earlier listing, which has the digests of the files that are unchanged.
+ * @param previous An earlier listing, whose digests and policy decisions need not be computed again.
  */
 export function listTarget(
   { path, isProject, policy }: Target,
@@ -40,7 +40,10 @@ export function listTarget(
   };
   for (const { name, kind } of changes.filter((each) => !isForbiddenName(each.name))) {
     recordError(listing, name, () => {
-      const isPermitted = policy(`${path}/${name}`, kind === 'link' ? 'link' : 'write');
+      const isPermitted =
+        previous && !previous.readErrors.has(name)
+          ? !previous.protectedNames.has(name)
+          : policy(`${path}/${name}`, kind === 'link' ? 'link' : 'write');
       if (isPermitted) addName(listing, path, name, previous);
       else listing.protectedNames.add(name);
     });

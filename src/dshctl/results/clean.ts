@@ -13,6 +13,7 @@ import {
 import { withSession } from '../../handover/caller/session.ts';
 import { findChanges, settleHistory } from '../../project/history.ts';
 import type { Entry } from '../../project/listing.ts';
+import { formatFetchCommand } from './fetch.ts';
 import { isStorageName, removeStorage } from './storage.ts';
 
 /** Deletes the named snapshots and storage, or else all snapshots. Returns 1 if any was kept. */
@@ -60,12 +61,12 @@ async function removeSnapshot(record: HandoverRecord, isForced: boolean): Promis
 function checkFetched(record: HandoverRecord, entries: readonly Entry[]): void {
   const { id, root, fetched } = record;
   const targets = new Set([root, ...fetched.map(({ target }) => target)]);
-  const [fewest] = [...targets]
-    .map((target) => listUnfetched(record, target, entries))
-    .sort((one, other) => one.length - other.length);
-  if (fewest!.length === 0) return;
+  const { target, unfetched } = [...targets]
+    .map((each) => ({ target: each, unfetched: listUnfetched(record, each, entries) }))
+    .sort((one, other) => one.unfetched.length - other.unfetched.length)[0]!;
+  if (unfetched.length === 0) return;
   throw new Error(
-    `job ${id} has unfetched results, such as ${fewest![0]}; run dshctl fetch ${id}, or dshctl clean --force ${id}`,
+    `job ${id} has unfetched results, such as ${unfetched[0]}; run ${formatFetchCommand(record, target)}, or to discard what that skips, dshctl clean --force ${id}`,
   );
 }
 

@@ -93,7 +93,7 @@ async function openSource(session: HandoverSession, record: HandoverRecord): Pro
 
 /** Prints the conflicts, with one line for each reason, and returns the error that ends the fetch. */
 function reportConflicts(
-  { id }: HandoverRecord,
+  record: HandoverRecord,
   target: string,
   steps: readonly InstallStep[],
 ): Error {
@@ -108,9 +108,17 @@ function reportConflicts(
     printDiagnostic(`conflict in ${formatNames(names)}: ${reason}`);
   }
 
-  const path = suggestDirectory(target, id);
-  const directory = /^[\w./-]+$/.test(path) ? path : quoteForShell(path);
-  return new Error(`fetched nothing of ${id}; run: dshctl fetch --into ${directory} ${id}`);
+  const { id, root, fetched } = record;
+  const earlier = fetched.findLast((each) => each.target !== root && each.target !== target);
+  const reminder = earlier ? `, whose last fetch went to ${earlier.target}` : '';
+  const command = formatFetchCommand(record, suggestDirectory(target, id));
+  return new Error(`fetched nothing of ${id}${reminder}; for a new directory, run: ${command}`);
+}
+
+/** Returns the command that fetches a job's results into `target`. */
+export function formatFetchCommand({ id, root }: HandoverRecord, target: string): string {
+  const directory = /^[\w./-]+$/.test(target) ? target : quoteForShell(target);
+  return target === root ? `dshctl fetch ${id}` : `dshctl fetch --into ${directory} ${id}`;
 }
 
 /** Returns an unused path. It is outside the target if possible, so that later snapshots omit it. */

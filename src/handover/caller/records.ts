@@ -11,7 +11,7 @@ import * as v from 'valibot';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { hasJobFile } from '../../clients/jobs/job-service-startup.ts';
 import { HOME_STATE_DIRECTORY } from '../../installation/private-directory.ts';
-import { lockFile } from '../../os/blocking-calls.ts';
+import { lockFile, withLock } from '../../os/blocking-calls.ts';
 import { listIfExists } from '../../os/read-files.ts';
 import { updateFile } from '../../os/write-files.ts';
 import type { Delivery, Transfer } from '../../project/history.ts';
@@ -92,7 +92,8 @@ export function writeRecord(record: HandoverRecord): void {
 /** Deletes a job's record or its removed files, and its directory once it has neither. */
 export function removePart(id: string, part: 'record' | 'removed'): void {
   const path = `${records}/${id}`;
-  rmSync(`${path}/${part}`, { recursive: true, force: true });
+  // `disown` must not write the record again.
+  withLock(records, () => rmSync(`${path}/${part}`, { recursive: true, force: true }));
   const isUsed = listIfExists(path).some((name) => name === 'record' || name === 'removed');
   if (!isUsed) rmSync(path, { recursive: true, force: true });
 }
@@ -109,7 +110,22 @@ export function getReceiverState(record: HandoverRecord, target: string): Receiv
       const fetched = [...others, ...deliveries.map((each) => ({ ...each, target }))];
       writeRecord({ ...record, fetched });
     },
+    onCreate: (names) => disown(record.id, target, new Set(names)),
   };
+}
+
+/**
+ * Makes the other jobs forget that they have delivered these names. Their files are gone, and the
+ * new ones would otherwise pass for edited copies of them.
+ */
+function disown(ownerId: string, target: string, names: ReadonlySet<string>): void {
+  for (const id of listJobsWith('record').filter((each) => each !== ownerId)) {
+    const record = readRecord(id);
+    const fetched = record.fetched.filter(
+      (each) => each.target !== target || !names.has(each.name),
+    );
+    if (fetched.length < record.fetched.length) writeRecord({ ...record, fetched });
+  }
 }
 
 /**

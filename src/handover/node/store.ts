@@ -29,7 +29,14 @@ import { orUndefined } from '../../core/result.ts';
 import { runProcessSync, runProgram } from '../../os/processes/child-process.ts';
 import { HOME_SNAPSHOT_DIRECTORY } from '../../installation/private-directory.ts';
 import { listIfExists } from '../../os/read-files.ts';
-import { type Entry, hashValue, listAncestors, listTree } from '../../project/listing.ts';
+import { ignoreInaccessible } from '../../os/system-error.ts';
+import {
+  type Entry,
+  hashValue,
+  listAncestors,
+  listTree,
+  readEntry,
+} from '../../project/listing.ts';
 import { type Relocation, relocateEnvironment } from './relocation.ts';
 import { lockFile, syncFilesystem, tryLockFile } from '../../os/blocking-calls.ts';
 
@@ -115,9 +122,12 @@ export function commitSnapshot(directory: string, environments: readonly string[
 /** Lists a snapshot. That includes what the job has written to `..`, which would be deleted with it. */
 export function listSnapshot(directory: string): Entry[] {
   const job = join(directory, '../..');
-  return listTree(job, '.', NOT_RESULTS)
+  const entries = listTree(job, '.', NOT_RESULTS)
     .map((entry) => ({ ...entry, name: relative(directory, `${job}/${entry.name}`) || '.' }))
     .filter(({ name }) => !['..', '__pycache__'].includes(basename(name)));
+  // A stash has the only copy of the user's uncommitted changes, once the restored files are fetched.
+  const stash = orUndefined(() => readEntry(directory, '.git/logs/refs/stash'), ignoreInaccessible);
+  return stash ? [...entries, stash] : entries;
 }
 
 /** Deletes a snapshot, and the environments that no other one uses. */

@@ -116,14 +116,14 @@ db.close()`;
     ['a directory that cannot be searched', 'chmod 400 d', /skipped d: .*unreadable/],
     ['an unreadable snapshot', 'chmod 0 .', /is unreadable on h2/],
     ['a renamed snapshot', 'mv $PWD ../other', /is missing on h2/],
-    ['an unreadable file', 'rm d/a; touch b; chmod 0 b', /transfer .*Permission denied/],
+    ['an unreadable file', 'rm d/a; echo >d/b; touch c; chmod 0 c', /transfer .*Permission denied/],
   ] as const)('removes nothing after %s', async ([, script, message]) => {
     const { stdout, stderr } =
-      await run(`${PROJECT} finish 'mkdir d; touch d/a'; dshctl fetch $job >&2
+      await run(`${PROJECT} finish 'mkdir d; touch d/a d/b'; dshctl fetch $job >&2
       ssh h2 "cd ${STORE}/jobs/*/project/\${PWD##*/}; "'${script}'
-      dshctl fetch $job; echo $? d/*; dshctl clean $job; echo $?`);
+      dshctl fetch $job; echo $? d/* $(wc -c <d/b); dshctl clean $job; echo $?`);
     expect({ stdout, stderr }).toEqual({
-      stdout: '1 d/a\n1\n',
+      stdout: '1 d/a d/b 0\n1\n',
       stderr: expect.stringMatching(message),
     });
   });
@@ -138,6 +138,14 @@ db.close()`;
     expect(stderr).toMatch(
       /conflict in out\/config: .*\n.*fetched nothing .*\n.*h2:999 has no snapshot/,
     );
+  });
+
+  test("does not take another run's file for its own", async () => {
+    const { stdout, stderr } = await run(`${PROJECT} echo out/ >.gitignore
+      for n in 1 2; do first=$job; finish "mkdir -p out; echo $n | tee out/config out/step-$n"; done
+      dshctl fetch $first >&2; rm out/*; dshctl fetch $job >&2; dshctl clean $job >&2
+      dshctl fetch $first; echo $? $(cat out/*); touch out/step-1; dshctl clean $first; echo $?`);
+    expect(stdout, stderr).toBe('1 2 2\n1\n');
   });
 
   test('only mentions a link that leaves the project', async () => {
@@ -246,6 +254,13 @@ db.close()`;
   test.for([
     ['are next to the project', `finish 'touch ../a'; dshctl fetch $job`, /such as \.\.\/a/],
     ['have no local copy anymore', `finish 'touch a'; dshctl fetch $job; rm a`, /such as a/],
+    [
+      'are stashed',
+      `git='git -c user.name=a -c user.email=a@b'; touch a; git add a; $git commit -qm a; echo mine >a
+      finish "$git stash; $git stash pop"; dshctl fetch $job && dshctl clean $job || exit 2
+      finish "$git stash; git gc"; dshctl fetch $job`,
+      /such as \.git\/.*stash/,
+    ],
     ['are out of reach', `finish 'mv $(cd ../..; pwd) ~/unmounted'`, /is missing on h2/],
   ] as const)('clean keeps results that %s', async ([, script, message]) => {
     expect(await run(`${PROJECT + script}; dshctl clean $job`)).toMatchObject({

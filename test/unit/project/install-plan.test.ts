@@ -82,7 +82,9 @@ test.each([
   'GIT~1/a',
   '.dsh-fetch-1/link',
 ])('the name %j is refused', (name) => {
-  expect(plan(createEntry(name))).toMatchObject(stepOf('skip', 'copy it from /jobs/app yourself'));
+  expect(plan(createEntry(name))).toMatchObject(
+    stepOf('skip', 'it is in .git or outside the project'),
+  );
 });
 
 test.each(['.gitignore', 'a.git/b', '..a', '...', 'a b\n'])('the name %j is accepted', (name) => {
