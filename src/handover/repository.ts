@@ -2,11 +2,11 @@
  * Builds a shallow repository for a snapshot, from which git reports the submitted commit and the
  * uncommitted changes. It has HEAD and the index, but no history, hooks or configuration of the user's.
  */
-import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { AccessCheck } from '../export-policy/path-access.ts';
 import { joinRecords, listGit, runGit } from '../project/git.ts';
-import { readEntry } from '../project/listing.ts';
+import { listAncestors, readEntry } from '../project/listing.ts';
 import { listOmitted } from '../project/selection.ts';
 import type { Tree } from '../project/tree.ts';
 
@@ -53,7 +53,8 @@ export function buildRepository(
 ): void {
   const { root } = project;
   const repository = readRepository(root);
-  checkContents(root, repository, policy);
+  checkLayout(project, repository);
+  checkFiles(project, repository, policy);
   const objects = listObjects(root, repository);
   if (sumObjectSizes(root, objects) > bytesMax) {
     throw new Error('it would exceed DSH_SNAPSHOT_LIMIT');
@@ -61,7 +62,7 @@ export function buildRepository(
 
   writeFiles(path, project, repository);
   writePack(root, path, objects);
-  writeIndex(root, path, repository.index);
+  writeIndex(project, path, repository.index);
 }
 
 function readRepository(root: string): Repository {
@@ -88,16 +89,29 @@ function splitRecord(record: string): string[] {
   return [...record.slice(0, tab).split(' '), record.slice(tab + 1)];
 }
 
-function checkContents(root: string, { committed, index }: Repository, policy: AccessCheck): void {
-  const entries = [...committed, ...index];
-  const submodule = entries.find(({ mode }) => mode === SUBMODULE_MODE);
+function checkLayout({ root, entries }: Tree, { committed, index }: Repository): void {
+  const submodule = [...committed, ...index].find(({ mode }) => mode === SUBMODULE_MODE);
   if (submodule) throw new Error(`it has the submodule ${submodule.name}`);
+  // In the copy of such a directory, git would report the outer repository's commit.
+  const directories = new Set(entries.flatMap(({ name }) => listAncestors(name)));
+  const nested = [...directories].find(
+    (name) => name !== '.' && existsSync(`${root}/${name}/.git`),
+  );
+  if (nested) throw new Error(`${nested} is another repository`);
   if (index.some(({ tag, name }) => tag === SKIP_WORKTREE_TAG && !readEntry(root, name))) {
     throw new Error('it is a sparse checkout');
   }
+}
 
-  const files = entries.filter(({ mode }) => REGULAR_FILE_MODE.test(mode));
+function checkFiles(project: Tree, { committed, index }: Repository, policy: AccessCheck): void {
+  const { root } = project;
+  const files = [...committed, ...index].filter(({ mode }) => REGULAR_FILE_MODE.test(mode));
   const names = [...new Set(files.map(({ name }) => name))];
+  const omitted = new Set(listOmitted(project));
+  const ignored = names.find((name) =>
+    [...listAncestors(name), name].some((each) => omitted.has(each)),
+  );
+  if (ignored) throw new Error(`it holds ${ignored}, which is now ignored`);
   const secret = names.find((name) => !policy(`${root}/${name}`, 'read'));
   if (secret) throw new Error(`it holds ${secret}, which is protected`);
   checkFilters(root, names);
@@ -169,7 +183,7 @@ function writePack(root: string, path: string, ids: readonly string[]): void {
 }
 
 /** The user's own index file may refer to other files, and name untracked ones. */
-function writeIndex(root: string, path: string, index: readonly IndexEntry[]): void {
+function writeIndex({ root, links }: Tree, path: string, index: readonly IndexEntry[]): void {
   const env = isolate(root, path);
   const records = index.map(({ mode, id, stage, name }) => `${mode} ${id} ${stage}\t${name}`);
   runGit(root, ['update-index', '-z', '--index-info'], { env, input: joinRecords(records) });
@@ -181,6 +195,15 @@ function writeIndex(root: string, path: string, index: readonly IndexEntry[]): v
   const expected = new Set([...listGit(root, args), ...unchecked]);
   const surprise = listGit(root, args, { env }).find((name) => !expected.has(name));
   if (surprise) throw new Error(`${surprise} would look modified without your git configuration`);
+
+  // dsh rewrites or skips these links, which is no change of the user's.
+  const tracked = new Set(index.map(({ name }) => name));
+  const rewritten = links
+    .map(([name]) => name)
+    .filter((name) => tracked.has(name) && !expected.has(name));
+  if (rewritten.length === 0) return;
+  const input = joinRecords(rewritten);
+  runGit(root, ['update-index', '--assume-unchanged', '-z', '--stdin'], { env, input });
 }
 
 /** Returns the environment in which git uses the new repository, and no other configuration. */

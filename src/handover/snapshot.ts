@@ -12,7 +12,7 @@ import { findProjectRoot, type Selection, selectProject } from '../project/selec
 import { checkSizeLimit } from '../project/size-limit.ts';
 import { createTree, type Tree } from '../project/tree.ts';
 import { isSystemPath } from './paths.ts';
-import { inspectPython, type Python } from './python.ts';
+import { inspectPython, type Python, readActivatedPrefix } from './python.ts';
 
 /** The local files of a job. */
 export interface Snapshot {
@@ -130,10 +130,11 @@ function linkEnvironment(selection: Selection, root: string, name: string): Sele
 /** Adds an inactive virtualenv of the project. Throws if it does not run, or exceeds the size limit. */
 export function addVirtualenv(snapshot: Snapshot, name: string): Snapshot {
   const { root, alias } = snapshot.project;
-  const python = inspectPython(`${alias}/${name}/bin/python`);
+  const prefix = readActivatedPrefix(`${alias}/${name}`);
+  const python = inspectPython(`${prefix}/bin/python`);
   const known = snapshot.environments.map((each) => each.root);
-  const added = [...listBasePrefixes(python), `${alias}/${name}`]
-    .filter((prefix) => !known.includes(findRealPath(prefix)!))
+  const added = [...listBasePrefixes(python), prefix]
+    .filter((each) => !known.includes(findRealPath(each)!))
     .map(listEnvironment);
 
   const project = createTree(alias, linkEnvironment(snapshot.project, root, name));

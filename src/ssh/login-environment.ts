@@ -55,7 +55,7 @@ export async function readLoginEnvironment(
 
   const variables = await readVariables(query, ['-l']);
   const substitute = variables ? 'a non-interactive login' : 'a plain ssh command';
-  const problem = `cannot read the login environment on ${node}, because the shell's startup files exit or take more than ${TIMEOUT_SECONDS} s; using that of ${substitute}`;
+  const problem = `cannot read the login environment on ${node}, because the shell's startup files exit, exec another program or take more than ${TIMEOUT_SECONDS} s; using that of ${substitute} (guard such lines with [ -t 0 ])`;
   return { variables, problem };
 }
 

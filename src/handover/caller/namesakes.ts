@@ -18,9 +18,10 @@ import type { HandoverSession } from './session.ts';
 
 /** Shells, desktops, editors and version managers set these for themselves, and not for the job. */
 const TOOL_NAMES = `PATH PWD OLDPWD MANPATH INFOPATH FPATH HISTFILE ZDOTDIR ZSH PS1 PROMPT_COMMAND
-  EDITOR VISUAL PAGER BROWSER GIT_ASKPASS GIT_EDITOR SSH_ASKPASS UV`.split(/\s+/);
-const TOOL_PREFIXES = `_ BASH_FUNC_ DSH_ LESS ZSH_ XDG_ GDK_ GIO_ GNOME_ GSETTINGS_ GTK KDE_ QT_
-  KITTY_ VSCODE_ CONDA_ MAMBA_ NVM_ PIXI_`.split(/\s+/);
+  EDITOR VISUAL PAGER BROWSER GIT_ASKPASS GIT_EDITOR SSH_ASKPASS UV LESSOPEN LESSCLOSE LESSHISTFILE
+  XML_CATALOG_FILES PYTHONSTARTUP BUNDLED_DEBUGPY_PATH`.split(/\s+/);
+const TOOL_PREFIXES = `_ BASH_FUNC_ DSH_ ZSH_ XDG_ XCURSOR_ GDK_ GIO_ GNOME_ GSETTINGS_ GTK KDE_ QT_
+  KITTY_ VSCODE_ DEBUGPY_ CONDA_ MAMBA_ NVM_ PIXI_`.split(/\s+/);
 
 /** The ways in which a shell script spells the home directory, when a path below it follows. */
 const HOME_EXPANSION = /(?:(?<![\w/.~-])~|\$HOME"?|\$\{HOME\}"?)(?=\/)/g;
@@ -78,7 +79,10 @@ function findHomePaths(text: string): string[] {
   if (homes.some((each) => text.startsWith(`${each}/`)) && existsSync(text)) return [resolve(text)];
 
   const choices = homes.map((each) => each.replaceAll(/\W/g, '\\$&')).join('|');
-  const pattern = new RegExp(`(?:(?<![\\w.])|(?<=-[A-Z]))(?:${choices})/[^${DELIMITERS}]+`, 'g');
+  const pattern = new RegExp(
+    `(?:(?<![\\w.])|(?<=(?<![\\w/])-[A-Za-z]))(?:${choices})/[^${DELIMITERS}]+`,
+    'g',
+  );
   const matches = text.replaceAll(HOME_EXPANSION, () => home).match(pattern) ?? [];
   return matches.map((path) => resolve(path));
 }

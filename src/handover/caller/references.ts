@@ -14,7 +14,7 @@ import { findRealPath } from '../../project/listing.ts';
 import type { Tree } from '../../project/tree.ts';
 import type { SearchPath } from '../node/job-environment.ts';
 import { isSystemPath, listExecutables } from '../paths.ts';
-import type { Python } from '../python.ts';
+import { LAUNCHERS, type Python } from '../python.ts';
 import type { Snapshot } from '../snapshot.ts';
 import { contains, isBelow, type Locator, queryLocations, splitVariable } from './locations.ts';
 import { planSearchPath } from './search-path.ts';
@@ -28,9 +28,6 @@ const LIBRARY_VARIABLES = [
   'R_LIBS',
   'CLASSPATH',
 ];
-
-/** Their `run` activates the project's environment, and so also works in front of dsh. */
-const LAUNCHERS = ['uv', 'pixi', 'poetry'];
 
 /** The start of an argument such as `--data=PATH`. */
 export const OPTION_NAME = /^[\w.-]+=/;

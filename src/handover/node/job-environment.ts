@@ -9,6 +9,7 @@ import { installationPrefix, installationRoot } from '../../installation/install
 import { startProcess } from '../../os/processes/child-process.ts';
 import { fromBytes, toEnvironmentEntries } from '../../os/processes/process-attributes.ts';
 import { readLoginEnvironment } from '../../ssh/login-environment.ts';
+import { LAUNCHERS } from '../python.ts';
 import { isNodeVariable } from '../variables.ts';
 import { type Moves, relocate, relocatePath } from './relocation.ts';
 
@@ -40,9 +41,13 @@ export interface Login {
 const HIDDEN_PREFIX = new RegExp(`^${HIDDEN_VARIABLE_PREFIX}`);
 /** From a profile, these would mix this node's libraries into a copied environment. */
 const LIBRARY_VARIABLE = /^(?:PYTHON\w*|CONDA_\w*|VIRTUAL_ENV\w*|LD_LIBRARY_PATH)=/;
+/** From a profile, these would replace the snapshot's repository with one of this node's. */
+const REPOSITORY_VARIABLE = /^GIT_(?:DIR|WORK_TREE)=/;
 const DSH_PROGRAM = /^dsh(?:ctl|d|exec|-\w+)?$/;
 const PLACEHOLDER_SCRIPT = `#!/bin/sh
-echo "dsh: \${0##*/} was not handed over; install it in the project or the active environment" >&2
+name=\${0##*/} fix='install it in the project or the active environment'
+case $name in ${LAUNCHERS.join('|')}) fix="put it first: $name run dsh --detach=NODE COMMAND" ;; esac
+echo "dsh: $name was not handed over; $fix" >&2
 exit 127`;
 
 /** Reads this node's login environment. */
@@ -84,7 +89,9 @@ export function buildEnvironment(
   const own = toEnvironmentEntries(process.env).filter(isNodeVariable);
   return mergeVariables([
     ...own,
-    ...login.variables.filter((entry) => !(hasEnvironment && LIBRARY_VARIABLE.test(entry))),
+    ...login.variables
+      .filter((entry) => !REPOSITORY_VARIABLE.test(entry))
+      .filter((entry) => !(hasEnvironment && LIBRARY_VARIABLE.test(entry))),
     ...variables
       .filter((entry) => !isNodeVariable(entry))
       .map((entry) => relocate(entry.replace(HIDDEN_PREFIX, ''), moves)),

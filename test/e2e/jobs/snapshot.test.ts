@@ -55,7 +55,7 @@ describe('a handed-over job', {
     ])('and git reports the same on %s', async ([, setup]) => {
       const report = `git diff-index --name-only HEAD; git status -sb; git diff HEAD; git log -1 --format=%H%s`;
       const output =
-        await check(`${PROJECT} mkdir d; echo a | tee {edited,staged,gone,d/same} >&2; ln -s d link
+        await check(`${PROJECT} mkdir d; echo a | tee {edited,staged,gone,d/same} >&2; ln -s d link; ln -s "$PWD/d" absolute
         commit first; echo b >edited; commit second; ${setup}
         ${VENV} echo c | tee edited staged new >&2; git add staged; rm gone; ${report}; echo ====; follow --sh '${report}'`);
       const [local, remote] = output.split('====');
@@ -76,6 +76,8 @@ describe('a handed-over job', {
       ['protected', 'echo a >krb5cc_1; commit a; rm krb5cc_1'],
       ['filter lfs', 'echo "* filter=lfs" >.gitattributes; commit a'],
       ['submodule', 'git init -q lib; (cd lib; touch a; commit a); commit a 2>&1'],
+      ['another repository', 'git init -q lib; touch lib/a'],
+      ['now ignored', 'touch .env; commit a; git rm --cached .env; echo .env >.gitignore'],
       ['sparse', 'mkdir a b; touch a/a b/b; commit a; git sparse-checkout set a'],
       ['configuration', 'touch a; commit a; git config core.fileMode false; chmod +x a'],
       [
@@ -95,13 +97,15 @@ describe('a handed-over job', {
     test('with its virtualenv, which is not in PATH unless it is active', async () => {
       const script = `mkdir src; echo 'print(1)' >src/own.py; echo "$PWD/src" >$(echo .venv/lib/*/site-packages)/a.pth
         follow --sh '${IN_VENV}; . .venv/bin/activate; ${IN_VENV}; python -c "import own"'; dshctl fetch $job`;
-      expect(await check(`git init -q plain; ${PROJECT} cd ~/plain; ${VENV + script}`)).toBe(
-        'False\nTrue\n1',
-      );
+      expect(
+        await check(`git init -q plain; ln -s plain alias; ${PROJECT} cd ~/plain; python3 -m venv --without-pip ~/alias/.venv
+${script}`),
+      ).toBe('False\nTrue\n1');
     });
 
     test.for([
       ['is broken', 'ln -sf /missing .venv/bin/python', /cannot run/],
+      ['was moved', 'mv "$PWD" "$PWD.new"; cd -P .', /refers to/],
       ['is too large', 'truncate -s 17G .venv/large', /DSH_SNAPSHOT_LIMIT/],
       ['imports from elsewhere', 'echo ~ >$(echo .venv/lib/*/site-packages)/a.pth', /imports from/],
       ['links to the laptop', 'ln -s ~/.profile .venv/a', /does not share/],
@@ -118,7 +122,7 @@ describe('a handed-over job', {
   describe("starts from the node's login", () => {
     const PROFILE = `echo welcome; read -p 'continue? ' answer; sleep 5 &
       [ -n "$TMUX" ] || exec tmux
-      export PATH=~/conda/bin:$PATH HF_HOME=/hf MINE=node TMPDIR=/var/tmp DSH_SNAPSHOT=x DSH_ARRAY_INDEX=9 OMP_NUM_THREADS=64
+      export PATH=~/conda/bin:$PATH HF_HOME=/hf GIT_DIR=/dotfiles MINE=node TMPDIR=/var/tmp DSH_SNAPSHOT=x DSH_ARRAY_INDEX=9 OMP_NUM_THREADS=64
       export PYTHONPATH=/python CONDA_PREFIX=/conda LD_LIBRARY_PATH=/libraries BYTES=$'\\377'; echo >>~/logins`;
     const installConda = () =>
       changeNode(
@@ -145,8 +149,16 @@ describe('a handed-over job', {
     test('but a copied environment comes first, and gets no libraries from it', async () => {
       await installConda();
       await addToBashrc(PROFILE);
-      const script = `. .venv/bin/activate; follow --sh '${IN_VENV}; only; echo $HF_HOME $PYTHONPATH $CONDA_PREFIX $LD_LIBRARY_PATH'`;
+      const script = `. .venv/bin/activate; follow --sh '${IN_VENV}; only; echo $HF_HOME $GIT_DIR $PYTHONPATH $CONDA_PREFIX $LD_LIBRARY_PATH'`;
       expect(await check(PROJECT + VENV + script)).toBe('True\nconda\n/hf');
+    });
+
+    test('and so does a shared directory', async () => {
+      await installConda();
+      await addToBashrc(PROFILE);
+      const bin = `${getHosts().shared}/bin`;
+      const script = `${program(`${bin}/tool`, 'shared')} PATH=$PATH:${bin} follow tool`;
+      expect(await check(PROJECT + script)).toBe('shared');
     });
 
     test("and finds the node's programs, unless the caller has its own", async () => {
@@ -155,8 +167,10 @@ describe('a handed-over job', {
       const { stdout, stderr } =
         await run(`${PROJECT} follow only; follow ~/conda/bin/only; follow typo; echo $?
         ${program('~/own/tool', 'mine')} ${program('~/own/ls', 'mine')} ${program('~/own/uv', 'mine')} PATH=$PATH:~/own
-        follow tool; echo $?; follow --sh 'ls -d .; tool'; follow uv run python train.py`);
-      expect(stdout).toMatch(/^conda\nconda\n127\n125\n\.\n.*tool was not handed over.*\n$/);
+        follow tool; echo $?; follow --sh 'ls -d .; tool; uv run a'; follow uv run python train.py`);
+      expect(stdout).toMatch(
+        /^conda\nconda\n127\n125\n\.\n.*tool was not handed over.*\n.*: uv run dsh .*\n$/,
+      );
       expect(stderr).toContain('typo: command not found');
       expect(stderr).toContain(': uv run dsh --detach=h2 COMMAND\n');
     });
