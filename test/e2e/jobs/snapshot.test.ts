@@ -63,6 +63,16 @@ describe('a handed-over job', {
       expect(remote!.trim()).toBe(local!.trim());
     });
 
+    test('whose objects are not sent again after another commit', async () => {
+      const project = await check(
+        `${PROJECT} head -c 3M /dev/urandom >large; commit first; follow true; pwd`,
+      );
+      const laptop = getHosts().lab.host('h1');
+      const before = laptop.countLinkBytes().up;
+      await check(`${PROJECT} cd '${project}'; date >added; commit second; follow git fsck`);
+      expect(laptop.countLinkBytes().up - before).toBeLessThan(300_000);
+    });
+
     test('without history, configuration or hooks, and the repository is no result', async () => {
       const output = await check(`${PROJECT} echo SECRET >a; commit first; echo b >a; commit second
         git remote add origin https://SECRET@example.org; echo SECRET >.git/hooks/pre-push; git branch SECRET
