@@ -3,7 +3,11 @@ import { hostname } from 'node:os';
 import type { Writable } from 'node:stream';
 import type { JobResponse } from '../core/wire/job-frames.ts';
 import type { Request } from '../core/wire/request.ts';
-import { toSubmission, validateRequest } from '../clients/jobs/job-submission.ts';
+import {
+  findMissingProgramError,
+  toSubmission,
+  validateRequest,
+} from '../clients/jobs/job-submission.ts';
 import { readLaunch } from '../os/processes/process-attributes.ts';
 import { identifyProcess } from '../os/processes/process-tree.ts';
 import { checkCaller } from './caller.ts';
@@ -23,6 +27,8 @@ export async function submitDetachedJob(
 ): Promise<JobResponse> {
   const { clientPid: pid, clientPidNamespace: pidNamespace = 0 } = request;
   validateRequest(request);
+  const missingProgram = findMissingProgramError(request);
+  if (missingProgram) throw missingProgram;
   checkCaller(service, { pid, pidNamespace });
   // A process submits only one job, so its identity also identifies a repeated request.
   const key = [bootId, pidNamespace, pid, identifyProcess(pid)?.startTicks].join('-');

@@ -26,7 +26,7 @@ export interface Delivery extends Transfer {
 }
 
 /** What has been exchanged between one copy on a node and one local directory. */
-export interface History {
+export interface TransferHistory {
   readonly sent: readonly Transfer[];
   readonly delivered: readonly Delivery[];
 }
@@ -35,7 +35,7 @@ export interface History {
 export function findChanges(
   target: string,
   entries: readonly Entry[],
-  history: History,
+  history: TransferHistory,
 ): Pick<Results, 'changes' | 'removals' | 'baseDigests'> {
   const present = history.delivered.filter((each) => isPresent(target, each));
   const versions = new Map([...history.sent, ...present].map((each) => [each.name, each.version]));
@@ -60,7 +60,10 @@ export function findChanges(
 }
 
 /** Resolves the pending deliveries. One whose contents have arrived supersedes the earlier one. */
-export function settleHistory(target: string, { sent, delivered }: History): History {
+export function settleHistory(
+  target: string,
+  { sent, delivered }: TransferHistory,
+): TransferHistory {
   const settled = new Map<string, Delivery>();
   for (const { isPending, ...delivery } of delivered) {
     const { name, digest } = delivery;

@@ -12,7 +12,7 @@ import type { Staging } from './staging.ts';
 import { moveToTrash } from './trash.ts';
 
 /** The steps that have been performed, and why the others were not. */
-export interface Outcome {
+export interface InstallResult {
   readonly steps: readonly InstallStep[];
   readonly error?: Error | undefined;
 }
@@ -30,7 +30,7 @@ export function performSteps(
   trash: string,
   listing: TargetListing,
   steps: readonly InstallStep[],
-): Outcome {
+): InstallResult {
   for (const [index, step] of steps.entries()) {
     try {
       if (step.action === 'remove') remove(staging.target, trash, listing, step.entry);

@@ -4,8 +4,14 @@
  */
 import { setImmediate } from 'node:timers/promises';
 import { syncFilesystem, withLock } from '../os/blocking-calls.ts';
-import { applySteps, type Delivery, findChanges, type History, settleHistory } from './history.ts';
-import { type Outcome, performSteps } from './install.ts';
+import {
+  applySteps,
+  type Delivery,
+  findChanges,
+  type TransferHistory,
+  settleHistory,
+} from './history.ts';
+import { type InstallResult, performSteps } from './install.ts';
 import { type InstallStep, type Listings, planInstallation } from './install-plan.ts';
 import { type Entry, readDigests } from './listing.ts';
 import { InterruptedError, INTERRUPTING_SIGNALS, receiveFiles, type RsyncPeer } from './rsync.ts';
@@ -24,7 +30,7 @@ export interface Source {
 
 /** The local state that belongs to one source and one target. The caller must have locked it. */
 export interface ReceiverState {
-  readonly history: History;
+  readonly history: TransferHistory;
   /** The directory for removed files, which need not exist. */
   readonly trash: string;
   /** An existing path, whose lock keeps different sources from changing a target at the same time. */
@@ -50,7 +56,7 @@ export async function receiveResults(
   source: Source,
   target: Target,
   state: ReceiverState,
-): Promise<Outcome> {
+): Promise<InstallResult> {
   const staging = locateStaging(target.path, source.root);
   removeStaging(staging);
   const history = settleHistory(target.path, state.history);
@@ -72,7 +78,11 @@ export async function receiveResults(
 }
 
 /** The node hashes the files that may conflict, so that a conflict is known before any download. */
-async function compareSides(source: Source, target: Target, history: History): Promise<Listings> {
+async function compareSides(
+  source: Source,
+  target: Target,
+  history: TransferHistory,
+): Promise<Listings> {
   const changes = findChanges(target.path, source.entries, history);
   const listings = {
     ...changes,
@@ -89,7 +99,10 @@ async function compareSides(source: Source, target: Target, history: History): P
 }
 
 /** Defers the signals that would otherwise leave the staging directory behind. */
-async function withStaging(staging: Staging, use: () => Promise<Outcome>): Promise<Outcome> {
+async function withStaging(
+  staging: Staging,
+  use: () => Promise<InstallResult>,
+): Promise<InstallResult> {
   let interruption: Error | undefined;
   const onSignal = (): void => {
     interruption = new InterruptedError();
@@ -126,7 +139,12 @@ async function download(
 }
 
 /** Plans again, because the target may have changed during the download. */
-function commit(staging: Staging, target: Target, state: ReceiverState, staged: Download): Outcome {
+function commit(
+  staging: Staging,
+  target: Target,
+  state: ReceiverState,
+  staged: Download,
+): InstallResult {
   const listing = listTarget(target, staged.listings, staged.listings);
   const listings = { ...staged.listings, ...listing };
   const steps = staged.error ? planAdditions(listings) : planInstallation(listings);

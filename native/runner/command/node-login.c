@@ -10,7 +10,7 @@
 #include "memory.h"
 
 /* The caller's values would name an account or directories that this node lacks. dsh(1) has the same list. */
-static char *const login_variables[] = {
+static char *const account_variables[] = {
 	"HOME",   "USER",           "LOGNAME",         "SHELL",         "PATH",           "LD_LIBRARY_PATH",
 	"TMPDIR", "XDG_CACHE_HOME", "XDG_CONFIG_HOME", "XDG_DATA_HOME", "XDG_STATE_HOME", NULL,
 };
@@ -51,7 +51,7 @@ void adopt_node_login(struct command *command)
 	size_t count = 0;
 	environment[count++] = pwd_variable;
 	for (char **each = command->environment; *each != NULL; each += 1)
-		if (find_same_variable(login_variables, *each) == NULL &&
+		if (find_same_variable(account_variables, *each) == NULL &&
 		    !has_same_variable_name(*each, "PWD"))
 			environment[count++] = *each;
 	for (char **each = login; *each != NULL; each += 1)

@@ -1,9 +1,9 @@
 /** Provides the node's login environment for the commands that use the node's own software. */
 import type { LaunchParameters } from '../../core/wire/command.ts';
 import { type LoginEnvironment, readLoginEnvironment } from '../../ssh/login-environment.ts';
-import { runQuery } from '../filesystem/mounts/remote-stat.ts';
 import type { Notifier } from '../notifier.ts';
 import type { Channel } from '../transport/channel.ts';
+import { runQuery } from '../transport/query.ts';
 
 /** A failure is cached too, because every command would otherwise wait for the time limit. */
 const logins = new WeakMap<Channel, Promise<LoginEnvironment>>();

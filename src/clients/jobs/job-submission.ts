@@ -13,22 +13,19 @@ export function validateRequest(request: Request): void {
   const refusal = checkDetachable(request);
   if (refusal) throw new Error(refusal);
 
-  if (request.missingProgram && !mayUseNodePrograms(request)) {
-    throw Object.assign(new Error(request.missingProgram), { status: exitStatuses.notFound });
-  }
-
   // A script passes an empty ID if an earlier submission has failed.
   if (request.after.some((list) => list.split(',').includes(''))) {
     throw new Error('--after: a job ID is empty');
   }
 }
 
-/** Returns whether the options let the job run programs that only the chosen node has. */
-export function mayUseNodePrograms(request: Request): boolean {
+/** Returns the error for a program that the local node lacks, unless the options select a node's programs. */
+export function findMissingProgramError(request: Request): Error | undefined {
   const { usesNodeSystem, skipsMount, nodeDirectories, nodeDirectoriesVariable } = request;
-  return (
-    usesNodeSystem || skipsMount || nodeDirectories.length > 0 || nodeDirectoriesVariable !== ''
-  );
+  const mayUseNodePrograms =
+    usesNodeSystem || skipsMount || nodeDirectories.length > 0 || nodeDirectoriesVariable !== '';
+  if (!request.missingProgram || mayUseNodePrograms) return undefined;
+  return Object.assign(new Error(request.missingProgram), { status: exitStatuses.notFound });
 }
 
 /** Returns the job that a request describes. Its dependencies may have the prefix `node:`. */

@@ -8,7 +8,7 @@ import { readCommandText } from '../../core/wire/command.ts';
 import type { Request } from '../../core/wire/request.ts';
 import { searchPath } from '../../os/processes/program-search.ts';
 import { findRealPath } from '../../project/listing.ts';
-import { type Moves, relocatePath } from '../node/relocation.ts';
+import { type Moves, relocatePath, toAlternatives } from '../node/relocation.ts';
 import { isSharedWithNode } from '../paths.ts';
 import type { Snapshot } from '../snapshot.ts';
 import { isNodeVariable } from '../variables.ts';
@@ -78,9 +78,8 @@ function findHomePaths(text: string): string[] {
   // Only a text that is one existing path can be known to have spaces in its name.
   if (homes.some((each) => text.startsWith(`${each}/`)) && existsSync(text)) return [resolve(text)];
 
-  const choices = homes.map((each) => each.replaceAll(/\W/g, '\\$&')).join('|');
   const pattern = new RegExp(
-    `(?:(?<![\\w.])|(?<=(?<![\\w/])-[A-Za-z]))(?:${choices})/[^${DELIMITERS}]+`,
+    `(?:(?<![\\w.])|(?<=(?<![\\w/])-[A-Za-z]))${toAlternatives(homes)}/[^${DELIMITERS}]+`,
     'g',
   );
   const matches = text.replaceAll(HOME_EXPANSION, () => home).match(pattern) ?? [];

@@ -4,8 +4,7 @@
  */
 import { basename, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { mayUseNodePrograms } from '../../clients/jobs/job-submission.ts';
-import { exitStatuses } from '../../core/outcome.ts';
+import { findMissingProgramError } from '../../clients/jobs/job-submission.ts';
 import { readCommandText } from '../../core/wire/command.ts';
 import type { Request } from '../../core/wire/request.ts';
 import { mayHaveStorage } from '../../installation/node-storage.ts';
@@ -104,12 +103,12 @@ async function checkNodeProgram(
   request: Request,
   { systemDirectories }: SearchPath,
 ): Promise<void> {
-  if (!request.missingProgram || mayUseNodePrograms(request)) return;
+  const error = findMissingProgramError(request);
+  if (!error) return;
   const [program = ''] = readCommandText(request.command).argv;
   const isInProject = program.includes('/') && !program.startsWith('/');
   const isOnNode = !isInProject && (await session.call('hasProgram', program, systemDirectories));
-  if (isOnNode) return;
-  throw Object.assign(new Error(request.missingProgram), { status: exitStatuses.notFound });
+  if (!isOnNode) throw error;
 }
 
 function selectLinks(

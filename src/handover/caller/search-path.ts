@@ -10,7 +10,7 @@ import { isBelow, type Locator } from './locations.ts';
 /** Sorts the directories of PATH, and finds the programs that the job must not take from the node. */
 export function planSearchPath({ project, environments }: Snapshot, locate: Locator): SearchPath {
   const isSystem = (path: string): boolean => locate(path) === 'system';
-  const isLost = (path: string): boolean =>
+  const isUnavailable = (path: string): boolean =>
     [path, findRealPath(path) ?? path].some((each) => locate(each) === 'missing');
 
   const userDirectories = searchPath
@@ -20,7 +20,7 @@ export function planSearchPath({ project, environments }: Snapshot, locate: Loca
       // Only the project is copied in part.
       const isPartial = isBelow(project, path) && !environments.some((tree) => isBelow(tree, path));
       const names = isPartial ? listPrograms(path) : [];
-      return { path, missing: names.filter((name) => isLost(resolve(path, name))) };
+      return { path, missing: names.filter((name) => isUnavailable(resolve(path, name))) };
     });
   return { userDirectories, systemDirectories: searchPath.filter(isSystem) };
 }

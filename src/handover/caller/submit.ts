@@ -57,8 +57,7 @@ export async function handOver(
   launch: Launch,
   notify: HandoverSession['notify'],
 ): Promise<void> {
-  // The node may have a program that this machine lacks, so `checkReferences` decides that.
-  validateRequest({ ...request, missingProgram: undefined });
+  validateRequest(request);
   checkNodeDirectories(request);
   const { target, probe } = await resolveNode(node, request);
   const planning = planSnapshot(request);

@@ -33,7 +33,7 @@ export interface CallerEnvironment {
 }
 
 /** The environment of an interactive login, or the best substitute. See `LoginEnvironment`. */
-export interface Login {
+export interface NodeEnvironment {
   readonly variables: readonly string[];
   readonly problem: string | undefined;
 }
@@ -51,7 +51,7 @@ echo "dsh: $name was not handed over; $fix" >&2
 exit 127`;
 
 /** Reads this node's login environment. */
-export async function readLogin(): Promise<Login> {
+export async function readNodeEnvironment(): Promise<NodeEnvironment> {
   const { variables, problem } = await readLoginEnvironment(hostname(), async (argv) => {
     // If this is the caller's own node, an interactive shell would otherwise take over its terminal.
     const child = await startProcess(argv, { detached: true, stdio: ['ignore', 'pipe', 'ignore'] });
@@ -62,7 +62,10 @@ export async function readLogin(): Promise<Login> {
 }
 
 /** Returns the directories in which a job finds this node's programs. */
-export function listNodeSearchPath(login: Login, systemDirectories: readonly string[]): string[] {
+export function listNodeSearchPath(
+  login: NodeEnvironment,
+  systemDirectories: readonly string[],
+): string[] {
   const loginDirectories = fromBytes(findVariable(login.variables, 'PATH') ?? '').split(':');
   const own = `${installationPrefix() || installationRoot()}/bin`;
   return [...new Set([...loginDirectories.filter(Boolean), ...systemDirectories, own])];
@@ -72,7 +75,7 @@ export function listNodeSearchPath(login: Login, systemDirectories: readonly str
 export function buildEnvironment(
   snapshot: string,
   caller: CallerEnvironment,
-  login: Login,
+  login: NodeEnvironment,
   excluded: string,
 ): string[] {
   const { variables, moves, hasEnvironment } = caller;
@@ -104,7 +107,11 @@ function mergeVariables(entries: readonly string[]): string[] {
   return [...new Map(entries.map((entry) => [entry.split('=')[0], entry])).values()];
 }
 
-function createSearchPath(snapshot: string, caller: CallerEnvironment, login: Login): string {
+function createSearchPath(
+  snapshot: string,
+  caller: CallerEnvironment,
+  login: NodeEnvironment,
+): string {
   const { userDirectories, systemDirectories } = caller.searchPath;
   const first: string[] = [];
   for (const [index, { path, missing }] of userDirectories.entries()) {

@@ -11,7 +11,11 @@ import {
   toByteString,
 } from '../../os/processes/process-attributes.ts';
 import { inspectPython, type Python } from '../python.ts';
-import { buildEnvironment, type CallerEnvironment, type Login } from './job-environment.ts';
+import {
+  buildEnvironment,
+  type CallerEnvironment,
+  type NodeEnvironment,
+} from './job-environment.ts';
 import type { Reachability } from './reachability.ts';
 import { type Moves, relocate, relocatePath } from './relocation.ts';
 
@@ -38,7 +42,7 @@ export async function submitSnapshot(
   snapshot: string,
   handover: Handover,
   all: readonly Reachability[],
-  login: Login,
+  login: NodeEnvironment,
 ): Promise<AcceptedJob> {
   const nodes = all
     .filter(({ isUsable, self }) => isUsable && (self || !handover.isNodeOnly))
@@ -66,7 +70,7 @@ export async function submitSnapshot(
 function relocateLaunch(
   snapshot: string,
   handover: Handover,
-  login: Login,
+  login: NodeEnvironment,
   excluded: string,
 ): Launch {
   const { launch, moves } = handover;

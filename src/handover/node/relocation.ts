@@ -30,10 +30,14 @@ const PATH_END = String.raw`(?![\w.+~@\x80-\xff-])`;
 /** Replaces each whole path, in a string that has one character per byte. The longest match wins. */
 export function relocate(bytes: string, moves: Moves): string {
   const copies = new Map(moves.map(([from, to]) => [toByteString(from), toByteString(to)]));
-  const sources = [...copies.keys()].sort((a, b) => b.length - a.length);
-  const choices = sources.map((path) => path.replaceAll(/\W/g, '\\$&')).join('|');
-  const pattern = new RegExp(`${PATH_START}(?:${choices})${PATH_END}`, 'g');
+  const pattern = new RegExp(`${PATH_START}${toAlternatives([...copies.keys()])}${PATH_END}`, 'g');
   return bytes.replaceAll(pattern, (path) => copies.get(path)!);
+}
+
+/** Returns a regular expression that matches any of `paths` literally, and tries the longest first. */
+export function toAlternatives(paths: readonly string[]): string {
+  const longestFirst = paths.toSorted((a, b) => b.length - a.length);
+  return `(?:${longestFirst.map((path) => path.replaceAll(/\W/g, '\\$&')).join('|')})`;
 }
 
 /** Like `relocate`, for ordinary text. */

@@ -11,7 +11,11 @@ import { printJson } from '../../cli/output.ts';
 import { listTree, readDigest, readDigests } from '../../project/listing.ts';
 import { identify } from '../paths.ts';
 import { type Handover, submitSnapshot } from './job.ts';
-import { listNodeSearchPath, type Login, readLogin } from './job-environment.ts';
+import {
+  listNodeSearchPath,
+  type NodeEnvironment,
+  readNodeEnvironment,
+} from './job-environment.ts';
 import { probeNodes, type Reachability, type ReachabilityRequest } from './reachability.ts';
 import { createLinks } from './relocation.ts';
 import * as store from './store.ts';
@@ -30,14 +34,14 @@ interface PendingSubmission {
 }
 
 let reachability: Promise<Reachability[]>;
-let login: Promise<Login>;
+let login: Promise<NodeEnvironment>;
 let pending: PendingSubmission | undefined;
 
 const handlers = {
   begin(options: ReachabilityRequest) {
     requireProgram('rsync');
     reachability = probeNodes(options);
-    login = readLogin();
+    login = readNodeEnvironment();
     // These overlap the upload, and `submit` reports their errors.
     void Promise.allSettled([reachability, login, startJobService()]);
     return machine();

@@ -14,7 +14,7 @@ import { recordUsedHost } from '../../../installation/used-hosts.ts';
 import type { JobRequest } from '../../request.ts';
 import type { Channel } from '../../transport/channel.ts';
 import { hasForwardedParent, type MountOptions } from './mount-plan.ts';
-import { runQuery } from './remote-stat.ts';
+import { runQuery } from '../../transport/query.ts';
 import { type FilesystemSharing, isShared } from './shared-filesystems.ts';
 import { isWithin } from '../../../core/text/path.ts';
 

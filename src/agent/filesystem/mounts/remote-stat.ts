@@ -3,11 +3,9 @@
  * command that the runner executes itself (`native/runner/launch/directory-check.h`).
  */
 import { type BigIntStats, readFileSync } from 'node:fs';
-import { commandFields, type LaunchParameters } from '../../../core/wire/command.ts';
-import { encodeFields } from '../../../core/wire/field-list.ts';
 import { encodeFileReport } from '../../../core/wire/file-report.ts';
 import type { Channel } from '../../transport/channel.ts';
-import { SHORT_LEASE_MS } from '../../transport/leases.ts';
+import { runQuery } from '../../transport/query.ts';
 import { type DriverFiles, parseDriverFiles } from './gpu-driver.ts';
 
 /** A directory's device and inode numbers. Device numbers are meaningful only within one kernel. */
@@ -96,31 +94,4 @@ async function runDirectoryCheck(
     isDirectoryCheck: true,
   });
   return isSuccess ? output : '';
-}
-
-/** Runs a command with little output in the node's own `/`. Rejects if the connection is lost. */
-export function runQuery(
-  channel: Channel,
-  fields: LaunchParameters,
-  encoding: BufferEncoding = 'utf8',
-): Promise<{ readonly isSuccess: boolean; readonly output: string }> {
-  const command = encodeFields(commandFields, { directory: '/', ...fields });
-  return new Promise((resolve, reject) => {
-    let output = '';
-    const onLost = (): void => reject(new Error('the connection was lost'));
-    const job = channel.start(command, SHORT_LEASE_MS, {
-      onFrame(frame) {
-        if (frame.type === 'data') output += Buffer.from(frame.bytes).toString(encoding);
-        if (frame.type === 'exited') {
-          resolve({ isSuccess: frame.status === 0, output });
-        } else if (frame.type === 'failed' || frame.type === 'timed-out') {
-          resolve({ isSuccess: false, output });
-        } else if (frame.type === 'signaled' || frame.type === 'lost') {
-          onLost();
-        }
-      },
-      onLost,
-    });
-    if (!job) onLost();
-  });
 }
