@@ -87,6 +87,36 @@ export function applySteps(
   return [...result.values()];
 }
 
+/**
+ * Returns one source's deliveries as they are once another source has performed `steps` in the same
+ * target. A file that the other creates is no edited copy of this one's. A file that both have
+ * delivered may be the only copy of either result, so neither may change it.
+ */
+export function applyForeignSteps<Each extends Delivery>(
+  deliveries: readonly Each[],
+  steps: readonly InstallStep[],
+): Each[] {
+  const files = steps.filter(({ entry }) => entry.kind !== 'directory');
+  const stepsByName = new Map(files.map((step) => [step.entry.name, step]));
+  return deliveries.flatMap((delivery) => {
+    const step = stepsByName.get(delivery.name);
+    if (step?.action === 'install' && step.isNew) return [];
+    if (step?.action !== 'match' || step.digest !== delivery.digest) return [delivery];
+    return [{ ...delivery, effect: 'matched', localVersion: step.localVersion }];
+  });
+}
+
+/** Returns the sent files that a transfer has replaced, and that the node has since removed. */
+export function listReplacedAndRemoved(
+  entries: readonly Entry[],
+  { delivered }: TransferHistory,
+): string[] {
+  const names = new Set(entries.map(({ name }) => name));
+  return delivered
+    .filter(({ name, effect }) => effect === 'replaced' && !names.has(name))
+    .map(({ name }) => name);
+}
+
 function toDelivery(step: InstallStep, previous: Delivery | undefined): Delivery | undefined {
   if (!('digest' in step)) return undefined;
   const transfer = { name: step.entry.name, version: step.entry.version, digest: step.digest };

@@ -43,8 +43,8 @@ export type InstallStep = { readonly entry: Entry } & (
       readonly isNew: boolean;
       readonly linkText?: string;
     }
-  /** The contents are those of the base, so only the new version is recorded. */
-  | { readonly action: 'record'; readonly digest: string }
+  /** The contents are those of the base, so only the new version is recorded. The target's may differ. */
+  | { readonly action: 'record'; readonly digest: string; readonly differsLocally: boolean }
   /** The target happens to have the same contents. */
   | { readonly action: 'match'; readonly digest: string; readonly localVersion: string }
   /** The contents are unknown. Either they can be installed, or they can at best match. */
@@ -170,12 +170,15 @@ function resolveLink({ remoteRoot }: Listings, { name, version }: Entry): [strin
 /** Compares the node's contents with the base and with the target, as in a three-way merge. */
 function compare(listings: Listings, entry: Entry, digest: string): InstallStep {
   const baseDigest = listings.baseDigests.get(entry.name);
-  if (digest === baseDigest) return { entry, action: 'record', digest };
+  const localDigest = listings.localDigests.get(entry.name);
+  if (digest === baseDigest) {
+    return { entry, action: 'record', digest, differsLocally: localDigest !== digest };
+  }
+
   const reason = findObstacle(listings, entry);
   if (reason !== undefined) return { entry, action: 'conflict', reason };
 
   const local = listings.localEntries.get(entry.name);
-  const localDigest = listings.localDigests.get(entry.name);
   if (local && localDigest === digest) {
     return { entry, action: 'match', digest, localVersion: local.version };
   }

@@ -37,8 +37,8 @@ export interface ReceiverState {
   readonly lockPath: string;
   /** Replaces `history.delivered` durably. */
   save(deliveries: readonly Delivery[]): void;
-  /** Called under that lock, before files are created under these names. */
-  onCreate?(names: readonly string[]): void;
+  /** Called under that lock before the steps are performed, to update other sources' histories. */
+  onPlan?(steps: readonly InstallStep[]): void;
 }
 
 /** The listings with the digests of the files that have arrived, and why others have not. */
@@ -151,9 +151,7 @@ function commit(
   const conflicts = steps.filter(isConflict);
   if (conflicts.length > 0) return { steps: conflicts };
 
-  const created = steps.filter((step) => isCreation(step) && step.entry.kind !== 'directory');
-  if (created.length > 0) state.onCreate?.(created.map(({ entry }) => entry.name));
-
+  state.onPlan?.(steps);
   // A file that is installed but not recorded would later look like the user's own.
   const before = state.history.delivered;
   const installed = new Set(selectNames(steps, 'install'));
@@ -171,11 +169,7 @@ function commit(
  */
 function planAdditions(listings: Listings): InstallStep[] {
   const steps = planInstallation({ ...listings, removals: [] });
-  return steps.filter((step) => step.action !== 'install' || isCreation(step));
-}
-
-function isCreation(step: InstallStep): boolean {
-  return step.action === 'install' && step.isNew;
+  return steps.filter((step) => step.action !== 'install' || step.isNew);
 }
 
 function isConflict({ action }: InstallStep): boolean {

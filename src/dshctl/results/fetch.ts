@@ -17,6 +17,7 @@ import {
 } from '../../handover/caller/records.ts';
 import { type HandoverSession, withSession } from '../../handover/caller/session.ts';
 import { isWritable } from '../../os/read-files.ts';
+import { listReplacedAndRemoved } from '../../project/history.ts';
 import type { InstallStep } from '../../project/install-plan.ts';
 import { findRealPath } from '../../project/listing.ts';
 import { receiveResults, type Source } from '../../project/receive.ts';
@@ -61,7 +62,12 @@ async function fetchJob(
   const target = await openTarget(record, into === undefined ? into : join(into, subdirectory));
   const { steps, error } = await withSession(record, printDiagnostic, async (session) => {
     const source = await openSource(session, record);
-    return receiveResults(source, target, getReceiverState(record, target.path));
+    const state = getReceiverState(record, target.path);
+    const stale = formatNames(listReplacedAndRemoved(source.entries, state.history));
+    if (stale) {
+      printDiagnostic(`${record.id} has removed ${stale}; the local copy is from an earlier fetch`);
+    }
+    return receiveResults(source, target, state);
   });
 
   if (steps.some(({ action }) => action === 'conflict')) {
@@ -69,6 +75,7 @@ async function fetchJob(
   }
   for (const step of steps) printStep(step, subdirectory);
   reportRemovals(record.id, steps);
+  reportRewrites(record.id, steps);
   if (error) throw error;
   if (steps.length === 0) printDiagnostic(`${record.id} has no new files in its project`);
   return !steps.some(({ action, entry }) => action === 'skip' && entry.kind !== 'link');
@@ -152,4 +159,15 @@ function reportRemovals(id: string, steps: readonly InstallStep[]): void {
   const [moved, kept] = [listFiles('remove'), listFiles('keep')];
   if (moved) printDiagnostic(`moved ${moved}, which ${id} has removed, to ${locateTrash(id)}`);
   if (kept) printDiagnostic(`kept ${kept}, which ${id} has removed, because of local changes`);
+}
+
+/** dsh cannot tell a file that the job has touched from one that it has written with the same contents. */
+function reportRewrites(id: string, steps: readonly InstallStep[]): void {
+  const rewritten = steps.filter((step) => step.action === 'record' && step.differsLocally);
+  const names = formatNames(rewritten.map(({ entry }) => entry.name));
+  if (names) {
+    printDiagnostic(
+      `${id} has rewritten ${names} without a change; the local copy differs or is missing`,
+    );
+  }
 }

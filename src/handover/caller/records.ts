@@ -14,7 +14,8 @@ import { HOME_STATE_DIRECTORY } from '../../installation/private-directory.ts';
 import { lockFile, withLock } from '../../os/blocking-calls.ts';
 import { listIfExists } from '../../os/read-files.ts';
 import { updateFile } from '../../os/write-files.ts';
-import type { Delivery, Transfer } from '../../project/history.ts';
+import { applyForeignSteps, type Delivery, type Transfer } from '../../project/history.ts';
+import type { InstallStep } from '../../project/install-plan.ts';
 import { type Entry, entrySchema } from '../../project/listing.ts';
 import type { ReceiverState } from '../../project/receive.ts';
 import type { HandoverSession, SessionTarget } from './session.ts';
@@ -92,7 +93,7 @@ export function writeRecord(record: HandoverRecord): void {
 /** Deletes a job's record or its removed files, and its directory once it has neither. */
 export function removePart(id: string, part: 'record' | 'removed'): void {
   const path = `${records}/${id}`;
-  // `disown` must not write the record again.
+  // `updateOtherRecords` must not write the record again.
   withLock(records, () => rmSync(`${path}/${part}`, { recursive: true, force: true }));
   const isUsed = listIfExists(path).some((name) => name === 'record' || name === 'removed');
   if (!isUsed) rmSync(path, { recursive: true, force: true });
@@ -110,21 +111,17 @@ export function getReceiverState(record: HandoverRecord, target: string): Receiv
       const fetched = [...others, ...deliveries.map((each) => ({ ...each, target }))];
       writeRecord({ ...record, fetched });
     },
-    onCreate: (names) => disown(record.id, target, new Set(names)),
+    onPlan: (steps) => updateOtherRecords(record.id, target, steps),
   };
 }
 
-/**
- * Makes the other jobs forget that they have delivered these names. Their files are gone, and the
- * new ones would otherwise pass for edited copies of them.
- */
-function disown(ownerId: string, target: string, names: ReadonlySet<string>): void {
-  for (const id of listJobsWith('record').filter((each) => each !== ownerId)) {
+function updateOtherRecords(ownId: string, target: string, steps: readonly InstallStep[]): void {
+  for (const id of listJobsWith('record').filter((each) => each !== ownId)) {
     const record = readRecord(id);
-    const fetched = record.fetched.filter(
-      (each) => each.target !== target || !names.has(each.name),
-    );
-    if (fetched.length < record.fetched.length) writeRecord({ ...record, fetched });
+    const delivered = record.fetched.filter((each) => each.target === target);
+    if (delivered.length === 0) continue;
+    const others = record.fetched.filter((each) => each.target !== target);
+    writeRecord({ ...record, fetched: [...others, ...applyForeignSteps(delivered, steps)] });
   }
 }
 

@@ -148,6 +148,23 @@ db.close()`;
     expect(stdout, stderr).toBe('1 2 2\n1\n');
   });
 
+  test('changes no file that two jobs have delivered', async () => {
+    const { stdout, stderr } =
+      await run(`${PROJECT} finish 'echo a | tee edited removed'; first=$job
+      snapshot=$(ssh h2 "echo ${STORE}/jobs/*/project/\${PWD##*/}"); finish 'echo a | tee edited removed'
+      dshctl fetch $first $job >&2; dshctl clean $job >&2
+      ssh h2 rm $snapshot/removed; dshctl fetch $first; echo $?
+      ssh h2 "echo b >$snapshot/edited"; dshctl fetch $first; echo $? $(cat edited removed)`);
+    expect(stdout, stderr).toBe('0\n1 a a\n');
+  });
+
+  test("names the submitted files whose local copy is not the job's", async () => {
+    const { stderr } = await run(`${PROJECT} echo a | tee rewritten removed
+      finish 'echo a >rewritten; echo b >removed'; echo mine >rewritten; dshctl fetch $job
+      ssh h2 "rm ${STORE}/jobs/*/project/\${PWD##*/}/removed"; dshctl fetch $job`);
+    expect(stderr).toMatch(/has rewritten rewritten without .*\n.*has removed removed; /);
+  });
+
   test('only mentions a link that leaves the project', async () => {
     const script = `finish 'touch result; ln -s ~/.cache/core.log debug.log'; dshctl fetch $job && dshctl clean $job`;
     const { status, stderr } = await run(PROJECT + script);
