@@ -1,9 +1,29 @@
 # shellcheck shell=sh disable=SC2154
-# Deletes the directory $storage (src/installation/node-storage.ts), unless a command uses it. Prints `dsh-deleted` if
-# there was something to delete.
+# The functions that delete the directory $storage (src/installation/node-storage.ts).
 
 set -e
 trash=$storage.deleted
+
+# Keeps commands from starting in the storage, and fails if one is using it.
+lock_storage() {
+  set -- "$storage"/lock.*
+  [ -e "$storage" ] || return 0
+  exec 9>>"$1"
+  # A command's supervisor exits a moment after the command. flock explains any status but 1 itself.
+  flock -w 2 9 || case $? in 1) refuse ;; *) exit 1 ;; esac
+  if is_mounted_for_command || is_working_directory; then refuse; fi
+}
+
+# Prints `dsh-deleted` if there was something to delete.
+remove_storage() {
+  # An earlier attempt may have been interrupted.
+  empty_trash
+  # No command must find a directory that is partly deleted.
+  [ ! -e "$storage" ] || mv -T "$storage" "$trash"
+  # On NFS, an open file would keep the directory from being deleted.
+  exec 8>&- 9>&-
+  empty_trash
+}
 
 empty_trash() {
   [ -e "$trash" ] || return 0
@@ -24,15 +44,6 @@ is_mounted_for_command() {
     grep -qv -e /dsh-files -e /dshexec-serve
 }
 
-# An earlier attempt may have been interrupted.
-empty_trash
-[ -e "$storage" ] || exit 0
-set -- "$storage"/lock.*
-{
-  # A command's supervisor exits a moment after the command. flock explains any status but 1 itself.
-  flock -w 2 9 || case $? in 1) refuse ;; *) exit 1 ;; esac
-  ! is_mounted_for_command || refuse
-  # No command must find a directory that is partly deleted.
-  mv -T "$storage" "$trash"
-} 9>>"$1"
-empty_trash
+is_working_directory() {
+  readlink /proc/[0-9]*/cwd | grep -qF "$(readlink -f "$storage")/files/"
+}

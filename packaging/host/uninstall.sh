@@ -27,10 +27,14 @@ main() {
     summary="kept the files that process $user_pid of another caller uses"
   fi
   [ -z "$prefix" ] || [ ! -e "$prefix/lib/dsh" ] || PREFIX=$prefix "$prefix/lib/dsh/packaging/install" --remove || exit 1
-  rmdir "$config/clusters" "$config" "$state/programs" "$state/slurm" "$state/handovers" "$state" 2>/dev/null
-  storage=${XDG_DATA_HOME:-$HOME/.local/share}/dsh-storage
-  rmdir "$storage"/* "$storage" 2>/dev/null
-  [ ! -d "$storage" ] || summary="$summary; kept the storage in $storage"
+  rmdir "$config/clusters" "$config" "$state/programs" "$state/slurm" "$state/handovers" "$state/workspaces" \
+    "$state/conflicts" "$state" 2>/dev/null
+  for kind in storage workspaces; do
+    storage=${XDG_DATA_HOME:-$HOME/.local/share}/dsh-$kind
+    rmdir "$storage"/* "$storage" 2>/dev/null
+    [ ! -d "$storage" ] || summary="$summary; kept the $kind in $storage"
+  done
+  [ ! -d "$state/conflicts" ] || summary="$summary; kept the results in $state/conflicts"
   echo "dsh-summary $summary"
 }
 

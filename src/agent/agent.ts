@@ -149,6 +149,7 @@ function createServices(
   const records = createTransportRecords(socketPath, connectTimeoutMs);
   const warmNodes = createWarmNodes();
   const services: Services = {
+    socketPath,
     transportRecords: records,
     placer: createPlacer(withoutRequestVariables(environment), warmNodes),
     buildThrottle: createBuildThrottle(),

@@ -108,7 +108,8 @@ function parseRemoteShell(remoteShell: string): Result<readonly string[]> {
   return argv;
 }
 
-function parseEnvironment(entries: readonly string[]): NodeJS.ProcessEnv {
+/** Converts `NAME=value` entries. */
+export function parseEnvironment(entries: readonly string[]): NodeJS.ProcessEnv {
   const environment: NodeJS.ProcessEnv = {};
   for (const entry of entries) {
     const separator = entry.indexOf('=');

@@ -38,6 +38,8 @@ export interface CommandOptions {
   readonly verbose?: boolean | undefined;
   /** `--quiet`: print errors, but no notices. */
   readonly quiet?: boolean | undefined;
+  /** `--sync`: copy the project to a remote node, run there, and bring the changes back. */
+  readonly sync?: boolean | undefined;
   /** `--allow PATH`: let the remote node read and change a protected PATH. */
   readonly allow?: string | readonly string[] | undefined;
   /** `--localhost LIST`: allow more local ports and sockets, or use the node's. */
@@ -58,7 +60,7 @@ export interface CommandOptions {
 export interface JobOptions {
   /** `--detach NODE`: run in the background and print the job ID; with NODE, hand a snapshot of the project over to that node. */
   readonly detach?: string | boolean | undefined;
-  /** `--include PATH`: add PATH to the snapshot although git ignores it; may be repeated. */
+  /** `--include PATH`: with NODE or --sync, copy PATH although git ignores it; may be repeated. */
   readonly include?: string | readonly string[] | undefined;
   /** `--name NAME`: show NAME instead of the command in job lists. */
   readonly name?: string | undefined;

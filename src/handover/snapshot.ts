@@ -41,7 +41,7 @@ export async function planSnapshot(request: Request): Promise<Snapshot> {
   const python = interpreter ? inspectPython(interpreter) : undefined;
   const environments = listActivePrefixes(python).map(listEnvironment);
   const project = planProject(request.includedPaths, environments);
-  checkSizeLimit(project, environments);
+  checkSizeLimit('the snapshot', project, environments);
   return {
     project,
     environments,
@@ -139,7 +139,7 @@ export function addVirtualenv(snapshot: Snapshot, name: string): Snapshot {
 
   const project = createTree(alias, linkEnvironment(snapshot.project, root, name));
   const environments = [...snapshot.environments, ...added];
-  checkSizeLimit(project, environments);
+  checkSizeLimit('the snapshot', project, environments);
   return { ...snapshot, project, environments, otherPythons: [...snapshot.otherPythons, python] };
 }
 

@@ -6,7 +6,8 @@
  *     origin       a symbolic link that tells a person which path the data belongs to
  *     lock.RANDOM  locked by each command that uses the data. A recreated storage gets another name
  *
- * The scripts in packaging/host create and delete it.
+ * The scripts in packaging/host create and delete it. The storage of `--node-dir` is mounted. That of
+ * `--sync` is called a workspace, and has `dsh-workspaces` in place of `dsh-storage`.
  */
 import { hostname } from 'node:os';
 import { quoteForShell } from '../core/text/shell-command.ts';
@@ -34,8 +35,13 @@ export function describeRemoval(destination: string, directory: string): string 
   return `to delete it, run dshctl clean ${quoteForShell(`${destination}:${directory}`)}`;
 }
 
+/** Returns whether a path on a node has the form of a workspace. */
+export function isWorkspace(directory: string): boolean {
+  return /^\/.*\/dsh-workspaces\/[^/]+\/[0-9a-f]{16}$/.test(directory);
+}
+
 /** The destination ends at the first colon before an absolute path, so it may be an ssh:// URL. */
-const STORAGE_NAME = /^([^-].*?):(?=\/[^/])(.*\/dsh-storage\/[^/]+\/[0-9a-f]{16})$/;
+const STORAGE_NAME = /^([^-].*?):(?=\/[^/])(.*\/dsh-(?:storage|workspaces)\/[^/]+\/[0-9a-f]{16})$/;
 
 /** Parses `DESTINATION:DIRECTORY`. Returns undefined unless DIRECTORY has the form of a storage. */
 export function parseStorageName(

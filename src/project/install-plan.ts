@@ -58,6 +58,9 @@ export type InstallStep = { readonly entry: Entry } & (
 /** The reason for a conflict if both sides have changed a file. */
 export const EDIT_CONFLICT = "it differs from a local file, or from another run's result";
 
+/** The reason for skipping a result that the export policy forbids. */
+export const PROTECTED_RESULT = 'it is protected; use --into DIR';
+
 const FORBIDDEN_NAME = /(?:^|\/)(?:\.{0,2}|\.git[. ]*|git~1|\.dsh-fetch-\w+)(?:\/|$)|\0/i;
 /** Equals no digest. */
 const UNKNOWN_DIGEST = 'unknown';
@@ -151,7 +154,7 @@ function explainSkip(listings: Listings, entry: Entry): string | undefined {
   if (isForbiddenName(name)) {
     return `it is in .git or outside the project; copy it from ${resolve(listings.remoteRoot, name)} yourself`;
   }
-  if (listings.protectedNames.has(name)) return 'it is protected; use --into DIR';
+  if (listings.protectedNames.has(name)) return PROTECTED_RESULT;
   if (kind === 'other') return 'it is a special file, unreadable, or not named in UTF-8';
   if (kind !== 'link') return undefined;
 

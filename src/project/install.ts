@@ -17,6 +17,9 @@ export interface InstallResult {
   readonly error?: Error | undefined;
 }
 
+/** A step has failed because of the target, so another target may work. */
+export class InstallError extends Error {}
+
 type Installation = Extract<InstallStep, { action: 'install' }>;
 
 /**
@@ -36,9 +39,7 @@ export function performSteps(
       if (step.action === 'remove') remove(staging.target, trash, listing, step.entry);
       if (step.action === 'install') install(staging, listing, step);
     } catch (cause) {
-      const error = new Error(
-        `stopped at ${step.entry.name}: ${describeError(cause)}; fix that, or use --into DIR`,
-      );
+      const error = new InstallError(`stopped at ${step.entry.name}: ${describeError(cause)}`);
       return { steps: steps.slice(0, index), error };
     }
   }

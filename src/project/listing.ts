@@ -11,7 +11,7 @@ import {
   readSync,
   realpathSync,
 } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import * as v from 'valibot';
 import { orUndefined } from '../core/result.ts';
 import type { Infer } from '../core/schema.ts';
@@ -60,6 +60,12 @@ export function readEntry(root: string, name: string): Entry | undefined {
   return { name, kind: 'file', size, version: `${size} ${mtimeMs} ${ctimeMs}` };
 }
 
+/** Returns the times in the version of a regular file that `readEntry` has described. */
+export function parseTimes({ version }: Entry): { mtimeMs: number; ctimeMs: number } {
+  const [, mtimeMs = NaN, ctimeMs = NaN] = version.split(' ').map(Number);
+  return { mtimeMs, ctimeMs };
+}
+
 /** Returns a text that is equal for files with equal contents. As in git, being executable counts too. */
 export function readDigest(root: string, { name, kind, version }: Entry): string {
   if (kind !== 'file') return formatNonFileDigest(kind, version);
@@ -70,9 +76,14 @@ export function readDigest(root: string, { name, kind, version }: Entry): string
     hash.update(chunk.subarray(0, length));
     length = readSync(file, chunk);
   }
-  const isExecutable = (fstatSync(file).mode & constants.S_IXUSR) !== 0;
+  const { mode } = fstatSync(file);
   closeSync(file);
-  return hash.digest('base64') + (isExecutable ? ' executable' : '');
+  return formatFileDigest(hash.digest(), mode);
+}
+
+/** Returns the digest of a regular file, given the SHA-256 of its contents. */
+export function formatFileDigest(hash: Buffer, mode: number): string {
+  return hash.toString('base64') + (mode & constants.S_IXUSR ? ' executable' : '');
 }
 
 /** Returns the digests of the regular files among `names`, as pairs. Throws if one is unreadable. */
@@ -99,6 +110,19 @@ export const DIRECTORY_DIGEST = formatNonFileDigest('directory', '');
 /** Returns the directories that lead to a relative name: `a` and `a/b` for `a/b/c`. */
 export function listAncestors(name: string): string[] {
   return [...name.matchAll(/\//g)].map(({ index }) => name.slice(0, index));
+}
+
+/** Returns the entries for each directory that has any. The top is `.`. */
+export function groupByParent<Each extends Pick<Entry, 'name'>>(
+  entries: Iterable<Each>,
+): Map<string, Each[]> {
+  const groups = new Map<string, Each[]>();
+  for (const entry of entries) {
+    const group = groups.get(dirname(entry.name)) ?? [];
+    group.push(entry);
+    groups.set(dirname(entry.name), group);
+  }
+  return groups;
 }
 
 /** Returns the total size in bytes. */

@@ -17,6 +17,7 @@ import { type Entry, readDigests } from './listing.ts';
 import { InterruptedError, INTERRUPTING_SIGNALS, receiveFiles, type RsyncPeer } from './rsync.ts';
 import { createStaging, locateStaging, removeStaging, type Staging } from './staging.ts';
 import { listTarget, type Target } from './target.ts';
+import { renewTimes } from './timestamps.ts';
 
 /** A project's copy on a node. */
 export interface Source {
@@ -158,6 +159,10 @@ function commit(
   const pending = applySteps(before, steps).filter(({ name }) => installed.has(name));
   state.save([...before, ...pending.map((each) => ({ ...each, isPending: true }))]);
 
+  if (target.renewsTimes) {
+    const files = steps.filter(({ entry }) => entry.kind === 'file');
+    renewTimes(staging.files, selectNames(files, 'install'));
+  }
   const outcome = performSteps(staging, state.trash, listing, steps);
   state.save(applySteps(before, outcome.steps));
   return outcome;

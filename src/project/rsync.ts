@@ -1,5 +1,6 @@
 /** Copies lists of files to and from a node with rsync. */
 import { once } from 'node:events';
+import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { isatty } from 'node:tty';
 import { startProcess } from '../os/processes/child-process.ts';
@@ -9,7 +10,9 @@ import { FILTER_SCRIPT, type FilteredLogin } from '../ssh/filtered-login.ts';
 /** The other side of a copy. */
 export interface RsyncPeer extends FilteredLogin {
   /** Whether to show progress if stderr is a terminal. */
-  readonly showsProgress: boolean;
+  readonly showsProgress?: boolean;
+  /** Receives the progress of a long transfer instead, such as `45% (1.23G)`, every few seconds. */
+  onProgress?(text: string): void;
 }
 
 /** What to copy. `names` are relative to the directories `from` and `to`. */
@@ -40,6 +43,7 @@ const COMMON_OPTIONS = [
   `--rsh=sh -c '${FILTER_SCRIPT}' sh`,
 ];
 const PROGRESS_OPTIONS = ['--info=progress2', '--human-readable'];
+const progressIntervalMs = { min: 2000, max: 30_000 };
 /** rsync's exit status if files were deleted after they were listed. */
 const VANISHED_STATUS = 24;
 
@@ -70,14 +74,15 @@ export function receiveFiles(peer: RsyncPeer, { names, from, to }: FileList): Pr
 }
 
 async function runRsync(
-  { host, env, showsProgress }: RsyncPeer,
+  { host, env, showsProgress, onProgress }: RsyncPeer,
   names: readonly string[],
   args: readonly string[],
 ): Promise<void> {
   if (names.length === 0) return;
-  const progress = showsProgress && isatty(2) ? PROGRESS_OPTIONS : [];
+  const progress = onProgress || (showsProgress && isatty(2)) ? PROGRESS_OPTIONS : [];
   const argv = [requireProgram('rsync'), ...COMMON_OPTIONS, ...progress, ...args];
-  const rsync = await startProcess(argv, { env, stdio: ['pipe', 2, 'pipe'] });
+  const rsync = await startProcess(argv, { env, stdio: ['pipe', onProgress ? 'pipe' : 2, 'pipe'] });
+  if (onProgress) relayProgress(rsync.stdout!, onProgress);
 
   const stop = (): boolean => rsync.kill();
   for (const signal of INTERRUPTING_SIGNALS) process.on(signal, stop);
@@ -89,6 +94,19 @@ async function runRsync(
   if (rsync.killed) throw new InterruptedError();
   if (status === 0 || status === VANISHED_STATUS) return;
   throw new Error(`the transfer with ${host.name} failed: ${findCause(stderr)}`);
+}
+
+/** Each report becomes a line of its own, so the intervals grow. */
+function relayProgress(output: Readable, onProgress: (text: string) => void): void {
+  let intervalMs = progressIntervalMs.min;
+  let dueMs = performance.now() + intervalMs;
+  output.on('data', (chunk: Buffer) => {
+    const [, size, percentage] = [...String(chunk).matchAll(/(\S+) +(\d+%)/g)].at(-1) ?? [];
+    if (!percentage || performance.now() < dueMs) return;
+    onProgress(`${percentage} (${size})`);
+    intervalMs = Math.min(2 * intervalMs, progressIntervalMs.max);
+    dueMs = performance.now() + intervalMs;
+  });
 }
 
 /** A broken pipe is only the consequence of an error on the other side. */

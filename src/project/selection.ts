@@ -23,7 +23,7 @@ export function findProjectRoot(): string {
   for (let path = process.cwd(); path !== '/'; path = dirname(path)) {
     if (existsSync(`${path}/.git`)) return path;
   }
-  if (process.cwd() === '/') throw new Error('cannot hand over /; change to your project');
+  if (process.cwd() === '/') throw new Error('cannot copy /; change to your project');
   return process.cwd();
 }
 
@@ -131,10 +131,16 @@ function listChildren(root: string, directory: string): { name: string; isDirect
     .filter(({ name }) => !SKIPPED.test(name));
 }
 
-function findIgnored(root: string, top: string, names: readonly string[]): Set<string> {
+/**
+ * Returns the names that the rules of a repository match, whether or not they exist or are tracked.
+ * All are relative to `root`. A trailing slash marks a directory.
+ */
+export function findIgnored(root: string, top: string, names: readonly string[]): Set<string> {
   if (names.length === 0) return new Set();
   // Without the prefix, git would take a name that starts with a colon for a special pattern.
-  const input = joinRecords(names.map((name) => `./${relative(top, name)}`));
+  const input = joinRecords(
+    names.map((name) => `./${top === '.' ? name : name.slice(top.length + 1)}`),
+  );
   const args = ['check-ignore', '-z', '--stdin', '--no-index'];
   const ignored = listGit(join(root, top), args, { input, mayFindNothing: true });
   return new Set(ignored.map((name) => join(top, name)));

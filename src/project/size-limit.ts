@@ -3,21 +3,31 @@ import { formatSize, parseSizeBytes } from '../core/text/quantity.ts';
 import { sumSizes } from './listing.ts';
 import type { Tree } from './tree.ts';
 
+type SizedTree = Pick<Tree, 'root' | 'entries'>;
+
 const DEFAULT_LIMIT = '16G';
 const LISTED_PARTS_MAX = 3;
 
-/** Throws if the trees together exceed DSH_SNAPSHOT_LIMIT, or if that variable is invalid. */
-export function checkSizeLimit(project: Tree, environments: readonly Tree[]): void {
+/**
+ * Throws if the trees together exceed DSH_SNAPSHOT_LIMIT, or if that variable is invalid.
+ *
+ * @param subject What the message calls the trees.
+ */
+export function checkSizeLimit(
+  subject: string,
+  project: SizedTree,
+  environments: readonly SizedTree[] = [],
+): void {
   const [totalBytes, limitBytes] = [sumTreeSizes([project, ...environments]), readSizeLimitBytes()];
   if (totalBytes <= limitBytes) return;
   const parts = describeLargestParts(project, environments);
   throw new Error(
-    `the snapshot has ${formatSize(totalBytes)}, but the limit is ${formatSize(limitBytes)}; its largest parts are ${parts}; make git ignore some, or raise DSH_SNAPSHOT_LIMIT`,
+    `${subject} has ${formatSize(totalBytes)}, but the limit is ${formatSize(limitBytes)}; its largest parts are ${parts}; make git ignore some, or raise DSH_SNAPSHOT_LIMIT`,
   );
 }
 
 /** Returns the total size of the trees in bytes. */
-export function sumTreeSizes(trees: readonly Tree[]): number {
+export function sumTreeSizes(trees: readonly SizedTree[]): number {
   return sumSizes(trees.flatMap(({ entries }) => entries));
 }
 
@@ -29,7 +39,7 @@ export function readSizeLimitBytes(): number {
 }
 
 /** A part is an environment, or an entry at the top of the project. */
-function describeLargestParts(project: Tree, environments: readonly Tree[]): string {
+function describeLargestParts(project: SizedTree, environments: readonly SizedTree[]): string {
   const sizes = new Map(environments.map(({ root, entries }) => [root, sumSizes(entries)]));
   for (const { name, size } of project.entries) {
     const top = name.replace(/\/.*/s, '/');

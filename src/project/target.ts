@@ -12,6 +12,8 @@ export interface Target {
   /** Whether this is the project that was sent. */
   readonly isProject: boolean;
   readonly policy: AccessCheck;
+  /** Whether installed files get the current time instead of the node's (`timestamps.ts`). */
+  readonly renewsTimes?: boolean;
 }
 
 interface MutableListing extends TargetListing {

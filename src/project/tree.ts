@@ -31,7 +31,7 @@ function dependsOnLocation({ name, kind, version: text }: Entry): boolean {
 
 /** Returns the entries to pass to rsync, and a notice for each file that must be left out. */
 export function selectSendable(
-  { root, entries, directories, links }: Tree,
+  { root, entries, directories, links }: Omit<Tree, 'alias' | 'ignored'>,
   policy: AccessCheck,
 ): { entries: Entry[]; notices: string[] } {
   const linkNames = new Set(links.map(([name]) => name));

@@ -58,7 +58,7 @@ const stateMessages: { readonly [State in NodeState]: StateMessage } = {
   'low-memory': () => 'low on memory, used only as a last resort',
   draining: () => 'draining, used only as a last resort',
   'submit-only': () => 'submit-only, takes no jobs',
-  'cannot-mount': () => "cannot mount callers' files",
+  'cannot-mount': () => "cannot mount callers' files; use dsh --sync",
   down: () => 'down, no longer used',
   unreachable: () => 'unreachable',
   // If the node was already down, the page has announced that, so do not repeat the message.

@@ -98,6 +98,7 @@ async function listMissingRequirements(args) {
     'localhost',
     'same',
     'scaling',
+    'sync',
   ].some(isSelected);
   return [
     ...missingPrivileges,

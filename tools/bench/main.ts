@@ -20,6 +20,7 @@ import { benchDispatch } from './benchmarks/dispatch.ts';
 import { benchHandover } from './benchmarks/handover.ts';
 import { benchJobs } from './benchmarks/jobs.ts';
 import { benchKernel } from './benchmarks/kernel-build.ts';
+import { benchSync } from './benchmarks/sync.ts';
 import { writeReport } from './report.ts';
 import {
   type Conditions,
@@ -42,6 +43,7 @@ const benchmarks: Readonly<
   dispatch: benchDispatch,
   jobs: benchJobs,
   handover: benchHandover,
+  sync: benchSync,
   sweep: benchSweep,
   build: benchLuaBuild,
   kernel: benchKernel,

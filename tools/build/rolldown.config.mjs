@@ -57,6 +57,7 @@ const programs = createBundleConfig('dist', {
 // otherwise share with dshctl.
 const daemon = createBundleConfig('dist', { dshd: 'src/dshd/main.ts' });
 const jobService = createBundleConfig('dist', { 'job-service': 'src/job-service/main.ts' });
+const sync = createBundleConfig('dist', { sync: 'src/sync/main.ts' });
 const handover = createBundleConfig('dist', { handover: 'src/handover/main.ts' });
 
 // These two scripts are sent to remote hosts over ssh, so each must be a single file.
@@ -109,6 +110,7 @@ export default [
   daemon,
   jobService,
   handover,
+  sync,
   tools,
   agent,
   doctorProbe,

@@ -2,9 +2,9 @@
  * The command line of `npm run lab`, which runs a lab: a cluster on this system, for experiments.
  * See `tools/lab/README.md`.
  */
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
-import { InvalidArgumentError, Option } from '@commander-js/extra-typings';
+import { Argument, InvalidArgumentError, Option } from '@commander-js/extra-typings';
 import { execa } from 'execa';
 import prettyBytes from 'pretty-bytes';
 import { createProgram, formatExamples } from '../../src/cli/program.ts';
@@ -29,6 +29,11 @@ import { setLinkState } from './netns-bridge.ts';
 import { HOSTS_MAX, ports } from './network.ts';
 import { isAlive } from './process-table.ts';
 import { projectDirectory } from './project-paths.ts';
+import {
+  buildRestrictionScript,
+  formatRestrictedLogin,
+  hostRestrictions,
+} from './restricted-hosts.ts';
 import { installRequestTap, recordRequests, summarizeRequests } from './round-trips.ts';
 import { type LabState, readLabState } from './state-file.ts';
 import { cleanUpOnSignal } from './signal-cleanup.ts';
@@ -160,6 +165,18 @@ program
   .description('reconnect a host that the cut command has disconnected')
   .argument('<host>')
   .action((host) => setHostLink(requireLab(), host, 'up'));
+
+program
+  .command('restrict')
+  .description('make a host unable to mount files, for logins with its ssh_config (--apart)')
+  .argument('<host>')
+  .addArgument(new Argument('<restriction>').choices(hostRestrictions))
+  .action(async (name, restriction) => {
+    const host = findHost(requireLab(), name);
+    await execOnHost(name, ['sh', '-c', buildRestrictionScript(host, restriction)]);
+    const path = `${labDirectory}/ssh_config`;
+    writeFileSync(path, formatRestrictedLogin(host, restriction) + readFileSync(path, 'utf8'));
+  });
 
 program
   .command('down')

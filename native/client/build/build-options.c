@@ -75,6 +75,10 @@ struct build_options read_build_options(const char *name, char *argv[])
 		options.has_job_count |= makes_hint_pointless(*next);
 		if (!has_options_ended && is_make && is_help(*next))
 			print_help(name);
+		if (!has_options_ended && (is_make || end == argv) && strcmp(*next, "--sync") == 0)
+			usage_error(
+				"--sync cannot spread a build over nodes; to build on one, run dsh --sync %s",
+				is_make ? "make" : "COMMAND");
 		if (!has_options_ended && skip_prefix(*next, "--dsh-") != NULL)
 			set_option(&options, *next);
 		else if (end != argv || strcmp(*next, "--") != 0)

@@ -33,6 +33,7 @@ enum option_id {
 	OPTION_UNTIL_EOF,
 	OPTION_VERBOSE,
 	OPTION_QUIET,
+	OPTION_SYNC,
 	OPTION_ALLOW,
 	OPTION_LOCALHOST,
 	OPTION_NODE_DIR,
@@ -44,7 +45,7 @@ enum option_id {
 	OPTION_VERSION,
 };
 
-enum { OPTION_COUNT = 35 };
+enum { OPTION_COUNT = 36 };
 
 static const struct option_spec {
 	/* The short option, or 0 if there is none. */
@@ -81,6 +82,7 @@ static const struct option_spec {
 	[OPTION_UNTIL_EOF] = {0, "--until-eof", no_argument, NULL, NULL},
 	[OPTION_VERBOSE] = {'v', "--verbose", no_argument, NULL, NULL},
 	[OPTION_QUIET] = {'q', "--quiet", no_argument, NULL, NULL},
+	[OPTION_SYNC] = {0, "--sync", no_argument, NULL, NULL},
 	[OPTION_ALLOW] = {0, "--allow", required_argument, "PATH", NULL},
 	[OPTION_LOCALHOST] = {0, "--localhost", required_argument, "LIST", NULL},
 	[OPTION_NODE_DIR] = {0, "--node-dir", required_argument, "DIR", NULL},

@@ -42,6 +42,10 @@ static const struct conflict {
 	{OPTION_TERMINAL, OPTION_NO_TERMINAL, "remove one"},
 	{OPTION_DETACH, OPTION_TERMINAL, "a detached job has no terminal"},
 	{OPTION_NO_MOUNT, OPTION_COHERENCE, "on a shared filesystem, use --node-system"},
+	{OPTION_SYNC, OPTION_NO_MOUNT, "remove one"},
+	{OPTION_SYNC, OPTION_NODE_DIR, "make git ignore the directory, and it stays on the node"},
+	{OPTION_SYNC, OPTION_LOCALHOST, "localhost is then the node's own"},
+	{OPTION_SYNC, OPTION_COHERENCE, "a copy needs no coherence barrier"},
 	{OPTION_GPUS, OPTION_GPU_MEM, "to choose whole GPUs by size, use --min-gpu-mem"},
 	{OPTION_MIN_GPU_MEM, OPTION_GPU_MEM, "either request whole GPUs or share one"},
 };
@@ -92,7 +96,8 @@ static void set_option(enum option_id id, char *value)
 	case OPTION_ALLOW:             put_request_allowed_paths(fields, value); break;
 	case OPTION_NODE_DIR:          put_request_node_directories(fields, value); break;
 	case OPTION_NODE_SYSTEM:       put_request_uses_node_system(fields, true); break;
-	case OPTION_NO_MOUNT:          put_request_skips_mount(fields, true); break;
+	case OPTION_SYNC:              parsed.syncs_project = true; break;
+	case OPTION_NO_MOUNT:          break;
 	case OPTION_COHERENCE:         parsed.coherence = parse_choice(name, value, option_table[id].choices); break;
 	case OPTION_COHERENCE_TIMEOUT: parsed.coherence_timeout_ms = parse_duration(name, value); break;
 	case OPTION_HELP:              print_help("dsh");
@@ -157,12 +162,18 @@ static void validate_and_complete_options(void)
 	if (!parsed.is_detached &&
 	    (is_given[OPTION_NAME] || is_given[OPTION_ARRAY] || is_given[OPTION_AFTER]))
 		usage_error("--name, --array and --after apply only to detached jobs; add --detach");
-	if (is_given[OPTION_INCLUDE] && parsed.detach_node == NULL)
-		usage_error("--include applies only to a snapshot; add --detach=NODE");
+	if (is_given[OPTION_INCLUDE] && parsed.detach_node == NULL && !parsed.syncs_project)
+		usage_error("--include applies only to a copy of the project; add --sync or --detach=NODE");
+	if (parsed.syncs_project && parsed.detach_node != NULL)
+		usage_error("--sync cannot be used with --detach=NODE, which makes its own copy; remove one, "
+		            "or use --detach -H NODE");
 	if (given.memory_bytes < parsed.memory_limit)
 		given.memory_bytes = parsed.memory_limit;
+	bool skips_mount = is_given[OPTION_NO_MOUNT] || parsed.syncs_project;
+	put_request_skips_mount(&parsed.fields, skips_mount);
+	put_request_syncs_project(&parsed.fields, parsed.syncs_project);
 	/* The node's files are not the caller's, so their versions are not comparable. */
-	if (is_given[OPTION_NO_MOUNT])
+	if (skips_mount)
 		parsed.coherence = COHERENCE_OFF;
 }
 
@@ -235,7 +246,8 @@ static void configure_queueing(void)
 		given.array != NULL && !(is_given[OPTION_HOST] && strchr(given.array, '%') != NULL);
 	/* A nested command may be on a node whose daemon it cannot reach. */
 	bool needs_queue = (is_given[OPTION_WAIT] && !is_nested) || needs_gpu() || is_unlimited_array;
-	bool forbids_fallback = is_given[OPTION_FALLBACK] && !parsed.allows_local_fallback;
+	bool forbids_fallback =
+		(is_given[OPTION_FALLBACK] || parsed.syncs_project) && !parsed.allows_local_fallback;
 	put_request_is_queue_optional(&parsed.fields, parsed.should_queue && !needs_queue);
 	put_request_require_cluster(&parsed.fields, forbids_fallback);
 	parsed.needs_cluster = forbids_fallback || needs_queue || parsed.is_detached || is_given[OPTION_HOST];

@@ -51,6 +51,8 @@ struct options {
 	bool waits_for_eof;
 	/* True if the command runs locally when it cannot be placed (--fallback=local). */
 	bool allows_local_fallback;
+	/* True if the command runs in a copy of the project, from which the agent fetches its results (--sync). */
+	bool syncs_project;
 	/* True if the client runs a recipe command (see build/recipe-client.h). */
 	bool is_recipe;
 	/* True if the recipe command runs locally so that its cost can be measured. */

@@ -1,4 +1,4 @@
-/* Rewrites the working directory and the environment of a command for dsh --no-mount. */
+/* Rewrites the working directory and the environment of a command for dsh --no-mount and --sync. */
 #include "node-login.h"
 
 #include <stdio.h>

@@ -58,7 +58,7 @@ export function createPerformer(
         outputObstacle: output?.obstacle,
         refusal: files?.refusalSignal?.reason as string | undefined,
         sideEffect: files?.getSideEffect?.(),
-        isDrainingSockets: files?.isDrainingSockets?.(),
+        isTransferring: files?.isTransferring?.(),
       };
     },
     relay(frame) {

@@ -20,6 +20,8 @@ import type { TransportRecords } from '../transport/orphans.ts';
 
 /** The agent-wide services that all commands share. */
 export interface Services {
+  /** Where the agent listens. */
+  readonly socketPath: string;
   readonly channels: ChannelPool;
   readonly detectSharing: SharingDetector;
   readonly forwardFiles: FileForwarding;

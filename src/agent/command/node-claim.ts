@@ -46,7 +46,7 @@ export class NodeClaim {
     await this.#slot?.granted;
     if (request.isLocalOnly) return { type: 'kept-local' };
 
-    this.#needsLocalNode = checkLocalOnly(request, notifier);
+    this.#needsLocalNode = !request.syncsProject && checkLocalOnly(request, notifier);
     const problem = unusableNodes.getNodesToSkip(request)?.message;
     return { type: 'admitted', unusableNodes: await unusableNodes.listAll(request), problem };
   }

@@ -6,6 +6,7 @@ import {
   DEGRADED_FIX,
   describeDegradedNode,
   ForwardingError,
+  SYNC_FIX,
 } from '../../core/wire/forwarding-error.ts';
 import { readUser } from '../../os/user.ts';
 import type { Invocation } from './invocation.ts';
@@ -190,13 +191,12 @@ function explainFailure(
     ...mountOptions,
     usesNodeSystem: true,
   });
-  const hint = needsForwardingWithNodeSystem
-    ? ''
-    : '; the node shares your directories, so --node-system would work';
-  // The hint precedes the node's own advice, which ends with a command to copy.
-  return error instanceof ForwardingError && error.fix
-    ? `${error.problem}${hint}; ${error.fix}`
-    : error.message + hint;
+  if (needsForwardingWithNodeSystem) return error.message;
+  const hint = 'the node shares your directories, so --node-system would work';
+  // The node's own advice comes last, because it ends with a command to copy.
+  return error instanceof ForwardingError && error.rootFix
+    ? `${error.problem}; ${SYNC_FIX}; ${hint} too; or ${error.rootFix}`
+    : `${error.message}; ${hint}`;
 }
 
 function chooseMountOptions(request: JobRequest, sharing: FilesystemSharing): MountOptions {

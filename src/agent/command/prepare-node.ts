@@ -16,13 +16,14 @@ import { planInputFile } from '../filesystem/input-file.ts';
 import { checkCommandPaths, checkDescriptors } from '../filesystem/local-only.ts';
 import type { Invocation } from './invocation.ts';
 import { planNodeLogin } from './node-login.ts';
+import { prepareSyncedFiles } from './synced-files.ts';
 
 /** A node that is ready to receive START. */
 export interface PreparedNode {
   readonly placement: RunnerPlacement;
   readonly channel: Channel;
   readonly files: CommandFiles;
-  /** Absent for the local node, and with --no-mount. */
+  /** Absent for the local node, and with --no-mount or --sync. */
   readonly sharing?: FilesystemSharing;
 }
 
@@ -59,14 +60,7 @@ export async function prepareNode(
     const launchParameters = planInputFile(request, () => true);
     return { placement, channel, files: { launchParameters } };
   }
-  if (request.skipsMount) {
-    const login = await planNodeLogin(placement.node, channel, invocation.notifier).catch(
-      returnError,
-    );
-    if (login instanceof Error) return { kind: 'unreachable', reason: login.message };
-    const launchParameters = { ...planInputFile(request, () => false), ...login };
-    return { placement, channel, files: { launchParameters } };
-  }
+  if (request.skipsMount) return prepareWithoutMount(invocation, placement, channel);
 
   const result = await prepareRemoteNode(invocation, { placement, channel });
   if (mayReinstall && 'reason' in result && result.isNotInstalled) {
@@ -75,6 +69,22 @@ export async function prepareNode(
     return prepareNode(invocation, placement, false);
   }
   return result;
+}
+
+async function prepareWithoutMount(
+  invocation: Invocation,
+  placement: RunnerPlacement,
+  channel: Channel,
+): Promise<PreparedNode | StartFailure> {
+  const { request, notifier } = invocation;
+  const { node } = placement;
+  const login = await planNodeLogin(node, channel, notifier).catch(returnError);
+  if (login instanceof Error) return { kind: 'unreachable', reason: login.message };
+  const launchParameters = { ...planInputFile(request, () => false), ...login };
+  if (!request.syncsProject) return { placement, channel, files: { launchParameters } };
+
+  const files = await prepareSyncedFiles({ invocation, node, channel }, launchParameters);
+  return 'reason' in files ? files : { placement, channel, files };
 }
 
 /** Like `prepareNode`, on an open channel. A `sharing` that is passed in has proved to be stale. */

@@ -9,6 +9,7 @@ import {
   createClusterMaintenance,
 } from '../../clients/daemon/cluster-maintenance.ts';
 import type { DaemonLink, PlaceReply } from '../../clients/daemon/control-client.ts';
+import { listImpliedExclusions } from '../../clients/daemon/implied-exclusions.ts';
 import { getMountNeed, type MountNeed } from '../../clients/daemon/mount-need.ts';
 import {
   createDaemonConnection,
@@ -192,7 +193,8 @@ async function sendPlaceRequest(
   if (isQuery(request)) return skipPlacement(request);
 
   const only = isLocalOnly ? await keepLocal(link, request, excluded) : request.only;
-  const constraints = { only, exclude: [...excluded], ...needs };
+  const exclude = [...excluded, ...(await listImpliedExclusions(link, request))];
+  const constraints = { only, exclude, ...needs };
   const context = { label, warmNodes: warmNodes.list(), profile };
   if (!pendingNotifier) return link.place(constraints, context);
 

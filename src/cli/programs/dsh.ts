@@ -144,7 +144,10 @@ The job has no standard input and no terminal, and continues after you log out. 
 
 With NODE, dsh copies the project and the active conda environment or virtualenv to NODE, and the job needs nothing more from the local node. It runs on NODE and the other nodes that NODE can reach, with NODE's system software and login environment. \`dshctl fetch\` brings back the results.`,
     )
-    .option('--include <PATH>', 'add PATH to the snapshot although git ignores it; may be repeated')
+    .option(
+      '--include <PATH>',
+      'with NODE or --sync, copy PATH although git ignores it; may be repeated',
+    )
     .option('--name <NAME>', 'show NAME instead of the command in job lists')
     .option(
       '--array <INDICES>',
@@ -185,6 +188,12 @@ function addFileOptions(dsh: Command): void {
   dsh
     .optionsGroup('Files and sockets:')
     .option(
+      '--sync',
+      `copy the project to a remote node, run there, and bring the changes back
+
+Use this option for a node that cannot mount your files, such as a rented container. It needs only git and rsync. What git does not ignore is copied both ways, to a workspace that lasts until \`dshctl clean\` names it. Programs, absolute paths and \`localhost\` are the node's. The environment is that of \`--no-mount\`, without the variables that describe your software, which dsh(1) lists.`,
+    )
+    .option(
       '--allow <PATH>',
       `let the remote node read and change a protected PATH
 
@@ -212,7 +221,7 @@ This applies to \`/usr\`, \`/etc\`, \`/opt\` and similar directories. Use it whe
       '--no-mount',
       `run on the node's own filesystem, without your files
 
-Use this option for a node that cannot mount your files, such as a rented container, and copy the files yourself. A working directory in your home directory becomes the same relative path in the home directory on the node; any other keeps its path. The command does not start on a node that lacks the directory.
+A working directory in your home directory becomes the same relative path in the home directory on the node; any other keeps its path. The command does not start on a node that lacks the directory.
 
 The command starts from the environment of an interactive login on the node, which dsh reads once per connection. Your own variables override it, except \`HOME\`, \`USER\`, \`LOGNAME\`, \`SHELL\`, \`PATH\`, \`LD_LIBRARY_PATH\`, \`TMPDIR\` and the four XDG home directories.`,
     )

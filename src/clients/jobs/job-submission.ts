@@ -4,6 +4,7 @@ import { exitStatuses } from '../../core/outcome.ts';
 import { readCommandText } from '../../core/wire/command.ts';
 import type { Launch, Submission } from '../../core/wire/job-service.ts';
 import type { Request } from '../../core/wire/request.ts';
+import { listImpliedExclusions } from '../daemon/implied-exclusions.ts';
 import { getMountNeed } from '../daemon/mount-need.ts';
 import { fromBytes, fromEnvironmentEntries } from '../../os/processes/process-attributes.ts';
 import { connectOrStartDaemon } from '../daemon/repairs.ts';
@@ -34,8 +35,9 @@ export async function toSubmission(
   launch: Launch,
   node = '',
 ): Promise<Submission> {
-  const { only, exclude, cpus, memoryBytes, wait, remoteShell, array, retries } = request;
+  const { only, cpus, memoryBytes, wait, remoteShell, array, retries } = request;
   const { argv } = readCommandText(request.command);
+  const exclude = [...request.exclude, ...(await listExclusions(request, launch))];
   const skipsQueue = request.isQueueOptional && !(await hasQueue(only, launch));
   const queueing = wait && !skipsQueue ? { wait: { ...wait, waitedMs: 0 } } : {};
   // Of `SHELL -c SCRIPT NAME ARGUMENT...`, show only the script and its arguments.
@@ -52,6 +54,12 @@ export async function toSubmission(
     ifUnsatisfiable: 'failed',
     retries,
   };
+}
+
+async function listExclusions(request: Request, { environment }: Launch): Promise<string[]> {
+  if (!request.syncsProject) return [];
+  const daemon = await connectOrStartDaemon(fromEnvironmentEntries(environment));
+  return daemon ? listImpliedExclusions(daemon, request).finally(daemon.close) : [];
 }
 
 /** Returns false without a daemon, and if `-H` names only hosts outside the cluster. */

@@ -15,7 +15,7 @@ export interface CommandState {
 export interface LifeCycleOptions
   extends Pick<Request, 'only' | 'exclude' | 'wait' | 'requireCluster' | 'allowsLocalFallback'>,
     Pick<Request, 'retries' | 'isRecipe' | 'detached' | 'skipsMount' | 'directory' | 'verbosity'>,
-    Partial<Pick<Request, 'isWarmUp'>> {}
+    Partial<Pick<Request, 'isWarmUp' | 'syncsProject'>> {}
 
 /** Where a command is in its life cycle, with the data that exists only there. */
 export type Phase = Placing | Starting | Running | Stopping | { readonly name: 'finished' };
@@ -59,6 +59,7 @@ export interface AttemptState {
 export interface Run extends AttemptState {
   /** The process ID on the node, or 0 until STARTED arrives. */
   readonly pid: number;
+  /** Whether its files must be closed, because they are forwarded or are to be copied back. */
   readonly forwardsFiles: boolean;
   /** Where a recipe command can change files that no journal records. */
   readonly unobservedDirectory?: string | undefined;
@@ -96,6 +97,8 @@ export interface StartFailure {
    */
   readonly kind: 'unreachable' | 'files-unavailable' | 'rejected';
   readonly reason: string;
+  /** Set if no other node may be tried, because the cause is on the caller's side. */
+  readonly isFinal?: boolean;
 }
 
 /** What earlier attempts mean for later ones. */

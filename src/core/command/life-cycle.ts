@@ -72,7 +72,7 @@ function handleEvent(transition: Transition, phase: Phase, event: CommandEvent):
 function abort(transition: Transition, { name }: Phase, frame?: FinalFrame): Phase {
   const { observed, effects } = transition;
   // For a command that the client runs itself, a disconnect is a normal exit.
-  const isCanceled = name === 'running' || name === 'disconnected' || observed.isDrainingSockets;
+  const isCanceled = name === 'running' || name === 'disconnected' || observed.isTransferring;
   effects.push({ type: 'release-slot' });
   effects.push({ type: 'release', outcome: isCanceled ? 'canceled' : undefined });
   if (frame) return finish(transition, frame);
@@ -119,7 +119,7 @@ function findInterruption(
 }
 
 /**
- * Returns whether the user is waiting for another attempt or for a socket, so that no process can
+ * Returns whether the user is waiting for another attempt or for a transfer, so that no process can
  * react to a signal. A signal that precedes the first attempt is delivered to that attempt.
  */
 function isCancelable({ history, observed }: Transition, phase: Phase): boolean {
@@ -127,6 +127,6 @@ function isCancelable({ history, observed }: Transition, phase: Phase): boolean 
     return history.failedStarts > 0 || history.lostRuns.length > 0;
   }
   if (phase.name !== 'stopping') return false;
-  if (phase.awaits === 'close') return observed.isDrainingSockets === true;
+  if (phase.awaits === 'close') return observed.isTransferring === true;
   return 'reason' in phase.cause;
 }

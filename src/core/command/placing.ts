@@ -1,6 +1,6 @@
 /** The `placing` phase: which nodes a command asks for, and what it does when none is left. */
 import type { AttemptState, Phase, Placing } from './command-state.ts';
-import type { ChosenNode, Refusal } from './placement.ts';
+import { type ChosenNode, isRemote, type Refusal } from './placement.ts';
 import { type CommandEvent, finish, show, type Transition } from './transition.ts';
 
 /** Handles an event while the command is waiting for a node. */
@@ -51,12 +51,16 @@ function handleRefusal(transition: Transition, phase: Placing, refusal: Refusal)
 }
 
 function accept(transition: Transition, placement: ChosenNode): Phase {
-  const { history, effects } = transition;
+  const { options, history, effects } = transition;
   const { node } = placement;
   if (listExcluded(transition).includes(node)) {
     // Give up, because the daemon would keep choosing this node.
     effects.push({ type: 'release' });
     return failOrFallBack(transition, `${node} is excluded, and no other node was found`);
+  }
+  if (options.syncsProject && !isRemote(placement)) {
+    effects.push({ type: 'release' });
+    return failOrFallBack(transition, `--sync needs a remote node, but ${node} is the local one`);
   }
   history.triedNodes = [...history.triedNodes, node];
   if (history.failureNotice) show(transition, 'notice', history.failureNotice);

@@ -25,7 +25,7 @@ export function stepStarting(transition: Transition, phase: Starting, event: Com
 export function handleFailedStart(
   transition: Transition,
   { placement: { node }, isLast }: AttemptState,
-  { kind, reason }: StartFailure,
+  { kind, reason, isFinal }: StartFailure,
 ): Phase {
   const { options, observed, history, effects } = transition;
   effects.push({ type: 'log', level: 'warn', message: `did not start on ${node}: ${kind}` });
@@ -38,7 +38,9 @@ export function handleFailedStart(
   // If an earlier attempt was lost, the outcome stays unknown.
   const failure = history.failure?.type === 'lost' ? history.failure : notStarted;
   // Input or a signal that was sent to this attempt would never reach the next one.
-  if (isLast || observed.replayObstacle !== undefined) return finish(transition, failure);
+  if (isLast || isFinal || observed.replayObstacle !== undefined) {
+    return finish(transition, failure);
+  }
   if (kind === 'rejected' && options.wait) return pause(transition, node);
 
   history.failure = failure;

@@ -81,7 +81,7 @@ function handleFence(
   if ('reason' in cause) return handleLoss(transition, { run, cause, fence: result });
   const details = describeFence(result);
   if (cause.kind === 'killed') {
-    if (!result?.isComplete) show(transition, 'error', `the command was killed${details}`);
+    if (result?.isComplete === false) show(transition, 'error', `the command was killed${details}`);
     return closeFiles(transition, run, cause.frame);
   }
   const consequence =

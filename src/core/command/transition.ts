@@ -96,8 +96,8 @@ export interface Observations {
   /** What a remote recipe command has been refused, although it could have done that locally. */
   readonly refusal?: string | undefined;
   readonly sideEffect?: SideEffect | undefined;
-  /** Whether closing the files is waiting for data that the command has sent to a socket. */
-  readonly isDrainingSockets?: boolean | undefined;
+  /** Whether closing the files is waiting for results, or for data that was sent to a socket. */
+  readonly isTransferring?: boolean | undefined;
 }
 
 /** One step in progress. A handler updates this copy of the history, and returns the next phase. */

@@ -2,6 +2,7 @@
  * The types that the placement modules share: requests, selections in progress, and node
  * evaluations.
  */
+import { SYNC_FIX } from '../wire/forwarding-error.ts';
 import type { DecisionReport } from '../wire/control-report.ts';
 import type { BuildProfile } from '../wire/build-profile.ts';
 import type { JobConstraints } from '../wire/constraints.ts';
@@ -123,7 +124,7 @@ export const exclusionNotes = {
   excluded: 'excluded by -x or a failed attempt',
   'not-named': 'not selected by -H',
   'submit-only': 'takes no jobs (cpus=0)',
-  'cannot-mount': 'cannot mount your files: run dshctl doctor, or use dsh --no-mount',
+  'cannot-mount': `cannot mount your files: ${SYNC_FIX}, or run dshctl doctor`,
   'too-little-memory': 'too little free memory for --mem',
   policy: 'rejected by the policy',
   slower: 'slower than the local node for this command',

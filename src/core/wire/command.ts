@@ -132,7 +132,7 @@ export const commandFields = {
    * command depends on. The command waits on the node until the kernel has processed those.
    */
   syncPoint: { tag: 36, type: 'number', max: UINT32_MAX, default: 0 },
-  /** Set for `--no-mount` (`native/runner/command/node-login.h`). */
+  /** Set for `--no-mount` and `--sync` (`native/runner/command/node-login.h`). */
   usesNodeLogin: { tag: 37, type: 'flag' },
   /** Set if the command's socket calls go to the syscall broker (`sockets.ts`). */
   forwardsSockets: { tag: 38, type: 'flag' },
@@ -190,6 +190,24 @@ export function appendLaunchParameters(
 ): Uint8Array {
   const fields = encodeFields(commandFields, parameters);
   return concatChunks([command, fields], command.byteLength + fields.byteLength);
+}
+
+/** Returns an encoded command without some of its environment variables. It must be well formed. */
+export function omitVariables(command: Uint8Array, names: readonly string[]): Uint8Array {
+  const view = new DataView(command.buffer, command.byteOffset, command.byteLength);
+  const decoder = new TextDecoder();
+  const kept: Uint8Array[] = [];
+  let length = 0;
+  for (let at = 0; at < command.byteLength; ) {
+    const field = command.subarray(at, at + FIELD_HEADER_BYTES + view.getUint32(at + 2));
+    const isVariable = view.getUint16(at) === commandFields.environment.tag;
+    const entry = isVariable ? decoder.decode(field.subarray(FIELD_HEADER_BYTES)) : '';
+    at += field.byteLength;
+    if (names.includes(entry.split('=', 1)[0]!)) continue;
+    kept.push(field);
+    length += field.byteLength;
+  }
+  return concatChunks(kept, length);
 }
 
 /**

@@ -10,6 +10,8 @@ export class ForwardingError extends Error {
   readonly problem: string;
   /** It ends with the command to run, so that this is easy to copy. */
   readonly fix: string | undefined;
+  /** The part of `fix` that makes the node able to mount. */
+  readonly rootFix: string | undefined;
   /** Whether dsh's programs have vanished from the node. */
   readonly isNotInstalled: boolean;
 
@@ -19,13 +21,17 @@ export class ForwardingError extends Error {
     const isNotInstalled = keyword === NOT_INSTALLED_KEYWORD;
     const text = isNotInstalled ? failure : line;
     const problem = obstacle ? `${failure} (${obstacle.cause})` : text;
-    const fix = obstacle && `use dsh --no-mount, or ${obstacle.fix}`;
+    const fix = obstacle && `${SYNC_FIX}, or ${obstacle.fix}`;
     super(fix ? `${problem}; ${fix}` : problem);
     this.problem = problem;
     this.fix = fix;
+    this.rootFix = obstacle?.fix;
     this.isNotInstalled = isNotInstalled;
   }
 }
+
+/** What every message about a node that cannot mount offers first. */
+export const SYNC_FIX = 'use dsh --sync, which needs no root';
 
 /** Separates the fields. It is printable, because text from another node is sanitized. */
 export const OBSTACLE_SEPARATOR = ' obstacle=';

@@ -90,7 +90,7 @@ export const requestFields = {
   clientPidNamespace: { tag: 69, type: 'number' },
   /** The CPU time of a recipe command's last run, if that was far above the average of similar ones. */
   stragglerMs: { tag: 74, type: 'number', default: 0 },
-  /** The command runs on the node's own filesystem (`--no-mount`). */
+  /** The command runs on the node's own filesystem (`--no-mount` and `--sync`). */
   skipsMount: { tag: 75, type: 'flag' },
   /** The command runs locally without being placed. A recipe command waits for a local CPU. */
   isLocalOnly: { tag: 76, type: 'flag' },
@@ -145,6 +145,8 @@ export const requestFields = {
   isNodeGranted: { tag: 112, type: 'flag' },
   /** `--include`. */
   includedPaths: { tag: 114, type: 'text', isRepeated: true },
+  /** `--sync`, which implies `skipsMount`. */
+  syncsProject: { tag: 116, type: 'flag' },
 } as const satisfies FieldTable;
 
 /**

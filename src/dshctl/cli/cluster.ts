@@ -94,7 +94,7 @@ export function defineUninstall(program: Command): void {
       'Stop the cluster, and remove everything that dsh has set up: on its nodes, on the hosts ' +
         'that dsh -H has used, and locally. That includes the cluster file, the key, caches, the ' +
         'logs of detached jobs, and the programs. Your foreground jobs are killed. Results that ' +
-        'you have not fetched and the storage of --node-dir stay on their node, even with --force.\n\n' +
+        'you have not fetched, workspaces and the storage of --node-dir stay on their node, even with --force.\n\n' +
         'Hosts that cannot be reached are listed, and the exit status is 1. The local programs ' +
         'then stay, so that you can repeat the command.',
     )

@@ -40,15 +40,15 @@ function defineFetch(program: Command): void {
 function defineClean(program: Command): void {
   program
     .command('clean')
-    .summary('delete the snapshots of handed-over jobs, or storage')
+    .summary('delete the snapshots of handed-over jobs, a workspace, or storage')
     .description(
       'Delete the snapshots of finished jobs whose results have all been fetched. ' +
-        'The storage of dsh --node-dir DIR is deleted only if you name it as HOST:DIR, and no command is using it. Without arguments, its names are listed.',
+        'The workspace of dsh --sync for a project DIR, or the storage of dsh --node-dir DIR, is deleted only if you name it as HOST:DIR, and no command is using it. Without arguments, their names are listed.',
     )
     .argument('[JOB...]', 'job ID, such as kepler:41, or HOST:DIR (default: all jobs)')
     .option(
       '--force',
-      'also delete unfetched results, and the files that a fetch has moved out of the project',
+      'also delete unfetched results, the files that only a workspace has, and those that a fetch has moved out of the project',
     )
     .addHelpText(
       'after',

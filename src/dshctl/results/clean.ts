@@ -22,7 +22,7 @@ export async function clean(ids: readonly string[], { force = false }): Promise<
   const names = ids.length > 0 ? ids : [...listJobsWith('record'), ...listJobsWith('removed')];
   for (const name of new Set(names)) {
     try {
-      if (isStorageName(name)) await removeStorage(name);
+      if (isStorageName(name)) await removeStorage(name, force);
       else await cleanJob(name, force);
     } catch (error) {
       status = reportError(error);

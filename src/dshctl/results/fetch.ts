@@ -18,6 +18,7 @@ import {
 import { type HandoverSession, withSession } from '../../handover/caller/session.ts';
 import { isWritable } from '../../os/read-files.ts';
 import { listReplacedAndRemoved } from '../../project/history.ts';
+import { InstallError } from '../../project/install.ts';
 import type { InstallStep } from '../../project/install-plan.ts';
 import { findRealPath } from '../../project/listing.ts';
 import { receiveResults, type Source } from '../../project/receive.ts';
@@ -76,6 +77,9 @@ async function fetchJob(
   for (const step of steps) printStep(step, subdirectory);
   reportRemovals(record.id, steps);
   reportRewrites(record.id, steps);
+  if (error instanceof InstallError) {
+    throw new Error(`${error.message}; fix that, or use --into DIR`);
+  }
   if (error) throw error;
   if (steps.length === 0) printDiagnostic(`${record.id} has no new files in its project`);
   return !steps.some(({ action, entry }) => action === 'skip' && entry.kind !== 'link');

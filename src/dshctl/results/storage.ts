@@ -2,11 +2,13 @@
 import { resolve } from 'node:path';
 import { cleanText } from '../../core/text/clean-text.ts';
 import { buildHostScript } from '../../installation/installation.ts';
-import { describeRemoval, parseStorageName } from '../../installation/node-storage.ts';
+import { describeRemoval, isWorkspace, parseStorageName } from '../../installation/node-storage.ts';
 import { listUsedHosts, removeUsedHost } from '../../installation/used-hosts.ts';
 import { printLines } from '../../cli/output.ts';
-import { failureReason, runOnHost } from '../../ssh/remote-command.ts';
-import { splitRemoteShellCommand } from '../../ssh/shell-options.ts';
+import { openFilteredLogin } from '../../ssh/filtered-login.ts';
+import { failureReason, type Host, runOnHost } from '../../ssh/remote-command.ts';
+import { type RemoteShell, splitRemoteShellCommand } from '../../ssh/shell-options.ts';
+import { removeWorkspace, type StorageRemoval } from '../../sync/removal.ts';
 
 /** Deleting millions of files takes a while. */
 const TIMEOUT_MS = 3_600_000;
@@ -17,10 +19,12 @@ export function isStorageName(argument: string): boolean {
 }
 
 /**
- * Deletes storage. `HOST:DIR` has the storage's own directory, or else the DIR of --node-dir if that
- * is unambiguous. Throws if the storage is in use, or does not exist.
+ * Deletes storage. `HOST:DIR` has the storage's own directory, or else the project or the DIR of
+ * --node-dir if that is unambiguous.
+ *
+ * @throws If the storage is in use or does not exist, or like `removeWorkspace`.
  */
-export async function removeStorage(argument: string): Promise<void> {
+export async function removeStorage(argument: string, isForced: boolean): Promise<void> {
   const name = resolveStorageName(argument);
   const parsed = parseStorageName(name);
   if (!parsed) throw new Error(`${name} is not dsh's storage; dshctl clean lists the valid names`);
@@ -30,16 +34,30 @@ export async function removeStorage(argument: string): Promise<void> {
   );
   // $DSH_RSH comes first, because the way to the host may have changed.
   const recordedShell = process.env['DSH_RSH'] ? undefined : records[0]?.remoteShell;
-  const result = await runOnHost(
-    { name: destination, destination, isLocal: false },
-    { argv: recordedShell ?? splitRemoteShellCommand(), timeoutMs: TIMEOUT_MS },
-    'exec sh -s',
-    buildHostScript(['remove-storage'], { storage: directory }),
-  );
-  if (result.status !== 0) throw new Error(`cannot delete ${name}: ${failureReason(result)}`);
+  const host = { name: destination, destination, isLocal: false };
+  const shell = { argv: recordedShell ?? splitRemoteShellCommand(), timeoutMs: TIMEOUT_MS };
+  const removal = isWorkspace(directory)
+    ? openFilteredLogin(host, shell).then((login) => removeWorkspace(login, directory, isForced))
+    : removeMountedStorage(host, shell, directory);
+  const { hasExisted, keptDirectory } = await removal.catch(({ message }: Error) => {
+    throw new Error(`cannot delete ${name}: ${message}`);
+  });
+
   await Promise.all(records.map(removeUsedHost));
-  if (!/^dsh-deleted$/m.test(result.stdout)) throw new Error(`${name} does not exist`);
+  if (!hasExisted) throw new Error(`${name} does not exist`);
   printLines([`deleted ${name}`]);
+  if (keptDirectory) printLines([`kept the files that commands have removed, in ${keptDirectory}`]);
+}
+
+async function removeMountedStorage(
+  host: Host,
+  shell: RemoteShell,
+  storage: string,
+): Promise<StorageRemoval> {
+  const script = `${buildHostScript(['remove-storage'], { storage })}\nlock_storage\nremove_storage\n`;
+  const result = await runOnHost(host, shell, 'exec sh -s', script);
+  if (result.status !== 0) throw new Error(failureReason(result));
+  return { hasExisted: /^dsh-deleted$/m.test(result.stdout) };
 }
 
 function resolveStorageName(argument: string): string {
@@ -55,10 +73,20 @@ function resolveStorageName(argument: string): string {
 
 /** Names each storage that this machine has used, without contacting any node. */
 export function printKeptStorage(): void {
-  const lines = listUsedHosts().flatMap(({ destination, storage }) =>
-    storage
-      ? `kept the storage for ${storage.path}; ${describeRemoval(destination, storage.directory)}`
-      : [],
-  );
+  const lines = listUsedHosts().flatMap(({ destination, storage }) => {
+    if (!storage) return [];
+    const { path, directory } = storage;
+    const kind = isWorkspace(directory) ? 'workspace' : 'storage';
+    return `kept the ${kind} for ${path}; ${describeRemoval(destination, directory)}`;
+  });
   for (const line of new Set(lines.sort())) printLines([cleanText(line, Infinity)]);
+}
+
+/** Names each workspace for `dshctl uninstall`, which forgets them. */
+export function printKeptWorkspaces(): void {
+  for (const { destination, storage } of listUsedHosts()) {
+    if (!storage || !isWorkspace(storage.directory)) continue;
+    const line = `kept the workspace for ${storage.path} in ${destination}:${storage.directory}`;
+    printLines([cleanText(line, Infinity)]);
+  }
 }

@@ -21,6 +21,7 @@ import {
 import { diagnoseSshFailure } from '../doctor/ssh-failure.ts';
 import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { clean } from '../results/clean.ts';
+import { printKeptWorkspaces } from '../results/storage.ts';
 import { print } from '../../cli/output.ts';
 import { failureReason, type Host, runOnHost } from '../../ssh/remote-command.ts';
 import {
@@ -65,6 +66,7 @@ export async function uninstall(options: UninstallOptions): Promise<number> {
     results.some(({ name, isDone }) => name === host.name && !isDone),
   );
   const isComplete = failed.length === 0;
+  printKeptWorkspaces();
   await clearUsedHosts();
   if (!force) {
     for (const target of failed) await recordUsedHost(toUsedHost(target));

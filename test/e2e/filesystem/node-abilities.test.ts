@@ -42,7 +42,7 @@ function extractFix(output: string): string {
 async function startCluster(): Promise<void> {
   fresh = await startFreshHosts(['h1', 'h2', 'gpubox'], { otherReleaseHost: 'h2' });
   const { shared } = fresh;
-  copyFileSync(`${projectDirectory}/test/fixtures/deny-namespaces.c`, `${shared}/deny.c`);
+  copyFileSync(`${projectDirectory}/tools/lab/deny-namespaces.c`, `${shared}/deny.c`);
   copyFileSync(`${projectDirectory}/dist/${machine()}/dsh-files`, `${shared}/dsh-files`);
   writeIdleGpus(shared, { gpubox: 1 });
   await runAsRoot(

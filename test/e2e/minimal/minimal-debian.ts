@@ -49,7 +49,7 @@ export async function runOnMinimalDebian(
   const directory = createTemporaryDirectory();
   const extra = `${directory}/extra`;
   addNode(extra);
-  cpSync(`${projectDirectory}/test/fixtures/deny-namespaces.c`, `${extra}/confine.c`);
+  cpSync(`${projectDirectory}/tools/lab/deny-namespaces.c`, `${extra}/confine.c`);
   addNetworkSettings(extra, variant);
   const clone = addClone(extra, image, variant);
 

@@ -7,11 +7,13 @@ import type { AwaitWrites } from '../../transport/write-barriers.ts';
 
 /**
  * How a command accesses the caller's files on its node. The optional members are present only with
- * file forwarding (`file-forwarding.ts`).
+ * file forwarding (`file-forwarding.ts`), and a few with `--sync` (`command/synced-files.ts`).
  */
 export interface CommandFiles {
   /** What the runner must know about the files. */
   readonly launchParameters: LaunchParameters;
+  /** The names of the caller's environment variables that the command must not get. */
+  readonly omittedVariables?: readonly string[];
   /** Resolves when the remote node has been notified of all local changes so far. */
   flushInvalidations?(): Promise<void>;
   readonly awaitWrites?: AwaitWrites;
@@ -34,8 +36,8 @@ export interface CommandFiles {
   getSideEffect?(): SideEffect | undefined;
   /** If the command has forwarded connections, returns a promise that resolves when they have closed. */
   watchConnections?(): Promise<unknown> | undefined;
-  /** Returns whether `close` is waiting for data that the command has sent to a socket. */
-  isDrainingSockets?(): boolean;
+  /** Returns whether `close` is waiting for the command's results, or for data that it has sent to a socket. */
+  isTransferring?(): boolean;
   /**
    * Records that the command has left processes running, which still need its files. Resolves when
    * they have exited.

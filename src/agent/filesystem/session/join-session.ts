@@ -39,7 +39,7 @@ export async function joinSession(
     },
     fence: (timeoutMs) => command.fence(timeoutMs),
     watchConnections: sockets.watch,
-    isDrainingSockets: () => command.isDrainingSockets(),
+    isTransferring: () => command.isDrainingSockets(),
     retain: () => command.retain(),
     release: (isRunning) => command.release(isRunning),
     close: () => command.end(),

@@ -59,7 +59,7 @@ testScripts([
   ['it cancels the wait for a lost command', [running, lost, signal(2)], INTERRUPTED],
   [
     'and the wait for a socket',
-    [running, exited(0), { isDrainingSockets: true }, signal(2)],
+    [running, exited(0), { isTransferring: true }, signal(2)],
     `${CANCELED} | reply signaled 2`,
   ],
   ['a late probe does not', [running, lost, { type: 'probe-failed', signal: 2 }], 'stopping'],

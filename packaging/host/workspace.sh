@@ -1,0 +1,105 @@
+# shellcheck shell=sh
+# The functions that src/sync calls on a node, which may have no Node.js. They print fields that end with NUL, and any
+# failure ends the shell. They write no temporary files, so that results can be fetched from a full disk.
+#
+# A workspace is a storage (src/installation/node-storage.ts) with these additions:
+#
+#   files/NAME       the project, and the working directory of these functions
+#   mutex            locked while files are listed or copied
+#   incoming.RANDOM  an upload that is not installed yet
+#   git              an empty repository, with which git evaluates the project's .gitignore files
+#   .git             hides a repository above the workspace, if there is one
+
+set -e
+export LC_ALL=C
+
+fail() {
+  echo "$1" >&2
+  exit 1
+}
+
+require_programs() {
+  for each in git:git rsync:rsync flock:util-linux find:findutils; do
+    command -v "${each%:*}" >/dev/null ||
+      fail "--sync needs ${each%:*} on this node; install it there, as with apt install ${each#*:} or conda install ${each#*:}"
+  done
+  find / -maxdepth 0 -printf '' 2>/dev/null || fail '--sync needs GNU find on this node; install findutils there'
+}
+
+# Takes the workspace's ID, the caller's path, and the host names under which it was found earlier. A container that
+# is created again may keep its disk, but not its name.
+create_workspace() {
+  id=$1 origin=$2
+  shift 2
+  case ${XDG_DATA_HOME-} in /*) ;; *) XDG_DATA_HOME=$HOME/.local/share ;; esac
+  for host in "$(uname -n)" "$@" "$(uname -n)"; do
+    storage=$XDG_DATA_HOME/dsh-workspaces/$host/$id
+    [ ! -e "$storage" ] || break
+  done
+  (umask 077 && mkdir -p "$storage")
+  lock_workspace "$storage"
+  [ -L "$storage/origin" ] || ln -s "$origin" "$storage/origin"
+  [ -e "$lock" ] || lock=$(mktemp "$storage/lock.XXXXXXXXXX")
+  [ -e "$storage/git/HEAD" ] || create_repository
+}
+
+# Waits for other transfers, and sets $storage and $lock.
+lock_workspace() {
+  storage=$1
+  exec 8>>"$storage/mutex"
+  flock 8
+  for lock in "$storage"/lock.*; do break; done
+}
+
+create_repository() {
+  if git -C "$storage" rev-parse 2>/dev/null; then echo 'gitdir: /the-workspace-has-no-repository' >"$storage/.git"; fi
+  git -c init.defaultBranch=main init -q --bare --template= "$storage/git"
+}
+
+# Takes the project's name. Prints its path, the lock file, and that file's time before and after this call.
+enter_workspace() {
+  remove_uploads
+  mkdir -p "$storage/files/$1"
+  cd -P "$storage/files/$1"
+  printf '%s\0' "$PWD"
+  find "$lock" -printf '%p\0%T@\0'
+  touch "$lock"
+  find "$lock" -printf '%T@\0'
+}
+
+remove_uploads() { rm -rf "$storage"/incoming.*; }
+
+# Prints what git ignores in a directory, and what it does not. The node's own settings must not affect that.
+print_status() (
+  cd "$1" 2>/dev/null || exit 0
+  HOME=/nonexistent XDG_CONFIG_HOME='' GIT_CONFIG_NOSYSTEM=1 git --git-dir="$storage/git" --work-tree=. \
+    --no-optional-locks status --porcelain -z --untracked-files=all --ignored=matching
+)
+
+# Prints a type, a version and a path for each file that the arguments of find select. The version of a link is its text.
+describe() {
+  ignore_missing find "$@" \
+    -type f -readable -printf 'f\0%s %T@ %C@ %m\0%p\0' -o \
+    -type l -printf 'l\0%l\0%p\0' -o \
+    -type d -readable -executable -printf 'd\0\0%p\0' -o \
+    -printf 'o\0%y %C@\0%p\0' -prune
+}
+
+# Describes the project, but not the contents of the directories that the arguments select. Those that have any get
+# the type i.
+describe_tree() {
+  describe . -mindepth 1 -type d \( "$@" \) -prune \( ! -readable -o ! -empty \) -printf 'i\0\0%p\0' -o
+}
+
+# Prints the files in the project that are open for writing. Only a command that holds the lock can have any.
+print_open_files() {
+  flock -n 7 7>>"$lock" ||
+    find /proc/[0-9]*/fd -maxdepth 1 -perm -u=w -lname '*/files/*' -printf '%l\0' 2>/dev/null || :
+}
+
+# Runs a program, for which a file that a running command has just removed is no error.
+ignore_missing() {
+  if { "$@" 2>&1 >&3 || [ $? -lt 125 ] || echo "$1 has failed"; } | grep -v ': No such file or directory$' >&2; then
+    exit 1
+  fi
+} 3>&1

@@ -1,0 +1,151 @@
+/** Brings a workspace's changes into the project, with the rules and the code of `dshctl fetch`. */
+import { formatNames } from '../core/text/name-list.ts';
+import type { Delivery, Transfer, TransferHistory } from '../project/history.ts';
+import { type InstallStep, PROTECTED_RESULT } from '../project/install-plan.ts';
+import { DIRECTORY_DIGEST, type Entry } from '../project/listing.ts';
+import { receiveResults } from '../project/receive.ts';
+import { checkSizeLimit } from '../project/size-limit.ts';
+import { type Changes, findRemoteChanges, reportIgnoredPlaces } from './changes.ts';
+import type { Comparison } from './comparison.ts';
+import { divertResults, recordSkips, toSource } from './diversion.ts';
+import {
+  locateRemovedFiles,
+  saveRecord,
+  STATE_DIRECTORY,
+  type SyncRecord,
+  updateState,
+} from './record.ts';
+import { findLocalVersions, mergeDeliveries } from './recovery.ts';
+
+/** `conflict` means that the project is unchanged, and that the results are in another directory. */
+export type FetchOutcome = 'unchanged' | 'changed' | 'conflict';
+
+/**
+ * Fetches the changes, and updates the record, which the caller must save.
+ *
+ * @param mayDivert If false, a conflict is an error, and is left for a running command to report.
+ * @throws If some changes have not arrived. The next call completes the work.
+ */
+export async function fetchChanges(
+  comparison: Comparison,
+  mayDivert: boolean,
+): Promise<FetchOutcome> {
+  const changes = findRemoteChanges(comparison);
+  reportIgnoredPlaces(comparison, changes);
+  if (changes.entries.length + changes.missingNames.length === 0) return 'unchanged';
+  checkSizeLimit('the output', { root: comparison.local.root, entries: changes.entries });
+
+  const steps = await installResults(comparison, changes);
+  const conflicts = formatNames(selectEntries(steps, 'conflict').map(({ name }) => name));
+  if (conflicts && !mayDivert) {
+    throw new Error(
+      `try again when the running commands have finished, because they have changed the same files as you: ${conflicts}`,
+    );
+  }
+
+  if (conflicts) await divertConflict(comparison, changes, conflicts);
+  else await handleLeftovers(comparison, changes, steps);
+  for (const name of changes.missingNames) {
+    const isNowDirectory = comparison.remote.entries.has(name);
+    if (!isNowDirectory) {
+      updateState(comparison.record, name, { version: undefined, isCreated: false });
+    }
+  }
+  return conflicts ? 'conflict' : 'changed';
+}
+
+async function installResults(
+  comparison: Comparison,
+  changes: Changes,
+): Promise<readonly InstallStep[]> {
+  const { record, local, policy, report } = comparison;
+  const trash = locateRemovedFiles(record);
+  const target = { path: local.root, isProject: true, policy, renewsTimes: true };
+  const { steps, error } = await receiveResults(toSource(comparison, changes.entries), target, {
+    history: toHistory(record, changes),
+    trash,
+    lockPath: `${STATE_DIRECTORY}/workspaces`,
+    save(deliveries) {
+      record.deliveries = deliveries;
+      saveRecord(record);
+    },
+  });
+
+  const moved = selectEntries(steps, 'remove').filter(({ kind }) => kind === 'file');
+  if (moved.length > 0) {
+    const names = formatNames(moved.map(({ name }) => name));
+    report('notice', `moved to ${trash} what the command has removed: ${names}`);
+  }
+  if (error) throw error;
+  mergeDeliveries(record, local.root);
+  findLocalVersions(record, local.root);
+  return steps;
+}
+
+/** Any file that a fetch has not created counts as sent, however it has become common. */
+function toHistory({ files }: SyncRecord, { entries, missingNames }: Changes): TransferHistory {
+  const sent: Transfer[] = [];
+  const delivered: Delivery[] = [];
+  for (const name of [...entries.map((entry) => entry.name), ...missingNames]) {
+    const { version = 'absent', digest, isCreated } = files.get(name) ?? {};
+    if (digest === undefined) continue;
+    if (isCreated) delivered.push({ name, version, digest, effect: 'created' });
+    else sent.push({ name, version, digest });
+  }
+  return { sent, delivered };
+}
+
+/** All results stay together, so that the project never mixes two runs. */
+async function divertConflict(
+  comparison: Comparison,
+  changes: Changes,
+  conflicts: string,
+): Promise<void> {
+  const { record, workspace, report } = comparison;
+  record.lastConflict = await divertResults(comparison, changes.entries);
+  report(
+    'failure',
+    `the results from ${workspace.peer.host.name} are in ${record.lastConflict}, and the project is unchanged, because of a conflict in ${conflicts}`,
+  );
+}
+
+async function handleLeftovers(
+  comparison: Comparison,
+  { missingNames }: Changes,
+  steps: readonly InstallStep[],
+): Promise<void> {
+  const { record, local, report } = comparison;
+  const isProtected = (step: InstallStep): boolean =>
+    step.action === 'skip' && step.reason === PROTECTED_RESULT;
+  const guarded = steps.filter(isProtected).map(({ entry }) => entry);
+  if (guarded.length > 0) {
+    const directory = await divertResults(comparison, guarded);
+    const names = formatNames(guarded.map(({ name }) => name));
+    report(
+      'failure',
+      `some results are in ${directory}, because they are protected (see --allow): ${names}`,
+    );
+  }
+  recordSkips(
+    comparison,
+    steps.filter((step) => !isProtected(step)),
+  );
+
+  const removed = new Set(selectEntries(steps, 'remove').map(({ name }) => name));
+  const kept = missingNames.filter(
+    (name) =>
+      local.names.has(name) &&
+      !removed.has(name) &&
+      record.files.get(name)?.digest !== DIRECTORY_DIGEST,
+  );
+  if (kept.length > 0) {
+    report(
+      'notice',
+      `the command has removed files that stay in your project, and will be copied again: ${formatNames(kept)}`,
+    );
+  }
+}
+
+function selectEntries(steps: readonly InstallStep[], action: InstallStep['action']): Entry[] {
+  return steps.filter((step) => step.action === action).map(({ entry }) => entry);
+}

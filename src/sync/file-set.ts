@@ -1,0 +1,139 @@
+/** Decides which files are copied, in either direction: what git does not ignore, and `--include`. */
+import { existsSync } from 'node:fs';
+import { basename, dirname, join, relative, resolve } from 'node:path';
+import { orUndefined } from '../core/result.ts';
+import { isWithin } from '../core/text/path.ts';
+import { isForbiddenName } from '../project/install-plan.ts';
+import { type Entry, findRealPath, listAncestors, readEntry } from '../project/listing.ts';
+import { findIgnored, type Selection, selectProject } from '../project/selection.ts';
+import { covers, isAtOrBelow, type ListingScope, type RemoteListing } from './remote-listing.ts';
+
+/** The local part of the set. `entries` has no directories, and nothing behind a symbolic link. */
+export interface FileSet extends Selection, ListingScope {
+  readonly root: string;
+  /** The names of `entries`. */
+  readonly names: ReadonlySet<string>;
+}
+
+/** Both sides generate Python's bytecode, so it would always conflict. */
+const BYTECODE = /(?:^|\/)__pycache__(?:\/|$)/;
+
+/**
+ * Returns the name in the project of a path of `--include`, which need not exist.
+ *
+ * @throws If it leads out of the project.
+ */
+export function resolveIncluded(root: string, directory: string, path: string): string {
+  const resolved = resolveExisting(resolve(directory, path));
+  if (path !== '' && isWithin(resolved, root)) return relative(root, resolved) || '.';
+  throw new Error(`--include ${path}: expected a file or directory in the project, ${root}`);
+}
+
+function resolveExisting(path: string): string {
+  return findRealPath(path) ?? join(resolveExisting(dirname(path)), basename(path));
+}
+
+/**
+ * Lists the local files of the set.
+ *
+ * @param workingDirectory The name of a directory that must exist even if it is ignored.
+ */
+export function selectFiles(
+  root: string,
+  includedNames: readonly string[],
+  workingDirectory: string,
+): FileSet {
+  const includedPaths = includedNames.map((name) => join(root, name)).filter(existsSync);
+  const selection = selectProject(root, includedPaths);
+  const listed = selection.entries.filter(({ name }) => !BYTECODE.test(name));
+  const candidates = [
+    ...selection.directories,
+    ...listed.flatMap(({ name, kind }) => (kind === 'directory' ? join(name, '.') : dirname(name))),
+    workingDirectory,
+  ];
+  const directories = selectRealDirectories(root, candidates);
+
+  // git still lists the tracked files of a directory that has been replaced with a link.
+  const isReachable = (name: string): boolean =>
+    !name.includes('/') || directories.has(dirname(name));
+  const entries = listed.filter(({ name, kind }) => kind !== 'directory' && isReachable(name));
+  const names = new Set(entries.map(({ name }) => name));
+  return {
+    root,
+    entries,
+    names,
+    directories: [...directories],
+    ignored: selection.ignored.filter((name) => !includedNames.some((each) => covers(each, name))),
+    hasRepository: existsSync(`${root}/.git`),
+    parents: new Set([...names, ...includedNames].flatMap(listAncestors)),
+    includedNames,
+  };
+}
+
+/** Returns those of the names and their ancestors that are reached without following a link. */
+function selectRealDirectories(root: string, names: readonly string[]): Set<string> {
+  const directories = new Set<string>();
+  for (const name of new Set(names)) {
+    if (isForbiddenName(name) || BYTECODE.test(name)) continue;
+    for (const each of [...listAncestors(name), name]) {
+      if (!directories.has(each) && readLocalEntry(root, each)?.kind !== 'directory') break;
+      directories.add(each);
+    }
+  }
+  return directories;
+}
+
+/**
+ * Returns the names of the entries that are not in the set. The node knows the .gitignore files that
+ * a command has written, and only the caller knows the user's other rules, so both are asked.
+ */
+export function findExcluded(
+  set: FileSet,
+  { ignoredNames }: RemoteListing,
+  entries: readonly Pick<Entry, 'name' | 'kind'>[],
+): Set<string> {
+  const excluded = new Set<string>();
+  const undecided: Pick<Entry, 'name' | 'kind'>[] = [];
+  for (const entry of entries) {
+    const { name } = entry;
+    if (BYTECODE.test(name)) excluded.add(name);
+    else if (isSelected(set, name)) continue;
+    else if (isAtOrBelow(name, ignoredNames)) excluded.add(name);
+    else if (set.hasRepository && !isForbiddenName(name)) undecided.push(entry);
+  }
+  for (const name of listIgnoredLocally(set.root, undecided)) excluded.add(name);
+  return excluded;
+}
+
+function isSelected({ names, parents, includedNames }: FileSet, name: string): boolean {
+  return names.has(name) || parents.has(name) || includedNames.some((each) => covers(each, name));
+}
+
+function listIgnoredLocally(
+  root: string,
+  entries: readonly Pick<Entry, 'name' | 'kind'>[],
+): string[] {
+  const queries = entries.map((entry) => toQuery(root, entry));
+  const ignored = new Set<string>();
+  for (const top of new Set(queries.map((query) => query.top))) {
+    const paths = queries.filter((query) => query.top === top).map(({ path }) => path);
+    for (const path of findIgnored(root, top, paths)) ignored.add(path);
+  }
+  return queries.filter(({ path }) => ignored.has(path)).map(({ name }) => name);
+}
+
+/** Finds the repository whose rules apply, and the path to ask about. git refuses one behind a link. */
+function toQuery(root: string, { name, kind }: Pick<Entry, 'name' | 'kind'>) {
+  let top = '.';
+  for (const each of [...listAncestors(name), name]) {
+    const local = readLocalEntry(root, each);
+    if (!local) break;
+    if (local.kind !== 'directory') return { name, top, path: each };
+    if (each !== name && existsSync(`${root}/${each}/.git`)) top = each;
+  }
+  return { name, top, path: kind === 'directory' ? `${name}/` : name };
+}
+
+function readLocalEntry(root: string, name: string): Entry | undefined {
+  return orUndefined(() => readEntry(root, name));
+}

@@ -1,0 +1,41 @@
+/** The messages between the agent and the program that copies a project. Each is a line of JSON. */
+
+/** The only line on the program's stdin. The program stops if its stdin ends. */
+export interface SyncRequest {
+  readonly node: string;
+  readonly destination: string;
+  readonly remoteShell: readonly string[];
+  /** The environment of a client that reaches the node through the same agent. */
+  readonly clientEnvironment: NodeJS.ProcessEnv;
+  readonly leaseMs: number;
+  /** The command's local working directory. */
+  readonly directory: string;
+  readonly umask: number;
+  readonly includedPaths: readonly string[];
+  readonly allowedPaths: readonly string[];
+  /** The `lockPath` of each workspace in which a command is running. */
+  readonly busyLockPaths: readonly string[];
+  /** Absent before the command. Afterward, this is what the first request has returned. */
+  readonly prepared?: PreparedWorkspace | undefined;
+}
+
+/** A workspace that is ready for a command. */
+export interface PreparedWorkspace {
+  /** The local project. */
+  readonly project: string;
+  /** The command's working directory on the node. */
+  readonly directory: string;
+  /** The file that the command must lock. */
+  readonly lockPath: string;
+  readonly lastConflict: string;
+}
+
+/** A line on the program's stdout. The last one is `done` or `error`. */
+export type SyncEvent =
+  | { readonly kind: 'notice' | 'failure'; readonly message: string }
+  | SyncOutcome;
+
+/** How a request has ended. After an error that `isNodeSpecific`, another node may still work. */
+export type SyncOutcome =
+  | { readonly kind: 'done'; readonly prepared: PreparedWorkspace }
+  | { readonly kind: 'error'; readonly message: string; readonly isNodeSpecific: boolean };

@@ -1,0 +1,94 @@
+/** Deletes a workspace for `dshctl clean`, unless that would destroy the only copy of a file. */
+import { existsSync, rmdirSync, rmSync } from 'node:fs';
+import { basename } from 'node:path';
+import { orUndefined } from '../core/result.ts';
+import { formatNames } from '../core/text/name-list.ts';
+import { buildHostScript } from '../installation/installation.ts';
+import { isForbiddenName } from '../project/install-plan.ts';
+import { type Entry, readDigest, readEntry } from '../project/listing.ts';
+import type { FilteredLogin } from '../ssh/filtered-login.ts';
+import { locateRemovedFiles, type SyncRecord, withSyncRecord } from './record.ts';
+import { parseListing, readRemoteDigests } from './remote-listing.ts';
+import { type ShellSession, startShellSession } from './shell-session.ts';
+
+/** The outcome of deleting a storage. */
+export interface StorageRemoval {
+  readonly hasExisted: boolean;
+  /** The local directory with the files that commands have removed, if it has been kept. */
+  readonly keptDirectory?: string | undefined;
+}
+
+const LOCK = String.raw`if [ -e "$storage" ]; then
+  lock_workspace "$storage"
+  lock_storage
+  printf '%s\0' "$lock" "$(readlink "$storage/origin")"
+fi`;
+
+/**
+ * Deletes a workspace and its local record.
+ *
+ * @param isForced Whether to delete files that exist only there, and those that commands have removed.
+ * @throws If a command is using it, or if it has such files.
+ */
+export async function removeWorkspace(
+  login: FilteredLogin,
+  storage: string,
+  isForced: boolean,
+): Promise<StorageRemoval> {
+  const shell = await startShellSession(login);
+  try {
+    const functions = buildHostScript(['workspace', 'remove-storage'], { storage });
+    const [lockPath, project = ''] = await shell.run(`${functions}\n${LOCK}`);
+    if (lockPath === undefined) {
+      await shell.run('remove_storage');
+      return { hasExisted: false };
+    }
+    return await withSyncRecord(lockPath, async (record) => {
+      if (!isForced) await checkSaved(shell, project, record);
+      await shell.run('cd /; remove_storage');
+      return { hasExisted: true, keptDirectory: removeRecord(record, isForced) };
+    });
+  } finally {
+    shell.close();
+  }
+}
+
+async function checkSaved(shell: ShellSession, project: string, record: SyncRecord): Promise<void> {
+  const list = 'mkdir -p "$storage/files"; cd "$storage/files"; describe . -mindepth 1';
+  const { entries } = parseListing(await shell.run(list));
+  const prefix = `${basename(project)}/`;
+  const toName = ({ name }: Entry): string =>
+    name.startsWith(prefix) ? name.slice(prefix.length) : `../${name}`;
+  const findLocal = (entry: Entry): Entry | undefined =>
+    isForbiddenName(toName(entry))
+      ? undefined
+      : orUndefined(() => readEntry(project, toName(entry)));
+
+  // A version that both sides have had is expendable, as long as the local file is still there.
+  const uncertain = [...entries.values()].filter((entry) => {
+    const { version, fate } = record.files.get(toName(entry)) ?? {};
+    return entry.kind !== 'directory' && (version !== entry.version || fate || !findLocal(entry));
+  });
+  const candidates = uncertain.filter(
+    (each) => each.kind === 'file' && findLocal(each)?.size === each.size,
+  );
+  const digests = await readRemoteDigests(shell, candidates);
+  const unsaved = uncertain.filter((entry) => {
+    const local = findLocal(entry);
+    const digest = entry.kind === 'file' ? digests.get(entry.name) : readDigest('', entry);
+    return !local || digest === undefined || digest !== readDigest(project, local);
+  });
+  if (unsaved.length === 0) return;
+  throw new Error(
+    `fetch these files with dsh --sync --include, or discard them with --force, because they exist only there: ${formatNames(unsaved.map(toName))}`,
+  );
+}
+
+function removeRecord(record: SyncRecord, isForced: boolean): string | undefined {
+  const trash = locateRemovedFiles(record);
+  rmSync(`${record.directory}/record`, { force: true });
+  if (isForced) rmSync(trash, { recursive: true, force: true });
+  if (existsSync(trash)) return trash;
+  orUndefined(() => rmdirSync(record.directory));
+  return undefined;
+}

@@ -1,0 +1,79 @@
+/** Runs a series of scripts in one shell on a node, so that each takes a single round trip. */
+import { text } from 'node:stream/consumers';
+import { quoteForShell } from '../core/text/shell-command.ts';
+import { startProcess } from '../os/processes/child-process.ts';
+import { randomName } from '../os/random-name.ts';
+import { FILTER_SCRIPT, type FilteredLogin } from '../ssh/filtered-login.ts';
+
+/** A remote shell. Variables, locks and the working directory last from one script to the next. */
+export interface ShellSession {
+  /**
+   * Runs a script, and returns the fields that it prints, each of which must end with NUL.
+   *
+   * @throws A `NodeError` with the last line of stderr, if the shell exits.
+   */
+  run(script: string): Promise<string[]>;
+  /** Lets the shell exit. */
+  close(): void;
+}
+
+/** A failure on the node or on the way to it, which another node may not have. */
+export class NodeError extends Error {}
+
+/** This many paths of the maximum length still fit into one command line. */
+const OPERANDS_MAX = 250;
+
+/** Starts the shell, without waiting for the node. */
+export async function startShellSession({ host, env }: FilteredLogin): Promise<ShellSession> {
+  const argv = ['sh', '-c', FILTER_SCRIPT, 'sh', host.name, 'exec sh'];
+  const child = await startProcess(argv, { env, cwd: '/' });
+  const errors = text(child.stderr!);
+  const output: AsyncIterator<Buffer> = child.stdout![Symbol.asyncIterator]();
+  const marker = randomName(16);
+
+  async function run(script: string): Promise<string[]> {
+    // The shell runs nothing before it has read the closing brace, so a truncated script is harmless.
+    child.stdin!.write(`{ ${script}\nprintf ${marker}; } </dev/null\n`);
+    const bytes = await readUntil(output, marker);
+    if (bytes) return bytes.toString().split('\0').slice(0, -1);
+    const reason = (await errors).trim().split('\n').at(-1)!;
+    throw new NodeError(reason.replace(/^dsh: /, '') || 'the connection was lost');
+  }
+
+  return { run, close: () => child.stdin!.end() };
+}
+
+/** Returns the bytes up to and including a final marker, or undefined if the stream ends first. */
+async function readUntil(
+  stream: AsyncIterator<Buffer>,
+  marker: string,
+): Promise<Buffer | undefined> {
+  const chunks: Buffer[] = [];
+  let tail = '';
+  while (tail !== marker) {
+    const { done, value } = await stream.next();
+    if (done) return undefined;
+    chunks.push(value);
+    tail = (tail + value.subarray(-marker.length).toString('latin1')).slice(-marker.length);
+  }
+  return Buffer.concat(chunks);
+}
+
+/** Returns a line of a script. */
+export function formatCommand(...argv: readonly string[]): string {
+  return argv.map(quoteForShell).join(' ');
+}
+
+/**
+ * Returns the lines that run a command on any number of files, like xargs.
+ *
+ * @param names Relative paths, which get the prefix `./`.
+ */
+export function formatBatches(command: string, names: readonly string[], suffix = ''): string[] {
+  const lines: string[] = [];
+  for (let start = 0; start < names.length; start += OPERANDS_MAX) {
+    const paths = names.slice(start, start + OPERANDS_MAX).map((name) => `./${name}`);
+    lines.push(`${command} ${paths.map(quoteForShell).join(' ')} ${suffix}`);
+  }
+  return lines;
+}
