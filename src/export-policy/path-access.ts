@@ -10,7 +10,7 @@ import { encodeFields } from '../core/wire/field-list.ts';
 import { ignoreInaccessible } from '../os/system-error.ts';
 import { readUser } from '../os/user.ts';
 import { readCommandContext } from './command-grants.ts';
-import { createRuleFinder } from './export-policy.ts';
+import { type CommandRules, createRuleFinder } from './export-policy.ts';
 import { covers, liesBelow, type Rule } from './export-rules.ts';
 import { isRestriction } from './path-aliases.ts';
 
@@ -31,7 +31,11 @@ export async function loadAccessCheck(
   const allowed = allowedPaths.map((path) => (path.startsWith('~') ? path : resolve(path)));
 
   const findRules = createRuleFinder(home);
-  const lines = await findRules(context, [...allowed, ...inherited], {});
+  return createAccessCheck(await findRules(context, [...allowed, ...inherited], {}));
+}
+
+/** Like `loadAccessCheck`, for rules that are already known. */
+export function createAccessCheck(lines: CommandRules): AccessCheck {
   const rules = lines.map(parseRule);
   return (path, action) => isPermitted(rules, path, action);
 }

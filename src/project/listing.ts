@@ -109,7 +109,11 @@ export const DIRECTORY_DIGEST = formatNonFileDigest('directory', '');
 
 /** Returns the directories that lead to a relative name: `a` and `a/b` for `a/b/c`. */
 export function listAncestors(name: string): string[] {
-  return [...name.matchAll(/\//g)].map(({ index }) => name.slice(0, index));
+  const ancestors: string[] = [];
+  for (let end = name.indexOf('/'); end >= 0; end = name.indexOf('/', end + 1)) {
+    ancestors.push(name.slice(0, end));
+  }
+  return ancestors;
 }
 
 /** Returns the entries for each directory that has any. The top is `.`. */

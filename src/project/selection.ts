@@ -76,11 +76,14 @@ function selectUnignored(root: string, top: string): Selection {
   }
 
   const args = ['ls-files', '-z', '--cached', '--others', '--exclude-standard'];
-  const listed = listGit(join(root, top), args).flatMap((each) => {
-    const name = trimSlash(join(top, each));
-    // A tracked file's directory may have been replaced with a file.
-    return (existsSync(`${root}/${dirname(name)}/`) ? readEntry(root, name) : undefined) ?? [];
-  });
+  const names = listGit(join(root, top), args).map((name) => trimSlash(joinName(top, name)));
+  // A tracked file's directory may have been replaced with a file.
+  const parents = new Set(
+    [...new Set(names.map(dirname))].filter((name) => existsSync(`${root}/${name}/`)),
+  );
+  const listed = names.flatMap(
+    (name) => (parents.has(dirname(name)) ? readEntry(root, name) : undefined) ?? [],
+  );
   const isRepository = ({ name, kind }: Entry): boolean =>
     kind === 'directory' && existsSync(`${root}/${name}/.git`);
   const parts = [
@@ -127,7 +130,7 @@ function walk(root: string, top: string, listed: readonly Entry[]): Omit<Selecti
 function listChildren(root: string, directory: string): { name: string; isDirectory: boolean }[] {
   const children = orUndefined(() => readdirSync(`${root}/${directory}`, { withFileTypes: true }));
   return (children ?? [])
-    .map((child) => ({ name: join(directory, child.name), isDirectory: child.isDirectory() }))
+    .map((child) => ({ name: joinName(directory, child.name), isDirectory: child.isDirectory() }))
     .filter(({ name }) => !SKIPPED.test(name));
 }
 
@@ -150,6 +153,11 @@ function isEmptyDirectory(path: string): boolean {
   return orUndefined(() => readdirSync(path))?.length === 0;
 }
 
+/** This and `trimSlash` take normalized names, and are many times faster than `join`. */
+function joinName(directory: string, name: string): string {
+  return directory === '.' ? name : `${directory}/${name}`;
+}
+
 function trimSlash(name: string): string {
-  return join(name, '.');
+  return name.endsWith('/') ? name.slice(0, -1) : name;
 }

@@ -1,12 +1,10 @@
 /** What the steps of one synchronization share. */
 import type { AccessCheck } from '../export-policy/path-access.ts';
 import type { FileSet } from './file-set.ts';
+import type { Reporter } from './protocol.ts';
 import type { SyncRecord } from './record.ts';
 import type { RemoteListing } from './remote-listing.ts';
 import type { Workspace } from './workspace.ts';
-
-/** Receives lines for the user. After a `failure`, the command must not appear to have succeeded. */
-export type Reporter = (kind: 'notice' | 'failure', message: string) => void;
 
 /** Both sides, locked and listed. */
 export interface Comparison {

@@ -6,7 +6,7 @@ import type { InstallStep } from '../project/install-plan.ts';
 import { type Entry, readEntry } from '../project/listing.ts';
 import { receiveResults, type Source } from '../project/receive.ts';
 import type { Comparison } from './comparison.ts';
-import { STATE_DIRECTORY, updateState } from './record.ts';
+import { locateState, updateState } from './record.ts';
 import { readRemoteDigests } from './remote-listing.ts';
 
 /**
@@ -38,7 +38,7 @@ export async function divertResults(
 }
 
 function createConflictDirectory(root: string): string {
-  const parent = `${STATE_DIRECTORY}/conflicts`;
+  const parent = locateState('conflicts');
   mkdirSync(parent, { recursive: true, mode: 0o700 });
   const day = new Date().toISOString().slice(0, 'YYYY-MM-DD'.length);
   return mkdtempSync(`${realpathSync(parent)}/${basename(root)}-${day}-`);

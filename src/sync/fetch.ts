@@ -11,7 +11,7 @@ import { divertResults, recordSkips, toSource } from './diversion.ts';
 import {
   locateRemovedFiles,
   saveRecord,
-  STATE_DIRECTORY,
+  locateState,
   type SyncRecord,
   updateState,
 } from './record.ts';
@@ -64,7 +64,7 @@ async function installResults(
   const { steps, error } = await receiveResults(toSource(comparison, changes.entries), target, {
     history: toHistory(record, changes),
     trash,
-    lockPath: `${STATE_DIRECTORY}/workspaces`,
+    lockPath: locateState('workspaces'),
     save(deliveries) {
       record.deliveries = deliveries;
       saveRecord(record);

@@ -1,6 +1,6 @@
 /** The messages between the agent and the program that copies a project. Each is a line of JSON. */
 
-/** The only line on the program's stdin. The program stops if its stdin ends. */
+/** A line on the program's stdin. The program stops if its stdin ends. */
 export interface SyncRequest {
   readonly node: string;
   readonly destination: string;
@@ -12,7 +12,8 @@ export interface SyncRequest {
   readonly directory: string;
   readonly umask: number;
   readonly includedPaths: readonly string[];
-  readonly allowedPaths: readonly string[];
+  /** The command's rules of the export policy. */
+  readonly rules: readonly string[];
   /** The `lockPath` of each workspace in which a command is running. */
   readonly busyLockPaths: readonly string[];
   /** Absent before the command. Afterward, this is what the first request has returned. */
@@ -30,7 +31,7 @@ export interface PreparedWorkspace {
   readonly lastConflict: string;
 }
 
-/** A line on the program's stdout. The last one is `done` or `error`. */
+/** A line on the program's stdout. The last one for each request is `done` or `error`. */
 export type SyncEvent =
   | { readonly kind: 'notice' | 'failure'; readonly message: string }
   | SyncOutcome;
@@ -39,3 +40,6 @@ export type SyncEvent =
 export type SyncOutcome =
   | { readonly kind: 'done'; readonly prepared: PreparedWorkspace }
   | { readonly kind: 'error'; readonly message: string; readonly isNodeSpecific: boolean };
+
+/** Receives lines for the user. After a `failure`, the command must not appear to have succeeded. */
+export type Reporter = (kind: 'notice' | 'failure', message: string) => void;

@@ -46,9 +46,6 @@ export interface SyncRecord {
   lastConflict: string;
 }
 
-/** The directory with all of the above. */
-export const STATE_DIRECTORY = `${homedir()}/${HOME_STATE_DIRECTORY}`;
-
 /** The most that any filesystem rounds a timestamp by. */
 const TIME_RESOLUTION_MS_MAX = 2000;
 
@@ -57,7 +54,7 @@ export async function withSyncRecord<Value>(
   lockPath: string,
   use: (record: SyncRecord) => Promise<Value>,
 ): Promise<Value> {
-  const directory = `${STATE_DIRECTORY}/workspaces/${hashValue(lockPath)}`;
+  const directory = `${locateState('workspaces')}/${hashValue(lockPath)}`;
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   // The node's lock would not do, because it ends with the connection.
   const lock = openSync(directory, 'r');
@@ -69,6 +66,11 @@ export async function withSyncRecord<Value>(
   } finally {
     closeSync(lock);
   }
+}
+
+/** Returns the directory of all records, or that of all conflicts. */
+export function locateState(kind: 'workspaces' | 'conflicts'): string {
+  return `${homedir()}/${HOME_STATE_DIRECTORY}/${kind}`;
 }
 
 /** Replaces the stored record durably. */

@@ -57,7 +57,6 @@ const programs = createBundleConfig('dist', {
 // otherwise share with dshctl.
 const daemon = createBundleConfig('dist', { dshd: 'src/dshd/main.ts' });
 const jobService = createBundleConfig('dist', { 'job-service': 'src/job-service/main.ts' });
-const sync = createBundleConfig('dist', { sync: 'src/sync/main.ts' });
 const handover = createBundleConfig('dist', { handover: 'src/handover/main.ts' });
 
 // These two scripts are sent to remote hosts over ssh, so each must be a single file.
@@ -93,7 +92,8 @@ const inspectNodejs = {
   input: { 'inspect-node': 'src/dshctl/up/inspect-nodejs.ts' },
 };
 
-// A build waits for its summary, so the reporter also gets the format that starts faster.
+// A build waits for its summary, and a command for its copy, so these also get the format that starts faster.
+const sync = { ...agent, input: { sync: 'src/sync/main.ts' } };
 const buildReport = { ...agent, input: { 'build-report': 'src/build-report/main.ts' } };
 
 // The API runs in the user's process, so it has no intro. CommonJS serves `require` too.

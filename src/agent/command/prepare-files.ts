@@ -31,7 +31,8 @@ import {
 import { addStorage } from '../filesystem/mounts/node-directories.ts';
 import { type FilesystemSharing, isShared } from '../filesystem/mounts/shared-filesystems.ts';
 
-const home = findHome();
+/** The directory whose files the export policy protects. */
+export const home = findHome();
 
 /** The node on which a command's files are prepared. */
 interface TargetNode {

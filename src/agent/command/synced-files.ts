@@ -1,13 +1,41 @@
 /** Gives a command of `dsh --sync` its files, by running `src/sync` before and after it. */
 import type { StartFailure } from '../../core/command/command-state.ts';
 import { softwareVariables } from '../../core/software-variables.ts';
-import type { LaunchParameters } from '../../core/wire/command.ts';
-import type { PreparedWorkspace } from '../../sync/protocol.ts';
+import {
+  decodeCommandFields,
+  type LaunchParameters,
+  readCommandText,
+} from '../../core/wire/command.ts';
+import { readCommandContext } from '../../export-policy/command-grants.ts';
+import { readLocalMounts } from '../../os/mounts/local-mounts.ts';
+import type { PreparedWorkspace, Reporter, SyncOutcome, SyncRequest } from '../../sync/protocol.ts';
 import type { CommandFiles } from '../filesystem/session/command-files.ts';
-import { runSync, type SyncContext } from './sync-process.ts';
+import { findCommandRules } from '../filesystem/session/command-rules.ts';
+import { parseEnvironment } from '../request.ts';
+import type { Channel } from '../transport/channel.ts';
+import { getLeaseMs } from '../transport/leases.ts';
+import type { Invocation } from './invocation.ts';
+import { createOutageReporter } from './outage-reporter.ts';
+import { home } from './prepare-files.ts';
+import { SyncProcess } from './sync-process.ts';
+
+/** A command, and the node that it has been placed on. */
+interface SyncTarget {
+  readonly invocation: Invocation;
+  readonly node: string;
+  readonly channel: Channel;
+}
+
+interface Sync extends SyncTarget {
+  readonly program: SyncProcess;
+}
+
+const WAIT_NOTICE_MS = 3000;
 
 /** The workspaces of the commands that are running. */
 const running = new Set<PreparedWorkspace>();
+/** The last request for each node and directory. An array would otherwise start a process per task. */
+const queues = new Map<string, Promise<unknown>>();
 
 /**
  * Copies the project to the node. Closing the returned files fetches the results.
@@ -15,46 +43,45 @@ const running = new Set<PreparedWorkspace>();
  * @param launchParameters Those of a command on the node's own filesystem.
  */
 export async function prepareSyncedFiles(
-  context: SyncContext,
+  target: SyncTarget,
   launchParameters: LaunchParameters,
 ): Promise<CommandFiles | StartFailure> {
-  const { request, notifier, reply } = context.invocation;
+  const { request, notifier, reply } = target.invocation;
   // With -v, the client prints the node itself.
   if (request.only.length !== 1 && request.verbosity === 0) {
-    notifier.notify(`running on ${context.node}`);
+    notifier.notify(`running on ${target.node}`);
   }
 
-  const outcome = await runSync(context, {
-    getState: () => ({ busyLockPaths: [...running].map(({ lockPath }) => lockPath) }),
-    onFailure: (message) => reply({ type: 'error', message }),
-  });
-  if (outcome.kind === 'done') return createFiles(context, outcome.prepared, launchParameters);
-  const kind = context.channel.isConnected() ? 'files-unavailable' : 'unreachable';
+  const program = new SyncProcess(parseEnvironment(readCommandText(request.command).environment));
+  // Until the files exist, the command's state machine cannot release them.
+  const close = (): void => program.close();
+  if (request.clientSocket?.destroyed) close();
+  request.clientSocket?.once('close', close);
+  const sync = { ...target, program };
+  const outcome = await enqueue(sync, undefined, (message) => reply({ type: 'error', message }));
+  request.clientSocket?.off('close', close);
+  if (outcome.kind === 'done') return createFiles(sync, outcome.prepared, launchParameters);
+
+  close();
+  const kind = target.channel.isConnected() ? 'files-unavailable' : 'unreachable';
   return { kind, reason: outcome.message, isFinal: !outcome.isNodeSpecific };
 }
 
 function createFiles(
-  context: SyncContext,
+  sync: Sync,
   prepared: PreparedWorkspace,
   launchParameters: LaunchParameters,
 ): CommandFiles {
   const { directory, lockPath } = prepared;
-  let listener: Parameters<NonNullable<CommandFiles['subscribe']>>[0] = () => {};
+  let onFailure = (_message: string): void => {};
   let isFetching = false;
-  const canceler = new AbortController();
-  const onFailure = (message: string): void => listener({ kind: 'failure', message });
-  const describeFailure = (reason: string): string =>
-    `not all results have arrived from ${context.node}: ${reason}; the next dsh --sync there fetches what is left`;
 
-  async function close(): Promise<void> {
-    running.delete(prepared);
-    isFetching = true;
-    const getState = () => ({ busyLockPaths: [], prepared });
-    const outcome = await runSync(context, { getState, onFailure, signal: canceler.signal });
-    isFetching = false;
-    if (outcome.kind === 'error' && !canceler.signal.aborted) {
-      onFailure(describeFailure(outcome.message));
+  function stopFetching(reason: string | undefined): void {
+    if (isFetching && reason !== undefined) {
+      const advice = 'the next dsh --sync there fetches what is left';
+      onFailure(`not all results have arrived from ${sync.node}: ${reason}; ${advice}`);
     }
+    isFetching = false;
   }
 
   running.add(prepared);
@@ -62,15 +89,70 @@ function createFiles(
     launchParameters: { ...launchParameters, directory, storageLocks: [lockPath] },
     // With the caller's HOME, the runner would translate a directory below it.
     omittedVariables: ['HOME', ...softwareVariables],
-    subscribe(next) {
-      listener = next;
+    subscribe(listener) {
+      onFailure = (message) => listener({ kind: 'failure', message });
     },
     isTransferring: () => isFetching,
-    close,
+    async close() {
+      running.delete(prepared);
+      isFetching = true;
+      const outcome = await enqueue(sync, prepared, onFailure);
+      stopFetching(outcome.kind === 'error' ? outcome.message : undefined);
+    },
     release() {
       running.delete(prepared);
-      if (isFetching) onFailure(describeFailure('interrupted'));
-      canceler.abort();
+      stopFetching('interrupted');
+      sync.program.close();
     },
+  };
+}
+
+/** Performs a request after the earlier ones for the same directory. Never rejects. */
+async function enqueue(
+  sync: Sync,
+  prepared: PreparedWorkspace | undefined,
+  onFailure: (message: string) => void,
+): Promise<SyncOutcome> {
+  const { invocation, node, channel, program } = sync;
+  const { request, notifier } = invocation;
+  const report: Reporter = (kind, message) =>
+    kind === 'failure' ? onFailure(message) : notifier.notify(message);
+  const outages = { ...createOutageReporter(invocation, node), onLost() {} };
+  const releaseLease = channel.acquireLease(getLeaseMs(request), outages);
+  const timer = setTimeout(notifier.notify, WAIT_NOTICE_MS, `${node}: waiting for another copy`);
+
+  const key = `${channel.destination}\0${request.directory}`;
+  const outcome = Promise.resolve(queues.get(key))
+    .then(() => clearTimeout(timer))
+    .then(async () => program.run(await buildRequest(sync, prepared), report))
+    .catch(({ message }: Error) => ({ kind: 'error', message, isNodeSpecific: false }) as const);
+  queues.set(key, outcome);
+  await outcome;
+  if (queues.get(key) === outcome) queues.delete(key);
+  releaseLease();
+  return outcome;
+}
+
+async function buildRequest(
+  { invocation, node, channel }: SyncTarget,
+  prepared: PreparedWorkspace | undefined,
+): Promise<SyncRequest> {
+  const { request, services } = invocation;
+  const { command, directory, includedPaths, allowedPaths, remoteShell } = request;
+  const fields = decodeCommandFields(command);
+  const context = readCommandContext(command, directory);
+  const { HOME } = services.environment;
+  return {
+    node,
+    destination: channel.destination,
+    remoteShell,
+    clientEnvironment: { ...request.environment, HOME, DSH_AGENT: services.socketPath },
+    leaseMs: getLeaseMs(request),
+    directory,
+    umask: fields.ok ? fields.value.umask : 0o022,
+    includedPaths,
+    rules: await findCommandRules({ home, context, allowedPaths }, readLocalMounts()),
+    busyLockPaths: [...running].map(({ lockPath }) => lockPath),
+    prepared,
   };
 }

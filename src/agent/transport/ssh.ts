@@ -1,5 +1,5 @@
 /** The command line of the remote shell that runs dshexec on a node, and helpers for child processes. */
-import type { ChildProcessWithoutNullStreams } from 'node:child_process';
+import type { ChildProcess, ChildProcessWithoutNullStreams } from 'node:child_process';
 import type { Readable } from 'node:stream';
 import { startProcess } from '../../os/processes/child-process.ts';
 import { type LoginMethod, remoteArgv } from '../../ssh/remote-shell.ts';
@@ -92,7 +92,7 @@ export function lastLineOf(bytes: Buffer): string {
  * Resolves with a description of the exit, once the process has exited and its stderr has been
  * read.
  */
-export function waitForExit(child: ChildProcessWithoutNullStreams): Promise<string> {
+export function waitForExit(child: ChildProcess): Promise<string> {
   return new Promise((resolve) => {
     child.once('exit', (status, signal) => {
       const description =

@@ -3,7 +3,8 @@ import { readFileSync } from 'node:fs';
 import { createDeviceMutex } from './device-mutex.ts';
 import { findMount, type MountTable, parseMountTable } from './mount-table.ts';
 
-interface LocalMounts {
+/** The text of /proc/self/mountinfo, and its table. */
+export interface LocalMounts {
   readonly mountinfo: string;
   readonly mounts: MountTable;
 }

@@ -3,33 +3,28 @@
  * expected results come from a twin project, which gets the same local edits but no fetches.
  */
 import * as fs from 'node:fs';
-import { dirname } from 'node:path';
 import fc from 'fast-check';
 import { beforeAll, expect, test, vi } from 'vitest';
 import type { Delivery } from '../../../src/project/history.ts';
 import { listAncestors, listTree, readDigest, readDigests } from '../../../src/project/listing.ts';
 import { receiveResults } from '../../../src/project/receive.ts';
 import { preloadAddon } from '../../fixtures/addon.ts';
+import {
+  applyEdit,
+  type Edit,
+  edits,
+  type Files,
+  names,
+  readFiles,
+  simpleEdits,
+  subtract,
+} from '../../fixtures/random-edits.ts';
+import { crash } from '../../fixtures/simulated-kill.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
-/** Simulates SIGKILL: once this many changes have been made, no further one takes effect. */
-const crash = vi.hoisted(() => ({
-  changesLeft: Infinity,
-  check(): void {
-    crash.changesLeft -= 1;
-    if (crash.changesLeft < 0) throw new Error('killed');
-  },
-}));
-
 vi.mock('node:fs', async (importOriginal) => {
-  const original = await importOriginal<typeof fs>();
-  const names = ['mkdirSync', 'renameSync', 'rmSync', 'rmdirSync', 'symlinkSync'] as const;
-  const guard = (name: (typeof names)[number]) =>
-    function guarded(...args: unknown[]): unknown {
-      crash.check();
-      return Reflect.apply(original[name], undefined, args);
-    };
-  return { ...original, ...Object.fromEntries(names.map((name) => [name, guard(name)])) };
+  const { guardChanges } = await import('../../fixtures/simulated-kill.ts');
+  return guardChanges(await importOriginal<typeof fs>());
 });
 
 const RUNS = Number(process.env['DSH_TEST_FETCH_RUNS'] ?? 100);
@@ -40,28 +35,12 @@ PATH=\${PATH#*:}
 head -z -n $LIMIT | rsync "$@"; exit 12`;
 const programs = createTemporaryDirectory();
 
-type Edit =
-  | { readonly type: 'write' | 'link' | 'remove' | 'touch' | 'chmod'; readonly name: string }
-  | { readonly type: 'rename'; readonly name: string; readonly to: string };
 interface Fetch {
   readonly type: 'fetch';
   readonly changesLeft?: number;
   readonly filesMax?: number;
 }
 type Event = Fetch | (Edit & { readonly side: 'job' | 'local' });
-/** Maps each file and link to a text that shows its contents. */
-type Files = Map<string, string>;
-
-const names = fc.constantFrom('a', 'b', 'c', 'a/x', 'a/y', 'b/x', 'a/x/z', 'd/x', 'd/y');
-const simpleEdits = (...types: Exclude<Edit['type'], 'rename'>[]) =>
-  fc.record({ type: fc.constantFrom(...types), name: names });
-const edits: fc.Arbitrary<Edit> = fc.oneof(
-  {
-    arbitrary: simpleEdits('write', 'write', 'remove', 'remove', 'link', 'touch', 'chmod'),
-    weight: 4,
-  },
-  fc.record({ type: fc.constant('rename' as const), name: names, to: names }),
-);
 const fetches: fc.Arbitrary<Fetch> = fc.oneof(
   fc.constant({ type: 'fetch' as const }),
   fc.record({ type: fc.constant('fetch' as const), changesLeft: fc.nat(8) }),
@@ -101,25 +80,9 @@ class World {
     }
   }
 
-  /** Each written text is unique, and so is its length, which makes the version differ. */
   edit(root: string, edit: Edit): void {
-    const path = `${root}/${edit.name}`;
-    const content = readFiles(root).get(edit.name);
-    const isFile = content !== undefined && !content.startsWith('->');
-    const isReachable = listAncestors(edit.name).every((each) => !readFiles(root).has(each));
     this.#edits += 1;
-    if (edit.type === 'write') fs.writeFileSync(makeRoom(root, edit.name), '.'.repeat(this.#edits));
-    if (edit.type === 'link') fs.symlinkSync(`n${this.#edits}`, makeRoom(root, edit.name));
-    if (edit.type === 'remove' && isReachable) fs.rmSync(path, { recursive: true, force: true });
-    if (edit.type === 'touch' && isFile) fs.utimesSync(path, this.#edits, this.#edits);
-    if (edit.type === 'chmod' && isFile) {
-      fs.chmodSync(path, 0o755);
-      fs.utimesSync(path, this.#edits, this.#edits);
-    }
-    if (edit.type === 'rename' && isReachable && fs.existsSync(path)) {
-      fs.renameSync(path, `${this.root}/moving`);
-      fs.renameSync(`${this.root}/moving`, makeRoom(root, edit.to));
-    }
+    applyEdit(root, edit, this.#edits);
   }
 
   async fetch(path: string, { changesLeft = Infinity, filesMax }: Omit<Fetch, 'type'> = {}) {
@@ -155,36 +118,6 @@ class World {
       crash.changesLeft = Infinity;
     }
   }
-}
-
-/** Removes whatever keeps a name from becoming a new file, and returns its path. */
-function makeRoom(root: string, name: string): string {
-  const files = readFiles(root);
-  for (const each of listAncestors(name)) {
-    if (files.has(each)) fs.rmSync(`${root}/${each}`);
-  }
-  fs.mkdirSync(dirname(`${root}/${name}`), { recursive: true });
-  fs.rmSync(`${root}/${name}`, { recursive: true, force: true });
-  return `${root}/${name}`;
-}
-
-function readFiles(root: string, prefix = ''): Files {
-  const entries = fs.readdirSync(`${root}/${prefix}`, { withFileTypes: true });
-  return new Map(
-    entries.flatMap((entry): [string, string][] => {
-      const name = prefix + entry.name;
-      const path = `${root}/${name}`;
-      if (name.startsWith('.dsh-fetch-')) return [];
-      if (entry.isDirectory()) return [...readFiles(root, `${name}/`)];
-      if (entry.isSymbolicLink()) return [[name, `-> ${fs.readlinkSync(path)}`]];
-      const mode = fs.statSync(path).mode & 0o100 ? 'x' : '';
-      return [[name, `${fs.readFileSync(path).length}${mode}`]];
-    }),
-  );
-}
-
-function subtract(files: Files, others: Files): Files {
-  return new Map([...files].filter(([name, content]) => others.get(name) !== content));
 }
 
 /** Fetches into the project, and checks what must hold after any fetch. */

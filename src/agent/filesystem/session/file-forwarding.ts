@@ -7,8 +7,8 @@
  * Commands join the mount namespace that `dsh-files mount` creates.
  */
 import type { Channel } from '../../transport/channel.ts';
-import { createRuleFinder, type RuleFinder } from '../../../export-policy/export-policy.ts';
 import type { CommandFiles } from './command-files.ts';
+import { findCommandRules } from './command-rules.ts';
 import type { FilesystemSharing } from '../mounts/shared-filesystems.ts';
 import { getLocalMounts } from '../../../os/mounts/local-mounts.ts';
 import { listUnobservedDirectories } from '../mounts/mount-plan.ts';
@@ -34,11 +34,9 @@ export type FileForwarding = (
  */
 export function createFileForwarding(timeoutMs: number): FileForwarding {
   const pools = new WeakMap<Channel, SessionPool>();
-  let findRules: RuleFinder | undefined;
   const findProfile = createPrefetchProfiles();
 
   return async (sharing, options, channel) => {
-    findRules ??= createRuleFinder(options.home);
     const watchesMounts =
       options.hasJournal && listUnobservedDirectories(sharing, options).length > 0;
     const profile = findProfile(options.context);
@@ -49,7 +47,7 @@ export function createFileForwarding(timeoutMs: number): FileForwarding {
 
     const [session, rules] = await Promise.all([
       reservation.session,
-      findRules(options.context, options.allowedPaths, getLocalMounts()),
+      findCommandRules(options, getLocalMounts()),
     ]).catch((error: unknown) => {
       reservation.release();
       throw error;

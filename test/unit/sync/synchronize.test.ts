@@ -1,0 +1,213 @@
+/**
+ * Checks the rules of `dsh --sync` against random histories, with real files, and the real shell, git
+ * and rsync. Every written text is unique, so the test can follow each version wherever it goes.
+ */
+import { execFileSync } from 'node:child_process';
+import * as fs from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import fc from 'fast-check';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { selectFiles } from '../../../src/sync/file-set.ts';
+import { type ShellSession, startShellSession } from '../../../src/sync/shell-session.ts';
+import { collectResults, prepareWorkspace } from '../../../src/sync/synchronize.ts';
+import { createWorkspace } from '../../../src/sync/workspace.ts';
+import {
+  applyEdit,
+  type Edit,
+  edits,
+  type Files,
+  readFiles,
+  subtract,
+} from '../../fixtures/random-edits.ts';
+import { crash } from '../../fixtures/simulated-kill.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
+
+vi.mock('node:fs', async (importOriginal) => {
+  const { guardChanges } = await import('../../fixtures/simulated-kill.ts');
+  return guardChanges(await importOriginal<typeof fs>());
+});
+
+const RUNS = Number(process.env['DSH_TEST_SYNC_RUNS'] ?? 25);
+
+interface Sync {
+  readonly type: 'prepare' | 'collect';
+  readonly changesLeft?: number;
+}
+type Event =
+  | Sync
+  | { readonly type: 'ignore' | 'wipe' }
+  | (Edit & { readonly side: 'node' | 'local' });
+type Outcome = 'complete' | 'conflict' | 'killed';
+
+const phases = fc.constantFrom<Sync['type']>('prepare', 'prepare', 'collect');
+const events: fc.Arbitrary<Event> = fc.oneof(
+  { arbitrary: edits.map((edit) => ({ ...edit, side: 'node' as const })), weight: 8 },
+  { arbitrary: edits.map((edit) => ({ ...edit, side: 'local' as const })), weight: 8 },
+  { arbitrary: fc.record({ type: phases }), weight: 5 },
+  {
+    arbitrary: fc.record({ type: phases, changesLeft: fc.integer({ min: 3, max: 12 }) }),
+    weight: 4,
+  },
+  fc.record({ type: fc.constantFrom('ignore' as const, 'ignore' as const, 'wipe' as const) }),
+);
+
+/** A project and its workspace, and where each version of a file has been. */
+class World {
+  readonly root = fs.realpathSync(createTemporaryDirectory());
+  readonly project = `${this.root}/project`;
+  node = '';
+  /** `NAME CONTENTS` of each file that the node has written, and of each that it has ever had. */
+  readonly results = new Set<string>();
+  readonly seenOnNode = new Set<string>();
+  readonly seenLocally = new Set<string>();
+  /** Whether git ignores `d`, and whether it ever has. */
+  isIgnoring = false;
+  hasIgnored = false;
+  #edits = 0;
+
+  constructor() {
+    vi.stubEnv('HOME', this.root);
+    execFileSync('git', ['init', '-q', this.project]);
+    // Without a file that stays, a workspace would count as wiped.
+    fs.writeFileSync(`${this.project}/main`, '');
+  }
+
+  apply(event: Exclude<Event, Sync>): void {
+    this.#edits += 1;
+    if ('side' in event) {
+      const before = readFiles(this.node);
+      applyEdit(event.side === 'node' ? this.node : this.project, event, this.#edits);
+      for (const each of listPairs(subtract(readFiles(this.node), before))) this.results.add(each);
+    } else if (event.type === 'ignore') {
+      this.isIgnoring = !this.isIgnoring;
+      this.hasIgnored = true;
+      fs.writeFileSync(`${this.project}/.gitignore`, this.isIgnoring ? '/d/' : '');
+    } else {
+      fs.rmSync(this.node, { recursive: true });
+      fs.mkdirSync(this.node);
+    }
+  }
+
+  async sync({ type, changesLeft = Infinity }: Sync): Promise<Outcome> {
+    const host = { name: 'node', destination: 'node', isLocal: true };
+    const peer = { host, env: { PATH: process.env['PATH'], HOME: this.root, DSH_LOGIN: 'sh -c' } };
+    const shell = await startShellSession(peer);
+    const failures: string[] = [];
+    const select = () => selectFiles(this.project, [], '');
+    const report = (kind: string, message: string) => kind === 'failure' && failures.push(message);
+    const project = { files: select(), select, policy: () => true, report };
+    try {
+      const workspace = await createWorkspace(
+        { peer, shell: countScripts(shell) },
+        this.project,
+        [],
+      );
+      this.node = workspace.root;
+      crash.changesLeft = changesLeft;
+      if (type === 'prepare') await prepareWorkspace(workspace, project, false);
+      else await collectResults(workspace, project, '');
+    } catch (error) {
+      if (crash.changesLeft < 0) return 'killed';
+      if (failures.length === 0) throw error;
+    } finally {
+      crash.changesLeft = Infinity;
+      shell.close();
+    }
+    return failures.some((each) => each.startsWith('the results')) ? 'conflict' : 'complete';
+  }
+
+  /** Returns the contents that dsh has put aside. */
+  readKept(kind: 'conflicts' | 'workspaces'): string[] {
+    const path = `${this.root}/.local/state/dsh/${kind}`;
+    const files = fs.existsSync(path) ? readFiles(path) : new Map();
+    return [...files].filter(([name]) => !name.endsWith('/record')).map(([, content]) => content);
+  }
+
+  /** Returns the files that are in the set. */
+  read(root: string): Files {
+    return new Map(
+      [...readFiles(root)].filter(([name]) => !(this.isIgnoring && name.startsWith('d/'))),
+    );
+  }
+}
+
+/** A kill may also come after a script has taken effect, and before its response has arrived. */
+function countScripts(shell: ShellSession): ShellSession {
+  return { ...shell, run: (script) => shell.run(script).finally(crash.check) };
+}
+
+function listPairs(files: Files): string[] {
+  return [...files].map((pair) => pair.join(' '));
+}
+
+/** Synchronizes, and checks what must hold however that ends. */
+async function syncSafely(world: World, sync: Sync): Promise<Outcome> {
+  const [localBefore, nodeBefore] = [readFiles(world.project), readFiles(world.node)];
+  const outcome = await world.sync(sync);
+  const [local, node] = [readFiles(world.project), readFiles(world.node)];
+  for (const each of listPairs(nodeBefore).concat(listPairs(node))) world.seenOnNode.add(each);
+  for (const each of listPairs(localBefore).concat(listPairs(local))) world.seenLocally.add(each);
+
+  if (outcome === 'conflict') expect(local).toEqual(localBefore);
+  if (sync.type === 'collect') expect(node).toEqual(nodeBefore);
+  const diverted = world.readKept('conflicts');
+  for (const [name, content] of subtract(nodeBefore, node)) {
+    const hasReached = world.seenLocally.has(`${name} ${content}`) || diverted.includes(content);
+    expect(hasReached, `the node's ${name} has reached the caller`).toBe(true);
+  }
+  for (const [name, content] of subtract(localBefore, local)) {
+    expect(world.seenOnNode, `the local ${name} was on the node`).toContain(`${name} ${content}`);
+    if (local.has(name) || content.startsWith('->')) continue;
+    expect(world.results, `the removed ${name} was a result`).toContain(`${name} ${content}`);
+    expect(world.readKept('workspaces')).toContain(content);
+  }
+  // Nothing but a result arrives, and so never an earlier version of the user's own.
+  for (const each of listPairs(subtract(local, localBefore))) expect(world.results).toContain(each);
+  if (outcome === 'complete') checkComplete(world, sync);
+  return outcome;
+}
+
+function checkComplete(world: World, { type }: Sync): void {
+  const [local, node] = [world.read(world.project), world.read(world.node)];
+  const diverted = world.readKept('conflicts');
+  if (type === 'prepare') expect(subtract(local, node), 'not sent').toEqual(new Map());
+  for (const [name, content] of subtract(node, local)) {
+    // The node's .gitignore is that of the last upload.
+    if (diverted.includes(content) || (world.hasIgnored && name.startsWith('d/'))) continue;
+    expect(type, `the deletion of ${name} was sent`).toBe('collect');
+    expect(world.seenLocally, `${name} was fetched`).toContain(`${name} ${content}`);
+  }
+}
+
+const mainScript = process.argv[1]!;
+beforeAll(() => {
+  // dsh looks for its addon and its scripts next to the main script.
+  process.argv[1] = fileURLToPath(new URL('../../../dist/dshctl.js', import.meta.url));
+});
+afterAll(() => {
+  process.argv[1] = mainScript;
+  vi.unstubAllEnvs();
+});
+
+const options = { tags: ['slow', 'rsync'], timeout: 60_000 + RUNS * 20_000 };
+
+test('neither side loses work, and the next command works', options, async () => {
+  const counts = { complete: 0, conflict: 0, killed: 0 };
+  const histories = fc.array(events, { minLength: 10, maxLength: 40, size: 'max' });
+  const property = fc.asyncProperty(histories, async (history) => {
+    const world = new World();
+    await world.sync({ type: 'prepare' });
+    for (const event of history) {
+      if (event.type === 'prepare' || event.type === 'collect') {
+        counts[await syncSafely(world, event)] += 1;
+      } else {
+        world.apply(event as Exclude<Event, Sync>);
+      }
+    }
+    await syncSafely(world, { type: 'prepare' });
+    await syncSafely(world, { type: 'prepare' });
+    expect(await syncSafely(world, { type: 'prepare' })).toBe('complete');
+  });
+  await fc.assert(property, { numRuns: RUNS });
+  expect(Math.min(...Object.values(counts))).toBeGreaterThan(0);
+});
