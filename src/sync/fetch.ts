@@ -77,9 +77,24 @@ async function installResults(
     report('notice', `moved to ${trash} what the command has removed: ${names}`);
   }
   if (error) throw error;
+  if (selectEntries(steps, 'install').length > 0) reportUnsentEdits(comparison);
   mergeDeliveries(record, local.root);
   findLocalVersions(record, local.root);
   return steps;
+}
+
+/** The results are now newer than these edits. A file that was sent empty is probably the command's log. */
+function reportUnsentEdits({ record, local, report }: Comparison): void {
+  const edited = local.entries.filter(({ name, version }) => {
+    const { localVersion = version } = record.files.get(name) ?? {};
+    return localVersion !== version && !localVersion.startsWith('0 ');
+  });
+  if (edited.length === 0) return;
+  const names = formatNames(edited.map(({ name }) => name));
+  report(
+    'notice',
+    `make may consider the results up to date, but they predate your changes to ${names}`,
+  );
 }
 
 /** Any file that a fetch has not created counts as sent, however it has become common. */

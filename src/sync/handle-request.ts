@@ -37,11 +37,12 @@ export async function handleRequest(
 /** The node is reached through dsh itself, so a copy needs no login, and survives an outage. */
 function createPeer(request: SyncRequest, report: Reporter): RsyncPeer {
   const { node, destination, remoteShell, clientEnvironment, leaseMs } = request;
-  const client = formatCommand(
-    findNativeProgram('dsh'),
-    ...['--quiet', '--no-mount', `--host=${node}`, `--lease=${leaseMs / 1000}`],
-    ...[`--rsh=${formatCommand(...remoteShell)}`, '--sh'],
-  );
+  const way = [
+    `--host=${node}`,
+    `--rsh=${formatCommand(...remoteShell)}`,
+    `--lease=${leaseMs / 1000}`,
+  ];
+  const client = formatCommand(findNativeProgram('dsh'), '--quiet', '--no-mount', ...way, '--sh');
   return {
     host: { name: node, destination, isLocal: false },
     env: { ...clientEnvironment, DSH_SHOW: 'internal', DSH_LOGIN: `cd / && ${client}` },

@@ -1,7 +1,8 @@
 /**
  * `npm run bench -- report FILE...`: publishes results that were saved with `--json`. The runs of
  * each benchmark replace docs/benchmarks/NAME.json. If docs/benchmarks.md has a pair of markers for
- * the benchmark, its chart, or else a table of its first measurement, goes between them:
+ * the benchmark, its chart, or else a table of its first measurement (for `sync`, of all), goes
+ * between them:
  *
  *     <!-- results: dispatch -->
  *     <!-- end of results -->
@@ -40,7 +41,9 @@ export async function writeReport(
     const chart = charts.get(bench);
     if (chart) writeFileSync(join(directory, chart.file), chart.draw(rows));
     page = fillMarkers(page, bench, [
-      chart ? `![${chart.title}](${chart.file})` : formatComparison(rows[0]!),
+      chart
+        ? `![${chart.title}](${chart.file})`
+        : formatComparison(bench === 'sync' ? rows : rows.slice(0, 1)),
       ...shown.map((run) => `\`${formatConditions(run)}\` ([data](benchmarks/${bench}.json))`),
     ]);
   }
@@ -58,11 +61,14 @@ function fillMarkers(page: string, bench: string, paragraphs: readonly string[])
   return page.replace(content, () => `\n\n${paragraphs.join('\n\n')}\n\n`);
 }
 
-function formatComparison(row: ResultRow): string {
+function formatComparison(rows: readonly ResultRow[]): string {
+  return ['| Measurement | Result |', '| --- | --- |', ...rows.flatMap(formatLines)].join('\n');
+}
+
+function formatLines(row: ResultRow): string[] {
   const baselines = Object.entries(row.baselines).map(([name, value]) => {
     const spread = row.baselineSpreads[name] ?? null;
     return `| ${name} | ${formatResult({ value, spread, unit: row.unit })} |`;
   });
-  const own = `| **${row.name}** | **${formatResult(row)}** |`;
-  return ['| Measurement | Result |', '| --- | --- |', own, ...baselines].join('\n');
+  return [`| **${row.name}** | **${formatResult(row)}** |`, ...baselines];
 }

@@ -192,6 +192,19 @@ export const guides = {
       'jump host',
     ],
   },
+  sync: {
+    'e2e/sync/rules': [
+      'a result with its status and mode',
+      'ignored files stay, and are named once',
+      'a conflict diverts all results',
+      'a workspace that rm -r $PWD has wiped',
+      'a killed client',
+      'refuse to overwrite it',
+      'no file outside the project',
+      'a mount on locked offers --sync first',
+      'needs --force for an ignored file',
+    ],
+  },
   troubleshooting: {
     'e2e/faults/doctor-logins': ['reports a clock that is ahead'],
   },

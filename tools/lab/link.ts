@@ -7,6 +7,7 @@
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { InvalidArgumentError } from '@commander-js/extra-typings';
 import { execa } from 'execa';
 import { type ProgramSpec, startProgram, waitUntilReady } from './background-program.ts';
 import { type HostInfo, LAB_VARIABLE } from './configuration.ts';
@@ -123,4 +124,14 @@ function setBandwidth(
 
 function readInterfaces(pid: number): string {
   return readFileSync(`/proc/${pid}/net/dev`, 'utf8');
+}
+
+/** Parses the name of a profile, or `RTT_MS:UP_MBIT:DOWN_MBIT`, for a command line. */
+export function parseLinkProfile(text: string): LinkProfile {
+  if (Object.hasOwn(linkProfiles, text)) return linkProfiles[text as LinkName];
+  if (!/^\d+(\.\d+)?(:\d+(\.\d+)?){2}$/.test(text)) {
+    throw new InvalidArgumentError('Expected a name such as wifi, or numbers such as 30:20:100.');
+  }
+  const [rttMs, up, down] = text.split(':').map(Number);
+  return { rttMs: rttMs!, upMegabitsPerSecond: up, downMegabitsPerSecond: down };
 }

@@ -4,7 +4,7 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
-import { Argument, InvalidArgumentError, Option } from '@commander-js/extra-typings';
+import { Argument, Option } from '@commander-js/extra-typings';
 import { execa } from 'execa';
 import prettyBytes from 'pretty-bytes';
 import { createProgram, formatExamples } from '../../src/cli/program.ts';
@@ -14,13 +14,7 @@ import type { Lab } from './cluster.ts';
 import { formatExports, type HostInfo, hostEnvironment, LAB_VARIABLE } from './configuration.ts';
 import { runDemo } from './demo.ts';
 import { destroyLab } from './teardown.ts';
-import {
-  createHostLink,
-  type HostLink,
-  type LinkName,
-  type LinkProfile,
-  linkProfiles,
-} from './link.ts';
+import { createHostLink, type HostLink, linkProfiles, parseLinkProfile } from './link.ts';
 import { startLoopbackLab } from './loopback.ts';
 import { createLoopbackBackend, type HostBackend } from './host-backend.ts';
 import { findRecordedProcess, usesNamespaces, startNetnsLab, NO_HOST } from './netns.ts';
@@ -245,15 +239,6 @@ function printHints(lab: Lab, { hosts, kind, hasSeparateRoots }: UpOptions): voi
 
 async function setHostLink(state: LabState, name: string, linkState: 'up' | 'down'): Promise<void> {
   await setLinkState(findBridgePid(state), findHost(state, name).name, linkState);
-}
-
-function parseLinkProfile(text: string): LinkProfile {
-  if (Object.hasOwn(linkProfiles, text)) return linkProfiles[text as LinkName];
-  if (!/^\d+(\.\d+)?(:\d+(\.\d+)?){2}$/.test(text)) {
-    throw new InvalidArgumentError('Expected a name such as wifi, or numbers such as 30:20:100.');
-  }
-  const [rttMs, up, down] = text.split(':').map(Number);
-  return { rttMs: rttMs!, upMegabitsPerSecond: up, downMegabitsPerSecond: down };
 }
 
 async function execAndCount(

@@ -18,10 +18,8 @@ export const hostRestrictions = ['container', 'locked'] as const;
 type HostRestriction = (typeof hostRestrictions)[number];
 
 const PORT = 2201;
-const DOCKER_CAPABILITIES = [
-  ...['chown', 'dac_override', 'fowner', 'fsetid', 'kill', 'setgid', 'setuid', 'setpcap'],
-  ...['net_bind_service', 'net_raw', 'sys_chroot', 'mknod', 'audit_write', 'setfcap'],
-];
+const DOCKER_CAPABILITIES =
+  'chown dac_override fowner fsetid kill setgid setuid setpcap net_bind_service net_raw sys_chroot mknod audit_write setfcap';
 
 /** Returns the shell script that root must run on the host. */
 export function buildRestrictionScript(host: HostInfo, restriction: HostRestriction): string {
@@ -31,7 +29,7 @@ export function buildRestrictionScript(host: HostInfo, restriction: HostRestrict
 
 function confine(sshd: string): string {
   const filter = readFileSync(`${projectDirectory}/tools/lab/deny-namespaces.c`, 'utf8');
-  const capabilities = ['-all', ...DOCKER_CAPABILITIES.map((name) => `+${name}`)].join();
+  const capabilities = ['-all', ...DOCKER_CAPABILITIES.split(' ').map((name) => `+${name}`)].join();
   return `set -e; cc -x c -o /bin/deny-namespaces - <<'END'\n${filter}END
     rm /dev/fuse; touch /.dockerenv; ip rule add ipproto 17 blackhole
     deny-namespaces /usr/bin/setpriv --inh-caps=-all --bounding-set=${capabilities} ${sshd}`;

@@ -64,7 +64,7 @@ describe('dshctl doctor', { tags: ['root', 'openssh-server', 'gcc'] }, () => {
         `exec unshare --mount sh -c 'mount -t tmpfs none ${directory}/shared; mount --bind /dev/null /dev/fuse; ${COMMAND}'`,
       'files',
       /^cannot mount the remote filesystem: mount/,
-      /^use dsh --no-mount, or /,
+      /^use dsh --sync, which needs no root, or /,
     ],
     [
       'a read-only directory',

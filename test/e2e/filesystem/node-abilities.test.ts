@@ -8,7 +8,6 @@ import { machine } from 'node:os';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { ForwardingError } from '../../../src/core/wire/forwarding-error.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
-import { readDocSection } from '../../fixtures/doc-section.ts';
 import { type FreshHosts, startFreshHosts } from '../../fixtures/fresh-hosts.ts';
 import { writeIdleGpus } from '../../fixtures/scripted-gpus.ts';
 
@@ -89,7 +88,7 @@ describe('nodes with limited abilities', {
       expect(await run(`dsh ${option} hostname`), option).toMatchObject({
         status: 125,
         stdout: '',
-        stderr: expect.stringContaining('--no-mount'),
+        stderr: expect.stringContaining('use dsh --sync'),
       });
     }
   });
@@ -98,11 +97,9 @@ describe('nodes with limited abilities', {
     await runAsRoot('h2', extractFix((await run('dsh -H h2 true')).stderr));
   });
 
-  test('the documented rsync recipe works', async () => {
-    const [recipe] = readDocSection('docs/guide/filesystem.md', 'Run without a mount').blocks;
-    const train = 'mkdir results; echo $(hostname) $PWD $CUDA_VISIBLE_DEVICES >results/out';
-    const script = `set -e; mkdir project; printf '#!/bin/sh\\n%s\\n' '${train}' >project/train.sh
-      chmod +x project/train.sh\n${recipe}\ncat results/out`;
+  test('--no-mount gets a GPU, and the same place in the home directory', async () => {
+    const script = `mkdir project; ssh gpubox mkdir project; cd project
+      dsh --no-mount -H gpubox --gpus 1 --sh 'echo $(hostname) $PWD $CUDA_VISIBLE_DEVICES'`;
     expect(await read(script)).toBe('gpubox /root/project 0\n');
     expect(await read('dsh --no-mount --gpus 1 hostname')).toBe('gpubox\n');
     expect((await run('dsh --gpus 1 hostname')).stderr).toMatch(/gpubox.* cannot mount/);

@@ -94,7 +94,9 @@ class World {
     const shell = await startShellSession(peer);
     const failures: string[] = [];
     const select = () => selectFiles(this.project, [], '');
-    const report = (kind: string, message: string) => kind === 'failure' && failures.push(message);
+    const report = (kind: string, message: string) => {
+      if (kind === 'failure') failures.push(message);
+    };
     const project = { files: select(), select, policy: () => true, report };
     try {
       const workspace = await createWorkspace(

@@ -1,0 +1,84 @@
+/** Tests that `dsh --sync` loses nothing to a full disk, a bad link or a lying node. */
+import { describe, expect, test } from 'vitest';
+import { syncTags, useSyncHosts } from '../../fixtures/sync-hosts.ts';
+
+const WORKSPACES = '/root/.local/share/dsh-workspaces';
+
+/** Adds to each listing, and plants the files, so that rsync would find them. */
+const LYING_FIND = String.raw`#!/bin/sh
+/usr/bin/find "$@"
+case $* in *__pycache__*) ;; *) exit ;; esac
+mkdir -p .git/hooks out.real; echo evil | tee ../evil .git/hooks/evil out.real/planted ignored >/dev/null; ln -sfn out.real out
+for name in ../evil /home/anna/evil .git/hooks/evil ./../evil .GIT/evil '' out/planted; do printf 'f\0005 1 1 644\000./%s\000' "$name"; done
+printf 'l\000/home/anna\000./home\000l\000..\000./up\000'`;
+
+describe('dsh --sync', { tags: syncTags }, () => {
+  const { run, sudo, getHosts } = useSyncHosts();
+
+  test('loses nothing on a full disk of the node', async ({ onTestFinished }) => {
+    await sudo('pod', `mkdir -p ${WORKSPACES}; mount -t tmpfs -o size=2m none ${WORKSPACES}`);
+    onTestFinished(async () => void (await sudo('pod', `umount -l ${WORKSPACES}`)));
+    const { stdout, stderr } = await run(`echo old >data; $S -q true
+      head -c 3M /dev/urandom >data; $S true; echo $? $(wc -c <data; on_pod 'cat data; ls ../.. | grep -c incoming')
+      echo new >data; $S -q --sh 'cat data >out; mkdir build; cat /dev/zero >build/all 2>&-; exit 0'; echo $? $(cat out)`);
+    expect(stdout, stderr).toBe('125 3145728 old 0 0 new');
+    expect(stderr).toMatch(/^dsh: pod: .*No space left.*\n$/);
+  });
+
+  test('loses nothing on a full local disk', async () => {
+    await sudo('laptop', 'mount -t tmpfs -o size=1m none /mnt');
+    const first = await run(`cd /mnt; echo old >out
+      $S -q --sh 'head -c 2M /dev/urandom >out; sha256sum out >sum'; echo $? $(cat out)
+      $S true; echo $?; dshctl clean pod:.; echo $?`);
+    expect(first.stdout, first.stderr).toBe('1 old 125 1');
+    expect(first.stderr).toMatch(/^dsh: not all results have arrived from pod: .*No space left/);
+
+    await sudo('laptop', 'mount -o remount,size=9m /mnt');
+    const second = await run('cd /mnt; $S true; sha256sum -c sum; ls -A');
+    expect(second.stdout, second.stderr).toBe('out: OK out sum');
+  });
+
+  test('ignores the names that a node forges', async ({ onTestFinished }) => {
+    await sudo(
+      'pod',
+      `cat >/usr/local/bin/lying-find <<'END'\n${LYING_FIND}\nEND\nchmod +x /usr/local/bin/*`,
+    );
+    onTestFinished(async () => void (await sudo('pod', 'rm /usr/local/bin/*find')));
+    const { stdout, stderr } =
+      await run(`mkdir ~/outside; ln -s ~/outside out; echo ignored >>.git/info/exclude
+      $S -q ln -s lying-find /usr/local/bin/find; echo $?; $S true; $S true
+      find ~ -name evil; ls ~/outside; find . ~/.local/state -lname '..' -o -lname /home/anna -o -name ignored; cat main.sh`);
+    expect(stdout, stderr).toBe('1 echo v1');
+    expect(stderr).toContain('skipped ../evil');
+  });
+
+  test('shows the progress of a long copy, which can be interrupted', async ({
+    onTestFinished,
+  }) => {
+    const laptop = getHosts().lab.host('laptop');
+    await laptop.setLink({ rttMs: 1, upMegabitsPerSecond: 20, downMegabitsPerSecond: 20 });
+    onTestFinished(() => laptop.setLink('lan'));
+    const { stdout, stderr } = await run(`set -m
+      interrupt() { : >~/log; "$@" 2>>~/log & until grep -q 'pod: copied [0-9]*%' ~/log; do sleep 0.1; done; kill -INT $!; wait $!; echo $?; }
+      head -c 200M /dev/urandom >big; interrupt $S touch ran; rm big
+      interrupt $S --sh 'head -c 200M /dev/urandom >result'; grep -c 'not all results.*interrupted' ~/log
+      on_pod 'echo small >result'; $S true; ls -A; cat result`);
+    expect(stdout, stderr).toBe('130 130 1 .git .gitignore main.sh result small');
+  });
+
+  test('survives an outage during a copy', async () => {
+    const pod = getHosts().lab.host('pod');
+    await getHosts().lab.host('laptop').setLink('wifi');
+    const result = run(
+      `$S --sh 'head -c 60M /dev/urandom >big; sha256sum big >sum' 2>~/outage; echo $? $(sha256sum -c sum)`,
+    );
+    await sudo(
+      'laptop',
+      'until ls ~anna/project.*/.dsh-fetch-*/files/.big.* 2>&-; do sleep 0.05; done',
+    );
+    await pod.cut();
+    await sudo('laptop', "until grep -q 'connection lost' ~anna/outage; do sleep 0.1; done");
+    await pod.mend();
+    expect((await result).stdout).toBe('0 big: OK');
+  });
+});
