@@ -4,13 +4,13 @@
 set -e
 trash=$storage.deleted
 
-# Keeps commands from starting in the storage, and fails if one is using it.
+# Keeps commands from starting in the storage, and fails if one is still using it after this many seconds.
 lock_storage() {
-  set -- "$storage"/lock.*
+  set -- "$1" "$storage"/lock.*
   [ -e "$storage" ] || return 0
-  exec 9>>"$1"
-  # A command's supervisor exits a moment after the command. flock explains any status but 1 itself.
-  flock -w 2 9 || case $? in 1) refuse ;; *) exit 1 ;; esac
+  exec 9>>"$2"
+  # flock explains any status but 1 itself.
+  flock -w "$1" 9 || case $? in 1) refuse ;; *) exit 1 ;; esac
   if is_mounted_for_command || is_working_directory; then refuse; fi
 }
 

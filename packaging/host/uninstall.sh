@@ -34,7 +34,9 @@ main() {
     rmdir "$storage"/* "$storage" 2>/dev/null
     [ ! -d "$storage" ] || summary="$summary; kept the $kind in $storage"
   done
-  [ ! -d "$state/conflicts" ] || summary="$summary; kept the results in $state/conflicts"
+  for results in "$state/conflicts" "$state"/workspaces/*/removed; do
+    [ ! -d "$results" ] || summary="$summary; kept the results in $results"
+  done
   echo "dsh-summary $summary"
 }
 

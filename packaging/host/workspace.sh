@@ -58,19 +58,23 @@ create_repository() {
 
 # Takes the project's name. Prints its path, the lock file, and that file's time before and after this call.
 enter_workspace() {
+  [ -e "$lock" ] || fail 'the workspace has been deleted'
   remove_uploads
   mkdir -p "$storage/files/$1"
   cd -P "$storage/files/$1"
+  [ -r . ] || fail "$PWD is unreadable"
   printf '%s\0' "$PWD"
   find "$lock" -printf '%p\0%T@\0'
   touch "$lock"
   find "$lock" -printf '%T@\0'
 }
 
-remove_uploads() { rm -rf "$storage"/incoming.*; }
+# The rsync of a killed upload may still be writing. The next call then removes the rest.
+remove_uploads() { rm -rf "$storage"/incoming.* 2>/dev/null || :; }
 
-# Prints what git ignores in a directory, and what it does not. The node's own settings must not affect that.
+# Prints a directory, and what git ignores in it and what it does not. The node's own settings must not affect that.
 print_status() (
+  printf '## %s\0' "$1"
   cd "$1" 2>/dev/null || exit 0
   HOME=/nonexistent XDG_CONFIG_HOME='' GIT_CONFIG_NOSYSTEM=1 git --git-dir="$storage/git" --work-tree=. \
     --no-optional-locks status --porcelain -z --untracked-files=all --ignored=matching
@@ -85,17 +89,29 @@ describe() {
     -printf 'o\0%y %C@\0%p\0' -prune
 }
 
-# Describes the project, but not the contents of the directories that the arguments select. Those that have any get
-# the type i.
-describe_tree() {
-  describe . -mindepth 1 -type d \( "$@" \) -prune \( ! -readable -o ! -empty \) -printf 'i\0\0%p\0' -o
+# Describes what some directories contain. A subdirectory whose contents are not listed gets the type i.
+describe_children() {
+  # One that cannot be entered is reported by its parent.
+  for each; do
+    shift
+    [ ! -r "$each/." ] || set -- "$@" "$each"
+  done
+  [ $# -gt 0 ] || return 0
+  describe "$@" -mindepth 1 -maxdepth 1 -type d -readable -executable ! -empty -printf 'i\0\0%p\0' -o
 }
 
-# Prints the files in the project that are open for writing. Only a command that holds the lock can have any.
+describe_descendants() {
+  describe "$@" -mindepth 1 -type d \( -name .git -o -name __pycache__ \) -prune -printf 'i\0\0%p\0' -o
+}
+
+# Prints the files in the project that are open or mapped for writing. Only a command that holds the lock can have any.
 print_open_files() {
   flock -n 7 7>>"$lock" ||
-    find /proc/[0-9]*/fd -maxdepth 1 -perm -u=w -lname '*/files/*' -printf '%l\0' 2>/dev/null || :
+    find /proc/[0-9]*/fd /proc/[0-9]*/map_files -maxdepth 1 -perm -u=w -lname '*/files/*' -printf '%l\0' 2>/dev/null || :
 }
+
+# Lets dsh change some directories, although a command has made them read-only.
+make_writable() { ignore_missing find "$@" -maxdepth 0 -type d ! -writable -exec chmod u+w {} +; }
 
 # Runs a program, for which a file that a running command has just removed is no error.
 ignore_missing() {

@@ -158,6 +158,10 @@ function explainSkip(listings: Listings, entry: Entry): string | undefined {
   if (kind === 'other') return 'it is a special file, unreadable, or not named in UTF-8';
   if (kind !== 'link') return undefined;
 
+  // Such a text cannot be resolved without knowing whether the name before `..` is a link.
+  if (/(?:^|\/)(?!\.\.?\/)[^/]+\/(?:\.?\/)*\.\.(?:\/|$)/.test(version)) {
+    return `it links to ${version}, which may be outside the project`;
+  }
   const [, destination] = resolveLink(listings, entry);
   const linkedName = relative(listings.remoteRoot, destination);
   const isInside = linkedName === '' || !isForbiddenName(linkedName);

@@ -116,6 +116,16 @@ export function listAncestors(name: string): string[] {
   return ancestors;
 }
 
+/** Like `join`, but many times faster, because both names must be normalized. */
+export function joinName(directory: string, name: string): string {
+  return directory === '.' ? name : `${directory}/${name}`;
+}
+
+/** Removes the slash with which a name may mark a directory. */
+export function trimSlash(name: string): string {
+  return name.endsWith('/') ? name.slice(0, -1) : name;
+}
+
 /** Returns the entries for each directory that has any. The top is `.`. */
 export function groupByParent<Each extends Pick<Entry, 'name'>>(
   entries: Iterable<Each>,

@@ -4,7 +4,15 @@ import { dirname, join, relative, resolve } from 'node:path';
 import { orUndefined } from '../core/result.ts';
 import { isWithin } from '../core/text/path.ts';
 import { joinRecords, listGit } from './git.ts';
-import { type Entry, findRealPath, listAncestors, listTree, readEntry } from './listing.ts';
+import {
+  type Entry,
+  findRealPath,
+  joinName,
+  listAncestors,
+  listTree,
+  readEntry,
+  trimSlash,
+} from './listing.ts';
 
 /** The chosen part of a directory. All names are relative to that directory. */
 export interface Selection {
@@ -151,13 +159,4 @@ export function findIgnored(root: string, top: string, names: readonly string[])
 
 function isEmptyDirectory(path: string): boolean {
   return orUndefined(() => readdirSync(path))?.length === 0;
-}
-
-/** This and `trimSlash` take normalized names, and are many times faster than `join`. */
-function joinName(directory: string, name: string): string {
-  return directory === '.' ? name : `${directory}/${name}`;
-}
-
-function trimSlash(name: string): string {
-  return name.endsWith('/') ? name.slice(0, -1) : name;
 }

@@ -25,7 +25,8 @@ export function createTree(alias: string, { entries, directories, ignored }: Sel
   return { root, alias, entries, directories, ignored, links };
 }
 
-function dependsOnLocation({ name, kind, version: text }: Entry): boolean {
+/** Returns whether an entry is a link that means something else in a copy of its tree. */
+export function dependsOnLocation({ name, kind, version: text }: Entry): boolean {
   return kind === 'link' && (isAbsolute(text) || join(dirname(name), text).startsWith('..'));
 }
 

@@ -1,10 +1,17 @@
 /** Finds what has changed in a workspace, and which of those changes stay there. */
 import { formatNames } from '../core/text/name-list.ts';
-import { DIRECTORY_DIGEST, type Entry, groupByParent, listAncestors } from '../project/listing.ts';
+import { quoteForShell } from '../core/text/shell-command.ts';
+import {
+  DIRECTORY_DIGEST,
+  type Entry,
+  groupByParent,
+  listAncestors,
+  trimSlash,
+} from '../project/listing.ts';
 import type { Comparison } from './comparison.ts';
 import { findExcluded } from './file-set.ts';
-import type { FileState } from './record.ts';
-import type { RemoteListing } from './remote-listing.ts';
+import type { FileState, SyncRecord } from './record.ts';
+import { isBytecode, type RemoteListing } from './remote-listing.ts';
 
 /** How a workspace differs from its record. */
 export interface Changes {
@@ -78,19 +85,32 @@ export function reportIgnoredPlaces(
   { workspace, record, local, report }: Comparison,
   { ignoredPlaces }: Changes,
 ): void {
+  const places = ignoredPlaces.filter((name) => !isBytecode(name));
   const known = new Set(record.ignoredPlaces);
-  const places = ignoredPlaces.filter((name) => !name.endsWith('__pycache__/'));
-  const rank = (name: string): number => (name.endsWith('/') ? 0 : 1);
-  const added = places
-    .filter((name) => !known.has(name))
-    .sort((one, other) => rank(one) - rank(other));
+  const added = omitIncluded(
+    record,
+    places.filter((name) => !known.has(name)),
+  );
   record.ignoredPlaces = places;
-  if (added.length === 0) return;
+  const isDirectory = (name: string): boolean => name.endsWith('/');
+  const names = [...added.filter(isDirectory), ...added.filter((name) => !isDirectory(name))];
+  if (names.length === 0) return;
 
   const node = workspace.peer.host.name;
-  const command = `dsh --sync -H ${node} --include ${local.root}/PATH true`;
+  const command = `dsh --sync -H ${node} --include ${quoteForShell(`${local.root}/${names[0]}`)} true`;
+  const which = names.length > 1 ? 'the first' : 'it';
   report(
     'notice',
-    `new files that git ignores stay on ${node}; to get one of these paths, run ${command}: ${formatNames(added)}`,
+    `new files that git ignores stay on ${node}: ${formatNames(names)}; to get ${which}, run: ${command}`,
+  );
+}
+
+/** The user knows about a place from which files have been copied before. */
+function omitIncluded({ files }: SyncRecord, places: readonly string[]): string[] {
+  if (places.length === 0) return [];
+  const copied = [...files].filter(([, state]) => getKind(state) === 'file').map(([name]) => name);
+  const parents = new Set(copied.flatMap(listAncestors));
+  return places.filter((name) =>
+    name.endsWith('/') ? !parents.has(trimSlash(name)) : !files.has(name),
   );
 }

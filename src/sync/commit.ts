@@ -5,7 +5,7 @@ import { quoteForShell } from '../core/text/shell-command.ts';
 import { type Entry, groupByParent, parseTimes } from '../project/listing.ts';
 import { groupByAge } from '../project/timestamps.ts';
 import type { Comparison } from './comparison.ts';
-import { formatEntry, parseFileVersion, parseListing } from './remote-listing.ts';
+import { formatEntry, isBytecode, parseFileVersion, parseListing } from './remote-listing.ts';
 import { formatBatches, formatCommand } from './shell-session.ts';
 import type { UploadPlan } from './upload-plan.ts';
 
@@ -26,6 +26,7 @@ export async function commitUpload(
 ): Promise<Map<string, string | undefined> | undefined> {
   const { shell } = comparison.workspace;
   const describeFiles = formatDescribe(plan.files.map(({ name }) => name));
+  const changed = [...plan.removals.map(({ name }) => name), ...plan.moves];
   const inStaging = (lines: readonly string[]): string =>
     lines.length === 0 ? ':' : `(${[formatCommand('cd', staging), ...lines].join('\n')})`;
   const fields = await shell.run(
@@ -36,7 +37,8 @@ export async function commitUpload(
         ...formatTouches(comparison, plan.files),
         ...describeFiles,
       ]),
-      `if ${formatCheck(comparison, plan)}; then ${SEPARATOR}`,
+      `if ${formatCheck(comparison, changed)}; then ${SEPARATOR}`,
+      ...formatBatches('make_writable', listParents([...changed, ...plan.directories])),
       ...formatRemovals(plan.removals),
       inStaging(formatMoves(comparison.workspace.root, plan.moves)),
       ...formatBatches('mkdir -p', plan.directories),
@@ -81,21 +83,32 @@ function formatTouches({ workspace, remote }: Comparison, entries: readonly Entr
   return touches.length > 0 ? ['touch .', ...touches.map((line) => `ignore_missing ${line}`)] : [];
 }
 
-/** Returns a test of whether the names that the plan changes, and their directories, are as listed. */
-function formatCheck({ remote }: Comparison, { removals, moves }: UploadPlan): string {
-  const changed = [...removals.map(({ name }) => name), ...moves];
-  const names = [...new Set([...changed, ...changed.map(dirname)])].filter((name) => name !== '.');
+function listParents(names: readonly string[]): string[] {
+  return [...new Set(names.map(dirname))];
+}
+
+/** Returns a test of whether some names and their directories are as listed. */
+function formatCheck({ remote }: Comparison, changed: readonly string[]): string {
+  const names = [...changed, ...listParents(changed).filter((name) => name !== '.')];
   const expected = names.flatMap((name) => remote.entries.get(name) ?? []).map(formatEntry);
   const hash = createHash('sha256').update(expected.join('')).digest('hex');
   return `[ "$({ :\n${formatDescribe(names).join('\n')}\n} | sha256sum)" = '${hash}  -' ]`;
 }
 
 function formatRemovals(entries: readonly Entry[]): string[] {
-  const select = (isDirectory: boolean): string[] =>
-    entries.filter(({ kind }) => (kind === 'directory') === isDirectory).map(({ name }) => name);
+  const select = (isSelected: (entry: Entry) => boolean): string[] =>
+    entries.filter(isSelected).map(({ name }) => name);
+  const isCache = ({ name }: Entry): boolean => isBytecode(name);
   return [
-    ...formatBatches('rm -f', select(false)),
-    ...formatBatches('rmdir --ignore-fail-on-non-empty', select(true)),
+    ...formatBatches('rm -rf', select(isCache)),
+    ...formatBatches(
+      'rm -f',
+      select(({ kind }) => kind !== 'directory'),
+    ),
+    ...formatBatches(
+      'rmdir --ignore-fail-on-non-empty',
+      select((entry) => entry.kind === 'directory' && !isCache(entry)),
+    ),
   ];
 }
 

@@ -28,10 +28,10 @@ export async function divertResults(
 
   for (const { entry } of steps.filter(({ action }) => action === 'install')) {
     const { name, version } = entry;
-    updateState(record, name, { version, fate: 'diverted' });
     // Without common contents, the absence of the local file is not taken for a deletion.
-    const isAbsent = !orUndefined(() => readEntry(local.root, name));
-    if (isAbsent) record.files.set(name, { version, fate: 'diverted' });
+    const isResult = record.files.get(name)?.isCreated;
+    if (isResult && !orUndefined(() => readEntry(local.root, name))) record.files.delete(name);
+    updateState(record, name, { version, divertedTo: path, isSkipped: false });
   }
   recordSkips(comparison, steps);
   return path;
@@ -62,7 +62,7 @@ export function recordSkips({ record, report }: Comparison, steps: readonly Inst
   for (const step of steps) {
     if (step.action !== 'skip') continue;
     const { name, kind, version } = step.entry;
-    updateState(record, name, { version, fate: 'skipped' });
+    updateState(record, name, { version, divertedTo: undefined, isSkipped: true });
     const holdsData = kind === 'file' || (kind === 'other' && !/^[bcps] /.test(version));
     report(holdsData ? 'failure' : 'notice', `skipped ${name}: ${step.reason}`);
   }

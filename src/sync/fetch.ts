@@ -1,6 +1,7 @@
 /** Brings a workspace's changes into the project, with the rules and the code of `dshctl fetch`. */
 import { formatNames } from '../core/text/name-list.ts';
 import type { Delivery, Transfer, TransferHistory } from '../project/history.ts';
+import { InstallError } from '../project/install.ts';
 import { type InstallStep, PROTECTED_RESULT } from '../project/install-plan.ts';
 import { DIRECTORY_DIGEST, type Entry } from '../project/listing.ts';
 import { receiveResults } from '../project/receive.ts';
@@ -46,10 +47,7 @@ export async function fetchChanges(
   if (conflicts) await divertConflict(comparison, changes, conflicts);
   else await handleLeftovers(comparison, changes, steps);
   for (const name of changes.missingNames) {
-    const isNowDirectory = comparison.remote.entries.has(name);
-    if (!isNowDirectory) {
-      updateState(comparison.record, name, { version: undefined, isCreated: false });
-    }
+    updateState(comparison.record, name, { version: undefined, isCreated: false });
   }
   return conflicts ? 'conflict' : 'changed';
 }
@@ -74,7 +72,10 @@ async function installResults(
   const moved = selectEntries(steps, 'remove').filter(({ kind }) => kind === 'file');
   if (moved.length > 0) {
     const names = formatNames(moved.map(({ name }) => name));
-    report('notice', `moved to ${trash} what the command has removed: ${names}`);
+    report('notice', `the command has removed ${names}; the local copies are now below ${trash}`);
+  }
+  if (error instanceof InstallError) {
+    throw new Error(`${error.message}; fix that, or make git ignore it`);
   }
   if (error) throw error;
   if (selectEntries(steps, 'install').length > 0) reportUnsentEdits(comparison);

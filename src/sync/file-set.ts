@@ -6,7 +6,13 @@ import { isWithin } from '../core/text/path.ts';
 import { isForbiddenName } from '../project/install-plan.ts';
 import { type Entry, findRealPath, listAncestors, readEntry } from '../project/listing.ts';
 import { findIgnored, type Selection, selectProject } from '../project/selection.ts';
-import { covers, isAtOrBelow, type ListingScope, type RemoteListing } from './remote-listing.ts';
+import {
+  covers,
+  isAtOrBelow,
+  isBytecode,
+  type ListingScope,
+  type RemoteListing,
+} from './remote-listing.ts';
 
 /** The local part of the set. `entries` has no directories, and nothing behind a symbolic link. */
 export interface FileSet extends Selection, ListingScope {
@@ -15,18 +21,20 @@ export interface FileSet extends Selection, ListingScope {
   readonly names: ReadonlySet<string>;
 }
 
-/** Both sides generate Python's bytecode, so it would always conflict. */
-const BYTECODE = /(?:^|\/)__pycache__(?:\/|$)/;
-
 /**
  * Returns the name in the project of a path of `--include`, which need not exist.
  *
- * @throws If it leads out of the project.
+ * @throws If it leads out of the project, or to files that are never copied.
  */
 export function resolveIncluded(root: string, directory: string, path: string): string {
   const resolved = resolveExisting(resolve(directory, path));
-  if (path !== '' && isWithin(resolved, root)) return relative(root, resolved) || '.';
-  throw new Error(`--include ${path}: expected a file or directory in the project, ${root}`);
+  if (path === '' || !isWithin(resolved, root)) {
+    throw new Error(`--include ${path}: expected a file or directory in the project, ${root}`);
+  }
+  const name = relative(root, resolved);
+  if (name === '') return '.';
+  if (!isBytecode(name) && !isForbiddenName(name)) return name;
+  throw new Error(`--include ${path}: .git and __pycache__ are never copied; remove the option`);
 }
 
 function resolveExisting(path: string): string {
@@ -45,7 +53,7 @@ export function selectFiles(
 ): FileSet {
   const includedPaths = includedNames.map((name) => join(root, name)).filter(existsSync);
   const selection = selectProject(root, includedPaths);
-  const listed = selection.entries.filter(({ name }) => !BYTECODE.test(name));
+  const listed = selection.entries.filter(({ name }) => !isBytecode(name));
   const candidates = [
     ...selection.directories,
     ...listed.flatMap(({ name, kind }) => (kind === 'directory' ? join(name, '.') : dirname(name))),
@@ -58,14 +66,16 @@ export function selectFiles(
     !name.includes('/') || directories.has(dirname(name));
   const entries = listed.filter(({ name, kind }) => kind !== 'directory' && isReachable(name));
   const names = new Set(entries.map(({ name }) => name));
+  const parents = new Set([...names, ...includedNames].flatMap(listAncestors));
+  const isRepository = (name: string): boolean => existsSync(`${root}/${name}/.git`);
   return {
     root,
     entries,
     names,
     directories: [...directories],
     ignored: selection.ignored.filter((name) => !includedNames.some((each) => covers(each, name))),
-    hasRepository: existsSync(`${root}/.git`),
-    parents: new Set([...names, ...includedNames].flatMap(listAncestors)),
+    repositories: isRepository('.') ? ['.', ...parents].filter(isRepository) : [],
+    parents,
     includedNames,
   };
 }
@@ -74,7 +84,7 @@ export function selectFiles(
 function selectRealDirectories(root: string, names: readonly string[]): Set<string> {
   const directories = new Set<string>();
   for (const name of new Set(names)) {
-    if (isForbiddenName(name) || BYTECODE.test(name)) continue;
+    if (isForbiddenName(name) || isBytecode(name)) continue;
     for (const each of [...listAncestors(name), name]) {
       if (!directories.has(each) && readLocalEntry(root, each)?.kind !== 'directory') break;
       directories.add(each);
@@ -96,10 +106,10 @@ export function findExcluded(
   const undecided: Pick<Entry, 'name' | 'kind'>[] = [];
   for (const entry of entries) {
     const { name } = entry;
-    if (BYTECODE.test(name)) excluded.add(name);
+    if (isBytecode(name)) excluded.add(name);
     else if (isSelected(set, name)) continue;
     else if (isAtOrBelow(name, ignoredNames)) excluded.add(name);
-    else if (set.hasRepository && !isForbiddenName(name)) undecided.push(entry);
+    else if (set.repositories.length > 0 && !isForbiddenName(name)) undecided.push(entry);
   }
   for (const name of listIgnoredLocally(set.root, undecided)) excluded.add(name);
   return excluded;

@@ -25,8 +25,12 @@ export interface FileState {
   readonly localVersion?: string | undefined;
   /** Whether a fetch has created the local file, and so may remove it again. */
   readonly isCreated?: boolean;
-  /** Set if `version` is not in the project: it went to a conflict directory, or was not fetched. */
-  readonly fate?: 'diverted' | 'skipped' | undefined;
+  /** Set if git tracks the file although it matches an ignore rule. */
+  readonly isForced?: boolean;
+  /** The conflict directory to which `version` has gone, instead of the project. */
+  readonly divertedTo?: string | undefined;
+  /** Set if `version` cannot be fetched. */
+  readonly isSkipped?: boolean;
   /** The contents that are being uploaded. The process may be killed before or after they arrive. */
   readonly pendingDigest?: string | undefined;
 }

@@ -1,10 +1,12 @@
 /** Corrects a record for what may have happened since it was saved: a kill, a wipe or a restored disk. */
 import { orUndefined } from '../core/result.ts';
+import { formatNames } from '../core/text/name-list.ts';
 import { settleHistory } from '../project/history.ts';
 import { readDigest, readEntry } from '../project/listing.ts';
 import type { Comparison } from './comparison.ts';
+import { findExcluded } from './file-set.ts';
 import { getStableVersion, type SyncRecord, updateState } from './record.ts';
-import { readRemoteDigests } from './remote-listing.ts';
+import { covers, isAtOrBelow, readRemoteDigests } from './remote-listing.ts';
 
 /** Makes the record safe to rely on. Does not save it. */
 export async function recoverRecord(comparison: Comparison): Promise<void> {
@@ -16,6 +18,8 @@ export async function recoverRecord(comparison: Comparison): Promise<void> {
 
   await settleUploads(comparison);
   forgetWipedFiles(comparison);
+  forgetDeletedResults(comparison);
+  markForcedFiles(comparison);
   findLocalVersions(record, local.root);
 }
 
@@ -61,6 +65,40 @@ function forgetWipedFiles({ record: { files }, remote: { entries } }: Comparison
   if (entries.size > 0 && (hasRemains || !hadOwnFiles)) return;
   for (const name of files.keys()) {
     if (!entries.has(name)) files.delete(name);
+  }
+}
+
+/**
+ * An ignored result, such as a checkpoint, has no copy in git. So if the user has deleted or archived
+ * it, `--include` fetches it again, instead of deleting the last copy.
+ */
+function forgetDeletedResults({ record, local, remote, report }: Comparison): void {
+  const isIncluded = (name: string): boolean =>
+    local.includedNames.some((each) => covers(each, name));
+  const deleted = [...remote.entries.values()].filter(({ name }) => {
+    const { isCreated, divertedTo } = record.files.get(name) ?? {};
+    return (
+      isCreated &&
+      !divertedTo &&
+      isIncluded(name) &&
+      !orUndefined(() => readEntry(local.root, name))
+    );
+  });
+  const names = [...findExcluded({ ...local, includedNames: [] }, remote, deleted)];
+  for (const name of names) record.files.delete(name);
+  if (names.length === 0) return;
+  report(
+    'notice',
+    `fetching again the ignored results that you have deleted: ${formatNames(names)}; to be rid of them, run rm on the node`,
+  );
+}
+
+/** Once such a file is deleted, nothing else tells it from one that git has begun to ignore. */
+function markForcedFiles({ record, local, remote }: Comparison): void {
+  for (const name of local.names) {
+    if (!record.files.has(name) || !isAtOrBelow(name, remote.ignoredNames)) continue;
+    const isIncluded = local.includedNames.some((each) => covers(each, name));
+    if (!isIncluded) updateState(record, name, { isForced: true });
   }
 }
 

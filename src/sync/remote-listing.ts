@@ -1,7 +1,13 @@
 /** Lists and hashes the files in a workspace. Nothing that the node reports is trusted. */
-import { join } from 'node:path';
 import { isWithin } from '../core/text/path.ts';
-import { type Entry, formatFileDigest, listAncestors } from '../project/listing.ts';
+import { isForbiddenName } from '../project/install-plan.ts';
+import {
+  type Entry,
+  formatFileDigest,
+  joinName,
+  listAncestors,
+  trimSlash,
+} from '../project/listing.ts';
 import { formatBatches, formatCommand, type ShellSession } from './shell-session.ts';
 import type { Workspace } from './workspace.ts';
 
@@ -18,8 +24,8 @@ export interface RemoteListing {
 
 /** What a listing must cover, even in an ignored directory. */
 export interface ListingScope {
-  /** Without a repository, nothing is ignored. */
-  readonly hasRepository: boolean;
+  /** The tops of the local repositories, of which `.` is the project's. Without any, nothing is ignored. */
+  readonly repositories: readonly string[];
   /** The directories whose children are needed. */
   readonly parents: ReadonlySet<string>;
   /** The names of `--include`. */
@@ -33,71 +39,119 @@ const kindsByType = new Map<string, Entry['kind']>([
   ['i', 'directory'],
 ]);
 
-/** Lists a workspace, without entering ignored directories. Takes two round trips. */
+/** Lists a workspace, without entering ignored directories. Usually takes two round trips. */
 export async function listWorkspace(
   { shell, root }: Workspace,
   scope: ListingScope,
 ): Promise<RemoteListing> {
-  const ignored = scope.hasRepository ? await listIgnored(shell, '.') : [];
-  const directories = ignored.filter((name) => name.endsWith('/')).map(trimSlash);
-  const describe = formatCommand('describe_tree', ...buildPruneTest(directories, scope));
-  const fields = await shell.run(`print_open_files; printf '\\0'; ${describe}`);
+  const { names, ignoredNames } = await readStatus(shell, scope.repositories);
+  const parents = new Set([...scope.parents, ...names.flatMap(listAncestors)]);
+  const children = [
+    'describe_children .',
+    ...formatBatches('describe_children', [...parents].filter(mayEnter)),
+  ];
+  const first = await describe(shell, children);
 
-  const separator = fields.indexOf('');
-  const openPaths = fields.slice(0, separator).filter((path) => isWithin(path, root));
+  // git does not list a tree without files, nor the contents of an ignored one that is included.
+  const isNeeded = (name: string): boolean =>
+    !isAtOrBelow(name, ignoredNames) || scope.includedNames.some((each) => covers(each, name));
+  const trees = [...parseListing(first.fields).prunedNames].filter(
+    (name) => !parents.has(name) && mayEnter(name) && isNeeded(name),
+  );
+  const second =
+    trees.length > 0
+      ? await describe(shell, formatBatches('describe_descendants', trees))
+      : undefined;
+
+  const { entries, prunedNames } = parseListing([...first.fields, ...(second?.fields ?? [])]);
+  const entered = new Set([...[...parents].filter(mayEnter), ...trees]);
+  const openPaths = (second ?? first).openPaths.filter((path) => isWithin(path, root));
+  const openNames = new Set(openPaths.map((path) => path.slice(root.length + 1)));
+  const reachable = selectReachable(entries, openNames);
   return {
-    ...parseListing(fields.slice(separator + 1)),
-    ignoredNames: new Set(ignored.map(trimSlash)),
-    openNames: new Set(openPaths.map((path) => path.slice(root.length + 1))),
+    entries: reachable,
+    prunedNames: new Set(
+      [...prunedNames].filter((name) => !entered.has(name) && reachable.has(name)),
+    ),
+    ignoredNames,
+    openNames,
   };
 }
 
-/** A directory ends with a slash. git does not enter a repository that a command has created. */
-async function listIgnored(shell: ShellSession, top: string): Promise<string[]> {
-  const lines = await shell.run(formatCommand('print_status', `./${top}`));
-  const toName = (line: string): string => join(top, line.slice('!! '.length));
-  const ignored = lines.filter((line) => line.startsWith('!! ')).map(toName);
-  const repositories = lines.filter((line) => line.startsWith('?? ') && line.endsWith('/'));
-  const nested: string[][] = [];
-  for (const name of repositories.map(toName)) nested.push(await listIgnored(shell, name));
-  return [...ignored, ...nested.flat()];
+/** Asks git about each repository. The node's copies have no `.git`, so an outer one does not stop at them. */
+async function readStatus(
+  shell: ShellSession,
+  tops: readonly string[],
+): Promise<{ names: string[]; ignoredNames: Set<string> }> {
+  const names: string[] = [];
+  const ignoredNames = new Set<string>();
+  const repositories = new Set(tops);
+  for (let pending = tops; pending.length > 0; ) {
+    const lines = await shell.run(
+      pending.map((top) => formatCommand('print_status', `./${top}`)).join('\n'),
+    );
+    const own = parseStatus(lines, repositories);
+    for (const { name, isIgnored } of own) {
+      names.push(name);
+      if (isIgnored) ignoredNames.add(name);
+    }
+    // git does stop at a repository that a command has created.
+    pending = own.filter((each) => each.isDirectory && !each.isIgnored).map(({ name }) => name);
+    for (const top of pending) repositories.add(top);
+  }
+  return { names, ignoredNames };
 }
 
-/** Returns the arguments of find that select the directories whose contents are not needed. */
-function buildPruneTest(ignored: readonly string[], scope: ListingScope): string[] {
-  const { parents, includedNames } = scope;
-  const isIncluded = (name: string): boolean => includedNames.some((each) => covers(each, name));
-  const tops = new Set(ignored.filter((name) => !isIncluded(name)));
-  const entered = [...parents].filter((name) => isAtOrBelow(name, tops));
-
-  const matchAny = (patterns: readonly string[]): string[] =>
-    patterns.flatMap((pattern) => ['-o', '-path', pattern]);
-  const unneeded = [...tops].map((name) => toPattern(name) + (parents.has(name) ? '/*' : ''));
-  const needed = [
-    ...entered.map(toPattern),
-    ...includedNames.flatMap((name) => [toPattern(name), `${toPattern(name)}/*`]),
-  ];
-  return [
-    '-name',
-    '.git',
-    '-o',
-    '-name',
-    '__pycache__',
-    '-o',
-    '(',
-    '-false',
-    ...matchAny(unneeded),
-    ')',
-    '!',
-    '(',
-    '-false',
-    ...matchAny(needed),
-    ')',
-  ];
+/** Omits what belongs to another repository, or leads to one. */
+function parseStatus(lines: readonly string[], repositories: ReadonlySet<string>) {
+  const leading = new Set([...repositories].flatMap((top) => [...listAncestors(top), top]));
+  let top = '.';
+  return lines.flatMap((line) => {
+    const [code, path] = [line.slice(0, 2), line.slice(3)];
+    if (code === '##') top = path.slice('./'.length);
+    const name = joinName(top, trimSlash(path));
+    const owner = listAncestors(name).findLast((each) => repositories.has(each)) ?? '.';
+    if (code === '##' || owner !== top || leading.has(name)) return [];
+    return { name, isIgnored: code === '!!', isDirectory: path.endsWith('/') };
+  });
 }
 
-function toPattern(name: string): string {
-  return `./${name.replaceAll(/[\\*?[]/g, '\\$&')}`;
+function mayEnter(name: string): boolean {
+  return !isBytecode(name) && !isForbiddenName(name);
+}
+
+/** Returns whether a name is in Python's cache. Both sides generate that, so it would always conflict. */
+export function isBytecode(name: string): boolean {
+  return /(?:^|\/)__pycache__(?:\/|$)/.test(name);
+}
+
+/** The open files come last, so that they include any that was opened before it was listed. */
+async function describe(shell: ShellSession, commands: readonly string[]) {
+  const output = await shell.run(
+    [...commands, String.raw`printf '\0'; print_open_files`].join('\n'),
+  );
+  const separator = output.lastIndexOf('');
+  return { fields: output.slice(0, separator), openPaths: output.slice(separator + 1) };
+}
+
+/**
+ * Omits what find has reached through a link. A write to a memory map need not change a file's times,
+ * so an open file gets a version of its own, and is fetched again once it is closed.
+ */
+function selectReachable(
+  entries: ReadonlyMap<string, Entry>,
+  openNames: ReadonlySet<string>,
+): Map<string, Entry> {
+  const reachable = new Map<string, Entry>();
+  const isDirectory = (name: string): boolean => entries.get(name)?.kind === 'directory';
+  for (const [name, entry] of entries) {
+    if (!listAncestors(name).every(isDirectory)) continue;
+    reachable.set(
+      name,
+      openNames.has(name) ? { ...entry, version: `${entry.version} open` } : entry,
+    );
+  }
+  return reachable;
 }
 
 /** Returns whether `name` is `top` or lies below it. `.` covers every name. */
@@ -156,8 +210,4 @@ export async function readRemoteDigests(
       return [[file.name, formatFileDigest(Buffer.from(hash, 'hex'), parseFileVersion(file).mode)]];
     }),
   );
-}
-
-function trimSlash(name: string): string {
-  return name.replace(/\/$/, '');
 }

@@ -8,7 +8,7 @@ import { isForbiddenName } from '../project/install-plan.ts';
 import { type Entry, readDigest, readEntry } from '../project/listing.ts';
 import type { FilteredLogin } from '../ssh/filtered-login.ts';
 import { locateRemovedFiles, type SyncRecord, withSyncRecord } from './record.ts';
-import { parseListing, readRemoteDigests } from './remote-listing.ts';
+import { isBytecode, parseListing, readRemoteDigests } from './remote-listing.ts';
 import { type ShellSession, startShellSession } from './shell-session.ts';
 
 /** The outcome of deleting a storage. */
@@ -18,9 +18,10 @@ export interface StorageRemoval {
   readonly keptDirectory?: string | undefined;
 }
 
+/** Waiting for a command would let it finish, but not fetch its results. */
 const LOCK = String.raw`if [ -e "$storage" ]; then
   lock_workspace "$storage"
-  lock_storage
+  lock_storage 0
   printf '%s\0' "$lock" "$(readlink "$storage/origin")"
 fi`;
 
@@ -56,32 +57,41 @@ export async function removeWorkspace(
 async function checkSaved(shell: ShellSession, project: string, record: SyncRecord): Promise<void> {
   const list = 'mkdir -p "$storage/files"; cd "$storage/files"; describe . -mindepth 1';
   const { entries } = parseListing(await shell.run(list));
-  const prefix = `${basename(project)}/`;
-  const toName = ({ name }: Entry): string =>
-    name.startsWith(prefix) ? name.slice(prefix.length) : `../${name}`;
-  const findLocal = (entry: Entry): Entry | undefined =>
-    isForbiddenName(toName(entry))
-      ? undefined
-      : orUndefined(() => readEntry(project, toName(entry)));
-
-  // A version that both sides have had is expendable, as long as the local file is still there.
-  const uncertain = [...entries.values()].filter((entry) => {
-    const { version, fate } = record.files.get(toName(entry)) ?? {};
-    return entry.kind !== 'directory' && (version !== entry.version || fate || !findLocal(entry));
-  });
-  const candidates = uncertain.filter(
-    (each) => each.kind === 'file' && findLocal(each)?.size === each.size,
+  const files = [...entries.values()].filter(
+    ({ kind, name }) => kind !== 'directory' && !isBytecode(name),
   );
-  const digests = await readRemoteDigests(shell, candidates);
-  const unsaved = uncertain.filter((entry) => {
-    const local = findLocal(entry);
-    const digest = entry.kind === 'file' ? digests.get(entry.name) : readDigest('', entry);
+  const uncertain = files
+    .map((entry) => findCopy(project, record, entry))
+    .filter(({ isSaved }) => !isSaved);
+
+  const candidates = uncertain.filter(
+    ({ remote, local }) => remote.kind === 'file' && local?.size === remote.size,
+  );
+  const digests = await readRemoteDigests(
+    shell,
+    candidates.map(({ remote }) => remote),
+  );
+  const unsaved = uncertain.filter(({ remote, local }) => {
+    const digest = remote.kind === 'link' ? readDigest('', remote) : digests.get(remote.name);
     return !local || digest === undefined || digest !== readDigest(project, local);
   });
   if (unsaved.length === 0) return;
   throw new Error(
-    `fetch these files with dsh --sync --include, or discard them with --force, because they exist only there: ${formatNames(unsaved.map(toName))}`,
+    `only the node has ${formatNames(unsaved.map(({ name }) => name))}; get what you need with dsh --sync --include PATH, and then pass --force`,
   );
+}
+
+/** A version that has reached the caller is saved, as long as the local file is still there. */
+function findCopy(project: string, record: SyncRecord, remote: Entry) {
+  const prefix = `${basename(project)}/`;
+  const name = remote.name.startsWith(prefix)
+    ? remote.name.slice(prefix.length)
+    : `../${remote.name}`;
+  const read = (root: string) =>
+    isForbiddenName(name) ? undefined : orUndefined(() => readEntry(root, name));
+  const { version, divertedTo = project, isSkipped } = record.files.get(name) ?? {};
+  const isSaved = version === remote.version && !isSkipped && read(divertedTo) !== undefined;
+  return { name, remote, local: read(project), isSaved };
 }
 
 function removeRecord(record: SyncRecord, isForced: boolean): string | undefined {

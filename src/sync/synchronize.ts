@@ -13,7 +13,7 @@ import type { FileSet } from './file-set.ts';
 import type { Reporter } from './protocol.ts';
 import { saveRecord, type SyncRecord, withSyncRecord } from './record.ts';
 import { recoverRecord } from './recovery.ts';
-import { listWorkspace } from './remote-listing.ts';
+import { covers, listWorkspace } from './remote-listing.ts';
 import { sendChanges } from './upload.ts';
 import type { Workspace } from './workspace.ts';
 
@@ -90,7 +90,7 @@ export function collectResults(
     const comparison = await compare(workspace, project, record);
     await fetchChanges(comparison, true);
     saveRecord(record);
-    reportUnmatchedIncludes(comparison);
+    reportIncludes(comparison, knownConflict);
   });
 }
 
@@ -122,9 +122,23 @@ async function awaitClockTick(workspace: Workspace): Promise<void> {
   if (Number.isInteger(workspace.openedSeconds)) await sleep(1000);
 }
 
-function reportUnmatchedIncludes({ local, remote, report }: Comparison): void {
+/** Says why `--include` may not have brought what the user expects. */
+function reportIncludes(
+  { record, local, remote, report }: Comparison,
+  knownConflict: string,
+): void {
   for (const name of local.includedNames) {
-    if (name === '.' || remote.entries.has(name)) continue;
-    report('notice', `--include ${name}: the node has no such file or directory`);
+    if (name !== '.' && !remote.entries.has(name)) {
+      report('notice', `--include ${name}: the node has no file or directory of that name`);
+    }
+    const directories = [...record.files].flatMap(([each, { divertedTo }]) =>
+      divertedTo && covers(name, each) ? divertedTo : [],
+    );
+    if (directories.length === 0 || record.lastConflict !== knownConflict) continue;
+    const places = formatNames([...new Set(directories)]);
+    report(
+      'notice',
+      `--include ${name}: some files went to ${places} instead, and are fetched again only if a command touches them`,
+    );
   }
 }

@@ -1,7 +1,7 @@
 /** Decides how to change a workspace without destroying anything that only it has. Touches no filesystem. */
 import { type Entry, groupByParent, listAncestors } from '../project/listing.ts';
 import type { FileState } from './record.ts';
-import type { RemoteListing } from './remote-listing.ts';
+import { isBytecode, type RemoteListing } from './remote-listing.ts';
 
 /** What the workspace lacks. */
 export interface LocalChanges {
@@ -98,7 +98,7 @@ function listSubtree(node: NodeState, name: string): Entry[] {
 
 /** The version must have come from the caller or reached it, and nothing may be adding to it. */
 function isReplaceable(node: NodeState, { name, kind, version }: Entry): boolean {
-  if (kind === 'directory') return !node.prunedNames.has(name);
+  if (kind === 'directory') return !node.prunedNames.has(name) || isBytecode(name);
   const state = node.states.get(name);
-  return state?.version === version && state.fate !== 'skipped' && !node.openNames.has(name);
+  return state?.version === version && !state.isSkipped && !node.openNames.has(name);
 }

@@ -1,11 +1,12 @@
 /** Sends the project's changes to a workspace whose own changes have been fetched. */
 import { dirname } from 'node:path';
 import { orUndefined } from '../core/result.ts';
+import { formatNames } from '../core/text/name-list.ts';
 import { randomName } from '../os/random-name.ts';
 import { ignoreMissing } from '../os/system-error.ts';
 import { DIRECTORY_DIGEST, type Entry, readDigest, readEntry } from '../project/listing.ts';
 import { InterruptedError, sendFiles } from '../project/rsync.ts';
-import { selectSendable } from '../project/tree.ts';
+import { dependsOnLocation, selectSendable } from '../project/tree.ts';
 import { getKind } from './changes.ts';
 import { commitUpload } from './commit.ts';
 import type { Comparison } from './comparison.ts';
@@ -25,13 +26,14 @@ import { planUpload, type UploadPlan } from './upload-plan.ts';
 export async function sendChanges(comparison: Comparison, isShared: boolean): Promise<boolean> {
   const { record, local, remote } = comparison;
   const deletedNames = listDeleted(comparison);
-  const files = selectOutdated(comparison, isShared);
+  const { files, withheld } = selectOutdated(comparison, isShared);
   const plan = planUpload(
     { files, directories: local.directories, deletedNames },
     remote,
     record.files,
   );
   checkBlocked(comparison, plan);
+  reportDifferences(comparison, plan, withheld);
 
   if (plan.files.length + plan.removals.length + plan.directories.length > 0) {
     const isCommitted = await upload(comparison, plan);
@@ -57,24 +59,33 @@ function listDeleted({ record, local, remote }: Comparison): string[] {
     .map(([name, state]) => ({ name, kind: getKind(state) }))
     .filter(isGone);
   const excluded = findExcluded(local, remote, gone);
-  return gone.map(({ name }) => name).filter((name) => !excluded.has(name));
+  const names = gone.map(({ name }) => name);
+  return names.filter((name) => !excluded.has(name) || record.files.get(name)!.isForced);
 }
 
-function selectOutdated(comparison: Comparison, isShared: boolean): Entry[] {
-  const { record, local, remote, policy, report } = comparison;
-  const outdated = local.entries.filter(({ name, version }) => {
-    const { localVersion, fate } = record.files.get(name) ?? {};
-    return (
-      localVersion !== version || (!isShared && (fate === 'diverted' || !remote.entries.has(name)))
-    );
-  });
+function selectOutdated(comparison: Comparison, isShared: boolean) {
+  const { record, local, policy, report } = comparison;
+  const outdated: Entry[] = [];
+  const withheld: Entry[] = [];
+  for (const entry of local.entries) {
+    const isEdited = record.files.get(entry.name)?.localVersion !== entry.version;
+    if (isEdited) outdated.push(entry);
+    else if (hasDiverged(comparison, entry)) (isShared ? withheld : outdated).push(entry);
+  }
+
   const tree = { root: local.root, entries: outdated, directories: [], links: [] };
   const { entries, notices } = selectSendable(tree, policy);
   for (const notice of notices) report('notice', notice);
-  return entries;
+  return { files: entries, withheld };
 }
 
-/** Without a local edit, the command just sees what earlier commands have left. */
+/** Returns whether a command has done something to a file that is not in the project. */
+function hasDiverged({ record, remote }: Comparison, { name }: Entry): boolean {
+  const { divertedTo, isSkipped = false } = record.files.get(name) ?? {};
+  return divertedTo !== undefined || isSkipped || !remote.entries.has(name);
+}
+
+/** Throws if the command would miss an edit. */
 function checkBlocked({ workspace, record, local, remote }: Comparison, plan: UploadPlan): void {
   for (const { file, obstacle } of plan.blocked) {
     if (readDigest(local.root, file) === record.files.get(file.name)?.digest) continue;
@@ -82,6 +93,25 @@ function checkBlocked({ workspace, record, local, remote }: Comparison, plan: Up
       ? `a running command is writing ${obstacle}; try again when it has finished`
       : `only the node has ${workspace.root}/${obstacle}; move that away`;
     throw new Error(`cannot send ${file.name}, because ${reason}`);
+  }
+}
+
+function reportDifferences(
+  comparison: Comparison,
+  plan: UploadPlan,
+  withheld: readonly Entry[],
+): void {
+  const { report } = comparison;
+  const blocked = plan.blocked
+    .map(({ file }) => file)
+    .filter((file) => hasDiverged(comparison, file));
+  const unsent = formatNames([...withheld, ...blocked].map(({ name }) => name));
+  if (unsent) {
+    report('notice', `the command sees what other commands have left in place of your ${unsent}`);
+  }
+  const links = formatNames(plan.files.filter(dependsOnLocation).map(({ name }) => name));
+  if (links) {
+    report('notice', `these links lead to the node's own files, outside the workspace: ${links}`);
   }
 }
 

@@ -17,7 +17,7 @@ interface RunningProgram {
 }
 
 /** Leaves room in a frame for characters of any width. */
-const MESSAGE_LENGTH_MAX = 900;
+const MESSAGE_LENGTH_MAX = 1300;
 /** A short command need not wait for Node.js to start twice. A long one must not hold its memory. */
 const IDLE_MS = 5000;
 

@@ -18,6 +18,9 @@ export function placeWithoutDaemon(
   reason: string,
 ): PlacementResult {
   if (request.only.length > 0) return placeOnNamedHost(request, excluded, [], reason);
+  if (request.syncsProject && !needsQueue(request)) {
+    return { kind: 'refused', reason: `${reason}; name a host with -H, or run dshctl up HOST...` };
+  }
   if (request.requireCluster || needsQueue(request)) return { kind: 'refused', reason };
 
   const notice = `${reason}; running locally (run dshctl doctor to find out why)`;

@@ -191,7 +191,7 @@ function addFileOptions(dsh: Command): void {
       '--sync',
       `copy the project to a remote node, run there, and bring the changes back
 
-Use this option for a node that cannot mount your files, such as a rented container. It needs only git and rsync. What git does not ignore is copied both ways, to a workspace that lasts until \`dshctl clean\` names it. Programs, absolute paths and \`localhost\` are the node's. The environment is that of \`--no-mount\`, without the variables that describe your software, which dsh(1) lists.`,
+Use this option for a node that cannot mount your files, such as a rented container. It needs only git and rsync. What git does not ignore is copied both ways, to a workspace that lasts until \`dshctl clean\` names it. Programs, absolute paths and \`localhost\` are the node's. The environment is that of \`--no-mount\`, without the variables that describe your software, such as \`VIRTUAL_ENV\`.`,
     )
     .option(
       '--allow <PATH>',

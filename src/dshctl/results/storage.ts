@@ -54,7 +54,8 @@ async function removeMountedStorage(
   shell: RemoteShell,
   storage: string,
 ): Promise<StorageRemoval> {
-  const script = `${buildHostScript(['remove-storage'], { storage })}\nlock_storage\nremove_storage\n`;
+  // A command's supervisor exits a moment after the command.
+  const script = `${buildHostScript(['remove-storage'], { storage })}\nlock_storage 2\nremove_storage\n`;
   const result = await runOnHost(host, shell, 'exec sh -s', script);
   if (result.status !== 0) throw new Error(failureReason(result));
   return { hasExisted: /^dsh-deleted$/m.test(result.stdout) };

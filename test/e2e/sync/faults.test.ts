@@ -7,9 +7,10 @@ const WORKSPACES = '/root/.local/share/dsh-workspaces';
 /** Adds to each listing, and plants the files, so that rsync would find them. */
 const LYING_FIND = String.raw`#!/bin/sh
 /usr/bin/find "$@"
-case $* in *__pycache__*) ;; *) exit ;; esac
+case $* in '. -mindepth 1 -maxdepth 1'*) ;; *) exit ;; esac
 mkdir -p .git/hooks out.real; echo evil | tee ../evil .git/hooks/evil out.real/planted ignored >/dev/null; ln -sfn out.real out
-for name in ../evil /home/anna/evil .git/hooks/evil ./../evil .GIT/evil '' out/planted; do printf 'f\0005 1 1 644\000./%s\000' "$name"; done
+for name in . ./.. .. '' /home /home/anna .git .git/hooks .GIT out; do printf 'd\000\000./%s\000' "$name"; done
+for name in ../evil /home/anna/evil .git/hooks/evil ./../evil .GIT/evil out/planted; do printf 'f\0005 1 1 644\000./%s\000' "$name"; done
 printf 'l\000/home/anna\000./home\000l\000..\000./up\000'`;
 
 describe('dsh --sync', { tags: syncTags }, () => {

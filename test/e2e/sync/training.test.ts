@@ -27,7 +27,7 @@ describe('the reference project on a container', {
       `cp -r ${shared}/training ~; ${project} git init -q; ${train} | tail -2`,
     );
     expect(first.stdout, first.stderr).toBe('saved at step 100 run finished');
-    expect(first.stderr).toMatch(/stay on pod.*: (?=.*checkpoints\/)(?=.*data\/)(?=.*logs\/)/);
+    expect(first.stderr).toMatch(/stay on pod: (?=.*checkpoints\/)(?=.*data\/)(?=.*logs\/)/);
 
     // The script saves on SIGTERM, which is what a killed job gets.
     const interrupted = await run(`${project} job=$($S --detach ./run.sh --steps 100000000)
@@ -39,7 +39,8 @@ describe('the reference project on a container', {
 
     const lastStep = savedStep + 10;
     const resumed = await run(`${project} sed -i 's/resumed at/continued from/' train.py
-      $S ./run.sh --steps ${lastStep} | grep -e continued -e saved; ${fetch}; git status -s --ignored | grep '!!'`);
+      $S ./run.sh --steps ${lastStep} | grep -e continued -e saved; ${fetch}
+      git status -s --ignored | grep '!!'`);
     expect(resumed.stdout, resumed.stderr).toBe(
       `continued from step ${savedStep} saved at step ${lastStep} !! checkpoints/`,
     );

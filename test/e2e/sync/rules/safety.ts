@@ -1,0 +1,147 @@
+/** The cases in which `dsh --sync` could lose work. */
+import type { SyncCase } from '../../../fixtures/sync-hosts.ts';
+
+const MAKEFILE = String.raw`printf 'build/o: i\n\t@mkdir -p build; cp i build/o\n' >Makefile`;
+
+/** One command at a time. */
+export const safety: SyncCase[] = [
+  [
+    'an edit during the command',
+    `echo old >e; start 'cp e o'; echo new >e; finish; cat e; $S cat e`,
+    '0 new new',
+    /predate your changes to e\n/,
+  ],
+  [
+    'a conflict diverts all results',
+    `echo old | tee e >f; start 'echo theirs | tee e f >g'; echo mine >e; finish
+    cat e f; ls g; cat $(conflicts)/{e,f,g}; $S cat e f g; echo $?; ls g`,
+    '1 mine old theirs theirs theirs mine old theirs 0',
+    /results from pod are in \/home\/anna\/\.local\/state\/dsh\/conflicts\/project.*conflict in e\n/,
+  ],
+  [
+    'files without a common version conflict',
+    `$S --sh 'mkdir results; echo theirs >results/r'; mkdir results; echo mine >results/r
+    $S --include results echo ran; echo $? $(cat results/r $(conflicts)/results/r); $S --include results cat results/r`,
+    '125 mine theirs mine',
+  ],
+  [
+    'a removed result leaves the project, and a removed source stays',
+    `touch source; $S --sh 'echo j >journal'; $S rm journal source 2>~/notice; ls
+    cat $(grep -oP '(?<=now below )\\S+' ~/notice)/journal; $S ls`,
+    'main.sh source j main.sh source',
+  ],
+  ...['rm -r ../../*', 'rm -r $PWD', 'rm -r *'].map(
+    (wipe): SyncCase => [
+      `a workspace that ${wipe} has wiped`,
+      `$S --sh 'echo r >out'; on_pod '${wipe}'; $S cat out main.sh; ls`,
+      'r echo v1 main.sh out',
+    ],
+  ),
+  [
+    'a workspace that is restored from a backup',
+    `$S true; on_pod 'cp -a ../.. /tmp/backup'; echo 'echo v2' >main.sh; $S true
+    on_pod 'cp -a /tmp/backup/* ../..; rm -r /tmp/backup'; $S true; echo $?; $S sh main.sh`,
+    '125 v2',
+  ],
+  [
+    'Ctrl-C',
+    `set -m; start 'trap "echo saved >ck; exit 1" INT'; kill -INT $pid; wait $pid; echo $? $(cat ck)`,
+    '1 saved',
+  ],
+  [
+    'a signal that kills the command while its output is stalled',
+    `mkfifo ~/stalled; exec 5<>~/stalled; rm ~/stalled
+    $S --sh 'echo saved >ck; exec yes' >&5 5>&- & until on_pod 'grep -q "^State.*S" /proc/$(pidof yes)/status' 2>&-; do :; done
+    kill $!; wait $!; echo $? $(cat ck)`,
+    '143 saved',
+  ],
+  ['a timeout', `$S --timeout 1 --sh 'echo t >t; sleep 60'; echo $? $(cat t)`, '124 t'],
+  ['a killed client', `start 'echo late >k'; kill -9 $pid; $S true; cat k`, 'late'],
+  [
+    'links and .git',
+    `$S --sh 'mkdir -p .git/hooks; touch .git/hooks/pre-commit; ln -s /home/anna/.ssh l; ln -s $PWD/main.sh m'
+    echo $? $(ls .git/hooks/pre-commit l; readlink m); $S true 2>&1; echo $?`,
+    '0 main.sh 0',
+  ],
+  [
+    'make on the node sees an old edit',
+    `${MAKEFILE}; echo 1 >i; $S make; echo 2 >i; touch -d -1hour i; $S make; $S cat build/o`,
+    '2',
+  ],
+  [
+    'the local make sees an old result',
+    `${MAKEFILE}; echo 1 >i; make; $S --sh 'echo 2 >i; touch -d -1hour i'; make; cat build/o`,
+    '2',
+  ],
+  [
+    'files keep their order in time',
+    `$S true; touch -d -2hour z; touch -d -1hour a; $S --sh 'ls -t a z; touch -d -2hour y; touch -d -1hour b'; ls -t b y`,
+    'a z b y',
+  ],
+  [
+    'an ignored result that is deleted locally',
+    `$S --include results --sh 'mkdir results; echo 1 >results/r'; rm -r results
+    $S --include results true; cat results/r; $S true 2>&1`,
+    '1',
+    /fetching again.*results\/r/,
+  ],
+  [
+    'a file that is deleted during a conflict',
+    `echo 1 >f; start 'echo 2 >f'; rm f; finish; $S ls; cat $(conflicts)/f`,
+    '1 main.sh 2',
+  ],
+  [
+    'a link that takes the place of a directory',
+    `mkdir d; touch d/f; $S --sh 'rm -r d; ln -s /usr d; ln -s d/../x l'; $S readlink d; ls`,
+    '/usr d main.sh',
+    /in place of your d\/f\n/,
+  ],
+];
+
+/** Several commands at once. */
+export const concurrency: SyncCase[] = [
+  [
+    'share a workspace',
+    `for i in 1 2 3 4 5 6; do $S --sh "echo $i >c$i" & done; wait; cat c?`,
+    '1 2 3 4 5 6',
+  ],
+  [
+    'do not disturb a file that is being written',
+    `echo 0 >log; start 'exec 3>>log; echo 1 >&3; rm main.sh' 'echo 2 >&3'
+    $S ls; cat log; finish; cat log`,
+    'log 0 1 0 0 1 2',
+  ],
+  [
+    'do not delete it',
+    `start 'exec 3>log; echo 1 >&3' 'echo 2 >&3'; $S true; rm log; $S true; finish; cat log`,
+    '0 1 2',
+  ],
+  [
+    'refuse to overwrite it',
+    `start 'exec 3>log; echo 1 >&3' 'echo 2 >&3'; $S true; echo mine >log; $S true; echo $?; finish
+    cat log $(conflicts)/log`,
+    '125 1 mine 1 2',
+    /a running command is writing log/,
+  ],
+  [
+    'leave a conflict to the command that has caused it',
+    `start 'echo theirs >e' 'cp e f'; echo mine >e; $S true; echo $?; finish; cat e $(conflicts)/f`,
+    '125 1 mine theirs',
+  ],
+  [
+    'all report a conflict that diverts their results',
+    `start :
+    { until on_pod 'test -e ready'; do :; done; echo mine >e; echo; } | $S --sh 'echo again >e; touch ready; read x'; echo $?; finish`,
+    '1 1',
+  ],
+  [
+    'do not miss a write to a memory map',
+    `echo partial >m; cat >map.c <<<'#include <fcntl.h>
+      #include <stdio.h>
+      #include <sys/mman.h>
+      #include <unistd.h>
+      int main(void) { int f = open("m", O_RDWR); char *m = mmap(0, 8, 3, MAP_SHARED, f, 0); close(f); *m = 49; puts(""); fflush(stdout); getchar(); *m = 50; }'
+    start 'cc map.c -o ~/map && exec ~/map'; $S true; cat m; finish; cat m`,
+    '1artial 0 2artial',
+  ],
+];
