@@ -116,6 +116,18 @@ export function listAncestors(name: string): string[] {
   return ancestors;
 }
 
+/** Returns the directories that lead to any of the names. */
+export function listAllAncestors(names: Iterable<string>): Set<string> {
+  const ancestors = new Set<string>();
+  for (const name of names) {
+    for (let end = name.lastIndexOf('/'); end > 0; end = name.lastIndexOf('/', end - 1)) {
+      if (ancestors.has(name.slice(0, end))) break;
+      ancestors.add(name.slice(0, end));
+    }
+  }
+  return ancestors;
+}
+
 /** Like `join`, but many times faster, because both names must be normalized. */
 export function joinName(directory: string, name: string): string {
   return directory === '.' ? name : `${directory}/${name}`;

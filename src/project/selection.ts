@@ -8,6 +8,7 @@ import {
   type Entry,
   findRealPath,
   joinName,
+  listAllAncestors,
   listAncestors,
   listTree,
   readEntry,
@@ -110,7 +111,8 @@ function selectUnignored(root: string, top: string): Selection {
  * because it hides the directories below one that has only ignored files.
  */
 function walk(root: string, top: string, listed: readonly Entry[]): Omit<Selection, 'entries'> {
-  const known = new Set(listed.flatMap(({ name }) => [...listAncestors(name), name]));
+  const names = listed.map(({ name }) => name);
+  const known = new Set([...names, ...listAllAncestors(names)]);
   const directories: string[] = [];
   const ignored: string[] = [];
   let level = [top];

@@ -7,10 +7,10 @@ import type { RemoteListing } from './remote-listing.ts';
 import type { Workspace } from './workspace.ts';
 
 /** Both sides, locked and listed. */
-export interface Comparison {
+export interface Comparison<Local extends FileSet = FileSet> {
   readonly workspace: Workspace;
   readonly record: SyncRecord;
-  readonly local: FileSet;
+  readonly local: Local;
   readonly remote: RemoteListing;
   readonly policy: AccessCheck;
   readonly report: Reporter;

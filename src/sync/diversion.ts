@@ -1,11 +1,11 @@
 /** Deals with the results that cannot go into the project. */
 import { mkdirSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { basename } from 'node:path';
-import { orUndefined } from '../core/result.ts';
 import type { InstallStep } from '../project/install-plan.ts';
-import { type Entry, readEntry } from '../project/listing.ts';
+import { type Entry } from '../project/listing.ts';
 import { receiveResults, type Source } from '../project/receive.ts';
 import type { Comparison } from './comparison.ts';
+import { readLocalEntry } from './file-set.ts';
 import { locateState, updateState } from './record.ts';
 import { readRemoteDigests } from './remote-listing.ts';
 
@@ -30,7 +30,7 @@ export async function divertResults(
     const { name, version } = entry;
     // Without common contents, the absence of the local file is not taken for a deletion.
     const isResult = record.files.get(name)?.isCreated;
-    if (isResult && !orUndefined(() => readEntry(local.root, name))) record.files.delete(name);
+    if (isResult && !readLocalEntry(local.root, name)) record.files.delete(name);
     updateState(record, name, { version, divertedTo: path, isSkipped: false });
   }
   recordSkips(comparison, steps);

@@ -3,12 +3,13 @@ import { formatNames } from '../core/text/name-list.ts';
 import type { Delivery, Transfer, TransferHistory } from '../project/history.ts';
 import { InstallError } from '../project/install.ts';
 import { type InstallStep, PROTECTED_RESULT } from '../project/install-plan.ts';
-import { DIRECTORY_DIGEST, type Entry } from '../project/listing.ts';
+import type { Entry } from '../project/listing.ts';
 import { receiveResults } from '../project/receive.ts';
 import { checkSizeLimit } from '../project/size-limit.ts';
 import { type Changes, findRemoteChanges, reportIgnoredPlaces } from './changes.ts';
 import type { Comparison } from './comparison.ts';
 import { divertResults, recordSkips, toSource } from './diversion.ts';
+import { readLocalEntry } from './file-set.ts';
 import {
   locateRemovedFiles,
   saveRecord,
@@ -78,20 +79,20 @@ async function installResults(
     throw new Error(`${error.message}; fix that, or make git ignore it`);
   }
   if (error) throw error;
-  if (selectEntries(steps, 'install').length > 0) reportUnsentEdits(comparison);
   mergeDeliveries(record, local.root);
   findLocalVersions(record, local.root);
+  if (selectEntries(steps, 'install').length > 0) reportUnsentEdits(comparison);
   return steps;
 }
 
 /** The results are now newer than these edits. A file that was sent empty is probably the command's log. */
 function reportUnsentEdits({ record, local, report }: Comparison): void {
-  const edited = local.entries.filter(({ name, version }) => {
-    const { localVersion = version } = record.files.get(name) ?? {};
-    return localVersion !== version && !localVersion.startsWith('0 ');
+  const edited = [...record.files].filter(([name, { localVersion }]) => {
+    if (!localVersion || localVersion.startsWith('0 ')) return false;
+    return (readLocalEntry(local.root, name)?.version ?? localVersion) !== localVersion;
   });
   if (edited.length === 0) return;
-  const names = formatNames(edited.map(({ name }) => name));
+  const names = formatNames(edited.map(([name]) => name));
   report(
     'notice',
     `make may consider the results up to date, but they predate your changes to ${names}`,
@@ -130,7 +131,7 @@ async function handleLeftovers(
   { missingNames }: Changes,
   steps: readonly InstallStep[],
 ): Promise<void> {
-  const { record, local, report } = comparison;
+  const { local, report } = comparison;
   const isProtected = (step: InstallStep): boolean =>
     step.action === 'skip' && step.reason === PROTECTED_RESULT;
   const guarded = steps.filter(isProtected).map(({ entry }) => entry);
@@ -147,13 +148,7 @@ async function handleLeftovers(
     steps.filter((step) => !isProtected(step)),
   );
 
-  const removed = new Set(selectEntries(steps, 'remove').map(({ name }) => name));
-  const kept = missingNames.filter(
-    (name) =>
-      local.names.has(name) &&
-      !removed.has(name) &&
-      record.files.get(name)?.digest !== DIRECTORY_DIGEST,
-  );
+  const kept = missingNames.filter((name) => readLocalEntry(local.root, name)?.kind === 'file');
   if (kept.length > 0) {
     report(
       'notice',

@@ -3,8 +3,16 @@ import { existsSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { orUndefined } from '../core/result.ts';
 import { isWithin } from '../core/text/path.ts';
+import { listGit } from '../project/git.ts';
 import { isForbiddenName } from '../project/install-plan.ts';
-import { type Entry, findRealPath, listAncestors, readEntry } from '../project/listing.ts';
+import {
+  type Entry,
+  findRealPath,
+  joinName,
+  listAllAncestors,
+  listAncestors,
+  readEntry,
+} from '../project/listing.ts';
 import { findIgnored, type Selection, selectProject } from '../project/selection.ts';
 import {
   covers,
@@ -14,12 +22,15 @@ import {
   type RemoteListing,
 } from './remote-listing.ts';
 
-/** The local part of the set. `entries` has no directories, and nothing behind a symbolic link. */
-export interface FileSet extends Selection, ListingScope {
+/** What decides, along with the ignore rules, whether a name is in the set. */
+export interface FileSet extends ListingScope {
   readonly root: string;
-  /** The names of `entries`. */
+  /** Files that are in the set, among them all that git tracks. */
   readonly names: ReadonlySet<string>;
 }
+
+/** The local part of the set. `entries` has no directories, and nothing behind a symbolic link. */
+export interface LocalFiles extends FileSet, Selection {}
 
 /**
  * Returns the name in the project of a path of `--include`, which need not exist.
@@ -50,7 +61,7 @@ export function selectFiles(
   root: string,
   includedNames: readonly string[],
   workingDirectory: string,
-): FileSet {
+): LocalFiles {
   const includedPaths = includedNames.map((name) => join(root, name)).filter(existsSync);
   const selection = selectProject(root, includedPaths);
   const listed = selection.entries.filter(({ name }) => !isBytecode(name));
@@ -66,18 +77,41 @@ export function selectFiles(
     !name.includes('/') || directories.has(dirname(name));
   const entries = listed.filter(({ name, kind }) => kind !== 'directory' && isReachable(name));
   const names = new Set(entries.map(({ name }) => name));
-  const parents = new Set([...names, ...includedNames].flatMap(listAncestors));
-  const isRepository = (name: string): boolean => existsSync(`${root}/${name}/.git`);
+  const parents = listAllAncestors([...names, ...includedNames]);
+  const tops = isRepository(root, '.') ? ['.', ...parents] : [];
   return {
     root,
     entries,
     names,
     directories: [...directories],
     ignored: selection.ignored.filter((name) => !includedNames.some((each) => covers(each, name))),
-    repositories: isRepository('.') ? ['.', ...parents].filter(isRepository) : [],
+    repositories: tops.filter((top) => isRepository(root, top)),
     parents,
     includedNames,
   };
+}
+
+/**
+ * Describes the set from git's indexes alone. That is enough for a fetch, and much faster than
+ * `selectFiles`.
+ *
+ * @param repositories The names of the repositories, of which those that are gone are ignored.
+ */
+export function readFileSet(
+  root: string,
+  includedNames: readonly string[],
+  repositories: readonly string[],
+): FileSet {
+  const tops = repositories.filter((top) => isRepository(root, top));
+  const names = tops.flatMap((top) =>
+    listGit(join(root, top), ['ls-files', '-z']).map((name) => joinName(top, name)),
+  );
+  const parents = listAllAncestors([...names, ...includedNames]);
+  return { root, names: new Set(names), parents, repositories: tops, includedNames };
+}
+
+function isRepository(root: string, name: string): boolean {
+  return existsSync(`${root}/${name}/.git`);
 }
 
 /** Returns those of the names and their ancestors that are reached without following a link. */
@@ -139,11 +173,12 @@ function toQuery(root: string, { name, kind }: Pick<Entry, 'name' | 'kind'>) {
     const local = readLocalEntry(root, each);
     if (!local) break;
     if (local.kind !== 'directory') return { name, top, path: each };
-    if (each !== name && existsSync(`${root}/${each}/.git`)) top = each;
+    if (each !== name && isRepository(root, each)) top = each;
   }
   return { name, top, path: kind === 'directory' ? `${name}/` : name };
 }
 
-function readLocalEntry(root: string, name: string): Entry | undefined {
+/** Like `readEntry`, but also returns undefined for a name that cannot be read. */
+export function readLocalEntry(root: string, name: string): Entry | undefined {
   return orUndefined(() => readEntry(root, name));
 }

@@ -10,10 +10,11 @@ import { findNativeProgram } from '../os/native-programs.ts';
 import type { RsyncPeer } from '../project/rsync.ts';
 import { findProjectRoot } from '../project/selection.ts';
 import { checkSizeLimit } from '../project/size-limit.ts';
-import { resolveIncluded, selectFiles } from './file-set.ts';
+import { readFileSet, resolveIncluded, selectFiles } from './file-set.ts';
 import type { PreparedWorkspace, Reporter, SyncRequest } from './protocol.ts';
+import { startListing } from './remote-listing.ts';
 import { formatCommand, startShellSession } from './shell-session.ts';
-import { collectResults, prepareWorkspace, type Project } from './synchronize.ts';
+import { collectResults, prepareWorkspace } from './synchronize.ts';
 import { createWorkspace, type NodeAccess, reopenWorkspace } from './workspace.ts';
 
 /** Prepares a workspace, or fetches the results from a prepared one. Throws a one-line error. */
@@ -31,6 +32,8 @@ export async function handleRequest(
     return prepared;
   } finally {
     node.shell.close();
+    // An idle process must not keep the project's disk busy.
+    process.chdir('/');
   }
 }
 
@@ -57,25 +60,29 @@ async function prepare(
 ): Promise<PreparedWorkspace> {
   const { destination, remoteShell, directory, busyLockPaths } = request;
   const root = findRoot(directory);
-  const known = listUsedHosts()
-    .flatMap(({ storage, ...host }) =>
-      host.destination === destination && storage?.path === root ? storage.directory : [],
-    )
-    .filter(isWorkspace);
+  const includedNames = resolveIncludes(request, root);
+  const known = listKnownDirectories(destination, root);
 
   // The node works while the files are listed, unless a refusal would leave a new workspace behind.
   const opening = known.length > 0 ? createWorkspace(node, root, known) : undefined;
   opening?.catch(() => {});
-  const project = openProject(request, root, report);
-  checkSizeLimit('the project', project.files);
+  const listing = opening && startListing(node.shell, readFileSet(root, includedNames, ['.']));
+  const select = () => selectFiles(root, includedNames, relative(root, directory));
+  const files = select();
+  checkSizeLimit('the project', files);
   const workspace = await (opening ?? createWorkspace(node, root, known));
 
   const { lockPath } = workspace;
   const storage = { path: root, directory: dirname(lockPath) };
   await recordUsedHost({ destination, remoteShell: [...remoteShell], storage });
-  const lastConflict = await prepareWorkspace(workspace, project, busyLockPaths.includes(lockPath));
-  const remoteDirectory = join(workspace.root, relative(root, directory));
-  return { project: root, directory: remoteDirectory, lockPath, lastConflict };
+  const project = { files, select, listing, policy: createAccessCheck(request.rules), report };
+  return {
+    project: root,
+    repositories: files.repositories,
+    directory: join(workspace.root, relative(root, directory)),
+    lockPath,
+    lastConflict: await prepareWorkspace(workspace, project, busyLockPaths.includes(lockPath)),
+  };
 }
 
 function findRoot(directory: string): string {
@@ -85,23 +92,28 @@ function findRoot(directory: string): string {
   throw new Error(`--sync would copy all of ${root}; change to a project, or run git init in it`);
 }
 
+function resolveIncludes({ directory, includedPaths }: SyncRequest, root: string): string[] {
+  return includedPaths.map((path) => resolveIncluded(root, directory, path));
+}
+
+function listKnownDirectories(destination: string, root: string): string[] {
+  const hosts = listUsedHosts().filter((host) => host.destination === destination);
+  return hosts
+    .flatMap(({ storage }) => (storage?.path === root ? storage.directory : []))
+    .filter(isWorkspace);
+}
+
 async function collect(
   request: SyncRequest,
   node: NodeAccess,
-  { project: root, lockPath, lastConflict }: PreparedWorkspace,
+  { project: root, repositories, lockPath, lastConflict }: PreparedWorkspace,
   report: Reporter,
 ): Promise<void> {
-  const opening = reopenWorkspace(node, root, lockPath);
-  opening.catch(() => {});
-  const project = openProject(request, root, report);
-  await collectResults(await opening, project, lastConflict);
-}
-
-function openProject(request: SyncRequest, root: string, report: Reporter): Project {
-  const { directory, includedPaths, rules } = request;
   // The command's directory may be gone by now.
   process.chdir(root);
-  const includedNames = includedPaths.map((path) => resolveIncluded(root, directory, path));
-  const select = () => selectFiles(root, includedNames, relative(root, directory));
-  return { files: select(), select, policy: createAccessCheck(rules), report };
+  const files = readFileSet(root, resolveIncludes(request, root), repositories);
+  const opening = reopenWorkspace(node, root, lockPath);
+  const listing = startListing(node.shell, files);
+  const project = { files, listing, policy: createAccessCheck(request.rules), report };
+  await collectResults(await opening, project, lastConflict);
 }

@@ -24,6 +24,8 @@ export interface SyncRequest {
 export interface PreparedWorkspace {
   /** The local project. */
   readonly project: string;
+  /** The names of its repositories. */
+  readonly repositories: readonly string[];
   /** The command's working directory on the node. */
   readonly directory: string;
   /** The file that the command must lock. */

@@ -2,9 +2,9 @@
 import { orUndefined } from '../core/result.ts';
 import { formatNames } from '../core/text/name-list.ts';
 import { settleHistory } from '../project/history.ts';
-import { readDigest, readEntry } from '../project/listing.ts';
+import { readDigest } from '../project/listing.ts';
 import type { Comparison } from './comparison.ts';
-import { findExcluded } from './file-set.ts';
+import { findExcluded, readLocalEntry } from './file-set.ts';
 import { getStableVersion, type SyncRecord, updateState } from './record.ts';
 import { covers, isAtOrBelow, readRemoteDigests } from './remote-listing.ts';
 
@@ -77,12 +77,7 @@ function forgetDeletedResults({ record, local, remote, report }: Comparison): vo
     local.includedNames.some((each) => covers(each, name));
   const deleted = [...remote.entries.values()].filter(({ name }) => {
     const { isCreated, divertedTo } = record.files.get(name) ?? {};
-    return (
-      isCreated &&
-      !divertedTo &&
-      isIncluded(name) &&
-      !orUndefined(() => readEntry(local.root, name))
-    );
+    return isCreated && !divertedTo && isIncluded(name) && !readLocalEntry(local.root, name);
   });
   const names = [...findExcluded({ ...local, includedNames: [] }, remote, deleted)];
   for (const name of names) record.files.delete(name);
@@ -106,7 +101,7 @@ function markForcedFiles({ record, local, remote }: Comparison): void {
 export function findLocalVersions(record: SyncRecord, root: string): void {
   for (const [name, { digest, localVersion }] of record.files) {
     if (digest === undefined || localVersion !== undefined) continue;
-    const entry = orUndefined(() => readEntry(root, name));
+    const entry = readLocalEntry(root, name);
     if (entry && orUndefined(() => readDigest(root, entry)) === digest) {
       updateState(record, name, { localVersion: getStableVersion(entry) });
     }

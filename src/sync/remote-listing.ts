@@ -4,11 +4,11 @@ import { isForbiddenName } from '../project/install-plan.ts';
 import {
   type Entry,
   formatFileDigest,
-  joinName,
+  listAllAncestors,
   listAncestors,
-  trimSlash,
 } from '../project/listing.ts';
-import { formatBatches, formatCommand, type ShellSession } from './shell-session.ts';
+import { readStatus, requestStatus } from './remote-status.ts';
+import { formatBatches, type ShellSession } from './shell-session.ts';
 import type { Workspace } from './workspace.ts';
 
 /** What a workspace has, keyed by the names relative to the project. */
@@ -24,7 +24,7 @@ export interface RemoteListing {
 
 /** What a listing must cover, even in an ignored directory. */
 export interface ListingScope {
-  /** The tops of the local repositories, of which `.` is the project's. Without any, nothing is ignored. */
+  /** The tops of the local repositories, starting with `.`. Without any, nothing is ignored. */
   readonly repositories: readonly string[];
   /** The directories whose children are needed. */
   readonly parents: ReadonlySet<string>;
@@ -39,81 +39,78 @@ const kindsByType = new Map<string, Entry['kind']>([
   ['i', 'directory'],
 ]);
 
-/** Lists a workspace, without entering ignored directories. Usually takes two round trips. */
+/** The first part of a listing, which is requested before the scope is known. */
+export interface ListingStart {
+  readonly parents: readonly string[];
+  readonly responses: Promise<readonly [status: string[], children: Description]>;
+}
+
+interface Description {
+  readonly fields: readonly string[];
+  readonly openPaths: readonly string[];
+}
+
+/**
+ * Lets the node begin a listing while the caller lists its own files.
+ *
+ * @param guess May lack nested repositories and directories, which then take further round trips.
+ */
+export function startListing(shell: ShellSession, guess: ListingScope): ListingStart {
+  const parents = [...guess.parents];
+  const commands = [
+    'describe_children .',
+    ...formatBatches('describe_children', parents.filter(mayEnter)),
+  ];
+  const responses = Promise.all([
+    requestStatus(shell, guess.repositories.slice(0, 1)),
+    describe(shell, commands),
+  ]);
+  // The caller may fail first.
+  responses.catch(() => {});
+  return { parents, responses };
+}
+
+/** Lists a workspace, without entering ignored directories. */
 export async function listWorkspace(
   { shell, root }: Workspace,
   scope: ListingScope,
+  start = startListing(shell, scope),
 ): Promise<RemoteListing> {
-  const { names, ignoredNames } = await readStatus(shell, scope.repositories);
-  const parents = new Set([...scope.parents, ...names.flatMap(listAncestors)]);
-  const children = [
-    'describe_children .',
-    ...formatBatches('describe_children', [...parents].filter(mayEnter)),
-  ];
-  const first = await describe(shell, children);
+  const [status, first] = await start.responses;
+  const { names, ignoredNames } = await readStatus(shell, scope.repositories, status);
+  const guessed = new Set(start.parents);
+  const parents = new Set(
+    [...guessed, ...scope.parents, ...listAllAncestors(names)].filter(mayEnter),
+  );
+  const missed = [...parents].filter((name) => !guessed.has(name));
+  const second = await describeMore(shell, first, 'describe_children', missed);
 
   // git does not list a tree without files, nor the contents of an ignored one that is included.
   const isNeeded = (name: string): boolean =>
     !isAtOrBelow(name, ignoredNames) || scope.includedNames.some((each) => covers(each, name));
-  const trees = [...parseListing(first.fields).prunedNames].filter(
+  const trees = [...parseListing(second.fields).prunedNames].filter(
     (name) => !parents.has(name) && mayEnter(name) && isNeeded(name),
   );
-  const second =
-    trees.length > 0
-      ? await describe(shell, formatBatches('describe_descendants', trees))
-      : undefined;
+  const { fields, openPaths } = await describeMore(shell, second, 'describe_descendants', trees);
 
-  const { entries, prunedNames } = parseListing([...first.fields, ...(second?.fields ?? [])]);
-  const entered = new Set([...[...parents].filter(mayEnter), ...trees]);
-  const openPaths = (second ?? first).openPaths.filter((path) => isWithin(path, root));
-  const openNames = new Set(openPaths.map((path) => path.slice(root.length + 1)));
-  const reachable = selectReachable(entries, openNames);
-  return {
-    entries: reachable,
-    prunedNames: new Set(
-      [...prunedNames].filter((name) => !entered.has(name) && reachable.has(name)),
-    ),
-    ignoredNames,
-    openNames,
-  };
+  const listing = parseListing(fields);
+  const inside = openPaths.filter((path) => isWithin(path, root));
+  const openNames = new Set(inside.map((path) => path.slice(root.length + 1)));
+  const entries = selectReachable(listing.entries, openNames);
+  const entered = new Set([...parents, ...trees]);
+  const pruned = [...listing.prunedNames].filter((name) => !entered.has(name) && entries.has(name));
+  return { entries, prunedNames: new Set(pruned), ignoredNames, openNames };
 }
 
-/** Asks git about each repository. The node's copies have no `.git`, so an outer one does not stop at them. */
-async function readStatus(
+async function describeMore(
   shell: ShellSession,
-  tops: readonly string[],
-): Promise<{ names: string[]; ignoredNames: Set<string> }> {
-  const names: string[] = [];
-  const ignoredNames = new Set<string>();
-  const repositories = new Set(tops);
-  for (let pending = tops; pending.length > 0; ) {
-    const lines = await shell.run(
-      pending.map((top) => formatCommand('print_status', `./${top}`)).join('\n'),
-    );
-    const own = parseStatus(lines, repositories);
-    for (const { name, isIgnored } of own) {
-      names.push(name);
-      if (isIgnored) ignoredNames.add(name);
-    }
-    // git does stop at a repository that a command has created.
-    pending = own.filter((each) => each.isDirectory && !each.isIgnored).map(({ name }) => name);
-    for (const top of pending) repositories.add(top);
-  }
-  return { names, ignoredNames };
-}
-
-/** Omits what belongs to another repository, or leads to one. */
-function parseStatus(lines: readonly string[], repositories: ReadonlySet<string>) {
-  const leading = new Set([...repositories].flatMap((top) => [...listAncestors(top), top]));
-  let top = '.';
-  return lines.flatMap((line) => {
-    const [code, path] = [line.slice(0, 2), line.slice(3)];
-    if (code === '##') top = path.slice('./'.length);
-    const name = joinName(top, trimSlash(path));
-    const owner = listAncestors(name).findLast((each) => repositories.has(each)) ?? '.';
-    if (code === '##' || owner !== top || leading.has(name)) return [];
-    return { name, isIgnored: code === '!!', isDirectory: path.endsWith('/') };
-  });
+  earlier: Description,
+  command: string,
+  names: readonly string[],
+): Promise<Description> {
+  if (names.length === 0) return earlier;
+  const { fields, openPaths } = await describe(shell, formatBatches(command, names));
+  return { fields: earlier.fields.concat(fields), openPaths: earlier.openPaths.concat(openPaths) };
 }
 
 function mayEnter(name: string): boolean {
@@ -126,7 +123,7 @@ export function isBytecode(name: string): boolean {
 }
 
 /** The open files come last, so that they include any that was opened before it was listed. */
-async function describe(shell: ShellSession, commands: readonly string[]) {
+async function describe(shell: ShellSession, commands: readonly string[]): Promise<Description> {
   const output = await shell.run(
     [...commands, String.raw`printf '\0'; print_open_files`].join('\n'),
   );

@@ -5,8 +5,9 @@ import { orUndefined } from '../core/result.ts';
 import { formatNames } from '../core/text/name-list.ts';
 import { buildHostScript } from '../installation/installation.ts';
 import { isForbiddenName } from '../project/install-plan.ts';
-import { type Entry, readDigest, readEntry } from '../project/listing.ts';
+import { type Entry, readDigest } from '../project/listing.ts';
 import type { FilteredLogin } from '../ssh/filtered-login.ts';
+import { readLocalEntry } from './file-set.ts';
 import { locateRemovedFiles, type SyncRecord, withSyncRecord } from './record.ts';
 import { isBytecode, parseListing, readRemoteDigests } from './remote-listing.ts';
 import { type ShellSession, startShellSession } from './shell-session.ts';
@@ -87,8 +88,7 @@ function findCopy(project: string, record: SyncRecord, remote: Entry) {
   const name = remote.name.startsWith(prefix)
     ? remote.name.slice(prefix.length)
     : `../${remote.name}`;
-  const read = (root: string) =>
-    isForbiddenName(name) ? undefined : orUndefined(() => readEntry(root, name));
+  const read = (root: string) => (isForbiddenName(name) ? undefined : readLocalEntry(root, name));
   const { version, divertedTo = project, isSkipped } = record.files.get(name) ?? {};
   const isSaved = version === remote.version && !isSkipped && read(divertedTo) !== undefined;
   return { name, remote, local: read(project), isSaved };

@@ -1,4 +1,5 @@
 /** Runs a series of scripts in one shell on a node, so that each takes a single round trip. */
+import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { quoteForShell } from '../core/text/shell-command.ts';
 import { startProcess } from '../os/processes/child-process.ts';
@@ -8,7 +9,8 @@ import { FILTER_SCRIPT, type FilteredLogin } from '../ssh/filtered-login.ts';
 /** A remote shell. Variables, locks and the working directory last from one script to the next. */
 export interface ShellSession {
   /**
-   * Runs a script, and returns the fields that it prints, each of which must end with NUL.
+   * Runs a script, and returns the fields that it prints, each of which must end with NUL. The
+   * script is sent at once, even if earlier ones have not finished.
    *
    * @throws A `NodeError` with the last line of stderr, if the shell exits.
    */
@@ -28,14 +30,14 @@ export async function startShellSession({ host, env }: FilteredLogin): Promise<S
   const argv = ['sh', '-c', FILTER_SCRIPT, 'sh', host.name, 'exec sh'];
   const child = await startProcess(argv, { env, cwd: '/' });
   const errors = text(child.stderr!);
-  const output: AsyncIterator<Buffer> = child.stdout![Symbol.asyncIterator]();
   const marker = randomName(16);
+  const responses = splitResponses(child.stdout!, marker);
 
   async function run(script: string): Promise<string[]> {
     // The shell runs nothing before it has read the closing brace, so a truncated script is harmless.
-    child.stdin!.write(`{ ${script}\nprintf ${marker}; } </dev/null\n`);
-    const bytes = await readUntil(output, marker);
-    if (bytes) return bytes.toString().split('\0').slice(0, -1);
+    child.stdin!.write(`{ ${script}\nprintf '${marker}\\0'; } </dev/null\n`);
+    const { done, value } = await responses.next();
+    if (!done) return value;
     const reason = (await errors).trim().split('\n').at(-1)!;
     throw new NodeError(reason.replace(/^dsh: /, '') || 'the connection was lost');
   }
@@ -43,20 +45,22 @@ export async function startShellSession({ host, env }: FilteredLogin): Promise<S
   return { run, close: () => child.stdin!.end() };
 }
 
-/** Returns the bytes up to and including a final marker, or undefined if the stream ends first. */
-async function readUntil(
-  stream: AsyncIterator<Buffer>,
-  marker: string,
-): Promise<Buffer | undefined> {
-  const chunks: Buffer[] = [];
-  let tail = '';
-  while (tail !== marker) {
-    const { done, value } = await stream.next();
-    if (done) return undefined;
-    chunks.push(value);
-    tail = (tail + value.subarray(-marker.length).toString('latin1')).slice(-marker.length);
+/** Yields the fields before each marker. */
+async function* splitResponses(output: Readable, marker: string): AsyncGenerator<string[], void> {
+  let fields: string[] = [];
+  let partial = '';
+  for await (const chunk of output.setEncoding('utf8')) {
+    const parts = `${partial}${chunk}`.split('\0');
+    partial = parts.pop()!;
+    for (const field of parts) {
+      if (!field.endsWith(marker)) {
+        fields.push(field);
+        continue;
+      }
+      yield fields;
+      fields = [];
+    }
   }
-  return Buffer.concat(chunks);
 }
 
 /** Returns a line of a script. */

@@ -9,22 +9,27 @@ import { sumSizes } from '../project/listing.ts';
 import { describeOmitted } from '../project/selection.ts';
 import type { Comparison } from './comparison.ts';
 import { fetchChanges } from './fetch.ts';
-import type { FileSet } from './file-set.ts';
+import type { FileSet, LocalFiles } from './file-set.ts';
 import type { Reporter } from './protocol.ts';
 import { saveRecord, type SyncRecord, withSyncRecord } from './record.ts';
 import { recoverRecord } from './recovery.ts';
-import { covers, listWorkspace } from './remote-listing.ts';
+import { covers, type ListingStart, listWorkspace } from './remote-listing.ts';
 import { sendChanges } from './upload.ts';
 import type { Workspace } from './workspace.ts';
 
 /** One command's view of its project. */
-export interface Project {
-  /** The files as they were when the workspace was opened. */
-  readonly files: FileSet;
-  /** Lists them again. */
-  select(): FileSet;
+export interface Project<Files extends FileSet = FileSet> {
+  readonly files: Files;
+  /** The workspace's listing, if it has already been started. */
+  readonly listing?: ListingStart | undefined;
   readonly policy: AccessCheck;
   readonly report: Reporter;
+}
+
+/** A project that is to be sent. */
+export interface SendableProject extends Project<LocalFiles> {
+  /** Lists the files again. */
+  select(): LocalFiles;
 }
 
 /** How often to start again because a running command has changed a file that was to be replaced. */
@@ -39,14 +44,15 @@ const ATTEMPTS_MAX = 3;
  */
 export function prepareWorkspace(
   workspace: Workspace,
-  project: Project,
+  project: SendableProject,
   isShared: boolean,
 ): Promise<string> {
   return withSyncRecord(workspace.lockPath, async (record) => {
     if (record.openedSeconds === 0) announceWorkspace(workspace, project);
     let { files } = project;
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
-      const comparison = await compare(workspace, { ...project, files }, record);
+      const listing = attempt === 0 ? project.listing : undefined;
+      const comparison = await compare(workspace, { ...project, files, listing }, record);
       const outcome = await fetchChanges(comparison, !isShared);
       if (outcome !== 'unchanged') saveRecord(record);
       if (outcome === 'conflict') {
@@ -94,7 +100,10 @@ export function collectResults(
   });
 }
 
-function announceWorkspace({ peer, lockPath }: Workspace, { files, report }: Project): void {
+function announceWorkspace(
+  { peer, lockPath }: Workspace,
+  { files, report }: SendableProject,
+): void {
   const { name, destination } = peer.host;
   const size = formatSize(sumSizes(files.entries));
   const removal = describeRemoval(destination, dirname(lockPath));
@@ -107,10 +116,10 @@ function announceWorkspace({ peer, lockPath }: Workspace, { files, report }: Pro
 
 async function compare(
   workspace: Workspace,
-  { files: local, policy, report }: Project,
+  { files: local, listing, policy, report }: Project,
   record: SyncRecord,
 ): Promise<Comparison> {
-  const remote = await listWorkspace(workspace, local);
+  const remote = await listWorkspace(workspace, local, listing);
   await awaitClockTick(workspace);
   const comparison = { workspace, record, local, remote, policy, report };
   await recoverRecord(comparison);

@@ -10,10 +10,12 @@ import { dependsOnLocation, selectSendable } from '../project/tree.ts';
 import { getKind } from './changes.ts';
 import { commitUpload } from './commit.ts';
 import type { Comparison } from './comparison.ts';
-import { findExcluded } from './file-set.ts';
+import { findExcluded, type LocalFiles } from './file-set.ts';
 import { getStableVersion, saveRecord, updateState } from './record.ts';
 import { NodeError } from './shell-session.ts';
 import { planUpload, type UploadPlan } from './upload-plan.ts';
+
+type Upload = Comparison<LocalFiles>;
 
 /**
  * Updates the workspace and the record, which the caller must save.
@@ -23,7 +25,7 @@ import { planUpload, type UploadPlan } from './upload-plan.ts';
  * @returns False, having changed nothing, if the node's files are no longer as listed.
  * @throws If an edit cannot be sent.
  */
-export async function sendChanges(comparison: Comparison, isShared: boolean): Promise<boolean> {
+export async function sendChanges(comparison: Upload, isShared: boolean): Promise<boolean> {
   const { record, local, remote } = comparison;
   const deletedNames = listDeleted(comparison);
   const { files, withheld } = selectOutdated(comparison, isShared);
@@ -46,7 +48,7 @@ export async function sendChanges(comparison: Comparison, isShared: boolean): Pr
 }
 
 /** A file that still exists, or that git now ignores, has only left the set. */
-function listDeleted({ record, local, remote }: Comparison): string[] {
+function listDeleted({ record, local, remote }: Upload): string[] {
   const directories = new Set(local.directories);
   const isGone = ({ name, kind }: Pick<Entry, 'name' | 'kind'>): boolean => {
     if (kind === 'directory' ? directories.has(name) : local.names.has(name)) return false;
@@ -63,7 +65,7 @@ function listDeleted({ record, local, remote }: Comparison): string[] {
   return names.filter((name) => !excluded.has(name) || record.files.get(name)!.isForced);
 }
 
-function selectOutdated(comparison: Comparison, isShared: boolean) {
+function selectOutdated(comparison: Upload, isShared: boolean) {
   const { record, local, policy, report } = comparison;
   const outdated: Entry[] = [];
   const withheld: Entry[] = [];
@@ -80,13 +82,13 @@ function selectOutdated(comparison: Comparison, isShared: boolean) {
 }
 
 /** Returns whether a command has done something to a file that is not in the project. */
-function hasDiverged({ record, remote }: Comparison, { name }: Entry): boolean {
+function hasDiverged({ record, remote }: Upload, { name }: Entry): boolean {
   const { divertedTo, isSkipped = false } = record.files.get(name) ?? {};
   return divertedTo !== undefined || isSkipped || !remote.entries.has(name);
 }
 
 /** Throws if the command would miss an edit. */
-function checkBlocked({ workspace, record, local, remote }: Comparison, plan: UploadPlan): void {
+function checkBlocked({ workspace, record, local, remote }: Upload, plan: UploadPlan): void {
   for (const { file, obstacle } of plan.blocked) {
     if (readDigest(local.root, file) === record.files.get(file.name)?.digest) continue;
     const reason = remote.openNames.has(obstacle)
@@ -96,11 +98,7 @@ function checkBlocked({ workspace, record, local, remote }: Comparison, plan: Up
   }
 }
 
-function reportDifferences(
-  comparison: Comparison,
-  plan: UploadPlan,
-  withheld: readonly Entry[],
-): void {
+function reportDifferences(comparison: Upload, plan: UploadPlan, withheld: readonly Entry[]): void {
   const { report } = comparison;
   const blocked = plan.blocked
     .map(({ file }) => file)
@@ -115,7 +113,7 @@ function reportDifferences(
   }
 }
 
-async function upload(comparison: Comparison, plan: UploadPlan): Promise<boolean> {
+async function upload(comparison: Upload, plan: UploadPlan): Promise<boolean> {
   const { workspace, record, local } = comparison;
   for (const file of plan.files) {
     const pendingDigest = orUndefined(() => readDigest(local.root, file), ignoreMissing);
@@ -132,7 +130,7 @@ async function upload(comparison: Comparison, plan: UploadPlan): Promise<boolean
 }
 
 async function stageFiles(
-  { workspace, local }: Comparison,
+  { workspace, local }: Upload,
   files: readonly Entry[],
   staging: string,
 ): Promise<void> {
@@ -149,7 +147,7 @@ async function stageFiles(
 }
 
 function recordUpload(
-  { record }: Comparison,
+  { record }: Upload,
   plan: UploadPlan,
   versions: ReadonlyMap<string, string | undefined>,
 ): void {

@@ -1,76 +1,101 @@
-/** Runs the program in `src/sync` for one command, and relays what it reports. */
-import { createInterface } from 'node:readline';
+/** Runs the program in `src/sync` and relays what it reports. */
+import type { Socket } from 'node:net';
 import { cleanText } from '../../core/text/clean-text.ts';
 import { orUndefined } from '../../core/result.ts';
 import { installationRoot } from '../../installation/installation.ts';
 import { findNativeProgram } from '../../os/native-programs.ts';
 import { startProcess } from '../../os/processes/child-process.ts';
 import type { Reporter, SyncEvent, SyncOutcome, SyncRequest } from '../../sync/protocol.ts';
+import { parseEnvironment } from '../request.ts';
 import { trackLastLine, waitForExit } from '../transport/ssh.ts';
 
 interface RunningProgram {
+  readonly environment: readonly string[];
   send(request: SyncRequest): void;
   readonly lines: AsyncIterator<string>;
   /** Resolves with the program's last error message, once it has exited. */
   readonly exited: Promise<string>;
-  stop(): void;
+  isRunning(): boolean;
+  readonly stop: () => void;
+}
+
+/** How a request is performed. */
+export interface SyncOptions {
+  /** The command's `NAME=value` entries, because git's rules and dsh's limits depend on them. */
+  readonly environment: readonly string[];
+  readonly report: Reporter;
+  readonly signal: AbortSignal;
 }
 
 /** Leaves room in a frame for characters of any width. */
 const MESSAGE_LENGTH_MAX = 1300;
-/** A short command need not wait for Node.js to start twice. A long one must not hold its memory. */
-const IDLE_MS = 5000;
+const IDLE_MS = 600_000;
 
-/** The program, which is started on demand. */
-export class SyncProcess {
-  readonly #environment: NodeJS.ProcessEnv;
-  #program: RunningProgram | undefined;
-  #idleTimer: NodeJS.Timeout | undefined;
-  #isClosed = false;
+/** The last program to finish a request. Starting Node.js takes longer than sending a small edit. */
+let idle: { readonly program: RunningProgram; readonly timer: NodeJS.Timeout } | undefined;
 
-  /** @param environment That of the command, because git's rules and dsh's limits depend on it. */
-  constructor(environment: NodeJS.ProcessEnv) {
-    this.#environment = environment;
-  }
+/** Performs a request. Rejects if it is aborted, or if the program cannot start or is killed. */
+export async function runSyncRequest(
+  request: SyncRequest,
+  options: SyncOptions,
+): Promise<SyncOutcome> {
+  const { environment, report, signal } = options;
+  const program = takeIdle(environment) ?? (await startProgram(environment));
+  signal.addEventListener('abort', program.stop);
+  if (signal.aborted) program.stop();
+  else program.send(request);
 
-  /** Performs a request. Rejects if the program cannot start, or ends without an outcome. */
-  async run(request: SyncRequest, report: Reporter): Promise<SyncOutcome> {
-    clearTimeout(this.#idleTimer);
-    const program = this.#program ?? (await startProgram(this.#environment));
-    this.#program = program;
-    if (this.#isClosed) this.#stop();
-    else program.send(request);
-
+  try {
     const outcome = await readOutcome(program, report);
-    this.#idleTimer = setTimeout(() => this.#stop(), IDLE_MS);
+    if (outcome.kind === 'done' && !signal.aborted) keepIdle(program);
+    else program.stop();
     return outcome;
-  }
-
-  /** Interrupts any request, and rules out further ones. */
-  close(): void {
-    this.#isClosed = true;
-    this.#stop();
-  }
-
-  #stop(): void {
-    clearTimeout(this.#idleTimer);
-    this.#program?.stop();
-    this.#program = undefined;
+  } finally {
+    signal.removeEventListener('abort', program.stop);
   }
 }
 
-async function startProgram(env: NodeJS.ProcessEnv): Promise<RunningProgram> {
+function takeIdle(environment: readonly string[]): RunningProgram | undefined {
+  if (
+    !idle?.program.isRunning() ||
+    idle.program.environment.join('\0') !== environment.join('\0')
+  ) {
+    return undefined;
+  }
+  const { program, timer } = idle;
+  clearTimeout(timer);
+  idle = undefined;
+  return program;
+}
+
+function keepIdle(program: RunningProgram): void {
+  clearTimeout(idle?.timer);
+  idle?.program.stop();
+  idle = { program, timer: setTimeout(program.stop, IDLE_MS).unref() };
+}
+
+async function startProgram(environment: readonly string[]): Promise<RunningProgram> {
   const argv = [findNativeProgram('dsh-node'), `${installationRoot()}/dist/sync.cjs`];
-  const child = await startProcess(argv, { env, cwd: '/', detached: true });
+  const child = await startProcess(argv, {
+    env: parseEnvironment(environment),
+    cwd: '/',
+    detached: true,
+  });
+  // The program exits with the agent, because its stdin then ends.
+  for (const each of [child, ...(child.stdio as unknown as Socket[])]) each.unref();
+  // Other commands must not wait for this module.
+  const { createInterface } = process.getBuiltinModule('node:readline');
   const getLastError = trackLastLine(child.stderr!);
+  const isAlive = (): boolean => child.exitCode === null && child.signalCode === null;
   return {
+    environment,
     send: (request) => child.stdin!.write(`${JSON.stringify(request)}\n`),
     lines: createInterface({ input: child.stdout! })[Symbol.asyncIterator](),
     exited: waitForExit(child).then(getLastError),
+    isRunning: () => isAlive() && child.stdin!.writable,
     stop() {
       // Until the program has been reaped, the ID of its process group cannot be reused.
-      const isRunning = child.exitCode === null && child.signalCode === null;
-      if (isRunning) orUndefined(() => process.kill(-child.pid!));
+      if (isAlive()) orUndefined(() => process.kill(-child.pid!));
       child.stdin!.end();
     },
   };

@@ -11,13 +11,12 @@ import { readLocalMounts } from '../../os/mounts/local-mounts.ts';
 import type { PreparedWorkspace, Reporter, SyncOutcome, SyncRequest } from '../../sync/protocol.ts';
 import type { CommandFiles } from '../filesystem/session/command-files.ts';
 import { findCommandRules } from '../filesystem/session/command-rules.ts';
-import { parseEnvironment } from '../request.ts';
 import type { Channel } from '../transport/channel.ts';
 import { getLeaseMs } from '../transport/leases.ts';
 import type { Invocation } from './invocation.ts';
 import { createOutageReporter } from './outage-reporter.ts';
 import { home } from './prepare-files.ts';
-import { SyncProcess } from './sync-process.ts';
+import { runSyncRequest } from './sync-process.ts';
 
 /** A command, and the node that it has been placed on. */
 interface SyncTarget {
@@ -27,7 +26,7 @@ interface SyncTarget {
 }
 
 interface Sync extends SyncTarget {
-  readonly program: SyncProcess;
+  readonly controller: AbortController;
 }
 
 const WAIT_NOTICE_MS = 3000;
@@ -52,17 +51,15 @@ export async function prepareSyncedFiles(
     notifier.notify(`running on ${target.node}`);
   }
 
-  const program = new SyncProcess(parseEnvironment(readCommandText(request.command).environment));
+  const sync = { ...target, controller: new AbortController() };
   // Until the files exist, the command's state machine cannot release them.
-  const close = (): void => program.close();
-  if (request.clientSocket?.destroyed) close();
-  request.clientSocket?.once('close', close);
-  const sync = { ...target, program };
+  const abort = (): void => sync.controller.abort();
+  if (request.clientSocket?.destroyed) abort();
+  request.clientSocket?.once('close', abort);
   const outcome = await enqueue(sync, undefined, (message) => reply({ type: 'error', message }));
-  request.clientSocket?.off('close', close);
+  request.clientSocket?.off('close', abort);
   if (outcome.kind === 'done') return createFiles(sync, outcome.prepared, launchParameters);
 
-  close();
   const kind = target.channel.isConnected() ? 'files-unavailable' : 'unreachable';
   return { kind, reason: outcome.message, isFinal: !outcome.isNodeSpecific };
 }
@@ -102,7 +99,7 @@ function createFiles(
     release() {
       running.delete(prepared);
       stopFetching('interrupted');
-      sync.program.close();
+      sync.controller.abort();
     },
   };
 }
@@ -113,10 +110,12 @@ async function enqueue(
   prepared: PreparedWorkspace | undefined,
   onFailure: (message: string) => void,
 ): Promise<SyncOutcome> {
-  const { invocation, node, channel, program } = sync;
+  const { invocation, node, channel, controller } = sync;
   const { request, notifier } = invocation;
   const report: Reporter = (kind, message) =>
     kind === 'failure' ? onFailure(message) : notifier.notify(message);
+  const { environment } = readCommandText(request.command);
+  const options = { environment, report, signal: controller.signal };
   const outages = { ...createOutageReporter(invocation, node), onLost() {} };
   const releaseLease = channel.acquireLease(getLeaseMs(request), outages);
   const timer = setTimeout(notifier.notify, WAIT_NOTICE_MS, `${node}: waiting for another copy`);
@@ -124,7 +123,7 @@ async function enqueue(
   const key = `${channel.destination}\0${request.directory}`;
   const outcome = Promise.resolve(queues.get(key))
     .then(() => clearTimeout(timer))
-    .then(async () => program.run(await buildRequest(sync, prepared), report))
+    .then(async () => runSyncRequest(await buildRequest(sync, prepared), options))
     .catch(({ message }: Error) => ({ kind: 'error', message, isNodeSpecific: false }) as const);
   queues.set(key, outcome);
   await outcome;

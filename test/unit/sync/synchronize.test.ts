@@ -7,7 +7,7 @@ import * as fs from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { selectFiles } from '../../../src/sync/file-set.ts';
+import { readFileSet, selectFiles } from '../../../src/sync/file-set.ts';
 import { type ShellSession, startShellSession } from '../../../src/sync/shell-session.ts';
 import { collectResults, prepareWorkspace } from '../../../src/sync/synchronize.ts';
 import { createWorkspace } from '../../../src/sync/workspace.ts';
@@ -107,7 +107,12 @@ class World {
       this.node = workspace.root;
       crash.changesLeft = changesLeft;
       if (type === 'prepare') await prepareWorkspace(workspace, project, false);
-      else await collectResults(workspace, project, '');
+      else
+        await collectResults(
+          workspace,
+          { ...project, files: readFileSet(this.project, [], ['.']) },
+          '',
+        );
     } catch (error) {
       if (crash.changesLeft < 0) return 'killed';
       if (failures.length === 0) throw error;

@@ -55,6 +55,12 @@ export const safety: SyncCase[] = [
     kill $!; wait $!; echo $? $(cat ck)`,
     '143 saved',
   ],
+  [
+    'a copying process that has died',
+    `$S true; pid=$(grep -ls 'dist/sync[.]cjs' /proc/[0-9]*/cmdline | cut -d/ -f3); kill -9 $pid; while kill -0 $pid 2>&-; do :; done
+    $S touch out; echo $? $(ls)`,
+    '0 main.sh out',
+  ],
   ['a timeout', `$S --timeout 1 --sh 'echo t >t; sleep 60'; echo $? $(cat t)`, '124 t'],
   ['a killed client', `start 'echo late >k'; kill -9 $pid; $S true; cat k`, 'late'],
   [
