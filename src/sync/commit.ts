@@ -27,6 +27,9 @@ export async function commitUpload(
   const { shell } = comparison.workspace;
   const describeFiles = formatDescribe(plan.files.map(({ name }) => name));
   const changed = [...plan.removals.map(({ name }) => name), ...plan.moves];
+  const parents = listParents([...changed, ...plan.directories]).filter(
+    (name) => name === '.' || comparison.remote.entries.get(name)?.kind === 'directory',
+  );
   const inStaging = (lines: readonly string[]): string =>
     lines.length === 0 ? ':' : `(${[formatCommand('cd', staging), ...lines].join('\n')})`;
   const fields = await shell.run(
@@ -38,7 +41,7 @@ export async function commitUpload(
         ...describeFiles,
       ]),
       `if ${formatCheck(comparison, changed)}; then ${SEPARATOR}`,
-      ...formatBatches('make_writable', listParents([...changed, ...plan.directories])),
+      ...formatBatches('make_writable', parents),
       ...formatRemovals(plan.removals),
       inStaging(formatMoves(comparison.workspace.root, plan.moves)),
       ...formatBatches('mkdir -p', plan.directories),

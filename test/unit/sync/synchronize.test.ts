@@ -106,13 +106,9 @@ class World {
       );
       this.node = workspace.root;
       crash.changesLeft = changesLeft;
+      const files = readFileSet(this.project, [], ['.']);
       if (type === 'prepare') await prepareWorkspace(workspace, project, false);
-      else
-        await collectResults(
-          workspace,
-          { ...project, files: readFileSet(this.project, [], ['.']) },
-          '',
-        );
+      else await collectResults(workspace, { ...project, files }, '');
     } catch (error) {
       if (crash.changesLeft < 0) return 'killed';
       if (failures.length === 0) throw error;

@@ -66,7 +66,7 @@ export const fileSet: SyncCase[] = [
   ['a local deletion', `mkdir -p d/e; touch d/e/f; $S touch out; rm -r d out; $S ls`, 'main.sh'],
   [
     'a file that becomes a directory',
-    `touch out; $S true; rm out; mkdir out; echo c >out/c; $S cat out/c
+    `touch out; $S true; rm out; mkdir -p out/d/e; echo c >out/c; $S cat out/c
     rm -r out; echo d >out; $S cat out`,
     'c d',
   ],
