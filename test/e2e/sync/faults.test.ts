@@ -39,6 +39,15 @@ describe('dsh --sync', { tags: syncTags }, () => {
     expect(second.stdout, second.stderr).toBe('out: OK out sum');
   });
 
+  test('finds the workspace of a container that has a new name', async ({ onTestFinished }) => {
+    await run(
+      `mkdir ~/renamed; cd ~/renamed; git init -q; echo ck >.gitignore; $S --sh 'echo saved >ck'`,
+    );
+    await sudo('pod', 'hostname f00d');
+    onTestFinished(async () => void (await sudo('pod', 'hostname pod')));
+    expect((await run(`cd ~/renamed; $S --sh 'hostname; cat ck'`)).stdout).toBe('f00d saved');
+  });
+
   test('ignores the names that a node forges', async ({ onTestFinished }) => {
     await sudo(
       'pod',
