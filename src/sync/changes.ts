@@ -5,6 +5,7 @@ import {
   DIRECTORY_DIGEST,
   type Entry,
   groupByParent,
+  listAllAncestors,
   listAncestors,
   trimSlash,
 } from '../project/listing.ts';
@@ -32,7 +33,7 @@ export function findRemoteChanges(comparison: Comparison): Changes {
   const missing = listMissing(comparison);
   const written = changed.filter(({ kind }) => kind !== 'directory').map(({ name }) => name);
   const filled = [...written, ...remote.prunedNames];
-  const directories = new Set([...filled.flatMap(listAncestors), ...remote.prunedNames]);
+  const directories = new Set([...listAllAncestors(filled), ...remote.prunedNames]);
   const excluded = findExcluded(local, remote, [
     ...changed,
     ...missing,
@@ -87,7 +88,7 @@ export function reportIgnoredPlaces(
 ): void {
   const places = ignoredPlaces.filter((name) => !isBytecode(name));
   const known = new Set(record.ignoredPlaces);
-  const added = omitIncluded(
+  const added = omitCopiedPlaces(
     record,
     places.filter((name) => !known.has(name)),
   );
@@ -106,10 +107,10 @@ export function reportIgnoredPlaces(
 }
 
 /** The user knows about a place from which files have been copied before. */
-function omitIncluded({ files }: SyncRecord, places: readonly string[]): string[] {
+function omitCopiedPlaces({ files }: SyncRecord, places: readonly string[]): string[] {
   if (places.length === 0) return [];
   const copied = [...files].filter(([, state]) => getKind(state) === 'file').map(([name]) => name);
-  const parents = new Set(copied.flatMap(listAncestors));
+  const parents = listAllAncestors(copied);
   return places.filter((name) =>
     name.endsWith('/') ? !parents.has(trimSlash(name)) : !files.has(name),
   );

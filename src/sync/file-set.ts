@@ -15,7 +15,7 @@ import {
 } from '../project/listing.ts';
 import { findIgnored, type Selection, selectProject } from '../project/selection.ts';
 import {
-  covers,
+  isIncluded,
   isAtOrBelow,
   isBytecode,
   type ListingScope,
@@ -84,7 +84,7 @@ export function selectFiles(
     entries,
     names,
     directories: [...directories],
-    ignored: selection.ignored.filter((name) => !includedNames.some((each) => covers(each, name))),
+    ignored: selection.ignored.filter((name) => !isIncluded(includedNames, name)),
     repositories: tops.filter((top) => isRepository(root, top)),
     parents,
     includedNames,
@@ -150,7 +150,7 @@ export function findExcluded(
 }
 
 function isSelected({ names, parents, includedNames }: FileSet, name: string): boolean {
-  return names.has(name) || parents.has(name) || includedNames.some((each) => covers(each, name));
+  return names.has(name) || parents.has(name) || isIncluded(includedNames, name);
 }
 
 function listIgnoredLocally(

@@ -6,7 +6,7 @@ import { readDigest } from '../project/listing.ts';
 import type { Comparison } from './comparison.ts';
 import { findExcluded, readLocalEntry } from './file-set.ts';
 import { getStableVersion, type SyncRecord, updateState } from './record.ts';
-import { covers, isAtOrBelow, readRemoteDigests } from './remote-listing.ts';
+import { isIncluded, isAtOrBelow, readRemoteDigests } from './remote-listing.ts';
 
 /** Makes the record safe to rely on. Does not save it. */
 export async function recoverRecord(comparison: Comparison): Promise<void> {
@@ -73,11 +73,14 @@ function forgetWipedFiles({ record: { files }, remote: { entries } }: Comparison
  * it, `--include` fetches it again, instead of deleting the last copy.
  */
 function forgetDeletedResults({ record, local, remote, report }: Comparison): void {
-  const isIncluded = (name: string): boolean =>
-    local.includedNames.some((each) => covers(each, name));
   const deleted = [...remote.entries.values()].filter(({ name }) => {
     const { isCreated, divertedTo } = record.files.get(name) ?? {};
-    return isCreated && !divertedTo && isIncluded(name) && !readLocalEntry(local.root, name);
+    return (
+      isCreated &&
+      !divertedTo &&
+      isIncluded(local.includedNames, name) &&
+      !readLocalEntry(local.root, name)
+    );
   });
   const names = [...findExcluded({ ...local, includedNames: [] }, remote, deleted)];
   for (const name of names) record.files.delete(name);
@@ -92,8 +95,7 @@ function forgetDeletedResults({ record, local, remote, report }: Comparison): vo
 function markForcedFiles({ record, local, remote }: Comparison): void {
   for (const name of local.names) {
     if (!record.files.has(name) || !isAtOrBelow(name, remote.ignoredNames)) continue;
-    const isIncluded = local.includedNames.some((each) => covers(each, name));
-    if (!isIncluded) updateState(record, name, { isForced: true });
+    if (!isIncluded(local.includedNames, name)) updateState(record, name, { isForced: true });
   }
 }
 

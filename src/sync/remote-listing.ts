@@ -87,7 +87,7 @@ export async function listWorkspace(
 
   // git does not list a tree without files, nor the contents of an ignored one that is included.
   const isNeeded = (name: string): boolean =>
-    !isAtOrBelow(name, ignoredNames) || scope.includedNames.some((each) => covers(each, name));
+    !isAtOrBelow(name, ignoredNames) || isIncluded(scope.includedNames, name);
   const trees = [...parseListing(second.fields).prunedNames].filter(
     (name) => !parents.has(name) && mayEnter(name) && isNeeded(name),
   );
@@ -113,6 +113,7 @@ async function describeMore(
   return { fields: earlier.fields.concat(fields), openPaths: earlier.openPaths.concat(openPaths) };
 }
 
+/** Nothing in such a directory is ever copied. */
 function mayEnter(name: string): boolean {
   return !isBytecode(name) && !isForbiddenName(name);
 }
@@ -151,9 +152,9 @@ function selectReachable(
   return reachable;
 }
 
-/** Returns whether `name` is `top` or lies below it. `.` covers every name. */
-export function covers(top: string, name: string): boolean {
-  return top === '.' || isWithin(name, top);
+/** Returns whether a name is a path of `--include`, or lies below one. `.` includes every name. */
+export function isIncluded(includedNames: readonly string[], name: string): boolean {
+  return includedNames.some((top) => top === '.' || isWithin(name, top));
 }
 
 /** Returns whether a name or one of its ancestors is among `tops`. */

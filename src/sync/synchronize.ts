@@ -13,7 +13,7 @@ import type { FileSet, LocalFiles } from './file-set.ts';
 import type { Reporter } from './protocol.ts';
 import { saveRecord, type SyncRecord, withSyncRecord } from './record.ts';
 import { recoverRecord } from './recovery.ts';
-import { covers, type ListingStart, listWorkspace } from './remote-listing.ts';
+import { isIncluded, type ListingStart, listWorkspace } from './remote-listing.ts';
 import { sendChanges } from './upload.ts';
 import type { Workspace } from './workspace.ts';
 
@@ -141,7 +141,7 @@ function reportIncludes(
       report('notice', `--include ${name}: the node has no file or directory of that name`);
     }
     const directories = [...record.files].flatMap(([each, { divertedTo }]) =>
-      divertedTo && covers(name, each) ? divertedTo : [],
+      divertedTo && isIncluded([name], each) ? divertedTo : [],
     );
     if (directories.length === 0 || record.lastConflict !== knownConflict) continue;
     const places = formatNames([...new Set(directories)]);
