@@ -85,10 +85,10 @@ async function installResults(
   return steps;
 }
 
-/** The results are now newer than these edits. A file that was sent empty is probably the command's log. */
+/** The results are now newer than these edits. */
 function reportUnsentEdits({ record, local, report }: Comparison): void {
   const edited = [...record.files].filter(([name, { localVersion }]) => {
-    if (!localVersion || localVersion.startsWith('0 ')) return false;
+    if (!localVersion) return false;
     return (readLocalEntry(local.root, name)?.version ?? localVersion) !== localVersion;
   });
   if (edited.length === 0) return;
