@@ -1,5 +1,6 @@
 /** Tells which paths a job can use without a copy. */
 import { closeSync, openSync, readSync, statSync } from 'node:fs';
+import { basename } from 'node:path';
 import { systemDirectories } from '../core/system-directories.ts';
 import { getLocalMounts } from '../os/mounts/local-mounts.ts';
 import { findMount } from '../os/mounts/mount-table.ts';
@@ -20,17 +21,20 @@ export interface PathIdentity {
 const SHEBANG_BYTES_MAX = 256;
 const KERNEL_PATH = /^\/(?:dev|proc|sys)(?:\/|$)/;
 
-/** Returns the path of a program, and for a script also that of its interpreter. */
+/** Returns the path of a program, and for a script also that of its interpreter, even behind `env`. */
 export function listExecutables(name: string): string[] {
   const path = findProgram(name);
   if (!path) return [];
 
   const head = Buffer.alloc(SHEBANG_BYTES_MAX);
   const file = openSync(path, 'r');
-  readSync(file, head);
+  const length = readSync(file, head);
   closeSync(file);
-  const interpreter = /^#!\s*(\S+)/.exec(String(head))?.[1];
-  return interpreter ? [path, interpreter] : [path];
+  const [, interpreter, argument = ''] =
+    /^#!\s*(\S+)(?:[ \t]+(?:-S *)?(\S+))?/.exec(head.toString('utf8', 0, length)) ?? [];
+  if (!interpreter) return [path];
+  const found = basename(interpreter) === 'env' ? findProgram(argument) : undefined;
+  return [path, found ?? interpreter];
 }
 
 /** Returns whether a path belongs to the operating system, of which a job gets its node's. */

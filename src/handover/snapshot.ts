@@ -11,7 +11,7 @@ import { findRealPath, hashValue, listTree } from '../project/listing.ts';
 import { findProjectRoot, type Selection, selectProject } from '../project/selection.ts';
 import { checkSizeLimit } from '../project/size-limit.ts';
 import { createTree, type Tree } from '../project/tree.ts';
-import { isSystemPath } from './paths.ts';
+import { isSystemPath, listExecutables } from './paths.ts';
 import { inspectPython, type Python, readActivatedPrefix } from './python.ts';
 
 /** The local files of a job. */
@@ -52,11 +52,13 @@ export async function planSnapshot(request: Request): Promise<Snapshot> {
   };
 }
 
-/** Returns the command's own program if that is Python, or else the active environment's Python. */
+/** Returns the Python that is the command's program, the active environment's, or its script's. */
 function findInterpreter(program: string): string | undefined {
-  if (/^python[\d.]*$/.test(basename(program))) return findProgram(program);
+  const isPython = (path: string): boolean => /^python[\d.]*$/.test(basename(path));
+  if (isPython(program)) return findProgram(program);
   const prefix = process.env['VIRTUAL_ENV'] || process.env['CONDA_PREFIX'];
-  return prefix ? findProgram(`${prefix}/bin/python`) : undefined;
+  const path = prefix ? `${prefix}/bin/python` : listExecutables(program).find(isPython);
+  return path && findProgram(path);
 }
 
 function listActivePrefixes(python: Python | undefined): string[] {

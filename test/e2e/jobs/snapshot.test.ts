@@ -129,6 +129,18 @@ ${script}`),
     });
   });
 
+  test.for(['/usr/bin/python3', '/usr/bin/env python3', '/usr/bin/env -S python3 -u'])(
+    'is refused if a script for %s would lack the packages in ~/.local',
+    async (interpreter) => {
+      onTestFinished(async () => void (await check('rm -r .local/lib/python3*')));
+      const { stdout, stderr } = await run(`${PROJECT} mkdir -p $(python3 -m site --user-site)
+        printf '#!${interpreter}\\nprint("ran")' >train.py; chmod +x train.py
+        follow ./train.py; echo $?; PYTHONNOUSERSITE=1 follow ./train.py`);
+      expect(stdout, stderr).toBe('125\nran\n');
+      expect(stderr).toContain('set PYTHONNOUSERSITE=1');
+    },
+  );
+
   describe("starts from the node's login", () => {
     const PROFILE = `echo welcome; read -p 'continue? ' answer; sleep 5 &
       [ -n "$TMUX" ] || exec tmux
