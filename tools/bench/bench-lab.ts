@@ -80,18 +80,6 @@ export async function runOn(
   throw new Error(`${argv.join(' ')} on ${host}: status ${status}: ${stderr.trim()}`);
 }
 
-/**
- * Hides `directory` from the named hosts by mounting a tmpfs over it. This requires a lab with
- * network namespaces.
- */
-export async function hideDirectoryOn(
-  lab: Lab,
-  names: readonly string[],
-  directory: string,
-): Promise<void> {
-  for (const name of names) await runOn(lab, name, ['mount', '-t', 'tmpfs', 'none', directory]);
-}
-
 /** Returns the running agents of a host. */
 export function findAgents({ directory }: HostInfo): readonly ProcessIdentity[] {
   return findByArguments((argv) => argv[argv.indexOf('--agent') + 1] === `${directory}/agent.sock`);

@@ -1,7 +1,7 @@
 /**
  * Entry point of `npm run bench`. It rebuilds dsh if needed, checks the requirements of the
  * selected benchmarks, and runs `tools/bench/main.ts`. It lists any missing requirements in the
- * environment variable DSH_BENCH_MISSING, so that the benchmarks that need them are skipped.
+ * environment variable DSH_BENCH_MISSING, so that the benchmarks that need them can say so.
  */
 import { ensureBuild, runTool } from '../build/build.mjs';
 import { hasCondaEnvironment } from '../provision/conda-environments.mjs';
@@ -40,8 +40,6 @@ const packagesByBenchmark = {
   localhost: [rootBuilder],
   nfs: nfsPackages,
   setup: [{ name: 'nftables', program: 'nft' }, rootBuilder],
-  // Compares the CPU usage of dsh with that of distcc.
-  usage: [{ name: 'distcc', program: 'distccd' }],
 };
 
 /**

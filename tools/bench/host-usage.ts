@@ -5,8 +5,6 @@ import { readHostUsage } from '../lab/cpu-quota.ts';
 /** The result of a task, and the resources that the hosts used while it ran. */
 export interface ResultWithUsage<T> {
   readonly result: T;
-  /** The elapsed time. */
-  readonly elapsedMs: number;
   /** The CPU time of each host, in the order of `lab.hosts`. */
   readonly cpuMs: readonly number[];
 }
@@ -20,9 +18,8 @@ export async function measureHostUsage<T>(
   task: () => Promise<T>,
 ): Promise<ResultWithUsage<T>> {
   const readAll = () => lab.hosts.map(({ name }) => readHostUsage(lab.directory, name).cpuMs);
-  const startMs = performance.now();
   const before = readAll();
   const result = await task();
   const cpuMs = readAll().map((after, index) => after - before[index]!);
-  return { result, elapsedMs: performance.now() - startMs, cpuMs };
+  return { result, cpuMs };
 }

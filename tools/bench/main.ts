@@ -13,7 +13,6 @@ import { benchLinks } from './benchmarks/links.ts';
 import { LINKS, WORKLOADS } from './links/results.ts';
 import { benchLocalhost } from './benchmarks/localhost.ts';
 import { benchLuaBuild } from './benchmarks/lua-build.ts';
-import { benchCpuOverhead } from './benchmarks/cpu-overhead.ts';
 import { benchDaemon } from './benchmarks/daemon.ts';
 import { benchDatasets } from './benchmarks/datasets.ts';
 import { benchDispatch } from './benchmarks/dispatch.ts';
@@ -57,7 +56,6 @@ const benchmarks: Readonly<
   daemon: benchDaemon,
   nfs: benchNfs,
   setup: benchSetup,
-  usage: benchCpuOverhead,
 };
 
 const program = createProgram('bench')
@@ -151,7 +149,9 @@ async function runBenchmark(name: string, options: BenchOptions): Promise<readon
   const cleanup = cleanUpOnSignal(context.close);
   context.log(`${name}${options.isQuick ? ' (--quick: the results are meaningless)' : ''}`);
   try {
-    return await benchmarks[name]!(context);
+    const rows = await benchmarks[name]!(context);
+    if (rows.length === 0) throw new Error('nothing was measured');
+    return rows;
   } finally {
     await cleanup.finish();
   }

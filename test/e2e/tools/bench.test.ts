@@ -21,9 +21,9 @@ beforeEach(() => {
 afterEach(() => rmSync(directory, { recursive: true }));
 
 /** Runs a benchmark with its own TMPDIR, so that leftover files can be detected. */
-function bench(args: readonly string[]): Promise<CommandResult> {
+function bench(args: readonly string[], environment = {}): Promise<CommandResult> {
   return runCommand([process.execPath, `${projectDirectory}/build/tools/bench.js`, ...args], {
-    environment: { ...process.env, TMPDIR: directory },
+    environment: { ...process.env, ...environment, TMPDIR: directory },
   });
 }
 
@@ -102,6 +102,12 @@ describe('npm run bench', {
       expect(epoch.serverInputBytes).toBeGreaterThan(epoch.contentBytes);
     }
     expect(dsh.second.contentBytes).toBe(0);
+  });
+
+  test.for(['links', 'kernel', 'setup', 'nfs'])('%s fails if it cannot run', async (name) => {
+    const result = await bench([name], { DSH_BENCH_MISSING: 'root' });
+    expect(result).toMatchObject({ status: 1, stdout: '' });
+    expect(result.stderr).toContain('it needs root');
   });
 
   test('rejects an unknown benchmark and lists the valid ones', async () => {

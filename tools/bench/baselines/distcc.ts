@@ -26,7 +26,7 @@ export async function startDistccContender(lab: Lab): Promise<Contender> {
 }
 
 /** Starts a distccd on every host but h1. The client's host list limits the number of jobs. */
-export async function startDistcc(lab: Lab): Promise<void> {
+async function startDistcc(lab: Lab): Promise<void> {
   // It is safe to allow any command: only the lab's hosts can reach this network.
   const options = '--daemon --allow 10.77.0.0/24 --enable-tcp-insecure --jobs 8 --nice 0';
   for (const { name } of lab.hosts.slice(1)) {

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BenchContext } from '../context.ts';
 import { addCommand, measureCommand, prepareAlternatives } from '../links/commands.ts';
-import { createRecorder, type Recorder } from '../links/recorder.ts';
+import { createRecorder } from '../links/recorder.ts';
 import { LINKS, WORKLOADS } from '../links/results.ts';
 import type { ResultRow } from '../result-row.ts';
 import { LINK_SETTLING_MS, startWorkloadLab } from '../workload-lab.ts';
@@ -14,15 +14,6 @@ import { LINK_SETTLING_MS, startWorkloadLab } from '../workload-lab.ts';
 export async function benchLinks(context: BenchContext): Promise<readonly ResultRow[]> {
   if (!context.hasRequirements('links', ['root', 'workload-root'])) return [];
   const recorder = createRecorder(context);
-  await measureAll(context, recorder).catch((error: Error) => {
-    // The cells so far are still worth keeping.
-    context.log(error.message);
-    process.exitCode = 1;
-  });
-  return recorder.rows;
-}
-
-async function measureAll(context: BenchContext, recorder: Recorder): Promise<void> {
   const links = LINKS.filter((link) => context.links?.includes(link) ?? true);
   const selected = context.workloads ?? (context.isQuick ? ['gcc'] : WORKLOADS);
   const names = WORKLOADS.filter((name) => selected.includes(name));
@@ -34,4 +25,5 @@ async function measureAll(context: BenchContext, recorder: Recorder): Promise<vo
     await sleep(LINK_SETTLING_MS);
     for (const name of names) await measureCommand(lab, recorder, link, name);
   }
+  return recorder.rows;
 }

@@ -14,10 +14,14 @@ interface Mark {
   readonly lane: number;
 }
 
+const DIAMOND = 'M0-4l4 4-4 4-4-4z';
+
 const marks: Readonly<Record<Method, Mark>> = {
   local: { label: 'local', shape: '<path class="local" d="M0-12v24"/>', lane: 0 },
   warm: { label: 'dsh -H, warm', shape: '<circle class="warm" r="3"/>', lane: -8 },
   cold: { label: 'dsh -H, cold', shape: '<circle class="cold" r="3"/>', lane: -8 },
+  'node-dir': { label: '--node-dir', shape: `<path class="node-dir" d="${DIAMOND}"/>`, lane: 0 },
+  sync: { label: '--sync', shape: `<path class="sync" d="${DIAMOND}"/>`, lane: 0 },
   rsync: { label: 'rsync; ssh; rsync', shape: '<path class="other" d="M-3-3h6v6h-6z"/>', lane: 8 },
   sshfs: { label: 'sshfs', shape: '<path class="sshfs" d="M0-4l4 7h-8z"/>', lane: 8 },
 };
@@ -26,6 +30,7 @@ const STYLE = `.stripe { fill: var(--stripe) }
 .grid { fill: none; stroke: var(--grid) } .local { stroke: var(--text); stroke-width: 2 }
 .warm { fill: var(--host) } .other { fill: var(--other) }
 .cold { fill: none; stroke: var(--host); stroke-width: 1.5 } .sshfs { fill: var(--sshfs) }
+.node-dir { fill: none; stroke: var(--dsh); stroke-width: 1.5 } .sync { fill: var(--dsh) }
 .more { fill: none; stroke: var(--text) }`;
 
 const TICK_SECONDS = [0.01, 0.1, 1, 10, 100];

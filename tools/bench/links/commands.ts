@@ -5,6 +5,7 @@ import { runOn } from '../bench-lab.ts';
 import type { WorkloadLab } from '../workload-lab.ts';
 import type { Recorder } from './recorder.ts';
 import type { Cell } from './results.ts';
+import { listVariants } from './variants.ts';
 
 /** ssh through a connection that is already open, as it is for a warm dsh. */
 const SSH = 'ssh -o ControlPath=/tmp/master';
@@ -17,12 +18,16 @@ export async function prepareAlternatives({ lab, run }: WorkloadLab): Promise<vo
   await run(`${SSH} -M -N -f h2 >/dev/null 2>&1; ${SSH} h2 mkdir copy sshfs`);
 }
 
-/** Creates a workload's files on h1, and the copy on h2 that rsync keeps up to date. */
+/** Creates a workload's files on h1, and the copies on h2 that rsync and dsh keep up to date. */
 export async function addCommand(lab: WorkloadLab, name: WorkloadName): Promise<void> {
   await lab.add(name, workloads[name]);
   // The first run leaves caches behind, such as Python's bytecode.
   await lab.time(name, workloads[name].command);
   await lab.run(`${RSYNC} ${name} h2:copy/`);
+  for (const variant of listVariants(name)) {
+    await lab.add(variant.directory, variant);
+    await lab.time(variant.directory, variant.command);
+  }
 }
 
 /** Records the cells of a workload on the current link. */
@@ -43,6 +48,12 @@ export async function measureCommand(
   // With `env`, bash does not use its built-in `true`.
   await recorder.median(cell('local'), time(`env ${command}`));
   await recorder.median(cell('warm'), time(`${limit} dsh -H h2 ${command}`));
+  for (const variant of listVariants(workload)) {
+    const run = () => lab.time(variant.directory, `${limit} ${variant.command}`);
+    // --node-dir has its own mount, which is still cold.
+    if (variant.method === 'node-dir') await run();
+    await recorder.median(cell(variant.method), run);
+  }
   // A command that was stopped may still be writing.
   await lab.stopAgent();
 

@@ -18,7 +18,7 @@ export interface Recorder {
   median(cell: Cell, run: Run): Promise<void>;
 }
 
-const LIMIT_SECONDS = 10;
+const LIMIT_SECONDS = 30;
 const SAMPLES_MAX = 3;
 const REPEAT_UNTIL_SECONDS = 1;
 
@@ -44,6 +44,7 @@ export function createRecorder(context: BenchContext): Recorder {
       process.exitCode = 1;
       rows.push(toRow('failure', singleSample(0)));
     }
+    context.saveRows?.(rows);
     context.log(`${name}: ${formatCell(rows.at(-1)!)}`);
   }
 

@@ -8,8 +8,8 @@ export const LINKS = ['lan', 'wifi', 'vpn'] as const;
 /** The names of the standard workloads. */
 export const WORKLOADS = Object.keys(workloads) as WorkloadName[];
 
-/** A way to run a workload. `cold` and `warm` use `dsh -H`. */
-export type Method = 'local' | 'cold' | 'warm' | 'rsync' | 'sshfs';
+/** A way to run a workload. `cold` and `warm` use `dsh -H`, to which the next two add an option. */
+export type Method = 'local' | 'cold' | 'warm' | 'node-dir' | 'sync' | 'rsync' | 'sshfs';
 
 /** What was measured. */
 export interface Cell {
