@@ -23,6 +23,14 @@ export const HOME_SNAPSHOT_DIRECTORY = '.local/share/dsh-snapshots';
 export const HOME_CONFIG_DIRECTORY = '.config/dsh';
 
 /**
+ * Returns the directory to which the state and the snapshots are relative. The demo moves it with
+ * DSH_TEST_HOME, so that its simulated nodes leave no records in the user's home directory.
+ */
+export function getStateHome(home = homedir()): string {
+  return env['DSH_TEST_HOME'] || home;
+}
+
+/**
  * The paths of the private directories. Each function returns an unchecked path, so pass it to
  * `verifyPrivateDirectory` before reading or writing in it.
  */

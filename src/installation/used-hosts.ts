@@ -1,9 +1,8 @@
 /** Remembers the hosts on which dsh has left files, so that `dshctl uninstall` can find them. */
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
-import { homedir } from 'node:os';
 import * as v from 'valibot';
 import type { Infer } from '../core/schema.ts';
-import { HOME_STATE_DIRECTORY } from './private-directory.ts';
+import { getStateHome, HOME_STATE_DIRECTORY } from './private-directory.ts';
 import { listIfExists, readJson } from '../os/read-files.ts';
 
 /** A host, and how dsh last reached it. */
@@ -58,5 +57,5 @@ function getRecordPath({ destination, remoteShell, node, storage }: UsedHost): s
 }
 
 function getDirectory(): string {
-  return `${homedir()}/${HOME_STATE_DIRECTORY}/hosts`;
+  return `${getStateHome()}/${HOME_STATE_DIRECTORY}/hosts`;
 }

@@ -5,7 +5,7 @@
  */
 import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { HOME_STATE_DIRECTORY } from '../installation/private-directory.ts';
+import { getStateHome, HOME_STATE_DIRECTORY } from '../installation/private-directory.ts';
 
 /**
  * Claims `count` consecutive IDs from `minimum` up, and returns the first. Returns `minimum` if the
@@ -16,7 +16,7 @@ export async function claimSharedIds(
   minimum: number,
   count: number,
 ): Promise<number> {
-  const counter = `${home}/${HOME_STATE_DIRECTORY}/next-job-id`;
+  const counter = `${getStateHome(home)}/${HOME_STATE_DIRECTORY}/next-job-id`;
   for (;;) {
     const next = await readCounter(counter);
     const first = Math.max(minimum, Number(next ?? 0));

@@ -7,8 +7,7 @@
  *     conflicts/NAME            the results that could not be installed in the project
  */
 import { closeSync, mkdirSync, openSync } from 'node:fs';
-import { homedir } from 'node:os';
-import { HOME_STATE_DIRECTORY } from '../installation/private-directory.ts';
+import { getStateHome, HOME_STATE_DIRECTORY } from '../installation/private-directory.ts';
 import { lockFile } from '../os/blocking-calls.ts';
 import { readText } from '../os/read-files.ts';
 import { updateFile } from '../os/write-files.ts';
@@ -74,7 +73,7 @@ export async function withSyncRecord<Value>(
 
 /** Returns the directory of all records, or that of all conflicts. */
 export function locateState(kind: 'workspaces' | 'conflicts'): string {
-  return `${homedir()}/${HOME_STATE_DIRECTORY}/${kind}`;
+  return `${getStateHome()}/${HOME_STATE_DIRECTORY}/${kind}`;
 }
 
 /** Replaces the stored record durably. */

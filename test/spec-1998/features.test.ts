@@ -7,7 +7,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { Lab } from '../../tools/lab/cluster.ts';
 import { type CommandResult, runCommand } from '../../tools/lab/run-command.ts';
-import { writeProgram } from '../../tools/lab/demo-program.ts';
+import { writeProgram } from '../../tools/lab/demo/program.ts';
 import { parseNodeNames } from '../../tools/lab/dshd.ts';
 import { startLabWithoutSsh } from '../../tools/lab/loopback.ts';
 import { reserveLoopbackNetwork, readPort } from '../../tools/lab/network.ts';

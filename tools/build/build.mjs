@@ -19,6 +19,8 @@ export function ensureNpmPackages() {
   const installedMs = modifiedMs('node_modules/.package-lock.json');
   if (installedMs >= modifiedMs('package-lock.json')) return;
   const argv = ['npm', 'install', '--no-save', '--ignore-scripts', '--loglevel=error'];
+  // This is not in .npmrc, where it would be relative to the directory in which the user runs npm.
+  argv.push('--cache=build/npm-cache');
   // npm rejects the SQLite addon on other architectures, where dsh uses `node:sqlite` instead.
   if (!['x64', 'arm64'].includes(process.arch)) argv.push('--force');
   log(`installing npm packages: ${argv.join(' ')}`);

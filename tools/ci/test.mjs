@@ -62,9 +62,9 @@ try {
   exitWithError('test', error);
 }
 
-// Redirect the cache, because Biome would otherwise create a directory in ~/.cache.
+// Redirect the caches, because Biome and npm would otherwise write to the home directory.
 const cache = mkdtempSync(`${tmpdir()}/dsh-test-`);
-const env = { ...process.env, XDG_CACHE_HOME: cache };
+const env = { ...process.env, XDG_CACHE_HOME: cache, npm_config_cache: cache };
 const failed = selected.filter(([name, { command }]) => {
   log(`\n== ${name}`);
   return !run([...command.split(' '), ...(name === 'vitest' ? vitestArguments : [])], { env });

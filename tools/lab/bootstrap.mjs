@@ -14,9 +14,11 @@ import { exitWithError } from '../build/process.mjs';
 
 try {
   ensureBuild();
+  // After `demo` or `exec`, the arguments are those of the user's command.
+  const upArguments = process.argv[2] === 'up' ? process.argv : [];
   // With --apart, each host gets its own root filesystem, which is a minimal Debian.
-  const hasWorkloads = process.argv.includes('--workloads');
-  if (hasWorkloads || process.argv.includes('--apart') || process.argv.includes('--vm')) {
+  const hasWorkloads = upArguments.includes('--workloads');
+  if (hasWorkloads || upArguments.includes('--apart') || upArguments.includes('--vm')) {
     const missing = listMissingPackages([
       ...labPackages,
       { name: 'mmdebstrap', program: 'mmdebstrap' },

@@ -3,7 +3,6 @@
  * See `tools/lab/README.md`.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { constants } from 'node:os';
 import { Argument, Option } from '@commander-js/extra-typings';
 import { execa } from 'execa';
 import prettyBytes from 'pretty-bytes';
@@ -12,7 +11,8 @@ import { integer } from '../../src/cli/option-values.ts';
 import { verifyPrivateDirectory, privatePaths } from '../../src/installation/private-directory.ts';
 import type { Lab } from './cluster.ts';
 import { formatExports, type HostInfo, hostEnvironment, LAB_VARIABLE } from './configuration.ts';
-import { runDemo } from './demo.ts';
+import { runDemo } from './demo/demo.ts';
+import { runInForeground } from './foreground.ts';
 import { destroyLab } from './teardown.ts';
 import { createHostLink, type HostLink, linkProfiles, parseLinkProfile } from './link.ts';
 import { startLoopbackLab } from './loopback.ts';
@@ -177,7 +177,12 @@ program
   .description('stop the cluster and remove its files')
   .action(() => destroyLab(labDirectory));
 
-program.command('demo', { hidden: true }).action(runDemo);
+program
+  .command('demo', { hidden: true })
+  .description('simulate three nodes, and run a command with dsh in its PATH')
+  .argument('[command...]', 'such as bash; by default, a short tour')
+  .passThroughOptions()
+  .action(runDemo);
 
 // For `watchdog.ts`.
 program.command('destroy', { hidden: true }).argument('<directory>').action(destroyLab);
@@ -267,19 +272,8 @@ async function execAndCount(
 /** Runs a command on a host, and exits with its status. */
 async function execOnHost(host: string, command: readonly string[]): Promise<void> {
   const state = requireLab();
-  const [file, ...args] = backendOf(state, host).wrapCommand(command);
-  const child = execa(file!, args, {
-    stdio: 'inherit',
-    env: commandEnvironment(state, host),
-    reject: false,
-    forceKillAfterDelay: false,
-  });
-  // The terminal also delivers ^C to the command, which decides how to react.
-  process.on('SIGINT', () => {});
-  process.on('SIGTERM', () => child.kill('SIGTERM'));
-  const { exitCode, signal, shortMessage } = await child;
-  if (exitCode === undefined && !signal) throw new Error(shortMessage);
-  process.exitCode = signal ? 128 + constants.signals[signal] : exitCode;
+  const argv = backendOf(state, host).wrapCommand(command);
+  process.exitCode = await runInForeground(argv, { env: commandEnvironment(state, host) });
 }
 
 async function describeLab(state: LabState): Promise<string> {

@@ -179,6 +179,12 @@ export function parseProcessStat(text: string): ProcessEntry | undefined {
   };
 }
 
+/** Returns the initial environment of a process, or throws if that cannot be read. */
+export function readEnvironment(pid: number): Record<string, string> {
+  const entries = readFileSync(`/proc/${pid}/environ`, 'utf8').matchAll(/([^=\0]+)=([^\0]*)/g);
+  return Object.fromEntries([...entries].map(([, name, value]) => [name, value]));
+}
+
 function findByProcessFile(
   file: 'cmdline' | 'environ',
   matches: (entries: readonly string[]) => boolean,

@@ -5,6 +5,8 @@ import { constants } from 'node:os';
 export interface Cleanup {
   /** Returns whether cleanup has begun, in which case no new processes should be started. */
   isInProgress(): boolean;
+  /** Leaves the signals to the caller, who must still call `finish`. */
+  removeHandlers(): void;
   /**
    * Runs the cleanup action when the program finishes without a signal. If a signal has already
    * started the cleanup, the promise never resolves, and the process exits with 128 plus the signal
@@ -25,13 +27,17 @@ export function cleanUpOnSignal(cleanUp: () => Promise<void>): Cleanup {
     cleanupPromise ??= cleanUp().finally(() => process.exit(128 + constants.signals[signal]));
   };
   for (const signal of signals) process.on(signal, listener);
+  const removeHandlers = (): void => {
+    for (const signal of signals) process.off(signal, listener);
+  };
 
   return {
     isInProgress: () => cleanupPromise !== undefined,
+    removeHandlers,
     async finish() {
       cleanupPromise ??= cleanUp();
       await cleanupPromise;
-      for (const signal of signals) process.off(signal, listener);
+      removeHandlers();
     },
   };
 }

@@ -6,11 +6,10 @@
  *     handovers/ID/removed    the fetched files that the job has since removed; outlives the record
  */
 import { closeSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs';
-import { homedir } from 'node:os';
 import * as v from 'valibot';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { hasJobFile } from '../../clients/jobs/job-service-startup.ts';
-import { HOME_STATE_DIRECTORY } from '../../installation/private-directory.ts';
+import { getStateHome, HOME_STATE_DIRECTORY } from '../../installation/private-directory.ts';
 import { lockFile, withLock } from '../../os/blocking-calls.ts';
 import { listIfExists } from '../../os/read-files.ts';
 import { updateFile } from '../../os/write-files.ts';
@@ -32,7 +31,7 @@ export interface HandoverRecord extends SessionTarget {
   readonly fetched: readonly (Delivery & { readonly target: string })[];
 }
 
-const records = `${homedir()}/${HOME_STATE_DIRECTORY}/handovers`;
+const records = `${getStateHome()}/${HOME_STATE_DIRECTORY}/handovers`;
 
 /** Returns the IDs of all jobs that have a record, or that have removed files. */
 export function listJobsWith(part: 'record' | 'removed'): string[] {

@@ -23,11 +23,10 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { homedir } from 'node:os';
 import { basename, join, relative } from 'node:path';
 import { orUndefined } from '../../core/result.ts';
 import { runProcessSync, runProgram } from '../../os/processes/child-process.ts';
-import { HOME_SNAPSHOT_DIRECTORY } from '../../installation/private-directory.ts';
+import { getStateHome, HOME_SNAPSHOT_DIRECTORY } from '../../installation/private-directory.ts';
 import { listIfExists } from '../../os/read-files.ts';
 import { ignoreInaccessible } from '../../os/system-error.ts';
 import {
@@ -138,7 +137,7 @@ export function removeSnapshot(directory: string): void {
 
 function openStore(): Store {
   if (openedStore) return openedStore;
-  const path = `${homedir()}/${HOME_SNAPSHOT_DIRECTORY}`;
+  const path = `${getStateHome()}/${HOME_SNAPSHOT_DIRECTORY}`;
   for (const section of ['jobs', 'environments']) {
     mkdirSync(`${path}/${section}`, { recursive: true, mode: 0o700 });
   }

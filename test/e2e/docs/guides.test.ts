@@ -6,7 +6,7 @@ import { homedir } from 'node:os';
 import { dirname } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
-import { writeProgram } from '../../../tools/lab/demo-program.ts';
+import { writeProgram } from '../../../tools/lab/demo/program.ts';
 import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { readDocSection } from '../../fixtures/doc-section.ts';

@@ -6,7 +6,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import type { CommandResult } from '../../../tools/lab/run-command.ts';
-import { writeProgram } from '../../../tools/lab/demo-program.ts';
+import { writeProgram } from '../../../tools/lab/demo/program.ts';
 import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
 import { ports } from '../../../tools/lab/network.ts';
 import { readDocSection } from '../../fixtures/doc-section.ts';

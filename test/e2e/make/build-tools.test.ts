@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
-import { writeProgram } from '../../../tools/lab/demo-program.ts';
+import { writeProgram } from '../../../tools/lab/demo/program.ts';
 import { startBusyCallerLab, withoutCaller } from '../../fixtures/busy-caller-lab.ts';
 import { readDocSection } from '../../fixtures/doc-section.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { privatePaths } from '../../../src/installation/private-directory.ts';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import { shellQuote } from '../../../tools/lab/configuration.ts';
-import { writeProgram } from '../../../tools/lab/demo-program.ts';
+import { writeProgram } from '../../../tools/lab/demo/program.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { startLab, transport } from '../../fixtures/ssh-lab.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';

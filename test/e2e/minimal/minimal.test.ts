@@ -37,6 +37,9 @@ describe('npm run demo and npm test pass and leave only caches outside the clone
     // Any use of dsh creates the user's private directories, with their small caches.
     const own = `dsh-${variant.user === 'root' ? 0 : 1000}`;
     const caches = new RegExp(`^(/var)?(/tmp(/${own}(/history|/profiles.*|/transports)?)?)?$`);
-    expect(changes.filter((path) => !harmless.test(path) && !caches.test(path))).toEqual([]);
+    // npm creates its cache directory, which stays empty.
+    const npmCache = /^\/(root|home\/anna)(\/\.npm)?$/;
+    const expected = [harmless, caches, npmCache];
+    expect(changes.filter((path) => !expected.some((each) => each.test(path)))).toEqual([]);
   });
 });

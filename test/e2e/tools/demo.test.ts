@@ -1,9 +1,10 @@
-/**
- * Tests that `npm run demo` distributes a build with dsh-make, shows which node compiled each file,
- * and claims no speedup.
- */
+/** Tests the tour of `npm run demo`, and the demo with a command of the user's. */
 import { cpSync, mkdirSync, readdirSync } from 'node:fs';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { findByArguments } from '../../../tools/lab/process-table.ts';
+import { openScreen } from '../../../tools/lab/tmux.ts';
+import { waitUntil } from '../../../tools/lab/wait.ts';
+import { readDocSection } from '../../fixtures/doc-section.ts';
 import { runCommand } from '../../../tools/lab/run-command.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
@@ -31,6 +32,93 @@ describe('npm run demo', { tags: ['gcc', 'libc6-dev', 'make'] }, () => {
     expect(nodes.filter(([, node]) => node !== 'alpha')).not.toEqual([]);
     expect(stdout).toContain('not a speed-up');
     expect(stdout).not.toMatch(/as fast|faster|\d s\b/);
+    expect(stdout).toContain(`npm --prefix '${checkout}' run demo -- bash`);
+    const [pack, install] = readDocSection('README.md', 'Quick start').blocks[0]!.split(
+      / *(?:#.*)?\n/,
+    );
+    expect(stdout).toContain(`  ${pack}\n  ${install}\n`);
     expect([...readdirSync(home), ...readdirSync(temporary)]).toEqual([]);
   });
+});
+
+describe('npm run demo -- COMMAND', () => {
+  const demo = ['npm', '--silent', '--prefix', projectDirectory, 'run', 'demo', '--'];
+
+  test("runs in the user's directory and environment, and passes on the status", async () => {
+    const { run, project, listLeftovers } = createUser();
+    const { status, stdout, stderr } = await run(`read line; dsh -v touch "$line"
+      echo "$PATH" | cut -d: -f3-; env | grep ^npm_; dsh --detach sleep 600; exit 7`);
+
+    expect(status, stderr).toBe(7);
+    expect(stdout).toBe(`${process.env['PATH']}\nnpm_config_own=a=b\n1\n`);
+    expect(stderr).toMatch(/^dsh: (beta|gamma)$/m);
+    expect(readdirSync(project)).toEqual(['input']);
+    expect(listLeftovers()).toEqual([]);
+  });
+
+  test('leaves no record of --sync or a handover', { tags: ['rsync'] }, async () => {
+    const { run, project, listLeftovers } = createUser();
+    const { status, stderr } = await run(`set -e; dsh --sync touch a
+      job=$(dsh --detach=beta touch b); dshctl wait $job; dshctl fetch $job`);
+
+    expect(status, stderr).toBe(0);
+    expect(readdirSync(project)).toEqual(['a', 'b']);
+    expect(listLeftovers()).toEqual([]);
+  });
+
+  test("refuses the user's real hosts and cluster", async () => {
+    const { stdout, stderr } = await createUser().run(
+      'dsh -H kepler echo ran; echo $?; dshctl down; echo $?',
+    );
+    expect(stdout).toBe('125\n2\n');
+    expect(stderr).toMatch(/only the nodes alpha, beta and gamma[^]*not available in the demo/);
+  });
+
+  test('exits with 127 for a missing program', async () => {
+    const { environment } = createUser();
+    const result = await runCommand([...demo, 'no-such-program', '--apart'], { environment });
+    expect(result).toMatchObject({ status: 127, stdout: '' });
+  });
+
+  test.for(['TERM', 'HUP', 'KILL'])('cleans up after SIG%s', async (signal) => {
+    const { run, listLeftovers } = createUser();
+    await run(`kill -${signal} $PPID; exec sleep 600`);
+    await waitUntil('the demo to be removed', () => listLeftovers().length === 0);
+  });
+
+  test('serves the page, and outlives a Ctrl-C that the command handles', {
+    tags: ['tmux'],
+  }, async () => {
+    const { project, environment } = createUser();
+    const screen = await openScreen(project, environment);
+    onTestFinished(screen.close);
+    const script = 'trap : INT; sh -c "echo ready; exec sleep 600"; dsh -H beta expr 6 + 7';
+    await screen.enter(`${demo.join(' ')} sh -c '${script}'`);
+
+    const [address] = /http:\S+/.exec(await screen.waitFor(/^ready$/m))!;
+    expect((await fetch(address)).status).toBe(200);
+    await screen.press('C-c');
+    await screen.waitFor(/13\nlocal>/);
+  });
+
+  function createUser() {
+    const root = createTemporaryDirectory();
+    const [project, home, temporary] = [`${root}/my project`, `${root}/home`, `${root}/tmp`];
+    for (const each of [project, home, temporary]) mkdirSync(each);
+    const { PATH } = process.env;
+    const environment = { PATH, HOME: home, TMPDIR: temporary, npm_config_own: 'a=b' };
+    const options = { directory: project, environment, input: 'input\n', timeoutMs: 200_000 };
+    const npmCaches = ['.npm', 'node-compile-cache'];
+    return {
+      project,
+      environment,
+      run: (script: string) => runCommand([...demo, 'sh', '-c', script], options),
+      listLeftovers: () => [
+        ...[...readdirSync(home), ...readdirSync(temporary)].filter(
+          (name) => !npmCaches.includes(name),
+        ),
+        ...findByArguments((argv) => argv.some((each) => each.startsWith(temporary))),
+      ],
+    };
+  }
 });

@@ -1,17 +1,10 @@
-/**
- * `npm run demo`: starts three daemons on this system, runs commands through dsh, and distributes
- * a build with dsh-make.
- */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+/** The demo's tour, which runs a few commands through dsh, and distributes a build with dsh-make. */
 import { execa } from 'execa';
-import type { Lab } from './cluster.ts';
-import { writeProgram } from './demo-program.ts';
-import { startLabWithoutSsh } from './loopback.ts';
-import { destroyLab } from './teardown.ts';
-import { writeProcfs } from './procfs.ts';
-import { type Cleanup, cleanUpOnSignal } from './signal-cleanup.ts';
+import type { Lab } from '../cluster.ts';
+import { shellQuote } from '../configuration.ts';
+import { projectDirectory } from '../project-paths.ts';
+import type { Cleanup } from '../signal-cleanup.ts';
+import { writeProgram } from './program.ts';
 
 /**
  * The number of extra functions in each source file, which makes the file take a noticeable
@@ -19,36 +12,10 @@ import { type Cleanup, cleanUpOnSignal } from './signal-cleanup.ts';
  */
 const PADDING_FUNCTIONS = 150;
 
-/**
- * The load of each node. The loads are simulated, because all daemons would otherwise read this
- * system's load, and the nodes would look equally busy.
- */
-const loads = { alpha: 4, beta: 0, gamma: 0 };
-
-/** Runs the demo. Removes its processes and files afterwards, even after a failure or a signal. */
-export async function runDemo(): Promise<void> {
+/** Prints and runs the tour's commands on the node alpha. Throws if one fails or cleanup begins. */
+export async function runTour(lab: Lab, cleanup: Cleanup): Promise<void> {
   console.log(introduction);
-  const directory = mkdtempSync(join(tmpdir(), 'dsh-demo-'));
-  const labDirectory = `${directory}/lab`;
-  const removeAll = async (): Promise<void> => {
-    await destroyLab(labDirectory);
-    rmSync(directory, { recursive: true, force: true });
-  };
-  const cleanup = cleanUpOnSignal(removeAll);
-  try {
-    const procfs = (host: string): string => `${directory}/proc/${host}`;
-    for (const [host, runnable] of Object.entries(loads)) {
-      writeProcfs(procfs(host), { cpus: 2, runnable });
-    }
-    const lab = await startLabWithoutSsh({
-      hosts: Object.keys(loads),
-      directory: labDirectory,
-      procfs,
-    });
-    await runSteps(lab, `${directory}/program`, cleanup);
-  } finally {
-    await cleanup.finish();
-  }
+  await runSteps(lab, `${lab.directory}/program`, cleanup);
   console.log(conclusion);
 }
 
@@ -57,11 +24,16 @@ removes everything afterwards. It needs neither root nor ssh. The local node is 
 
 const conclusion = `
 The simulated nodes share this machine's CPUs and files, so the demo shows placement, not a speed-up.
-Everything is stopped and removed. To use your own machines (docs/guide/install.md):
+To try your own work on them, run this in your project, with bash or any other command:
 
-  make install PREFIX=~/.local
-  ~/.local/bin/dsh -H HOST hostname
-  ~/.local/bin/dshctl up HOST...`;
+  npm --prefix ${shellQuote(projectDirectory)} run demo -- bash
+
+To use your own machines, run this in the clone, with ~/.local/bin in your PATH:
+
+  npm pack
+  npm install -g --prefix ~/.local ./dsh-cluster-${DSH_VERSION}.tgz
+  dsh -H HOST hostname
+  dshctl up HOST...`;
 
 async function runSteps(lab: Lab, programDirectory: string, cleanup: Cleanup): Promise<void> {
   async function run(commandLine: string): Promise<void> {
