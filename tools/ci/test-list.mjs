@@ -137,6 +137,7 @@ export const guides = {
   },
   install: {
     'e2e/docs/readme': ['first runs commands without a cluster'],
+    'e2e/tools/demo': ["runs in the user's directory"],
     'e2e/install/upgrade': ['a running job survives an upgrade'],
   },
   integrations: {
@@ -204,6 +205,13 @@ export const guides = {
       'a mount on locked offers --sync first',
       'needs --force for an ignored file',
     ],
+  },
+  // Installing PyTorch would exceed the budget, so `e2e/docs/training` runs only in `test:all`. These
+  // tests cover its steps with smaller programs.
+  training: {
+    'e2e/jobs/service': ['dshctl kill, detached leaves a job its workers'],
+    'e2e/docs/handover': ['a sweep runs the submitted code'],
+    'e2e/sync/rules': ['ignored files stay, and are named once'],
   },
   troubleshooting: {
     'e2e/faults/doctor-logins': ['reports a clock that is ahead'],

@@ -36,7 +36,7 @@ export function descriptionOf({ definition }: CommandSpec): readonly string[] {
 }
 
 /** Returns the examples at the end of the help, as a shell script. */
-export function examplesOf(command: CommandSpec): string {
+function examplesOf(command: CommandSpec): string {
   return (renderHelp(command).split('\nExamples:\n')[1] ?? '').replaceAll(/^ {2}/gm, '');
 }
 

@@ -5,7 +5,6 @@ import { projectDirectory } from '../lab/project-paths.ts';
 import {
   descriptionOf,
   type HelpEntry,
-  examplesOf,
   groupEntries,
   GENERATED_NOTICE,
   usageOf,
@@ -15,7 +14,7 @@ const INTRODUCTION = `<!-- ${GENERATED_NOTICE} -->
 
 # CLI reference
 
-Every program prints its help with \`-h\` or \`--help\`, and its version with \`--version\`. \`dsh-make\`
+Every program prints its help and examples with \`-h\` or \`--help\`, and its version with \`--version\`. \`dsh-make\`
 and \`dsh-build\` pass all options but [their own](../guide/builds.md) to the build tool, and [Slurm's commands](../guide/slurm.md) use Slurm's syntax.
 
 - A **SIZE** is a number with the unit K, M, G or T: \`512M\`, \`1.5G\`. Units are powers of 1024, are
@@ -49,8 +48,6 @@ function formatCommand(command: CommandSpec): string[] {
       `**${heading}**`,
       ...entries.map(formatEntry),
     ]),
-    '**Examples**',
-    `\`\`\`sh\n${examplesOf(command)}\`\`\``,
   ];
 }
 
