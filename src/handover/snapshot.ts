@@ -57,8 +57,9 @@ function findInterpreter(program: string): string | undefined {
   const isPython = (path: string): boolean => /^python[\d.]*$/.test(basename(path));
   if (isPython(program)) return findProgram(program);
   const prefix = process.env['VIRTUAL_ENV'] || process.env['CONDA_PREFIX'];
-  const path = prefix ? `${prefix}/bin/python` : listExecutables(program).find(isPython);
-  return path && findProgram(path);
+  if (prefix) return findProgram(`${prefix}/bin/python`);
+  // Any other interpreter is checked as a part of its virtualenv, or refused.
+  return listExecutables(program).filter(isSystemPath).find(isPython);
 }
 
 function listActivePrefixes(python: Python | undefined): string[] {

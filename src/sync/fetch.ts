@@ -95,7 +95,7 @@ function reportUnsentEdits({ record, local, report }: Comparison): void {
   const names = formatNames(edited.map(([name]) => name));
   report(
     'notice',
-    `make may consider the results up to date, but they predate your changes to ${names}`,
+    `a local build may consider the results up to date, but they predate your changes to ${names}; touch those files`,
   );
 }
 

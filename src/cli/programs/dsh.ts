@@ -215,7 +215,7 @@ By default, the command sees the local node's DIR. If the remote node lacks DIR,
       '--node-system',
       `use the remote node's own programs and libraries
 
-This applies to \`/usr\`, \`/etc\`, \`/opt\` and similar directories. Use it when the nodes have identical software, or to run a program that is installed only on the remote node.`,
+This applies to \`/usr\`, \`/etc\`, \`/opt\` and similar directories, and in a handed-over job to every program in your \`PATH\` that is neither copied nor shared. Use it when the nodes have identical software, or to run a program that is installed only on the remote node.`,
     )
     .option(
       '--no-mount',

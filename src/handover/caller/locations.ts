@@ -1,7 +1,8 @@
 /** Tells where a job will find the file that a local path names. */
-import { isAbsolute, relative, resolve } from 'node:path';
+import { basename, isAbsolute, relative, resolve } from 'node:path';
 import { isWithin } from '../../core/text/path.ts';
 import type { Request } from '../../core/wire/request.ts';
+import { findProgram } from '../../os/processes/program-search.ts';
 import { listOmitted } from '../../project/selection.ts';
 import type { Tree } from '../../project/tree.ts';
 import { identify, isSharedWithNode, isSystemPath } from '../paths.ts';
@@ -33,8 +34,14 @@ export async function queryLocations(
     // On hosts that were cloned from one image, the system directories only seem to be shared.
     if (isSystemPath(path) && !(shared.has(path) && identify(path)?.isNetwork)) return 'system';
     if (shared.has(path)) return 'shared';
-    return nodeDirectories.some((each) => isWithin(path, each)) ? 'shared' : 'missing';
+    if (nodeDirectories.some((each) => isWithin(path, each))) return 'shared';
+    return request.usesNodeSystem && isInSearchPath(path) ? 'system' : 'missing';
   };
+}
+
+/** Returns whether a path is a program that PATH selects. */
+export function isInSearchPath(path: string): boolean {
+  return findProgram(basename(path)) === path;
 }
 
 /** Returns the paths of `--node-dir` and DSH_NODE_DIRS. */

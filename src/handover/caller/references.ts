@@ -15,7 +15,14 @@ import type { SearchPath } from '../node/job-environment.ts';
 import { isSystemPath, listExecutables } from '../paths.ts';
 import { LAUNCHERS, type Python } from '../python.ts';
 import type { Snapshot } from '../snapshot.ts';
-import { contains, isBelow, type Locator, queryLocations, splitVariable } from './locations.ts';
+import {
+  contains,
+  isBelow,
+  isInSearchPath,
+  type Locator,
+  queryLocations,
+  splitVariable,
+} from './locations.ts';
 import { planSearchPath } from './search-path.ts';
 import type { HandoverSession } from './session.ts';
 
@@ -58,7 +65,7 @@ export async function checkReferences(
     if (locate(path) !== 'missing') continue;
     const launcherFix = path === code[0] ? suggestLauncherOrder(request, session.node) : undefined;
     if (!isBelow(project, path)) {
-      const fix = launcherFix ?? 'move it into the project or onto shared storage';
+      const fix = launcherFix ?? suggestReplacement(path, session.node);
       throw new Error(
         `${path} is outside the project and the active environment, and ${session.node} does not share that path; ${fix}`,
       );
@@ -95,6 +102,12 @@ function suggestLauncherOrder({ command }: Request, node: string): string | unde
   const name = basename(program);
   if (!LAUNCHERS.includes(name) || !args.includes('run')) return undefined;
   return `put it first, so that dsh copies its environment: ${name} run dsh --detach=${node} COMMAND`;
+}
+
+function suggestReplacement(path: string, node: string): string {
+  if (isInSearchPath(path))
+    return `to run the programs that ${node} has instead, add --node-system`;
+  return 'move it into the project or onto shared storage';
 }
 
 /** Throws if neither side has the command's program. */

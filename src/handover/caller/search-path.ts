@@ -16,7 +16,9 @@ export function planSearchPath({ project, environments }: Snapshot, locate: Loca
   const userDirectories = searchPath
     .filter((path) => !isSystem(path))
     .map((path) => {
-      if (locate(path) === 'missing') return { missing: listPrograms(path) };
+      if (locate(path) === 'missing') {
+        return { missing: listPrograms(path).filter((name) => !isSystem(resolve(path, name))) };
+      }
       // Only the project is copied in part.
       const isPartial = isBelow(project, path) && !environments.some((tree) => isBelow(tree, path));
       const names = isPartial ? listPrograms(path) : [];

@@ -45,7 +45,7 @@ const LIBRARY_VARIABLE = /^(?:PYTHON\w*|CONDA_\w*|VIRTUAL_ENV\w*|LD_LIBRARY_PATH
 const REPOSITORY_VARIABLE = /^GIT_(?:DIR|WORK_TREE)=/;
 const DSH_PROGRAM = /^dsh(?:ctl|d|exec|-\w+)?$/;
 const PLACEHOLDER_SCRIPT = `#!/bin/sh
-name=\${0##*/} fix='install it in the project or the active environment'
+name=\${0##*/} fix="install it in the project or the active environment, or use the node's with --node-system"
 case $name in ${LAUNCHERS.join('|')}) fix="put it first: $name run dsh --detach=NODE COMMAND" ;; esac
 echo "dsh: $name was not handed over; $fix" >&2
 exit 127`;

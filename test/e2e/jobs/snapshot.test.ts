@@ -197,6 +197,19 @@ ${script}`),
       expect(stderr).toContain(': uv run dsh --detach=h2 COMMAND\n');
     });
 
+    test("or --node-system chooses the node's, but never for the project or for data", async () => {
+      await installConda();
+      await addToBashrc(PROFILE);
+      const { stdout, stderr } = await run(`${PROJECT} ${program('~/toolchain/tool', 'mine')}
+        echo '#!/usr/bin/env tool' >script; chmod +x script; touch ~/toolchain/data; PATH=~/toolchain:$PATH
+        for name in tool ./script; do follow $name; echo $?; follow --node-system $name; done
+        follow --node-system cat ~/toolchain/data; echo $?
+        PYTHONPATH=~/toolchain follow --node-system true; echo $?
+        ${program('bin/tool', 'project')} PATH=$PWD/bin:$PATH follow --node-system tool`);
+      expect(stdout, stderr).toBe('125\nconda\n125\nconda\n125\n125\nproject\n');
+      expect(stderr.match(/add --node-system$/gm)).toHaveLength(2);
+    });
+
     test.for([
       ['exits', 'exit'],
       ['hangs', 'sleep 999'],

@@ -9,7 +9,7 @@ export const safety: SyncCase[] = [
     'an edit during the command',
     `echo old >e; start 'cp e o'; echo new >e; finish; cat e; $S cat e`,
     '0 new new',
-    /predate your changes to e\n/,
+    /predate your changes to e; touch/,
   ],
   [
     'a conflict diverts all results',
