@@ -22,12 +22,12 @@ export const HOME_SNAPSHOT_DIRECTORY = '.local/share/dsh-snapshots';
 /** The configuration of single-user clusters, relative to the home directory. */
 export const HOME_CONFIG_DIRECTORY = '.config/dsh';
 
-/**
- * Returns the directory to which the state and the snapshots are relative. The demo moves it with
- * DSH_TEST_HOME, so that its simulated nodes leave no records in the user's home directory.
- */
+/** The temporary directory of `npm run demo`, if this process runs in its simulated cluster. */
+export const demoDirectory = env['DSH_DEMO'] || undefined;
+
+/** Returns the directory to which the state and the snapshots are relative. The demo has its own. */
 export function getStateHome(home = homedir()): string {
-  return env['DSH_TEST_HOME'] || home;
+  return demoDirectory ?? home;
 }
 
 /**

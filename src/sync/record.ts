@@ -7,6 +7,7 @@
  *     conflicts/NAME            the results that could not be installed in the project
  */
 import { closeSync, mkdirSync, openSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { getStateHome, HOME_STATE_DIRECTORY } from '../installation/private-directory.ts';
 import { lockFile } from '../os/blocking-calls.ts';
 import { readText } from '../os/read-files.ts';
@@ -73,7 +74,9 @@ export async function withSyncRecord<Value>(
 
 /** Returns the directory of all records, or that of all conflicts. */
 export function locateState(kind: 'workspaces' | 'conflicts'): string {
-  return `${getStateHome()}/${HOME_STATE_DIRECTORY}/${kind}`;
+  // These results exist nowhere else, so they must outlive the demo.
+  const home = kind === 'conflicts' ? homedir() : getStateHome();
+  return `${home}/${HOME_STATE_DIRECTORY}/${kind}`;
 }
 
 /** Replaces the stored record durably. */

@@ -6,8 +6,8 @@ import { execa, type Options } from 'execa';
  * Runs a command with this process's standard streams. From then on, the command decides how to
  * react to signals, and they no longer terminate this process.
  *
- * @returns The exit status, or 128 plus the number of the signal that killed the command.
- * @throws If the command cannot be started.
+ * @returns A shell's status: 128 plus the number of a fatal signal, or, after printing the reason,
+ *   127 for a missing program and 126 for one that cannot be started.
  */
 export async function runInForeground(
   [file, ...args]: readonly string[],
@@ -23,8 +23,10 @@ export async function runInForeground(
   for (const signal of ['SIGINT', 'SIGQUIT']) process.on(signal, () => {});
   for (const signal of ['SIGTERM', 'SIGHUP'] as const) process.on(signal, () => child.kill(signal));
 
-  const { exitCode, signal, shortMessage } = await child;
+  const { exitCode, signal, code } = await child;
   if (signal) return 128 + constants.signals[signal];
-  if (exitCode === undefined) throw new Error(shortMessage);
-  return exitCode;
+  if (exitCode !== undefined) return exitCode;
+  const isMissing = code === 'ENOENT';
+  console.error(`${file}: ${isMissing ? 'command not found' : `cannot execute: ${code}`}`);
+  return isMissing ? 127 : 126;
 }

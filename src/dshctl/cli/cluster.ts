@@ -2,12 +2,14 @@
 import type { Command } from '@commander-js/extra-typings';
 import { integer } from '../../cli/option-values.ts';
 import { formatExamples } from '../../cli/program.ts';
+import { demoDirectory } from '../../installation/private-directory.ts';
 import { hostTimeoutOption, jsonOption, rshOption } from './options.ts';
 
 /** Adds `dshctl up` to the program. */
 export function defineUp(program: Command): void {
   program
     .command('up')
+    .hook('preAction', refuseInDemo)
     .summary('create a cluster, or add hosts to it')
     .description(
       'Create a cluster of the local host and the given hosts, or add hosts to it. On each host, ' +
@@ -53,6 +55,7 @@ export function defineUp(program: Command): void {
 export function defineDown(program: Command): void {
   program
     .command('down')
+    .hook('preAction', refuseInDemo)
     .summary('stop the cluster, or remove nodes from it')
     .description(
       'Stop dshd on all nodes of the cluster that dshctl up created, or remove only the given ' +
@@ -89,6 +92,7 @@ export function defineDown(program: Command): void {
 export function defineUninstall(program: Command): void {
   program
     .command('uninstall')
+    .hook('preAction', refuseInDemo)
     .summary('remove dsh from all hosts')
     .description(
       'Stop the cluster, and remove everything that dsh has set up: on its nodes, on the hosts ' +
@@ -149,4 +153,9 @@ export function defineDoctor(program: Command): void {
       const { doctor } = await import('../doctor/command.ts');
       process.exitCode = await doctor(nodes, options);
     });
+}
+
+function refuseInDemo(command: Pick<Command, 'name'>): void {
+  if (demoDirectory === undefined) return;
+  throw new Error(`${command.name()} would change your real cluster; exit the demo first`);
 }

@@ -1,5 +1,5 @@
 /** Tests the tour of `npm run demo`, and the demo with a command of the user's. */
-import { cpSync, mkdirSync, readdirSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { findByArguments } from '../../../tools/lab/process-table.ts';
 import { openScreen } from '../../../tools/lab/tmux.ts';
@@ -32,7 +32,7 @@ describe('npm run demo', { tags: ['gcc', 'libc6-dev', 'make'] }, () => {
     expect(nodes.filter(([, node]) => node !== 'alpha')).not.toEqual([]);
     expect(stdout).toContain('not a speed-up');
     expect(stdout).not.toMatch(/as fast|faster|\d s\b/);
-    expect(stdout).toContain(`npm --prefix '${checkout}' run demo -- bash`);
+    expect(stdout).toContain(`npm -s --prefix '${checkout}' run demo -- bash`);
     const [pack, install] = readDocSection('README.md', 'Quick start').blocks[0]!.split(
       / *(?:#.*)?\n/,
     );
@@ -47,7 +47,7 @@ describe('npm run demo -- COMMAND', () => {
   test("runs in the user's directory and environment, and passes on the status", async () => {
     const { run, project, listLeftovers } = createUser();
     const { status, stdout, stderr } = await run(`read line; dsh -v touch "$line"
-      echo "$PATH" | cut -d: -f3-; env | grep ^npm_; dsh --detach sleep 600; exit 7`);
+      echo "$PATH" | cut -d: -f2-; env | grep ^npm_; dsh --detach sleep 600; exit 7`);
 
     expect(status, stderr).toBe(7);
     expect(stdout).toBe(`${process.env['PATH']}\nnpm_config_own=a=b\n1\n`);
@@ -66,17 +66,25 @@ describe('npm run demo -- COMMAND', () => {
     expect(listLeftovers()).toEqual([]);
   });
 
+  test('keeps the results of a conflict', { tags: ['rsync'] }, async () => {
+    const { stderr } = await createUser().run(
+      `touch a; dsh --sync sh -c 'echo remote >a; echo local >"$0/a"' "$PWD"`,
+    );
+    const [directory] = /\/\S+\/conflicts\/my project[\w-]+/.exec(stderr) ?? [];
+    expect(readFileSync(`${directory}/a`, 'utf8'), stderr).toBe('remote\n');
+  });
+
   test("refuses the user's real hosts and cluster", async () => {
     const { stdout, stderr } = await createUser().run(
       'dsh -H kepler echo ran; echo $?; dshctl down; echo $?',
     );
-    expect(stdout).toBe('125\n2\n');
-    expect(stderr).toMatch(/only the nodes alpha, beta and gamma[^]*not available in the demo/);
+    expect(stdout).toBe('125\n1\n');
+    expect(stderr).toMatch(/only the nodes alpha, beta and gamma[^]*exit the demo first/);
   });
 
   test('exits with 127 for a missing program', async () => {
     const { environment } = createUser();
-    const result = await runCommand([...demo, 'no-such-program', '--apart'], { environment });
+    const result = await runCommand([...demo, './lr=1.sh', '--apart'], { environment });
     expect(result).toMatchObject({ status: 127, stdout: '' });
   });
 

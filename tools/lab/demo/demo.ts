@@ -1,7 +1,7 @@
 /** `npm run demo`: simulates three nodes on this system, for a tour or for the user's own command. */
 import { randomBytes } from 'node:crypto';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { resolve } from 'node:path';
 import type { Lab } from '../cluster.ts';
 import { shellQuote } from '../configuration.ts';
 import { runInForeground } from '../foreground.ts';
@@ -26,7 +26,7 @@ const loads: Readonly<Record<string, number>> = { alpha: 4, beta: 0, gamma: 0 };
  */
 export async function runDemo(command: readonly string[]): Promise<void> {
   restoreUserEnvironment();
-  const directory = join(tmpdir(), `dsh-demo-${randomBytes(6).toString('hex')}`);
+  const directory = resolve(tmpdir(), `dsh-demo-${randomBytes(6).toString('hex')}`);
   const cleanup = cleanUpOnSignal(() => destroyLab(directory));
   try {
     const lab = await startCluster(directory);
@@ -60,17 +60,13 @@ function startCluster(directory: string): Promise<Lab> {
 }
 
 function runUserCommand(lab: Lab, command: readonly string[]): Promise<number> {
-  console.error(`demo: the nodes alpha (local and busy), beta and gamma share this machine's CPUs and files
+  console.error(`demo: the nodes alpha (local and busy), beta and gamma share this machine's CPUs and files, so nothing is mounted
 demo: watch them at http://${lab.host('alpha').address}:${ports.http}/
 demo: when ${command[0]} exits, its background processes are killed, and job logs and unfetched results are deleted`);
-  const scripts = `${projectDirectory}/tools/lab/demo`;
-  const base = lab.environment('alpha');
   const env = {
-    ...base,
-    PATH: `${scripts}/bin:${base['PATH']}`,
-    DSH_RSH: shellQuote(`${scripts}/remote-shell`),
-    DSH_TEST_HOME: lab.directory,
+    ...lab.environment('alpha'),
+    DSH_RSH: shellQuote(`${projectDirectory}/tools/lab/demo/remote-shell`),
+    DSH_DEMO: lab.directory,
   };
-  // env(1) reports a missing program in one line, with a shell's exit status.
-  return runInForeground(['env', '--', ...command], { env, extendEnv: false });
+  return runInForeground(command, { env, extendEnv: false });
 }

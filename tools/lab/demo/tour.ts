@@ -26,7 +26,7 @@ const conclusion = `
 The simulated nodes share this machine's CPUs and files, so the demo shows placement, not a speed-up.
 To try your own work on them, run this in your project, with bash or any other command:
 
-  npm --prefix ${shellQuote(projectDirectory)} run demo -- bash
+  npm -s --prefix ${shellQuote(projectDirectory)} run demo -- bash
 
 To use your own machines, run this in the clone, with ~/.local/bin in your PATH:
 
