@@ -35,11 +35,6 @@ export function descriptionOf({ definition }: CommandSpec): readonly string[] {
   return definition.description().split('\n\n').map(toSentence);
 }
 
-/** Returns the examples at the end of the help, as a shell script. */
-function examplesOf(command: CommandSpec): string {
-  return (renderHelp(command).split('\nExamples:\n')[1] ?? '').replaceAll(/^ {2}/gm, '');
-}
-
 /**
  * Returns the documented arguments and options, grouped by heading and in the same order as in the
  * help. A subcommand's `--help` option is omitted, because it is already documented for the

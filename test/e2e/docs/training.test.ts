@@ -34,9 +34,9 @@ describe('the training guide', {
     const [submit, collect] = readBlocks('Run a sweep overnight');
     // Generating the data again would hide that it has not arrived.
     await run("sed -i 's/^    generate(.*/    raise SystemExit(1)/' dataset.py");
-    expect(await run(submit)).toBe('kepler:1\n');
+    const sweep = await run(`${submit}echo $sweep`);
     await waitWithoutLaptop();
-    await run(collect);
+    await run(`sweep=${sweep}${collect}`);
     expect(await readSteps('../sweep/checkpoints/*')).toBe('200 200 200\n');
 
     const continued = await run(readBlocks('Continue in a rented container')[0]);
