@@ -105,8 +105,9 @@ function suggestLauncherOrder({ command }: Request, node: string): string | unde
 }
 
 function suggestReplacement(path: string, node: string): string {
-  if (isInSearchPath(path))
+  if (isInSearchPath(path)) {
     return `to run the programs that ${node} has instead, add --node-system`;
+  }
   return 'move it into the project or onto shared storage';
 }
 
