@@ -1,7 +1,7 @@
 /**
  * `npm run bench -- report FILE...`: publishes results that were saved with `--json`. The runs of
  * each benchmark replace docs/benchmarks/NAME.json. If docs/benchmarks.md has a pair of markers for
- * the benchmark, its chart, or else a table of its first measurement (for `sync`, of all), goes
+ * the benchmark, its chart, or else a table of its first measurement (or of all), goes
  * between them:
  *
  *     <!-- results: dispatch -->
@@ -25,6 +25,8 @@ const charts = new Map([
   ['datasets', { file: 'datasets.svg', title: 'The cost per read', draw: drawDatasetChart }],
 ]);
 
+const SHOWN_IN_FULL = ['setup', 'sync'];
+
 /** Updates the data files, charts and tables of the benchmarks that have results in `files`. */
 export async function writeReport(
   files: readonly string[],
@@ -43,7 +45,7 @@ export async function writeReport(
     page = fillMarkers(page, bench, [
       chart
         ? `![${chart.title}](${chart.file})`
-        : formatComparison(bench === 'sync' ? rows : rows.slice(0, 1)),
+        : formatComparison(SHOWN_IN_FULL.includes(bench) ? rows : rows.slice(0, 1)),
       ...shown.map((run) => `\`${formatConditions(run)}\` ([data](benchmarks/${bench}.json))`),
     ]);
   }

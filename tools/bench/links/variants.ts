@@ -39,9 +39,10 @@ function withSync(name: WorkloadName): WorkloadVariant {
   const workload: Workload = workloads[name];
   const dsh = 'dsh -q --sync -H h2';
   return {
-    ...workload,
     method: 'sync',
     directory: `${name}-sync`,
+    // If the reset left no file, dsh would take the workspace for wiped, and upload the old output.
+    setup: `touch README\n${workload.setup ?? ''}`,
     reset: `${dsh} bash -ec ${shellQuote(workload.reset ?? '')}`,
     command: `${dsh} ${workload.command}`,
     // Fetched files get the current time.
