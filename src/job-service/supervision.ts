@@ -1,5 +1,5 @@
 /** Follows running attempts through their supervisors' reports, and signals them. */
-import { readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import type { Writable } from 'node:stream';
 import {
   findTasks,
@@ -27,6 +27,7 @@ import {
   SIGNAL_KEY,
 } from '../core/wire/job-service.ts';
 import { getLogDirectory, listLogSegments } from '../clients/jobs/job-log.ts';
+import { readBootId } from '../os/boot-id.ts';
 import {
   identifyProcess,
   isAlive,
@@ -45,11 +46,7 @@ import { NO_NEXT_TASK, waitForNextTask } from './supervisor-pool.ts';
 
 const SIGKILL = 9;
 /** Tells this boot's process IDs from those of earlier ones. */
-export const bootId =
-  orUndefined(
-    () => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8'),
-    ignoreInaccessible,
-  )?.trim() ?? '';
+export const bootId = orUndefined(readBootId, ignoreInaccessible) ?? '';
 
 /**
  * Records a supervisor's report, and returns the response if one is due. A response follows the

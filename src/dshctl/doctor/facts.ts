@@ -2,10 +2,11 @@
  * The input and output of `probe.ts`, the program that `dshctl doctor` runs on each node. The
  * output is one line of JSON.
  */
-import { readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import * as v from 'valibot';
 import { type Infer, unsigned } from '../../core/schema.ts';
 import { daemonInfoSchema } from '../../core/wire/control-report.ts';
+import { readBootId } from '../../os/boot-id.ts';
 
 /** Precedes the JSON line, because the login shell's startup files may print other text. */
 export const FACTS_PREFIX = 'dsh-doctor-facts:';
@@ -37,7 +38,7 @@ export interface ProbeRequest {
  */
 export function readRootDirectoryId(): string {
   const { dev, ino } = statSync('/');
-  return `${readFileSync('/proc/sys/kernel/random/boot_id', 'utf8')} ${dev} ${ino}`;
+  return `${readBootId()} ${dev} ${ino}`;
 }
 
 /** The facts that the probe has collected about a node. */

@@ -2,8 +2,9 @@
  * Queries a remote node's directories and mounts. Most queries are a _directory check_, a special
  * command that the runner executes itself (`native/runner/launch/directory-check.h`).
  */
-import { type BigIntStats, readFileSync } from 'node:fs';
+import type { BigIntStats } from 'node:fs';
 import { encodeFileReport } from '../../../core/wire/file-report.ts';
+import { readBootId } from '../../../os/boot-id.ts';
 import type { Channel } from '../../transport/channel.ts';
 import { runQuery } from '../../transport/query.ts';
 import { type DriverFiles, parseDriverFiles } from './gpu-driver.ts';
@@ -58,7 +59,7 @@ export async function readRemoteNodeInfo(
   const [, architecture = '', bootId = '', ...lines] = output.split('\n');
   return {
     architecture,
-    isSameKernel: bootId === readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim(),
+    isSameKernel: bootId === readBootId(),
     nodeDirectories: lines.filter((line) => line.startsWith('/')).map((line) => line.trimEnd()),
     driverFiles: parseDriverFiles(lines),
     mountinfo: lines.filter((line) => /^\d/.test(line)).join('\n'),
