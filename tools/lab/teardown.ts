@@ -21,18 +21,18 @@ import { type LabState, readLabState } from './state-file.ts';
 
 /**
  * Kills every process of the lab in `directory`, and removes its cgroups, job store and directory.
- * Does nothing if no lab exists, so it is idempotent.
+ * If that directory has no lab, or has been deleted, only kills the lab's remaining processes.
  *
  * @throws If the calling process itself runs inside the lab.
  */
 export async function destroyLab(directory: string): Promise<void> {
   const state = readLabState(directory);
-  if (state === undefined) return;
   const unrecorded = findUnrecordedProcesses(directory);
-  const roots = [...state.processes, ...unrecorded];
+  const roots = [...(state?.processes ?? []), ...unrecorded];
   if (descendantsOf(listProcesses(), roots).some(({ pid }) => pid === process.pid)) {
     throw new Error(`the lab in ${directory} cannot be stopped by a command that runs inside it`);
   }
+  if (state === undefined) return killProcessTrees(roots);
 
   await killHostNamespaces(state, unrecorded);
   await killProcessTrees(roots);
@@ -86,7 +86,7 @@ function findUnrecordedProcesses(directory: string): readonly ProcessIdentity[] 
     ...findByEnvironment(`${LAB_VARIABLE}=${directory}`),
     ...findByArguments((argv) =>
       argv.some(
-        (argument, index) => argument.startsWith(directory) && argv[index - 1] === '--agent',
+        (argument, index) => argument.startsWith(`${directory}/`) && argv[index - 1] === '--agent',
       ),
     ),
   ];

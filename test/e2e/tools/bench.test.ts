@@ -30,9 +30,7 @@ function bench(args: readonly string[], environment = {}): Promise<CommandResult
 /** Expects the results file to be all that remains, with no processes left. */
 function expectNothingElse(): void {
   expect(readdirSync(directory)).toEqual(['rows.json']);
-  expect(findByArguments((argv) => argv.some((arg) => arg.startsWith(`${directory}/`)))).toEqual(
-    [],
-  );
+  expect(findByArguments((argv) => argv.some((arg) => arg.includes(`${directory}/`)))).toEqual([]);
 }
 
 describe('npm run bench', {

@@ -94,6 +94,13 @@ describe('npm run demo -- COMMAND', () => {
     await waitUntil('the demo to be removed', () => listLeftovers().length === 0);
   });
 
+  test('stops the daemons even if the command has emptied TMPDIR', async () => {
+    const { run, listLeftovers } = createUser();
+    const { status, stderr } = await run('dsh true; rm -r "$TMPDIR"/*');
+    expect(status, stderr).toBe(0);
+    await waitUntil('the demo to be removed', () => listLeftovers().length === 0);
+  });
+
   test('serves the page, and outlives a Ctrl-C that the command handles', {
     tags: ['tmux'],
   }, async () => {
@@ -125,7 +132,8 @@ describe('npm run demo -- COMMAND', () => {
         ...[...readdirSync(home), ...readdirSync(temporary)].filter(
           (name) => !npmCaches.includes(name),
         ),
-        ...findByArguments((argv) => argv.some((each) => each.startsWith(temporary))),
+        // A daemon's title joins its arguments.
+        ...findByArguments((argv) => argv.some((each) => each.includes(temporary))),
       ],
     };
   }
