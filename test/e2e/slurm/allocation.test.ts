@@ -1,6 +1,7 @@
 /** Tests a temporary cluster inside a Slurm allocation, on nodes that cannot be reached by ssh. */
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { randomName } from '../../../src/os/random-name.ts';
 import { type CommandResult, runCommand } from '../../../tools/lab/run-command.ts';
 import { type NetnsLab, startNetnsLab } from '../../../tools/lab/netns.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
@@ -18,12 +19,13 @@ describe('inside a Slurm allocation', {
   const nodes = ['h1', 'h2', 'h3'];
   const user = 'www-data';
   // The hosts share this directory, but each has its own /tmp.
-  const directory = mkdtempSync('/var/tmp/dsh-slurm-');
+  const directory = `/var/tmp/dsh-slurm-${randomName(4)}`;
   const home = `${directory}/home`;
   let lab: NetnsLab;
   let configuration: string;
 
   beforeAll(async () => {
+    mkdirSync(directory, { mode: 0o700 });
     lab = await startNetnsLab({ hosts: 3, directory: `${directory}/lab`, daemons: false });
     // The project may be in /tmp, which this mount hides, so no later command runs in the project
     // directory.
