@@ -1,18 +1,26 @@
 /** Tells which paths a job can use without a copy. */
 import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
+import { orUndefined } from '../core/result.ts';
 import { systemDirectories } from '../core/system-directories.ts';
+import { readBootId } from '../os/boot-id.ts';
 import { getLocalMounts } from '../os/mounts/local-mounts.ts';
-import { findMount } from '../os/mounts/mount-table.ts';
+import { findMount, findServerPath } from '../os/mounts/mount-table.ts';
 import { isWritable } from '../os/read-files.ts';
+import { ignoreInaccessible } from '../os/system-error.ts';
 import { findRealPath } from '../project/listing.ts';
 import { findProgram } from '../os/processes/program-search.ts';
 
 /** The attributes by which two nodes can tell that they have the same file. */
 export interface PathIdentity {
-  readonly ino: number;
-  readonly ctimeMs: number;
-  readonly mtimeMs: number;
+  readonly realPath: string;
+  /** Names the filesystem uniquely among all machines. Undefined if the boot ID is unknown. */
+  readonly filesystemId: string | undefined;
+  /** In decimal, like the next field, because JSON has no 64-bit integers. */
+  readonly inode: string;
+  readonly ctimeNs: string;
+  /** See `findServerPath`. */
+  readonly serverPath: string | undefined;
   /** Whether the file is on a network filesystem, if that is known. */
   readonly isNetwork: boolean | undefined;
 }
@@ -45,21 +53,19 @@ export function isSystemPath(path: string): boolean {
   return path[0] === '/' && top !== 'var' && systemDirectories.includes(top) && !isUsersOwn;
 }
 
-/** Returns what `isSharedWithNode` compares, or null if the path does not exist. */
+/** Returns the identity of the file that a path leads to, or null if there is none. */
 export function identify(path: string): PathIdentity | null {
-  const real = findRealPath(path);
-  if (!real) return null;
-  const { ino, ctimeMs, mtimeMs } = statSync(real);
-  return { ino, ctimeMs, mtimeMs, isNetwork: findMount(getLocalMounts().mounts, real)?.isNetwork };
-}
-
-/** Returns whether another node has the same file at `path`, and does not get it from this one. */
-export function isSharedWithNode(path: string, remote: PathIdentity | null | undefined): boolean {
-  const local = identify(path);
-  if (!local || !remote) return false;
-  if (!local.isNetwork) {
-    return !remote.isNetwork && local.ino === remote.ino && local.ctimeMs === remote.ctimeMs;
-  }
-  // NFS caches times, whereas sshfs rounds them and invents inode numbers.
-  return local.ino === remote.ino || Math.abs(local.mtimeMs - remote.mtimeMs) < 1000;
+  const realPath = findRealPath(path);
+  if (!realPath) return null;
+  const { dev, ino, ctimeNs } = statSync(realPath, { bigint: true });
+  const bootId = orUndefined(readBootId, ignoreInaccessible);
+  const { mounts } = getLocalMounts();
+  return {
+    realPath,
+    filesystemId: bootId && `${bootId} ${dev}`,
+    inode: String(ino),
+    ctimeNs: String(ctimeNs),
+    serverPath: findServerPath(mounts, realPath),
+    isNetwork: findMount(mounts, realPath)?.isNetwork,
+  };
 }

@@ -119,7 +119,11 @@ export const guides = {
   },
   handover: {
     'e2e/docs/handover': ['a sweep runs the submitted code'],
-    'e2e/jobs/handover': ['copies what git does not ignore', 'leaves secrets at home'],
+    'e2e/jobs/handover': [
+      'copies what git does not ignore',
+      'leaves secrets at home',
+      'cloned with',
+    ],
     'e2e/jobs/fetch': [
       'works while the job runs',
       'loses nothing, whatever each side does',

@@ -5,9 +5,10 @@ import type { Request } from '../../core/wire/request.ts';
 import { findProgram } from '../../os/processes/program-search.ts';
 import { listOmitted } from '../../project/selection.ts';
 import type { Tree } from '../../project/tree.ts';
-import { identify, isSharedWithNode, isSystemPath } from '../paths.ts';
+import { isSystemPath } from '../paths.ts';
 import type { Snapshot } from '../snapshot.ts';
 import type { HandoverSession } from './session.ts';
+import { comparePaths } from './shared-paths.ts';
 
 /** `system` is the node's counterpart of the file. Under a `missing` path, the node may have anything. */
 export type Location = 'copied' | 'shared' | 'system' | 'missing';
@@ -22,18 +23,15 @@ export async function queryLocations(
   { project, environments }: Snapshot,
   paths: readonly string[],
 ): Promise<Locator> {
-  const absolute = paths.filter(isAbsolute);
-  const remote = await session.call('identify', absolute);
-  const shared = new Set(absolute.filter((path, index) => isSharedWithNode(path, remote[index])));
+  const sharing = await comparePaths(session, paths.filter(isAbsolute));
   const nodeDirectories = listNodeDirectories(request);
   return (path) => {
     const enclosing = [project, ...environments].filter((tree) => isBelow(tree, path));
     if (enclosing.length > 0) {
       return enclosing.some((tree) => contains(tree, path)) ? 'copied' : 'missing';
     }
-    // On hosts that were cloned from one image, the system directories only seem to be shared.
-    if (isSystemPath(path) && !(shared.has(path) && identify(path)?.isNetwork)) return 'system';
-    if (shared.has(path)) return 'shared';
+    if (sharing.get(path) === 'shared') return 'shared';
+    if (isSystemPath(path)) return 'system';
     if (nodeDirectories.some((each) => isWithin(path, each))) return 'shared';
     return request.usesNodeSystem && isInSearchPath(path) ? 'system' : 'missing';
   };
@@ -69,6 +67,13 @@ export function contains(tree: Tree, path: string): boolean {
   );
   if (hasEntry || !tree.directories.includes(wanted)) return hasEntry;
   return !listOmitted(tree).some((name) => isWithin(name, wanted));
+}
+
+/** Returns the ignored file or directory that keeps a path out of a tree's copy, or else the path. */
+export function findOmittedAncestor(tree: Tree, path: string): string {
+  const wanted = findName(tree, path) ?? path;
+  const omitted = listOmitted(tree).find((name) => isWithin(wanted, name));
+  return omitted === undefined ? path : resolve(tree.root, omitted);
 }
 
 function findName({ root, alias }: Tree, path: string): string | undefined {

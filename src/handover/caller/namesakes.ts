@@ -9,12 +9,12 @@ import type { Request } from '../../core/wire/request.ts';
 import { searchPath } from '../../os/processes/program-search.ts';
 import { findRealPath } from '../../project/listing.ts';
 import { type Moves, relocatePath, toAlternatives } from '../node/relocation.ts';
-import { isSharedWithNode } from '../paths.ts';
 import type { Snapshot } from '../snapshot.ts';
 import { isNodeVariable } from '../variables.ts';
 import { isBelow, listNodeDirectories } from './locations.ts';
 import { OPTION_NAME } from './references.ts';
 import type { HandoverSession } from './session.ts';
+import { comparePaths } from './shared-paths.ts';
 
 /** Shells, desktops, editors and version managers set these for themselves, and not for the job. */
 const TOOL_NAMES = `PATH PWD OLDPWD MANPATH INFOPATH FPATH HISTFILE ZDOTDIR ZSH PS1 PROMPT_COMMAND
@@ -42,11 +42,9 @@ export async function describeNamesakes(
   );
 
   // A path that does not exist yet is shared if its directory is.
-  const queried = [...roots, ...paths.map(findExistingAncestor)];
-  const remote = await session.call('identify', queried);
-  const isShared = queried.map((path, index) => isSharedWithNode(path, remote[index]));
-  const occupied = roots.filter((_, index) => remote[index] && !isShared[index]);
-  const unshared = paths.filter((_, index) => !isShared[roots.length + index]);
+  const sharing = await comparePaths(session, [...roots, ...paths.map(findExistingAncestor)]);
+  const occupied = roots.filter((root) => sharing.get(root) === 'separate');
+  const unshared = paths.filter((path) => sharing.get(findExistingAncestor(path)) !== 'shared');
   return formatNotice(session.node, unshared, occupied, request.after.length > 0);
 }
 

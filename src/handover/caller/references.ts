@@ -2,7 +2,7 @@
  * Enforces one rule: whatever a job refers to is in its snapshot, is system software, or is shared
  * with the node. Under any other path, the node may have a different file.
  */
-import { basename, resolve } from 'node:path';
+import { basename, isAbsolute, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { findMissingProgramError } from '../../clients/jobs/job-submission.ts';
 import { readCommandText } from '../../core/wire/command.ts';
@@ -17,6 +17,7 @@ import { LAUNCHERS, type Python } from '../python.ts';
 import type { Snapshot } from '../snapshot.ts';
 import {
   contains,
+  findOmittedAncestor,
   isBelow,
   isInSearchPath,
   type Locator,
@@ -63,16 +64,19 @@ export async function checkReferences(
 
   for (const path of [...code, ...data, ...linked]) {
     if (locate(path) !== 'missing') continue;
+    const isCode = code.includes(path);
     const launcherFix = path === code[0] ? suggestLauncherOrder(request, session.node) : undefined;
     if (!isBelow(project, path)) {
-      const fix = launcherFix ?? suggestReplacement(path, session.node);
+      const fix = launcherFix ?? suggestReplacement(path, session.node, data.includes(path));
       throw new Error(
         `${path} is outside the project and the active environment, and ${session.node} does not share that path; ${fix}`,
       );
     }
-    const fix = launcherFix ?? `if the job needs it, add --include ${path}`;
+    // A program in node_modules, for example, needs the rest of that directory.
+    const needed = isCode ? findOmittedAncestor(project, path) : path;
+    const fix = launcherFix ?? `if the job needs it, add --include ${needed}`;
     const problem = `${path} is not in the snapshot; ${fix}`;
-    if (code.includes(path)) throw new Error(problem);
+    if (isCode) throw new Error(problem);
     // An argument may just as well name an output.
     session.notify?.(problem);
   }
@@ -104,11 +108,13 @@ function suggestLauncherOrder({ command }: Request, node: string): string | unde
   return `put it first, so that dsh copies its environment: ${name} run dsh --detach=${node} COMMAND`;
 }
 
-function suggestReplacement(path: string, node: string): string {
+function suggestReplacement(path: string, node: string, isArgument: boolean): string {
   if (isInSearchPath(path)) {
     return `to run the programs that ${node} has instead, add --node-system`;
   }
-  return 'move it into the project or onto shared storage';
+  if (!isAbsolute(path)) return 'move it into the project, or use an absolute path';
+  if (!isArgument) return 'move it into the project or onto shared storage';
+  return `move it into the project, or to use what ${node} has there, name it inside a --sh script`;
 }
 
 /** Throws if neither side has the command's program. */

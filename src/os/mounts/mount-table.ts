@@ -1,5 +1,5 @@
 /** Parses a node's mount table, /proc/self/mountinfo, and finds the mount that contains a path. */
-import { resolve } from 'node:path';
+import { join, relative, resolve } from 'node:path';
 import { unescapePath } from '../../core/proc/cgroups.ts';
 import { isWithin } from '../../core/text/path.ts';
 
@@ -65,6 +65,30 @@ export function findMountPoint(paths: Iterable<string>, path: string): string {
     if (each.length > nearest.length && isWithin(path, each)) nearest = each;
   }
   return nearest;
+}
+
+/**
+ * Returns where the server of a network filesystem keeps a file, such as `server:/export/file`, or
+ * undefined if the mount names no server. `path` must be free of symbolic links.
+ */
+export function findServerPath(mounts: MountTable, path: string): string | undefined {
+  const source = getNetworkSource(mounts, path);
+  if (source === '') return undefined;
+  const mountPoint = findMountPoint(mounts.keys(), path);
+  // For sshfs, `server:` is the home directory, and not the root.
+  const exported = source.endsWith(':') ? `${source}.` : source;
+  return join(exported, mounts.get(mountPoint)!.root, relative(mountPoint, path), '.');
+}
+
+/**
+ * Returns the mount's network source, `server:/path` or `//server/share`, or an empty string.
+ * Loopback addresses do not count, because they mean a different host on each node.
+ */
+export function getNetworkSource(mounts: MountTable, path: string): string {
+  const source = findMount(mounts, path)?.source ?? '';
+  const namesServer = /^[^/]+:|^\/\//.test(source);
+  const isLoopback = /^(?:\/\/)?(?:127\.|localhost|\[::1\])/.test(source);
+  return namesServer && !isLoopback ? source : '';
 }
 
 /**

@@ -130,7 +130,16 @@ describe('dsh --detach=NODE', {
       /a has changed/,
     ],
     ['an ignored program', 'cp /bin/true a; echo a >.gitignore', './a', /--include/],
+    [
+      'a program in an ignored directory',
+      'mkdir -p modules/bin; cp /bin/true modules/bin/a; echo modules >.gitignore',
+      'modules/bin/a',
+      /add --include .*\/modules$/,
+    ],
+    ['a relative path that leaves the project', 'touch ~/data', 'cat ../data', /absolute path$/],
     ['data on the laptop', 'touch ~/data', 'cat ~/data', /h2 does not share/],
+    // Both hosts have this from one image, with the same inode number and times.
+    ['data that both hosts were cloned with', '', 'wc /var/lib/dpkg/status', /h2 does not share/],
     ['the laptop as a node', '', '-H h1 true', /no node may run/],
     ['an impossible request', VENV, '--cpus 999 true', /CPUs/],
     [
@@ -162,6 +171,12 @@ describe('dsh --detach=NODE', {
     expect(
       await check(`${PROJECT} echo a >${data}; ln -s ${data} link; follow cat link ${data}`),
     ).toBe('a\na');
+  });
+
+  test("uses the node's own copy of data on every node, as the refusal says", async () => {
+    for (const host of ['h1', 'h2', 'h3']) await check(`echo ${host} >~/copy`, host);
+    await expectRefusal('dsh -q --detach=h2 cat ~/copy', /name it inside a --sh script$/);
+    expect(await check(`${PROJECT} follow -H h3 --sh 'cat ~/copy'`)).toBe('h2');
   });
 
   test.for([

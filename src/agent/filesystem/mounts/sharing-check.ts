@@ -1,7 +1,7 @@
 /** Checks whether one path is on a filesystem that a remote node shares (`shared-filesystems.ts`). */
 import { stat } from 'node:fs/promises';
 import type { DeviceMutex } from '../../../os/mounts/device-mutex.ts';
-import { findMount, type MountTable } from '../../../os/mounts/mount-table.ts';
+import { findMount, getNetworkSource, type MountTable } from '../../../os/mounts/mount-table.ts';
 import { readUser } from '../../../os/user.ts';
 import type { Channel } from '../../transport/channel.ts';
 import { type DirectoryId, statRemote } from './remote-stat.ts';
@@ -104,15 +104,4 @@ async function isSameFilesystem(
   const source = getNetworkSource(context.localMounts, path);
   if (source === '') return context.isSameKernel && local.dev === remote.dev;
   return source === getNetworkSource(context.remoteMounts, path);
-}
-
-/**
- * Returns the mount's network source, `server:/path` or `//server/share`, or an empty string.
- * Loopback addresses do not count, because they mean a different host on each node.
- */
-function getNetworkSource(mounts: MountTable, path: string): string {
-  const source = findMount(mounts, path)?.source ?? '';
-  const namesServer = /^[^/]+:|^\/\//.test(source);
-  const isLoopback = /^(?:\/\/)?(?:127\.|localhost|\[::1\])/.test(source);
-  return namesServer && !isLoopback ? source : '';
 }

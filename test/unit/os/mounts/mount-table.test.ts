@@ -1,6 +1,6 @@
 /** Tests the parsing of /proc/self/mountinfo. */
 import { expect, it } from 'vitest';
-import { parseMountTable } from '../../../../src/os/mounts/mount-table.ts';
+import { findServerPath, parseMountTable } from '../../../../src/os/mounts/mount-table.ts';
 
 it('the mount table omits mounts that a later one hides', () => {
   const line = (device: string, path: string, type = 'ext4'): string =>
@@ -18,4 +18,16 @@ it('the mount table omits mounts that a later one hides', () => {
     [41n, false],
     [42n, true],
   ]);
+});
+
+it.for([
+  ['kepler:/export', '/', '/mnt/a/b', 'kepler:/export/a/b'],
+  ['kepler:/export/', '/', '/mnt', 'kepler:/export'],
+  ['kepler:/', '/bound', '/mnt/a', 'kepler:/bound/a'],
+  ['ann@kepler:', '/', '/mnt/a', 'ann@kepler:./a'],
+  ['localhost:/export', '/', '/mnt/a', undefined],
+  ['/dev/sda2', '/', '/mnt/a', undefined],
+] as const)('finds a file on the server %s', ([source, root, path, expected]) => {
+  const mounts = parseMountTable(`1 1 0:40 ${root} /mnt rw - fuse.sshfs ${source} rw`);
+  expect(findServerPath(mounts, path)).toBe(expected);
 });
