@@ -66,7 +66,7 @@ function checkFetched(record: HandoverRecord, entries: readonly Entry[]): void {
     .sort((one, other) => one.unfetched.length - other.unfetched.length)[0]!;
   if (unfetched.length === 0) return;
   throw new Error(
-    `job ${id} has unfetched results, such as ${unfetched[0]}; run ${formatFetchCommand(record, target)}, or to discard what that skips, dshctl clean --force ${id}`,
+    `job ${id} has results that are unfetched or have changed locally, such as ${unfetched[0]}; run ${formatFetchCommand(record, target)}, or to discard what that skips, dshctl clean --force ${id}`,
   );
 }
 
