@@ -2,7 +2,7 @@
 import type { Command } from '@commander-js/extra-typings';
 import { integer } from '../../cli/option-values.ts';
 import { formatExamples } from '../../cli/program.ts';
-import { demoDirectory } from '../../installation/private-directory.ts';
+import { refuseInDemo } from './demo.ts';
 import { hostTimeoutOption, jsonOption, rshOption } from './options.ts';
 
 /** Adds `dshctl up` to the program. */
@@ -153,9 +153,4 @@ export function defineDoctor(program: Command): void {
       const { doctor } = await import('../doctor/command.ts');
       process.exitCode = await doctor(nodes, options);
     });
-}
-
-function refuseInDemo(command: Pick<Command, 'name'>): void {
-  if (demoDirectory === undefined) return;
-  throw new Error(`${command.name()} would change your real cluster; exit the demo first`);
 }

@@ -2,6 +2,7 @@
 import { type Command, Option } from '@commander-js/extra-typings';
 import { formatExamples } from '../../cli/program.ts';
 import { type SortField, sortFields } from '../nodes/node-order.ts';
+import { refuseInDemo } from './demo.ts';
 import { durationBetween, jsonOption } from './options.ts';
 
 /** Adds `dshctl status` to the program. */
@@ -70,6 +71,7 @@ export function defineTop(program: Command): void {
 export function defineDrain(program: Command): void {
   program
     .command('drain')
+    .hook('preAction', refuseInDemo)
     .summary('stop placing new jobs on a node')
     .description(
       'Stop placing new jobs on a node, unless no other node can take them. Jobs that are ' +
@@ -104,6 +106,7 @@ export function defineDrain(program: Command): void {
 export function defineResume(program: Command): void {
   program
     .command('resume')
+    .hook('preAction', refuseInDemo)
     .summary('place jobs on a drained node again')
     .description(
       'Undo dshctl drain. If another user has also drained the node, it stays drained and the ' +

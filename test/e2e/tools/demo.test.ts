@@ -76,9 +76,9 @@ describe('npm run demo -- COMMAND', () => {
 
   test("refuses the user's real hosts and cluster", async () => {
     const { stdout, stderr } = await createUser().run(
-      'dsh -H kepler echo ran; echo $?; dshctl down; echo $?',
+      'dsh -H kepler echo ran; echo $?; for each in down "drain --for 1s" resume; do dshctl $each; echo $?; done',
     );
-    expect(stdout).toBe('125\n1\n');
+    expect(stdout).toBe('125\n1\n1\n1\n');
     expect(stderr).toMatch(/only the nodes alpha, beta and gamma[^]*exit the demo first/);
   });
 

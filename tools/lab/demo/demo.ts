@@ -62,7 +62,7 @@ function startCluster(directory: string): Promise<Lab> {
 function runUserCommand(lab: Lab, command: readonly string[]): Promise<number> {
   console.error(`demo: the nodes alpha (local and busy), beta and gamma share this machine's CPUs and files, so nothing is mounted
 demo: watch them at http://${lab.host('alpha').address}:${ports.http}/
-demo: when ${command[0]} exits, its background processes are killed, and job logs and unfetched results are deleted`);
+demo: when ${command[0]} exits, its background processes are killed, and job logs, unfetched results and ${lab.directory} are deleted`);
   const env = {
     ...lab.environment('alpha'),
     DSH_RSH: shellQuote(`${projectDirectory}/tools/lab/demo/remote-shell`),
