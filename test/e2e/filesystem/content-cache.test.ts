@@ -71,6 +71,17 @@ describe('the content cache', { tags: forwardingTags }, () => {
     expect(await measureReading()).toBeLessThan(0.01 * 21 * MB);
   });
 
+  test('does not follow a link that has replaced one of its directories', async () => {
+    await remount();
+    await runRemotely(`cd /var/tmp/dsh-0/files; rm -r ./*
+      for shard in $(printf '%02x ' $(seq 0 255)); do ln -s /var/lib/missing $shard; done`);
+    const sum = 'cat small/* | cksum';
+    expect(await read(`timeout 60 dsh -H h2 sh -c '${sum}'`)).toBe(await read(sum));
+    // The next mount removes the links.
+    await measureReading();
+    expect(await measureReading()).toBeLessThan(0.01 * 21 * MB);
+  });
+
   test('reuses identical files that the node already has, such as the compiler', async () => {
     expect(
       await measureTransfer(`echo '#include <stdio.h>' >a.c; dsh -H h2 gcc -c a.c`),

@@ -40,12 +40,20 @@ void disk_cache_open(struct disk_cache *cache)
 		open_private_directory(&private_directory, PRIVATE_PERSISTENT, "files", PRIVATE_CREATE);
 }
 
-static const char *format_cache_path(const uint8_t hash[HASH_BYTES], char path[CACHE_PATH_BYTES])
+/*
+ * Opens the directory of a block's file, or returns -1. A symlink in its place would be resolved in the FUSE
+ * mounts, which the main thread serves, and so would deadlock.
+ */
+static int open_shard(const struct disk_cache *cache, const uint8_t hash[HASH_BYTES])
 {
-	encode_hex(hash, 1, path);
-	path[SHARD_NAME_LENGTH] = '/';
-	encode_hex(hash + 1, HASH_BYTES - 1, path + SHARD_NAME_LENGTH + 1);
-	return path;
+	char name[SHARD_NAME_LENGTH + 1];
+	return openat(cache->space.directory, encode_hex(hash, 1, name),
+	              O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+}
+
+static const char *format_file_name(const uint8_t hash[HASH_BYTES], char name[CACHE_PATH_BYTES])
+{
+	return encode_hex(hash + 1, HASH_BYTES - 1, name);
 }
 
 static bool read_and_verify(int file, uint64_t offset, const uint8_t hash[HASH_BYTES], void *bytes,
@@ -61,10 +69,14 @@ static bool read_and_verify(int file, uint64_t offset, const uint8_t hash[HASH_B
 bool disk_cache_load(const struct disk_cache *cache, const uint8_t hash[HASH_BYTES], void *bytes,
                      size_t length)
 {
-	char path[CACHE_PATH_BYTES];
+	char name[CACHE_PATH_BYTES];
 	struct stat status;
-	int file = openat(cache->space.directory, format_cache_path(hash, path),
-	                  O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
+	int shard = open_shard(cache, hash);
+	if (shard < 0)
+		return false;
+	int file =
+		openat(shard, format_file_name(hash, name), O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
+	close(shard);
 	if (file < 0)
 		return false;
 	bool is_intact = read_and_verify(file, 0, hash, bytes, length);
@@ -100,16 +112,20 @@ bool load_from_node_file(const struct disk_cache *cache, const char *path, uint6
 static void write_cache_file(const struct disk_cache *cache, const uint8_t hash[HASH_BYTES],
                              const void *bytes, size_t length)
 {
-	char path[CACHE_PATH_BYTES];
-	mkdirat(cache->space.directory, encode_hex(hash, 1, path), 0700);
-	/* Whatever has this name may be damaged. */
-	unlinkat(cache->space.directory, format_cache_path(hash, path), 0);
-	int file = openat(cache->space.directory, path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-	if (file < 0)
+	char name[CACHE_PATH_BYTES];
+	mkdirat(cache->space.directory, encode_hex(hash, 1, name), 0700);
+	int shard = open_shard(cache, hash);
+	if (shard < 0)
 		return;
-	if (write(file, bytes, length) != (ssize_t)length)
-		unlinkat(cache->space.directory, path, 0);
-	close(file);
+	/* Whatever has this name may be damaged. */
+	unlinkat(shard, format_file_name(hash, name), 0);
+	int file = openat(shard, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	if (file >= 0) {
+		if (write(file, bytes, length) != (ssize_t)length)
+			unlinkat(shard, name, 0);
+		close(file);
+	}
+	close(shard);
 }
 
 static void write_block(void *context, void *data)
@@ -145,8 +161,12 @@ void disk_cache_store(struct disk_cache *cache, const void *bytes, size_t length
 
 void disk_cache_remove(const struct disk_cache *cache, const uint8_t hash[HASH_BYTES])
 {
-	char path[CACHE_PATH_BYTES];
-	unlinkat(cache->space.directory, format_cache_path(hash, path), 0);
+	char name[CACHE_PATH_BYTES];
+	int shard = open_shard(cache, hash);
+	if (shard < 0)
+		return;
+	unlinkat(shard, format_file_name(hash, name), 0);
+	close(shard);
 }
 
 void disk_cache_flush(struct disk_cache *cache)
