@@ -9,6 +9,7 @@ import { notices } from '../fixtures/workload.ts';
 /**
  * `waiter NAME` creates the node's /dev/shm/NAME.ready and waits. SIGUSR1 makes it run the shell code
  * in its second argument. It needs no forwarded file meanwhile, and logs SIGTERM to /dev/shm/NAME.
+ * That code must give `exit` a status, because `$?` is 142 just after `read` has timed out.
  */
 const waiter = `exec 3>/dev/shm/$1 4<> <(:)
   trap 'echo TERM >&3' TERM; trap "$2" USR1
@@ -52,7 +53,7 @@ export default function defineTests(lab: OutageLab): void {
   test('Ctrl-C ends one command, a new one goes elsewhere, and another survives', async () => {
     await installWaiter();
     const interrupted = lab.run('dsh -H h2 bash waiter interrupted 2>notices; echo $?');
-    const survivor = lab.run('dsh -H h2 bash waiter survivor "echo done; exit"');
+    const survivor = lab.run('dsh -H h2 bash waiter survivor "echo done; exit 0"');
     await waitForWaiters('interrupted survivor');
     await lab.drain('h3');
     await disconnect();
@@ -86,7 +87,7 @@ export default function defineTests(lab: OutageLab): void {
 
   test('--timeout ends the wait for the node, unless the job is detached', async () => {
     await installWaiter();
-    const generous = lab.run('dsh --timeout 1h -H h2 bash waiter generous exit');
+    const generous = lab.run('dsh --timeout 1h -H h2 bash waiter generous "exit 0"');
     // This warms the node up, so that the short limits need not cover a cold start.
     await waitForWaiters('generous');
     const limited = lab.run('dsh --timeout 10 -H h2 bash waiter limited');
@@ -130,7 +131,7 @@ export default function defineTests(lab: OutageLab): void {
 
   test('a command that floods its output is held back', async () => {
     await installWaiter();
-    const flood = `'for i in {1..200}; do printf %01048576d 0; echo $i >&3; done; exit'`;
+    const flood = `'for i in {1..200}; do printf %01048576d 0; echo $i >&3; done; exit 0'`;
     const result = lab.run(`dsh -H h2 bash waiter flood ${flood} 2>notices | wc -c`);
     await waitForWaiters('flood');
     const bytesBefore = lab.measureMemory('h2');
