@@ -8,11 +8,11 @@ import { notices } from '../fixtures/workload.ts';
 
 /**
  * `waiter NAME` creates the node's /dev/shm/NAME.ready and waits. SIGUSR1 makes it run the shell code
- * in its second argument. It needs no forwarded file meanwhile, and logs SIGTERM to /dev/shm/NAME.
- * That code must give `exit` a status, because `$?` is 142 just after `read` has timed out.
+ * in its second argument, if any, and then exit with 0. It needs no forwarded file meanwhile, and
+ * logs SIGTERM to /dev/shm/NAME.
  */
 const waiter = `exec 3>/dev/shm/$1 4<> <(:)
-  trap 'echo TERM >&3' TERM; trap "$2" USR1
+  trap 'echo TERM >&3' TERM; trap 'eval "$2"; exit 0' USR1
   read -t 0.01 <&4; : >/dev/shm/$1.ready
   while :; do read -t 0.2 <&4; done`;
 
@@ -53,7 +53,7 @@ export default function defineTests(lab: OutageLab): void {
   test('Ctrl-C ends one command, a new one goes elsewhere, and another survives', async () => {
     await installWaiter();
     const interrupted = lab.run('dsh -H h2 bash waiter interrupted 2>notices; echo $?');
-    const survivor = lab.run('dsh -H h2 bash waiter survivor "echo done; exit 0"');
+    const survivor = lab.run('dsh -H h2 bash waiter survivor "echo done"');
     await waitForWaiters('interrupted survivor');
     await lab.drain('h3');
     await disconnect();
@@ -87,7 +87,7 @@ export default function defineTests(lab: OutageLab): void {
 
   test('--timeout ends the wait for the node, unless the job is detached', async () => {
     await installWaiter();
-    const generous = lab.run('dsh --timeout 1h -H h2 bash waiter generous "exit 0"');
+    const generous = lab.run('dsh --timeout 1h -H h2 bash waiter generous');
     // This warms the node up, so that the short limits need not cover a cold start.
     await waitForWaiters('generous');
     const limited = lab.run('dsh --timeout 10 -H h2 bash waiter limited');
@@ -131,7 +131,7 @@ export default function defineTests(lab: OutageLab): void {
 
   test('a command that floods its output is held back', async () => {
     await installWaiter();
-    const flood = `'for i in {1..200}; do printf %01048576d 0; echo $i >&3; done; exit 0'`;
+    const flood = `'for i in {1..200}; do printf %01048576d 0; echo $i >&3; done'`;
     const result = lab.run(`dsh -H h2 bash waiter flood ${flood} 2>notices | wc -c`);
     await waitForWaiters('flood');
     const bytesBefore = lab.measureMemory('h2');
