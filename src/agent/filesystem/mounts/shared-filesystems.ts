@@ -19,7 +19,7 @@ import {
   startInactivityTimeout,
 } from '../../../os/mounts/device-mutex.ts';
 import type { SentinelFiles } from './sentinel-files.ts';
-import { createSharingCheck } from './sharing-check.ts';
+import { createSharingCheck, isSameMount } from './sharing-check.ts';
 import {
   findMount,
   findMountPoint,
@@ -132,18 +132,19 @@ async function compareMounts(
     context.timeoutMs,
     context.withDeviceLock,
   );
+  const paths = listComparedPaths(localMounts, remoteMounts);
+  const tables = { localMounts, remoteMounts, isSameKernel: remoteNode.isSameKernel };
   const checkShared = createSharingCheck({
+    ...tables,
+    hasSameMounts: paths.every((path) => isSameMount(tables, path)),
     channel,
-    localMounts,
-    remoteMounts,
-    isSameKernel: remoteNode.isSameKernel,
     sentinels: context.sentinels,
     withDeviceLock,
   });
 
   const isSharedByMountPoint = new Map<string, boolean>();
   await Promise.all(
-    listComparedPaths(localMounts, remoteMounts).map(async (path) => {
+    paths.map(async (path) => {
       const check = checkShared(path);
       const checkResult = await Promise.race([check, timedOut]);
       if (checkResult !== undefined) isSharedByMountPoint.set(path, checkResult === true);

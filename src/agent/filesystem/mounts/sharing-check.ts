@@ -1,5 +1,6 @@
 /** Checks whether one path is on a filesystem that a remote node shares (`shared-filesystems.ts`). */
 import { stat } from 'node:fs/promises';
+import { isDeepStrictEqual } from 'node:util';
 import type { DeviceMutex } from '../../../os/mounts/device-mutex.ts';
 import { findMount, getNetworkSource, type MountTable } from '../../../os/mounts/mount-table.ts';
 import { readUser } from '../../../os/user.ts';
@@ -7,11 +8,17 @@ import type { Channel } from '../../transport/channel.ts';
 import { type DirectoryId, statRemote } from './remote-stat.ts';
 import type { SentinelFiles } from './sentinel-files.ts';
 
-interface Context {
-  readonly channel: Channel;
+/** The mounts of the two nodes. */
+interface MountTables {
   readonly localMounts: MountTable;
   readonly remoteMounts: MountTable;
   readonly isSameKernel: boolean;
+}
+
+interface Context extends MountTables {
+  readonly channel: Channel;
+  /** Whether `isSameMount` holds for every path that is compared. */
+  readonly hasSameMounts: boolean;
   readonly sentinels: SentinelFiles;
   readonly withDeviceLock: DeviceMutex;
 }
@@ -25,23 +32,26 @@ interface DirectoryPair {
 
 /**
  * Creates a function that checks whether a path is shared. That function resolves with undefined if
- * the path does not exist locally.
+ * no command can use the path, as when it does not exist locally.
  */
 export function createSharingCheck(
   context: Context,
 ): (path: string) => Promise<boolean | undefined> {
-  const { channel, localMounts, remoteMounts, isSameKernel } = context;
+  const { channel, localMounts, remoteMounts, isSameKernel, hasSameMounts } = context;
   const resultsByDevicePair = new Map<string, Promise<boolean>>();
   const { home } = readUser();
 
   return async (path) => {
+    const mounts = [localMounts, remoteMounts].map((each) => findMount(each, path));
+    // A network filesystem may be dead, so it is touched only if the tables cannot decide.
+    if (hasSameMounts && mounts[0]?.isNetwork) return true;
+
     const local = await statLocal(context, path);
     if (!local) return undefined;
-    const mounts = [localMounts, remoteMounts].map((each) => findMount(each, path));
     if (!isSameKernel && !mounts.some((mount) => mount?.isNetwork)) return false;
 
     const remote = await statRemote(channel, path);
-    if (!remote) return false;
+    if (!remote) return (await isClosedOnBothNodes(context, path)) ? undefined : false;
     // Some filesystem types assign different inode numbers on each node.
     if (local.ino !== remote.ino) {
       return (await probeWithSentinel(context, path, local.dev)) ?? false;
@@ -53,6 +63,25 @@ export function createSharingCheck(
     }
     return resultsByDevicePair.get(devicePair)!;
   };
+}
+
+/** Returns whether both nodes run on one kernel, and their mount tables have equal entries for a path. */
+export function isSameMount(
+  { isSameKernel, localMounts, remoteMounts }: MountTables,
+  path: string,
+): boolean {
+  const local = findMount(localMounts, path);
+  return (
+    isSameKernel && local !== undefined && isDeepStrictEqual(local, findMount(remoteMounts, path))
+  );
+}
+
+/**
+ * Returns whether a directory that the runner cannot enter is a common mount that the caller cannot
+ * enter either, such as /boot/efi. Forwarding that would gain nothing.
+ */
+async function isClosedOnBothNodes(context: Context, path: string): Promise<boolean> {
+  return isSameMount(context, path) && !(await statLocal(context, `${path}/.`));
 }
 
 function statLocal(
