@@ -1,13 +1,11 @@
 /** Tells which paths a job can use without a copy. */
 import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
-import { orUndefined } from '../core/result.ts';
 import { systemDirectories } from '../core/system-directories.ts';
 import { readBootId } from '../os/boot-id.ts';
 import { getLocalMounts } from '../os/mounts/local-mounts.ts';
 import { findMount, findServerPath } from '../os/mounts/mount-table.ts';
 import { isWritable } from '../os/read-files.ts';
-import { ignoreInaccessible } from '../os/system-error.ts';
 import { findRealPath } from '../project/listing.ts';
 import { findProgram } from '../os/processes/program-search.ts';
 
@@ -58,7 +56,7 @@ export function identify(path: string): PathIdentity | null {
   const realPath = findRealPath(path);
   if (!realPath) return null;
   const { dev, ino, ctimeNs } = statSync(realPath, { bigint: true });
-  const bootId = orUndefined(readBootId, ignoreInaccessible);
+  const bootId = readBootId();
   const { mounts } = getLocalMounts();
   return {
     realPath,

@@ -36,7 +36,6 @@ import {
   readProcess,
   signalProcess,
 } from '../os/processes/process-tree.ts';
-import { ignoreInaccessible } from '../os/system-error.ts';
 import { endDispatch } from './dispatch.ts';
 import { buildLaunch } from './launch.ts';
 import { stopOrphans } from './orphans.ts';
@@ -46,7 +45,7 @@ import { NO_NEXT_TASK, waitForNextTask } from './supervisor-pool.ts';
 
 const SIGKILL = 9;
 /** Tells this boot's process IDs from those of earlier ones. */
-export const bootId = orUndefined(readBootId, ignoreInaccessible) ?? '';
+export const bootId = readBootId() ?? '';
 
 /**
  * Records a supervisor's report, and returns the response if one is due. A response follows the

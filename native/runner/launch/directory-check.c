@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "constants.generated.h"
+#include "descriptors.h"
 #include "environment.h"
 
 static bool print_file_contents(const char *path)
@@ -50,10 +51,13 @@ static void print_driver_files(const char *directory)
 static bool print_node_info(void)
 {
 	struct utsname kernel;
+	char boot_id[64];
 	if (uname(&kernel) < 0)
 		return false;
 	puts(kernel.machine);
-	bool has_boot_id = print_file_contents("/proc/sys/kernel/random/boot_id");
+	/* A sandbox may have no boot ID, and the line is then empty. */
+	read_small_file(AT_FDCWD, "/proc/sys/kernel/random/boot_id", boot_id, sizeof boot_id);
+	printf("%.*s\n", (int)strcspn(boot_id, "\n"), boot_id);
 	/*
 	 * Report sssd's directory as a node-local path, because programs resolve user names through the sockets
 	 * in it.
@@ -68,7 +72,7 @@ static bool print_node_info(void)
 		puts("");
 	for (const char *const *each = driver_directories; *each != NULL; each += 1)
 		print_driver_files(*each);
-	return has_boot_id && print_file_contents("/proc/self/mountinfo");
+	return print_file_contents("/proc/self/mountinfo");
 }
 
 int describe_directory(char *const arguments[])

@@ -7,6 +7,7 @@ import * as v from 'valibot';
 import { type Infer, unsigned } from '../../core/schema.ts';
 import { daemonInfoSchema } from '../../core/wire/control-report.ts';
 import { readBootId } from '../../os/boot-id.ts';
+import { randomName } from '../../os/random-name.ts';
 
 /** Precedes the JSON line, because the login shell's startup files may print other text. */
 export const FACTS_PREFIX = 'dsh-doctor-facts:';
@@ -34,11 +35,11 @@ export interface ProbeRequest {
 
 /**
  * Returns an ID that is equal on nodes with the same root directory, such as containers on one
- * host.
+ * host. Without a boot ID, it equals no other.
  */
 export function readRootDirectoryId(): string {
   const { dev, ino } = statSync('/');
-  return `${readBootId()} ${dev} ${ino}`;
+  return `${readBootId() ?? randomName(8)} ${dev} ${ino}`;
 }
 
 /** The facts that the probe has collected about a node. */
