@@ -20,8 +20,9 @@ import { callJobService } from '../../clients/jobs/job-client.ts';
 import { findNativeProgram } from '../../os/native-programs.ts';
 import {
   getGraceMs,
-  listProcessTree,
+  killTreeAndOrphans,
   type ProcessIdentity,
+  readProcess,
   readProcessLink,
   readProcessOwner,
   signalProcess,
@@ -103,18 +104,18 @@ async function killForegroundJob(
 ): Promise<string | undefined> {
   const job = jobs.find((each) => each.id === id);
   if (!job) return 'no such job; see dshctl jobs --all';
-  const tree = job.clientPid === undefined ? [] : listProcessTree(job.clientPid);
-  const client = tree[0] && { ...tree[0], uid: readProcessOwner(tree[0].pid) };
-  const reason = validateKillTarget(job, client, process.getuid!());
+  const client = job.clientPid === undefined ? undefined : readProcess(job.clientPid);
+  const target = client && { ...client, uid: readProcessOwner(client.pid) };
+  const reason = validateKillTarget(job, target, process.getuid!());
   if (reason !== undefined) return reason;
 
   if (signal === 'SIGTERM') {
-    await cancelCommand(tree[0]!);
+    await cancelCommand(client!);
   } else if (signal === 'SIGKILL') {
     // SIGKILL kills the whole process tree, as it does on a remote node.
-    for (const target of tree) signalProcess(target, signal);
+    killTreeAndOrphans(client!);
   } else {
-    signalProcess(tree[0]!, signal);
+    signalProcess(client!, signal);
   }
   return undefined;
 }
