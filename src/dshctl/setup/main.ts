@@ -7,6 +7,7 @@
  * never appears in a command line. On failure, the program prints one line and exits with status 1.
  */
 import { nameInLine } from '../../core/cluster/cluster-edits.ts';
+import { SYSTEM_SOCKET } from '../../core/names.ts';
 import { mayRestartDaemon } from '../../installation/membership.ts';
 import { privatePaths, verifyPrivateDirectory } from '../../installation/private-directory.ts';
 import { readText } from '../../os/read-files.ts';
@@ -15,7 +16,7 @@ import { readClusterState } from './cluster-config.ts';
 import { chooseDirectories, findConfigs, findNodeMembership } from './directories.ts';
 import { writeClusterFiles, writeMembership } from './files.ts';
 import { listUnfinishedJobs, listTransports } from './jobs.ts';
-import { expectInspectableDaemons } from './processes.ts';
+import { expectInspectableDaemons, expectNoDaemon } from './processes.ts';
 import {
   ALREADY_RUNNING,
   type InspectRequest,
@@ -24,6 +25,7 @@ import {
   type SetupRequest,
   type SetupResponse,
   type StartRequest,
+  type StopRequest,
 } from './protocol.ts';
 import { isStillInUse, ownsJobs, stopUserCluster } from './stop-user-cluster.ts';
 import { claimSystemFiles, startSystemDaemon, stopSystemDaemon } from './system-daemon.ts';
@@ -53,12 +55,18 @@ async function handle(request: SetupRequest): Promise<SetupResponse> {
       expectInspectableDaemons();
       return inspect(request);
     case 'stop':
-      if (!findConfigs(request.clusterId).some(({ scope }) => scope === 'system')) {
-        return stopUserCluster(request);
-      }
-      await stopSystemDaemon();
-      return {};
+      return stop(request);
   }
+}
+
+async function stop(request: StopRequest): Promise<SetupResponse> {
+  if (findConfigs(request.clusterId).some(({ scope }) => scope === 'system')) {
+    await stopSystemDaemon();
+    return {};
+  }
+  // This login is not root's, or the node's system-wide daemon has a key from elsewhere.
+  if (request.isSystem) await expectNoDaemon(SYSTEM_SOCKET);
+  return stopUserCluster(request);
 }
 
 async function start(request: StartRequest): Promise<string> {

@@ -7,6 +7,7 @@
 import { readlinkSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { connectDaemon } from '../../clients/daemon/control-client.ts';
 import { SYSTEM_SOCKET } from '../../core/names.ts';
 import {
   isAlive,
@@ -82,6 +83,29 @@ export function findDaemons(socketPath: string): readonly HostProcess[] {
 }
 
 /**
+ * Stops the daemons that serve a socket.
+ *
+ * @throws If one still runs afterward.
+ */
+export async function stopDaemons(socketPath: string): Promise<void> {
+  const daemons = findDaemons(socketPath);
+  await stopHostProcesses(daemons);
+  const survivor = daemons.find(isAlive);
+  if (survivor) throw new Error(`dshd (process ${survivor.pid}) does not exit`);
+  await expectNoDaemon(socketPath);
+}
+
+/** Throws if a daemon listens at a socket. Unlike `findDaemons`, this does not depend on /proc. */
+export async function expectNoDaemon(socketPath: string): Promise<void> {
+  const daemon = await connectDaemon([socketPath]);
+  if (!daemon) return;
+  daemon.close();
+  throw new Error(
+    `dshd still runs at ${socketPath}, and this login cannot identify its process; kill it yourself`,
+  );
+}
+
+/**
  * Throws if one of the user's daemons would be missing from `listProcesses`. The kernel hides a
  * process's namespaces from a sandbox, and from a login with another primary group.
  */
@@ -112,21 +136,29 @@ export function findInstallationRoot({ openFiles }: HostProcess): string | undef
     .find(Boolean);
 }
 
-/** Sends a signal, then SIGKILL to any survivor after `graceMs` and 5 s. */
+/** Sends a signal, then SIGKILL to any survivor after `graceMs` and 5 s, and waits for that to work. */
 export async function stopHostProcesses(
   processes: readonly ProcessIdentity[],
   signal: NodeJS.Signals = 'SIGTERM',
   graceMs = 0,
 ): Promise<void> {
-  const deadlineMs = performance.now() + graceMs + EXIT_TIMEOUT_MS;
   const signaled: ProcessIdentity[] = [];
   for (const each of processes) {
     const isSent = signalProcess(each, signal);
     if (isSent) signaled.push(each);
   }
 
-  while (signaled.some(isAlive) && performance.now() < deadlineMs) await sleep(POLL_MS);
+  await waitForExit(signaled, graceMs + EXIT_TIMEOUT_MS);
   for (const each of signaled) signalProcess(each, 'SIGKILL');
+  await waitForExit(signaled, EXIT_TIMEOUT_MS);
+}
+
+async function waitForExit(
+  processes: readonly ProcessIdentity[],
+  timeoutMs: number,
+): Promise<void> {
+  const deadlineMs = performance.now() + timeoutMs;
+  while (processes.some(isAlive) && performance.now() < deadlineMs) await sleep(POLL_MS);
 }
 
 /** Terminates the leaders of process groups, and then the other members. */

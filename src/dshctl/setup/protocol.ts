@@ -46,6 +46,8 @@ export interface StopRequest {
   readonly clusterId: string;
   /** The node's name. */
   readonly name: string;
+  /** Whether the cluster is system-wide, so that no system-wide daemon may remain. */
+  readonly isSystem?: boolean;
   /** Whether to keep the cluster file, so that the command can be repeated for nodes that failed. */
   readonly keepsConfig?: boolean;
   /** The IDs of the transports that the cluster's nodes have started. */

@@ -25,6 +25,7 @@ import {
   findDaemons,
   type HostProcess,
   listProcesses,
+  stopDaemons,
   stopHostProcesses,
   terminateGroups,
 } from './processes.ts';
@@ -61,7 +62,7 @@ async function stopDaemonAndTransports(
   transports: readonly string[],
 ): Promise<void> {
   const remoteEnds = findProcesses((each) => transports.includes(getTransportId(each) ?? ''));
-  await stopHostProcesses(findDaemons(`${runtime}/${DAEMON_SOCKET_NAME}`));
+  await stopDaemons(`${runtime}/${DAEMON_SOCKET_NAME}`);
   // A runner takes this signal for a shutdown, and lets its commands save their state.
   await stopHostProcesses(remoteEnds, 'SIGHUP', getGraceMs());
   for (const each of findProcesses(isObsoleteLockHolder)) signalProcess(each, 'SIGKILL');

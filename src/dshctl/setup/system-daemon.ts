@@ -8,7 +8,7 @@ import { SYSTEM_SOCKET } from '../../core/names.ts';
 import { runProgram } from '../../os/processes/child-process.ts';
 import { hasSystemd } from '../../installation/membership.ts';
 import { readText } from '../../os/read-files.ts';
-import { findDaemons, findInstallationRoot, stopHostProcesses } from './processes.ts';
+import { findDaemons, findInstallationRoot, stopDaemons } from './processes.ts';
 import { ALREADY_RUNNING } from './protocol.ts';
 import { updateFile } from '../../os/write-files.ts';
 
@@ -39,7 +39,8 @@ export function startSystemDaemon(prefix: string): string {
 export async function stopSystemDaemon(): Promise<void> {
   rmSync('/etc/dsh/nodes', { recursive: true, force: true });
   if (hasSystemd()) runProgram('systemctl', ['disable', '--quiet', '--now', 'dshd']);
-  else await stopHostProcesses(findDaemons(SYSTEM_SOCKET));
+  // Even with systemd, a daemon may have been started by hand.
+  await stopDaemons(SYSTEM_SOCKET);
 }
 
 function recordChecksum(path: string): void {
