@@ -18,7 +18,7 @@ main() {
   report arch "$arch"
   report connection "${SSH_CONNECTION-}"
   report libc "$(getconf GNU_LIBC_VERSION 2>/dev/null)"
-  [ "$(id -u)" -eq 0 ] || is_system=
+  report uid "$(id -u)"
   if [ -n "$is_system" ]; then report_foreign_files; else check_private_directory; fi
   report_membership /etc/dsh
   report_membership "$HOME/.config/dsh"
@@ -26,7 +26,7 @@ main() {
   report_runtimes
   report target "$(choose_target 40960)"
   report target_with_nodejs "$(choose_target 204800)"
-  report identity "$(cat /proc/sys/kernel/random/boot_id) $(uname -n) $(stat -c %d:%i /tmp) $(id -u)"
+  report identity "$(cat /proc/sys/kernel/random/boot_id 2>/dev/null) $(uname -n) $(stat -c %d:%i /tmp) $(id -u)"
 }
 
 report() { printf 'dsh-%s %s\n' "$1" "$2"; }

@@ -94,7 +94,22 @@ export async function listOwnJobIds(hasForeground: boolean): Promise<JobId[]> {
 export async function findOwnTasks(id: string): Promise<readonly JobTask[]> {
   const tasks = listTasks(await callJobService({ op: 'list', ids: [id] }));
   if (tasks.length > 0) return tasks;
-  throw new Error(`you have no detached job ${id} on ${hostname()}; see dshctl jobs --all`);
+  const fix = process.getuid!() === 0 ? await suggestOwners(id) : 'see dshctl jobs --all';
+  throw new Error(`you have no detached job ${id} on ${hostname()}; ${fix}`);
+}
+
+/** Tells root how to reach another user's job. Each user numbers their jobs, so an ID may have several owners. */
+async function suggestOwners(id: string): Promise<string> {
+  const getJobNumber = (text: string): string => text.replace(TASK_SUFFIX_PATTERN, '');
+  const published = (await tryQueryDaemon((daemon) => daemon.jobs())) ?? [];
+  const owners = published
+    .filter((job) => getJobNumber(job.id) === getJobNumber(id) && job.user !== readUser().name)
+    .map(({ user }) => user);
+  if (owners.length === 0) return "see dshctl jobs --all, or for another user's job, use sudo -u";
+
+  const args = process.argv.slice(2).join(' ');
+  const commands = [...new Set(owners)].map((user) => `sudo -u ${user} dshctl ${args}`);
+  return `to reach another user's job on that node, run ${commands.join(', or ')}`;
 }
 
 /**

@@ -48,7 +48,7 @@ export type InstallPlan =
     };
 
 /**
- * Inspects a host.
+ * Inspects a host, and checks that its login suits the kind of cluster.
  *
  * @throws With a one-line message that says what is wrong and how to fix it. The error's `cause` is
  *   the stderr of the failed login.
@@ -78,9 +78,19 @@ export async function probeHost(
     const { problem, fix } = diagnoseSshFailure(host, result);
     throw new Error(`${problem}; ${fix}`, { cause: result.stderr });
   }
+  if (isSystem && facts('uid')[0] !== '0') throw new Error(explainUnprivilegedLogin(host));
   const record = validate(membershipSchema, parseJson(facts('membership')[0] ?? ''));
   const membership = record.ok ? record.value : undefined;
   return { host, sshConnection: facts('connection')[0] ?? '', identity, membership, facts };
+}
+
+/** Explains why a host cannot join a system-wide cluster. Its daemon would be a single-user one, on other ports. */
+function explainUnprivilegedLogin({ destination }: Host): string {
+  const asRoot = destination.replace(/^(ssh:\/\/)?(?:.*@)?/, '$1root@');
+  return [
+    `a system-wide cluster needs a login as root, but ssh ${destination} logs in as another user`,
+    `run dshctl up ${asRoot}, or set up dshd on that host by hand (see dshd(8)), or run dshctl up as an ordinary user for a single-user cluster`,
+  ].join('; ');
 }
 
 /** Parses the lines `dsh-NAME VALUE`, and skips whatever the login scripts have printed. */
