@@ -52,7 +52,7 @@ export async function prepareNode(
     .open(createTarget(invocation, placement), request.only.length === 1)
     .catch(returnError);
   if (channel instanceof Error) {
-    const hint = placement.similarNode ? ` (did you mean ${placement.similarNode}?)` : '';
+    const hint = placement.suggestion ? ` (did you mean ${placement.suggestion}?)` : '';
     return { kind: 'unreachable', reason: `${channel.message}${hint}` };
   }
 

@@ -3,6 +3,7 @@ import { hostname } from 'node:os';
 import { DEFAULT_POOL } from '../../core/cluster/cluster.ts';
 import { formatResourceLock } from '../../core/state/resource-locks.ts';
 import { findNearest } from '../../core/text/nearest.ts';
+import { suggestSshUrl } from '../../core/text/ssh-errors.ts';
 import { downStates, type NodeStatus } from '../../core/wire/node-status.ts';
 import { findMembership } from '../../installation/membership.ts';
 import type { JobRequest } from '../request.ts';
@@ -47,7 +48,8 @@ export function placeOnNamedHost(
   const outsiders = only.filter((name) => !members.has(name));
   if (outsiders.length > 0 && (needsQueue(request) || outsiders.length < only.length)) {
     const feature = needsQueue(request) ? 'to queue for it' : 'to compare it with nodes';
-    return { kind: 'refused', reason: `${reason} (${feature}, run dshctl up ${outsiders[0]})` };
+    const host = suggestSshUrl(outsiders[0]!) ?? outsiders[0];
+    return { kind: 'refused', reason: `${reason} (${feature}, run dshctl up ${host})` };
   }
 
   const isDirect = (each: string) =>
@@ -64,7 +66,7 @@ export function placeOnNamedHost(
     ...choose(request, name),
     destination: member?.destination ?? name,
     isLocal: false,
-    similarNode: member ? undefined : findNearest(name, members.keys()),
+    suggestion: member ? undefined : (suggestSshUrl(name) ?? findNearest(name, members.keys())),
   };
 }
 

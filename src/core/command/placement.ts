@@ -36,8 +36,8 @@ export interface RunnerPlacement extends NodeChoice {
   readonly destination: string;
   /** The round-trip time to a remote node, as the daemon has measured it. */
   readonly rttMs?: number | undefined;
-  /** A node that the user may have meant, if the named host is not in the cluster. */
-  readonly similarNode?: string | undefined;
+  /** What the user may have meant, if the named host is not in the cluster. */
+  readonly suggestion?: string | undefined;
   readonly nice?: number | undefined;
   readonly gpus?: readonly GrantedGpu[] | undefined;
   /**

@@ -21,7 +21,19 @@ export function explainSshError(
   const rule = rules.find(({ pattern }) => pattern.test(stderr));
   const fill = (text: string): string =>
     text.replaceAll('HOST', () => destination).replace('REASON', () => reason);
-  return rule && { check: rule.check, problem: fill(rule.problem), fix: fill(rule.fix) };
+  if (!rule) return undefined;
+  const url = rule.check === 'connection' ? suggestSshUrl(destination) : undefined;
+  const fix = url ? `to give a port, write ${url}` : fill(rule.fix);
+  return { check: rule.check, problem: fill(rule.problem), fix };
+}
+
+/**
+ * Returns the spelling that ssh accepts for `[USER@]HOST:PORT`, or undefined for any other destination.
+ * Suggest it only after a failure, because an alias or another remote shell may have such a name.
+ */
+export function suggestSshUrl(destination: string): string | undefined {
+  const hasPort = /^(?:[^:]+|[^:]*\[[^\]]+\]):\d+$/.test(destination);
+  return hasPort ? `ssh://${destination}` : undefined;
 }
 
 /** Matches the errors of a login whose authentication has failed, which sshd may penalize. */

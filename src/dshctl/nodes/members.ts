@@ -15,6 +15,7 @@ export function listMembers(
   destinations: readonly string[] = [],
   localName = findLocalName(nodes),
 ): readonly Host[] {
+  rejectCommaLists(destinations);
   const named = destinations.map((destination) => resolveDestination(destination, nodes));
   const all = [...named, ...nodes];
   const local = all.find(({ name }) => name === localName) ?? {
@@ -27,6 +28,15 @@ export function listMembers(
     if (!members.has(name)) members.set(name, { name, destination, isLocal: name === localName });
   }
   return [...members.values()];
+}
+
+/** Throws for `a,b`, the spelling that `dsh -H` takes. */
+function rejectCommaLists(destinations: readonly string[]): void {
+  const list = destinations.find((each) => each.includes(','));
+  if (list === undefined) return;
+  const hosts = destinations.flatMap((each) => each.split(',')).filter(Boolean);
+  const fix = `separate hosts with spaces: dshctl up ${hosts.join(' ')}`;
+  throw exitError(`'${list}': ${fix}`, dshctlStatuses.usage);
 }
 
 /** Matches a host that is empty or looks like an option, and what a cluster file cannot hold. */
