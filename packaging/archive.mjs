@@ -16,23 +16,14 @@ import {
   rmSync,
   symlinkSync,
 } from 'node:fs';
-import { availableParallelism, machine as localArchitecture } from 'node:os';
-import { resolve } from 'node:path';
+import { machine as localArchitecture } from 'node:os';
 import { execa, ExecaError } from 'execa';
 import { installedPaths, writeDigest } from '../tools/build/digest.mjs';
 import { copySqliteAddon } from '../tools/build/sqlite-addon.mjs';
 import { architectures } from './architectures.mjs';
+import { checkCompiler, copyPrograms, crossBuild } from './cross-build.mjs';
 import { extractFile, findVerifiedTarball } from './node-tarballs.mjs';
 
-const programs = [
-  'dsh',
-  'dsh-files',
-  'dsh-node',
-  'dsh-transport',
-  'dshexec-serve',
-  'dsh-hook.so',
-  'dsh-addon.node',
-];
 const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
 const name = `dsh-${version}`;
 
@@ -62,11 +53,15 @@ async function buildArchive(tarballDirectory) {
 }
 
 function copyPortableFiles() {
+  const builtDirectories = [
+    localArchitecture(),
+    ...architectures.map((each) => each.unameName),
+  ].map((architecture) => `dist/${architecture}`);
   for (const file of [...installedPaths, 'LICENSE', 'README.md', 'CHANGELOG.md']) {
     cpSync(file, `${tree}/${file}`, {
       recursive: true,
       verbatimSymlinks: true,
-      filter: (path) => path !== `dist/${localArchitecture()}`,
+      filter: (path) => !builtDirectories.includes(path),
     });
   }
   symlinkSync('packaging/install', `${tree}/install`);
@@ -79,7 +74,7 @@ function copyPortableFiles() {
  */
 async function addCurrentBuild() {
   const built = `dist/${localArchitecture()}`;
-  await addPrograms(built, `${tree}/${built}`, 'strip');
+  await copyPrograms(built, `${tree}/${built}`, 'strip');
   copySqliteAddon(`${tree}/${built}`);
   const { stdout } = await execa`${built}/node dist/inspect-node.cjs`;
   if (stdout.startsWith('shared ')) return;
@@ -89,49 +84,19 @@ async function addCurrentBuild() {
 
 /** @param {string} tarballDirectory */
 async function addAllArchitectures(tarballDirectory) {
-  const targets = architectures.map(({ unameName, nodejsName }) => ({
-    architecture: unameName,
-    nodejsName,
-    tarball: findVerifiedTarball(tarballDirectory, nodejsName),
+  const targets = architectures.map((architecture) => ({
+    architecture,
+    tarball: findVerifiedTarball(tarballDirectory, architecture.nodejsName),
   }));
-  for (const { architecture } of targets) await checkCompiler(architecture);
-  for (const { architecture, nodejsName, tarball } of targets) {
-    const target = `${tree}/dist/${architecture}`;
-    await addPrograms(await compile(architecture), target, `${architecture}-linux-gnu-strip`);
-    copySqliteAddon(target, nodejsName, 'glibc');
+  for (const architecture of architectures) {
+    const problem = await checkCompiler(architecture);
+    if (problem) throw new Error(problem);
+  }
+  for (const { architecture, tarball } of targets) {
+    const target = `${tree}/dist/${architecture.unameName}`;
+    await crossBuild(architecture, target);
     await extractFile(tarball, 'LICENSE', `${tree}/dist/licenses/LICENSE.node`);
     await extractFile(tarball, 'bin/node', `${target}/node`);
     await execa`gzip -n ${target}/node`;
-  }
-}
-
-/** @param {string} architecture */
-async function checkCompiler(architecture) {
-  const compiler = `${architecture}-linux-gnu-gcc`;
-  if (!(await execa({ reject: false })`${compiler} --version`).failed) return;
-  const debianPackage = `gcc-${architecture.replace('_', '-')}-linux-gnu`;
-  throw new Error(`cannot run ${compiler}; on Debian, as root: apt-get install ${debianPackage}`);
-}
-
-/**
- * Compiles the native programs, and returns their directory.
- * @param {string} architecture
- */
-async function compile(architecture) {
-  const directory = resolve(`build/${architecture}`);
-  const settings = [`CC=${architecture}-linux-gnu-gcc`, 'STATIC=-static-pie', `BUILD=${directory}`];
-  await execa`make -s -j${availableParallelism()} -C native ${settings}`;
-  return directory;
-}
-
-/**
- * @param {string} source
- * @param {string} target
- * @param {string} strip The `strip` program for the target architecture.
- */
-async function addPrograms(source, target, strip) {
-  mkdirSync(target);
-  for (const program of programs) {
-    await execa`${strip} -o ${target}/${program} ${source}/${program}`;
   }
 }

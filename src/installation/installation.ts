@@ -29,6 +29,12 @@ export function readInstallationTimeMs(directory = dirname(process.argv[1]!)): n
   return statSync(`${directory}/digest`, { throwIfNoEntry: false })?.ctimeMs ?? NaN;
 }
 
+/** The Debian packages with which `npm pack` builds for an architecture (`packaging/architectures.mjs`). */
+const crossCompilerPackages = new Map([
+  ['x86_64', 'gcc-x86-64-linux-gnu libc6-dev-amd64-cross'],
+  ['aarch64', 'gcc-aarch64-linux-gnu libc6-dev-arm64-cross'],
+]);
+
 /**
  * Checks that this installation has programs for a host, given the output of `uname -s` and
  * `uname -m` on that host.
@@ -42,10 +48,10 @@ export function checkPlatform(system: string, architecture: string): void {
   const isPlainName = /^\w+$/.test(architecture);
   if (isPlainName && existsSync(`${installationRoot()}/dist/${architecture}/dsh`)) return;
 
-  const build = 'build dsh on that host with make && make install';
-  const fix = ['x86_64', 'aarch64'].includes(architecture)
-    ? `install dsh locally from the release archive, which has them, or ${build}`
-    : build;
+  const packages = crossCompilerPackages.get(architecture);
+  const fix = packages
+    ? `npm pack includes them if Debian's cross compiler is installed: run apt install ${packages}, then pack and install dsh again`
+    : 'build dsh on that host with make && make install';
   throw new Error(
     `this installation has no programs for the host's architecture, ${architecture}; ${fix}`,
   );

@@ -123,7 +123,7 @@ describe('the first use of a host', { tags: bareHostsTags }, () => {
 
   test.each([
     ['-s', 'Darwin', /the host runs Darwin, but dsh needs Linux/],
-    ['-m', 'aarch64', /architecture, aarch64; install dsh locally from the release archive/],
+    ['-m', 'aarch64', /architecture, aarch64; npm pack includes them if Debian's cross/],
     ['-m', 'riscv64', /architecture, riscv64; build dsh on that host/],
   ])('names the fix if uname %s prints %s', async (option, answer, pattern) => {
     await fakeOnH2('uname', `[ "$1" = ${option} ] && echo ${answer} || /bin/uname "$@"`);

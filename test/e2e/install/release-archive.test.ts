@@ -77,7 +77,7 @@ test.each<[string, (directory: string) => void, string]>([
   [
     'a missing cross compiler',
     () => {},
-    'cannot run x86_64-linux-gnu-gcc; on Debian, as root: apt-get install gcc-x86-64-linux-gnu',
+    'cannot compile with x86_64-linux-gnu-gcc; on Debian, as root: apt-get install gcc-x86-64-linux-gnu libc6-dev-amd64-cross',
   ],
 ])('%s is reported as a one-line error', async (_, corrupt, message) => {
   const directory = await assembleTarballs();
