@@ -18,12 +18,34 @@ fail() {
   exit 1
 }
 
+# Checks for all that any later step needs, so that --sync cannot work once and fail after the first edit.
 require_programs() {
-  for each in git:git rsync:rsync flock:util-linux find:findutils; do
-    command -v "${each%:*}" >/dev/null ||
-      fail "--sync needs ${each%:*} on this node; install it there, as with apt install ${each#*:} or conda install ${each#*:}"
+  for each in git:git rsync:rsync flock:util-linux find:findutils grep:grep; do
+    command -v "${each%:*}" >/dev/null || fail_missing "${each%:*}" "${each#*:}"
   done
-  find / -maxdepth 0 -printf '' 2>/dev/null || fail '--sync needs GNU find on this node; install findutils there'
+  for each in cat chmod ln mkdir mktemp mv readlink rm rmdir sha256sum sync touch uname; do
+    command -v "$each" >/dev/null || fail_missing "$each" coreutils
+  done
+  # BusyBox and old versions lack some options. None of these commands changes a file.
+  find / -maxdepth 0 -readable -printf '' 2>/dev/null || fail_missing 'GNU find' findutils
+  has_coreutils_options >/dev/null 2>&1 || fail_missing 'GNU coreutils 8.30 or later' coreutils
+  rsync --protect-args --ignore-missing-args --version >/dev/null 2>&1 || fail_missing 'rsync 3.1 or later' rsync
+  case $(git --version) in
+    'git version 1.'* | 'git version 2.'[0-9].* | 'git version 2.1'[0-5].*) fail_missing 'git 2.16 or later' git ;;
+  esac
+}
+
+has_coreutils_options() {
+  touch -ch -r / -d '+0.000001 seconds' /proc/self/nonexistent &&
+    sha256sum -z /dev/null &&
+    sync -f --version &&
+    mv -f -t / --version &&
+    rmdir --ignore-fail-on-non-empty --version
+}
+
+# Takes what is missing, and its package.
+fail_missing() {
+  fail "--sync needs $1 on this node; install it there, as with apt install $2 or conda install $2"
 }
 
 # Takes the workspace's ID, the caller's path, and the host names under which it was found earlier. A container that

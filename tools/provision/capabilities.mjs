@@ -9,6 +9,8 @@ import { projectDirectory, readOutput } from '../build/process.mjs';
 /** A probe for each capability, by vitest tag name. The probes have no lasting side effects. */
 export const capabilityProbes = {
   root: isRootUser,
+  // A container may run as a user ID that has no entry in /etc/passwd, and ssh then refuses to start.
+  'user-name': () => readOutput(['id', '-un']) !== undefined,
   // Checks that the namespaces and network devices for a test cluster (`tools/lab/netns.ts`) can be
   // created.
   namespaces: () =>
@@ -18,6 +20,9 @@ export const capabilityProbes = {
   // Older versions of util-linux can map the user only to root.
   'unshare-keep-caps': () => /--keep-caps/.test(readOutput(['unshare', '--help']) ?? ''),
   fuse: canMountFuse,
+  // Since Linux 6.7, a user namespace can have its own interpreters for foreign programs.
+  'private-binfmt': () =>
+    canUnshare(['--map-root-user', '--mount'], 'mount -n -t binfmt_misc none "$1"'),
   'loop-devices': () => isRootUser() && existsSync('/dev/loop-control'),
   // A container or Yama may forbid ptrace.
   strace: () => readOutput(['strace', '-o', '/dev/null', 'true']) !== undefined,

@@ -96,6 +96,7 @@ export const testPackages = [
   { name: 'strace', program: 'strace' },
   { name: 'prometheus', program: 'promtool' },
   { name: 'chromium', program: 'chromium' },
+  { name: 'busybox-static' },
   { name: 'gawk', program: 'gawk' },
   { name: 'snakemake', program: 'snakemake' },
   { name: 'cargo', program: 'cargo' },
