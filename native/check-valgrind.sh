@@ -12,7 +12,8 @@ skipped() {
 
 command -v valgrind >/dev/null || {
   skipped 'needs valgrind' 'all tests'
-  exit 0
+  # See SKIPPED_STATUS in tools/ci/test.mjs.
+  exit 77
 }
 logs=$build/valgrind
 rm -rf "$logs"

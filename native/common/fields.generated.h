@@ -194,7 +194,9 @@ enum request_tag {
 	REQUEST_TAG_IS_NODE_GRANTED = 112,
 	REQUEST_TAG_INCLUDED_PATHS = 114,
 	REQUEST_TAG_SYNCS_PROJECT = 116,
-	REQUEST_TAG_COUNT = 117,
+	REQUEST_TAG_EXCLUDE_OPTIONS = 117,
+	REQUEST_TAG_EXCLUDE_VARIABLE = 118,
+	REQUEST_TAG_COUNT = 119,
 };
 
 static inline void put_request_command(struct buffer *to, const void *value, size_t length) { put_bytes(to, 32, value, length); }
@@ -258,6 +260,8 @@ static inline void put_request_allows_degraded(struct buffer *to, bool value) { 
 static inline void put_request_is_node_granted(struct buffer *to, bool value) { if (value) put_number(to, 112, 1); }
 static inline void put_request_included_paths(struct buffer *to, const char *value) { put_text(to, 114, value); }
 static inline void put_request_syncs_project(struct buffer *to, bool value) { if (value) put_number(to, 116, 1); }
+static inline void put_request_exclude_options(struct buffer *to, const char *value) { put_text(to, 117, value); }
+static inline void put_request_exclude_variable(struct buffer *to, const char *value) { put_text(to, 118, value); }
 
 /* The fields of `pathFields` in src/core/wire, where they are described. */
 

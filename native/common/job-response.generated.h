@@ -11,6 +11,7 @@ struct job_response {
 	char *message;
 	char *id;
 	char *next_task;
+	char *notice;
 	uint64_t age_ms; bool has_age_ms;
 	uint64_t log_segment; bool has_log_segment;
 	uint64_t log_limit_bytes; bool has_log_limit_bytes;
@@ -35,6 +36,7 @@ static inline void read_job_response_fields(struct field_reader *from, struct jo
 	case 2: to->message = get_field_string(from); break;
 	case 3: to->id = get_field_string(from); break;
 	case 4: to->next_task = get_field_string(from); break;
+	case 17: to->notice = get_field_string(from); break;
 	case 5: if (is_number_field(from, UINT64_MAX)) { to->age_ms = read_u64(from->value.bytes); to->has_age_ms = true; } break;
 	case 6: if (is_number_field(from, UINT64_MAX)) { to->log_segment = read_u64(from->value.bytes); to->has_log_segment = true; } break;
 	case 7: if (is_number_field(from, UINT64_MAX)) { to->log_limit_bytes = read_u64(from->value.bytes); to->has_log_limit_bytes = true; } break;

@@ -76,16 +76,13 @@ async function printSummary(build: FinishedBuild, hasSucceeded: boolean): Promis
   print(formatSummary(build));
 
   // After a failure, the error matters more, and the build may have stopped before it spread out.
-  const needsReason = hasSucceeded && isMostlyLocal(build);
-  const excluded = process.env['DSH_EXCLUDE']?.split(',').filter(Boolean) ?? [];
-  if (!needsReason && excluded.length === 0) return;
+  if (!hasSucceeded || !isMostlyLocal(build)) return;
 
+  const excluded = process.env['DSH_EXCLUDE']?.split(',') ?? [];
   const daemon = await connectDaemon();
   const nodes = await daemon?.nodes().catch(() => undefined);
-  const unknown = excluded.find((each) => nodes?.every((node) => node.name !== each));
-  if (unknown) print(`could not exclude ${unknown}: no node has that name (see dshctl status)`);
   const remaining = nodes?.filter((node) => node.self || !excluded.includes(node.name));
-  if (needsReason) print(explainLocalBuild(build, remaining));
+  print(explainLocalBuild(build, remaining));
 }
 
 function print(message: string): void {

@@ -1,6 +1,7 @@
 /** Writes the client's help, and suggests corrections for its command line (`native/client/options/hints.h`). */
 import type { CommandUnknownOpts } from '@commander-js/extra-typings';
 import { createDsh } from '../cli/programs/dsh.ts';
+import { explainUnknownNode } from '../core/cluster/cluster.ts';
 import { orUndefined } from '../core/result.ts';
 import { findNearest } from '../core/text/nearest.ts';
 import { runProcessSync } from '../os/processes/child-process.ts';
@@ -43,16 +44,17 @@ export function printHelp(program: string): void {
 /**
  * Returns the end of dsh's error message, or an empty string if there is no hint.
  *
- * @param args The unknown option; an option and the missing program after it; or the missing
- *   program and its arguments.
+ * @param args The unknown option; an option and the missing program after it; the missing program
+ *   and its arguments; or a comma-separated list that may have an unknown node.
  */
 export async function findHint(
-  mistake: 'unknown-option' | 'separated-value' | 'not-found',
+  mistake: 'unknown-option' | 'separated-value' | 'not-found' | 'unknown-node',
   args: readonly string[],
   dshctl: CommandUnknownOpts,
 ): Promise<string> {
   const [first = '', second = ''] = args;
   if (mistake === 'unknown-option') return suggestOptions(first.split('=')[0]!);
+  if (mistake === 'unknown-node') return explainUnknownNames(first.split(','));
   const correction =
     mistake === 'not-found'
       ? await correctCommand(args, dshctl)
@@ -66,6 +68,13 @@ function suggestOptions(name: string): string {
   const completions = names.filter((each) => name !== '--' && each.startsWith(name));
   const suggestion = completions.join(' or ') || findNearest(name, names);
   return suggestion ? ` (did you mean ${suggestion}?); see dsh --help` : '';
+}
+
+/** Explains the first name that is no node. Without a daemon, a build uses no node anyway. */
+async function explainUnknownNames(names: readonly string[]): Promise<string> {
+  const nodes = await listCandidates('nodes');
+  const unknown = names.find((name) => !nodes.includes(name));
+  return nodes.length > 0 && unknown !== undefined ? explainUnknownNode(unknown, nodes) : '';
 }
 
 async function correctCommand(

@@ -6,6 +6,7 @@ import type { Request } from '../core/wire/request.ts';
 import {
   findMissingProgramError,
   toSubmission,
+  validateExclusions,
   validateRequest,
 } from '../clients/jobs/job-submission.ts';
 import { readLaunch } from '../os/processes/process-attributes.ts';
@@ -33,10 +34,12 @@ export async function submitDetachedJob(
   // A process submits only one job, so its identity also identifies a repeated request.
   const key = [bootId, pidNamespace, pid, identifyProcess(pid)?.startTicks].join('-');
   const launch = readLaunch(pid);
+  const notice = await validateExclusions(request, launch);
   const submission = await toSubmission(request, launch);
   const id = await submitJob(service, client, key, { submission, launch });
   return {
     id: String(id),
+    notice,
     message: `the job reads your live files, so edits affect it, and it pauses while ${hostname()} sleeps; --detach=NODE hands NODE a snapshot instead`,
   };
 }

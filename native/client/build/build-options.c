@@ -24,6 +24,9 @@ static void exclude_nodes(const char *nodes)
 {
 	const char *others = getenv_nonempty("DSH_EXCLUDE");
 	check_nodes("--dsh-exclude", nodes);
+	const char *problem = find_hint("unknown-node", (char *[]){(char *)nodes, NULL});
+	if (problem != NULL)
+		usage_error("--dsh-exclude: %s", problem);
 	char all[strlen(nodes) + (others != NULL ? strlen(others) : 0) + 2];
 	snprintf(all, sizeof all, "%s%s%s", nodes, others != NULL ? "," : "", others != NULL ? others : "");
 	setenv("DSH_EXCLUDE", all, true);

@@ -27,6 +27,8 @@ _Noreturn static void exit_with_response(const struct options *options, const st
 		                 strerror(errno));
 		_exit(1);
 	}
+	if (response->notice != NULL && !options->is_quiet)
+		print_diagnostic("%s", response->notice);
 	if (response->id == NULL || (!options->is_quiet && isatty(STDERR_FILENO)))
 		print_diagnostic("%s", response->message);
 	_exit((int)response->status);

@@ -59,6 +59,23 @@ static uint64_t parse_wait_ms(const char *name, const char *text)
 	return ms < WAIT_MS_MIN ? WAIT_MS_MIN : ms;
 }
 
+static void put_exclude_option(const char *nodes)
+{
+	put_request_exclude(&parsed.fields, nodes);
+	put_request_exclude_options(&parsed.fields, nodes);
+}
+
+/* Parses the value of --gpus. Other schedulers accept MODEL:COUNT, so that gets the equivalent spelling. */
+static uint64_t parse_gpus(const char *name, const char *text)
+{
+	const char *colon = strrchr(text, ':');
+	if (colon != NULL && atoi(colon + 1) > 0)
+		usage_error("%s %s: expected only a count; use --gpus %d, and choose the model with "
+		            "--min-gpu-mem SIZE or -H NODE",
+		            name, text, atoi(colon + 1));
+	return parse_count(name, text, 1, GPUS_MAX);
+}
+
 /* Stores an option's value. -Wswitch reports an option that is in the table but missing here. */
 static void set_option(enum option_id id, char *value)
 {
@@ -68,13 +85,13 @@ static void set_option(enum option_id id, char *value)
 	/* clang-format off */
 	switch (id) {
 	case OPTION_HOST:              put_request_only(fields, check_nodes(name, value)); break;
-	case OPTION_EXCLUDE:           put_request_exclude(fields, check_nodes(name, value)); break;
+	case OPTION_EXCLUDE:           put_exclude_option(check_nodes(name, value)); break;
 	case OPTION_WAIT:              given.wait_ms = parse_wait_ms(name, value); break;
 	case OPTION_RSH:               put_request_remote_shell(fields, value); break;
 	case OPTION_CPUS:              given.millicpus = parse_millicpus(name, value); break;
 	case OPTION_MEM:               given.memory_bytes = parse_size(name, value); break;
 	case OPTION_MEM_LIMIT:         parsed.memory_limit = parse_size(name, value); break;
-	case OPTION_GPUS:              given.gpus = parse_count(name, value, 1, GPUS_MAX); break;
+	case OPTION_GPUS:              given.gpus = parse_gpus(name, value); break;
 	case OPTION_MIN_GPU_MEM:
 	case OPTION_GPU_MEM:           given.gpu_memory_bytes = parse_size(name, value); break;
 	case OPTION_SH:                given.shell_script = value; break;
@@ -119,8 +136,10 @@ static void apply_defaults(void)
 	parsed.grace_ms = grace != NULL ? parse_duration("DSH_GRACE", grace) : DEFAULT_GRACE_MS;
 	/* This variable carries --dsh-exclude to the commands of a build. */
 	const char *excluded = getenv_nonempty("DSH_EXCLUDE");
-	if (!is_given[OPTION_HOST] && excluded != NULL)
+	if (!is_given[OPTION_HOST] && excluded != NULL) {
 		put_request_exclude(fields, check_nodes("DSH_EXCLUDE", excluded));
+		put_request_exclude_variable(fields, excluded);
+	}
 	if (!is_given[OPTION_RSH])
 		put_request_remote_shell(fields, getenv_nonempty("DSH_RSH"));
 	if (!is_given[OPTION_LEASE] && lease != NULL)

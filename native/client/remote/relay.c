@@ -104,10 +104,11 @@ enum relay_result relay_command(struct relay *relay, struct outcome *outcome)
 		handle_agent_loss(relay, outcome, "closed by the peer");
 	/*
 	 * Recipe commands do not fall back to the local node, because hundreds of them may have been pending,
-	 * and all would start at once.
+	 * and all would start at once. Neither does a command with a mistake in its options.
 	 */
 	if (relay->options->allows_local_fallback && !relay->options->is_recipe && relay->node[0] == '\0' &&
-	    relay->remote_pid == 0 && outcome->kind == OUTCOME_NOT_STARTED)
+	    relay->remote_pid == 0 && outcome->kind == OUTCOME_NOT_STARTED &&
+	    outcome->value != FAILURE_BAD_REQUEST)
 		return fall_back_to_local(relay->options, outcome);
 	finish_input(relay);
 	if (outcome->kind == OUTCOME_LOST || relay->terminal->is_disconnected)

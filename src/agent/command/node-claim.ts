@@ -8,6 +8,11 @@ import { noReservation, type ReservationHandle } from '../placement/daemon-conne
 import { createPendingNotifier, type PendingNotifier } from '../placement/pending-notice.ts';
 import type { RecipeSlot } from '../recipes/build-throttle.ts';
 import type { NodeLoad } from '../../core/placement/build-load.ts';
+import {
+  checkExclusions,
+  type ExclusionCheck,
+  hasExclusions,
+} from '../../core/placement/exclusions.ts';
 import type { Invocation } from './invocation.ts';
 
 type NodeRequest = Extract<CommandEffect, { type: 'request-node' }>;
@@ -46,14 +51,20 @@ export class NodeClaim {
     await this.#slot?.granted;
     if (request.isLocalOnly) return { type: 'kept-local' };
 
+    const { refusal, notice } = await checkNewExclusions(this.#invocation);
+    if (refusal) return { type: 'invalid', reason: refusal };
+    if (notice) notifier.notifyOncePerBuild(notice);
+
     this.#needsLocalNode = !request.syncsProject && checkLocalOnly(request, notifier);
-    const problem = unusableNodes.getNodesToSkip(request)?.message;
-    return { type: 'admitted', unusableNodes: await unusableNodes.listAll(request), problem };
+    return { type: 'admitted', unusableNodes: await unusableNodes.listAll(request) };
   }
 
   async requestNode({ excluded, scope }: NodeRequest): Promise<CommandEvent> {
     const { request, notifier, services } = this.#invocation;
-    const isClusterUnusable = services.unusableNodes.getNodesToSkip(request)?.isClusterWideFailure;
+    const skipped = services.unusableNodes.getNodesToSkip(request);
+    // A command that the local node has refused gives the skipped nodes a chance after all.
+    const isClusterUnusable =
+      skipped?.isClusterWideFailure && skipped.nodes.every((node) => excluded.includes(node));
     const isLocalOnly = isClusterUnusable || this.#needsLocalNode || scope !== 'any';
     const build = scope === 'fallback' ? undefined : getBuildProfile(this.#invocation);
     const profile = build && { ...build, ...services.buildThrottle.getActivity() };
@@ -118,6 +129,12 @@ function acquireSlot(invocation: Invocation): RecipeSlot | undefined {
     );
   }
   return services.buildThrottle.acquire(() => listBuildNodes(invocation, []), request.stragglerMs);
+}
+
+/** Checks the excluded names of a command that the user has just typed. A detached job was checked at submission. */
+async function checkNewExclusions({ request, services }: Invocation): Promise<ExclusionCheck> {
+  if (request.detached !== undefined || request.isWarmUp || !hasExclusions(request)) return {};
+  return checkExclusions(request, await services.placer.listNodeNames(request));
 }
 
 /** Returns the nodes whose CPUs count for the build throttle. */

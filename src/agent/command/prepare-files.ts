@@ -12,7 +12,7 @@ import { readUser } from '../../os/user.ts';
 import type { Invocation } from './invocation.ts';
 import type { CommandFiles } from '../filesystem/session/command-files.ts';
 import type { ForwardingOptions } from '../filesystem/session/session.ts';
-import { isDegradedAccepted } from '../placement/unusable-nodes.ts';
+import { isDegradedAccepted, isHostNamed } from '../placement/unusable-nodes.ts';
 import { predictInputs } from '../recipes/compilation.ts';
 import type { JobRequest } from '../request.ts';
 import { createSocketCommand } from '../sockets/command-sockets.ts';
@@ -143,11 +143,20 @@ async function startForwarding(
     return await services.forwardFiles(sharing, options, channel);
   } catch (error) {
     const reason = explainFailure(error as Error, sharing, mountOptions);
-    // After the warm-up of `dshctl up`, the user's commands may well need no mount.
-    const isSpeculative = request.isWarmUp && request.clientPid > 0;
-    if (channel.isConnected() && !isSpeculative) services.unusableNodes.recordFailure(node, reason);
+    if (channel.isConnected() && concernsLaterCommands(request)) {
+      services.unusableNodes.recordFailure(node, reason);
+    }
     throw new Error(reason, { cause: error });
   }
+}
+
+/**
+ * Returns whether later commands should avoid a node on which this one cannot mount. That is so only
+ * if placement has chosen the node, for the command or for a build's warm-up, which has no client. A
+ * host of `-H` may not even be in the cluster.
+ */
+function concernsLaterCommands(request: JobRequest): boolean {
+  return request.isWarmUp ? request.clientPid === 0 : !isHostNamed(request);
 }
 
 /** Releases the files and throws the reason if the node would hide the working directory's group. */

@@ -51,6 +51,8 @@ export interface Placer {
     excluded?: readonly string[],
     profile?: BuildProfile,
   ): Promise<readonly NodeLoad[]>;
+  /** Returns the names of the cluster's nodes, or undefined if no daemon responds. */
+  listNodeNames(request: JobRequest): Promise<readonly string[] | undefined>;
   /** Returns the local node's CPUs and load, even if it accepts no commands from the daemon. */
   getLocalLoad(request: JobRequest): Promise<NodeLoad>;
   /** Returns true while the agent should stay to repair the cluster. */
@@ -119,6 +121,10 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
       });
       if (!response.link) return [measureLocalLoad()];
       return selectBuildNodes(withoutParentHold(response.reply, request), excluded, profile);
+    },
+    async listNodeNames(request) {
+      const response = await getDaemonConnection(request).request((link) => link.nodes());
+      return response.link && response.reply.map(({ name }) => name);
     },
     async getLocalLoad(request) {
       const response = await getDaemonConnection(request).request((link) => link.nodes());

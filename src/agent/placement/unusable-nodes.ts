@@ -92,7 +92,11 @@ export function createUnusableNodes(): UnusableNodes {
 
 /** Returns whether the user accepts a node that cannot forward `localhost`, directory locks or `sync`. */
 export function isDegradedAccepted(request: JobRequest): boolean {
-  const { allowsDegraded, usesNodeSystem, localhost, only, isNodeGranted } = request;
-  const isNodeNamed = only.length > 0 && !isNodeGranted;
-  return allowsDegraded || usesNodeSystem || localhost.mode === 'node' || isNodeNamed;
+  const { allowsDegraded, usesNodeSystem, localhost } = request;
+  return allowsDegraded || usesNodeSystem || localhost.mode === 'node' || isHostNamed(request);
+}
+
+/** Returns whether the command has `-H`, unless the job service has added that. */
+export function isHostNamed({ only, isNodeGranted }: JobRequest): boolean {
+  return only.length > 0 && !isNodeGranted;
 }

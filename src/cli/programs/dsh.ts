@@ -46,7 +46,10 @@ function addPlacementOptions(dsh: Command): void {
 
 A host that is not in the cluster needs no setup, because dsh installs its programs there on first use. Several such hosts are tried in order. They cannot be combined with nodes, \`--wait\` or a GPU request.`,
     )
-    .option('-x, --exclude <NODE,...>', 'never use these nodes')
+    .option(
+      '-x, --exclude <NODE,...>',
+      'never use these nodes\n\nA name that is neither a node nor a host of `-H` is an error. Unlike in rsync, this option never excludes files.',
+    )
     .option(
       '--wait [DURATION]',
       `queue until the resources are free, but no longer than DURATION
@@ -191,7 +194,7 @@ function addFileOptions(dsh: Command): void {
       '--sync',
       `copy the project to a remote node, run there, and bring the changes back
 
-Use this option for a node that cannot mount your files, such as a rented container. It needs only git and rsync. What git does not ignore is copied both ways, to a workspace that lasts until \`dshctl clean\` names it. Programs, absolute paths and \`localhost\` are the node's. The environment is that of \`--no-mount\`, without the variables that describe your software, such as \`VIRTUAL_ENV\`.`,
+Use this option for a node that cannot mount your files, such as a rented container. It needs only git, rsync and the usual GNU tools. What git does not ignore is copied both ways, to a workspace that lasts until \`dshctl clean\` names it. Programs, absolute paths and \`localhost\` are the node's. The environment is that of \`--no-mount\`, without the variables that describe your software, such as \`VIRTUAL_ENV\`.`,
     )
     .option(
       '--allow <PATH>',

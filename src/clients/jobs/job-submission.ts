@@ -1,6 +1,7 @@
 /** Validates the request of `dsh --detach`, and converts it for the job service. */
 import { checkDetachable } from '../../core/locality/descriptors.ts';
 import { exitStatuses } from '../../core/outcome.ts';
+import { checkExclusions, hasExclusions } from '../../core/placement/exclusions.ts';
 import { readCommandText } from '../../core/wire/command.ts';
 import type { Launch, Submission } from '../../core/wire/job-service.ts';
 import type { Request } from '../../core/wire/request.ts';
@@ -18,6 +19,22 @@ export function validateRequest(request: Request): void {
   if (request.after.some((list) => list.split(',').includes(''))) {
     throw new Error('--after: a job ID is empty');
   }
+}
+
+/**
+ * Checks the names that a new job excludes, and returns a notice if one is due.
+ *
+ * @throws If `-x` names something that is no node.
+ */
+export async function validateExclusions(
+  request: Request,
+  launch: Launch,
+  copiesProject?: boolean,
+): Promise<string | undefined> {
+  if (!hasExclusions(request)) return undefined;
+  const { refusal, notice } = checkExclusions(request, await listNodeNames(launch), copiesProject);
+  if (refusal) throw new Error(refusal);
+  return notice;
 }
 
 /** Returns the error for a program that the local node lacks, unless the options select a node's programs. */
@@ -63,11 +80,16 @@ async function listExclusions(request: Request, { environment }: Launch): Promis
 }
 
 /** Returns false without a daemon, and if `-H` names only hosts outside the cluster. */
-async function hasQueue(only: readonly string[], { environment }: Launch): Promise<boolean> {
+async function hasQueue(only: readonly string[], launch: Launch): Promise<boolean> {
+  const nodes = (await listNodeNames(launch)) ?? [];
+  return nodes.some((name) => only.length === 0 || only.includes(name));
+}
+
+/** Returns the names of the cluster's nodes, or undefined without a daemon. */
+async function listNodeNames({ environment }: Launch): Promise<string[] | undefined> {
   const daemon = await connectOrStartDaemon(fromEnvironmentEntries(environment));
-  if (!daemon) return false;
-  const nodes = await daemon.nodes().finally(daemon.close);
-  return nodes.some(({ name }) => only.length === 0 || only.includes(name));
+  const nodes = await daemon?.nodes().finally(daemon.close);
+  return nodes?.map(({ name }) => name);
 }
 
 const AFTER_SEPARATOR = /(?<=[,?:])/;

@@ -41,7 +41,7 @@ export function stepCommand(
   return { state, effects: transition.effects };
 }
 
-/** Returns the state of a new command, which waits for `admitted` or `kept-local`. */
+/** Returns the state of a new command, which waits for `admitted`, `invalid` or `kept-local`. */
 export function createCommandState(options: LifeCycleOptions): CommandState {
   const history = {
     triedNodes: [],

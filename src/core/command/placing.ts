@@ -7,11 +7,12 @@ import { type CommandEvent, finish, show, type Transition } from './transition.t
 export function stepPlacing(transition: Transition, phase: Placing, event: CommandEvent): Phase {
   const { options, history } = transition;
   if (event.type === 'kept-local') return startLocally(transition);
+  if (event.type === 'invalid') {
+    return finish(transition, { type: 'failed', reason: 'bad-request', message: event.reason });
+  }
   if (event.type === 'resumed') return requestNode(transition);
   if (event.type === 'admitted') {
-    const { unusableNodes, problem: message } = event;
-    history.skippedNodes = unusableNodes.filter((node) => !options.exclude.includes(node));
-    if (message) history.failure = { type: 'failed', reason: 'no-directory', message };
+    history.skippedNodes = event.unusableNodes.filter((node) => !options.exclude.includes(node));
     return requestNode(transition);
   }
   if (event.type !== 'placed') return phase;

@@ -12,8 +12,10 @@ import type { ChosenNode, PlacementResult, RunnerPlacement } from './placement.t
 
 /** An input to `stepCommand`. An event that does not apply to the current phase is ignored. */
 export type CommandEvent =
-  /** The command may be placed. `problem` says what is wrong with the unusable nodes. */
-  | Message<'admitted', { unusableNodes: readonly string[]; problem?: string | undefined }>
+  /** The command may be placed, preferably not on the nodes where other commands have failed. */
+  | Message<'admitted', { unusableNodes: readonly string[] }>
+  /** In place of `admitted`: the options contain a mistake, so the command must run nowhere. */
+  | Message<'invalid', { reason: string }>
   /** In place of `admitted`: the client is to run the command, without a placement. */
   | Message<'kept-local'>
   | Message<'resumed'>

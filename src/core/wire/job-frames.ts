@@ -62,11 +62,13 @@ export const jobReportFields = {
 export const jobResponseFields = {
   /** An exit status of dsh, if the request was rejected. */
   status: { tag: 1, type: 'number' },
-  /** The error, or the notice for a submitter. */
+  /** The error, or a reminder for a submitter at a terminal. */
   message: { tag: 2, type: 'text' },
   id: { tag: 3, type: 'text' },
   /** The number of the supervisor's next task, if it gets one. */
   nextTask: { tag: 4, type: 'text' },
+  /** A notice for any submitter. */
+  notice: { tag: 17, type: 'text' },
   /** The time since the job's submission. */
   ageMs: { tag: 5, type: 'number' },
   logSegment: { tag: 6, type: 'number' },

@@ -24,7 +24,7 @@ export const requestFields = {
   command: { tag: 32, type: 'bytes' },
   /** `-H`: comma-separated lists of the nodes that may be used. */
   only: { tag: 33, type: 'text', isRepeated: true },
-  /** `-x`: likewise, the nodes to exclude. */
+  /** Likewise, the nodes to exclude, from `-x` and DSH_EXCLUDE. */
   exclude: { tag: 34, type: 'text', isRepeated: true },
   /** `--cpus` in thousandths, if it was given. */
   millicpus: { tag: 36, type: 'number' },
@@ -147,6 +147,9 @@ export const requestFields = {
   includedPaths: { tag: 114, type: 'text', isRepeated: true },
   /** `--sync`, which implies `skipsMount`. */
   syncsProject: { tag: 116, type: 'flag' },
+  /** The parts of `exclude` that come from `-x`, and from DSH_EXCLUDE (`placement/exclusions.ts`). */
+  excludeOptions: { tag: 117, type: 'text', isRepeated: true },
+  excludeVariable: { tag: 118, type: 'text' },
 } as const satisfies FieldTable;
 
 /**

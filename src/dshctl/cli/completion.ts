@@ -49,7 +49,7 @@ function defineHiddenCommands(program: Command): void {
       printHelp(name);
     });
 
-  const mistakes = ['unknown-option', 'separated-value', 'not-found'] as const;
+  const mistakes = ['unknown-option', 'separated-value', 'not-found', 'unknown-node'] as const;
   program
     .command('__hint', { hidden: true })
     .addArgument(new Argument('<MISTAKE>').choices(mistakes))

@@ -6,7 +6,11 @@ import type { Launch } from '../../core/wire/job-service.ts';
 import type { Request } from '../../core/wire/request.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { startJobService } from '../../clients/jobs/job-service-startup.ts';
-import { toSubmission, validateRequest } from '../../clients/jobs/job-submission.ts';
+import {
+  toSubmission,
+  validateExclusions,
+  validateRequest,
+} from '../../clients/jobs/job-submission.ts';
 import { findNode, withDaemon } from '../../clients/daemon/daemon-client.ts';
 import { printDiagnostic, printLines } from '../../cli/output.ts';
 import { identify } from '../paths.ts';
@@ -60,6 +64,8 @@ export async function handOver(
   validateRequest(request);
   checkNodeDirectories(request);
   const { target, probe } = await resolveNode(node, request);
+  const notice = await validateExclusions(request, launch, true);
+  if (notice) notify?.(notice);
   const planning = planSnapshot(request);
   void Promise.allSettled([planning, followRecordedJobs().then(startJobService)]);
 

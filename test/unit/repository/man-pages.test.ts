@@ -61,7 +61,7 @@ describe('dsh(1)', () => {
   });
 
   it('documents every environment variable that dsh reads, except internal ones', () => {
-    const internal = ['DSH_EXCLUDE', 'DSH_PARENT_JOB'];
+    const internal = ['DSH_PARENT_JOB'];
     const sources = ['src/agent', 'native/client'].flatMap((directory) =>
       readdirSync(join(root, directory), { recursive: true, encoding: 'utf8' })
         .filter((path) => /\.(tsx?|c)$/.test(path))

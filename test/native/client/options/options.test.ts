@@ -188,6 +188,10 @@ describe('a usage error is one line that names the option, the value and the fix
     [['--cpus', '.', 'ls'], '--cpus .: expected 0, or a number from 0.001 to 4096'],
     [['--retry', '-1', 'ls'], '--retry -1: expected an integer from 0 to 999999'],
     [['--gpus', '17', 'ls'], '--gpus 17: expected an integer from 1 to 16'],
+    [
+      ['--gpus', 'A100:2', 'ls'],
+      '--gpus A100:2: expected only a count; use --gpus 2, and choose the model with --min-gpu-mem SIZE or -H NODE',
+    ],
     [['-t', '-T', 'ls'], '--terminal cannot be used with --no-terminal; remove one'],
     [
       ['--detach', '-t', 'ls'],

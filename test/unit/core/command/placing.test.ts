@@ -2,7 +2,7 @@
 import { events, queued, recipe, retrying, testScripts } from './scripts.ts';
 
 const { admitted, placed, placedInClient, refused, submitOnly, failed } = events;
-const skipping = { type: 'admitted', unusableNodes: ['h3'], problem: 'h3: no FUSE' } as const;
+const skipping = { type: 'admitted', unusableNodes: ['h3'] } as const;
 const fallback = { allowsLocalFallback: true };
 const NO_FALLBACK = 'finished | reply failed no-node cpus=0';
 
@@ -32,7 +32,17 @@ testScripts([
   [
     'they get no chance if -x names them',
     [{ exclude: ['h3'] }, skipping, refused],
-    'finished | reply failed no-directory h3: no FUSE',
+    'finished | reply failed no-node none',
+  ],
+  [
+    "their failure is not this command's outcome",
+    [skipping, refused, refused],
+    'finished | reply failed no-node none',
+  ],
+  [
+    'a mistake in the options rules out the fallback',
+    [fallback, { type: 'invalid', reason: 'unknown node' }],
+    'finished | reply failed bad-request unknown node',
   ],
   ['a refusal is the outcome', [admitted, refused], 'finished | reply failed no-node none'],
   [
