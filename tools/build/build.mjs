@@ -5,6 +5,7 @@
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { machine } from 'node:os';
 import { join } from 'node:path';
+import { checkProjectDirectory } from './directories.mjs';
 import { projectDirectory, run, log } from './process.mjs';
 
 /**
@@ -41,6 +42,7 @@ export function ensureBuild() {
     .flatMap(listFiles)
     .concat('package.json');
   if (wasBuiltWithThisNodejs() && sources.every((file) => modifiedMs(file) <= builtMs)) return;
+  checkProjectDirectory();
   if (!run(['node', 'tools/build/check-tools.cjs'])) {
     throw new Error('required build tools are missing');
   }

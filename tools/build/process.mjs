@@ -13,6 +13,15 @@ export const projectDirectory = fileURLToPath(new URL('../..', import.meta.url))
  * @param {import('node:child_process').SpawnSyncOptions} options
  */
 export function run(argv, options = {}) {
+  return runForStatus(argv, options) === 0;
+}
+
+/**
+ * Like `run`, but returns the exit status, which is null if the command was killed or did not start.
+ * @param {readonly string[]} argv
+ * @param {import('node:child_process').SpawnSyncOptions} options
+ */
+export function runForStatus(argv, options = {}) {
   const [program = '', ...args] = argv;
   const { status, error } = spawnSync(program, args, {
     cwd: projectDirectory,
@@ -20,7 +29,7 @@ export function run(argv, options = {}) {
     ...options,
   });
   if (error) log(`cannot run ${program}: ${error.message}`);
-  return status === 0;
+  return status;
 }
 
 /**

@@ -3,6 +3,7 @@
  * `tools/lab/main.ts`.
  */
 import { ensureBuild, runTool } from '../build/build.mjs';
+import { selectTemporaryDirectory } from '../build/directories.mjs';
 import {
   formatMissingPackagesMessage,
   labPackages,
@@ -13,6 +14,7 @@ import { addOpenSshToPath, ensureOpenSsh } from '../provision/openssh.mjs';
 import { exitWithError } from '../build/process.mjs';
 
 try {
+  if (process.argv[2] === 'demo') selectTemporaryDirectory();
   ensureBuild();
   // After `demo` or `exec`, the arguments are those of the user's command.
   const upArguments = process.argv[2] === 'up' ? process.argv : [];

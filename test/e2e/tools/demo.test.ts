@@ -1,5 +1,5 @@
 /** Tests the tour of `npm run demo`, and the demo with a command of the user's. */
-import { cpSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { findByArguments } from '../../../tools/lab/process-table.ts';
 import { openScreen } from '../../../tools/lab/tmux.ts';
@@ -13,9 +13,7 @@ describe('npm run demo', { tags: ['gcc', 'libc6-dev', 'make'] }, () => {
   test('shows which node compiled each file, from a path with a space and with umask 077', async () => {
     const root = createTemporaryDirectory();
     const [checkout, home, temporary] = [`${root}/my dsh`, `${root}/home`, `${root}/tmp`];
-    for (const name of ['package.json', 'bin', 'dist', 'tools/lab', 'build/tools']) {
-      cpSync(`${projectDirectory}/${name}`, `${checkout}/${name}`, { recursive: true });
-    }
+    copyBuild(checkout);
     for (const each of [home, temporary]) mkdirSync(each);
 
     const demo = [process.execPath, `${checkout}/build/tools/lab.js`, 'demo'];
@@ -38,6 +36,56 @@ describe('npm run demo', { tags: ['gcc', 'libc6-dev', 'make'] }, () => {
     );
     expect(stdout).toContain(`  ${pack}\n  ${install}\n`);
     expect([...readdirSync(home), ...readdirSync(temporary)]).toEqual([]);
+  });
+
+  test('fails if no command can run remotely', async () => {
+    const checkout = createTemporaryDirectory();
+    copyBuild(checkout);
+    writeFileSync(`${checkout}/tools/lab/direct-shell`, '#!/bin/sh\nexit 255\n');
+    const demo = [process.execPath, `${checkout}/build/tools/lab.js`, 'demo'];
+    expect(await runCommand(demo, { timeoutMs: 200_000 })).toMatchObject({
+      status: 1,
+      stderr: expect.stringMatching(/^lab: .*dsh -v echo hello.* remote nodes/),
+    });
+  });
+});
+
+describe('npm run demo for a user who cannot mount', { tags: ['root', 'fuse'] }, () => {
+  const deadMounts = `for i in 1 2 3 4 5; do
+    mkdir dead$i; exec {fuse}<>/dev/fuse
+    mount -ci -t fuse -o fd=$fuse,rootmode=40000,user_id=0,group_id=0,allow_other dead dead$i
+  done`;
+  const noexec = (path: string): string => `mount -t tmpfs -o noexec none ${path}`;
+
+  /** Runs the tour as `nobody`, in a mount namespace that `setup` has prepared in /mnt. */
+  function runTour(setup: string) {
+    const script = `mount -t tmpfs -o mode=755 none /mnt; cd /mnt; mkdir dsh; mount --bind "$0" dsh
+      mount -t tmpfs none /var/tmp; mount -t tmpfs none /tmp; export HOME=/tmp TMPDIR=
+      ${setup}
+      mount --bind /dev/null /dev/fuse; cd dsh
+      setpriv --reuid 65534 --regid 65534 --clear-groups "$1" tools/lab/bootstrap.mjs demo`;
+    const argv = ['unshare', '--mount', 'bash', '-ec', script, projectDirectory, process.execPath];
+    return runCommand(argv, { timeoutMs: 200_000 });
+  }
+
+  test.each([
+    ['a mount that only root may enter', 'mkdir efi; mount -t tmpfs -o mode=700 none efi'],
+    ['dead mounts', deadMounts],
+    ['a noexec /tmp', noexec('/tmp')],
+    ['a long TMPDIR with spaces', 'TMPDIR="/tmp/$(seq -s " " 50)"; mkdir -m 777 "$TMPDIR"'],
+    ['a missing home directory', 'HOME=/nonexistent'],
+  ])('passes with %s', async (_, setup) => {
+    const { status, stdout, stderr } = await runTour(setup);
+    expect(status, stdout + stderr).toBe(0);
+    expect(stdout).toMatch(/^(beta|gamma) compiled /m);
+  });
+
+  test('stops with one line if no temporary directory can hold a program', async () => {
+    expect(await runTour(`${noexec('/tmp')}; ${noexec('/var/tmp')}`)).toMatchObject({
+      status: 1,
+      stdout: '',
+      stderr: expect.stringMatching(/^lab: .*; set TMPDIR to .*\n$/),
+    });
   });
 });
 
@@ -138,3 +186,10 @@ describe('npm run demo -- COMMAND', () => {
     };
   }
 });
+
+/** Copies what the demo needs to run without a build. */
+function copyBuild(checkout: string): void {
+  for (const name of ['package.json', 'bin', 'dist', 'tools/lab', 'build/tools']) {
+    cpSync(`${projectDirectory}/${name}`, `${checkout}/${name}`, { recursive: true });
+  }
+}

@@ -25,8 +25,9 @@ const loads: Readonly<Record<string, number>> = { alpha: 4, beta: 0, gamma: 0 };
  * cluster's processes and files afterwards, even after a failure or a signal.
  */
 export async function runDemo(command: readonly string[]): Promise<void> {
-  restoreUserEnvironment();
+  // This comes first, because `bootstrap.mjs` may have replaced the user's TMPDIR.
   const directory = resolve(tmpdir(), `dsh-demo-${randomBytes(6).toString('hex')}`);
+  restoreUserEnvironment();
   const cleanup = cleanUpOnSignal(() => destroyLab(directory));
   try {
     const lab = await startCluster(directory);
