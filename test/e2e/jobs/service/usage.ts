@@ -29,7 +29,7 @@ export default function defineTests(lab: ServiceLab): void {
     expect(await listUsage('--finished')).toEqual([expected, expected]);
   });
 
-  // Until the link is mended, this blocks every scan of /proc/PID/stat, also in other tests.
+  // On some kernels, this blocks every scan of /proc/PID/stat until the link is mended, also in other tests.
   test('a job that hangs in execve blocks neither its supervisor nor dshd', async () => {
     const h2 = { host: 'h2' } as const;
     const script = `open F, ">out"; syswrite F, "x"; sleep 1 until -e "/dev/shm/go";
@@ -40,13 +40,19 @@ export default function defineTests(lab: ServiceLab): void {
     const supervisor = await lab.check('ps -o ppid= -C perl | xargs', h2);
     const daemon = await lab.check('pgrep -x dshd', h2);
     const job = await lab.check('pgrep -x perl', h2);
-    const isSamplerBlocked = `grep -q "^State:.D" /proc/${supervisor}/task/*/status`;
-    // On recent kernels, such as Linux 7.3, the job's /proc files stay readable, so no sampler blocks.
-    const isInExecve = `timeout 1 grep -qE "^(59|221) " /proc/${job}/syscall`;
+    // Which of the job's /proc files block depends on the kernel: none on Linux 7.3, only `syscall`
+    // on 6.18.15, and `stat` too on others. Only `stat` can block the supervisor's sampler.
+    const functions = `is_in_execve() {
+        timeout 1 grep -qE "^(59|221) " /proc/${job}/syscall || [ $? = 124 ]
+      }
+      has_sampler_blocked_if_possible() {
+        timeout 1 cat /proc/${job}/stat || grep -q "^State:.D" /proc/${supervisor}/task/*/status
+      }`;
     await lab.host('h2').cut();
     try {
       await lab.check(
-        `touch /dev/shm/go; wait_for sh -c '${isSamplerBlocked} || ${isInExecve}'
+        `${functions}
+        touch /dev/shm/go; wait_for is_in_execve; wait_for has_sampler_blocked_if_possible
         grep -q "^State:.[RS]" /proc/${supervisor}/status
         wait_for grep -q "^State:.S" /proc/${daemon}/status; rm /dev/shm/go`,
         h2,
