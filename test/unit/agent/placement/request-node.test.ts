@@ -1,6 +1,7 @@
 /** Tests how the agent requests nodes from the daemon, and what it does without one. */
 import { statSync } from 'node:fs';
-import { hostname, userInfo } from 'node:os';
+import { spawnSync } from 'node:child_process';
+import { hostname } from 'node:os';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { startFakeDaemon } from '../fixtures/fake-daemon.ts';
 import { createPrograms, type Programs, type Harness, startHarness } from '../fixtures/harness.ts';
@@ -34,7 +35,8 @@ test.each([
 });
 
 describe('the command in a job label', () => {
-  const user = userInfo().username;
+  // For a user without a name, this prints the ID and fails.
+  const user = spawnSync('id', ['-un'], { encoding: 'utf8' }).stdout.trim();
   test.each([
     ['', '/bin/sh -c true'],
     ['command', '/bin/sh -c true'],

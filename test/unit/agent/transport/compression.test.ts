@@ -13,7 +13,7 @@ function createTarget(overrides: Partial<SshTarget>, ...options: string[]): SshT
   return { destination: 'h2', remoteShell, environment: process.env, rttMs: 30, ...overrides };
 }
 
-describe('compression', { tags: ['openssh-client'] }, () => {
+describe('compression', { tags: ['openssh-client', 'user-name'] }, () => {
   test.for<[string, Partial<SshTarget>, string[], boolean]>([
     ['is on for a distant node', {}, [], true],
     ['is off for a nearby node', { rttMs: 0.3 }, [], false],

@@ -8,7 +8,7 @@ const directory = createTemporaryDirectory();
 const write = (name: string, text: string): void =>
   writeFileSync(`${directory}/${name}`, text, { mode: 0o600 });
 
-test('ssh runs again only after a change', { tags: ['openssh-client'] }, async () => {
+test('ssh runs again only after a change', { tags: ['openssh-client', 'user-name'] }, async () => {
   mkdirSync(`${directory}/parts`);
   write('runs', '');
   write('config', `Include ${directory}/parts/*\nMatch exec "echo >>${directory}/runs"\n`);
