@@ -1,19 +1,22 @@
 /** Asks vitest which tests exist and what they require, without running them. */
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { createVitest } from 'vitest/node';
 import { log } from '../build/process.mjs';
 import { listedTests } from './test-list.mjs';
 
 /**
- * Returns the tests of `test-list.mjs`, except for those that have already passed according to the
- * file DSH_TEST_PASSED (`test/fixtures/summary-reporter.ts`).
+ * Returns the tests that CI has yet to run, given the results of `npm test` in the file
+ * DSH_TEST_RESULTS (`test/fixtures/summary-reporter.ts`). `required` are those of `test-list.mjs`
+ * that have not passed, and `skipped` are the others that `npm test` could not run.
  *
  * @param {string[]} filters Parts of the paths of the files to consider. If empty, all files match.
  * @throws If a filter matches no entry of the list, or an entry matches no test.
  */
-export async function collectListedTests(filters) {
+export async function collectCiTests(filters) {
   const entries = filters.length > 0 ? filters.flatMap(findEntries) : listedTests;
-  const tests = await collectTests([...new Set(entries.map(({ file }) => file))]);
+  const results = readResults();
+  const skipped = results.filter(({ isPassed }) => !isPassed);
+  const tests = await collectTests([...new Set([...entries, ...skipped].map(({ file }) => file))]);
   const listed = entries.flatMap(({ file, name }) => {
     const matches = tests.filter(
       ({ module, fullName }) => module.relativeModuleId === file && fullName.includes(name),
@@ -23,10 +26,12 @@ export async function collectListedTests(filters) {
     }
     return matches;
   });
-  const passed = readPassedTests();
-  return [...new Set(listed)].filter(
-    ({ id, fullName }) => !passed.has(JSON.stringify([id, fullName])),
-  );
+
+  const hasPassedById = new Map(results.map(({ id, isPassed }) => [id, isPassed]));
+  return {
+    required: [...new Set(listed)].filter(({ id }) => !hasPassedById.get(id)),
+    skipped: tests.filter((test) => hasPassedById.get(test.id) === false && !listed.includes(test)),
+  };
 }
 
 /**
@@ -58,7 +63,9 @@ function findEntries(filter) {
   return entries;
 }
 
-function readPassedTests() {
-  const file = process.env.DSH_TEST_PASSED ?? '';
-  return new Set(existsSync(file) ? readFileSync(file, 'utf8').split('\n') : []);
+/** @returns {{ id: string, file: string, isPassed: boolean }[]} */
+function readResults() {
+  const path = process.env.DSH_TEST_RESULTS;
+  const lines = path ? readFileSync(path, 'utf8').split('\n') : [];
+  return lines.filter(Boolean).map((line) => JSON.parse(line));
 }

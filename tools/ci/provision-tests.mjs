@@ -6,12 +6,15 @@ import { parseCLI } from 'vitest/node';
 import { exitWithError, run } from '../build/process.mjs';
 import { basicPackages } from '../provision/debian-packages.mjs';
 import { installableNames } from '../provision/requirements.mjs';
-import { collectListedTests, collectTests } from './collect-tests.mjs';
+import { collectCiTests, collectTests } from './collect-tests.mjs';
 
 // Loading vitest's configuration removes variables that a download may need.
 const env = { ...process.env };
 const { filter } = parseCLI(['vitest', 'run', ...process.argv.slice(2)]);
-const collection = env.DSH_TEST_MODE === 'ci' ? collectListedTests(filter) : collectTests(filter);
+const collection =
+  env.DSH_TEST_MODE === 'ci'
+    ? collectCiTests(filter).then(({ required, skipped }) => [...required, ...skipped])
+    : collectTests(filter);
 const tests = await collection.catch((error) => exitWithError('test', error));
 
 const needed = new Set([

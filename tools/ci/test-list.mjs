@@ -198,17 +198,8 @@ export const guides = {
     ],
   },
   sync: {
-    'e2e/sync/rules': [
-      'a result with its status and mode',
-      'ignored files stay, and are named once',
-      'a conflict diverts all results',
-      'a workspace that rm -r $PWD has wiped',
-      'a killed client',
-      'refuse to overwrite it',
-      'no file outside the project',
-      'a mount on locked offers --sync first',
-      'needs --force for an ignored file',
-    ],
+    'e2e/sync/rules': ALL,
+    'unit/sync/synchronize': ALL,
   },
   // Installing PyTorch would exceed the budget, so `e2e/docs/training` runs only in `test:all`. These
   // tests cover its steps with smaller programs.
@@ -219,6 +210,7 @@ export const guides = {
   },
   troubleshooting: {
     'e2e/faults/doctor-logins': ['reports a clock that is ahead'],
+    'e2e/dshctl/mistakes': ['is refused in every kind of command'],
   },
 };
 

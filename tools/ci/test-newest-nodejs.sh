@@ -5,7 +5,8 @@ set -eu
 programs=/opt/dsh-test/nodejs/bin
 if ! [ -x $programs/node ]; then
   echo 'test: skipped the newest Node.js; as root, run: npm run provision -- conda:nodejs' >&2
-  exit 0
+  # See SKIPPED_STATUS in test.mjs.
+  exit 77
 fi
 links=$(mktemp -d)
 # The build records its Node.js, so it must be repeated afterward.

@@ -16,10 +16,14 @@ import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 import { ensureBuild, ensureNpmPackages } from '../build/build.mjs';
+import { checkProjectDirectory, selectTemporaryDirectory } from '../build/directories.mjs';
 import { ensureOpenSsh } from '../provision/openssh.mjs';
-import { exitWithError, run, log } from '../build/process.mjs';
+import { exitWithError, run, runForStatus, log } from '../build/process.mjs';
 
 /** @typedef {{ command: string, requirements?: string[] }} Step */
+
+/** The exit status of a step that cannot run on this host, as in Automake. */
+const SKIPPED_STATUS = 77;
 
 const check = { command: 'node tools/ci/check.mjs', requirements: ['clang-format', 'shellcheck'] };
 const sim = { command: 'node tools/ci/test-sim.mjs' };
@@ -52,6 +56,8 @@ const selected = Object.entries(steps).filter(([name]) => stepNames.includes(nam
 process.env.DSH_TEST_MODE = mode;
 
 try {
+  checkProjectDirectory();
+  selectTemporaryDirectory();
   // If a build tool is missing, fail instead of skipping the tests.
   if (!run(['node', 'tools/build/check-tools.cjs'])) throw new Error('FAILED: dsh cannot be built');
   ensureNpmPackages();
@@ -65,12 +71,20 @@ try {
 // Redirect the caches, because Biome and npm would otherwise write to the home directory.
 const cache = mkdtempSync(`${tmpdir()}/dsh-test-`);
 const env = { ...process.env, XDG_CACHE_HOME: cache, npm_config_cache: cache };
-const failed = selected.filter(([name, { command }]) => {
+const results = selected.map(([name, { command }]) => {
   log(`\n== ${name}`);
-  return !run([...command.split(' '), ...(name === 'vitest' ? vitestArguments : [])], { env });
+  const argv = [...command.split(' '), ...(name === 'vitest' ? vitestArguments : [])];
+  return { name, status: runForStatus(argv, { env }) };
 });
 rmSync(cache, { recursive: true });
-if (failed.length > 0) exitWithError('test', `FAILED: ${failed.map(([name]) => name).join(', ')}`);
+
+const failed = results.filter(({ status }) => status !== 0 && status !== SKIPPED_STATUS);
+if (failed.length > 0) {
+  exitWithError('test', `FAILED: ${failed.map(({ name }) => name).join(', ')}`);
+}
+if (results.every(({ status }) => status === SKIPPED_STATUS)) {
+  exitWithError('test', 'FAILED: every selected step was skipped; add --provision as root');
+}
 log(`test: passed${mode === 'all' ? '' : '; `npm run test:all` runs more, see CONTRIBUTING.md'}`);
 
 /** Splits the arguments. From the first option on, all of them go to vitest unchanged. */
