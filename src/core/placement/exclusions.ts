@@ -60,6 +60,6 @@ function explainRefusal(
   const problem = nodes
     ? explainUnknownNode(name, nodes)
     : `${name} is no host of -H, and dshd is not running; remove the option`;
-  const hint = ' (--exclude takes nodes; to keep a path from being copied, make git ignore it)';
+  const hint = ' (--exclude takes nodes; to keep a path from being copied, untrack it and make git ignore it)';
   return `--exclude: ${problem}${copiesProject ? hint : ''}`;
 }

@@ -1,6 +1,7 @@
 /** Tests that a mistake gets a message with the remedy, and that no error belongs to another command. */
 import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
 import { bareHostsTags, useBareHosts } from '../../fixtures/bare-hosts.ts';
+import { readDocSection } from '../../fixtures/doc-section.ts';
 
 describe('mistakes', { tags: bareHostsTags }, () => {
   const hosts = useBareHosts();
@@ -167,6 +168,12 @@ describe('mistakes', { tags: bareHostsTags }, () => {
       const explain = async () => (await hosts.fresh.run('h1', 'dsh true; dshctl status')).stdout;
       await expect.poll(explain, { timeout: 120_000, interval: 1000 }).toMatch(refusal);
       await hosts.expectClean('h2');
+    });
+
+    test('can set up such a cluster as the guide says', async () => {
+      const [create, start] = readDocSection('docs/guide/cluster.md', 'Set up a cluster manually').blocks;
+      await sudo('h1', `${create!.replace('newton kepler curie', 'h1')}\n${start}`);
+      await hosts.waitForNodes('h1');
     });
 
     test("is told how to reach a user's job", async () => {
