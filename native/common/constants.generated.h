@@ -24,6 +24,10 @@ enum {
 	SIZE_BYTES_MIN = 1048576,
 };
 
+enum {
+	AGENT_SOCKET_DESCRIPTOR_MIN = 100,
+};
+
 #define AGENT_SOCKET_NAME "agent-18.sock"
 #define HIDDEN_VARIABLE_PREFIX "DSH_HIDDEN_"
 #define DAEMON_SOCKET_NAME "dshd.sock"

@@ -24,7 +24,7 @@ import {
   OBSTACLE_SEPARATOR,
 } from '../../src/core/wire/forwarding-error.ts';
 import { formatEnum, formatHeaderFile, formatList, formatStrings } from './c-syntax.ts';
-import { AGENT_SOCKET_NAME } from '../../src/core/wire/frame.ts';
+import { AGENT_SOCKET_DESCRIPTOR_MIN, AGENT_SOCKET_NAME } from '../../src/core/wire/frame.ts';
 
 /** Returns the contents of `native/common/constants.generated.h`. */
 export function formatConstants(): string {
@@ -34,6 +34,7 @@ export function formatConstants(): string {
     '/* tools/generate/c-constants.ts leads to the description of each definition. */',
     formatEnum(exitStatuses, '', 'EXIT_'),
     formatEnum({ CPUS_MAX, MILLICPUS_PER_CPU, GPUS_MAX, DURATION_MS_MAX, SIZE_BYTES_MIN }),
+    formatEnum({ AGENT_SOCKET_DESCRIPTOR_MIN }),
     formatStrings({
       AGENT_SOCKET_NAME,
       ...names,

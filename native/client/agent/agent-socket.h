@@ -11,12 +11,6 @@
 enum { SOCKET_PATH_BYTES = 108, SOCKET_SUFFIX_BYTES = 64 };
 
 /*
- * The lowest descriptor number at which a local command inherits the agent's socket. Lower numbers, with
- * one or two digits, are left free because scripts use them.
- */
-enum { AGENT_SOCKET_DESCRIPTOR_MIN = 100 };
-
-/*
  * Writes the path of the agent's socket: $DSH_AGENT, or else agent-PROTOCOL.sock in the user's runtime
  * directory (see private-directory.h). Returns false and sets `outcome` if the path is too long, or if the
  * directory is not private to this user.

@@ -10,8 +10,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "agent/agent-socket.h"
 #include "clock.h"
+#include "constants.generated.h"
 #include "diagnostic.h"
 #include "installation.h"
 #include "memory.h"
@@ -57,7 +57,7 @@ static void exec_command(struct relay *relay, struct outcome *outcome)
 
 /*
  * Lets the command inherit the socket to the agent. The agent considers the job finished once that socket
- * closes.
+ * closes, and `dshctl kill` finds the command's orphans by it.
  */
 static void pass_agent_socket_to_command(int agent_socket)
 {

@@ -13,7 +13,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "agent/agent-socket.h"
+#include "constants.generated.h"
 #include "descriptors.h"
 #include "fields.generated.h"
 #include "memory.h"

@@ -74,6 +74,11 @@ export const PROTOCOL_VERSION = 18;
 
 /** The file name of the agent's socket. */
 export const AGENT_SOCKET_NAME = `agent-${PROTOCOL_VERSION}.sock`;
+/**
+ * The lowest descriptor number at which a local command inherits the agent's socket. Lower numbers, with
+ * one or two digits, are left free because scripts use them.
+ */
+export const AGENT_SOCKET_DESCRIPTOR_MIN = 100;
 /** The size of a frame's length, job and type. */
 export const FRAME_HEADER_BYTES = 9;
 /**

@@ -20,7 +20,7 @@ import { callJobService } from '../../clients/jobs/job-client.ts';
 import { findNativeProgram } from '../../os/native-programs.ts';
 import {
   getGraceMs,
-  killTreeAndOrphans,
+  killTree,
   type ProcessIdentity,
   readProcess,
   readProcessLink,
@@ -32,6 +32,7 @@ import { withDaemon } from '../../clients/daemon/daemon-client.ts';
 import { printDiagnostic } from '../../cli/output.ts';
 import type { JobId } from './job-id.ts';
 import { findOwnTasks, listOwnJobIds } from './list.ts';
+import { killLocalCommand } from './local-command.ts';
 import { runOnSubmittingNodes } from './submitting-node.ts';
 
 /** Sends a signal to each job, by default to all, and returns the first nonzero exit status. */
@@ -113,7 +114,8 @@ async function killForegroundJob(
     await cancelCommand(client!);
   } else if (signal === 'SIGKILL') {
     // SIGKILL kills the whole process tree, as it does on a remote node.
-    killTreeAndOrphans(client!);
+    if (isStillClient(client!)) killTree(client!);
+    else killLocalCommand(client!);
   } else {
     signalProcess(client!, signal);
   }
@@ -123,9 +125,14 @@ async function killForegroundJob(
 /** Matches the executable of a client, even if an upgrade has replaced the file. */
 const CLIENT_PATH_PATTERN = /\/dsh(?: \(deleted\))?$/;
 
+/** Returns false if a client has replaced itself with a local command. */
+function isStillClient({ pid }: ProcessIdentity): boolean {
+  return CLIENT_PATH_PATTERN.test(readProcessLink(pid, 'exe') ?? '');
+}
+
 /** Starts the termination sequence, or runs it if the client has replaced itself with a local command. */
 async function cancelCommand(client: ProcessIdentity): Promise<void> {
-  if (CLIENT_PATH_PATTERN.test(readProcessLink(client.pid, 'exe') ?? '')) {
+  if (isStillClient(client)) {
     signalProcess(client, CANCEL_SIGNAL);
     signalProcess(client, 'SIGCONT');
     return;

@@ -27,11 +27,11 @@ export interface ProcessIdentity {
  * exist. Skips dsh's own services, which do not belong to the command that started them.
  */
 export function listProcessTree(pid: number): ProcessIdentity[] {
-  const relations = readRelations();
+  const parentByPid = readParents();
   const tree = new Set([pid]);
   // The loop also visits the members that it adds.
   for (const member of tree) {
-    for (const [child, { parent }] of relations) {
+    for (const [child, parent] of parentByPid) {
       if (parent === member) tree.add(child);
     }
   }
@@ -40,20 +40,17 @@ export function listProcessTree(pid: number): ProcessIdentity[] {
   return [...tree].flatMap((each) => readProcess(each) ?? []);
 }
 
-/** Returns the parent and the process group of each process, except for dsh's own services. */
-function readRelations(): Map<number, Record<'parent' | 'group', number | undefined>> {
-  const relations = new Map<number, Record<'parent' | 'group', number | undefined>>();
+/** Returns the parent of each process, except for dsh's own services. */
+export function readParents(): Map<number, number | undefined> {
+  const parentByPid = new Map<number, number | undefined>();
   for (const pid of listNumericNames('/proc').map(Number)) {
     // Unlike `stat`, the `status` of an unrelated process never blocks on a hung filesystem.
     const status = readProcessFile(pid, 'status') ?? '';
     const name = /^Name:\t(.*)/.exec(status)?.[1];
-    if (SERVICE_NAMES.includes(`\n${name}\n`)) continue;
-    relations.set(pid, {
-      parent: findNamedNumber(status, 'PPid:'),
-      group: findNamedNumber(status, 'NSpgid:'),
-    });
+    const isService = SERVICE_NAMES.includes(`\n${name}\n`);
+    if (!isService) parentByPid.set(pid, findNamedNumber(status, 'PPid:'));
   }
-  return relations;
+  return parentByPid;
 }
 
 /**
@@ -79,27 +76,6 @@ export function killTree(root: ProcessIdentity): void {
   }
 
   for (const member of stopped.values()) signalProcess(member, 'SIGKILL');
-}
-
-/**
- * Like `killTree`, but also kills the orphans in the process group that `root` leads. A local command
- * from an interactive shell leads one, and has no subreaper. The rest of its pipeline is spared.
- */
-export function killTreeAndOrphans(root: ProcessStatus): void {
-  killTree(root);
-  for (let scans = 0; scans < SCANS_MAX; scans += 1) {
-    const orphans = listOrphans(root);
-    if (orphans.length === 0) return;
-    for (const orphan of orphans) killTree(orphan);
-  }
-}
-
-/** Returns the members of a leader's group whose parent is neither in the group nor the leader's shell. */
-function listOrphans(leader: ProcessStatus): ProcessIdentity[] {
-  const members = new Map([...readRelations()].filter(([, { group }]) => group === leader.pid));
-  return [...members]
-    .filter(([, { parent }]) => parent !== leader.parent && !members.has(parent!))
-    .flatMap(([pid]) => (pid === process.pid ? [] : (identifyProcess(pid) ?? [])));
 }
 
 /** The maximum number of scans, in case the tree keeps growing. The runner uses the same limit. */
