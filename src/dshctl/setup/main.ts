@@ -65,7 +65,7 @@ async function stop(request: StopRequest): Promise<SetupResponse> {
     return {};
   }
   // This login is not root's, or the node's system-wide daemon has a key from elsewhere.
-  if (request.isSystem) await expectNoDaemon(SYSTEM_SOCKET);
+  if (request.daemon?.isSystem) await expectNoDaemon(SYSTEM_SOCKET);
   return stopUserCluster(request);
 }
 

@@ -46,8 +46,8 @@ export interface StopRequest {
   readonly clusterId: string;
   /** The node's name. */
   readonly name: string;
-  /** Whether the cluster is system-wide, so that no system-wide daemon may remain. */
-  readonly isSystem?: boolean;
+  /** What tells the cluster's daemon on a node that has no record of the cluster. */
+  readonly daemon?: Pick<ClusterConfig, 'isSystem' | 'port'> | undefined;
   /** Whether to keep the cluster file, so that the command can be repeated for nodes that failed. */
   readonly keepsConfig?: boolean;
   /** The IDs of the transports that the cluster's nodes have started. */

@@ -39,7 +39,7 @@ export async function stopUserCluster(request: Omit<StopRequest, 'op'>): Promise
   const { clusterId, name, transports, keepsConfig } = request;
   // If the directory is missing, create it, so that no other user can do so during the cleanup.
   verifyPrivateDirectory(privatePaths.temporary(), { create: true });
-  const isDefault = ownsJobs(clusterId);
+  const isDefault = ownsJobs(clusterId) || hasUnrecordedDaemon(request);
   const { runtime } = getClusterDirectories('temporary', isDefault ? undefined : clusterId);
   const configs = findConfigs(clusterId);
 
@@ -55,6 +55,15 @@ export async function stopUserCluster(request: Omit<StopRequest, 'op'>): Promise
   // A repeated `down` needs the transport records to stop the commands on the nodes that failed.
   if (!isStillInUse()) await removeSharedFiles(keepsConfig ? /^(?:jobs|transports)/ : /^jobs/);
   return keptFile === undefined ? {} : { keptFile };
+}
+
+/** Returns whether the default daemon is the cluster's, although the files that say so have been deleted. */
+function hasUnrecordedDaemon({ daemon }: Pick<StopRequest, 'daemon'>): boolean {
+  const runtime = privatePaths.temporary();
+  if (!daemon || findRuntimeOwner(runtime) !== undefined) return false;
+  return findDaemons(`${runtime}/${DAEMON_SOCKET_NAME}`).some(({ argv }) =>
+    argv.join(' ').includes(` --udp-port ${daemon.port} `),
+  );
 }
 
 async function stopDaemonAndTransports(

@@ -86,7 +86,7 @@ interface NodeResponse extends SetupResponse {
  * @throws If detached jobs are running and `isForced` is false. Nothing is stopped in that case.
  */
 async function stopAll(
-  { id: clusterId, isSystem }: ClusterConfig,
+  { id: clusterId, isSystem, port }: ClusterConfig,
   members: readonly Host[],
   leaving: readonly Host[],
   isForced: boolean,
@@ -111,14 +111,14 @@ async function stopAll(
 
   // The members that stay have transports on the leaving ones too.
   const transports = all.filter(canStop).flatMap((response) => response.transports ?? []);
-  return stopInspected(inspected, shell, { clusterId, isSystem, transports });
+  return stopInspected(inspected, shell, { clusterId, daemon: { isSystem, port }, transports });
 }
 
 /** Returns each node's latest response, which is that to `inspect` if the node cannot be stopped. */
 async function stopInspected(
   inspected: readonly NodeResponse[],
   shell: RemoteShell,
-  request: Pick<StopRequest, 'clusterId' | 'isSystem' | 'transports'>,
+  request: Pick<StopRequest, 'clusterId' | 'daemon' | 'transports'>,
 ): Promise<readonly NodeResponse[]> {
   const stop = (hosts: readonly Host[], keepsConfig: boolean) =>
     sendToAll(hosts, shell, ({ name }) => ({ op: 'stop', ...request, name, keepsConfig }));

@@ -35,7 +35,7 @@ import { formatResults, type HostResult, type RunStep, withHostSteps } from './h
 import { listMembers } from '../nodes/members.ts';
 import { sendInspectOrStop } from './run-setup.ts';
 import { listUnfinishedJobs, listTransports } from '../setup/jobs.ts';
-import type { SetupResponse } from '../setup/protocol.ts';
+import type { SetupResponse, StopRequest } from '../setup/protocol.ts';
 import { stopCommands } from '../setup/stop-user-cluster.ts';
 
 interface UninstallOptions extends ShellOptions {
@@ -47,6 +47,8 @@ interface Target {
   readonly shell: RemoteShell;
   /** Undefined if the host is not a node. */
   readonly clusterId: string | undefined;
+  /** Set for the nodes of the current cluster. */
+  readonly daemon?: StopRequest['daemon'];
 }
 
 /**
@@ -84,7 +86,7 @@ export async function uninstall(options: UninstallOptions): Promise<number> {
 /** Returns the local host, the other nodes of the cluster, and the hosts that `dsh -H` has used. */
 function listTargets(options: ShellOptions): readonly [Target, ...Target[]] {
   const shell = resolveRemoteShell(options);
-  const { id, text, path } = readClusterConfig();
+  const { id, isSystem, port, text, path } = readClusterConfig();
   const used = listUsedHosts()
     .filter(({ storage }) => !storage)
     .map(({ destination, remoteShell, node }) => ({
@@ -98,6 +100,7 @@ function listTargets(options: ShellOptions): readonly [Target, ...Target[]] {
       host,
       shell: known.length === 1 ? known[0]!.shell : shell,
       clusterId: text ? id : undefined,
+      daemon: { isSystem, port },
     };
   });
 
@@ -180,9 +183,15 @@ function explainUnremovablePrograms(): string | undefined {
 }
 
 async function stop(target: Target, transports: readonly string[]): Promise<Target> {
-  const { host, shell, clusterId } = target;
+  const { host, shell, clusterId, daemon } = target;
   if (clusterId) {
-    await sendInspectOrStop(host, shell, { op: 'stop', clusterId, name: host.name, transports });
+    await sendInspectOrStop(host, shell, {
+      op: 'stop',
+      clusterId,
+      daemon,
+      name: host.name,
+      transports,
+    });
   }
   return target;
 }
