@@ -1,6 +1,6 @@
 /** Builds the native programs of a package, with Debian's compilers for each architecture. */
 import { mkdirSync } from 'node:fs';
-import { availableParallelism } from 'node:os';
+import { availableParallelism, machine } from 'node:os';
 import { execa } from 'execa';
 import { copySqliteAddon } from '../tools/build/sqlite-addon.mjs';
 
@@ -37,7 +37,9 @@ export async function crossBuild({ unameName, nodejsName }, target) {
   const directory = `build/${unameName}`;
   // The path is relative, because make would split an absolute one at its spaces.
   const settings = [`CC=${unameName}-linux-gnu-gcc`, 'STATIC=-static-pie', `BUILD=../${directory}`];
-  await execa`make -s -j${availableParallelism()} -C native ${settings}`;
+  // The user's flags, such as -march, are meant for the host's compiler.
+  const env = unameName === machine() ? {} : { CFLAGS: '', CPPFLAGS: '', LDFLAGS: '' };
+  await execa({ env })`make -s -j${availableParallelism()} -C native ${settings}`;
   await copyPrograms(directory, target, `${unameName}-linux-gnu-strip`);
   copySqliteAddon(target, nodejsName, 'glibc');
 }

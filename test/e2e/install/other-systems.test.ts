@@ -93,7 +93,10 @@ async function packCopyOfCheckout(destination: string): Promise<string> {
   await execa({ cwd: projectDirectory })`cp -a --parents ${names} build/tools ${copy}`;
   symlinkSync(`${projectDirectory}/node_modules`, `${copy}/node_modules`);
 
-  const { stdout } = await execa({ cwd: copy })`npm pack -s --pack-destination ${destination}`;
+  const { stdout } = await execa({
+    cwd: copy,
+    env: { CFLAGS: '-march=x86-64' },
+  })`npm pack -s --pack-destination ${destination}`;
   expect(readdirSync(`${copy}/dist`)).toEqual(readdirSync(`${projectDirectory}/dist`));
   expect(readFileSync(`${copy}/dist/digest`)).toEqual(
     readFileSync(`${projectDirectory}/dist/digest`),
