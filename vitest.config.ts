@@ -3,6 +3,7 @@ import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config
 import { prepareEnvironment } from './test/fixtures/environment.ts';
 import { defineRequirementTags } from './test/fixtures/requirements.ts';
 import { TopicsFirstSequencer } from './test/fixtures/sequencer.ts';
+import { isSanitized } from './test/native/program.ts';
 
 prepareEnvironment();
 const tags = defineRequirementTags(process.env['DSH_TEST_MODE']);
@@ -34,6 +35,8 @@ function project(
     },
   };
 }
+
+const nativeSetup = 'test/native/program.ts';
 
 // A distributed build is dsh's main use case, so these are the end-to-end tests that `npm test` runs.
 const buildTests = 'test/e2e/make/{build,forwarded-build}.test.ts';
@@ -68,8 +71,12 @@ export default defineConfig({
     // cause outages that no test has asked for.
     maxWorkers: 3,
     projects: [
-      project('unit', ['test/unit/**/*.test.ts'], 5, { exclude: queueTests }),
-      project('native', ['test/native/**/*.test.ts'], 5, { globalSetup: 'test/native/program.ts' }),
+      // The agent's tests run native programs too, and `npm run build` omits the sanitized ones.
+      project('unit', ['test/unit/**/*.test.ts'], 5, {
+        exclude: queueTests,
+        ...(isSanitized && { globalSetup: nativeSetup }),
+      }),
+      project('native', ['test/native/**/*.test.ts'], 5, { globalSetup: nativeSetup }),
       project('queues', queueTests, 20),
       project('build', [buildTests], 8),
       project('spec-1998', ['test/spec-1998/*.test.ts'], 8),
