@@ -14,6 +14,7 @@ import { existsSync, statSync } from 'node:fs';
 import { homedir, hostname } from 'node:os';
 import { dirname } from 'node:path';
 import * as v from 'valibot';
+import { nameInLine } from '../core/cluster/cluster-edits.ts';
 import { DAEMON_SOCKET_NAME } from '../core/names.ts';
 import { orUndefined } from '../core/result.ts';
 import { type Infer, unsigned } from '../core/schema.ts';
@@ -65,6 +66,12 @@ export function findMembership({ DSH_SOCKET }: NodeJS.ProcessEnv): Membership | 
   return listMemberships().find(({ runtime, isDefault }) =>
     DSH_SOCKET ? DSH_SOCKET === `${runtime}/${DAEMON_SOCKET_NAME}` : isDefault,
   );
+}
+
+/** Returns the node names in the cluster file, for use while dshd does not respond, or undefined without a cluster. */
+export function readConfiguredNodes(environment: NodeJS.ProcessEnv): string[] | undefined {
+  const { config } = findMembership(environment) ?? getClusterDirectories('system');
+  return readText(`${config}/cluster`)?.split('\n').map(nameInLine).filter(Boolean);
 }
 
 /** Returns all memberships of this account on this host. */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "diagnostic.h"
 #include "environment.h"
 #include "options/hints.h"
 #include "options/option-values.h"
@@ -20,13 +21,22 @@ static const char *skip_prefix(const char *text, const char *prefix)
 	return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
 }
 
+/* Refuses a name that is no node. In a detached job, the node may have left since the submission. */
+static void check_node_names(const char *nodes)
+{
+	const char *problem = find_hint("unknown-node", (char *[]){(char *)nodes, NULL});
+	if (problem == NULL)
+		return;
+	if (getenv_nonempty("DSH_JOB_ID") == NULL)
+		usage_error("--dsh-exclude: %s", problem);
+	print_diagnostic("--dsh-exclude: %s", problem);
+}
+
 static void exclude_nodes(const char *nodes)
 {
 	const char *others = getenv_nonempty("DSH_EXCLUDE");
 	check_nodes("--dsh-exclude", nodes);
-	const char *problem = find_hint("unknown-node", (char *[]){(char *)nodes, NULL});
-	if (problem != NULL)
-		usage_error("--dsh-exclude: %s", problem);
+	check_node_names(nodes);
 	char all[strlen(nodes) + (others != NULL ? strlen(others) : 0) + 2];
 	snprintf(all, sizeof all, "%s%s%s", nodes, others != NULL ? "," : "", others != NULL ? others : "");
 	setenv("DSH_EXCLUDE", all, true);

@@ -13,6 +13,7 @@ import {
   type ExclusionCheck,
   hasExclusions,
 } from '../../core/placement/exclusions.ts';
+import { readConfiguredNodes } from '../../installation/membership.ts';
 import type { Invocation } from './invocation.ts';
 
 type NodeRequest = Extract<CommandEffect, { type: 'request-node' }>;
@@ -134,7 +135,8 @@ function acquireSlot(invocation: Invocation): RecipeSlot | undefined {
 /** Checks the excluded names of a command that the user has just typed. A detached job was checked at submission. */
 async function checkNewExclusions({ request, services }: Invocation): Promise<ExclusionCheck> {
   if (request.detached !== undefined || request.isWarmUp || !hasExclusions(request)) return {};
-  return checkExclusions(request, await services.placer.listNodeNames(request));
+  const nodes = await services.placer.listNodeNames(request);
+  return checkExclusions(request, nodes ?? readConfiguredNodes(request.environment));
 }
 
 /** Returns the nodes whose CPUs count for the build throttle. */

@@ -5,6 +5,7 @@ import { checkExclusions, hasExclusions } from '../../core/placement/exclusions.
 import { readCommandText } from '../../core/wire/command.ts';
 import type { Launch, Submission } from '../../core/wire/job-service.ts';
 import type { Request } from '../../core/wire/request.ts';
+import { readConfiguredNodes } from '../../installation/membership.ts';
 import { listImpliedExclusions } from '../daemon/implied-exclusions.ts';
 import { getMountNeed } from '../daemon/mount-need.ts';
 import { fromBytes, fromEnvironmentEntries } from '../../os/processes/process-attributes.ts';
@@ -32,7 +33,10 @@ export async function validateExclusions(
   copiesProject?: boolean,
 ): Promise<string | undefined> {
   if (!hasExclusions(request)) return undefined;
-  const { refusal, notice } = checkExclusions(request, await listNodeNames(launch), copiesProject);
+  const nodes =
+    (await listNodeNames(launch)) ??
+    readConfiguredNodes(fromEnvironmentEntries(launch.environment));
+  const { refusal, notice } = checkExclusions(request, nodes, copiesProject);
   if (refusal) throw new Error(refusal);
   return notice;
 }

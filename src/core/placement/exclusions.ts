@@ -17,9 +17,9 @@ export interface ExclusionCheck {
 
 /**
  * Checks that each excluded name is a node, or a host of `-H`. An unknown name in `-x` is refused.
- * One in DSH_EXCLUDE only gets a notice, because the variable can outlive a node.
+ * It only gets a notice where it can outlive a node: in DSH_EXCLUDE, or in the script of a detached job.
  *
- * @param nodes The names of the cluster's nodes, or undefined without a daemon.
+ * @param nodes The names of the cluster's nodes, or undefined if there is no cluster.
  * @param copiesProject Whether the user may have meant the `--exclude` of rsync.
  */
 export function checkExclusions(
@@ -32,7 +32,10 @@ export function checkExclusions(
 
   const known = [...(nodes ?? []), ...request.only];
   const typed = listTypedNames(request).find((name) => !known.includes(name));
-  if (typed !== undefined) return { refusal: explainRefusal(typed, nodes, copiesProject) };
+  if (typed !== undefined) {
+    const message = explainUnknownExclusion(typed, nodes, copiesProject);
+    return request.enclosingJob ? { notice: message } : { refusal: message };
+  }
 
   const inherited = listInheritedNames(request).find((name) => !known.includes(name));
   return { notice: inherited && `DSH_EXCLUDE: ${explainUnknownNode(inherited, known)}` };
@@ -52,14 +55,15 @@ function listInheritedNames({ excludeVariable, enclosingJob }: ExclusionRequest)
   return excludeVariable === undefined || enclosingJob ? [] : excludeVariable.split(',');
 }
 
-function explainRefusal(
+function explainUnknownExclusion(
   name: string,
   nodes: readonly string[] | undefined,
   copiesProject: boolean,
 ): string {
   const problem = nodes
     ? explainUnknownNode(name, nodes)
-    : `${name} is no host of -H, and dshd is not running; remove the option`;
-  const hint = ' (--exclude takes nodes; to keep a path from being copied, untrack it and make git ignore it)';
+    : `${name} is no host of -H, and there is no cluster; remove the option`;
+  const hint =
+    ' (--exclude takes nodes; to keep a path from being copied, untrack it and make git ignore it)';
   return `--exclude: ${problem}${copiesProject ? hint : ''}`;
 }

@@ -59,11 +59,19 @@ describe('mistakes', { tags: bareHostsTags }, () => {
       );
     });
 
+    test('is told from a node even while the daemon is down', async () => {
+      await sudo('h1', `mkdir /etc/dsh; printf 'h1\\nh2 2 # slow\\n' >/etc/dsh/cluster`);
+      onTestFinished(async () => void (await sudo('h1', 'rm -r /etc/dsh')));
+      expect(await check('dsh -H h3 -x h2 hostname')).toBe('h3');
+      await expectRefusal('dsh -H h3 -x h22 hostname', suggestion);
+    });
+
     test('does not fail a job whose node has left since its submission', async () => {
       await check(`dshctl up h2 h3; PATH=/usr/local/lib/dsh/bin/slurm:$PATH
         dsh --detach -H h1 --sh 'until [ -e go ]; do sleep 0.1; done'
         dsh --detach --after 1 -x h1,h3 hostname; sbatch -d afterok:1 -x h1,h3 -o out --wrap hostname
-        dshctl down h3; touch go; dshctl wait 2 3; dshctl rerun 2; dshctl wait 2`);
+        echo 'all:; dsh -x h3 true' >Makefile; dsh --detach --after 1 -H h1 dsh-make --dsh-exclude=h3
+        dshctl down h3; touch go; dshctl wait 2 3 4; dshctl rerun 2; dshctl wait 2`);
       expect(await check('{ dshctl logs 2; cat out; } | grep -x h.')).toBe('h2\nh2\nh2');
     });
   });
@@ -94,20 +102,23 @@ describe('mistakes', { tags: bareHostsTags }, () => {
     const kill = (start: string): string => `${start}
       wait_for eval '[ $(${countLeft}) -gt 20 ]'
       dshctl kill -s KILL $(dshctl jobs | awk '/running/ { print $1 }'); wait || :`;
-    const forks = 'while :; do sleep 777 & (sleep 777 &); sleep 0.005; done';
+    const forks = 'while :; do sleep 777 & (sleep 777 &); setsid -f sleep 777; sleep 0.005; done';
 
     test.each([
       ['from a script', `dsh -H h1 sh -c '${forks}' &>/dev/null &`],
       ['from an interactive shell', `set -m; dsh -H h1 sh -c '${forks}' &>/dev/null &`],
+      ['at the end of a pipeline', `set -m; : | dsh -H h1 sh -c '${forks}' &>/dev/null &`],
     ])('that forks, %s', async (_, start) => {
       await check(`dshctl up; ${kill(start)}`);
       await check(`wait_for eval '[ $(${countLeft}) = 0 ]'`);
     });
 
-    test('but spares the rest of its pipeline', async () => {
-      const start = `set -m; dsh -H h1 sh -c '${forks}' 2>/dev/null | { cat; echo done >reader; } &`;
+    test('but spares the others in its process group', async () => {
+      const orphan = '(sleep 888 &>/dev/null &)';
+      const start = `set -m; { ${orphan}; exec dsh -H h1 sh -c '${forks}' 2>/dev/null; } |
+        { ${orphan}; cat; echo done >reader; } &`;
       await check(`dshctl up; ${kill(start)}`);
-      expect(await check('cat reader')).toBe('done');
+      expect(await check('cat reader; pgrep -fxc "sleep 888"')).toBe('done\n2');
     });
 
     test('that kills itself', async () => {
@@ -128,6 +139,13 @@ describe('mistakes', { tags: bareHostsTags }, () => {
     });
     await check(`kill ${pid}; wait_for eval '! pgrep -x dshd'`, 'h2');
     await check('dshctl down');
+  });
+
+  test('dshctl down stops a daemon whose files have been deleted', async () => {
+    await check('dshctl up h2');
+    await check('rm -r .config/dsh /tmp/dsh-$UID', 'h2');
+    await check('dshctl down');
+    expect(await check('pgrep -cx dshd || :', 'h2')).toBe('0');
   });
 
   test('hosts without a boot ID work, and do not pass for one machine', async () => {
@@ -156,14 +174,16 @@ describe('mistakes', { tags: bareHostsTags }, () => {
       await hosts.expectClean('h2');
     });
 
-    test('who has lost the root login gets no single-user daemon, and no false stop', async () => {
+    test.each(['down', 'uninstall'])('who has lost the root login cannot %s', async (command) => {
       await sudo('h1', `dshctl up h2; sed -i '1i User anna' .ssh/config`);
-      expect(await hosts.fresh.run('h1', 'dshctl down')).toMatchObject({
+      expect(await hosts.fresh.run('h1', `dshctl ${command}`)).toMatchObject({
         status: 1,
         stdout: expect.stringMatching(/^h2 +FAILED: dshd still runs/m),
       });
+    });
 
-      await hosts.fresh.run('h1', 'dshctl up');
+    test('who has lost the root login gets no single-user daemon from a repair', async () => {
+      await sudo('h1', `dshctl up h2; sed -i '1i User anna' .ssh/config`);
       await sudo('h2', 'pkill -KILL -x dshd');
       const explain = async () => (await hosts.fresh.run('h1', 'dsh true; dshctl status')).stdout;
       await expect.poll(explain, { timeout: 120_000, interval: 1000 }).toMatch(refusal);
@@ -171,7 +191,10 @@ describe('mistakes', { tags: bareHostsTags }, () => {
     });
 
     test('can set up such a cluster as the guide says', async () => {
-      const [create, start] = readDocSection('docs/guide/cluster.md', 'Set up a cluster manually').blocks;
+      const [create, start] = readDocSection(
+        'docs/guide/cluster.md',
+        'Set up a cluster manually',
+      ).blocks;
       await sudo('h1', `${create!.replace('newton kepler curie', 'h1')}\n${start}`);
       await hosts.waitForNodes('h1');
     });

@@ -27,10 +27,10 @@ test.each<[string, Partial<ExclusionRequest>, string[] | undefined, ExclusionChe
     { refusal: `--exclude: ${typo}` },
   ],
   [
-    'so it is in a job',
+    "in a job's script, it gets a notice",
     { excludeOptions: ['keplr'], enclosingJob: '4' },
     nodes,
-    { refusal: `--exclude: ${typo}` },
+    { notice: `--exclude: ${typo}` },
   ],
   [
     'a path gets a hint with --sync',
