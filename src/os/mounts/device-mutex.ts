@@ -19,6 +19,36 @@ export function createDeviceMutex(): DeviceMutex {
 }
 
 /**
+ * Creates a mutex like `createDeviceMutex`, for work that visits every filesystem. One dead server
+ * may have many mounts, so those that can hang never get the last thread.
+ */
+export function createScanMutex(canHang: (device: bigint) => boolean): DeviceMutex {
+  const withDeviceLock = createDeviceMutex();
+  const withThread = createSemaphore(THREAD_COUNT - 1);
+  return (device, work) => withDeviceLock(device, canHang(device) ? () => withThread(work) : work);
+}
+
+/** The size of libuv's thread pool. */
+const THREAD_COUNT = 4;
+
+/** Returns a function that runs at most `limit` pieces of work at a time, in order of arrival. */
+function createSemaphore(limit: number): <T>(work: () => Promise<T>) => Promise<T> {
+  const waiting: (() => void)[] = [];
+  let freeCount = limit;
+  return async (work) => {
+    if (freeCount > 0) freeCount -= 1;
+    else await new Promise<void>((resume) => waiting.push(resume));
+    try {
+      return await work();
+    } finally {
+      const next = waiting.shift();
+      if (next) next();
+      else freeCount += 1;
+    }
+  };
+}
+
+/**
  * Starts a timeout, and returns it with a mutex that restarts it after each file operation. A busy
  * local node must not pass for an unresponsive filesystem, because correcting the result later costs
  * a build a second mount, with empty caches.

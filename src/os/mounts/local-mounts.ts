@@ -24,6 +24,13 @@ export function getLocalMounts(): LocalMounts {
   return latest ?? readLocalMounts();
 }
 
+/** Returns whether a device number is that of a local mount of a network or FUSE filesystem. */
+export function isNetworkDevice(device: bigint): boolean {
+  return [...getLocalMounts().mounts.values()].some(
+    (mount) => mount.device === device && mount.isNetwork,
+  );
+}
+
 /**
  * Runs a file operation, one at a time for each network or FUSE filesystem. However many commands
  * name paths on a dead mount, they then occupy only one of Node.js's threads.

@@ -12,9 +12,9 @@ import { isInRunOrDevShm } from '../../../core/locality/paths.ts';
 import { isInPersistentDirectory } from '../../../installation/private-directory.ts';
 import type { Channel } from '../../transport/channel.ts';
 import { type RemoteNodeInfo, readRemoteNodeInfo } from './remote-stat.ts';
-import { readLocalMounts } from '../../../os/mounts/local-mounts.ts';
+import { isNetworkDevice, readLocalMounts } from '../../../os/mounts/local-mounts.ts';
 import {
-  createDeviceMutex,
+  createScanMutex,
   type DeviceMutex,
   startInactivityTimeout,
 } from '../../../os/mounts/device-mutex.ts';
@@ -80,7 +80,7 @@ export function createSharingDetector(
     readonly result: Promise<FilesystemSharing>;
   }
   const cache = new Map<Channel, CachedComparison>();
-  const withDeviceLock = createDeviceMutex();
+  const withDeviceLock = createScanMutex(isNetworkDevice);
   let lastGeneration = 0;
 
   return async (channel, stale) => {

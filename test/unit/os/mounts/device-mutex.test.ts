@@ -1,7 +1,9 @@
 /** Tests that slow file operations are told apart from a hung filesystem. */
+import { setImmediate } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
 import {
   createDeviceMutex,
+  createScanMutex,
   startInactivityTimeout,
 } from '../../../../src/os/mounts/device-mutex.ts';
 
@@ -20,4 +22,20 @@ test('the timeout expires only when no operation completes', async ({ onTestFini
   }
   await vi.runAllTimersAsync();
   expect(events).toEqual(['600 ms', '700 ms', '800 ms', 'timed-out', '5000 ms']);
+});
+
+test('a scan leaves a thread free however many mounts are dead, and continues when one responds', async () => {
+  const localDisk = 0n;
+  const withDeviceLock = createScanMutex((device) => device !== localDisk);
+  const responders: (() => void)[] = [];
+  for (const device of [1n, 2n, 3n, 4n, 5n]) {
+    void withDeviceLock(device, () => new Promise<void>((respond) => responders.push(respond)));
+  }
+
+  expect(await withDeviceLock(localDisk, async () => 'done')).toBe('done');
+  await setImmediate();
+  expect(responders).toHaveLength(3);
+  responders[0]!();
+  await setImmediate();
+  expect(responders).toHaveLength(4);
 });
