@@ -49,7 +49,7 @@ describe('shared directory detection', { tags: requirements }, () => {
           name,
           '/',
           `awk -v d="${shared}" 'index($5, d) == 1 { print $5 }' \
-          /proc/self/mountinfo | xargs -r umount`,
+          /proc/self/mountinfo | tac | xargs -r umount`,
         );
       }
       rmSync(shared, { recursive: true });
@@ -106,6 +106,13 @@ describe('shared directory detection', { tags: requirements }, () => {
     await mountOn('h2', 'mount -t tmpfs t own; echo stale >own/file');
     const read = await runOn('h1', shared, 'dsh -H h2 cat own/file');
     expect(read).toMatchObject({ status: 0, stdout: 'shared\n' });
+  });
+
+  test('forwards a directory that contains a file which both nodes have mounted', async () => {
+    await mountOn('h1', 'mount -t tmpfs t own; touch own/bound; mount --bind file own/bound');
+    await mountOn('h2', 'mount -t tmpfs t own; touch own/bound; mount --bind file own/bound');
+    const read = await runOn('h1', shared, 'dsh -H h2 cat own/bound');
+    expect(read, read.stderr).toMatchObject({ status: 0, stdout: 'shared\n' });
   });
 
   test('falls back to a node that has the directory if file forwarding is unavailable', async () => {

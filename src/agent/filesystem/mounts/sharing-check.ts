@@ -1,4 +1,5 @@
 /** Checks whether one path is on a filesystem that a remote node shares (`shared-filesystems.ts`). */
+import type { BigIntStats } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { DeviceMutex } from '../../../os/mounts/device-mutex.ts';
@@ -32,7 +33,7 @@ interface DirectoryPair {
 
 /**
  * Creates a function that checks whether a path is shared. That function resolves with undefined if
- * no command can use the path, as when it does not exist locally.
+ * the path can go the way of its parent directory, as when it does not exist locally.
  */
 export function createSharingCheck(
   context: Context,
@@ -61,7 +62,9 @@ export function createSharingCheck(
     if (!resultsByDevicePair.has(devicePair)) {
       resultsByDevicePair.set(devicePair, isSameFilesystem(context, { path, local, remote }, home));
     }
-    return resultsByDevicePair.get(devicePair)!;
+    const isShared = await resultsByDevicePair.get(devicePair)!;
+    // The node binds only shared directories. A single file is right from either side.
+    return isShared && !local.isDirectory() ? undefined : isShared;
   };
 }
 
@@ -87,7 +90,7 @@ async function isClosedOnBothNodes(context: Context, path: string): Promise<bool
 function statLocal(
   { localMounts, withDeviceLock }: Context,
   path: string,
-): Promise<DirectoryId | undefined> {
+): Promise<BigIntStats | undefined> {
   const device = findMount(localMounts, path)?.device ?? 0n;
   return withDeviceLock(device, () => stat(path, { bigint: true })).catch(() => undefined);
 }
