@@ -2,19 +2,10 @@
 import { mkdirSync } from 'node:fs';
 import { availableParallelism, machine } from 'node:os';
 import { execa } from 'execa';
+import { nativePrograms } from '../tools/build/native-programs.mjs';
 import { copySqliteAddon } from '../tools/build/sqlite-addon.mjs';
 
 /** @import { Architecture } from './architectures.mjs' */
-
-const programs = [
-  'dsh',
-  'dsh-files',
-  'dsh-node',
-  'dsh-transport',
-  'dshexec-serve',
-  'dsh-hook.so',
-  'dsh-addon.node',
-];
 
 /**
  * Returns a line that says what to install, unless an architecture's compiler and C library are there.
@@ -53,7 +44,7 @@ export async function crossBuild({ unameName, nodejsName }, target) {
  */
 export async function copyPrograms(source, target, strip) {
   mkdirSync(target);
-  for (const program of programs) {
+  for (const program of nativePrograms) {
     await execa`${strip} -o ${target}/${program} ${source}/${program}`;
   }
 }

@@ -18,7 +18,7 @@ fail() {
   exit 1
 }
 
-# Checks for all that any later step needs, so that --sync cannot work once and fail after the first edit.
+# Checks for the programs and options of every later step, so that --sync cannot work once and fail after an edit.
 require_programs() {
   for each in git:git rsync:rsync flock:util-linux find:findutils grep:grep; do
     command -v "${each%:*}" >/dev/null || fail_missing "${each%:*}" "${each#*:}"
@@ -43,7 +43,7 @@ has_coreutils_options() {
     rmdir --ignore-fail-on-non-empty --version
 }
 
-# Takes what is missing, and its package.
+# Reports a missing program. Takes its description and its package.
 fail_missing() {
   fail "--sync needs $1 on this node; install it there, as with apt install $2 or conda install $2"
 }

@@ -9,6 +9,7 @@ import { availableParallelism, machine } from 'node:os';
 import { execa } from 'execa';
 import { writeDigest } from './digest.mjs';
 import { copyLicenses } from './licenses.mjs';
+import { nativePrograms } from './native-programs.mjs';
 import { projectDirectory } from './process.mjs';
 import { copySqliteAddon } from './sqlite-addon.mjs';
 
@@ -19,15 +20,7 @@ if ((await make`make --no-print-directory -s ${jobsOption} -C native`).failed) p
 
 const target = `dist/${machine()}`;
 mkdirSync(target, { recursive: true });
-for (const name of [
-  'dsh',
-  'dsh-files',
-  'dsh-node',
-  'dsh-transport',
-  'dshexec-serve',
-  'dsh-hook.so',
-  'dsh-addon.node',
-]) {
+for (const name of nativePrograms) {
   // Copy and then rename, because a running executable cannot be overwritten.
   copyFileSync(`build/native/${name}`, `${target}/${name}.new`);
   // These programs are sent to other hosts, so any debug information stays in build/native.

@@ -4,7 +4,7 @@ import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { projectDirectory } from './process.mjs';
 
-/** A socket's path has at most 107 bytes, and the deepest socket of a test needs the rest. */
+/** The longest usable TMPDIR. A socket's path has at most 107 bytes, and the tests need the rest. */
 const TEMPORARY_PATH_LENGTH_MAX = 32;
 /** Matches a path that needs no quotes in a shell script or in ssh_config. */
 const PLAIN_PATH_PATTERN = /^[\w./-]+$/;

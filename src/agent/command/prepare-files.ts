@@ -143,7 +143,7 @@ async function startForwarding(
     return await services.forwardFiles(sharing, options, channel);
   } catch (error) {
     const reason = explainFailure(error as Error, sharing, mountOptions);
-    if (channel.isConnected() && concernsLaterCommands(request)) {
+    if (channel.isConnected() && shouldRecordFailure(request)) {
       services.unusableNodes.recordFailure(node, reason);
     }
     throw new Error(reason, { cause: error });
@@ -155,7 +155,7 @@ async function startForwarding(
  * if placement has chosen the node, for the command or for a build's warm-up, which has no client. A
  * host of `-H` may not even be in the cluster.
  */
-function concernsLaterCommands(request: JobRequest): boolean {
+function shouldRecordFailure(request: JobRequest): boolean {
   return request.isWarmUp ? request.clientPid === 0 : !isHostNamed(request);
 }
 

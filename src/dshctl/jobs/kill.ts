@@ -125,7 +125,7 @@ async function killForegroundJob(
 /** Matches the executable of a client, even if an upgrade has replaced the file. */
 const CLIENT_PATH_PATTERN = /\/dsh(?: \(deleted\))?$/;
 
-/** Returns false if a client has replaced itself with a local command. */
+/** Returns whether a process still runs the client, which may have replaced itself with a local command. */
 function isStillClient({ pid }: ProcessIdentity): boolean {
   return CLIENT_PATH_PATTERN.test(readProcessLink(pid, 'exe') ?? '');
 }

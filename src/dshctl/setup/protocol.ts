@@ -46,7 +46,7 @@ export interface StopRequest {
   readonly clusterId: string;
   /** The node's name. */
   readonly name: string;
-  /** What tells the cluster's daemon on a node that has no record of the cluster. */
+  /** Identifies the cluster's daemon on a node that has no record of the cluster. */
   readonly daemon?: Pick<ClusterConfig, 'isSystem' | 'port'> | undefined;
   /** Whether to keep the cluster file, so that the command can be repeated for nodes that failed. */
   readonly keepsConfig?: boolean;

@@ -1,4 +1,5 @@
 /** Keeps an unresponsive filesystem from blocking the agent. */
+import pLimit from 'p-limit';
 
 /** Runs `work` after all earlier work for the same device has settled. */
 export type DeviceMutex = <T>(device: bigint, work: () => Promise<T>) => Promise<T>;
@@ -24,29 +25,12 @@ export function createDeviceMutex(): DeviceMutex {
  */
 export function createScanMutex(canHang: (device: bigint) => boolean): DeviceMutex {
   const withDeviceLock = createDeviceMutex();
-  const withThread = createSemaphore(THREAD_COUNT - 1);
+  const withThread = pLimit(THREAD_COUNT - 1);
   return (device, work) => withDeviceLock(device, canHang(device) ? () => withThread(work) : work);
 }
 
 /** The size of libuv's thread pool. */
 const THREAD_COUNT = 4;
-
-/** Returns a function that runs at most `limit` pieces of work at a time, in order of arrival. */
-function createSemaphore(limit: number): <T>(work: () => Promise<T>) => Promise<T> {
-  const waiting: (() => void)[] = [];
-  let freeCount = limit;
-  return async (work) => {
-    if (freeCount > 0) freeCount -= 1;
-    else await new Promise<void>((resume) => waiting.push(resume));
-    try {
-      return await work();
-    } finally {
-      const next = waiting.shift();
-      if (next) next();
-      else freeCount += 1;
-    }
-  };
-}
 
 /**
  * Starts a timeout, and returns it with a mutex that restarts it after each file operation. A busy

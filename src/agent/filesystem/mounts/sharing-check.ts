@@ -33,7 +33,7 @@ interface DirectoryPair {
 
 /**
  * Creates a function that checks whether a path is shared. That function resolves with undefined if
- * the path can go the way of its parent directory, as when it does not exist locally.
+ * the path is to be treated like its parent directory, as when it does not exist locally.
  */
 export function createSharingCheck(
   context: Context,
@@ -52,7 +52,7 @@ export function createSharingCheck(
     if (!isSameKernel && !mounts.some((mount) => mount?.isNetwork)) return false;
 
     const remote = await statRemote(channel, path);
-    if (!remote) return (await isClosedOnBothNodes(context, path)) ? undefined : false;
+    if (!remote) return (await isInaccessibleOnBothNodes(context, path)) ? undefined : false;
     // Some filesystem types assign different inode numbers on each node.
     if (local.ino !== remote.ino) {
       return (await probeWithSentinel(context, path, local.dev)) ?? false;
@@ -63,7 +63,7 @@ export function createSharingCheck(
       resultsByDevicePair.set(devicePair, isSameFilesystem(context, { path, local, remote }, home));
     }
     const isShared = await resultsByDevicePair.get(devicePair)!;
-    // The node binds only shared directories. A single file is right from either side.
+    // The node binds only shared directories. A shared file is the same through either node.
     return isShared && !local.isDirectory() ? undefined : isShared;
   };
 }
@@ -83,7 +83,7 @@ export function isSameMount(
  * Returns whether a directory that the runner cannot enter is a common mount that the caller cannot
  * enter either, such as /boot/efi. Forwarding that would gain nothing.
  */
-async function isClosedOnBothNodes(context: Context, path: string): Promise<boolean> {
+async function isInaccessibleOnBothNodes(context: Context, path: string): Promise<boolean> {
   return isSameMount(context, path) && !(await statLocal(context, `${path}/.`));
 }
 
