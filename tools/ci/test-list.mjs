@@ -210,7 +210,12 @@ export const guides = {
   },
   troubleshooting: {
     'e2e/faults/doctor-logins': ['reports a clock that is ahead'],
-    'e2e/dshctl/mistakes': ['is refused in every kind of command'],
+    'e2e/dshctl/mistakes': [
+      'is refused in every kind of command',
+      'that forks, from an interactive shell',
+      'dshctl down fails while a dshd runs',
+      'without a root login on a host',
+    ],
   },
 };
 
