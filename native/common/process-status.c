@@ -43,6 +43,13 @@ struct process_status read_process_status(pid_t pid)
 	return status;
 }
 
+static bool is_in_sigwait(pid_t pid)
+{
+	char path[PATH_BYTES], function[128];
+	read_small_file(AT_FDCWD, format_proc_path(pid, "wchan", path), function, sizeof function);
+	return strstr(function, "sigtimedwait") != NULL;
+}
+
 enum disposition read_disposition(pid_t pid, const struct process_status *status, int number)
 {
 	if (status->caught & signal_bit(number))
@@ -50,38 +57,15 @@ enum disposition read_disposition(pid_t pid, const struct process_status *status
 	if (status->ignored & signal_bit(number))
 		return SIGNAL_IGNORED;
 	/* During sigwait(3), the kernel unblocks the awaited signals. */
-	if (status->blocked & signal_bit(number) || read_wait_reason(pid) == WAIT_FOR_SIGNAL)
+	if (status->blocked & signal_bit(number) || is_in_sigwait(pid))
 		return SIGNAL_BLOCKED;
 	return SIGNAL_DEFAULT;
 }
 
-static const char *read_process_link(pid_t pid, const char *name, char target[PATH_MAX])
-{
-	char path[PATH_BYTES];
-	return read_symlink(AT_FDCWD, format_proc_path(pid, name, path), target, PATH_MAX);
-}
-
-bool has_same_link(pid_t one, pid_t other, const char *name)
-{
-	char target[PATH_MAX], other_target[PATH_MAX];
-	read_process_link(one, name, target);
-	read_process_link(other, name, other_target);
-	return target[0] != '\0' && strcmp(target, other_target) == 0;
-}
-
-enum wait_reason read_wait_reason(pid_t pid)
-{
-	char path[PATH_BYTES], function[128];
-	read_small_file(AT_FDCWD, format_proc_path(pid, "wchan", path), function, sizeof function);
-	/* Some shells wait for their children in sigsuspend(2). */
-	if (strcmp(function, "do_wait") == 0 || strstr(function, "sigsuspend") != NULL)
-		return WAIT_FOR_CHILD;
-	return strstr(function, "sigtimedwait") != NULL ? WAIT_FOR_SIGNAL : WAIT_OTHER;
-}
-
 bool read_input_name(pid_t pid, char name[PATH_MAX])
 {
-	read_process_link(pid, "fd/0", name);
+	char path[PATH_BYTES];
+	read_symlink(AT_FDCWD, format_proc_path(pid, "fd/0", path), name, PATH_MAX);
 	return name[0] != '\0' && strncmp(name, "/dev/", strlen("/dev/")) != 0;
 }
 

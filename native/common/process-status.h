@@ -21,17 +21,10 @@ struct process_status {
 	uint64_t blocked, ignored, caught;
 };
 
-/* What a process is sleeping for. */
-enum wait_reason { WAIT_OTHER, WAIT_FOR_CHILD, WAIT_FOR_SIGNAL };
-
 /* Returns the status of a process. All fields are 0 if it is gone. */
 struct process_status read_process_status(pid_t pid);
 /* Returns the disposition of the signal `number`. */
 enum disposition read_disposition(pid_t pid, const struct process_status *status, int number);
-/* Returns whether a link in /proc/PID, such as `exe`, is known to have the same target for two processes. */
-bool has_same_link(pid_t one, pid_t other, const char *name);
-/* Returns why a process sleeps, or WAIT_OTHER if it is running or the kernel does not say. */
-enum wait_reason read_wait_reason(pid_t pid);
 /* Reads the name of a process's standard input, such as `pipe:[123]`. Returns false for none, or for a device. */
 bool read_input_name(pid_t pid, char name[PATH_MAX]);
 /* Appends the names of the files that a process has open only for writing, each with its NUL. */

@@ -44,7 +44,7 @@ const wrappers = {
   nested_pipeline: 'dsh -H $(hostname) --timeout 1h ./fit $1 3 | tee $1.log',
   forwarder: `trap 'kill $!; wait; exit' TERM; ./fit $1 & wait`,
   npm_run: 'exec node /opt/npm/bin/npm-cli.js run --no-update-notifier fit $1',
-  // Three quarters of the default grace period.
+  // Most of the half of the default grace period in which it keeps its workers.
   slow_save: './fit $1 22.5 | tee $1.log',
 };
 const createWrappers = [
@@ -67,8 +67,7 @@ const wrappersByWay: [Way, string[]][] = [
   ['dshctl kill, detached', allWrappersExcept()],
   ['dshctl kill, nested', allWrappersExcept()],
   ['--timeout', allWrappersExcept()],
-  // As in Slurm, a program below a wrapper is signaled directly, and so would get two signals.
-  ['scancel', ['workers', 'term_trap']],
+  ['scancel', allWrappersExcept()],
   ['scancel, with a step', ['workers', 'pipeline']],
 ];
 

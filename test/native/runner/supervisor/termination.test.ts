@@ -54,13 +54,11 @@ describe('a cancellation', { tags: ['slow'] }, () => {
     expect(await cancel(script)).toEqual({ output: 'ready\n', files: [] });
   });
 
-  test.for([
-    ['the writer of its input', 'yes | bash -c "$0"', '[ $(head -c 1M | wc -c) = 1048576 ]'],
-    ['a daemon', 'pid=$(sleep 1000 >/dev/null & echo $!) bash -c "$0"', 'kill -0 $pid'],
-  ] as const)('leaves a handler %s', async ([, wrapper, check]) => {
-    const handler = `trap 'sleep 0.3; ${check} && >saved; exit' TERM
+  test('does not spare a process beside a handler that reads none of its output', async () => {
+    const handler = `trap 'while kill -0 $pid; do sleep 0.05; done; >saved; exit' TERM
       echo ready; while :; do sleep 0.1; done`;
-    expect(await cancel(wrap(handler, wrapper))).toEqual({ output: 'ready\n', files: ['saved'] });
+    const script = wrap(handler, 'pid=$(sleep 1000 >/dev/null & echo $!) bash -c "$0"');
+    expect(await cancel(script)).toEqual({ output: 'ready\n', files: ['saved'] });
   });
 
   test('spares the children of a process in sigwait', { tags: ['python3'] }, async () => {
