@@ -10,10 +10,8 @@
  * evicts the dentries that no process uses, and the watches go with the inodes. Whatever gets no watch is served
  * without caching.
  *
- * The "ledger" lists the user's file servers that have an inotify instance, and the watches that each has claimed.
- * An entry is an open file description lock on the user's private directory, and the length of its range is the
- * claim. So the ledger needs no daemon and no disk access, and the kernel erases the entry of a server that crashes.
- * A directory can only be locked for reading, so a server must check afterward what the others hold.
+ * The ledger (runtime/ledger.h) lists the user's file servers that have an inotify instance. The length of each
+ * entry is the number of watches that its server has claimed.
  */
 #include "watch-budget.h"
 
@@ -24,7 +22,7 @@
 
 #include "clock.h"
 #include "descriptors.h"
-#include "private-directory.h"
+#include "server/runtime/ledger.h"
 
 /* The distance between two entries. An entry locks one byte for the server, and one for each watch. */
 static const off_t entry_bytes = (off_t)1 << 32;
@@ -45,36 +43,16 @@ struct ledger_total {
 	size_t watch_count;
 };
 
-/* Opens the ledger. If that fails, so does ledger_join. */
-static void ledger_open(struct ledger *ledger)
-{
-	struct private_directory path;
-	/* All sessions agree on this directory, but another user may have taken its name. */
-	int directory = open_private_directory(&path, PRIVATE_TEMPORARY, NULL, PRIVATE_CREATE);
-	if (directory < 0)
-		directory = open_private_directory(&path, PRIVATE_RUNTIME, NULL, PRIVATE_CREATE);
-	ledger->directory = openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	close(directory);
-}
-
-static bool set_lock(const struct ledger *ledger, short type, off_t start, off_t end)
-{
-	struct flock range = {.l_type = type, .l_start = start, .l_len = end - start};
-	return fcntl(ledger->directory, F_OFD_SETLK, &range) == 0;
-}
-
 /* Adds the other servers' entries between two offsets. The kernel returns any one, which splits the range. */
 static void add_entries(const struct ledger *ledger, off_t start, off_t end, struct ledger_total *total)
 {
-	while (start < end) {
-		struct flock found = {.l_type = F_WRLCK, .l_start = start, .l_len = end - start};
-		if (fcntl(ledger->directory, F_OFD_GETLK, &found) < 0 || found.l_type == F_UNLCK ||
-		    found.l_len == 0)
-			return;
+	struct ledger_range found;
+	while (start < end &&
+	       find_ledger_entry(ledger->directory, (struct ledger_range){start, end}, &found)) {
 		total->server_count += 1;
-		total->watch_count += (size_t)found.l_len - 1;
-		add_entries(ledger, start, found.l_start, total);
-		start = found.l_start + found.l_len;
+		total->watch_count += (size_t)(found.end - found.start) - 1;
+		add_entries(ledger, start, found.start, total);
+		start = found.end;
 	}
 }
 
@@ -84,12 +62,14 @@ static bool ledger_join(struct ledger *ledger, size_t servers_max)
 	for (size_t i = 0; i < servers_max; i += 1) {
 		struct ledger_total rivals = {0};
 		ledger->entry = (off_t)i * entry_bytes;
-		if (!set_lock(ledger, F_RDLCK, ledger->entry, ledger->entry + 1))
+		if (!add_ledger_entry(ledger->directory,
+		                      (struct ledger_range){ledger->entry, ledger->entry + 1}))
 			return false;
 		add_entries(ledger, ledger->entry, ledger->entry + 1, &rivals);
 		if (rivals.server_count == 0)
 			return true;
-		set_lock(ledger, F_UNLCK, ledger->entry, ledger->entry + 1);
+		remove_ledger_entry(ledger->directory,
+		                    (struct ledger_range){ledger->entry, ledger->entry + 1});
 	}
 	return false;
 }
@@ -98,15 +78,16 @@ static bool ledger_join(struct ledger *ledger, size_t servers_max)
 static bool ledger_claim(const struct ledger *ledger, size_t watch_count)
 {
 	off_t end = ledger->entry + 1 + (off_t)watch_count;
-	return set_lock(ledger, F_RDLCK, ledger->entry, end) &&
-	       set_lock(ledger, F_UNLCK, end, ledger->entry + entry_bytes);
+	return add_ledger_entry(ledger->directory, (struct ledger_range){ledger->entry, end}) &&
+	       remove_ledger_entry(ledger->directory,
+	                           (struct ledger_range){end, ledger->entry + entry_bytes});
 }
 
 /* Adds up the entries of all other servers. */
 static struct ledger_total ledger_sum_others(const struct ledger *ledger)
 {
 	struct ledger_total total = {0};
-	add_entries(ledger, 0, INT64_MAX, &total);
+	add_entries(ledger, 0, LEDGER_PID_NAMES_START, &total);
 	return total;
 }
 
@@ -139,7 +120,7 @@ void init_watch_budget(struct watch_budget *budget)
 {
 	budget->instance_share = read_share("instances", 128);
 	budget->watch_share = read_share("watches", 8192);
-	ledger_open(&budget->ledger);
+	budget->ledger.directory = open_ledger();
 }
 
 bool reserve_instance(struct watch_budget *budget)
