@@ -98,6 +98,9 @@ async function handleRequest(
       return undefined;
     case 'wait':
       return waitForJobs(service, client, request);
+    case 'acknowledge':
+      service.store.acknowledge(request);
+      return undefined;
     case 'change':
       return changeTasks(service, client, key, request);
     case 'describe':

@@ -20,6 +20,11 @@ export const migrations = [
    CREATE INDEX tasks_by_finish ON tasks (finished_ms, job, log_bytes);
    CREATE TABLE reserve (bytes BLOB);`,
   'CREATE TABLE copies (id TEXT PRIMARY KEY, record TEXT NOT NULL)',
+  `CREATE TABLE submitters (
+     job TEXT NOT NULL, process TEXT NOT NULL, has_acknowledged INTEGER NOT NULL,
+     PRIMARY KEY (job, process)
+   ) WITHOUT ROWID;
+   CREATE INDEX submitters_by_process ON submitters (process, has_acknowledged);`,
 ];
 
 /** Half of this is enough to record the outcomes of several thousand tasks. */

@@ -9,6 +9,7 @@ import {
   validateExclusions,
   validateRequest,
 } from '../clients/jobs/job-submission.ts';
+import { listSubmitters } from '../clients/jobs/submitters.ts';
 import { readLaunch } from '../os/processes/process-attributes.ts';
 import { identifyProcess } from '../os/processes/process-tree.ts';
 import { checkCaller } from './caller.ts';
@@ -36,7 +37,8 @@ export async function submitDetachedJob(
   const launch = readLaunch(pid);
   const notice = await validateExclusions(request, launch);
   const submission = await toSubmission(request, launch);
-  const id = await submitJob(service, client, key, { submission, launch });
+  const submitters = listSubmitters(pid);
+  const id = await submitJob(service, client, key, { submission, launch, submitters });
   return {
     id: String(id),
     notice,

@@ -19,11 +19,7 @@ type Query = Omit<JobServiceRequest<'list'>, 'op'>;
  * @param freshSinceMs Includes the followed jobs. In older copies, unfinished tasks are disconnected.
  */
 export function queryJobs(service: Service, query: Query, freshSinceMs = 0): Job[] {
-  const copies = freshSinceMs ? service.store.copies.values() : [];
-  const selected = query.ids
-    ? selectTasks(service, query.ids)
-    : selectRecent(service, query, copies);
-
+  const selected = selectQueried(service, query, freshSinceMs > 0);
   const jobs = new Map<Job, Job>();
   for (const { job, task } of selected.toSorted((a, b) => a.task.number - b.task.number)) {
     // A listing may go to a remote node, which must not get the local environment.
@@ -32,6 +28,13 @@ export function queryJobs(service: Service, query: Query, freshSinceMs = 0): Job
     jobs.get(job)!.tasks.push(annotate(service, { job, task }, freshSinceMs));
   }
   return [...jobs.values()];
+}
+
+function selectQueried(service: Service, query: Query, hasCopies: boolean): JobTask[] {
+  const { store } = service;
+  if (query.ids) return selectTasks(service, query.ids);
+  if (query.shells) return listTasks(store.listUnacknowledged(query.shells));
+  return selectRecent(service, query, hasCopies ? store.copies.values() : []);
 }
 
 function annotate(service: Service, { job, task }: JobTask, freshSinceMs: number): Task {

@@ -4,7 +4,7 @@
  */
 import { dirname } from 'node:path';
 import { formatId, isTaskFinished, type Job, type Task } from '../core/detached/job.ts';
-import type { Launch } from '../core/wire/job-service.ts';
+import type { JobServiceRequest, Launch } from '../core/wire/job-service.ts';
 import { listNumericNames } from '../os/read-files.ts';
 import {
   eraseIfRequested,
@@ -99,7 +99,7 @@ export class JobStore {
   }
 
   /** Stores a new job durably, or throws. */
-  add(job: Job, launch: Launch): void {
+  add(job: Job, launch: Launch, submitters: readonly string[] = []): void {
     const { tasks, ...record } = job;
     reserveSpace(this.#database, this.#path);
     transact(this.#database, () => {
@@ -110,6 +110,7 @@ export class JobStore {
         toErasableJson(launch),
       );
       for (const task of tasks) this.#write(job, task);
+      this.#insertSubmitters(job, submitters);
     });
     this.#cache.set(job.id, job);
     this.#unfinished.add(job);
@@ -138,7 +139,10 @@ export class JobStore {
     this.commit();
     if (jobs.length > 0) requestErasure(this.#path);
     transact(this.#database, () => {
-      for (const { id } of jobs) this.#prepare('DELETE FROM jobs WHERE id = ?').run(id);
+      for (const job of jobs) {
+        this.#prepare('DELETE FROM jobs WHERE id = ?').run(job.id);
+        this.#deleteSubmitters(job);
+      }
     });
     for (const job of jobs) {
       this.#cache.delete(job.id);
@@ -156,6 +160,37 @@ export class JobStore {
     requestErasure(this.#path);
     this.copies.delete(formatId(job));
     this.#prepare('DELETE FROM copies WHERE id = ?').run(formatId(job));
+    this.#deleteSubmitters(job);
+  }
+
+  /** Records that a job or a copy is about to run, so that none of its submitters knows its outcome. */
+  addSubmitters(job: Job, submitters: readonly string[] = []): void {
+    transact(this.#database, () => {
+      this.#prepare('UPDATE submitters SET has_acknowledged = 0 WHERE job = ?').run(formatId(job));
+      this.#insertSubmitters(job, submitters);
+    });
+  }
+
+  /** Returns the unacknowledged jobs and copies of the first of `shells` that has submitted any. */
+  listUnacknowledged(shells: readonly string[]): Job[] {
+    const shell = shells.find(
+      (each) => this.#select('SELECT 1 FROM submitters WHERE process = ? LIMIT 1', each).length > 0,
+    );
+    const sql = 'SELECT job FROM submitters WHERE process = ? AND has_acknowledged = 0';
+    const ids = this.#select<string>(sql, shell ?? '');
+    return ids.flatMap((id) => this.copies.get(id) ?? this.#load(Number(id)) ?? []);
+  }
+
+  /** Handles an `acknowledge` request durably, or throws. */
+  acknowledge({ ids, shells, lineage }: JobServiceRequest<'acknowledge'>): void {
+    const update = 'UPDATE submitters SET has_acknowledged = 1 WHERE job = ? AND process = ?';
+    transact(this.#database, () => {
+      for (const id of ids) {
+        const submitters = this.#select<string>('SELECT process FROM submitters WHERE job = ?', id);
+        if (!shells.some((each) => submitters.includes(each))) continue;
+        for (const each of lineage) this.#prepare(update).run(id, each);
+      }
+    });
   }
 
   /** Erases what remains on disk of the deleted jobs, because their environments may hold secrets. */
@@ -192,6 +227,15 @@ export class JobStore {
       logBytes,
       JSON.stringify(task),
     );
+  }
+
+  #insertSubmitters(job: Job, submitters: readonly string[]): void {
+    const insert = this.#prepare('REPLACE INTO submitters VALUES (?, ?, 0)');
+    for (const each of submitters) insert.run(formatId(job), each);
+  }
+
+  #deleteSubmitters(job: Job): void {
+    this.#prepare('DELETE FROM submitters WHERE job = ?').run(formatId(job));
   }
 
   #selectJobs(sql: string, ...parameters: (number | string)[]): Job[] {

@@ -16,7 +16,7 @@ import { claimSharedIds } from './shared-ids.ts';
 import { changeTasks } from './supervision.ts';
 
 /** A job that has no ID yet. */
-export type NewJob = Pick<JobServiceRequest<'submit'>, 'submission' | 'launch'>;
+export type NewJob = Pick<JobServiceRequest<'submit'>, 'submission' | 'launch' | 'submitters'>;
 
 const COMMAND_CHARACTERS_MAX = 1000;
 /** If dshd takes longer to respond, the job is accepted and stays pending. */
@@ -53,7 +53,7 @@ export async function submitJob(
 
 async function addJob(service: Service, key: string, newJob: NewJob): Promise<Job> {
   const { store } = service;
-  const { submission, launch } = newJob;
+  const { submission, launch, submitters } = newJob;
   validateJob(service, newJob);
 
   const arraySize = parseArray(submission.array ?? '')?.indices.length ?? 0;
@@ -66,7 +66,7 @@ async function addJob(service: Service, key: string, newJob: NewJob): Promise<Jo
     if (home) id = await claimSharedIds(home, id, 1 + arraySize);
   }
 
-  if (!store.findByKey(key)) store.add(createJob(id, key, newJob), launch);
+  if (!store.findByKey(key)) store.add(createJob(id, key, newJob), launch, submitters);
   const credentials = launch.environment.filter(isCredential);
   if (credentials.length > 0) service.credentials = credentials;
   return store.findByKey(key)!;

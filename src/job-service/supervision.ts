@@ -218,7 +218,7 @@ export async function changeTasks(
   service: Service,
   client: Writable,
   key: string,
-  { ids, change }: Omit<JobServiceRequest<'change'>, 'op'>,
+  { ids, change, submitters }: Omit<JobServiceRequest<'change'>, 'op'>,
 ): Promise<string[]> {
   const isSignal = typeof change === 'object' && !change.cancels;
   const isReachable = ({ job, task }: JobTask): boolean =>
@@ -244,6 +244,10 @@ export async function changeTasks(
     throw new Error(
       `the change has been made, but not yet stored: ${service.commitError}; free some space in ${process.cwd()}`,
     );
+  }
+  if (submitters) {
+    const jobs = new Set(changed.map(({ job }) => job));
+    for (const job of jobs) service.store.addSubmitters(job, submitters);
   }
   return changed.map(formatTaskId);
 }

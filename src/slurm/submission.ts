@@ -17,6 +17,7 @@ import { parseSignal } from '../os/processes/signals.ts';
 import { openFilesLimit, parseStreams, submissionEnvironment } from './environment.ts';
 import { type BatchOptions, callService } from './job.ts';
 import type { ParsedOptions } from './options.ts';
+import { listSubmitters } from '../clients/jobs/submitters.ts';
 import { parseResources, toConstraints } from './resources.ts';
 import { parseTimeLimit, parseTimestamp } from './value-formats.ts';
 
@@ -52,7 +53,9 @@ export async function submitSlurmJob(options: ParsedOptions, script = ''): Promi
     limits: limits.with(RLIMIT_NOFILE, [Number(openFilesLimit), limits[RLIMIT_NOFILE]![1]]),
     script,
   };
-  return callService({ op: 'submit', caller: describeCaller(), submission, launch });
+  // srun and `sbatch --wait` report the outcome themselves.
+  const submitters = script === '' || options.has('wait') ? [] : listSubmitters();
+  return callService({ op: 'submit', caller: describeCaller(), submission, launch, submitters });
 }
 
 async function parseSubmission(options: ParsedOptions, isAllocation: boolean): Promise<Submission> {

@@ -19,6 +19,7 @@ interface Responses {
   list: readonly Job[];
   wait: readonly Job[];
   change: readonly string[];
+  acknowledge: null;
   follow: null;
   unfollow: null;
   output: null;

@@ -41,6 +41,8 @@ export const JOB_REQUEST_BYTES_MAX = 32 * 1024 * 1024;
 
 const bytes = v.pipe(v.string(), v.excludes('\0'));
 const ids = v.array(v.string());
+/** The keys of a process and its ancestors, in that order (`src/clients/jobs/submitters.ts`). */
+const lineage = v.pipe(v.array(v.pipe(v.string(), v.maxLength(80))), v.maxLength(10_000));
 const caller = v.object({ pid: unsigned, pidNamespace: unsigned });
 
 const signalSchema = v.object({
@@ -112,7 +114,13 @@ export const envelopeSchema = v.object({
 /** Validates a `JobServiceRequest`. */
 export const requestSchema = v.variant('op', [
   /** Adds a job, and responds with its ID. */
-  v.object({ op: v.literal('submit'), caller, submission: submissionSchema, launch: launchSchema }),
+  v.object({
+    op: v.literal('submit'),
+    caller,
+    submission: submissionSchema,
+    launch: launchSchema,
+    submitters: v.optional(lineage),
+  }),
   /**
    * Responds with jobs, each with only its selected tasks. Without `ids`, these are the unfinished
    * tasks, and the last `limit` that have finished since `sinceMs`.
@@ -120,6 +128,8 @@ export const requestSchema = v.variant('op', [
   v.object({
     op: v.literal('list'),
     ids: v.optional(ids),
+    /** Selects the jobs that the first of these which has submitted any has not acknowledged. */
+    shells: v.optional(lineage),
     sinceMs: v.optional(v.number()),
     limit: v.optional(unsigned),
     /** Includes the followed jobs, after waiting at most this long for their nodes. */
@@ -133,11 +143,17 @@ export const requestSchema = v.variant('op', [
     ...v.pick(submissionSchema, ['directory', 'remoteShell']).entries,
     /** The environment with which to reach the node. `callJobService` adds it. */
     environment: v.optional(v.array(bytes)),
+    submitters: v.optional(lineage),
   }),
   /** Forgets the unfinished jobs that were handed over to these nodes. */
   v.object({ op: v.literal('unfollow'), nodes: v.array(v.string()) }),
   /** Like `list`, but responds only when all selected tasks have started or finished. */
   v.object({ op: v.literal('wait'), ids, until: v.picklist(['started', 'finished']) }),
+  /**
+   * Records that the outcomes of these jobs have been reported to the processes of `lineage`. It skips
+   * the jobs that none of `shells` has submitted, whose own submitters must still learn of them.
+   */
+  v.object({ op: v.literal('acknowledge'), ids, shells: lineage, lineage }),
   /** Responds with the IDs of the tasks to which the change has applied. */
   v.object({
     op: v.literal('change'),
@@ -147,6 +163,8 @@ export const requestSchema = v.variant('op', [
       /** With `cancels`, the task also counts as canceled, whenever it exits. */
       v.object({ ...signalSchema.entries, cancels: v.optional(v.boolean()) }),
     ]),
+    /** For a change that runs the jobs again, their new submitters. */
+    submitters: v.optional(lineage),
   }),
   /** On a channel, responds with the channel's own job, task and script. */
   v.object({ op: v.literal('describe') }),

@@ -1,6 +1,7 @@
 /** Implements `dshctl rerun`, which makes finished jobs pending again under their old IDs. */
 import * as v from 'valibot';
 import { callJobService } from '../../clients/jobs/job-client.ts';
+import { listSubmitters } from '../../clients/jobs/submitters.ts';
 import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printJson, printLines, reportError, printDiagnostic } from '../../cli/output.ts';
 import { formatJobId, type JobId } from './job-id.ts';
@@ -64,13 +65,20 @@ async function rerunRemote(node: string, job: string, change: RerunChange): Prom
   const started = await queryJobsOn(node, args, v.object({ id: v.string() }));
   // The service does not poll for a job that it has seen finish.
   for (const { source } of await callJobService({ op: 'list', sinceMs: 0, pollWaitMs: 0 })) {
-    if (source?.node === node && source.id === Number.parseInt(job)) await callJobService(source);
+    if (source?.node === node && source.id === Number.parseInt(job)) {
+      await callJobService({ ...source, submitters: listSubmitters() });
+    }
   }
   return started.map(({ id }) => id);
 }
 
 async function rerunLocal(id: string, change: RerunChange): Promise<readonly string[]> {
-  const started = await callJobService({ op: 'change', ids: [id], change });
+  const started = await callJobService({
+    op: 'change',
+    ids: [id],
+    change,
+    submitters: listSubmitters(),
+  });
   if (started.length > 0) return started;
   const { job, task } = (await findOwnTasks(id))[0]!;
   if (job.batch?.owner) {

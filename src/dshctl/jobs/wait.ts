@@ -1,12 +1,20 @@
 /** Implements `dshctl wait`, which waits for detached jobs and exits with their status. */
 import * as v from 'valibot';
-import { formatTaskId, type JobTask, listTasks } from '../../core/detached/job.ts';
+import {
+  formatId,
+  formatTaskId,
+  isTaskFinished,
+  type Job,
+  type JobTask,
+  listTasks,
+} from '../../core/detached/job.ts';
 import { getOutcome } from '../../core/detached/transitions.ts';
 import { describeArrays } from '../../core/jobs/array-progress.ts';
 import { exitStatuses } from '../../core/outcome.ts';
 import { type Infer, unsigned } from '../../core/schema.ts';
 import { progressSchema } from '../../core/wire/control-report.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
+import { listCallingShells, listSubmitters } from '../../clients/jobs/submitters.ts';
 import { ReportedFailure } from '../../cli/exit-status.ts';
 import { printJson, printDiagnostic } from '../../cli/output.ts';
 import { startSpinner } from '../../cli/progress.ts';
@@ -42,7 +50,10 @@ const waitResultSchema = v.object({
   progress: v.optional(progressSchema),
 });
 
-/** Waits for the jobs, by default all. Returns 124 on timeout, or else the status of the first failed job. */
+/**
+ * Waits for the jobs. Without any, waits for all unfinished ones, and also counts the finished ones of
+ * the calling shell. Returns 124 on timeout, or else the status of the first failed job.
+ */
 export async function runWaitCommand(
   jobs: readonly JobId[],
   { timeout, json }: WaitOptions,
@@ -55,7 +66,8 @@ export async function runWaitCommand(
     if (node === localNode) await findOwnTasks(job);
   }
 
-  const results: WaitResult[] = [];
+  const finished = jobs.length > 0 ? [] : await listUnacknowledgedJobs(ids);
+  const results = listTasks(finished).map(toResultWithProgress);
   for (const id of ids) results.push(...(await waitForJob(id, localNode, deadlineMs, json)));
 
   if (json) {
@@ -66,7 +78,23 @@ export async function runWaitCommand(
     for (const line of describeArrays(results.toReversed()).toReversed()) printDiagnostic(line);
   }
   if (results.some(({ status }) => status === null)) return exitStatuses.timeout;
+  const awaited = ids.map((id) => (id.node === localNode ? id.job : formatJobId(id)));
+  await acknowledge([...finished.map(formatId), ...awaited]);
   return results.find(({ status }) => status !== 0)?.status ?? 0;
+}
+
+/** Returns the calling shell's finished jobs whose outcome it does not know, except those in `awaited`. */
+async function listUnacknowledgedJobs(awaited: readonly JobId[]): Promise<Job[]> {
+  const awaitedIds = new Set(awaited.map(formatJobId));
+  const jobs = await callJobService({ op: 'list', shells: listCallingShells() });
+  return jobs.filter((job) => job.tasks.every(isTaskFinished) && !awaitedIds.has(formatId(job)));
+}
+
+/** Keeps the calling shell's next `wait --all` from counting these jobs again. */
+async function acknowledge(ids: readonly string[]): Promise<void> {
+  const request = { ids, shells: listCallingShells(), lineage: listSubmitters() };
+  // A full disk must not change the status. At worst, a failure is reported twice.
+  await callJobService({ op: 'acknowledge', ...request }).catch(() => {});
 }
 
 const PROGRESS_STEP_MS = 2000;
@@ -113,7 +141,11 @@ async function waitLocal(id: string, timeoutMs: number): Promise<readonly WaitRe
     if (!signal?.aborted) throw error;
   }
   if (tasks.length === 0) tasks = await findOwnTasks(id);
-  return tasks.map((each) => ({ ...toWaitResult(each), progress: each.job.progress }));
+  return tasks.map(toResultWithProgress);
+}
+
+function toResultWithProgress(each: JobTask): WaitResult {
+  return { ...toWaitResult(each), progress: each.job.progress };
 }
 
 /** The time that a remote node has, after the timeout, to report a job's state. */
@@ -146,10 +178,7 @@ export function toWaitResult({ job, task }: JobTask): WaitResult {
   return { id, state: outcome.kind, status: outcome.status, reason: outcome.message };
 }
 
-/**
- * Prints a line to stderr for each task that has no exit status of its own. If there are several
- * tasks, also prints a line for each one that has failed.
- */
+/** Prints a line to stderr for each task that has not succeeded. */
 export function explainResults(results: readonly WaitResult[]): void {
   for (const { id, state, status, reason } of results) {
     if (status === null) {
@@ -160,11 +189,11 @@ export function explainResults(results: readonly WaitResult[]): void {
       printDiagnostic(`${id} never started: ${reason}`);
     } else if (state === 'timed-out') {
       printDiagnostic(`${id} exceeded its time limit`);
-    } else if (state === 'killed' && results.length > 1) {
+    } else if (state === 'killed') {
       printDiagnostic(`${id} was killed or canceled`);
     } else if (state === 'lost') {
       printDiagnostic(`${id} was lost; see dshctl logs ${id}`);
-    } else if (status !== 0 && results.length > 1) {
+    } else if (status !== 0) {
       printDiagnostic(`${id} failed with status ${status}`);
     }
   }

@@ -5,6 +5,7 @@ import { unsigned } from '../../core/schema.ts';
 import type { Launch } from '../../core/wire/job-service.ts';
 import type { Request } from '../../core/wire/request.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
+import { listSubmitters } from '../../clients/jobs/submitters.ts';
 import { startJobService } from '../../clients/jobs/job-service-startup.ts';
 import {
   toSubmission,
@@ -207,9 +208,11 @@ async function confirmJob(
   writeRecord(record);
   if (!host.isLocal) {
     const job = { node: host.name, id: remoteId, directory: process.cwd(), remoteShell };
-    await callJobService({ op: 'follow', ...job }).catch(({ message }: Error) => {
-      printDiagnostic(`dshctl jobs may not list ${id}: ${message}`);
-    });
+    await callJobService({ op: 'follow', ...job, submitters: listSubmitters() }).catch(
+      ({ message }: Error) => {
+        printDiagnostic(`dshctl jobs may not list ${id}: ${message}`);
+      },
+    );
   }
   await session.call('confirm').catch(({ message }: Error) => {
     throw new Error(`${message}; check dshctl jobs ${id} before you submit again`);

@@ -1,6 +1,7 @@
 /** Submits a handed-over job to this node's job service, as if its user had done so in the snapshot. */
 import { mkdirSync } from 'node:fs';
 import { callJobService } from '../../clients/jobs/job-client.ts';
+import { listSubmitters } from '../../clients/jobs/submitters.ts';
 import { orUndefined } from '../../core/result.ts';
 import type { Launch, Submission } from '../../core/wire/job-service.ts';
 import {
@@ -63,7 +64,13 @@ export async function submitSnapshot(
 
   const constraints = { ...handover.submission.constraints, exclude };
   const submission = { ...handover.submission, directory, constraints, hasSnapshot: true };
-  const id = await callJobService({ op: 'submit', caller: describeCaller(), submission, launch });
+  const id = await callJobService({
+    op: 'submit',
+    caller: describeCaller(),
+    submission,
+    launch,
+    submitters: listSubmitters(),
+  });
   return { id, nodes, problems: [...unreachable, login.problem ?? []].flat() };
 }
 

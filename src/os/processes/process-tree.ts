@@ -144,7 +144,12 @@ export interface ProcessStatus extends ProcessIdentity {
   readonly parent: number;
   readonly group: number;
   readonly schedulingPolicy: number;
+  /** Whether it has executed no program since it was forked. */
+  readonly isFork: boolean;
 }
+
+/** PF_FORKNOEXEC, among the flags of a process. */
+const FORK_FLAG = 0x40;
 
 /** Reads /proc/PID/stat (see proc(5)). Returns undefined if the process does not exist. */
 export function readProcess(pid: number): ProcessStatus | undefined {
@@ -164,6 +169,7 @@ export function readProcess(pid: number): ProcessStatus | undefined {
     group: Number(field(5)),
     startTicks: field(22),
     schedulingPolicy: Number(field(41)),
+    isFork: (Number(field(9)) & FORK_FLAG) !== 0,
   };
 }
 

@@ -192,3 +192,29 @@ test('erasing on a full disk keeps the reserve', {
   }
   expect(store.listFinished(0)).toHaveLength(99);
 });
+
+test('a job counts for the nearest shell that has submitted any, until that shell knows its outcome', () => {
+  const store = openStore('submitters');
+  const list = (...shells: string[]) => store.listUnacknowledged(shells).map(({ id }) => id);
+  const acknowledge = (id: string, shells: string[], ...ancestors: string[]) =>
+    store.acknowledge({ op: 'acknowledge', ids: [id], shells, lineage: [...shells, ...ancestors] });
+  store.add(createJob(1, ['failed']), launch, ['script', 'login']);
+  store.add(createJob(2, ['failed']), launch, ['login']);
+  expect([list('wrapper', 'script', 'login'), list('login'), list('other')]).toEqual([
+    [1],
+    [1, 2],
+    [],
+  ]);
+
+  acknowledge('1', ['other'], 'login');
+  expect(list('login')).toEqual([1, 2]);
+  acknowledge('1', ['login']);
+  expect([list('script'), list('login')]).toEqual([[1], [2]]);
+  acknowledge('1', ['script'], 'login');
+  expect(list('script', 'login')).toEqual([]);
+
+  store.addSubmitters(store.find(1)!, ['other']);
+  expect([list('script'), list('other')]).toEqual([[1], [1]]);
+  store.remove([store.find(1)!]);
+  expect(list('script', 'login')).toEqual([2]);
+});
