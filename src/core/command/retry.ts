@@ -9,9 +9,6 @@ import { describeFence, type Fence } from './fence.ts';
 import { startLocally } from './placing.ts';
 import { describeUnknownOutcome, finish, show, type Transition } from './transition.ts';
 
-/** The reason for rerunning a program that was probably built for the local CPU, as by -march=native. */
-export const ILLEGAL_INSTRUCTION = 'the command executed an illegal instruction';
-
 const sideEffectClauses = {
   connected: 'it had made a network connection',
   locked: 'it had taken a lock',
@@ -68,7 +65,7 @@ function findObstacle(
 
 /** Runs the command again: on the local node if it needs that, and otherwise on any other. */
 export function retry(transition: Transition, lost: LostRun): Phase {
-  const { options, observed, history, effects } = transition;
+  const { observed, history, effects } = transition;
   const { run, cause } = lost;
   const summary = `${run.placement.node}: ${cause.reason}`;
   history.failure = toLostFrame(lost);
@@ -79,10 +76,7 @@ export function retry(transition: Transition, lost: LostRun): Phase {
     const caveat = observed.sideEffect
       ? `, although ${sideEffectClauses[observed.sideEffect]}`
       : '';
-    // A refused command is stopped before it can complain, but a shell has already reported SIGILL.
-    if (caveat || options.verbosity > 0 || cause.reason === ILLEGAL_INSTRUCTION) {
-      show(transition, 'notice', `${summary}; rerunning it locally${caveat}`);
-    }
+    show(transition, 'notice', `${summary}; rerunning it locally${caveat}`);
     return startLocally(transition);
   }
 

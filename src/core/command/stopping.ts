@@ -3,10 +3,12 @@ import type { FinalFrame } from '../wire/frame.ts';
 import type { Loss, Phase, Run, Stopping, Termination } from './command-state.ts';
 import { describeFence, type Fence } from './fence.ts';
 import { isRemote } from './placement.ts';
-import { giveUp, handleLoss, ILLEGAL_INSTRUCTION, retry } from './retry.ts';
+import { giveUp, handleLoss, retry } from './retry.ts';
 import { type CommandEvent, finish, show, type Transition } from './transition.ts';
 
 const SIGILL = 4;
+/** The reason for rerunning a program that was probably built for the local CPU, as by -march=native. */
+const ILLEGAL_INSTRUCTION = 'the command executed an illegal instruction';
 /** How long a fence waits for a local disk. ^C during an outage must return the prompt within 2 s. */
 const fenceTimeoutsMs = { canceled: 400, killed: 1000, lost: 10_000 };
 /** The longest delay that a timer accepts, about 25 days. */

@@ -132,12 +132,7 @@ describe('a local rerun', () => {
       [recipe, running, exited(0), refusal, { type: 'close-failed', reason: '' }, fenced()],
       ROLLBACK,
     ],
-    ['is silent', [refusedRecipe, rolledBack], 'starting | prepare home'],
-    [
-      'except with -v',
-      [{ verbosity: 1 }, refusedRecipe, rolledBack],
-      /reply notice h2: secret; rerunning it locally/,
-    ],
+    ['is announced', [refusedRecipe, rolledBack], /reply notice h2: secret; rerunning it locally/],
     [
       'follows SIGILL',
       [recipe, running, ended({ type: 'signaled', signal: 4 }), fenced()],
