@@ -109,8 +109,8 @@ remove_private_files() {
   for own in "$HOME/.local" /usr/local /usr; do
     [ -n "$is_local" ] || [ "$own" = "$prefix" ] || [ ! -e "$own/lib/dsh" ] || keeps_jobs="its own installation in $own and any job logs"
   done
-  # Only a node can hold the caller's jobs.
-  if [ -z "$is_local$cluster_id$keeps_jobs" ] && find_private_directory persistent 2>/dev/null; then
+  # On a shared account, nothing tells whose jobs a remote host has.
+  if [ -z "$is_local$keeps_jobs" ] && find_private_directory persistent 2>/dev/null; then
     [ -z "$(ls "$private"/jobs* 2>/dev/null)" ] || keeps_jobs="the job logs in $private/jobs"
   fi
   snapshots=$HOME/$home_snapshots

@@ -155,13 +155,16 @@ describe('the life cycle', { tags: bareHostsTags }, () => {
     for (const host of ALL) await hosts.expectClean(host);
   });
 
-  test('uninstall keeps the job logs on a host that is not a node', async () => {
-    await install();
-    await check('dsh -H h2 true');
-    await check('cd /var/tmp/dsh-$UID; mkdir -p jobs/logs/1; echo result >jobs/logs/1/0', 'h2');
-    expect(await check('dshctl uninstall')).toContain('except the job logs in /var/tmp/dsh-1000');
-    expect(await check('cd /var/tmp/dsh-$UID; ls; cat jobs/logs/1/0', 'h2')).toBe('jobs\nresult');
-  });
+  test.for(['dsh -H h2 true', 'dshctl up h2'])(
+    "uninstall keeps a host's job logs after %s",
+    async (use) => {
+      await install();
+      await check(use);
+      await check('cd /var/tmp/dsh-$UID; mkdir -p jobs/logs/1; echo result >jobs/logs/1/0', 'h2');
+      expect(await check('dshctl uninstall')).toContain('except the job logs in /var/tmp/dsh-1000');
+      expect(await check('cd /var/tmp/dsh-$UID; ls; cat jobs/logs/1/0', 'h2')).toBe('jobs\nresult');
+    },
+  );
 
   test('covers a system-wide cluster without systemd', async () => {
     await hosts.fresh.install('h1');
