@@ -55,7 +55,7 @@ export const unfinishedColumns: readonly Column[] = [
   numberColumn('gpus', 'gpus', String, 3),
   elapsedColumn,
   numberColumn('cpu', 'cpuSeconds', formatSeconds, 5),
-  numberColumn('memory', 'peakMemoryBytes', formatSize, 5),
+  numberColumn('maxrss', 'peakMemoryBytes', formatSize, 5),
   numberColumn('pid', 'pid', String, 4),
   { ...commandColumn, widthMin: 28 },
 ];
@@ -74,7 +74,7 @@ export const finishedColumns: readonly Column[] = [
   nodeColumn,
   elapsedColumn,
   numberColumn('cpu', 'cpuSeconds', formatSeconds, 2),
-  numberColumn('memory', 'peakMemoryBytes', formatSize, 2),
+  numberColumn('maxrss', 'peakMemoryBytes', formatSize, 2),
   { title: 'outcome', text: ({ outcome = '-' }) => outcome },
   commandColumn,
 ];
