@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "descriptors.h"
+#include "write-barrier.h"
 
 /* The start of the lock for sync points, which lies between the commands' bytes and the supervisors' entries. */
 static const off_t sync_points_start = (off_t)1 << 31;
@@ -34,6 +35,23 @@ void flag_command(uint32_t flag)
 	struct flock entry = entry_of(getpid(), own_value |= flag);
 	if (own_entry >= 0)
 		fcntl(own_entry, F_SETLK, &entry);
+}
+
+static off_t release_mark_of(uint32_t id)
+{
+	return (off_t)sizeof(struct write_sequences) + id;
+}
+
+void release_leftovers(void)
+{
+	if (own_entry >= 0)
+		(void)!pwrite(own_entry, "\1", 1, release_mark_of(own_value & COMMAND_ID_MASK));
+}
+
+bool has_released_leftovers(int registry, uint32_t id)
+{
+	char mark = 0;
+	return pread(registry, &mark, 1, release_mark_of(id)) == 1 && mark != 0;
 }
 
 void unregister_command(void)

@@ -46,6 +46,13 @@ enum changes_in_flight {
 bool register_command(uint32_t id);
 /* Adds a flag to the entry of this process, if it has one. */
 void flag_command(uint32_t flag);
+/*
+ * Records that the processes which remain in this supervisor's session may keep running, like daemons. The mark is a
+ * byte of the file rather than a flag, because it must outlast the supervisor.
+ */
+void release_leftovers(void);
+/* Returns whether the supervisor of command `id` has called release_leftovers. */
+bool has_released_leftovers(int registry, uint32_t id);
 /* Removes the entry of this process, if it has one. */
 void unregister_command(void);
 /* Returns the ID and flags of the command whose supervisor is `pid`, or 0. `registry` is a descriptor for the registry. */

@@ -28,7 +28,7 @@ enum {
 	AGENT_SOCKET_DESCRIPTOR_MIN = 100,
 };
 
-#define AGENT_SOCKET_NAME "agent-18.sock"
+#define AGENT_SOCKET_NAME "agent-19.sock"
 #define HIDDEN_VARIABLE_PREFIX "DSH_HIDDEN_"
 #define DAEMON_SOCKET_NAME "dshd.sock"
 #define SYSTEM_SOCKET "/run/dsh/dshd.sock"
@@ -55,7 +55,8 @@ enum {
 #define OUTCOME_VARIABLE "DSH_OUTCOME_FD"
 #define TUNNEL_SUFFIX ".ssh"
 #define OBSTACLE_SEPARATOR " obstacle="
-#define LEFTOVERS_MESSAGE "terminating the processes that the command has left running; to let them finish, end the script with wait"
+#define LEFTOVERS_MESSAGE "terminating the processes that the command has left running"
+#define LEFTOVERS_ADVICE "to let them finish, end the script with wait"
 
 #define OBSTACLE_DEVICE_DENIED "device-denied"
 #define OBSTACLE_CONTAINER "container"

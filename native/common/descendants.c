@@ -75,6 +75,11 @@ void append_pid(struct descendants *list, pid_t pid)
 	list->count += 1;
 }
 
+static bool is_in_session(pid_t pid, const struct descendant_filter *filter)
+{
+	return filter->session == 0 || getsid(pid) == filter->session;
+}
+
 static void add_pid(struct descendants *list, pid_t pid, const struct descendant_filter *filter)
 {
 	char name[1 + CHUNK_BYTES] = "\n";
@@ -82,11 +87,10 @@ static void add_pid(struct descendants *list, pid_t pid, const struct descendant
 		*read_process_file(pid, "comm", name + 1) != '\0' && strstr(SERVICE_NAMES, name) != NULL;
 	if (filter->drains_agent && strcmp(name + 1, AGENT_NAME "\n") == 0)
 		kill(pid, SIGTERM);
-	if ((is_service && !filter->includes_services) || contains_pid(&filter->excluded, pid) ||
-	    (filter->session != 0 && getsid(pid) != filter->session))
+	if ((is_service && !filter->includes_services) || contains_pid(&filter->excluded, pid))
 		return;
 	append_pid(list, pid);
-	if (filter->sends_sigstop)
+	if (filter->sends_sigstop && is_in_session(pid, filter))
 		kill(pid, SIGSTOP);
 }
 
@@ -150,36 +154,44 @@ void list_descendants(struct descendants *list, pid_t root, const struct descend
 		add_children(list, list->pids[i], filter);
 	while (!kernel_lists_children && add_children_by_scanning(list, root, filter))
 		continue;
+	/* This comes last, because a process that leaves the session does not take its children along. */
+	size_t count = 0;
+	for (size_t i = 0; i < list->count; i += 1)
+		if (is_in_session(list->pids[i], filter))
+			list->pids[count++] = list->pids[i];
+	list->count = count;
 }
 
-/* Compares the links in /proc/PID/fd, because following them could block on a filesystem. */
-static bool has_descriptor_link(pid_t pid, const char *target)
+int find_descriptor(pid_t pid, const char *target, int first)
 {
 	char path[PATH_BYTES];
 	snprintf(path, sizeof path, "/proc/%d/fd", pid);
 	DIR *directory = opendir(path);
 	if (directory == NULL)
-		return errno != ENOENT;
-	bool is_found = false;
-	for (struct dirent *entry; !is_found && (entry = readdir(directory)) != NULL;) {
+		return errno == ENOENT ? DESCRIPTOR_ABSENT : DESCRIPTOR_UNKNOWN;
+	int found = DESCRIPTOR_ABSENT;
+	for (struct dirent *entry; found == DESCRIPTOR_ABSENT && (entry = readdir(directory)) != NULL;) {
 		char link[PATH_MAX] = "";
-		is_found = readlinkat(dirfd(directory), entry->d_name, link, sizeof link - 1) < 0
-		                   ? errno == EACCES
-		                   : strcmp(link, target) == 0;
+		if (atoi(entry->d_name) < first)
+			continue;
+		if (readlinkat(dirfd(directory), entry->d_name, link, sizeof link - 1) < 0 && errno == EACCES)
+			found = DESCRIPTOR_UNKNOWN;
+		else if (strcmp(link, target) == 0)
+			found = atoi(entry->d_name);
 	}
 	closedir(directory);
-	return is_found;
+	return found;
 }
 
-bool is_open_in_descendants(pid_t root, int descriptor, bool if_none)
+bool is_open_in_descendants(pid_t root, int descriptor)
 {
 	char path[PATH_BYTES], target[PATH_MAX] = "";
 	struct descendants list;
 	snprintf(path, sizeof path, "/proc/self/fd/%d", descriptor);
 	list_descendants(&list, root, &(struct descendant_filter){0});
-	bool is_found = readlink(path, target, sizeof target - 1) < 0 || (list.count == 0 && if_none);
+	bool is_found = readlink(path, target, sizeof target - 1) < 0 || list.count == 0;
 	for (size_t i = 0; !is_found && i < list.count; i += 1)
-		is_found = has_descriptor_link(list.pids[i], target);
+		is_found = find_descriptor(list.pids[i], target, 0) != DESCRIPTOR_ABSENT;
 	free(list.pids);
 	return is_found;
 }

@@ -18,6 +18,7 @@
 /* Fields of /proc/PID/stat, numbered as in proc(5). */
 enum {
 	STAT_PARENT = 4,
+	STAT_FLAGS = 9,
 	STAT_UTIME = 14,
 	STAT_CSTIME = 17,
 	STAT_START_TIME = 22,
@@ -28,6 +29,9 @@ enum {
 /* How much of a thread's `status` file is read. */
 enum { STATUS_BYTES = 4096 };
 
+/* The results of find_descriptor if there is no such descriptor, and if the process may not be inspected. */
+enum { DESCRIPTOR_ABSENT = -1, DESCRIPTOR_UNKNOWN = -2 };
+
 /* A growable list of process IDs. */
 struct descendants {
 	pid_t *pids;
@@ -37,7 +41,7 @@ struct descendants {
 /* Says which processes list_descendants skips, along with their own descendants. */
 struct descendant_filter {
 	struct descendants excluded;
-	/* If not 0, the processes of other sessions are skipped. */
+	/* If not 0, the processes of other sessions are skipped, but not their descendants in this one. */
 	pid_t session;
 	/* Whether to stop each of the others as soon as it is found, so that it cannot fork again. */
 	bool sends_sigstop;
@@ -62,8 +66,13 @@ void read_process_stat(pid_t pid, uint64_t fields[STAT_FIELD_COUNT]);
 const char *read_status_field(int proc, pid_t pid, const char *label, char text[STATUS_BYTES]);
 /* Like read_status_field, but returns the field as a process ID, or 0. */
 pid_t read_status_pid(int proc, pid_t pid, const char *label);
-/* Returns whether a descendant of `root` may have the same file open as `descriptor`, or `if_none` without descendants. */
-bool is_open_in_descendants(pid_t root, int descriptor, bool if_none);
+/*
+ * Returns the lowest descriptor of a process, from `first` on, whose link in /proc is `target`. It compares the text,
+ * because following a link could block on a filesystem.
+ */
+int find_descriptor(pid_t pid, const char *target, int first);
+/* Returns false only if `root` has descendants, and none of them has the same file open as `descriptor`. */
+bool is_open_in_descendants(pid_t root, int descriptor);
 /* Sends SIGKILL to every process of a session. */
 void kill_session(pid_t session);
 

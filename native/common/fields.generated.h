@@ -47,7 +47,6 @@ enum command_tag {
 	COMMAND_TAG_WINDOW = 9,
 	COMMAND_TAG_MODES = 10,
 	COMMAND_TAG_TIMEOUT_MS = 11,
-	COMMAND_TAG_WAITS_FOR_EOF = 12,
 	COMMAND_TAG_NULL_DEVICES = 13,
 	COMMAND_TAG_IGNORED_SIGNALS = 14,
 	COMMAND_TAG_COHERENCE_MS = 15,
@@ -81,7 +80,8 @@ enum command_tag {
 	COMMAND_TAG_HAS_INPUT_ENDED = 46,
 	COMMAND_TAG_STORAGE_LOCKS = 47,
 	COMMAND_TAG_LOGIN_ENVIRONMENT = 48,
-	COMMAND_TAG_COUNT = 49,
+	COMMAND_TAG_LEFTOVER_WAIT_MS = 49,
+	COMMAND_TAG_COUNT = 50,
 };
 
 static inline void put_command_arguments(struct buffer *to, const char *value) { put_text(to, 1, value); }
@@ -95,7 +95,6 @@ static inline void put_command_closed(struct buffer *to, uint64_t value) { if (v
 static inline void put_command_window(struct buffer *to, struct window_size value) { uint8_t at[WINDOW_SIZE_BYTES]; encode_window_size(at, value); put_bytes(to, 9, at, sizeof at); }
 static inline void put_command_modes(struct buffer *to, const void *value, size_t length) { put_bytes(to, 10, value, length); }
 static inline void put_command_timeout_ms(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 11, value); }
-static inline void put_command_waits_for_eof(struct buffer *to, bool value) { if (value) put_number(to, 12, 1); }
 static inline void put_command_null_devices(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 13, value); }
 static inline void put_command_ignored_signals(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 14, value); }
 static inline void put_command_coherence_ms(struct buffer *to, uint64_t value) { put_number(to, 15, value); }
@@ -123,12 +122,13 @@ static inline void put_command_reports_connections(struct buffer *to, bool value
 static inline void put_command_is_local(struct buffer *to, bool value) { if (value) put_number(to, 43, 1); }
 static inline void put_command_inherited(struct buffer *to, struct inherited value) { uint8_t at[INHERITED_BYTES]; encode_inherited(at, value); put_bytes(to, 39, at, sizeof at); }
 static inline void put_command_groups(struct buffer *to, uint64_t value) { put_number(to, 40, value); }
-static inline void put_command_grace_ms(struct buffer *to, uint64_t value) { if (value != 30000) put_number(to, 41, value); }
+static inline void put_command_grace_ms(struct buffer *to, uint64_t value) { if (value != 60000) put_number(to, 41, value); }
 static inline void put_command_redirected(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 42, value); }
 static inline void put_command_has_compiler_directory(struct buffer *to, bool value) { if (value) put_number(to, 45, 1); }
 static inline void put_command_has_input_ended(struct buffer *to, bool value) { if (value) put_number(to, 46, 1); }
 static inline void put_command_storage_locks(struct buffer *to, const char *value) { put_text(to, 47, value); }
 static inline void put_command_login_environment(struct buffer *to, const char *value) { put_text(to, 48, value); }
+static inline void put_command_leftover_wait_ms(struct buffer *to, uint64_t value) { put_number(to, 49, value); }
 
 /* The fields of `requestFields` in src/core/wire, where they are described. */
 

@@ -8,10 +8,10 @@
 /* The files in src/core/wire describe these definitions. */
 
 enum {
-	PROTOCOL_VERSION = 18,
+	PROTOCOL_VERSION = 19,
 	CANCEL_SIGNAL = 16,
 	CLIENT_JOB = 1,
-	DEFAULT_GRACE_MS = 30000,
+	DEFAULT_GRACE_MS = 60000,
 	FRAME_HEADER_BYTES = 9,
 	FRAME_PAYLOAD_BYTES_MAX = 8388608,
 	DATA_BYTES_MAX = 262144,
@@ -31,7 +31,7 @@ enum {
 enum {
 	LEASE_GRACE_DIVISOR = 8,
 	LEASE_GRACE_MS_MIN = 1000,
-	LEASE_GRACE_MS_MAX = 30000,
+	LEASE_GRACE_MS_MAX = 60000,
 };
 
 enum frame_type {

@@ -32,8 +32,6 @@ export interface CommandOptions {
   readonly retry?: number | undefined;
   /** `--terminal`: always allocate a terminal. False means `--no-terminal`: never allocate a terminal. */
   readonly terminal?: boolean | undefined;
-  /** `--until-eof`: also wait for background processes that still hold the command's stdout or stderr open. */
-  readonly untilEof?: boolean | undefined;
   /** `--verbose`: print the chosen node; -vv also prints why. */
   readonly verbose?: boolean | undefined;
   /** `--quiet`: print errors, but no notices. */

@@ -37,6 +37,7 @@ export const failureReasons = {
 /** Why a command did not start. */
 export type FailureReason = keyof typeof failureReasons;
 
-/** What a job's log says when dsh terminates the processes that have outlived its command. */
-export const LEFTOVERS_MESSAGE =
-  'terminating the processes that the command has left running; to let them finish, end the script with wait';
+/** What dsh says when it terminates the processes that have outlived their command. */
+export const LEFTOVERS_MESSAGE = 'terminating the processes that the command has left running';
+/** The remedy that follows that message, unless a signal has killed the command. */
+export const LEFTOVERS_ADVICE = 'to let them finish, end the script with wait';

@@ -7,7 +7,7 @@ import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { JobTask } from '../core/detached/job.ts';
 import { BATCH_GUARD_NAME, SLURM_PROCESS_NAME } from '../core/names.ts';
-import { LEFTOVERS_MESSAGE } from '../core/outcome.ts';
+import { LEFTOVERS_ADVICE, LEFTOVERS_MESSAGE } from '../core/outcome.ts';
 import { orUndefined } from '../core/result.ts';
 import { CANCEL_SIGNAL } from '../core/wire/frame.ts';
 import { startProcess } from '../os/processes/child-process.ts';
@@ -181,8 +181,9 @@ async function terminateLeftovers(attempt: Attempt): Promise<void> {
   }
 
   if (listLeftovers().some(isAlive)) {
+    const message = `dsh: ${LEFTOVERS_MESSAGE}; ${LEFTOVERS_ADVICE}`;
     // A full disk must not change the job's exit status.
-    orUndefined(() => printLine(attempt.errorDescriptor, `dsh: ${LEFTOVERS_MESSAGE}`));
+    orUndefined(() => printLine(attempt.errorDescriptor, message));
   }
   await terminateProcesses(listLeftovers);
 }

@@ -8,7 +8,7 @@ import { GPUS_MAX } from '../../src/core/wire/gpu-list.ts';
 import { TUNNEL_SUFFIX } from '../../src/core/wire/tunnel.ts';
 import { driverDirectories, driverPrefixes } from '../../src/core/gpu-driver-files.ts';
 import * as names from '../../src/core/names.ts';
-import { exitStatuses, LEFTOVERS_MESSAGE } from '../../src/core/outcome.ts';
+import { exitStatuses, LEFTOVERS_ADVICE, LEFTOVERS_MESSAGE } from '../../src/core/outcome.ts';
 import { sessionVariables } from '../../src/core/session-variables.ts';
 import { programDirectories, systemDirectories } from '../../src/core/system-directories.ts';
 import {
@@ -41,6 +41,7 @@ export function formatConstants(): string {
       TUNNEL_SUFFIX,
       OBSTACLE_SEPARATOR,
       LEFTOVERS_MESSAGE,
+      LEFTOVERS_ADVICE,
     }),
     formatKeywords([...mountObstacles.keys(), NOT_INSTALLED_KEYWORD], 'OBSTACLE_'),
     formatKeywords(buildEventTypes, 'BUILD_EVENT_'),

@@ -126,7 +126,7 @@ static void record_cost(const struct options *options, struct history *history, 
 	if (!options->should_measure_locally && has_succeeded)
 		record_straggler(&recipe.straggler, clamp_ms(outcome->cpu_ms), history->entry.cpu_ms);
 	record_run(history, has_succeeded, outcome->cpu_ms, outcome->run_ms);
-	/* On a remote node, the background processes would be killed when the recipe command exits. */
+	/* On a remote node, the background processes would be terminated after the recipe command. */
 	if (outcome->has_background_processes || outcome->needs_local_node)
 		history_mark(history, HISTORY_PINNED);
 }

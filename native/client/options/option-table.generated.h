@@ -30,7 +30,6 @@ enum option_id {
 	OPTION_NO_STDIN,
 	OPTION_TERMINAL,
 	OPTION_NO_TERMINAL,
-	OPTION_UNTIL_EOF,
 	OPTION_VERBOSE,
 	OPTION_QUIET,
 	OPTION_SYNC,
@@ -45,7 +44,7 @@ enum option_id {
 	OPTION_VERSION,
 };
 
-enum { OPTION_COUNT = 36 };
+enum { OPTION_COUNT = 35 };
 
 static const struct option_spec {
 	/* The short option, or 0 if there is none. */
@@ -79,7 +78,6 @@ static const struct option_spec {
 	[OPTION_NO_STDIN] = {'n', "--no-stdin", no_argument, NULL, NULL},
 	[OPTION_TERMINAL] = {'t', "--terminal", no_argument, NULL, NULL},
 	[OPTION_NO_TERMINAL] = {'T', "--no-terminal", no_argument, NULL, NULL},
-	[OPTION_UNTIL_EOF] = {0, "--until-eof", no_argument, NULL, NULL},
 	[OPTION_VERBOSE] = {'v', "--verbose", no_argument, NULL, NULL},
 	[OPTION_QUIET] = {'q', "--quiet", no_argument, NULL, NULL},
 	[OPTION_SYNC] = {0, "--sync", no_argument, NULL, NULL},

@@ -106,7 +106,6 @@ static void set_option(enum option_id id, char *value)
 	case OPTION_NO_STDIN:          parsed.has_null_stdin = true; break;
 	case OPTION_TERMINAL:          parsed.terminal = TERMINAL_ALWAYS; break;
 	case OPTION_NO_TERMINAL:       parsed.terminal = TERMINAL_NEVER; break;
-	case OPTION_UNTIL_EOF:         parsed.waits_for_eof = true; break;
 	case OPTION_VERBOSE:           parsed.verbosity += parsed.verbosity < 2 ? 1 : 0; break;
 	case OPTION_QUIET:             parsed.is_quiet = true; break;
 	case OPTION_LOCALHOST:         put_request_localhost_lists(fields, value); break;
@@ -152,6 +151,7 @@ static void apply_defaults(void)
 	put_request_allows_degraded(fields, getenv_boolean("DSH_ALLOW_DEGRADED"));
 	put_request_enclosing_job(fields, getenv_nonempty("DSH_JOB_ID"));
 	/* srun sets this variable for dsh alone. */
+	parsed.is_slurm_step = getenv_nonempty("DSH_PARENT_JOB") != NULL;
 	put_request_detached(fields, getenv_nonempty("DSH_PARENT_JOB"));
 	unsetenv("DSH_PARENT_JOB");
 }

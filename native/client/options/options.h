@@ -47,8 +47,8 @@ struct options {
 	bool is_detached;
 	/* The NODE of --detach=NODE, or NULL. */
 	char *detach_node;
-	/* True if dsh waits until all of the command's processes have closed their output (--until-eof). */
-	bool waits_for_eof;
+	/* True if srun has started dsh. */
+	bool is_slurm_step;
 	/* True if the command runs locally when it cannot be placed (--fallback=local). */
 	bool allows_local_fallback;
 	/* True if the command runs in a copy of the project, from which the agent fetches its results (--sync). */

@@ -24,8 +24,8 @@ enum { START_TIMEOUT_MS = 5000 };
 bool needs_local_runner(const struct options *options, const struct stdio_setup *stdio)
 {
 	bool hides_terminal = options->terminal == TERMINAL_NEVER && stdio->local_terminal >= 0;
-	return options->waits_for_eof || options->terminal == TERMINAL_ALWAYS || hides_terminal ||
-	       options->timeout_ms > 0 || options->should_queue || options->is_detached;
+	return options->terminal == TERMINAL_ALWAYS || hides_terminal || options->timeout_ms > 0 ||
+	       options->should_queue || options->is_detached;
 }
 
 _Noreturn static void exec_runner(int channel, const struct request *request)
@@ -51,13 +51,11 @@ _Noreturn static void exec_runner(int channel, const struct request *request)
  * Excludes all streams from the relay that the command can inherit, so that it sees its own write errors and nobody
  * reads ahead. For a null device, the runner passes on its own descriptor, which is the caller's.
  */
-static void inherit_streams(struct stdio_setup *stdio, const struct options *options)
+static void inherit_streams(struct stdio_setup *stdio)
 {
-	int inheritable = options->waits_for_eof ? 1 | stdio->redirected : 7;
 	for (int each = 0; each <= STDERR_FILENO; each += 1)
 		if (!isatty(each))
-			stdio->null_devices |=
-				(uint8_t)(1 << each & inheritable & ~(stdio->terminals | stdio->closed));
+			stdio->null_devices |= (uint8_t)(1 << each & ~(stdio->terminals | stdio->closed));
 	stdio->input_file.is_present = false;
 	for (size_t i = 0; i < stdio->inherited.count; i += 1) {
 		struct inherited_descriptor *each = &stdio->inherited.entries[i];
@@ -72,7 +70,7 @@ void run_in_local_runner(const struct relay *placed, struct request *request, st
 	static struct relay relay;
 	static struct buffer start;
 	int channel[2], type = SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC;
-	inherit_streams(stdio, request->options);
+	inherit_streams(stdio);
 	pid_t runner = socketpair(AF_UNIX, type, 0, channel) < 0 ? -1 : fork();
 	if (runner == 0)
 		exec_runner(channel[1], request);
@@ -93,7 +91,6 @@ void run_in_local_runner(const struct relay *placed, struct request *request, st
 	if (relay.node[0] == '\0')
 		snprintf(relay.node, sizeof relay.node, "%s", host_name());
 	put_command_fields(&start, request, "/proc/self/cwd");
-	put_command_redirected(&start, stdio->redirected);
 	put_command_is_local(&start, true);
 	put_command_min_nice(&start, 0);
 	link_send(&relay.link, CLIENT_JOB, FRAME_START, buffer_front(&start), buffer_length(&start));

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "caller.h"
+#include "clock.h"
 #include "coherence/argument-files.h"
 #include "coherence/coherence.h"
 #include "command-paths.h"
@@ -58,6 +59,18 @@ static bool put_coherence_fields(struct buffer *buffer, const struct options *op
 	return !may_be_nfs_server;
 }
 
+/* Bounds the wait for the background processes of a command that must leave nothing behind. */
+static void put_leftover_wait(struct buffer *buffer, const struct options *options)
+{
+	/* This also covers the commands that a detached job starts. */
+	bool is_detached = getenv_nonempty("DSH_JOB_ID") != NULL;
+	/* Slurm ends a step as soon as its tasks have exited. */
+	if (options->is_slurm_step)
+		put_command_leftover_wait_ms(buffer, 0);
+	else if (options->should_queue || options->timeout_ms > 0 || is_detached || options->is_recipe)
+		put_command_leftover_wait_ms(buffer, clamp_ms(options->grace_ms));
+}
+
 void put_command_fields(struct buffer *buffer, struct request *request, const char *directory)
 {
 	const struct options *options = request->options;
@@ -77,7 +90,7 @@ void put_command_fields(struct buffer *buffer, struct request *request, const ch
 	put_command_timeout_ms(buffer, options->timeout_ms);
 	put_command_grace_ms(buffer, options->grace_ms);
 	put_command_memory_limit(buffer, options->memory_limit);
-	put_command_waits_for_eof(buffer, options->waits_for_eof);
+	put_leftover_wait(buffer, options);
 	request->needs_barrier_after_command = put_coherence_fields(buffer, options, request->cwd_mount_kind);
 }
 

@@ -11,8 +11,16 @@ struct relayed_descriptor {
 	uint8_t stream;
 	/* Input that was sent, but that the command has not read yet. */
 	struct buffer unread;
+	/* The result of watch_arrivals, or -1 until it is needed. */
+	int arrivals;
+	/* How much of the input the command has read, until `read_ahead` takes over. */
+	uint64_t consumed_bytes;
+	/* Sends standard input without waiting for the command, once that has read enough of it. */
+	struct source read_ahead;
+	bool is_reading_ahead;
 	/* Opened when the first output arrives. */
 	struct sink output;
+	/* True while there may be more input to peek at. */
 	bool is_reading;
 	/* True once the command has read or written anything. */
 	bool is_used;

@@ -128,6 +128,16 @@ static uint8_t find_directions(const struct input_file *file)
 	return S_ISCHR(file->status.st_mode) && isatty(file->descriptor) ? output : 0;
 }
 
+static void append_entry(struct descriptor_table *table, const struct inherited_descriptor *entry,
+                         const struct options *options)
+{
+	table->entries = reallocate(table->entries, table->total_count + 1, sizeof *entry);
+	table->entries[table->total_count++] = *entry;
+	/* A detached job outlives its caller's descriptors. */
+	if (table->count < INHERITED_MAX && !options->is_detached)
+		table->count += 1;
+}
+
 static void add_descriptor(struct descriptor_table *table, int number, const struct options *options,
                            uint8_t terminals)
 {
@@ -143,11 +153,22 @@ static void add_descriptor(struct descriptor_table *table, int number, const str
 		entry.kind = INHERITED_DUPLICATE;
 	else if ((entry.directions = find_directions(&entry.file)) != 0)
 		entry.kind = INHERITED_STREAM;
-	table->entries = reallocate(table->entries, table->total_count + 1, sizeof entry);
-	table->entries[table->total_count++] = entry;
-	/* A detached job outlives its caller's descriptors. */
-	if (table->count < INHERITED_MAX && !options->is_detached)
-		table->count += 1;
+	append_entry(table, &entry, options);
+}
+
+void inspect_standard_input(struct descriptor_table *table, const struct stat *status,
+                            const struct options *options)
+{
+	struct inherited_descriptor entry = {.kind = INHERITED_STREAM, .directions = INHERITED_INPUT};
+	input_file_inspect(&entry.file, STDIN_FILENO, status);
+	/* A detached job's stdin is the channel to its job service, which nobody else reads. */
+	if (!options->is_detached && find_directions(&entry.file) & INHERITED_INPUT)
+		append_entry(table, &entry, options);
+}
+
+bool has_standard_input(const struct descriptor_table *table)
+{
+	return table->count > 0 && table->entries[0].file.descriptor == STDIN_FILENO;
 }
 
 void inspect_descriptors(struct descriptor_table *table, const struct options *options, uint8_t terminals)
@@ -196,7 +217,8 @@ static void put_proc_facts(struct buffer *buffer, int descriptor)
 
 void put_descriptor_facts(struct buffer *buffer, const struct descriptor_table *table)
 {
-	for (size_t i = 0; i < table->total_count; i += 1) {
+	/* Standard input never keeps a command local. */
+	for (size_t i = has_standard_input(table) ? 1 : 0; i < table->total_count; i += 1) {
 		const struct inherited_descriptor *entry = &table->entries[i];
 		const struct input_file *file = &entry->file;
 		bool is_two_way = entry->directions == (INHERITED_INPUT | INHERITED_OUTPUT);

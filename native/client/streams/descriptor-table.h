@@ -1,5 +1,5 @@
 /*
- * Lists the descriptors above 2 that dsh has inherited, and describes them in the request.
+ * Lists the descriptors above 2 that dsh has inherited, and a pipe or socket on stdin, and describes them in the request.
  * docs/internals/decisions/0016-input-on-demand.md explains how each kind reaches a remote command.
  */
 #ifndef DSH_DESCRIPTOR_TABLE_H
@@ -26,7 +26,12 @@ struct descriptor_table {
 	size_t count, total_count;
 };
 
-/* Fills in an empty table. `terminals` is the mask of the standard descriptors that get a remote terminal. */
+/* Adds stdin to an empty table if it is a pipe or a stream socket. `status` is its result of fstat(2). */
+void inspect_standard_input(struct descriptor_table *table, const struct stat *status,
+                            const struct options *options);
+/* Returns whether the table's first entry is stdin, which then needs no standard stream. */
+bool has_standard_input(const struct descriptor_table *table);
+/* Adds the descriptors above 2. `terminals` is the mask of the standard descriptors that get a remote terminal. */
 void inspect_descriptors(struct descriptor_table *table, const struct options *options, uint8_t terminals);
 /* Appends the fields of START that describe the descriptors. */
 void put_descriptors(struct buffer *buffer, const struct descriptor_table *table);

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/param.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -58,6 +59,20 @@ bool consume_input(const struct input_file *input, const uint8_t *expected, size
 		length -= (size_t)count;
 	}
 	return true;
+}
+
+int watch_arrivals(int input)
+{
+	int arrivals = epoll_create1(EPOLL_CLOEXEC);
+	if (arrivals >= 0)
+		epoll_ctl(arrivals, EPOLL_CTL_ADD, input, &(struct epoll_event){.events = EPOLLIN | EPOLLET});
+	return arrivals;
+}
+
+void clear_arrivals(int arrivals)
+{
+	if (arrivals >= 0)
+		epoll_wait(arrivals, &(struct epoll_event){0}, 1, 0);
 }
 
 void grow_pipe(int pipe, size_t length)

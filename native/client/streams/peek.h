@@ -11,6 +11,10 @@
 ssize_t peek_input(const struct input_file *input, uint8_t *bytes, size_t length);
 /* Removes `expected` from the front. Returns false if another process has read those bytes in the meantime. */
 bool consume_input(const struct input_file *input, const uint8_t *expected, size_t length);
+/* Returns a descriptor that becomes readable each time that data or EOF arrives on `input`, or -1. */
+int watch_arrivals(int input);
+/* Makes a result of watch_arrivals wait for the next arrival. Call it before peeking. Accepts -1. */
+void clear_arrivals(int arrivals);
 /* Enlarges a pipe that `length` bytes have largely filled, because each round trip transfers at most its capacity. */
 void grow_pipe(int pipe, size_t length);
 

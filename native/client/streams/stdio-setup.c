@@ -52,6 +52,18 @@ bool descriptor_mask_has(uint8_t mask, int descriptor)
 	return (mask >> descriptor) & 1;
 }
 
+/* Inspects a stdin that is neither closed, /dev/null nor the command's terminal. */
+static void inspect_input(struct stdio_setup *stdio, const struct options *options)
+{
+	const struct stat *status = &stdio->status[STDIN_FILENO];
+	struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
+	input_file_inspect(&stdio->input_file, STDIN_FILENO, status);
+	stdio->has_input_ended =
+		S_ISFIFO(status->st_mode) && poll(&input, 1, 0) == 1 && input.revents == POLLHUP;
+	if (!stdio->has_input_ended)
+		inspect_standard_input(&stdio->inherited, status, options);
+}
+
 void stdio_inspect(struct stdio_setup *stdio, const struct options *options)
 {
 	struct stat *status = stdio->status;
@@ -87,11 +99,7 @@ void stdio_inspect(struct stdio_setup *stdio, const struct options *options)
 		stdio->null_devices |= 1;
 	}
 	if (!descriptor_mask_has(stdio->terminals | stdio->closed | stdio->null_devices, STDIN_FILENO))
-		input_file_inspect(&stdio->input_file, STDIN_FILENO, &status[STDIN_FILENO]);
-	struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
-	stdio->has_input_ended = S_ISFIFO(status[STDIN_FILENO].st_mode) &&
-	                         options->terminal != TERMINAL_ALWAYS && poll(&input, 1, 0) == 1 &&
-	                         input.revents == POLLHUP;
+		inspect_input(stdio, options);
 	inspect_descriptors(&stdio->inherited, options, stdio->terminals);
 }
 

@@ -28,7 +28,7 @@ struct stdio_setup {
 	/* The first descriptor that is connected to a local terminal, or -1. */
 	int local_terminal;
 	struct input_file input_file;
-	/* The descriptors above 2. */
+	/* The descriptors above 2, and a pipe or socket on stdin. */
 	struct descriptor_table inherited;
 };
 

@@ -17,8 +17,8 @@ struct streams {
 	struct terminal *terminal;
 	bool is_open;
 	/*
-	 * Reads stdin and sends it to the command. If the command reads typed input through its remote
-	 * terminal, this source stays closed, and `keyboard` forwards the input instead.
+	 * Reads stdin and sends it to the command. This source stays closed if `keyboard` forwards the input to a
+	 * remote terminal, or `inherited` relays a pipe or socket.
 	 */
 	struct source input;
 	struct keyboard keyboard;

@@ -29,8 +29,11 @@ static void drop_invalid_descriptors(struct command *command)
 		struct inherited each = command->inherited[i];
 		each.directions &= INHERITED_INPUT | INHERITED_OUTPUT;
 		each.access_mode &= O_ACCMODE;
-		if (each.number >= STREAM_COUNT && each.number <= INT_MAX)
+		if (each.number == STDIN_FILENO || (each.number >= STREAM_COUNT && each.number <= INT_MAX))
 			command->inherited[count++] = each;
+		/* An inherited stdin needs no standard stream. */
+		if (each.number == STDIN_FILENO)
+			command->null_devices |= 1 << STDIN_FILENO;
 	}
 	command->inherited_count = count;
 }
@@ -63,8 +66,8 @@ const char *command_decode(const uint8_t *bytes, size_t length, struct command *
 		return "a command whose directory is not an absolute path";
 	if (reader.has_embedded_nul)
 		return "an argument with a NUL byte";
-	reconcile_standard_streams(command);
 	drop_invalid_descriptors(command);
+	reconcile_standard_streams(command);
 	apply_environment_overrides(command);
 	if (!command->has_coherence_ms)
 		command->coherence_ms = command->coherence_on_network_ms;

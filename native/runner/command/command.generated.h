@@ -18,7 +18,6 @@ struct command {
 	struct window_size window; bool has_window;
 	struct field_value modes; bool has_modes;
 	uint64_t timeout_ms;
-	bool waits_for_eof;
 	int null_devices;
 	uint64_t ignored_signals;
 	uint64_t coherence_ms; bool has_coherence_ms;
@@ -52,6 +51,7 @@ struct command {
 	bool has_input_ended;
 	char **storage_locks; size_t storage_lock_count;
 	char **login_environment; size_t login_environment_count;
+	uint32_t leftover_wait_ms; bool has_leftover_wait_ms;
 	/* Owns the strings and arrays. */
 	struct arena arena;
 };
@@ -67,7 +67,7 @@ static inline void read_command_fields(struct field_reader *from, struct command
 	to->environment_overrides = arena_allocate(&to->arena, from->counts[23] + 1, sizeof *to->environment_overrides);
 	to->inherited = arena_allocate(&to->arena, from->counts[39] + 1, sizeof *to->inherited);
 	to->groups = arena_allocate(&to->arena, from->counts[40] + 1, sizeof *to->groups);
-	to->grace_ms = 30000;
+	to->grace_ms = 60000;
 	to->storage_locks = arena_allocate(&to->arena, from->counts[47] + 1, sizeof *to->storage_locks);
 	to->login_environment = arena_allocate(&to->arena, from->counts[48] + 1, sizeof *to->login_environment);
 	while (read_field(from)) switch (from->tag) {
@@ -82,7 +82,6 @@ static inline void read_command_fields(struct field_reader *from, struct command
 	case 9: if (from->value.length == WINDOW_SIZE_BYTES) { to->window = decode_window_size(from->value.bytes); to->has_window = true; } break;
 	case 10: to->modes = from->value; to->has_modes = true; break;
 	case 11: if (is_number_field(from, UINT64_MAX)) { to->timeout_ms = read_u64(from->value.bytes); } break;
-	case 12: if (is_number_field(from, UINT64_MAX)) { to->waits_for_eof = read_u64(from->value.bytes) == 1; } break;
 	case 13: if (is_number_field(from, 7)) { to->null_devices = (int)read_u64(from->value.bytes); } break;
 	case 14: if (is_number_field(from, UINT64_MAX)) { to->ignored_signals = read_u64(from->value.bytes); } break;
 	case 15: if (is_number_field(from, UINT64_MAX)) { to->coherence_ms = read_u64(from->value.bytes); to->has_coherence_ms = true; } break;
@@ -116,6 +115,7 @@ static inline void read_command_fields(struct field_reader *from, struct command
 	case 46: if (is_number_field(from, UINT64_MAX)) { to->has_input_ended = read_u64(from->value.bytes) == 1; } break;
 	case 47: to->storage_locks[to->storage_lock_count++] = get_field_string(from); break;
 	case 48: to->login_environment[to->login_environment_count++] = get_field_string(from); break;
+	case 49: if (is_number_field(from, 4294967295)) { to->leftover_wait_ms = (uint32_t)read_u64(from->value.bytes); to->has_leftover_wait_ms = true; } break;
 	}
 }
 

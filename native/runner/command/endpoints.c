@@ -135,7 +135,7 @@ void release_caller_descriptors(const struct command *command)
 	for (size_t i = 0; i < command->inherited_count; i += 1)
 		if (command->inherited[i].kind == INHERITED_PLACEHOLDER)
 			close((int)command->inherited[i].number);
-	release_standard_descriptors(~command->redirected);
+	release_standard_descriptors(1 << STDIN_FILENO | 1 << STDOUT_FILENO);
 }
 
 void terminal_resize(int terminal, uint16_t rows, uint16_t columns)

@@ -32,10 +32,7 @@ enum supervisor_message_type {
 	MESSAGE_STOPPED,
 	/* The command has exited, on its own or after MESSAGE_TERMINATE. `value` is its wait(2) status. */
 	MESSAGE_EXITED,
-	/*
-	 * The command has reached its time limit, and all of its processes have exited. With --until-eof, it can
-	 * also follow MESSAGE_EXITED, and then says that the remaining processes are about to be terminated.
-	 */
+	/* The command has reached its time limit, and all of its processes have exited. */
 	MESSAGE_TIMED_OUT,
 	/*
 	 * A frame that the runner only passes on. `value` is its type, and `text` is its payload. It must precede
@@ -46,6 +43,8 @@ enum supervisor_message_type {
 	MESSAGE_INPUT_PIPED,
 	/* `usage` is that of a detached job so far. */
 	MESSAGE_USAGE,
+	/* The command has left processes running (leftovers.h), so the supervisor needs MESSAGE_OUTPUT_CLOSED. */
+	MESSAGE_WAITING,
 
 	/*
 	 * Send the signal `value` to the process group `target`, to the command's own group if that is 0, or to the
@@ -57,10 +56,9 @@ enum supervisor_message_type {
 	 * grace period of `value` milliseconds, and then exits.
 	 */
 	MESSAGE_TERMINATE,
-	/*
-	 * The job has finished. The supervisor terminates the processes that remain in its session, and exits.
-	 * Processes that have daemonized keep running.
-	 */
+	/* The runner relays neither stdout nor stderr any longer. It responds to MESSAGE_WAITING. */
+	MESSAGE_OUTPUT_CLOSED,
+	/* The job has finished. The supervisor exits, and the remaining processes keep running. */
 	MESSAGE_RELEASE,
 	/* The next command for an idle supervisor; see supervisor_socket_send_command. */
 	MESSAGE_START,

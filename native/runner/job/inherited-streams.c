@@ -2,6 +2,7 @@
 #include "inherited-streams.h"
 
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
 #include <sys/param.h>
@@ -29,7 +30,8 @@ static bool open_stream(struct inherited_stream *self, const struct inherited *i
 	*command_end = pair[!is_input];
 	*(is_input ? &self->input.descriptor : &self->output.descriptor) = own_end;
 	set_nonblocking(own_end);
-	self->is_open = true;
+	/* Most commands inherit a stdin on which nothing ever arrives, and should cost no frames for it. */
+	self->should_report_close = inherited->number != STDIN_FILENO;
 	if (!self->is_socket)
 		return !is_input || (self->probe = duplicate_above_stderr(own_end)) >= 0;
 	self->check_at_ms = now_ms() + CHECK_INTERVAL_MS;
@@ -97,7 +99,31 @@ static void finish_stream(struct job *job, struct inherited_stream *self, struct
 		source_limit_to_buffered(&self->output);
 }
 
-/* Reports reads, and passes EOF on once everything is read, because a closed pipe could no longer be measured. */
+/* Replaces a pipe's probe with a read end, which does not hide EOF from the command. Returns false on failure. */
+static bool probe_read_end(struct inherited_stream *self)
+{
+	char path[32];
+	snprintf(path, sizeof path, "/proc/self/fd/%d", self->probe);
+	int reader = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	if (reader < 0)
+		return false;
+	close(self->probe);
+	self->probe = reader;
+	return true;
+}
+
+static void pass_eof(struct inherited_stream *self, bool is_drained)
+{
+	if (!self->has_passed_eof && (is_drained || self->is_socket || probe_read_end(self))) {
+		self->has_passed_eof = true;
+		shutdown(self->input.descriptor, SHUT_WR);
+		sink_close(&self->input);
+	}
+	if (is_drained && !self->is_socket)
+		close_descriptor(&self->probe);
+}
+
+/* Reports reads, schedules the next measurement, and passes EOF on once all input is written. */
 static void measure_input(struct job *job, struct inherited_stream *self, struct link *link)
 {
 	report_reads(job, self, link);
@@ -107,12 +133,8 @@ static void measure_input(struct job *job, struct inherited_stream *self, struct
 		is_drained || self->probe < 0
 			? NEVER
 			: now_ms() + MIN(1 + (now_ms() - self->active_ms) / 8, CHECK_INTERVAL_MS);
-	if (!is_drained || !self->has_input_ended)
-		return;
-	shutdown(self->input.descriptor, SHUT_WR);
-	sink_close(&self->input);
-	if (!self->is_socket)
-		close_descriptor(&self->probe);
+	if (self->has_input_ended && buffer_length(&self->input.pending) == 0)
+		pass_eof(self, is_drained);
 }
 
 /* Looks for a close that the probe hides. One search can miss a socket that is changing hands. */
@@ -120,7 +142,7 @@ static void check_socket(struct job *job, struct inherited_stream *self, struct 
 {
 	self->check_at_ms = now_ms() + CHECK_INTERVAL_MS;
 	self->missing_count =
-		is_open_in_descendants(job->supervisor.pid, self->probe, true) ? 0 : self->missing_count + 1;
+		is_open_in_descendants(job->supervisor.pid, self->probe) ? 0 : self->missing_count + 1;
 	if (self->missing_count == 2)
 		finish_stream(job, self, link);
 }
@@ -138,6 +160,7 @@ bool inherited_streams_handle_frame(struct job *job, const struct frame *frame, 
 		source_close(&self->output);
 	} else {
 		self->active_ms = self->measure_at_ms = now_ms();
+		self->should_report_close |= self->probe >= 0;
 		self->has_input_ended = self->has_input_ended || frame->type == FRAME_EOF;
 		return sink_handle_data(&self->input, link, frame->payload + 1, frame->length - 1);
 	}
@@ -155,7 +178,8 @@ void inherited_streams_watch(struct job *job, struct watch_list *list, bool is_p
 			min_timeout_ms(list->wait_ms, ms_until(MIN(self->measure_at_ms, self->check_at_ms)));
 		self->input_watch_index = sink_watch(&self->input, list);
 		/* An idle pipe reports POLLERR when the command has closed it. */
-		if (self->input_watch_index < 0 && self->probe >= 0 && !self->is_socket)
+		if (self->input_watch_index < 0 && self->probe >= 0 && !self->is_socket &&
+		    self->should_report_close && !self->has_passed_eof)
 			self->input_watch_index = watch_add(list, self->probe, 0);
 		if (!is_paused && source_should_poll(&self->output))
 			self->output_watch_index = watch_add(list, self->output.descriptor, POLLIN);
@@ -174,9 +198,9 @@ static void relay_output(struct job *job, struct inherited_stream *self, struct 
 
 static void report_if_closed(struct job *job, struct inherited_stream *self, struct link *link)
 {
-	if (!self->is_open || self->probe >= 0 || self->output.descriptor >= 0)
+	if (!self->should_report_close || self->probe >= 0 || self->output.descriptor >= 0)
 		return;
-	self->is_open = false;
+	self->should_report_close = false;
 	if (self->has_pending_shutdown)
 		send_event(job, self, FRAME_EOF, link);
 	send_event(job, self, FRAME_DESCRIPTOR_CLOSED, link);

@@ -1,6 +1,6 @@
 /*
  * Relays the streams of a job's inherited descriptors. Each is a pipe, or a socket pair if it has both directions.
- * Unlike for stdin, CREDIT reports what the command has really read, because the client consumes only that much.
+ * Unlike for stream 0, CREDIT reports what the command has really read, because the client consumes only that much.
  */
 #ifndef DSH_INHERITED_STREAMS_H
 #define DSH_INHERITED_STREAMS_H
@@ -14,11 +14,13 @@ struct job;
 struct inherited_stream {
 	struct sink input;
 	struct source output;
-	/* Shows how much input is unread: the command's end of a socket, the write end of a pipe, or -1. */
+	/* Shows how much input is unread: the command's end of a socket, an end of a pipe, or -1. */
 	int probe;
+	/* True once EOF has been passed on. A pipe's probe is then the read end instead of the write end. */
+	bool has_passed_eof;
 	bool is_socket;
-	/* False once the client has been told that the command is done with the descriptor. */
-	bool is_open;
+	/* True if the client has yet to be told when the command is done with the descriptor. */
+	bool should_report_close;
 	bool has_input_ended;
 	/* True if the command called shutdown(2) before it closed the socket, and EOF must follow the output. */
 	bool has_pending_shutdown;

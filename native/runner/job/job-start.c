@@ -24,7 +24,6 @@ static struct job *create_job(uint32_t number, const struct command *command, co
 	job->supervisor.namespace_pid = command->namespace_pid;
 	job->supervisor.min_nice = command->min_nice;
 	job->lease_ms = command->lease_ms;
-	job->waits_for_eof = command->waits_for_eof;
 	sink_init(&job->input, ends->input, number, 0);
 	job->input_offset = (off_t)command->input_file.offset;
 	job->input_reader = job->flush.socket = -1;

@@ -101,8 +101,6 @@ static void finish_if_complete(struct job *job, struct link *link)
 {
 	if (job->is_finished || !job->outcome.is_known)
 		return;
-	if (!has_open_output(job, STREAM_COUNT))
-		inherited_streams_finish(job, link);
 	if (job->is_abandoned ? job->supervisor.socket < 0
 	                      : !has_open_output(job, STREAM_COUNT + job->inherited_count))
 		send_final_frame(job, link);
@@ -144,8 +142,6 @@ static void set_outcome(struct job *job, uint8_t type, int value, struct link *l
 	job->outcome = (struct job_outcome){true, type, (uint8_t)value};
 	if (type != FRAME_LOST)
 		send_piped_input_offset(job, link);
-	if (job->waits_for_eof)
-		return;
 	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
 		source_limit_to_buffered(&job->outputs[stream]);
 	inherited_streams_finish(job, link);
@@ -219,11 +215,12 @@ static void on_supervisor_message(struct job *job, const struct supervisor_messa
 	case MESSAGE_USAGE:
 		send_usage(job, message, link);
 		break;
+	case MESSAGE_WAITING:
+		job->should_report_closed_output = true;
+		break;
 	case MESSAGE_TIMED_OUT:
 		send_usage(job, message, link);
 		set_outcome(job, FRAME_TIMED_OUT, 0, link);
-		/* This overrides the status of a command that has exited, but whose output was still open. */
-		job->outcome.type = FRAME_TIMED_OUT;
 		break;
 	}
 }
@@ -375,6 +372,14 @@ static void handle_output(struct job *job, int stream, const struct watch_list *
 	relay_output_and_modes(job, output, link);
 }
 
+static void report_closed_output(struct job *job)
+{
+	if (!job->should_report_closed_output || job->outcome.is_known || has_open_output(job, STREAM_COUNT))
+		return;
+	job->should_report_closed_output = false;
+	send_to_supervisor(job, MESSAGE_OUTPUT_CLOSED, 0, 0);
+}
+
 void job_handle_events(struct job *job, const struct watch_list *list, struct link *link)
 {
 	if (watch_is_ready(list, job->input_watch_index))
@@ -388,5 +393,6 @@ void job_handle_events(struct job *job, const struct watch_list *list, struct li
 		read_supervisor_messages(job, link);
 	if (job->started_due_ms <= now_ms())
 		send_started_frame(job, link);
+	report_closed_output(job);
 	finish_if_complete(job, link);
 }

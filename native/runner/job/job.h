@@ -53,8 +53,8 @@ struct job {
 	int64_t started_due_ms;
 	/* The master of the command's terminal, or -1. */
 	int terminal;
-	/* See `waits_for_eof` in struct command. */
-	bool waits_for_eof;
+	/* True from MESSAGE_WAITING until the response has been sent. */
+	bool should_report_closed_output;
 	/*
 	 * True once an ABANDON frame has arrived: the client no longer wants the command's output or result.
 	 */

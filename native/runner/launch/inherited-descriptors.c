@@ -49,7 +49,7 @@ bool place_inherited_descriptors(const struct command *command, const struct end
 		int number = (int)inherited->number;
 		if (command->is_local && inherited->kind == INHERITED_PLACEHOLDER)
 			continue;
-		if (!vacate(number, sources, count, needed))
+		if (number != STDIN_FILENO && !vacate(number, sources, count, needed))
 			return false;
 		int source = inherited->kind == INHERITED_DUPLICATE ? (int)inherited->origin : sources[i];
 		/* Without a source, or above this node's limit, the descriptor stays closed. */

@@ -43,6 +43,11 @@ void send_notice(const struct supervisor *self, const char *text)
 	send_message(self, MESSAGE_FRAME, FRAME_NOTICE, text, strlen(text));
 }
 
+void send_error(const struct supervisor *self, const char *text)
+{
+	send_message(self, MESSAGE_FRAME, FRAME_ERROR, text, strlen(text));
+}
+
 void report_usage(struct supervisor *self)
 {
 	usage_sample(&self->tree.usage);

@@ -10,10 +10,8 @@
  * - If the supervisor socket closes unexpectedly, all descendants get SIGKILL immediately, because another node
  *   may already be rerunning the command. A compiler given time to clean up would remove the output file of
  *   that second run. Every other way to stop a job takes the termination sequence (process-tree.h).
- * - A command that has exited may have left processes behind. The job finishes once its output has been
- *   relayed, without waiting for those processes. Any that are still in the supervisor's session are then
- *   terminated, because they would run unnoticed on a remote node. A client's own runner leaves them alone.
- * - A process that has daemonized keeps running after the job. A user can daemonize any command with setsid(1).
+ * - A command that has exited may have left processes behind. leftovers.h says which of them the job waits for,
+ *   and which keep running.
  * - If the command has left no process behind, not even a daemonized one, the supervisor runs the next command.
  *   That avoids creating a process, which is the largest cost in starting a short command.
  * - If the supervisor itself is killed, the command dies with it (PR_SET_PDEATHSIG), and the runner kills the
@@ -43,6 +41,7 @@
 #include "launch/join-namespace.h"
 #include "launch/launch.h"
 #include "launch/priority.h"
+#include "leftovers.h"
 #include "mount-kind.h"
 #include "signal-set.h"
 #include "supervisor-reports.h"
@@ -61,8 +60,9 @@ static void on_signals(struct supervisor *self)
 	struct signalfd_siginfo information;
 	while (read(self->signals, &information, sizeof information) == sizeof information) {
 		int number = (int)information.ssi_signo;
+		bool is_from_terminal = information.ssi_code == SI_KERNEL;
 		/* The kernel signals only the session leader when the terminal hangs up. */
-		if (number == SIGHUP && information.ssi_code == SI_KERNEL) {
+		if (number == SIGHUP && is_from_terminal) {
 			forward_to_group(&self->tree, SIGHUP, 0);
 			forward_to_group(&self->tree, SIGCONT, 0);
 		}
@@ -73,7 +73,9 @@ static void on_signals(struct supervisor *self)
 		if (number == SIGTERM)
 			self->tree.delivered =
 				(struct delivery){SIGTERM, ALL_GROUPS, now_ms() + SESSION_STOP_MS};
-		if (number == CANCEL_SIGNAL)
+		if (self->leftovers.is_waiting && (is_from_terminal || number == CANCEL_SIGNAL))
+			signal_leftovers(self, number);
+		else if (number == CANCEL_SIGNAL)
 			begin_termination(&self->tree);
 	}
 }
@@ -96,9 +98,14 @@ static void on_runner_message(struct supervisor *self)
 		self->is_signaled = true;
 		/* The runner may have reacted to a SIGTERM that this process has not read yet. */
 		on_signals(self);
+		/* If the command has exited by itself, the signal must end the wait for its leftovers. */
+		update_process_tree(self);
 		if (message.value == CANCEL_SIGNAL && message.target != ALL_GROUPS)
 			self->tree.delivered.expiry_ms = 0;
-		if (message.value == CANCEL_SIGNAL || message.target == COMMAND_ONLY || self->is_finished)
+		if (self->leftovers.is_waiting)
+			signal_leftovers(self, message.value);
+		else if (message.value == CANCEL_SIGNAL || message.target == COMMAND_ONLY ||
+		         self->is_finished)
 			forward_to_tree(&self->tree, message.value, 0);
 		else
 			forward_to_group(&self->tree, message.value, message.target > 1 ? message.target : 0);
@@ -109,8 +116,10 @@ static void on_runner_message(struct supervisor *self)
 		self->tree.filter = (struct descendant_filter){.drains_agent = true};
 		begin_termination(&self->tree);
 		flag_command(COMMAND_CANCELED);
+	} else if (message.type == MESSAGE_OUTPUT_CLOSED) {
+		self->leftovers.outputs.are_closed = true;
 	} else if (message.type == MESSAGE_RELEASE) {
-		terminate_leftovers(self);
+		complete_termination(self);
 		_exit(0);
 	}
 }
@@ -127,8 +136,9 @@ static bool open_signalfd(struct supervisor *self)
 	 */
 	for (int number = 1; number <= SIGRTMAX; number += 1)
 		signal(number, SIG_DFL);
-	self->signals = signalfd(-1, SIGNAL_SET(SIGCHLD, SIGHUP, SIGINT, SIGTERM, CANCEL_SIGNAL),
-	                         SFD_CLOEXEC | SFD_NONBLOCK);
+	self->signals =
+		signalfd(-1, SIGNAL_SET(SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGTSTP, CANCEL_SIGNAL),
+	                 SFD_CLOEXEC | SFD_NONBLOCK);
 	return self->signals >= 0;
 }
 
@@ -177,8 +187,10 @@ static bool become_supervisor(struct supervisor *self, const struct endpoints *e
 		close_runner_descriptors(retained, sizeof retained / sizeof retained[0]);
 	else
 		close_descriptors_except(retained, sizeof retained / sizeof retained[0]);
-	return open_missing_standard_descriptors() && open_signalfd(self) &&
-	       become_session_leader(self, ends) && become_subreaper();
+	if (!open_missing_standard_descriptors())
+		return false;
+	mark_null_outputs();
+	return open_signalfd(self) && become_session_leader(self, ends) && become_subreaper();
 }
 
 /* Replaces the command's input pipe with the caller's regular file, if possible. Returns false on an error. */
@@ -221,8 +233,7 @@ static bool spawn_command(struct supervisor *self, struct endpoints *ends)
 		return false;
 	/* The child shares `environ`, and may replace it. */
 	environ = make_environment(command, &arena);
-	self->is_detached = getenv("DSH_JOB_ID") != NULL;
-	self->sample_at_ms = self->is_detached ? now_ms() + USAGE_INTERVAL_MS : NEVER;
+	self->sample_at_ms = getenv("DSH_JOB_ID") != NULL ? now_ms() + USAGE_INTERVAL_MS : NEVER;
 	self->tree.command_pid = command->is_directory_check ? fork() : vfork();
 	if (self->tree.command_pid == 0)
 		launch(command, ends, self->supervisor_socket, exec_pipe[1], supervisor);
@@ -238,6 +249,7 @@ static bool spawn_command(struct supervisor *self, struct endpoints *ends)
 	setpgid(self->tree.command_pid, self->tree.command_pid);
 	self->exec_pipe = exec_pipe[0];
 	close(exec_pipe[1]);
+	record_outputs(&self->leftovers.outputs, command, ends);
 	endpoints_close_command_side(ends);
 	release_caller_descriptors(command);
 	return true;
@@ -258,8 +270,9 @@ static int64_t next_deadline_ms(const struct supervisor *self)
 		due_ms = now_ms() + AUTOGROUP_RETRY_MS;
 	if (self->delayed_exit_type != 0)
 		due_ms = now_ms() + EXIT_RETRY_MS;
-	bool is_polling = self->tree.is_terminating || (self->tree.has_exited && !self->is_finished);
-	int64_t tree_due_ms = is_polling ? now_ms() + TERMINATION_POLL_MS : self->deadline_ms;
+	if (self->leftovers.is_waiting && !self->tree.is_terminating)
+		due_ms = MIN(due_ms, next_leftover_check_ms(self));
+	int64_t tree_due_ms = self->tree.is_terminating ? now_ms() + TERMINATION_POLL_MS : self->deadline_ms;
 	return MIN(due_ms, MIN(tree_due_ms, self->sample_at_ms));
 }
 

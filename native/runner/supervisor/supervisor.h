@@ -12,7 +12,17 @@
 #include "command/endpoints.h"
 #include "coherence-check.h"
 #include "command/supervisor-socket.h"
+#include "output-holders.h"
 #include "process-tree.h"
+
+/* The wait for the processes that a command has left running (leftovers.h). */
+struct leftover_wait {
+	struct command_outputs outputs;
+	/* True from the command's exit until the job finishes. */
+	bool is_waiting;
+	int64_t start_ms;
+	bool has_shown_notice;
+};
 
 /* The supervisor's state for its current command. */
 struct supervisor {
@@ -27,6 +37,7 @@ struct supervisor {
 	/* A signalfd(2) descriptor. */
 	int signals;
 	struct process_tree tree;
+	struct leftover_wait leftovers;
 	/*
 	 * The slave of the command's terminal, or -1. The supervisor holds the slave open while the command
 	 * runs, because the command may close all of its own descriptors for the terminal and later reopen it.
@@ -43,15 +54,13 @@ struct supervisor {
 	bool is_session_priority_set;
 	/* True if the command could not be started. */
 	bool has_failed_to_start;
-	/* True once the command has exited, and any termination sequence has ended. */
+	/* True once the command has exited, and any wait or termination sequence has ended. */
 	bool is_finished;
 	/*
 	 * True if the command has exited and left no state or descendants behind, so that this supervisor can
 	 * run another command.
 	 */
 	bool is_reusable;
-	/* True if the command is a detached job, or a part of one. */
-	bool is_detached;
 	/* When to report the usage next. NEVER unless a detached job is running. */
 	int64_t sample_at_ms;
 	/* Two reasons for a termination: MESSAGE_TERMINATE, and the time limit. */

@@ -9,55 +9,38 @@
 
 #include "clock.h"
 #include "command-registry.h"
-#include "constants.generated.h"
 #include "descriptors.h"
 #include "launch/join-namespace.h"
 #include "launch/launch.h"
+#include "leftovers.h"
 #include "supervisor-reports.h"
 
-/* In daemon(3), the parent exits before the child has created its own session. */
-enum { DAEMONIZE_WAIT_MS = 100 };
-
-/* Tells a job's log if processes remain in the session. They are terminated, so their results will be missing. */
-static void report_leftovers(const struct supervisor *self)
-{
-	if (!self->is_detached || self->tree.is_childless)
-		return;
-	struct descendants list;
-	bool has_leftovers = false;
-	poll(NULL, 0, DAEMONIZE_WAIT_MS);
-	list_descendants(&list, getpid(), &(struct descendant_filter){.session = getpid()});
-	for (size_t i = 0; i < list.count; i += 1)
-		has_leftovers |= !read_process_status(list.pids[i]).is_zombie;
-	free(list.pids);
-	if (has_leftovers)
-		send_notice(self, LEFTOVERS_MESSAGE);
-}
-
-/* If a signal has killed the command, its children get the chance to save their state before the job ends. */
+/* Starts to wait for the command's other processes, or if a signal has killed it, to terminate them. */
 static void on_command_exit(struct supervisor *self)
 {
 	struct process_tree *tree = &self->tree;
 	report_start(self);
-	if (!self->command->waits_for_eof)
-		self->deadline_ms = NEVER;
-	if (tree->is_terminating || !(WIFSIGNALED(tree->status) || has_exited_on_request(tree)))
+	if (tree->is_terminating)
 		return;
 	/* The remote terminal sends this signal to the whole group, without the supervisor. */
-	if (self->terminal >= 0 && WTERMSIG(tree->status) == SIGINT)
+	if (self->terminal >= 0 && WIFSIGNALED(tree->status) && WTERMSIG(tree->status) == SIGINT)
 		forward_to_tree(tree, SIGINT, tree->command_pid);
+	if (has_exited_on_request(tree))
+		begin_termination(tree);
 	/* A crash or a broken pipe is no reason to stop a daemon. */
-	if (!has_exited_on_request(tree)) {
-		report_leftovers(self);
-		tree->filter.session = getpid();
-	}
-	begin_termination(tree);
+	else if (WIFSIGNALED(tree->status))
+		terminate_leftovers(self, "");
+	else
+		begin_leftover_wait(self);
 }
 
 static void finish_job(struct supervisor *self)
 {
 	bool has_terminal = self->terminal >= 0;
+	bool has_waited = self->leftovers.is_waiting;
 	self->is_finished = true;
+	self->leftovers.is_waiting = false;
+	self->deadline_ms = NEVER;
 	/*
 	 * Reclaim the foreground, as a shell does when a job exits. Otherwise a terminal hangup would make the
 	 * kernel send SIGHUP to the command's leftover processes.
@@ -70,13 +53,14 @@ static void finish_job(struct supervisor *self)
 		remove_compiler_directory(self->command);
 	if (self->has_failed_to_start || !(self->is_abandoned || is_remote_filesystem_alive(self->command)))
 		return;
-	if (!self->command->is_local && !self->tree.is_terminating && !self->command->waits_for_eof)
-		report_leftovers(self);
+	/* After a wait, MESSAGE_OUTPUT_CLOSED may still arrive. */
 	self->is_reusable = self->tree.is_childless && !self->tree.is_terminating && !has_terminal &&
-	                    !self->tree.usage.is_sampling && self->coherence == NULL &&
+	                    !has_waited && !self->tree.usage.is_sampling && self->coherence == NULL &&
 	                    self->command->gpu_count == 0 && self->command->storage_lock_count == 0;
 	/* Processes that the command has left running may still need its mount namespace. */
 	if (!self->tree.is_childless && self->command->namespace_pid != 0) {
+		if (!self->tree.is_terminating)
+			release_leftovers();
 		flag_command(COMMAND_EXITED);
 		send_to_runner(self, MESSAGE_FRAME, FRAME_BACKGROUND);
 	}
@@ -90,7 +74,7 @@ static void finish_job(struct supervisor *self)
 static void set_tree_stopped(struct supervisor *self, bool is_stopped)
 {
 	struct descendants list;
-	if (self->command->redirected == 0 || self->command->is_local || self->is_tree_stopped == is_stopped)
+	if (self->command->redirected == 0 || self->is_tree_stopped == is_stopped)
 		return;
 	self->is_tree_stopped = is_stopped;
 	list_descendants(&list, getpid(), &(struct descendant_filter){0});
@@ -100,29 +84,12 @@ static void set_tree_stopped(struct supervisor *self, bool is_stopped)
 	free(list.pids);
 }
 
-/* A local command inherits redirected output, so there is no pipe whose end --until-eof could wait for. */
-static bool awaits_output_files(const struct supervisor *self)
-{
-	const struct command *command = self->command;
-	if (!command->is_local || !command->waits_for_eof || self->is_signaled)
-		return false;
-	/* One scan can miss a process that forks and exits. */
-	for (int scan = 0; scan < 2; scan += 1)
-		for (int each = STDOUT_FILENO; each <= STDERR_FILENO; each += 1)
-			if (command->redirected >> each & 1 && is_open_in_descendants(getpid(), each, false))
-				return true;
-	return false;
-}
-
 static void enforce_time_limit(struct supervisor *self)
 {
 	self->deadline_ms = NEVER;
 	if (is_tree_empty(&self->tree))
 		return;
 	self->is_timed_out = true;
-	/* With --until-eof, the runner must know this before it sees the end of the output. */
-	if (self->is_finished)
-		send_to_runner(self, MESSAGE_TIMED_OUT, 0);
 	begin_termination(&self->tree);
 }
 
@@ -144,28 +111,23 @@ void update_process_tree(struct supervisor *self)
 		on_command_exit(self);
 	if (!tree->is_terminating && now_ms() >= self->deadline_ms)
 		enforce_time_limit(self);
+	if (self->leftovers.is_waiting && !tree->is_terminating && continue_leftover_wait(self))
+		return;
 	if (tree->is_terminating && continue_termination(tree, &notice)) {
 		if (notice != NULL)
 			send_notice(self, notice);
 		return;
 	}
-	if (!self->is_finished && (tree->is_terminating || (tree->has_exited && !awaits_output_files(self))))
+	if (!self->is_finished && (tree->is_terminating || tree->has_exited))
 		finish_job(self);
 	if (self->is_abandoned)
 		_exit(0);
 }
 
-void terminate_leftovers(struct supervisor *self)
+void complete_termination(struct supervisor *self)
 {
 	struct process_tree *tree = &self->tree;
 	const char *notice;
-	if (!tree->is_terminating) {
-		if (tree->is_childless || self->command->is_local)
-			return;
-		poll(NULL, 0, DAEMONIZE_WAIT_MS);
-		tree->filter.session = getpid();
-		begin_termination(tree);
-	}
-	while (reap_children(tree) != 0 || continue_termination(tree, &notice))
+	while (tree->is_terminating && (reap_children(tree) != 0 || continue_termination(tree, &notice)))
 		poll(NULL, 0, TERMINATION_POLL_MS);
 }

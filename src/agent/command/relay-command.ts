@@ -28,6 +28,7 @@ const streamFrameTypes: ReadonlySet<FrameType> = new Set([
 /** The informational frames, which are relayed to the client without ruling out a retry. */
 const passThroughFrameTypes: ReadonlySet<FrameType> = new Set([
   'notice',
+  'error',
   'stopped',
   'continued',
   'exit-pending',

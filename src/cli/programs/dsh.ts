@@ -120,7 +120,7 @@ function addExecutionOptions(dsh: Command): void {
       '--timeout <DURATION>',
       `kill the command after DURATION, such as 30, 1.5, 2m or 1h
 
-Its processes receive SIGTERM, and SIGKILL after a grace period ($DSH_GRACE, or 30s). If the node is unreachable by then, dsh stops waiting for it, unless the job is detached. A DURATION of 0 means no limit.`,
+Its processes receive SIGTERM, and SIGKILL after a grace period ($DSH_GRACE, or 60s). If the node is unreachable by then, dsh stops waiting for it, unless the job is detached. A DURATION of 0 means no limit.`,
     )
     .option(
       '--lease <DURATION>',
@@ -173,16 +173,10 @@ function addStreamOptions(dsh: Command): void {
       '-n, --no-stdin',
       `read standard input from /dev/null
 
-As with \`ssh -n\`, this stops a command in a loop from consuming the loop's input.`,
+dsh consumes only what the command reads from a pipe, so a loop needs this option only if it would need </dev/null without dsh, or with \`-t\`.`,
     )
     .option('-t, --terminal', 'always allocate a terminal')
     .option('-T, --no-terminal', 'never allocate a terminal')
-    .option(
-      '--until-eof',
-      `also wait for background processes that still hold the command's stdout or stderr open
-
-This matches the behavior of ssh. By default, dsh exits when the command exits, even if background processes remain.`,
-    )
     .option('-v, --verbose', 'print the chosen node; -vv also prints why')
     .option('-q, --quiet', 'print errors, but no notices');
 }

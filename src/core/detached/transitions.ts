@@ -7,7 +7,7 @@ import { isTaskFinished, type JobTask, type Task, type TerminationRequest } from
 /** With a first delay of 5 s, the delays add up to 21 minutes, which outlasts a node's reboot. */
 const FAILED_STARTS_MAX = 8;
 /** A lost batch job waits this many times as long, which gives its old processes their grace period. */
-const BATCH_DELAY_FACTOR = 6;
+const BATCH_DELAY_FACTOR = 12;
 /** A warning that would be due at once comes this late, so that the job can install its handler. */
 const WARNING_DELAY_SECONDS = 30;
 

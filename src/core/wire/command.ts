@@ -65,8 +65,6 @@ export const commandFields = {
   modes: { tag: 10, type: 'bytes' },
   /** The time limit, or 0 for none. */
   timeoutMs: { tag: 11, type: 'number', default: 0 },
-  /** If set, the command counts as finished only once no process has its stdout or stderr open. */
-  waitsForEof: { tag: 12, type: 'flag' },
   /** The client's descriptors that are /dev/null. No stream is sent for them. */
   nullDevices: { tag: 13, type: 'number', max: 0b111, default: 0 },
   /** The signals that the caller ignores, one bit each for signals 1 to 31. */
@@ -140,13 +138,13 @@ export const commandFields = {
   reportsConnections: { tag: 44, type: 'flag' },
   /** The runner is the client's child. Placeholders and null devices are inherited from it instead. */
   isLocal: { tag: 43, type: 'flag' },
-  /** The descriptors above 2. */
+  /** The descriptors above 2, after stdin if that is a pipe or a stream socket. */
   inherited: { tag: 39, type: inherited, isRepeated: true },
   /** The caller's supplementary groups. Used only with file forwarding. */
   groups: { tag: 40, type: 'number', max: UINT32_MAX, isRepeated: true },
   /** The time between SIGTERM and SIGKILL when the command is terminated. */
   graceMs: { tag: 41, type: 'number', max: UINT32_MAX, default: DEFAULT_GRACE_MS },
-  /** With file forwarding or `isLocal`, the outputs that are redirected to a file. */
+  /** With file forwarding, the outputs that are redirected to a file. */
   redirected: { tag: 42, type: 'number', max: 0b111, default: 0 },
   /** With file forwarding, keeps the temporary files of the command's compilers on the node. */
   hasCompilerDirectory: { tag: 45, type: 'flag' },
@@ -156,6 +154,11 @@ export const commandFields = {
   storageLocks: { tag: 47, type: 'text', isRepeated: true },
   /** With `usesNodeLogin`, the `NAME=value` entries of a login. If absent, the runner's are used. */
   loginEnvironment: { tag: 48, type: 'string', isRepeated: true },
+  /**
+   * How long to wait for the processes that the command leaves running, which are then terminated.
+   * If absent, there is no limit, and none is terminated (`native/runner/supervisor/leftovers.h`).
+   */
+  leftoverWaitMs: { tag: 49, type: 'number', max: UINT32_MAX },
 } as const satisfies FieldTable;
 
 /** Decodes the payload of START. */

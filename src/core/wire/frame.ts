@@ -57,8 +57,9 @@
  *
  * The streams from 4 on belong to inherited descriptors, in the order of `commandFields.inherited`, and
  * can flow in both directions. The client only peeks at their input. CREDIT from the runner says how
- * much the command has read; the client then consumes that much, and sends more once all is read. EOF
- * from the runner means shutdown(2).
+ * much the command has read; the client then consumes that much. EOF
+ * from the runner means shutdown(2). A pipe or socket on stdin uses such a stream in place of stream 0,
+ * but once the command has read 64 KiB of it, the client reads ahead by a whole window.
  *
  * Type numbers are part of the protocol: append, and never renumber. Unknown types are ignored, so
  * that newer peers may send them. A malformed frame of a known type closes the connection.
@@ -70,7 +71,7 @@ import type { FailureReason } from '../outcome.ts';
  * also part of the name of the agent's socket, so incrementing it keeps new clients from using an
  * agent that was started before an upgrade.
  */
-export const PROTOCOL_VERSION = 18;
+export const PROTOCOL_VERSION = 19;
 
 /** The file name of the agent's socket. */
 export const AGENT_SOCKET_NAME = `agent-${PROTOCOL_VERSION}.sock`;
@@ -106,8 +107,11 @@ export const STREAM_WINDOW_BYTES = 1_048_576;
 export const CANCEL_SIGNAL = 16;
 /** The same on all of Linux's architectures. */
 export const SIGTERM = 15;
-/** The time between SIGTERM and SIGKILL unless DSH_GRACE is set, like Slurm's KillWait. */
-export const DEFAULT_GRACE_MS = 30_000;
+/**
+ * The time between SIGTERM and SIGKILL unless DSH_GRACE is set. A process keeps its workers for half
+ * of it, which equals Slurm's default KillWait.
+ */
+export const DEFAULT_GRACE_MS = 60_000;
 
 /** The size of encoded termios settings (see `commandFields.modes`). */
 export const TERMINAL_MODES_BYTES = 49;
@@ -284,7 +288,7 @@ export const frameTypes = {
 } as const satisfies Record<string, FrameLayout>;
 
 /** The grace period is a fraction of the lease, within these bounds. */
-export const leaseGrace = { divisor: 8, msMin: 1000, msMax: 30_000 } as const;
+export const leaseGrace = { divisor: 8, msMin: 1000, msMax: DEFAULT_GRACE_MS } as const;
 
 /** Returns the time between SIGTERM and SIGKILL for a command whose lease has expired. */
 export function getLeaseGraceMs(leaseMs: number): number {

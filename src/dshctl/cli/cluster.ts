@@ -74,7 +74,7 @@ export function defineDown(program: Command): void {
         'lists those jobs and refuses to stop the cluster.',
     )
     .addOption(rshOption())
-    .addOption(hostTimeoutOption('30s'))
+    .addOption(hostTimeoutOption('2m'))
     .addHelpText(
       'after',
       formatExamples(
@@ -97,14 +97,14 @@ export function defineUninstall(program: Command): void {
     .description(
       'Stop the cluster, and remove everything that dsh has set up: on its nodes, on the hosts ' +
         'that dsh -H has used, and locally. That includes the cluster file, the key, caches, the ' +
-        'logs of detached jobs, and the programs. Your foreground jobs are killed. Results that ' +
-        'you have not fetched, workspaces and the storage of --node-dir stay on their node, even with --force.\n\n' +
+        'local logs of detached jobs, and the programs. Your foreground jobs are killed. The job logs of ' +
+        'other hosts, results that you have not fetched, workspaces and the storage of --node-dir stay where they are, even with --force.\n\n' +
         'Hosts that cannot be reached are listed, and the exit status is 1. The local programs ' +
         'then stay, so that you can repeat the command.',
     )
     .option('--force', 'also kill detached jobs, and give up on unreachable hosts')
     .addOption(rshOption())
-    .addOption(hostTimeoutOption('1m'))
+    .addOption(hostTimeoutOption('2m'))
     .addHelpText('after', formatExamples(['Remove dsh everywhere', 'dshctl uninstall']))
     .action(async (options) => {
       const { uninstall } = await import('../up/uninstall.ts');

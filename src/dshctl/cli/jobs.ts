@@ -122,7 +122,11 @@ export function defineWait(program: Command): void {
         'signal N killed the job, or 123 if dsh lost track of the job, as when its node reboots.',
     )
     .argument('[JOB...]', DETACHED_ID_HELP, collectJobArguments)
-    .option('-a, --all', 'wait for all of your detached jobs that dshctl jobs lists now')
+    .option(
+      '-a, --all',
+      'wait for all of your unfinished detached jobs, and count those that this shell has submitted\n\n' +
+        'A job that the calling shell or script has submitted or rerun counts even if it has already finished, until `wait` has reported its outcome to that shell.',
+    )
     .option(
       '--timeout <DURATION>',
       'give up after DURATION, and exit with status 124\n\n' +
@@ -160,7 +164,7 @@ export function defineKill(program: Command): void {
     .addOption(
       new Option(
         '-s, --signal <SIGNAL>',
-        'signal to send, by name or number\n\nTERM and KILL end all processes of the job, and KILL follows TERM after the grace period ($DSH_GRACE of the job, or 30s). Other signals reach only the command, as with kill(1), so a shell script defers INT until its current program exits. Those that dsh cannot forward, such as STOP, are refused.',
+        'signal to send, by name or number\n\nTERM and KILL end all processes of the job, and KILL follows TERM after the grace period ($DSH_GRACE of the job, or 60s). Other signals reach only the command, as with kill(1), so a shell script defers INT until its current program exits. Those that dsh cannot forward, such as STOP, are refused.',
       )
         .argParser(parseSignalArgument)
         .default('SIGTERM' as const, 'TERM'),

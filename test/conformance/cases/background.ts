@@ -4,15 +4,9 @@ import type { Case } from '../case.ts';
 /** Shell code that polls until the file `go` exists. */
 const waitForGo = 'until [ -e go ]; do sleep 0.01; done';
 
-const killedRemotely = {
-  on: ['remote'],
-  reason: 'on a remote node, processes left in the session are killed when the command exits',
-} as const satisfies Case['skip'];
-
 /**
  * Shell code that keeps the command alive until its daemon has created the file `daemon`. `setsid
- * -f` exits before its child has left the session, and until then the child would be killed with
- * the command.
+ * -f` exits before its child has left the session, and until then the child is not a daemon.
  */
 const waitForDaemon = 'until [ -e daemon ]; do sleep 0.01; done; rm daemon';
 
@@ -32,18 +26,25 @@ export const backgroundCases: readonly Case[] = [
   },
   {
     name: 'returns while a child still holds stdout',
-    run: `$dsh sh -c '{ ${waitForGo}; } & echo left; exit 5' >out 2>&1; echo $?; >go; cat out`,
-    expected: { stdout: '5\nleft\n' },
+    run: `{ await sh -c 'grep -qs waiting log || [ -e returned ]'; ls returned 2>/dev/null; >go; } &
+      $dsh sh -c '{ ${waitForGo}; } & echo left; exit 5' >out 2>log; status=$?
+      >returned; wait; echo $status; cat out; rm log`,
+    expected: { stdout: 'returned\n5\nleft\n' },
+    difference: { on: ['remote'], stdout: '5\nleft\n', reason: 'background processes' },
+  },
+  {
+    name: 'completes the output of a process substitution',
+    run: `$dsh bash -c 'seq 100000 | tee >(sort | gzip >out.gz) >/dev/null' 2>&1 | grep -v ^dsh:
+      gzip -d <out.gz | wc -l; rm out.gz`,
+    expected: { stdout: '100000\n' },
   },
   {
     name: 'leaves a background child running',
     run: `$dsh sh -c '{ ${waitForGo}; echo late >late; } >/dev/null 2>&1 </dev/null &'; >go; await [ -s late ]`,
-    skip: killedRemotely,
   },
   {
     name: 'leaves a nohup child running',
     run: `$dsh sh -c 'nohup sh -c "${waitForGo}; echo late >late" >/dev/null 2>&1 </dev/null &'; >go; await [ -s late ]`,
-    skip: killedRemotely,
   },
   {
     name: 'leaves a daemon in its own session running',

@@ -90,7 +90,17 @@ export const inputCases: readonly Case[] = [
     name: 'leaves the unread part of a pipe to the next command',
     run: "seq 2 | { $dsh sh -c 'read x; echo $x'; cat; }",
     expected: { stdout: '1\n2\n' },
-    difference: { on: ['remote'], stdout: '1\n', reason: 'stdin read-ahead' },
+  },
+  {
+    name: 'leaves a loop its input',
+    run: 'seq 3 | while read -r n; do $dsh echo $n; done',
+    expected: { stdout: '1\n2\n3\n' },
+  },
+  {
+    name: 'leaves the rest of a long pipe to the next command',
+    run: 'head -c 1M /dev/zero | { $dsh head -c 200000 >/dev/null; wc -c; }',
+    expected: { stdout: '848576\n' },
+    difference: { on: ['remote'], stdout: /^\d+\n$/, reason: 'stdin read-ahead' },
   },
   { name: 'reads a file opened for reading and writing', run: 'seq 3 >file; exec $dsh cat <>file' },
   {

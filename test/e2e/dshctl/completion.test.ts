@@ -64,7 +64,7 @@ describe('shell completion', { tags: ['tmux', 'bash-completion', 'zsh', 'fish'] 
       ['dsh dshctl dra', 'dsh dshctl drain'],
       ['dshctl completion z', 'dshctl completion zsh'],
       ['dshctl jobs --node node-t', 'dshctl jobs --node node-two'],
-      ['dsh --until', 'dsh --until-eof'],
+      ['dsh --no-std', 'dsh --no-stdin'],
       ['dsh --fallback=l', 'dsh --fallback=local'],
       ['dsh --coherence a', 'dsh --coherence auto'],
       ['dsh --detach=node-t', 'dsh --detach=node-two'],

@@ -102,7 +102,7 @@ describe('the runner', () => {
     runner.channel.send({ type: 'hello', version: 99, capabilities: 0 });
     expect(await runner.exited).toEqual({
       status: 125,
-      stderr: 'dshexec: protocol error: the agent speaks version 99, expected 18\n',
+      stderr: 'dshexec: protocol error: the agent speaks version 99, expected 19\n',
     });
   });
 

@@ -9,17 +9,17 @@ const placementGroups = ['Placement:', 'Resources:', 'Detached jobs:', 'Files an
 /** A script and its output for each option. `$dsh` runs a command on `$node`. */
 const cases: Readonly<Record<string, readonly [string, string]>> = {
   '--sh': [`$dsh --sh 'echo $2 $1' a b`, 'b a'],
-  '--timeout': ['$dsh --timeout 0.2 sleep 600; echo $?', '124'],
+  '--timeout': [
+    `$dsh --timeout 0.2 sleep 600; echo $?
+    $dsh --timeout 1h --sh '(while kill -0 $$; do :; done; sleep 0.2; echo late) & exit 3' >out
+    echo $? $(<out)`,
+    '124\n3 late',
+  ],
   '--lease': ['$dsh --lease 1m echo ran', 'ran'],
   '--retry': [`$dsh --retry 2 --sh 'echo once >>log; exit 3'; echo $? $(<log); rm log`, '3 once'],
-  '--no-stdin': ['echo kept | { $dsh -n wc -c; $dsh -n --until-eof wc -c; cat; }', '0\n0\nkept'],
+  '--no-stdin': ['echo kept | { $dsh -n wc -c; $dsh -n --timeout 1h wc -c; cat; }', '0\n0\nkept'],
   '--terminal': [`$dsh -t sh terminals | tr '\\r' R`, '0R\n1R\n2R\nendR'],
   '--no-terminal': ['script -qec "$dsh -T sh terminals" /dev/null <>keys | grep -v ^dsh:', 'end'],
-  '--until-eof': [
-    `$dsh --until-eof --sh '(while kill -0 $$; do :; done; sleep 0.2; echo late) & exit 3' >out
-    echo $? $(<out)`,
-    '3 late',
-  ],
   '--verbose': ['$dsh -v true 2>&1 | grep -m1 -cE "^dsh: ($node|.*running locally)$"', '1'],
   '--quiet': ['$dsh -q --sh "echo own >&2" 3<terminals 2>&1', 'own'],
 };
@@ -52,7 +52,7 @@ export default function defineTests(lab: OutageLab): void {
   });
 
   test("a local command keeps the caller's open files under a runner", async () => {
-    const script = `seq 2 | { dsh --until-eof --sh 'read x; echo $x >&3'; cat >&3; } 3>out; cat out
+    const script = `seq 2 | { dsh --timeout 1h --sh 'read x; echo $x >&3'; cat >&3; } 3>out; cat out
       dsh -H h1 --timeout 600 --sh '[ -f /dev/stdout ] && cat <&5' 5< <(echo 3) >out; cat out`;
     expect(await lab.check(script)).toBe('1\n2\n3');
   });

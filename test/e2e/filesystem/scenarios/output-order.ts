@@ -42,8 +42,8 @@ const lostOutput: readonly Scenario[] = [
     expected: '0\n',
   },
   {
-    title: 'a local command sees its own write errors under --until-eof',
-    script: `echo kept >f; \${on:+dsh -H h1 --until-eof} sh -c 'cat f && rm f' >/dev/full 2>&1; cat f`,
+    title: 'a local command sees its own write errors under a runner',
+    script: `echo kept >f; \${on:+dsh -H h1 --timeout 1h} sh -c 'cat f && rm f' >/dev/full 2>&1; cat f`,
     expected: 'kept\n',
   },
   {

@@ -51,20 +51,30 @@ export default function defineTests(lab: ServiceLab): void {
 
   test("a job's log says when its leftover processes are terminated", async () => {
     const { stdout } = await lab.run(`count() { dshctl logs -f $1 | grep -c 'has left running'; }
+      export DSH_GRACE=0.3
       count $(dsh --detach -H h2 --sh 'sleep 1000 &')
       count $(submit -w h2 --wrap 'sleep 1000 &')
       count $(dsh --detach -H h1 --sh 'sleep 1000 & kill -SEGV $$')
       count $(dsh --detach -H h1 --sh 'sleep 1000 &')
       count $(dsh --detach -H h2 --sh 'setsid sh -c "echo; exec sleep 1000" >up & until [ -s up ]; do :; done')`);
-    expect(stdout).toBe('1\n1\n1\n0\n0\n');
+    expect(stdout).toBe('1\n1\n1\n1\n0\n');
   });
 
-  test.for(['h1', 'h2'])('%s: --timeout holds with --until-eof', async (node) => {
-    const dsh = `dsh -H ${node} --until-eof`;
-    const { stdout } = await lab.run(`${dsh} --timeout 2 --sh 'sleep 1000 &'; echo $?
+  test.for(['h1', 'h2'])(
+    '%s: --timeout holds while dsh waits for a background process',
+    async (node) => {
+      const dsh = `dsh -H ${node}`;
+      const { stdout } = await lab.run(`${dsh} --timeout 2 --sh 'sleep 1000 &'; echo $?
       ${dsh} --timeout 2 --sh 'sleep 1000 &' &>log; echo $?
       ${dsh} --timeout 1h --sh 'sleep 1 & exit 3'; echo $?`);
-    expect(stdout).toBe('124\n124\n3\n');
-    expect(lab.listLeftovers(node)).not.toContain('sleep 1000');
+      expect(stdout).toBe('124\n124\n3\n');
+      expect(lab.listLeftovers(node)).not.toContain('sleep 1000');
+    },
+  );
+
+  test('srun does not wait for a background process', async () => {
+    const { stdout } = await lab.run(`DSH_GRACE=1h srun -w h2 sh -c 'sleep 1000 &'; echo $?`);
+    expect(stdout).toBe('0\n');
+    expect(lab.listLeftovers('h2')).not.toContain('sleep 1000');
   });
 }

@@ -1,6 +1,6 @@
 /** Tests how the client forwards the standard streams of a remote command. */
 import { describe, expect, test } from 'vitest';
-import { STREAM_WINDOW_BYTES } from '../../../../src/core/wire/frame.ts';
+import { FIRST_INHERITED_STREAM, STREAM_WINDOW_BYTES } from '../../../../src/core/wire/frame.ts';
 import { waitForExit, prepareClient } from '../client.ts';
 import { useFakeAgent } from '../fake-agent.ts';
 
@@ -17,9 +17,10 @@ describe('standard input', () => {
     child.stdin!.end(bytes('a\0b\xff'));
     expect(await client.expect('data')).toEqual({
       type: 'data',
-      stream: 0,
+      stream: FIRST_INHERITED_STREAM,
       bytes: bytes('a\0b\xff'),
     });
+    client.send({ type: 'credit', stream: FIRST_INHERITED_STREAM, bytes: 4 });
     await client.expect('eof');
     client.send({ type: 'exited', status: 0 });
     await waitForExit(child);
@@ -32,6 +33,30 @@ describe('standard input', () => {
     const client = await agent.accept();
     client.send({ type: 'failed', reason: 'no-node', message: 'none' });
     expect(await waitForExit(child)).toMatchObject({ stdout: 'one\ntwo\n' });
+  });
+
+  test('is consumed only as far as the command has read it', async () => {
+    const child = dsh.shell('seq 3 | { $DSH true; cat; }');
+    const client = await agent.accept();
+    client.send({ type: 'started', pid: 7 });
+    await client.expect('data');
+    client.send({ type: 'credit', stream: FIRST_INHERITED_STREAM, bytes: 2 });
+    client.send({ type: 'exited', status: 0 });
+    expect(await waitForExit(child)).toMatchObject({ stdout: '2\n3\n', stderr: '' });
+  });
+
+  test('is sent as it arrives, although the command has not read the earlier data', async () => {
+    const child = dsh.start(['cat']);
+    const client = await agent.accept();
+    client.send({ type: 'started', pid: 7 });
+    for (const message of ['one', 'two']) {
+      child.stdin!.write(message);
+      expect((await client.expect('data')).bytes).toEqual(bytes(message));
+    }
+    child.stdin!.end();
+    await client.expect('eof');
+    client.send({ type: 'exited', status: 0 });
+    await waitForExit(child);
   });
 
   test('is not read with -n', async () => {
@@ -91,17 +116,22 @@ describe('standard input', () => {
     expect(await waitForExit(child)).toMatchObject({ stdout: '1\n2\n' });
   });
 
-  test('is sent only as far as credit allows', async () => {
+  test('is read ahead after 64 KiB, and only as far as credit allows', async () => {
     const total = 2 * STREAM_WINDOW_BYTES;
+    const stream = FIRST_INHERITED_STREAM;
     const child = dsh.shell(`head -c ${total} /dev/zero | $DSH cat`);
     const client = await agent.accept();
     client.send({ type: 'started', pid: 7 });
+    let peeked = 0;
+    while (peeked < 65_536) peeked += (await client.expect('data')).bytes.length;
+    expect(peeked).toBe(65_536);
+    client.send({ type: 'credit', stream, bytes: peeked });
     let received = 0;
     while (received < STREAM_WINDOW_BYTES) received += (await client.expect('data')).bytes.length;
     expect(received).toBe(STREAM_WINDOW_BYTES);
-    client.send({ type: 'credit', stream: 0, bytes: 10 });
+    client.send({ type: 'credit', stream, bytes: 10 });
     expect((await client.expect('data')).bytes).toHaveLength(10);
-    client.send({ type: 'credit', stream: 0, bytes: total });
+    client.send({ type: 'credit', stream, bytes: total });
     await client.expect('eof');
     const all = client.frames.flatMap((frame) =>
       frame.type === 'data' ? [frame.bytes.length] : [],

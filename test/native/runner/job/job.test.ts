@@ -1,5 +1,5 @@
 /**
- * Tests a job in the runner: its exit status, streams, flow control, leftover processes and
+ * Tests a job in the runner: its exit status, streams, flow control and
  * signals.
  */
 import { randomBytes } from 'node:crypto';
@@ -194,27 +194,6 @@ describe('streams', () => {
     expect(await job.frame('broken')).toEqual({ type: 'broken', stream: 0 });
     job.send({ type: 'abandon' });
     await job.finalFrame();
-  });
-});
-
-describe('a leftover process', () => {
-  it('neither delays the final frame nor loses output, and is terminated with the job', async () => {
-    const lifeline = createLivenessPipe(tempDirectory);
-    const job = runShell(`exec 3>${lifeline.path}; sleep 1000 & exec 3>&-
-      head -c 200000 /dev/zero; exit 3`);
-    expect(await job.finalFrame()).toEqual({ type: 'exited', status: 3 });
-    expect(job.output(1)).toHaveLength(200_000);
-    await lifeline.closed;
-  });
-
-  it('does not delay the final frame if it has its own session', async () => {
-    const fifo = join(tempDirectory, 'in-session');
-    const job = runShell(`mkfifo ${fifo}; setsid sh -c 'echo $$ >${fifo}; exec sleep 1000' &
-      read -r pid <${fifo}; echo $pid`);
-    expect(await job.finalFrame()).toEqual({ type: 'exited', status: 0 });
-    const pid = Number(job.output(1).toString());
-    // The process has its own session, so the runner leaves it running.
-    expect(process.kill(pid, 'SIGKILL')).toBe(true);
   });
 });
 

@@ -1,7 +1,4 @@
-/**
- * Tests that the supervisor terminates all of a job's processes, except for daemons after a normal
- * exit.
- */
+/** Tests that the supervisor terminates all of a job's processes when the job is lost or abandoned. */
 import { writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
@@ -146,31 +143,6 @@ describe('a job', () => {
     expect(new Set(types)).toEqual(new Set(['lost']));
   });
 
-  it('terminates leftover processes with SIGTERM, without delaying its final frame', async () => {
-    const lifeline = createLivenessPipe(tempDirectory);
-    const leftover = `trap "echo terminated >&3; exit" TERM; echo ready; while :; do sleep 0.01; done`;
-    // Discard stderr, because bash would report the killed sleep on it after the pipe has lost its
-    // reader.
-    const script = `(${leftover}) 2>/dev/null 3>${lifeline.path} & read -r _; exit 3`;
-    const job = runShell(runner, script);
-    await job.waitForText(1, 'ready');
-    job.send({ type: 'eof', stream: 0 });
-    expect(await job.finalFrame()).toEqual({ type: 'exited', status: 3 });
-    expect(await lifeline.closed).toBe('terminated\n');
-  });
-
-  it('kills leftover processes that ignore SIGTERM', async () => {
-    const lifeline = createLivenessPipe(tempDirectory);
-    const leftover = `trap "" TERM HUP; echo ready; while :; do sleep 0.01; done`;
-    const job = runShell(runner, `(${leftover}) 3>${lifeline.path} & read -r _; exit 3`, {
-      graceMs: 200,
-    });
-    await job.waitForText(1, 'ready');
-    job.send({ type: 'eof', stream: 0 });
-    expect(await job.finalFrame()).toEqual({ type: 'exited', status: 3 });
-    expect(await lifeline.closed).toBe('');
-  });
-
   it('leaves a daemon with its own session running', async () => {
     const lifeline = createLivenessPipe(tempDirectory);
     const daemon = `trap "echo survived >&3; exit" TERM; echo $$; while :; do sleep 0.01; done`;
@@ -184,24 +156,13 @@ describe('a job', () => {
     expect(await lifeline.closed).toBe('survived\n');
   });
 
-  it('with waitForEof finishes when the last writer closes its output', async () => {
-    const script = `(read -r _; echo late; sleep 1000 2>&- 1>&- & echo $!) <&0 & exit 4`;
-    const job = runShell(runner, script, { waitForEof: true });
-    const { pid } = await job.frame('started');
-    await waitUntil('the command to exit', () => !isAlive(pid));
-    job.send({ type: 'data', stream: 0, bytes: Buffer.from('\n') });
-    expect(await job.finalFrame()).toEqual({ type: 'exited', status: 4 });
-    const [late, left] = job.output(1).toString().split('\n');
-    expect(late).toBe('late');
-    process.kill(Number(left), SIGKILL);
-  });
-
-  it('with waitForEof has its remaining processes killed when it is abandoned', async () => {
+  it('has its leftovers and daemons killed if it is abandoned while it waits', async () => {
     const lifeline = createLivenessPipe(tempDirectory);
-    const script = `setsid sleep 1000 3>${lifeline.path} & exit 4`;
-    const job = runShell(runner, script, { waitForEof: true });
+    const job = runShell(
+      runner,
+      `exec 3>${lifeline.path}; setsid sleep 1000 & sleep 1000 & exit 4`,
+    );
     const { pid } = await job.frame('started');
-    await lifeline.opened;
     await waitUntil('the command to exit', () => !isAlive(pid));
     job.send({ type: 'abandon' });
     expect(await job.finalFrame()).toEqual({ type: 'exited', status: 4 });

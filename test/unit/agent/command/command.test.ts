@@ -132,7 +132,7 @@ describe('an unreachable node', () => {
     ['nologin', 'nologin: This account is currently not available.'],
     [
       'speaks-version-99',
-      'speaks-version-99: its dshexec uses protocol version 99, but the local dsh uses 18;',
+      'speaks-version-99: its dshexec uses protocol version 99, but the local dsh uses 19;',
     ],
     ['flooding', 'flooding: received unexpected output instead of a response from dshexec'],
   ])('fails with an explanation: %s', async (node, message) => {

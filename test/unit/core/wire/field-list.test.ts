@@ -37,7 +37,6 @@ const command = fc.record({
     },
   ),
   timeoutMs: count,
-  waitForEof: fc.boolean(),
   ignoredSignals: fc.nat(),
   coherence: fc.option(
     fc.record({

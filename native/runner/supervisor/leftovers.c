@@ -1,0 +1,179 @@
+/* Waits for, signals and terminates the processes that outlive a command. */
+#include "leftovers.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "clock.h"
+#include "constants.generated.h"
+#include "supervisor-reports.h"
+
+enum {
+	/* A shorter wait needs no explanation. No leftover is terminated sooner, because it may yet call setsid(2). */
+	NOTICE_DELAY_MS = 1000,
+	/* That allowance if `leftover_wait_ms` is shorter. */
+	WAIT_MS_MIN = 100,
+	/* No event reports a closed descriptor, so the processes are scanned at growing intervals up to this one. */
+	CHECK_INTERVAL_MS_MAX = 1000,
+	NAMED_PROCESSES_MAX = 5,
+	NAMES_BYTES = 256,
+};
+
+void begin_leftover_wait(struct supervisor *self)
+{
+	if (self->tree.is_childless)
+		return;
+	self->leftovers.is_waiting = true;
+	self->leftovers.start_ms = now_ms();
+	/* The leftovers may ignore ^C and ^Z, so take the terminal's signals, as a shell would. */
+	if (self->terminal >= 0)
+		tcsetpgrp(self->terminal, getpgrp());
+	send_to_runner(self, MESSAGE_WAITING, 0);
+}
+
+static bool is_awaited(const struct supervisor *self, pid_t pid)
+{
+	if (self->terminal >= 0 && getpgid(pid) != self->tree.command_pid)
+		return false;
+	return holds_output(&self->leftovers.outputs, pid);
+}
+
+/* Lists the live leftovers, or only the awaited ones. The caller frees `pids`. */
+static struct descendants list_leftovers(const struct supervisor *self, bool is_awaited_only)
+{
+	struct descendants session, list = {0};
+	/* One scan can miss a process whose parent exits meanwhile. */
+	for (int scan = 0; scan < 2 && list.count == 0 && !self->tree.is_childless; scan += 1) {
+		list_descendants(&session, getpid(), &(struct descendant_filter){.session = getpid()});
+		for (size_t i = 0; i < session.count; i += 1) {
+			pid_t pid = session.pids[i];
+			if ((!is_awaited_only || is_awaited(self, pid)) &&
+			    !read_process_status(pid).is_zombie)
+				append_pid(&list, pid);
+		}
+		free(session.pids);
+	}
+	return list;
+}
+
+/* Formats the result of list_leftovers as `sort (41), xz (42)`. Returns false if there are none. */
+static bool name_leftovers(const struct supervisor *self, bool is_awaited_only, char names[NAMES_BYTES])
+{
+	struct descendants list = list_leftovers(self, is_awaited_only);
+	size_t length = 0;
+	for (size_t i = 0; i < MIN(list.count, NAMED_PROCESSES_MAX); i += 1)
+		length +=
+			(size_t)snprintf(names + length, NAMES_BYTES - length, "%s%s (%d)", i > 0 ? ", " : "",
+		                         read_process_status(list.pids[i]).name, list.pids[i]);
+	if (list.count > NAMED_PROCESSES_MAX)
+		snprintf(names + length, NAMES_BYTES - length, " and %zu more",
+		         list.count - NAMED_PROCESSES_MAX);
+	free(list.pids);
+	return list.count > 0;
+}
+
+/* Returns when the leftovers are terminated at the latest, or NEVER. */
+static int64_t get_deadline_ms(const struct supervisor *self)
+{
+	const struct command *command = self->command;
+	return command->has_leftover_wait_ms
+	               ? self->leftovers.start_ms + MAX(command->leftover_wait_ms, WAIT_MS_MIN)
+	               : NEVER;
+}
+
+/* Returns the signal that has recently asked all processes of `group` to stop, or 0. */
+static int find_recent_signal(const struct process_tree *tree, pid_t group)
+{
+	const struct delivery *delivered = &tree->delivered;
+	return delivered->group == group && now_ms() < delivered->expiry_ms ? delivered->signal : 0;
+}
+
+/* Tells the user why the job continues. If the command has exited in response to ^C, ends the wait instead. */
+static void explain_wait(struct supervisor *self, const char *names)
+{
+	char limit[32] = "", text[2 * NAMES_BYTES];
+	int interrupt = find_recent_signal(&self->tree, self->tree.command_pid);
+	self->leftovers.has_shown_notice = true;
+	if (interrupt != 0) {
+		signal_leftovers(self, interrupt);
+		return;
+	}
+	if (self->command->has_leftover_wait_ms)
+		snprintf(limit, sizeof limit, " up to %g s", (double)self->command->leftover_wait_ms / 1000);
+	snprintf(text, sizeof text,
+	         "waiting%s for background processes that still hold the command's output: %s", limit, names);
+	send_notice(self, text);
+}
+
+bool continue_leftover_wait(struct supervisor *self)
+{
+	char names[NAMES_BYTES];
+	bool is_early = now_ms() < self->leftovers.start_ms + NOTICE_DELAY_MS;
+	bool has_time = now_ms() < get_deadline_ms(self);
+	if (has_time && name_leftovers(self, true, names)) {
+		if (!is_early && !self->leftovers.has_shown_notice)
+			explain_wait(self, names);
+		return !self->tree.is_terminating;
+	}
+	/* The leftovers have not finished their work if the end of the login session has killed them. */
+	if (find_recent_signal(&self->tree, ALL_GROUPS) != 0)
+		signal_leftovers(self, SIGTERM);
+	if (!self->command->has_leftover_wait_ms || self->tree.is_terminating ||
+	    !name_leftovers(self, false, names))
+		return false;
+	if (has_time && is_early)
+		return true;
+	terminate_leftovers(self, "; " LEFTOVERS_ADVICE);
+	return false;
+}
+
+int64_t next_leftover_check_ms(const struct supervisor *self)
+{
+	int64_t interval_ms = MIN(1 + (now_ms() - self->leftovers.start_ms) / 8, CHECK_INTERVAL_MS_MAX);
+	return MIN(now_ms() + interval_ms, get_deadline_ms(self));
+}
+
+/* Stops or continues the leftovers. The client stops only once it hears that its command has. */
+static void apply_job_control(const struct supervisor *self, int number)
+{
+	struct descendants list = list_leftovers(self, false);
+	for (size_t i = 0; i < list.count; i += 1)
+		kill(list.pids[i], number);
+	free(list.pids);
+	if (number == SIGTSTP)
+		send_to_runner(self, MESSAGE_STOPPED, SIGTSTP);
+	else
+		send_to_runner(self, MESSAGE_FRAME, FRAME_CONTINUED);
+}
+
+void signal_leftovers(struct supervisor *self, int number)
+{
+	struct process_tree *tree = &self->tree;
+	if (number == SIGTSTP || number == SIGCONT)
+		apply_job_control(self, number);
+	if (number == CANCEL_SIGNAL)
+		number = SIGTERM;
+	if (number != SIGINT && number != SIGQUIT && number != SIGTERM && number != SIGHUP)
+		return;
+	if (!WIFSIGNALED(tree->status))
+		tree->status = W_EXITCODE(0, number);
+	tree->filter.session = 0;
+	forward_to_tree(tree, number, 0);
+	begin_termination(tree);
+}
+
+void terminate_leftovers(struct supervisor *self, const char *advice)
+{
+	char names[NAMES_BYTES], text[2 * NAMES_BYTES];
+	if (name_leftovers(self, false, names)) {
+		snprintf(text, sizeof text, LEFTOVERS_MESSAGE ": %s%s", names, advice);
+		send_error(self, text);
+	}
+	self->tree.filter.session = getpid();
+	begin_termination(&self->tree);
+}
