@@ -52,6 +52,15 @@ bool is_query(uint32_t opcode)
 	}
 }
 
+bool may_have_lineage(uint32_t opcode)
+{
+	return opcode == FUSE_CREATE || opcode == FUSE_MKNOD || opcode == FUSE_MKDIR ||
+	       opcode == FUSE_SYMLINK || opcode == FUSE_LINK || opcode == FUSE_RENAME ||
+	       opcode == FUSE_RENAME2 || opcode == FUSE_UNLINK || opcode == FUSE_RMDIR ||
+	       opcode == FUSE_OPEN || opcode == FUSE_SETATTR || opcode == FUSE_SETXATTR ||
+	       opcode == FUSE_REMOVEXATTR;
+}
+
 static size_t padded_length(size_t length)
 {
 	return (length + 7) & ~(size_t)7;

@@ -40,6 +40,9 @@ enum message_type {
 	 *
 	 * RELEASE gets no response, and neither does a WRITE with WRITE_BEHIND_FLAG. A
 	 * write-back from the page cache also says which bytes have changed (block-diff.h).
+	 *
+	 * A request that changes an inode with HINT_TEMPORARY, or opens it for writing, ends with its _lineage_: the
+	 * 32-bit IDs of its process and of that one's ancestors within the command (server/access/pid-names.h).
 	 */
 	MESSAGE_REQUEST,
 	/* A FUSE response. */
@@ -258,6 +261,8 @@ enum inode_hint {
 	HINT_REPORT_OPEN = 1 << 3,
 	/* The file has lost its watch, so its cached content must not be used yet (node/cache/open-files.h). */
 	HINT_NEEDS_REVALIDATION = 1 << 4,
+	/* The inode is in /tmp or /var/tmp, or is one of those, so the requests that change it need a lineage. */
+	HINT_TEMPORARY = 1 << 5,
 	/* The file may have extended attributes (xattr-names.h). Otherwise the node reports that it has none. */
 	HINT_HAS_XATTRS = 1 << 8,
 };
@@ -306,6 +311,8 @@ enum {
 	SMALL_LISTING_NAMES_MAX = 4096,
 	/* Larger directories are never listed. */
 	LISTING_NAMES_MAX = 65536,
+	/* A longer lineage lacks the most distant ancestors. */
+	LINEAGE_MAX = 256,
 	/* A cache timeout that never expires in practice. The file server invalidates entries explicitly. */
 	FOREVER_SECONDS = 1000000000,
 };
@@ -375,6 +382,8 @@ size_t get_listed_entry_size(const struct listed_entry *entry);
 
 /* Returns true for the opcodes that only read data or metadata. */
 bool is_query(uint32_t opcode);
+/* Returns true for the opcodes that can change a file or a name without a handle, and so may end with a lineage. */
+bool may_have_lineage(uint32_t opcode);
 
 /* A message whose last fragment has not arrived. */
 struct incomplete_message {

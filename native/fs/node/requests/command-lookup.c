@@ -11,16 +11,23 @@
 #include "node/kernel/fuse-messages.h"
 #include "wire/wire.h"
 
+/* Returns whether a process keeps running once its command has exited by itself. */
+static bool may_outlive_command(const struct command_lookup *commands, const struct origin *origin)
+{
+	return origin->is_daemon || has_released_leftovers(commands->registry, origin->command);
+}
+
 struct origin find_origin(const struct command_lookup *commands, pid_t thread)
 {
 	/* The supervisor leads the command's session, so the first iteration succeeds unless setsid(2) was called. */
 	for (pid_t pid = thread; pid > 1; pid = read_status_pid(commands->proc, pid, "\nPPid:")) {
 		pid_t session = getsid(pid);
 		uint32_t entry = session > 0 ? find_registered_command(commands->registry, session) : 0;
-		if (pid != thread && entry & COMMAND_EXITED)
+		struct origin origin = {entry & COMMAND_ID_MASK, session, thread, pid != thread};
+		if (entry & COMMAND_EXITED && may_outlive_command(commands, &origin))
 			break;
 		if (entry != 0)
-			return (struct origin){entry & COMMAND_ID_MASK, session, thread, pid != thread};
+			return origin;
 	}
 	return (struct origin){.thread = thread};
 }
@@ -47,15 +54,26 @@ struct origin find_request_origin(const struct command_lookup *commands, const s
 		origin.is_daemon = origin.command != 0 && session != origin.supervisor;
 		opener->is_daemon |= origin.is_daemon;
 	}
-	bool has_outlived_command =
-		origin.is_daemon && read_command_flags(commands, &origin) & COMMAND_EXITED;
+	bool has_outlived_command = may_outlive_command(commands, &origin) &&
+	                            read_command_flags(commands, &origin) & COMMAND_EXITED;
 	return has_outlived_command ? (struct origin){.thread = origin.thread} : origin;
+}
+
+size_t list_lineage(const struct command_lookup *commands, const struct origin *origin,
+                    uint32_t pids[LINEAGE_MAX])
+{
+	size_t count = 0;
+	for (pid_t pid = read_status_pid(commands->proc, origin->thread, "\nTgid:");
+	     pid > 1 && pid != origin->supervisor && count < LINEAGE_MAX;
+	     pid = read_status_pid(commands->proc, pid, "\nPPid:"))
+		pids[count++] = (uint32_t)pid;
+	return count;
 }
 
 bool is_command_canceled(const struct command_lookup *commands, const struct origin *origin)
 {
 	uint32_t flags = origin->command == 0 ? 0 : read_command_flags(commands, origin);
-	return flags & COMMAND_CANCELED && !(origin->is_daemon && flags & COMMAND_EXITED);
+	return flags & COMMAND_CANCELED && !(flags & COMMAND_EXITED && may_outlive_command(commands, origin));
 }
 
 static uint64_t parse_signal_set(const char *status, const char *label)

@@ -3,10 +3,12 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/uio.h>
 
 #include "fast-path.h"
 #include "held-requests.h"
+#include "memory.h"
 #include "node/cache/block-reads.h"
 #include "node/kernel/foreign-inodes.h"
 #include "node/kernel/fuse-device.h"
@@ -26,6 +28,29 @@ static void serve_read(struct remote_fs *fs, struct manifest *manifest, struct w
 		fetch_ahead(&fs->manifests, manifest, get_reader(&read));
 }
 
+static bool changes_temporary_file(const struct remote_fs *fs, const struct fuse_in_header *header)
+{
+	/* struct fuse_rename2_in starts with the new directory too. */
+	const struct fuse_rename_in *rename = (const void *)(header + 1);
+	bool is_rename = header->opcode == FUSE_RENAME || header->opcode == FUSE_RENAME2;
+	return may_have_lineage(header->opcode) &&
+	       (has_hint(&fs->inodes, header->nodeid, HINT_TEMPORARY) ||
+	        (is_rename && has_hint(&fs->inodes, rename->newdir, HINT_TEMPORARY)));
+}
+
+static void send_with_lineage(struct remote_fs *fs, const struct fuse_in_header *header,
+                              const struct origin *origin, uint32_t command)
+{
+	uint32_t pids[LINEAGE_MAX];
+	size_t lineage_bytes = list_lineage(&fs->commands, origin, pids) * sizeof pids[0];
+	struct fuse_in_header *extended = allocate(1, header->len + lineage_bytes);
+	memcpy(extended, header, header->len);
+	memcpy((uint8_t *)extended + header->len, pids, lineage_bytes);
+	extended->len += (uint32_t)lineage_bytes;
+	send_or_defer_request(fs, extended, command);
+	free(extended);
+}
+
 static void forward_request(struct remote_fs *fs, struct fuse_in_header *header)
 {
 	struct handle *handle = handles_find_for_request(&fs->handles, header);
@@ -39,6 +64,8 @@ static void forward_request(struct remote_fs *fs, struct fuse_in_header *header)
 	if (manifest != NULL)
 		serve_read(fs, manifest,
 		           (struct waiting_read){.command = command, .header = *header, .in = *in});
+	else if (changes_temporary_file(fs, header))
+		send_with_lineage(fs, header, &origin, command);
 	else
 		send_or_defer_request(fs, header, command);
 }

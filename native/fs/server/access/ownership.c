@@ -16,6 +16,7 @@
 #include "server/inodes/file-status.h"
 #include "server/inodes/paths.h"
 #include "wire/xattr-names.h"
+#include "temporary-directories.h"
 
 static bool is_own(const struct id_map *ids, const struct statx *status)
 {
@@ -157,6 +158,7 @@ static void update_hints(struct filesystem *fs, struct inode *inode, const struc
 	/* Each command that opens the file gets a notice, even if the content is cached. */
 	if (S_ISREG(status->stx_mode) && has_hidden_ownership(ids, status))
 		hints |= HINT_FORWARD_OPEN;
+	hints = is_temporary(inode) ? hints | HINT_TEMPORARY : hints & ~(uint32_t)HINT_TEMPORARY;
 	set_inode_hints(fs, inode, hints);
 }
 

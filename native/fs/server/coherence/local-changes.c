@@ -32,6 +32,7 @@
 #include "server/tree/mount-crossing.h"
 #include "server/tree/mount-points.h"
 #include "server/tree/open-inode.h"
+#include "temporary-changes.h"
 
 /*
  * Invalidates an inode after the inotify event `mask`, unless the remote node caused the event itself:
@@ -303,6 +304,8 @@ static void handle_event(struct filesystem *fs, const struct inotify_event *even
 	}
 	const char *name = event->len > 0 ? event->name : "";
 	bool was_known = dentry_find(fs->inodes, inode, name) != NULL;
+	if (event->len > 0 && inode->remote.hints & HINT_TEMPORARY)
+		check_temporary_change(fs, inode, name, event->mask);
 	if (event->len > 0)
 		handle_name_event(fs, inode, event);
 	bool is_directory_write = (event->mask & (IN_CREATE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO)) != 0;

@@ -5,7 +5,7 @@
 #include "server/cache/invalidation.h"
 #include "server/inodes/file-status.h"
 
-static bool is_unchanged(const struct statx *cached, const struct statx *current)
+bool is_unchanged(const struct statx *cached, const struct statx *current)
 {
 	return cached->stx_size == current->stx_size && cached->stx_mode == current->stx_mode &&
 	       cached->stx_nlink == current->stx_nlink && cached->stx_uid == current->stx_uid &&

@@ -5,6 +5,8 @@
 #include "server/inodes/inode.h"
 #include "server/runtime/filesystem.h"
 
+/* Returns true if two statuses of one file show no change that the remote kernel could see. */
+bool is_unchanged(const struct statx *cached, const struct statx *current);
 /* Invalidates the inode if its current status differs from the cached one. */
 void invalidate_if_changed(struct filesystem *fs, struct inode *inode, const struct statx *current);
 /* Replaces the cached status, and invalidates the inode even if that status is the same. */

@@ -265,6 +265,9 @@ bool decode_request(const void *bytes, size_t length, struct decoded_request *ou
 	if (reader.error != 0 || out->header.len != length)
 		return false;
 	out->traits = decode_arguments(&reader, out) | (is_query(out->header.opcode) ? REQUEST_HARMLESS : 0u);
+	if (may_have_lineage(out->header.opcode))
+		out->lineage = (struct process_lineage){reader.next,
+		                                        MIN(reader.length / sizeof(uint32_t), LINEAGE_MAX)};
 	out->error = reader.error;
 	return true;
 }

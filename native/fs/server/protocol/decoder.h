@@ -53,6 +53,12 @@ struct forget_args {
 	size_t count;
 };
 
+/* The process that has made a request, and its ancestors: `count` 32-bit IDs, which need not be aligned. */
+struct process_lineage {
+	const uint8_t *pids;
+	size_t count;
+};
+
 /* The properties of a request that decide how it is ordered, fenced and journaled. */
 enum request_trait {
 	/* It changes a file or a name. */
@@ -75,6 +81,8 @@ struct decoded_request {
 	int error;
 	/* The directory entry that the request addresses, or NULL. It is a single component other than `.` and `..`. */
 	const char *name;
+	/* Empty unless the request changes an inode with HINT_TEMPORARY. */
+	struct process_lineage lineage;
 	/* The arguments, selected by the opcode. */
 	union {
 		struct fuse_forget_in forget;

@@ -44,6 +44,7 @@ struct server {
 	struct mount_points *mount_points;
 	struct descriptor_limits *descriptor_limits;
 	struct export_policy *policy;
+	struct pid_names *pid_names;
 	struct lock_response *lock_responses;
 	struct failed_writes *failed_writes;
 };

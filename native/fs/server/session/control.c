@@ -13,6 +13,7 @@
 #include "memory.h"
 #include "route.h"
 #include "server/access/path-access.h"
+#include "server/access/pid-names.h"
 #include "server/access/policy-control.h"
 #include "server/cache/event-queue.h"
 #include "server/coherence/inotify-reader.h"
@@ -282,6 +283,7 @@ static void end_command(struct server *server, uint32_t id)
 		return;
 	report_lost_writes(server->failed_writes, command);
 	command->is_running = false;
+	release_pid_names(server, command);
 	release_command(command);
 }
 

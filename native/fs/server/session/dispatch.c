@@ -25,6 +25,7 @@
 #include "server/tree/descriptor-cache.h"
 #include "server/tree/mount-points.h"
 #include "server/tree/open-inode.h"
+#include "temporary-requests.h"
 
 /* Caches that programs update in passing, and can do without. Python writes NAME.pyc.NUMBER and renames it. */
 static const char *const optional_caches[] = {"*/__pycache__", "*/__pycache__/*.pyc.[0-9]*",
@@ -154,7 +155,8 @@ static int run_unless_fenced(struct filesystem *fs, struct request *request, str
 		return refuse_system_change(fs, request);
 	if (!begin_change(fs->server, request->command, &in->header))
 		return in->header.opcode == FUSE_WRITE ? refuse_write(fs, request, &in->write) : EIO;
-	int result = run_with_journal(fs, request, in);
+	int result =
+		in->lineage.count > 0 ? run_with_claims(fs, request, in) : run_with_journal(fs, request, in);
 	end_change(fs->server, request->command);
 	return result;
 }

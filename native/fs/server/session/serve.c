@@ -20,7 +20,9 @@
 #include "journal-report.h"
 #include "route.h"
 #include "server/access/path-access.h"
+#include "server/access/pid-names.h"
 #include "server/access/policy-control.h"
+#include "server/access/temporary-directories.h"
 #include "server/cache/event-queue.h"
 #include "server/cache/watch-budget.h"
 #include "server/cache/watches.h"
@@ -32,6 +34,7 @@
 #include "server/inodes/file-status.h"
 #include "server/protocol/id-map.h"
 #include "server/runtime/bound-sockets.h"
+#include "server/runtime/ledger.h"
 #include "server/runtime/mailbox.h"
 #include "server/runtime/output.h"
 #include "server/runtime/remote-shell.h"
@@ -80,6 +83,7 @@ static struct server shared_state = {
 	.mount_points = &(struct mount_points){.is_watching = false},
 	.descriptor_limits = &(struct descriptor_limits){0},
 	.policy = &(struct export_policy){.lock = PTHREAD_MUTEX_INITIALIZER},
+	.pid_names = &(struct pid_names){.lock = PTHREAD_MUTEX_INITIALIZER},
 	.failed_writes = &(struct failed_writes){.lock = BRIEF_LOCK},
 };
 
@@ -218,6 +222,8 @@ static int init_server(struct server *server, int shell_socket, const char *home
 	begin_command(server->commands, 0, 0, false);
 	init_watch_budget(server->watch_budget);
 	balance_watches(server);
+	server->pid_names->ledger = open_ledger();
+	resolve_temporary_directories();
 	change_rule(server, RULE_WORKING, home, true);
 	stat_file(AT_FDCWD, home, &server->descriptor_limits->home_status);
 	read_mount_table(server);
