@@ -1,10 +1,11 @@
 /**
- * Shows how plain ssh with NFS loses data. The guide may call a risk "the same as with ssh and NFS"
+ * Shows how plain ssh with NFS or rsync loses data. The guide may call a risk "the same without dsh"
  * only if it has a test in this file. No test runs dsh. h1 is the caller, and h2 the remote host.
  */
 import { expect, test } from 'vitest';
 import type { Hosts } from './fixtures/hosts.ts';
 import { prepareSshSessions, type SshSessions } from './fixtures/ssh-sessions.ts';
+import { testInputs } from './shared-input-risks.ts';
 
 const cut = (address: string): string => `ip route add blackhole ${address}`;
 const mend = (address: string): string => `ip route del blackhole ${address}`;
@@ -19,6 +20,8 @@ export function testSharedRisks(hosts: Hosts): void {
   testOutages(sessions);
   testHostState(sessions);
   testDescriptors(sessions);
+  testInputs(sessions);
+  testCopies(sessions);
 }
 
 function testSockets({ shell, lockstep }: SshSessions): void {
@@ -45,6 +48,18 @@ os.system(f'$SSH -n h2 kill -KILL {sshd}')
 print(connection.recv(100)); ssh.read(); print(ssh.close() >> 8)
 END`;
     expect(await shell(script)).toEqual(["b''", '255']);
+  });
+
+  test('a forwarded TCP connection ends normally if ssh is killed', async () => {
+    const script = `/usr/bin/python3 -IS - <<'END'
+import os, socket, subprocess
+server = socket.create_server(('127.0.0.1', 5433))
+command = "exec $SSH -S none -nR 5433:127.0.0.1:5433 h2 '(printf half; sleep 60) | nc 127.0.0.1 5433'"
+ssh = subprocess.Popen(command, shell=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+connection, _ = server.accept()
+print(connection.recv(100)); ssh.kill(); print(connection.recv(100))
+END`;
+    expect(await shell(script)).toEqual(["b'half'", "b''"]);
   });
 
   test('a live Unix socket looks stale on another host', async () => {
@@ -229,6 +244,23 @@ function testHostState({ shell, lockstep }: SshSessions): void {
     expect(await lockstep(script)).toEqual(["server: ['precious']", 'h2: []']);
   });
 
+  test('cp empties a file that it copies onto itself through another export', async () => {
+    const script = `
+      server: os.mkdir('a'); os.mkdir('b'); os.system('echo data >a/file; mount --bind a b')
+      server: _ = os.system('/usr/sbin/exportfs -o rw,no_root_squash,insecure,fsid=101 "*:$PWD/b"')
+      server,h2: subprocess.getstatusoutput('cp a/file b/file')[0], os.stat('b/file').st_size`;
+    expect(await lockstep(script)).toEqual(['server: (1, 5)', 'h2: (0, 0)']);
+  });
+
+  test("an ordinary user's copy loses a file's capabilities", async () => {
+    const script = `
+      server: os.chmod('.', 0o777); open('file', 'w').close()
+      server: os.setxattr('file', 'security.capability', bytes([1, 0, 0, 2, 0, 32]) + bytes(14))
+      h2: os.system('setpriv --reuid 1000 --clear-groups cp -a file copy')
+      server: os.listxattr('file'), os.listxattr('copy')`;
+    expect(await lockstep(script)).toEqual(['h2: 0', "server: (['security.capability'], [])"]);
+  });
+
   test('the PID file of a live process looks stale on another host', async () => {
     // An unrelated process on h2 may have the same PID, in which case the test tries another.
     const script = `for attempt in $(seq 100); do
@@ -268,6 +300,11 @@ function testDescriptors({ shell }: SshSessions): void {
     expect(await shell(script)).toEqual(['continued', '0', '2', '0']);
   });
 
+  test('ssh returns before a background process with redirected output has finished', async () => {
+    const script = `mkfifo go; on '(: <go; echo done >result) >/dev/null 2>&1 &'; echo $? $(ls); on ': >go'`;
+    expect(await shell(script)).toEqual(['0 go']);
+  });
+
   test('ssh reads ahead from a pipe or a here-document on standard input', async () => {
     // The command reads a line, so that it cannot exit before ssh has read anything.
     const script = `loop() { while read item; do $1 'read line'; printf $item; done; echo; }
@@ -276,4 +313,37 @@ $(seq 4)
 END`;
     expect(await shell(script)).toEqual(['13', '1', '1']);
   });
+}
+
+/** The project is in /var/tmp, which the hosts do not share. */
+function testCopies({ shell, lockstep }: SshSessions): void {
+  const options = { tags: ['rsync'] };
+
+  test(
+    'a copied project gets the packages, paths and output directories of its host',
+    options,
+    async () => {
+      const script = `cd $(mktemp -d -p /var/tmp); mkdir project; export HOME=$PWD
+      site=$(/usr/bin/python3 -m site --user-site); mkdir -p $site; : >$site/mine.py
+      echo "/usr/bin/python3 -c 'import mine' 2>/dev/null; echo \\$?; echo >$PWD/result" >project/run
+      rsync -aR -e "$SSH" $PWD/project h2:/; on "HOME=$PWD sh project/run"; ls; sh project/run`;
+      expect(await shell(script)).toEqual(['1', 'project', '0']);
+    },
+  );
+
+  test(
+    'rsync misses a write through a memory map on tmpfs, and one to a file that it replaces',
+    options,
+    async () => {
+      const script = `
+      h2: os.chdir(subprocess.getoutput('mktemp -d -p /var/tmp'))
+      h2: ${createFile}
+      h2: ${mapFile}; memory[0] = 1; os.system('rsync -a file copy')
+      h2: memory[0] = 2; memory.close(); os.system('rsync -a file copy')
+      h2: open('copy', 'rb').read()[0]
+      h2: os.system('echo upload >new; rsync -a new file'); file.write(b'result')
+      h2: open('file').read().strip()`;
+      expect(await lockstep(script)).toEqual(['h2: 1', 'h2: upload']);
+    },
+  );
 }
