@@ -11,6 +11,7 @@
 /** Matches every test of a file. */
 const ALL = [''];
 
+const COMPLETE_WORK = 'e2e/dsh/complete-work';
 const OUTAGES = 'e2e/faults/outages';
 const SCENARIOS = 'e2e/filesystem/scenarios';
 const SHARED_HOSTS = 'e2e/security/shared-hosts';
@@ -56,6 +57,19 @@ export const guarantees = {
       'releases a lock when',
       'grants each name',
     ],
+  },
+  'dsh never silently kills what a command has started.': {
+    [COMPLETE_WORK]: [
+      'a process substitution finishes its output',
+      'a process with redirected output keeps its files',
+      'a bounded command leaves nothing behind',
+    ],
+  },
+  'A command consumes only the input that it reads': {
+    [COMPLETE_WORK]: ['a loop keeps its input'],
+  },
+  "Two machines do not share a process's temporary file unnoticed.": {
+    [COMPLETE_WORK]: ['the second remote command fails'],
   },
   'A lost write fails the command': {
     [SCENARIOS]: [
@@ -154,12 +168,13 @@ export const guides = {
       'dshctl kill, detached leaves a job its workers',
       "reaches the children of 'dsh -H h2 COMMAND'",
       "a job's log says when its leftover",
-      'h2: --timeout holds with --until-eof',
+      'h2: --timeout holds while dsh waits',
       "a caller with Debian's layout",
       'reports a GPU that only jobs see',
       '> sweeps >',
       'each job runs exactly once',
     ],
+    [COMPLETE_WORK]: ['a failure counts once for the shell'],
     'e2e/dsh/gpus': ['assigns each GPU to one job at a time', 'shares one GPU between jobs'],
   },
   localhost: {
