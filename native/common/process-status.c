@@ -34,6 +34,7 @@ struct process_status read_process_status(pid_t pid)
 	struct process_status status = {
 		.parent = atoi(find_field(text, "\nPPid:")),
 		.is_stopped = state == 'T',
+		.has_exited_leader = state == 'Z',
 		.is_zombie = state == 'Z' && atoi(find_field(text, "\nThreads:")) <= 1,
 		.blocked = strtoull(find_field(text, "\nSigBlk:"), NULL, 16),
 		.ignored = strtoull(find_field(text, "\nSigIgn:"), NULL, 16),

@@ -17,6 +17,8 @@ struct process_status {
 	char name[16];
 	pid_t parent;
 	bool is_stopped, is_zombie;
+	/* Whether the main thread has exited. Others may still run, but /proc then hides their descriptors. */
+	bool has_exited_leader;
 	/* Sets of signals, with signal 1 in bit 0. */
 	uint64_t blocked, ignored, caught;
 };

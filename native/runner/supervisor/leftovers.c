@@ -24,6 +24,8 @@ enum {
 	NAMES_BYTES = 256,
 };
 
+enum selection { ALL_LEFTOVERS, AWAITED_LEFTOVERS };
+
 void begin_leftover_wait(struct supervisor *self)
 {
 	if (self->tree.is_childless)
@@ -43,28 +45,56 @@ static bool is_awaited(const struct supervisor *self, pid_t pid)
 	return holds_output(&self->leftovers.outputs, pid);
 }
 
-/* Lists the live leftovers, or only the awaited ones. The caller frees `pids`. */
-static struct descendants list_leftovers(const struct supervisor *self, bool is_awaited_only)
+/* Lists the processes of the session, including zombies. The caller frees `pids`. */
+static struct descendants list_session(const struct supervisor *self)
 {
-	struct descendants session, list = {0};
-	/* One scan can miss a process whose parent exits meanwhile. */
-	for (int scan = 0; scan < 2 && list.count == 0 && !self->tree.is_childless; scan += 1) {
-		list_descendants(&session, getpid(), &(struct descendant_filter){.session = getpid()});
-		for (size_t i = 0; i < session.count; i += 1) {
-			pid_t pid = session.pids[i];
-			if ((!is_awaited_only || is_awaited(self, pid)) &&
-			    !read_process_status(pid).is_zombie)
-				append_pid(&list, pid);
-		}
-		free(session.pids);
-	}
+	struct descendants list = {0};
+	if (!self->tree.is_childless)
+		list_descendants(&list, getpid(), &(struct descendant_filter){.session = getpid()});
+	return list;
+}
+
+static bool is_leftover(const struct supervisor *self, pid_t pid, enum selection selection)
+{
+	return (selection == ALL_LEFTOVERS || is_awaited(self, pid)) && !read_process_status(pid).is_zombie;
+}
+
+/*
+ * Returns false if the selection is certain to be empty. A scan misses the child of a process that exits meanwhile,
+ * so it counts only if a second scan agrees, and no child waits to be reaped.
+ */
+static bool may_have_leftovers(const struct supervisor *self, enum selection selection)
+{
+	siginfo_t exited = {0};
+	struct descendants first = list_session(self);
+	bool is_found = false;
+	for (size_t i = 0; !is_found && i < first.count; i += 1)
+		is_found = is_leftover(self, first.pids[i], selection);
+	struct descendants second = is_found ? (struct descendants){0} : list_session(self);
+	for (size_t i = 0; !is_found && i < second.count; i += 1)
+		is_found = !contains_pid(&first, second.pids[i]);
+	free(first.pids);
+	free(second.pids);
+	return is_found ||
+	       (waitid(P_ALL, 0, &exited, WEXITED | WNOHANG | WNOWAIT) == 0 && exited.si_pid != 0);
+}
+
+/* Lists the selected leftovers. The caller frees `pids`. */
+static struct descendants list_leftovers(const struct supervisor *self, enum selection selection)
+{
+	struct descendants list = list_session(self);
+	size_t count = 0;
+	for (size_t i = 0; i < list.count; i += 1)
+		if (is_leftover(self, list.pids[i], selection))
+			list.pids[count++] = list.pids[i];
+	list.count = count;
 	return list;
 }
 
 /* Formats the result of list_leftovers as `sort (41), xz (42)`. Returns false if there are none. */
-static bool name_leftovers(const struct supervisor *self, bool is_awaited_only, char names[NAMES_BYTES])
+static bool name_leftovers(const struct supervisor *self, enum selection selection, char names[NAMES_BYTES])
 {
-	struct descendants list = list_leftovers(self, is_awaited_only);
+	struct descendants list = list_leftovers(self, selection);
 	size_t length = 0;
 	for (size_t i = 0; i < MIN(list.count, NAMED_PROCESSES_MAX); i += 1)
 		length +=
@@ -94,37 +124,54 @@ static int find_recent_signal(const struct process_tree *tree, pid_t group)
 }
 
 /* Tells the user why the job continues. If the command has exited in response to ^C, ends the wait instead. */
-static void explain_wait(struct supervisor *self, const char *names)
+static void explain_wait(struct supervisor *self)
 {
-	char limit[32] = "", text[2 * NAMES_BYTES];
+	char limit[32] = "", names[NAMES_BYTES], text[2 * NAMES_BYTES];
+	if (!name_leftovers(self, AWAITED_LEFTOVERS, names))
+		return;
 	int interrupt = find_recent_signal(&self->tree, self->tree.command_pid);
 	self->leftovers.has_shown_notice = true;
 	if (interrupt != 0) {
 		signal_leftovers(self, interrupt);
 		return;
 	}
-	if (self->command->has_leftover_wait_ms)
+	/* This excludes a wait without a limit, and one that the time limit ends first. */
+	if (get_deadline_ms(self) < self->deadline_ms)
 		snprintf(limit, sizeof limit, " up to %g s", (double)self->command->leftover_wait_ms / 1000);
 	snprintf(text, sizeof text,
 	         "waiting%s for background processes that still hold the command's output: %s", limit, names);
 	send_notice(self, text);
 }
 
+/* Hands the terminal back if the kernel has stopped an awaited process for using it. */
+static void resume_terminal_users(const struct supervisor *self)
+{
+	if (self->terminal < 0 || self->leftovers.is_stopped || tcgetpgrp(self->terminal) != getpgrp())
+		return;
+	struct descendants list = list_leftovers(self, AWAITED_LEFTOVERS);
+	bool is_stopped = false;
+	for (size_t i = 0; i < list.count; i += 1)
+		is_stopped |= read_process_status(list.pids[i]).is_stopped;
+	free(list.pids);
+	if (is_stopped && tcsetpgrp(self->terminal, self->tree.command_pid) == 0)
+		kill(-self->tree.command_pid, SIGCONT);
+}
+
 bool continue_leftover_wait(struct supervisor *self)
 {
-	char names[NAMES_BYTES];
 	bool is_early = now_ms() < self->leftovers.start_ms + NOTICE_DELAY_MS;
 	bool has_time = now_ms() < get_deadline_ms(self);
-	if (has_time && name_leftovers(self, true, names)) {
+	if (has_time && may_have_leftovers(self, AWAITED_LEFTOVERS)) {
+		resume_terminal_users(self);
 		if (!is_early && !self->leftovers.has_shown_notice)
-			explain_wait(self, names);
+			explain_wait(self);
 		return !self->tree.is_terminating;
 	}
 	/* The leftovers have not finished their work if the end of the login session has killed them. */
 	if (find_recent_signal(&self->tree, ALL_GROUPS) != 0)
 		signal_leftovers(self, SIGTERM);
 	if (!self->command->has_leftover_wait_ms || self->tree.is_terminating ||
-	    !name_leftovers(self, false, names))
+	    !may_have_leftovers(self, ALL_LEFTOVERS))
 		return false;
 	if (has_time && is_early)
 		return true;
@@ -139,9 +186,10 @@ int64_t next_leftover_check_ms(const struct supervisor *self)
 }
 
 /* Stops or continues the leftovers. The client stops only once it hears that its command has. */
-static void apply_job_control(const struct supervisor *self, int number)
+static void apply_job_control(struct supervisor *self, int number)
 {
-	struct descendants list = list_leftovers(self, false);
+	self->leftovers.is_stopped = number == SIGTSTP;
+	struct descendants list = list_leftovers(self, ALL_LEFTOVERS);
 	for (size_t i = 0; i < list.count; i += 1)
 		kill(list.pids[i], number);
 	free(list.pids);
@@ -170,7 +218,7 @@ void signal_leftovers(struct supervisor *self, int number)
 void terminate_leftovers(struct supervisor *self, const char *advice)
 {
 	char names[NAMES_BYTES], text[2 * NAMES_BYTES];
-	if (name_leftovers(self, false, names)) {
+	if (name_leftovers(self, ALL_LEFTOVERS, names)) {
 		snprintf(text, sizeof text, LEFTOVERS_MESSAGE ": %s%s", names, advice);
 		send_error(self, text);
 	}

@@ -9,6 +9,7 @@
 
 #include "descendants.h"
 #include "descriptors.h"
+#include "process-status.h"
 
 static const char null_path[] = "/dev/null";
 
@@ -69,5 +70,5 @@ bool holds_output(const struct command_outputs *outputs, pid_t pid)
 		if (found >= 0 || (found == DESCRIPTOR_UNKNOWN && !outputs->are_closed))
 			return true;
 	}
-	return false;
+	return !outputs->are_closed && read_process_status(pid).has_exited_leader;
 }

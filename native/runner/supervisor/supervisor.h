@@ -22,6 +22,8 @@ struct leftover_wait {
 	bool is_waiting;
 	int64_t start_ms;
 	bool has_shown_notice;
+	/* True from ^Z until the job is continued. */
+	bool is_stopped;
 };
 
 /* The supervisor's state for its current command. */

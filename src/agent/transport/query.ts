@@ -4,13 +4,16 @@ import { encodeFields } from '../../core/wire/field-list.ts';
 import type { Channel } from './channel.ts';
 import { SHORT_LEASE_MS } from './leases.ts';
 
+/** What a query starts, such as a background process of a profile, must neither delay nor outlive it. */
+const defaults = { directory: '/', leftoverWaitMs: 0, graceMs: 1000 };
+
 /** Runs a command with little output in the node's own `/`. Rejects if the connection is lost. */
 export function runQuery(
   channel: Channel,
   fields: LaunchParameters,
   encoding: BufferEncoding = 'utf8',
 ): Promise<{ readonly isSuccess: boolean; readonly output: string }> {
-  const command = encodeFields(commandFields, { directory: '/', ...fields });
+  const command = encodeFields(commandFields, { ...defaults, ...fields });
   return new Promise((resolve, reject) => {
     let output = '';
     const onLost = (): void => reject(new Error('the connection was lost'));

@@ -26,6 +26,12 @@ export function listCallingShells(): string[] {
   return lineage.slice(0, countCallingShells(ancestors, process.argv.slice(2))).map(formatKey);
 }
 
+/** Returns the keys of this process, and of its ancestors in the same session, such as a terminal's shell. */
+export function listSessionAncestors(): string[] {
+  const lineage = readLineage(process.pid);
+  return lineage.filter(({ session }) => session === lineage[0]!.session).map(formatKey);
+}
+
 function readLineage(pid: number): ProcessStatus[] {
   return listLineage(pid).flatMap((each) => readProcess(each) ?? []);
 }

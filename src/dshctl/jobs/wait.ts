@@ -14,7 +14,11 @@ import { exitStatuses } from '../../core/outcome.ts';
 import { type Infer, unsigned } from '../../core/schema.ts';
 import { progressSchema } from '../../core/wire/control-report.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
-import { listCallingShells, listSubmitters } from '../../clients/jobs/submitters.ts';
+import {
+  listCallingShells,
+  listSessionAncestors,
+  listSubmitters,
+} from '../../clients/jobs/submitters.ts';
 import { ReportedFailure } from '../../cli/exit-status.ts';
 import { printJson, printDiagnostic } from '../../cli/output.ts';
 import { startSpinner } from '../../cli/progress.ts';
@@ -66,7 +70,7 @@ export async function runWaitCommand(
     if (node === localNode) await findOwnTasks(job);
   }
 
-  const finished = jobs.length > 0 ? [] : await listUnacknowledgedJobs(ids);
+  const finished = jobs.length > 0 ? [] : await listFinishedJobs(ids.map(formatJobId));
   const results = listTasks(finished).map(toResultWithProgress);
   for (const id of ids) results.push(...(await waitForJob(id, localNode, deadlineMs, json)));
 
@@ -83,11 +87,34 @@ export async function runWaitCommand(
   return results.find(({ status }) => status !== 0)?.status ?? 0;
 }
 
-/** Returns the calling shell's finished jobs whose outcome it does not know, except those in `awaited`. */
-async function listUnacknowledgedJobs(awaited: readonly JobId[]): Promise<Job[]> {
-  const awaitedIds = new Set(awaited.map(formatJobId));
-  const jobs = await callJobService({ op: 'list', shells: listCallingShells() });
-  return jobs.filter((job) => job.tasks.every(isTaskFinished) && !awaitedIds.has(formatId(job)));
+/** Returns the finished jobs that `--all` counts besides the awaited ones. */
+async function listFinishedJobs(awaitedIds: readonly string[]): Promise<Job[]> {
+  const finished = await listUnacknowledgedJobs(listCallingShells(), awaitedIds);
+  await warnOfOuterFailures([...awaitedIds, ...finished.map(formatId)]);
+  return finished;
+}
+
+/** Returns the finished jobs whose outcome the nearest submitter among `shells` does not know. */
+async function listUnacknowledgedJobs(
+  shells: readonly string[],
+  excludedIds: readonly string[],
+): Promise<Job[]> {
+  const jobs = await callJobService({ op: 'list', shells });
+  return jobs.filter(
+    (job) => job.tasks.every(isTaskFinished) && !excludedIds.includes(formatId(job)),
+  );
+}
+
+/** Names the failures that `--all` skips although they may be meant, as when each line of a recipe has its own shell. */
+async function warnOfOuterFailures(countedIds: readonly string[]): Promise<void> {
+  const jobs = await listUnacknowledgedJobs(listSessionAncestors(), countedIds);
+  const ids = jobs
+    .filter(({ tasks }) => tasks.some(({ state }) => state === 'failed'))
+    .map(formatId);
+  if (ids.length === 0) return;
+  printDiagnostic(
+    `--all does not count the failed jobs of an outer shell or program; to do so, run dshctl wait ${ids.join(' ')}`,
+  );
 }
 
 /** Keeps the calling shell's next `wait --all` from counting these jobs again. */

@@ -143,6 +143,7 @@ export interface ProcessStatus extends ProcessIdentity {
   readonly state: string;
   readonly parent: number;
   readonly group: number;
+  readonly session: number;
   readonly schedulingPolicy: number;
   /** Whether it has executed no program since it was forked. */
   readonly isFork: boolean;
@@ -167,6 +168,7 @@ export function readProcess(pid: number): ProcessStatus | undefined {
     state: field(3),
     parent: Number(field(4)),
     group: Number(field(5)),
+    session: Number(field(6)),
     startTicks: field(22),
     schedulingPolicy: Number(field(41)),
     isFork: (Number(field(9)) & FORK_FLAG) !== 0,

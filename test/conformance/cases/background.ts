@@ -28,7 +28,7 @@ export const backgroundCases: readonly Case[] = [
     name: 'returns while a child still holds stdout',
     run: `{ await sh -c 'grep -qs waiting log || [ -e returned ]'; ls returned 2>/dev/null; >go; } &
       $dsh sh -c '{ ${waitForGo}; } & echo left; exit 5' >out 2>log; status=$?
-      >returned; wait; echo $status; cat out; rm log`,
+      >returned; wait $!; echo $status; cat out; rm log`,
     expected: { stdout: 'returned\n5\nleft\n' },
     difference: { on: ['remote'], stdout: '5\nleft\n', reason: 'background processes' },
   },

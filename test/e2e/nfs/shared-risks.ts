@@ -244,12 +244,11 @@ function testHostState({ shell, lockstep }: SshSessions): void {
     expect(await lockstep(script)).toEqual(["server: ['precious']", 'h2: []']);
   });
 
-  test('cp empties a file that it copies onto itself through another export', async () => {
-    const script = `
-      server: os.mkdir('a'); os.mkdir('b'); os.system('echo data >a/file; mount --bind a b')
-      server: _ = os.system('/usr/sbin/exportfs -o rw,no_root_squash,insecure,fsid=101 "*:$PWD/b"')
-      server,h2: subprocess.getstatusoutput('cp a/file b/file')[0], os.stat('b/file').st_size`;
-    expect(await lockstep(script)).toEqual(['server: (1, 5)', 'h2: (0, 0)']);
+  test('cp empties a file that it copies onto itself through a second mount', async () => {
+    const script = `echo data >file; mkdir other
+      on 'mount -t nfs4 -o vers=4.2,nosharecache 10.77.0.2:/\${PWD#/mnt/work/} other
+        cp file other/file; echo $?; wc -c <other/file; umount other'`;
+    expect(await shell(script)).toEqual(['0', '0']);
   });
 
   test("an ordinary user's copy loses a file's capabilities", async () => {

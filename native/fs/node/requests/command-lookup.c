@@ -63,6 +63,10 @@ size_t list_lineage(const struct command_lookup *commands, const struct origin *
                     uint32_t pids[LINEAGE_MAX])
 {
 	size_t count = 0;
+	/* A background subshell keeps the script's $$ after the script has exited. That ID lives on as the group's. */
+	pid_t group = getpgid(origin->thread);
+	if (origin->thread > 0 && group > 1)
+		pids[count++] = (uint32_t)group;
 	for (pid_t pid = read_status_pid(commands->proc, origin->thread, "\nTgid:");
 	     pid > 1 && pid != origin->supervisor && count < LINEAGE_MAX;
 	     pid = read_status_pid(commands->proc, pid, "\nPPid:"))

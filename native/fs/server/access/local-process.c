@@ -10,7 +10,6 @@
 #include "clock.h"
 #include "descendants.h"
 #include "descriptors.h"
-#include "server/inodes/file-status.h"
 
 enum {
 	/* Start times and file timestamps each advance in ticks of up to 10 ms. */
@@ -46,16 +45,14 @@ static enum process_state read_state(pid_t pid)
 	return group == pid && user == getuid() && !is_kernel_thread(pid) ? PROCESS_OWN : PROCESS_UNRELATED;
 }
 
-bool may_have_changed(pid_t pid, const char *path)
+bool has_run_since(pid_t pid, int64_t time_ms)
 {
-	struct statx status;
 	uint64_t fields[STAT_FIELD_COUNT];
-	if (read_state(pid) != PROCESS_OWN || stat_file(AT_FDCWD, path, &status) != 0)
+	if (read_state(pid) != PROCESS_OWN)
 		return false;
 	read_process_stat(pid, fields);
 	int64_t age_ms = boot_time_ms() - (int64_t)fields[STAT_START_TIME] * 1000 / sysconf(_SC_CLK_TCK);
-	int64_t changed_ms = status.stx_ctime.tv_sec * 1000 + status.stx_ctime.tv_nsec / 1000000;
-	return changed_ms + CLOCK_SLACK_MS >= wall_clock_ms() - age_ms;
+	return time_ms + CLOCK_SLACK_MS >= wall_clock_ms() - age_ms;
 }
 
 static bool is_recent_pid(pid_t pid)

@@ -6,10 +6,11 @@
 #define DSH_SERVER_LOCAL_PROCESS_H
 
 #include <stdbool.h>
+#include <stdint.h>
 #include <sys/types.h>
 
-/* Returns whether `pid` is a live process of the local user that started before the last change of `path`. */
-bool may_have_changed(pid_t pid, const char *path);
+/* Returns whether `pid` is a live process of the local user that had started at a file's timestamp `time_ms`. */
+bool has_run_since(pid_t pid, int64_t time_ms);
 /* Returns whether `pid` is a live process of the local user, or one that has started and exited just now. */
 bool may_be_active(pid_t pid);
 

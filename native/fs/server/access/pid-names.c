@@ -6,8 +6,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "bytes.h"
+#include "clock.h"
 #include "local-process.h"
 #include "memory.h"
 #include "server/inodes/file-status.h"
@@ -21,6 +23,9 @@ enum {
 	PID_LIMIT = 4 * 1024 * 1024,
 	/* The kernel searches its locks linearly. This bounds those of each command, and those of all ended ones. */
 	CLAIMS_MAX = 1024,
+	/* The size of a claim's key, and of a time in milliseconds within an entry of the history. */
+	KEY_BITS = 61,
+	TIME_BITS = 36,
 };
 
 /* A run of digits in a path. */
@@ -32,18 +37,17 @@ struct pid_name {
 	pid_t pid;
 };
 
-/*
- * A claim outlasts its command until another process changes the file. It then excludes nobody, but shows that the
- * file is no local process's, even if one with the same ID exists.
- */
+/* A name that a running command owns. */
 struct claim {
-	off_t offset;
-	/* NULL once the command has ended. */
+	uint64_t key;
 	struct command *owner;
 };
 
-/* Each name has two adjacent bytes in the ledger. */
-enum claim_state { CLAIM_ACTIVE, CLAIM_ENDED };
+void init_pid_names(struct pid_names *names)
+{
+	names->ledger = open_ledger();
+	names->history = open_ledger();
+}
 
 /* Starts an iteration with next_pid_name. */
 static struct pid_name begin_pid_names(const char *path)
@@ -67,49 +71,51 @@ static bool next_pid_name(struct pid_name *name)
 	return false;
 }
 
-static off_t find_offset(const struct pid_name *name)
+static uint64_t find_key(const struct pid_name *name)
 {
 	uint8_t hash[HASH_BYTES];
 	hash_bytes(name->path, name->length, hash);
-	/* This leaves room for the ID, and for the second byte. */
-	off_t slot = (off_t)(read_u64(hash) >> 4) + name->pid;
-	return LEDGER_PID_NAMES_START + 2 * slot;
+	return (read_u64(hash) + ((uint64_t)name->pid << (64 - KEY_BITS + TIME_BITS))) >> (64 - KEY_BITS);
 }
 
-static struct ledger_range to_range(off_t offset, enum claim_state state)
+static struct ledger_range to_claim_entry(uint64_t key)
 {
-	return (struct ledger_range){offset + state, offset + state + 1};
+	off_t start = LEDGER_PID_NAMES_START + (off_t)key;
+	return (struct ledger_range){start, start + 1};
 }
 
-static bool has_other_claim(const struct pid_names *names, off_t offset, enum claim_state state)
+/*
+ * The _history_ follows the claims in the ledger. An entry is one byte, whose offset consists of the upper part of a
+ * key, and the time at which the claim has ended. This returns the offsets for a key from `time_ms` on.
+ */
+static struct ledger_range to_history_range(uint64_t key, int64_t time_ms)
 {
-	return find_ledger_entry(names->ledger, to_range(offset, state), &(struct ledger_range){0});
+	const off_t time_mask = ((off_t)1 << TIME_BITS) - 1;
+	off_t start = LEDGER_PID_NAMES_START + ((off_t)1 << KEY_BITS) + ((off_t)key & ~time_mask);
+	return (struct ledger_range){start + (time_ms & time_mask), start + time_mask};
 }
 
-static void remove_claim(struct pid_names *names, off_t offset)
+static bool has_entry(const struct pid_names *names, struct ledger_range range)
 {
-	struct claim *claim = map_remove(&names->claims, (uint64_t)offset);
+	return find_ledger_entry(names->ledger, range, &(struct ledger_range){0});
+}
+
+static void remove_claim(struct pid_names *names, uint64_t key)
+{
+	struct claim *claim = map_remove(&names->claims, key);
 	if (claim == NULL)
 		return;
-	remove_ledger_entry(names->ledger,
-	                    to_range(offset, claim->owner != NULL ? CLAIM_ACTIVE : CLAIM_ENDED));
-	if (claim->owner != NULL)
-		claim->owner->pid_name_count -= 1;
-	else
-		names->ended_count -= 1;
+	remove_ledger_entry(names->ledger, to_claim_entry(key));
+	claim->owner->pid_name_count -= 1;
 	free(claim);
 }
 
-static void add_claim(struct pid_names *names, struct command *command, off_t offset)
+static void add_claim(struct pid_names *names, struct command *command, uint64_t key)
 {
-	remove_claim(names, offset);
-	if (command->pid_name_count < CLAIMS_MAX &&
-	    add_ledger_entry(names->ledger, to_range(offset, CLAIM_ACTIVE))) {
-		struct claim claim = {offset, command};
-		map_put(&names->claims, (uint64_t)offset, copy_bytes(&claim, sizeof claim));
+	if (command->pid_name_count < CLAIMS_MAX && add_ledger_entry(names->ledger, to_claim_entry(key))) {
+		map_put(&names->claims, key, copy_bytes(&(struct claim){key, command}, sizeof(struct claim)));
 		command->pid_name_count += 1;
-	} else if (!command->has_pid_name_notice) {
-		command->has_pid_name_notice = true;
+	} else if (!atomic_exchange(&command->has_pid_name_notice, true)) {
 		notify_command(
 			command,
 			"too many temporary files are named after process IDs to protect them all from "
@@ -130,33 +136,45 @@ static void report_collision(struct server *server, struct command *command, con
 	fence_command(server, command, false);
 }
 
-/* The name may be a directory, whose ctime does not show a change of a file in it. */
-static bool is_used_locally(const struct pid_name *name)
+/* Returns the time of a file's last change, or 0 if it does not exist. */
+static int64_t read_change_ms(const char *path)
+{
+	struct statx status;
+	if (stat_file(AT_FDCWD, path, &status) != 0)
+		return 0;
+	return status.stx_ctime.tv_sec * 1000 + status.stx_ctime.tv_nsec / 1000000;
+}
+
+/* Returns whether the local process with the name's ID may have made its last change, and no remote command has. */
+static bool is_used_locally(const struct pid_names *names, const struct pid_name *name)
 {
 	char path[PATH_BYTES];
 	snprintf(path, sizeof path, "%.*s", (int)name->length, name->path);
-	return may_have_changed(name->pid, path) || may_have_changed(name->pid, name->path);
+	/* The name may be a directory, whose ctime does not show a change of a file in it. */
+	int64_t name_ms = read_change_ms(path), file_ms = read_change_ms(name->path);
+	int64_t change_ms = MAX(name_ms, file_ms);
+	return change_ms != 0 && has_run_since(name->pid, change_ms) &&
+	       !has_entry(names, to_history_range(find_key(name), change_ms));
 }
 
 /* Returns false if a process with the same ID on another machine uses the name. */
 static bool claim_name(struct pid_names *names, struct command *command, const struct pid_name *name)
 {
-	off_t offset = find_offset(name);
+	uint64_t key = find_key(name);
 	pthread_mutex_lock(&names->lock);
-	const struct claim *earlier = map_get(&names->claims, (uint64_t)offset);
-	bool is_held = earlier != NULL && earlier->owner != NULL;
-	/* Beyond the limit, the command's own files have no claim to show where they come from. */
-	bool is_remote_file = earlier != NULL || command->has_pid_name_notice ||
-	                      has_other_claim(names, offset, CLAIM_ENDED);
+	bool is_held = map_get(&names->claims, key) != NULL;
 	/* Claiming comes first, so that at least one of two simultaneous claims sees the other. */
 	if (!is_held && command->is_running)
-		add_claim(names, command, offset);
-	bool is_taken = !is_held && has_other_claim(names, offset, CLAIM_ACTIVE);
+		add_claim(names, command, key);
 	pthread_mutex_unlock(&names->lock);
-	if (!is_taken && (is_remote_file || !command->is_running || !is_used_locally(name)))
+	if (is_held)
+		return true;
+	/* A process that holds no claims would take its own files for those of a local one. */
+	bool has_claims = command->is_running && !command->has_pid_name_notice;
+	if (!has_entry(names, to_claim_entry(key)) && !(has_claims && is_used_locally(names, name)))
 		return true;
 	pthread_mutex_lock(&names->lock);
-	remove_claim(names, offset);
+	remove_claim(names, key);
 	pthread_mutex_unlock(&names->lock);
 	return false;
 }
@@ -205,7 +223,7 @@ void release_removed_name(struct server *server, const char *path)
 	pthread_mutex_lock(&names->lock);
 	for (struct pid_name name = begin_pid_names(path); next_pid_name(&name);)
 		if (path[name.length] == '\0')
-			remove_claim(names, find_offset(&name));
+			remove_claim(names, find_key(&name));
 	pthread_mutex_unlock(&names->lock);
 }
 
@@ -214,39 +232,36 @@ void record_foreign_change(struct server *server, const char *path)
 	struct pid_names *names = server->pid_names;
 	pthread_mutex_lock(&names->lock);
 	for (struct pid_name name = begin_pid_names(path); next_pid_name(&name);) {
-		const struct claim *claim = map_get(&names->claims, (uint64_t)find_offset(&name));
-		if (claim != NULL && claim->owner == NULL)
-			remove_claim(names, claim->offset);
-		else if (claim != NULL && may_be_active(name.pid))
+		const struct claim *claim = map_get(&names->claims, find_key(&name));
+		if (claim != NULL && may_be_active(name.pid))
 			report_collision(server, claim->owner, &name);
 	}
 	pthread_mutex_unlock(&names->lock);
 	release_removed_name(server, path);
 }
 
-static void end_claim(struct pid_names *names, struct claim *claim)
+/* Records that a remote command has left the name behind, so that it is not taken for a local process's. */
+static void add_to_history(struct pid_names *names, uint64_t key)
 {
-	if (names->ended_count == CLAIMS_MAX) {
-		remove_claim(names, claim->offset);
-		return;
-	}
-	add_ledger_entry(names->ledger, to_range(claim->offset, CLAIM_ENDED));
-	remove_ledger_entry(names->ledger, to_range(claim->offset, CLAIM_ACTIVE));
-	claim->owner = NULL;
+	off_t offset = to_history_range(key, wall_clock_ms()).start;
+	if (names->ended_count % CLAIMS_MAX == 0)
+		remove_ledger_entry(names->history, (struct ledger_range){0, INT64_MAX});
+	add_ledger_entry(names->history, (struct ledger_range){offset, offset + 1});
 	names->ended_count += 1;
 }
 
-void release_pid_names(struct server *server, const struct command *command)
+void release_pid_names(struct server *server, struct command *command)
 {
 	struct pid_names *names = server->pid_names;
-	struct claim *owned[CLAIMS_MAX];
+	uint64_t keys[CLAIMS_MAX];
 	size_t count = 0;
 	pthread_mutex_lock(&names->lock);
-	if (command->pid_name_count > 0)
-		MAP_FOR_EACH (struct claim, each, &names->claims)
-			if (each->owner == command)
-				owned[count++] = each;
-	for (size_t i = 0; i < count; i += 1)
-		end_claim(names, owned[i]);
+	MAP_FOR_EACH (struct claim, each, &names->claims)
+		if (each->owner == command)
+			keys[count++] = each->key;
+	for (size_t i = 0; i < count; i += 1) {
+		add_to_history(names, keys[i]);
+		remove_claim(names, keys[i]);
+	}
 	pthread_mutex_unlock(&names->lock);
 }

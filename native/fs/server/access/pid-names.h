@@ -20,13 +20,17 @@
 /* The claims of one file server, which serves one node. */
 struct pid_names {
 	pthread_mutex_t lock;
+	/* Two descriptors for the ledger, because none sees its own entries. The second holds the ended claims. */
 	int ledger;
-	/* Each struct claim by its offset in the ledger. */
+	int history;
+	/* Each struct claim by its key. */
 	struct map claims;
-	/* How many of them belong to commands that have ended. */
+	/* The number of claims that have ended with their command. */
 	size_t ended_count;
 };
 
+/* Opens the ledger. Call it once, before any worker starts. */
+void init_pid_names(struct pid_names *names);
 /* Claims the PID names in a path that is about to change. Returns 0, or EBUSY after failing the command. */
 int claim_pid_names(struct server *server, struct command *command, const char *path,
                     const struct process_lineage *lineage);
@@ -37,6 +41,6 @@ bool has_pid_names(struct server *server);
 /* Handles a change of `path` that this server has not made. It may fail the owners of claims. */
 void record_foreign_change(struct server *server, const char *path);
 /* Ends the claims of a command that is no longer running. */
-void release_pid_names(struct server *server, const struct command *command);
+void release_pid_names(struct server *server, struct command *command);
 
 #endif

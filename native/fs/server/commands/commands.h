@@ -78,9 +78,9 @@ struct command {
 	struct output_file output_files[2];
 	/* True if a refusal has stopped the command (dispatch.c). */
 	atomic_bool is_refused;
-	/* The number of its claims, and whether it has exceeded their limit. The lock of access/pid-names.h guards both. */
+	/* The number of its claims, under the lock of access/pid-names.h, and whether it has exceeded their limit. */
 	size_t pid_name_count;
-	bool has_pid_name_notice;
+	atomic_bool has_pid_name_notice;
 	/* NULL unless the command may have to be rolled back (journal.h). */
 	struct journal *journal;
 	/* Guarded by the server's lock. */

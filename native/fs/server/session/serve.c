@@ -34,7 +34,6 @@
 #include "server/inodes/file-status.h"
 #include "server/protocol/id-map.h"
 #include "server/runtime/bound-sockets.h"
-#include "server/runtime/ledger.h"
 #include "server/runtime/mailbox.h"
 #include "server/runtime/output.h"
 #include "server/runtime/remote-shell.h"
@@ -222,7 +221,7 @@ static int init_server(struct server *server, int shell_socket, const char *home
 	begin_command(server->commands, 0, 0, false);
 	init_watch_budget(server->watch_budget);
 	balance_watches(server);
-	server->pid_names->ledger = open_ledger();
+	init_pid_names(server->pid_names);
 	resolve_temporary_directories();
 	change_rule(server, RULE_WORKING, home, true);
 	stat_file(AT_FDCWD, home, &server->descriptor_limits->home_status);

@@ -60,6 +60,12 @@ END
     expect(await check(script)).toBe('1 0\n'.repeat(6).trim());
   });
 
+  test("reading a node's login environment leaves none of its profile's processes", async () => {
+    await check(`echo 'sleep 1000 &' >>.profile`, 'h2');
+    const script = 'dsh -qH h2 --no-mount true; ssh h2 pgrep -cxu anna sleep || :';
+    expect(await check(script)).toBe('0');
+  });
+
   test('a remote recipe leaves nothing behind', async () => {
     // dsh-make runs the first command of a kind locally, to measure it.
     const script = String.raw`printf '%%.o: ; @sh job\n' >Makefile

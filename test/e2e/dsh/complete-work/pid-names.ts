@@ -55,6 +55,15 @@ export default function defineTests({ check, run, sudo }: BareHosts): void {
     expect((await runPair('file', 'dsh -H h2', '')).stdout).toBe('1 0 b\n');
   });
 
+  test('a subshell that has outlived its script still has the name', async () => {
+    pid += 2000;
+    await steer();
+    const script = `echo '(while kill -0 $$; do sleep 0.05; done; . ./use) 2>/dev/null &' >orphan; : >b.go
+      start() { dsh -qH $1 bash -c 'set -m; . ./as-pid' - ${pid} sh orphan file $2; }
+      start h2 a & wait_for test -e a.ready; start h3 b; echo $?; : >a.go; wait $!; cat a`;
+    expect((await run(script)).stdout).toBe('1\na\n');
+  });
+
   test('--node-dir /tmp keeps the commands apart', async () => {
     const dsh = 'dsh --node-dir /tmp -H';
     expect((await runPair('file', `${dsh} h2`, `${dsh} h3`)).stdout).toBe('0 0 a b\n');

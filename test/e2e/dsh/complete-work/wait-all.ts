@@ -26,7 +26,7 @@ export default function defineTests({ check, run }: BareHosts): void {
   });
 
   test('subshells, wrappers and helper scripts act for their shell, and other scripts do not', async () => {
-    const { stdout } = await run(`${prelude}
+    const { stdout, stderr } = await run(`${prelude}
       fail 3; bash -c 'dshctl wait --all; echo $?'
       bash -c 'dsh -q --detach true >/dev/null; dshctl wait --all'; echo $?
       echo $(timeout 60 dshctl wait --all; echo $?)
@@ -35,6 +35,7 @@ export default function defineTests({ check, run }: BareHosts): void {
       fail 6; dsh -q --detach sleep 1000 >id; dshctl wait --all --timeout 0; echo $?
       dshctl kill $(<id) >/dev/null; dshctl wait --all; echo $?`);
     expect(stdout.trim().split('\n')).toEqual(['0', '0', '3', '4', '5', '0', '124', '6']);
+    expect(stderr.match(/outer shell.*/g)).toEqual([expect.stringMatching(/dshctl wait 1$/)]);
   });
 
   test('a handed-over job counts too', async () => {

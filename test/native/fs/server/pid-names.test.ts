@@ -159,6 +159,21 @@ test("a finished command's file is not taken for that of an unrelated local proc
   expect(await change(second, 'open', `part.${pid}`, [pid])).toBe(0);
 });
 
+test('a file that a finished command has left is a local one again after a local change', async () => {
+  const pid = await startLocalProcess();
+  const path = join(home, `part.${pid}`);
+  await change(first, 'create', `part.${pid}`, [pid]);
+  await first.node.sendControlCommand('end 1 now');
+  // An idle file server handles events late.
+  process.kill(first.node.pid, 'SIGSTOP');
+  const endMs = Date.now();
+  await eventually(() => {
+    fs.writeFileSync(path, 'local');
+    expect(fs.statSync(path).ctimeMs).toBeGreaterThan(endMs + 1);
+  });
+  expect(await change(second, 'open', `part.${pid}`, [pid])).toBe(EBUSY);
+});
+
 test('a command with too many names gets one notice, and keeps its first claims', async () => {
   for (let index = 0; index < 1030; index += 1) await change(first, 'symlink', `${NAME}-${index}`);
   expect(await change(second, 'unlink', `${NAME}-0`)).toBe(EBUSY);

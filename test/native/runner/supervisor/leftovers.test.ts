@@ -65,6 +65,20 @@ describe('a job waits for a process that holds', { concurrent: true }, () => {
     expect(job.output(1).toString()).toBe('late');
   });
 
+  test('its output, although it keeps forking and exiting', async () => {
+    const jobs = Array.from({ length: 10 }, () =>
+      run(`exec perl -e 'fork && exit for 1..200; print "late"'`),
+    );
+    await Promise.all(jobs.map((job) => job.finalFrame()));
+    expect(jobs.map((job) => job.output(1).toString())).toEqual(jobs.map(() => 'late'));
+  });
+
+  test('its terminal, and lets it change the modes', async () => {
+    const job = run(`(${afterExit}; stty -echo <&1; echo late) &`, { terminals: 0b111 });
+    await job.finalFrame();
+    expect(job.output(1).toString()).toBe('late\r\n');
+  });
+
   test('its output, although its parent has left the session', async () => {
     const parent = `(${afterExit}; echo late) & exec setsid sleep 1 >&- 2>&-`;
     const job = run(`(${parent}) &`);
@@ -132,7 +146,8 @@ describe('the wait', { concurrent: true }, () => {
   });
 
   test('ends if ^C has made the command exit', async () => {
-    const job = run(`trap 'exit 0' INT; (trap '' INT; echo ready; exec sleep 1000) & wait`);
+    const job = run(`trap 'exit 0' INT; (trap '' INT QUIT; echo ready; exec sleep 1000) &
+      while :; do sleep 0.05; done`);
     await job.waitForText(1, 'ready');
     job.send({ type: 'signal', signal: SIGINT, isForGroup: 1 });
     expect(await job.finalFrame()).toEqual({ type: 'signaled', signal: SIGINT });
