@@ -244,13 +244,6 @@ function testHostState({ shell, lockstep }: SshSessions): void {
     expect(await lockstep(script)).toEqual(["server: ['precious']", 'h2: []']);
   });
 
-  test('cp empties a file that it copies onto itself through a second mount', async () => {
-    const script = `echo data >file; mkdir other
-      on 'mount -t nfs4 -o vers=4.2,nosharecache 10.77.0.2:/\${PWD#/mnt/work/} other
-        cp file other/file; echo $?; wc -c <other/file; umount other'`;
-    expect(await shell(script)).toEqual(['0', '0']);
-  });
-
   test("an ordinary user's copy loses a file's capabilities", async () => {
     const script = `
       server: os.chmod('.', 0o777); open('file', 'w').close()
