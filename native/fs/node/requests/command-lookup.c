@@ -59,19 +59,30 @@ struct origin find_request_origin(const struct command_lookup *commands, const s
 	return has_outlived_command ? (struct origin){.thread = origin.thread} : origin;
 }
 
+/*
+ * Extends a lineage that ends in an orphan, because a background subshell keeps a script's $$ after the script has
+ * exited. Linux forgets such ancestors, but they got their IDs between the process group's leader and the orphan.
+ */
+static size_t add_exited_ancestors(uint32_t pids[LINEAGE_MAX], size_t count)
+{
+	pid_t oldest = (pid_t)pids[count - 1], leader = getpgid(oldest);
+	if (leader <= 1 || leader == oldest || count == LINEAGE_MAX)
+		return count;
+	pids[count++] = (uint32_t)leader;
+	for (pid_t pid = oldest - 1; pid > leader && count < LINEAGE_MAX; pid -= 1)
+		pids[count++] = (uint32_t)pid;
+	return count;
+}
+
 size_t list_lineage(const struct command_lookup *commands, const struct origin *origin,
                     uint32_t pids[LINEAGE_MAX])
 {
 	size_t count = 0;
-	/* A background subshell keeps the script's $$ after the script has exited. That ID lives on as the group's. */
-	pid_t group = getpgid(origin->thread);
-	if (origin->thread > 0 && group > 1)
-		pids[count++] = (uint32_t)group;
 	for (pid_t pid = read_status_pid(commands->proc, origin->thread, "\nTgid:");
 	     pid > 1 && pid != origin->supervisor && count < LINEAGE_MAX;
 	     pid = read_status_pid(commands->proc, pid, "\nPPid:"))
 		pids[count++] = (uint32_t)pid;
-	return count;
+	return count > 0 ? add_exited_ancestors(pids, count) : 0;
 }
 
 bool is_command_canceled(const struct command_lookup *commands, const struct origin *origin)

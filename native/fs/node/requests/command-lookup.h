@@ -28,7 +28,7 @@ struct origin find_origin(const struct command_lookup *commands, pid_t thread);
 /* Finds out who has made a request. `opener` is the origin of the handle that it uses, which is updated, or NULL. */
 struct origin find_request_origin(const struct command_lookup *commands, const struct fuse_in_header *header,
                                   struct origin *opener);
-/* Lists the origin's process group, its process, and its ancestors below the supervisor. Returns their number. */
+/* Lists the origin's process, and all that may be its ancestors below the supervisor. Returns their number. */
 size_t list_lineage(const struct command_lookup *commands, const struct origin *origin,
                     uint32_t pids[LINEAGE_MAX]);
 /* Returns true if the supervisor has given up on the command or is gone, and the origin does not outlive that. */

@@ -56,12 +56,16 @@ export default function defineTests({ check, run, sudo }: BareHosts): void {
   });
 
   test('a subshell that has outlived its script still has the name', async () => {
-    pid += 2000;
-    await steer();
-    const script = `echo '(while kill -0 $$; do sleep 0.05; done; . ./use) 2>/dev/null &' >orphan; : >b.go
-      start() { dsh -qH $1 bash -c 'set -m; . ./as-pid' - ${pid} sh orphan file $2; }
-      start h2 a & wait_for test -e a.ready; start h3 b; echo $?; : >a.go; wait $!; cat a`;
-    expect((await run(script)).stdout).toBe('1\na\n');
+    // With job control, the script leads a process group.
+    for (const jobControl of ['-m', '+m']) {
+      pid += 2000;
+      await steer();
+      const script = `rm -f a b ?.ready a.go; : >b.go
+        echo '(while kill -0 $$; do sleep 0.05; done; . ./use) 2>/dev/null &' >orphan
+        start() { dsh -qH $1 bash -c 'set ${jobControl}; . ./as-pid' - ${pid} sh orphan file $2; }
+        start h2 a & wait_for test -e a.ready; start h3 b; echo $?; : >a.go; wait $!; cat a`;
+      expect((await run(script)).stdout, jobControl).toBe('1\na\n');
+    }
   });
 
   test('--node-dir /tmp keeps the commands apart', async () => {
