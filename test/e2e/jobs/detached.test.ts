@@ -105,10 +105,10 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     expect({ status, stdout }).toEqual({ status: 1, stdout: expect.stringContaining('"killed"') });
   });
 
-  test('logs late output under its own task, although the supervisor has moved on', async () => {
+  test("logs a daemon's late output under its own task, although the supervisor has moved on", async () => {
     const job = await detach(
       '-H h1 --array 1-9%3',
-      '(until [ -e late ]; do sleep 0.1; done; echo $DSH_ARRAY_INDEX) &',
+      'setsid sh -c "until [ -e late ]; do sleep 0.1; done; echo $DSH_ARRAY_INDEX" &',
     );
     const { stdout } = await sh(`dshctl wait ${job}; touch late
       until [ $(dshctl logs ${job} | wc -l) = 9 ]; do sleep 0.1; done; dshctl logs ${job} | cut -d: -f2 | xargs`);
@@ -216,7 +216,7 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     const program = String.raw`vec(\$_, 100 << 20, 8) = 1; 1 until (times)[0] > 0.1`;
     const job = await detach(`-H ${node}`, `perl -e "${program}"; :`);
     const { stdout } = await sh(`dshctl wait ${job}; dshctl jobs --finished -n 1`);
-    expect(stdout).toMatch(/ cpu +memory .*\n.* (\d{3}ms|[\d.]+s) +1\d\dMiB +0 +sh -c perl/);
+    expect(stdout).toMatch(/ cpu +maxrss .*\n.* (\d{3}ms|[\d.]+s) +1\d\dMiB +0 +sh -c perl/);
   });
 
   test('dshctl wait reports on several local and remote jobs without printing their output', async () => {
