@@ -161,7 +161,7 @@ describe('dshctl', { tags: ['openssh-server', 'openssh-client'] }, () => {
       expect(jobs.map(({ outcome }) => outcome)).toEqual(['3', 'SIGKILL', 'not started']);
       const { stdout } = await sh('dshctl jobs --finished -n 3');
       expect(stdout).toMatch(
-        /^started +job +user +state +node +elapsed +cpu +memory +outcome +command\n/,
+        /^started +job +user +state +node +elapsed +cpu +maxrss +outcome +command\n/,
       );
       expect(stdout).toMatch(
         /^\d\d:\d\d:\d\d +f\d+ +\S+ +failed +h2 +[\d.]+m?s +\S+ +\S+ +SIGKILL +sh -c kill -9 \$\$$/m,

@@ -33,7 +33,7 @@ describe('the life cycle', { tags: bareHostsTags }, () => {
     );
   }
 
-  test('goes from first use through reboots and an upgrade to uninstall, which leaves nothing', async () => {
+  test('goes from first use through reboots and an upgrade to uninstall, which leaves only job logs', async () => {
     await install();
     expect(await check('dsh -H h2 hostname; dsh -H ben@h3 hostname')).toBe('h2\nh3');
     const [, port] = /^web page: http:\/\/localhost:(\d+)\/$/m.exec(
@@ -59,7 +59,11 @@ describe('the life cycle', { tags: bareHostsTags }, () => {
     expect(older).toContain('install dsh 9.0.0 locally, then run dshctl up');
     expect(await check('dsh -H h2 grep -o "^h2 3" <.config/dsh/cluster')).toBe('h2 3');
 
-    await check('dshctl uninstall');
+    expect(await check('dshctl uninstall')).toMatch(/^h2 .*except the job logs in /m);
+    await check(
+      'rm -r /var/tmp/dsh-$UID/jobs .local/state/dsh/hosts; rmdir /var/tmp/dsh-$UID .local/state/dsh',
+      'h2',
+    );
     for (const host of ALL) await hosts.expectClean(host);
     expect(await sudo('h3', 'pgrep -u ben || find /tmp /var/tmp -user ben')).toBe('');
     expect(await check('grep -rl --exclude-dir=.ssh dsh ~ || :')).toBe('');

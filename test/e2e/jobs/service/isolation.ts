@@ -30,9 +30,9 @@ export default function defineTests(lab: ServiceLab): void {
       ${end}; wait; touch stop; dshctl wait $job`);
   });
 
-  test("a local job's children die with its client, but outlive a normal exit", async () => {
+  test("a local job's children die with its client, but its daemons outlive a normal exit", async () => {
     await lab.check(`detach -H h1 --sh 'ps -o ppid= $(ps -o ppid= $PPID) >client; flock lock sh -c "touch up; sleep 600"; :'
-      wait_for test -e up; dshctl wait $(detach -H h1 --sh 'flock lock touch survived &')
+      wait_for test -e up; dshctl wait $(detach -H h1 --sh 'setsid flock lock touch survived &')
       kill -KILL $(cat client)`);
     await lab.waitForFile('survived');
   });

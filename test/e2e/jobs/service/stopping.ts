@@ -67,7 +67,8 @@ const wrappersByWay: [Way, string[]][] = [
   ['dshctl kill, detached', allWrappersExcept()],
   ['dshctl kill, nested', allWrappersExcept()],
   ['--timeout', allWrappersExcept()],
-  ['scancel', allWrappersExcept()],
+  // Each batch job needs a CPU, so the others would be pending behind the slow ones.
+  ['scancel', allWrappersExcept('exit_trap', 'capturer', 'slow_save')],
   ['scancel, with a step', ['workers', 'pipeline']],
 ];
 
