@@ -2,10 +2,13 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { BareHosts } from '../../../fixtures/bare-hosts.ts';
 
-/** `as-pid PID COMMAND...` forks until a child has that ID. `use KIND NAME` stores NAME, and reads it back. */
+/**
+ * `as-pid PID COMMAND...` forks until a child has that ID, or creates `missed` if another process takes it.
+ * `use KIND NAME` stores NAME, and reads it back.
+ */
 const createScripts = String.raw`cat >as-pid <<'END'
-for _ in {1..9000}; do ( [ $BASHPID = $1 ] || exit 99; shift; exec "$@" ); status=$?; [ $status = 99 ] || exit $status; done
-exit 99
+for _ in {1..500}; do ( [ $BASHPID = $1 ] || exit 99; shift; exec "$@" ); status=$?; [ $status = 99 ] || exit $status; done
+: >missed; exit 99
 END
 cat >use <<'END'
 path=/tmp/part.$$
@@ -21,24 +24,29 @@ END`;
 
 /** Defines the tests. */
 export default function defineTests({ check, run, sudo }: BareHosts): void {
-  let pid = 10_000;
-  /** Lets the next process IDs of all hosts approach `pid`. */
-  async function steer(): Promise<void> {
+  let pid = 0;
+  /** Runs a script in which `$pid` is a process ID that all hosts are about to assign. Takes the next one after a miss. */
+  async function runWithPid(script: string): Promise<{ stdout: string; stderr: string }> {
+    pid += 2000;
     for (const host of ['h1', 'h2', 'h3']) {
-      await sudo(host, `echo ${pid - 400} >/proc/sys/kernel/ns_last_pid`);
+      await sudo(host, `echo ${pid - 100} >/proc/sys/kernel/ns_last_pid`);
     }
+    const result = await run(`rm -f a b missed ?.ready ?.go; pid=${pid}
+      wait_until_exists() { wait_for test -e $1 -o -e missed; }
+      ${script}`);
+    const isMissed = (await run('test -e missed')).status === 0;
+    return isMissed ? runWithPid(script) : result;
   }
   /** Starts `use` as `a`, and runs it as `b` meanwhile. Prints whether each has failed, and the results. */
-  async function runPair(kind: string, first: string, second: string) {
-    pid += 2000;
-    await steer();
-    return run(`rm -f a b ?.ready a.go; : >b.go
-      ${first} bash as-pid ${pid} sh use ${kind} a & wait_for test -e a.ready
-      ${second} bash as-pid ${pid} sh use ${kind} b; second=$?
+  function runPair(kind: string, first: string, second: string) {
+    return runWithPid(`: >b.go
+      ${first} bash as-pid $pid sh use ${kind} a & wait_until_exists a.ready
+      ${second} bash as-pid $pid sh use ${kind} b; second=$?
       : >a.go; wait $!; echo $(($? > 0)) $((second > 0)) $(cat a b)`);
   }
 
   beforeEach(async () => {
+    pid = 10_000;
     await check(`${createScripts}\ndsh -H h2 true; dsh -H h3 true`);
   });
 
@@ -58,13 +66,11 @@ export default function defineTests({ check, run, sudo }: BareHosts): void {
   test('a subshell that has outlived its script still has the name', async () => {
     // With job control, the script leads a process group.
     for (const jobControl of ['-m', '+m']) {
-      pid += 2000;
-      await steer();
-      const script = `rm -f a b ?.ready a.go; : >b.go
+      const script = `: >b.go
         echo '(while kill -0 $$; do sleep 0.05; done; . ./use) 2>/dev/null &' >orphan
-        start() { dsh -qH $1 bash -c 'set ${jobControl}; . ./as-pid' - ${pid} sh orphan file $2; }
-        start h2 a & wait_for test -e a.ready; start h3 b; echo $?; : >a.go; wait $!; cat a`;
-      expect((await run(script)).stdout, jobControl).toBe('1\na\n');
+        start() { dsh -qH $1 bash -c 'set ${jobControl}; . ./as-pid' - $pid sh orphan file $2; }
+        start h2 a & wait_until_exists a.ready; start h3 b; echo $?; : >a.go; wait $!; cat a`;
+      expect((await runWithPid(script)).stdout, jobControl).toBe('1\na\n');
     }
   });
 
@@ -74,20 +80,16 @@ export default function defineTests({ check, run, sudo }: BareHosts): void {
   });
 
   test('stale files, commands in turn and fixed names work, even beside a local process with that ID', async () => {
-    pid += 2000;
-    await steer();
-    const script = `: >a.go; echo old >/tmp/part.${pid}; sleep 0.1
-      bash as-pid ${pid} sleep 1000 >/dev/null 2>&1 & wait_for test -e /proc/${pid}
-      dsh -H h2 bash as-pid ${pid} sh -c 'echo first >/tmp/part.$$'
-      dsh -H h3 bash as-pid ${pid} sh use file a; cat a
-      dsh -H h2 --sh 'echo >>/tmp/log-2027; : >ready; until [ -e go ]; do sleep 0.05; done' &
-      wait_for test -e ready; dsh -H h3 --sh 'echo >>/tmp/log-2027; : >go'; wait $!; wc -l </tmp/log-2027`;
-    expect(await check(script)).toBe('a\n2');
+    const script = `rm -f /tmp/log-2027; : >a.go; echo old >/tmp/part.$pid; sleep 0.1
+      bash as-pid $pid sleep 1000 >/dev/null 2>&1 & wait_until_exists /proc/$pid
+      dsh -H h2 bash as-pid $pid sh -c 'echo first >/tmp/part.$$'
+      dsh -H h3 bash as-pid $pid sh use file a; cat a
+      dsh -H h2 --sh 'echo >>/tmp/log-2027; : >c.ready; until [ -e c.go ]; do sleep 0.05; done' &
+      wait_for test -e c.ready; dsh -H h3 --sh 'echo >>/tmp/log-2027; : >c.go'; wait $!; wc -l </tmp/log-2027`;
+    expect(await runWithPid(script)).toMatchObject({ stdout: 'a\n2\n', stderr: '' });
   });
 
   test("a command's own changes are never taken for those of a local process with its ID", async () => {
-    pid += 2000;
-    await steer();
     const script = String.raw`cat >shuffle <<'END'
 RANDOM=${process.env['DSH_TEST_SEED']}; mkdir /tmp/d.$$; export TMPDIR=/tmp/d.$$
 names=(/tmp/{a,b,c}.$$ /tmp/d.$$/{a,b,c,e/f})
@@ -103,8 +105,8 @@ step() {
 for worker in 1 2; do (RANDOM=$((RANDOM + worker)); for _ in {1..300}; do step; done) 2>/dev/null & done
 wait; rm -r /tmp/*.$$
 END
-      bash as-pid ${pid} sleep 1000 >/dev/null 2>&1 & wait_for test -e /proc/${pid}
-      dsh -H h2 bash as-pid ${pid} bash shuffle`;
-    expect(await check(script)).toBe('');
+      bash as-pid $pid sleep 1000 >/dev/null 2>&1 & wait_until_exists /proc/$pid
+      dsh -H h2 bash as-pid $pid bash shuffle || echo failed`;
+    expect(await runWithPid(script)).toMatchObject({ stdout: '', stderr: '' });
   });
 }
