@@ -203,15 +203,16 @@ describe('no process of a job survives', {
 
   describe('the exit of the command', () => {
     test.each([
-      ['with a status', 'exit 7', { status: 7, signal: null }],
-      ['by a signal', 'kill -KILL $$', { status: null, signal: 'SIGKILL' as const }],
-    ])('%s, except a process in its own session', async (_, lastCommand, expected) => {
+      ['with a status under a time limit', 'exit 7', ['--timeout=1h'], { status: 7, signal: null }],
+      ['by a signal', 'kill -KILL $$', [], { status: null, signal: 'SIGKILL' as const }],
+    ])('%s, except a process in its own session', async (_, lastCommand, options, expected) => {
       // The children hold stdout open, and one of them ignores SIGTERM.
       const script = `${forever} & (trap '' TERM; exec ${forever}) &
         (setsid sh -c 'echo up; exec ${forever}' &); read line; ${lastCommand}`;
-      const job = await startScript(script);
+      const job = await startScript(script, options);
       job.invocation.child.stdin!.end('\n');
-      expect(await job.invocation.result).toMatchObject({ ...expected, stderr: '' });
+      const stderr = expect.stringMatching(/^dsh: terminating .*\n$/);
+      expect(await job.invocation.result).toMatchObject({ ...expected, stderr });
       await waitUntil(
         'only the daemon to remain',
         () => findLeftovers([job]).length === 1,

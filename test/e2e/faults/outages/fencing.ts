@@ -112,7 +112,7 @@ function defineOutageTests(lab: OutageLab): void {
       `exec 3>a 4>b 5>c; head -c 1 /dev/zero >&3; mark ready; await go; trap '' TERM
       for fd in 3 4 5; do head -c 100M /dev/zero >&$fd & done; wait`,
     );
-    const run = lab.run('dsh --timeout 4 -H h2 sh job');
+    const run = lab.run('DSH_GRACE=1 dsh --timeout 4 -H h2 sh job');
     await onNode(lab, 'await ready');
     await lab.host('h2').cut();
     await onNode(lab, `mark go; ${awaitExit('ready')}; wait_for eval '! pgrep -x head'`);

@@ -47,7 +47,8 @@ export default function defineTests(lab: OutageLab): void {
     expect(peakBytes.h1).toBeLessThan(RESIDENT_BYTES_MAX.h1);
     expect(peakBytes.h2).toBeLessThan(RESIDENT_BYTES_MAX.h2);
     await lab.stopAgent();
-    await lab.waitUntilClean('h1');
+    // A repair whose ssh has lost its address gives up after two minutes.
+    await lab.waitUntilClean('h1', 180_000);
     await lab.waitUntilClean('h2');
   });
 }

@@ -9,11 +9,14 @@ import type { ServiceLab } from '../fixtures/service-lab.ts';
 const RUNS = Number(process.env['DSH_TEST_TRAINING_RUNS'] ?? 2);
 const PREFIX = condaPrefix('pytorch');
 
-const command = '-H $node ./run.sh --name $node --steps 100000000';
+const program = './run.sh --name $node --steps 100000000';
+const command = `-H $node ${program}`;
 const ready = 'wait_for grep -qs loss logs/train.log';
 const ways = {
   kill: `dsh ${command} & ${ready}; kill $!; wait $!`,
   'dshctl kill': `job=$(detach ${command}); ${ready}; dshctl kill $job; dshctl logs -f $job`,
+  scancel: `job=$(submit -w $node -o output --wrap "${program}"); ${ready}
+    scancel $job; dshctl wait $job; cat output`,
   // On a busy host, the limit can expire before the program has installed its handler.
   '--timeout': `for limit in 10 30 90; do
       dsh --timeout $limit ${command}; ! grep -q -e loss -e saved logs/train.log || break
