@@ -87,7 +87,7 @@ describe('a private directory', { tags: ['root'] }, () => {
     // A job that has failed, but would create the file in a rerun.
     make(decoy, victim, 0o700);
     run(`dsh -q --detach --sh 'test ! -e ${decoy} && touch ${home}/ran'`);
-    expect(run('dshctl wait 1')).toEqual({ status: 1, output: '' });
+    expect(run('dshctl wait 1')).toEqual({ status: 1, output: 'dshctl: 1 failed with status 1\n' });
     rmSync(decoy, { recursive: true });
     make(persistent, attacker, 0o777);
     expect(run('dshctl rerun --failed')).toEqual({
