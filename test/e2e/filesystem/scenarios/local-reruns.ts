@@ -13,13 +13,17 @@ const functions = String.raw`export own=/opt/$(basename $PWD)
     printf '#!/bin/sh\ni=0; while [ $i -lt 60000 ]; do i=$((i+1)); done\n' >$job; chmod +x $job; again
     printf '#!/bin/sh\n%s\nhostname\n' "$1" >$job; again
   }`;
+const rerunNotice = /^dsh: h2: remote commands may not (change|read) \S+; rerunning it locally$/gm;
 const separateAgent = 'export DSH_AGENT=$(mktemp -d)/agent DSH_AGENT_IDLE=5';
 const setup = 'own=/opt/$(basename $PWD); mkdir $own; echo old >$own/file; chown -R $user: $own';
 
 /** Defines the tests. */
 export default function testLocalReruns(lab: ScenarioLab): void {
-  const run = (script: string, options?: ScriptOptions): Promise<string> =>
-    lab.runThroughDsh(`${functions}\n${script}`, { setup, ...options });
+  /** Runs a script, and abbreviates each `rerunNotice` in its output to RERUN. */
+  async function run(script: string, options?: ScriptOptions): Promise<string> {
+    const output = await lab.runThroughDsh(`${functions}\n${script}`, { setup, ...options });
+    return output.replaceAll(rerunNotice, 'RERUN');
+  }
   beforeAll(() => lab.runAsRoot('h1', 'dshctl drain h1'));
   afterAll(() => lab.runAsRoot('h1', 'dshctl resume h1'));
 
@@ -37,19 +41,19 @@ export default function testLocalReruns(lab: ScenarioLab): void {
     ['echo new >~/.xprofile', 'cat ~/.xprofile; rm ~/.xprofile', 'new'],
   ])('reruns a recipe that ignores the failure of %s', async ([change, check, expected]) => {
     const script = `build 'echo start; echo once >>target; ${change} || echo failed'; cat target; ${check}`;
-    expect(await run(script)).toBe(`start\nh1\nonce\n${expected}\n`);
+    expect(await run(script)).toBe(`start\nRERUN\nh1\nonce\n${expected}\n`);
   });
 
   test('reruns concurrent recipes once each', async () => {
     const script = `build :; echo "1 2 3 4 5 6: ; @$job \\$@" >Makefile
-      echo 'echo $1 >>$1; cp $1 $own' >>$job; sed -i /hostname/d $job; dsh-make -j6 1 2 3 4 5 6; cat $own/?`;
-    expect(await run(script)).toBe('h2\n1\n2\n3\n4\n5\n6\n');
+      echo 'echo $1 >>$1; cp $1 $own' >>$job; sed -i /hostname/d $job; dsh-make -j6 1 2 3 4 5 6 2>&1; cat $own/?`;
+    expect(await run(script)).toBe(`h2\n${'RERUN\n'.repeat(6)}1\n2\n3\n4\n5\n6\n`);
   });
 
   test('attributes a rerun, and its failure, to the node of the last attempt', async () => {
     const script = `again() { dsh-make -sB --dsh-trace=trace </dev/null 2>&1; }
       build 'touch $own/new; exit 3'; grep -oE '"(h2|local|pinned)"' trace`;
-    expect(await run(script)).toMatch(/^make: .* Error 3\n"local"\n"pinned"\n$/);
+    expect(await run(script)).toMatch(/^RERUN\nmake: .* Error 3\n"local"\n"pinned"\n$/);
   });
 
   test('names DSH_LOCAL if a refused read comes too late for a rerun', async () => {
@@ -59,14 +63,14 @@ export default function testLocalReruns(lab: ScenarioLab): void {
 
   test('reruns a recipe that reads a secret, and pins it', async () => {
     const script = `echo secret >~/.pgpass; build 'cat ~/.pgpass 2>&-'; rm ~/.pgpass; again`;
-    expect(await run(script)).toBe('secret\nh1\nh1\n');
+    expect(await run(script)).toBe('RERUN\nsecret\nh1\nh1\n');
   });
 
   test('restores the files of an earlier build first', async () => {
     const script = `echo 1 | tee target moved >removed; touch -d @1000 stamp
       build 'n=$(cat target); echo $((n+1)) >target; sed -i s/1/11/ moved; rm removed
         stat -c %Y stamp >time; touch stamp; cp target $own'; cat $own/target moved time`;
-    expect(await run(script)).toBe('h1\n2\n11\n1000\n');
+    expect(await run(script)).toBe('RERUN\nh1\n2\n11\n1000\n');
   });
 
   test('removes nothing if one of the files cannot be removed', async () => {
@@ -111,7 +115,7 @@ export default function testLocalReruns(lab: ScenarioLab): void {
     const script = `{ build 'touch $own/a'; build 'echo once >&5; until [ -s log ]; do sleep 0.1; done; touch $own/b'
       } 5> >(cat >log); cat log`;
     expect(await run(script)).toMatch(
-      /^h1\n[^]*written to an inherited descriptor.*\nmake: .*\nonce\n$/,
+      /^RERUN\nh1\n[^]*written to an inherited descriptor.*\nmake: .*\nonce\n$/,
     );
   });
 
@@ -148,7 +152,7 @@ export default function testLocalReruns(lab: ScenarioLab): void {
     const script = `touch $own/module.py
       build 'PYTHONPATH=$own python3 -c "import module"'; mkdir $own/__pycache__; again
       build 'install Makefile /usr/local/installed'; rm /usr/local/installed`;
-    expect(await run(script, { user: 'root' })).toBe('h2\nh2\nh1\n');
+    expect(await run(script, { user: 'root' })).toBe('h2\nh2\nRERUN\nh1\n');
   });
 
   const probes = `build 'exec 2>&-; for path in /usr/local /etc/passwd /etc/ssh/ssh_config; do
@@ -158,14 +162,14 @@ export default function testLocalReruns(lab: ScenarioLab): void {
   const includes = { setup: `${setup}; touch /etc/ssh/ssh_config.d/empty.conf` };
 
   test('leaves a recipe remote if its probes would fail locally too', async () => {
-    expect(await run(probes, includes)).toBe('644\nh2\nh1\n');
+    expect(await run(probes, includes)).toBe('644\nh2\nRERUN\nh1\n');
   });
 
   describe('without uidmap', () => {
     beforeAll(() => lab.runAsRoot('h2', 'mv /usr/bin/newuidmap /usr/bin/newuidmap.off'));
     afterAll(() => lab.runAsRoot('h2', 'mv /usr/bin/newuidmap.off /usr/bin/newuidmap'));
     test('system files do not seem writable either', async () => {
-      expect(await run(`${separateAgent}; ${probes}`, includes)).toBe('644\nh2\nh1\n');
+      expect(await run(`${separateAgent}; ${probes}`, includes)).toBe('644\nh2\nRERUN\nh1\n');
     });
   });
 }
