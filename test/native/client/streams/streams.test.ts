@@ -45,6 +45,18 @@ describe('standard input', () => {
     expect(await waitForExit(child)).toMatchObject({ stdout: '2\n3\n', stderr: '' });
   });
 
+  test('is not read ahead before 64 KiB', async () => {
+    const child = dsh.shell('head -c 1M /dev/zero | { $DSH true; wc -c; }');
+    const client = await agent.accept();
+    client.send({ type: 'started', pid: 7 });
+    let peeked = 0;
+    while (peeked < 65_535) peeked += (await client.expect('data')).bytes.length;
+    client.send({ type: 'credit', stream: FIRST_INHERITED_STREAM, bytes: 65_535 });
+    await client.expect('data');
+    client.send({ type: 'exited', status: 0 });
+    expect(await waitForExit(child)).toMatchObject({ stdout: '983041\n', stderr: '' });
+  });
+
   test('is sent as it arrives, although the command has not read the earlier data', async () => {
     const child = dsh.start(['cat']);
     const client = await agent.accept();
