@@ -51,8 +51,10 @@ bool has_run_since(pid_t pid, int64_t time_ms)
 	if (read_state(pid) != PROCESS_OWN)
 		return false;
 	read_process_stat(pid, fields);
+	/* In this order, a delay between the two clocks can only make the process seem older. */
+	int64_t current_ms = wall_clock_ms();
 	int64_t age_ms = boot_time_ms() - (int64_t)fields[STAT_START_TIME] * 1000 / sysconf(_SC_CLK_TCK);
-	return time_ms + CLOCK_SLACK_MS >= wall_clock_ms() - age_ms;
+	return time_ms + CLOCK_SLACK_MS >= current_ms - age_ms;
 }
 
 static bool is_recent_pid(pid_t pid)

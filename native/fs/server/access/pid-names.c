@@ -233,8 +233,11 @@ void record_foreign_change(struct server *server, const char *path)
 	pthread_mutex_lock(&names->lock);
 	for (struct pid_name name = begin_pid_names(path); next_pid_name(&name);) {
 		const struct claim *claim = map_get(&names->claims, find_key(&name));
-		if (claim != NULL && may_be_active(name.pid))
-			report_collision(server, claim->owner, &name);
+		if (claim == NULL || !may_be_active(name.pid))
+			continue;
+		report_collision(server, claim->owner, &name);
+		/* The name is now the local process's. In the history, it would pass for a finished command's. */
+		remove_claim(names, claim->key);
 	}
 	pthread_mutex_unlock(&names->lock);
 	release_removed_name(server, path);

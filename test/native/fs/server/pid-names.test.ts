@@ -152,6 +152,15 @@ test('a remote command fails if a local process has the name, and also if that c
   await eventually(() => expect(listFailures(second)).toHaveLength(1));
 });
 
+test('a name that a local process has taken over stays its own after the remote command has failed', async () => {
+  const pid = await startLocalProcess();
+  await change(first, 'create', `part.${pid}`, [pid]);
+  fs.writeFileSync(join(home, `part.${pid}`), 'local');
+  await eventually(() => expect(listFailures(first)).toHaveLength(1));
+  await first.node.sendControlCommand('end 1 now');
+  expect(await change(second, 'open', `part.${pid}`, [pid])).toBe(EBUSY);
+});
+
 test("a finished command's file is not taken for that of an unrelated local process", async () => {
   const pid = await startLocalProcess();
   await change(first, 'create', `part.${pid}`, [pid]);
