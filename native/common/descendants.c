@@ -185,11 +185,10 @@ int find_descriptor(pid_t pid, const char *target, int first)
 
 bool is_open_in_descendants(pid_t root, int descriptor)
 {
-	char path[PATH_BYTES], target[PATH_MAX] = "";
+	char target[PATH_MAX];
 	struct descendants list;
-	snprintf(path, sizeof path, "/proc/self/fd/%d", descriptor);
 	list_descendants(&list, root, &(struct descendant_filter){0});
-	bool is_found = readlink(path, target, sizeof target - 1) < 0 || list.count == 0;
+	bool is_found = *read_descriptor_link(descriptor, target, sizeof target) == '\0' || list.count == 0;
 	for (size_t i = 0; !is_found && i < list.count; i += 1)
 		is_found = find_descriptor(list.pids[i], target, 0) != DESCRIPTOR_ABSENT;
 	free(list.pids);

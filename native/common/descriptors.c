@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -105,6 +106,13 @@ char *read_symlink(int directory, const char *path, char *text, size_t size)
 	ssize_t length = readlinkat(directory, path, text, size - 1);
 	text[length > 0 ? length : 0] = '\0';
 	return text;
+}
+
+char *read_descriptor_link(int descriptor, char *text, size_t size)
+{
+	char path[32];
+	snprintf(path, sizeof path, "/proc/self/fd/%d", descriptor);
+	return read_symlink(AT_FDCWD, path, text, size);
 }
 
 bool write_setting(const char *path, const char *text)

@@ -33,6 +33,8 @@ void enlarge_send_buffer(int socket);
 char *read_small_file(int directory, const char *path, char *text, size_t size);
 /* Like read_small_file, but reads the target of a symbolic link. */
 char *read_symlink(int directory, const char *path, char *text, size_t size);
+/* Like read_symlink, but reads the link in /proc for one of this process's descriptors, such as `pipe:[123]`. */
+char *read_descriptor_link(int descriptor, char *text, size_t size);
 /* Writes `text` to an existing file, such as one in /proc. Returns false and sets errno on failure. */
 bool write_setting(const char *path, const char *text);
 /* Returns the path of a stateless device with major number 1, such as /dev/null, or NULL for any other. */

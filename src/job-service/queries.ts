@@ -19,7 +19,7 @@ type Query = Omit<JobServiceRequest<'list'>, 'op'>;
  * @param freshSinceMs Includes the followed jobs. In older copies, unfinished tasks are disconnected.
  */
 export function queryJobs(service: Service, query: Query, freshSinceMs = 0): Job[] {
-  const selected = selectQueried(service, query, freshSinceMs > 0);
+  const selected = selectByQuery(service, query, freshSinceMs > 0);
   const jobs = new Map<Job, Job>();
   for (const { job, task } of selected.toSorted((a, b) => a.task.number - b.task.number)) {
     // A listing may go to a remote node, which must not get the local environment.
@@ -30,7 +30,7 @@ export function queryJobs(service: Service, query: Query, freshSinceMs = 0): Job
   return [...jobs.values()];
 }
 
-function selectQueried(service: Service, query: Query, hasCopies: boolean): JobTask[] {
+function selectByQuery(service: Service, query: Query, hasCopies: boolean): JobTask[] {
   const { store } = service;
   if (query.ids) return selectTasks(service, query.ids);
   if (query.shells) return listTasks(store.listUnacknowledged(query.shells));

@@ -2,6 +2,7 @@
 import { statSync } from 'node:fs';
 import { constants } from 'node:os';
 import { basename, resolve } from 'node:path';
+import { listSubmitters } from '../clients/jobs/submitters.ts';
 import { BOOLEAN_SYNTAX, parseBoolean } from '../core/text/boolean.ts';
 import { ARRAY_SYNTAX, parseArray } from '../core/detached/array-indices.ts';
 import { parseDependency } from '../core/detached/dependencies.ts';
@@ -17,7 +18,6 @@ import { parseSignal } from '../os/processes/signals.ts';
 import { openFilesLimit, parseStreams, submissionEnvironment } from './environment.ts';
 import { type BatchOptions, callService } from './job.ts';
 import type { ParsedOptions } from './options.ts';
-import { listSubmitters } from '../clients/jobs/submitters.ts';
 import { parseResources, toConstraints } from './resources.ts';
 import { parseTimeLimit, parseTimestamp } from './value-formats.ts';
 

@@ -37,7 +37,7 @@ void descriptor_relay_open(struct descriptor_relay *relay, const struct descript
 			.entry = entry,
 			.arrivals = -1,
 			.stream = (uint8_t)(FIRST_INHERITED_STREAM + i),
-			.is_reading = (entry->directions & INHERITED_INPUT) != 0,
+			.is_peeking = (entry->directions & INHERITED_INPUT) != 0,
 		};
 		source_init(&relay->list[i].read_ahead, -1, CLIENT_JOB, relay->list[i].stream);
 		sink_init(&relay->list[i].output, -1, CLIENT_JOB, relay->list[i].stream);
@@ -96,8 +96,8 @@ static void send_batch(struct relayed_descriptor *self, struct link *link)
 		batch[at] = self->stream;
 		link_send(link, CLIENT_JOB, FRAME_DATA, batch + at, 1 + count);
 	}
-	self->is_reading = length > 0 && !is_last_batch(file, length);
-	if (!self->is_reading)
+	self->is_peeking = length > 0 && !is_last_batch(file, length);
+	if (!self->is_peeking)
 		link_send_byte(link, CLIENT_JOB, FRAME_EOF, self->stream);
 	else if (self->is_used)
 		grow_pipe(file->descriptor, (size_t)length);
@@ -137,7 +137,7 @@ static void consume_sent(struct relayed_descriptor *self, size_t length)
 
 static void start_read_ahead(struct relayed_descriptor *self)
 {
-	self->is_reading = false;
+	self->is_peeking = false;
 	self->is_reading_ahead = true;
 	self->read_ahead.descriptor = stdio_reopen(STDIN_FILENO, &self->read_ahead.kind);
 	self->read_ahead.credit_bytes -= buffer_length(&self->unread);
@@ -160,7 +160,7 @@ static bool consume(const struct descriptor_relay *relay, struct relayed_descrip
 			file->descriptor);
 	consume_sent(self, length);
 	self->is_used = true;
-	if (is_standard_input(self) && self->is_reading && self->consumed_bytes >= READ_AHEAD_THRESHOLD_BYTES)
+	if (is_standard_input(self) && self->is_peeking && self->consumed_bytes >= READ_AHEAD_THRESHOLD_BYTES)
 		start_read_ahead(self);
 	return true;
 }
@@ -233,7 +233,7 @@ static int find_input_event(struct relayed_descriptor *self)
 	size_t unread_bytes = buffer_length(&self->unread);
 	if (self->is_reading_ahead)
 		return source_should_poll(&self->read_ahead) ? input : -1;
-	if (!self->is_reading || unread_bytes >= get_unread_bytes_max(self))
+	if (!self->is_peeking || unread_bytes >= get_unread_bytes_max(self))
 		return -1;
 	/* The unread data keeps the input readable, but a protocol's next message should not wait a round trip. */
 	if (unread_bytes > 0 && self->arrivals < 0)

@@ -21,7 +21,7 @@ struct relayed_descriptor {
 	/* Opened when the first output arrives. */
 	struct sink output;
 	/* True while there may be more input to peek at. */
-	bool is_reading;
+	bool is_peeking;
 	/* True once the command has read or written anything. */
 	bool is_used;
 	/* What to do once the pending output is written. */

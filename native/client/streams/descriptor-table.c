@@ -206,9 +206,8 @@ void put_descriptors(struct buffer *buffer, const struct descriptor_table *table
 
 static void put_proc_facts(struct buffer *buffer, int descriptor)
 {
-	char path[40], target[256] = "", info[512];
-	snprintf(path, sizeof path, "/proc/self/fd/%d", descriptor);
-	if (readlink(path, target, sizeof target - 1) > 0)
+	char path[40], target[256], info[512];
+	if (*read_descriptor_link(descriptor, target, sizeof target) != '\0')
 		put_descriptor_target(buffer, target);
 	snprintf(path, sizeof path, "/proc/self/fdinfo/%d", descriptor);
 	read_small_file(AT_FDCWD, path, info, sizeof info);

@@ -1,5 +1,5 @@
 /*
- * Lists the descriptors above 2 that dsh has inherited, and a pipe or socket on stdin, and describes them in the request.
+ * Lists and describes the inherited descriptors: those above 2, and a pipe or socket on stdin.
  * docs/internals/decisions/0016-input-on-demand.md explains how each kind reaches a remote command.
  */
 #ifndef DSH_DESCRIPTOR_TABLE_H

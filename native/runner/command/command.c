@@ -12,6 +12,10 @@
 /* If the fields contradict each other, the order of precedence is: closed, /dev/null, a terminal, the others. */
 static void reconcile_standard_streams(struct command *command)
 {
+	/* An inherited stdin needs no standard stream. */
+	for (size_t i = 0; i < command->inherited_count; i += 1)
+		if (command->inherited[i].number == STDIN_FILENO)
+			command->null_devices |= 1 << STDIN_FILENO;
 	command->null_devices &= ~command->closed;
 	command->terminals &= ~(command->closed | command->null_devices);
 	int non_pipes = command->closed | command->null_devices | command->terminals;
@@ -31,9 +35,6 @@ static void drop_invalid_descriptors(struct command *command)
 		each.access_mode &= O_ACCMODE;
 		if (each.number == STDIN_FILENO || (each.number >= STREAM_COUNT && each.number <= INT_MAX))
 			command->inherited[count++] = each;
-		/* An inherited stdin needs no standard stream. */
-		if (each.number == STDIN_FILENO)
-			command->null_devices |= 1 << STDIN_FILENO;
 	}
 	command->inherited_count = count;
 }

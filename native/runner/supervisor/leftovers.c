@@ -14,11 +14,11 @@
 #include "supervisor-reports.h"
 
 enum {
-	/* A shorter wait needs no explanation. No leftover is terminated sooner, because it may yet call setsid(2). */
+	/* When a wait is explained. No leftover is terminated sooner, because it may yet call setsid(2). */
 	NOTICE_DELAY_MS = 1000,
 	/* That allowance if `leftover_wait_ms` is shorter. */
 	WAIT_MS_MIN = 100,
-	/* No event reports a closed descriptor, so the processes are scanned at growing intervals up to this one. */
+	/* The longest interval between two scans of the processes. No event reports a closed descriptor. */
 	CHECK_INTERVAL_MS_MAX = 1000,
 	NAMED_PROCESSES_MAX = 5,
 	NAMES_BYTES = 256,
@@ -123,18 +123,13 @@ static int find_recent_signal(const struct process_tree *tree, pid_t group)
 	return delivered->group == group && now_ms() < delivered->expiry_ms ? delivered->signal : 0;
 }
 
-/* Tells the user why the job continues. If the command has exited in response to ^C, ends the wait instead. */
+/* Tells the user why the job continues. */
 static void explain_wait(struct supervisor *self)
 {
 	char limit[32] = "", names[NAMES_BYTES], text[2 * NAMES_BYTES];
 	if (!name_leftovers(self, AWAITED_LEFTOVERS, names))
 		return;
-	int interrupt = find_recent_signal(&self->tree, self->tree.command_pid);
 	self->leftovers.has_shown_notice = true;
-	if (interrupt != 0) {
-		signal_leftovers(self, interrupt);
-		return;
-	}
 	/* This excludes a wait without a limit, and one that the time limit ends first. */
 	if (get_deadline_ms(self) < self->deadline_ms)
 		snprintf(limit, sizeof limit, " up to %g s", (double)self->command->leftover_wait_ms / 1000);
@@ -157,6 +152,16 @@ static void resume_terminal_users(const struct supervisor *self)
 		kill(-self->tree.command_pid, SIGCONT);
 }
 
+/* Explains a wait that has become noticeable, or ends it if the command has exited in response to ^C. */
+static void handle_long_wait(struct supervisor *self)
+{
+	int interrupt = find_recent_signal(&self->tree, self->tree.command_pid);
+	if (interrupt != 0)
+		signal_leftovers(self, interrupt);
+	else
+		explain_wait(self);
+}
+
 bool continue_leftover_wait(struct supervisor *self)
 {
 	bool is_early = now_ms() < self->leftovers.start_ms + NOTICE_DELAY_MS;
@@ -164,7 +169,7 @@ bool continue_leftover_wait(struct supervisor *self)
 	if (has_time && may_have_leftovers(self, AWAITED_LEFTOVERS)) {
 		resume_terminal_users(self);
 		if (!is_early && !self->leftovers.has_shown_notice)
-			explain_wait(self);
+			handle_long_wait(self);
 		return !self->tree.is_terminating;
 	}
 	/* The leftovers have not finished their work if the end of the login session has killed them. */

@@ -19,19 +19,12 @@ static const char null_path[] = "/dev/null";
  */
 enum { NULL_OUTPUT_FLAG = O_DSYNC };
 
-static const char *read_own_link(int descriptor, char link[PATH_MAX])
-{
-	char path[32];
-	snprintf(path, sizeof path, "/proc/self/fd/%d", descriptor);
-	return read_symlink(AT_FDCWD, path, link, PATH_MAX);
-}
-
 void mark_null_outputs(void)
 {
 	char link[PATH_MAX];
 	int marked = open(null_path, O_RDWR | NULL_OUTPUT_FLAG | O_CLOEXEC);
 	for (int each = STDOUT_FILENO; marked >= 0 && each <= STDERR_FILENO; each += 1)
-		if (strcmp(read_own_link(each, link), null_path) == 0)
+		if (strcmp(read_descriptor_link(each, link, sizeof link), null_path) == 0)
 			dup2(marked, each);
 	close_descriptor(&marked);
 }
@@ -41,8 +34,8 @@ void record_outputs(struct command_outputs *outputs, const struct command *comma
 {
 	for (int each = STDOUT_FILENO; each <= STDERR_FILENO; each += 1)
 		if ((command->closed >> each & 1) == 0)
-			read_own_link(ends->command[each] >= 0 ? ends->command[each] : each,
-			              outputs->links[each - STDOUT_FILENO]);
+			read_descriptor_link(ends->command[each] >= 0 ? ends->command[each] : each,
+			                     outputs->links[each - STDOUT_FILENO], PATH_MAX);
 }
 
 static bool is_marked(pid_t pid, int descriptor)

@@ -4,7 +4,7 @@ import { encodeFields } from '../../core/wire/field-list.ts';
 import type { Channel } from './channel.ts';
 import { SHORT_LEASE_MS } from './leases.ts';
 
-/** What a query starts, such as a background process of a profile, must neither delay nor outlive it. */
+/** The fields of every query. A background process, such as a profile's, must neither delay nor outlive it. */
 const defaults = { directory: '/', leftoverWaitMs: 0, graceMs: 1000 };
 
 /** Runs a command with little output in the node's own `/`. Rejects if the connection is lost. */

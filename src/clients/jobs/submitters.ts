@@ -16,7 +16,7 @@ export function listSubmitters(pid = process.pid): string[] {
   return readLineage(pid).map(formatKey);
 }
 
-/** Returns the start of `listSubmitters()`: the processes that may be the calling shell or script. */
+/** Returns the keys of the processes that may be the calling shell or script, nearest first. */
 export function listCallingShells(): string[] {
   const lineage = readLineage(process.pid);
   const ancestors = lineage.map(({ pid, isFork }) => ({

@@ -57,9 +57,9 @@
  *
  * The streams from 4 on belong to inherited descriptors, in the order of `commandFields.inherited`, and
  * can flow in both directions. The client only peeks at their input. CREDIT from the runner says how
- * much the command has read; the client then consumes that much. EOF
- * from the runner means shutdown(2). A pipe or socket on stdin uses such a stream in place of stream 0,
- * but once the command has read 64 KiB of it, the client reads ahead by a whole window.
+ * much the command has read; the client then consumes that much. EOF from the runner means shutdown(2).
+ * A pipe or socket on stdin uses such a stream in place of stream 0, but once the command has read
+ * 64 KiB of it, the client reads ahead by a whole window.
  *
  * Type numbers are part of the protocol: append, and never renumber. Unknown types are ignored, so
  * that newer peers may send them. A malformed frame of a known type closes the connection.

@@ -12,7 +12,7 @@
 #include "descriptors.h"
 
 enum {
-	/* Start times and file timestamps each advance in ticks of up to 10 ms. */
+	/* The error in comparing a start time with a file timestamp, which each advance in ticks of up to 10 ms. */
 	CLOCK_SLACK_MS = 20,
 	/* How many processes a busy machine can start before the file server has handled an event. */
 	RECENT_PIDS_MAX = 100,

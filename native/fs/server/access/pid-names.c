@@ -21,7 +21,7 @@
 enum {
 	/* The kernel's PID_MAX_LIMIT. */
 	PID_LIMIT = 4 * 1024 * 1024,
-	/* The kernel searches its locks linearly. This bounds those of each command, and those of all ended ones. */
+	/* Bounds the claims of each command, and those of all ended ones. The kernel searches its locks linearly. */
 	CLAIMS_MAX = 1024,
 	/* The size of a claim's key, and of a time in milliseconds within an entry of the history. */
 	KEY_BITS = 61,
@@ -71,7 +71,8 @@ static bool next_pid_name(struct pid_name *name)
 	return false;
 }
 
-static uint64_t find_key(const struct pid_name *name)
+/* Returns the key of a claim, which covers the name and the ID. */
+static uint64_t hash_pid_name(const struct pid_name *name)
 {
 	uint8_t hash[HASH_BYTES];
 	hash_bytes(name->path, name->length, hash);
@@ -85,8 +86,8 @@ static struct ledger_range to_claim_entry(uint64_t key)
 }
 
 /*
- * The _history_ follows the claims in the ledger. An entry is one byte, whose offset consists of the upper part of a
- * key, and the time at which the claim has ended. This returns the offsets for a key from `time_ms` on.
+ * Returns the offsets of a key's entries in the _history_ from `time_ms` on. The history follows the claims in the
+ * ledger. An entry is one byte, whose offset consists of the upper part of a key and the time when its claim ended.
  */
 static struct ledger_range to_history_range(uint64_t key, int64_t time_ms)
 {
@@ -115,7 +116,7 @@ static void add_claim(struct pid_names *names, struct command *command, uint64_t
 	if (command->pid_name_count < CLAIMS_MAX && add_ledger_entry(names->ledger, to_claim_entry(key))) {
 		map_put(&names->claims, key, copy_bytes(&(struct claim){key, command}, sizeof(struct claim)));
 		command->pid_name_count += 1;
-	} else if (!atomic_exchange(&command->has_pid_name_notice, true)) {
+	} else if (!atomic_exchange(&command->has_too_many_pid_names, true)) {
 		notify_command(
 			command,
 			"too many temporary files are named after process IDs to protect them all from "
@@ -123,7 +124,7 @@ static void add_claim(struct pid_names *names, struct command *command, uint64_t
 	}
 }
 
-/* The fence keeps the command from removing the other process's file, and from saving a result based on it. */
+/* Fails and fences a command, so that it neither removes the other process's file nor saves a result based on it. */
 static void report_collision(struct server *server, struct command *command, const struct pid_name *name)
 {
 	if (!command->is_running || command->fence != FENCE_NONE)
@@ -154,13 +155,13 @@ static bool is_used_locally(const struct pid_names *names, const struct pid_name
 	int64_t name_ms = read_change_ms(path), file_ms = read_change_ms(name->path);
 	int64_t change_ms = MAX(name_ms, file_ms);
 	return change_ms != 0 && has_run_since(name->pid, change_ms) &&
-	       !has_entry(names, to_history_range(find_key(name), change_ms));
+	       !has_entry(names, to_history_range(hash_pid_name(name), change_ms));
 }
 
 /* Returns false if a process with the same ID on another machine uses the name. */
 static bool claim_name(struct pid_names *names, struct command *command, const struct pid_name *name)
 {
-	uint64_t key = find_key(name);
+	uint64_t key = hash_pid_name(name);
 	pthread_mutex_lock(&names->lock);
 	bool is_held = map_get(&names->claims, key) != NULL;
 	/* Claiming comes first, so that at least one of two simultaneous claims sees the other. */
@@ -170,7 +171,7 @@ static bool claim_name(struct pid_names *names, struct command *command, const s
 	if (is_held)
 		return true;
 	/* A process that holds no claims would take its own files for those of a local one. */
-	bool has_claims = command->is_running && !command->has_pid_name_notice;
+	bool has_claims = command->is_running && !command->has_too_many_pid_names;
 	if (!has_entry(names, to_claim_entry(key)) && !(has_claims && is_used_locally(names, name)))
 		return true;
 	pthread_mutex_lock(&names->lock);
@@ -223,7 +224,7 @@ void release_removed_name(struct server *server, const char *path)
 	pthread_mutex_lock(&names->lock);
 	for (struct pid_name name = begin_pid_names(path); next_pid_name(&name);)
 		if (path[name.length] == '\0')
-			remove_claim(names, find_key(&name));
+			remove_claim(names, hash_pid_name(&name));
 	pthread_mutex_unlock(&names->lock);
 }
 
@@ -232,7 +233,7 @@ void record_foreign_change(struct server *server, const char *path)
 	struct pid_names *names = server->pid_names;
 	pthread_mutex_lock(&names->lock);
 	for (struct pid_name name = begin_pid_names(path); next_pid_name(&name);) {
-		const struct claim *claim = map_get(&names->claims, find_key(&name));
+		const struct claim *claim = map_get(&names->claims, hash_pid_name(&name));
 		if (claim == NULL || !may_be_active(name.pid))
 			continue;
 		report_collision(server, claim->owner, &name);

@@ -1,4 +1,4 @@
-/* A needless invalidation costs only time, but this verdict can fail a command. So it needs evidence. */
+/* Tells foreign changes from the node's own. A mistake can fail a command, so this is stricter than invalidation. */
 #include "temporary-changes.h"
 
 #include <sys/inotify.h>

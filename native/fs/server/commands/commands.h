@@ -80,7 +80,7 @@ struct command {
 	atomic_bool is_refused;
 	/* The number of its claims, under the lock of access/pid-names.h, and whether it has exceeded their limit. */
 	size_t pid_name_count;
-	atomic_bool has_pid_name_notice;
+	atomic_bool has_too_many_pid_names;
 	/* NULL unless the command may have to be rolled back (journal.h). */
 	struct journal *journal;
 	/* Guarded by the server's lock. */
