@@ -297,6 +297,19 @@ function testDescriptors({ shell }: SshSessions): void {
     expect(await shell(script)).toEqual(['0 go']);
   });
 
+  test('such a process loses its output to an inherited pipe', async () => {
+    const script = `mkfifo go done; job='(: <go; echo text >&3; : >done) >/dev/null 2>&1 &'
+      try() { $1 "$job" 3>&1; echo $?; $1 ': >go; : <done'; }
+      try eval | xargs; try on | xargs`;
+    expect(await shell(script)).toEqual(['0 text', '0']);
+  });
+
+  test('such a process sees the end of its input, although the writer is still there', async () => {
+    const script = `mkfifo input done; exec 8<>input
+      on 'exec 4<&0; (cat <&4; echo $? >done) >/dev/null 2>&1 &' <input; echo $?; on 'cat done' </dev/null`;
+    expect(await shell(script)).toEqual(['0', '0']);
+  });
+
   test('ssh reads ahead from a pipe or a here-document on standard input', async () => {
     // The command reads a line, so that it cannot exit before ssh has read anything.
     const script = `loop() { while read item; do $1 'read line'; printf $item; done; echo; }
