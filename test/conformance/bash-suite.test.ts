@@ -90,9 +90,10 @@ describe('the bash test suite, with every bash invocation on a remote node', {
     callCounter = join(directory, 'calls');
     // Some scripts override PATH, so the wrappers use absolute paths.
     writeWrapper('direct', 'exec /bin/bash "$@"');
+    // Some also leave background processes, and -q hides the notice that dsh waits for them.
     writeWrapper(
       'remote',
-      `echo >>${callCounter}; exec ${nativeProgramDirectory}/dsh -H h2 -- /bin/bash "$@"`,
+      `echo >>${callCounter}; exec ${nativeProgramDirectory}/dsh -q -H h2 -- /bin/bash "$@"`,
     );
   });
   afterAll(async () => {
