@@ -23,8 +23,8 @@ export interface Relocation {
 const PLACEHOLDER_BYTES = 255;
 /** Jobs share an environment, so editable packages must find their snapshot at run time. */
 const SNAPSHOT_EXPRESSION = '__import__("os").environ["DSH_SNAPSHOT"]';
-/** A path may follow an option such as -I, but not the rest of a longer path. */
-const PATH_START = String.raw`(?:(?<![\w.])|(?<=(?<![\w/])-[A-Z]))`;
+/** A path may follow an option such as -I, but not the rest of a longer path, nor be a URL's host. */
+const PATH_START = String.raw`(?:(?<![\w.]|:/)|(?<=(?<![\w/])-[A-Z]))`;
 const PATH_END = String.raw`(?![\w.+~@\x80-\xff-])`;
 
 /** Replaces each whole path, in a string that has one character per byte. The longest match wins. */
