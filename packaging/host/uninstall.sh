@@ -8,7 +8,7 @@
 #   prefix       an installation to remove, if any
 #   home_state   the state directory, relative to the home directory
 #   home_config  the configuration directory, likewise
-#   home_snapshots  the snapshots of handed-over jobs, likewise
+#   data_homes   the values that XDG_DATA_HOME has had in this host's logins, one on each line
 
 main() {
   state=$HOME/$home_state
@@ -29,11 +29,7 @@ main() {
   [ -z "$prefix" ] || [ ! -e "$prefix/lib/dsh" ] || PREFIX=$prefix "$prefix/lib/dsh/packaging/install" --remove || exit 1
   rmdir "$config/clusters" "$config" "$state/programs" "$state/slurm" "$state/handovers" "$state/workspaces" \
     "$state/conflicts" "$state" 2>/dev/null
-  for kind in storage workspaces; do
-    storage=${XDG_DATA_HOME:-$HOME/.local/share}/dsh-$kind
-    rmdir "$storage"/* "$storage" 2>/dev/null
-    [ ! -d "$storage" ] || summary="$summary; kept the $kind in $storage"
-  done
+  for_each_data_home remove_empty_storage
   for results in "$state/conflicts" "$state"/workspaces/*/removed; do
     [ ! -d "$results" ] || summary="$summary; kept the results in $results"
   done
@@ -46,6 +42,36 @@ fail() {
 }
 
 remove() { rm -rf "$@" || exit 1; }
+
+# Calls a function with each directory that may have snapshots, workspaces or storage.
+for_each_data_home() {
+  while read -r data_home; do
+    case $data_home in /*) "$1" "$data_home" ;; esac
+  done <<END
+$(printf '%s\n' "$HOME/.local/share" "${XDG_DATA_HOME-}" "$data_homes" | sort -u)
+END
+}
+
+remove_empty_storage() {
+  for kind in storage workspaces; do
+    rmdir "$1/dsh-$kind"/* "$1/dsh-$kind" 2>/dev/null
+    [ ! -d "$1/dsh-$kind" ] || summary="$summary; kept the $kind in $1/dsh-$kind"
+  done
+}
+
+# Removes a store that has no snapshot. Otherwise adds it to $keeps_jobs.
+remove_empty_snapshot_store() {
+  snapshots=$1/dsh-snapshots
+  if ls "$snapshots"/jobs/*/environments >/dev/null 2>&1; then
+    keeps_jobs="the results in $snapshots/jobs, and ${keeps_jobs:-the job logs}"
+    keeps_results=yes
+  elif [ -d "$snapshots" ]; then
+    chmod -R u+rwX "$snapshots"
+    remove "$snapshots/jobs" "$snapshots/environments" "$snapshots/lock"
+    rmdir "$snapshots" 2>/dev/null
+    had_store=yes
+  fi
+}
 
 # Prints the PIDs of this user's dsh processes, except dshctl. Each holds its installation's digest open.
 list_processes() {
@@ -113,14 +139,9 @@ remove_private_files() {
   if [ -z "$is_local$keeps_jobs" ] && find_private_directory persistent 2>/dev/null; then
     [ -z "$(ls "$private"/jobs* 2>/dev/null)" ] || keeps_jobs="the job logs in $private/jobs"
   fi
-  snapshots=$HOME/$home_snapshots
-  if ls "$snapshots"/jobs/*/environments >/dev/null 2>&1; then
-    keeps_jobs="the results in $snapshots/jobs, and ${keeps_jobs:-the job logs}"
-  elif [ -d "$snapshots" ]; then
-    chmod -R u+rwX "$snapshots"
-    remove "$snapshots/jobs" "$snapshots/environments" "$snapshots/lock" "$state/next-job-id"
-    rmdir "$snapshots" 2>/dev/null
-  fi
+  had_store='' keeps_results=''
+  for_each_data_home remove_empty_snapshot_store
+  [ -z "$had_store" ] || [ -n "$keeps_results" ] || remove "$state/next-job-id"
   for kind in temporary persistent home; do
     find_private_directory $kind 2>/dev/null || continue
     for entry in "$private"/* "$private"/.[!.]*; do

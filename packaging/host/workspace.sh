@@ -48,21 +48,38 @@ fail_missing() {
   fail "--sync needs $1 on this node; install it there, as with apt install $2 or conda install $2"
 }
 
-# Takes the workspace's ID, the caller's path, and the host names under which it was found earlier. A container that
-# is created again may keep its disk, but not its name.
+# Takes the workspace's ID, the caller's path, the last known XDG_DATA_HOME, and the directories in which the workspace
+# was found earlier. A container that is created again may keep a volume, but neither its name nor its profile. Prints
+# the directory below which new workspaces go, or nothing for the default, like chooseDataHome in
+# src/handover/node/store.ts.
 create_workspace() {
-  id=$1 origin=$2
-  shift 2
-  case ${XDG_DATA_HOME-} in /*) ;; *) XDG_DATA_HOME=$HOME/.local/share ;; esac
-  for host in "$(uname -n)" "$@" "$(uname -n)"; do
-    storage=$XDG_DATA_HOME/dsh-workspaces/$host/$id
-    [ ! -e "$storage" ] || break
-  done
+  id=$1 origin=$2 data_home=$3
+  shift 3
+  case ${XDG_DATA_HOME-} in
+    /*) data_home=$XDG_DATA_HOME ;;
+    *) [ -w "$data_home" ] || data_home= ;;
+  esac
+  printf '%s\0' "$data_home"
+  find_workspace "${data_home:-$HOME/.local/share}/dsh-workspaces" "$@"
   (umask 077 && mkdir -p "$storage")
   lock_workspace "$storage"
   [ -L "$storage/origin" ] || ln -s "$origin" "$storage/origin"
   [ -e "$lock" ] || lock=$(mktemp "$storage/lock.XXXXXXXXXX")
   [ -e "$storage/git/HEAD" ] || create_repository
+}
+
+# Takes the preferred store and the known directories. Sets $storage to the workspace, or to the place for a new one.
+find_workspace() {
+  store=$1
+  shift
+  own=$store/$(uname -n)/$id
+  for known in "$own" "$@"; do
+    storage=$store/${known##*/dsh-workspaces/}
+    [ ! -e "$storage" ] || return 0
+  done
+  for storage in "$@" "$own"; do
+    [ ! -e "$storage" ] || return 0
+  done
 }
 
 # Waits for other transfers, and sets $storage and $lock.

@@ -5,6 +5,7 @@
  */
 import { basename, dirname, normalize, resolve } from 'node:path';
 import { decodeCommandFields } from '../core/wire/command.ts';
+import { findSnapshotStore } from '../installation/data-home.ts';
 import { relocations, type Rule, toRules } from './export-rules.ts';
 
 /** The properties of a command that its rules depend on. */
@@ -49,7 +50,13 @@ const treeVariables = new Set([
 ]);
 const CACHE_VARIABLE = /^\w*CACHE(?:_?DIR|_HOME)?$/;
 /** The other variables that rules depend on, besides `relocations`. */
-const otherVariables = new Set(['PATH', 'ZDOTDIR', 'KRB5CCNAME', 'XDG_RUNTIME_DIR']);
+const otherVariables = new Set([
+  'PATH',
+  'ZDOTDIR',
+  'KRB5CCNAME',
+  'XDG_RUNTIME_DIR',
+  'DSH_SNAPSHOT',
+]);
 
 /** Extracts the context from the payload of START. */
 export function readCommandContext(command: Uint8Array, directory: string): CommandContext {
@@ -121,11 +128,13 @@ export function listGrants(context: CommandContext, home: string, workingTree: s
     .filter(isTreeVariable)
     .flatMap((name) => splitPaths(variables[name]));
   const programs = splitPaths(`${variables['PATH']}:${programDirectory}`);
+  // A handed-over job also needs its environments, which are in the same store.
+  const store = findSnapshotStore(variables['DSH_SNAPSHOT'] ?? '') ?? [];
   const jupyterFiles = context.isJupyter
     ? ['jupyter', 'notebook'].map((name) => `.local/share/jupyter/runtime/${name}_cookie_secret`)
     : [];
   return [
-    ...toRules('usable', [context.directory, workingTree, ...trees]),
+    ...toRules('usable', [context.directory, workingTree, ...trees, store].flat()),
     ...toRules('usable', programs.flatMap(listToolchainParts)),
     ...toRules('usable', jupyterFiles, home),
   ].filter(({ path }) => !path.includes('*'));

@@ -9,7 +9,6 @@
 import type { ruleKinds } from '../core/wire/file-server.ts';
 import {
   HOME_CONFIG_DIRECTORY,
-  HOME_SNAPSHOT_DIRECTORY,
   HOME_STATE_DIRECTORY,
   privatePaths,
 } from '../installation/private-directory.ts';
@@ -27,7 +26,7 @@ export function listHomeRules(home: string): Rule[] {
     ...toRules('secret', secrets, home),
     ...toRules('read-only', [...shellFiles, ...otherStartupFiles, ...neededStartupFiles], home),
     ...toRules('readable', [...neededStartupFiles, ...publicSshFiles], home),
-    ...toRules('usable', [...caches, ...toolchains, HOME_SNAPSHOT_DIRECTORY], home),
+    ...toRules('usable', [...caches, ...toolchains], home),
   ];
 }
 

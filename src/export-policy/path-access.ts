@@ -28,10 +28,15 @@ export async function loadAccessCheck(
   const environment = Object.entries(process.env).map((entry) => Buffer.from(entry.join('=')));
   const context = readCommandContext(encodeFields(commandFields, { environment }), directory);
   const inherited = process.env['DSH_ALLOW']?.split(':') ?? [];
-  const allowed = allowedPaths.map((path) => (path.startsWith('~') ? path : resolve(path)));
+  const allowed = allowedPaths.map(resolveAllowedPath);
 
   const findRules = createRuleFinder(home);
   return createAccessCheck(await findRules(context, [...allowed, ...inherited], {}));
+}
+
+/** Makes a path of `--allow` independent of the working directory. The policy expands `~` itself. */
+export function resolveAllowedPath(path: string): string {
+  return path.startsWith('~') ? path : resolve(path);
 }
 
 /** Like `loadAccessCheck`, for rules that are already known. */

@@ -37,12 +37,15 @@ const REGULAR_FILE_MODE = /^100/;
 const SKIP_WORKTREE_TAG = 'S';
 /** With these settings, the index stays valid in a copy that keeps only sizes and modification times. */
 const CONFIG = '[core]\n\tcheckStat = minimal\n\ttrustctime = false\n';
+/** Lets the user fetch a commit that the job has made on no branch. */
+const UPLOAD_CONFIG = '[uploadpack]\n\tallowAnySHA1InWant = true\n';
 const SHA256_CONFIG = '\trepositoryformatversion = 1\n[extensions]\n\tobjectformat = sha256\n';
 
 /**
  * Creates the repository of `project` in the new directory `path`.
  *
  * @param bytesMax The limit on the uncompressed size of its objects.
+ * @returns Its commit, which is empty before the project's first one.
  * @throws The reason why the snapshot cannot have one.
  */
 export function buildRepository(
@@ -50,7 +53,7 @@ export function buildRepository(
   policy: AccessCheck,
   path: string,
   bytesMax: number,
-): void {
+): string {
   const { root } = project;
   const repository = readRepository(root);
   checkLayout(project, repository);
@@ -63,6 +66,7 @@ export function buildRepository(
   writeFiles(path, project, repository);
   writePack(root, path, objects);
   writeIndex(project, path, repository.index);
+  return repository.commit;
 }
 
 function readRepository(root: string): Repository {
@@ -146,7 +150,7 @@ function writeFiles(path: string, project: Tree, { commit, branch, index }: Repo
   const isSha256 = (commit || index[0]?.id)?.length === 64;
   const files = {
     HEAD: branch ? `ref: ${branch}\n` : `${commit}\n`,
-    config: CONFIG + (isSha256 ? SHA256_CONFIG : ''),
+    config: UPLOAD_CONFIG + CONFIG + (isSha256 ? SHA256_CONFIG : ''),
     'info/exclude': joinLines(listExcludePatterns(project)),
     ...(commit && { shallow: `${commit}\n` }),
     ...(commit && branch && { [branch]: `${commit}\n` }),

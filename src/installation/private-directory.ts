@@ -16,9 +16,6 @@ const { env } = process;
 /** dsh's state, relative to the home directory. */
 export const HOME_STATE_DIRECTORY = '.local/state/dsh';
 
-/** The snapshots and results of the jobs that were handed over to this node, likewise. */
-export const HOME_SNAPSHOT_DIRECTORY = '.local/share/dsh-snapshots';
-
 /** The configuration of single-user clusters, relative to the home directory. */
 export const HOME_CONFIG_DIRECTORY = '.config/dsh';
 

@@ -15,6 +15,8 @@ const usedHostSchema = v.object({
   node: v.exactOptional(v.object({ name: v.string(), clusterId: v.string() })),
   /** Set in an additional record for each storage on the host (`node-storage.ts`). `path` is local. */
   storage: v.exactOptional(v.object({ path: v.string(), directory: v.string() })),
+  /** Set in an additional record for each value of the host's XDG_DATA_HOME (`data-home.ts`). */
+  dataHome: v.exactOptional(v.object({ path: v.string(), usedMs: v.number() })),
 });
 
 /** Records a host. Never rejects, because a full or read-only home must not stop a command. */
@@ -50,9 +52,13 @@ export function clearUsedHosts(): Promise<void> {
 }
 
 /** One destination can stand for several hosts, as with `-e 'ssh -p PORT'`. */
-function getRecordPath({ destination, remoteShell, node, storage }: UsedHost): string {
+function getRecordPath({ destination, remoteShell, node, storage, dataHome }: UsedHost): string {
   const { createHash } = process.getBuiltinModule('node:crypto');
-  const key = JSON.stringify([destination, remoteShell, storage?.directory ?? node]);
+  const key = JSON.stringify([
+    destination,
+    remoteShell,
+    storage?.directory ?? dataHome?.path ?? node,
+  ]);
   return `${getDirectory()}/${createHash('sha256').update(key).digest('hex').slice(0, 16)}`;
 }
 

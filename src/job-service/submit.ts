@@ -62,7 +62,7 @@ async function addJob(service: Service, key: string, newJob: NewJob): Promise<Jo
   let id = 0;
   // Another submission may take the claimed IDs meanwhile.
   while (id < store.getNextId()) {
-    id = store.getNextId();
+    id = Math.max(store.getNextId(), submission.minimumId ?? 0);
     if (home) id = await claimSharedIds(home, id, 1 + arraySize);
   }
 

@@ -13,14 +13,8 @@ export interface Transfer {
 
 /** A version of a result that a target has received. */
 export interface Delivery extends Transfer {
-  /**
-   * What the transfers have done to the local file. Only one that they have `created` may be removed
-   * again. One that has merely `matched` is still the user's, and must not be overwritten. `none`
-   * means that the node has only touched a file that was sent to it.
-   */
-  readonly effect: 'created' | 'replaced' | 'matched' | 'none';
-  /** The version of a local file that has `matched`. */
-  readonly localVersion?: string | undefined;
+  /** Whether a transfer has created the local file, and so may remove it again. */
+  readonly isCreated: boolean;
   /** Set while the file is being installed, because the process may be killed before or after that. */
   readonly isPending?: boolean;
 }
@@ -38,8 +32,8 @@ export function findChanges(
   history: TransferHistory,
 ): Pick<Results, 'changes' | 'removals' | 'baseDigests'> {
   const present = history.delivered.filter((each) => isPresent(target, each));
-  const versions = new Map([...history.sent, ...present].map((each) => [each.name, each.version]));
-  const bases = [...history.sent, ...present.filter(({ effect }) => effect !== 'matched')];
+  const bases = [...history.sent, ...present];
+  const versions = new Map(bases.map(({ name, version }) => [name, version]));
   const kinds = new Map(entries.map(({ name, kind }) => [name, kind]));
 
   function isRemoved({ name, digest }: Delivery): boolean {
@@ -52,9 +46,7 @@ export function findChanges(
     changes: entries.filter(
       ({ name, kind, version }) => kind === 'other' || versions.get(name) !== version,
     ),
-    removals: present
-      .filter((each) => each.effect === 'created' && isRemoved(each))
-      .map(({ name }) => name),
+    removals: present.filter((each) => each.isCreated && isRemoved(each)).map(({ name }) => name),
     baseDigests: new Map(bases.map(({ name, digest }) => [name, digest])),
   };
 }
@@ -87,59 +79,26 @@ export function applySteps(
   return [...result.values()];
 }
 
-/**
- * Returns one source's deliveries as they are once another source has performed `steps` in the same
- * target. A file that the other creates is no edited copy of this one's. A file that both have
- * delivered may be the only copy of either result, so neither may change it.
- */
-export function applyForeignSteps<Each extends Delivery>(
-  deliveries: readonly Each[],
-  steps: readonly InstallStep[],
-): Each[] {
-  const files = steps.filter(({ entry }) => entry.kind !== 'directory');
-  const stepsByName = new Map(files.map((step) => [step.entry.name, step]));
-  return deliveries.flatMap((delivery) => {
-    const step = stepsByName.get(delivery.name);
-    if (step?.action === 'install' && step.isNew) return [];
-    if (step?.action !== 'match' || step.digest !== delivery.digest) return [delivery];
-    return [{ ...delivery, effect: 'matched', localVersion: step.localVersion }];
-  });
-}
-
-/** Returns the sent files that a transfer has replaced, and that the node has since removed. */
-export function listReplacedAndRemoved(
-  entries: readonly Entry[],
-  { delivered }: TransferHistory,
-): string[] {
-  const names = new Set(entries.map(({ name }) => name));
-  return delivered
-    .filter(({ name, effect }) => effect === 'replaced' && !names.has(name))
-    .map(({ name }) => name);
-}
-
 function toDelivery(step: InstallStep, previous: Delivery | undefined): Delivery | undefined {
   if (!('digest' in step)) return undefined;
-  const transfer = { name: step.entry.name, version: step.entry.version, digest: step.digest };
-  if (step.action === 'match') {
-    return { ...transfer, effect: 'matched', localVersion: step.localVersion };
-  }
-  if (step.action === 'record') {
-    const isInstalled = previous?.digest === step.digest && previous.effect !== 'matched';
-    return { ...transfer, effect: isInstalled ? previous.effect : 'none' };
-  }
-  const isCreated = step.isNew || previous?.effect === 'created';
-  return { ...transfer, effect: isCreated ? 'created' : 'replaced' };
+  const { entry, digest } = step;
+  const wasCreated = previous?.isCreated ?? false;
+  // If both sides have made the same change, the file is the user's as well.
+  const isCreated =
+    step.action === 'install'
+      ? step.isNew || wasCreated
+      : wasCreated && previous?.digest === digest;
+  return { name: entry.name, version: entry.version, digest, isCreated };
 }
 
-/** A result whose local copy has gone is transferred again, because the node has the only one. */
-function isPresent(target: string, { name, digest, effect, localVersion }: Delivery): boolean {
-  if (effect === 'none') return true;
+/** Returns whether a result still has a local file. If not, the node has the only copy. */
+function isPresent(target: string, { name, digest }: Delivery): boolean {
   const local = orUndefined(() => readEntry(target, name), ignoreInaccessible);
-  if (!local || (local.kind === 'directory') !== (digest === DIRECTORY_DIGEST)) return false;
-  return effect !== 'matched' || local.version === localVersion;
+  return local !== undefined && (local.kind === 'directory') === (digest === DIRECTORY_DIGEST);
 }
 
-function readLocalDigest(target: string, name: string): string | undefined {
+/** Returns the digest of a local file, or undefined if it is missing or unreadable. */
+export function readLocalDigest(target: string, name: string): string | undefined {
   const entry = orUndefined(() => readEntry(target, name), ignoreInaccessible);
   return entry && orUndefined(() => readDigest(target, entry), ignoreInaccessible);
 }

@@ -17,6 +17,8 @@ export interface Results {
   readonly baseDigests: ReadonlyMap<string, string>;
   /** The contents of the changed regular files, as far as they are known yet. */
   readonly remoteDigests: ReadonlyMap<string, string>;
+  /** The downloads that may be incomplete, and that lack some of the local file's contents. */
+  readonly tornNames: ReadonlySet<string>;
 }
 
 /** What the target has under the names of the results. */
@@ -28,8 +30,6 @@ export interface TargetListing {
   readonly protectedNames: ReadonlySet<string>;
   /** Why a name could not be read. */
   readonly readErrors: ReadonlyMap<string, string>;
-  /** Whether the target is the project itself, where a missing file means a local deletion. */
-  readonly isProject: boolean;
 }
 
 /** The state of both sides. */
@@ -43,12 +43,12 @@ export type InstallStep = { readonly entry: Entry } & (
       readonly isNew: boolean;
       readonly linkText?: string;
     }
-  /** The contents are those of the base, so only the new version is recorded. The target's may differ. */
-  | { readonly action: 'record'; readonly digest: string; readonly differsLocally: boolean }
-  /** The target happens to have the same contents. */
-  | { readonly action: 'match'; readonly digest: string; readonly localVersion: string }
+  /** The contents are those of the base or of the target, so only the new version is recorded. */
+  | { readonly action: 'record'; readonly digest: string }
   /** The contents are unknown. Either they can be installed, or they can at best match. */
   | { readonly action: 'download' | 'compare' }
+  /** The file is being written, so the local copy stays until a later transfer. */
+  | { readonly action: 'defer' }
   /** The node has removed the local `entry`. It is kept if it has local changes. */
   | { readonly action: 'remove' | 'keep' }
   /** A `conflict` prevents all other steps, whereas a `skip` does not. */
@@ -56,12 +56,16 @@ export type InstallStep = { readonly entry: Entry } & (
 );
 
 /** The reason for a conflict if both sides have changed a file. */
-export const EDIT_CONFLICT = "it differs from a local file, or from another run's result";
+const EDIT_CONFLICT = 'it has been changed locally';
 
 /** The reason for skipping a result that the export policy forbids. */
 export const PROTECTED_RESULT = 'it is protected; use --into DIR';
 
 const FORBIDDEN_NAME = /(?:^|\/)(?:\.{0,2}|\.git[. ]*|git~1|\.dsh-fetch-\w+)(?:\/|$)|\0/i;
+/** rsync 3.5 requests such a name, and then aborts because it takes the file for an unrequested one. */
+const ESCAPED_WILDCARD = /\\[*?[\]]/;
+/** Leaves a quarter of PATH_MAX for the path of the staging directory. */
+const NAME_BYTES_MAX = 3072;
 /** Equals no digest. */
 const UNKNOWN_DIGEST = 'unknown';
 
@@ -143,6 +147,7 @@ function planChange(listings: Listings, entry: Entry): InstallStep {
     return step.action === 'install' ? { ...step, linkText } : step;
   }
 
+  if (listings.tornNames.has(entry.name)) return { entry, action: 'defer' };
   const digest = listings.remoteDigests.get(entry.name);
   if (digest !== undefined) return compare(listings, entry, digest);
   const { action } = compare(listings, entry, UNKNOWN_DIGEST);
@@ -151,9 +156,8 @@ function planChange(listings: Listings, entry: Entry): InstallStep {
 
 function explainSkip(listings: Listings, entry: Entry): string | undefined {
   const { name, kind, version } = entry;
-  if (isForbiddenName(name)) {
-    return `it is in .git or outside the project; copy it from ${resolve(listings.remoteRoot, name)} yourself`;
-  }
+  const problem = findNameProblem(entry);
+  if (problem) return `${problem}; copy it from ${resolve(listings.remoteRoot, name)} yourself`;
   if (listings.protectedNames.has(name)) return PROTECTED_RESULT;
   if (kind === 'other') return 'it is a special file, unreadable, or not named in UTF-8';
   if (kind !== 'link') return undefined;
@@ -168,6 +172,14 @@ function explainSkip(listings: Listings, entry: Entry): string | undefined {
   return isInside ? undefined : `it links to ${version}, outside the project`;
 }
 
+/** Returns why an entry cannot be fetched under its name, if there is a reason. */
+function findNameProblem({ name, kind }: Entry): string | undefined {
+  if (isForbiddenName(name)) return 'it is in .git or outside the project';
+  const isRejected = kind === 'file' && ESCAPED_WILDCARD.test(name);
+  const isTooLong = Buffer.byteLength(name) > NAME_BYTES_MAX;
+  return isRejected || isTooLong ? 'rsync cannot fetch that name' : undefined;
+}
+
 /** Returns the absolute paths on the node of a link's directory and of its destination. */
 function resolveLink({ remoteRoot }: Listings, { name, version }: Entry): [string, string] {
   const parent = resolve(remoteRoot, dirname(name));
@@ -178,20 +190,15 @@ function resolveLink({ remoteRoot }: Listings, { name, version }: Entry): [strin
 function compare(listings: Listings, entry: Entry, digest: string): InstallStep {
   const baseDigest = listings.baseDigests.get(entry.name);
   const localDigest = listings.localDigests.get(entry.name);
-  if (digest === baseDigest) {
-    return { entry, action: 'record', digest, differsLocally: localDigest !== digest };
-  }
+  if (digest === baseDigest) return { entry, action: 'record', digest };
 
   const reason = findObstacle(listings, entry);
   if (reason !== undefined) return { entry, action: 'conflict', reason };
 
   const local = listings.localEntries.get(entry.name);
-  if (local && localDigest === digest) {
-    return { entry, action: 'match', digest, localVersion: local.version };
-  }
+  if (local && localDigest === digest) return { entry, action: 'record', digest };
 
-  const undoesDeletion =
-    listings.isProject && baseDigest !== undefined && entry.kind !== 'directory';
+  const undoesDeletion = baseDigest !== undefined && entry.kind !== 'directory';
   const isFree = local ? localDigest === baseDigest : !undoesDeletion;
   if (isFree) return { entry, action: 'install', digest, isNew: !local };
   return { entry, action: 'conflict', reason: EDIT_CONFLICT };

@@ -107,6 +107,11 @@ export function formatNonFileDigest(
 /** The digest of every directory. */
 export const DIRECTORY_DIGEST = formatNonFileDigest('directory', '');
 
+/** Returns whether a name is in Python's cache, which each side generates for itself. */
+export function isBytecode(name: string): boolean {
+  return /(?:^|\/)__pycache__(?:\/|$)/.test(name);
+}
+
 /** Returns the directories that lead to a relative name: `a` and `a/b` for `a/b/c`. */
 export function listAncestors(name: string): string[] {
   const ancestors: string[] = [];

@@ -3,6 +3,7 @@
  * the same effect as one at the end, even if some are killed. With any conflict, nothing changes.
  */
 import { setImmediate } from 'node:timers/promises';
+import { formatNames } from '../core/text/name-list.ts';
 import { syncFilesystem, withLock } from '../os/blocking-calls.ts';
 import {
   applySteps,
@@ -11,6 +12,7 @@ import {
   type TransferHistory,
   settleHistory,
 } from './history.ts';
+import { isPrefix } from './file-prefix.ts';
 import { type InstallResult, performSteps } from './install.ts';
 import { type InstallStep, type Listings, planInstallation } from './install-plan.ts';
 import { type Entry, readDigests } from './listing.ts';
@@ -27,6 +29,8 @@ export interface Source {
   readonly entries: readonly Entry[];
   /** Runs `readDigests` on the node. */
   readDigests(names: readonly string[]): Promise<readonly (readonly [string, string])[]>;
+  /** Returns the names of those files that have changed since `entries`, or are open for writing. */
+  listChanging(files: readonly Entry[]): Promise<readonly string[]>;
 }
 
 /** The local state that belongs to one source and one target. The caller must have locked it. */
@@ -34,12 +38,10 @@ export interface ReceiverState {
   readonly history: TransferHistory;
   /** The directory for removed files, which need not exist. */
   readonly trash: string;
-  /** An existing path, whose lock keeps different sources from changing a target at the same time. */
-  readonly lockPath: string;
+  /** If other sources have the same target, an existing path whose lock lets one at a time change it. */
+  readonly lockPath?: string;
   /** Replaces `history.delivered` durably. */
   save(deliveries: readonly Delivery[]): void;
-  /** Called under that lock before the steps are performed, to update other sources' histories. */
-  onPlan?(steps: readonly InstallStep[]): void;
 }
 
 /** The listings with the digests of the files that have arrived, and why others have not. */
@@ -71,9 +73,8 @@ export async function receiveResults(
 
   return withStaging(staging, async () => {
     const staged = await download(source, staging, listings, selectNames(steps, 'download'));
-    const outcome = withLock(state.lockPath, () =>
-      commit(staging, target, { ...state, history }, staged),
-    );
+    const install = (): InstallResult => commit(staging, target, { ...state, history }, staged);
+    const outcome = state.lockPath ? withLock(state.lockPath, install) : install();
     return { steps: outcome.steps, error: staged.error ?? outcome.error };
   });
 }
@@ -90,6 +91,7 @@ async function compareSides(
     ...listTarget(target, changes),
     remoteRoot: source.root,
     remoteDigests: new Map(),
+    tornNames: new Set<string>(),
   };
   const names = selectNames(planInstallation(listings), 'compare');
   if (names.length === 0) return listings;
@@ -123,11 +125,12 @@ async function withStaging(
 }
 
 async function download(
-  { peer, root }: Source,
+  source: Source,
   staging: Staging,
   listings: Listings,
   names: readonly string[],
 ): Promise<Download> {
+  const { peer, root } = source;
   const error = await receiveFiles(peer, { names, from: root, to: staging.files }).then(
     () => undefined,
     (cause: Error) => cause,
@@ -136,7 +139,30 @@ async function download(
   if (names.length > 0) syncFilesystem(staging.path);
 
   const remoteDigests = new Map([...listings.remoteDigests, ...readDigests(staging.files, names)]);
-  return { listings: { ...listings, remoteDigests }, error };
+  const staged = { ...listings, remoteDigests };
+  // After an error, no file is replaced anyway.
+  if (error) return { listings: staged, error };
+  return { listings: { ...staged, tornNames: await findTorn(source, staging, staged) }, error };
+}
+
+/**
+ * Finds the downloads that must not replace their local copy. A file that is being written, such as
+ * a checkpoint that is saved in place, may only extend that copy, as a log does.
+ */
+async function findTorn(
+  source: Source,
+  { files, target }: Staging,
+  listings: Listings,
+): Promise<Set<string>> {
+  const replacements = planInstallation(listings)
+    .filter((step) => step.action === 'install' && !step.isNew && step.entry.kind === 'file')
+    .map(({ entry }) => entry);
+  const changing = new Set(replacements.length > 0 ? await source.listChanging(replacements) : []);
+  const isTorn = (name: string): boolean =>
+    changing.has(name) &&
+    listings.localEntries.get(name)?.kind === 'file' &&
+    !isPrefix(`${target}/${name}`, `${files}/${name}`);
+  return new Set(replacements.map(({ name }) => name).filter(isTorn));
 }
 
 /** Plans again, because the target may have changed during the download. */
@@ -152,7 +178,6 @@ function commit(
   const conflicts = steps.filter(isConflict);
   if (conflicts.length > 0) return { steps: conflicts };
 
-  state.onPlan?.(steps);
   // A file that is installed but not recorded would later look like the user's own.
   const before = state.history.delivered;
   const installed = new Set(selectNames(steps, 'install'));
@@ -175,6 +200,12 @@ function commit(
 function planAdditions(listings: Listings): InstallStep[] {
   const steps = planInstallation({ ...listings, removals: [] });
   return steps.filter((step) => step.action !== 'install' || step.isNew);
+}
+
+/** Returns the notice about the files that were not replaced because they are being written. */
+export function describeDeferred(steps: readonly InstallStep[], node: string): string | undefined {
+  const names = formatNames(selectNames(steps, 'defer'));
+  return names ? `kept the local copy of ${names}, which is being written on ${node}` : undefined;
 }
 
 function isConflict({ action }: InstallStep): boolean {

@@ -14,6 +14,7 @@ import {
   readEntry,
   trimSlash,
 } from './listing.ts';
+import { isResultsDirectory } from './results-directory.ts';
 
 /** The chosen part of a directory. All names are relative to that directory. */
 export interface Selection {
@@ -25,7 +26,7 @@ export interface Selection {
 }
 
 /** Repositories, the remains of a killed fetch, and other snapshots. */
-const SKIPPED = /(?:^|\/)(?:\.git|\.dsh-fetch-\w+|share\/dsh-snapshots)(?:\/|$)/;
+const SKIPPED = /(?:^|\/)(?:\.git|\.dsh-fetch-\w+|dsh-snapshots)(?:\/|$)/;
 
 /** Returns the root of the enclosing git repository, or else the working directory. */
 export function findProjectRoot(): string {
@@ -80,9 +81,7 @@ function listIncluded(root: string, path: string): Entry[] {
 
 /** Each nested repository has its own rules. */
 function selectUnignored(root: string, top: string): Selection {
-  if (!existsSync(`${root}/${top}/.git`)) {
-    return { entries: listTree(root, top, SKIPPED), directories: [], ignored: [] };
-  }
+  if (!existsSync(`${root}/${top}/.git`)) return selectWithoutGit(root);
 
   const args = ['ls-files', '-z', '--cached', '--others', '--exclude-standard'];
   const names = listGit(join(root, top), args).map((name) => trimSlash(joinName(top, name)));
@@ -106,6 +105,17 @@ function selectUnignored(root: string, top: string): Selection {
   };
 }
 
+/** Selects everything but the results of handed-over jobs. */
+function selectWithoutGit(root: string): Selection {
+  const all = listTree(root, '.', SKIPPED);
+  const ignored = all
+    .filter(({ name, kind }) => kind === 'directory' && name !== '.')
+    .map(({ name }) => name)
+    .filter((name) => isResultsDirectory(root, name));
+  const entries = all.filter(({ name }) => !ignored.some((top) => isWithin(name, top)));
+  return { entries, directories: [], ignored };
+}
+
 /**
  * Finds what git has not listed, one level at a time. git's own list of ignored names would not do,
  * because it hides the directories below one that has only ignored files.
@@ -117,7 +127,12 @@ function walk(root: string, top: string, listed: readonly Entry[]): Omit<Selecti
   const ignored: string[] = [];
   let level = [top];
   while (level.length > 0) {
-    const children = level.flatMap((name) => listChildren(root, name));
+    const all = level.flatMap((name) => listChildren(root, name));
+    const results = all.filter(
+      ({ name, isDirectory }) => isDirectory && !known.has(name) && isResultsDirectory(root, name),
+    );
+    ignored.push(...results.map(({ name }) => name));
+    const children = all.filter((child) => !results.includes(child));
     const subdirectories = children
       .filter(({ isDirectory }) => isDirectory)
       .map(({ name }) => name);

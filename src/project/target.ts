@@ -9,8 +9,6 @@ import { type Entry, listAncestors, readDigest, readEntry } from './listing.ts';
 export interface Target {
   /** Free of symbolic links. */
   readonly path: string;
-  /** Whether this is the project that was sent. */
-  readonly isProject: boolean;
   readonly policy: AccessCheck;
   /** Whether installed files get the current time instead of the node's (`timestamps.ts`). */
   readonly renewsTimes?: boolean;
@@ -29,7 +27,7 @@ interface MutableListing extends TargetListing {
  * @param previous An earlier listing, whose digests and policy decisions need not be computed again.
  */
 export function listTarget(
-  { path, isProject, policy }: Target,
+  { path, policy }: Target,
   { changes, removals }: Pick<Results, 'changes' | 'removals'>,
   previous?: TargetListing,
 ): TargetListing {
@@ -38,7 +36,6 @@ export function listTarget(
     localDigests: new Map(),
     protectedNames: new Set(),
     readErrors: new Map(),
-    isProject,
   };
   for (const { name, kind } of changes.filter((each) => !isForbiddenName(each.name))) {
     recordError(listing, name, () => {

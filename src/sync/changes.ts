@@ -5,6 +5,7 @@ import {
   DIRECTORY_DIGEST,
   type Entry,
   groupByParent,
+  isBytecode,
   listAllAncestors,
   listAncestors,
   trimSlash,
@@ -12,7 +13,7 @@ import {
 import type { Comparison } from './comparison.ts';
 import { findExcluded } from './file-set.ts';
 import type { FileState, SyncRecord } from './record.ts';
-import { isBytecode, type RemoteListing } from './remote-listing.ts';
+import { type RemoteListing } from './remote-listing.ts';
 
 /** How a workspace differs from its record. */
 export interface Changes {

@@ -2,10 +2,10 @@
 import { createHash } from 'node:crypto';
 import { dirname } from 'node:path';
 import { quoteForShell } from '../core/text/shell-command.ts';
-import { type Entry, groupByParent, parseTimes } from '../project/listing.ts';
+import { type Entry, groupByParent, isBytecode, parseTimes } from '../project/listing.ts';
 import { groupByAge } from '../project/timestamps.ts';
 import type { Comparison } from './comparison.ts';
-import { formatEntry, isBytecode, parseFileVersion, parseListing } from './remote-listing.ts';
+import { formatEntry, parseFileVersion, parseListing } from './remote-listing.ts';
 import { formatBatches, formatCommand } from './shell-session.ts';
 import type { UploadPlan } from './upload-plan.ts';
 

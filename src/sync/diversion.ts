@@ -7,7 +7,7 @@ import { receiveResults, type Source } from '../project/receive.ts';
 import type { Comparison } from './comparison.ts';
 import { readLocalEntry } from './file-set.ts';
 import { locateState, updateState } from './record.ts';
-import { readRemoteDigests } from './remote-listing.ts';
+import { listChangingFiles, readRemoteDigests } from './remote-listing.ts';
 
 /**
  * Copies results into a new directory, and returns its path. They have then reached the caller, so
@@ -45,8 +45,8 @@ function createConflictDirectory(root: string): string {
 }
 
 async function receiveInto(path: string, source: Source): Promise<readonly InstallStep[]> {
-  const target = { path, isProject: false, policy: () => true };
-  const state = { history: { sent: [], delivered: [] }, trash: path, lockPath: path, save() {} };
+  const target = { path, policy: () => true };
+  const state = { history: { sent: [], delivered: [] }, trash: path, save() {} };
   const { steps, error } = await receiveResults(source, target, state);
   if (error) throw error;
   for (const step of steps) {
@@ -75,5 +75,6 @@ export function toSource({ workspace, remote }: Comparison, entries: readonly En
     const files = names.map((name) => remote.entries.get(name)!);
     return [...(await readRemoteDigests(shell, files))];
   }
-  return { peer, root, entries, readDigests };
+  const listChanging = (files: readonly Entry[]) => listChangingFiles(workspace, files);
+  return { peer, root, entries, readDigests, listChanging };
 }

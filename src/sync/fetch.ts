@@ -4,7 +4,7 @@ import type { Delivery, Transfer, TransferHistory } from '../project/history.ts'
 import { InstallError } from '../project/install.ts';
 import { type InstallStep, PROTECTED_RESULT } from '../project/install-plan.ts';
 import type { Entry } from '../project/listing.ts';
-import { receiveResults } from '../project/receive.ts';
+import { describeDeferred, receiveResults } from '../project/receive.ts';
 import { checkSizeLimit } from '../project/size-limit.ts';
 import { type Changes, findRemoteChanges, reportIgnoredPlaces } from './changes.ts';
 import type { Comparison } from './comparison.ts';
@@ -59,7 +59,7 @@ async function installResults(
 ): Promise<readonly InstallStep[]> {
   const { record, local, policy, report } = comparison;
   const trash = locateRemovedFiles(record);
-  const target = { path: local.root, isProject: true, policy, renewsTimes: true };
+  const target = { path: local.root, policy, renewsTimes: true };
   const { steps, error } = await receiveResults(toSource(comparison, changes.entries), target, {
     history: toHistory(record, changes),
     trash,
@@ -75,6 +75,8 @@ async function installResults(
     const names = formatNames(moved.map(({ name }) => name));
     report('notice', `the command has removed ${names}; the local copies are now below ${trash}`);
   }
+  const deferred = describeDeferred(steps, comparison.workspace.peer.host.name);
+  if (deferred) report('notice', `${deferred}; a later command will fetch it`);
   if (error instanceof InstallError) {
     throw new Error(`${error.message}; fix that, or make git ignore it`);
   }
@@ -106,7 +108,7 @@ function toHistory({ files }: SyncRecord, { entries, missingNames }: Changes): T
   for (const name of [...entries.map((entry) => entry.name), ...missingNames]) {
     const { version = 'absent', digest, isCreated } = files.get(name) ?? {};
     if (digest === undefined) continue;
-    if (isCreated) delivered.push({ name, version, digest, effect: 'created' });
+    if (isCreated) delivered.push({ name, version, digest, isCreated });
     else sent.push({ name, version, digest });
   }
   return { sent, delivered };

@@ -8,16 +8,17 @@ import { isForbiddenName } from '../project/install-plan.ts';
 import {
   type Entry,
   findRealPath,
+  isBytecode,
   joinName,
   listAllAncestors,
   listAncestors,
   readEntry,
 } from '../project/listing.ts';
+import { isResultsDirectory } from '../project/results-directory.ts';
 import { findIgnored, type Selection, selectProject } from '../project/selection.ts';
 import {
   isIncluded,
   isAtOrBelow,
-  isBytecode,
   type ListingScope,
   type RemoteListing,
 } from './remote-listing.ts';
@@ -136,17 +137,28 @@ export function findExcluded(
   { ignoredNames }: RemoteListing,
   entries: readonly Pick<Entry, 'name' | 'kind'>[],
 ): Set<string> {
+  const results = findResultsDirectories(set.root, entries);
   const excluded = new Set<string>();
   const undecided: Pick<Entry, 'name' | 'kind'>[] = [];
   for (const entry of entries) {
     const { name } = entry;
     if (isBytecode(name)) excluded.add(name);
     else if (isSelected(set, name)) continue;
-    else if (isAtOrBelow(name, ignoredNames)) excluded.add(name);
+    else if (isAtOrBelow(name, ignoredNames) || isAtOrBelow(name, results)) excluded.add(name);
     else if (set.repositories.length > 0 && !isForbiddenName(name)) undecided.push(entry);
   }
   for (const name of listIgnoredLocally(set.root, undecided)) excluded.add(name);
   return excluded;
+}
+
+/** Returns the directories at or above the entries that are for the results of handed-over jobs. */
+function findResultsDirectories(
+  root: string,
+  entries: readonly Pick<Entry, 'name' | 'kind'>[],
+): Set<string> {
+  const paths = entries.map(({ name, kind }) => (kind === 'directory' ? `${name}/` : name));
+  const directories = [...listAllAncestors(paths)].filter((name) => !isForbiddenName(name));
+  return new Set(directories.filter((name) => isResultsDirectory(root, name)));
 }
 
 function isSelected({ names, parents, includedNames }: FileSet, name: string): boolean {

@@ -1,9 +1,11 @@
 /** Finds the project and its workspace, and runs one half of `synchronize.ts` on them. */
 import { realpathSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join, relative, resolve } from 'node:path';
 import { isWithin } from '../core/text/path.ts';
+import { quoteForShell } from '../core/text/shell-command.ts';
 import { createAccessCheck } from '../export-policy/path-access.ts';
+import { recordDataHome } from '../installation/data-home.ts';
 import { isWorkspace } from '../installation/node-storage.ts';
 import { listUsedHosts, recordUsedHost } from '../installation/used-hosts.ts';
 import { findNativeProgram } from '../os/native-programs.ts';
@@ -75,6 +77,7 @@ async function prepare(
   const { lockPath } = workspace;
   const storage = { path: root, directory: dirname(lockPath) };
   await recordUsedHost({ destination, remoteShell: [...remoteShell], storage });
+  await reportLocation(destination, workspace.dataHome, storage.directory, report);
   const project = { files, select, listing, policy: createAccessCheck(request.rules), report };
   return {
     project: root,
@@ -101,6 +104,22 @@ function listKnownDirectories(destination: string, root: string): string[] {
   return hosts
     .flatMap(({ storage }) => (storage?.path === root ? storage.directory : []))
     .filter(isWorkspace);
+}
+
+/** Records the node's XDG_DATA_HOME, and reports a workspace that is not where the user expects it. */
+async function reportLocation(
+  destination: string,
+  dataHome: string,
+  directory: string,
+  report: Reporter,
+): Promise<void> {
+  const notice = await recordDataHome(destination, dataHome);
+  if (notice) report('notice', notice);
+  if (dataHome === '' || isWithin(resolve(directory), resolve(dataHome, 'dsh-workspaces'))) return;
+  report(
+    'notice',
+    `the workspace stays in ${directory}, although XDG_DATA_HOME is ${dataHome}; to move it, run dshctl clean ${quoteForShell(`${destination}:${directory}`)}, and the next command creates it there`,
+  );
 }
 
 async function collect(

@@ -26,10 +26,10 @@ export async function recoverRecord(comparison: Comparison): Promise<void> {
 /** Moves the deliveries that have taken effect into `files`. */
 export function mergeDeliveries(record: SyncRecord, root: string): void {
   const { delivered } = settleHistory(root, { sent: [], delivered: record.deliveries });
-  for (const { name, version, digest, effect } of delivered) {
+  for (const { name, version, digest, isCreated } of delivered) {
     const state = record.files.get(name);
     if (state?.version === version && state.digest === digest) continue;
-    record.files.set(name, { version, digest, isCreated: effect === 'created' });
+    record.files.set(name, { version, digest, isCreated });
   }
   record.deliveries = [];
 }

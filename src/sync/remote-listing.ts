@@ -4,6 +4,7 @@ import { isForbiddenName } from '../project/install-plan.ts';
 import {
   type Entry,
   formatFileDigest,
+  isBytecode,
   listAllAncestors,
   listAncestors,
 } from '../project/listing.ts';
@@ -118,11 +119,6 @@ function mayEnter(name: string): boolean {
   return !isBytecode(name) && !isForbiddenName(name);
 }
 
-/** Returns whether a name is in Python's cache. Both sides generate that, so it would always conflict. */
-export function isBytecode(name: string): boolean {
-  return /(?:^|\/)__pycache__(?:\/|$)/.test(name);
-}
-
 /** The open files come last, so that they include any that was opened before it was listed. */
 async function describe(shell: ShellSession, commands: readonly string[]): Promise<Description> {
   const output = await shell.run(
@@ -188,6 +184,21 @@ export function formatEntry({ kind, version, name }: Entry): string {
 export function parseFileVersion({ version }: Entry): { mtime: string; mode: number } {
   const [, mtime = '', , mode = ''] = version.split(' ');
   return { mtime, mode: Number.parseInt(mode, 8) };
+}
+
+/** Returns the names of those files that have changed since they were listed, or are open for writing. */
+export async function listChangingFiles(
+  { shell, root }: Workspace,
+  files: readonly Entry[],
+): Promise<string[]> {
+  const names = files.map(({ name }) => name);
+  const description = await describe(shell, formatBatches('describe', names, '-maxdepth 0'));
+  const { entries } = parseListing(description.fields);
+  const openPaths = new Set(description.openPaths);
+  // The version of a file that was open during the listing has a suffix, and so differs too.
+  const isChanging = ({ name, version }: Entry): boolean =>
+    entries.get(name)?.version !== version || openPaths.has(`${root}/${name}`);
+  return files.filter(isChanging).map(({ name }) => name);
 }
 
 /** Returns the digests of those regular files that still exist, like `readDigests`. */

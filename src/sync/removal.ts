@@ -5,11 +5,11 @@ import { orUndefined } from '../core/result.ts';
 import { formatNames } from '../core/text/name-list.ts';
 import { buildHostScript } from '../installation/installation.ts';
 import { isForbiddenName } from '../project/install-plan.ts';
-import { type Entry, readDigest } from '../project/listing.ts';
+import { type Entry, isBytecode, readDigest } from '../project/listing.ts';
 import type { FilteredLogin } from '../ssh/filtered-login.ts';
 import { readLocalEntry } from './file-set.ts';
 import { locateRemovedFiles, type SyncRecord, withSyncRecord } from './record.ts';
-import { isBytecode, parseListing, readRemoteDigests } from './remote-listing.ts';
+import { parseListing, readRemoteDigests } from './remote-listing.ts';
 import { type ShellSession, startShellSession } from './shell-session.ts';
 
 /** The outcome of deleting a storage. */

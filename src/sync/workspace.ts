@@ -1,5 +1,6 @@
 /** Opens a project's workspace on a node. `packaging/host/workspace.sh` describes its layout. */
 import { basename, dirname } from 'node:path';
+import { listDataHomes } from '../installation/data-home.ts';
 import { buildHostScript } from '../installation/installation.ts';
 import { deriveStorageId, isWorkspace } from '../installation/node-storage.ts';
 import type { RsyncPeer } from '../project/rsync.ts';
@@ -26,41 +27,47 @@ export type NodeAccess = Pick<Workspace, 'peer' | 'shell'>;
  * Opens a project's workspace, and creates it if necessary.
  *
  * @param knownDirectories Where the workspace has been found before.
+ * @returns Also the directory below which the node creates workspaces, or '' for the default.
  * @throws A `NodeError`, as for a program that the node lacks.
  */
-export function createWorkspace(
+export async function createWorkspace(
   node: NodeAccess,
   project: string,
   knownDirectories: readonly string[],
-): Promise<Workspace> {
-  const hostnames = knownDirectories.map((directory) => basename(dirname(directory)));
-  const create = formatCommand('create_workspace', deriveStorageId(project), project, ...hostnames);
-  return enter(node, project, ['require_programs', create]);
+): Promise<Workspace & { readonly dataHome: string }> {
+  const id = deriveStorageId(project);
+  // Another machine with the same home directory has a workspace of its own.
+  const known = knownDirectories.filter((directory) => basename(directory) === id);
+  const [lastDataHome = ''] = listDataHomes(node.peer.host.destination);
+  const create = formatCommand('create_workspace', id, project, lastDataHome, ...known);
+  const [dataHome = '', ...fields] = await enter(node, project, ['require_programs', create]);
+  return { ...parseWorkspace(node, fields), dataHome };
 }
 
 /** Opens the workspace in which a command has run. Throws a `NodeError` if it is gone. */
-export function reopenWorkspace(
+export async function reopenWorkspace(
   node: NodeAccess,
   project: string,
   lockPath: string,
 ): Promise<Workspace> {
-  return enter(node, project, [
+  const fields = await enter(node, project, [
     `${formatCommand('test', '-e', lockPath)} || fail 'the workspace has been deleted'`,
     formatCommand('lock_workspace', dirname(lockPath)),
   ]);
+  return parseWorkspace(node, fields);
 }
 
-async function enter(
-  node: NodeAccess,
-  project: string,
-  commands: readonly string[],
-): Promise<Workspace> {
+function enter(node: NodeAccess, project: string, commands: readonly string[]): Promise<string[]> {
   const script = [
     buildHostScript(['workspace'], {}),
     ...commands,
     formatCommand('enter_workspace', basename(project)),
   ];
-  const [root = '', lockPath = '', previous, current] = await node.shell.run(script.join('\n'));
+  return node.shell.run(script.join('\n'));
+}
+
+function parseWorkspace(node: NodeAccess, fields: readonly string[]): Workspace {
+  const [root = '', lockPath = '', previous, current] = fields;
   if (!root.startsWith('/') || !isWorkspace(dirname(lockPath))) {
     throw new NodeError('the node has not named a workspace');
   }

@@ -132,7 +132,9 @@ export const guides = {
     [SCENARIOS]: ['beyond the watch budget', 'has lost its watch is never stale'],
   },
   handover: {
-    'e2e/docs/handover': ['a sweep runs the submitted code'],
+    'e2e/docs/handover': ['a sweep runs the submitted code', 'an evaluation sees the model'],
+    'e2e/jobs/results': ['prints a command that gets them > on no branch'],
+    'e2e/sync/volume': ['the guide hands a job over'],
     'e2e/jobs/handover': [
       'copies what git does not ignore',
       'leaves secrets at home',
@@ -140,9 +142,10 @@ export const guides = {
     ],
     'e2e/jobs/fetch': [
       'works while the job runs',
-      'loses nothing, whatever each side does',
+      'never changes the project, whatever each side does',
       'writes nothing through links',
-      'takes a stale SQLite journal out of the project',
+      'takes a stale SQLite journal out of the results',
+      'keeps an intact checkpoint while the job pauses',
       'only clean --force deletes unfetched results',
     ],
     'e2e/jobs/snapshot': [

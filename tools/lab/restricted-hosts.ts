@@ -20,19 +20,39 @@ type HostRestriction = (typeof hostRestrictions)[number];
 const PORT = 2201;
 const DOCKER_CAPABILITIES =
   'chown dac_override fowner fsetid kill setgid setuid setpcap net_bind_service net_raw sys_chroot mknod audit_write setfcap';
+/** The same set, as /proc shows it. */
+const DOCKER_CAPABILITY_MASK = 'a80425fb';
 
 /** Returns the shell script that root must run on the host. */
 export function buildRestrictionScript(host: HostInfo, restriction: HostRestriction): string {
-  const sshd = `/usr/sbin/sshd -f ${host.directory}/sshd_config -p ${PORT}`;
-  return restriction === 'container' ? confine(sshd) : lock(sshd);
+  return restriction === 'container' ? confine(host) : lock(formatSshd(host));
 }
 
-function confine(sshd: string): string {
+/**
+ * Returns the shell script with which root restarts a container, as a provider does: its processes
+ * end, dsh and the profile are erased, and it gets another host name. Other directories survive.
+ */
+export function buildRestartScript(host: HostInfo, hostname: string): string {
+  return `set -e; list() { grep -ls '^CapBnd:.*${DOCKER_CAPABILITY_MASK}' /proc/[0-9]*/status | cut -d/ -f3; }
+    while [ "$(list)" ]; do kill -KILL $(list) 2>/dev/null || :; sleep 0.1; done
+    rm -rf /var/tmp/dsh-0 /tmp/dsh-0* /root/.{local,config,cache}; cp /etc/skel/.bashrc /root
+    echo ${hostname} >/proc/sys/kernel/hostname; ${formatConfinedSshd(host)}`;
+}
+
+function confine(host: HostInfo): string {
   const filter = readFileSync(`${projectDirectory}/tools/lab/deny-namespaces.c`, 'utf8');
-  const capabilities = ['-all', ...DOCKER_CAPABILITIES.split(' ').map((name) => `+${name}`)].join();
   return `set -e; cc -x c -o /bin/deny-namespaces - <<'END'\n${filter}END
     rm /dev/fuse; touch /.dockerenv; ip rule add ipproto 17 blackhole
-    deny-namespaces /usr/bin/setpriv --inh-caps=-all --bounding-set=${capabilities} ${sshd}`;
+    ${formatConfinedSshd(host)}`;
+}
+
+function formatConfinedSshd(host: HostInfo): string {
+  const capabilities = ['-all', ...DOCKER_CAPABILITIES.split(' ').map((name) => `+${name}`)].join();
+  return `deny-namespaces /usr/bin/setpriv --inh-caps=-all --bounding-set=${capabilities} ${formatSshd(host)}`;
+}
+
+function formatSshd(host: HostInfo): string {
+  return `/usr/sbin/sshd -f ${host.directory}/sshd_config -p ${PORT}`;
 }
 
 function lock(sshd: string): string {

@@ -7,10 +7,29 @@ import { runQuery } from '../transport/query.ts';
 
 /** A failure is cached too, because every command would otherwise wait for the time limit. */
 const logins = new WeakMap<Channel, Promise<LoginEnvironment>>();
+/** The checksums of each node's startup files when `refreshNodeLogin` last looked at them. */
+const checksums = new WeakMap<Channel, string>();
+
+const CHECKSUM_SCRIPT = `cd; cksum .profile .bash_profile .bash_login .bashrc .bash_aliases .zshenv .zprofile .zshrc \
+  .login .cshrc .tcshrc .config/fish/config.fish /etc/profile /etc/profile.d/* /etc/bash.bashrc`;
+/** Redirects stdin and stderr. */
+const nullDevices = 0b101;
 
 /**
- * Returns the fields that start a command from the node's login environment. Only the first call for
- * a channel asks the node. Rejects if the connection is lost.
+ * Invalidates the cached environment if the node's startup files have changed. This takes a round
+ * trip, which `--sync` accepts, because an outdated XDG_DATA_HOME would put its files on the wrong
+ * disk. Rejects if the connection is lost.
+ */
+export async function refreshNodeLogin(channel: Channel): Promise<void> {
+  const argv = ['/bin/sh', '-c', CHECKSUM_SCRIPT];
+  const { output } = await runQuery(channel, { arguments: argv, nullDevices, usesNodeLogin: true });
+  if (output !== checksums.get(channel)) logins.delete(channel);
+  checksums.set(channel, output);
+}
+
+/**
+ * Returns the fields that start a command from the node's login environment. It is cached for each
+ * channel. Rejects if the connection is lost.
  */
 export async function planNodeLogin(
   node: string,
@@ -27,7 +46,6 @@ export async function planNodeLogin(
 
 function queryLogin(node: string, channel: Channel): Promise<LoginEnvironment> {
   const login = readLoginEnvironment(node, async (argv) => {
-    const nullDevices = 0b101; // stdin and stderr
     const fields = { arguments: argv, nullDevices, usesNodeLogin: true };
     return (await runQuery(channel, fields, 'latin1')).output;
   });

@@ -15,7 +15,7 @@ import { getWatchablePid } from '../filesystem/session/fence.ts';
 import { planInputFile } from '../filesystem/input-file.ts';
 import { checkCommandPaths, checkDescriptors } from '../filesystem/local-only.ts';
 import type { Invocation } from './invocation.ts';
-import { planNodeLogin } from './node-login.ts';
+import { planNodeLogin, refreshNodeLogin } from './node-login.ts';
 import { prepareSyncedFiles } from './synced-files.ts';
 
 /** A node that is ready to receive START. */
@@ -78,7 +78,8 @@ async function prepareWithoutMount(
 ): Promise<PreparedNode | StartFailure> {
   const { request, notifier } = invocation;
   const { node } = placement;
-  const login = await planNodeLogin(node, channel, notifier).catch(returnError);
+  const refresh = request.syncsProject ? refreshNodeLogin(channel) : Promise.resolve();
+  const login = await refresh.then(() => planNodeLogin(node, channel, notifier)).catch(returnError);
   if (login instanceof Error) return { kind: 'unreachable', reason: login.message };
   const launchParameters = { ...planInputFile(request, () => false), ...login };
   if (!request.syncsProject) return { placement, channel, files: { launchParameters } };

@@ -145,7 +145,7 @@ function addDetachOptions(dsh: Command): void {
 
 The job has no standard input and no terminal, and continues after you log out. If input is redirected to dsh, it stays unread, and dsh says so unless you pass \`-n\`. Pass its ID, such as \`41\`, to \`dshctl logs\`, \`wait\`, \`kill\` or \`rerun\`. Without NODE, a running job pauses at its next file access while the local node is suspended, and is lost if that node is shut down; a pending job survives a reboot.
 
-With NODE, dsh copies the project and the active conda environment or virtualenv to NODE, and the job needs nothing more from the local node. It runs on NODE and the other nodes that NODE can reach, with NODE's system software and login environment. \`dshctl fetch\` brings back the results.`,
+With NODE, dsh copies the project and the active conda environment or virtualenv to NODE, and the job needs nothing more from the local node. It runs on NODE and the other nodes that NODE can reach, with NODE's system software and login environment. \`dshctl fetch\` copies the results to \`dsh-results\` in the project. With \`--after\`, the job runs in the snapshot of the job that it waits for.`,
     )
     .option(
       '--include <PATH>',
@@ -220,7 +220,7 @@ This applies to \`/usr\`, \`/etc\`, \`/opt\` and similar directories, and in a h
 
 A working directory in your home directory becomes the same relative path in the home directory on the node; any other keeps its path. The command does not start on a node that lacks the directory.
 
-The command starts from the environment of an interactive login on the node, which dsh reads once per connection. Your own variables override it, except \`HOME\`, \`USER\`, \`LOGNAME\`, \`SHELL\`, \`PATH\`, \`LD_LIBRARY_PATH\`, \`TMPDIR\` and the four XDG home directories.`,
+The command starts from the environment of an interactive login on the node, which dsh reads once per connection, and for \`--sync\` also after a startup file has changed. Your own variables override it, except \`HOME\`, \`USER\`, \`LOGNAME\`, \`SHELL\`, \`PATH\`, \`LD_LIBRARY_PATH\`, \`TMPDIR\` and the four XDG home directories.`,
     )
     .addOption(
       new Option(

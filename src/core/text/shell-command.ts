@@ -22,3 +22,8 @@ export function splitArguments(text: string): Result<readonly string[]> {
 export function quoteForShell(argument: string): string {
   return `'${argument.replaceAll("'", String.raw`'\''`)}'`;
 }
+
+/** Like `quoteForShell`, for a command that a person reads: quotes only where that is needed. */
+export function formatArgument(argument: string): string {
+  return /^[\w./:@=-]+$/.test(argument) ? argument : quoteForShell(argument);
+}

@@ -71,6 +71,8 @@ const submissionSchema = v.object({
   retries: unsigned,
   /** Whether the job was handed over with `--detach=NODE`. */
   hasSnapshot: v.optional(v.boolean()),
+  /** The lowest ID to give the job. A recreated node would repeat those that the caller still uses. */
+  minimumId: v.optional(unsigned),
   isHeld: v.optional(v.boolean()),
   /** The earliest start, in milliseconds since 1970. */
   beginMs: v.optional(v.number()),

@@ -15,21 +15,21 @@ export function defineHandover(program: Command): void {
 function defineFetch(program: Command): void {
   program
     .command('fetch')
-    .summary('copy the results of handed-over jobs into the project')
+    .summary('copy the results of handed-over jobs to dsh-results')
     .description(
-      'Copy the files that a job of dsh --detach=NODE has created or changed so far, and print their names. ' +
-        'A fetched file that the job has since removed is moved out of the project. ' +
-        'If any file conflicts with a local one, nothing of that job is fetched. ' +
-        'The exit status is 1 after a conflict, or if a file other than a link is skipped.',
+      'Copy the files that a job of dsh --detach=NODE has created or changed so far to dsh-results/JOB at the top of its project, and print that path with the number and size of the files. ' +
+        'Your own files never change. Jobs that are chained with --after share one directory. ' +
+        'A later fetch updates the directory, unless it would overwrite a file that you have changed there. ' +
+        'The exit status is 1 after such a conflict, or if commits or a file other than a link cannot be fetched.',
     )
     .argument('<JOB...>', 'job ID, such as kepler:41')
-    .option(
-      '--into <DIR>',
-      'copy into DIR instead of the project; several jobs get a subdirectory each',
-    )
+    .option('--into <DIR>', 'use DIR instead of dsh-results, also in later fetches of the job')
     .addHelpText(
       'after',
-      formatExamples(['Compare two runs', 'dshctl fetch --into ../runs kepler:41 kepler:42']),
+      formatExamples(
+        ['Get the results in dsh-results/kepler-41', 'dshctl fetch kepler:41'],
+        ['Keep two runs on another disk', 'dshctl fetch --into /data/runs kepler:41 kepler:42'],
+      ),
     )
     .action(async (jobs, { into }) => {
       const { fetchResults } = await import('../results/fetch.ts');
@@ -42,13 +42,13 @@ function defineClean(program: Command): void {
     .command('clean')
     .summary('delete the snapshots of handed-over jobs, a workspace, or storage')
     .description(
-      'Delete the snapshots of finished jobs whose results have all been fetched. ' +
+      'Delete the snapshots of finished jobs whose results all have an unchanged local copy. Jobs that are chained with --after share a snapshot, which stays until all of them can be cleaned. ' +
         'The workspace of dsh --sync for a project DIR, or the storage of dsh --node-dir DIR, is deleted only if you name it as HOST:DIR, and no command is using it. Without arguments, their names are listed.',
     )
     .argument('[JOB...]', 'job ID, such as kepler:41, or HOST:DIR (default: all jobs)')
     .option(
       '--force',
-      'also delete unfetched results, the files that only a workspace has, and those that a fetch has moved out of the project',
+      'also delete unfetched results and commits, the files that only a workspace has, and the fetched files that a job has removed',
     )
     .addHelpText(
       'after',

@@ -1,29 +1,30 @@
 /** Implements `dshctl clean`, which is the only way in which a snapshot or storage is deleted. */
 import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printLines, reportError } from '../../cli/output.ts';
+import { describeCommits } from '../../handover/caller/commits.ts';
 import {
-  getReceiverState,
+  findFirstJob,
   type HandoverRecord,
+  listChain,
   listJobsWith,
-  listRemoteSnapshot,
   locateTrash,
   removePart,
   withRecord,
 } from '../../handover/caller/records.ts';
-import { withSession } from '../../handover/caller/session.ts';
-import { findChanges, settleHistory } from '../../project/history.ts';
+import { listResults } from '../../handover/caller/results.ts';
+import { type HandoverSession, withSession } from '../../handover/caller/session.ts';
+import { findChanges, readLocalDigest, settleHistory } from '../../project/history.ts';
 import type { Entry } from '../../project/listing.ts';
-import { formatFetchCommand } from './fetch.ts';
 import { isStorageName, removeStorage } from './storage.ts';
 
 /** Deletes the named snapshots and storage, or else all snapshots. Returns 1 if any was kept. */
 export async function clean(ids: readonly string[], { force = false }): Promise<number> {
   let status: number = dshctlStatuses.success;
   const names = ids.length > 0 ? ids : [...listJobsWith('record'), ...listJobsWith('removed')];
-  for (const name of new Set(names)) {
+  for (const name of new Set(names.map(findFirstJob))) {
     try {
       if (isStorageName(name)) await removeStorage(name, force);
-      else await cleanJob(name, force);
+      else await cleanChain(name, force ? names : []);
     } catch (error) {
       status = reportError(error);
     }
@@ -31,13 +32,20 @@ export async function clean(ids: readonly string[], { force = false }): Promise<
   return status;
 }
 
-async function cleanJob(id: string, isForced: boolean): Promise<void> {
+/**
+ * Deletes the snapshot of a job and of those that share it.
+ *
+ * @param forcedIds The jobs whose results may be discarded.
+ */
+async function cleanChain(id: string, forcedIds: readonly string[]): Promise<void> {
+  const chain = listChain(id);
   const hasTrash = (): boolean => listJobsWith('removed').includes(id);
   if (listJobsWith('record').includes(id) || !hasTrash()) {
-    await withRecord(id, (record) => removeSnapshot(record, isForced));
+    await withRecord(id, (record) => removeSnapshot(record, forcedIds));
   }
   if (!hasTrash()) return;
 
+  const isForced = chain.every((each) => forcedIds.includes(each));
   const trash = `the files that ${id} has removed, in ${locateTrash(id)}`;
   if (isForced) removePart(id, 'removed');
   printLines([
@@ -45,39 +53,57 @@ async function cleanJob(id: string, isForced: boolean): Promise<void> {
   ]);
 }
 
-async function removeSnapshot(record: HandoverRecord, isForced: boolean): Promise<void> {
+async function removeSnapshot(record: HandoverRecord, forcedIds: readonly string[]): Promise<void> {
   const { id, directory } = record;
+  const chain = listChain(id);
   await withSession(record, undefined, async (session) => {
     // This comes first, because a job that finishes after the listing may have more results.
-    if (await session.call('isInUse', directory)) throw new Error(`job ${id} has not finished`);
-    if (!isForced) checkFetched(record, await listRemoteSnapshot(session, record));
+    if (await session.call('isInUse', directory)) {
+      const job = chain.length > 1 ? `one of the jobs ${chain.join(', ')}` : `job ${id}`;
+      throw new Error(`${job} has not finished`);
+    }
+    // Discarding a failed evaluation must not discard the training that it has waited for.
+    const isForced = chain.every((each) => forcedIds.includes(each));
+    const loss = isForced ? undefined : await describeLoss(session, record);
+    if (loss) {
+      const command = `dshctl clean --force ${chain.join(' ')}`;
+      throw new Error(`${loss}; to delete the snapshot anyway, run ${command}`);
+    }
     await session.call('remove', directory);
   });
   removePart(id, 'record');
-  printLines([`deleted the snapshot of ${id}`]);
+  printLines([`deleted the snapshot of ${chain.join(', ')}`]);
 }
 
-/** Throws unless one local directory is up to date. The results may not be spread over several. */
-function checkFetched(record: HandoverRecord, entries: readonly Entry[]): void {
-  const { id, root, fetched } = record;
-  const targets = new Set([root, ...fetched.map(({ target }) => target)]);
-  const { target, unfetched } = [...targets]
-    .map((each) => ({ target: each, unfetched: listUnfetched(record, each, entries) }))
-    .sort((one, other) => one.unfetched.length - other.unfetched.length)[0]!;
-  if (unfetched.length === 0) return;
-  throw new Error(
-    `job ${id} has results that are unfetched or have changed locally, such as ${unfetched[0]}; run ${formatFetchCommand(record, target)}, or to discard what that skips, dshctl clean --force ${id}`,
-  );
-}
-
-function listUnfetched(
+/** Describes the work that only the snapshot has, if there is any. */
+async function describeLoss(
+  session: HandoverSession,
   record: HandoverRecord,
-  target: string,
+): Promise<string | undefined> {
+  const { entries } = await listResults(session, record);
+  return describeMissingFiles(record, entries) ?? describeCommits(session, record);
+}
+
+function describeMissingFiles(
+  { id, results }: HandoverRecord,
   entries: readonly Entry[],
-): string[] {
-  const history = settleHistory(target, getReceiverState(record, target).history);
-  const { changes, removals } = findChanges(target, entries, history);
+): string | undefined {
+  // Before the first fetch, nothing is delivered, so no local path is read.
+  const { path = '', delivered = [] } = results ?? {};
+  const history = settleHistory(path, { sent: [], delivered });
+  const { changes, removals } = findChanges(path, entries, history);
   // A link holds no data, and one that points out of the project can never be fetched.
-  const names = changes.filter(({ kind }) => kind !== 'link').map(({ name }) => name);
-  return [...names, ...removals.map((name) => `the removal of ${name}`)];
+  const change =
+    changes.find(({ kind }) => kind === 'file' || kind === 'other') ??
+    changes.find(({ kind }) => kind === 'directory');
+  const missing = change?.name ?? (removals[0] && `the removal of ${removals[0]}`);
+  if (missing) {
+    return `job ${id} has results without a local copy, such as ${missing}; run dshctl fetch ${id}`;
+  }
+
+  const files = new Set(entries.filter(({ kind }) => kind === 'file').map(({ name }) => name));
+  const edited = history.delivered.find(
+    ({ name, digest }) => files.has(name) && readLocalDigest(path, name) !== digest,
+  );
+  return edited && `${path}/${edited.name} has changed since it was fetched from ${id}`;
 }

@@ -1,45 +1,55 @@
 /** Implements `dshctl fetch`. `src/project/receive.ts` does the work. */
-import { existsSync, mkdirSync, statSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
-import * as v from 'valibot';
+import { existsSync } from 'node:fs';
+import { dirname, relative, resolve } from 'node:path';
 import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printDiagnostic, printLines, reportError } from '../../cli/output.ts';
 import { cleanText } from '../../core/text/clean-text.ts';
 import { formatNames } from '../../core/text/name-list.ts';
-import { quoteForShell } from '../../core/text/shell-command.ts';
+import { isWithin } from '../../core/text/path.ts';
+import { formatCount, formatSize } from '../../core/text/quantity.ts';
 import { loadAccessCheck } from '../../export-policy/path-access.ts';
+import { describeCommits } from '../../handover/caller/commits.ts';
 import {
-  getReceiverState,
+  findFirstJob,
   type HandoverRecord,
-  listRemoteSnapshot,
   locateTrash,
+  readRecord,
+  toFileName,
   withRecord,
+  writeRecord,
 } from '../../handover/caller/records.ts';
+import { type JobResults, listResults } from '../../handover/caller/results.ts';
 import { type HandoverSession, withSession } from '../../handover/caller/session.ts';
-import { isWritable } from '../../os/read-files.ts';
-import { listReplacedAndRemoved } from '../../project/history.ts';
+import { describeError } from '../../os/system-error.ts';
+import type { Transfer } from '../../project/history.ts';
 import { InstallError } from '../../project/install.ts';
 import type { InstallStep } from '../../project/install-plan.ts';
-import { findRealPath } from '../../project/listing.ts';
-import { receiveResults, type Source } from '../../project/receive.ts';
+import { findRealPath, readDigests, readEntry, sumSizes } from '../../project/listing.ts';
+import { describeDeferred, receiveResults } from '../../project/receive.ts';
+import {
+  createResultsDirectory,
+  hasIgnoreFile,
+  IGNORE_FILE_NAME,
+  RESULTS_PARENT_NAME,
+} from '../../project/results-directory.ts';
 import { InterruptedError } from '../../project/rsync.ts';
-import type { Target } from '../../project/target.ts';
-
-const digestsSchema = v.array(v.tuple([v.string(), v.string()]));
 
 /**
- * Copies each job's results into its project, or else `into`, where several jobs get a subdirectory
- * each. A failure does not stop the other jobs. Returns the exit status.
+ * Copies each job's results into a directory of their own, and prints its path. A failure does not
+ * stop the other jobs. Returns the exit status.
+ *
+ * @param into The parent of those directories, instead of the one that was used before.
  */
 export async function fetchResults(
   ids: readonly string[],
   into: string | undefined,
 ): Promise<number> {
   let status: number = dshctlStatuses.success;
-  for (const id of new Set(ids)) {
-    const subdirectory = into !== undefined && ids.length > 1 ? toDirectoryName(id) : '';
+  for (const id of new Set(ids.map(findFirstJob))) {
     try {
-      const isComplete = await withRecord(id, (record) => fetchJob(record, into, subdirectory));
+      const isComplete = await withRecord(id, (record) =>
+        withSession(record, printDiagnostic, (session) => fetchJob(session, record, into)),
+      );
       if (!isComplete) status = dshctlStatuses.failure;
     } catch (error) {
       status = reportError(error);
@@ -49,108 +59,75 @@ export async function fetchResults(
   return status;
 }
 
-/** scp and rsync would take a name with a colon for a host. */
-function toDirectoryName(id: string): string {
-  return id.replaceAll(':', '-');
-}
-
-/** Returns false if a file that holds data was skipped. Throws on a conflict. */
+/** Returns false if some of the job's work stays on the node. Throws on a conflict. */
 async function fetchJob(
+  session: HandoverSession,
   record: HandoverRecord,
   into: string | undefined,
-  subdirectory: string,
 ): Promise<boolean> {
-  const target = await openTarget(record, into === undefined ? into : join(into, subdirectory));
-  const { steps, error } = await withSession(record, printDiagnostic, async (session) => {
-    const source = await openSource(session, record);
-    const state = getReceiverState(record, target.path);
-    const stale = formatNames(listReplacedAndRemoved(source.entries, state.history));
-    if (stale) {
-      printDiagnostic(`${record.id} has removed ${stale}; the local copy is from an earlier fetch`);
-    }
-    return receiveResults(source, target, state);
+  const { id, directory } = record;
+  let results = await listResults(session, record);
+  prepareDirectory(record, into);
+  let steps = await receive(id, results);
+
+  const isFinal = hasDeferred(steps) && !(await session.call('isInUse', directory));
+  if (isFinal) {
+    // The job may have been writing its last file during the first transfer.
+    results = await listResults(session, record);
+    steps = await receive(id, results);
+  }
+
+  const commits = await describeCommits(session, record);
+  reportLeftovers(id, results, steps);
+  if (commits) printDiagnostic(commits);
+  printSummary(readRecord(id));
+  const hasSkipped = steps.some(({ action, entry }) => action === 'skip' && entry.kind !== 'link');
+  return !commits && !hasSkipped && !(isFinal && hasDeferred(steps));
+}
+
+/** Creates and records a directory for the results, unless that of the last fetch is still to be used. */
+function prepareDirectory(record: HandoverRecord, into: string | undefined): void {
+  const { id, root, results } = record;
+  const lastParent = results && dirname(results.path);
+  const parent = resolve(into ?? lastParent ?? `${root}/${RESULTS_PARENT_NAME}`);
+  if (results && findRealPath(parent) === lastParent && existsSync(results.path)) return;
+
+  if (into === undefined && isWithin(parent, root) && !existsSync(root)) {
+    throw new Error(`the project ${root} is gone; use --into DIR`);
+  }
+  let path: string;
+  try {
+    path = createResultsDirectory(parent, toFileName(id), root);
+  } catch (cause) {
+    throw new Error(`${describeError(cause)}; fix that, or use --into DIR`, { cause });
+  }
+  writeRecord({ ...record, results: { path, delivered: [] } });
+}
+
+/** Brings the recorded directory up to date, and returns the steps. Throws on a conflict. */
+async function receive(id: string, source: JobResults): Promise<readonly InstallStep[]> {
+  const record = readRecord(id);
+  const { path, delivered } = record.results!;
+  const target = { path, policy: await loadAccessCheck(path) };
+  const { steps, error } = await receiveResults(source, target, {
+    history: { sent: listOwnFiles(path), delivered },
+    trash: locateTrash(id),
+    save: (deliveries) => writeRecord({ ...record, results: { path, delivered: deliveries } }),
   });
 
-  if (steps.some(({ action }) => action === 'conflict')) {
-    throw error ?? reportConflicts(record, target.path, steps);
-  }
-  for (const step of steps) printStep(step, subdirectory);
-  reportRemovals(record.id, steps);
-  reportRewrites(record.id, steps);
+  reportRemovals(id, steps);
   if (error instanceof InstallError) {
-    throw new Error(`${error.message}; fix that, or use --into DIR`);
+    throw new Error(`${error.message}; fix that, or use --into DIR`, { cause: error });
   }
   if (error) throw error;
-  if (steps.length === 0) printDiagnostic(`${record.id} has no new files in its project`);
-  return !steps.some(({ action, entry }) => action === 'skip' && entry.kind !== 'link');
+  checkConflicts(id, path, steps);
+  return steps;
 }
 
-async function openTarget({ root }: HandoverRecord, into: string | undefined): Promise<Target> {
-  if (into !== undefined) mkdirSync(into, { recursive: true });
-  const path = findRealPath(into ?? root);
-  if (!path) throw new Error(`the project ${root} is gone; use --into DIR`);
-  return { path, isProject: path === root, policy: await loadAccessCheck(path) };
-}
-
-async function openSource(session: HandoverSession, record: HandoverRecord): Promise<Source> {
-  const root = record.directory;
-  return {
-    peer: session.peer,
-    root,
-    entries: await listRemoteSnapshot(session, record),
-    readDigests: async (names) => v.parse(digestsSchema, await session.call('hash', root, names)),
-  };
-}
-
-/** Prints the conflicts, with one line for each reason, and returns the error that ends the fetch. */
-function reportConflicts(
-  record: HandoverRecord,
-  target: string,
-  steps: readonly InstallStep[],
-): Error {
-  const namesByReason = new Map<string, string[]>();
-  for (const step of steps) {
-    if (step.action !== 'conflict') continue;
-    const names = namesByReason.get(step.reason) ?? [];
-    names.push(step.entry.name);
-    namesByReason.set(step.reason, names);
-  }
-  for (const [reason, names] of namesByReason) {
-    printDiagnostic(`conflict in ${formatNames(names)}: ${reason}`);
-  }
-
-  const { id, root, fetched } = record;
-  const earlier = fetched.findLast((each) => each.target !== root && each.target !== target);
-  const reminder = earlier ? `, whose last fetch went to ${earlier.target}` : '';
-  const command = formatFetchCommand(record, suggestDirectory(target, id));
-  return new Error(`fetched nothing of ${id}${reminder}; for a new directory, run: ${command}`);
-}
-
-/** Returns the command that fetches a job's results into `target`. */
-export function formatFetchCommand({ id, root }: HandoverRecord, target: string): string {
-  const directory = /^[\w./-]+$/.test(target) ? target : quoteForShell(target);
-  return target === root ? `dshctl fetch ${id}` : `dshctl fetch --into ${directory} ${id}`;
-}
-
-/** Returns an unused path. It is outside the target if possible, so that later snapshots omit it. */
-function suggestDirectory(target: string, id: string): string {
-  const parent = dirname(target);
-  const isParentUsable = isWritable(parent) && statSync(parent).dev === statSync(target).dev;
-  const first = join(
-    isParentUsable ? parent : target,
-    `${basename(target)}-${toDirectoryName(id)}`,
-  );
-  let path = first;
-  for (let number = 2; existsSync(path); number += 1) path = `${first}.${number}`;
-  return path;
-}
-
-function printStep(step: InstallStep, subdirectory: string): void {
-  const { name, kind } = step.entry;
-  if (step.action === 'skip') printDiagnostic(`skipped ${name}: ${step.reason}`);
-  if (step.action === 'install' && kind !== 'directory') {
-    printLines([cleanText(join(subdirectory, name), Infinity)]);
-  }
+/** Returns dsh's ignore file, if the directory has one, so that a result of that name can replace it. */
+function listOwnFiles(path: string): Transfer[] {
+  const digests = hasIgnoreFile(path) ? readDigests(path, [IGNORE_FILE_NAME]) : [];
+  return digests.map(([name, digest]) => ({ name, version: '', digest }));
 }
 
 function reportRemovals(id: string, steps: readonly InstallStep[]): void {
@@ -165,13 +142,51 @@ function reportRemovals(id: string, steps: readonly InstallStep[]): void {
   if (kept) printDiagnostic(`kept ${kept}, which ${id} has removed, because of local changes`);
 }
 
-/** dsh cannot tell a file that the job has touched from one that it has written with the same contents. */
-function reportRewrites(id: string, steps: readonly InstallStep[]): void {
-  const rewritten = steps.filter((step) => step.action === 'record' && step.differsLocally);
-  const names = formatNames(rewritten.map(({ entry }) => entry.name));
-  if (names) {
-    printDiagnostic(
-      `${id} has rewritten ${names} without a change; the local copy differs or is missing`,
-    );
+/** Throws if there are conflicts, after printing one line for each reason. */
+function checkConflicts(id: string, path: string, steps: readonly InstallStep[]): void {
+  const namesByReason = new Map<string, string[]>();
+  for (const step of steps) {
+    if (step.action !== 'conflict') continue;
+    const names = namesByReason.get(step.reason) ?? [];
+    names.push(step.entry.name);
+    namesByReason.set(step.reason, names);
   }
+  if (namesByReason.size === 0) return;
+
+  for (const [reason, names] of namesByReason) {
+    printDiagnostic(`conflict in ${formatNames(names)}: ${reason}`);
+  }
+  throw new Error(
+    `fetched nothing of ${id}; move your files out of ${formatPath(path)} and fetch again, or use --into DIR`,
+  );
+}
+
+function hasDeferred(steps: readonly InstallStep[]): boolean {
+  return steps.some(({ action }) => action === 'defer');
+}
+
+/** Names the job's changes that the local directory does not show. */
+function reportLeftovers(id: string, results: JobResults, steps: readonly InstallStep[]): void {
+  for (const step of steps) {
+    if (step.action === 'skip') printDiagnostic(`skipped ${step.entry.name}: ${step.reason}`);
+  }
+  const deferred = describeDeferred(steps, results.peer.host.name);
+  if (deferred) printDiagnostic(`${deferred}; fetch again later`);
+  const removed = formatNames(results.removedNames);
+  if (removed) printDiagnostic(`${id} has removed ${removed}, but your project is unchanged`);
+}
+
+function printSummary({ results }: HandoverRecord): void {
+  const { path, delivered } = results!;
+  const files = delivered
+    .flatMap(({ name }) => readEntry(path, name) ?? [])
+    .filter(({ kind }) => kind !== 'directory');
+  const totals = `${formatCount(files.length, 'file')}, ${formatSize(sumSizes(files))}`;
+  printLines([cleanText(`${formatPath(path)} (${totals})`, Infinity)]);
+}
+
+/** Shortens a path below the working directory. */
+function formatPath(path: string): string {
+  const directory = findRealPath('.');
+  return directory && isWithin(path, directory) ? relative(directory, path) || '.' : path;
 }

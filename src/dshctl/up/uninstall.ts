@@ -1,6 +1,7 @@
 /** Implements `dshctl uninstall`, which undoes everything that dsh has set up, on all hosts. */
 import { existsSync } from 'node:fs';
 import { parseNodes } from '../../core/cluster/cluster-edits.ts';
+import { listDataHomes } from '../../installation/data-home.ts';
 import {
   buildHostScript,
   installationPrefix,
@@ -8,7 +9,6 @@ import {
 } from '../../installation/installation.ts';
 import {
   HOME_CONFIG_DIRECTORY,
-  HOME_SNAPSHOT_DIRECTORY,
   HOME_STATE_DIRECTORY,
 } from '../../installation/private-directory.ts';
 import { isWritable } from '../../os/read-files.ts';
@@ -69,12 +69,8 @@ export async function uninstall(options: UninstallOptions): Promise<number> {
   );
   const isComplete = failed.length === 0;
   printKeptWorkspaces();
-  await clearUsedHosts();
-  if (!force) {
-    for (const target of failed) await recordUsedHost(toUsedHost(target));
-  }
-
-  const localResult = await uninstallLocal(local, isComplete || force);
+  const retried = force ? [] : failed;
+  const localResult = await uninstallLocal(local, isComplete || force, retried);
   print(formatResults([localResult]));
   if (failed.length > 0) {
     const advice = force ? '' : '; run dshctl uninstall again later, or give up with --force';
@@ -88,7 +84,7 @@ function listTargets(options: ShellOptions): readonly [Target, ...Target[]] {
   const shell = resolveRemoteShell(options);
   const { id, isSystem, port, text, path } = readClusterConfig();
   const used = listUsedHosts()
-    .filter(({ storage }) => !storage)
+    .filter(({ storage, dataHome }) => !storage && !dataHome)
     .map(({ destination, remoteShell, node }) => ({
       host: { name: node?.name ?? destination, destination, isLocal: false },
       shell: options.rsh === undefined ? { ...shell, argv: remoteShell } : shell,
@@ -164,13 +160,28 @@ async function inspect(target: Target, requestingNode: string): Promise<Target &
   return { ...target, ...response };
 }
 
-async function uninstallLocal(local: Target, removesPrograms: boolean): Promise<HostResult> {
+/** Cleans up the local host, and deletes the records of all hosts except the `retried` ones. */
+async function uninstallLocal(
+  local: Target,
+  removesPrograms: boolean,
+  retried: readonly Target[],
+): Promise<HostResult> {
   const obstacle = removesPrograms ? explainUnremovablePrograms() : 'kept the programs';
   // Stopping the node deletes this program if `dshctl up` has installed it, so read the script first.
   const script = buildScript(local, [], obstacle ? '' : installationPrefix());
+  await forgetHostsExcept(retried);
   await stop(local, []);
   const result = await runScript(local, script);
   return { ...result, text: obstacle ? `${result.text}; ${obstacle}` : result.text };
+}
+
+async function forgetHostsExcept(targets: readonly Target[]): Promise<void> {
+  const dataHomes = listUsedHosts().filter(
+    ({ destination, dataHome }) =>
+      dataHome && targets.some(({ host }) => host.destination === destination),
+  );
+  await clearUsedHosts();
+  for (const host of [...targets.map(toUsedHost), ...dataHomes]) await recordUsedHost(host);
 }
 
 function explainUnremovablePrograms(): string | undefined {
@@ -201,13 +212,14 @@ function buildScript(
   transports: readonly string[],
   prefix = '',
 ): string {
+  const dataHomes = listDataHomes(host.destination);
   return buildHostScript(['uninstall'], {
     cluster_id: clusterId,
     transports: transports.join(' '),
     is_local: host.isLocal ? 'yes' : '',
     prefix,
     home_state: HOME_STATE_DIRECTORY,
-    home_snapshots: HOME_SNAPSHOT_DIRECTORY,
+    data_homes: dataHomes.join('\n'),
     home_config: HOME_CONFIG_DIRECTORY,
   });
 }

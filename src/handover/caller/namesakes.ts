@@ -45,7 +45,7 @@ export async function describeNamesakes(
   const sharing = await comparePaths(session, [...roots, ...paths.map(findExistingAncestor)]);
   const occupied = roots.filter((root) => sharing.get(root) === 'separate');
   const unshared = paths.filter((path) => sharing.get(findExistingAncestor(path)) !== 'shared');
-  return formatNotice(session.node, unshared, occupied, request.after.length > 0);
+  return formatNotice(session.node, unshared, occupied);
 }
 
 /** Returns the paths below the home directory that remain after `moves`. */
@@ -77,7 +77,7 @@ function findHomePaths(text: string): string[] {
   if (homes.some((each) => text.startsWith(`${each}/`)) && existsSync(text)) return [resolve(text)];
 
   const pattern = new RegExp(
-    `(?:(?<![\\w.])|(?<=(?<![\\w/])-[A-Za-z]))${toAlternatives(homes)}/[^${DELIMITERS}]+`,
+    `(?:(?<![\\w.]|:/)|(?<=(?<![\\w/])-[A-Za-z]))${toAlternatives(homes)}/[^${DELIMITERS}]+`,
     'g',
   );
   const matches = text.replaceAll(HOME_EXPANSION, () => home).match(pattern) ?? [];
@@ -97,7 +97,6 @@ function formatNotice(
   node: string,
   paths: readonly string[],
   occupied: readonly string[],
-  hasDependency: boolean,
 ): string | undefined {
   const parts: string[] = [];
   if (paths.length > 0) {
@@ -110,6 +109,5 @@ function formatNotice(
       `${node} has other files at ${formatNames(occupied)}, which an absolute path in a script or program will reach`,
     );
   }
-  if (hasDependency) parts.push("with --after, the job will not see the earlier job's results");
   return parts.length > 0 ? parts.join('; ') : undefined;
 }

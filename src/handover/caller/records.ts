@@ -1,34 +1,46 @@
 /**
- * The local record of each handed-over job. A fetch takes its target and the expected contents from
- * here, because it must not trust the node. The job store would not do, because it expires.
+ * The local record of each snapshot. A fetch takes its target and the expected contents from here,
+ * because it must not trust the node. The job store would not do, because it expires.
  *
  *     handovers/ID/record     a `HandoverRecord`
  *     handovers/ID/removed    the fetched files that the job has since removed; outlives the record
+ *     handovers/LATER_ID      a symbolic link to ID, for a later job of the same chain (`chain.ts`)
  */
-import { closeSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs';
-import * as v from 'valibot';
+import { closeSync, mkdirSync, openSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { hasJobFile } from '../../clients/jobs/job-service-startup.ts';
 import { getStateHome, HOME_STATE_DIRECTORY } from '../../installation/private-directory.ts';
-import { lockFile, withLock } from '../../os/blocking-calls.ts';
-import { listIfExists } from '../../os/read-files.ts';
+import { lockFile } from '../../os/blocking-calls.ts';
+import { listIfExists, readLink } from '../../os/read-files.ts';
 import { updateFile } from '../../os/write-files.ts';
-import { applyForeignSteps, type Delivery, type Transfer } from '../../project/history.ts';
-import type { InstallStep } from '../../project/install-plan.ts';
-import { type Entry, entrySchema } from '../../project/listing.ts';
-import type { ReceiverState } from '../../project/receive.ts';
-import type { HandoverSession, SessionTarget } from './session.ts';
+import type { Delivery, Transfer } from '../../project/history.ts';
+import type { Tree } from '../../project/tree.ts';
+import type { SessionTarget } from './session.ts';
 
-/** What has been transferred for a job. */
-export interface HandoverRecord extends SessionTarget {
-  readonly id: string;
+/** What has been sent to the node for a snapshot. */
+export interface SnapshotManifest {
   /** The local project. */
   readonly root: string;
-  /** Its snapshot on the node. */
+  /** Its copy on the node. */
   readonly directory: string;
+  /** The entries of that copy. The digest is empty for those that the node has created. */
   readonly submitted: readonly Transfer[];
-  /** `target` is the local directory that has received the file. */
-  readonly fetched: readonly (Delivery & { readonly target: string })[];
+  readonly links: Tree['links'];
+  /** The commit in the copy's repository, which is empty if it has none. Absent without a repository. */
+  readonly commit: string | undefined;
+  /** The copies of the environments on the node. */
+  readonly environments: readonly string[];
+  /** The absolute paths of `--include` and `--allow`. */
+  readonly includedPaths: readonly string[];
+  readonly allowedPaths: readonly string[];
+}
+
+/** What has been transferred for a snapshot, in both directions. */
+export interface HandoverRecord extends SessionTarget, SnapshotManifest {
+  /** The first job that has used the snapshot. */
+  readonly id: string;
+  /** The local directory of the results, and what it has received. Absent before the first fetch. */
+  readonly results?: { readonly path: string; readonly delivered: readonly Delivery[] };
 }
 
 const records = `${getStateHome()}/${HOME_STATE_DIRECTORY}/handovers`;
@@ -36,6 +48,32 @@ const records = `${getStateHome()}/${HOME_STATE_DIRECTORY}/handovers`;
 /** Returns the IDs of all jobs that have a record, or that have removed files. */
 export function listJobsWith(part: 'record' | 'removed'): string[] {
   return listIfExists(records).filter((id) => listIfExists(`${records}/${id}`).includes(part));
+}
+
+/** Returns the ID of the job with whose snapshot a job runs, which may be its own. */
+export function findFirstJob(id: string): string {
+  return readLink(`${records}/${id}`) ?? id;
+}
+
+/** Returns the IDs of all jobs that run in a job's snapshot, in the order of their submission. */
+export function listChain(firstId: string): string[] {
+  const ids = listIfExists(records).filter((id) => findFirstJob(id) === firstId);
+  return ids.sort((one, other) => parseJobNumber(one) - parseJobNumber(other));
+}
+
+/** Returns the lowest job number on a node that is above all recorded ones. */
+export function findUnusedJobNumber(node: string): number {
+  const ids = listIfExists(records).filter((id) => id === `${node}:${parseJobNumber(id)}`);
+  return 1 + Math.max(0, ...ids.map(parseJobNumber));
+}
+
+function parseJobNumber(id: string): number {
+  return Number(id.split(':').at(-1));
+}
+
+/** Returns a job ID for use in a name. scp, rsync and git give a colon another meaning. */
+export function toFileName(id: string): string {
+  return id.replaceAll(':', '-');
 }
 
 /** Returns the directory for the fetched files that a job has removed. It may not exist. */
@@ -67,7 +105,8 @@ function checkRecordExists(id: string): void {
   );
 }
 
-function readRecord(id: string): HandoverRecord {
+/** Reads a job's record without locking it. Throws if there is none. */
+export function readRecord(id: string): HandoverRecord {
   return JSON.parse(readFileSync(`${records}/${id}/record`, 'utf8'));
 }
 
@@ -76,7 +115,7 @@ export async function followRecordedJobs(): Promise<void> {
   if (hasJobFile('database')) return;
   for (const name of listJobsWith('record')) {
     const { host, root: directory, remoteShell } = readRecord(name);
-    const id = Number(name.split(':').at(-1));
+    const id = parseJobNumber(name);
     if (!host.isLocal) {
       await callJobService({ op: 'follow', node: host.name, id, directory, remoteShell });
     }
@@ -89,52 +128,18 @@ export function writeRecord(record: HandoverRecord): void {
   updateFile(`${records}/${record.id}/record`, JSON.stringify(record), 0o600);
 }
 
-/** Deletes a job's record or its removed files, and its directory once it has neither. */
-export function removePart(id: string, part: 'record' | 'removed'): void {
-  const path = `${records}/${id}`;
-  // `updateOtherRecords` must not write the record again.
-  withLock(records, () => rmSync(`${path}/${part}`, { recursive: true, force: true }));
+/** Lets a later job share the locked record of the job `firstId`. */
+export function addToChain(firstId: string, id: string): void {
+  symlinkSync(firstId, `${records}/${id}`);
+}
+
+/** Deletes a chain's record or its removed files, and its directory once it has neither. */
+export function removePart(firstId: string, part: 'record' | 'removed'): void {
+  const laterIds = part === 'record' ? listChain(firstId).filter((id) => id !== firstId) : [];
+  for (const id of laterIds) rmSync(`${records}/${id}`);
+
+  const path = `${records}/${firstId}`;
+  rmSync(`${path}/${part}`, { recursive: true, force: true });
   const isUsed = listIfExists(path).some((name) => name === 'record' || name === 'removed');
   if (!isUsed) rmSync(path, { recursive: true, force: true });
-}
-
-/** Returns the part of a locked record that concerns one local directory. */
-export function getReceiverState(record: HandoverRecord, target: string): ReceiverState {
-  const others = record.fetched.filter((each) => each.target !== target);
-  const delivered = record.fetched.filter((each) => each.target === target);
-  return {
-    history: { sent: record.submitted, delivered },
-    trash: locateTrash(record.id),
-    lockPath: records,
-    save(deliveries) {
-      const fetched = [...others, ...deliveries.map((each) => ({ ...each, target }))];
-      writeRecord({ ...record, fetched });
-    },
-    onPlan: (steps) => updateOtherRecords(record.id, target, steps),
-  };
-}
-
-function updateOtherRecords(ownId: string, target: string, steps: readonly InstallStep[]): void {
-  for (const id of listJobsWith('record').filter((each) => each !== ownId)) {
-    const record = readRecord(id);
-    const delivered = record.fetched.filter((each) => each.target === target);
-    if (delivered.length === 0) continue;
-    const others = record.fetched.filter((each) => each.target !== target);
-    writeRecord({ ...record, fetched: [...others, ...applyForeignSteps(delivered, steps)] });
-  }
-}
-
-/**
- * Lists a job's snapshot on its node.
- *
- * @throws If it is unreadable or missing, as on a disk that is not mounted.
- */
-export async function listRemoteSnapshot(
-  session: HandoverSession,
-  { directory }: HandoverRecord,
-): Promise<Entry[]> {
-  const entries = v.parse(v.array(entrySchema), await session.call('list', directory));
-  const top = entries.find(({ name }) => name === '.');
-  if (top?.kind === 'directory') return entries;
-  throw new Error(`${directory} is ${top ? 'unreadable' : 'missing'} on ${session.node}`);
 }

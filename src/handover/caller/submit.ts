@@ -1,45 +1,37 @@
-/** Implements `dsh --detach=NODE`: copies a snapshot to NODE, and submits the job there. */
+/** Implements `dsh --detach=NODE`: provides a snapshot on NODE, and submits the job there. */
 import { machine } from 'node:os';
 import * as v from 'valibot';
-import { unsigned } from '../../core/schema.ts';
-import type { Launch } from '../../core/wire/job-service.ts';
-import type { Request } from '../../core/wire/request.ts';
+import { printDiagnostic, printLines } from '../../cli/output.ts';
+import { findNode, withDaemon } from '../../clients/daemon/daemon-client.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
-import { listSubmitters } from '../../clients/jobs/submitters.ts';
 import { startJobService } from '../../clients/jobs/job-service-startup.ts';
 import {
   toSubmission,
   validateExclusions,
   validateRequest,
 } from '../../clients/jobs/job-submission.ts';
-import { findNode, withDaemon } from '../../clients/daemon/daemon-client.ts';
-import { printDiagnostic, printLines } from '../../cli/output.ts';
-import { identify } from '../paths.ts';
-import { formatNames } from '../../core/text/name-list.ts';
-import { describeOmitted } from '../../project/selection.ts';
-import { isBelow, listNodeDirectories } from './locations.ts';
-import { describeNamesakes } from './namesakes.ts';
-import { followRecordedJobs, writeRecord, type HandoverRecord } from './records.ts';
-import { checkImports, checkNodeDirectories, checkReferences } from './references.ts';
-import { type HandoverSession, withSession, type SessionTarget } from './session.ts';
-import { nameEnvironments, planSnapshot, type Snapshot } from '../snapshot.ts';
-import {
-  listMoves,
-  type Upload,
-  uploadEnvironments,
-  uploadProject,
-  VirtualenvError,
-} from './upload.ts';
-import { addInactiveVirtualenvs } from './virtualenvs.ts';
+import { listSubmitters } from '../../clients/jobs/submitters.ts';
+import { unsigned } from '../../core/schema.ts';
+import { findNearest } from '../../core/text/nearest.ts';
+import { formatArgument } from '../../core/text/shell-command.ts';
+import type { Launch } from '../../core/wire/job-service.ts';
+import type { Request } from '../../core/wire/request.ts';
 import type { Handover } from '../node/job.ts';
 import type { ReachabilityRequest } from '../node/reachability.ts';
-import { isWithin } from '../../core/text/path.ts';
-
-/** What the node and the local record need to know about an uploaded snapshot. */
-interface UploadedSnapshot {
-  readonly job: Omit<Handover, 'submission' | 'launch'>;
-  readonly record: Pick<HandoverRecord, 'root' | 'directory' | 'submitted'>;
-}
+import { planSnapshot, type Snapshot } from '../snapshot.ts';
+import { findChain, inheritPaths } from './chain.ts';
+import { createSnapshot, joinSnapshot } from './provide-snapshot.ts';
+import {
+  addToChain,
+  findUnusedJobNumber,
+  followRecordedJobs,
+  withRecord,
+  writeRecord,
+} from './records.ts';
+import { checkNodeDirectories } from './references.ts';
+import { type HandoverSession, type SessionTarget, withSession } from './session.ts';
+import { VirtualenvError } from './upload.ts';
+import { addInactiveVirtualenvs } from './virtualenvs.ts';
 
 /** What stays the same if a submission is repeated. */
 interface Preparation {
@@ -67,6 +59,11 @@ export async function handOver(
   const { target, probe } = await resolveNode(node, request);
   const notice = await validateExclusions(request, launch, true);
   if (notice) notify?.(notice);
+  if (expectsLocalhost(request)) {
+    notify?.(
+      "--localhost does not reach this machine from a handed-over job; to reach a port of the job's node from here, use ssh -L",
+    );
+  }
   const planning = planSnapshot(request);
   void Promise.allSettled([planning, followRecordedJobs().then(startJobService)]);
 
@@ -80,13 +77,48 @@ export async function handOver(
   }
 }
 
-/** @param obstacle Why the inactive virtualenvs must be skipped, if that is known. */
+/** Returns how to reach the node, and where it may run the job. The caller may be about to leave. */
+function resolveNode(
+  name: string,
+  { remoteShell, only, exclude }: Request,
+): Promise<{ target: SessionTarget; probe: ReachabilityRequest }> {
+  return withDaemon(async (daemon) => {
+    const caller = await findNode(daemon, undefined);
+    const nodes = await daemon.nodes();
+    const node = nodes.find((each) => each.name === name);
+    const names = nodes.map((each) => each.name);
+    if (!node) throw new Error(explainNonMember(name, names));
+    const { destination, self: isLocal } = node;
+    return {
+      target: { host: { name, destination, isLocal }, remoteShell },
+      probe: { remoteShell, only, exclude: isLocal ? exclude : [...exclude, caller.name] },
+    };
+  });
+}
+
+function explainNonMember(name: string, nodes: readonly string[]): string {
+  const nearest = findNearest(name, nodes);
+  const hint = nearest === undefined ? '' : ` (did you mean ${nearest}?)`;
+  return `unknown node ${name}${hint}; to add that host to your cluster, run dshctl up ${formatArgument(name)}`;
+}
+
+/** Returns whether the user has asked for a local port or socket. */
+function expectsLocalhost({ localhostLists, localhostVariable }: Request): boolean {
+  const last = localhostLists.at(-1) ?? localhostVariable;
+  return last !== '' && last !== 'node';
+}
+
+/**
+ * Submits the job with a new snapshot, or with that of the jobs that it waits for.
+ *
+ * @param obstacle Why the inactive virtualenvs must be skipped, if that is known.
+ */
 async function submit(
   session: HandoverSession,
   { request, launch, target, probe, planning }: Preparation,
   obstacle: string | undefined,
 ): Promise<void> {
-  const { node, notify } = session;
+  const { node } = session;
   const required = await planning;
   const architecture = await session.call('begin', probe);
   const mismatch = architecture === machine() ? undefined : `${node} has another architecture`;
@@ -94,12 +126,50 @@ async function submit(
     throw new Error(`${mismatch}; deactivate the environment`);
   }
 
-  const snapshot = await addInactiveVirtualenvs(session, request, required, obstacle ?? mismatch);
-  const { record, job } = await uploadSnapshot(session, request, snapshot);
-  const submission = await toSubmission(request, launch, node);
-  const accepted = await session.call('submit', { ...job, submission, launch });
+  const complete = (snapshot: Snapshot): Promise<Snapshot> =>
+    addInactiveVirtualenvs(session, request, snapshot, obstacle ?? mismatch);
+  const minimumId = findUnusedJobNumber(node);
+  const submission = { ...(await toSubmission(request, launch, node)), minimumId };
+  const firstId = await findChain(session, submission);
+  if (firstId === undefined) {
+    const { job, manifest } = await createSnapshot(session, request, await complete(required));
+    const record = (id: string): void => writeRecord({ id, ...target, ...manifest });
+    return startJob(session, target, { ...job, submission, launch }, record);
+  }
+
+  // The lock keeps `dshctl clean` from deleting the snapshot meanwhile.
+  await withRecord(firstId, async (record) => {
+    const inherited = inheritPaths(request, record);
+    const snapshot = await complete(await planSnapshot(inherited));
+    const job = await joinSnapshot(session, inherited, snapshot, record);
+    await startJob(session, target, { ...job, submission, launch }, (id) =>
+      addToChain(firstId, id),
+    );
+    session.notify?.(
+      `the job runs in the snapshot of ${firstId}, so it sees that job's files and can overwrite them; their results share one directory`,
+    );
+  });
+}
+
+/**
+ * Submits a job whose snapshot is on the node, and prints its ID.
+ *
+ * @param record Records the job locally. That comes first, because the node keeps only a confirmed job.
+ */
+async function startJob(
+  session: HandoverSession,
+  target: SessionTarget,
+  handover: Handover,
+  record: (id: string) => void,
+): Promise<void> {
+  const { node, notify } = session;
+  const accepted = await session.call('submit', handover);
   const id = `${node}:${v.parse(unsigned, accepted.id)}`;
-  await confirmJob(session, { id, ...target, ...record, fetched: [] }, accepted.id);
+  record(id);
+  if (!target.host.isLocal) await followJob(target, accepted.id);
+  await session.call('confirm').catch(({ message }: Error) => {
+    throw new Error(`${message}; check dshctl jobs ${id} before you submit again`);
+  });
 
   printLines([id]);
   for (const problem of accepted.problems) notify?.(problem);
@@ -108,113 +178,12 @@ async function submit(
   );
 }
 
-/** Returns how to reach the node, and where it may run the job. The caller may be about to leave. */
-function resolveNode(
-  name: string,
-  { remoteShell, only, exclude }: Request,
-): Promise<{ target: SessionTarget; probe: ReachabilityRequest }> {
-  return withDaemon(async (daemon) => {
-    const caller = await findNode(daemon, undefined);
-    const { destination, self: isLocal } = await findNode(daemon, name);
-    return {
-      target: { host: { name, destination, isLocal }, remoteShell },
-      probe: { remoteShell, only, exclude: isLocal ? exclude : [...exclude, caller.name] },
-    };
-  });
-}
-
-async function uploadSnapshot(
-  session: HandoverSession,
-  request: Request,
-  snapshot: Snapshot,
-): Promise<UploadedSnapshot> {
-  const importedRoots = listImportedRoots(snapshot);
-  const { links, searchPath } = await checkReferences(session, request, snapshot);
-  await printNotices(session, request, snapshot);
-
-  const names = nameEnvironments(snapshot, [importedRoots, request.allowedPaths]);
-  const { project, environments } = await createRemoteSnapshot(session, snapshot, names);
-  const moves = listMoves([project, ...environments]);
-  await session.call('link', project.path, links, moves);
-  const submitted = await uploadProject(session, project, snapshot);
-  await uploadEnvironments(session, environments, snapshot, importedRoots);
-
-  const { python } = snapshot;
-  const isCopied = python && environments.some((tree) => isBelow(tree, python.program));
-  return {
-    job: {
-      moves,
-      searchPath,
-      hasEnvironment: environments.length > 0,
-      python: isCopied ? python : undefined,
-      isNodeOnly: isNodeOnly(request, project),
+/** Adds a job to the local list. A failure is only reported, because the job runs anyway. */
+async function followJob({ host, remoteShell }: SessionTarget, id: number): Promise<void> {
+  const job = { node: host.name, id, directory: process.cwd(), remoteShell };
+  await callJobService({ op: 'follow', ...job, submitters: listSubmitters() }).catch(
+    ({ message }: Error) => {
+      printDiagnostic(`dshctl jobs may not list ${host.name}:${id}: ${message}`);
     },
-    record: { root: project.root, directory: project.path, submitted },
-  };
-}
-
-/** Returns the project's paths if it has editable packages. Throws like `checkImports`. */
-function listImportedRoots(snapshot: Snapshot): string[] {
-  const { project, python, otherPythons } = snapshot;
-  const results = [python ?? [], otherPythons].flat().map((each) => checkImports(snapshot, each));
-  return results.includes(true) ? [project.root, project.alias] : [];
-}
-
-async function printNotices(
-  session: HandoverSession,
-  request: Request,
-  snapshot: Snapshot,
-): Promise<void> {
-  const { notify } = session;
-  if (!notify) return;
-  const omitted = formatNames(describeOmitted(snapshot.project));
-  if (omitted) notify(`left out or left empty what git ignores (see --include): ${omitted}`);
-  const namesakes = await describeNamesakes(session, request, snapshot);
-  if (namesakes) notify(namesakes);
-}
-
-async function createRemoteSnapshot(
-  session: HandoverSession,
-  { project, environments }: Snapshot,
-  environmentNames: readonly string[],
-): Promise<{ project: Upload; environments: Upload[] }> {
-  const [projectCopy, ...copies] = await session.call('create', project.root, environmentNames);
-  const { path } = projectCopy;
-  const [remote] = await session.call('identify', [path]);
-  if (remote?.isNetwork && identify(path)?.isNetwork === false) {
-    throw new Error(`${session.node} gets ${path} from this machine; see FILES in dshctl(1)`);
-  }
-  // The trees come last, so that the node cannot override what is sent.
-  return {
-    project: { ...projectCopy, ...project },
-    environments: environments.map((tree, index) => ({ ...copies[index]!, ...tree })),
-  };
-}
-
-/** Returns whether other nodes would look for the snapshot on their own disks. */
-function isNodeOnly(request: Request, project: Upload): boolean {
-  const hidesSnapshot = (path: string): boolean =>
-    path === project.root || path === process.cwd() || isWithin(project.path, path);
-  return request.skipsMount || listNodeDirectories(request).some(hidesSnapshot);
-}
-
-/** Records the job locally first, because the node keeps only a confirmed job. */
-async function confirmJob(
-  session: HandoverSession,
-  record: HandoverRecord,
-  remoteId: number,
-): Promise<void> {
-  const { id, host, remoteShell } = record;
-  writeRecord(record);
-  if (!host.isLocal) {
-    const job = { node: host.name, id: remoteId, directory: process.cwd(), remoteShell };
-    await callJobService({ op: 'follow', ...job, submitters: listSubmitters() }).catch(
-      ({ message }: Error) => {
-        printDiagnostic(`dshctl jobs may not list ${id}: ${message}`);
-      },
-    );
-  }
-  await session.call('confirm').catch(({ message }: Error) => {
-    throw new Error(`${message}; check dshctl jobs ${id} before you submit again`);
-  });
+  );
 }

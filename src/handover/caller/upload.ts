@@ -7,7 +7,6 @@ import { formatSize } from '../../core/text/quantity.ts';
 import type { AccessCheck } from '../../export-policy/path-access.ts';
 import { startProcess } from '../../os/processes/child-process.ts';
 import { type Entry, hashValue, listTree, readDigest, sumSizes } from '../../project/listing.ts';
-import type { Transfer } from '../../project/history.ts';
 import { InterruptedError, sendFiles } from '../../project/rsync.ts';
 import { readSizeLimitBytes, sumTreeSizes } from '../../project/size-limit.ts';
 import { selectSendable, type Tree } from '../../project/tree.ts';
@@ -15,6 +14,7 @@ import type { Moves } from '../node/relocation.ts';
 import type { Copy } from '../node/store.ts';
 import { buildRepository } from '../repository.ts';
 import { listEnvironment, NOT_IN_ENVIRONMENT, type Snapshot } from '../snapshot.ts';
+import type { SnapshotManifest } from './records.ts';
 import type { HandoverSession } from './session.ts';
 
 /** A local tree, and its place on the node. */
@@ -28,12 +28,13 @@ export async function uploadProject(
   session: HandoverSession,
   project: Upload,
   snapshot: Snapshot,
-): Promise<Transfer[]> {
+): Promise<Pick<SnapshotManifest, 'submitted' | 'commit'>> {
   const { root, path } = project;
   const entries = announceUpload(session, project, snapshot.policy);
   const digests = new Map(entries.map((entry) => [entry.name, readDigest(root, entry)]));
   await send(session, project, entries, listCopyOptions(project));
-  if (existsSync(`${root}/.git`)) await uploadRepository(session, project, snapshot);
+  const hasRepository = existsSync(`${root}/.git`);
+  const commit = hasRepository ? await uploadRepository(session, project, snapshot) : undefined;
 
   const received = await session.call('digest', path);
   const remoteDigests = new Map(received.map(({ name, digest }) => [name, digest]));
@@ -41,27 +42,33 @@ export async function uploadProject(
     if (remoteDigests.get(name) === digest) continue;
     throw new Error(`${name} has changed during the transfer; submit again, or make git ignore it`);
   }
-  return received.map(({ name, version }) => ({ name, version, digest: digests.get(name) ?? '' }));
+  const submitted = received.map(({ name, version }) => ({
+    name,
+    version,
+    digest: digests.get(name) ?? '',
+  }));
+  return { submitted, commit };
 }
 
 function listCopyOptions({ basis }: Upload): string[] {
   return basis ? ['--checksum', `--copy-dest=${basis}`] : [];
 }
 
-/** `.git` then counts as submitted, so neither it nor a change in it is a result. */
+/** Sends a repository if possible, and returns its commit. `.git` then counts as submitted, and is no result. */
 async function uploadRepository(
   session: HandoverSession,
   upload: Upload,
   { project, environments, policy }: Snapshot,
-): Promise<void> {
+): Promise<string | undefined> {
   const bytesMax = readSizeLimitBytes() - sumTreeSizes([project, ...environments]);
   let root: string;
+  let commit: string;
   try {
     root = await createTemporaryDirectory();
-    buildRepository(project, policy, `${root}/.git`, bytesMax);
+    commit = buildRepository(project, policy, `${root}/.git`, bytesMax);
   } catch (error) {
     session.notify?.(`skipped the git repository: ${(error as Error).message}`);
-    return;
+    return undefined;
   }
 
   // A listing would not enter `.git` under that name.
@@ -70,6 +77,7 @@ async function uploadRepository(
     name: join('.git', entry.name),
   }));
   await send(session, { ...upload, root }, entries, listCopyOptions(upload));
+  return commit;
 }
 
 /** The directory is removed when this process exits, even if it is killed. */
@@ -108,7 +116,7 @@ export async function uploadEnvironments(
 }
 
 /** Maps both spellings of each local root to its copy. */
-export function listMoves(uploads: readonly Upload[]): Moves {
+export function listMoves(uploads: readonly (Tree & Pick<Copy, 'path'>)[]): Moves {
   return uploads.flatMap(({ root, alias, path }) =>
     [root, alias].map((from) => [from, path] as const),
   );

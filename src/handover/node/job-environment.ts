@@ -8,6 +8,7 @@ import { findVariable } from '../../core/wire/command.ts';
 import { installationPrefix, installationRoot } from '../../installation/installation.ts';
 import { startProcess } from '../../os/processes/child-process.ts';
 import { fromBytes, toEnvironmentEntries } from '../../os/processes/process-attributes.ts';
+import { randomName } from '../../os/random-name.ts';
 import { readLoginEnvironment } from '../../ssh/login-environment.ts';
 import { LAUNCHERS } from '../python.ts';
 import { isNodeVariable } from '../variables.ts';
@@ -114,17 +115,18 @@ function createSearchPath(
 ): string {
   const { userDirectories, systemDirectories } = caller.searchPath;
   const first: string[] = [];
-  for (const [index, { path, missing }] of userDirectories.entries()) {
+  for (const { path, missing } of userDirectories) {
     const programs = missing.filter((name) => !DSH_PROGRAM.test(name));
-    const placeholders = join(snapshot, `../../placeholders/${index}`);
-    if (programs.length > 0) first.push(createPlaceholders(placeholders, programs));
+    if (programs.length > 0) first.push(createPlaceholders(snapshot, programs));
     if (path !== undefined) first.push(relocatePath(path, caller.moves));
   }
   return [...first, ...listNodeSearchPath(login, systemDirectories)].join(':');
 }
 
 /** Makes the programs fail, because the search would otherwise continue to a namesake on this node. */
-function createPlaceholders(directory: string, programs: readonly string[]): string {
+function createPlaceholders(snapshot: string, programs: readonly string[]): string {
+  // The jobs of a chain may have different search paths.
+  const directory = join(snapshot, `../../placeholders/${randomName(8)}`);
   mkdirSync(directory, { recursive: true });
   writeFileSync(`${directory}.sh`, PLACEHOLDER_SCRIPT, { mode: 0o755 });
   for (const name of programs) symlinkSync(`${directory}.sh`, `${directory}/${name}`);

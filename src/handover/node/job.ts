@@ -1,7 +1,8 @@
 /** Submits a handed-over job to this node's job service, as if its user had done so in the snapshot. */
-import { mkdirSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { listSubmitters } from '../../clients/jobs/submitters.ts';
+import { parseDependency } from '../../core/detached/dependencies.ts';
 import { orUndefined } from '../../core/result.ts';
 import type { Launch, Submission } from '../../core/wire/job-service.ts';
 import {
@@ -116,4 +117,24 @@ function checkPython({ program, version, paths }: Python, moves: Moves, launch: 
   if (missing) {
     throw new Error(`Python does not find the copy of ${missing}; reinstall what imports it`);
   }
+}
+
+/**
+ * Returns the handed-over jobs that a new job would wait for. `hasDirectory` is false for one that
+ * has been cleaned.
+ *
+ * @param name The new job's name, which `singleton` refers to.
+ */
+export async function listPrerequisites(
+  dependency: string,
+  name: string | null,
+): Promise<{ id: number; directory: string; hasDirectory: boolean }[]> {
+  const conditions = parseDependency(dependency) ?? [];
+  const ids = conditions.map(({ jobId }) => jobId).filter(Boolean);
+  const named = await callJobService({ op: 'list', ids });
+  const isSingleton = conditions.some(({ kind }) => kind === 'singleton');
+  const unfinished = isSingleton ? await callJobService({ op: 'list' }) : [];
+  return [...named, ...unfinished.filter((job) => (job.name ?? null) === name)]
+    .filter(({ hasSnapshot }) => hasSnapshot)
+    .map(({ id, directory }) => ({ id, directory, hasDirectory: existsSync(directory) }));
 }

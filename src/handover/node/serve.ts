@@ -2,15 +2,20 @@
  * The node's end of a session (`../caller/session.ts`). Each request is a line of JSON that names a handler,
  * and gets one line in response. A failed request ends the session, with its message on stderr.
  */
+import { existsSync } from 'node:fs';
 import { machine } from 'node:os';
 import { createInterface } from 'node:readline';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { startJobService } from '../../clients/jobs/job-service-startup.ts';
+import { findVariable } from '../../core/wire/command.ts';
+import { fromBytes } from '../../os/processes/process-attributes.ts';
 import { printLine } from '../../os/streams/print.ts';
 import { printJson } from '../../cli/output.ts';
 import { listTree, readDigest, readDigests } from '../../project/listing.ts';
 import { identify } from '../paths.ts';
-import { type Handover, submitSnapshot } from './job.ts';
+import { listChanging } from './changing-files.ts';
+import { findCommits } from './commits.ts';
+import { type Handover, listPrerequisites, submitSnapshot } from './job.ts';
 import {
   listNodeSearchPath,
   type NodeEnvironment,
@@ -28,7 +33,8 @@ export type Handlers = typeof handlers;
 /** A submission that the caller has not confirmed yet. */
 interface PendingSubmission {
   readonly directory: string;
-  readonly environments: readonly string[];
+  /** The environments of a new snapshot. Absent if the job joins a chain, whose snapshot must stay. */
+  readonly environments?: readonly string[];
   /** Set once the job service has accepted the job. */
   id?: number;
 }
@@ -49,23 +55,26 @@ const handlers = {
   identify: (paths: readonly string[]) => paths.map(identify),
   hasProgram: async (name: string, systemDirectories: readonly string[]) =>
     findProgram(name, listNodeSearchPath(await login, systemDirectories)) !== undefined,
-  create(root: string, environments: readonly string[]) {
-    const copies = store.createSnapshot(root, environments);
+  listPrerequisites,
+  async create(root: string, environments: readonly string[], lastDataHome: string) {
+    const variable = fromBytes(findVariable((await login).variables, 'XDG_DATA_HOME') ?? '');
+    const dataHome = store.chooseDataHome(variable, lastDataHome);
+    const copies = store.createSnapshot(dataHome, root, environments);
     pending = { directory: copies[0].path, environments };
-    return copies;
+    return { dataHome, copies };
+  },
+  join(directory: string) {
+    if (!existsSync(directory)) throw new Error(`--after: the snapshot ${directory} is missing`);
+    pending = { directory };
   },
   link: createLinks,
   digest: (root: string) =>
     listTree(root, '.').map((entry) => ({ ...entry, digest: readDigest(root, entry) })),
   install: store.installEnvironment,
   async submit(handover: Handover) {
-    store.commitSnapshot(pending!.directory, pending!.environments);
-    const response = await submitSnapshot(
-      pending!.directory,
-      handover,
-      await reachability,
-      await login,
-    );
+    const { directory, environments } = pending!;
+    if (environments) store.commitSnapshot(directory, environments);
+    const response = await submitSnapshot(directory, handover, await reachability, await login);
     pending!.id = response.id;
     return response;
   },
@@ -74,6 +83,8 @@ const handlers = {
   },
   list: store.listSnapshot,
   hash: readDigests,
+  listChanging,
+  findCommits,
   async isInUse(root: string) {
     const jobs = await callJobService({ op: 'list' });
     return jobs.some(({ directory }) => isWithin(directory, root));
@@ -99,11 +110,11 @@ export async function serve(): Promise<void> {
   process.exit();
 }
 
-async function rollBack({ id, directory }: PendingSubmission): Promise<void> {
+async function rollBack({ id, directory, environments }: PendingSubmission): Promise<void> {
   if (id !== undefined) {
     const ids = [String(id)];
     await callJobService({ op: 'change', ids, change: 'cancel' });
     await callJobService({ op: 'wait', ids, until: 'finished' });
   }
-  store.removeSnapshot(directory);
+  if (environments) store.removeSnapshot(directory);
 }

@@ -1,5 +1,5 @@
 /**
- * The snapshots on a node, in its home directory:
+ * The snapshots on a node, in `$XDG_DATA_HOME/dsh-snapshots`:
  *
  *     jobs/SOURCE-RANDOM/project/NAME    the project and the results
  *     jobs/SOURCE-RANDOM/environments    the names of its environments; marks a complete snapshot
@@ -12,6 +12,7 @@
  */
 import {
   chmodSync,
+  constants,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -26,16 +27,10 @@ import {
 import { basename, join, relative } from 'node:path';
 import { orUndefined } from '../../core/result.ts';
 import { runProcessSync, runProgram } from '../../os/processes/child-process.ts';
-import { getStateHome, HOME_SNAPSHOT_DIRECTORY } from '../../installation/private-directory.ts';
-import { listIfExists } from '../../os/read-files.ts';
-import { ignoreInaccessible } from '../../os/system-error.ts';
-import {
-  type Entry,
-  hashValue,
-  listAncestors,
-  listTree,
-  readEntry,
-} from '../../project/listing.ts';
+import { DEFAULT_DATA_HOME, findSnapshotStore } from '../../installation/data-home.ts';
+import { demoDirectory, getStateHome } from '../../installation/private-directory.ts';
+import { hasAccess, isWritable, listIfExists } from '../../os/read-files.ts';
+import { type Entry, hashValue, listAncestors, listTree } from '../../project/listing.ts';
 import { type Relocation, relocateEnvironment } from './relocation.ts';
 import { lockFile, syncFilesystem, tryLockFile } from '../../os/blocking-calls.ts';
 
@@ -48,7 +43,7 @@ export interface Copy {
   readonly basis: string | undefined;
 }
 
-/** dsh's own files, and Python's bytecode, which both sides generate and so would always conflict. */
+/** dsh's own files, and Python's bytecode, which is of no use without its sources. */
 const NOT_RESULTS = /^(?:environments|placeholders|\.git)$|__pycache__\/[^/]+\.pyc$/;
 
 interface Store {
@@ -63,12 +58,31 @@ type Section = 'jobs' | 'environments';
 /** Stays open, because a second descriptor's lock would conflict with this process's own. */
 let openedStore: Store | undefined;
 
-/** Creates an empty snapshot, and returns the places of its project and of each environment. */
+/**
+ * Returns the directory below which new snapshots go, or an empty string for the default.
+ * `create_workspace` in packaging/host/workspace.sh makes the same choice.
+ *
+ * @param variable The login's XDG_DATA_HOME.
+ * @param last Its last value that the caller has seen.
+ */
+export function chooseDataHome(variable: string, last: string): string {
+  // The demo's logins have the user's real profile.
+  if (demoDirectory) return '';
+  if (variable.startsWith('/')) return variable;
+  return isWritable(last) ? last : '';
+}
+
+/**
+ * Creates an empty snapshot, and returns the places of its project and of each environment.
+ *
+ * @param dataHome The result of `chooseDataHome`.
+ */
 export function createSnapshot(
+  dataHome: string,
   root: string,
   environments: readonly string[],
 ): [project: Copy, ...environments: Copy[]] {
-  const store = openStore();
+  const store = openStore(`${dataHome || `${getStateHome()}/${DEFAULT_DATA_HOME}`}/dsh-snapshots`);
   collectGarbage(store);
   lockFile(store.lock, 'shared', `${store.path}/lock`);
 
@@ -121,23 +135,25 @@ export function commitSnapshot(directory: string, environments: readonly string[
 /** Lists a snapshot. That includes what the job has written to `..`, which would be deleted with it. */
 export function listSnapshot(directory: string): Entry[] {
   const job = join(directory, '../..');
-  const entries = listTree(job, '.', NOT_RESULTS)
+  const isUnreadable = ({ name, kind }: Entry): boolean =>
+    kind === 'file' && !hasAccess(`${job}/${name}`, constants.R_OK) && existsSync(`${job}/${name}`);
+  return listTree(job, '.', NOT_RESULTS)
+    .map((entry): Entry => (isUnreadable(entry) ? { ...entry, kind: 'other' } : entry))
     .map((entry) => ({ ...entry, name: relative(directory, `${job}/${entry.name}`) || '.' }))
     .filter(({ name }) => !['..', '__pycache__'].includes(basename(name)));
-  // A stash has the only copy of the user's uncommitted changes, once the restored files are fetched.
-  const stash = orUndefined(() => readEntry(directory, '.git/logs/refs/stash'), ignoreInaccessible);
-  return stash ? [...entries, stash] : entries;
 }
 
 /** Deletes a snapshot, and the environments that no other one uses. */
 export function removeSnapshot(directory: string): void {
   removeTree(join(directory, '../..'));
-  collectGarbage(openStore());
+  // The store may have been erased, or be on a volume that is not mounted.
+  const store = findSnapshotStore(directory);
+  if (store && existsSync(store)) collectGarbage(openStore(store));
 }
 
-function openStore(): Store {
+/** Opens a store, and creates it if necessary. A session uses only one. */
+function openStore(path: string): Store {
   if (openedStore) return openedStore;
-  const path = `${getStateHome()}/${HOME_SNAPSHOT_DIRECTORY}`;
   for (const section of ['jobs', 'environments']) {
     mkdirSync(`${path}/${section}`, { recursive: true, mode: 0o700 });
   }

@@ -1,4 +1,4 @@
-/** Runs the main example of the handover guide, on hosts without a shared filesystem. */
+/** Runs the examples of the handover guide, on hosts without a shared filesystem. */
 import { describe, expect, test } from 'vitest';
 import { readDocSection } from '../../fixtures/doc-section.ts';
 import { useLaptop } from '../../fixtures/laptop.ts';
@@ -38,8 +38,17 @@ describe('the handover guide', { tags: [...scenarioLabTags, 'nftables'] }, () =>
     await laptop.mend();
 
     await check(`cd sweep\n${collect}`);
-    expect(await check('cat sweep/result* sweep/model.py')).toBe(
+    expect(await check('cat sweep/dsh-results/kepler-1/result* sweep/model.py')).toBe(
       '10 on GPU 0;20 on GPU 0;30 on GPU 0;RATE = 99',
     );
+  });
+
+  test('an evaluation sees the model that it has waited for', async () => {
+    const [example] = readDocSection('docs/guide/handover.md', 'Chain jobs').blocks;
+    const script = `git init -q chain; cd chain; echo data >.gitignore; echo new >data; echo old >model
+      echo 'import shutil, time; time.sleep(1); shutil.copy("data", "model")' >train.py
+      echo 'import shutil; shutil.copy("model", "score")' >evaluate.py
+      { ${example} } >&2; cat dsh-results/\${train/:/-}/{model,score} model`;
+    expect(await check(script)).toBe('new\nnew\nold');
   });
 });

@@ -37,7 +37,7 @@ describe('the training guide', {
     const sweep = await run(`${submit}echo $sweep`);
     await waitWithoutLaptop();
     await run(`sweep=${sweep}${collect}`);
-    expect(await readSteps('../sweep/checkpoints/*')).toBe('200 200 200\n');
+    expect(await readSteps('dsh-results/kepler-1/checkpoints/*')).toBe('200 200 200\n');
 
     const continued = await run(readBlocks('Continue in a rented container')[0]);
     expect(continued).toContain('resumed at step 200\n');

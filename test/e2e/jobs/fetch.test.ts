@@ -1,10 +1,7 @@
 /** Tests `dshctl fetch` and `dshctl clean` on hosts that share nothing. */
 import { describe, expect, test } from 'vitest';
+import { PROJECT, STORE } from '../../fixtures/handover-scripts.ts';
 import { useLaptop } from '../../fixtures/laptop.ts';
-
-const STORE = '/home/anna/.local/share/dsh-snapshots';
-const PROJECT = `cd $(mktemp -d ~/project.XXXX); git init -q
-  finish() { job=$(dsh -q --detach=h2 --sh "$1"); dshctl wait $job; }\n`;
 
 describe('dshctl fetch', {
   tags: ['namespaces', 'iproute2', 'openssh-server', 'debian-root'],
@@ -14,15 +11,15 @@ describe('dshctl fetch', {
   const listSkipped = (stderr: string) => stderr.match(/(?<=skipped )[^:]*/g)?.sort();
 
   test('works while the job runs, and can be repeated', async () => {
-    const script = `echo out >.gitignore
-      job=$(dsh --detach=h2 --sh 'echo a >out; echo; until [ -e ~/go ]; do sleep 0.1; done; echo b >>out')
-      until dshctl logs $job | grep -q ^; do sleep 0.1; done
-      dshctl fetch $job; cat out; dshctl clean --force $job || ssh h2 touch go; dshctl wait $job
-      dshctl fetch $job; dshctl fetch $job; cat out; rm out; dshctl fetch $job`;
-    expect(await check(PROJECT + script)).toBe('out\na\nout\na\nb\nout');
+    const script = `start 'echo a >out; echo; until [ -e ~/go ]; do sleep 0.1; done; echo b >>out'; await_line ^
+      dshctl fetch $job; cat $R/out; dshctl clean --force $job || ssh h2 touch go; dshctl wait $job
+      dshctl fetch $job; rm -r dsh-results; mkdir sub; cd sub; dshctl fetch $job; cd ..; cat $R/out; git status -s`;
+    expect(await check(PROJECT + script)).toMatch(
+      /^(dsh-results\/h2-\d+) \(1 file, 2B\)\na\n\1 \(1 file, 4B\)\n\/home\/anna\/project\.\w+\/\1 \(1 file, 4B\)\na\nb$/,
+    );
   });
 
-  test('loses nothing, whatever each side does to a file', async () => {
+  test('never changes the project, whatever each side does to a file', async () => {
     const actions = {
       keep: ':',
       touch: 'touch -c $f',
@@ -36,44 +33,73 @@ describe('dshctl fetch', {
         names.map((remote) => ({ base, local, remote, name: `${base}-${local}-${remote}` })),
       ),
     );
-    const outcomes = cases.map(({ base, local, remote, name }) => {
-      const original = base === 'old' ? 'old' : '';
-      const mine = { edit: 'h1', same: 'same', remove: '' }[local] ?? original;
-      const result = { edit: 'h2', same: 'same' }[remote];
-      return { name, mine, result, merged: mine === original ? (result ?? mine) : mine };
-    });
-    const conflicts = outcomes.filter(({ result, merged }) => result && merged !== result);
+    const outcomes = cases.map(({ base, local, remote, name }) => ({
+      name,
+      mine: { edit: 'h1', same: 'same', remove: '' }[local] ?? (base === 'old' ? 'old' : ''),
+      result: { edit: 'h2', same: 'same' }[remote],
+    }));
     const apply = (side: 'local' | 'remote') =>
       cases.map((each) => `f=${each.name}; ${actions[each[side] as 'keep']}`).join('\n');
-    const list = (side: 'mine' | 'result' | 'merged') =>
+    const list = (side: 'mine' | 'result') =>
       outcomes.flatMap((each) => (each[side] ? `${each.name}:${each[side]}` : [])).sort();
     const read = async (directory: string) =>
-      (await check(`cd ${directory}; grep . *`)).split('\n').sort();
+      (await check(`cd ${directory}; grep -d skip . *`)).split('\n').sort();
 
-    const { stdout, stderr } =
-      await run(`${PROJECT} echo old | tee old-{${names.join()}}-{${names.join()}} >&2
+    const project =
+      await check(`${PROJECT} echo old | tee old-{${names.join()}}-{${names.join()}} >&2
       finish '${apply('remote')}'; ${apply('local')}
-      dshctl fetch $job; echo $? $job $PWD`);
-    const [status, job, project] = stdout.trim().split(' ');
-    expect(status).toBe('1');
-    const named = /conflict in (.*): /.exec(stderr)![1]!.split(', ');
-    expect(named.sort()).toEqual(conflicts.map(({ name }) => name).sort());
-    expect(await read(project!)).toEqual(list('mine'));
-
-    const command = /run: (dshctl fetch --into (\S+) .*)/.exec(stderr)!;
-    await check(command[1]!);
-    expect(await read(command[2]!)).toEqual(list('result'));
-
-    // The user gives way, and restores each conflicting file to what was submitted.
-    const undo = conflicts.map(({ name }) =>
-      name.startsWith('old') ? `echo old >${name}` : `rm ${name}`,
-    );
-    await check(`cd ${project}; ${undo.join('; ')}; dshctl fetch ${job}; dshctl clean ${job}`);
-    for (const each of conflicts) each.merged = each.result!;
-    expect(await read(project!)).toEqual(list('merged'));
+      dshctl fetch $job >&2; dshctl clean $job >&2; pwd`);
+    expect(await read(project)).toEqual(list('mine'));
+    expect(await read(`${project}/dsh-results/*`)).toEqual(list('result'));
   });
 
-  test('takes a stale SQLite journal out of the project, and keeps it', async () => {
+  test('does not overwrite a result that the user has changed', async () => {
+    const { stdout, stderr } =
+      await run(`${PROJECT} finish 'echo 1 | tee a b'; dshctl fetch $job >&2
+      echo mine >$R/a; dshctl clean $job; echo $?; on_node 'echo 2 | tee a >b'
+      dshctl fetch $job; echo $? $(cat $R/*); mv $R/a mine; dshctl fetch $job >&2; echo $? $(cat $R/*)`);
+    expect(stdout, stderr).toBe('1\n1 mine 1\n0 2 2\n');
+    expect(stderr).toMatch(
+      /\/a has changed since it was fetched.*\n.*conflict in a: .*\n.*move your files out of dsh-results/,
+    );
+  });
+
+  test('leaves a database that a job has resumed apart from the old journal', async () => {
+    const study = `import os, sqlite3, sys
+db = sqlite3.connect('study.db'); db.execute('pragma journal_mode=wal'); db.execute('create table if not exists t(x)')
+for row in range(int(sys.argv[1])): db.execute('insert into t values(?)', (row,)); db.commit()
+os._exit(0) if sys.argv[2:] else db.close()`;
+    const { stdout, stderr } =
+      await run(`set -e; ${PROJECT} echo "${study}" >study.py; python3 study.py 10 killed
+      finish 'python3 study.py 90'; dshctl fetch $job >&2
+      for each in . $R; do sqlite3 $each/study.db 'select count(*) from t'; done`);
+    expect(stdout, stderr).toBe('10\n100\n');
+    expect(stderr).toMatch(/has removed .*study.db-wal.*, but your project is unchanged/);
+  });
+
+  test.for([
+    ['keeps writing', 'echo x >&3; echo 2 >>log'],
+    ['pauses', 'echo 2 >>log'],
+    ['opens it for each write', 'exec 3>&-; echo x >>model; echo 2 >>log'],
+  ] as const)('keeps an intact checkpoint while the job %s', async ([, step]) => {
+    const { stdout, stderr } = await run(`set -e; ${PROJECT}
+      start 'echo intact >model; echo 1 >log; echo saved; until [ -e /tmp/again ]; do sleep 0.1; done
+        exec 3>model; echo saving; until [ -e /tmp/end ]; do ${step}; sleep 0.002; done; echo new >model; rm /tmp/again /tmp/end'
+      await_line saved; dshctl fetch $job >&2; ssh h2 touch /tmp/again; await_line saving; dshctl fetch $job >&2
+      cat $R/model; uniq $R/log; ssh h2 touch /tmp/end; dshctl wait $job; dshctl fetch $job >&2; cat $R/model`);
+    expect(stdout, stderr).toBe('intact\n1\n2\nnew\n');
+    expect(stderr).toContain('kept the local copy of model, which is being written on h2');
+  });
+
+  test('fails if a file is still being written after the job', async () => {
+    const { stdout, stderr } =
+      await run(`${PROJECT} finish 'echo intact >model'; dshctl fetch $job >&2
+      coproc { on_node 'exec 3>model; echo; read x'; }; read <&$COPROC
+      dshctl fetch $job >&2; echo $? $(cat $R/model); echo >&\${COPROC[1]}`);
+    expect(stdout, stderr).toBe('1 intact\n');
+  });
+
+  test('takes a stale SQLite journal out of the results, and keeps it', async () => {
     const study = `import os, sqlite3, time
 db = sqlite3.connect('study.db'); db.execute('pragma journal_mode=wal'); db.execute('create table t(x)')
 for row in range(100):
@@ -82,11 +108,11 @@ for row in range(100):
     while row == 9 and not os.path.exists('/home/anna/resume'): time.sleep(0.1)
 db.close()`;
     const { stdout, stderr } = await run(`set -e; ${PROJECT} echo "${study}" >study.py
-      job=$(dsh -q --detach=h2 python3 study.py); until dshctl logs $job | grep -q ^; do sleep 0.1; done
+      start 'python3 study.py'; await_line ^
       dshctl fetch $job >&2; ssh h2 touch resume; dshctl wait $job; dshctl fetch $job >&2
-      echo $job; ls; sqlite3 study.db 'select count(*) from t'`);
+      echo $job; cd $R; ls; sqlite3 study.db 'select count(*) from t'`);
     const [job, ...lines] = stdout.trim().split('\n');
-    expect(lines, stderr).toEqual(['study.db', 'study.py', '100']);
+    expect(lines, stderr).toEqual(['study.db', '100']);
 
     const trash = /moved .*study.db-wal.* to (.*)/.exec(stderr)![1]!;
     expect(await check(`dshctl clean ${job}`)).toMatch(
@@ -101,13 +127,12 @@ db.close()`;
     await sudo('h1', 'mount -t tmpfs none /media');
     onTestFinished(async () => void (await sudo('h1', 'umount -l /media')));
     const { stdout, stderr } =
-      await run(`set -e; ${PROJECT} mkdir /media/app; cd /media/app; git init -q; echo own >.gitignore
-      echo a | tee sent own >&2; finish 'mkdir d; echo a | tee own edited d/new; echo b >sent'
-      dshctl fetch $job >&2; echo b >edited; rerun() { ssh h2 "cd ${STORE}/jobs/*/project/app; $1"; }
-      rerun 'rm -r *'; dshctl clean $job || dshctl fetch $job; grep -r . *
-      for text in b c; do rerun "mkdir d; echo $text >d/new"; dshctl fetch $job >&2; rerun 'rm -r d'; dshctl fetch $job; done
+      await run(`set -e; ${PROJECT} mkdir /media/app; cd /media/app; echo a >sent
+      finish 'mkdir d; echo a | tee edited d/new; echo b >sent'; dshctl fetch $job >&2; echo b | tee $R/edited >$R/own
+      on_node 'rm -r *; echo a >sent'; dshctl clean $job || dshctl fetch $job >&2; (cd $R; grep -r . | sort)
+      for text in b c; do on_node "mkdir d; echo $text >d/new"; dshctl fetch $job; on_node 'rm -r d'; dshctl fetch $job; done >&2
       cd ~/.local/state/dsh/handovers/$job/removed; grep -r . | sort`);
-    expect(stdout, stderr).toBe('edited:b\nown:a\nsent:b\nd/new:a\n~2~/d/new:b\n~3~/d/new:c\n');
+    expect(stdout, stderr).toBe('edited:b\nown:b\nd/new:a\nsent:b\n~2~/d/new:b\n~3~/d/new:c\n');
     expect(stderr).toMatch(/such as the removal of .*kept edited, which/s);
   });
 
@@ -116,53 +141,40 @@ db.close()`;
     ['a directory that cannot be searched', 'chmod 400 d', /skipped d: .*unreadable/],
     ['an unreadable snapshot', 'chmod 0 .', /is unreadable on h2/],
     ['a renamed snapshot', 'mv $PWD ../other', /is missing on h2/],
-    ['an unreadable file', 'rm d/a; echo >d/b; touch c; chmod 0 c', /transfer .*Permission denied/],
+    ['an unreadable file', 'chmod 0 d/a', /skipped d\/a: .*unreadable/],
   ] as const)('removes nothing after %s', async ([, script, message]) => {
     const { stdout, stderr } =
       await run(`${PROJECT} finish 'mkdir d; touch d/a d/b'; dshctl fetch $job >&2
-      ssh h2 "cd ${STORE}/jobs/*/project/\${PWD##*/}; "'${script}'
-      dshctl fetch $job; echo $? d/* $(wc -c <d/b); dshctl clean $job; echo $?`);
+      on_node '${script}'; dshctl fetch $job >&2; echo $? $(ls $R/d); dshctl clean $job; echo $?`);
     expect({ stdout, stderr }).toEqual({
-      stdout: '1 d/a d/b 0\n1\n',
+      stdout: '1 a b\n1\n',
       stderr: expect.stringMatching(message),
     });
   });
 
-  test('never mixes two runs, and fetches several jobs', async () => {
-    const { stdout, stderr } = await run(`${PROJECT} echo out/ >.gitignore
-      for n in 1 2; do finish "mkdir -p out; echo $n | tee out/config out/step-$n"; jobs="$jobs $job"; done
-      dshctl fetch $jobs h2:999 >&2; echo $? $(cat out/*)
-      dshctl fetch --into runs $jobs >&2; echo $? $(for job in $jobs; do cat runs/\${job/:/-}/out/*; done)
-      dshctl clean $jobs >&2; echo $?`);
-    expect(stdout, stderr).toBe('1 1 1\n0 1 1 2 2\n0\n');
-    expect(stderr).toMatch(
-      /conflict in out\/config: .*\n.*fetched nothing .*\n.*h2:999 has no snapshot/,
-    );
-  });
-
-  test("does not take another run's file for its own", async () => {
-    const { stdout, stderr } = await run(`${PROJECT} echo out/ >.gitignore
-      for n in 1 2; do first=$job; finish "mkdir -p out; echo $n | tee out/config out/step-$n"; done
-      dshctl fetch $first >&2; rm out/*; dshctl fetch $job >&2; dshctl clean $job >&2
-      dshctl fetch $first; echo $? $(cat out/*); touch out/step-1; dshctl clean $first; echo $?`);
-    expect(stdout, stderr).toBe('1 2 2\n1\n');
-  });
-
-  test('changes no file that two jobs have delivered', async () => {
+  test('skips only the names that rsync cannot fetch', async () => {
     const { stdout, stderr } =
-      await run(`${PROJECT} finish 'echo a | tee edited removed'; first=$job
-      snapshot=$(ssh h2 "echo ${STORE}/jobs/*/project/\${PWD##*/}"); finish 'echo a | tee edited removed'
-      dshctl fetch $first $job >&2; dshctl clean $job >&2
-      ssh h2 rm $snapshot/removed; dshctl fetch $first; echo $?
-      ssh h2 "echo b >$snapshot/edited"; dshctl fetch $first; echo $? $(cat edited removed)`);
-    expect(stdout, stderr).toBe('0\n1 a a\n');
+      await run(String.raw`${PROJECT} finish 'echo 1 >a'; dshctl fetch $job >&2
+      on_node 'echo 2 | tee a "a\[1]" "a[1]" >"a\b"'; dshctl fetch $job >&2; echo $?; dshctl clean $job; cd $R; grep . *`);
+    expect(stdout, stderr).toBe('1\na:2\na[1]:2\na\\b:2\n');
+    expect(listSkipped(stderr)).toEqual(['a\\[1]']);
   });
 
-  test("names the submitted files whose local copy is not the job's", async () => {
-    const { stderr } = await run(`${PROJECT} echo a | tee rewritten removed
-      finish 'echo a >rewritten; echo b >removed'; echo mine >rewritten; dshctl fetch $job
-      ssh h2 "rm ${STORE}/jobs/*/project/\${PWD##*/}/removed"; dshctl fetch $job`);
-    expect(stderr).toMatch(/has rewritten rewritten without .*\n.*has removed removed; /);
+  test('never mixes two runs, and fetches several jobs', async () => {
+    const { stdout, stderr } =
+      await run(`${PROJECT} echo out/ >.gitignore; mkdir out; echo 0 >out/config
+      for n in 1 2; do finish "echo $n | tee out/config out/step-$n"; jobs="$jobs $job"; done
+      dshctl fetch h2:999 $jobs >&2; echo $? $(cat out/*; for job in $jobs; do cat dsh-results/\${job/:/-}/out/*; done)
+      dshctl clean $jobs >&2; echo $?`);
+    expect(stdout, stderr).toBe('1 0 1 1 2 2\n0\n');
+    expect(stderr).toMatch(/h2:999 has no snapshot/);
+  });
+
+  test('remembers --into, and avoids a name that is taken', async () => {
+    const script = `finish 'echo 1 >a'; name=\${job/:/-}; mkdir -p ~/runs/$name; echo other >~/runs/$name/a
+      dshctl fetch --into ~/runs $job >&2; on_node 'echo 2 >a'; dshctl fetch $job >&2; dshctl fetch --into ../runs $job >&2
+      dshctl clean $job >&2; ls -A; ls -A ~/runs | wc -l; cat ~/runs/$name/a ~/runs/$name.2/a`;
+    expect(await check(PROJECT + script)).toBe('.git\n2\nother\n2');
   });
 
   test('only mentions a link that leaves the project', async () => {
@@ -194,21 +206,21 @@ db.close()`;
 
   test('writes nothing through links, in .git, or with special modes', async () => {
     const { stdout, stderr } = await run(`${PROJECT} mkdir ~/outside; echo mine >~/outside/file
-      finish 'mkdir -p out/.git/hooks .GIT; touch out/new file out/.git/hooks/a .git/a tool; chmod 6755 tool; mkfifo pipe
+      finish :; dshctl fetch $job >&2; on_node 'mkdir -p out/.git/hooks .GIT; touch out/new file out/.git/hooks/a .git/a tool; chmod 6755 tool; mkfifo pipe
         ln -s ../outside up; ln -s /etc etc; ln -s .git repository; ln -s $PWD/tool latest'
-      ln -s ~/outside out; ln -s ~/outside/file file; dshctl fetch $job; echo $?; rm out file
-      dshctl fetch $job >/dev/null; echo $?; cat ~/outside/*; ls -A ~/outside/* out/* .git/a; stat -c %a tool; readlink latest`);
+      cd $R; ln -s ~/outside out; ln -s ~/outside/file file; dshctl fetch $job; echo $?; rm out file
+      dshctl fetch $job >/dev/null; echo $?; cat ~/outside/*; ls -A ~/outside/* out/* ../../.git/a; stat -c %a tool; readlink latest`);
     expect(stdout).toBe('1\n1\nmine\n/home/anna/outside/file\nout/new\n755\ntool\n');
     expect(stderr).toContain('conflict in out, out/new: the local link out is in its way');
     expect(listSkipped(stderr)?.join(' ')).toBe('.GIT etc out/.git pipe repository up');
   });
 
   test('obeys the export policy', async () => {
-    const { stdout, stderr } =
-      await run(`${PROJECT} finish 'mkdir .ssh; touch .ssh/rc .ZSHRC ok; ln -s . .cargo'
-      dshctl fetch --into ~ $job`);
+    const { stdout, stderr } = await run(
+      `${PROJECT} finish 'touch krb5cc_1 ok'; dshctl fetch $job >&2; ls $R`,
+    );
     expect(stdout).toBe('ok\n');
-    expect(listSkipped(stderr)).toEqual(['.ZSHRC', '.cargo', '.ssh', '.ssh/rc']);
+    expect(listSkipped(stderr)).toEqual(['krb5cc_1']);
   });
 
   test('rejects the names that only a malicious node would send', async () => {
@@ -221,7 +233,7 @@ db.close()`;
     }));
     const { status, stderr } =
       await run(`${PROJECT} echo 'exec ssh "$@"' >rsh; DSH_RSH="sh $PWD/rsh" finish true
-      echo '${JSON.stringify({ value })}' >response; echo 'echo dsh-ready; cat response -' >rsh; dshctl fetch $job; status=$?
+      printf '%s\\n' '${JSON.stringify({ value })}' '{"value":{"tips":[]}}' >response; echo 'echo dsh-ready; cat response -' >rsh; dshctl fetch $job; status=$?
       echo 'exec ssh "$@"' >rsh; exit $status`);
     expect({ status, skipped: listSkipped(stderr) }).toEqual({ status: 1, skipped: names });
   });
@@ -239,12 +251,13 @@ db.close()`;
   });
 
   test.for(['TERM', 'KILL'])('completes after SIG%s', async (signal) => {
-    const script = `echo old >large; finish 'head -c 9M /dev/urandom >large; sha256sum large >sum'; mkdir -p ~/slow
+    const script = `finish 'echo old >large'; dshctl fetch $job >&2; on_node 'head -c 9M /dev/urandom >large; sha256sum large >sum'
+      cd $R; mkdir -p ~/slow
       printf '#!/bin/sh\\necho $$ >~/pid; exec /usr/bin/rsync --bwlimit=100 "$@"' >~/slow/rsync; chmod +x ~/slow/rsync
       PATH=~/slow:$PATH dshctl fetch $job >&2 &
       until ls .dsh-fetch-*/files/.large.* >&2; do sleep 0.1; done; kill -${signal} $!; wait; kill $(cat ~/pid) || true
       cat large; dshctl fetch $job >&2; sha256sum -c sum; ls -A | xargs`;
-    expect(await check(PROJECT + script)).toBe('old\nlarge: OK\n.git large sum');
+    expect(await check(PROJECT + script)).toBe('old\nlarge: OK\nlarge sum');
   });
 
   test('survives a full local disk, and needs no space on the node', async ({ onTestFinished }) => {
@@ -256,27 +269,27 @@ db.close()`;
       `cd /mnt; echo old >out; dsh --detach=h2 --sh 'cat /dev/urandom >out; sha256sum out'`,
     );
     const { stdout, stderr } = await run(
-      `cd /mnt; dshctl wait ${job}; dshctl fetch ${job}; echo $? $(ls -A) $(cat out)`,
+      `cd /mnt; dshctl wait ${job}; dshctl fetch ${job}; echo $? $(ls -A dsh-results/*) $(cat out)`,
     );
     expect({ stdout, stderr }).toEqual({
-      stdout: '1 out old\n',
+      stdout: '1 old\n',
       stderr: expect.stringMatching(/^dshctl: .*No space left.*\n$/),
     });
     await sudo('h1', 'mount -o remount,size=9m /mnt');
     await check(
-      `cd /mnt; dshctl fetch ${job}; dshctl logs ${job} | sha256sum -c; dshctl clean ${job}`,
+      `cd /mnt; dshctl fetch ${job}; cd dsh-results/*; dshctl logs ${job} | sha256sum -c; dshctl clean ${job}`,
     );
   });
 
   test.for([
     ['are next to the project', `finish 'touch ../a'; dshctl fetch $job`, /such as \.\.\/a/],
-    ['have no local copy anymore', `finish 'touch a'; dshctl fetch $job; rm a`, /such as a/],
+    ['have no local copy anymore', `finish 'touch a'; dshctl fetch $job; mv $R/a .`, /such as a/],
     [
       'are stashed',
       `git='git -c user.name=a -c user.email=a@b'; touch a; git add a; $git commit -qm a; echo mine >a
       finish "$git stash; $git stash pop"; dshctl fetch $job && dshctl clean $job || exit 2
       finish "$git stash; git gc"; dshctl fetch $job`,
-      /such as \.git\/.*stash/,
+      /has made commits.*clean --force/,
     ],
     ['are out of reach', `finish 'mv $(cd ../..; pwd) ~/unmounted'`, /is missing on h2/],
   ] as const)('clean keeps results that %s', async ([, script, message]) => {
@@ -300,9 +313,10 @@ db.close()`;
     );
     expect(await check(`rm -r /var/tmp/dsh-$UID; ls ${STORE}/jobs/*/project/*`, 'h2')).toBe('kept');
     await getHosts().install('h1', 'anna');
-    expect(await check(`dshctl up h2 >&2; dshctl fetch ${job}`)).toBe('kept');
+    expect(await check(`dshctl up h2 >&2; dshctl fetch ${job}`)).toMatch(/\(1 file, 0B\)$/);
     expect(await check(`${PROJECT} finish true; echo $job`)).toBe(`h2:${Number(job.slice(3)) + 1}`);
     await check('dshctl uninstall');
-    for (const host of ['h1', 'h2']) expect(await check('find ~ -name "*dsh*"', host)).toBe('');
+    const listLeftovers = 'find ~ -name "*dsh*" ! -name dsh-results';
+    for (const host of ['h1', 'h2']) expect(await check(listLeftovers, host)).toBe('');
   });
 });

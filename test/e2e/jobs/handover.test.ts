@@ -83,7 +83,7 @@ describe('dsh --detach=NODE', {
 
   test('sends an edit that keeps the size and the time, and leaves the earlier job alone', async () => {
     const script = `for text in a b; do echo $text >file; touch -d 2020-01-01 file; first=$job
-      follow \${job:+--after $job} cat "$PWD/file"; done; dshctl logs -f $(dshctl rerun $first)`;
+      follow cat "$PWD/file"; done; dshctl logs -f $(dshctl rerun $first)`;
     expect(await check(PROJECT + script)).toBe('a\nb\na\na');
   });
 
@@ -151,6 +151,31 @@ describe('dsh --detach=NODE', {
   ] as const)('refuses %s', ([, setup, args, message]) =>
     expectRefusal(`${setup}\ndsh -q --detach=h2 ${args}`, message),
   );
+
+  test('says how to add a host that is no node', () =>
+    expectRefusal('dsh --detach=pod true', /unknown node pod; .*run dshctl up pod$/));
+
+  test('says that --localhost does not reach the laptop', async () => {
+    const { status, stderr } = await run(`${PROJECT} follow --localhost=5432 true`);
+    expect(status).toBe(0);
+    expect(stderr).toMatch(/--localhost does not reach this machine.*ssh -L/);
+  });
+
+  test("does not take a URL's host for the project", async () => {
+    await sudo('h1', 'install -d -o anna /data');
+    const script = 'cd /data; follow echo s3://data/x file:///data/x sqlite:////data/x';
+    expect(await check(PROJECT + script)).toMatch(
+      new RegExp(`^s3://data/x file://(${STORE}/\\S+/data/x) sqlite:///\\1$`),
+    );
+  });
+
+  test('replaces a fetched file that a task on another node has rewritten, but only once it is closed', async () => {
+    const script = `step() { ssh h2 "touch ~/step$1"; until dshctl logs $job | grep -q ^$1; do sleep 0.1; done; dshctl fetch $job >&2; cat dsh-results/*/a; }
+      job=$(dsh --detach=h2 -H h3 --sh 'await() { until [ -e ~/step$1 ]; do sleep 0.1; done; }
+        echo old >a; echo 1; await 2; exec 3>a; echo part >&3; sync a; echo 2; await 3; echo rest >&3; exec 3>&-; echo 3')
+      step 1; step 2; ssh h2 touch step3; dshctl wait $job; step 3`;
+    expect(await check(PROJECT + script)).toBe('old\nold\npart\nrest');
+  });
 
   test("does not replace a script's program with the node's", async () => {
     const { status, stdout } = await run(`${PROJECT + OTHER_PERL}; follow --sh 'perl -v'`);
@@ -233,7 +258,7 @@ describe('dsh --detach=NODE', {
 
   test('takes a local snapshot if NODE is the local node', async () => {
     const script =
-      'echo a >in; job=$(dsh --detach=h1 cp in out); echo b >in; dshctl wait $job; dshctl fetch $job; cat out';
-    expect(await check(PROJECT + script)).toBe('out\na');
+      'echo a >in; job=$(dsh --detach=h1 cp in out); echo b >in; dshctl wait $job; dshctl fetch $job >&2; cat dsh-results/*/out';
+    expect(await check(PROJECT + script)).toBe('a');
   });
 });

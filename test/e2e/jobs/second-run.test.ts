@@ -8,13 +8,10 @@ import {
 } from '../../../tools/provision/conda-environments.mjs';
 import { useLaptop } from '../../fixtures/laptop.ts';
 
-/** `fetch JOB` follows the advice after a conflict, and sets `into` to the directory with the results. */
+/** `fetch JOB` sets `into` to the directory with the results. */
 const FUNCTIONS = `commit() { git add -A; git -c user.name=a -c user.email=a@example.org commit -qm first; }
   await_log() { until dshctl logs $1 | grep -q "$2"; do ! dshctl wait --timeout 0.3 $1 2>&- || return; done; }
-  fetch() {
-    into=$PWD; dshctl fetch $1 >/dev/null 2>~/advice && return
-    into=$(grep -oP '(?<=--into )\\S+' ~/advice); eval "$(grep -oP '(?<=run: ).*' ~/advice)" >/dev/null
-  }\n`;
+  fetch() { dshctl fetch $1 >&2; into=$PWD/dsh-results/\${1/:/-}; }\n`;
 
 /** Writes its settings, and then rotates checkpoints. On h2, it pauses after the first one. */
 const TRAIN = `import os, pathlib, socket, subprocess, sys, time
@@ -48,7 +45,7 @@ describe('the second run', {
       dsh --detach=h2 uv run python train.py 2 2>~/refusal || order=$(grep -o 'uv run dsh.*h2' ~/refusal)
       finish $($order python train.py 2) 2
       finish $(dsh --detach=h2 --sh '. .venv/bin/activate; python train.py 3') 3
-      dshctl clean >&2; git status -s; cd checkpoints; grep . *`);
+      dshctl clean >&2; git status -s; for each in . dsh-results/*; do (cd $each/checkpoints; grep . *); done`);
     expect(output.split('\n')).toEqual(
       [1, 2, 3].flatMap((rate) => [`${rate}.settings:${commit} mlp`, `${rate}.step3:${rate}`]),
     );
@@ -71,7 +68,7 @@ describe('the second run', {
       const script = `set -e; ${setup} job=$(dsh --detach=h2 ./run.sh --steps 100000000 --lr ${rate})
         await_log $job loss; fetch $job; test -e $into/logs/baseline.db-wal
         dshctl kill $job; dshctl logs -f $job | grep -oP '(?<=saved at step ).*'
-        dshctl fetch --into $into $job >&2; dshctl clean $job >&2; echo $into`;
+        fetch $job; dshctl clean $job >&2; echo $into`;
       const { status, stdout, stderr } = await run('h1', script, {
         user: 'anna',
         timeoutMs: 600_000,

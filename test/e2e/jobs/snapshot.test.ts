@@ -78,7 +78,7 @@ describe('a handed-over job', {
         git remote add origin https://SECRET@example.org; echo SECRET >.git/hooks/pre-push; git branch SECRET
         follow --sh 'git fsck && git rev-list --all --count; git cat-file --batch-all-objects --batch | grep SECRET
           grep -r SECRET .git; git branch --list SECRET; git -c user.name=a -c user.email=a@b commit -qm c --allow-empty'
-        dshctl fetch $job; dshctl clean $job >&2; git log --format=%s`);
+        dshctl clean --force $job >&2; git log --format=%s`);
       expect(output).toBe('1\nsecond\nfirst');
     });
 
@@ -98,7 +98,7 @@ describe('a handed-over job', {
       await changeNode('git init -q', 'rm -rf .git');
       const { stdout, stderr } = await run(`${PROJECT} { ${setup}; } >&2
         follow --sh 'git rev-parse 2>&-; echo $?; env -i git rev-parse 2>&-; echo $?; git init -q /tmp/$$'
-        echo $?; dshctl fetch $job; echo $?; ls -d /tmp/dsh-repository-*`);
+        echo $?; dshctl fetch $job >&2; echo $?; ls -d /tmp/dsh-repository-*`);
       expect(stdout).toMatch(/^128\n128\n0\n0\n/);
       expect(stderr).toMatch(new RegExp(`skipped the git repository: .*${reason}`));
       await expect.poll(() => check('find /tmp -maxdepth 1 -name "dsh-repository-*"')).toBe('');
@@ -106,7 +106,7 @@ describe('a handed-over job', {
 
     test('with its virtualenv, which is not in PATH unless it is active', async () => {
       const script = `mkdir src; echo 'print(1)' >src/own.py; echo "$PWD/src" >$(echo .venv/lib/*/site-packages)/a.pth
-        follow --sh '${IN_VENV}; . .venv/bin/activate; ${IN_VENV}; python -c "import own"'; dshctl fetch $job`;
+        follow --sh '${IN_VENV}; . .venv/bin/activate; ${IN_VENV}; python -c "import own"'; dshctl fetch $job >&2; ls dsh-results/*`;
       expect(
         await check(`git init -q plain; ln -s plain alias; ${PROJECT} cd ~/plain; python3 -m venv --without-pip ~/alias/.venv
 ${script}`),
@@ -245,14 +245,12 @@ ${script}`),
       expect(names?.sort()).toEqual(['.cache/hf', 'a', 'b', 'dataset', 'runs/first']);
     });
 
-    test('at the paths of the project and the environment, and for --after', async () => {
+    test('at the paths of the project and the environment', async () => {
       await changeNode('mkdir sim env', 'rmdir sim env');
       const script = `git init -q ~/sim; cd ~/sim; python3 -m venv --without-pip ~/env; . ~/env/bin/activate
-        dsh --detach=h2 --after $(dsh -q --detach=h2 true) true`;
+        dsh --detach=h2 true`;
       expect(await readNotice(script)).toEqual([
-        expect.stringMatching(
-          /h2 has other files at \/home\/anna\/sim, \/home\/anna\/env, .*--after/,
-        ),
+        expect.stringMatching(/h2 has other files at \/home\/anna\/sim, \/home\/anna\/env, /),
       ]);
     });
 

@@ -110,7 +110,8 @@ describe('npm run demo -- COMMAND', () => {
       job=$(dsh --detach=beta touch b); dshctl wait $job; dshctl fetch $job`);
 
     expect(status, stderr).toBe(0);
-    expect(readdirSync(project)).toEqual(['a', 'b']);
+    expect(readdirSync(project)).toEqual(['a', 'dsh-results']);
+    expect(readdirSync(`${project}/dsh-results/beta-1`)).toEqual(['b']);
     expect(listLeftovers()).toEqual([]);
   });
 

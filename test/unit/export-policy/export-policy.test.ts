@@ -174,3 +174,10 @@ test('commands with different arguments share their rules until a named link cha
   symlinkSync(`${home}-moved`, `${home}-tickets`);
   expect(await find('b.c')).toContain(`secret ${home}-moved`);
 });
+
+test('lets a handed-over job use its store, wherever that is', async () => {
+  const snapshot = `${home}/.volume/dsh-snapshots/jobs/0123456789ab-Xq3TfA/project/app`;
+  const rule = 'usable ~/.volume/dsh-snapshots';
+  expect(await findRules({ variables: { DSH_SNAPSHOT: snapshot } })).toContain(rule);
+  expect(await findRules()).not.toContain(rule);
+});

@@ -29,7 +29,7 @@ function plan(entry: Entry, overrides: Partial<Listings> = {}): InstallStep | un
     localDigests: new Map(),
     protectedNames: new Set(),
     readErrors: new Map(),
-    isProject: true,
+    tornNames: new Set(),
     ...overrides,
   })[0];
 }
@@ -39,33 +39,45 @@ function stepOf(action: 'skip' | 'conflict', reason: string): object {
 }
 
 test.each([
-  [NONE, NONE, 'new', 'install', 'install'],
-  [NONE, 'new', 'new', 'match', 'match'],
-  [NONE, 'mine', 'new', 'conflict', 'conflict'],
-  ['old', 'old', 'new', 'install', 'install'],
-  ['old', 'new', 'new', 'match', 'match'],
-  ['old', 'mine', 'new', 'conflict', 'conflict'],
-  ['old', NONE, 'new', 'conflict', 'install'],
-  ['old', 'old', 'old', 'record', 'record'],
-  ['old', 'mine', 'old', 'record', 'record'],
-  ['old', NONE, 'old', 'record', 'record'],
-  [NONE, NONE, NONE, 'download', 'download'],
-  ['old', NONE, NONE, 'compare', 'download'],
-  ['old', 'mine', NONE, 'compare', 'compare'],
-])(
-  'base %s, local %s, remote %s: %s in the project, %s elsewhere',
-  (base, local, remote, inProject, elsewhere) => {
-    const entry = createEntry('out');
-    const listings = {
-      baseDigests: mapOf('out', base),
-      remoteDigests: mapOf('out', remote),
-      localEntries: mapOf('out', local ? entry : NONE),
-      localDigests: mapOf('out', local),
-    };
-    expect(plan(entry, listings)?.action).toBe(inProject);
-    expect(plan(entry, { ...listings, isProject: false })?.action).toBe(elsewhere);
-  },
-);
+  [NONE, NONE, 'new', 'install'],
+  [NONE, 'new', 'new', 'record'],
+  [NONE, 'mine', 'new', 'conflict'],
+  ['old', 'old', 'new', 'install'],
+  ['old', 'new', 'new', 'record'],
+  ['old', 'mine', 'new', 'conflict'],
+  ['old', NONE, 'new', 'conflict'],
+  ['old', 'old', 'old', 'record'],
+  ['old', 'mine', 'old', 'record'],
+  ['old', NONE, 'old', 'record'],
+  [NONE, NONE, NONE, 'download'],
+  ['old', NONE, NONE, 'compare'],
+  ['old', 'mine', NONE, 'compare'],
+])('base %s, local %s, remote %s: %s', (base, local, remote, action) => {
+  const entry = createEntry('out');
+  const listings = {
+    baseDigests: mapOf('out', base),
+    remoteDigests: mapOf('out', remote),
+    localEntries: mapOf('out', local ? entry : NONE),
+    localDigests: mapOf('out', local),
+  };
+  expect(plan(entry, listings)?.action).toBe(action);
+});
+
+test('a torn download is not installed', () => {
+  expect(plan(createEntry('out'), { tornNames: new Set(['out']) })?.action).toBe('defer');
+});
+
+test.each([
+  ['a\\[1]', 'skip'],
+  ['d\\*/a', 'skip'],
+  ['a\\?', 'skip'],
+  ['a\\]', 'skip'],
+  [`${'d/'.repeat(1536)}a`, 'skip'],
+  ['a[1]*?', 'install'],
+  ['a\\b[1]', 'install'],
+])('the name %#, which may confuse rsync', (name, action) => {
+  expect(plan(createEntry(name))?.action).toBe(action);
+});
 
 test.each([
   '',

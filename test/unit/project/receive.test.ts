@@ -1,12 +1,14 @@
 /**
  * Checks the rules of a fetch against random histories, with real files and the real rsync. The
- * expected results come from a twin project, which gets the same local edits but no fetches.
+ * expected results are the difference between the job's files and the submitted ones.
  */
 import * as fs from 'node:fs';
 import fc from 'fast-check';
 import { beforeAll, expect, test, vi } from 'vitest';
+import { listTouched, selectResults } from '../../../src/handover/caller/results.ts';
+import { listChanging } from '../../../src/handover/node/changing-files.ts';
 import type { Delivery } from '../../../src/project/history.ts';
-import { listAncestors, listTree, readDigest, readDigests } from '../../../src/project/listing.ts';
+import { type Entry, listTree, readDigest, readDigests } from '../../../src/project/listing.ts';
 import { receiveResults } from '../../../src/project/receive.ts';
 import { preloadAddon } from '../../fixtures/addon.ts';
 import {
@@ -52,32 +54,30 @@ const localEdits = simpleEdits('write', 'remove').map((edit) => ({
   side: 'local' as const,
 }));
 
-/** A job's snapshot, and its project with the fetch's state. */
+/** A job's snapshot, and the directory of its results with the fetch's state. */
 class World {
   readonly root = fs.realpathSync(createTemporaryDirectory());
   readonly job = `${this.root}/job`;
-  readonly project = `${this.root}/project`;
+  readonly results = `${this.root}/results`;
   readonly trash = `${this.root}/trash`;
-  readonly #sent;
+  readonly submittedFiles: Files;
+  readonly #submitted;
   readonly #deliveries = new Map<string, readonly Delivery[]>();
   #edits = 0;
 
-  /** `ignored` are files that exist in the project, but are not sent. */
-  constructor(submitted: readonly string[], ignored: readonly string[]) {
-    for (const path of [this.job, this.project, this.trash]) fs.mkdirSync(path);
+  constructor(submitted: readonly string[]) {
+    for (const path of [this.job, this.results, this.trash]) fs.mkdirSync(path);
     for (const name of submitted) this.edit(this.job, { type: 'write', name });
-    fs.cpSync(this.job, this.project, { recursive: true });
-    this.#sent = listTree(this.job, '.').map((entry) => ({
+    this.submittedFiles = readFiles(this.job);
+    this.#submitted = listTree(this.job, '.').map((entry) => ({
       ...entry,
       digest: readDigest(this.job, entry),
     }));
-    for (const name of ignored) {
-      const isFree = [...listAncestors(name), name].every(
-        (each) => !readFiles(this.project).has(each),
-      );
-      if (!isFree || fs.existsSync(`${this.project}/${name}`)) continue;
-      this.edit(this.project, { type: 'write', name });
-    }
+  }
+
+  /** Returns the files that the job has created or changed. */
+  readExpected(): Files {
+    return subtract(readFiles(this.job), this.submittedFiles);
   }
 
   edit(root: string, edit: Edit): void {
@@ -89,16 +89,18 @@ class World {
     const host = { name: 'node', destination: 'node', isLocal: true };
     const PATH = `${programs}:${process.env['PATH']}`;
     const env = { PATH, DSH_LOGIN: 'sh -c', LIMIT: String(filesMax ?? '') };
+    const entries = listTree(this.job, '.');
+    const digests = new Map(readDigests(this.job, listTouched(entries, this.#submitted)));
     const source = {
       peer: { host, env, showsProgress: false },
       root: this.job,
-      entries: listTree(this.job, '.'),
+      entries: selectResults(entries, this.#submitted, digests),
+      listChanging: async (files: readonly Entry[]) => listChanging(this.job, files),
       readDigests: async (wanted: readonly string[]) => readDigests(this.job, wanted),
     };
     const state = {
-      history: { sent: this.#sent, delivered: this.#deliveries.get(path) ?? [] },
+      history: { sent: [], delivered: this.#deliveries.get(path) ?? [] },
       trash: this.trash,
-      lockPath: this.root,
       save: (deliveries: readonly Delivery[]) => {
         crash.check();
         this.#deliveries.set(path, deliveries);
@@ -107,7 +109,7 @@ class World {
 
     crash.changesLeft = changesLeft;
     try {
-      const target = { path, isProject: path === this.project, policy: () => true };
+      const target = { path, policy: () => true };
       const { steps, error } = await receiveResults(source, target, state);
       if (steps.some(({ action }) => action === 'conflict')) return 'conflict';
       return error ? 'failed' : 'complete';
@@ -120,11 +122,11 @@ class World {
   }
 }
 
-/** Fetches into the project, and checks what must hold after any fetch. */
+/** Fetches the results, and checks what must hold after any fetch. */
 async function fetchSafely(world: World, fetch: Omit<Fetch, 'type'>, userContents: Set<string>) {
-  const [before, trashBefore] = [readFiles(world.project), readFiles(world.trash)];
-  const result = await world.fetch(world.project, fetch);
-  const [after, trash, job] = [world.project, world.trash, world.job].map((each) =>
+  const [before, trashBefore] = [readFiles(world.results), readFiles(world.trash)];
+  const result = await world.fetch(world.results, fetch);
+  const [after, trash, job] = [world.results, world.trash, world.job].map((each) =>
     readFiles(each),
   );
   if (result === 'conflict') expect(after).toEqual(before);
@@ -138,18 +140,16 @@ async function fetchSafely(world: World, fetch: Omit<Fetch, 'type'>, userContent
   return result;
 }
 
-/** The directory of `--into` gets exactly what the job has changed. */
-async function checkInto(world: World, submitted: Files): Promise<void> {
-  const into = `${world.root}/into`;
-  fs.mkdirSync(into);
-  expect(await world.fetch(into)).toBe('complete');
-  expect(readFiles(into)).toEqual(subtract(readFiles(world.job), submitted));
+/** Fetches into a new directory, as with `--into`, and returns its path. */
+async function fetchOnce(world: World): Promise<string> {
+  const path = `${world.root}/once`;
+  fs.mkdirSync(path);
+  expect(await world.fetch(path)).toBe('complete');
+  expect(readFiles(path)).toEqual(world.readExpected());
+  return path;
 }
 
-const setups = fc.record({
-  submitted: fc.array(names, { maxLength: 2 }),
-  ignored: fc.array(names, { maxLength: 1 }),
-});
+const setups = fc.array(names, { maxLength: 3 });
 const listOf = (...events: fc.Arbitrary<Event>[]) =>
   fc.array(fc.oneof(...events), { maxLength: 20, size: 'max' });
 
@@ -160,60 +160,77 @@ beforeAll(() => {
 
 const options = { tags: ['slow', 'rsync'], timeout: 60_000 + RUNS * 2000 };
 
-test('without conflicts, several fetches equal one at the end', options, async () => {
-  const counts = { compared: 0, removed: 0 };
+test('several fetches equal one at the end', options, async () => {
+  let removedCount = 0;
   const events = listOf(jobEdits, jobEdits, fetches);
-  const property = fc.asyncProperty(setups, events, async ({ submitted, ignored }, history) => {
-    const [world, twin] = [new World(submitted, ignored), new World(submitted, ignored)];
-    const sent = readFiles(world.job);
-    const userContents = new Set(subtract(readFiles(world.project), sent).values());
+  const property = fc.asyncProperty(setups, events, async (submitted, history) => {
+    const world = new World(submitted);
     for (const event of history) {
-      if (event.type === 'fetch') await fetchSafely(world, event, userContents);
-      else for (const each of [world, twin]) each.edit(each.job, event);
+      if (event.type === 'fetch') await fetchSafely(world, event, new Set());
+      else world.edit(world.job, event);
     }
 
-    const job = readFiles(world.job);
-    const expected = new Map([...readFiles(twin.project), ...job]);
-    const result = await fetchSafely(world, {}, userContents);
-    expect(result).toBe(await twin.fetch(twin.project));
-    if (result === 'conflict') return checkInto(world, sent);
-
-    // A submitted file that the job has removed stays, with the contents of the last fetch.
-    const actual = readFiles(world.project);
-    for (const name of sent.keys()) {
-      if (!job.has(name) && actual.has(name)) actual.set(name, sent.get(name)!);
-    }
-    expect([actual, readFiles(twin.project)]).toEqual([expected, expected]);
-    const listAll = ({ project }: World) =>
-      new Set<unknown>(fs.readdirSync(project, { recursive: true }));
-    expect(listAll(world)).toEqual(listAll(twin));
-    counts.compared += 1;
-    counts.removed += readFiles(world.trash).size;
+    expect(await fetchSafely(world, {}, new Set())).toBe('complete');
+    expect(readFiles(world.results)).toEqual(world.readExpected());
+    const listAll = (path: string) => new Set<unknown>(fs.readdirSync(path, { recursive: true }));
+    expect(listAll(world.results)).toEqual(listAll(await fetchOnce(world)));
+    removedCount += readFiles(world.trash).size;
   });
   await fc.assert(property, { numRuns: RUNS });
-  expect(Math.min(counts.compared, counts.removed)).toBeGreaterThan(0);
+  expect(removedCount).toBeGreaterThan(0);
 });
 
 test('no local edit is lost, and every result arrives or conflicts', options, async () => {
   const events = listOf(jobEdits, jobEdits, fetches, fetches, localEdits);
-  const property = fc.asyncProperty(setups, events, async ({ submitted, ignored }, history) => {
-    const world = new World(submitted, ignored);
-    const sent = readFiles(world.job);
-    const userContents = new Set(subtract(readFiles(world.project), sent).values());
+  const property = fc.asyncProperty(setups, events, async (submitted, history) => {
+    const world = new World(submitted);
+    const userContents = new Set<string>();
     const editedNames = new Set<string>();
     for (const event of history) {
       if (event.type === 'fetch') await fetchSafely(world, event, userContents);
-      else world.edit(event.side === 'job' ? world.job : world.project, event);
+      else world.edit(event.side === 'job' ? world.job : world.results, event);
       if (event.type !== 'write' || event.side === 'job') continue;
-      userContents.add(readFiles(world.project).get(event.name)!);
+      userContents.add(readFiles(world.results).get(event.name)!);
       editedNames.add(event.name);
     }
 
     const result = await fetchSafely(world, {}, userContents);
-    if (result === 'conflict') return checkInto(world, sent);
+    if (result === 'conflict') return void (await fetchOnce(world));
     expect(result).toBe('complete');
-    const missing = subtract(subtract(readFiles(world.job), sent), readFiles(world.project));
+    const missing = subtract(world.readExpected(), readFiles(world.results));
     expect([...missing.keys()].filter((name) => !editedNames.has(name))).toEqual([]);
   });
   await fc.assert(property, { numRuns: RUNS });
+});
+
+test.for([
+  ['is closed', 'new', false, 'new'],
+  ['is open', 'new', true, 'old'],
+  ['is open and shorter', 'ol', true, 'old'],
+  ['is open and extended', 'older', true, 'older'],
+] as const)('a rewritten file that %s', { tags: ['rsync'] }, async ([, text, isOpen, expected]) => {
+  const world = new World([]);
+  fs.writeFileSync(`${world.job}/a`, 'old');
+  await world.fetch(world.results);
+
+  const file = fs.openSync(`${world.job}/a`, 'w');
+  fs.writeSync(file, text);
+  fs.futimesSync(file, 1, 1);
+  if (!isOpen) fs.closeSync(file);
+  await world.fetch(world.results);
+  expect(fs.readFileSync(`${world.results}/a`, 'utf8')).toBe(expected);
+
+  if (isOpen) fs.closeSync(file);
+  await world.fetch(world.results);
+  expect(fs.readFileSync(`${world.results}/a`, 'utf8')).toBe(text);
+});
+
+test('a file counts as changing if it was written after the listing, but not if it is only read', () => {
+  const root = fs.realpathSync(createTemporaryDirectory());
+  for (const name of ['read', 'written']) fs.writeFileSync(`${root}/${name}`, 'a');
+  const files = listTree(root, '.').filter(({ kind }) => kind === 'file');
+  const reader = fs.openSync(`${root}/read`, 'r');
+  fs.appendFileSync(`${root}/written`, 'b');
+  expect(listChanging(root, files)).toEqual(['written']);
+  fs.closeSync(reader);
 });

@@ -104,7 +104,7 @@ export default function defineTests(lab: OutageLab): void {
 
     await lab.check('wait_for dsh -H h2 true');
     const printed = await lab.check(
-      `dshctl logs -f ${job} | wc -l; dshctl fetch ${job} >/dev/null; cat checkpoints/*`,
+      `dshctl logs -f ${job} | wc -l; dshctl fetch ${job} >/dev/null; cat dsh-results/*/checkpoints/*`,
     );
     expect(printed).toBe('3\nwww');
   });

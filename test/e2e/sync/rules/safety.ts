@@ -38,6 +38,12 @@ export const safety: SyncCase[] = [
     ],
   ),
   [
+    'a name that rsync cannot fetch',
+    String.raw`echo old >a; $S --sh 'echo new | tee a >"a\[1]"'; echo $?; cat a; $S true; echo $?`,
+    '1 new 0',
+    /skipped a\\\[1\]: rsync cannot fetch that name/,
+  ],
+  [
     'a workspace that is restored from a backup',
     `$S true; on_pod 'cp -a ../.. /tmp/backup'; echo 'echo v2' >main.sh; $S true
     on_pod 'cp -a /tmp/backup/* ../..; rm -r /tmp/backup'; $S true; echo $?; $S sh main.sh`,
@@ -118,6 +124,12 @@ export const concurrency: SyncCase[] = [
     'log 0 1 0 0 1 2',
   ],
   [
+    'do not replace an intact copy with it',
+    `echo intact >m; start 'exec 3>m; echo part >&3' 'echo rest >&3'; $S true; echo $?; cat m; finish; cat m`,
+    '0 intact 0 part rest',
+    /kept the local copy of m, which is being written on pod/,
+  ],
+  [
     'do not delete it',
     `start 'exec 3>log; echo 1 >&3' 'echo 2 >&3'; $S true; rm log; $S true; finish; cat log`,
     '0 1 2',
@@ -148,6 +160,6 @@ export const concurrency: SyncCase[] = [
       #include <unistd.h>
       int main(void) { int f = open("m", O_RDWR); char *m = mmap(0, 8, 3, MAP_SHARED, f, 0); close(f); *m = 49; puts(""); fflush(stdout); getchar(); *m = 50; }'
     start 'cc map.c -o ~/map && exec ~/map'; $S true; cat m; finish; cat m`,
-    '1artial 0 2artial',
+    'partial 0 2artial',
   ],
 ];

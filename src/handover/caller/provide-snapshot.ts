@@ -1,0 +1,151 @@
+/** Provides a job's snapshot on its node: uploads a new one, or joins that of an earlier job. */
+import { resolve } from 'node:path';
+import { formatNames } from '../../core/text/name-list.ts';
+import { isWithin } from '../../core/text/path.ts';
+import type { Request } from '../../core/wire/request.ts';
+import { resolveAllowedPath } from '../../export-policy/path-access.ts';
+import { listDataHomes, recordDataHome } from '../../installation/data-home.ts';
+import { describeOmitted } from '../../project/selection.ts';
+import type { Handover } from '../node/job.ts';
+import { identify } from '../paths.ts';
+import { nameEnvironments, type Snapshot } from '../snapshot.ts';
+import { checkUnchanged } from './chain.ts';
+import { isBelow, listNodeDirectories } from './locations.ts';
+import { describeNamesakes } from './namesakes.ts';
+import type { HandoverRecord, SnapshotManifest } from './records.ts';
+import { checkImports, checkReferences } from './references.ts';
+import type { HandoverSession } from './session.ts';
+import { listMoves, type Upload, uploadEnvironments, uploadProject } from './upload.ts';
+
+/** How a job uses its snapshot. */
+export type SnapshotUse = Omit<Handover, 'submission' | 'launch'>;
+
+/**
+ * Uploads a snapshot.
+ *
+ * @throws If the job needs something that the node will not have, or if the transfer fails.
+ */
+export async function createSnapshot(
+  session: HandoverSession,
+  request: Request,
+  snapshot: Snapshot,
+): Promise<{ job: SnapshotUse; manifest: SnapshotManifest }> {
+  const importedRoots = listImportedRoots(snapshot);
+  const { links, searchPath } = await checkReferences(session, request, snapshot);
+  await printNotices(session, request, snapshot);
+
+  const allowedPaths = listAllowedPaths(request);
+  const names = nameEnvironments(snapshot, [importedRoots, allowedPaths]);
+  const { project, environments } = await createRemoteSnapshot(session, snapshot, names);
+  const environmentPaths = environments.map(({ path }) => path);
+  const use = describeUse(request, snapshot, project.path, environmentPaths);
+  await session.call('link', project.path, links, use.moves);
+  const contents = await uploadProject(session, project, snapshot);
+  await uploadEnvironments(session, environments, snapshot, importedRoots);
+
+  const manifest = {
+    ...contents,
+    root: project.root,
+    directory: project.path,
+    links: project.links,
+    environments: environmentPaths,
+    includedPaths: request.includedPaths.map((path) => resolve(path)),
+    allowedPaths,
+  };
+  return { job: { ...use, searchPath }, manifest };
+}
+
+/**
+ * Prepares a job for the snapshot of a chain. Nothing is uploaded.
+ *
+ * @param snapshot What a new snapshot would have.
+ * @throws If that differs from the chain's, or if the job needs something that the node will not have.
+ */
+export async function joinSnapshot(
+  session: HandoverSession,
+  request: Request,
+  snapshot: Snapshot,
+  record: HandoverRecord,
+): Promise<SnapshotUse> {
+  const names = nameEnvironments(snapshot, [
+    listImportedRoots(snapshot),
+    listAllowedPaths(request),
+  ]);
+  const environmentPaths = checkUnchanged(record, snapshot, names);
+  const { searchPath } = await checkReferences(session, request, snapshot);
+  await printNotices(session, request, snapshot);
+  await session.call('join', record.directory);
+  return { ...describeUse(request, snapshot, record.directory, environmentPaths), searchPath };
+}
+
+/** Returns the project's paths if it has editable packages. Throws like `checkImports`. */
+function listImportedRoots(snapshot: Snapshot): string[] {
+  const { project, python, otherPythons } = snapshot;
+  const results = [python ?? [], otherPythons].flat().map((each) => checkImports(snapshot, each));
+  return results.includes(true) ? [project.root, project.alias] : [];
+}
+
+async function printNotices(
+  session: HandoverSession,
+  request: Request,
+  snapshot: Snapshot,
+): Promise<void> {
+  const { notify } = session;
+  if (!notify) return;
+  const omitted = formatNames(describeOmitted(snapshot.project));
+  if (omitted) notify(`left out or left empty what git ignores (see --include): ${omitted}`);
+  const namesakes = await describeNamesakes(session, request, snapshot);
+  if (namesakes) notify(namesakes);
+}
+
+function listAllowedPaths({ allowedPaths }: Request): string[] {
+  return [...new Set(allowedPaths.map(resolveAllowedPath))];
+}
+
+async function createRemoteSnapshot(
+  session: HandoverSession,
+  { project, environments }: Snapshot,
+  environmentNames: readonly string[],
+): Promise<{ project: Upload; environments: Upload[] }> {
+  const { destination } = session.peer.host;
+  const [lastDataHome = ''] = listDataHomes(destination);
+  const created = await session.call('create', project.root, environmentNames, lastDataHome);
+  const notice = await recordDataHome(destination, created.dataHome);
+  if (notice) session.notify?.(notice);
+
+  const [projectCopy, ...copies] = created.copies;
+  const { path } = projectCopy;
+  const [remote] = await session.call('identify', [path]);
+  if (remote?.isNetwork && identify(path)?.isNetwork === false) {
+    throw new Error(`${session.node} gets ${path} from this machine; see FILES in dshctl(1)`);
+  }
+  // The trees come last, so that the node cannot override what is sent.
+  return {
+    project: { ...projectCopy, ...project },
+    environments: environments.map((tree, index) => ({ ...copies[index]!, ...tree })),
+  };
+}
+
+/** Describes how a job uses a snapshot whose project and environments have these paths on the node. */
+function describeUse(
+  request: Request,
+  { project, environments, python }: Snapshot,
+  projectPath: string,
+  environmentPaths: readonly string[],
+): Omit<SnapshotUse, 'searchPath'> {
+  const copies = environments.map((tree, index) => ({ ...tree, path: environmentPaths[index]! }));
+  const isCopied = python && environments.some((tree) => isBelow(tree, python.program));
+  return {
+    moves: listMoves([{ ...project, path: projectPath }, ...copies]),
+    hasEnvironment: environments.length > 0,
+    python: isCopied ? python : undefined,
+    isNodeOnly: isNodeOnly(request, project.root, projectPath),
+  };
+}
+
+/** Returns whether other nodes would look for the snapshot on their own disks. */
+function isNodeOnly(request: Request, root: string, copy: string): boolean {
+  const hidesSnapshot = (path: string): boolean =>
+    path === root || path === process.cwd() || isWithin(copy, path);
+  return request.skipsMount || listNodeDirectories(request).some(hidesSnapshot);
+}

@@ -1,0 +1,96 @@
+/** Finds what a job has done to its snapshot. Nothing that the node reports is trusted. */
+import * as v from 'valibot';
+import type { Transfer } from '../../project/history.ts';
+import {
+  type Entry,
+  entrySchema,
+  isBytecode,
+  listAllAncestors,
+  listAncestors,
+} from '../../project/listing.ts';
+import type { Source } from '../../project/receive.ts';
+import type { HandoverRecord } from './records.ts';
+import type { HandoverSession } from './session.ts';
+
+/** A job's results. `entries` has only those, and the directories that lead to them. */
+export interface JobResults extends Source {
+  /** The submitted files that the job has removed. */
+  readonly removedNames: readonly string[];
+}
+
+const digestsSchema = v.array(v.tuple([v.string(), v.string()]));
+
+/**
+ * Lists the files that a job has created or changed.
+ *
+ * @throws If the snapshot is unreadable or missing, as on a disk that is not mounted.
+ */
+export async function listResults(
+  session: HandoverSession,
+  { directory: root, submitted }: HandoverRecord,
+): Promise<JobResults> {
+  const readDigests = async (names: readonly string[]) =>
+    v.parse(digestsSchema, await session.call('hash', root, names));
+  const listChanging = async (files: readonly Entry[]) =>
+    v.parse(v.array(v.string()), await session.call('listChanging', root, files));
+
+  const entries = await listSnapshot(session, root);
+  const touched = listTouched(entries, submitted);
+  const digests = new Map(touched.length > 0 ? await readDigests(touched) : []);
+  return {
+    peer: session.peer,
+    root,
+    entries: selectResults(entries, submitted, digests),
+    removedNames: listRemoved(entries, submitted),
+    readDigests,
+    listChanging,
+  };
+}
+
+async function listSnapshot(session: HandoverSession, directory: string): Promise<Entry[]> {
+  const entries = v.parse(v.array(entrySchema), await session.call('list', directory));
+  const top = entries.find(({ name }) => name === '.');
+  if (top?.kind === 'directory') return entries;
+  throw new Error(`${directory} is ${top ? 'unreadable' : 'missing'} on ${session.node}`);
+}
+
+/** Returns the submitted files that have a new version but their old size, and so may be unchanged. */
+export function listTouched(entries: readonly Entry[], submitted: readonly Transfer[]): string[] {
+  const versions = new Map(submitted.map(({ name, version }) => [name, version]));
+  const isTouched = ({ name, kind, size, version }: Entry): boolean => {
+    const original = versions.get(name);
+    return kind === 'file' && original !== version && original?.startsWith(`${size} `) === true;
+  };
+  return entries.filter(isTouched).map(({ name }) => name);
+}
+
+/**
+ * Returns the entries that differ from the submitted ones, and their directories. This depends only
+ * on the snapshot's current state, so earlier fetches do not affect what counts as a result.
+ *
+ * @param digests The current digests of the files that `listTouched` has returned.
+ */
+export function selectResults(
+  entries: readonly Entry[],
+  submitted: readonly Transfer[],
+  digests: ReadonlyMap<string, string>,
+): Entry[] {
+  const originals = new Map(submitted.map((each) => [each.name, each]));
+  const isResult = ({ name, kind, version }: Entry): boolean => {
+    const original = originals.get(name);
+    // An unreadable directory has the same version as a readable one.
+    if (!original || kind === 'other') return true;
+    return original.version !== version && original.digest !== digests.get(name);
+  };
+  const parents = listAllAncestors(entries.filter(isResult).map(({ name }) => name));
+  return entries.filter((entry) => isResult(entry) || parents.has(entry.name));
+}
+
+/** Returns the submitted files that are gone. A listing omits bytecode, and unreadable directories' contents. */
+export function listRemoved(entries: readonly Entry[], submitted: readonly Transfer[]): string[] {
+  const kinds = new Map(entries.map(({ name, kind }) => [name, kind]));
+  return submitted
+    .filter(({ name, version }) => version !== '' && !kinds.has(name) && !isBytecode(name))
+    .map(({ name }) => name)
+    .filter((name) => listAncestors(name).every((each) => kinds.get(each) !== 'other'));
+}

@@ -1,0 +1,112 @@
+/** Tests where the work of handed-over jobs goes: to later jobs, to git, and not back to a node. */
+import { describe, expect, test } from 'vitest';
+import { PROJECT, STORE } from '../../fixtures/handover-scripts.ts';
+import { useLaptop } from '../../fixtures/laptop.ts';
+
+const GIT = 'git -c user.name=a -c user.email=a@example.org';
+const VENV = `python3 -m venv --without-pip .venv; echo .venv >.gitignore; . .venv/bin/activate
+  site=$(echo .venv/lib/*/site-packages); echo 'print(1)' >$site/own.py`;
+/** Writes its result only once the test has submitted the next job. */
+const TRAIN =
+  "start 'until rm ~/next; do sleep 0.1; done; echo new >weights' --name train; first=$job";
+
+describe('the results of a handed-over job', {
+  tags: ['namespaces', 'iproute2', 'openssh-server', 'debian-root'],
+}, () => {
+  const { run, check } = useLaptop(['h1', 'h2']);
+
+  describe('are seen by a job with --after', () => {
+    test.for(['$first', 'afterany:$first', 'singleton'])('%s', async (after) => {
+      const { stdout, stderr } = await run(`set -e; ${PROJECT} echo old >weights; ${TRAIN}
+        job=$(dsh --detach=h2 --name train --after ${after} cat weights); ssh h2 touch next; dshctl logs -f $job`);
+      expect(stdout, stderr).toBe('new\n');
+      expect(stderr).toMatch(/runs in the snapshot of h2:\d+, .*can overwrite/);
+    });
+
+    test('after a sweep, and a fetch, in the same environment', async () => {
+      const script = `${VENV}; finish 'echo $DSH_ARRAY_INDEX >model$DSH_ARRAY_INDEX' --array 1-3; first=$job
+        dshctl fetch $job >&2; finish 'cat model? >models' --after \${first}_2; second=$job
+        finish 'python -c "import own" >>models' --after $first,$second
+        dshctl fetch $job $second | wc -l; ls dsh-results | wc -l; cat dsh-results/\${first/:/-}/models | xargs
+        dshctl clean $first $job | grep -c "^deleted the snapshot of $first, $second, $job$"
+        ls ~/.local/state/dsh/handovers | grep -cx -e $first -e $job || :`;
+      expect(await check(PROJECT + script)).toBe('1\n1\n1 2 3 1\n1\n0');
+    });
+
+    test('whose snapshot stays until the whole chain can be cleaned', async () => {
+      const { stdout, stderr } =
+        await run(`${PROJECT} finish 'touch model'; first=$job; dshctl fetch $job >&2
+        start 'until rm ~/next; do sleep 0.1; done; touch score' --after $first; dshctl clean $first; echo $?
+        ssh h2 touch next; dshctl wait $job; dshctl clean $first; echo $?; dshctl clean --force $job; echo $?
+        dshctl clean --force $first $job >&2; echo $?`);
+      expect(stdout, stderr).toBe('1\n1\n1\n0\n');
+      expect(stderr).toMatch(
+        /one of the jobs .* has not finished\n.*such as score.*--force h2:\d+ h2:\d+\n/,
+      );
+    });
+
+    test.for([
+      ['an edit', 'echo b >a', /a has changed since/],
+      ['a new file', 'touch b', /b has been added since/],
+      ['a deletion', 'rm a', /a has been removed since/],
+      ['an edit of an included file', 'echo b >data', /data has changed since/],
+      ['a new package', 'touch $site/other.py', /environment .*\.venv has been changed/],
+      ['another project', 'cd $(mktemp -d); deactivate', /snapshot of another project/],
+      ['another snapshot', 'start true; first=$first,$job', /have separate snapshots/],
+      ["another machine's job", 'rm -r ~/.local/state/dsh/handovers/$job', /from another machine/],
+      ['an error on the node', 'options=--array=x', /--array/],
+    ] as const)('which is refused after %s', async ([, change, message]) => {
+      const { stdout, stderr } =
+        await run(`${PROJECT + VENV}; echo data >>.gitignore; echo a | tee a >data
+        finish 'touch model' --include data; first=$job; name=\${PWD##*/}; ${change}
+        dsh -q --detach=h2 $options --after $first true; echo $?; ssh h2 ls "${STORE}/jobs/*/project/$name/model" | wc -l`);
+      expect(stdout, stderr).toBe('125\n1\n');
+      expect(stderr).toMatch(message);
+    });
+
+    test('but a job without a snapshot only orders', async () => {
+      const { stdout, stderr } =
+        await run(`set -e; ${PROJECT} finish true; dshctl clean $job >&2; echo a >a
+        plain=$(ssh h2 '/var/tmp/dsh-$UID/bin/dsh -q --detach -H h2 true')
+        dshctl logs -f $(dsh --detach=h2 --after $job,h2:$plain cat a)`);
+      expect(stdout, stderr).toBe('a\n');
+      expect(stderr).toContain('--after names no job with a snapshot');
+    });
+  });
+
+  describe('may be commits, and a fetch prints a command that gets them', () => {
+    test.for([
+      ['on the branch', `${GIT} commit -qm best --allow-empty`],
+      [
+        'on another branch',
+        `git checkout -qb run; ${GIT} commit -qm best --allow-empty; git checkout -q -`,
+      ],
+      ['on no branch', `${GIT} commit-tree -p HEAD -m best HEAD^{tree}`],
+    ] as const)('%s', async ([, script]) => {
+      const { stdout, stderr } =
+        await run(`${PROJECT} for n in 1 2; do ${GIT} commit -qm $n --allow-empty; done
+        finish '${script}'; dshctl fetch $job >&2 2>~/advice; echo $?; dshctl clean $job; echo $?
+        eval "$(grep -oP '(?<=run: ).*' ~/advice)"; git log --format=%s $(git branch --list 'dsh/*'); git status -s
+        dshctl clean --force $job >&2; echo $?`);
+      expect(stdout, stderr).toBe('1\n1\nbest\n2\n1\n0\n');
+    });
+
+    test('but reading or staging makes none', async () => {
+      await check(`${PROJECT} ${GIT} commit -qm a --allow-empty
+        finish 'git status; git log; echo a >a; git add a; git gc'; dshctl fetch $job; dshctl clean $job`);
+    });
+  });
+
+  test.for([
+    ['with git', ''],
+    ['without git', 'rm -r .git'],
+  ] as const)('are not sent from a project %s, unless they are included', async ([, setup]) => {
+    const script = `${setup}
+      for into in '' --into=runs; do finish 'echo a >model'; dshctl fetch $into $job >&2; done
+      list='find -name .git -prune -o -print'; model=$(echo dsh-results/*/model)
+      dshctl logs -f $(dsh --detach=h2 $list); dsh --sync -H h2 $list
+      dshctl logs -f $(dsh --detach=h2 --include $model cat $model); dsh --sync -H h2 --include $model cat $model
+      dsh --sync -H h2 --sh "echo b >$model; touch dsh-results/new"; cat $model; ls dsh-results | wc -l`;
+    expect(await check(PROJECT + script)).toBe('.\n.\na\na\na\n1');
+  });
+});

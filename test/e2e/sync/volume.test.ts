@@ -1,0 +1,87 @@
+/** Tests that snapshots and workspaces survive on the volume of a container that is restarted. */
+import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { buildRestartScript } from '../../../tools/lab/restricted-hosts.ts';
+import { readDocSection } from '../../fixtures/doc-section.ts';
+import { syncTags, useSyncHosts } from '../../fixtures/sync-hosts.ts';
+
+const TRAIN = `import os, shutil, time
+while not os.path.exists('/tmp/asleep'): time.sleep(0.1)
+shutil.copy('data', 'model')`;
+
+describe("a container's volume", { tags: [...syncTags, 'nftables'] }, () => {
+  const { run, sudo, getHosts } = useSyncHosts();
+  let restartCount = 0;
+
+  async function check(script: string) {
+    const result = await run(`set -e\n${script}\necho done`);
+    expect(result.stdout, result.stderr).toMatch(/done$/);
+    return { ...result, stdout: result.stdout.replace(/ ?done$/, '') };
+  }
+
+  async function restart(): Promise<void> {
+    restartCount += 1;
+    await sudo('pod', buildRestartScript(getHosts().lab.host('pod'), `container${restartCount}`));
+  }
+
+  beforeAll(() => getHosts().addNodeJs());
+  beforeEach(async () => {
+    await sudo('laptop', 'while pkill -KILL -u anna; do sleep 0.05; done');
+    await sudo(
+      'laptop',
+      'rm -rf ~anna/{app,.config/dsh,.local/state} /tmp/dsh-* /var/tmp/dsh-[0-9]*',
+    );
+    await getHosts().install('laptop', 'anna');
+    await restart();
+    await sudo('pod', 'rm -rf /workspace; mkdir /workspace');
+    await check('mv $PWD ~/app');
+  });
+
+  test('keeps the results when the guide hands a job over', async () => {
+    const { blocks } = readDocSection('docs/guide/handover.md', 'Hand over to a rented container');
+    await check(
+      `cd ~/app; echo data >.gitignore; echo first >data; echo "${TRAIN}" >train.py\n${blocks[0]}`,
+    );
+    const laptop = getHosts().lab.host('laptop');
+    await laptop.cut();
+    await sudo('pod', 'touch /tmp/asleep; /var/tmp/dsh-0/bin/dshctl wait 1');
+    await restart();
+    await laptop.mend();
+
+    const fetched = await check(`cd ~/app; { ${blocks[1]} } >&2; cat dsh-results/pod-1/model`);
+    expect(fetched.stdout).toBe('first');
+
+    // The node has forgotten its IDs and its profile, but the new job gets neither the old ID nor the home.
+    const next =
+      await check(`cd ~/app; job=$(dsh --detach=pod --sh 'echo $DSH_SNAPSHOT >place'); echo $job
+      dshctl logs -f $job; $S pwd; dshctl clean pod:1; dshctl uninstall`);
+    expect(next.stdout).toMatch(
+      /^pod:2 \/workspace\/dsh-workspaces\/\S+ deleted the snapshot of pod:1 /,
+    );
+    expect(next.stdout).toMatch(
+      /the results in \/workspace\/dsh-snapshots\/jobs.*kept the workspaces in \/workspace\//,
+    );
+  });
+
+  test('keeps a workspace, and gets the new ones', async () => {
+    await check(`cd ~/app; ssh pod 'echo export XDG_DATA_HOME=/workspace/ >>.bashrc'
+      $S --sh 'mkdir build; echo 9000 >build/last'`);
+    await restart();
+    const { stdout, stderr } = await check('$S pwd; cd ~/app; $S cat build/last');
+    expect(stdout).toMatch(/^\/workspace\/dsh-workspaces\/\S+ 9000$/);
+    expect(stderr).not.toContain('XDG_DATA_HOME');
+
+    await sudo('pod', 'mv /workspace /tmp/unmounted');
+    expect(await check('$S pwd')).toEqual({
+      stdout: expect.stringMatching(/^\/root\/\.local\/share\//),
+      stderr: expect.stringContaining('pod has no writable /workspace/ anymore'),
+    });
+  });
+
+  test('is named each time until an older workspace has moved', async () => {
+    await check(`cd ~/app; $S true; ssh pod 'echo export XDG_DATA_HOME=/workspace >>.bashrc'`);
+    const { stdout, stderr } = await check(`cd ~/app; $S pwd; $S true 2>~/notice
+      eval "$(grep -oP '(?<=to move it, run ).*(?=, and)' ~/notice)" >&2; $S pwd`);
+    expect(stdout).toMatch(/^\/root\/\.local\/share\/\S+ \/workspace\/\S+$/);
+    expect(stderr.match(/the workspace stays in/g)).toHaveLength(1);
+  });
+});
