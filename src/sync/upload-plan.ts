@@ -1,7 +1,7 @@
 /** Decides how to change a workspace without destroying anything that only it has. Touches no filesystem. */
 import { type Entry, groupByParent, isBytecode, listAncestors } from '../project/listing.ts';
 import type { FileState } from './record.ts';
-import { type RemoteListing } from './remote-listing.ts';
+import type { RemoteListing } from './remote-listing.ts';
 
 /** What the workspace lacks. */
 export interface LocalChanges {
