@@ -17,7 +17,7 @@ export interface Results {
   readonly baseDigests: ReadonlyMap<string, string>;
   /** The contents of the changed regular files, as far as they are known yet. */
   readonly remoteDigests: ReadonlyMap<string, string>;
-  /** The downloads that may be incomplete, and that lack some of the local file's contents. */
+  /** The downloads that were being written, and that would spoil an intact local file. */
   readonly tornNames: ReadonlySet<string>;
 }
 
@@ -64,8 +64,8 @@ export const PROTECTED_RESULT = 'it is protected; use --into DIR';
 const FORBIDDEN_NAME = /(?:^|\/)(?:\.{0,2}|\.git[. ]*|git~1|\.dsh-fetch-\w+)(?:\/|$)|\0/i;
 /** rsync 3.5 requests such a name, and then aborts because it takes the file for an unrequested one. */
 const ESCAPED_WILDCARD = /\\[*?[\]]/;
-/** Leaves a quarter of PATH_MAX for the path of the staging directory. */
-const NAME_BYTES_MAX = 3072;
+/** It also aborts on lists with several names of more than about 2 KiB. */
+const NAME_BYTES_MAX = 2000;
 /** Equals no digest. */
 const UNKNOWN_DIGEST = 'unknown';
 
@@ -80,6 +80,11 @@ export function planInstallation(listings: Listings): InstallStep[] {
 /** Returns whether a name is absolute, leaves the target, or may mean `.git` or a staging directory. */
 export function isForbiddenName(name: string): boolean {
   return FORBIDDEN_NAME.test(name);
+}
+
+/** Returns whether a name is too long to be fetched. */
+export function isTooLong(name: string): boolean {
+  return Buffer.byteLength(name) > NAME_BYTES_MAX;
 }
 
 /** Returns the reason for a conflict if a local entry is where a result needs a directory. */
@@ -161,6 +166,7 @@ function explainSkip(listings: Listings, entry: Entry): string | undefined {
   if (listings.protectedNames.has(name)) return PROTECTED_RESULT;
   if (kind === 'other') return 'it is a special file, unreadable, or not named in UTF-8';
   if (kind !== 'link') return undefined;
+  if (version.includes('\ufffd')) return 'it links to a name that is not UTF-8';
 
   // Such a text cannot be resolved without knowing whether the name before `..` is a link.
   if (/(?:^|\/)(?!\.\.?\/)[^/]+\/(?:\.?\/)*\.\.(?:\/|$)/.test(version)) {
@@ -176,8 +182,7 @@ function explainSkip(listings: Listings, entry: Entry): string | undefined {
 function findNameProblem({ name, kind }: Entry): string | undefined {
   if (isForbiddenName(name)) return 'it is in .git or outside the project';
   const isRejected = kind === 'file' && ESCAPED_WILDCARD.test(name);
-  const isTooLong = Buffer.byteLength(name) > NAME_BYTES_MAX;
-  return isRejected || isTooLong ? 'rsync cannot fetch that name' : undefined;
+  return isRejected || isTooLong(name) ? 'rsync cannot fetch that name' : undefined;
 }
 
 /** Returns the absolute paths on the node of a link's directory and of its destination. */

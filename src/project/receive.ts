@@ -2,6 +2,7 @@
  * Brings a local directory up to date with a node's results. Without conflicts, several calls have
  * the same effect as one at the end, even if some are killed. With any conflict, nothing changes.
  */
+import { dirname } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { formatNames } from '../core/text/name-list.ts';
 import { syncFilesystem, withLock } from '../os/blocking-calls.ts';
@@ -146,23 +147,34 @@ async function download(
 }
 
 /**
- * Finds the downloads that must not replace their local copy. A file that is being written, such as
- * a checkpoint that is saved in place, may only extend that copy, as a log does.
+ * Finds the downloads that must wait. A file that is being written, such as a checkpoint that is
+ * saved in place, may only extend its local copy, as a log does.
  */
 async function findTorn(
   source: Source,
   { files, target }: Staging,
   listings: Listings,
 ): Promise<Set<string>> {
-  const replacements = planInstallation(listings)
-    .filter((step) => step.action === 'install' && !step.isNew && step.entry.kind === 'file')
+  const installs = planInstallation(listings)
+    .filter(({ action, entry }) => action === 'install' && entry.kind === 'file')
     .map(({ entry }) => entry);
-  const changing = new Set(replacements.length > 0 ? await source.listChanging(replacements) : []);
-  const isTorn = (name: string): boolean =>
-    changing.has(name) &&
-    listings.localEntries.get(name)?.kind === 'file' &&
-    !isPrefix(`${target}/${name}`, `${files}/${name}`);
-  return new Set(replacements.map(({ name }) => name).filter(isTorn));
+  const hasCopy = ({ name }: Entry): boolean => listings.localEntries.get(name)?.kind === 'file';
+  const torn = (await selectChanging(source, installs.filter(hasCopy))).filter(
+    (name) => !isPrefix(`${target}/${name}`, `${files}/${name}`),
+  );
+
+  // A database that keeps its old contents would be corrupted by a new journal beside it.
+  const directories = new Set(torn.map(dirname));
+  const neighbors = installs.filter(
+    (each) => !hasCopy(each) && directories.has(dirname(each.name)),
+  );
+  return new Set([...torn, ...(await selectChanging(source, neighbors))]);
+}
+
+/** Returns the names of those files that are being written, and no other that the node may add. */
+async function selectChanging(source: Source, files: readonly Entry[]): Promise<string[]> {
+  const changing = new Set(files.length > 0 ? await source.listChanging(files) : []);
+  return files.map(({ name }) => name).filter((name) => changing.has(name));
 }
 
 /** Plans again, because the target may have changed during the download. */

@@ -26,7 +26,7 @@ export interface Selection {
 }
 
 /** Repositories, the remains of a killed fetch, and other snapshots. */
-const SKIPPED = /(?:^|\/)(?:\.git|\.dsh-fetch-\w+|dsh-snapshots)(?:\/|$)/;
+const SKIPPED = /(?:^|\/)(?:\.git|\.dsh-fetch-\w+|dsh-snapshots\/\w+\/[\da-f]{12}-[^/]+)(?:\/|$)/;
 
 /** Returns the root of the enclosing git repository, or else the working directory. */
 export function findProjectRoot(): string {

@@ -1,13 +1,16 @@
 /** Deals with the results that cannot go into the project. */
 import { mkdirSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { basename } from 'node:path';
-import type { InstallStep } from '../project/install-plan.ts';
+import { type InstallStep, isTooLong } from '../project/install-plan.ts';
 import { type Entry } from '../project/listing.ts';
 import { receiveResults, type Source } from '../project/receive.ts';
 import type { Comparison } from './comparison.ts';
 import { readLocalEntry } from './file-set.ts';
 import { locateState, updateState } from './record.ts';
 import { listChangingFiles, readRemoteDigests } from './remote-listing.ts';
+
+/** Leaves room for the reason, because the agent truncates a message. */
+const NAME_CHARACTERS_MAX = 200;
 
 /**
  * Copies results into a new directory, and returns its path. They have then reached the caller, so
@@ -63,8 +66,12 @@ export function recordSkips({ record, report }: Comparison, steps: readonly Inst
     if (step.action !== 'skip') continue;
     const { name, kind, version } = step.entry;
     updateState(record, name, { version, divertedTo: undefined, isSkipped: true });
-    const holdsData = kind === 'file' || (kind === 'other' && !/^[bcps] /.test(version));
-    report(holdsData ? 'failure' : 'notice', `skipped ${name}: ${step.reason}`);
+    // The contents of a directory with such a name are not listed.
+    const holdsData =
+      isTooLong(name) || kind === 'file' || (kind === 'other' && !/^[bcps] /.test(version));
+    const label =
+      name.length > NAME_CHARACTERS_MAX ? `${name.slice(0, NAME_CHARACTERS_MAX)}...` : name;
+    report(holdsData ? 'failure' : 'notice', `skipped ${label}: ${step.reason}`);
   }
 }
 

@@ -106,20 +106,19 @@ function listKnownDirectories(destination: string, root: string): string[] {
     .filter(isWorkspace);
 }
 
-/** Records the node's XDG_DATA_HOME, and reports a workspace that is not where the user expects it. */
+/** Records where the node keeps workspaces, or reports that this one is not where XDG_DATA_HOME says. */
 async function reportLocation(
   destination: string,
   dataHome: string,
   directory: string,
   report: Reporter,
 ): Promise<void> {
-  const notice = await recordDataHome(destination, dataHome);
+  const isInPlace =
+    dataHome === '' || isWithin(resolve(directory), resolve(dataHome, 'dsh-workspaces'));
+  const notice = isInPlace
+    ? await recordDataHome(destination, dataHome)
+    : `the workspace stays in ${directory}, although XDG_DATA_HOME is ${dataHome}; to move it, run dshctl clean ${quoteForShell(`${destination}:${directory}`)}, and the next command creates it there`;
   if (notice) report('notice', notice);
-  if (dataHome === '' || isWithin(resolve(directory), resolve(dataHome, 'dsh-workspaces'))) return;
-  report(
-    'notice',
-    `the workspace stays in ${directory}, although XDG_DATA_HOME is ${dataHome}; to move it, run dshctl clean ${quoteForShell(`${destination}:${directory}`)}, and the next command creates it there`,
-  );
 }
 
 async function collect(

@@ -1,6 +1,6 @@
 /** Lists and hashes the files in a workspace. Nothing that the node reports is trusted. */
 import { isWithin } from '../core/text/path.ts';
-import { isForbiddenName } from '../project/install-plan.ts';
+import { isForbiddenName, isTooLong } from '../project/install-plan.ts';
 import {
   type Entry,
   formatFileDigest,
@@ -116,7 +116,7 @@ async function describeMore(
 
 /** Nothing in such a directory is ever copied. */
 function mayEnter(name: string): boolean {
-  return !isBytecode(name) && !isForbiddenName(name);
+  return !isBytecode(name) && !isForbiddenName(name) && !isTooLong(name);
 }
 
 /** The open files come last, so that they include any that was opened before it was listed. */

@@ -133,6 +133,11 @@ export const guides = {
   },
   handover: {
     'e2e/docs/handover': ['a sweep runs the submitted code', 'an evaluation sees the model'],
+    'e2e/jobs/open-files': [
+      'keeps an intact checkpoint while the job pauses',
+      'does not miss a write to a memory map',
+      'puts no new journal',
+    ],
     'e2e/jobs/results': ['prints a command that gets them > on no branch'],
     'e2e/sync/volume': ['the guide hands a job over'],
     'e2e/jobs/handover': [
@@ -145,7 +150,6 @@ export const guides = {
       'never changes the project, whatever each side does',
       'writes nothing through links',
       'takes a stale SQLite journal out of the results',
-      'keeps an intact checkpoint while the job pauses',
       'only clean --force deletes unfetched results',
     ],
     'e2e/jobs/snapshot': [

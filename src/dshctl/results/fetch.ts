@@ -1,13 +1,13 @@
 /** Implements `dshctl fetch`. `src/project/receive.ts` does the work. */
 import { existsSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
-import { dshctlStatuses } from '../../cli/exit-status.ts';
+import { dshctlStatuses, exitError } from '../../cli/exit-status.ts';
 import { printDiagnostic, printLines, reportError } from '../../cli/output.ts';
 import { cleanText } from '../../core/text/clean-text.ts';
 import { formatNames } from '../../core/text/name-list.ts';
 import { isWithin } from '../../core/text/path.ts';
 import { formatCount, formatSize } from '../../core/text/quantity.ts';
-import { loadAccessCheck } from '../../export-policy/path-access.ts';
+import { type AccessCheck, loadAccessCheck } from '../../export-policy/path-access.ts';
 import { describeCommits } from '../../handover/caller/commits.ts';
 import {
   findFirstJob,
@@ -21,10 +21,9 @@ import {
 import { type JobResults, listResults } from '../../handover/caller/results.ts';
 import { type HandoverSession, withSession } from '../../handover/caller/session.ts';
 import { describeError } from '../../os/system-error.ts';
-import type { Transfer } from '../../project/history.ts';
 import { InstallError } from '../../project/install.ts';
 import type { InstallStep } from '../../project/install-plan.ts';
-import { findRealPath, readDigests, readEntry, sumSizes } from '../../project/listing.ts';
+import { findRealPath, readEntry, sumSizes } from '../../project/listing.ts';
 import { describeDeferred, receiveResults } from '../../project/receive.ts';
 import {
   createResultsDirectory,
@@ -44,6 +43,7 @@ export async function fetchResults(
   ids: readonly string[],
   into: string | undefined,
 ): Promise<number> {
+  if (into === '') throw exitError('--into: expected a directory', dshctlStatuses.usage);
   let status: number = dshctlStatuses.success;
   for (const id of new Set(ids.map(findFirstJob))) {
     try {
@@ -108,9 +108,9 @@ function prepareDirectory(record: HandoverRecord, into: string | undefined): voi
 async function receive(id: string, source: JobResults): Promise<readonly InstallStep[]> {
   const record = readRecord(id);
   const { path, delivered } = record.results!;
-  const target = { path, policy: await loadAccessCheck(path) };
+  const target = { path, policy: await loadPolicy(path) };
   const { steps, error } = await receiveResults(source, target, {
-    history: { sent: listOwnFiles(path), delivered },
+    history: { sent: [], delivered },
     trash: locateTrash(id),
     save: (deliveries) => writeRecord({ ...record, results: { path, delivered: deliveries } }),
   });
@@ -124,10 +124,11 @@ async function receive(id: string, source: JobResults): Promise<readonly Install
   return steps;
 }
 
-/** Returns dsh's ignore file, if the directory has one, so that a result of that name can replace it. */
-function listOwnFiles(path: string): Transfer[] {
-  const digests = hasIgnoreFile(path) ? readDigests(path, [IGNORE_FILE_NAME]) : [];
-  return digests.map(([name, digest]) => ({ name, version: '', digest }));
+/** Returns the export policy, which also keeps a result from replacing dsh's own ignore file. */
+async function loadPolicy(directory: string): Promise<AccessCheck> {
+  const policy = await loadAccessCheck(directory);
+  const ignoreFile = hasIgnoreFile(directory) && `${directory}/${IGNORE_FILE_NAME}`;
+  return (path, action) => path !== ignoreFile && policy(path, action);
 }
 
 function reportRemovals(id: string, steps: readonly InstallStep[]): void {

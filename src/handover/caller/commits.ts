@@ -35,5 +35,8 @@ export function formatGitFetch(
   const url = host.isLocal ? directory : `${host.destination}${separator}${directory}`;
   const shell = remoteShell === 'ssh' ? [] : ['-c', `core.sshCommand=${remoteShell}`];
   const refspecs = tips.map((tip) => `${tip}:dsh/${toFileName(id)}/${tip.slice(0, 8)}`);
-  return ['git', '-C', root, ...shell, 'fetch', url, ...refspecs].map(formatArgument).join(' ');
+  // If the project has lost the submitted commit, git would otherwise reject the branches with status 0.
+  return ['git', '-C', root, ...shell, 'fetch', '--update-shallow', url, ...refspecs]
+    .map(formatArgument)
+    .join(' ');
 }

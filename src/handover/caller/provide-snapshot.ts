@@ -34,7 +34,7 @@ export async function createSnapshot(
   const { links, searchPath } = await checkReferences(session, request, snapshot);
   await printNotices(session, request, snapshot);
 
-  const allowedPaths = listAllowedPaths(request);
+  const allowedPaths = request.allowedPaths.map(resolveAllowedPath);
   const names = nameEnvironments(snapshot, [importedRoots, allowedPaths]);
   const { project, environments } = await createRemoteSnapshot(session, snapshot, names);
   const environmentPaths = environments.map(({ path }) => path);
@@ -67,12 +67,9 @@ export async function joinSnapshot(
   snapshot: Snapshot,
   record: HandoverRecord,
 ): Promise<SnapshotUse> {
-  const names = nameEnvironments(snapshot, [
-    listImportedRoots(snapshot),
-    listAllowedPaths(request),
-  ]);
+  const names = nameEnvironments(snapshot, [listImportedRoots(snapshot), record.allowedPaths]);
   const environmentPaths = checkUnchanged(record, snapshot, names);
-  const { searchPath } = await checkReferences(session, request, snapshot);
+  const { searchPath } = await checkReferences(session, request, snapshot, { isChained: true });
   await printNotices(session, request, snapshot);
   await session.call('join', record.directory);
   return { ...describeUse(request, snapshot, record.directory, environmentPaths), searchPath };
@@ -96,10 +93,6 @@ async function printNotices(
   if (omitted) notify(`left out or left empty what git ignores (see --include): ${omitted}`);
   const namesakes = await describeNamesakes(session, request, snapshot);
   if (namesakes) notify(namesakes);
-}
-
-function listAllowedPaths({ allowedPaths }: Request): string[] {
-  return [...new Set(allowedPaths.map(resolveAllowedPath))];
 }
 
 async function createRemoteSnapshot(

@@ -49,12 +49,14 @@ interface CheckedReferences {
 /**
  * Checks the paths in a job's command, variables and symbolic links.
  *
+ * @param options.isChained Whether the job follows another, which may create any file in the project.
  * @throws If the command needs something that the node will not have.
  */
 export async function checkReferences(
   session: HandoverSession,
   request: Request,
   snapshot: Snapshot,
+  { isChained = false } = {},
 ): Promise<CheckedReferences> {
   const { project, environments } = snapshot;
   const { code, data } = listCommandPaths(request);
@@ -62,8 +64,9 @@ export async function checkReferences(
   const paths = [...code, ...data, ...linked, ...searchPath, ...listLinkTargets([project])];
   const locate = await queryLocations(session, request, snapshot, paths);
 
+  const mayBeResult = (path: string): boolean => isChained && isBelow(project, path);
   for (const path of [...code, ...data, ...linked]) {
-    if (locate(path) !== 'missing') continue;
+    if (locate(path) !== 'missing' || mayBeResult(path)) continue;
     const isCode = code.includes(path);
     const launcherFix = path === code[0] ? suggestLauncherOrder(request, session.node) : undefined;
     if (!isBelow(project, path)) {
@@ -82,7 +85,7 @@ export async function checkReferences(
   }
 
   const jobPath = planSearchPath(snapshot, locate);
-  await checkNodeProgram(session, request, jobPath);
+  await checkNodeProgram(session, request, jobPath, mayBeResult);
   return { links: selectLinks(session, project, locate), searchPath: jobPath };
 }
 
@@ -122,10 +125,12 @@ async function checkNodeProgram(
   session: HandoverSession,
   request: Request,
   { systemDirectories }: SearchPath,
+  mayBeResult: (path: string) => boolean,
 ): Promise<void> {
   const error = findMissingProgramError(request);
   if (!error) return;
   const [program = ''] = readCommandText(request.command).argv;
+  if (program.includes('/') && mayBeResult(program)) return;
   const isInProject = program.includes('/') && !program.startsWith('/');
   const isOnNode = !isInProject && (await session.call('hasProgram', program, systemDirectories));
   if (!isOnNode) throw error;

@@ -70,7 +70,9 @@ async function startServer({ host, env }: FilteredLogin): Promise<Server> {
       const { value: line } = await responses.next();
       if (line) return JSON.parse(line).value;
       const [status] = await exited;
-      throw new Error(`${host.name}: ${explainExit(status, await stderr)}`);
+      // The node does not know its name in the cluster.
+      const reason = explainExit(status, await stderr).replace('up NODE', () => `up ${host.name}`);
+      throw new Error(`${host.name}: ${reason}`);
     },
     async close() {
       server.stdin!.end();

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync } from 'node:fs';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { listSubmitters } from '../../clients/jobs/submitters.ts';
 import { parseDependency } from '../../core/detached/dependencies.ts';
+import type { Job } from '../../core/detached/job.ts';
 import { orUndefined } from '../../core/result.ts';
 import type { Launch, Submission } from '../../core/wire/job-service.ts';
 import {
@@ -124,6 +125,7 @@ function checkPython({ program, version, paths }: Python, moves: Moves, launch: 
  * has been cleaned.
  *
  * @param name The new job's name, which `singleton` refers to.
+ * @throws If the dependency names a job that this node does not know.
  */
 export async function listPrerequisites(
   dependency: string,
@@ -131,7 +133,16 @@ export async function listPrerequisites(
 ): Promise<{ id: number; directory: string; hasDirectory: boolean }[]> {
   const conditions = parseDependency(dependency) ?? [];
   const ids = conditions.map(({ jobId }) => jobId).filter(Boolean);
-  const named = await callJobService({ op: 'list', ids });
+  const named: Job[] = [];
+  for (const id of ids) {
+    const [job] = await callJobService({ op: 'list', ids: [id] });
+    if (!job) {
+      throw new Error(
+        `--after: no such job ${id}; if it has expired, or a restart has erased the queue, fetch its results and pass them with --include`,
+      );
+    }
+    named.push(job);
+  }
   const isSingleton = conditions.some(({ kind }) => kind === 'singleton');
   const unfinished = isSingleton ? await callJobService({ op: 'list' }) : [];
   return [...named, ...unfinished.filter((job) => (job.name ?? null) === name)]

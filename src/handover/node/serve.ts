@@ -13,7 +13,7 @@ import { printLine } from '../../os/streams/print.ts';
 import { printJson } from '../../cli/output.ts';
 import { listTree, readDigest, readDigests } from '../../project/listing.ts';
 import { identify } from '../paths.ts';
-import { listChanging } from './changing-files.ts';
+import { listChanging, markOpenFiles } from './changing-files.ts';
 import { findCommits } from './commits.ts';
 import { type Handover, listPrerequisites, submitSnapshot } from './job.ts';
 import {
@@ -81,7 +81,7 @@ const handlers = {
   confirm() {
     pending = undefined;
   },
-  list: store.listSnapshot,
+  list: (root: string) => markOpenFiles(root, store.listSnapshot(root)),
   hash: readDigests,
   listChanging,
   findCommits,

@@ -30,6 +30,7 @@ import { runProcessSync, runProgram } from '../../os/processes/child-process.ts'
 import { DEFAULT_DATA_HOME, findSnapshotStore } from '../../installation/data-home.ts';
 import { demoDirectory, getStateHome } from '../../installation/private-directory.ts';
 import { hasAccess, isWritable, listIfExists } from '../../os/read-files.ts';
+import { describeReason } from '../../os/system-error.ts';
 import { type Entry, hashValue, listAncestors, listTree } from '../../project/listing.ts';
 import { type Relocation, relocateEnvironment } from './relocation.ts';
 import { lockFile, syncFilesystem, tryLockFile } from '../../os/blocking-calls.ts';
@@ -154,8 +155,13 @@ export function removeSnapshot(directory: string): void {
 /** Opens a store, and creates it if necessary. A session uses only one. */
 function openStore(path: string): Store {
   if (openedStore) return openedStore;
-  for (const section of ['jobs', 'environments']) {
-    mkdirSync(`${path}/${section}`, { recursive: true, mode: 0o700 });
+  try {
+    for (const section of ['jobs', 'environments']) {
+      mkdirSync(`${path}/${section}`, { recursive: true, mode: 0o700 });
+    }
+  } catch (cause) {
+    const fix = 'fix that, or set XDG_DATA_HOME on the node';
+    throw new Error(`cannot create ${path}: ${describeReason(cause)}; ${fix}`, { cause });
   }
   openedStore = { path: realpathSync.native(path), lock: openSync(`${path}/lock`, 'a+') };
   return openedStore;

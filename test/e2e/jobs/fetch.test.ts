@@ -77,26 +77,13 @@ os._exit(0) if sys.argv[2:] else db.close()`;
     expect(stderr).toMatch(/has removed .*study.db-wal.*, but your project is unchanged/);
   });
 
-  test.for([
-    ['keeps writing', 'echo x >&3; echo 2 >>log'],
-    ['pauses', 'echo 2 >>log'],
-    ['opens it for each write', 'exec 3>&-; echo x >>model; echo 2 >>log'],
-  ] as const)('keeps an intact checkpoint while the job %s', async ([, step]) => {
-    const { stdout, stderr } = await run(`set -e; ${PROJECT}
-      start 'echo intact >model; echo 1 >log; echo saved; until [ -e /tmp/again ]; do sleep 0.1; done
-        exec 3>model; echo saving; until [ -e /tmp/end ]; do ${step}; sleep 0.002; done; echo new >model; rm /tmp/again /tmp/end'
-      await_line saved; dshctl fetch $job >&2; ssh h2 touch /tmp/again; await_line saving; dshctl fetch $job >&2
-      cat $R/model; uniq $R/log; ssh h2 touch /tmp/end; dshctl wait $job; dshctl fetch $job >&2; cat $R/model`);
-    expect(stdout, stderr).toBe('intact\n1\n2\nnew\n');
-    expect(stderr).toContain('kept the local copy of model, which is being written on h2');
-  });
-
-  test('fails if a file is still being written after the job', async () => {
-    const { stdout, stderr } =
-      await run(`${PROJECT} finish 'echo intact >model'; dshctl fetch $job >&2
-      coproc { on_node 'exec 3>model; echo; read x'; }; read <&$COPROC
-      dshctl fetch $job >&2; echo $? $(cat $R/model); echo >&\${COPROC[1]}`);
-    expect(stdout, stderr).toBe('1 intact\n');
+  test("keeps its ignore file in a directory of the user's", async () => {
+    const { stdout, stderr } = await run(`${PROJECT} mkdir runs; finish 'touch model .gitignore'
+      dshctl fetch --into runs $job >&2; echo $? $(ls runs/*); git status -s`);
+    expect({ stdout, skipped: listSkipped(stderr) }).toEqual({
+      stdout: '1 model\n',
+      skipped: ['.gitignore'],
+    });
   });
 
   test('takes a stale SQLite journal out of the results, and keeps it', async () => {

@@ -33,6 +33,15 @@ describe('the results of a handed-over job', {
       expect(await check(PROJECT + script)).toBe('1\n1\n1 2 3 1\n1\n0');
     });
 
+    test.for([
+      ['lacks', ''],
+      ['ignores', 'cp /bin/false app'],
+    ] as const)('which runs a program that the project %s', async ([, setup]) => {
+      const script = `echo app >.gitignore; ${setup}
+        finish 'cp /bin/echo app'; dshctl logs -f $(dsh --detach=h2 --after $job ./app built)`;
+      expect(await check(PROJECT + script)).toBe('built');
+    });
+
     test('whose snapshot stays until the whole chain can be cleaned', async () => {
       const { stdout, stderr } =
         await run(`${PROJECT} finish 'touch model'; first=$job; dshctl fetch $job >&2
@@ -51,6 +60,7 @@ describe('the results of a handed-over job', {
       ['a deletion', 'rm a', /a has been removed since/],
       ['an edit of an included file', 'echo b >data', /data has changed since/],
       ['a new package', 'touch $site/other.py', /environment .*\.venv has been changed/],
+      ['a mistyped ID', 'first=h2:999', /no such job 999; /],
       ['another project', 'cd $(mktemp -d); deactivate', /snapshot of another project/],
       ['another snapshot', 'start true; first=$first,$job', /have separate snapshots/],
       ["another machine's job", 'rm -r ~/.local/state/dsh/handovers/$job', /from another machine/],
@@ -89,6 +99,12 @@ describe('the results of a handed-over job', {
         eval "$(grep -oP '(?<=run: ).*' ~/advice)"; git log --format=%s $(git branch --list 'dsh/*'); git status -s
         dshctl clean --force $job >&2; echo $?`);
       expect(stdout, stderr).toBe('1\n1\nbest\n2\n1\n0\n');
+    });
+
+    test('also if the submitted commit is gone', async () => {
+      const script = `${GIT} commit -qm 1 --allow-empty; finish '${GIT} commit -qm best --allow-empty'; rm -rf .git; git init -q
+        dshctl fetch $job >&2 2>~/advice || eval "$(grep -oP '(?<=run: ).*' ~/advice)"; git log --all --format=%s`;
+      expect(await check(PROJECT + script)).toBe('best\n1');
     });
 
     test('but reading or staging makes none', async () => {

@@ -72,7 +72,7 @@ test.each([
   ['d\\*/a', 'skip'],
   ['a\\?', 'skip'],
   ['a\\]', 'skip'],
-  [`${'d/'.repeat(1536)}a`, 'skip'],
+  [`${'d/'.repeat(1000)}a`, 'skip'],
   ['a[1]*?', 'install'],
   ['a\\b[1]', 'install'],
 ])('the name %#, which may confuse rsync', (name, action) => {

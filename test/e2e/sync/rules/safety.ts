@@ -44,6 +44,13 @@ export const safety: SyncCase[] = [
     /skipped a\\\[1\]: rsync cannot fetch that name/,
   ],
   [
+    'a path beyond PATH_MAX',
+    `$S bash -c 'echo ok >a; for i in {1..25}; do d=$(printf %0200d 0); mkdir $d; cd $d; touch f; done'
+    echo $?; cat a; $S true; echo $?`,
+    '1 ok 0',
+    /rsync cannot fetch that name/,
+  ],
+  [
     'a workspace that is restored from a backup',
     `$S true; on_pod 'cp -a ../.. /tmp/backup'; echo 'echo v2' >main.sh; $S true
     on_pod 'cp -a /tmp/backup/* ../..; rm -r /tmp/backup'; $S true; echo $?; $S sh main.sh`,

@@ -50,9 +50,13 @@ test.each([
 });
 
 test.each([
-  ['pod', 'ssh', "git -C '/my app' fetch pod:/copy"],
-  ['ssh://root@pod:22', 'ssh', "git -C '/my app' fetch ssh://root@pod:22/copy"],
-  ['pod', 'ssh -p 2', "git -C '/my app' -c 'core.sshCommand=ssh -p 2' fetch pod:/copy"],
+  ['pod', 'ssh', "git -C '/my app' fetch --update-shallow pod:/copy"],
+  ['ssh://root@pod:22', 'ssh', "git -C '/my app' fetch --update-shallow ssh://root@pod:22/copy"],
+  [
+    'pod',
+    'ssh -p 2',
+    "git -C '/my app' -c 'core.sshCommand=ssh -p 2' fetch --update-shallow pod:/copy",
+  ],
 ])('the command that gets a commit from %s with %s', (destination, remoteShell, expected) => {
   const host = { name: 'pod', destination, isLocal: false };
   const record = { id: 'pod:1', root: '/my app', directory: '/copy', host, remoteShell };
