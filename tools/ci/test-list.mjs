@@ -138,7 +138,11 @@ export const guides = {
       'does not miss a write to a memory map',
       'puts no new journal',
     ],
-    'e2e/jobs/results': ['prints a command that gets them > on no branch'],
+    'e2e/jobs/results': [
+      'prints a command that gets them > on no branch',
+      'whose snapshot stays until',
+      'refused after a new package',
+    ],
     'e2e/sync/volume': ['the guide hands a job over'],
     'e2e/jobs/handover': [
       'copies what git does not ignore',

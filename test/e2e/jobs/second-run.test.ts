@@ -39,12 +39,14 @@ describe('the second run', {
       mkdir checkpoints; echo checkpoints/ >>.gitignore; uv -q sync; commit; uv run python train.py 1 >&2
       git rev-parse --short HEAD`);
 
-    // First in the order that the refusal advises, and then from a script that activates .venv.
+    // First in the order that the refusal advises, and then from a script that activates .venv. A second
+    // `uv run` must not count as a change of the environment.
     const output = await check(`${setup} cd model
       finish() { await_log $1 saved; fetch $1; ssh h2 touch /tmp/go$2; dshctl wait $1; fetch $1; }
       dsh --detach=h2 uv run python train.py 2 2>~/refusal || order=$(grep -o 'uv run dsh.*h2' ~/refusal)
       finish $($order python train.py 2) 2
       finish $(dsh --detach=h2 --sh '. .venv/bin/activate; python train.py 3') 3
+      job=$($order true); dshctl wait $($order --after $job python -c 'import model')
       dshctl clean >&2; git status -s; for each in . dsh-results/*; do (cd $each/checkpoints; grep . *); done`);
     expect(output.split('\n')).toEqual(
       [1, 2, 3].flatMap((rate) => [`${rate}.settings:${commit} mlp`, `${rate}.step3:${rate}`]),

@@ -6,7 +6,7 @@ import * as fs from 'node:fs';
 import fc from 'fast-check';
 import { beforeAll, expect, test, vi } from 'vitest';
 import { listTouched, selectResults } from '../../../src/handover/caller/results.ts';
-import { listChanging } from '../../../src/handover/node/changing-files.ts';
+import { listChanging, markOpenFiles } from '../../../src/handover/node/changing-files.ts';
 import type { Delivery } from '../../../src/project/history.ts';
 import { type Entry, listTree, readDigest, readDigests } from '../../../src/project/listing.ts';
 import { receiveResults } from '../../../src/project/receive.ts';
@@ -89,7 +89,7 @@ class World {
     const host = { name: 'node', destination: 'node', isLocal: true };
     const PATH = `${programs}:${process.env['PATH']}`;
     const env = { PATH, DSH_LOGIN: 'sh -c', LIMIT: String(filesMax ?? '') };
-    const entries = listTree(this.job, '.');
+    const entries = markOpenFiles(this.job, listTree(this.job, '.'));
     const digests = new Map(readDigests(this.job, listTouched(entries, this.#submitted)));
     const source = {
       peer: { host, env, showsProgress: false },
@@ -223,6 +223,27 @@ test.for([
   if (isOpen) fs.closeSync(file);
   await world.fetch(world.results);
   expect(fs.readFileSync(`${world.results}/a`, 'utf8')).toBe(text);
+});
+
+test('a new file waits only if it is being written beside a torn one', {
+  tags: ['rsync'],
+}, async () => {
+  const world = new World([]);
+  fs.writeFileSync(`${world.job}/db`, 'old');
+  await world.fetch(world.results);
+
+  fs.mkdirSync(`${world.job}/logs`);
+  fs.writeFileSync(`${world.job}/closed`, '');
+  const files = ['db', 'db-wal', 'logs/open'].map((name) =>
+    fs.openSync(`${world.job}/${name}`, 'w'),
+  );
+  await world.fetch(world.results);
+  for (const file of files) fs.closeSync(file);
+  expect(Object.fromEntries(readFiles(world.results))).toEqual({
+    db: '3',
+    closed: '0',
+    'logs/open': '0',
+  });
 });
 
 test('a file counts as changing if it was written after the listing, but not if it is only read', () => {
