@@ -122,9 +122,10 @@ test('closes files and releases locks while the node reads nothing', async () =>
   expect([isLocked('script'), isLocked('.')]).toEqual([true, true]);
   const readBytes = (): number =>
     Number(/rchar: (\d+)/.exec(fs.readFileSync(`/proc/${node.pid}/io`, 'utf8'))![1]);
-  const congestedAtBytes = readBytes() + 8 * 2 ** 20;
+  // The worker stops once 64 MiB are unsent, so it cannot reach the write before the fence.
+  const congestedAtBytes = readBytes() + 64 * 2 ** 20;
   node.socket.pause();
-  for (let i = 0; i < 30; i += 1) {
+  for (let i = 0; i < 100; i += 1) {
     node.post(opcodes.read, large.id, encodeStruct(0n, 0n, 2 ** 20, 0, 0n, 0n));
   }
   node.post(opcodes.write, large.id, fuse.encodeWriteBehind(large.handle, 0, 'queued'));
