@@ -13,7 +13,7 @@ export function testHandover(hosts: Hosts): void {
   test('copies the project, and uses shared data in place', async () => {
     const script = `set -e; data=$PWD/data; mkdir project; cd project; echo old | tee code >$data
       job=$(dsh -qn --detach=h2 -H h2 --sh 'until grep -q new $1; do sleep 1; done; cat $1 $2 >out' $data $PWD/code)
-      echo new >code; echo new >$data; dshctl wait $job; ls; dshctl fetch $job >&2; cat dsh-results/*/out`;
+      echo new >code; echo new >$data; dshctl wait $job; ls; dshctl fetch $job >/dev/null; cat dsh-results/*/out`;
     expect(await hosts.read(script)).toBe('code\nnew\nold');
   });
 
