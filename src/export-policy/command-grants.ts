@@ -4,8 +4,8 @@
  * restriction while the command runs.
  */
 import { basename, dirname, normalize, resolve } from 'node:path';
+import { findSnapshotStore } from '../core/text/snapshot-path.ts';
 import { decodeCommandFields } from '../core/wire/command.ts';
-import { findSnapshotStore } from '../installation/data-home.ts';
 import { relocations, type Rule, toRules } from './export-rules.ts';
 
 /** The properties of a command that its rules depend on. */
@@ -129,12 +129,13 @@ export function listGrants(context: CommandContext, home: string, workingTree: s
     .flatMap((name) => splitPaths(variables[name]));
   const programs = splitPaths(`${variables['PATH']}:${programDirectory}`);
   // A handed-over job also needs its environments, which are in the same store.
-  const store = findSnapshotStore(variables['DSH_SNAPSHOT'] ?? '') ?? [];
+  const store = findSnapshotStore(variables['DSH_SNAPSHOT'] ?? '');
   const jupyterFiles = context.isJupyter
     ? ['jupyter', 'notebook'].map((name) => `.local/share/jupyter/runtime/${name}_cookie_secret`)
     : [];
   return [
-    ...toRules('usable', [context.directory, workingTree, ...trees, store].flat()),
+    ...toRules('usable', [context.directory, workingTree, ...trees]),
+    ...toRules('usable', store ? [store] : []),
     ...toRules('usable', programs.flatMap(listToolchainParts)),
     ...toRules('usable', jupyterFiles, home),
   ].filter(({ path }) => !path.includes('*'));

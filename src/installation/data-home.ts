@@ -7,11 +7,6 @@ import { listUsedHosts, recordUsedHost } from './used-hosts.ts';
 /** The value of XDG_DATA_HOME if it is unset, relative to the home directory. */
 export const DEFAULT_DATA_HOME = '.local/share';
 
-/** Returns the store (`src/handover/node/store.ts`) around the copy of a project, if `path` is one. */
-export function findSnapshotStore(path: string): string | undefined {
-  return /^(\/.+)\/jobs\/[\da-f]{12}-[^/]+\/project\/[^/]+$/.exec(path)?.[1];
-}
-
 /** Returns the values that a host's XDG_DATA_HOME has had, the latest first. */
 export function listDataHomes(destination: string): string[] {
   return listUsedHosts()

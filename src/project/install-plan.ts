@@ -18,7 +18,7 @@ export interface Results {
   /** The contents of the changed regular files, as far as they are known yet. */
   readonly remoteDigests: ReadonlyMap<string, string>;
   /** The downloads that were being written, and that would spoil an intact local file. */
-  readonly tornNames: ReadonlySet<string>;
+  readonly deferredNames: ReadonlySet<string>;
 }
 
 /** What the target has under the names of the results. */
@@ -62,9 +62,9 @@ const EDIT_CONFLICT = 'it has been changed locally';
 export const PROTECTED_RESULT = 'it is protected; use --into DIR';
 
 const FORBIDDEN_NAME = /(?:^|\/)(?:\.{0,2}|\.git[. ]*|git~1|\.dsh-fetch-\w+)(?:\/|$)|\0/i;
-/** rsync 3.5 requests such a name, and then aborts because it takes the file for an unrequested one. */
+/** Matches the names that rsync 3.5 requests, and then rejects as unrequested, which ends the transfer. */
 const ESCAPED_WILDCARD = /\\[*?[\]]/;
-/** It also aborts on lists with several names of more than about 2 KiB. */
+/** The longest name to request. rsync 3.5 also fails on lists with several names of over 2 KiB. */
 const NAME_BYTES_MAX = 2000;
 /** Equals no digest. */
 const UNKNOWN_DIGEST = 'unknown';
@@ -152,7 +152,7 @@ function planChange(listings: Listings, entry: Entry): InstallStep {
     return step.action === 'install' ? { ...step, linkText } : step;
   }
 
-  if (listings.tornNames.has(entry.name)) return { entry, action: 'defer' };
+  if (listings.deferredNames.has(entry.name)) return { entry, action: 'defer' };
   const digest = listings.remoteDigests.get(entry.name);
   if (digest !== undefined) return compare(listings, entry, digest);
   const { action } = compare(listings, entry, UNKNOWN_DIGEST);

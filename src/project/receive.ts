@@ -92,7 +92,7 @@ async function compareSides(
     ...listTarget(target, changes),
     remoteRoot: source.root,
     remoteDigests: new Map(),
-    tornNames: new Set<string>(),
+    deferredNames: new Set<string>(),
   };
   const names = selectNames(planInstallation(listings), 'compare');
   if (names.length === 0) return listings;
@@ -143,14 +143,17 @@ async function download(
   const staged = { ...listings, remoteDigests };
   // After an error, no file is replaced anyway.
   if (error) return { listings: staged, error };
-  return { listings: { ...staged, tornNames: await findTorn(source, staging, staged) }, error };
+  return {
+    listings: { ...staged, deferredNames: await findDeferred(source, staging, staged) },
+    error,
+  };
 }
 
 /**
  * Finds the downloads that must wait. A file that is being written, such as a checkpoint that is
  * saved in place, may only extend its local copy, as a log does.
  */
-async function findTorn(
+async function findDeferred(
   source: Source,
   { files, target }: Staging,
   listings: Listings,
@@ -171,7 +174,7 @@ async function findTorn(
   return new Set([...torn, ...(await selectChanging(source, neighbors))]);
 }
 
-/** Returns the names of those files that are being written, and no other that the node may add. */
+/** Returns the names of those files that are being written. The node cannot add others. */
 async function selectChanging(source: Source, files: readonly Entry[]): Promise<string[]> {
   const changing = new Set(files.length > 0 ? await source.listChanging(files) : []);
   return files.map(({ name }) => name).filter((name) => changing.has(name));

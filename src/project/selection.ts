@@ -25,6 +25,11 @@ export interface Selection {
   readonly ignored: readonly string[];
 }
 
+interface Child {
+  readonly name: string;
+  readonly isDirectory: boolean;
+}
+
 /** Repositories, the remains of a killed fetch, and other snapshots. */
 const SKIPPED = /(?:^|\/)(?:\.git|\.dsh-fetch-\w+|dsh-snapshots\/\w+\/[\da-f]{12}-[^/]+)(?:\/|$)/;
 
@@ -127,12 +132,13 @@ function walk(root: string, top: string, listed: readonly Entry[]): Omit<Selecti
   const ignored: string[] = [];
   let level = [top];
   while (level.length > 0) {
-    const all = level.flatMap((name) => listChildren(root, name));
-    const results = all.filter(
-      ({ name, isDirectory }) => isDirectory && !known.has(name) && isResultsDirectory(root, name),
-    );
-    ignored.push(...results.map(({ name }) => name));
-    const children = all.filter((child) => !results.includes(child));
+    const children: Child[] = [];
+    for (const child of level.flatMap((name) => listChildren(root, name))) {
+      const { name, isDirectory } = child;
+      // Unlike other ignored directories, one with results is not even created empty.
+      if (isDirectory && !known.has(name) && isResultsDirectory(root, name)) ignored.push(name);
+      else children.push(child);
+    }
     const subdirectories = children
       .filter(({ isDirectory }) => isDirectory)
       .map(({ name }) => name);
@@ -152,7 +158,7 @@ function walk(root: string, top: string, listed: readonly Entry[]): Omit<Selecti
   return { directories, ignored };
 }
 
-function listChildren(root: string, directory: string): { name: string; isDirectory: boolean }[] {
+function listChildren(root: string, directory: string): Child[] {
   const children = orUndefined(() => readdirSync(`${root}/${directory}`, { withFileTypes: true }));
   return (children ?? [])
     .map((child) => ({ name: joinName(directory, child.name), isDirectory: child.isDirectory() }))

@@ -23,14 +23,15 @@ export function buildDshctlCall(
   const realHome = orUndefined(() => realpathSync(home)) ?? home;
   // The node records its detached jobs in its own filesystem, so nothing may be forwarded.
   const flags = ['--localhost=node', '--node-system', '--node-dir', realHome, '-H', node];
-  const argv = [findNativeProgram('dsh'), ...flags, '--sh', dshctlCommand(args, env)];
+  const argv = [findNativeProgram('dsh'), ...flags, '--sh', dshctlCommand(node, args, env)];
   // The root directory exists on every node.
   return { argv, options: { cwd: '/', env: { ...env, DSH_SHOW: 'internal' } } };
 }
 
 /** Returns the shell command that runs `dshctl ARGS` on another host. */
-export function dshctlCommand(args: readonly string[], env = process.env): string {
-  return [remoteProgramCommand('dshctl', findClusterId(env)), ...args.map(quoteForShell)].join(' ');
+export function dshctlCommand(node: string, args: readonly string[], env = process.env): string {
+  const program = remoteProgramCommand('dshctl', findClusterId(env), node);
+  return [program, ...args.map(quoteForShell)].join(' ');
 }
 
 /** The limit on a text from another host: enough for a message that ends with a command to copy. */

@@ -9,7 +9,7 @@ import { readLocalEntry } from './file-set.ts';
 import { locateState, updateState } from './record.ts';
 import { listChangingFiles, readRemoteDigests } from './remote-listing.ts';
 
-/** Leaves room for the reason, because the agent truncates a message. */
+/** How much of a name a message shows, so that the agent does not truncate the reason after it. */
 const NAME_CHARACTERS_MAX = 200;
 
 /**

@@ -7,7 +7,7 @@ import { runQuery } from '../transport/query.ts';
 
 /** A failure is cached too, because every command would otherwise wait for the time limit. */
 const logins = new WeakMap<Channel, Promise<LoginEnvironment>>();
-/** The checksums of each node's startup files when `refreshNodeLogin` last looked at them. */
+/** The checksums of each node's startup files at the last `refreshNodeLogin`. */
 const checksums = new WeakMap<Channel, string>();
 
 const CHECKSUM_SCRIPT = `cd; cksum .profile .bash_profile .bash_login .bashrc .bash_aliases .zshenv .zprofile .zshrc \

@@ -1,6 +1,6 @@
 /** One command's use of socket forwarding: its policy, and what its user is told. */
 import { cleanText } from '../../core/text/clean-text.ts';
-import { quoteForShell } from '../../core/text/shell-command.ts';
+import { quoteIfNeeded } from '../../core/text/shell-command.ts';
 import { type LaunchParameters, readCommandText } from '../../core/wire/command.ts';
 import type { Notifier } from '../notifier.ts';
 import type { JobRequest } from '../request.ts';
@@ -42,9 +42,7 @@ export function createSocketCommand(
     clientSocket: request.clientSocket,
     notify,
     async onRefusal(target) {
-      const item = String(target);
-      const needsQuotes = !/^[\w./-]+$/.test(item);
-      const option = `--localhost=${needsQuotes ? quoteForShell(item) : item}`;
+      const option = `--localhost=${quoteIfNeeded(String(target))}`;
       notify(`${describeRefusal(target)}; to permit it, pass ${option} or add it to DSH_LOCALHOST`);
     },
     ...(getJobId(request) && {

@@ -12,13 +12,15 @@ import { PRIVATE_DIRECTORY_FUNCTION } from './private-directory-shell.ts';
  * Returns the command line for a program of a full installation, preferably that of `dshctl up`.
  *
  * @param clusterId Selects this cluster's daemon, if the remote account runs several.
+ * @param node Names the host in the advice for a missing program.
  */
-export function remoteProgramCommand(name: string, clusterId?: string): string {
+export function remoteProgramCommand(name: string, clusterId?: string, node = ''): string {
+  const operand = /^[\w.-]+$/.test(node) ? node : 'NODE';
   return joinScript([
     ...selectCluster(clusterId),
     `${FOR_EACH_PREFIX}; [ -e "$private/bin/${name}" ] && exec "$private/bin/${name}" "$@"; done`,
     execFromPath(name),
-    `echo "${name} is not installed on that node: run dshctl up NODE" >&2; exit 127`,
+    `echo "${name} is not installed on that node: run dshctl up ${operand}" >&2; exit 127`,
   ]);
 }
 

@@ -23,7 +23,7 @@ export function quoteForShell(argument: string): string {
   return `'${argument.replaceAll("'", String.raw`'\''`)}'`;
 }
 
-/** Like `quoteForShell`, for a command that a person reads: quotes only where that is needed. */
-export function formatArgument(argument: string): string {
+/** Quotes an argument of a command that a person reads, unless a shell would take it literally. */
+export function quoteIfNeeded(argument: string): string {
   return /^[\w./:@=-]+$/.test(argument) ? argument : quoteForShell(argument);
 }

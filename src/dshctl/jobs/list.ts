@@ -149,7 +149,11 @@ async function queryNodeJobs(
   filterArgs: readonly string[],
 ): Promise<readonly JobReport[] | string> {
   const host = { name, destination, isLocal: false };
-  const result = await runOnHost(host, shell, dshctlCommand(['jobs', '--json', ...filterArgs]));
+  const result = await runOnHost(
+    host,
+    shell,
+    dshctlCommand(host.name, ['jobs', '--json', ...filterArgs]),
+  );
   if (result.status !== 0) return failureReason(result);
   // Login scripts may have printed other lines.
   const line = result.stdout.split('\n').findLast((each) => each.startsWith('{')) ?? '';

@@ -38,19 +38,24 @@ export async function clean(ids: readonly string[], { force = false }): Promise<
  * @param forcedIds The jobs whose results may be discarded.
  */
 async function cleanChain(id: string, forcedIds: readonly string[]): Promise<void> {
-  const chain = listChain(id);
+  // This precedes the removal of the record, which also ends the chain.
+  const deletesTrash = isForced(listChain(id), forcedIds);
   const hasTrash = (): boolean => listJobsWith('removed').includes(id);
   if (listJobsWith('record').includes(id) || !hasTrash()) {
     await withRecord(id, (record) => removeSnapshot(record, forcedIds));
   }
   if (!hasTrash()) return;
 
-  const isForced = chain.every((each) => forcedIds.includes(each));
   const trash = `the files that ${id} has removed, in ${locateTrash(id)}`;
-  if (isForced) removePart(id, 'removed');
+  if (deletesTrash) removePart(id, 'removed');
   printLines([
-    isForced ? `deleted ${trash}` : `kept ${trash} (dshctl clean --force ${id} deletes them)`,
+    deletesTrash ? `deleted ${trash}` : `kept ${trash} (dshctl clean --force ${id} deletes them)`,
   ]);
+}
+
+/** Returns whether `--force` names a whole chain. Discarding an evaluation must not discard its training. */
+function isForced(chain: readonly string[], forcedIds: readonly string[]): boolean {
+  return chain.every((id) => forcedIds.includes(id));
 }
 
 async function removeSnapshot(record: HandoverRecord, forcedIds: readonly string[]): Promise<void> {
@@ -62,9 +67,7 @@ async function removeSnapshot(record: HandoverRecord, forcedIds: readonly string
       const job = chain.length > 1 ? `one of the jobs ${chain.join(', ')}` : `job ${id}`;
       throw new Error(`${job} has not finished`);
     }
-    // Discarding a failed evaluation must not discard the training that it has waited for.
-    const isForced = chain.every((each) => forcedIds.includes(each));
-    const loss = isForced ? undefined : await describeLoss(session, record);
+    const loss = isForced(chain, forcedIds) ? undefined : await describeLoss(session, record);
     if (loss) {
       const command = `dshctl clean --force ${chain.join(' ')}`;
       throw new Error(`${loss}; to delete the snapshot anyway, run ${command}`);

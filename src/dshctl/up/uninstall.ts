@@ -169,13 +169,14 @@ async function uninstallLocal(
   const obstacle = removesPrograms ? explainUnremovablePrograms() : 'kept the programs';
   // Stopping the node deletes this program if `dshctl up` has installed it, so read the script first.
   const script = buildScript(local, [], obstacle ? '' : installationPrefix());
-  await forgetHostsExcept(retried);
+  await clearUsedHostsExcept(retried);
   await stop(local, []);
   const result = await runScript(local, script);
   return { ...result, text: obstacle ? `${result.text}; ${obstacle}` : result.text };
 }
 
-async function forgetHostsExcept(targets: readonly Target[]): Promise<void> {
+/** Deletes the records of used hosts, except those that a repeated uninstall needs for `targets`. */
+async function clearUsedHostsExcept(targets: readonly Target[]): Promise<void> {
   const dataHomes = listUsedHosts().filter(
     ({ destination, dataHome }) =>
       dataHome && targets.some(({ host }) => host.destination === destination),

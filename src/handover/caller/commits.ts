@@ -1,6 +1,6 @@
 /** Tells the user how to get the commits that a job has made. A fetch never writes to `.git`. */
 import * as v from 'valibot';
-import { formatArgument } from '../../core/text/shell-command.ts';
+import { quoteIfNeeded } from '../../core/text/shell-command.ts';
 import { toFileName, type HandoverRecord } from './records.ts';
 import type { HandoverSession } from './session.ts';
 
@@ -37,6 +37,6 @@ export function formatGitFetch(
   const refspecs = tips.map((tip) => `${tip}:dsh/${toFileName(id)}/${tip.slice(0, 8)}`);
   // If the project has lost the submitted commit, git would otherwise reject the branches with status 0.
   return ['git', '-C', root, ...shell, 'fetch', '--update-shallow', url, ...refspecs]
-    .map(formatArgument)
+    .map(quoteIfNeeded)
     .join(' ');
 }

@@ -50,7 +50,7 @@ export function listJobsWith(part: 'record' | 'removed'): string[] {
   return listIfExists(records).filter((id) => listIfExists(`${records}/${id}`).includes(part));
 }
 
-/** Returns the ID of the job with whose snapshot a job runs, which may be its own. */
+/** Returns the first job of a job's chain, which may be that job itself. */
 export function findFirstJob(id: string): string {
   return readLink(`${records}/${id}`) ?? id;
 }
@@ -128,7 +128,7 @@ export function writeRecord(record: HandoverRecord): void {
   updateFile(`${records}/${record.id}/record`, JSON.stringify(record), 0o600);
 }
 
-/** Lets a later job share the locked record of the job `firstId`. */
+/** Adds a job to the chain of `firstId`, whose record must be locked. */
 export function addToChain(firstId: string, id: string): void {
   symlinkSync(firstId, `${records}/${id}`);
 }

@@ -57,7 +57,7 @@ export function withSession<Value>(
 async function startServer({ host, env }: FilteredLogin): Promise<Server> {
   const dshctl = host.isLocal
     ? quoteForShell(`${installationRoot()}/bin/dshctl`)
-    : dshctlCommand([]);
+    : dshctlCommand(host.name, []);
   const argv = ['sh', '-c', FILTER_SCRIPT, 'sh', 'node', dshctl, '__handover'];
   const server = await startProcess(argv, { env });
   const exited = once(server, 'exit');
@@ -70,9 +70,7 @@ async function startServer({ host, env }: FilteredLogin): Promise<Server> {
       const { value: line } = await responses.next();
       if (line) return JSON.parse(line).value;
       const [status] = await exited;
-      // The node does not know its name in the cluster.
-      const reason = explainExit(status, await stderr).replace('up NODE', () => `up ${host.name}`);
-      throw new Error(`${host.name}: ${reason}`);
+      throw new Error(`${host.name}: ${explainExit(status, await stderr)}`);
     },
     async close() {
       server.stdin!.end();

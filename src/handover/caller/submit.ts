@@ -13,7 +13,7 @@ import {
 import { listSubmitters } from '../../clients/jobs/submitters.ts';
 import { unsigned } from '../../core/schema.ts';
 import { findNearest } from '../../core/text/nearest.ts';
-import { formatArgument } from '../../core/text/shell-command.ts';
+import { quoteIfNeeded } from '../../core/text/shell-command.ts';
 import type { Launch } from '../../core/wire/job-service.ts';
 import type { Request } from '../../core/wire/request.ts';
 import type { Handover } from '../node/job.ts';
@@ -99,7 +99,7 @@ function resolveNode(
 function explainNonMember(name: string, nodes: readonly string[]): string {
   const nearest = findNearest(name, nodes);
   const hint = nearest === undefined ? '' : ` (did you mean ${nearest}?)`;
-  return `unknown node ${name}${hint}; to add that host to your cluster, run dshctl up ${formatArgument(name)}`;
+  return `unknown node ${name}${hint}; to add that host to your cluster, run dshctl up ${quoteIfNeeded(name)}`;
 }
 
 /** Returns whether the user has asked for a local port or socket. */

@@ -1,9 +1,7 @@
 /** Submits a handed-over job to this node's job service, as if its user had done so in the snapshot. */
-import { existsSync, mkdirSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { listSubmitters } from '../../clients/jobs/submitters.ts';
-import { parseDependency } from '../../core/detached/dependencies.ts';
-import type { Job } from '../../core/detached/job.ts';
 import { orUndefined } from '../../core/result.ts';
 import type { Launch, Submission } from '../../core/wire/job-service.ts';
 import {
@@ -118,34 +116,4 @@ function checkPython({ program, version, paths }: Python, moves: Moves, launch: 
   if (missing) {
     throw new Error(`Python does not find the copy of ${missing}; reinstall what imports it`);
   }
-}
-
-/**
- * Returns the handed-over jobs that a new job would wait for. `hasDirectory` is false for one that
- * has been cleaned.
- *
- * @param name The new job's name, which `singleton` refers to.
- * @throws If the dependency names a job that this node does not know.
- */
-export async function listPrerequisites(
-  dependency: string,
-  name: string | null,
-): Promise<{ id: number; directory: string; hasDirectory: boolean }[]> {
-  const conditions = parseDependency(dependency) ?? [];
-  const ids = conditions.map(({ jobId }) => jobId).filter(Boolean);
-  const named: Job[] = [];
-  for (const id of ids) {
-    const [job] = await callJobService({ op: 'list', ids: [id] });
-    if (!job) {
-      throw new Error(
-        `--after: no such job ${id}; if it has expired, or a restart has erased the queue, fetch its results and pass them with --include`,
-      );
-    }
-    named.push(job);
-  }
-  const isSingleton = conditions.some(({ kind }) => kind === 'singleton');
-  const unfinished = isSingleton ? await callJobService({ op: 'list' }) : [];
-  return [...named, ...unfinished.filter((job) => (job.name ?? null) === name)]
-    .filter(({ hasSnapshot }) => hasSnapshot)
-    .map(({ id, directory }) => ({ id, directory, hasDirectory: existsSync(directory) }));
 }

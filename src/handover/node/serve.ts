@@ -15,12 +15,13 @@ import { listTree, readDigest, readDigests } from '../../project/listing.ts';
 import { identify } from '../paths.ts';
 import { listChanging, markOpenFiles } from './changing-files.ts';
 import { findCommits } from './commits.ts';
-import { type Handover, listPrerequisites, submitSnapshot } from './job.ts';
+import { type Handover, submitSnapshot } from './job.ts';
 import {
   listNodeSearchPath,
   type NodeEnvironment,
   readNodeEnvironment,
 } from './job-environment.ts';
+import { listPrerequisites } from './prerequisites.ts';
 import { probeNodes, type Reachability, type ReachabilityRequest } from './reachability.ts';
 import { createLinks } from './relocation.ts';
 import * as store from './store.ts';

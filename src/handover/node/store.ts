@@ -26,8 +26,9 @@ import {
 } from 'node:fs';
 import { basename, join, relative } from 'node:path';
 import { orUndefined } from '../../core/result.ts';
+import { findSnapshotStore } from '../../core/text/snapshot-path.ts';
 import { runProcessSync, runProgram } from '../../os/processes/child-process.ts';
-import { DEFAULT_DATA_HOME, findSnapshotStore } from '../../installation/data-home.ts';
+import { DEFAULT_DATA_HOME } from '../../installation/data-home.ts';
 import { demoDirectory, getStateHome } from '../../installation/private-directory.ts';
 import { hasAccess, isWritable, listIfExists } from '../../os/read-files.ts';
 import { describeReason } from '../../os/system-error.ts';
@@ -74,7 +75,7 @@ export function chooseDataHome(variable: string, last: string): string {
 }
 
 /**
- * Creates an empty snapshot, and returns the places of its project and of each environment.
+ * Creates an empty snapshot, and returns the destinations of its project and of each environment.
  *
  * @param dataHome The result of `chooseDataHome`.
  */

@@ -47,6 +47,7 @@ describe("a container's volume", { tags: [...syncTags, 'nftables'] }, () => {
     await restart();
     await laptop.mend();
 
+    expect((await run('dshctl fetch pod:1')).stderr).toContain('run dshctl up pod\n');
     const fetched = await check(`cd ~/app; { ${blocks[1]} } >&2; cat dsh-results/pod-1/model`);
     expect(fetched.stdout).toBe('first');
 

@@ -29,7 +29,7 @@ function plan(entry: Entry, overrides: Partial<Listings> = {}): InstallStep | un
     localDigests: new Map(),
     protectedNames: new Set(),
     readErrors: new Map(),
-    tornNames: new Set(),
+    deferredNames: new Set(),
     ...overrides,
   })[0];
 }
@@ -64,7 +64,7 @@ test.each([
 });
 
 test('a torn download is not installed', () => {
-  expect(plan(createEntry('out'), { tornNames: new Set(['out']) })?.action).toBe('defer');
+  expect(plan(createEntry('out'), { deferredNames: new Set(['out']) })?.action).toBe('defer');
 });
 
 test.each([

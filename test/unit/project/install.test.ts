@@ -25,7 +25,7 @@ function install(setup: string, afterListing: string, changes = files): string[]
   const remoteDigests = new Map(readDigests(staging.files, ['d/a', 'd/b']));
   const results = { remoteRoot: '/jobs/app', changes, removals: [], baseDigests, remoteDigests };
   const listing = listTarget({ path: target, policy: () => true }, results);
-  const plan = planInstallation({ ...results, ...listing, tornNames: new Set() });
+  const plan = planInstallation({ ...results, ...listing, deferredNames: new Set() });
   run(afterListing);
   const names = performSteps(staging, '', listing, plan).steps.map(({ entry }) => entry.name);
   return [names.join(' '), run('grep -r --exclude-dir=".dsh-*" . | sort | xargs').trim()];

@@ -65,6 +65,7 @@ export const refusals: SyncCase[] = [
     '125',
     /--sync cannot be used with --detach=NODE/,
   ],
+  ['--localhost', '$S --localhost=8888 true; echo $?', '125', /use ssh -L/],
   ['dsh-make', 'dsh-make --sync; echo $?', '125', /run dsh --sync make/],
   ['no cluster', 'dsh --sync touch ran; echo $? $(ls)', '125 main.sh'],
   [
