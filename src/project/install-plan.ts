@@ -42,6 +42,8 @@ export type InstallStep = { readonly entry: Entry } & (
       readonly digest: string;
       readonly isNew: boolean;
       readonly linkText?: string;
+      /** Whether the replaced file goes to the trash. */
+      readonly keepsPrevious?: boolean;
     }
   /** The contents are those of the base or of the target, so only the new version is recorded. */
   | { readonly action: 'record'; readonly digest: string }
@@ -75,6 +77,21 @@ export function planInstallation(listings: Listings): InstallStep[] {
   const removed = removals.filter(({ action }) => action === 'remove');
   const remaining = omitNames(listings, new Set(removed.map(({ entry }) => entry.name)));
   return [...removals, ...listings.changes.map((entry) => planChange(remaining, entry))];
+}
+
+/**
+ * Makes the steps keep each local file that a smaller one replaces. A job that dies while it saves in
+ * place leaves a truncated file, and the local one is then the only intact copy.
+ */
+export function keepLargerFiles(
+  steps: readonly InstallStep[],
+  { localEntries }: TargetListing,
+): InstallStep[] {
+  return steps.map((step) => {
+    if (step.action !== 'install' || step.isNew) return step;
+    const { name, size } = step.entry;
+    return { ...step, keepsPrevious: size < localEntries.get(name)!.size };
+  });
 }
 
 /** Returns whether a name is absolute, leaves the target, or may mean `.git` or a staging directory. */

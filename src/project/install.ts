@@ -37,7 +37,7 @@ export function performSteps(
   for (const [index, step] of steps.entries()) {
     try {
       if (step.action === 'remove') remove(staging.target, trash, listing, step.entry);
-      if (step.action === 'install') install(staging, listing, step);
+      if (step.action === 'install') install(staging, trash, listing, step);
     } catch (cause) {
       const error = new InstallError(`stopped at ${step.entry.name}: ${describeError(cause)}`);
       return { steps: steps.slice(0, index), error };
@@ -54,7 +54,12 @@ function remove(target: string, trash: string, listing: TargetListing, entry: En
   else moveToTrash(target, entry.name, trash);
 }
 
-function install(staging: Staging, listing: TargetListing, step: Installation): void {
+function install(
+  staging: Staging,
+  trash: string,
+  listing: TargetListing,
+  step: Installation,
+): void {
   const { target } = staging;
   const { entry, linkText, isNew } = step;
   createDirectories(target, entry);
@@ -64,6 +69,7 @@ function install(staging: Staging, listing: TargetListing, step: Installation): 
     linkText === undefined ? `${staging.files}/${entry.name}` : stageLink(staging, linkText);
   if (!isNew) checkAsListed(target, listing, entry.name);
   else if (readEntry(target, entry.name)) throw new Error('it has just been created locally');
+  if (step.keepsPrevious) moveToTrash(target, entry.name, trash);
   renameSync(source, `${target}/${entry.name}`);
 }
 

@@ -15,7 +15,12 @@ import {
 } from './history.ts';
 import { isPrefix } from './file-prefix.ts';
 import { type InstallResult, performSteps } from './install.ts';
-import { type InstallStep, type Listings, planInstallation } from './install-plan.ts';
+import {
+  type InstallStep,
+  keepLargerFiles,
+  type Listings,
+  planInstallation,
+} from './install-plan.ts';
 import { type Entry, readDigests } from './listing.ts';
 import { InterruptedError, INTERRUPTING_SIGNALS, receiveFiles, type RsyncPeer } from './rsync.ts';
 import { createStaging, locateStaging, removeStaging, type Staging } from './staging.ts';
@@ -189,7 +194,8 @@ function commit(
 ): InstallResult {
   const listing = listTarget(target, staged.listings, staged.listings);
   const listings = { ...staged.listings, ...listing };
-  const steps = staged.error ? planAdditions(listings) : planInstallation(listings);
+  const plan = staged.error ? planAdditions(listings) : planInstallation(listings);
+  const steps = target.keepsLargerFiles ? keepLargerFiles(plan, listing) : plan;
   const conflicts = steps.filter(isConflict);
   if (conflicts.length > 0) return { steps: conflicts };
 

@@ -10,6 +10,8 @@ export interface Target {
   /** Free of symbolic links. */
   readonly path: string;
   readonly policy: AccessCheck;
+  /** Whether a file goes to the trash if a smaller one replaces it. */
+  readonly keepsLargerFiles?: boolean;
   /** Whether installed files get the current time instead of the node's (`timestamps.ts`). */
   readonly renewsTimes?: boolean;
 }

@@ -137,6 +137,7 @@ export const guides = {
       'keeps an intact checkpoint while the job pauses',
       'does not miss a write to a memory map',
       'puts no new journal',
+      'has died while saving',
     ],
     'e2e/jobs/results': [
       'prints a command that gets them > on no branch',

@@ -108,7 +108,7 @@ function prepareDirectory(record: HandoverRecord, into: string | undefined): voi
 async function receive(id: string, source: JobResults): Promise<readonly InstallStep[]> {
   const record = readRecord(id);
   const { path, delivered } = record.results!;
-  const target = { path, policy: await loadPolicy(path) };
+  const target = { path, policy: await loadPolicy(path), keepsLargerFiles: true };
   const { steps, error } = await receiveResults(source, target, {
     history: { sent: [], delivered },
     trash: locateTrash(id),
@@ -116,6 +116,7 @@ async function receive(id: string, source: JobResults): Promise<readonly Install
   });
 
   reportRemovals(id, steps);
+  reportShrunk(id, steps);
   if (error instanceof InstallError) {
     throw new Error(`${error.message}; fix that, or use --into DIR`, { cause: error });
   }
@@ -141,6 +142,13 @@ function reportRemovals(id: string, steps: readonly InstallStep[]): void {
   const [moved, kept] = [listFiles('remove'), listFiles('keep')];
   if (moved) printDiagnostic(`moved ${moved}, which ${id} has removed, to ${locateTrash(id)}`);
   if (kept) printDiagnostic(`kept ${kept}, which ${id} has removed, because of local changes`);
+}
+
+function reportShrunk(id: string, steps: readonly InstallStep[]): void {
+  const shrunk = steps.filter((step) => step.action === 'install' && step.keepsPrevious);
+  const names = formatNames(shrunk.map(({ entry }) => entry.name));
+  if (!names) return;
+  printDiagnostic(`${id} has made ${names} smaller; the previous copy is in ${locateTrash(id)}`);
 }
 
 /** Throws if there are conflicts, after printing one line for each reason. */

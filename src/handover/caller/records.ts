@@ -3,7 +3,7 @@
  * because it must not trust the node. The job store would not do, because it expires.
  *
  *     handovers/ID/record     a `HandoverRecord`
- *     handovers/ID/removed    the fetched files that the job has since removed; outlives the record
+ *     handovers/ID/removed    the fetched files that the job has removed or shrunk; outlives the record
  *     handovers/LATER_ID      a symbolic link to ID, for a later job of the same chain (`chain.ts`)
  */
 import { closeSync, mkdirSync, openSync, readFileSync, rmSync, symlinkSync } from 'node:fs';

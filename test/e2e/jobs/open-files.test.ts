@@ -47,6 +47,15 @@ db.close()`;
     expect(await check(PROJECT + script)).toBe('10\n10\n1500');
   });
 
+  test('keeps the previous checkpoint of a job that has died while saving', async () => {
+    const { stdout, stderr } = await run(`${PROJECT}
+      start 'echo intact >model; echo saved; until [ -e /tmp/die ]; do sleep 0.1; done; printf in >model; kill -KILL $$'
+      await_line saved; dshctl fetch $job >&2; ssh h2 touch /tmp/die; dshctl wait $job; dshctl fetch $job >&2
+      dshctl clean $job >&2; cat ~/.local/state/dsh/handovers/$job/removed/model $R/model`);
+    expect(stdout, stderr).toBe('intact\nin');
+    expect(stderr).toMatch(/has made model smaller; the previous copy is in /);
+  });
+
   test('fails if a file is still being written after the job', async () => {
     const { stdout, stderr } =
       await run(`${PROJECT} finish 'echo intact >model'; dshctl fetch $job >&2

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import {
   type InstallStep,
+  keepLargerFiles,
   type Listings,
   planInstallation,
 } from '../../../src/project/install-plan.ts';
@@ -61,6 +62,24 @@ test.each([
     localDigests: mapOf('out', local),
   };
   expect(plan(entry, listings)?.action).toBe(action);
+});
+
+test.each([
+  [9, true],
+  [10, false],
+  [11, false],
+])('a file of 10 bytes that one of %i replaces is kept: %s', (size, keepsPrevious) => {
+  const listing = {
+    localEntries: mapOf('out', { ...createEntry('out'), size: 10 }),
+    localDigests: mapOf('out', 'old'),
+    protectedNames: new Set<string>(),
+    readErrors: new Map(),
+  };
+  const step = plan(
+    { ...createEntry('out'), size },
+    { ...listing, baseDigests: mapOf('out', 'old') },
+  );
+  expect(keepLargerFiles([step!], listing)).toMatchObject([{ action: 'install', keepsPrevious }]);
 });
 
 test('a torn download is not installed', () => {

@@ -109,7 +109,7 @@ class World {
 
     crash.changesLeft = changesLeft;
     try {
-      const target = { path, policy: () => true };
+      const target = { path, policy: () => true, keepsLargerFiles: true };
       const { steps, error } = await receiveResults(source, target, state);
       if (steps.some(({ action }) => action === 'conflict')) return 'conflict';
       return error ? 'failed' : 'complete';
