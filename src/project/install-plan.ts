@@ -17,7 +17,7 @@ export interface Results {
   readonly baseDigests: ReadonlyMap<string, string>;
   /** The contents of the changed regular files, as far as they are known yet. */
   readonly remoteDigests: ReadonlyMap<string, string>;
-  /** The downloads that were being written, and that would spoil an intact local file. */
+  /** The downloads and removals that would spoil an intact local file (`deferral.ts`). */
   readonly deferredNames: ReadonlySet<string>;
 }
 
@@ -49,7 +49,7 @@ export type InstallStep = { readonly entry: Entry } & (
   | { readonly action: 'record'; readonly digest: string }
   /** The contents are unknown. Either they can be installed, or they can at best match. */
   | { readonly action: 'download' | 'compare' }
-  /** The file is being written, so the local copy stays until a later transfer. */
+  /** This file or one beside it is being written, so nothing changes until a later transfer. */
   | { readonly action: 'defer' }
   /** The node has removed the local `entry`. It is kept if it has local changes. */
   | { readonly action: 'remove' | 'keep' }
@@ -142,6 +142,7 @@ function listVerifiedRemovals(listings: Listings): string[] {
 function planRemoval(listings: Listings, entry: Entry, isOccupied: boolean): InstallStep {
   const reason = listings.readErrors.get(entry.name);
   if (reason !== undefined) return { entry, action: 'conflict', reason };
+  if (listings.deferredNames.has(entry.name)) return { entry, action: 'defer' };
   const isUnchanged =
     listings.localDigests.get(entry.name) === listings.baseDigests.get(entry.name);
   return { entry, action: isUnchanged && !isOccupied ? 'remove' : 'keep' };

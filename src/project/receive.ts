@@ -6,6 +6,8 @@ import { dirname } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { formatNames } from '../core/text/name-list.ts';
 import { syncFilesystem, withLock } from '../os/blocking-calls.ts';
+import { type FileUpdate, selectDeferred } from './deferral.ts';
+import { isPrefix } from './file-prefix.ts';
 import {
   applySteps,
   type Delivery,
@@ -13,7 +15,6 @@ import {
   type TransferHistory,
   settleHistory,
 } from './history.ts';
-import { isPrefix } from './file-prefix.ts';
 import { type InstallResult, performSteps } from './install.ts';
 import {
   type InstallStep,
@@ -146,43 +147,49 @@ async function download(
 
   const remoteDigests = new Map([...listings.remoteDigests, ...readDigests(staging.files, names)]);
   const staged = { ...listings, remoteDigests };
-  // After an error, no file is replaced anyway.
   if (error) return { listings: staged, error };
-  return {
-    listings: { ...staged, deferredNames: await findDeferred(source, staging, staged) },
-    error,
-  };
+  const deferredNames = selectDeferred(await listUpdates(source, staging, staged));
+  return { listings: { ...staged, deferredNames }, error };
 }
 
-/**
- * Finds the downloads that must wait. A file that is being written, such as a checkpoint that is
- * saved in place, may only extend its local copy, as a log does.
- */
-async function findDeferred(
+/** Describes the planned updates in each directory where a local file would get new contents. */
+async function listUpdates(
   source: Source,
   { files, target }: Staging,
   listings: Listings,
-): Promise<Set<string>> {
-  const installs = planInstallation(listings)
-    .filter(({ action, entry }) => action === 'install' && entry.kind === 'file')
-    .map(({ entry }) => entry);
-  const hasCopy = ({ name }: Entry): boolean => listings.localEntries.get(name)?.kind === 'file';
-  const torn = (await selectChanging(source, installs.filter(hasCopy))).filter(
-    (name) => !isPrefix(`${target}/${name}`, `${files}/${name}`),
+): Promise<FileUpdate[]> {
+  const steps = planInstallation(listings);
+  const directories = listUpdatedDirectories(steps, listings);
+  const nearby = steps.filter(
+    ({ entry }) => entry.kind === 'file' && directories.has(dirname(entry.name)),
   );
+  const installs = nearby.filter(({ action }) => action === 'install').map(({ entry }) => entry);
+  const changing = new Set(installs.length > 0 ? await source.listChanging(installs) : []);
 
-  // A database that keeps its old contents would be corrupted by a new journal beside it.
-  const directories = new Set(torn.map(dirname));
-  const neighbors = installs.filter(
-    (each) => !hasCopy(each) && directories.has(dirname(each.name)),
-  );
-  return new Set([...torn, ...(await selectChanging(source, neighbors))]);
+  function describeInstall({ name }: Entry): FileUpdate {
+    const isChanging = changing.has(name);
+    if (!listings.localEntries.get(name)?.size) return { name, effect: 'create', isChanging };
+    // Only a changing file is worth reading again.
+    const isExtended = isChanging && isPrefix(`${target}/${name}`, `${files}/${name}`);
+    return { name, effect: isExtended ? 'extend' : 'replace', isChanging };
+  }
+
+  // A file that makes room for a directory cannot stay.
+  const remoteNames = new Set(listings.changes.map(({ name }) => name));
+  const removals = selectNames(nearby, 'remove').filter((name) => !remoteNames.has(name));
+  return [
+    ...installs.map(describeInstall),
+    ...removals.map((name): FileUpdate => ({ name, effect: 'remove', isChanging: false })),
+  ];
 }
 
-/** Returns the names of those files that are being written. The node cannot add others. */
-async function selectChanging(source: Source, files: readonly Entry[]): Promise<string[]> {
-  const changing = new Set(files.length > 0 ? await source.listChanging(files) : []);
-  return files.map(({ name }) => name).filter((name) => changing.has(name));
+/** Returns the directories of the local files whose new contents have arrived, or are still due. */
+function listUpdatedDirectories(
+  steps: readonly InstallStep[],
+  { localEntries }: Listings,
+): Set<string> {
+  const names = [...selectNames(steps, 'install'), ...selectNames(steps, 'download')];
+  return new Set(names.filter((name) => localEntries.get(name)?.kind === 'file').map(dirname));
 }
 
 /** Plans again, because the target may have changed during the download. */
@@ -215,12 +222,16 @@ function commit(
 }
 
 /**
- * After a failed download, the new files that have arrived are installed, so that a large transfer
- * makes progress. Nothing is replaced or removed, which could leave a database with a stale journal.
+ * Plans the steps after a failed download. The new files that have arrived are installed, so that a
+ * large transfer makes progress. Nothing is replaced or removed, and nothing is added beside an
+ * outdated file, because any of that could pair a database with another version's journal.
  */
 function planAdditions(listings: Listings): InstallStep[] {
   const steps = planInstallation({ ...listings, removals: [] });
-  return steps.filter((step) => step.action !== 'install' || step.isNew);
+  const outdated = listUpdatedDirectories(steps, listings);
+  return steps.filter(
+    (step) => step.action !== 'install' || (step.isNew && !outdated.has(dirname(step.entry.name))),
+  );
 }
 
 /** Returns the notice about the files that were not replaced because they are being written. */

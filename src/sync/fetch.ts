@@ -45,9 +45,12 @@ export async function fetchChanges(
     );
   }
 
+  // A deferred removal stays out of the record, so that the next command finds it again.
+  const deferred = new Set(selectEntries(steps, 'defer').map(({ name }) => name));
+  const missingNames = changes.missingNames.filter((name) => !deferred.has(name));
   if (conflicts) await divertConflict(comparison, changes, conflicts);
-  else await handleLeftovers(comparison, changes, steps);
-  for (const name of changes.missingNames) {
+  else await handleLeftovers(comparison, missingNames, steps);
+  for (const name of missingNames) {
     updateState(comparison.record, name, { version: undefined, isCreated: false });
   }
   return conflicts ? 'conflict' : 'changed';
@@ -130,7 +133,7 @@ async function divertConflict(
 
 async function handleLeftovers(
   comparison: Comparison,
-  { missingNames }: Changes,
+  missingNames: readonly string[],
   steps: readonly InstallStep[],
 ): Promise<void> {
   const { local, report } = comparison;

@@ -246,6 +246,44 @@ test('a new file waits only if it is being written beside a torn one', {
   });
 });
 
+test.for([
+  ['fills an empty one', '', 'new'],
+  ['removes it', 'old', undefined],
+] as const)(
+  'a database that is being written keeps its journal if the job %s',
+  { tags: ['rsync'] },
+  async ([, before, after]) => {
+    const world = new World([]);
+    fs.writeFileSync(`${world.job}/db`, 'old');
+    fs.writeFileSync(`${world.job}/db-wal`, before);
+    await world.fetch(world.results);
+    const intact = readFiles(world.results);
+
+    const files = ['db', 'db-wal'].map((name) => fs.openSync(`${world.job}/${name}`, 'w'));
+    if (after) fs.writeSync(files[1]!, after);
+    else fs.rmSync(`${world.job}/db-wal`);
+    await world.fetch(world.results);
+    expect(readFiles(world.results)).toEqual(intact);
+
+    for (const file of files) fs.closeSync(file);
+    await world.fetch(world.results);
+    expect(readFiles(world.results)).toEqual(world.readExpected());
+  },
+);
+
+test('a failed download adds no journal beside an outdated database', {
+  tags: ['rsync'],
+}, async () => {
+  const world = new World([]);
+  fs.mkdirSync(`${world.job}/a`);
+  fs.writeFileSync(`${world.job}/db`, 'old');
+  await world.fetch(world.results);
+
+  for (const name of ['a/model', 'db', 'db-wal']) fs.writeFileSync(`${world.job}/${name}`, 'newer');
+  expect(await world.fetch(world.results, { filesMax: 3 })).toBe('failed');
+  expect(Object.fromEntries(readFiles(world.results))).toEqual({ 'a/model': '5', db: '3' });
+});
+
 test('a file counts as changing if it was written after the listing, but not if it is only read', () => {
   const root = fs.realpathSync(createTemporaryDirectory());
   for (const name of ['read', 'written']) fs.writeFileSync(`${root}/${name}`, 'a');

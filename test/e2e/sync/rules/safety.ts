@@ -137,6 +137,12 @@ export const concurrency: SyncCase[] = [
     /kept the local copy of m, which is being written on pod/,
   ],
   [
+    'do not remove the journal of such a copy',
+    `$S --sh 'echo old | tee db >db-wal'; start 'exec 3>db; rm db-wal' 'echo new >&3'
+    $S true; cat db db-wal; finish; cat db; ls; $S ls`,
+    'old old 0 new db main.sh db main.sh',
+  ],
+  [
     'do not delete it',
     `start 'exec 3>log; echo 1 >&3' 'echo 2 >&3'; $S true; rm log; $S true; finish; cat log`,
     '0 1 2',
