@@ -61,7 +61,7 @@ export type InstallStep = { readonly entry: Entry } & (
 const EDIT_CONFLICT = 'it has been changed locally';
 
 /** The reason for skipping a result that the export policy forbids. */
-export const PROTECTED_RESULT = 'it is protected; use --into DIR';
+export const PROTECTED_RESULT = 'it is protected; choose a new directory with --into';
 
 const FORBIDDEN_NAME = /(?:^|\/)(?:\.{0,2}|\.git[. ]*|git~1|\.dsh-fetch-\w+)(?:\/|$)|\0/i;
 /** Matches the names that rsync 3.5 requests, and then rejects as unrequested, which ends the transfer. */
@@ -165,7 +165,7 @@ function planChange(listings: Listings, entry: Entry): InstallStep {
   if (entry.kind === 'directory') return compare(listings, entry, DIRECTORY_DIGEST);
   if (entry.kind === 'link') {
     // A link becomes relative, because the project has another path on the node.
-    const linkText = relative(...resolveLink(listings, entry)) || '.';
+    const linkText = relative(...resolveLink(listings.remoteRoot, entry)) || '.';
     const step = compare(listings, entry, formatNonFileDigest('link', linkText));
     return step.action === 'install' ? { ...step, linkText } : step;
   }
@@ -178,11 +178,17 @@ function planChange(listings: Listings, entry: Entry): InstallStep {
 }
 
 function explainSkip(listings: Listings, entry: Entry): string | undefined {
-  const { name, kind, version } = entry;
+  const { name, kind } = entry;
   const problem = findNameProblem(entry);
   if (problem) return `${problem}; copy it from ${resolve(listings.remoteRoot, name)} yourself`;
   if (listings.protectedNames.has(name)) return PROTECTED_RESULT;
   if (kind === 'other') return 'it is a special file, unreadable, or not named in UTF-8';
+  return findLinkProblem(listings.remoteRoot, entry);
+}
+
+/** Returns why an entry is a link that cannot be fetched, if it is one. `remoteRoot` is as in `Results`. */
+export function findLinkProblem(remoteRoot: string, entry: Entry): string | undefined {
+  const { kind, version } = entry;
   if (kind !== 'link') return undefined;
   if (version.includes('\ufffd')) return 'it links to a name that is not UTF-8';
 
@@ -190,8 +196,8 @@ function explainSkip(listings: Listings, entry: Entry): string | undefined {
   if (/(?:^|\/)(?!\.\.?\/)[^/]+\/(?:\.?\/)*\.\.(?:\/|$)/.test(version)) {
     return `it links to ${version}, which may be outside the project`;
   }
-  const [, destination] = resolveLink(listings, entry);
-  const linkedName = relative(listings.remoteRoot, destination);
+  const [, destination] = resolveLink(remoteRoot, entry);
+  const linkedName = relative(remoteRoot, destination);
   const isInside = linkedName === '' || !isForbiddenName(linkedName);
   return isInside ? undefined : `it links to ${version}, outside the project`;
 }
@@ -204,7 +210,7 @@ function findNameProblem({ name, kind }: Entry): string | undefined {
 }
 
 /** Returns the absolute paths on the node of a link's directory and of its destination. */
-function resolveLink({ remoteRoot }: Listings, { name, version }: Entry): [string, string] {
+function resolveLink(remoteRoot: string, { name, version }: Entry): [string, string] {
   const parent = resolve(remoteRoot, dirname(name));
   return [parent, resolve(parent, version)];
 }

@@ -95,7 +95,7 @@ function describeMissingFiles(
   const { path = '', delivered = [] } = results ?? {};
   const history = settleHistory(path, { sent: [], delivered });
   const { changes, removals } = findChanges(path, entries, history);
-  // A link holds no data, and one that points out of the project can never be fetched.
+  // A link holds no data.
   const change =
     changes.find(({ kind }) => kind === 'file' || kind === 'other') ??
     changes.find(({ kind }) => kind === 'directory');

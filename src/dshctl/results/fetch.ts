@@ -90,7 +90,9 @@ function prepareDirectory(record: HandoverRecord, into: string | undefined): voi
   const { id, root, results } = record;
   const lastParent = results && dirname(results.path);
   const parent = resolve(into ?? lastParent ?? `${root}/${RESULTS_PARENT_NAME}`);
-  if (results && findRealPath(parent) === lastParent && existsSync(results.path)) return;
+  // A link in the directory's place could lead to the user's own files.
+  const isIntact = results !== undefined && findRealPath(`${results.path}/`) === results.path;
+  if (isIntact && findRealPath(parent) === lastParent) return;
 
   if (into === undefined && isWithin(parent, root) && !existsSync(root)) {
     throw new Error(`the project ${root} is gone; use --into DIR`);
@@ -99,7 +101,9 @@ function prepareDirectory(record: HandoverRecord, into: string | undefined): voi
   try {
     path = createResultsDirectory(parent, toFileName(id), root);
   } catch (cause) {
-    throw new Error(`${describeError(cause)}; fix that, or use --into DIR`, { cause });
+    throw new Error(`${describeError(cause)}; fix that, or choose another directory with --into`, {
+      cause,
+    });
   }
   writeRecord({ ...record, results: { path, delivered: [] } });
 }
@@ -118,7 +122,9 @@ async function receive(id: string, source: JobResults): Promise<readonly Install
   reportRemovals(id, steps);
   reportShrunk(id, steps);
   if (error instanceof InstallError) {
-    throw new Error(`${error.message}; fix that, or use --into DIR`, { cause: error });
+    throw new Error(`${error.message}; fix that, or choose another directory with --into`, {
+      cause: error,
+    });
   }
   if (error) throw error;
   checkConflicts(id, path, steps);
@@ -166,7 +172,7 @@ function checkConflicts(id: string, path: string, steps: readonly InstallStep[])
     printDiagnostic(`conflict in ${formatNames(names)}: ${reason}`);
   }
   throw new Error(
-    `fetched nothing of ${id}; move your files out of ${formatPath(path)} and fetch again, or use --into DIR`,
+    `fetched nothing of ${id}; move your files out of ${formatPath(path)} and fetch again, or choose another directory with --into`,
   );
 }
 
@@ -178,6 +184,9 @@ function hasDeferred(steps: readonly InstallStep[]): boolean {
 function reportLeftovers(id: string, results: JobResults, steps: readonly InstallStep[]): void {
   for (const step of steps) {
     if (step.action === 'skip') printDiagnostic(`skipped ${step.entry.name}: ${step.reason}`);
+  }
+  for (const { name, reason } of results.skippedLinks) {
+    printDiagnostic(`skipped ${name}: ${reason}`);
   }
   const deferred = describeDeferred(steps, results.peer.host.name);
   if (deferred) printDiagnostic(`${deferred}; fetch again later`);

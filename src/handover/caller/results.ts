@@ -1,6 +1,7 @@
 /** Finds what a job has done to its snapshot. Nothing that the node reports is trusted. */
 import * as v from 'valibot';
 import type { Transfer } from '../../project/history.ts';
+import { findLinkProblem } from '../../project/install-plan.ts';
 import {
   type Entry,
   entrySchema,
@@ -16,6 +17,8 @@ import type { HandoverSession } from './session.ts';
 export interface JobResults extends Source {
   /** The submitted files that the job has removed. */
   readonly removedNames: readonly string[];
+  /** The links that cannot be fetched. `entries` omits them, so that an earlier result of that name goes. */
+  readonly skippedLinks: readonly { readonly name: string; readonly reason: string }[];
 }
 
 const digestsSchema = v.array(v.tuple([v.string(), v.string()]));
@@ -37,10 +40,16 @@ export async function listResults(
   const entries = await listSnapshot(session, root);
   const touched = listTouched(entries, submitted);
   const digests = new Map(touched.length > 0 ? await readDigests(touched) : []);
+  const results = selectResults(entries, submitted, digests);
+  const skippedLinks = results.flatMap((entry) => {
+    const reason = findLinkProblem(root, entry);
+    return reason ? { name: entry.name, reason } : [];
+  });
   return {
     peer: session.peer,
     root,
-    entries: selectResults(entries, submitted, digests),
+    entries: results.filter((entry) => !findLinkProblem(root, entry)),
+    skippedLinks,
     removedNames: listRemoved(entries, submitted),
     readDigests,
     listChanging,

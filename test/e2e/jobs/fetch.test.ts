@@ -164,6 +164,20 @@ db.close()`;
     expect(await check(PROJECT + script)).toBe('.git\n2\nother\n2');
   });
 
+  test('follows no link that has taken the place of its directory', async () => {
+    const script = `finish 'touch model'; dshctl fetch $job >&2; rm -r $R; ln -s .. $R; dshctl fetch $job >&2; ls . $R.2 | xargs`;
+    expect(await check(PROJECT + script)).toMatch(
+      /^\.: dsh-results dsh-results\/h2-\d+\.2: model$/,
+    );
+  });
+
+  test('keeps no outdated result under the name of a skipped link', async () => {
+    const script = `finish 'touch a model; ln -s a latest'; dshctl fetch $job >&2
+      on_node 'ln -sf /tmp/model; ln -sf /tmp/model latest'; dshctl fetch $job >&2; dshctl clean $job >&2
+      ls $R; ls ~/.local/state/dsh/handovers/$job/removed`;
+    expect(await check(PROJECT + script)).toBe('a\nmodel');
+  });
+
   test('only mentions a link that leaves the project', async () => {
     const script = `finish 'touch result; ln -s ~/.cache/core.log debug.log'; dshctl fetch $job && dshctl clean $job`;
     const { status, stderr } = await run(PROJECT + script);

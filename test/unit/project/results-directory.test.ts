@@ -33,3 +33,10 @@ describe.each([
     expect(run('git init -q; git status --porcelain')).toBe('');
   });
 });
+
+test('results are also hidden in another repository, such as the project after a move', () => {
+  const cwd = realpathSync(createTemporaryDirectory());
+  execFileSync('git', ['init', '-q'], { cwd, stdio: 'pipe' });
+  writeFileSync(`${createResultsDirectory(cwd, 'h2-1', '/old/project')}/model`, '');
+  expect(execFileSync('git', ['status', '--porcelain'], { cwd, encoding: 'utf8' })).toBe('');
+});
