@@ -1,7 +1,7 @@
 /** Implements `dshctl clean`, which is the only way in which a snapshot or storage is deleted. */
 import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printLines, reportError } from '../../cli/output.ts';
-import { describeCommits } from '../../handover/caller/commits.ts';
+import { checkCommits } from '../../handover/caller/commits.ts';
 import {
   findFirstJob,
   type HandoverRecord,
@@ -84,7 +84,7 @@ async function describeLoss(
   record: HandoverRecord,
 ): Promise<string | undefined> {
   const { entries } = await listResults(session, record);
-  return describeMissingFiles(record, entries) ?? describeCommits(session, record);
+  return describeMissingFiles(record, entries) ?? (await checkCommits(session, record))?.message;
 }
 
 function describeMissingFiles(

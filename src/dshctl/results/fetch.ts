@@ -8,7 +8,7 @@ import { formatNames } from '../../core/text/name-list.ts';
 import { isWithin } from '../../core/text/path.ts';
 import { formatCount, formatSize } from '../../core/text/quantity.ts';
 import { type AccessCheck, loadAccessCheck } from '../../export-policy/path-access.ts';
-import { describeCommits } from '../../handover/caller/commits.ts';
+import { checkCommits } from '../../handover/caller/commits.ts';
 import {
   findFirstJob,
   type HandoverRecord,
@@ -77,12 +77,13 @@ async function fetchJob(
     steps = await receive(id, results);
   }
 
-  const commits = await describeCommits(session, record);
+  const commits = await checkCommits(session, record);
   reportLeftovers(id, results, steps);
-  if (commits) printDiagnostic(commits);
+  const lacksCommits = commits !== undefined && !commits.isFetched;
+  if (lacksCommits) printDiagnostic(commits.message);
   printSummary(readRecord(id));
   const hasSkipped = steps.some(({ action, entry }) => action === 'skip' && entry.kind !== 'link');
-  return !commits && !hasSkipped && !(isFinal && hasDeferred(steps));
+  return !lacksCommits && !hasSkipped && !(isFinal && hasDeferred(steps));
 }
 
 /** Creates and records a directory for the results, unless that of the last fetch is still to be used. */

@@ -1,6 +1,8 @@
 /** Tells the user how to get the commits that a job has made. A fetch never writes to `.git`. */
 import * as v from 'valibot';
+import { orUndefined } from '../../core/result.ts';
 import { quoteIfNeeded } from '../../core/text/shell-command.ts';
+import { runGit } from '../../project/git.ts';
 import { toFileName, type HandoverRecord } from './records.ts';
 import type { HandoverSession } from './session.ts';
 
@@ -9,20 +11,42 @@ const responseSchema = v.union([
   v.object({ problem: v.string() }),
 ]);
 
-/** Returns a message if a job's repository has commits that were not submitted, or may have some. */
-export async function describeCommits(
+/** The commits of a job that were not submitted. */
+export interface JobCommits {
+  /** Says how to get them, or why they cannot be listed. */
+  readonly message: string;
+  /** Whether each has a branch in the local repository. */
+  readonly isFetched: boolean;
+}
+
+/** Returns undefined only if the job has certainly made no commits. */
+export async function checkCommits(
   session: HandoverSession,
   record: HandoverRecord,
-): Promise<string | undefined> {
-  const { id, directory, commit } = record;
+): Promise<JobCommits | undefined> {
+  const { id, root, directory, commit } = record;
   // A repository that the job has created is reported as a file that cannot be fetched.
   if (commit === undefined) return undefined;
   const response = v.parse(responseSchema, await session.call('findCommits', directory, commit));
   if ('problem' in response) {
-    return `cannot tell whether ${id} has made commits in ${session.node}:${directory}: ${response.problem}`;
+    const message = `cannot tell whether ${id} has made commits in ${session.node}:${directory}: ${response.problem}`;
+    return { message, isFetched: false };
   }
   if (response.tips.length === 0) return undefined;
-  return `${id} has made commits; to get them, run: ${formatGitFetch(record, response.tips)}`;
+
+  const localTips = listLocalTips(root);
+  const missing = response.tips.filter((tip) => !localTips.includes(tip));
+  const isFetched = missing.length === 0;
+  const message = isFetched
+    ? `${id} has made commits, which your repository has too`
+    : `${id} has made commits; to get them, run: ${formatGitFetch(record, missing)}`;
+  return { message, isFetched };
+}
+
+/** Returns the commits of a project's branches and tags, or none if its repository is unreadable. */
+function listLocalTips(root: string): string[] {
+  const args = ['--git-dir=.git', 'for-each-ref', '--format=%(objectname)'];
+  return orUndefined(() => runGit(root, args).split('\n')) ?? [];
 }
 
 /** Returns the git command that gives each commit a local branch, such as `dsh/kepler-41/1a2b3c4d`. */

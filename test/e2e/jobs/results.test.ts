@@ -97,8 +97,8 @@ describe('the results of a handed-over job', {
         await run(`${PROJECT} for n in 1 2; do ${GIT} commit -qm $n --allow-empty; done
         finish '${script}'; dshctl fetch $job >&2 2>~/advice; echo $?; dshctl clean $job; echo $?
         eval "$(grep -oP '(?<=run: ).*' ~/advice)"; git log --format=%s $(git branch --list 'dsh/*'); git status -s
-        dshctl clean --force $job >&2; echo $?`);
-      expect(stdout, stderr).toBe('1\n1\nbest\n2\n1\n0\n');
+        for command in fetch clean 'clean --force'; do dshctl $command $job >&2; echo $command $?; done`);
+      expect(stdout, stderr).toBe('1\n1\nbest\n2\n1\nfetch 0\nclean 1\nclean --force 0\n');
     });
 
     test('also if the submitted commit is gone', async () => {
