@@ -3,7 +3,7 @@
  * because their results will be there. The jobs that share a snapshot are called a _chain_.
  */
 import { existsSync } from 'node:fs';
-import { basename } from 'node:path';
+import { basename, resolve } from 'node:path';
 import * as v from 'valibot';
 import { unsigned } from '../../core/schema.ts';
 import { isWithin } from '../../core/text/path.ts';
@@ -52,7 +52,7 @@ export async function findChain(
   const ids = [...chains];
   if (ids.length > 1) {
     throw new Error(
-      `--after: ${ids.join(' and ')} have separate snapshots, and a job can see only one; submit them as one array or with --after, or fetch their results and pass those with --include`,
+      `--after: ${ids.join(' and ')} have separate snapshots, and a job can see only one; submit them as one array or with --after, or fetch their results, copy those into the project, and use --include instead of --after`,
     );
   }
   if (ids.length === 0) {
@@ -81,22 +81,32 @@ export function inheritPaths(request: Request, record: HandoverRecord): Request 
 /**
  * Checks that a chain's snapshot was made from the files that a new one would have.
  *
+ * @param request The new job's, with the inherited paths.
  * @param environmentNames The result of `nameEnvironments`.
  * @returns The path on the node of each environment.
  * @throws If the job would silently run with old code or packages.
  */
 export function checkUnchanged(
   record: HandoverRecord,
+  request: Request,
   snapshot: Snapshot,
   environmentNames: readonly string[],
 ): string[] {
   function refuse(change: string): never {
     throw new Error(
-      `--after: the job would run in the snapshot of ${record.id}, but ${change} since; undo that, or wait for the results, fetch them, and pass them with --include instead of --after`,
+      `--after: the job would run in the snapshot of ${record.id}, but ${change} since; undo that, or fetch its results, copy them into the project, and use --include instead of --after`,
     );
   }
 
   const change = describeChange(listSubmitted(record), readContents(snapshot));
+  const newPath = request.includedPaths.find(
+    (path) => !record.includedPaths.some((each) => isWithin(resolve(path), each)),
+  );
+  if (change && newPath !== undefined) {
+    throw new Error(
+      `--after: the job would run in the snapshot of ${record.id}, which was submitted without --include ${newPath}; omit that option, or submit the first job again with it`,
+    );
+  }
   if (change) refuse(change);
   return environmentNames.map(
     (name, index) =>

@@ -68,7 +68,7 @@ export async function joinSnapshot(
   record: HandoverRecord,
 ): Promise<SnapshotUse> {
   const names = nameEnvironments(snapshot, [listImportedRoots(snapshot), record.allowedPaths]);
-  const environmentPaths = checkUnchanged(record, snapshot, names);
+  const environmentPaths = checkUnchanged(record, request, snapshot, names);
   const { searchPath } = await checkReferences(session, request, snapshot, { isChained: true });
   await printNotices(session, request, snapshot);
   await session.call('join', record.directory);

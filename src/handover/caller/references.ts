@@ -66,7 +66,11 @@ export async function checkReferences(
 
   const mayBeResult = (path: string): boolean => isChained && isBelow(project, path);
   for (const path of [...code, ...data, ...linked]) {
-    if (locate(path) !== 'missing' || mayBeResult(path)) continue;
+    if (locate(path) !== 'missing') continue;
+    if (mayBeResult(path)) {
+      session.notify?.(`your ${path} is not in the snapshot; an earlier job must create it`);
+      continue;
+    }
     const isCode = code.includes(path);
     const launcherFix = path === code[0] ? suggestLauncherOrder(request, session.node) : undefined;
     if (!isBelow(project, path)) {

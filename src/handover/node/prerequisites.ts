@@ -42,6 +42,6 @@ async function findJob(id: string): Promise<Job> {
   const [job] = await callJobService({ op: 'list', ids: [id] });
   if (job) return job;
   throw new Error(
-    `--after: no such job ${id}; if it has expired, or a restart has erased the queue, fetch its results and pass them with --include`,
+    `--after: no such job ${id}; if it has expired, or a restart has erased the queue, fetch its results, copy them into the project, and use --include instead of --after`,
   );
 }

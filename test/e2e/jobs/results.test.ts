@@ -42,6 +42,12 @@ describe('the results of a handed-over job', {
       expect(await check(PROJECT + script)).toBe('built');
     });
 
+    test('which is told about an ignored file that the snapshot lacks', async () => {
+      const { stderr } = await run(`${PROJECT} echo data >.gitignore; touch data
+        finish true; dsh --detach=h2 --after $job cat data`);
+      expect(stderr).toContain('your data is not in the snapshot; an earlier job must create it');
+    });
+
     test('whose snapshot stays until the whole chain can be cleaned', async () => {
       const { stdout, stderr } =
         await run(`${PROJECT} finish 'touch model'; first=$job; dshctl fetch $job >&2
@@ -59,6 +65,11 @@ describe('the results of a handed-over job', {
       ['a new file', 'touch b', /b has been added since/],
       ['a deletion', 'rm a', /a has been removed since/],
       ['an edit of an included file', 'echo b >data', /data has changed since/],
+      [
+        'a new --include',
+        'echo b >>.git/info/exclude; touch b; options=--include=b',
+        /submitted without --include b; /,
+      ],
       ['a new package', 'touch $site/other.py', /environment .*\.venv has been changed/],
       ['a mistyped ID', 'first=h2:999', /no such job 999; /],
       ['another project', 'cd $(mktemp -d); deactivate', /snapshot of another project/],
