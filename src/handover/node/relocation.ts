@@ -23,14 +23,18 @@ export interface Relocation {
 const PLACEHOLDER_BYTES = 255;
 /** Jobs share an environment, so editable packages must find their snapshot at run time. */
 const SNAPSHOT_EXPRESSION = '__import__("os").environ["DSH_SNAPSHOT"]';
-/** A path may follow an option such as -I, but not the rest of a longer path, nor be a URL's host. */
-const PATH_START = String.raw`(?:(?<![\w.]|:/)|(?<=(?<![\w/])-[A-Z]))`;
+/** The start of a URL on another machine, whose host and path are no local paths. */
+const REMOTE_URL = String.raw`:/|://[\w.:@[\]-]*[\w\]](?:/[\w./-]*)?`;
+/** A path may follow an option such as -I, but not the rest of a longer path or of such a URL. */
+const PATH_START = String.raw`(?:(?<![\w.]|${REMOTE_URL})|(?<=(?<![\w/])-[A-Z]|file://localhost))`;
 const PATH_END = String.raw`(?![\w.+~@\x80-\xff-])`;
 
 /** Replaces each whole path, in a string that has one character per byte. The longest match wins. */
 export function relocate(bytes: string, moves: Moves): string {
   const copies = new Map(moves.map(([from, to]) => [toByteString(from), toByteString(to)]));
-  const pattern = new RegExp(`${PATH_START}${toAlternatives([...copies.keys()])}${PATH_END}`, 'g');
+  const paths = toAlternatives([...copies.keys()]);
+  // The lookahead keeps the expensive lookbehind away from most of a large file.
+  const pattern = new RegExp(`(?=${paths})${PATH_START}${paths}${PATH_END}`, 'g');
   return bytes.replaceAll(pattern, (path) => copies.get(path)!);
 }
 

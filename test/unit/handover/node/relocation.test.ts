@@ -10,6 +10,11 @@ test.each([
   ['sqlite:////data/x', 'sqlite:////copy/x'],
   ['s3://data/x', 's3://data/x'],
   ['--out=s3://bucket/data/x', '--out=s3://bucket/data/x'],
+  ['s3://bucket//data/x', 's3://bucket//data/x'],
+  ['http://[::1]/data', 'http://[::1]/data'],
+  ['file://localhost/data/x', 'file://localhost/copy/x'],
+  ['s3://bucket/x,/data/x', 's3://bucket/x,/copy/x'],
+  ['postgresql://db/app?sslrootcert=/data/x', 'postgresql://db/app?sslrootcert=/copy/x'],
   ['/database', '/database'],
 ])('%s becomes %s', (text, expected) => {
   expect(relocate(text, [['/data', '/copy']])).toBe(expected);
