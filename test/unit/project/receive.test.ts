@@ -7,6 +7,7 @@ import fc from 'fast-check';
 import { beforeAll, expect, test, vi } from 'vitest';
 import { listTouched, selectResults } from '../../../src/handover/caller/results.ts';
 import { listChanging, markOpenFiles } from '../../../src/handover/node/changing-files.ts';
+import { openDatabase } from '../../../src/job-service/sqlite.ts';
 import type { Delivery } from '../../../src/project/history.ts';
 import { type Entry, listTree, readDigest, readDigests } from '../../../src/project/listing.ts';
 import { receiveResults } from '../../../src/project/receive.ts';
@@ -200,6 +201,67 @@ test('no local edit is lost, and every result arrives or conflicts', options, as
     const missing = subtract(world.readExpected(), readFiles(world.results));
     expect([...missing.keys()].filter((name) => !editedNames.has(name))).toEqual([]);
   });
+  await fc.assert(property, { numRuns: RUNS });
+});
+
+const INSERT = 'insert into t select randomblob(2000) from (values (1), (2), (3), (4), (5))';
+const CHECKPOINT = 'pragma wal_checkpoint(truncate)';
+/** What a job does with its database before each fetch. */
+const databaseSteps = fc.array(
+  fc.record({
+    reopens: fc.boolean(),
+    statements: fc.constantFrom<string[]>(
+      [],
+      [INSERT],
+      [INSERT, CHECKPOINT],
+      [INSERT, CHECKPOINT, INSERT],
+    ),
+    fetch: fc.constantFrom<Omit<Fetch, 'type'>>({}, {}, { filesMax: 1 }, { filesMax: 3 }),
+  }),
+  { maxLength: 4 },
+);
+
+/** Counts the rows in a copy of the results, because opening a database can change it. */
+function countRows({ root, results }: World): number {
+  const copy = fs.mkdtempSync(`${root}/copy-`);
+  fs.cpSync(results, copy, { recursive: true });
+  const database = openDatabase(`${copy}/db`);
+  expect(database.prepare('pragma integrity_check').all()).toEqual([{ integrity_check: 'ok' }]);
+  const rows = database.prepare('select rowid from t').all();
+  database.close();
+  return rows.length;
+}
+
+test('no fetch corrupts a fetched SQLite database, or takes rows from it', options, async () => {
+  const property = fc.asyncProperty(
+    fc.boolean(),
+    databaseSteps,
+    async (startsCheckpointed, steps) => {
+      const world = new World([]);
+      let database = openDatabase(`${world.job}/db`);
+      database.exec('pragma journal_mode=wal; create table t(x)');
+      if (startsCheckpointed) database.exec(CHECKPOINT);
+      await world.fetch(world.results);
+
+      for (const { reopens, statements, fetch } of steps) {
+        if (reopens) {
+          database.close();
+          database = openDatabase(`${world.job}/db`);
+        }
+        for (const statement of statements) database.exec(statement);
+        const before = countRows(world);
+        await world.fetch(world.results, fetch);
+        expect(countRows(world)).toBeGreaterThanOrEqual(before);
+      }
+
+      database.close();
+      await world.fetch(world.results);
+      const inserts = steps
+        .flatMap(({ statements }) => statements)
+        .filter((each) => each === INSERT);
+      expect(countRows(world)).toBe(5 * inserts.length);
+    },
+  );
   await fc.assert(property, { numRuns: RUNS });
 });
 
