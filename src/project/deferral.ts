@@ -23,8 +23,8 @@ export interface FileUpdate {
 export function selectDeferred(updates: readonly FileUpdate[]): Set<string> {
   const torn = updates.filter(({ effect, isChanging }) => effect === 'replace' && isChanging);
   const directories = new Set(torn.map(({ name }) => dirname(name)));
-  const journals = updates
+  const possibleJournals = updates
     .filter(({ name }) => directories.has(dirname(name)))
     .filter(({ effect, isChanging }) => effect === 'remove' || (effect === 'create' && isChanging));
-  return new Set([...torn, ...journals].map(({ name }) => name));
+  return new Set([...torn, ...possibleJournals].map(({ name }) => name));
 }

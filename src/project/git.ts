@@ -1,7 +1,9 @@
 /** Runs git's plumbing commands. */
 import type { SpawnSyncOptions } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { runProcessSync } from '../os/processes/child-process.ts';
 import { requireProgram } from '../os/processes/program-search.ts';
+import { listAncestors } from './listing.ts';
 
 /** The options of `spawnSync`. */
 export interface GitOptions extends SpawnSyncOptions {
@@ -37,4 +39,9 @@ export function listGit(cwd: string, args: readonly string[], options?: GitOptio
 /** Returns the input for a command that reads records which end with NUL. */
 export function joinRecords(records: readonly string[]): string {
   return records.map((record) => `${record}\0`).join('');
+}
+
+/** Returns whether a directory above an absolute path is the top of a repository. */
+export function isInRepository(path: string): boolean {
+  return listAncestors(path).some((ancestor) => existsSync(`${ancestor}/.git`));
 }

@@ -147,6 +147,7 @@ async function download(
 
   const remoteDigests = new Map([...listings.remoteDigests, ...readDigests(staging.files, names)]);
   const staged = { ...listings, remoteDigests };
+  // After an error, `planAdditions` replaces no file anyway.
   if (error) return { listings: staged, error };
   const deferredNames = selectDeferred(await listUpdates(source, staging, staged));
   return { listings: { ...staged, deferredNames }, error };
@@ -234,7 +235,7 @@ function planAdditions(listings: Listings): InstallStep[] {
   );
 }
 
-/** Returns the notice about the files that were not replaced because they are being written. */
+/** Returns the notice about the deferred updates, if there are any. */
 export function describeDeferred(steps: readonly InstallStep[], node: string): string | undefined {
   const names = formatNames(selectNames(steps, 'defer'));
   return names ? `kept the local copy of ${names}, which is being written on ${node}` : undefined;

@@ -7,7 +7,7 @@ import { orUndefined } from '../core/result.ts';
 import { isWithin } from '../core/text/path.ts';
 import { readText } from '../os/read-files.ts';
 import { hasCode } from '../os/system-error.ts';
-import { listAncestors } from './listing.ts';
+import { isInRepository } from './git.ts';
 
 /** The parent of all results, at the top of the project, unless the user passes `--into`. */
 export const RESULTS_PARENT_NAME = 'dsh-results';
@@ -31,10 +31,9 @@ export function createResultsDirectory(parent: string, name: string, project: st
     writeIgnoreFile(parent);
   }
   const path = createUnusedDirectory(`${realpathSync.native(parent)}/${name}`);
-  const isInRepository = listAncestors(path).some((each) => existsSync(`${each}/.git`));
-  const isVisible = (isWithin(path, project) || isInRepository) && !hasIgnoreFile(parent);
+  const mustBeIgnored = isWithin(path, project) || isInRepository(path);
   // A parent that the user has created is not dsh's to hide.
-  if (isVisible) writeIgnoreFile(path);
+  if (mustBeIgnored && !hasIgnoreFile(parent)) writeIgnoreFile(path);
   return path;
 }
 

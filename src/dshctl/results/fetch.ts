@@ -33,6 +33,8 @@ import {
 } from '../../project/results-directory.ts';
 import { InterruptedError } from '../../project/rsync.ts';
 
+const CHOOSE_DIRECTORY = 'choose another directory with --into';
+
 /**
  * Copies each job's results into a directory of their own, and prints its path. A failure does not
  * stop the other jobs. Returns the exit status.
@@ -102,7 +104,7 @@ function prepareDirectory(record: HandoverRecord, into: string | undefined): voi
   try {
     path = createResultsDirectory(parent, toFileName(id), root);
   } catch (cause) {
-    throw new Error(`${describeError(cause)}; fix that, or choose another directory with --into`, {
+    throw new Error(`${describeError(cause)}; fix that, or ${CHOOSE_DIRECTORY}`, {
       cause,
     });
   }
@@ -123,7 +125,7 @@ async function receive(id: string, source: JobResults): Promise<readonly Install
   reportRemovals(id, steps);
   reportShrunk(id, steps);
   if (error instanceof InstallError) {
-    throw new Error(`${error.message}; fix that, or choose another directory with --into`, {
+    throw new Error(`${error.message}; fix that, or ${CHOOSE_DIRECTORY}`, {
       cause: error,
     });
   }
@@ -173,7 +175,7 @@ function checkConflicts(id: string, path: string, steps: readonly InstallStep[])
     printDiagnostic(`conflict in ${formatNames(names)}: ${reason}`);
   }
   throw new Error(
-    `fetched nothing of ${id}; move your files out of ${formatPath(path)} and fetch again, or choose another directory with --into`,
+    `fetched nothing of ${id}; move your files out of ${formatPath(path)} and fetch again, or ${CHOOSE_DIRECTORY}`,
   );
 }
 
@@ -186,7 +188,7 @@ function reportLeftovers(id: string, results: JobResults, steps: readonly Instal
   for (const step of steps) {
     if (step.action === 'skip') printDiagnostic(`skipped ${step.entry.name}: ${step.reason}`);
   }
-  for (const { name, reason } of results.skippedLinks) {
+  for (const [name, reason] of results.skippedLinks) {
     printDiagnostic(`skipped ${name}: ${reason}`);
   }
   const deferred = describeDeferred(steps, results.peer.host.name);

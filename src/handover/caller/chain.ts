@@ -99,19 +99,24 @@ export function checkUnchanged(
   }
 
   const change = describeChange(listSubmitted(record), readContents(snapshot));
-  const newPath = request.includedPaths.find(
-    (path) => !record.includedPaths.some((each) => isWithin(resolve(path), each)),
-  );
-  if (change && newPath !== undefined) {
-    throw new Error(
-      `--after: the job would run in the snapshot of ${record.id}, which was submitted without --include ${newPath}; omit that option, or submit the first job again with it`,
-    );
+  if (change) {
+    checkIncludedPaths(record, request);
+    refuse(change);
   }
-  if (change) refuse(change);
   return environmentNames.map(
     (name, index) =>
       record.environments.find((path) => basename(path) === name) ??
       refuse(`the environment ${snapshot.environments[index]!.root} has been changed or activated`),
+  );
+}
+
+/** Throws for a path of `--include` that the chain's first job did not have. */
+function checkIncludedPaths({ id, includedPaths }: HandoverRecord, request: Request): void {
+  const isInherited = (path: string) => includedPaths.some((each) => isWithin(resolve(path), each));
+  const path = request.includedPaths.find((each) => !isInherited(each));
+  if (path === undefined) return;
+  throw new Error(
+    `--after: the job would run in the snapshot of ${id}, which was submitted without --include ${path}; omit that option, or submit the first job again with it`,
   );
 }
 

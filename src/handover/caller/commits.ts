@@ -13,13 +13,13 @@ const responseSchema = v.union([
 
 /** The commits of a job that were not submitted. */
 export interface JobCommits {
-  /** Says how to get them, or why they cannot be listed. */
+  /** Says how to get them, that they have arrived, or why they cannot be listed. */
   readonly message: string;
   /** Whether each has a branch in the local repository. */
   readonly isFetched: boolean;
 }
 
-/** Returns undefined only if the job has certainly made no commits. */
+/** Looks for a job's new commits, on the node and locally. Returns undefined if it has certainly made none. */
 export async function checkCommits(
   session: HandoverSession,
   record: HandoverRecord,

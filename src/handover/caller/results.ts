@@ -17,8 +17,8 @@ import type { HandoverSession } from './session.ts';
 export interface JobResults extends Source {
   /** The submitted files that the job has removed. */
   readonly removedNames: readonly string[];
-  /** The links that cannot be fetched. `entries` omits them, so that an earlier result of that name goes. */
-  readonly skippedLinks: readonly { readonly name: string; readonly reason: string }[];
+  /** Why each of these links cannot be fetched. `entries` omits them, so an earlier result of that name is removed. */
+  readonly skippedLinks: ReadonlyMap<string, string>;
 }
 
 const digestsSchema = v.array(v.tuple([v.string(), v.string()]));
@@ -41,14 +41,11 @@ export async function listResults(
   const touched = listTouched(entries, submitted);
   const digests = new Map(touched.length > 0 ? await readDigests(touched) : []);
   const results = selectResults(entries, submitted, digests);
-  const skippedLinks = results.flatMap((entry) => {
-    const reason = findLinkProblem(root, entry);
-    return reason ? { name: entry.name, reason } : [];
-  });
+  const skippedLinks = listSkippedLinks(root, results);
   return {
     peer: session.peer,
     root,
-    entries: results.filter((entry) => !findLinkProblem(root, entry)),
+    entries: results.filter((entry) => !skippedLinks.has(entry.name)),
     skippedLinks,
     removedNames: listRemoved(entries, submitted),
     readDigests,
@@ -93,6 +90,15 @@ export function selectResults(
   };
   const parents = listAllAncestors(entries.filter(isResult).map(({ name }) => name));
   return entries.filter((entry) => isResult(entry) || parents.has(entry.name));
+}
+
+function listSkippedLinks(root: string, entries: readonly Entry[]): Map<string, string> {
+  const reasons = new Map<string, string>();
+  for (const entry of entries) {
+    const reason = findLinkProblem(root, entry);
+    if (reason) reasons.set(entry.name, reason);
+  }
+  return reasons;
 }
 
 /** Returns the submitted files that are gone. A listing omits bytecode, and unreadable directories' contents. */

@@ -32,7 +32,8 @@ import { DEFAULT_DATA_HOME } from '../../installation/data-home.ts';
 import { demoDirectory, getStateHome } from '../../installation/private-directory.ts';
 import { hasAccess, isWritable, listIfExists } from '../../os/read-files.ts';
 import { describeReason } from '../../os/system-error.ts';
-import { type Entry, hashValue, listAncestors, listTree } from '../../project/listing.ts';
+import { isInRepository } from '../../project/git.ts';
+import { type Entry, hashValue, listTree } from '../../project/listing.ts';
 import { type Relocation, relocateEnvironment } from './relocation.ts';
 import { lockFile, syncFilesystem, tryLockFile } from '../../os/blocking-calls.ts';
 
@@ -107,8 +108,8 @@ export function createSnapshot(
  * ignore GIT_CEILING_DIRECTORIES, and for programs that clear the environment.
  */
 function hideEnclosingRepository(job: string): void {
-  const isEnclosed = listAncestors(job).some((path) => existsSync(`${path}/.git`));
-  if (isEnclosed) writeFileSync(`${job}/.git`, 'gitdir: /the-snapshot-has-no-repository\n');
+  if (!isInRepository(job)) return;
+  writeFileSync(`${job}/.git`, 'gitdir: /the-snapshot-has-no-repository\n');
 }
 
 /** Relocates an uploaded environment, makes it read-only, and moves it to its `path`. */
