@@ -2,7 +2,15 @@
  * The local directories that get the results of handed-over jobs. An ignore file hides each from git,
  * and tells both copying modes to leave it out, even in a project without git.
  */
-import { existsSync, mkdirSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { orUndefined } from '../core/result.ts';
 import { isWithin } from '../core/text/path.ts';
 import { readText } from '../os/read-files.ts';
@@ -35,6 +43,15 @@ export function createResultsDirectory(parent: string, name: string, project: st
   // A parent that the user has created is not dsh's to hide.
   if (mustBeIgnored && !hasIgnoreFile(parent)) writeIgnoreFile(path);
   return path;
+}
+
+/**
+ * Returns the inode number of a directory, which tells it from another that has since got its name.
+ * Returns undefined for a link, or for anything else that is no directory.
+ */
+export function readDirectoryInode(path: string): number | undefined {
+  const stats = orUndefined(() => lstatSync(path));
+  return stats?.isDirectory() ? stats.ino : undefined;
 }
 
 /** Returns whether a directory of a project is for results. `name` is relative to `root`. */

@@ -154,6 +154,8 @@ export const guides = {
       'works while the job runs',
       'never changes the project, whatever each side does',
       'writes nothing through links',
+      'directory that has got its name',
+      'keeps no outdated result',
       'takes a stale SQLite journal out of the results',
       'only clean --force deletes unfetched results',
     ],

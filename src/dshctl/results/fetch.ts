@@ -29,6 +29,7 @@ import {
   createResultsDirectory,
   hasIgnoreFile,
   IGNORE_FILE_NAME,
+  readDirectoryInode,
   RESULTS_PARENT_NAME,
 } from '../../project/results-directory.ts';
 import { InterruptedError } from '../../project/rsync.ts';
@@ -93,9 +94,9 @@ function prepareDirectory(record: HandoverRecord, into: string | undefined): voi
   const { id, root, results } = record;
   const lastParent = results && dirname(results.path);
   const parent = resolve(into ?? lastParent ?? `${root}/${RESULTS_PARENT_NAME}`);
-  // A link in the directory's place could lead to the user's own files.
-  const isIntact = results !== undefined && findRealPath(`${results.path}/`) === results.path;
-  if (isIntact && findRealPath(parent) === lastParent) return;
+  // Any other directory under that name may have another job's results, or the user's own files.
+  const isSameDirectory = results && readDirectoryInode(results.path) === results.inode;
+  if (isSameDirectory && findRealPath(parent) === lastParent) return;
 
   if (into === undefined && isWithin(parent, root) && !existsSync(root)) {
     throw new Error(`the project ${root} is gone; use --into DIR`);
@@ -108,18 +109,19 @@ function prepareDirectory(record: HandoverRecord, into: string | undefined): voi
       cause,
     });
   }
-  writeRecord({ ...record, results: { path, delivered: [] } });
+  writeRecord({ ...record, results: { path, inode: readDirectoryInode(path)!, delivered: [] } });
 }
 
 /** Brings the recorded directory up to date, and returns the steps. Throws on a conflict. */
 async function receive(id: string, source: JobResults): Promise<readonly InstallStep[]> {
   const record = readRecord(id);
-  const { path, delivered } = record.results!;
+  const { path, inode, delivered } = record.results!;
   const target = { path, policy: await loadPolicy(path), keepsLargerFiles: true };
   const { steps, error } = await receiveResults(source, target, {
     history: { sent: [], delivered },
     trash: locateTrash(id),
-    save: (deliveries) => writeRecord({ ...record, results: { path, delivered: deliveries } }),
+    save: (deliveries) =>
+      writeRecord({ ...record, results: { path, inode, delivered: deliveries } }),
   });
 
   reportRemovals(id, steps);

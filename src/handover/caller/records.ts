@@ -40,7 +40,11 @@ export interface HandoverRecord extends SessionTarget, SnapshotManifest {
   /** The first job that has used the snapshot. */
   readonly id: string;
   /** The local directory of the results, and what it has received. Absent before the first fetch. */
-  readonly results?: { readonly path: string; readonly delivered: readonly Delivery[] };
+  readonly results?: {
+    readonly path: string;
+    readonly inode: number;
+    readonly delivered: readonly Delivery[];
+  };
 }
 
 const records = `${getStateHome()}/${HOME_STATE_DIRECTORY}/handovers`;

@@ -171,6 +171,12 @@ db.close()`;
     );
   });
 
+  test("adds nothing to another job's directory that has got its name", async () => {
+    const script = `finish 'touch step-1'; first=$job; name=$R; finish 'touch step-2'; dshctl fetch $first $job >&2
+      rm -r $name; mv $R $name; dshctl fetch $first >&2; ls $name; ls $name.2`;
+    expect(await check(PROJECT + script)).toBe('step-2\nstep-1');
+  });
+
   test('keeps no outdated result under the name of a skipped link', async () => {
     const script = `finish 'touch a model; ln -s a latest'; dshctl fetch $job >&2
       on_node 'ln -sf /tmp/model; ln -sf /tmp/model latest'; dshctl fetch $job >&2; dshctl clean $job >&2
