@@ -72,6 +72,7 @@ function selectOutdated(comparison: Upload, isShared: boolean) {
   for (const entry of local.entries) {
     const isEdited = record.files.get(entry.name)?.localVersion !== entry.version;
     if (isEdited) outdated.push(entry);
+    else if (isRemovalDeferred(comparison, entry)) withheld.push(entry);
     else if (hasDiverged(comparison, entry)) (isShared ? withheld : outdated).push(entry);
   }
 
@@ -79,6 +80,11 @@ function selectOutdated(comparison: Upload, isShared: boolean) {
   const { entries, notices } = selectSendable(tree, policy);
   for (const notice of notices) report('notice', notice);
   return { files: entries, withheld };
+}
+
+/** Returns whether a result that the node has removed is still in the project. It may be a stale journal. */
+function isRemovalDeferred({ record, remote }: Upload, { name }: Entry): boolean {
+  return record.files.get(name)?.isCreated === true && !remote.entries.has(name);
 }
 
 /** Returns whether a command has done something to a file that is not in the project. */

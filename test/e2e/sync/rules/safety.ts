@@ -143,6 +143,13 @@ export const concurrency: SyncCase[] = [
     'old old 0 new db main.sh db main.sh',
   ],
   [
+    'do not send that journal back to a writer outside dsh',
+    `$S --sh 'echo old | tee db >db-wal'
+    on_pod 'rm db-wal; echo 0 >db; touch /tmp/writing; (while [ -e /tmp/writing ]; do date +%N >db; done) >/dev/null 2>&1 &'
+    $S ls; on_pod 'rm /tmp/writing'`,
+    'db main.sh',
+  ],
+  [
     'do not delete it',
     `start 'exec 3>log; echo 1 >&3' 'echo 2 >&3'; $S true; rm log; $S true; finish; cat log`,
     '0 1 2',
