@@ -35,10 +35,10 @@ const POLL_MS = 20;
 /** Captures the value of the last `--socket` option in a command line. */
 const SOCKET_OPTION_PATTERN = /.* --socket[ =](\S+)/;
 /**
- * Matches the /proc/PID/status of a dshd. It excludes a zombie, which has already stopped, and a
+ * Matches the /proc/PID/status of a dshd. It excludes one that has exited (state Z or X), and a
  * container's process, which has several IDs.
  */
-const LIVE_DAEMON_PATTERN = /^Name:\tdshd\n.*^State:\t[^Z].*^NSpid:\t\d+$/ms;
+const LIVE_DAEMON_PATTERN = /^Name:\tdshd\n.*^State:\t[^ZX].*^NSpid:\t\d+$/ms;
 
 /**
  * Lists the processes in this PID namespace that this user may inspect, except the calling process

@@ -115,8 +115,12 @@ export function setProcessName(name: string): void {
 /** Returns the identity of a process, or undefined if it has exited. */
 export function identifyProcess(pid: number): ProcessIdentity | undefined {
   const found = readProcess(pid);
-  return found && found.state !== 'Z' ? { pid, startTicks: found.startTicks } : undefined;
+  if (!found || EXITED_STATES.includes(found.state)) return undefined;
+  return { pid, startTicks: found.startTicks };
 }
+
+/** A process that has exited is a zombie (Z), and then dead (X) while it is being reaped. */
+const EXITED_STATES = ['Z', 'X'];
 
 /** Returns whether a process is still running. */
 export function isAlive({ pid, startTicks }: ProcessIdentity): boolean {

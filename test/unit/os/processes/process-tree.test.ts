@@ -1,9 +1,11 @@
-/** Tests the killing of a process tree that changes while it is scanned. */
+/** Tests the inspection and killing of processes that change while /proc is read. */
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
-import { killTree, readProcess } from '../../../../src/os/processes/process-tree.ts';
+import { isAlive, killTree, readProcess } from '../../../../src/os/processes/process-tree.ts';
 import { readText } from '../../../../src/os/read-files.ts';
 import { findByEnvironment, signalProcess } from '../../../../tools/lab/process-table.ts';
 import { TIMEOUT_MS } from '../../../../tools/lab/wait.ts';
@@ -26,4 +28,20 @@ test('no process stays stopped because its parent has exited between two scans',
   const listStopped = () =>
     listRemaining().filter(({ pid }) => readText(`/proc/${pid}/stat`)?.includes(') T '));
   await expect.poll(listStopped, { timeout: TIMEOUT_MS }).toEqual([]);
+});
+
+test('a process that has exited does not come back to life while it is reaped', async () => {
+  // The shell reports each child, and reaps it once the test has killed it.
+  const shell = spawn('sh', ['-c', 'for i in $(seq 500); do sleep 100 & echo $!; wait; done']);
+  let revivalCount = 0;
+
+  for await (const pid of createInterface(shell.stdout)) {
+    const child = readProcess(Number(pid))!;
+    process.kill(child.pid, 'SIGKILL');
+    // The kernel shows the last state for microseconds, so these loops must not sleep.
+    while (isAlive(child));
+    while (existsSync(`/proc/${pid}`)) if (isAlive(child)) revivalCount += 1;
+  }
+
+  expect(revivalCount).toBe(0);
 });
