@@ -143,11 +143,20 @@ describe_descendants() {
   describe "$@" -mindepth 1 -type d \( -name .git -o -name __pycache__ \) -prune -printf 'i\0\0%p\0' -o
 }
 
-# Prints the files in the project that are open or mapped for writing. Only a command that holds the lock can have any.
-print_open_files() {
-  flock -n 7 7>>"$lock" ||
-    find /proc/[0-9]*/fd /proc/[0-9]*/map_files -maxdepth 1 -perm -u=w -lname '*/files/*' -printf '%l\0' 2>/dev/null || :
-}
+# Prints "LINK PATH" for each file that is open or mapped for writing, if a command holds the lock. LINK is relative to
+# /proc. They share a field, because PATH is empty if the file has just been closed, and an empty field is a separator.
+print_writers() (
+  if flock -n 7 7>>"$lock"; then exit 0; fi
+  cd /proc 2>/dev/null || exit 0
+  find [0-9]*/fd [0-9]*/map_files -maxdepth 1 -perm -u=w -lname '/*' -printf '%p %l\0' 2>/dev/null || :
+)
+
+# Takes a directory and some paths in it. Prints "DEVICE:INODE PATH" for each file that still exists.
+print_inodes() (
+  cd "$1"
+  shift
+  find -L "$@" -maxdepth 0 -type f -printf '%D:%i %p\0' 2>/dev/null || :
+)
 
 # Lets dsh change some directories, although a command has made them read-only.
 make_writable() { ignore_missing find "$@" -maxdepth 0 -type d ! -writable -exec chmod u+w {} +; }

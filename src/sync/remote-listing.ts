@@ -8,6 +8,7 @@ import {
   listAllAncestors,
   listAncestors,
 } from '../project/listing.ts';
+import { findOpenNames, parseWriters, type Writer } from './open-files.ts';
 import { readStatus, requestStatus } from './remote-status.ts';
 import { formatBatches, type ShellSession } from './shell-session.ts';
 import type { Workspace } from './workspace.ts';
@@ -48,7 +49,7 @@ export interface ListingStart {
 
 interface Description {
   readonly fields: readonly string[];
-  readonly openPaths: readonly string[];
+  readonly writers: readonly Writer[];
 }
 
 /**
@@ -73,10 +74,11 @@ export function startListing(shell: ShellSession, guess: ListingScope): ListingS
 
 /** Lists a workspace, without entering ignored directories. */
 export async function listWorkspace(
-  { shell, root }: Workspace,
+  workspace: Workspace,
   scope: ListingScope,
-  start = startListing(shell, scope),
+  start = startListing(workspace.shell, scope),
 ): Promise<RemoteListing> {
+  const { shell } = workspace;
   const [status, first] = await start.responses;
   const { names, ignoredNames } = await readStatus(shell, scope.repositories, status);
   const guessed = new Set(start.parents);
@@ -92,11 +94,10 @@ export async function listWorkspace(
   const trees = [...parseListing(second.fields).prunedNames].filter(
     (name) => !parents.has(name) && mayEnter(name) && isNeeded(name),
   );
-  const { fields, openPaths } = await describeMore(shell, second, 'describe_descendants', trees);
+  const { fields, writers } = await describeMore(shell, second, 'describe_descendants', trees);
 
   const listing = parseListing(fields);
-  const inside = openPaths.filter((path) => isWithin(path, root));
-  const openNames = new Set(inside.map((path) => path.slice(root.length + 1)));
+  const openNames = await findOpenNames(workspace, writers, [...listing.entries.keys()]);
   const entries = selectReachable(listing.entries, openNames);
   const entered = new Set([...parents, ...trees]);
   const pruned = [...listing.prunedNames].filter((name) => !entered.has(name) && entries.has(name));
@@ -110,8 +111,8 @@ async function describeMore(
   names: readonly string[],
 ): Promise<Description> {
   if (names.length === 0) return earlier;
-  const { fields, openPaths } = await describe(shell, formatBatches(command, names));
-  return { fields: earlier.fields.concat(fields), openPaths: earlier.openPaths.concat(openPaths) };
+  const { fields, writers } = await describe(shell, formatBatches(command, names));
+  return { fields: earlier.fields.concat(fields), writers: earlier.writers.concat(writers) };
 }
 
 /** Nothing in such a directory is ever copied. */
@@ -119,13 +120,11 @@ function mayEnter(name: string): boolean {
   return !isBytecode(name) && !isForbiddenName(name) && !isTooLong(name);
 }
 
-/** The open files come last, so that they include any that was opened before it was listed. */
+/** Runs commands that describe files. The writers come last, so that none that began earlier is missed. */
 async function describe(shell: ShellSession, commands: readonly string[]): Promise<Description> {
-  const output = await shell.run(
-    [...commands, String.raw`printf '\0'; print_open_files`].join('\n'),
-  );
+  const output = await shell.run([...commands, String.raw`printf '\0'; print_writers`].join('\n'));
   const separator = output.lastIndexOf('');
-  return { fields: output.slice(0, separator), openPaths: output.slice(separator + 1) };
+  return { fields: output.slice(0, separator), writers: parseWriters(output.slice(separator + 1)) };
 }
 
 /**
@@ -188,16 +187,17 @@ export function parseFileVersion({ version }: Entry): { mtime: string; mode: num
 
 /** Returns the names of those files that have changed since they were listed, or are open for writing. */
 export async function listChangingFiles(
-  { shell, root }: Workspace,
+  workspace: Workspace,
   files: readonly Entry[],
 ): Promise<string[]> {
   const names = files.map(({ name }) => name);
-  const description = await describe(shell, formatBatches('describe', names, '-maxdepth 0'));
-  const { entries } = parseListing(description.fields);
-  const openPaths = new Set(description.openPaths);
+  const commands = formatBatches('describe', names, '-maxdepth 0');
+  const { fields, writers } = await describe(workspace.shell, commands);
+  const { entries } = parseListing(fields);
+  const openNames = await findOpenNames(workspace, writers, names);
   // The version of a file that was open during the listing has a suffix, and so differs too.
   const isChanging = ({ name, version }: Entry): boolean =>
-    entries.get(name)?.version !== version || openPaths.has(`${root}/${name}`);
+    entries.get(name)?.version !== version || openNames.has(name);
   return files.filter(isChanging).map(({ name }) => name);
 }
 
