@@ -151,12 +151,14 @@ print_writers() (
   find [0-9]*/fd [0-9]*/map_files -maxdepth 1 -perm -u=w -lname '/*' -printf '%p %l\0' 2>/dev/null || :
 )
 
-# Takes a directory and some paths in it. Prints "DEVICE:INODE PATH" for each file that still exists.
-print_inodes() (
-  cd "$1"
-  shift
-  find -L "$@" -maxdepth 0 -type f -printf '%D:%i %p\0' 2>/dev/null || :
-)
+# Prints those of some files below /proc that still exist, as one field.
+print_proc_files() {
+  (cd /proc && cat "$@") 2>/dev/null || :
+  printf '\0'
+}
+
+# Prints "INODE PATH" for those of some paths that are regular files.
+print_inodes() { find "$@" -maxdepth 0 -type f -printf '%i %p\0' 2>/dev/null || :; }
 
 # Lets dsh change some directories, although a command has made them read-only.
 make_writable() { ignore_missing find "$@" -maxdepth 0 -type d ! -writable -exec chmod u+w {} +; }

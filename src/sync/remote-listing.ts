@@ -8,7 +8,8 @@ import {
   listAllAncestors,
   listAncestors,
 } from '../project/listing.ts';
-import { findOpenNames, parseWriters, type Writer } from './open-files.ts';
+import type { Writer } from '../project/writers.ts';
+import { findOpenNames, parseWriters } from './open-files.ts';
 import { readStatus, requestStatus } from './remote-status.ts';
 import { formatBatches, type ShellSession } from './shell-session.ts';
 import type { Workspace } from './workspace.ts';

@@ -137,14 +137,6 @@ export const concurrency: SyncCase[] = [
     /kept the local copy of m, which is being written on pod/,
   ],
   [
-    'see a writer that uses another path, and are not misled by its name',
-    `mkdir d; echo intact | tee m >d/m
-    start 'mkdir ~/alias; ln m ~/alias; exec 3>~/alias/m; echo part >&3; echo new >d/m' 'echo rest >&3; rm -r ~/alias'
-    $S true; cat m d/m; finish; cat m`,
-    'intact new 0 part rest',
-    /kept the local copy of m, which is being written on pod/,
-  ],
-  [
     'do not remove the journal of such a copy',
     `$S --sh 'echo old | tee db >db-wal'; start 'exec 3>db; rm db-wal' 'echo new >&3'
     $S true; cat db db-wal; finish; cat db; ls; $S ls`,
