@@ -180,7 +180,7 @@ function planChange(listings: Listings, entry: Entry): InstallStep {
 function explainSkip(listings: Listings, entry: Entry): string | undefined {
   const { name, kind } = entry;
   const problem = findNameProblem(entry);
-  if (problem) return `${problem}; copy it from ${resolve(listings.remoteRoot, name)} yourself`;
+  if (problem) return `${problem}; copy it from ${resolve(listings.remoteRoot, name)} on the node`;
   if (listings.protectedNames.has(name)) return PROTECTED_RESULT;
   if (kind === 'other') return 'it is a special file, unreadable, or not named in UTF-8';
   return findLinkProblem(listings.remoteRoot, entry);

@@ -237,8 +237,14 @@ function planAdditions(listings: Listings): InstallStep[] {
 
 /** Returns the notice about the deferred updates, if there are any. */
 export function describeDeferred(steps: readonly InstallStep[], node: string): string | undefined {
-  const names = formatNames(selectNames(steps, 'defer'));
-  return names ? `kept the local copy of ${names}, which is being written on ${node}` : undefined;
+  const names = selectNames(steps, 'defer');
+  if (names.length === 0) return undefined;
+  const list = formatNames(names);
+  if (names.length === 1) {
+    return `kept the local copy of ${list}, which is being written on ${node}`;
+  }
+  // The others may be the journals of that file.
+  return `kept the local copies of ${list}, because at least one is being written on ${node}`;
 }
 
 function isConflict({ action }: InstallStep): boolean {

@@ -79,7 +79,7 @@ async function installResults(
     report('notice', `the command has removed ${names}; the local copies are now below ${trash}`);
   }
   const deferred = describeDeferred(steps, comparison.workspace.peer.host.name);
-  if (deferred) report('notice', `${deferred}; a later command will fetch it`);
+  if (deferred) report('notice', `${deferred}; a later command will fetch the changes`);
   if (error instanceof InstallError) {
     throw new Error(`${error.message}; fix that, or make git ignore it`);
   }

@@ -46,7 +46,7 @@ async function cleanChain(id: string, forcedIds: readonly string[]): Promise<voi
   }
   if (!hasTrash()) return;
 
-  const trash = `the files that ${id} has removed, in ${locateTrash(id)}`;
+  const trash = `the files that ${id} has removed or made smaller, in ${locateTrash(id)}`;
   if (deletesTrash) removePart(id, 'removed');
   printLines([
     deletesTrash ? `deleted ${trash}` : `kept ${trash} (dshctl clean --force ${id} deletes them)`,

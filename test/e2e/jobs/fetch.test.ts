@@ -103,7 +103,7 @@ db.close()`;
 
     const trash = /moved .*study.db-wal.* to (.*)/.exec(stderr)![1]!;
     expect(await check(`dshctl clean ${job}`)).toMatch(
-      `kept the files that ${job} has removed, in ${trash} `,
+      `kept the files that ${job} has removed or made smaller, in ${trash} `,
     );
     expect((await run('dshctl clean')).stdout).toContain(trash);
     expect(await check(`ls ${trash}`)).toBe('study.db-shm\nstudy.db-wal');
