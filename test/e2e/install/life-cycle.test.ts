@@ -42,8 +42,9 @@ describe('the life cycle', { tags: bareHostsTags }, () => {
     const get = String.raw`exec 3<>/dev/tcp/localhost/${port}; printf 'GET / HTTP/1.0\r\nHost: localhost\r\n\r\n' >&3; head -n 1 <&3`;
     expect(await check(get)).toContain('200');
     expect(await check('ps -C dshd -o args=', 'h2')).toMatch(/^dshd .*--name h2/);
+    // h2 records a used host only if the job runs on another node.
     await check(`sed -i 's/^h2 /h2 3 /' .config/dsh/cluster
-      dshctl wait $(mkdir empty; cd empty; dsh -q --detach=h2 true)`);
+      dshctl wait $(mkdir empty; cd empty; dsh -q --detach=h2 -H h3 true)`);
     expect((await run('dsh -H h2 cat .config/dsh/key')).stdout).toBe('');
 
     await expectRecovery(['h2']);

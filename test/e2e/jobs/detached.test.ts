@@ -149,7 +149,11 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
       const { stdout } = await sh('dshctl jobs');
       return stdout.match(/ pending /g)?.length === 2;
     });
-    expect((await sh(`dshctl jobs ${third}`)).stdout).toContain('is waiting for 1 GPU');
+    // The job service lists a job before the daemon can explain it.
+    await waitUntil("the daemon's explanation", async () => {
+      const { stdout } = await sh(`dshctl jobs ${third}`);
+      return stdout.includes('is waiting for 1 GPU');
+    });
     expect((await sh(`dshctl kill ${second}; dshctl logs -f ${second}`)).status).toBe(143);
     await sh('touch free');
     expect((await sh(`dshctl logs -f ${first} ${third}`)).status).toBe(0);
