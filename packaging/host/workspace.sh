@@ -151,13 +151,13 @@ print_writers() (
   find [0-9]*/fd [0-9]*/map_files -maxdepth 1 -perm -u=w -lname '/*' -printf '%p %l\0' 2>/dev/null || :
 )
 
-# Prints those of some files below /proc that still exist, as one field.
+# Prints the contents of the given files below /proc as one field. A process that has exited is skipped.
 print_proc_files() {
   (cd /proc && cat "$@") 2>/dev/null || :
   printf '\0'
 }
 
-# Prints "INODE PATH" for those of some paths that are regular files.
+# Prints "INODE PATH" for each argument that is a regular file.
 print_inodes() { find "$@" -maxdepth 0 -type f -printf '%i %p\0' 2>/dev/null || :; }
 
 # Lets dsh change some directories, although a command has made them read-only.

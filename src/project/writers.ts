@@ -12,7 +12,7 @@ export interface Writer {
   readonly path: string;
 }
 
-/** What the writers' paths tell about some names. */
+/** The result of comparing the writers' paths with a project's names. */
 export interface WriterMatch {
   readonly openNames: readonly string[];
   /** The names that a writer may know by another path, as in a container with a bind mount. */
@@ -28,7 +28,7 @@ const WRITABLE_MAP = /^[\da-f-]+ .w.s \S+ \S+ (\d+)/gm;
 
 /**
  * Compares the writers' paths with `names`, which are relative to `root`. A candidate is open if its
- * inode number is among `parseWrittenInodes` of the `procFiles`.
+ * inode number is among `parseWritableInodes` of the `procFiles`.
  *
  * `stat` on a writer's link would give the device too, but it hangs if that file's mount is dead,
  * and needs privileges for a map. The base name stands in for the device.
@@ -49,8 +49,8 @@ export function matchWriters(
   return { openNames, candidates, procFiles: [...new Set(procFiles)] };
 }
 
-/** Returns the decimal inode numbers that some concatenated `procFiles` show as writable. See proc(5). */
-export function parseWrittenInodes(text: string): Set<string> {
+/** Returns the decimal numbers of the writable inodes in the contents of `procFiles`. See proc(5). */
+export function parseWritableInodes(text: string): Set<string> {
   const matches = [...text.matchAll(WRITABLE_DESCRIPTOR), ...text.matchAll(WRITABLE_MAP)];
   return new Set(matches.map(([, inode]) => inode!));
 }

@@ -1,5 +1,5 @@
 /** Finds the files in a workspace that a running command has open for writing. */
-import { matchWriters, parseWrittenInodes, type Writer } from '../project/writers.ts';
+import { matchWriters, parseWritableInodes, type Writer } from '../project/writers.ts';
 import { formatBatches } from './shell-session.ts';
 import type { Workspace } from './workspace.ts';
 
@@ -23,7 +23,7 @@ export async function findOpenNames(
     shell.run(formatBatches('print_proc_files', procFiles).join('\n')),
     shell.run(formatBatches('print_inodes', candidates).join('\n')),
   ]);
-  const inodes = parseWrittenInodes(texts.join(''));
+  const inodes = parseWritableInodes(texts.join(''));
   const aliased = fields.map(splitAtSpace).filter(([inode]) => inodes.has(inode));
   return new Set([...openNames, ...aliased.map(([, path]) => path.slice('./'.length))]);
 }

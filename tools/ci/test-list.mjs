@@ -228,6 +228,7 @@ export const guides = {
   },
   sync: {
     'e2e/sync/rules': ALL,
+    'e2e/sync/writers': ['a descriptor'],
     'unit/sync/synchronize': ALL,
   },
   // Installing PyTorch would exceed the budget, so `e2e/docs/training` runs only in `test:all`. These

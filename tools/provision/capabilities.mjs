@@ -28,7 +28,8 @@ export const capabilityProbes = {
   strace: () => readOutput(['strace', '-o', '/dev/null', 'true']) !== undefined,
   'cap-sys-ptrace': () => /^Effective.*sys_ptrace/m.test(readOutput(['setpriv', '-dd']) ?? ''),
   'uniform-devices': hasUniformDevices,
-  // A pidfd reveals the exit status of a process that is not a child.
+  // Since Linux 5.14, /proc shows the inode number of an open file.
+  'fdinfo-inodes': () => /^ino:/m.test(readOutput(['cat', '/proc/self/fdinfo/1']) ?? ''),
   'cpu-quota': canLimitCpu,
   'cgroup-v1': () =>
     ['cpu/cgroup.procs', 'memory/memory.limit_in_bytes'].every(isCgroupFileWritable),

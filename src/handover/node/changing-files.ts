@@ -4,7 +4,7 @@ import { orUndefined } from '../../core/result.ts';
 import { randomName } from '../../os/random-name.ts';
 import { listNames, listNumericNames, readLink, readText } from '../../os/read-files.ts';
 import { type Entry, readEntry } from '../../project/listing.ts';
-import { matchWriters, parseWrittenInodes, type Writer } from '../../project/writers.ts';
+import { matchWriters, parseWritableInodes, type Writer } from '../../project/writers.ts';
 
 /**
  * Gives each file that is open for writing a version that never recurs, so that it is fetched again.
@@ -31,7 +31,7 @@ export function listChanging(root: string, files: readonly Entry[]): string[] {
 function findOpenNames(root: string, entries: readonly Entry[]): Set<string> {
   const names = entries.filter(({ kind }) => kind === 'file').map(({ name }) => name);
   const { openNames, candidates, procFiles } = matchWriters(root, listWriters(), names);
-  const inodes = parseWrittenInodes(procFiles.map((file) => readText(`/proc/${file}`)).join(''));
+  const inodes = parseWritableInodes(procFiles.map((file) => readText(`/proc/${file}`)).join(''));
   const aliased = candidates.filter((name) => inodes.has(readInode(`${root}/${name}`) ?? ''));
   return new Set([...openNames, ...aliased]);
 }

@@ -1,6 +1,5 @@
 /** Tests `dsh --sync` while another command writes to the workspace through a bind mount. */
 import { describe, expect, test } from 'vitest';
-import { hasDescriptorInodes } from '../../fixtures/descriptor-inodes.ts';
 import { syncTags, useSyncHosts } from '../../fixtures/sync-hosts.ts';
 
 /** Both programs pause with a partial `m`, and complete it after a line of input. */
@@ -10,14 +9,13 @@ file = open("/mnt/m", "w+b"); file.truncate(7); memory = mmap.mmap(file.fileno()
 os.closerange(3, 100); memory[:] = b"part___"; print(flush=True); input()
 memory[4:] = b"END"; os._exit(0)`;
 
-describe('dsh --sync', { tags: syncTags }, () => {
+describe('dsh --sync', { tags: [...syncTags, 'fdinfo-inodes'] }, () => {
   const { run } = useSyncHosts(['server']);
 
   test.for([
     ['a descriptor', 'sh', DESCRIPTOR_WRITER],
     ['a memory map', 'python3', MAP_WRITER],
-  ] as const)('sees a writer with %s', async ([, interpreter, program], { skip }) => {
-    skip(!hasDescriptorInodes, 'needs Linux 5.14');
+  ] as const)('sees a writer with %s', async ([, interpreter, program]) => {
     // The other file has the same base name, and must arrive at once.
     const { stdout, stderr } = await run(`S='dsh --sync -H server'
       mkdir d; echo intact | tee m >d/m; echo '${program}' >writer

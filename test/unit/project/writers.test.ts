@@ -1,6 +1,6 @@
 /** Tests how writers are matched with a project's files. The texts are those of Linux's /proc. */
 import { expect, test } from 'vitest';
-import { matchWriters, parseWrittenInodes } from '../../../src/project/writers.ts';
+import { matchWriters, parseWritableInodes } from '../../../src/project/writers.ts';
 
 test.for([
   ['its own path', '7/fd/3', '/p/log', { openNames: ['log'] }],
@@ -27,6 +27,6 @@ test.for([
   ['a shared map', '7f10c000-7f10d000 rw-s 00000000 fe:00 41     /work/model\n', ['41']],
   ['a private map', '7f10c000-7f10d000 rw-p 00000000 fe:00 41     /work/model\n', []],
   ['a read-only map', '7f10c000-7f10d000 r--s 00000000 fe:00 41     /work/model\n', []],
-] as const)('finds the written inodes of %s', ([, text, expected]) => {
-  expect([...parseWrittenInodes(text)]).toEqual(expected);
+] as const)('finds the writable inodes of %s', ([, text, expected]) => {
+  expect([...parseWritableInodes(text)]).toEqual(expected);
 });

@@ -3,13 +3,11 @@ import * as fs from 'node:fs';
 import { expect, test } from 'vitest';
 import { listChanging } from '../../../../src/handover/node/changing-files.ts';
 import { listTree } from '../../../../src/project/listing.ts';
-import { hasDescriptorInodes } from '../../../fixtures/descriptor-inodes.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 
-test('a file counts as changing if it is open under another path, unlike one of the same name', ({
-  skip,
-}) => {
-  skip(!hasDescriptorInodes, 'needs Linux 5.14');
+test('a file counts as changing if it is open under another path, unlike one of the same name', {
+  tags: ['fdinfo-inodes'],
+}, () => {
   const root = fs.realpathSync(createTemporaryDirectory());
   for (const name of ['job', 'other', 'container']) fs.mkdirSync(`${root}/${name}`);
   for (const name of ['job/model', 'other/model']) fs.writeFileSync(`${root}/${name}`, 'a');
