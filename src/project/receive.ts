@@ -247,6 +247,23 @@ export function describeDeferred(steps: readonly InstallStep[], node: string): s
   return `kept the local copies of ${list}, because at least one is being written on ${node}`;
 }
 
+/**
+ * Returns the notice about the files that `keepsLargerFiles` has kept, if there are any.
+ *
+ * @param author The job or command that has changed them.
+ */
+export function describeShrunk(
+  steps: readonly InstallStep[],
+  author: string,
+  trash: string,
+): string | undefined {
+  const shrunk = steps.filter((step) => step.action === 'install' && step.keepsPrevious);
+  const names = formatNames(shrunk.map(({ entry }) => entry.name));
+  return names
+    ? `${author} has made ${names} smaller; the previous copy is in ${trash}`
+    : undefined;
+}
+
 function isConflict({ action }: InstallStep): boolean {
   return action === 'conflict';
 }

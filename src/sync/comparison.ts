@@ -12,6 +12,8 @@ export interface Comparison<Local extends FileSet = FileSet> {
   readonly record: SyncRecord;
   readonly local: Local;
   readonly remote: RemoteListing;
+  /** Whether other commands are running in the workspace. */
+  readonly isShared: boolean;
   readonly policy: AccessCheck;
   readonly report: Reporter;
 }

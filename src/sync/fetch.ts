@@ -4,7 +4,7 @@ import type { Delivery, Transfer, TransferHistory } from '../project/history.ts'
 import { InstallError } from '../project/install.ts';
 import { type InstallStep, PROTECTED_RESULT } from '../project/install-plan.ts';
 import type { Entry } from '../project/listing.ts';
-import { describeDeferred, receiveResults } from '../project/receive.ts';
+import { describeDeferred, describeShrunk, receiveResults } from '../project/receive.ts';
 import { checkSizeLimit } from '../project/size-limit.ts';
 import { type Changes, findRemoteChanges, reportIgnoredPlaces } from './changes.ts';
 import type { Comparison } from './comparison.ts';
@@ -60,9 +60,10 @@ async function installResults(
   comparison: Comparison,
   changes: Changes,
 ): Promise<readonly InstallStep[]> {
-  const { record, local, policy, report } = comparison;
+  const { record, local, isShared, policy, report } = comparison;
   const trash = locateRemovedFiles(record);
-  const target = { path: local.root, policy, renewsTimes: true };
+  // A running command may be saving a file through a writer that the node's /proc does not show.
+  const target = { path: local.root, policy, renewsTimes: true, keepsLargerFiles: isShared };
   const { steps, error } = await receiveResults(toSource(comparison, changes.entries), target, {
     history: toHistory(record, changes),
     trash,
@@ -78,6 +79,8 @@ async function installResults(
     const names = formatNames(moved.map(({ name }) => name));
     report('notice', `the command has removed ${names}; the local copies are now below ${trash}`);
   }
+  const shrunk = describeShrunk(steps, 'a command', trash);
+  if (shrunk) report('notice', shrunk);
   const deferred = describeDeferred(steps, comparison.workspace.peer.host.name);
   if (deferred) report('notice', `${deferred}; a later command will fetch the changes`);
   if (error instanceof InstallError) {

@@ -78,13 +78,15 @@ async function prepare(
   const storage = { path: root, directory: dirname(lockPath) };
   await recordUsedHost({ destination, remoteShell: [...remoteShell], storage });
   await reportLocation(destination, workspace.dataHome, storage.directory, report);
-  const project = { files, select, listing, policy: createAccessCheck(request.rules), report };
+  const policy = createAccessCheck(request.rules);
+  const isShared = busyLockPaths.includes(lockPath);
+  const project = { files, select, listing, isShared, policy, report };
   return {
     project: root,
     repositories: files.repositories,
     directory: join(workspace.root, relative(root, directory)),
     lockPath,
-    lastConflict: await prepareWorkspace(workspace, project, busyLockPaths.includes(lockPath)),
+    lastConflict: await prepareWorkspace(workspace, project),
   };
 }
 
@@ -132,6 +134,7 @@ async function collect(
   const files = readFileSet(root, resolveIncludes(request, root), repositories);
   const opening = reopenWorkspace(node, root, lockPath);
   const listing = startListing(node.shell, files);
-  const project = { files, listing, policy: createAccessCheck(request.rules), report };
+  const isShared = request.busyLockPaths.includes(lockPath);
+  const project = { files, listing, isShared, policy: createAccessCheck(request.rules), report };
   await collectResults(await opening, project, lastConflict);
 }

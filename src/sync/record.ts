@@ -84,7 +84,7 @@ export function saveRecord({ directory, files, ...rest }: SyncRecord): void {
   updateFile(`${directory}/record`, JSON.stringify({ ...rest, files: [...files] }), 0o600);
 }
 
-/** Returns the directory for the fetched files that commands have removed. It may not exist. */
+/** Returns the directory for the fetched files that commands have removed or shrunk. It may not exist. */
 export function locateRemovedFiles({ directory }: SyncRecord): string {
   return `${directory}/removed`;
 }

@@ -15,7 +15,7 @@ import { type ShellSession, startShellSession } from './shell-session.ts';
 /** The outcome of deleting a storage. */
 export interface StorageRemoval {
   readonly hasExisted: boolean;
-  /** The local directory with the files that commands have removed, if it has been kept. */
+  /** The local directory with the files that commands have removed or shrunk, if it has been kept. */
   readonly keptDirectory?: string | undefined;
 }
 
@@ -29,7 +29,7 @@ fi`;
 /**
  * Deletes a workspace and its local record.
  *
- * @param isForced Whether to delete files that exist only there, and those that commands have removed.
+ * @param isForced Whether to delete files that exist only there, and those in `keptDirectory`.
  * @throws If a command is using it, or if it has such files.
  */
 export async function removeWorkspace(

@@ -22,6 +22,8 @@ export interface Project<Files extends FileSet = FileSet> {
   readonly files: Files;
   /** The workspace's listing, if it has already been started. */
   readonly listing?: ListingStart | undefined;
+  /** Whether other commands are running in the workspace. */
+  readonly isShared: boolean;
   readonly policy: AccessCheck;
   readonly report: Reporter;
 }
@@ -38,22 +40,17 @@ const ATTEMPTS_MAX = 3;
 /**
  * Fetches what earlier commands have left, and then sends the project's changes.
  *
- * @param isShared Whether other commands are running in the workspace.
  * @returns The directory of the latest conflict, for `collectResults`.
  * @throws If the command must not start.
  */
-export function prepareWorkspace(
-  workspace: Workspace,
-  project: SendableProject,
-  isShared: boolean,
-): Promise<string> {
+export function prepareWorkspace(workspace: Workspace, project: SendableProject): Promise<string> {
   return withSyncRecord(workspace.lockPath, async (record) => {
     if (record.openedSeconds === 0) announceWorkspace(workspace, project);
     let { files } = project;
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
       const listing = attempt === 0 ? project.listing : undefined;
       const comparison = await compare(workspace, { ...project, files, listing }, record);
-      const outcome = await fetchChanges(comparison, !isShared);
+      const outcome = await fetchChanges(comparison, !project.isShared);
       if (outcome !== 'unchanged') saveRecord(record);
       if (outcome === 'conflict') {
         throw new Error(
@@ -66,7 +63,7 @@ export function prepareWorkspace(
       const isCovered = [...files.parents].every(
         (name) => !comparison.remote.prunedNames.has(name),
       );
-      if (!isCovered || !(await sendChanges({ ...comparison, local: files }, isShared))) continue;
+      if (!isCovered || !(await sendChanges({ ...comparison, local: files }))) continue;
       saveRecord(record);
       await awaitClockTick(workspace);
       return record.lastConflict;
@@ -116,12 +113,12 @@ function announceWorkspace(
 
 async function compare(
   workspace: Workspace,
-  { files: local, listing, policy, report }: Project,
+  { files: local, listing, isShared, policy, report }: Project,
   record: SyncRecord,
 ): Promise<Comparison> {
   const remote = await listWorkspace(workspace, local, listing);
   await awaitClockTick(workspace);
-  const comparison = { workspace, record, local, remote, policy, report };
+  const comparison = { workspace, record, local, remote, isShared, policy, report };
   await recoverRecord(comparison);
   return comparison;
 }

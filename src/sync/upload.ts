@@ -18,17 +18,16 @@ import { planUpload, type UploadPlan } from './upload-plan.ts';
 type Upload = Comparison<LocalFiles>;
 
 /**
- * Updates the workspace and the record, which the caller must save.
+ * Updates the workspace and the record, which the caller must save. If other commands are running,
+ * their changes to a file stay, unless the user has edited that file.
  *
- * @param isShared Whether other commands are running. What they have done to a file then stays,
- *   unless the user has edited that file.
  * @returns False, having changed nothing, if the node's files are no longer as listed.
  * @throws If an edit cannot be sent.
  */
-export async function sendChanges(comparison: Upload, isShared: boolean): Promise<boolean> {
+export async function sendChanges(comparison: Upload): Promise<boolean> {
   const { record, local, remote } = comparison;
   const deletedNames = listDeleted(comparison);
-  const { files, withheld } = selectOutdated(comparison, isShared);
+  const { files, withheld } = selectOutdated(comparison);
   const plan = planUpload(
     { files, directories: local.directories, deletedNames },
     remote,
@@ -65,8 +64,8 @@ function listDeleted({ record, local, remote }: Upload): string[] {
   return names.filter((name) => !excluded.has(name) || record.files.get(name)!.isForced);
 }
 
-function selectOutdated(comparison: Upload, isShared: boolean) {
-  const { record, local, policy, report } = comparison;
+function selectOutdated(comparison: Upload) {
+  const { record, local, isShared, policy, report } = comparison;
   const outdated: Entry[] = [];
   const withheld: Entry[] = [];
   for (const entry of local.entries) {

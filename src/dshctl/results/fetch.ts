@@ -24,7 +24,7 @@ import { describeError } from '../../os/system-error.ts';
 import { InstallError } from '../../project/install.ts';
 import type { InstallStep } from '../../project/install-plan.ts';
 import { findRealPath, readEntry, sumSizes } from '../../project/listing.ts';
-import { describeDeferred, receiveResults } from '../../project/receive.ts';
+import { describeDeferred, describeShrunk, receiveResults } from '../../project/receive.ts';
 import {
   createResultsDirectory,
   hasIgnoreFile,
@@ -125,7 +125,8 @@ async function receive(id: string, source: JobResults): Promise<readonly Install
   });
 
   reportRemovals(id, steps);
-  reportShrunk(id, steps);
+  const shrunk = describeShrunk(steps, id, locateTrash(id));
+  if (shrunk) printDiagnostic(shrunk);
   if (error instanceof InstallError) {
     throw new Error(`${error.message}; fix that, or ${CHOOSE_DIRECTORY}`, {
       cause: error,
@@ -153,13 +154,6 @@ function reportRemovals(id: string, steps: readonly InstallStep[]): void {
   const [moved, kept] = [listFiles('remove'), listFiles('keep')];
   if (moved) printDiagnostic(`moved ${moved}, which ${id} has removed, to ${locateTrash(id)}`);
   if (kept) printDiagnostic(`kept ${kept}, which ${id} has removed, because of local changes`);
-}
-
-function reportShrunk(id: string, steps: readonly InstallStep[]): void {
-  const shrunk = steps.filter((step) => step.action === 'install' && step.keepsPrevious);
-  const names = formatNames(shrunk.map(({ entry }) => entry.name));
-  if (!names) return;
-  printDiagnostic(`${id} has made ${names} smaller; the previous copy is in ${locateTrash(id)}`);
 }
 
 /** Throws if there are conflicts, after printing one line for each reason. */

@@ -46,7 +46,8 @@ export async function removeStorage(argument: string, isForced: boolean): Promis
   await Promise.all(records.map(removeUsedHost));
   if (!hasExisted) throw new Error(`${name} does not exist`);
   printLines([`deleted ${name}`]);
-  if (keptDirectory) printLines([`kept the files that commands have removed, in ${keptDirectory}`]);
+  if (!keptDirectory) return;
+  printLines([`kept the files that commands have removed or made smaller, in ${keptDirectory}`]);
 }
 
 async function removeMountedStorage(

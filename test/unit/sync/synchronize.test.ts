@@ -97,7 +97,7 @@ class World {
     const report = (kind: string, message: string) => {
       if (kind === 'failure') failures.push(message);
     };
-    const project = { files: select(), select, policy: () => true, report };
+    const project = { files: select(), select, isShared: false, policy: () => true, report };
     try {
       const workspace = await createWorkspace(
         { peer, shell: countScripts(shell) },
@@ -107,7 +107,7 @@ class World {
       this.node = workspace.root;
       crash.changesLeft = changesLeft;
       const files = readFileSet(this.project, [], ['.']);
-      if (type === 'prepare') await prepareWorkspace(workspace, project, false);
+      if (type === 'prepare') await prepareWorkspace(workspace, project);
       else await collectResults(workspace, { ...project, files }, '');
     } catch (error) {
       if (crash.changesLeft < 0) return 'killed';

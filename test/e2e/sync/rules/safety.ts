@@ -162,6 +162,18 @@ export const concurrency: SyncCase[] = [
     /a running command is writing log/,
   ],
   [
+    'keep the intact copy of a file whose writer cannot be seen',
+    `echo intact >hidden; start 'ln hidden ~/alias; exec 3>~/alias; echo part >&3' 'echo rest >&3; rm ~/alias'
+    $S true; finish; cat hidden ~/.local/state/dsh/workspaces/*/removed/hidden`,
+    '0 part rest intact',
+    /a command has made hidden smaller; the previous copy is in /,
+  ],
+  [
+    'are the only reason to keep a copy that a smaller file replaces',
+    `echo longer >alone; $S --sh 'echo x >alone'; cat alone; find ~/.local/state/dsh -name alone`,
+    'x',
+  ],
+  [
     'leave a conflict to the command that has caused it',
     `start 'echo theirs >e' 'cp e f'; echo mine >e; $S true; echo $?; finish; cat e $(conflicts)/f`,
     '125 1 mine theirs',
