@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "clock.h"
 #include "diagnostic.h"
 #include "memory.h"
 #include "resource-locks.h"
@@ -151,6 +152,7 @@ static bool handle_frame(struct relay *relay, const struct frame *frame)
 	case FRAME_PLACED:
 		out_of_memory_status = EXIT_LOST;
 		relay->has_exited = false;
+		relay->start_deadline_ms = now_ms() + START_TIMEOUT_MS;
 		watch_group_signals(relay);
 		/* A retry ends the outage of the previous attempt. */
 		terminal_set_disconnected(relay->terminal, false);

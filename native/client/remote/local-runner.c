@@ -18,9 +18,6 @@
 #include "installation.h"
 #include "signal-handlers.h"
 
-/* Only an execve(2) on an unresponsive filesystem takes this long. */
-enum { START_TIMEOUT_MS = 5000 };
-
 bool needs_local_runner(const struct options *options, const struct stdio_setup *stdio)
 {
 	bool hides_terminal = options->terminal == TERMINAL_NEVER && stdio->local_terminal >= 0;

@@ -59,10 +59,12 @@ static enum link_state poll_once(struct relay *relay, struct outcome *outcome)
 	if (poll(list->entries, list->count, wait_ms) < 0)
 		return errno == EINTR ? LINK_OPEN : LINK_CLOSED;
 	close_stopped_listeners(relay);
-	if (watch_is_ready(list, signals_index))
+	bool has_frames = list->entries[agent_index].revents & ~POLLOUT;
+	/* An unread frame may say that the command has started, and so must get the signal. */
+	if (watch_is_ready(list, signals_index) && (relay->streams.is_open || !has_frames))
 		handle_signals(relay, outcome);
 	streams_handle_events(&relay->streams, list, link);
-	if (list->entries[agent_index].revents & ~POLLOUT) {
+	if (has_frames) {
 		int listener;
 		state = link_receive(link, &listener);
 		if (listener >= 0)

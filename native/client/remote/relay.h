@@ -17,6 +17,9 @@
 #include "streams/streams.h"
 #include "streams/terminal.h"
 
+/* How long signals wait for STARTED. Only an outage, or execve(2) on a hung filesystem, takes this long. */
+enum { START_TIMEOUT_MS = 5000 };
+
 /* The result of relay_command. */
 enum relay_result {
 	RELAY_FINISHED,
@@ -60,8 +63,8 @@ struct relay {
 	/* The pid of the remote process, or 0 until it has started. */
 	uint32_t remote_pid;
 	/*
-	 * Until this time, signals wait for STARTED. A local command can write before that frame arrives, and a
-	 * signal in response to its output must reach it, instead of killing dsh.
+	 * Until this time, signals wait for STARTED. A command can write a file or its output before that
+	 * frame arrives, and a signal in response to that must reach it, instead of killing dsh.
 	 */
 	int64_t start_deadline_ms;
 	enum stop_state stop;

@@ -2,6 +2,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { waitForExit, prepareClient } from '../client.ts';
 import { DATA_BYTES_MAX, STREAM_WINDOW_BYTES } from '../../../../src/core/wire/frame.ts';
@@ -218,6 +219,22 @@ describe('a remote command', () => {
 });
 
 describe('signals', () => {
+  test('one that overtakes PLACED and STARTED reaches the command', async () => {
+    const child = dsh.start(['-v', 'sleep', '9']);
+    const client = await agent.accept();
+    // While dsh is stopped, both the frame and the signal become pending.
+    child.kill('SIGSTOP');
+    client.send({ type: 'placed', node: 'h2' });
+    await setImmediate();
+    child.kill('SIGUSR1');
+    child.kill('SIGCONT');
+    await once(child.stderr!, 'readable');
+    client.send({ type: 'started', pid: 7 });
+    expect(await client.expect('signal')).toMatchObject({ signal: constants.signals.SIGUSR1 });
+    client.send({ type: 'exited', status: 3 });
+    expect(await waitForExit(child)).toMatchObject({ status: 3 });
+  });
+
   test.each(['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2', 'SIGALRM'] as const)(
     '%s is forwarded to the command, and dsh waits for it to exit',
     async (signal) => {
@@ -233,13 +250,20 @@ describe('signals', () => {
     },
   );
 
-  test('before the command has started, a signal terminates dsh and disconnects it from the agent', async () => {
+  test('before the command is placed, a signal terminates dsh and disconnects it from the agent', async () => {
     const child = dsh.start(['sleep', '9']);
     const client = await agent.accept();
-    client.send({ type: 'placed', node: 'h2' });
     child.kill('SIGTERM');
     expect(await waitForExit(child)).toMatchObject({ status: null, signal: 'SIGTERM' });
     await client.closed;
     expect(client.frames).toEqual([]);
+  });
+
+  test('a signal terminates dsh if STARTED never follows PLACED', { tags: ['slow'] }, async () => {
+    const child = dsh.start(['-v', 'sleep', '9']);
+    (await agent.accept()).send({ type: 'placed', node: 'h2' });
+    await once(child.stderr!, 'readable');
+    child.kill('SIGTERM');
+    expect(await waitForExit(child)).toMatchObject({ status: null, signal: 'SIGTERM' });
   });
 });
