@@ -10,13 +10,7 @@ import { type Changes, findRemoteChanges, reportIgnoredPlaces } from './changes.
 import type { Comparison } from './comparison.ts';
 import { divertResults, recordSkips, toSource } from './diversion.ts';
 import { readLocalEntry } from './file-set.ts';
-import {
-  locateRemovedFiles,
-  saveRecord,
-  locateState,
-  type SyncRecord,
-  updateState,
-} from './record.ts';
+import { locateTrash, saveRecord, locateState, type SyncRecord, updateState } from './record.ts';
 import { findLocalVersions, mergeDeliveries } from './recovery.ts';
 
 /** `conflict` means that the project is unchanged, and that the results are in another directory. */
@@ -61,7 +55,7 @@ async function installResults(
   changes: Changes,
 ): Promise<readonly InstallStep[]> {
   const { record, local, isShared, policy, report } = comparison;
-  const trash = locateRemovedFiles(record);
+  const trash = locateTrash(record);
   // A running command may be saving a file through a writer that the node's /proc does not show.
   const target = { path: local.root, policy, renewsTimes: true, keepsLargerFiles: isShared };
   const { steps, error } = await receiveResults(toSource(comparison, changes.entries), target, {

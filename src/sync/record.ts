@@ -3,7 +3,7 @@
  * node is not trusted. Losing it is safe: files that differ then conflict.
  *
  *     workspaces/KEY/record     a `SyncRecord`
- *     workspaces/KEY/removed    the fetched files that a command has since removed
+ *     workspaces/KEY/removed    the trash: local files that a command has removed or shrunk
  *     conflicts/NAME            the results that could not be installed in the project
  */
 import { closeSync, mkdirSync, openSync } from 'node:fs';
@@ -84,8 +84,8 @@ export function saveRecord({ directory, files, ...rest }: SyncRecord): void {
   updateFile(`${directory}/record`, JSON.stringify({ ...rest, files: [...files] }), 0o600);
 }
 
-/** Returns the directory for the fetched files that commands have removed or shrunk. It may not exist. */
-export function locateRemovedFiles({ directory }: SyncRecord): string {
+/** Returns the path of the workspace's local trash. It may not exist. */
+export function locateTrash({ directory }: SyncRecord): string {
   return `${directory}/removed`;
 }
 

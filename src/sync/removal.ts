@@ -8,15 +8,15 @@ import { isForbiddenName } from '../project/install-plan.ts';
 import { type Entry, isBytecode, readDigest } from '../project/listing.ts';
 import type { FilteredLogin } from '../ssh/filtered-login.ts';
 import { readLocalEntry } from './file-set.ts';
-import { locateRemovedFiles, type SyncRecord, withSyncRecord } from './record.ts';
+import { locateTrash, type SyncRecord, withSyncRecord } from './record.ts';
 import { parseListing, readRemoteDigests } from './remote-listing.ts';
 import { type ShellSession, startShellSession } from './shell-session.ts';
 
 /** The outcome of deleting a storage. */
 export interface StorageRemoval {
   readonly hasExisted: boolean;
-  /** The local directory with the files that commands have removed or shrunk, if it has been kept. */
-  readonly keptDirectory?: string | undefined;
+  /** The path of the local trash, if it has files and has been kept. */
+  readonly keptTrash?: string | undefined;
 }
 
 /** Waiting for a command would let it finish, but not fetch its results. */
@@ -29,7 +29,7 @@ fi`;
 /**
  * Deletes a workspace and its local record.
  *
- * @param isForced Whether to delete files that exist only there, and those in `keptDirectory`.
+ * @param isForced Whether to delete files that exist only there, and the local trash.
  * @throws If a command is using it, or if it has such files.
  */
 export async function removeWorkspace(
@@ -48,7 +48,7 @@ export async function removeWorkspace(
     return await withSyncRecord(lockPath, async (record) => {
       if (!isForced) await checkSaved(shell, project, record);
       await shell.run('cd /; remove_storage');
-      return { hasExisted: true, keptDirectory: removeRecord(record, isForced) };
+      return { hasExisted: true, keptTrash: removeRecord(record, isForced) };
     });
   } finally {
     shell.close();
@@ -95,7 +95,7 @@ function findCopy(project: string, record: SyncRecord, remote: Entry) {
 }
 
 function removeRecord(record: SyncRecord, isForced: boolean): string | undefined {
-  const trash = locateRemovedFiles(record);
+  const trash = locateTrash(record);
   rmSync(`${record.directory}/record`, { force: true });
   if (isForced) rmSync(trash, { recursive: true, force: true });
   if (existsSync(trash)) return trash;

@@ -60,7 +60,7 @@ static enum link_state poll_once(struct relay *relay, struct outcome *outcome)
 		return errno == EINTR ? LINK_OPEN : LINK_CLOSED;
 	close_stopped_listeners(relay);
 	bool has_frames = list->entries[agent_index].revents & ~POLLOUT;
-	/* An unread frame may say that the command has started, and so must get the signal. */
+	/* Before STARTED, frames go first, because they decide whether a signal is forwarded or kills dsh. */
 	if (watch_is_ready(list, signals_index) && (relay->streams.is_open || !has_frames))
 		handle_signals(relay, outcome);
 	streams_handle_events(&relay->streams, list, link);

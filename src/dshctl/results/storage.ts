@@ -39,15 +39,15 @@ export async function removeStorage(argument: string, isForced: boolean): Promis
   const removal = isWorkspace(directory)
     ? openFilteredLogin(host, shell).then((login) => removeWorkspace(login, directory, isForced))
     : removeMountedStorage(host, shell, directory);
-  const { hasExisted, keptDirectory } = await removal.catch(({ message }: Error) => {
+  const { hasExisted, keptTrash } = await removal.catch(({ message }: Error) => {
     throw new Error(`cannot delete ${name}: ${message}`);
   });
 
   await Promise.all(records.map(removeUsedHost));
   if (!hasExisted) throw new Error(`${name} does not exist`);
   printLines([`deleted ${name}`]);
-  if (!keptDirectory) return;
-  printLines([`kept the files that commands have removed or made smaller, in ${keptDirectory}`]);
+  if (!keptTrash) return;
+  printLines([`kept the files that commands have removed or made smaller, in ${keptTrash}`]);
 }
 
 async function removeMountedStorage(

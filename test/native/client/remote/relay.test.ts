@@ -219,7 +219,7 @@ describe('a remote command', () => {
 });
 
 describe('signals', () => {
-  test('one that overtakes PLACED and STARTED reaches the command', async () => {
+  test('a signal that overtakes PLACED and STARTED reaches the command', async () => {
     const child = dsh.start(['-v', 'sleep', '9']);
     const client = await agent.accept();
     // While dsh is stopped, both the frame and the signal become pending.
