@@ -30,7 +30,7 @@ main() {
   rmdir "$config/clusters" "$config" "$state/programs" "$state/slurm" "$state/handovers" "$state/workspaces" \
     "$state/conflicts" "$state" 2>/dev/null
   for_each_data_home remove_empty_storage
-  for results in "$state/conflicts" "$state"/workspaces/*/removed; do
+  for results in "$state/conflicts" "$state/trash"; do
     [ ! -d "$results" ] || summary="$summary; kept the results in $results"
   done
   echo "dsh-summary $summary"

@@ -5,6 +5,7 @@
 # A workspace is a storage (src/installation/node-storage.ts) with these additions:
 #
 #   files/NAME       the project, and the working directory of these functions
+#   marker           a link with a random text, which changes when files/NAME has to be created again
 #   mutex            locked while files are listed or copied
 #   incoming.RANDOM  an upload that is not installed yet
 #   git              an empty repository, with which git evaluates the project's .gitignore files
@@ -95,18 +96,24 @@ create_repository() {
   git -c init.defaultBranch=main init -q --bare --template= "$storage/git"
 }
 
-# Takes the project's name. Prints its path, the lock file, and that file's time before and after this call.
+# Takes the project's name. Prints its path, the lock file, that file's time before and after this call, the marker, and
+# whether a command is running.
 enter_workspace() {
   [ -e "$lock" ] || fail 'the workspace has been deleted'
   remove_uploads
+  [ -d "$storage/files/$1" ] || rm -f "$storage/marker"
   mkdir -p "$storage/files/$1"
+  [ -L "$storage/marker" ] || ln -s "$(mktemp -u XXXXXXXXXX)" "$storage/marker"
   cd -P "$storage/files/$1"
   [ -r . ] || fail "$PWD is unreadable"
   printf '%s\0' "$PWD"
   find "$lock" -printf '%p\0%T@\0'
   touch "$lock"
-  find "$lock" -printf '%T@\0'
+  find "$lock" "$storage/marker" -type l -printf '%l\0' -o -printf '%T@\0'
+  if is_idle; then printf 'idle\0'; else printf 'busy\0'; fi
 }
+
+is_idle() { flock -n 7 7>>"$lock"; }
 
 # The rsync of a killed upload may still be writing. The next call then removes the rest.
 remove_uploads() { rm -rf "$storage"/incoming.* 2>/dev/null || :; }
@@ -146,7 +153,7 @@ describe_descendants() {
 # Prints "LINK PATH" for each file that is open or mapped for writing, if a command holds the lock. LINK is relative to
 # /proc. They share a field, because PATH is empty if the file has just been closed, and an empty field is a separator.
 print_writers() (
-  if flock -n 7 7>>"$lock"; then exit 0; fi
+  if is_idle; then exit 0; fi
   cd /proc 2>/dev/null || exit 0
   find [0-9]*/fd [0-9]*/map_files -maxdepth 1 -perm -u=w -lname '/*' -printf '%p %l\0' 2>/dev/null || :
 )

@@ -1,20 +1,17 @@
 /**
- * Decides what to do about each of a node's results. This file touches no filesystem: `history.ts`
- * and `target.ts` collect the listings, and `install.ts` performs the plan.
+ * Turns the downloads of `reconcile.ts` into steps. This file touches no filesystem: `target.ts`
+ * collects the local listing, and `install.ts` performs the steps.
  */
-import { dirname, relative, resolve } from 'node:path';
-import { DIRECTORY_DIGEST, type Entry, formatNonFileDigest, listAncestors } from './listing.ts';
+import type { Base, BaseUpdate, RemoteChanges } from './base.ts';
+import { explainSkip, toLocalLinkText } from './fetchable.ts';
+import { type Entry, formatNonFileDigest, isAtOrBelow, listAncestors } from './listing.ts';
+import { type Conflict, type Listing, type Reconciliation, reconcile } from './reconcile.ts';
 
-/** What the node has. Each map and set in this file is keyed by the name of an entry. */
-export interface Results {
+/** What the node has changed, which is untrusted. Each map and set is keyed by the name of an entry. */
+export interface Results extends RemoteChanges {
   /** The absolute path of the project's copy on the node. */
   readonly remoteRoot: string;
-  /** The node's new and changed entries, which are untrusted. */
-  readonly changes: readonly Entry[];
-  /** The names that an earlier transfer has created, and the node has since removed. */
-  readonly removals: readonly string[];
-  /** The contents that dsh last sent or installed, and so may replace. */
-  readonly baseDigests: ReadonlyMap<string, string>;
+  readonly base: Base;
   /** The contents of the changed regular files, as far as they are known yet. */
   readonly remoteDigests: ReadonlyMap<string, string>;
   /** The downloads and removals that would spoil an intact local file (`deferral.ts`). */
@@ -23,11 +20,10 @@ export interface Results {
 
 /** What the target has under the names of the results. */
 export interface TargetListing {
-  /** Includes their ancestors, and the children of the directories among the removals. */
-  readonly localEntries: ReadonlyMap<string, Entry>;
-  readonly localDigests: ReadonlyMap<string, string>;
-  /** The names that the export policy forbids. */
-  readonly protectedNames: ReadonlySet<string>;
+  /** Includes their ancestors, and the children of the directories that may have to go. */
+  readonly local: Listing;
+  /** Why the node may not change or remove a name. */
+  readonly refusals: ReadonlyMap<string, string>;
   /** Why a name could not be read. */
   readonly readErrors: ReadonlyMap<string, string>;
 }
@@ -45,63 +41,173 @@ export type InstallStep = { readonly entry: Entry } & (
       /** Whether the replaced file goes to the trash. */
       readonly keepsPrevious?: boolean;
     }
-  /** The contents are those of the base or of the target, so only the new version is recorded. */
-  | { readonly action: 'record'; readonly digest: string }
+  /** The local file already has these contents. */
+  | { readonly action: 'touch'; readonly digest: string }
   /** The contents are unknown. Either they can be installed, or they can at best match. */
   | { readonly action: 'download' | 'compare' }
   /** This file or one beside it is being written, so nothing changes until a later transfer. */
   | { readonly action: 'defer' }
-  /** The node has removed the local `entry`. It is kept if it has local changes. */
-  | { readonly action: 'remove' | 'keep' }
-  /** A `conflict` prevents all other steps, whereas a `skip` does not. */
-  | { readonly action: 'conflict' | 'skip'; readonly reason: string }
+  /** The node has removed the local `entry`. It is kept if it is needed, or if `reason` forbids that. */
+  | { readonly action: 'remove' }
+  | { readonly action: 'keep'; readonly reason?: string | undefined }
+  /** A `conflict` prevents all other steps. A result that is refused could be copied elsewhere. */
+  | { readonly action: 'conflict' | 'refuse' | 'skip'; readonly reason: string }
 );
+
+/** The steps in their order, and what can be recorded without any. */
+export interface InstallPlan {
+  readonly steps: readonly InstallStep[];
+  readonly updates: readonly BaseUpdate[];
+}
 
 /** The reason for a conflict if both sides have changed a file. */
 const EDIT_CONFLICT = 'it has been changed locally';
 
-/** The reason for skipping a result that the export policy forbids. */
-export const PROTECTED_RESULT = 'it is protected; choose a new directory with --into';
+/** Plans the installation of the results. Removals come first. No step loses a local edit. */
+export function planInstallation(listings: Listings): InstallPlan {
+  const { base, changes, local } = listings;
+  const removals = listVerifiedRemovals(listings);
+  const withheld = [
+    ...changes.flatMap((entry) => withholdChange(listings, entry) ?? []),
+    ...removals.flatMap((name) => withholdRemoval(listings, name) ?? []),
+  ];
+  const names = new Set([...removals, ...changes.map(({ name }) => name)]);
+  for (const { entry } of withheld) names.delete(entry.name);
 
-const FORBIDDEN_NAME = /(?:^|\/)(?:\.{0,2}|\.git[. ]*|git~1|\.dsh-fetch-\w+)(?:\/|$)|\0/i;
-/** Matches the names that rsync 3.5 requests, and then rejects as unrequested, which ends the transfer. */
-const ESCAPED_WILDCARD = /\\[*?[\]]/;
-/** The longest name to request. rsync 3.5 also fails on lists with several names of over 2 KiB. */
-const NAME_BYTES_MAX = 2000;
-/** Equals no digest. */
-const UNKNOWN_DIGEST = 'unknown';
+  const remote = listRemote(listings, names);
+  const plan = reconcile({ names, base, local, remote });
+  const removed = new Set(plan.localRemovals.map(({ name }) => name));
+  const steps = [
+    ...plan.localRemovals.map((entry): InstallStep => ({ entry, action: 'remove' })),
+    ...listKept(listings, names, plan),
+    ...plan.downloads.map((entry) => planDownload(listings, remote, entry, removed)),
+    ...plan.conflicts.map((conflict) => planConflict(listings, remote, conflict)),
+    ...withheld,
+  ];
+  return { steps, updates: plan.updates };
+}
 
-/** Returns the steps for the removals, and then one for each change. No step loses a local edit. */
-export function planInstallation(listings: Listings): InstallStep[] {
-  const removals = planRemovals(listings);
-  const removed = removals.filter(({ action }) => action === 'remove');
-  const remaining = omitNames(listings, new Set(removed.map(({ entry }) => entry.name)));
-  return [...removals, ...listings.changes.map((entry) => planChange(remaining, entry))];
+/** Omits the removals below a skipped entry, such as an unreadable directory. They may still exist. */
+function listVerifiedRemovals({ remoteRoot, changes, removals }: Listings): string[] {
+  const skipped = changes.filter((entry) => explainSkip(remoteRoot, entry) !== undefined);
+  const skippedNames = new Set(skipped.map(({ name }) => name));
+  return removals.filter((name) => !isAtOrBelow(name, skippedNames));
+}
+
+/** Returns the step for a change that must not be installed, whatever the local file is like. */
+function withholdChange(listings: Listings, entry: Entry): InstallStep | undefined {
+  const problem = explainSkip(listings.remoteRoot, entry);
+  if (problem !== undefined) return { entry, action: 'skip', reason: problem };
+  const refusal = listings.refusals.get(entry.name);
+  if (refusal !== undefined) return { entry, action: 'refuse', reason: refusal };
+  return listings.deferredNames.has(entry.name) ? { entry, action: 'defer' } : undefined;
+}
+
+/** Like `withholdChange`, for a removal. */
+function withholdRemoval(listings: Listings, name: string): InstallStep | undefined {
+  const entry = listings.local.entries.get(name);
+  if (!entry) return undefined;
+  const reason = listings.refusals.get(name);
+  if (reason !== undefined) return { entry, action: 'keep', reason };
+  return listings.deferredNames.has(name) ? { entry, action: 'defer' } : undefined;
+}
+
+/** Returns the remote side for `reconcile`, in which links have their local text. */
+function listRemote(
+  { remoteRoot, changes, remoteDigests }: Listings,
+  names: ReadonlySet<string>,
+): Listing {
+  const entries = new Map(changes.map((entry) => [entry.name, entry]));
+  const digests = new Map(remoteDigests);
+  for (const entry of changes.filter(({ name, kind }) => kind !== 'file' && names.has(name))) {
+    const kind = entry.kind === 'link' ? 'link' : 'directory';
+    const text = kind === 'link' ? toLocalLinkText(remoteRoot, entry) : '';
+    digests.set(entry.name, formatNonFileDigest(kind, text));
+  }
+  return { entries, digests, pinnedNames: new Set() };
+}
+
+/** Returns the steps for the removed directories that still have local files. */
+function listKept(
+  { removals, local }: Listings,
+  names: ReadonlySet<string>,
+  { localRemovals, conflicts }: Reconciliation,
+): InstallStep[] {
+  const decided = new Set([...localRemovals, ...conflicts].map(({ name }) => name));
+  return removals
+    .filter((name) => names.has(name) && !decided.has(name))
+    .flatMap((name) => local.entries.get(name) ?? [])
+    .map((entry) => ({ entry, action: 'keep' }));
+}
+
+function planDownload(
+  { remoteRoot, local }: Listings,
+  remote: Listing,
+  entry: Entry,
+  removedNames: ReadonlySet<string>,
+): InstallStep {
+  const { name, kind } = entry;
+  const digest = remote.digests.get(name);
+  if (digest === undefined) return { entry, action: 'download' };
+  if (digest === local.digests.get(name)) return { entry, action: 'touch', digest };
+  const isNew = !local.entries.has(name) || removedNames.has(name);
+  const step = { entry, action: 'install', digest, isNew } as const;
+  return kind === 'link' ? { ...step, linkText: toLocalLinkText(remoteRoot, entry) } : step;
+}
+
+function planConflict(
+  { local, readErrors }: Listings,
+  remote: Listing,
+  { name, obstacle }: Conflict,
+): InstallStep {
+  const change = remote.entries.get(name);
+  if (change && !remote.digests.has(name)) return { entry: change, action: 'compare' };
+  const reason = obstacle ? describeBlockingEntry(obstacle) : EDIT_CONFLICT;
+  const entry = change ?? local.entries.get(name)!;
+  return { entry, action: 'conflict', reason: readErrors.get(name) ?? reason };
 }
 
 /**
  * Makes the steps keep each local file that a smaller one replaces. A job that dies while it saves in
  * place leaves a truncated file, and the local one is then the only intact copy.
  */
-export function keepLargerFiles(
-  steps: readonly InstallStep[],
-  { localEntries }: TargetListing,
-): InstallStep[] {
+export function keepLargerFiles(steps: readonly InstallStep[], local: Listing): InstallStep[] {
   return steps.map((step) => {
     if (step.action !== 'install' || step.isNew) return step;
     const { name, size } = step.entry;
-    return { ...step, keepsPrevious: size < localEntries.get(name)!.size };
+    return { ...step, keepsPrevious: size < local.entries.get(name)!.size };
   });
 }
 
-/** Returns whether a name is absolute, leaves the target, or may mean `.git` or a staging directory. */
-export function isForbiddenName(name: string): boolean {
-  return FORBIDDEN_NAME.test(name);
+/** Returns the entries of the steps that have an action. */
+export function selectEntries(
+  steps: readonly InstallStep[],
+  action: InstallStep['action'],
+): Entry[] {
+  return steps.filter((step) => step.action === action).map(({ entry }) => entry);
 }
 
-/** Returns whether a name is too long to be fetched. */
-export function isTooLong(name: string): boolean {
-  return Buffer.byteLength(name) > NAME_BYTES_MAX;
+/** Like `selectEntries`, but returns their names. */
+export function selectNames(
+  steps: readonly InstallStep[],
+  action: InstallStep['action'],
+): string[] {
+  return selectEntries(steps, action).map(({ name }) => name);
+}
+
+/** Returns the names of the steps that have an action, for each reason. */
+export function groupByReason(
+  steps: readonly InstallStep[],
+  action: InstallStep['action'],
+): Map<string, string[]> {
+  const groups = new Map<string, string[]>();
+  for (const step of steps) {
+    if (step.action !== action || !('reason' in step) || step.reason === undefined) continue;
+    const names = groups.get(step.reason) ?? [];
+    names.push(step.entry.name);
+    groups.set(step.reason, names);
+  }
+  return groups;
 }
 
 /** Returns the reason for a conflict if a local entry is where a result needs a directory. */
@@ -112,136 +218,4 @@ export function describeBlockingEntry({ kind, name }: Entry): string {
 /** Returns the names that must be directories once an entry is installed, from the top down. */
 export function listRequiredDirectories({ name, kind }: Entry): string[] {
   return kind === 'directory' ? [...listAncestors(name), name] : listAncestors(name);
-}
-
-/** Children come before their directory, which is removed only if that leaves it empty. */
-function planRemovals(listings: Listings): InstallStep[] {
-  const names = new Set(listVerifiedRemovals(listings));
-  const others = [...listings.localEntries.keys()].filter((name) => !names.has(name));
-  const occupied = new Set(others.map(dirname));
-  const steps: InstallStep[] = [];
-  for (const name of [...names].sort().reverse()) {
-    const entry = listings.localEntries.get(name);
-    if (!entry) continue;
-    const step = planRemoval(listings, entry, occupied.has(name));
-    if (step.action !== 'remove') occupied.add(dirname(name));
-    steps.push(step);
-  }
-  return steps;
-}
-
-/** What lies below a skipped entry, such as an unreadable directory, may still exist. */
-function listVerifiedRemovals(listings: Listings): string[] {
-  const skipped = listings.changes.filter((entry) => explainSkip(listings, entry) !== undefined);
-  const skippedNames = new Set(skipped.map(({ name }) => name));
-  return listings.removals.filter(
-    (name) => ![...listAncestors(name), name].some((each) => skippedNames.has(each)),
-  );
-}
-
-function planRemoval(listings: Listings, entry: Entry, isOccupied: boolean): InstallStep {
-  const reason = listings.readErrors.get(entry.name);
-  if (reason !== undefined) return { entry, action: 'conflict', reason };
-  if (listings.deferredNames.has(entry.name)) return { entry, action: 'defer' };
-  const isUnchanged =
-    listings.localDigests.get(entry.name) === listings.baseDigests.get(entry.name);
-  return { entry, action: isUnchanged && !isOccupied ? 'remove' : 'keep' };
-}
-
-function omitNames(listings: Listings, names: ReadonlySet<string>): Listings {
-  const omit = <Value>(map: ReadonlyMap<string, Value>): Map<string, Value> =>
-    new Map([...map].filter(([name]) => !names.has(name)));
-  return {
-    ...listings,
-    baseDigests: omit(listings.baseDigests),
-    localEntries: omit(listings.localEntries),
-    localDigests: omit(listings.localDigests),
-  };
-}
-
-function planChange(listings: Listings, entry: Entry): InstallStep {
-  const reason = explainSkip(listings, entry);
-  if (reason !== undefined) return { entry, action: 'skip', reason };
-  if (entry.kind === 'directory') return compare(listings, entry, DIRECTORY_DIGEST);
-  if (entry.kind === 'link') {
-    // A link becomes relative, because the project has another path on the node.
-    const linkText = relative(...resolveLink(listings.remoteRoot, entry)) || '.';
-    const step = compare(listings, entry, formatNonFileDigest('link', linkText));
-    return step.action === 'install' ? { ...step, linkText } : step;
-  }
-
-  if (listings.deferredNames.has(entry.name)) return { entry, action: 'defer' };
-  const digest = listings.remoteDigests.get(entry.name);
-  if (digest !== undefined) return compare(listings, entry, digest);
-  const { action } = compare(listings, entry, UNKNOWN_DIGEST);
-  return { entry, action: action === 'install' ? 'download' : 'compare' };
-}
-
-function explainSkip(listings: Listings, entry: Entry): string | undefined {
-  const { name, kind } = entry;
-  const problem = findNameProblem(entry);
-  if (problem) return `${problem}; copy it from ${resolve(listings.remoteRoot, name)} on the node`;
-  if (listings.protectedNames.has(name)) return PROTECTED_RESULT;
-  if (kind === 'other') return 'it is a special file, unreadable, or not named in UTF-8';
-  return findLinkProblem(listings.remoteRoot, entry);
-}
-
-/** Returns why an entry is a link that cannot be fetched, if it is one. `remoteRoot` is as in `Results`. */
-export function findLinkProblem(remoteRoot: string, entry: Entry): string | undefined {
-  const { kind, version } = entry;
-  if (kind !== 'link') return undefined;
-  if (version.includes('\ufffd')) return 'it links to a name that is not UTF-8';
-
-  // Such a text cannot be resolved without knowing whether the name before `..` is a link.
-  if (/(?:^|\/)(?!\.\.?\/)[^/]+\/(?:\.?\/)*\.\.(?:\/|$)/.test(version)) {
-    return `it links to ${version}, which may be outside the project`;
-  }
-  const [, destination] = resolveLink(remoteRoot, entry);
-  const linkedName = relative(remoteRoot, destination);
-  const isInside = linkedName === '' || !isForbiddenName(linkedName);
-  return isInside ? undefined : `it links to ${version}, outside the project`;
-}
-
-/** Returns why an entry cannot be fetched under its name, if there is a reason. */
-function findNameProblem({ name, kind }: Entry): string | undefined {
-  if (isForbiddenName(name)) return 'it is in .git or outside the project';
-  const isRejected = kind === 'file' && ESCAPED_WILDCARD.test(name);
-  return isRejected || isTooLong(name) ? 'rsync cannot fetch that name' : undefined;
-}
-
-/** Returns the absolute paths on the node of a link's directory and of its destination. */
-function resolveLink(remoteRoot: string, { name, version }: Entry): [string, string] {
-  const parent = resolve(remoteRoot, dirname(name));
-  return [parent, resolve(parent, version)];
-}
-
-/** Compares the node's contents with the base and with the target, as in a three-way merge. */
-function compare(listings: Listings, entry: Entry, digest: string): InstallStep {
-  const baseDigest = listings.baseDigests.get(entry.name);
-  const localDigest = listings.localDigests.get(entry.name);
-  if (digest === baseDigest) return { entry, action: 'record', digest };
-
-  const reason = findObstacle(listings, entry);
-  if (reason !== undefined) return { entry, action: 'conflict', reason };
-
-  const local = listings.localEntries.get(entry.name);
-  if (local && localDigest === digest) return { entry, action: 'record', digest };
-
-  const undoesDeletion = baseDigest !== undefined && entry.kind !== 'directory';
-  const isFree = local ? localDigest === baseDigest : !undoesDeletion;
-  if (isFree) return { entry, action: 'install', digest, isNew: !local };
-  return { entry, action: 'conflict', reason: EDIT_CONFLICT };
-}
-
-function findObstacle({ localEntries, readErrors }: Listings, entry: Entry): string | undefined {
-  const blocking = listRequiredDirectories(entry)
-    .map((name) => localEntries.get(name))
-    .find((local) => local !== undefined && local.kind !== 'directory');
-  if (blocking) return describeBlockingEntry(blocking);
-
-  const local = localEntries.get(entry.name);
-  if (local?.kind === 'directory' && entry.kind !== 'directory') {
-    return describeBlockingEntry(local);
-  }
-  return readErrors.get(entry.name);
 }

@@ -1,13 +1,22 @@
 /** Changes a target as `install-plan.ts` has decided. */
 import { mkdirSync, renameSync, rmdirSync, rmSync, symlinkSync } from 'node:fs';
 import { describeError } from '../os/system-error.ts';
+import type { BaseUpdate } from './base.ts';
 import {
   describeBlockingEntry,
   type InstallStep,
+  type Listings,
   listRequiredDirectories,
-  type TargetListing,
 } from './install-plan.ts';
-import { type Entry, readDigest, readEntry } from './listing.ts';
+import {
+  type Entry,
+  getStableVersion,
+  isBytecode,
+  parseTimes,
+  readDigest,
+  readEntry,
+} from './listing.ts';
+import type { Listing } from './reconcile.ts';
 import type { Staging } from './staging.ts';
 import { moveToTrash } from './trash.ts';
 
@@ -17,60 +26,78 @@ export interface InstallResult {
   readonly error?: Error | undefined;
 }
 
+/** What all steps of one installation need. */
+export interface Installation extends Pick<Listings, 'base' | 'local'> {
+  readonly staging: Staging;
+  /** The directory that gets the removed files. */
+  readonly trash: string;
+}
+
 /** A step has failed because of the target, so another target may work. */
 export class InstallError extends Error {}
 
-type Installation = Extract<InstallStep, { action: 'install' }>;
+type Step<Action> = Extract<InstallStep, { action: Action }>;
 
 /**
  * Performs the steps of a plan without conflicts, and stops at the first that fails. Each step checks
  * the target again, because the user or an earlier step may have changed it since the listing.
  *
- * @param trash The directory that gets the removed files.
+ * @returns Also the updates that record the performed steps in the base.
  */
 export function performSteps(
-  staging: Staging,
-  trash: string,
-  listing: TargetListing,
+  installation: Installation,
   steps: readonly InstallStep[],
-): InstallResult {
+): InstallResult & { readonly updates: readonly BaseUpdate[] } {
+  const updates: BaseUpdate[] = [];
   for (const [index, step] of steps.entries()) {
     try {
-      if (step.action === 'remove') remove(staging.target, trash, listing, step.entry);
-      if (step.action === 'install') install(staging, trash, listing, step);
+      const update = performStep(installation, step);
+      if (update) updates.push(update);
     } catch (cause) {
-      const error = new InstallError(`stopped at ${step.entry.name}: ${describeError(cause)}`);
-      return { steps: steps.slice(0, index), error };
+      const message = `stopped at ${step.entry.name}: ${describeError(cause)}`;
+      return { steps: steps.slice(0, index), updates, error: new InstallError(message, { cause }) };
     }
   }
-  return { steps };
+  return { steps, updates };
 }
 
-function remove(target: string, trash: string, listing: TargetListing, entry: Entry): void {
+function performStep(installation: Installation, step: InstallStep): BaseUpdate | undefined {
+  const { name, version: remoteVersion } = step.entry;
+  if (step.action === 'remove') remove(installation, step.entry);
+  if (step.action === 'remove' || step.action === 'keep') return { type: 'forget', name };
+  if (step.action !== 'install' && step.action !== 'touch') return undefined;
+
+  const localVersion =
+    step.action === 'install'
+      ? install(installation, step)
+      : installation.base.common.get(name)?.localVersion;
+  return { type: 'agree', name, state: { digest: step.digest, localVersion, remoteVersion } };
+}
+
+function remove({ staging: { target }, trash, local }: Installation, entry: Entry): void {
   const path = `${target}/${entry.name}`;
-  checkAsListed(target, listing, entry.name);
-  if (entry.kind === 'directory') rmdirSync(path);
-  else if (entry.kind === 'link') rmSync(path);
-  else moveToTrash(target, entry.name, trash);
+  checkAsListed(target, local, entry.name);
+  if (entry.kind !== 'directory') moveToTrash(target, entry.name, trash);
+  else if (isBytecode(entry.name)) rmSync(path, { recursive: true });
+  else rmdirSync(path);
 }
 
-function install(
-  staging: Staging,
-  trash: string,
-  listing: TargetListing,
-  step: Installation,
-): void {
+/** Installs a result. Returns its local version, unless it has already been changed again. */
+function install(installation: Installation, step: Step<'install'>): string | undefined {
+  const { staging, trash, local } = installation;
   const { target } = staging;
   const { entry, linkText, isNew } = step;
   createDirectories(target, entry);
-  if (entry.kind === 'directory') return;
+  if (entry.kind === 'directory') return '';
 
-  const source =
-    linkText === undefined ? `${staging.files}/${entry.name}` : stageLink(staging, linkText);
-  if (!isNew) checkAsListed(target, listing, entry.name);
+  const stagedName = linkText === undefined ? `files/${entry.name}` : stageLink(staging, linkText);
+  const staged = readEntry(staging.path, stagedName);
+  if (!staged) throw new Error('it has not arrived');
+  if (!isNew) checkAsListed(target, local, entry.name);
   else if (readEntry(target, entry.name)) throw new Error('it has just been created locally');
   if (step.keepsPrevious) moveToTrash(target, entry.name, trash);
-  renameSync(source, `${target}/${entry.name}`);
+  renameSync(`${staging.path}/${stagedName}`, `${target}/${entry.name}`);
+  return linkText ?? findVersion(staged, readEntry(target, entry.name));
 }
 
 /** Like `mkdir -p`, but never follows a symbolic link. */
@@ -82,22 +109,29 @@ function createDirectories(target: string, entry: Entry): void {
   }
 }
 
+/** Creates a link in the staging directory, and returns its name there. */
 function stageLink(staging: Staging, text: string): string {
-  const path = `${staging.path}/link`;
-  rmSync(path, { force: true });
-  symlinkSync(text, path);
-  return path;
+  rmSync(`${staging.path}/link`, { force: true });
+  symlinkSync(text, `${staging.path}/link`);
+  return 'link';
 }
 
-function checkAsListed(target: string, listing: TargetListing, name: string): void {
-  if (!isAsListed(target, listing, name)) throw new Error('it has just been changed locally');
+/** Returns the version of an installed file, if it is still the staged one. A rename changes the ctime. */
+function findVersion(staged: Entry, installed: Entry | undefined): string | undefined {
+  if (installed?.kind !== 'file' || installed.size !== staged.size) return undefined;
+  const isSame = parseTimes(installed).mtimeMs === parseTimes(staged).mtimeMs;
+  return isSame ? getStableVersion(installed) : undefined;
 }
 
-function isAsListed(target: string, listing: TargetListing, name: string): boolean {
+function checkAsListed(target: string, local: Listing, name: string): void {
+  if (!isAsListed(target, local, name)) throw new Error('it has just been changed locally');
+}
+
+function isAsListed(target: string, local: Listing, name: string): boolean {
   const current = readEntry(target, name);
-  if (current?.version === listing.localEntries.get(name)?.version) return true;
+  if (current?.version === local.entries.get(name)?.version) return true;
   // Replacing another hard link to a file changes its version, but not its contents.
-  if (!current || readDigest(target, current) !== listing.localDigests.get(name)) return false;
+  if (!current || readDigest(target, current) !== local.digests.get(name)) return false;
   // Computing the digest of a large file leaves time for another edit.
   return readEntry(target, name)?.version === current.version;
 }

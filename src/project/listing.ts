@@ -30,6 +30,9 @@ export const entrySchema = v.object({
   version: v.string(),
 });
 
+/** The most that any filesystem rounds a timestamp by. */
+const TIME_RESOLUTION_MS_MAX = 2000;
+
 const chunk = Buffer.alloc(1 << 20);
 
 /** Returns `name` and everything below it, except the contents of `.git` and what matches `skipped`. */
@@ -64,6 +67,18 @@ export function readEntry(root: string, name: string): Entry | undefined {
 export function parseTimes({ version }: Entry): { mtimeMs: number; ctimeMs: number } {
   const [, mtimeMs = NaN, ctimeMs = NaN] = version.split(' ').map(Number);
   return { mtimeMs, ctimeMs };
+}
+
+/**
+ * Returns the version to record for a local entry. If another edit could follow without changing it,
+ * it gets a suffix, and so differs from every later listing.
+ */
+export function getStableVersion(entry: Entry): string {
+  const { kind, version } = entry;
+  if (kind !== 'file') return version;
+  const { ctimeMs } = parseTimes(entry);
+  const isAmbiguous = ctimeMs % 1000 === 0 && Date.now() - ctimeMs < TIME_RESOLUTION_MS_MAX;
+  return isAmbiguous ? `${version} ambiguous` : version;
 }
 
 /** Returns a text that is equal for files with equal contents. As in git, being executable counts too. */
@@ -119,6 +134,11 @@ export function listAncestors(name: string): string[] {
     ancestors.push(name.slice(0, end));
   }
   return ancestors;
+}
+
+/** Returns whether a name or one of its ancestors is among `tops`. */
+export function isAtOrBelow(name: string, tops: ReadonlySet<string>): boolean {
+  return tops.has(name) || listAncestors(name).some((each) => tops.has(each));
 }
 
 /** Returns the directories that lead to any of the names. */

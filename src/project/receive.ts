@@ -6,49 +6,47 @@ import { dirname } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { formatNames } from '../core/text/name-list.ts';
 import { syncFilesystem, withLock } from '../os/blocking-calls.ts';
+import { type Base, type BaseUpdate, type RemoteChanges, updateBase } from './base.ts';
 import { type FileUpdate, selectDeferred } from './deferral.ts';
 import { isPrefix } from './file-prefix.ts';
-import {
-  applySteps,
-  type Delivery,
-  findChanges,
-  type TransferHistory,
-  settleHistory,
-} from './history.ts';
 import { type InstallResult, performSteps } from './install.ts';
 import {
+  type InstallPlan,
   type InstallStep,
   keepLargerFiles,
   type Listings,
   planInstallation,
+  selectEntries,
+  selectNames,
 } from './install-plan.ts';
-import { type Entry, readDigests } from './listing.ts';
-import { InterruptedError, INTERRUPTING_SIGNALS, receiveFiles, type RsyncPeer } from './rsync.ts';
+import { type Entry, isAtOrBelow, readDigests } from './listing.ts';
+import { InterruptedError, INTERRUPTING_SIGNALS } from './rsync.ts';
 import { createStaging, locateStaging, removeStaging, type Staging } from './staging.ts';
 import { listTarget, type Target } from './target.ts';
 import { renewTimes } from './timestamps.ts';
 
-/** A project's copy on a node. */
-export interface Source {
-  readonly peer: RsyncPeer;
+/** A project's copy on a node, and how it differs from the base. */
+export interface Source extends RemoteChanges {
   /** The absolute path on the node. */
   readonly root: string;
-  readonly entries: readonly Entry[];
+  /** Copies regular files into a new directory. If it rejects, those that have arrived are complete. */
+  download(names: readonly string[], directory: string): Promise<void>;
   /** Runs `readDigests` on the node. */
   readDigests(names: readonly string[]): Promise<readonly (readonly [string, string])[]>;
-  /** Returns the names of those files that have changed since `entries`, or are open for writing. */
+  /** Returns the names of those files that have changed since the listing, or are open for writing. */
   listChanging(files: readonly Entry[]): Promise<readonly string[]>;
 }
 
 /** The local state that belongs to one source and one target. The caller must have locked it. */
 export interface ReceiverState {
-  readonly history: TransferHistory;
+  /** Has no pending downloads (`settleDownloads`). */
+  readonly base: Base;
   /** The directory for removed files, which need not exist. */
   readonly trash: string;
   /** If other sources have the same target, an existing path whose lock lets one at a time change it. */
   readonly lockPath?: string;
-  /** Replaces `history.delivered` durably. */
-  save(deliveries: readonly Delivery[]): void;
+  /** Replaces the stored base durably. */
+  save(base: Base): void;
 }
 
 /** The listings with the digests of the files that have arrived, and why others have not. */
@@ -69,40 +67,36 @@ export async function receiveResults(
 ): Promise<InstallResult> {
   const staging = locateStaging(target.path, source.root);
   removeStaging(staging);
-  const history = settleHistory(target.path, state.history);
-  if (state.history.delivered.some(({ isPending }) => isPending)) state.save(history.delivered);
-
-  const listings = await compareSides(source, target, history);
-  const steps = planInstallation(listings);
+  const listings = await compareSides(source, target, state.base);
+  const { steps, updates } = planInstallation(listings);
   const conflicts = steps.filter(isConflict);
   if (conflicts.length > 0) return { steps: conflicts };
-  if (steps.length === 0) return { steps };
+  if (steps.length === 0) {
+    state.save(updateBase(state.base, updates));
+    return { steps };
+  }
 
   return withStaging(staging, async () => {
     const staged = await download(source, staging, listings, selectNames(steps, 'download'));
-    const install = (): InstallResult => commit(staging, target, { ...state, history }, staged);
+    const install = (): InstallResult => commit(staging, target, state, staged);
     const outcome = state.lockPath ? withLock(state.lockPath, install) : install();
     return { steps: outcome.steps, error: staged.error ?? outcome.error };
   });
 }
 
-/** The node hashes the files that may conflict, so that a conflict is known before any download. */
-async function compareSides(
-  source: Source,
-  target: Target,
-  history: TransferHistory,
-): Promise<Listings> {
-  const changes = findChanges(target.path, source.entries, history);
+/** Lists both sides. The node hashes the files that may conflict, so that a conflict precedes any download. */
+async function compareSides(source: Source, target: Target, base: Base): Promise<Listings> {
+  const results = { base, changes: source.changes, removals: source.removals };
   const listings = {
-    ...changes,
-    ...listTarget(target, changes),
+    ...results,
+    ...listTarget(target, results),
     remoteRoot: source.root,
     remoteDigests: new Map(),
     deferredNames: new Set<string>(),
   };
-  const names = selectNames(planInstallation(listings), 'compare');
+  const names = selectNames(planInstallation(listings).steps, 'compare');
   if (names.length === 0) return listings;
-  // A digest for any other name would let the node have a file installed that it has not sent.
+  // A digest for any other name would let the node skip a file's download.
   const requested = new Set(names);
   const digests = (await source.readDigests(names)).filter(([name]) => requested.has(name));
   return { ...listings, remoteDigests: new Map(digests) };
@@ -137,8 +131,7 @@ async function download(
   listings: Listings,
   names: readonly string[],
 ): Promise<Download> {
-  const { peer, root } = source;
-  const error = await receiveFiles(peer, { names, from: root, to: staging.files }).then(
+  const error = await source.download(names, staging.files).then(
     () => undefined,
     (cause: Error) => cause,
   );
@@ -159,17 +152,17 @@ async function listUpdates(
   { files, target }: Staging,
   listings: Listings,
 ): Promise<FileUpdate[]> {
-  const steps = planInstallation(listings);
+  const { steps } = planInstallation(listings);
   const directories = listUpdatedDirectories(steps, listings);
   const nearby = steps.filter(
     ({ entry }) => entry.kind === 'file' && directories.has(dirname(entry.name)),
   );
-  const installs = nearby.filter(({ action }) => action === 'install').map(({ entry }) => entry);
+  const installs = selectEntries(nearby, 'install');
   const changing = new Set(installs.length > 0 ? await source.listChanging(installs) : []);
 
   function describeInstall({ name }: Entry): FileUpdate {
     const isChanging = changing.has(name);
-    if (!listings.localEntries.get(name)?.size) return { name, effect: 'create', isChanging };
+    if (!listings.local.entries.get(name)?.size) return { name, effect: 'create', isChanging };
     // Only a changing file is worth reading again.
     const isExtended = isChanging && isPrefix(`${target}/${name}`, `${files}/${name}`);
     return { name, effect: isExtended ? 'extend' : 'replace', isChanging };
@@ -185,12 +178,9 @@ async function listUpdates(
 }
 
 /** Returns the directories of the local files whose new contents have arrived, or are still due. */
-function listUpdatedDirectories(
-  steps: readonly InstallStep[],
-  { localEntries }: Listings,
-): Set<string> {
+function listUpdatedDirectories(steps: readonly InstallStep[], { local }: Listings): Set<string> {
   const names = [...selectNames(steps, 'install'), ...selectNames(steps, 'download')];
-  return new Set(names.filter((name) => localEntries.get(name)?.kind === 'file').map(dirname));
+  return new Set(names.filter((name) => local.entries.get(name)?.kind === 'file').map(dirname));
 }
 
 /** Plans again, because the target may have changed during the download. */
@@ -203,23 +193,27 @@ function commit(
   const listing = listTarget(target, staged.listings, staged.listings);
   const listings = { ...staged.listings, ...listing };
   const plan = staged.error ? planAdditions(listings) : planInstallation(listings);
-  const steps = target.keepsLargerFiles ? keepLargerFiles(plan, listing) : plan;
+  const steps = target.keepsLargerFiles ? keepLargerFiles(plan.steps, listing.local) : plan.steps;
   const conflicts = steps.filter(isConflict);
   if (conflicts.length > 0) return { steps: conflicts };
 
   // A file that is installed but not recorded would later look like the user's own.
-  const before = state.history.delivered;
-  const installed = new Set(selectNames(steps, 'install'));
-  const pending = applySteps(before, steps).filter(({ name }) => installed.has(name));
-  state.save([...before, ...pending.map((each) => ({ ...each, isPending: true }))]);
+  const base = updateBase(state.base, plan.updates);
+  state.save(updateBase(base, steps.flatMap(beginDownload)));
 
   if (target.renewsTimes) {
     const files = steps.filter(({ entry }) => entry.kind === 'file');
     renewTimes(staging.files, selectNames(files, 'install'));
   }
-  const outcome = performSteps(staging, state.trash, listing, steps);
-  state.save(applySteps(before, outcome.steps));
+  const outcome = performSteps({ staging, trash: state.trash, base, local: listing.local }, steps);
+  state.save(updateBase(base, outcome.updates));
   return outcome;
+}
+
+function beginDownload(step: InstallStep): BaseUpdate[] {
+  if (step.action !== 'install') return [];
+  const { name, version: remoteVersion } = step.entry;
+  return [{ type: 'begin', name, copy: { receiver: 'local', digest: step.digest, remoteVersion } }];
 }
 
 /**
@@ -227,12 +221,16 @@ function commit(
  * large transfer makes progress. Nothing is replaced or removed, and nothing is added beside an
  * outdated file, because any of that could pair a database with another version's journal.
  */
-function planAdditions(listings: Listings): InstallStep[] {
-  const steps = planInstallation({ ...listings, removals: [] });
+function planAdditions(listings: Listings): InstallPlan {
+  const { steps } = planInstallation(listings);
   const outdated = listUpdatedDirectories(steps, listings);
-  return steps.filter(
-    (step) => step.action !== 'install' || (step.isNew && !outdated.has(dirname(step.entry.name))),
-  );
+  const removed = new Set(selectNames(steps, 'remove'));
+  const isAddition = (step: InstallStep): boolean =>
+    step.action === 'install' &&
+    step.isNew &&
+    !isAtOrBelow(step.entry.name, removed) &&
+    !outdated.has(dirname(step.entry.name));
+  return { steps: steps.filter(isAddition), updates: [] };
 }
 
 /** Returns the notice about the deferred updates, if there are any. */
@@ -266,8 +264,4 @@ export function describeShrunk(
 
 function isConflict({ action }: InstallStep): boolean {
   return action === 'conflict';
-}
-
-function selectNames(steps: readonly InstallStep[], action: InstallStep['action']): string[] {
-  return steps.filter((step) => step.action === action).map(({ entry }) => entry.name);
 }

@@ -1,9 +1,12 @@
 /** Reads what a local directory has under the names of a node's results, for `install-plan.ts`. */
 import { readdirSync } from 'node:fs';
+import { orUndefined } from '../core/result.ts';
 import type { AccessCheck } from '../export-policy/path-access.ts';
-import { describeError } from '../os/system-error.ts';
-import { isForbiddenName, type Results, type TargetListing } from './install-plan.ts';
-import { type Entry, listAncestors, readDigest, readEntry } from './listing.ts';
+import { describeError, ignoreInaccessible } from '../os/system-error.ts';
+import { type Base, type BaseUpdate, updateBase } from './base.ts';
+import { isForbiddenName } from './fetchable.ts';
+import type { Results, TargetListing } from './install-plan.ts';
+import { type Entry, getStableVersion, listAncestors, readDigest, readEntry } from './listing.ts';
 
 /** A local directory that gets results. */
 export interface Target {
@@ -16,12 +19,19 @@ export interface Target {
   readonly renewsTimes?: boolean;
 }
 
-interface MutableListing extends TargetListing {
-  readonly localEntries: Map<string, Entry>;
-  readonly localDigests: Map<string, string>;
-  readonly protectedNames: Set<string>;
-  readonly readErrors: Map<string, string>;
+/** A listing that is being read. */
+interface Reader {
+  readonly root: string;
+  readonly base: Base;
+  readonly previous: TargetListing | undefined;
+  readonly entries: Map<string, Entry>;
+  readonly digests: Map<string, string>;
+  /** The directories whose children have been read. */
+  readonly listedNames: Set<string>;
 }
+
+/** Why the export policy refuses a result. */
+export const PROTECTED_REASON = 'it is protected';
 
 /**
  * Lists the target. Never throws.
@@ -29,70 +39,87 @@ interface MutableListing extends TargetListing {
  * @param previous An earlier listing, whose digests and policy decisions need not be computed again.
  */
 export function listTarget(
-  { path, policy }: Target,
-  { changes, removals }: Pick<Results, 'changes' | 'removals'>,
+  { path: root, policy }: Target,
+  { base, changes, removals }: Pick<Results, 'base' | 'changes' | 'removals'>,
   previous?: TargetListing,
 ): TargetListing {
-  const listing: MutableListing = {
-    localEntries: new Map(),
-    localDigests: new Map(),
-    protectedNames: new Set(),
-    readErrors: new Map(),
-  };
-  for (const { name, kind } of changes.filter((each) => !isForbiddenName(each.name))) {
-    recordError(listing, name, () => {
+  const [entries, digests] = [new Map<string, Entry>(), new Map<string, string>()];
+  const reader = { root, base, previous, entries, digests, listedNames: new Set<string>() };
+  const [refusals, readErrors] = [new Map<string, string>(), new Map<string, string>()];
+  const results = [...changes, ...removals.map((name) => ({ name, kind: undefined }))];
+  for (const { name, kind } of results.filter((each) => !isForbiddenName(each.name))) {
+    try {
       const isPermitted =
         previous && !previous.readErrors.has(name)
-          ? !previous.protectedNames.has(name)
-          : policy(`${path}/${name}`, kind === 'link' ? 'link' : 'write');
-      if (isPermitted) addName(listing, path, name, previous);
-      else listing.protectedNames.add(name);
-    });
+          ? !previous.refusals.has(name)
+          : policy(`${root}/${name}`, kind === 'link' ? 'link' : 'write');
+      if (!isPermitted) refusals.set(name, PROTECTED_REASON);
+      addName(reader, name);
+      if (kind !== 'directory') addChildren(reader, name);
+    } catch (error) {
+      readErrors.set(name, describeError(error));
+      // An entry of this kind equals nothing, so the result conflicts.
+      entries.set(name, { name, kind: 'other', size: 0, version: '' });
+    }
   }
-  for (const name of removals) {
-    recordError(listing, name, () => {
-      addName(listing, path, name, previous);
-      addChildren(listing, path, name);
-    });
-  }
-  return listing;
-}
 
-function recordError(listing: MutableListing, name: string, read: () => void): void {
-  try {
-    read();
-  } catch (error) {
-    listing.readErrors.set(name, describeError(error));
-  }
+  const directories = [...entries.values()].filter(({ kind }) => kind === 'directory');
+  const unlisted = directories.filter(({ name }) => !reader.listedNames.has(name));
+  const pinnedNames = new Set(unlisted.map(({ name }) => name));
+  return { local: { entries, digests, pinnedNames }, refusals, readErrors };
 }
 
 /** Descends toward `name` without following a symbolic link. */
-function addName(
-  listing: MutableListing,
-  root: string,
-  name: string,
-  previous: TargetListing | undefined,
-): void {
+function addName(reader: Reader, name: string): void {
   for (const ancestor of listAncestors(name)) {
-    if (addEntry(listing, root, ancestor)?.kind !== 'directory') return;
+    if (addEntry(reader, ancestor)?.kind !== 'directory') return;
   }
-
-  const entry = addEntry(listing, root, name);
+  const entry = addEntry(reader, name);
   if (!entry) return;
-  const isKnown =
-    entry.kind === 'file' && entry.version === previous?.localEntries.get(name)?.version;
-  const digest = isKnown ? previous.localDigests.get(name) : undefined;
-  listing.localDigests.set(name, digest ?? readDigest(root, entry));
+  reader.digests.set(name, findKnownDigest(reader, entry) ?? readDigest(reader.root, entry));
 }
 
-function addChildren(listing: MutableListing, root: string, name: string): void {
-  if (listing.localEntries.get(name)?.kind !== 'directory') return;
-  for (const child of readdirSync(`${root}/${name}`)) addEntry(listing, root, `${name}/${child}`);
+function findKnownDigest({ base, previous }: Reader, entry: Entry): string | undefined {
+  const { name, kind, version } = entry;
+  if (kind !== 'file') return undefined;
+  const common = base.common.get(name);
+  if (version === common?.localVersion) return common.digest;
+  const isUnchanged = version === previous?.local.entries.get(name)?.version;
+  return isUnchanged ? previous.local.digests.get(name) : undefined;
 }
 
-/** An entry that has been read stays, because its digest belongs to that version. */
-function addEntry({ localEntries }: MutableListing, root: string, name: string): Entry | undefined {
-  const entry = localEntries.get(name) ?? readEntry(root, name);
-  if (entry) localEntries.set(name, entry);
+function addChildren(reader: Reader, name: string): void {
+  if (reader.entries.get(name)?.kind !== 'directory') return;
+  for (const child of readdirSync(`${reader.root}/${name}`)) addEntry(reader, `${name}/${child}`);
+  reader.listedNames.add(name);
+}
+
+/** Reads an entry only once, because its digest belongs to that version. */
+function addEntry({ root, entries }: Reader, name: string): Entry | undefined {
+  const entry = entries.get(name) ?? readEntry(root, name);
+  if (entry) entries.set(name, entry);
   return entry;
+}
+
+/** Returns the base once it is known which of the pending downloads have reached the target. */
+export function settleDownloads(root: string, base: Base): Base {
+  const downloads = [...base.pending].filter(([, { receiver }]) => receiver === 'local');
+  const updates = downloads.map(([name, { digest, remoteVersion }]): BaseUpdate => {
+    const entry = readLocalEntry(root, name);
+    if (!entry || readLocalDigest(root, name) !== digest) return { type: 'cancel', name };
+    const localVersion = getStableVersion(entry);
+    return { type: 'agree', name, state: { digest, localVersion, remoteVersion } };
+  });
+  return updateBase(base, updates);
+}
+
+/** Returns the digest of a local file, or undefined if it is missing or unreadable. */
+export function readLocalDigest(root: string, name: string): string | undefined {
+  const entry = readLocalEntry(root, name);
+  return entry && orUndefined(() => readDigest(root, entry), ignoreInaccessible);
+}
+
+/** Like `readEntry`, but also returns undefined for a name that cannot be read. */
+export function readLocalEntry(root: string, name: string): Entry | undefined {
+  return orUndefined(() => readEntry(root, name));
 }

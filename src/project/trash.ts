@@ -1,12 +1,20 @@
 /** Keeps the files that a transfer takes out of a project, because each may be the only copy. */
-import { copyFileSync, lstatSync, mkdirSync, renameSync, rmSync, utimesSync } from 'node:fs';
+import {
+  copyFileSync,
+  lstatSync,
+  mkdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+} from 'node:fs';
 import { dirname } from 'node:path';
 import { syncFilesystem } from '../os/blocking-calls.ts';
 import { hasCode } from '../os/system-error.ts';
 import { listAncestors, readEntry } from './listing.ts';
 
 /**
- * Moves a regular file to `trash/name`. If that is taken, it becomes `trash/~2~/name`, and so on.
+ * Moves a file or a link to `trash/name`. If that is taken, it becomes `trash/~2~/name`, and so on.
  *
  * @throws If it cannot be moved. It then stays where it is.
  */
@@ -28,17 +36,23 @@ function findFreeName(trash: string, name: string): string {
 }
 
 function isFree(trash: string, name: string): boolean {
-  const isBlocked = listAncestors(name).some((each) => readEntry(trash, each)?.kind === 'file');
+  const isBlocked = listAncestors(name).some(
+    (each) => (readEntry(trash, each)?.kind ?? 'directory') !== 'directory',
+  );
   return !isBlocked && readEntry(trash, name) === undefined;
 }
 
 function moveAcrossFilesystems(root: string, name: string, destination: string): void {
   const source = `${root}/${name}`;
-  const { version } = readEntry(root, name)!;
-  const { atime, mtime } = lstatSync(source);
-  // On failure, this removes the partial copy.
-  copyFileSync(source, destination);
-  utimesSync(destination, atime, mtime);
+  const { kind, version } = readEntry(root, name)!;
+  if (kind === 'link') {
+    symlinkSync(version, destination);
+  } else {
+    const { atime, mtime } = lstatSync(source);
+    // On failure, this removes the partial copy.
+    copyFileSync(source, destination);
+    utimesSync(destination, atime, mtime);
+  }
   syncFilesystem(dirname(destination));
   if (readEntry(root, name)?.version !== version) {
     throw new Error('it has just been changed locally');

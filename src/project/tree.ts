@@ -1,7 +1,8 @@
 /** Describes a directory to copy, and applies the export policy to it. */
 import { realpathSync } from 'node:fs';
-import { dirname, isAbsolute, join, resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import type { AccessCheck } from '../export-policy/path-access.ts';
+import { dependsOnLocation } from './fetchable.ts';
 import { type Entry, findRealPath, readEntry } from './listing.ts';
 import type { Selection } from './selection.ts';
 
@@ -23,11 +24,6 @@ export function createTree(alias: string, { entries, directories, ignored }: Sel
     return [name, target] as const;
   });
   return { root, alias, entries, directories, ignored, links };
-}
-
-/** Returns whether an entry is a link that means something else in a copy of its tree. */
-export function dependsOnLocation({ name, kind, version: text }: Entry): boolean {
-  return kind === 'link' && (isAbsolute(text) || join(dirname(name), text).startsWith('..'));
 }
 
 /** Returns the entries to pass to rsync, and a notice for each file that must be left out. */

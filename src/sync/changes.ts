@@ -2,6 +2,12 @@
 import { formatNames } from '../core/text/name-list.ts';
 import { quoteForShell } from '../core/text/shell-command.ts';
 import {
+  type CommonState,
+  findRejection,
+  findRemoteChanges,
+  type RemoteChanges,
+} from '../project/base.ts';
+import {
   DIRECTORY_DIGEST,
   type Entry,
   groupByParent,
@@ -12,59 +18,55 @@ import {
 } from '../project/listing.ts';
 import type { Comparison } from './comparison.ts';
 import { findExcluded } from './file-set.ts';
-import type { FileState, SyncRecord } from './record.ts';
-import { type RemoteListing } from './remote-listing.ts';
+import type { SyncRecord } from './record.ts';
+import type { RemoteListing } from './remote-listing.ts';
 
-/** How a workspace differs from its record. */
-export interface Changes {
-  /** The new and changed entries that are in the set. */
-  readonly entries: readonly Entry[];
-  /** The names in the set that have disappeared. */
-  readonly missingNames: readonly string[];
+/** How a workspace differs from its base. `changes` and `removals` are in the copied set. */
+export interface Changes extends RemoteChanges {
+  readonly ignoredRemovals: readonly string[];
   /** The ignored files that a command has written, or the top of the ignored directory around them. */
-  readonly ignoredPlaces: readonly string[];
+  readonly ignoredPaths: readonly string[];
 }
 
-/** Compares the node's listing with the record. */
-export function findRemoteChanges(comparison: Comparison): Changes {
+/** Compares the node's listing with the base. */
+export function findChanges(comparison: Comparison): Changes {
   const { record, local, remote } = comparison;
-  const changed = [...remote.entries.values()].filter(
-    ({ name, version }) => record.files.get(name)?.version !== version,
-  );
-  const missing = listMissing(comparison);
-  const written = changed.filter(({ kind }) => kind !== 'directory').map(({ name }) => name);
+  const { changes, removals } = findRemoteChanges(record.base, remote.entries.values());
+  const missing = removals.filter((name) => isVisible(comparison, name));
+  const written = changes.filter(({ kind }) => kind !== 'directory').map(({ name }) => name);
   const filled = [...written, ...remote.prunedNames];
   const directories = new Set([...listAllAncestors(filled), ...remote.prunedNames]);
   const excluded = findExcluded(local, remote, [
-    ...changed,
-    ...missing,
+    ...changes,
+    ...missing.map((name) => ({ name, kind: getKind(record.base.common.get(name)!) })),
     ...[...directories].map((name) => ({ name, kind: 'directory' as const })),
   ]);
-  excludeIgnoredParents(remote, changed, excluded);
+  excludeIgnoredParents(remote, changes, excluded);
 
-  function findPlace(name: string): string[] {
+  function findIgnoredPath(name: string): string[] {
     const top = [...listAncestors(name), name].find((each) => excluded.has(each));
     if (top === undefined) return [];
     return [directories.has(top) ? `${top}/` : top];
   }
 
   return {
-    entries: changed.filter(({ name }) => !excluded.has(name)),
-    missingNames: missing.map(({ name }) => name).filter((name) => !excluded.has(name)),
-    ignoredPlaces: [...new Set(filled.flatMap(findPlace))],
+    changes: changes.filter(({ name }) => !excluded.has(name)),
+    removals: missing.filter((name) => !excluded.has(name)),
+    ignoredRemovals: missing.filter((name) => excluded.has(name)),
+    ignoredPaths: [...new Set(filled.flatMap(findIgnoredPath))],
   };
 }
 
-/** What lies in an unreadable directory may still exist. */
-function listMissing({ record, remote }: Comparison): Pick<Entry, 'name' | 'kind'>[] {
-  const isUnreadable = (name: string): boolean => remote.entries.get(name)?.kind === 'other';
-  return [...record.files]
-    .filter(([name, { version }]) => version !== undefined && !remote.entries.has(name))
-    .filter(([name]) => !listAncestors(name).some(isUnreadable))
-    .map(([name, state]) => ({ name, kind: getKind(state) }));
+/** Returns whether the listing would have a name if it existed. It omits the contents of some directories. */
+function isVisible({ record, remote }: Comparison, name: string): boolean {
+  return listAncestors(name).every((ancestor) => {
+    const entry = remote.entries.get(ancestor);
+    const isSkipped = findRejection(record.base, ancestor, entry)?.reason === 'skipped';
+    return !isSkipped && entry?.kind !== 'other' && !remote.prunedNames.has(ancestor);
+  });
 }
 
-/** A new directory that has only ignored contents, such as a virtualenv, is ignored itself. */
+/** Excludes each new directory that has only ignored contents, such as a virtualenv. */
 function excludeIgnoredParents(
   remote: RemoteListing,
   changed: readonly Entry[],
@@ -78,22 +80,22 @@ function excludeIgnoredParents(
 }
 
 /** Returns the kind that the rules of git see. They do not tell links from files. */
-export function getKind({ digest }: FileState): Entry['kind'] {
+export function getKind({ digest }: CommonState): Entry['kind'] {
   return digest === DIRECTORY_DIGEST ? 'directory' : 'file';
 }
 
-/** Names the ignored places that are new, because they may hold checkpoints. Updates the record. */
-export function reportIgnoredPlaces(
+/** Names the ignored paths that are new, because they may hold checkpoints. Updates the record. */
+export function reportIgnoredPaths(
   { workspace, record, local, report }: Comparison,
-  { ignoredPlaces }: Changes,
+  ignoredPaths: readonly string[],
 ): void {
-  const places = ignoredPlaces.filter((name) => !isBytecode(name));
-  const known = new Set(record.ignoredPlaces);
-  const added = omitCopiedPlaces(
+  const paths = ignoredPaths.filter((name) => !isBytecode(name));
+  const known = new Set(record.reportedPaths);
+  const added = omitCopiedPaths(
     record,
-    places.filter((name) => !known.has(name)),
+    paths.filter((name) => !known.has(name)),
   );
-  record.ignoredPlaces = places;
+  record.reportedPaths = paths;
   const isDirectory = (name: string): boolean => name.endsWith('/');
   const names = [...added.filter(isDirectory), ...added.filter((name) => !isDirectory(name))];
   if (names.length === 0) return;
@@ -107,12 +109,12 @@ export function reportIgnoredPlaces(
   );
 }
 
-/** The user knows about a place from which files have been copied before. */
-function omitCopiedPlaces({ files }: SyncRecord, places: readonly string[]): string[] {
-  if (places.length === 0) return [];
-  const copied = [...files].filter(([, state]) => getKind(state) === 'file').map(([name]) => name);
-  const parents = listAllAncestors(copied);
-  return places.filter((name) =>
-    name.endsWith('/') ? !parents.has(trimSlash(name)) : !files.has(name),
+/** Omits the paths from which files have been copied before, because the user knows about those. */
+function omitCopiedPaths({ base }: SyncRecord, paths: readonly string[]): string[] {
+  if (paths.length === 0) return [];
+  const copied = [...base.common].filter(([, state]) => getKind(state) === 'file');
+  const parents = listAllAncestors(copied.map(([name]) => name));
+  return paths.filter((name) =>
+    name.endsWith('/') ? !parents.has(trimSlash(name)) : !base.common.has(name),
   );
 }

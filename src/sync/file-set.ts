@@ -4,10 +4,11 @@ import { basename, dirname, join, relative, resolve } from 'node:path';
 import { orUndefined } from '../core/result.ts';
 import { isWithin } from '../core/text/path.ts';
 import { listGit } from '../project/git.ts';
-import { isForbiddenName } from '../project/install-plan.ts';
+import { isForbiddenName } from '../project/fetchable.ts';
 import {
   type Entry,
   findRealPath,
+  isAtOrBelow,
   isBytecode,
   joinName,
   listAllAncestors,
@@ -16,12 +17,8 @@ import {
 } from '../project/listing.ts';
 import { isResultsDirectory } from '../project/results-directory.ts';
 import { findIgnored, type Selection, selectProject } from '../project/selection.ts';
-import {
-  isIncluded,
-  isAtOrBelow,
-  type ListingScope,
-  type RemoteListing,
-} from './remote-listing.ts';
+import { readLocalEntry } from '../project/target.ts';
+import { isIncluded, type ListingScope, type RemoteListing } from './remote-listing.ts';
 
 /** What decides, along with the ignore rules, whether a name is in the set. */
 export interface FileSet extends ListingScope {
@@ -190,7 +187,13 @@ function toQuery(root: string, { name, kind }: Pick<Entry, 'name' | 'kind'>) {
   return { name, top, path: kind === 'directory' ? `${name}/` : name };
 }
 
-/** Like `readEntry`, but also returns undefined for a name that cannot be read. */
-export function readLocalEntry(root: string, name: string): Entry | undefined {
-  return orUndefined(() => readEntry(root, name));
+/** Returns whether the project certainly has nothing of this kind under this name, without following a link. */
+export function isGone(root: string, { name, kind }: Pick<Entry, 'name' | 'kind'>): boolean {
+  for (const each of [...listAncestors(name), name]) {
+    const found = orUndefined(() => readEntry(root, each)?.kind ?? 'missing');
+    if (found === undefined) return false;
+    const needsDirectory = each !== name || kind === 'directory';
+    if (found === 'missing' || (found === 'directory') !== needsDirectory) return true;
+  }
+  return false;
 }

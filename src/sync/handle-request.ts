@@ -8,51 +8,24 @@ import { createAccessCheck } from '../export-policy/path-access.ts';
 import { recordDataHome } from '../installation/data-home.ts';
 import { isWorkspace } from '../installation/node-storage.ts';
 import { listUsedHosts, recordUsedHost } from '../installation/used-hosts.ts';
-import { findNativeProgram } from '../os/native-programs.ts';
-import type { RsyncPeer } from '../project/rsync.ts';
 import { findProjectRoot } from '../project/selection.ts';
 import { checkSizeLimit } from '../project/size-limit.ts';
 import { readFileSet, resolveIncluded, selectFiles } from './file-set.ts';
 import type { PreparedWorkspace, Reporter, SyncRequest } from './protocol.ts';
 import { startListing } from './remote-listing.ts';
-import { formatCommand, startShellSession } from './shell-session.ts';
 import { collectResults, prepareWorkspace } from './synchronize.ts';
 import { createWorkspace, type NodeAccess, reopenWorkspace } from './workspace.ts';
 
 /** Prepares a workspace, or fetches the results from a prepared one. Throws a one-line error. */
 export async function handleRequest(
   request: SyncRequest,
+  node: NodeAccess,
   report: Reporter,
 ): Promise<PreparedWorkspace> {
-  process.umask(request.umask);
-  const peer = createPeer(request, report);
-  const node = { peer, shell: await startShellSession(peer) };
-  try {
-    const { prepared } = request;
-    if (!prepared) return await prepare(request, node, report);
-    await collect(request, node, prepared, report);
-    return prepared;
-  } finally {
-    node.shell.close();
-    // An idle process must not keep the project's disk busy.
-    process.chdir('/');
-  }
-}
-
-/** The node is reached through dsh itself, so a copy needs no login, and survives an outage. */
-function createPeer(request: SyncRequest, report: Reporter): RsyncPeer {
-  const { node, destination, remoteShell, clientEnvironment, leaseMs } = request;
-  const way = [
-    `--host=${node}`,
-    `--rsh=${formatCommand(...remoteShell)}`,
-    `--lease=${leaseMs / 1000}`,
-  ];
-  const client = formatCommand(findNativeProgram('dsh'), '--quiet', '--no-mount', ...way, '--sh');
-  return {
-    host: { name: node, destination, isLocal: false },
-    env: { ...clientEnvironment, DSH_SHOW: 'internal', DSH_LOGIN: `cd / && ${client}` },
-    onProgress: (text) => report('notice', `${node}: copied ${text}`),
-  };
+  const { prepared } = request;
+  if (!prepared) return await prepare(request, node, report);
+  await collect(request, node, prepared, report);
+  return prepared;
 }
 
 async function prepare(
@@ -86,7 +59,7 @@ async function prepare(
     repositories: files.repositories,
     directory: join(workspace.root, relative(root, directory)),
     lockPath,
-    lastConflict: await prepareWorkspace(workspace, project),
+    start: await prepareWorkspace(workspace, project),
   };
 }
 
@@ -126,7 +99,7 @@ async function reportLocation(
 async function collect(
   request: SyncRequest,
   node: NodeAccess,
-  { project: root, repositories, lockPath, lastConflict }: PreparedWorkspace,
+  { project: root, repositories, lockPath, start }: PreparedWorkspace,
   report: Reporter,
 ): Promise<void> {
   // The command's directory may be gone by now.
@@ -136,5 +109,5 @@ async function collect(
   const listing = startListing(node.shell, files);
   const isShared = request.busyLockPaths.includes(lockPath);
   const project = { files, listing, isShared, policy: createAccessCheck(request.rules), report };
-  await collectResults(await opening, project, lastConflict);
+  await collectResults(await opening, project, start);
 }

@@ -5,8 +5,9 @@
 import { createInterface } from 'node:readline';
 import { printLine } from '../os/streams/print.ts';
 import { handleRequest } from './handle-request.ts';
-import type { SyncEvent } from './protocol.ts';
-import { NodeError } from './shell-session.ts';
+import { createPeer } from './peer.ts';
+import type { PreparedWorkspace, Reporter, SyncEvent, SyncRequest } from './protocol.ts';
+import { NodeError, startShellSession } from './shell-session.ts';
 
 const send = (event: SyncEvent): void => printLine(1, JSON.stringify(event));
 
@@ -17,13 +18,24 @@ createInterface({ input: process.stdin })
 
 async function respond(line: string): Promise<void> {
   try {
-    const prepared = await handleRequest(JSON.parse(line), (kind, message) =>
-      send({ kind, message }),
-    );
+    const prepared = await perform(JSON.parse(line), (kind, message) => send({ kind, message }));
     send({ kind: 'done', prepared });
   } catch (error) {
     const { message } = error as Error;
     send({ kind: 'error', message, isNodeSpecific: error instanceof NodeError });
     process.exit(1);
+  }
+}
+
+async function perform(request: SyncRequest, report: Reporter): Promise<PreparedWorkspace> {
+  process.umask(request.umask);
+  const peer = createPeer(request, report);
+  const shell = await startShellSession(peer);
+  try {
+    return await handleRequest(request, { peer, shell }, report);
+  } finally {
+    shell.close();
+    // An idle process must not keep the project's disk busy.
+    process.chdir('/');
   }
 }

@@ -30,7 +30,13 @@ export interface PreparedWorkspace {
   readonly directory: string;
   /** The file that the command must lock. */
   readonly lockPath: string;
+  readonly start: StartState;
+}
+
+/** What a workspace was like when a command started, to detect what has happened to it meanwhile. */
+export interface StartState {
   readonly lastConflict: string;
+  readonly marker: string;
 }
 
 /** A line on the program's stdout. The last one for each request is `done` or `error`. */

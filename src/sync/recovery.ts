@@ -1,111 +1,104 @@
 /** Corrects a record for what may have happened since it was saved: a kill, a wipe or a restored disk. */
-import { orUndefined } from '../core/result.ts';
 import { formatNames } from '../core/text/name-list.ts';
-import { settleHistory } from '../project/history.ts';
-import { readDigest } from '../project/listing.ts';
+import { type BaseUpdate, findRejection, forgetNames, parseBase } from '../project/base.ts';
+import { isAtOrBelow, readDigest } from '../project/listing.ts';
+import { readLocalEntry, settleDownloads } from '../project/target.ts';
 import type { Comparison } from './comparison.ts';
-import { findExcluded, readLocalEntry } from './file-set.ts';
-import { getStableVersion, type SyncRecord, updateState } from './record.ts';
-import { isIncluded, isAtOrBelow, readRemoteDigests } from './remote-listing.ts';
+import { findExcluded } from './file-set.ts';
+import { applyUpdates, saveRecord, type SyncRecord } from './record.ts';
+import { isIncluded, readRemoteDigests } from './remote-listing.ts';
+import type { Workspace } from './workspace.ts';
+
+/** Discards the base if the workspace was restored or cloned. Its old files would look like results. */
+export function detectRestore(record: SyncRecord, workspace: Workspace): void {
+  const isRestored = workspace.previouslyOpenedSeconds < record.openedSeconds;
+  record.openedSeconds = workspace.openedSeconds;
+  if (!isRestored) return;
+  record.base = parseBase();
+  // Opening the workspace has erased the evidence.
+  saveRecord(record);
+}
 
 /** Makes the record safe to rely on. Does not save it. */
 export async function recoverRecord(comparison: Comparison): Promise<void> {
-  const { workspace, record, local } = comparison;
-  mergeDeliveries(record, local.root);
-  // The old files of a disk that was restored or cloned would look like new results.
-  if (workspace.previouslyOpenedSeconds < record.openedSeconds) record.files.clear();
-  record.openedSeconds = workspace.openedSeconds;
-
+  const { record, local } = comparison;
+  record.base = settleDownloads(local.root, record.base);
   await settleUploads(comparison);
+  expireRejections(comparison);
   forgetWipedFiles(comparison);
+  forgetDeletedOpenFiles(comparison);
   forgetDeletedResults(comparison);
-  markForcedFiles(comparison);
-  findLocalVersions(record, local.root);
+  recordForcedFiles(comparison);
 }
 
-/** Moves the deliveries that have taken effect into `files`. */
-export function mergeDeliveries(record: SyncRecord, root: string): void {
-  const { delivered } = settleHistory(root, { sent: [], delivered: record.deliveries });
-  for (const { name, version, digest, isCreated } of delivered) {
-    const state = record.files.get(name);
-    if (state?.version === version && state.digest === digest) continue;
-    record.files.set(name, { version, digest, isCreated });
-  }
-  record.deliveries = [];
-}
-
-/** An upload that has arrived must not be taken for a result. */
+/** Finds out which pending uploads have arrived, so that none is taken for a result. */
 async function settleUploads({ workspace, record, remote }: Comparison): Promise<void> {
-  const pending = [...record.files].filter(([, state]) => state.pendingDigest !== undefined);
-  const changed = pending.flatMap(([name, { version }]) => {
-    const entry = remote.entries.get(name);
-    return entry && entry.version !== version ? entry : [];
-  });
+  const { pending, common } = record.base;
+  const changed = [...pending.keys()]
+    .flatMap((name) => remote.entries.get(name) ?? [])
+    .filter(({ name, version }) => version !== common.get(name)?.remoteVersion);
   const files = changed.filter(({ kind }) => kind === 'file');
   const digests = await readRemoteDigests(workspace.shell, files);
 
-  for (const entry of changed) {
-    const { name, kind, version } = entry;
+  const arrivals = changed.flatMap((entry): BaseUpdate[] => {
+    const { name, kind, version: remoteVersion } = entry;
     const digest = kind === 'file' ? digests.get(name) : readDigest('', entry);
-    if (digest === record.files.get(name)!.pendingDigest) {
-      record.files.set(name, { version, digest });
-    }
-  }
-  for (const [name] of pending) updateState(record, name, { pendingDigest: undefined });
-}
-
-/**
- * A workspace counts as wiped if it has lost the project's own files and all results. Hidden files do
- * not matter, because `rm -r *` spares them.
- */
-function forgetWipedFiles({ record: { files }, remote: { entries } }: Comparison): void {
-  const visible = [...files].filter(([name]) => !name.startsWith('.'));
-  const hasRemains = visible.some(([name]) => entries.get(name)?.kind === 'file');
-  const hadOwnFiles = visible.some(([, { isCreated }]) => !isCreated);
-  if (entries.size > 0 && (hasRemains || !hadOwnFiles)) return;
-  for (const name of files.keys()) {
-    if (!entries.has(name)) files.delete(name);
-  }
-}
-
-/**
- * An ignored result, such as a checkpoint, has no copy in git. So if the user has deleted or archived
- * it, `--include` fetches it again, instead of deleting the last copy.
- */
-function forgetDeletedResults({ record, local, remote, report }: Comparison): void {
-  const deleted = [...remote.entries.values()].filter(({ name }) => {
-    const { isCreated, divertedTo } = record.files.get(name) ?? {};
-    return (
-      isCreated &&
-      !divertedTo &&
-      isIncluded(local.includedNames, name) &&
-      !readLocalEntry(local.root, name)
-    );
+    if (digest !== pending.get(name)!.digest) return [];
+    return [{ type: 'agree', name, state: { digest, remoteVersion } }];
   });
-  const names = [...findExcluded({ ...local, includedNames: [] }, remote, deleted)];
-  for (const name of names) record.files.delete(name);
-  if (names.length === 0) return;
-  report(
-    'notice',
-    `fetching again the ignored results that you have deleted: ${formatNames(names)}; to be rid of them, run rm on the node`,
+  const cancellations = [...pending.keys()].map((name) => ({ type: 'cancel' as const, name }));
+  applyUpdates(record, [...cancellations, ...arrivals]);
+}
+
+function expireRejections({ record, remote }: Comparison): void {
+  const outdated = [...record.base.rejected.keys()].filter(
+    (name) => !findRejection(record.base, name, remote.entries.get(name)),
+  );
+  applyUpdates(
+    record,
+    outdated.map((name) => ({ type: 'expire', name })),
   );
 }
 
-/** Once such a file is deleted, nothing else tells it from one that git has begun to ignore. */
-function markForcedFiles({ record, local, remote }: Comparison): void {
-  for (const name of local.names) {
-    if (!record.files.has(name) || !isAtOrBelow(name, remote.ignoredNames)) continue;
-    if (!isIncluded(local.includedNames, name)) updateState(record, name, { isForced: true });
-  }
+/** Forgets the files that a wipe has taken, so that they are sent again instead of being removed locally. */
+function forgetWipedFiles({ workspace, record, remote }: Comparison): void {
+  if (record.marker === workspace.marker) return;
+  record.marker = workspace.marker;
+  const lostNames = [...record.base.common.keys()].filter((name) => !remote.entries.has(name));
+  applyUpdates(record, forgetNames(lostNames));
 }
 
-/** Records the version of each local file that is not known yet, but has the common contents. */
-export function findLocalVersions(record: SyncRecord, root: string): void {
-  for (const [name, { digest, localVersion }] of record.files) {
-    if (digest === undefined || localVersion !== undefined) continue;
-    const entry = readLocalEntry(root, name);
-    if (entry && orUndefined(() => readDigest(root, entry)) === digest) {
-      updateState(record, name, { localVersion: getStableVersion(entry) });
-    }
-  }
+/** Forgets the local deletion of a file that a command is still writing, so that it arrives again. */
+function forgetDeletedOpenFiles({ record, local, remote }: Comparison): void {
+  const names = [...remote.openNames].filter(
+    (name) => record.base.common.has(name) && !readLocalEntry(local.root, name),
+  );
+  applyUpdates(record, forgetNames(names));
+}
+
+/** Forgets the local deletion of included files, so that they are fetched again. */
+function forgetDeletedResults({ record, local, remote, report }: Comparison): void {
+  const deleted = [...remote.entries.values()].filter(
+    ({ name }) =>
+      record.base.common.has(name) &&
+      isIncluded(local.includedNames, name) &&
+      !readLocalEntry(local.root, name),
+  );
+  const names = [...findExcluded({ ...local, includedNames: [] }, remote, deleted)];
+  applyUpdates(record, forgetNames(names));
+  if (names.length === 0) return;
+  report(
+    'notice',
+    `fetching again the ignored results that you have deleted: ${formatNames(names)}`,
+  );
+}
+
+/** Records the ignored files that git tracks. Once deleted, they look like files that have left the set. */
+function recordForcedFiles({ record, local, remote }: Comparison): void {
+  const isForced = (name: string): boolean =>
+    isAtOrBelow(name, remote.ignoredNames) && !isIncluded(local.includedNames, name);
+  const deleted = record.forcedNames.filter(
+    (name) => record.base.common.has(name) && !local.names.has(name),
+  );
+  record.forcedNames = [...deleted, ...[...local.names].filter(isForced)];
 }

@@ -1,9 +1,10 @@
 /** Lists and hashes the files in a workspace. Nothing that the node reports is trusted. */
 import { isWithin } from '../core/text/path.ts';
-import { isForbiddenName, isTooLong } from '../project/install-plan.ts';
+import { isForbiddenName, isTooLong } from '../project/fetchable.ts';
 import {
   type Entry,
   formatFileDigest,
+  isAtOrBelow,
   isBytecode,
   listAllAncestors,
   listAncestors,
@@ -151,11 +152,6 @@ function selectReachable(
 /** Returns whether a name is a path of `--include`, or lies below one. `.` includes every name. */
 export function isIncluded(includedNames: readonly string[], name: string): boolean {
   return includedNames.some((top) => top === '.' || isWithin(name, top));
-}
-
-/** Returns whether a name or one of its ancestors is among `tops`. */
-export function isAtOrBelow(name: string, tops: ReadonlySet<string>): boolean {
-  return tops.has(name) || listAncestors(name).some((each) => tops.has(each));
 }
 
 /** Parses the output of `describe`. */

@@ -4,18 +4,20 @@ import { basename } from 'node:path';
 import { orUndefined } from '../core/result.ts';
 import { formatNames } from '../core/text/name-list.ts';
 import { buildHostScript } from '../installation/installation.ts';
-import { isForbiddenName } from '../project/install-plan.ts';
+import { findRejection } from '../project/base.ts';
+import { isForbiddenName } from '../project/fetchable.ts';
 import { type Entry, isBytecode, readDigest } from '../project/listing.ts';
+import { readLocalEntry } from '../project/target.ts';
 import type { FilteredLogin } from '../ssh/filtered-login.ts';
-import { readLocalEntry } from './file-set.ts';
-import { locateTrash, type SyncRecord, withSyncRecord } from './record.ts';
+import { type SyncRecord, withSyncRecord } from './record.ts';
 import { parseListing, readRemoteDigests } from './remote-listing.ts';
 import { type ShellSession, startShellSession } from './shell-session.ts';
+import { locateTrash } from './state-paths.ts';
 
 /** The outcome of deleting a storage. */
 export interface StorageRemoval {
   readonly hasExisted: boolean;
-  /** The path of the local trash, if it has files and has been kept. */
+  /** The path of the project's local trash, if it exists. */
   readonly keptTrash?: string | undefined;
 }
 
@@ -29,7 +31,7 @@ fi`;
 /**
  * Deletes a workspace and its local record.
  *
- * @param isForced Whether to delete files that exist only there, and the local trash.
+ * @param isForced Whether to delete files that exist only there.
  * @throws If a command is using it, or if it has such files.
  */
 export async function removeWorkspace(
@@ -48,7 +50,10 @@ export async function removeWorkspace(
     return await withSyncRecord(lockPath, async (record) => {
       if (!isForced) await checkSaved(shell, project, record);
       await shell.run('cd /; remove_storage');
-      return { hasExisted: true, keptTrash: removeRecord(record, isForced) };
+      rmSync(`${record.directory}/record`, { force: true });
+      orUndefined(() => rmdirSync(record.directory));
+      const trash = locateTrash(project);
+      return { hasExisted: true, keptTrash: existsSync(trash) ? trash : undefined };
     });
   } finally {
     shell.close();
@@ -89,16 +94,9 @@ function findCopy(project: string, record: SyncRecord, remote: Entry) {
     ? remote.name.slice(prefix.length)
     : `../${remote.name}`;
   const read = (root: string) => (isForbiddenName(name) ? undefined : readLocalEntry(root, name));
-  const { version, divertedTo = project, isSkipped } = record.files.get(name) ?? {};
-  const isSaved = version === remote.version && !isSkipped && read(divertedTo) !== undefined;
+  const rejection = findRejection(record.base, name, remote);
+  const isCommon = record.base.common.get(name)?.remoteVersion === remote.version;
+  const directory = rejection ? rejection.directory : isCommon && project;
+  const isSaved = !!directory && read(directory) !== undefined;
   return { name, remote, local: read(project), isSaved };
-}
-
-function removeRecord(record: SyncRecord, isForced: boolean): string | undefined {
-  const trash = locateTrash(record);
-  rmSync(`${record.directory}/record`, { force: true });
-  if (isForced) rmSync(trash, { recursive: true, force: true });
-  if (existsSync(trash)) return trash;
-  orUndefined(() => rmdirSync(record.directory));
-  return undefined;
 }

@@ -10,10 +10,10 @@ import { describeOmitted } from '../project/selection.ts';
 import type { Comparison } from './comparison.ts';
 import { fetchChanges } from './fetch.ts';
 import type { FileSet, LocalFiles } from './file-set.ts';
-import type { Reporter } from './protocol.ts';
+import type { Reporter, StartState } from './protocol.ts';
 import { saveRecord, type SyncRecord, withSyncRecord } from './record.ts';
-import { recoverRecord } from './recovery.ts';
-import { isIncluded, type ListingStart, listWorkspace } from './remote-listing.ts';
+import { detectRestore, recoverRecord } from './recovery.ts';
+import { type ListingStart, listWorkspace } from './remote-listing.ts';
 import { sendChanges } from './upload.ts';
 import type { Workspace } from './workspace.ts';
 
@@ -40,17 +40,21 @@ const ATTEMPTS_MAX = 3;
 /**
  * Fetches what earlier commands have left, and then sends the project's changes.
  *
- * @returns The directory of the latest conflict, for `collectResults`.
  * @throws If the command must not start.
  */
-export function prepareWorkspace(workspace: Workspace, project: SendableProject): Promise<string> {
+export function prepareWorkspace(
+  workspace: Workspace,
+  project: SendableProject,
+): Promise<StartState> {
   return withSyncRecord(workspace.lockPath, async (record) => {
     if (record.openedSeconds === 0) announceWorkspace(workspace, project);
+    detectRestore(record, workspace);
     let { files } = project;
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
       const listing = attempt === 0 ? project.listing : undefined;
       const comparison = await compare(workspace, { ...project, files, listing }, record);
-      const outcome = await fetchChanges(comparison, !project.isShared);
+      const outcome = await fetchChanges(comparison, 'before');
+      if (!project.isShared && !workspace.isInUse) record.pendingCommandCount = 0;
       if (outcome !== 'unchanged') saveRecord(record);
       if (outcome === 'conflict') {
         throw new Error(
@@ -64,9 +68,10 @@ export function prepareWorkspace(workspace: Workspace, project: SendableProject)
         (name) => !comparison.remote.prunedNames.has(name),
       );
       if (!isCovered || !(await sendChanges({ ...comparison, local: files }))) continue;
+      record.pendingCommandCount += 1;
       saveRecord(record);
       await awaitClockTick(workspace);
-      return record.lastConflict;
+      return { lastConflict: record.lastConflict, marker: workspace.marker };
     }
     throw new Error(
       'a running command keeps changing the files to send; try again when it has finished',
@@ -77,23 +82,29 @@ export function prepareWorkspace(workspace: Workspace, project: SendableProject)
 /**
  * Fetches a command's results, and reports a failure if some are not in the project.
  *
- * @param knownConflict What `prepareWorkspace` has returned.
+ * @param start What `prepareWorkspace` has returned.
  * @throws If they cannot be fetched. The next command tries again.
  */
 export function collectResults(
   workspace: Workspace,
   project: Project,
-  knownConflict: string,
+  start: StartState,
 ): Promise<void> {
   return withSyncRecord(workspace.lockPath, async (record) => {
-    if (record.lastConflict !== knownConflict) {
+    detectRestore(record, workspace);
+    if (workspace.marker !== start.marker) {
+      const message = `the workspace on ${workspace.peer.host.name} was wiped while the command ran, so results may be missing`;
+      project.report('failure', message);
+    }
+    if (record.lastConflict !== start.lastConflict) {
       const message = `a concurrent command had a conflict, so some results may be in ${record.lastConflict}`;
       project.report('failure', message);
     }
     const comparison = await compare(workspace, project, record);
-    await fetchChanges(comparison, true);
+    await fetchChanges(comparison, 'after');
+    record.pendingCommandCount = Math.max(record.pendingCommandCount - 1, 0);
     saveRecord(record);
-    reportIncludes(comparison, knownConflict);
+    reportMissingIncludes(comparison);
   });
 }
 
@@ -123,28 +134,15 @@ async function compare(
   return comparison;
 }
 
-/** If timestamps are whole seconds, a change in the same second would leave a file's version as it is. */
+/** Waits a second if the node's timestamps are whole seconds. A change in the same second would leave a file's version as it is. */
 async function awaitClockTick(workspace: Workspace): Promise<void> {
   if (Number.isInteger(workspace.openedSeconds)) await sleep(1000);
 }
 
-/** Says why `--include` may not have brought what the user expects. */
-function reportIncludes(
-  { record, local, remote, report }: Comparison,
-  knownConflict: string,
-): void {
+/** Names the paths of `--include` that the node lacks, because they may be mistyped. */
+function reportMissingIncludes({ local, remote, report }: Comparison): void {
   for (const name of local.includedNames) {
-    if (name !== '.' && !remote.entries.has(name)) {
-      report('notice', `--include ${name}: the node has no file or directory of that name`);
-    }
-    const directories = [...record.files].flatMap(([each, { divertedTo }]) =>
-      divertedTo && isIncluded([name], each) ? divertedTo : [],
-    );
-    if (directories.length === 0 || record.lastConflict !== knownConflict) continue;
-    const places = formatNames([...new Set(directories)]);
-    report(
-      'notice',
-      `--include ${name}: some files went to ${places} instead, and are fetched again only if a command touches them`,
-    );
+    if (name === '.' || remote.entries.has(name)) continue;
+    report('notice', `--include ${name}: the node has no file or directory of that name`);
   }
 }

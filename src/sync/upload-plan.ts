@@ -1,104 +1,105 @@
-/** Decides how to change a workspace without destroying anything that only it has. Touches no filesystem. */
-import { type Entry, groupByParent, isBytecode, listAncestors } from '../project/listing.ts';
-import type { FileState } from './record.ts';
+/** Turns the uploads of `reconcile.ts` into a plan for `commit.ts`. This file touches no filesystem. */
+import { type Base, type BaseUpdate, findRejection } from '../project/base.ts';
+import { type Entry, listAncestors } from '../project/listing.ts';
+import { type Conflict, type Listing, reconcile } from '../project/reconcile.ts';
 import type { RemoteListing } from './remote-listing.ts';
 
-/** What the workspace lacks. */
-export interface LocalChanges {
-  /** The files and links to send. */
-  readonly files: readonly Entry[];
-  /** All directories that should exist. */
-  readonly directories: readonly string[];
-  /** The names that both sides have had, and that the user has deleted. */
-  readonly deletedNames: readonly string[];
+/** Both sides after a fetch. */
+export interface UploadSides {
+  readonly base: Base;
+  /** The files, links and directories that the workspace should have. */
+  readonly local: Pick<Listing, 'entries' | 'digests'>;
+  /** The names of the copied set that the project lacks, and that the workspace may still have. */
+  readonly absentNames: readonly string[];
+  readonly remote: Omit<RemoteListing, 'ignoredNames'>;
+  /** Whether other commands are running. Their changes then stay, unless the user has edited the file. */
+  readonly isShared: boolean;
 }
 
-/** What to do on the node, in this order. */
+/** What to do on the node. */
 export interface UploadPlan {
-  /** The node's entries to delete. Children precede their directory. */
+  /** The node's entries to delete first. Children precede their directory. */
   readonly removals: readonly Entry[];
+  /** The files and links to send. */
   readonly files: readonly Entry[];
   /** The names to move into place: each of `files`, or the topmost new directory above it. */
   readonly moves: readonly string[];
   readonly directories: readonly string[];
-  /** The files that cannot be sent, each with the name on the node that must not be replaced. */
-  readonly blocked: readonly { readonly file: Entry; readonly obstacle: string }[];
+  /** The edits that cannot be sent, each with the name on the node that must not be replaced. */
+  readonly blocked: readonly { readonly name: string; readonly obstacle: string }[];
+  /** The unedited files in whose place the command will see something else. */
+  readonly divergedNames: readonly string[];
+  /** What can be recorded without a transfer. */
+  readonly updates: readonly BaseUpdate[];
 }
 
-interface NodeState extends RemoteListing {
-  readonly states: ReadonlyMap<string, FileState>;
-  readonly children: ReadonlyMap<string, readonly Entry[]>;
-}
+/** Plans an upload that destroys nothing which only the workspace has. */
+export function planUpload(sides: UploadSides): UploadPlan {
+  const { base, local, absentNames, remote } = sides;
+  const all = [...local.entries.keys(), ...absentNames];
+  const withheld = new Set(all.filter((name) => isWithheld(sides, name)));
+  const plan = reconcile({
+    names: new Set(all.filter((name) => !withheld.has(name))),
+    base,
+    local: { ...local, pinnedNames: new Set() },
+    remote: {
+      entries: remote.entries,
+      digests: new Map(),
+      pinnedNames: new Set([...remote.prunedNames, ...remote.openNames]),
+    },
+  });
 
-/** Returns the plan. `states` must reflect a fetch of `remote`. */
-export function planUpload(
-  changes: LocalChanges,
-  remote: RemoteListing,
-  states: ReadonlyMap<string, FileState>,
-): UploadPlan {
-  const node = { ...remote, states, children: groupByParent(remote.entries.values()) };
-  const removals = planDeletions(node, changes.deletedNames);
-  const files: Entry[] = [];
-  const blocked: UploadPlan['blocked'][number][] = [];
-  for (const file of changes.files) {
-    const displaced = listDisplaced(node, file.name);
-    const obstacle = displaced.find((entry) => !isReplaceable(node, entry));
-    if (obstacle) {
-      blocked.push({ file, obstacle: obstacle.name });
-      continue;
-    }
-    files.push(file);
-    // A rename replaces a file atomically, so that a running command never misses it.
-    const isRenameEnough = displaced[0]?.name === file.name && displaced[0].kind !== 'directory';
-    if (!isRenameEnough) for (const { name } of displaced) removals.add(name);
-  }
-
-  const getKind = (name: string) => (removals.has(name) ? undefined : node.entries.get(name)?.kind);
-  const findFirstNonDirectory = (name: string): string | undefined =>
-    [...listAncestors(name), name].find((each) => getKind(each) !== 'directory');
+  // A mere directory displaces nothing, such as a link to the node's own data.
+  const isFile = (name: string): boolean =>
+    (local.entries.get(name)?.kind ?? 'directory') !== 'directory';
+  const unsent = [...plan.blockedUploads, ...plan.conflicts].filter(({ name }) => isFile(name));
+  const removedNames = plan.localRemovals.map(({ name }) => name);
+  const differing = [...withheld, ...removedNames, ...listReplaced(sides, unsent)];
+  const files = plan.uploads.filter(({ kind }) => kind !== 'directory');
   return {
-    removals: [...removals]
-      .sort()
-      .reverse()
-      .map((name) => node.entries.get(name)!),
+    removals: plan.remoteRemovals,
     files,
-    moves: [...new Set(files.map(({ name }) => findFirstNonDirectory(name)!))],
-    // A mere directory displaces nothing, such as a link to the node's own data.
-    directories: changes.directories.filter((name) => {
-      const first = findFirstNonDirectory(name);
-      return first !== undefined && getKind(first) === undefined;
-    }),
-    blocked,
+    moves: listMoves(files, remote.entries, plan.remoteRemovals),
+    directories: plan.uploads.filter(({ kind }) => kind === 'directory').map(({ name }) => name),
+    blocked: unsent
+      .filter(({ name }) => isEdited(sides, name))
+      .map(({ name, obstacle }) => ({ name, obstacle: obstacle?.name ?? name })),
+    divergedNames: differing.filter(isFile),
+    updates: plan.updates,
   };
 }
 
-/** A directory is deleted only if no file remains below it. */
-function planDeletions(node: NodeState, names: readonly string[]): Set<string> {
-  const deleted = new Set(names);
-  const isRemovable = (entry: Entry): boolean =>
-    isReplaceable(node, entry) && (entry.kind === 'directory' || deleted.has(entry.name));
-  const subtrees = names.map((name) => listSubtree(node, name));
-  const removable = subtrees.filter((subtree) => subtree.every(isRemovable));
-  return new Set(removable.flat().map(({ name }) => name));
+/** Returns whether a rejected change must stay for now, because a running command may depend on it. */
+function isWithheld(sides: UploadSides, name: string): boolean {
+  const { base, remote, isShared } = sides;
+  return (
+    isShared && !!findRejection(base, name, remote.entries.get(name)) && !isEdited(sides, name)
+  );
 }
 
-/** Returns the node's entries that a file would take the place of. */
-function listDisplaced(node: NodeState, name: string): Entry[] {
-  const isInTheWay = (each: string): boolean =>
-    (node.entries.get(each)?.kind ?? 'directory') !== 'directory';
-  return listSubtree(node, listAncestors(name).find(isInTheWay) ?? name);
+function isEdited({ base, local }: UploadSides, name: string): boolean {
+  const [entry, common] = [local.entries.get(name), base.common.get(name)];
+  if (!entry || !common) return !entry !== !common;
+  return entry.version !== common.localVersion && local.digests.get(name) !== common.digest;
 }
 
-function listSubtree(node: NodeState, name: string): Entry[] {
-  const entry = node.entries.get(name);
-  if (!entry) return [];
-  const children = node.children.get(name) ?? [];
-  return [entry, ...children.flatMap((child) => listSubtree(node, child.name))];
+/** Returns those of the files that cannot be sent whose remote version is not the common one. */
+function listReplaced({ base, remote }: UploadSides, unsent: readonly Conflict[]): string[] {
+  return unsent
+    .map(({ name }) => name)
+    .filter((name) => remote.entries.get(name)?.version !== base.common.get(name)?.remoteVersion);
 }
 
-/** The version must have come from the caller or reached it, and nothing may be adding to it. */
-function isReplaceable(node: NodeState, { name, kind, version }: Entry): boolean {
-  if (kind === 'directory') return !node.prunedNames.has(name) || isBytecode(name);
-  const state = node.states.get(name);
-  return state?.version === version && !state.isSkipped && !node.openNames.has(name);
+function listMoves(
+  files: readonly Entry[],
+  entries: ReadonlyMap<string, Entry>,
+  removals: readonly Entry[],
+): string[] {
+  const removed = new Set(removals.map(({ name }) => name));
+  const isDirectory = (name: string): boolean =>
+    !removed.has(name) && entries.get(name)?.kind === 'directory';
+  const tops = files.map(
+    ({ name }) => listAncestors(name).find((each) => !isDirectory(each)) ?? name,
+  );
+  return [...new Set(tops)];
 }

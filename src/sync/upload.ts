@@ -4,111 +4,97 @@ import { orUndefined } from '../core/result.ts';
 import { formatNames } from '../core/text/name-list.ts';
 import { randomName } from '../os/random-name.ts';
 import { ignoreMissing } from '../os/system-error.ts';
-import { DIRECTORY_DIGEST, type Entry, readDigest, readEntry } from '../project/listing.ts';
+import { type BaseUpdate, forgetNames } from '../project/base.ts';
+import { dependsOnLocation, isForbiddenName } from '../project/fetchable.ts';
+import { DIRECTORY_DIGEST, type Entry, getStableVersion, readDigest } from '../project/listing.ts';
 import { InterruptedError, sendFiles } from '../project/rsync.ts';
-import { dependsOnLocation, selectSendable } from '../project/tree.ts';
+import { selectSendable } from '../project/tree.ts';
 import { getKind } from './changes.ts';
 import { commitUpload } from './commit.ts';
 import type { Comparison } from './comparison.ts';
-import { findExcluded, type LocalFiles } from './file-set.ts';
-import { getStableVersion, saveRecord, updateState } from './record.ts';
+import { findExcluded, isGone, type LocalFiles } from './file-set.ts';
+import { applyUpdates, saveRecord } from './record.ts';
 import { NodeError } from './shell-session.ts';
-import { planUpload, type UploadPlan } from './upload-plan.ts';
+import { planUpload, type UploadPlan, type UploadSides } from './upload-plan.ts';
 
 type Upload = Comparison<LocalFiles>;
 
 /**
- * Updates the workspace and the record, which the caller must save. If other commands are running,
- * their changes to a file stay, unless the user has edited that file.
+ * Updates the workspace and the record, which the caller must save.
  *
  * @returns False, having changed nothing, if the node's files are no longer as listed.
  * @throws If an edit cannot be sent.
  */
 export async function sendChanges(comparison: Upload): Promise<boolean> {
-  const { record, local, remote } = comparison;
-  const deletedNames = listDeleted(comparison);
-  const { files, withheld } = selectOutdated(comparison);
-  const plan = planUpload(
-    { files, directories: local.directories, deletedNames },
-    remote,
-    record.files,
-  );
+  const { record, remote, isShared } = comparison;
+  const local = listLocal(comparison);
+  const absentNames = listAbsent(comparison, local.entries);
+  const plan = planUpload({ base: record.base, local, absentNames, remote, isShared });
   checkBlocked(comparison, plan);
-  reportDifferences(comparison, plan, withheld);
+  reportDifferences(comparison, plan);
+  applyUpdates(record, plan.updates);
 
-  if (plan.files.length + plan.removals.length + plan.directories.length > 0) {
-    const isCommitted = await upload(comparison, plan);
-    if (!isCommitted) return false;
-  }
-  for (const name of deletedNames.filter((each) => !remote.entries.has(each))) {
-    if (record.files.get(name)?.version === undefined) record.files.delete(name);
-  }
-  return true;
+  if (plan.files.length + plan.removals.length + plan.directories.length === 0) return true;
+  return await upload(comparison, plan, local.digests);
 }
 
-/** A file that still exists, or that git now ignores, has only left the set. */
-function listDeleted({ record, local, remote }: Upload): string[] {
-  const directories = new Set(local.directories);
-  const isGone = ({ name, kind }: Pick<Entry, 'name' | 'kind'>): boolean => {
-    if (kind === 'directory' ? directories.has(name) : local.names.has(name)) return false;
-    const entry = orUndefined(() => readEntry(local.root, name) ?? 'missing');
-    if (entry === undefined) return false;
-    return entry === 'missing' || (entry.kind === 'directory') !== (kind === 'directory');
-  };
-  const gone = [...record.files]
-    .filter(([, { digest }]) => digest !== undefined)
-    .map(([name, state]) => ({ name, kind: getKind(state) }))
-    .filter(isGone);
-  const excluded = findExcluded(local, remote, gone);
-  const names = gone.map(({ name }) => name);
-  return names.filter((name) => !excluded.has(name) || record.files.get(name)!.isForced);
-}
-
-function selectOutdated(comparison: Upload) {
-  const { record, local, isShared, policy, report } = comparison;
-  const outdated: Entry[] = [];
-  const withheld: Entry[] = [];
-  for (const entry of local.entries) {
-    const isEdited = record.files.get(entry.name)?.localVersion !== entry.version;
-    if (isEdited) outdated.push(entry);
-    else if (isRemovalDeferred(comparison, entry)) withheld.push(entry);
-    else if (hasDiverged(comparison, entry)) (isShared ? withheld : outdated).push(entry);
-  }
-
+/** Returns the local side, with the digest of each file that may have to be sent. Reports those that may not. */
+function listLocal({ record, local, policy, report }: Upload): UploadSides['local'] {
+  const { common, rejected } = record.base;
+  const isCurrent = ({ name, version }: Entry): boolean =>
+    version === common.get(name)?.localVersion && !rejected.has(name);
+  const outdated = local.entries.filter((entry) => !isCurrent(entry));
   const tree = { root: local.root, entries: outdated, directories: [], links: [] };
-  const { entries, notices } = selectSendable(tree, policy);
-  for (const notice of notices) report('notice', notice);
-  return { files: entries, withheld };
+  const sendable = selectSendable(tree, policy);
+  for (const notice of sendable.notices) report('notice', notice);
+
+  const digests = new Map<string, string>();
+  for (const entry of sendable.entries) {
+    const digest = orUndefined(() => readDigest(local.root, entry), ignoreMissing);
+    if (digest !== undefined) digests.set(entry.name, digest);
+  }
+  const entries: Entry[] = [
+    ...local.directories.map((name) => ({
+      name,
+      kind: 'directory' as const,
+      size: 0,
+      version: '',
+    })),
+    ...local.entries.filter((entry) => isCurrent(entry) || digests.has(entry.name)),
+  ];
+  return { entries: new Map(entries.map((entry) => [entry.name, entry])), digests };
 }
 
-/** Returns whether a result that the node has removed is still in the project. It may be a stale journal. */
-function isRemovalDeferred({ record, remote }: Upload, { name }: Entry): boolean {
-  return record.files.get(name)?.isCreated === true && !remote.entries.has(name);
-}
-
-/** Returns whether a command has done something to a file that is not in the project. */
-function hasDiverged({ record, remote }: Upload, { name }: Entry): boolean {
-  const { divertedTo, isSkipped = false } = record.files.get(name) ?? {};
-  return divertedTo !== undefined || isSkipped || !remote.entries.has(name);
+/** Returns the known names that the project lacks. A file that still exists, or is ignored, has only left the set. */
+function listAbsent(
+  { record, local, remote }: Upload,
+  present: ReadonlyMap<string, Entry>,
+): string[] {
+  const { common, rejected } = record.base;
+  const known = [
+    ...[...common].map(([name, state]) => ({ name, kind: getKind(state) })),
+    ...[...rejected.keys()].flatMap((name) => remote.entries.get(name) ?? []),
+  ];
+  const gone = known.filter(
+    (each) => !present.has(each.name) && !isForbiddenName(each.name) && isGone(local.root, each),
+  );
+  const excluded = findExcluded(local, remote, gone);
+  const forced = new Set(record.forcedNames);
+  return gone.map(({ name }) => name).filter((name) => !excluded.has(name) || forced.has(name));
 }
 
 /** Throws if the command would miss an edit. */
-function checkBlocked({ workspace, record, local, remote }: Upload, plan: UploadPlan): void {
-  for (const { file, obstacle } of plan.blocked) {
-    if (readDigest(local.root, file) === record.files.get(file.name)?.digest) continue;
-    const reason = remote.openNames.has(obstacle)
-      ? `a running command is writing ${obstacle}; try again when it has finished`
-      : `only the node has ${workspace.root}/${obstacle}; move that away`;
-    throw new Error(`cannot send ${file.name}, because ${reason}`);
-  }
+function checkBlocked({ workspace, remote }: Upload, { blocked }: UploadPlan): void {
+  if (blocked.length === 0) return;
+  const { name, obstacle } = blocked[0]!;
+  const reason = remote.openNames.has(obstacle)
+    ? `a running command is writing ${obstacle}; try again when it has finished`
+    : `only the node has ${workspace.root}/${obstacle}; move that away`;
+  throw new Error(`cannot send ${name}, because ${reason}`);
 }
 
-function reportDifferences(comparison: Upload, plan: UploadPlan, withheld: readonly Entry[]): void {
-  const { report } = comparison;
-  const blocked = plan.blocked
-    .map(({ file }) => file)
-    .filter((file) => hasDiverged(comparison, file));
-  const unsent = formatNames([...withheld, ...blocked].map(({ name }) => name));
+function reportDifferences({ report }: Upload, plan: UploadPlan): void {
+  const unsent = formatNames(plan.divergedNames);
   if (unsent) {
     report('notice', `the command sees what other commands have left in place of your ${unsent}`);
   }
@@ -118,19 +104,25 @@ function reportDifferences(comparison: Upload, plan: UploadPlan, withheld: reado
   }
 }
 
-async function upload(comparison: Upload, plan: UploadPlan): Promise<boolean> {
-  const { workspace, record, local } = comparison;
-  for (const file of plan.files) {
-    const pendingDigest = orUndefined(() => readDigest(local.root, file), ignoreMissing);
-    updateState(record, file.name, { pendingDigest });
-  }
+async function upload(
+  comparison: Upload,
+  plan: UploadPlan,
+  digests: ReadonlyMap<string, string>,
+): Promise<boolean> {
+  const { workspace, record } = comparison;
+  const getDigest = (name: string): string =>
+    digests.get(name) ?? record.base.common.get(name)!.digest;
   const staging = `${dirname(workspace.lockPath)}/incoming.${randomName(8)}`;
   await stageFiles(comparison, plan.files, staging);
 
+  const copies = plan.files.map(({ name }): BaseUpdate => {
+    return { type: 'begin', name, copy: { receiver: 'remote', digest: getDigest(name) } };
+  });
+  applyUpdates(record, copies);
   saveRecord(record);
   const versions = await commitUpload(comparison, plan, staging);
   if (!versions) return false;
-  recordUpload(comparison, plan, versions);
+  applyUpdates(record, listUpdates(plan, getDigest, versions));
   return true;
 }
 
@@ -147,24 +139,26 @@ async function stageFiles(
   } catch (error) {
     if (error instanceof InterruptedError) throw error;
     await workspace.shell.run('remove_uploads');
-    throw new NodeError((error as Error).message);
+    throw new NodeError((error as Error).message, { cause: error });
   }
 }
 
-function recordUpload(
-  { record }: Upload,
+/** Returns the updates that record a committed plan. */
+function listUpdates(
   plan: UploadPlan,
+  getDigest: (name: string) => string,
   versions: ReadonlyMap<string, string | undefined>,
-): void {
-  const digests = plan.files.map(({ name }) => record.files.get(name)!.pendingDigest);
-  for (const { name } of plan.removals) record.files.delete(name);
-  for (const name of plan.directories) {
-    record.files.set(name, { version: '', digest: DIRECTORY_DIGEST, localVersion: '' });
-  }
-  for (const [index, file] of plan.files.entries()) {
+): BaseUpdate[] {
+  const directoryState = { digest: DIRECTORY_DIGEST, localVersion: '', remoteVersion: '' };
+  const files = plan.files.map((file): BaseUpdate => {
     const { name } = file;
-    if (!versions.has(name)) continue;
-    const localVersion = getStableVersion(file);
-    record.files.set(name, { version: versions.get(name), digest: digests[index], localVersion });
-  }
+    if (!versions.has(name)) return { type: 'cancel', name };
+    const [localVersion, remoteVersion] = [getStableVersion(file), versions.get(name)];
+    return { type: 'agree', name, state: { digest: getDigest(name), localVersion, remoteVersion } };
+  });
+  return [
+    ...forgetNames(plan.removals.map(({ name }) => name)),
+    ...plan.directories.map((name) => ({ type: 'agree' as const, name, state: directoryState })),
+    ...files,
+  ];
 }

@@ -18,6 +18,10 @@ export interface Workspace {
   /** When the workspace was opened this time and the time before, in seconds on the node's clock. */
   readonly openedSeconds: number;
   readonly previouslyOpenedSeconds: number;
+  /** Changes whenever dsh finds the project's directory missing, and creates it again. */
+  readonly marker: string;
+  /** Whether any command was running in the workspace when it was opened. */
+  readonly isInUse: boolean;
 }
 
 /** The way to a node. */
@@ -67,10 +71,10 @@ function enter(node: NodeAccess, project: string, commands: readonly string[]): 
 }
 
 function parseWorkspace(node: NodeAccess, fields: readonly string[]): Workspace {
-  const [root = '', lockPath = '', previous, current] = fields;
+  const [root = '', lockPath = '', previous, current, marker = '', usage] = fields;
   if (!root.startsWith('/') || !isWorkspace(dirname(lockPath))) {
     throw new NodeError('the node has not named a workspace');
   }
   const times = { openedSeconds: Number(current), previouslyOpenedSeconds: Number(previous) };
-  return { ...node, root, lockPath, ...times };
+  return { ...node, root, lockPath, ...times, marker, isInUse: usage !== 'idle' };
 }

@@ -48,7 +48,7 @@ function defineClean(program: Command): void {
     .argument('[JOB...]', 'job ID, such as kepler:41, or HOST:DIR (default: all jobs)')
     .option(
       '--force',
-      'also delete unfetched results and commits, the files that only a workspace has, and the fetched files that a job has removed or shrunk',
+      'also delete unfetched results and commits, the files that only a workspace has, and the fetched files that a handed-over job has removed or shrunk',
     )
     .addHelpText(
       'after',

@@ -11,10 +11,11 @@ import {
   removePart,
   withRecord,
 } from '../../handover/caller/records.ts';
-import { listResults } from '../../handover/caller/results.ts';
+import { listResults, loadBase } from '../../handover/caller/results.ts';
 import { type HandoverSession, withSession } from '../../handover/caller/session.ts';
-import { findChanges, readLocalDigest, settleHistory } from '../../project/history.ts';
+import { findRemoteChanges } from '../../project/base.ts';
 import type { Entry } from '../../project/listing.ts';
+import { readLocalDigest } from '../../project/target.ts';
 import { isStorageName, removeStorage } from './storage.ts';
 
 /** Deletes the named snapshots and storage, or else all snapshots. Returns 1 if any was kept. */
@@ -91,10 +92,10 @@ function describeMissingFiles(
   { id, results }: HandoverRecord,
   entries: readonly Entry[],
 ): string | undefined {
-  // Before the first fetch, nothing is delivered, so no local path is read.
-  const { path = '', delivered = [] } = results ?? {};
-  const history = settleHistory(path, { sent: [], delivered });
-  const { changes, removals } = findChanges(path, entries, history);
+  // Before the first fetch, the base is empty, so no local path is read.
+  const path = results?.path ?? '';
+  const { base } = loadBase(path, results?.base, entries);
+  const { changes, removals } = findRemoteChanges(base, entries);
   // A link holds no data.
   const change =
     changes.find(({ kind }) => kind === 'file' || kind === 'other') ??
@@ -105,8 +106,8 @@ function describeMissingFiles(
   }
 
   const files = new Set(entries.filter(({ kind }) => kind === 'file').map(({ name }) => name));
-  const edited = history.delivered.find(
-    ({ name, digest }) => files.has(name) && readLocalDigest(path, name) !== digest,
+  const edited = [...base.common].find(
+    ([name, { digest }]) => files.has(name) && readLocalDigest(path, name) !== digest,
   );
-  return edited && `${path}/${edited.name} has changed since it was fetched from ${id}`;
+  return edited && `${path}/${edited[0]} has changed since it was fetched from ${id}`;
 }

@@ -18,11 +18,12 @@ import {
   withRecord,
   writeRecord,
 } from '../../handover/caller/records.ts';
-import { type JobResults, listResults } from '../../handover/caller/results.ts';
+import { type JobResults, listResults, loadBase } from '../../handover/caller/results.ts';
 import { type HandoverSession, withSession } from '../../handover/caller/session.ts';
 import { describeError } from '../../os/system-error.ts';
+import { findRemoteChanges, serializeBase } from '../../project/base.ts';
 import { InstallError } from '../../project/install.ts';
-import type { InstallStep } from '../../project/install-plan.ts';
+import { groupByReason, type InstallStep, selectEntries } from '../../project/install-plan.ts';
 import { findRealPath, readEntry, sumSizes } from '../../project/listing.ts';
 import { describeDeferred, describeShrunk, receiveResults } from '../../project/receive.ts';
 import {
@@ -33,6 +34,7 @@ import {
   RESULTS_PARENT_NAME,
 } from '../../project/results-directory.ts';
 import { InterruptedError } from '../../project/rsync.ts';
+import { PROTECTED_REASON } from '../../project/target.ts';
 
 const CHOOSE_DIRECTORY = 'choose another directory with --into';
 
@@ -81,11 +83,13 @@ async function fetchJob(
   }
 
   const commits = await checkCommits(session, record);
-  reportLeftovers(id, results, steps);
+  reportLeftovers(id, session.node, results, steps);
   const lacksCommits = commits !== undefined && !commits.isFetched;
   if (lacksCommits) printDiagnostic(commits.message);
   printSummary(readRecord(id));
-  const hasSkipped = steps.some(({ action, entry }) => action === 'skip' && entry.kind !== 'link');
+  const hasSkipped = steps.some(
+    ({ action, entry }) => (action === 'skip' || action === 'refuse') && entry.kind !== 'link',
+  );
   return !lacksCommits && !hasSkipped && !(isFinal && hasDeferred(steps));
 }
 
@@ -109,22 +113,23 @@ function prepareDirectory(record: HandoverRecord, into: string | undefined): voi
       cause,
     });
   }
-  writeRecord({ ...record, results: { path, inode: readDirectoryInode(path)!, delivered: [] } });
+  writeRecord({ ...record, results: { path, inode: readDirectoryInode(path)! } });
 }
 
 /** Brings the recorded directory up to date, and returns the steps. Throws on a conflict. */
-async function receive(id: string, source: JobResults): Promise<readonly InstallStep[]> {
+async function receive(id: string, results: JobResults): Promise<readonly InstallStep[]> {
   const record = readRecord(id);
-  const { path, inode, delivered } = record.results!;
+  const { path, inode, base: stored } = record.results!;
+  const { base, keptNames } = loadBase(path, stored, results.entries);
+  const source = { ...results, ...findRemoteChanges(base, results.entries) };
   const target = { path, policy: await loadPolicy(path), keepsLargerFiles: true };
   const { steps, error } = await receiveResults(source, target, {
-    history: { sent: [], delivered },
+    base,
     trash: locateTrash(id),
-    save: (deliveries) =>
-      writeRecord({ ...record, results: { path, inode, delivered: deliveries } }),
+    save: (next) => writeRecord({ ...record, results: { path, inode, base: serializeBase(next) } }),
   });
 
-  reportRemovals(id, steps);
+  reportRemovals(id, steps, keptNames);
   const shrunk = describeShrunk(steps, id, locateTrash(id));
   if (shrunk) printDiagnostic(shrunk);
   if (error instanceof InstallError) {
@@ -144,27 +149,20 @@ async function loadPolicy(directory: string): Promise<AccessCheck> {
   return (path, action) => path !== ignoreFile && policy(path, action);
 }
 
-function reportRemovals(id: string, steps: readonly InstallStep[]): void {
-  const listFiles = (action: InstallStep['action']): string =>
-    formatNames(
-      steps
-        .filter((step) => step.action === action && step.entry.kind === 'file')
-        .map(({ entry }) => entry.name),
-    );
-  const [moved, kept] = [listFiles('remove'), listFiles('keep')];
+function reportRemovals(
+  id: string,
+  steps: readonly InstallStep[],
+  keptNames: readonly string[],
+): void {
+  const files = selectEntries(steps, 'remove').filter(({ kind }) => kind !== 'directory');
+  const [moved, kept] = [formatNames(files.map(({ name }) => name)), formatNames(keptNames)];
   if (moved) printDiagnostic(`moved ${moved}, which ${id} has removed, to ${locateTrash(id)}`);
   if (kept) printDiagnostic(`kept ${kept}, which ${id} has removed, because of local changes`);
 }
 
 /** Throws if there are conflicts, after printing one line for each reason. */
 function checkConflicts(id: string, path: string, steps: readonly InstallStep[]): void {
-  const namesByReason = new Map<string, string[]>();
-  for (const step of steps) {
-    if (step.action !== 'conflict') continue;
-    const names = namesByReason.get(step.reason) ?? [];
-    names.push(step.entry.name);
-    namesByReason.set(step.reason, names);
-  }
+  const namesByReason = groupByReason(steps, 'conflict');
   if (namesByReason.size === 0) return;
 
   for (const [reason, names] of namesByReason) {
@@ -180,23 +178,35 @@ function hasDeferred(steps: readonly InstallStep[]): boolean {
 }
 
 /** Names the job's changes that the local directory does not show. */
-function reportLeftovers(id: string, results: JobResults, steps: readonly InstallStep[]): void {
+function reportLeftovers(
+  id: string,
+  node: string,
+  results: JobResults,
+  steps: readonly InstallStep[],
+): void {
   for (const step of steps) {
-    if (step.action === 'skip') printDiagnostic(`skipped ${step.entry.name}: ${step.reason}`);
+    const { name } = step.entry;
+    if (step.action === 'skip') printDiagnostic(`skipped ${name}: ${step.reason}`);
+    if (step.action !== 'refuse') continue;
+    const advice =
+      step.reason === PROTECTED_REASON
+        ? 'choose a new directory with --into'
+        : `copy it from ${results.root}/${name} on the node`;
+    printDiagnostic(`skipped ${name}: ${step.reason}; ${advice}`);
   }
   for (const [name, reason] of results.skippedLinks) {
     printDiagnostic(`skipped ${name}: ${reason}`);
   }
-  const deferred = describeDeferred(steps, results.peer.host.name);
+  const deferred = describeDeferred(steps, node);
   if (deferred) printDiagnostic(`${deferred}; fetch again later`);
   const removed = formatNames(results.removedNames);
   if (removed) printDiagnostic(`${id} has removed ${removed}, but your project is unchanged`);
 }
 
 function printSummary({ results }: HandoverRecord): void {
-  const { path, delivered } = results!;
-  const files = delivered
-    .flatMap(({ name }) => readEntry(path, name) ?? [])
+  const { path, base } = results!;
+  const files = (base?.common ?? [])
+    .flatMap(([name]) => readEntry(path, name) ?? [])
     .filter(({ kind }) => kind !== 'directory');
   const totals = `${formatCount(files.length, 'file')}, ${formatSize(sumSizes(files))}`;
   printLines([cleanText(`${formatPath(path)} (${totals})`, Infinity)]);

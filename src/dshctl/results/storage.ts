@@ -47,7 +47,7 @@ export async function removeStorage(argument: string, isForced: boolean): Promis
   if (!hasExisted) throw new Error(`${name} does not exist`);
   printLines([`deleted ${name}`]);
   if (!keptTrash) return;
-  printLines([`kept the files that commands have removed or made smaller, in ${keptTrash}`]);
+  printLines([`kept the project's trash, ${keptTrash}`]);
 }
 
 async function removeMountedStorage(

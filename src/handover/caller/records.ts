@@ -13,7 +13,7 @@ import { getStateHome, HOME_STATE_DIRECTORY } from '../../installation/private-d
 import { lockFile } from '../../os/blocking-calls.ts';
 import { listIfExists, readLink } from '../../os/read-files.ts';
 import { updateFile } from '../../os/write-files.ts';
-import type { Delivery, Transfer } from '../../project/history.ts';
+import type { StoredBase } from '../../project/base.ts';
 import type { Tree } from '../../project/tree.ts';
 import type { SessionTarget } from './session.ts';
 
@@ -24,7 +24,7 @@ export interface SnapshotManifest {
   /** Its copy on the node. */
   readonly directory: string;
   /** The entries of that copy. The digest is empty for those that the node has created. */
-  readonly submitted: readonly Transfer[];
+  readonly submitted: readonly SubmittedFile[];
   readonly links: Tree['links'];
   /** The commit in the copy's repository, which is empty if it has none. Absent without a repository. */
   readonly commit: string | undefined;
@@ -35,6 +35,13 @@ export interface SnapshotManifest {
   readonly allowedPaths: readonly string[];
 }
 
+/** A file of a snapshot, with its version on the node and its digest when the job was submitted. */
+export interface SubmittedFile {
+  readonly name: string;
+  readonly version: string;
+  readonly digest: string;
+}
+
 /** What has been transferred for a snapshot, in both directions. */
 export interface HandoverRecord extends SessionTarget, SnapshotManifest {
   /** The first job that has used the snapshot. */
@@ -43,7 +50,7 @@ export interface HandoverRecord extends SessionTarget, SnapshotManifest {
   readonly results?: {
     readonly path: string;
     readonly inode: number;
-    readonly delivered: readonly Delivery[];
+    readonly base?: StoredBase;
   };
 }
 

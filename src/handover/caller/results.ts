@@ -1,8 +1,15 @@
 /** Finds what a job has done to its snapshot. Nothing that the node reports is trusted. */
 import * as v from 'valibot';
-import type { Transfer } from '../../project/history.ts';
-import { findLinkProblem } from '../../project/install-plan.ts';
 import {
+  type Base,
+  forgetNames,
+  parseBase,
+  type StoredBase,
+  updateBase,
+} from '../../project/base.ts';
+import { findLinkProblem } from '../../project/fetchable.ts';
+import {
+  DIRECTORY_DIGEST,
   type Entry,
   entrySchema,
   isBytecode,
@@ -10,11 +17,15 @@ import {
   listAncestors,
 } from '../../project/listing.ts';
 import type { Source } from '../../project/receive.ts';
-import type { HandoverRecord } from './records.ts';
+import { receiveFiles } from '../../project/rsync.ts';
+import { readLocalDigest, readLocalEntry, settleDownloads } from '../../project/target.ts';
+import type { HandoverRecord, SubmittedFile } from './records.ts';
 import type { HandoverSession } from './session.ts';
 
-/** A job's results. `entries` has only those, and the directories that lead to them. */
-export interface JobResults extends Source {
+/** A job's results, and the way to fetch them. */
+export interface JobResults extends Omit<Source, 'changes' | 'removals'> {
+  /** The results, and the directories that lead to them. */
+  readonly entries: readonly Entry[];
   /** The submitted files that the job has removed. */
   readonly removedNames: readonly string[];
   /** Why each of these links cannot be fetched. `entries` omits them, so an earlier result of that name is removed. */
@@ -43,11 +54,11 @@ export async function listResults(
   const results = selectResults(entries, submitted, digests);
   const skippedLinks = listSkippedLinks(root, results);
   return {
-    peer: session.peer,
     root,
     entries: results.filter((entry) => !skippedLinks.has(entry.name)),
     skippedLinks,
     removedNames: listRemoved(entries, submitted),
+    download: (names, to) => receiveFiles(session.peer, { names, from: root, to }),
     readDigests,
     listChanging,
   };
@@ -61,7 +72,10 @@ async function listSnapshot(session: HandoverSession, directory: string): Promis
 }
 
 /** Returns the submitted files that have a new version but their old size, and so may be unchanged. */
-export function listTouched(entries: readonly Entry[], submitted: readonly Transfer[]): string[] {
+export function listTouched(
+  entries: readonly Entry[],
+  submitted: readonly SubmittedFile[],
+): string[] {
   const versions = new Map(submitted.map(({ name, version }) => [name, version]));
   const isTouched = ({ name, kind, size, version }: Entry): boolean => {
     const original = versions.get(name);
@@ -78,7 +92,7 @@ export function listTouched(entries: readonly Entry[], submitted: readonly Trans
  */
 export function selectResults(
   entries: readonly Entry[],
-  submitted: readonly Transfer[],
+  submitted: readonly SubmittedFile[],
   digests: ReadonlyMap<string, string>,
 ): Entry[] {
   const originals = new Map(submitted.map((each) => [each.name, each]));
@@ -102,10 +116,39 @@ function listSkippedLinks(root: string, entries: readonly Entry[]): Map<string, 
 }
 
 /** Returns the submitted files that are gone. A listing omits bytecode, and unreadable directories' contents. */
-export function listRemoved(entries: readonly Entry[], submitted: readonly Transfer[]): string[] {
+export function listRemoved(
+  entries: readonly Entry[],
+  submitted: readonly SubmittedFile[],
+): string[] {
   const kinds = new Map(entries.map(({ name, kind }) => [name, kind]));
   return submitted
     .filter(({ name, version }) => version !== '' && !kinds.has(name) && !isBytecode(name))
     .map(({ name }) => name)
     .filter((name) => listAncestors(name).every((each) => kinds.get(each) !== 'other'));
+}
+
+/**
+ * Returns the base of a results directory. Nothing is ever uploaded from it, so a result that the user
+ * has deleted is fetched again, and one that the user has edited outlives its removal by the job.
+ *
+ * @param entries The job's current results.
+ */
+export function loadBase(
+  path: string,
+  stored: StoredBase | undefined,
+  entries: readonly Entry[],
+): { readonly base: Base; readonly keptNames: readonly string[] } {
+  const settled = settleDownloads(path, parseBase(stored));
+  const remoteNames = new Set(entries.map(({ name }) => name));
+  const deletedNames: string[] = [];
+  const keptNames: string[] = [];
+  for (const [name, { digest }] of settled.common) {
+    const local = readLocalEntry(path, name);
+    if (!local || (local.kind === 'directory') !== (digest === DIRECTORY_DIGEST)) {
+      deletedNames.push(name);
+    } else if (!remoteNames.has(name) && readLocalDigest(path, name) !== digest) {
+      keptNames.push(name);
+    }
+  }
+  return { base: updateBase(settled, forgetNames([...deletedNames, ...keptNames])), keptNames };
 }

@@ -49,7 +49,7 @@ describe('dsh --sync in a cluster', { tags: syncTags }, () => {
     const { stdout, stderr } =
       await run(`for node in pod locked pod locked; do dsh --sync -H $node --sh 'hostname >>trail'; done
       cat trail; dsh --sync -H pod rm trail; dsh --sync -H locked ls`);
-    expect(stdout, stderr).toBe('pod locked pod locked main.sh trail');
+    expect(stdout, stderr).toBe('pod locked pod locked main.sh');
   });
 
   test('works through the API', async () => {

@@ -7,15 +7,14 @@ import {
   planInstallation,
 } from '../../../src/project/install-plan.ts';
 import type { Entry } from '../../../src/project/listing.ts';
-
-const NONE = undefined;
+import { parseTree, toBase } from '../../fixtures/tree-notation.ts';
 
 function createEntry(name: string, kind: Entry['kind'] = 'file', version = ''): Entry {
   return { name, kind, size: 0, version };
 }
 
-function mapOf<Value>(name: string, value: Value | undefined): Map<string, Value> {
-  return new Map(value === undefined ? [] : [[name, value]]);
+function toLocal(tree: string): Listings['local'] {
+  return { ...parseTree(tree), pinnedNames: new Set() };
 }
 
 /** Plans one change. By default, it has arrived, and the project is empty. */
@@ -23,45 +22,52 @@ function plan(entry: Entry, overrides: Partial<Listings> = {}): InstallStep | un
   return planInstallation({
     remoteRoot: '/jobs/app',
     changes: [entry],
-    baseDigests: new Map(),
+    base: toBase(''),
     removals: [],
-    remoteDigests: mapOf(entry.name, 'new'),
-    localEntries: new Map(),
-    localDigests: new Map(),
-    protectedNames: new Set(),
+    remoteDigests: new Map([[entry.name, 'new']]),
+    local: toLocal(''),
+    refusals: new Map(),
     readErrors: new Map(),
     deferredNames: new Set(),
     ...overrides,
-  })[0];
+  }).steps[0];
 }
 
-function stepOf(action: 'skip' | 'conflict', reason: string): object {
+function stepOf(action: InstallStep['action'], reason: string): object {
   return { action, reason: expect.stringContaining(reason) };
 }
 
 test.each([
-  [NONE, NONE, 'new', 'install'],
-  [NONE, 'new', 'new', 'record'],
-  [NONE, 'mine', 'new', 'conflict'],
-  ['old', 'old', 'new', 'install'],
-  ['old', 'new', 'new', 'record'],
-  ['old', 'mine', 'new', 'conflict'],
-  ['old', NONE, 'new', 'conflict'],
-  ['old', 'old', 'old', 'record'],
-  ['old', 'mine', 'old', 'record'],
-  ['old', NONE, 'old', 'record'],
-  [NONE, NONE, NONE, 'download'],
-  ['old', NONE, NONE, 'compare'],
-  ['old', 'mine', NONE, 'compare'],
-])('base %s, local %s, remote %s: %s', (base, local, remote, action) => {
-  const entry = createEntry('out');
-  const listings = {
-    baseDigests: mapOf('out', base),
-    remoteDigests: mapOf('out', remote),
-    localEntries: mapOf('out', local ? entry : NONE),
-    localDigests: mapOf('out', local),
-  };
-  expect(plan(entry, listings)?.action).toBe(action);
+  ['', '', 'a=new', 'install'],
+  ['', 'a=new', 'a=new', undefined],
+  ['', 'a=mine', 'a=new', 'conflict'],
+  ['a=old', 'a=old', 'a=new', 'install'],
+  ['a=old', 'a=mine', 'a=new', 'conflict'],
+  ['a=old', 'a=old', 'a=old~', 'touch'],
+  ['a=old', 'a=mine', 'a=old~', undefined],
+  ['', '', 'a=?', 'download'],
+  ['a=old', '', 'a=?', 'compare'],
+  ['a=old', 'a=mine', 'a=?', 'compare'],
+])('base "%s", local "%s", remote "%s": %s', (base, local, remote, action) => {
+  const { entries, digests } = parseTree(remote);
+  const listings = { base: toBase(base), local: toLocal(local), remoteDigests: digests };
+  expect(plan(entries.get('a')!, listings)?.action).toBe(action);
+});
+
+test.each([
+  ['remove', 'a=old', {}],
+  ['conflict', 'a=mine', {}],
+  ['defer', 'a=old', { deferredNames: new Set(['a']) }],
+  ['keep', 'a=old', { refusals: new Map([['a', 'it is protected']]) }],
+  [undefined, '', {}],
+])('a removal: %s', (action, local, overrides) => {
+  const listings = { changes: [], removals: ['a'], base: toBase('a=old'), local: toLocal(local) };
+  expect(plan(createEntry('a'), { ...listings, ...overrides })?.action).toBe(action);
+});
+
+test('a removed directory that has other files is kept', () => {
+  const listings = { changes: [], removals: ['d'], base: toBase('d/'), local: toLocal('d/ d/a=1') };
+  expect(plan(createEntry('d'), listings)?.action).toBe('keep');
 });
 
 test.each([
@@ -69,17 +75,9 @@ test.each([
   [10, false],
   [11, false],
 ])('a file of 10 bytes that one of %i replaces is kept: %s', (size, keepsPrevious) => {
-  const listing = {
-    localEntries: mapOf('out', { ...createEntry('out'), size: 10 }),
-    localDigests: mapOf('out', 'old'),
-    protectedNames: new Set<string>(),
-    readErrors: new Map(),
-  };
-  const step = plan(
-    { ...createEntry('out'), size },
-    { ...listing, baseDigests: mapOf('out', 'old') },
-  );
-  expect(keepLargerFiles([step!], listing)).toMatchObject([{ action: 'install', keepsPrevious }]);
+  const local = toLocal('out=0123456789');
+  const step = plan({ ...createEntry('out'), size }, { local, base: toBase('out=0123456789') });
+  expect(keepLargerFiles([step!], local)).toMatchObject([{ action: 'install', keepsPrevious }]);
 });
 
 test('a torn download is not installed', () => {
@@ -124,6 +122,7 @@ test.each(['.gitignore', 'a.git/b', '..a', '...', 'a b\n'])('the name %j is acce
 
 test.each([
   ['latest', 'runs/3', { action: 'install', linkText: 'runs/3' }],
+  ['latest', './runs/', { action: 'install', linkText: './runs/' }],
   ['runs/latest', '/jobs/app/runs/3', { action: 'install', linkText: '3' }],
   ['runs/top', '/jobs/app', { action: 'install', linkText: '..' }],
   ['self', '../app', { action: 'install', linkText: '.' }],
@@ -135,26 +134,20 @@ test.each([
 });
 
 test.each([
-  ['file', 'a/b/c', 'directory', { action: 'install' }],
-  ['file', 'a/b/c', 'link', stepOf('conflict', 'the local link a ')],
-  ['link', 'a/b', 'file', stepOf('conflict', 'the local file a ')],
-  ['file', 'a', 'directory', stepOf('conflict', 'the local directory a ')],
-  ['directory', 'a', 'link', stepOf('conflict', 'the local link a ')],
-  ['directory', 'ab', 'file', { action: 'install' }],
-] as const)('the %s %s, where a is a local %s', (kind, name, localKind, expected) => {
-  const localEntries = mapOf('a', createEntry('a', localKind));
-  expect(plan(createEntry(name, kind), { localEntries })).toMatchObject(expected);
-});
-
-test('a directory may replace a file that both sides have deleted', () => {
-  const step = plan(createEntry('a', 'directory'), { baseDigests: mapOf('a', 'old') });
-  expect(step?.action).toBe('install');
+  ['file', 'a/b/c', 'a/', { action: 'install' }],
+  ['file', 'a/b/c', 'a>x', stepOf('conflict', 'the local link a ')],
+  ['link', 'a/b', 'a=1', stepOf('conflict', 'the local file a ')],
+  ['file', 'a', 'a/', { action: 'conflict' }],
+  ['directory', 'a', 'a>x', { action: 'conflict' }],
+  ['directory', 'ab', 'a=1', { action: 'install' }],
+] as const)('the %s %s beside the local %s', (kind, name, local, expected) => {
+  expect(plan(createEntry(name, kind), { local: toLocal(local) })).toMatchObject(expected);
 });
 
 test.each([
-  ['skip', 'it is protected', 'file', { protectedNames: new Set(['a']) }],
+  ['refuse', 'it is protected', 'file', { refusals: new Map([['a', 'it is protected']]) }],
   ['skip', 'it is a special file', 'other', {}],
-  ['conflict', 'permission denied', 'file', { readErrors: mapOf('a', 'permission denied') }],
+  ['conflict', 'denied', 'file', { local: toLocal('a=?'), readErrors: new Map([['a', 'denied']]) }],
 ] as const)('%s: %s', (action, reason, kind, listings) => {
   expect(plan(createEntry('a', kind), listings)).toMatchObject(stepOf(action, reason));
 });
@@ -164,11 +157,7 @@ test.each([
   ['skip', 'unreadable', createEntry('d', 'other')],
   ['skip', 'a link to another disk', createEntry('d', 'link', '/scratch/d')],
 ])('the first step for a missing d/a is to %s if d is %s', (action, _, directory) => {
-  const step = plan(directory, {
-    removals: ['d/a'],
-    baseDigests: mapOf('d/a', 'old'),
-    localEntries: mapOf('d/a', createEntry('d/a')),
-    localDigests: mapOf('d/a', 'old'),
-  });
+  const tree = 'd/ d/a=old';
+  const step = plan(directory, { removals: ['d/a'], base: toBase(tree), local: toLocal(tree) });
   expect(step?.action).toBe(action);
 });

@@ -1,6 +1,7 @@
 /** Tests that an installation stays safe when the target changes after it was listed. */
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
+import { parseBase } from '../../../src/project/base.ts';
 import { performSteps } from '../../../src/project/install.ts';
 import { planInstallation } from '../../../src/project/install-plan.ts';
 import { type Entry, listTree, readDigest, readDigests } from '../../../src/project/listing.ts';
@@ -16,18 +17,20 @@ function install(setup: string, afterListing: string, changes = files): string[]
   const run = (script: string) =>
     execFileSync('sh', ['-ec', script], { cwd: target, encoding: 'utf8' });
   run(setup);
-  const baseDigests = new Map(
-    listTree(target, '.').map((each) => [each.name, readDigest(target, each)]),
+  const common = listTree(target, '.').map(
+    (each) => [each.name, { digest: readDigest(target, each) }] as const,
   );
+  const base = parseBase({ common, rejected: [], pending: [] });
   const staging = locateStaging(target, 'h2:1');
   run(`mkdir -p ${staging.files}/d; cd ${staging.files}/d; echo new | tee a b`);
 
   const remoteDigests = new Map(readDigests(staging.files, ['d/a', 'd/b']));
-  const results = { remoteRoot: '/jobs/app', changes, removals: [], baseDigests, remoteDigests };
+  const results = { remoteRoot: '/jobs/app', changes, removals: [], base, remoteDigests };
   const listing = listTarget({ path: target, policy: () => true }, results);
-  const plan = planInstallation({ ...results, ...listing, deferredNames: new Set() });
+  const { steps } = planInstallation({ ...results, ...listing, deferredNames: new Set() });
   run(afterListing);
-  const names = performSteps(staging, '', listing, plan).steps.map(({ entry }) => entry.name);
+  const installation = { staging, trash: '', base, local: listing.local };
+  const names = performSteps(installation, steps).steps.map(({ entry }) => entry.name);
   return [names.join(' '), run('grep -r --exclude-dir=".dsh-*" . | sort | xargs').trim()];
 }
 

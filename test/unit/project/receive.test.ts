@@ -4,13 +4,19 @@
  */
 import * as fs from 'node:fs';
 import fc from 'fast-check';
-import { beforeAll, expect, test, vi } from 'vitest';
-import { listTouched, selectResults } from '../../../src/handover/caller/results.ts';
+import { beforeAll, expect, test } from 'vitest';
+import { listTouched, loadBase, selectResults } from '../../../src/handover/caller/results.ts';
 import { listChanging, markOpenFiles } from '../../../src/handover/node/changing-files.ts';
 import { openDatabase } from '../../../src/job-service/sqlite.ts';
-import type { Delivery } from '../../../src/project/history.ts';
+import {
+  type Base,
+  findRemoteChanges,
+  serializeBase,
+  type StoredBase,
+} from '../../../src/project/base.ts';
 import { type Entry, listTree, readDigest, readDigests } from '../../../src/project/listing.ts';
 import { receiveResults } from '../../../src/project/receive.ts';
+import { receiveFiles } from '../../../src/project/rsync.ts';
 import { preloadAddon } from '../../fixtures/addon.ts';
 import {
   applyEdit,
@@ -22,13 +28,10 @@ import {
   simpleEdits,
   subtract,
 } from '../../fixtures/random-edits.ts';
-import { crash } from '../../fixtures/simulated-kill.ts';
+import { crash, useSimulatedKills } from '../../fixtures/simulated-kill.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
-vi.mock('node:fs', async (importOriginal) => {
-  const { guardChanges } = await import('../../fixtures/simulated-kill.ts');
-  return guardChanges(await importOriginal<typeof fs>());
-});
+useSimulatedKills();
 
 const RUNS = Number(process.env['DSH_TEST_FETCH_RUNS'] ?? 100);
 /** If `LIMIT` is set, only that many files arrive, and the transfer fails. */
@@ -63,7 +66,7 @@ class World {
   readonly trash = `${this.root}/trash`;
   readonly submittedFiles: Files;
   readonly #submitted;
-  readonly #deliveries = new Map<string, readonly Delivery[]>();
+  readonly #bases = new Map<string, StoredBase>();
   #edits = 0;
 
   constructor(submitted: readonly string[]) {
@@ -92,19 +95,22 @@ class World {
     const env = { PATH, DSH_LOGIN: 'sh -c', LIMIT: String(filesMax ?? '') };
     const entries = markOpenFiles(this.job, listTree(this.job, '.'));
     const digests = new Map(readDigests(this.job, listTouched(entries, this.#submitted)));
+    const results = selectResults(entries, this.#submitted, digests);
+    const { base } = loadBase(path, this.#bases.get(path), results);
     const source = {
-      peer: { host, env, showsProgress: false },
+      ...findRemoteChanges(base, results),
       root: this.job,
-      entries: selectResults(entries, this.#submitted, digests),
+      download: (wanted: readonly string[], to: string) =>
+        receiveFiles({ host, env }, { names: wanted, from: this.job, to }),
       listChanging: async (files: readonly Entry[]) => listChanging(this.job, files),
       readDigests: async (wanted: readonly string[]) => readDigests(this.job, wanted),
     };
     const state = {
-      history: { sent: [], delivered: this.#deliveries.get(path) ?? [] },
+      base,
       trash: this.trash,
-      save: (deliveries: readonly Delivery[]) => {
+      save: (next: Base) => {
         crash.check();
-        this.#deliveries.set(path, deliveries);
+        this.#bases.set(path, serializeBase(next));
       },
     };
 
@@ -136,7 +142,7 @@ async function fetchSafely(world: World, fetch: Omit<Fetch, 'type'>, userContent
   for (const [name, content] of subtract(before, after!)) {
     expect(userContents, `the user's ${name}`).not.toContain(content);
     const isSuperseded = after!.has(name) && after!.get(name) === job!.get(name);
-    if (!isSuperseded && !content.startsWith('->')) expect([...trash!.values()]).toContain(content);
+    if (!isSuperseded) expect([...trash!.values()]).toContain(content);
   }
   return result;
 }

@@ -2,15 +2,12 @@
  * Checks the rules of `dsh --sync` against random histories, with real files, and the real shell, git
  * and rsync. Every written text is unique, so the test can follow each version wherever it goes.
  */
-import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
-import { fileURLToPath } from 'node:url';
 import fc from 'fast-check';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { readFileSet, selectFiles } from '../../../src/sync/file-set.ts';
-import { type ShellSession, startShellSession } from '../../../src/sync/shell-session.ts';
-import { collectResults, prepareWorkspace } from '../../../src/sync/synchronize.ts';
-import { createWorkspace } from '../../../src/sync/workspace.ts';
+import { expect, test } from 'vitest';
+import type { PreparedWorkspace } from '../../../src/sync/protocol.ts';
+import type { ShellSession } from '../../../src/sync/shell-session.ts';
+import { LocalSync, useLocalSync } from '../../fixtures/local-sync.ts';
 import {
   applyEdit,
   type Edit,
@@ -19,13 +16,9 @@ import {
   readFiles,
   subtract,
 } from '../../fixtures/random-edits.ts';
-import { crash } from '../../fixtures/simulated-kill.ts';
-import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
+import { crash, useSimulatedKills } from '../../fixtures/simulated-kill.ts';
 
-vi.mock('node:fs', async (importOriginal) => {
-  const { guardChanges } = await import('../../fixtures/simulated-kill.ts');
-  return guardChanges(await importOriginal<typeof fs>());
-});
+useSimulatedKills();
 
 const RUNS = Number(process.env['DSH_TEST_SYNC_RUNS'] ?? 25);
 
@@ -45,16 +38,15 @@ const events: fc.Arbitrary<Event> = fc.oneof(
   { arbitrary: edits.map((edit) => ({ ...edit, side: 'local' as const })), weight: 8 },
   { arbitrary: fc.record({ type: phases }), weight: 5 },
   {
-    arbitrary: fc.record({ type: phases, changesLeft: fc.integer({ min: 3, max: 12 }) }),
+    arbitrary: fc.record({ type: phases, changesLeft: fc.integer({ min: 4, max: 16 }) }),
     weight: 4,
   },
   fc.record({ type: fc.constantFrom('ignore' as const, 'ignore' as const, 'wipe' as const) }),
 );
 
 /** A project and its workspace, and where each version of a file has been. */
-class World {
-  readonly root = fs.realpathSync(createTemporaryDirectory());
-  readonly project = `${this.root}/project`;
+class World extends LocalSync {
+  #prepared: PreparedWorkspace | undefined;
   node = '';
   /** `NAME CONTENTS` of each file that the node has written, and of each that it has ever had. */
   readonly results = new Set<string>();
@@ -64,13 +56,6 @@ class World {
   isIgnoring = false;
   hasIgnored = false;
   #edits = 0;
-
-  constructor() {
-    vi.stubEnv('HOME', this.root);
-    execFileSync('git', ['init', '-q', this.project]);
-    // Without a file that stays, a workspace would count as wiped.
-    fs.writeFileSync(`${this.project}/main`, '');
-  }
 
   apply(event: Exclude<Event, Sync>): void {
     this.#edits += 1;
@@ -89,41 +74,25 @@ class World {
   }
 
   async sync({ type, changesLeft = Infinity }: Sync): Promise<Outcome> {
-    const host = { name: 'node', destination: 'node', isLocal: true };
-    const peer = { host, env: { PATH: process.env['PATH'], HOME: this.root, DSH_LOGIN: 'sh -c' } };
-    const shell = await startShellSession(peer);
-    const failures: string[] = [];
-    const select = () => selectFiles(this.project, [], '');
-    const report = (kind: string, message: string) => {
-      if (kind === 'failure') failures.push(message);
-    };
-    const project = { files: select(), select, isShared: false, policy: () => true, report };
+    this.failures.length = 0;
+    const prepared = type === 'collect' ? this.#prepared : undefined;
     try {
-      const workspace = await createWorkspace(
-        { peer, shell: countScripts(shell) },
-        this.project,
-        [],
-      );
-      this.node = workspace.root;
       crash.changesLeft = changesLeft;
-      const files = readFileSet(this.project, [], ['.']);
-      if (type === 'prepare') await prepareWorkspace(workspace, project);
-      else await collectResults(workspace, { ...project, files }, '');
+      this.#prepared = await this.request({ prepared, wrapShell: countScripts });
+      this.node = this.#prepared.directory;
     } catch (error) {
       if (crash.changesLeft < 0) return 'killed';
-      if (failures.length === 0) throw error;
+      if (this.failures.length === 0) throw error;
     } finally {
       crash.changesLeft = Infinity;
-      shell.close();
     }
-    return failures.some((each) => each.startsWith('the results')) ? 'conflict' : 'complete';
+    return this.failures.some((each) => each.startsWith('the results')) ? 'conflict' : 'complete';
   }
 
   /** Returns the contents that dsh has put aside. */
-  readKept(kind: 'conflicts' | 'workspaces'): string[] {
-    const path = `${this.root}/.local/state/dsh/${kind}`;
-    const files = fs.existsSync(path) ? readFiles(path) : new Map();
-    return [...files].filter(([name]) => !name.endsWith('/record')).map(([, content]) => content);
+  readKept(kind: 'conflicts' | 'trash'): string[] {
+    const path = `${this.state}/${kind}`;
+    return fs.existsSync(path) ? [...readFiles(path).values()] : [];
   }
 
   /** Returns the files that are in the set. */
@@ -160,9 +129,7 @@ async function syncSafely(world: World, sync: Sync): Promise<Outcome> {
   }
   for (const [name, content] of subtract(localBefore, local)) {
     expect(world.seenOnNode, `the local ${name} was on the node`).toContain(`${name} ${content}`);
-    if (local.has(name) || content.startsWith('->')) continue;
-    expect(world.results, `the removed ${name} was a result`).toContain(`${name} ${content}`);
-    expect(world.readKept('workspaces')).toContain(content);
+    if (!local.has(name)) expect(world.readKept('trash'), `the removed ${name}`).toContain(content);
   }
   // Nothing but a result arrives, and so never an earlier version of the user's own.
   for (const each of listPairs(subtract(local, localBefore))) expect(world.results).toContain(each);
@@ -182,15 +149,7 @@ function checkComplete(world: World, { type }: Sync): void {
   }
 }
 
-const mainScript = process.argv[1]!;
-beforeAll(() => {
-  // dsh looks for its addon and its scripts next to the main script.
-  process.argv[1] = fileURLToPath(new URL('../../../dist/dshctl.js', import.meta.url));
-});
-afterAll(() => {
-  process.argv[1] = mainScript;
-  vi.unstubAllEnvs();
-});
+useLocalSync();
 
 const options = { tags: ['slow', 'rsync'], timeout: 60_000 + RUNS * 20_000 };
 

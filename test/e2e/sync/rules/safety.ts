@@ -14,8 +14,8 @@ export const safety: SyncCase[] = [
   [
     'a conflict diverts all results',
     `echo old | tee e >f; start 'echo theirs | tee e f >g'; echo mine >e; finish
-    cat e f; ls g; cat $(conflicts)/{e,f,g}; $S cat e f g; echo $?; ls g`,
-    '1 mine old theirs theirs theirs mine old theirs 0',
+    cat e f; ls g; cat $(conflicts)/{e,f,g}; $S cat e f; $S ls`,
+    '1 mine old theirs theirs theirs mine old e f main.sh',
     /results from pod are in \/home\/anna\/\.local\/state\/dsh\/conflicts\/project.*conflict in e\n/,
   ],
   [
@@ -25,10 +25,10 @@ export const safety: SyncCase[] = [
     '125 mine theirs mine',
   ],
   [
-    'a removed result leaves the project, and a removed source stays',
-    `touch source; $S --sh 'echo j >journal'; $S rm journal source 2>~/notice; ls
-    cat $(grep -oP '(?<=now below )\\S+' ~/notice)/journal; $S ls`,
-    'main.sh source j main.sh source',
+    'a removed file moves to the trash, whoever has created it',
+    `echo s >source; $S --sh 'echo j >journal'; $S rm journal source 2>~/notice; ls
+    dshctl clean --force pod:. >&2; cd $(grep -oP '(?<=the trash )\\S+(?= \\(4B\\))' ~/notice); cat journal source`,
+    'main.sh j s',
   ],
   ...['rm -r ../../*', 'rm -r $PWD', 'rm -r *'].map(
     (wipe): SyncCase => [
@@ -164,7 +164,7 @@ export const concurrency: SyncCase[] = [
   [
     'keep the intact copy of a file whose writer cannot be seen',
     `echo intact >hidden; start 'ln hidden ~/alias; exec 3>~/alias; echo part >&3' 'echo rest >&3; rm ~/alias'
-    $S true; finish; cat hidden ~/.local/state/dsh/workspaces/*/removed/hidden`,
+    $S true; finish; cat hidden ~/.local/state/dsh/trash/*/hidden`,
     '0 part rest intact',
     /a command has made hidden smaller; the previous copy is in /,
   ],

@@ -1,0 +1,82 @@
+/** Installs results in the user's project, and reports what that has done to the user's files. */
+import { formatNames } from '../core/text/name-list.ts';
+import { formatSize } from '../core/text/quantity.ts';
+import type { AccessCheck } from '../export-policy/path-access.ts';
+import type { Base } from '../project/base.ts';
+import { InstallError } from '../project/install.ts';
+import { type InstallStep, selectEntries } from '../project/install-plan.ts';
+import { listTree, sumSizes } from '../project/listing.ts';
+import {
+  describeShrunk,
+  type ReceiverState,
+  receiveResults,
+  type Source,
+} from '../project/receive.ts';
+import { readLocalEntry } from '../project/target.ts';
+import type { Reporter } from './protocol.ts';
+import { locateTrash, locateWorkspaceRecords } from './state-paths.ts';
+
+/** The project that gets results. */
+export interface Destination {
+  readonly root: string;
+  readonly policy: AccessCheck;
+  /** Whether a file goes to the trash if a smaller one replaces it. */
+  readonly keepsLargerFiles: boolean;
+  readonly report: Reporter;
+}
+
+/**
+ * Installs results, and returns the steps. If there are conflicts, they are the only steps.
+ *
+ * @throws If some results have not arrived. The next call completes the work.
+ */
+export async function installResults(
+  source: Source,
+  project: Destination,
+  state: Pick<ReceiverState, 'base' | 'save'>,
+): Promise<readonly InstallStep[]> {
+  const { root, policy, keepsLargerFiles } = project;
+  const trash = locateTrash(root);
+  const target = { path: root, policy, renewsTimes: true, keepsLargerFiles };
+  const lockPath = locateWorkspaceRecords();
+  const { steps, error } = await receiveResults(source, target, { ...state, trash, lockPath });
+
+  reportTrash(project, steps, trash);
+  if (error instanceof InstallError) {
+    throw new Error(`${error.message}; fix that, or make git ignore it`, { cause: error });
+  }
+  if (error) throw error;
+  reportUnsentEdits(project, state.base, steps);
+  return steps;
+}
+
+function reportTrash({ report }: Destination, steps: readonly InstallStep[], trash: string): void {
+  const removed = selectEntries(steps, 'remove').filter(({ kind }) => kind !== 'directory');
+  if (removed.length > 0) {
+    const names = formatNames(removed.map(({ name }) => name));
+    const size = formatSize(sumSizes(listTree(trash, '.')));
+    report('notice', `the trash ${trash} (${size}) now has what the command has removed: ${names}`);
+  }
+  const shrunk = describeShrunk(steps, 'a command', trash);
+  if (shrunk) report('notice', shrunk);
+}
+
+/** Names the local edits that the installed results predate, although their times say otherwise. */
+function reportUnsentEdits(
+  { root, report }: Destination,
+  base: Base,
+  steps: readonly InstallStep[],
+): void {
+  if (!steps.some(({ action }) => action === 'install')) return;
+  const fetched = new Set(steps.map(({ entry }) => entry.name));
+  const edited = [...base.common].filter(([name, { localVersion }]) => {
+    if (!localVersion || fetched.has(name)) return false;
+    return (readLocalEntry(root, name)?.version ?? localVersion) !== localVersion;
+  });
+  if (edited.length === 0) return;
+  const names = formatNames(edited.map(([name]) => name));
+  report(
+    'notice',
+    `a local build may consider the results up to date, but they predate your changes to ${names}; touch those files`,
+  );
+}

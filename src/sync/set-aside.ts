@@ -1,0 +1,123 @@
+/** Deals with the results that cannot go into the project: copies them elsewhere, or leaves them on the node. */
+import { mkdirSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
+import { basename } from 'node:path';
+import { formatNames } from '../core/text/name-list.ts';
+import { type BaseUpdate, parseBase, type Rejection, type RemoteChanges } from '../project/base.ts';
+import { isTooLong } from '../project/fetchable.ts';
+import { groupByReason, type InstallStep, selectEntries } from '../project/install-plan.ts';
+import type { Entry } from '../project/listing.ts';
+import { receiveResults, type Source } from '../project/receive.ts';
+import { PROTECTED_REASON } from '../project/target.ts';
+import type { Comparison } from './comparison.ts';
+import { applyUpdates } from './record.ts';
+import { createSource } from './source.ts';
+import { locateConflicts } from './state-paths.ts';
+
+/** How much of a name a message shows, so that the agent does not truncate the reason after it. */
+const NAME_CHARACTERS_MAX = 200;
+
+/**
+ * Copies all results into a new directory, so that the project never mixes two runs. Updates the
+ * record, and reports a failure.
+ *
+ * @param conflicts The names that both sides have changed, for the message.
+ * @throws If the results cannot all be copied.
+ */
+export async function setAsideConflict(
+  comparison: Comparison,
+  results: RemoteChanges,
+  conflicts: string,
+): Promise<void> {
+  const { workspace, record, report } = comparison;
+  const { directory } = await copyAside(comparison, results.changes, 'conflict');
+  const rejection = { remoteVersion: undefined, reason: 'conflict', directory } as const;
+  applyUpdates(
+    record,
+    results.removals.map((name) => ({ type: 'reject', name, rejection })),
+  );
+  record.lastConflict = directory;
+  report(
+    'failure',
+    `the results from ${workspace.peer.host.name} are in ${directory}, and the project is unchanged, because of a conflict in ${conflicts}`,
+  );
+}
+
+/** Copies the refused results into a new directory. Updates the record, and reports a failure. */
+export async function setAsideRefused(
+  comparison: Comparison,
+  steps: readonly InstallStep[],
+): Promise<void> {
+  const refused = selectEntries(steps, 'refuse');
+  if (refused.length === 0) return;
+  const { directory } = await copyAside(comparison, refused, 'refused');
+  for (const [reason, names] of groupByReason(steps, 'refuse')) {
+    const explanation = reason === PROTECTED_REASON ? `${reason} (see --allow)` : reason;
+    comparison.report(
+      'failure',
+      `${formatNames(names)} went to ${directory} instead of the project: ${explanation}`,
+    );
+  }
+}
+
+/** Copies results into a new directory. They have then reached the caller, so local files may replace them. */
+async function copyAside(
+  comparison: Comparison,
+  changes: readonly Entry[],
+  reason: Rejection['reason'],
+): Promise<{ directory: string; steps: readonly InstallStep[] }> {
+  const directory = createDirectory(comparison.local.root);
+  const source = createSource(comparison, { changes, removals: [] });
+  const steps = await receiveInto(directory, source).catch((error: Error) => {
+    rmSync(directory, { recursive: true, force: true });
+    throw error;
+  });
+  const copied = selectEntries(steps, 'install');
+  applyUpdates(
+    comparison.record,
+    copied.map((entry) => reject(entry, { reason, directory })),
+  );
+  recordSkips(comparison, steps);
+  return { directory, steps };
+}
+
+function createDirectory(root: string): string {
+  const parent = locateConflicts();
+  mkdirSync(parent, { recursive: true, mode: 0o700 });
+  const day = new Date().toISOString().slice(0, 'YYYY-MM-DD'.length);
+  return mkdtempSync(`${realpathSync(parent)}/${basename(root)}-${day}-`);
+}
+
+async function receiveInto(path: string, source: Source): Promise<readonly InstallStep[]> {
+  const state = { base: parseBase(), trash: path, save() {} };
+  const { steps, error } = await receiveResults(source, { path, policy: () => true }, state);
+  if (error) throw error;
+  for (const step of steps) {
+    if (step.action === 'conflict') {
+      throw new Error(`cannot save ${step.entry.name}: ${step.reason}`);
+    }
+  }
+  return steps;
+}
+
+/** Reports each skipped entry, once for each version of it. Only one that holds data is a failure. */
+export function recordSkips({ record, report }: Comparison, steps: readonly InstallStep[]): void {
+  for (const step of steps) {
+    if (step.action !== 'skip') continue;
+    const { name, kind, version } = step.entry;
+    // The contents of a directory with such a name are not listed.
+    const holdsData =
+      isTooLong(name) || kind === 'file' || (kind === 'other' && !/^[bcps] /.test(version));
+    const label =
+      name.length > NAME_CHARACTERS_MAX ? `${name.slice(0, NAME_CHARACTERS_MAX)}...` : name;
+    report(holdsData ? 'failure' : 'notice', `skipped ${label}: ${step.reason}`);
+  }
+  const skipped = selectEntries(steps, 'skip');
+  applyUpdates(
+    record,
+    skipped.map((entry) => reject(entry, { reason: 'skipped' })),
+  );
+}
+
+function reject({ name, version }: Entry, cause: Omit<Rejection, 'remoteVersion'>): BaseUpdate {
+  return { type: 'reject', name, rejection: { ...cause, remoteVersion: version } };
+}

@@ -1,0 +1,31 @@
+/**
+ * Names what `dsh --sync` keeps in the caller's state directory:
+ *
+ *     workspaces/KEY/record    the record of a workspace (`record.ts`)
+ *     conflicts/NAME           results that could not be installed in their project
+ *     trash/NAME               the files that commands have removed from a project
+ */
+import { homedir } from 'node:os';
+import { basename } from 'node:path';
+import { getStateHome, HOME_STATE_DIRECTORY } from '../installation/private-directory.ts';
+import { hashValue } from '../project/listing.ts';
+
+/** Returns the directory of all workspace records. */
+export function locateWorkspaceRecords(): string {
+  return `${getStateHome()}/${HOME_STATE_DIRECTORY}/workspaces`;
+}
+
+/** Returns the directory of the record for the workspace that has this lock file. */
+export function locateWorkspaceRecord(lockPath: string): string {
+  return `${locateWorkspaceRecords()}/${hashValue(lockPath)}`;
+}
+
+/** Returns the directory of all conflicts. Unlike a record, these files outlive the demo. */
+export function locateConflicts(): string {
+  return `${homedir()}/${HOME_STATE_DIRECTORY}/conflicts`;
+}
+
+/** Returns a project's trash, which may not exist. It too outlives the demo. */
+export function locateTrash(root: string): string {
+  return `${homedir()}/${HOME_STATE_DIRECTORY}/trash/${basename(root)}-${hashValue(root)}`;
+}
