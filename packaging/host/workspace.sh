@@ -37,7 +37,7 @@ require_programs() {
 }
 
 has_coreutils_options() {
-  touch -ch -r / -d '+0.000001 seconds' /proc/self/nonexistent &&
+  touch -chm -r / -d '-0.000001 seconds' /proc/self/nonexistent &&
     sha256sum -z /dev/null &&
     sync -f --version &&
     mv -f -t / --version &&
@@ -166,6 +166,12 @@ print_proc_files() {
 
 # Prints "INODE PATH" for each argument that is a regular file.
 print_inodes() { find "$@" -maxdepth 0 -type f -printf '%i %p\0' 2>/dev/null || :; }
+
+# Sets $clock to a file that has the current time of the workspace's filesystem.
+read_clock() {
+  clock=$storage/mutex
+  touch "$clock"
+}
 
 # Lets dsh change some directories, although a command has made them read-only.
 make_writable() { ignore_missing find "$@" -maxdepth 0 -type d ! -writable -exec chmod u+w {} +; }

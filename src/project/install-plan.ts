@@ -40,9 +40,11 @@ export type InstallStep = { readonly entry: Entry } & (
       readonly linkText?: string;
       /** Whether the replaced file goes to the trash. */
       readonly keepsPrevious?: boolean;
+      /** The modification time, if it is not the node's. */
+      readonly timeNs?: bigint;
     }
-  /** The local file already has these contents. */
-  | { readonly action: 'touch'; readonly digest: string }
+  /** The local file already has these contents, and gets at most a new modification time. */
+  | { readonly action: 'touch'; readonly digest: string; readonly timeNs?: bigint }
   /** The contents are unknown. Either they can be installed, or they can at best match. */
   | { readonly action: 'download' | 'compare' }
   /** This file or one beside it is being written, so nothing changes until a later transfer. */
@@ -171,7 +173,10 @@ function planConflict(
  * Makes the steps keep each local file that a smaller one replaces. A job that dies while it saves in
  * place leaves a truncated file, and the local one is then the only intact copy.
  */
-export function keepLargerFiles(steps: readonly InstallStep[], local: Listing): InstallStep[] {
+export function keepLargerFiles(
+  steps: readonly InstallStep[],
+  { local }: Pick<Listings, 'local'>,
+): InstallStep[] {
   return steps.map((step) => {
     if (step.action !== 'install' || step.isNew) return step;
     const { name, size } = step.entry;

@@ -1,5 +1,6 @@
 /** Changes a target as `install-plan.ts` has decided. */
-import { mkdirSync, renameSync, rmdirSync, rmSync, symlinkSync } from 'node:fs';
+import { lstatSync, mkdirSync, renameSync, rmdirSync, rmSync, symlinkSync } from 'node:fs';
+import { setModificationTime } from './file-times.ts';
 import { describeError } from '../os/system-error.ts';
 import type { BaseUpdate } from './base.ts';
 import {
@@ -68,9 +69,7 @@ function performStep(installation: Installation, step: InstallStep): BaseUpdate 
   if (step.action !== 'install' && step.action !== 'touch') return undefined;
 
   const localVersion =
-    step.action === 'install'
-      ? install(installation, step)
-      : installation.base.common.get(name)?.localVersion;
+    step.action === 'install' ? install(installation, step) : touch(installation, step);
   return { type: 'agree', name, state: { digest: step.digest, localVersion, remoteVersion } };
 }
 
@@ -91,6 +90,7 @@ function install(installation: Installation, step: Step<'install'>): string | un
   if (entry.kind === 'directory') return '';
 
   const stagedName = linkText === undefined ? `files/${entry.name}` : stageLink(staging, linkText);
+  if (step.timeNs !== undefined) setModificationTime(`${staging.path}/${stagedName}`, step.timeNs);
   const staged = readEntry(staging.path, stagedName);
   if (!staged) throw new Error('it has not arrived');
   if (!isNew) checkAsListed(target, local, entry.name);
@@ -98,6 +98,19 @@ function install(installation: Installation, step: Step<'install'>): string | un
   if (step.keepsPrevious) moveToTrash(target, entry.name, trash);
   renameSync(`${staging.path}/${stagedName}`, `${target}/${entry.name}`);
   return linkText ?? findVersion(staged, readEntry(target, entry.name));
+}
+
+/** Gives a local file its new time, if it has one. Returns the local version to record. */
+function touch(
+  { staging: { target }, base, local }: Installation,
+  { entry: { name }, timeNs }: Step<'touch'>,
+): string | undefined {
+  const path = `${target}/${name}`;
+  const isCurrent = timeNs === undefined || timeNs === lstatSync(path, { bigint: true }).mtimeNs;
+  if (isCurrent) return base.common.get(name)?.localVersion;
+  checkAsListed(target, local, name);
+  setModificationTime(path, timeNs);
+  return getStableVersion(readEntry(target, name)!);
 }
 
 /** Like `mkdir -p`, but never follows a symbolic link. */

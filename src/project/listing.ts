@@ -33,6 +33,8 @@ export const entrySchema = v.object({
 /** The most that any filesystem rounds a timestamp by. */
 const TIME_RESOLUTION_MS_MAX = 2000;
 
+const EXECUTABLE_SUFFIX = ' executable';
+
 const chunk = Buffer.alloc(1 << 20);
 
 /** Returns `name` and everything below it, except the contents of `.git` and what matches `skipped`. */
@@ -64,7 +66,10 @@ export function readEntry(root: string, name: string): Entry | undefined {
 }
 
 /** Returns the times in the version of a regular file that `readEntry` has described. */
-export function parseTimes({ version }: Entry): { mtimeMs: number; ctimeMs: number } {
+export function parseTimes({ version }: Pick<Entry, 'version'>): {
+  mtimeMs: number;
+  ctimeMs: number;
+} {
   const [, mtimeMs = NaN, ctimeMs = NaN] = version.split(' ').map(Number);
   return { mtimeMs, ctimeMs };
 }
@@ -98,7 +103,17 @@ export function readDigest(root: string, { name, kind, version }: Entry): string
 
 /** Returns the digest of a regular file, given the SHA-256 of its contents. */
 export function formatFileDigest(hash: Buffer, mode: number): string {
-  return hash.toString('base64') + (mode & constants.S_IXUSR ? ' executable' : '');
+  return hash.toString('base64') + (mode & constants.S_IXUSR ? EXECUTABLE_SUFFIX : '');
+}
+
+/** Returns whether a digest is that of a regular file. */
+export function isFileDigest(digest: string): boolean {
+  return !/^(?:directory|link|other) /.test(digest);
+}
+
+/** Returns whether two digests are equal, except for being executable. */
+export function hasSameContents(one: string, other: string): boolean {
+  return one.replace(EXECUTABLE_SUFFIX, '') === other.replace(EXECUTABLE_SUFFIX, '');
 }
 
 /** Returns the digests of the regular files among `names`, as pairs. Throws if one is unreadable. */

@@ -13,7 +13,6 @@ import { type InstallResult, performSteps } from './install.ts';
 import {
   type InstallPlan,
   type InstallStep,
-  keepLargerFiles,
   type Listings,
   planInstallation,
   selectEntries,
@@ -23,7 +22,6 @@ import { type Entry, isAtOrBelow, readDigests } from './listing.ts';
 import { InterruptedError, INTERRUPTING_SIGNALS } from './rsync.ts';
 import { createStaging, locateStaging, removeStaging, type Staging } from './staging.ts';
 import { listTarget, type Target } from './target.ts';
-import { renewTimes } from './timestamps.ts';
 
 /** A project's copy on a node, and how it differs from the base. */
 export interface Source extends RemoteChanges {
@@ -193,18 +191,13 @@ function commit(
   const listing = listTarget(target, staged.listings, staged.listings);
   const listings = { ...staged.listings, ...listing };
   const plan = staged.error ? planAdditions(listings) : planInstallation(listings);
-  const steps = target.keepsLargerFiles ? keepLargerFiles(plan.steps, listing.local) : plan.steps;
-  const conflicts = steps.filter(isConflict);
+  const conflicts = plan.steps.filter(isConflict);
   if (conflicts.length > 0) return { steps: conflicts };
+  const steps = target.adjustSteps?.(plan.steps, listings, staging) ?? plan.steps;
 
   // A file that is installed but not recorded would later look like the user's own.
   const base = updateBase(state.base, plan.updates);
   state.save(updateBase(base, steps.flatMap(beginDownload)));
-
-  if (target.renewsTimes) {
-    const files = steps.filter(({ entry }) => entry.kind === 'file');
-    renewTimes(staging.files, selectNames(files, 'install'));
-  }
   const outcome = performSteps({ staging, trash: state.trash, base, local: listing.local }, steps);
   state.save(updateBase(base, outcome.updates));
   return outcome;
@@ -246,7 +239,7 @@ export function describeDeferred(steps: readonly InstallStep[], node: string): s
 }
 
 /**
- * Returns the notice about the files that `keepsLargerFiles` has kept, if there are any.
+ * Returns the notice about the files that `keepLargerFiles` has kept, if there are any.
  *
  * @param author The job or command that has changed them.
  */

@@ -5,18 +5,21 @@ import type { AccessCheck } from '../export-policy/path-access.ts';
 import { describeError, ignoreInaccessible } from '../os/system-error.ts';
 import { type Base, type BaseUpdate, updateBase } from './base.ts';
 import { isForbiddenName } from './fetchable.ts';
-import type { Results, TargetListing } from './install-plan.ts';
+import type { InstallStep, Listings, Results, TargetListing } from './install-plan.ts';
 import { type Entry, getStableVersion, listAncestors, readDigest, readEntry } from './listing.ts';
+import type { Staging } from './staging.ts';
 
 /** A local directory that gets results. */
 export interface Target {
   /** Free of symbolic links. */
   readonly path: string;
   readonly policy: AccessCheck;
-  /** Whether a file goes to the trash if a smaller one replaces it. */
-  readonly keepsLargerFiles?: boolean;
-  /** Whether installed files get the current time instead of the node's (`timestamps.ts`). */
-  readonly renewsTimes?: boolean;
+  /** Returns the planned steps with their times, or with the files that they must keep. */
+  adjustSteps?(
+    steps: readonly InstallStep[],
+    listings: Listings,
+    staging: Staging,
+  ): readonly InstallStep[];
 }
 
 /** A listing that is being read. */

@@ -2,11 +2,11 @@
 import { createHash } from 'node:crypto';
 import { dirname } from 'node:path';
 import { quoteForShell } from '../core/text/shell-command.ts';
-import { type Entry, groupByParent, isBytecode, parseTimes } from '../project/listing.ts';
-import { groupByAge } from '../project/timestamps.ts';
+import { type Entry, groupByParent, isBytecode } from '../project/listing.ts';
 import type { Comparison } from './comparison.ts';
 import { formatEntry, parseFileVersion, parseListing } from './remote-listing.ts';
 import { formatBatches, formatCommand } from './shell-session.ts';
+import type { NewTime } from './timestamps.ts';
 import type { UploadPlan } from './upload-plan.ts';
 
 /** For more files than this, it is faster to flush their whole filesystem. */
@@ -24,46 +24,53 @@ export async function commitUpload(
   plan: UploadPlan,
   staging: string,
 ): Promise<Map<string, string | undefined> | undefined> {
-  const { shell } = comparison.workspace;
-  const describeFiles = formatDescribe(plan.files.map(({ name }) => name));
-  const changed = [...plan.removals.map(({ name }) => name), ...plan.moves];
-  const parents = listParents([...changed, ...plan.directories]).filter(
-    (name) => name === '.' || comparison.remote.entries.get(name)?.kind === 'directory',
-  );
-  const inStaging = (lines: readonly string[]): string =>
-    lines.length === 0 ? ':' : `(${[formatCommand('cd', staging), ...lines].join('\n')})`;
-  const fields = await shell.run(
-    [
-      'trap remove_uploads EXIT',
-      inStaging([
-        ...formatFlush(plan.files),
-        ...formatTouches(comparison, plan.files),
-        ...describeFiles,
-      ]),
-      `if ${formatCheck(comparison, changed)}; then ${SEPARATOR}`,
-      ...formatBatches('make_writable', parents),
-      ...formatRemovals(plan.removals),
-      inStaging(formatMoves(comparison.workspace.root, plan.moves)),
-      ...formatBatches('mkdir -p', plan.directories),
-      ...describeFiles,
-      'fi; remove_uploads',
-    ].join('\n'),
-  );
-
+  const fields = await comparison.workspace.shell.run(formatScript(comparison, plan, staging));
   const separator = fields.findIndex((field, at) => at % 3 === 0 && field === 'separator');
   if (separator < 0) return undefined;
   const staged = parseListing(fields.slice(0, separator)).entries;
   const installed = parseListing(fields.slice(separator + 3)).entries;
-  return new Map(
+  const versions = new Map(
     [...staged].map(([name, entry]) => [name, findVersion(entry, installed.get(name))]),
   );
+  for (const { name, size } of plan.touched) {
+    const entry = installed.get(name);
+    versions.set(name, entry?.size === size ? entry.version : undefined);
+  }
+  return versions;
+}
+
+/** Returns a script that describes the staged files, and after a separator, the installed ones. */
+function formatScript(comparison: Comparison, plan: UploadPlan, staging: string): string {
+  const { workspace, remote } = comparison;
+  const sentNames = plan.files.map(({ name }) => name);
+  const touchedNames = plan.touched.map(({ name }) => name);
+  const changed = [...plan.removals.map(({ name }) => name), ...plan.moves];
+  const parents = listParents([...changed, ...plan.directories]).filter(
+    (name) => name === '.' || remote.entries.get(name)?.kind === 'directory',
+  );
+  const inStaging = (lines: readonly string[]): string =>
+    lines.length === 0 ? ':' : `(${[formatCommand('cd', staging), ...lines].join('\n')})`;
+  return [
+    'trap remove_uploads EXIT',
+    inStaging(formatFlush(plan.files)),
+    'read_clock',
+    inStaging([...formatTouches(comparison, plan, sentNames), ...formatDescribe(sentNames)]),
+    `if ${formatCheck(comparison, [...changed, ...touchedNames])}; then ${SEPARATOR}`,
+    ...formatTouches(comparison, plan, touchedNames),
+    ...formatBatches('make_writable', parents),
+    ...formatRemovals(plan.removals),
+    inStaging(formatMoves(workspace.root, plan.moves)),
+    ...formatBatches('mkdir -p', plan.directories),
+    ...formatDescribe([...sentNames, ...touchedNames]),
+    'fi; remove_uploads',
+  ].join('\n');
 }
 
 function formatDescribe(names: readonly string[]): string[] {
   return formatBatches('describe', names, '-maxdepth 0');
 }
 
-/** After a crash of the node, a file that had not reached the disk would look like an empty result. */
+/** Returns the lines that flush files. After a crash of the node, they would look like empty results. */
 function formatFlush(entries: readonly Entry[]): string[] {
   const names = entries.filter(({ kind }) => kind === 'file').map(({ name }) => name);
   return names.length > SYNCED_FILES_MAX
@@ -71,19 +78,32 @@ function formatFlush(entries: readonly Entry[]): string[] {
     : formatBatches('ignore_missing sync', names);
 }
 
-/**
- * Gives the files the node's current time (`timestamps.ts`). That takes a process for each distinct
- * time, so files that go into an empty workspace keep theirs, unless it is in the node's future.
- */
-function formatTouches({ workspace, remote }: Comparison, entries: readonly Entry[]): string[] {
-  const files = entries
-    .filter(({ kind }) => kind === 'file')
-    .map((entry) => ({ name: entry.name, ...parseTimes(entry) }))
-    .filter(({ mtimeMs }) => remote.entries.size > 0 || mtimeMs > workspace.openedSeconds * 1000);
-  const touches = groupByAge(files).flatMap(({ names, offsetSeconds }) =>
-    formatBatches(`touch -ch -r . -d '+${offsetSeconds.toFixed(6)} seconds'`, names),
+/** Returns the lines that give some files their planned times, with one process for each time. */
+function formatTouches(
+  comparison: Comparison,
+  { times }: UploadPlan,
+  names: readonly string[],
+): string[] {
+  const namesByOptions = new Map<string, string[]>();
+  for (const name of names.filter((each) => times.has(each))) {
+    const options = formatTimeOptions(comparison, times.get(name)!);
+    const group = namesByOptions.get(options) ?? [];
+    group.push(name);
+    namesByOptions.set(options, group);
+  }
+  return [...namesByOptions].flatMap(([options, group]) =>
+    formatBatches(`touch -chm ${options}`, group),
   );
-  return touches.length > 0 ? ['touch .', ...touches.map((line) => `ignore_missing ${line}`)] : [];
+}
+
+function formatTimeOptions({ workspace, remote }: Comparison, time: NewTime): string {
+  if (time.type === 'absolute') return `-d @${(time.timeUs / 1e6).toFixed(6)}`;
+  if (time.type === 'anchor') {
+    return formatCommand('-d', `@${parseFileVersion(remote.entries.get(time.name)!).mtime}`);
+  }
+  // With whole seconds, any age would be rounded to a second.
+  const ageUs = Number.isInteger(workspace.openedSeconds) ? 0 : time.ageUs;
+  return `-r "$clock" -d '-${(ageUs / 1e6).toFixed(6)} seconds'`;
 }
 
 function listParents(names: readonly string[]): string[] {
@@ -124,7 +144,7 @@ function formatMoves(root: string, names: readonly string[]): string[] {
   );
 }
 
-/** A rename changes a file's ctime, so the rest of its version must show that it is the staged one. */
+/** Returns an installed file's version, if it is still the staged one. A rename changes the ctime. */
 function findVersion(staged: Entry, installed: Entry | undefined): string | undefined {
   if (installed?.kind !== staged.kind) return undefined;
   const identify = (entry: Entry): string =>

@@ -1,5 +1,7 @@
 /** What the steps of one synchronization share. */
 import type { AccessCheck } from '../export-policy/path-access.ts';
+import type { Base } from '../project/base.ts';
+import type { Listing } from '../project/reconcile.ts';
 import type { FileSet } from './file-set.ts';
 import type { Reporter } from './protocol.ts';
 import type { SyncRecord } from './record.ts';
@@ -7,13 +9,31 @@ import type { RemoteListing } from './remote-listing.ts';
 import type { Workspace } from './workspace.ts';
 
 /** Both sides, locked and listed. */
-export interface Comparison<Local extends FileSet = FileSet> {
+export interface Comparison<Local extends FileSet = FileSet> extends CommandContext {
   readonly workspace: Workspace;
   readonly record: SyncRecord;
   readonly local: Local;
   readonly remote: RemoteListing;
+}
+
+/** What depends on the command that the files are copied for. */
+export interface CommandContext {
   /** Whether other commands are running in the workspace. */
   readonly isShared: boolean;
   readonly policy: AccessCheck;
+  /** `DEVICE INODE` of each file that dsh's own output goes to. */
+  readonly outputFiles: readonly string[];
   readonly report: Reporter;
+}
+
+/** Both sides after a fetch, as the pure planners of an upload see them. */
+export interface UploadSides {
+  readonly base: Base;
+  /** The files, links and directories that the workspace should have. */
+  readonly local: Pick<Listing, 'entries' | 'digests'>;
+  /** The names of the copied set that the project lacks, and that the workspace may still have. */
+  readonly absentNames: readonly string[];
+  readonly remote: Omit<RemoteListing, 'ignoredNames'>;
+  /** Whether other commands are running. Their changes then stay, unless the user has edited the file. */
+  readonly isShared: boolean;
 }

@@ -50,10 +50,17 @@ async function receive(
   results: RemoteChanges,
   mayReportConflict: boolean,
 ): Promise<readonly InstallStep[]> {
-  const { workspace, record, local, isShared, policy, report } = comparison;
+  const { workspace, record, local, isShared, policy, outputFiles, report } = comparison;
   if (results.changes.length + results.removals.length === 0) return [];
   // A running command may be saving a file through a writer that the node's /proc does not show.
-  const project = { root: local.root, policy, keepsLargerFiles: isShared, report };
+  const project = {
+    root: local.root,
+    policy,
+    keepsLargerFiles: isShared,
+    remoteNowMs: workspace.openedSeconds * 1000,
+    outputFiles,
+    report,
+  };
   const steps = await installResults(createSource(comparison, results), project, {
     base: record.base,
     save(base) {

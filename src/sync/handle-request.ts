@@ -10,6 +10,7 @@ import { isWorkspace } from '../installation/node-storage.ts';
 import { listUsedHosts, recordUsedHost } from '../installation/used-hosts.ts';
 import { findProjectRoot } from '../project/selection.ts';
 import { checkSizeLimit } from '../project/size-limit.ts';
+import type { CommandContext } from './comparison.ts';
 import { readFileSet, resolveIncluded, selectFiles } from './file-set.ts';
 import type { PreparedWorkspace, Reporter, SyncRequest } from './protocol.ts';
 import { startListing } from './remote-listing.ts';
@@ -33,7 +34,7 @@ async function prepare(
   node: NodeAccess,
   report: Reporter,
 ): Promise<PreparedWorkspace> {
-  const { destination, remoteShell, directory, busyLockPaths } = request;
+  const { destination, remoteShell, directory } = request;
   const root = findRoot(directory);
   const includedNames = resolveIncludes(request, root);
   const known = listKnownDirectories(destination, root);
@@ -51,9 +52,7 @@ async function prepare(
   const storage = { path: root, directory: dirname(lockPath) };
   await recordUsedHost({ destination, remoteShell: [...remoteShell], storage });
   await reportLocation(destination, workspace.dataHome, storage.directory, report);
-  const policy = createAccessCheck(request.rules);
-  const isShared = busyLockPaths.includes(lockPath);
-  const project = { files, select, listing, isShared, policy, report };
+  const project = { ...createContext(request, lockPath, report), files, select, listing };
   return {
     project: root,
     repositories: files.repositories,
@@ -107,7 +106,12 @@ async function collect(
   const files = readFileSet(root, resolveIncludes(request, root), repositories);
   const opening = reopenWorkspace(node, root, lockPath);
   const listing = startListing(node.shell, files);
-  const isShared = request.busyLockPaths.includes(lockPath);
-  const project = { files, listing, isShared, policy: createAccessCheck(request.rules), report };
+  const project = { ...createContext(request, lockPath, report), files, listing };
   await collectResults(await opening, project, start);
+}
+
+function createContext(request: SyncRequest, lockPath: string, report: Reporter): CommandContext {
+  const { busyLockPaths, rules, outputFiles } = request;
+  const isShared = busyLockPaths.includes(lockPath);
+  return { isShared, policy: createAccessCheck(rules), outputFiles, report };
 }

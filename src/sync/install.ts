@@ -2,9 +2,8 @@
 import { formatNames } from '../core/text/name-list.ts';
 import { formatSize } from '../core/text/quantity.ts';
 import type { AccessCheck } from '../export-policy/path-access.ts';
-import type { Base } from '../project/base.ts';
 import { InstallError } from '../project/install.ts';
-import { type InstallStep, selectEntries } from '../project/install-plan.ts';
+import { type InstallStep, keepLargerFiles, selectEntries } from '../project/install-plan.ts';
 import { listTree, sumSizes } from '../project/listing.ts';
 import {
   describeShrunk,
@@ -12,17 +11,16 @@ import {
   receiveResults,
   type Source,
 } from '../project/receive.ts';
-import { readLocalEntry } from '../project/target.ts';
-import type { Reporter } from './protocol.ts';
+import type { Target } from '../project/target.ts';
+import { assignTimes, type DownloadContext } from './local-times.ts';
 import { locateTrash, locateWorkspaceRecords } from './state-paths.ts';
 
 /** The project that gets results. */
-export interface Destination {
+export interface Destination extends DownloadContext {
   readonly root: string;
   readonly policy: AccessCheck;
   /** Whether a file goes to the trash if a smaller one replaces it. */
   readonly keepsLargerFiles: boolean;
-  readonly report: Reporter;
 }
 
 /**
@@ -37,7 +35,14 @@ export async function installResults(
 ): Promise<readonly InstallStep[]> {
   const { root, policy, keepsLargerFiles } = project;
   const trash = locateTrash(root);
-  const target = { path: root, policy, renewsTimes: true, keepsLargerFiles };
+  const target: Target = {
+    path: root,
+    policy,
+    adjustSteps(planned, listings, staging) {
+      const kept = keepsLargerFiles ? keepLargerFiles(planned, listings) : planned;
+      return assignTimes(kept, staging, listings, project);
+    },
+  };
   const lockPath = locateWorkspaceRecords();
   const { steps, error } = await receiveResults(source, target, { ...state, trash, lockPath });
 
@@ -46,7 +51,6 @@ export async function installResults(
     throw new Error(`${error.message}; fix that, or make git ignore it`, { cause: error });
   }
   if (error) throw error;
-  reportUnsentEdits(project, state.base, steps);
   return steps;
 }
 
@@ -59,24 +63,4 @@ function reportTrash({ report }: Destination, steps: readonly InstallStep[], tra
   }
   const shrunk = describeShrunk(steps, 'a command', trash);
   if (shrunk) report('notice', shrunk);
-}
-
-/** Names the local edits that the installed results predate, although their times say otherwise. */
-function reportUnsentEdits(
-  { root, report }: Destination,
-  base: Base,
-  steps: readonly InstallStep[],
-): void {
-  if (!steps.some(({ action }) => action === 'install')) return;
-  const fetched = new Set(steps.map(({ entry }) => entry.name));
-  const edited = [...base.common].filter(([name, { localVersion }]) => {
-    if (!localVersion || fetched.has(name)) return false;
-    return (readLocalEntry(root, name)?.version ?? localVersion) !== localVersion;
-  });
-  if (edited.length === 0) return;
-  const names = formatNames(edited.map(([name]) => name));
-  report(
-    'notice',
-    `a local build may consider the results up to date, but they predate your changes to ${names}; touch those files`,
-  );
 }

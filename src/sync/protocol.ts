@@ -14,6 +14,8 @@ export interface SyncRequest {
   readonly includedPaths: readonly string[];
   /** The command's rules of the export policy. */
   readonly rules: readonly string[];
+  /** `DEVICE INODE` of each file that the command's output goes to. */
+  readonly outputFiles: readonly string[];
   /** The `lockPath` of each workspace in which a command is running. */
   readonly busyLockPaths: readonly string[];
   /** Absent before the command. Afterward, this is what the first request has returned. */

@@ -3,14 +3,13 @@ import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatNames } from '../core/text/name-list.ts';
 import { formatSize } from '../core/text/quantity.ts';
-import type { AccessCheck } from '../export-policy/path-access.ts';
 import { describeRemoval } from '../installation/node-storage.ts';
 import { sumSizes } from '../project/listing.ts';
 import { describeOmitted } from '../project/selection.ts';
-import type { Comparison } from './comparison.ts';
+import type { CommandContext, Comparison } from './comparison.ts';
 import { fetchChanges } from './fetch.ts';
 import type { FileSet, LocalFiles } from './file-set.ts';
-import type { Reporter, StartState } from './protocol.ts';
+import type { StartState } from './protocol.ts';
 import { saveRecord, type SyncRecord, withSyncRecord } from './record.ts';
 import { detectRestore, recoverRecord } from './recovery.ts';
 import { type ListingStart, listWorkspace } from './remote-listing.ts';
@@ -18,14 +17,10 @@ import { sendChanges } from './upload.ts';
 import type { Workspace } from './workspace.ts';
 
 /** One command's view of its project. */
-export interface Project<Files extends FileSet = FileSet> {
+export interface Project<Files extends FileSet = FileSet> extends CommandContext {
   readonly files: Files;
   /** The workspace's listing, if it has already been started. */
   readonly listing?: ListingStart | undefined;
-  /** Whether other commands are running in the workspace. */
-  readonly isShared: boolean;
-  readonly policy: AccessCheck;
-  readonly report: Reporter;
 }
 
 /** A project that is to be sent. */
@@ -124,12 +119,12 @@ function announceWorkspace(
 
 async function compare(
   workspace: Workspace,
-  { files: local, listing, isShared, policy, report }: Project,
+  { files: local, listing, ...context }: Project,
   record: SyncRecord,
 ): Promise<Comparison> {
   const remote = await listWorkspace(workspace, local, listing);
   await awaitClockTick(workspace);
-  const comparison = { workspace, record, local, remote, isShared, policy, report };
+  const comparison = { ...context, workspace, record, local, remote };
   await recoverRecord(comparison);
   return comparison;
 }

@@ -1,23 +1,12 @@
 /** Turns the uploads of `reconcile.ts` into a plan for `commit.ts`. This file touches no filesystem. */
-import { type Base, type BaseUpdate, findRejection } from '../project/base.ts';
+import { type BaseUpdate, findRejection } from '../project/base.ts';
 import { type Entry, listAncestors } from '../project/listing.ts';
-import { type Conflict, type Listing, reconcile } from '../project/reconcile.ts';
-import type { RemoteListing } from './remote-listing.ts';
-
-/** Both sides after a fetch. */
-export interface UploadSides {
-  readonly base: Base;
-  /** The files, links and directories that the workspace should have. */
-  readonly local: Pick<Listing, 'entries' | 'digests'>;
-  /** The names of the copied set that the project lacks, and that the workspace may still have. */
-  readonly absentNames: readonly string[];
-  readonly remote: Omit<RemoteListing, 'ignoredNames'>;
-  /** Whether other commands are running. Their changes then stay, unless the user has edited the file. */
-  readonly isShared: boolean;
-}
+import { type Conflict, reconcile } from '../project/reconcile.ts';
+import type { UploadSides } from './comparison.ts';
+import { type Clocks, planUploadTimes, type UploadTimes } from './remote-times.ts';
 
 /** What to do on the node. */
-export interface UploadPlan {
+export interface UploadPlan extends UploadTimes {
   /** The node's entries to delete first. Children precede their directory. */
   readonly removals: readonly Entry[];
   /** The files and links to send. */
@@ -34,7 +23,7 @@ export interface UploadPlan {
 }
 
 /** Plans an upload that destroys nothing which only the workspace has. */
-export function planUpload(sides: UploadSides): UploadPlan {
+export function planUpload(sides: UploadSides, clocks: Clocks): UploadPlan {
   const { base, local, absentNames, remote } = sides;
   const all = [...local.entries.keys(), ...absentNames];
   const withheld = new Set(all.filter((name) => isWithheld(sides, name)));
@@ -57,6 +46,7 @@ export function planUpload(sides: UploadSides): UploadPlan {
   const differing = [...withheld, ...removedNames, ...listReplaced(sides, unsent)];
   const files = plan.uploads.filter(({ kind }) => kind !== 'directory');
   return {
+    ...planUploadTimes(sides, files, clocks),
     removals: plan.remoteRemovals,
     files,
     moves: listMoves(files, remote.entries, plan.remoteRemovals),

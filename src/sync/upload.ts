@@ -4,18 +4,19 @@ import { orUndefined } from '../core/result.ts';
 import { formatNames } from '../core/text/name-list.ts';
 import { randomName } from '../os/random-name.ts';
 import { ignoreMissing } from '../os/system-error.ts';
-import { type BaseUpdate, forgetNames } from '../project/base.ts';
+import { type Base, type BaseUpdate, forgetNames } from '../project/base.ts';
 import { dependsOnLocation, isForbiddenName } from '../project/fetchable.ts';
 import { DIRECTORY_DIGEST, type Entry, getStableVersion, readDigest } from '../project/listing.ts';
 import { InterruptedError, sendFiles } from '../project/rsync.ts';
 import { selectSendable } from '../project/tree.ts';
 import { getKind } from './changes.ts';
 import { commitUpload } from './commit.ts';
-import type { Comparison } from './comparison.ts';
+import type { Comparison, UploadSides } from './comparison.ts';
 import { findExcluded, isGone, type LocalFiles } from './file-set.ts';
 import { applyUpdates, saveRecord } from './record.ts';
 import { NodeError } from './shell-session.ts';
-import { planUpload, type UploadPlan, type UploadSides } from './upload-plan.ts';
+import { describeUnordered } from './timestamps.ts';
+import { planUpload, type UploadPlan } from './upload-plan.ts';
 
 type Upload = Comparison<LocalFiles>;
 
@@ -26,15 +27,17 @@ type Upload = Comparison<LocalFiles>;
  * @throws If an edit cannot be sent.
  */
 export async function sendChanges(comparison: Upload): Promise<boolean> {
-  const { record, remote, isShared } = comparison;
+  const { workspace, record, remote, isShared } = comparison;
   const local = listLocal(comparison);
   const absentNames = listAbsent(comparison, local.entries);
-  const plan = planUpload({ base: record.base, local, absentNames, remote, isShared });
+  const clocks = { localNowMs: Date.now(), remoteNowMs: workspace.openedSeconds * 1000 };
+  const plan = planUpload({ base: record.base, local, absentNames, remote, isShared }, clocks);
   checkBlocked(comparison, plan);
   reportDifferences(comparison, plan);
   applyUpdates(record, plan.updates);
 
-  if (plan.files.length + plan.removals.length + plan.directories.length === 0) return true;
+  const { files, touched, removals, directories } = plan;
+  if ([files, touched, removals, directories].every(({ length }) => length === 0)) return true;
   return await upload(comparison, plan, local.digests);
 }
 
@@ -94,6 +97,8 @@ function checkBlocked({ workspace, remote }: Upload, { blocked }: UploadPlan): v
 }
 
 function reportDifferences({ report }: Upload, plan: UploadPlan): void {
+  const unordered = describeUnordered(plan);
+  if (unordered) report('failure', unordered);
   const unsent = formatNames(plan.divergedNames);
   if (unsent) {
     report('notice', `the command sees what other commands have left in place of your ${unsent}`);
@@ -115,14 +120,14 @@ async function upload(
   const staging = `${dirname(workspace.lockPath)}/incoming.${randomName(8)}`;
   await stageFiles(comparison, plan.files, staging);
 
-  const copies = plan.files.map(({ name }): BaseUpdate => {
+  const copies = [...plan.files, ...plan.touched].map(({ name }): BaseUpdate => {
     return { type: 'begin', name, copy: { receiver: 'remote', digest: getDigest(name) } };
   });
   applyUpdates(record, copies);
   saveRecord(record);
   const versions = await commitUpload(comparison, plan, staging);
   if (!versions) return false;
-  applyUpdates(record, listUpdates(plan, getDigest, versions));
+  applyUpdates(record, listUpdates(plan, record.base, versions));
   return true;
 }
 
@@ -146,19 +151,24 @@ async function stageFiles(
 /** Returns the updates that record a committed plan. */
 function listUpdates(
   plan: UploadPlan,
-  getDigest: (name: string) => string,
+  base: Base,
   versions: ReadonlyMap<string, string | undefined>,
 ): BaseUpdate[] {
   const directoryState = { digest: DIRECTORY_DIGEST, localVersion: '', remoteVersion: '' };
-  const files = plan.files.map((file): BaseUpdate => {
-    const { name } = file;
+  function record(name: string, localVersion: string | undefined): BaseUpdate {
     if (!versions.has(name)) return { type: 'cancel', name };
-    const [localVersion, remoteVersion] = [getStableVersion(file), versions.get(name)];
-    return { type: 'agree', name, state: { digest: getDigest(name), localVersion, remoteVersion } };
-  });
+    const { digest } = base.pending.get(name)!;
+    return {
+      type: 'agree',
+      name,
+      state: { digest, localVersion, remoteVersion: versions.get(name) },
+    };
+  }
+
   return [
     ...forgetNames(plan.removals.map(({ name }) => name)),
     ...plan.directories.map((name) => ({ type: 'agree' as const, name, state: directoryState })),
-    ...files,
+    ...plan.files.map((file) => record(file.name, getStableVersion(file))),
+    ...plan.touched.map(({ name }) => record(name, base.common.get(name)?.localVersion)),
   ];
 }

@@ -151,6 +151,7 @@ async function buildRequest(
     umask: fields.ok ? fields.value.umask : 0o022,
     includedPaths,
     rules: await findCommandRules({ home, context, allowedPaths }, readLocalMounts()),
+    outputFiles: request.outputFiles,
     busyLockPaths: [...running].map(({ lockPath }) => lockPath),
     prepared,
   };

@@ -23,7 +23,12 @@ import { type HandoverSession, withSession } from '../../handover/caller/session
 import { describeError } from '../../os/system-error.ts';
 import { findRemoteChanges, serializeBase } from '../../project/base.ts';
 import { InstallError } from '../../project/install.ts';
-import { groupByReason, type InstallStep, selectEntries } from '../../project/install-plan.ts';
+import {
+  groupByReason,
+  type InstallStep,
+  keepLargerFiles,
+  selectEntries,
+} from '../../project/install-plan.ts';
 import { findRealPath, readEntry, sumSizes } from '../../project/listing.ts';
 import { describeDeferred, describeShrunk, receiveResults } from '../../project/receive.ts';
 import {
@@ -122,7 +127,7 @@ async function receive(id: string, results: JobResults): Promise<readonly Instal
   const { path, inode, base: stored } = record.results!;
   const { base, keptNames } = loadBase(path, stored, results.entries);
   const source = { ...results, ...findRemoteChanges(base, results.entries) };
-  const target = { path, policy: await loadPolicy(path), keepsLargerFiles: true };
+  const target = { path, policy: await loadPolicy(path), adjustSteps: keepLargerFiles };
   const { steps, error } = await receiveResults(source, target, {
     base,
     trash: locateTrash(id),

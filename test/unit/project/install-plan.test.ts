@@ -77,7 +77,7 @@ test.each([
 ])('a file of 10 bytes that one of %i replaces is kept: %s', (size, keepsPrevious) => {
   const local = toLocal('out=0123456789');
   const step = plan({ ...createEntry('out'), size }, { local, base: toBase('out=0123456789') });
-  expect(keepLargerFiles([step!], local)).toMatchObject([{ action: 'install', keepsPrevious }]);
+  expect(keepLargerFiles([step!], { local })).toMatchObject([{ action: 'install', keepsPrevious }]);
 });
 
 test('a torn download is not installed', () => {

@@ -14,6 +14,7 @@ import {
   serializeBase,
   type StoredBase,
 } from '../../../src/project/base.ts';
+import { keepLargerFiles } from '../../../src/project/install-plan.ts';
 import { type Entry, listTree, readDigest, readDigests } from '../../../src/project/listing.ts';
 import { receiveResults } from '../../../src/project/receive.ts';
 import { receiveFiles } from '../../../src/project/rsync.ts';
@@ -116,7 +117,7 @@ class World {
 
     crash.changesLeft = changesLeft;
     try {
-      const target = { path, policy: () => true, keepsLargerFiles: true };
+      const target = { path, policy: () => true, adjustSteps: keepLargerFiles };
       const { steps, error } = await receiveResults(source, target, state);
       if (steps.some(({ action }) => action === 'conflict')) return 'conflict';
       return error ? 'failed' : 'complete';

@@ -1,0 +1,132 @@
+/** Applies `timestamps.ts` to downloads, and reports the cases in which a local build may be misled. */
+import { lstatSync, writeFileSync } from 'node:fs';
+import { formatNames } from '../core/text/name-list.ts';
+import type { Base } from '../project/base.ts';
+import type { InstallStep, Listings } from '../project/install-plan.ts';
+import { hasSameContents, isFileDigest } from '../project/listing.ts';
+import type { Staging } from '../project/staging.ts';
+import { readLocalEntry } from '../project/target.ts';
+import type { Reporter } from './protocol.ts';
+import {
+  type Anchor,
+  describeUnordered,
+  listAnchors,
+  type NewTime,
+  parseMtimeMs,
+  planTimes,
+  type TimedCopy,
+} from './timestamps.ts';
+
+/** What the times of one download depend on. */
+export interface DownloadContext {
+  /** The node's time when it was listed. */
+  readonly remoteNowMs: number;
+  /** `DEVICE INODE` of each file that dsh's own output goes to. */
+  readonly outputFiles: readonly string[];
+  readonly report: Reporter;
+}
+
+type FileStep = Extract<InstallStep, { action: 'install' | 'touch' }>;
+
+const SECOND_NS = 1_000_000_000n;
+
+/** Returns the steps with a time for each file. Old files come first, so that a kill keeps the order too. */
+export function assignTimes(
+  steps: readonly InstallStep[],
+  staging: Staging,
+  listings: Listings,
+  { remoteNowMs, outputFiles, report }: DownloadContext,
+): readonly InstallStep[] {
+  const files = steps.filter(isFileStep);
+  if (files.length === 0) return steps;
+  const root = staging.target;
+  const copies = files.map((step) => toCopy(step, listings));
+  const anchors = listAnchors(listings.base, 'remote', remoteNowMs, (name) =>
+    readLocalEntry(root, name),
+  );
+  const plan = planTimes(copies, anchors);
+  const unordered = describeUnordered(plan);
+  if (unordered) report('failure', unordered);
+  if (files.some(({ action }) => action === 'install')) {
+    reportUnsentEdits(root, listings.base, new Set(anchors.map(({ name }) => name)), {
+      outputFiles,
+      report,
+    });
+  }
+
+  const nowNs = chooseCurrentNs(staging, copies, anchors, report);
+  const timed = files.map((step) => ({
+    ...step,
+    timeNs: resolveTime(plan.times.get(step.entry.name)!, root, nowNs),
+  }));
+  timed.sort((one, other) => Number(one.timeNs - other.timeNs));
+  return [...steps.filter((step) => !isFileStep(step)), ...timed];
+}
+
+function isFileStep(step: InstallStep): step is FileStep {
+  return (step.action === 'install' || step.action === 'touch') && step.entry.kind === 'file';
+}
+
+function toCopy({ entry: { name, version }, digest }: FileStep, { local }: Listings): TimedCopy {
+  const previous = local.digests.get(name);
+  const hasNewContents = previous !== undefined && !hasSameContents(previous, digest);
+  return { name, senderMs: parseMtimeMs('remote', version), hasNewContents };
+}
+
+/** Names the local edits that the results predate, although their times will say otherwise. */
+function reportUnsentEdits(
+  root: string,
+  base: Base,
+  unchangedNames: ReadonlySet<string>,
+  { outputFiles, report }: Omit<DownloadContext, 'remoteNowMs'>,
+): void {
+  const edited = [...base.common].filter(([name, { digest, localVersion }]) => {
+    if (unchangedNames.has(name) || !isFileDigest(digest) || !localVersion) return false;
+    const entry = readLocalEntry(root, name);
+    if (entry?.kind !== 'file') return false;
+    if (parseMtimeMs('local', entry.version) === parseMtimeMs('local', localVersion)) return false;
+    const stats = lstatSync(`${root}/${name}`, { bigint: true, throwIfNoEntry: false });
+    return !outputFiles.includes(`${stats?.dev} ${stats?.ino}`);
+  });
+  if (edited.length === 0) return;
+  const names = formatNames(edited.map(([name]) => name));
+  report(
+    'notice',
+    `a local build may consider the results up to date, but they predate your changes to ${names}; touch those files`,
+  );
+}
+
+/**
+ * Returns the time that counts as current: that of the project's filesystem, which may be a server's.
+ * New contents must also be newer than any file that is dated in the future.
+ */
+function chooseCurrentNs(
+  staging: Staging,
+  copies: readonly TimedCopy[],
+  anchors: readonly Anchor[],
+  report: Reporter,
+): bigint {
+  writeFileSync(`${staging.path}/clock`, '');
+  const { mtimeNs } = lstatSync(`${staging.path}/clock`, { bigint: true });
+  const replaced = new Set(copies.map(({ name }) => name));
+  const future = anchors.filter(
+    ({ name, receiverMs }) => receiverMs > Number(mtimeNs / 1_000_000n) + 1 && !replaced.has(name),
+  );
+  if (future.length === 0 || !copies.some(({ hasNewContents }) => hasNewContents)) return mtimeNs;
+
+  const names = formatNames(future.map(({ name }) => name));
+  report(
+    'notice',
+    `the results are dated in the future, to be newer than ${names}; a local build may miss your next edits until you touch all of these`,
+  );
+  const latestMs = future.reduce((latest, { receiverMs }) => Math.max(latest, receiverMs), 0);
+  return BigInt(Math.ceil(latestMs)) * 1_000_000n + SECOND_NS + 1n;
+}
+
+function resolveTime(time: NewTime, root: string, nowNs: bigint): bigint {
+  if (time.type === 'anchor') return lstatSync(`${root}/${time.name}`, { bigint: true }).mtimeNs;
+  if (time.type === 'absolute') return BigInt(time.timeUs) * 1000n;
+  // With whole seconds, any age would be rounded to a second.
+  if (nowNs % SECOND_NS === 0n) return nowNs;
+  return (nowNs / 1000n - BigInt(time.ageUs)) * 1000n;
+}

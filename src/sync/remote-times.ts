@@ -1,0 +1,97 @@
+/** Applies `timestamps.ts` to an upload. This file touches no filesystem. */
+import { findRejection } from '../project/base.ts';
+import { type Entry, hasSameContents } from '../project/listing.ts';
+import type { UploadSides } from './comparison.ts';
+import {
+  type Anchor,
+  listAnchors,
+  parseMtimeMs,
+  planTimes,
+  type TimedCopy,
+  type TimePlan,
+} from './timestamps.ts';
+
+/** The times of an upload. A file without an entry keeps its local time. */
+export interface UploadTimes extends TimePlan {
+  /** The node's files that are not sent, but need a new time to stay in order. */
+  readonly touched: readonly Entry[];
+}
+
+/** Both sides' current time. */
+export interface Clocks {
+  readonly localNowMs: number;
+  readonly remoteNowMs: number;
+}
+
+/** Timestamps are coarse, so a file may be dated slightly later than its clock says. */
+const FUTURE_MARGIN_MS = 2000;
+
+/** Plans the times of the files that are sent. */
+export function planUploadTimes(
+  sides: UploadSides,
+  uploads: readonly Entry[],
+  clocks: Clocks,
+): UploadTimes {
+  const { base, remote } = sides;
+  const copies = uploads.filter(({ kind }) => kind === 'file').map((each) => toCopy(sides, each));
+  // Each distinct time takes a process, and nothing has been built in an empty workspace.
+  if (remote.entries.size === 0) {
+    const future = copies.filter(({ senderMs }) => senderMs >= clocks.remoteNowMs);
+    return { ...planTimes(future, []), touched: [] };
+  }
+
+  const all = listAnchors(base, 'local', clocks.localNowMs + FUTURE_MARGIN_MS, (name) =>
+    remote.entries.get(name),
+  );
+  const isMisplaced = createMisplacedCheck(sides, copies, clocks);
+  const sentNames = new Set(copies.map(({ name }) => name));
+  const moved = all
+    .filter(isMisplaced)
+    .filter(({ name }) => !sentNames.has(name) && isUnchanged(sides, name))
+    .map(({ name, senderMs }) => ({ name, senderMs, hasNewContents: false }));
+  const anchors = all.filter((anchor) => !isMisplaced(anchor));
+  const touched = moved.map(({ name }) => remote.entries.get(name)!);
+  return { ...planTimes([...copies, ...moved], anchors), touched };
+}
+
+function toCopy(sides: UploadSides, { name, version }: Entry): TimedCopy {
+  const { base, local, remote } = sides;
+  const [digest, previous] = [local.digests.get(name), base.common.get(name)?.digest];
+  const isEdited = digest !== undefined && !hasSameContents(digest, previous ?? '');
+  const hasNewContents = remote.entries.has(name) && (isEdited || isReverted(sides, name));
+  return { name, senderMs: parseMtimeMs('local', version), hasNewContents };
+}
+
+/** Returns whether an upload replaces a change that has been set aside. */
+function isReverted({ base, remote }: UploadSides, name: string): boolean {
+  const entry = remote.entries.get(name);
+  return entry !== undefined && findRejection(base, name, entry) !== undefined;
+}
+
+/**
+ * Returns a test for the anchors that cannot keep their time on the node. A reverted file gets the
+ * current time, so the files that are newer than it must follow. And a file in the node's future would
+ * stay newer than every edit.
+ */
+function createMisplacedCheck(
+  sides: UploadSides,
+  copies: readonly TimedCopy[],
+  { remoteNowMs }: Clocks,
+): (anchor: Anchor) => boolean {
+  const revertedMs = copies
+    .filter(({ name }) => isReverted(sides, name))
+    .reduce((oldest, { senderMs }) => Math.min(oldest, senderMs), Infinity);
+  // A running command may have written a file since the node's clock was read.
+  const futureMs = sides.isShared ? Infinity : remoteNowMs + FUTURE_MARGIN_MS;
+  return ({ senderMs, receiverMs }) => senderMs >= revertedMs || receiverMs > futureMs;
+}
+
+/** Returns whether both sides have a file exactly as the base has recorded it, and no writer. */
+function isUnchanged({ base, local, remote }: UploadSides, name: string): boolean {
+  const { localVersion, remoteVersion } = base.common.get(name)!;
+  return (
+    local.entries.get(name)?.version === localVersion &&
+    remote.entries.get(name)?.version === remoteVersion &&
+    !remote.openNames.has(name)
+  );
+}
